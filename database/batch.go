@@ -3,6 +3,7 @@ package database
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -35,16 +36,22 @@ func (s *State) makeBatch(out *wire.Outbox) bool {
 	w := Work{Kind: WorkBatch, Schema: s.schema}
 	for _, r := range taken {
 		op := s.operation(r)
-		if r.parts != nil && len(op.Parts) == 0 {
-			s.wroteAll(r, &wire.DBResult{}, out) // a bundle that changed no row
-			continue
+		switch {
+		case r.parts != nil && !slices.ContainsFunc(r.parts, (*request).awaited): // all their States have lost their partitions (rule 139)
+			s.wroteAll(r, &wire.DBResult{Code: wire.CodeEpoch}, out)
+			b.dropped = append(b.dropped, r)
+		case r.parts != nil && len(op.Parts) == 0: // a bundle that changed no row
+			s.wroteAll(r, &wire.DBResult{}, out)
+		default:
+			b.requests, w.Ops = append(b.requests, r), append(w.Ops, op)
 		}
-		b.requests, w.Ops = append(b.requests, r), append(w.Ops, op)
 	}
 	if len(b.requests) > 0 {
 		w.Number = s.number()
 		s.batches[w.Number] = b
 		s.work = append(s.work, w)
+	} else {
+		s.queue.end(b)
 	}
 	return true
 }

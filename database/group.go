@@ -53,7 +53,7 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	case !stores(class):
 		return wire.CodeNoClass, class.Name() + " has no db field"
 	}
-	*op = Op{ID: w.DO, Epoch: w.Epoch, Expect: w.Row}
+	*op = Op{ID: w.DO, Epoch: w.Epoch, Expect: w.Row, Stamp: w.Stamp}
 	if w.Kind == wire.DBWriteDelete {
 		op.Kind = OpDelete
 		return wire.CodeOK, ""
@@ -84,7 +84,7 @@ func (s *State) wroteAll(r *request, res *wire.DBResult, out *wire.Outbox) {
 	for _, row := range res.Rows {
 		rows[row.DO] = row
 	}
-	answers := make([]wire.Body, len(parts))
+	answers, newest := make([]wire.Body, len(parts)), newestOps(parts)
 	for i, p := range parts {
 		if p.bundle != nil {
 			s.bundles.end(p.bundle, s.now)
@@ -94,22 +94,28 @@ func (s *State) wroteAll(r *request, res *wire.DBResult, out *wire.Outbox) {
 			continue
 		}
 		written := &wire.DBWritten{Context: p.Context}
-		for _, op := range p.op.Parts {
+		for n, op := range p.op.Parts {
 			for _, l := range res.Lost {
-				if l.DO == op.ID {
-					written.Lost, op = append(written.Lost, l), op.without(l.Fields)
+				if l.DO != op.ID {
+					continue
+				}
+				if op = op.without(l.Fields); l.Code != wire.CodeOK {
+					written.Lost = append(written.Lost, l)
 				}
 			}
 			row := rows[op.ID].Row
 			written.Rows = append(written.Rows, row)
-			announce(p.From, &op, row, out)
+			if newest[op.ID] == &p.op.Parts[n] {
+				announce(p.From, &op, row, out)
+			}
 		}
 		answers[i] = written
 	}
 	for i, p := range parts {
-		if f, failed := answers[i].(*wire.Failed); failed {
+		switch f, failed := answers[i].(*wire.Failed); {
+		case failed && (p.awaited() || p.bundle == nil):
 			_ = s.failWith(p, f, out)
-		} else if p.Context != 0 {
+		case p.awaited():
 			out.SendTo(p.From, service, answers[i])
 		}
 	}

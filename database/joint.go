@@ -1,7 +1,6 @@
 package database
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -10,19 +9,16 @@ import (
 )
 
 // A bundle over several States is written in one transaction. Each State sends its part: everything of its rows that it does not know
-// to be written. So of two parts that have the same row, the later one counts.
+// to be written. So of two parts that have the same row, the newer one counts.
 //
-// A State that begins again in a new epoch, because the host to which it was moving has failed, sends its parts once more. The others wait
-// for that with theirs. When another database role takes over, all States send the parts that had no answer again, with what their rows
-// lack by then.
+// A State sends its parts without an answer again when it has moved, and when another database role takes over. For these, and for parts
+// that never come, see rollcall.go.
 
 // bundles are those whose parts are expected or have been written lately. The parts themselves are in the queue.
 type bundles struct {
 	known   map[bundleKey]*bundle
-	written []*bundle            // in this order
-	early   []wire.Message       // parts that came before the schema was read, and questions about them
-	began   int64                // when this role began to take parts
-	died    map[do.Channel]int64 // States from which nothing comes any more, and when that was told
+	written []*bundle      // in this order
+	early   []wire.Message // parts that came before the schema was read
 }
 
 // bundle is one bundle over several States.
@@ -30,13 +26,20 @@ type bundle struct {
 	key     bundleKey
 	from    map[do.Channel]sent // States whose parts have come
 	missing int                 // parts that have not
-	until   int64               // when to go on without the missing parts; once written, when to forget the bundle
+	unsure  bool                // its parts may have changes of bundles of which no part is here
+	copied  bool                // copies have taken the place of the missing parts
 	running bool                // a batch has it, or it is written
-	parts   uint32              // how many there are
-	others  []wire.DBShare      // what States write whose parts have not come
 	refused bool                // its States do not do it: the one that decided has died before any of them heard so
-	again   bool                // an earlier database role may have written it
+	until   int64               // once it is written: when to forget it
 }
+
+// incomplete reports whether a request is a part that waits for other parts, or for a roll call.
+func (r *request) incomplete() bool {
+	return r.bundle != nil && (r.bundle.missing > 0 || r.bundle.unsure)
+}
+
+// awaited reports whether a State waits for the answer to a part. None waits for that to copies.
+func (r *request) awaited() bool { return r.Context != 0 }
 
 // sent says when a State sent its part.
 type sent struct{ epoch, context uint32 }
@@ -53,12 +56,6 @@ type bundleKey struct {
 }
 
 const (
-	// partsWait is how long a bundle waits for its parts. All States send theirs at the same time. If one is late, its daemon may be cut
-	// off for some seconds. If it is dead, its part never comes, and the others are written without it.
-	partsWait = 10 * time.Second
-	// partsAgain is how long States may take to send their parts again to a new database role. Until then it writes nothing for dead ones:
-	// their rows may have changes that belong to parts of others.
-	partsAgain = time.Second
 	// jointWait is how long bundles may wait for each other.
 	jointWait = 15 * time.Second
 	// answerCrosses is how long a written bundle is remembered. A State may send its part again while the answer is on its way. The
@@ -84,10 +81,8 @@ func (j *joint) root() *joint {
 }
 
 // awaits reports whether a joint waits for parts that have not come.
-func (q *queue) awaits(j *joint, now int64) bool {
-	return now-j.parts[0].at < int64(jointWait) && slices.ContainsFunc(j.parts, func(r *request) bool {
-		return r.bundle != nil && (r.bundle.missing > 0 && now < r.bundle.until || q.more[r.From]) || now < r.notBefore
-	})
+func (j *joint) awaits(now int64) bool {
+	return now-j.parts[0].at < int64(jointWait) && slices.ContainsFunc(j.parts, (*request).incomplete)
 }
 
 // findJoints tells each waiting part, and each group, its joint.
@@ -131,29 +126,36 @@ func (q *queue) jointOf(r *request, writes bool) *joint {
 	return r.joint
 }
 
-// mergeParts returns the operation that writes parts together. What a later part replaces is removed from the earlier one, so that it is
-// not announced. A part that has nothing for a row was sent again, after a later one.
-func mergeParts(parts []*request) Op {
-	all := Op{Kind: OpGroup}
-	last := map[do.ID]*Op{}
+// newestOps returns, for each row of some parts, the operation that counts. One that changes nothing was sent again, after a later one.
+func newestOps(parts []*request) map[do.ID]*Op {
+	newest := map[do.ID]*Op{}
 	for _, p := range parts {
 		for i := range p.op.Parts {
 			op := &p.op.Parts[i]
-			op.Expect = 0 // an attempt whose outcome is unknown may have changed it
-			if before := last[op.ID]; before != nil {
-				if op.Fields.Len()+len(op.Unset) == 0 {
-					continue
-				}
-				before.Fields, before.Unset = nil, nil
+			if before := newest[op.ID]; before == nil || before.isEmpty() || !op.isEmpty() && op.replaces(before) {
+				newest[op.ID] = op
 			}
-			last[op.ID] = op
 		}
 	}
+	return newest
+}
+
+func (op *Op) isEmpty() bool { return op.Fields.Len()+len(op.Unset) == 0 }
+
+// replaces reports whether an operation counts instead of one that came before it.
+func (op *Op) replaces(before *Op) bool {
+	return op.Stamp > before.Stamp || op.Stamp == before.Stamp && (before.Copy || !op.Copy)
+}
+
+// mergeParts returns the operation that writes parts together.
+func mergeParts(parts []*request) Op {
+	all, newest := Op{Kind: OpGroup}, newestOps(parts)
 	for _, p := range parts {
-		for _, op := range p.op.Parts {
-			if now := last[op.ID]; now != nil {
-				all.Parts = append(all.Parts, *now)
-				delete(last, op.ID)
+		for id := range p.objects {
+			if op := newest[id]; op != nil {
+				op.Expect = 0 // an attempt whose outcome is unknown may have changed it
+				all.Parts = append(all.Parts, *op)
+				delete(newest, id)
 			}
 		}
 	}
@@ -167,12 +169,6 @@ func (s *State) writePart(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox)
 		s.bundles.early = append(s.bundles.early, *m)
 		return nil
 	}
-	if b.More {
-		s.queue.more[m.From] = true
-	} else {
-		delete(s.queue.more, m.From)
-	}
-	delete(s.bundles.died, m.From) // another goes on in its name
 	key := bundleKey{b.Decides, b.Attempt}
 	w, came, before := s.bundles.known[key], false, sent{}
 	if w != nil {
@@ -182,26 +178,28 @@ func (s *State) writePart(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox)
 	case w != nil && w.refused:
 		return s.fail(&request{Asker: wire.AskerOf(m)}, wire.CodeEpoch, "the other States know that its State is dead", out)
 	case came && !before.olderThan(b): // sent again because there was no answer for long
-		s.expect(w, b.Others, out)
 		return nil
 	}
 	s.counters.Requests++
-	r := &request{Asker: wire.AskerOf(m), at: s.now, class: wire.AnyClass, all: b}
+	r := &request{Asker: wire.AskerOf(m), at: s.now, round: s.roll.round, class: wire.AnyClass, all: b}
 	ops, refusal := s.understandAll(b)
 	if refusal != nil {
-		return s.failWith(r, refusal, out) // the other parts wait for partsWait
+		return s.failWith(r, refusal, out) // the other parts wait for a roll call
 	}
 	switch {
 	case w == nil:
-		w = &bundle{key: key, from: map[do.Channel]sent{}, missing: int(b.Parts) - 1, until: s.now + int64(partsWait), parts: b.Parts}
-	case came:
+		w = &bundle{key: key, from: map[do.Channel]sent{}, missing: int(b.Parts) - 1}
 	case w.running: // the others are written without this part
-		w = &bundle{key: key, from: w.from, parts: b.Parts}
-	default:
+		w = &bundle{key: key, from: w.from, copied: w.copied}
+	case !came:
 		w.missing--
 	}
 	s.bundles.known[key] = w
-	w.from[m.From], w.again = sent{b.Epoch(), b.Context}, w.again || b.Again
+	w.from[m.From], w.unsure = sent{b.Epoch(), b.Context}, w.unsure || b.Unsure
+	s.roll.wanted = s.roll.wanted || b.Unsure
+	for i := range ops {
+		ops[i].Copy = w.copied // newer copies may be written by now
+	}
 	r.op, r.bundle = Op{Kind: OpGroup, Parts: ops}, w
 	if old := s.queue.partOf(w, m.From); old != nil {
 		_ = s.fail(old, wire.CodeEpoch, "its State has sent a newer one", out)
@@ -210,29 +208,29 @@ func (s *State) writePart(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox)
 		return nil
 	}
 	s.queue.add(r)
-	s.expect(w, b.Others, out)
 	return nil
 }
 
 // partOf returns the waiting part of a State, if there is one.
 func (q *queue) partOf(w *bundle, from do.Channel) *request {
-	i := slices.IndexFunc(q.waiting, func(r *request) bool { return r.bundle == w && r.From == from })
+	i := slices.IndexFunc(q.waiting, func(r *request) bool { return r.bundle == w && r.From == from && r.awaited() })
 	if i < 0 {
 		return nil
 	}
 	return q.waiting[i]
 }
 
-// withoutOld ends parts that were refused because one of them comes from an epoch that is over. The State of that one hears so, and the
-// others are written later. They wait for the State that has begun again in its place. It returns false if the refusal has another reason.
+// withoutOld handles parts that were refused because one of them comes from an epoch that is over. The State of that one hears so, and its
+// parts become copies. All are written after a roll call. It returns false if the refusal has another reason.
 func (s *State) withoutOld(b *batch, r *request, res *wire.DBResult, out *wire.Outbox) bool {
 	if res.Code != wire.CodeEpoch || len(res.Rows) != 1 {
 		return false
 	}
 	id, old := res.Rows[0].DO, (*request)(nil)
+	refused := newestOps(r.parts)[id]
 	for _, p := range r.parts {
-		for i := range p.op.Parts { // the one that has its values was written: see mergeParts
-			if op := &p.op.Parts[i]; op.ID == id && (old == nil || op.Fields.Len()+len(op.Unset) > 0) {
+		for i := range p.op.Parts {
+			if &p.op.Parts[i] == refused {
 				old = p
 			}
 		}
@@ -241,38 +239,35 @@ func (s *State) withoutOld(b *batch, r *request, res *wire.DBResult, out *wire.O
 		return false
 	}
 	for _, p := range r.parts {
-		over := p.From == old.From && p.all.Epoch() <= old.all.Epoch()
-		if over {
+		if p.awaited() && p.From == old.From && p.all.Epoch() <= old.all.Epoch() {
 			_ = s.failWith(p, &wire.Failed{DO: id, Code: res.Code, Text: res.Text}, out)
-		} else {
-			p.at, p.with = s.now, r
-			b.again = append(b.again, p)
-		}
-		if w := p.bundle; w != nil {
-			w.running, p.heldFor = false, wire.CodeOK
-			forDead := p.Context == 0 // it was written in the place of a dead State
-			if over && (forDead || w.from[p.From].epoch == p.all.Epoch()) {
-				delete(w.from, p.From)
-				present := w.missing
-				w.missing++
-				share := wire.DBShare{State: p.From, Context: p.Context, Writes: p.all.Writes}
-				if forDead && len(share.Writes) > 0 {
-					share.Context = share.Writes[0].AsOf
-				}
-				s.expect(w, []wire.DBShare{share}, out)
-				if w.missing > present { // it is not dead
-					w.until = s.now + int64(partsWait)
-				}
+			if p.bundle == nil {
+				continue // a part that depends on it has its values
 			}
+			p.disown()
+			p.bundle.unsure, s.roll.wanted = true, true
 		}
+		p.at, p.round, p.with, p.heldFor = s.now, s.roll.round, r, wire.CodeOK
+		if p.bundle != nil {
+			p.bundle.running = false
+		}
+		b.again = append(b.again, p)
 	}
 	return true
+}
+
+// disown makes copies of the writes of a part. Another State may have their rows by now, so the epoch does not count.
+func (r *request) disown() {
+	r.Context = 0
+	for i := range r.op.Parts {
+		r.op.Parts[i].Epoch, r.op.Parts[i].Copy = 0, true
+	}
 }
 
 // takeEarly takes the parts that came before the schema was read.
 func (s *State) takeEarly(out *wire.Outbox) {
 	early := s.bundles.early
-	s.bundles.early, s.bundles.began = nil, s.now
+	s.bundles.early = nil
 	for i := range early {
 		_ = s.Step(early[i], out) // the sender has its answer
 	}
@@ -284,7 +279,7 @@ func (s *State) tellHeld(out *wire.Outbox) {
 		return
 	}
 	for _, r := range s.queue.waiting {
-		if r.bundle != nil && r.heldFor != s.refusal.code {
+		if r.bundle != nil && r.awaited() && r.heldFor != s.refusal.code {
 			r.heldFor = s.refusal.code
 			out.SendTo(r.From, service, &wire.DBHeld{Context: r.Context, Code: s.refusal.code, Text: s.refusal.text})
 		}
@@ -317,5 +312,4 @@ func (s *bundles) forget(now int64) {
 		}
 		s.written = s.written[1:]
 	}
-	maps.DeleteFunc(s.died, func(_ do.Channel, at int64) bool { return now-at > int64(time.Minute) })
 }

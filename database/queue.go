@@ -11,14 +11,14 @@ import (
 // (rule 149): one is taken only if those before it are done or in the same batch, which runs in order.
 type queue struct {
 	waiting []*request
-	busy    map[do.ID]struct{}  // objects that a running batch is about
-	parts   int                 // how many of the waiting requests are parts of bundles
-	more    map[do.Channel]bool // States that have sent only some of the parts that belong together
+	busy    map[do.ID]struct{} // objects that a running batch is about
+	parts   int                // how many of the waiting requests are parts of bundles
 }
 
 // batch is what the backend does in one transaction.
 type batch struct {
 	requests []*request // one for each operation
+	dropped  []*request // taken, and answered without the backend
 	size     int        // rows, at least
 	again    []*request // those that go back to the queue when the batch ends
 }
@@ -60,7 +60,6 @@ func (q *queue) take(size int, writes bool, now int64) *batch {
 	}
 	b := &batch{}
 	blocked := map[do.ID]*joint{} // objects with a request that stays in the queue, and the joint that it is of
-	owed := map[do.ID]owing{}
 	taken := map[*request]struct{}{}
 	n := 0
 	for ; n < len(q.waiting) && b.size < size; n++ {
@@ -69,7 +68,7 @@ func (q *queue) take(size int, writes bool, now int64) *batch {
 		free := !q.runs(r)
 		for id := range r.objects {
 			j, stays := blocked[id]
-			free = free && (!stays || j != nil && j == joint) && !owed[id].before(r, joint)
+			free = free && (!stays || j != nil && j == joint)
 		}
 		var all []*request
 		switch j := joint; {
@@ -78,7 +77,7 @@ func (q *queue) take(size int, writes bool, now int64) *batch {
 			b.requests = append(b.requests, r)
 		case j != nil && writes:
 			j.stuck = j.stuck || !free
-			if r == j.parts[len(j.parts)-1] && !j.stuck && !q.awaits(j, now) {
+			if r == j.parts[len(j.parts)-1] && !j.stuck && !j.awaits(now) {
 				all = j.parts
 				b.requests = append(b.requests, &request{Asker: wire.Asker{Of: r.Of}, at: all[0].at, parts: all})
 			}
@@ -91,31 +90,13 @@ func (q *queue) take(size int, writes bool, now int64) *batch {
 			continue // else it may be done again, after the others of the batch: see leaveOut
 		}
 		for id := range r.objects { // what follows has to wait
-			if _, ok := blocked[id]; !ok && !owed[id].before(r, joint) {
+			if _, ok := blocked[id]; !ok {
 				blocked[id] = joint
-			}
-		}
-		if r.bundle != nil {
-			for _, o := range r.bundle.others {
-				for i := range o.Writes {
-					owed[o.Writes[i].DO] = owing{joint, o.State}
-				}
 			}
 		}
 	}
 	q.remove(n, taken)
 	return b
-}
-
-// owing is a State that has yet to send a part with an object, and the joint that waits for it.
-type owing struct {
-	joint *joint
-	state do.Channel
-}
-
-// before reports whether a request has to wait for the part. What the State itself sends comes before it.
-func (w owing) before(r *request, joint *joint) bool {
-	return w.joint != nil && w.joint != joint && w.state != r.From
 }
 
 // remove removes what was taken, which is among the first n requests, and marks its objects as busy.
@@ -140,7 +121,7 @@ func (q *queue) remove(n int, taken map[*request]struct{}) {
 
 // end ends a batch. What goes back to the queue comes before everything that is there.
 func (q *queue) end(b *batch) {
-	for _, r := range b.requests {
+	for _, r := range append(b.dropped, b.requests...) {
 		for id := range r.objects {
 			delete(q.busy, id)
 		}

@@ -24,6 +24,7 @@ type State struct {
 
 	queue   queue
 	bundles bundles
+	roll    rollCall
 	txs     transactions
 
 	// What the backend works on.
@@ -77,11 +78,12 @@ func New(cfg Config) (*State, error) {
 	}
 	s := &State{
 		cfg: cfg, batches: make(map[uint32]*batch),
-		queue:   queue{busy: make(map[do.ID]struct{}), more: make(map[do.Channel]bool)},
-		bundles: bundles{known: make(map[bundleKey]*bundle), died: make(map[do.Channel]int64)},
+		queue:   queue{busy: make(map[do.ID]struct{})},
+		bundles: bundles{known: make(map[bundleKey]*bundle)},
 		txs:     transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
 	}
 	s.txs.state = s
+	s.roll = rollCall{state: s, holds: cfg.Cluster}
 	return s, nil
 }
 
@@ -98,6 +100,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.DBCreate:
 		return s.create(&m, b, out)
 	case *wire.DBGet:
+		if s.roll.holdsBack(&m) {
+			return nil
+		}
 		return s.get(&m, b, out)
 	case *wire.DBSet:
 		return s.set(&m, b, out)
@@ -123,14 +128,19 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		s.txs.frozen(b, out)
 	case *wire.Thawed:
 		s.txs.thawed(b, out)
+
+	// From States, about bundles.
 	case *wire.AskBundle:
-		s.askedAbout(&m, b, out)
+		s.roll.askedAbout(m.From, b)
+	case *wire.PartsSent:
+		s.roll.answered(b, out)
 
 	// Time, and outcomes of work.
 	case *wire.Tick:
 		s.now = max(s.now, b.Unix)
 		s.txs.expire(out)
 		s.bundles.forget(s.now)
+		s.roll.tick(out)
 		s.makeWork(out)
 	case *wire.DBWorked:
 		return s.worked(b, out)
@@ -139,7 +149,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 
 	// From the director.
 	case *wire.LinkLost:
-		s.linkLost(b, out)
+		s.roll.linkLost(b)
 	case *wire.ChannelsAdded:
 
 	default:
@@ -158,7 +168,7 @@ func (s *State) Work() []Work {
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+len(s.batches)+len(s.offers)+len(s.txs.running) == 0
+	return len(s.queue.waiting)+len(s.batches)+len(s.offers)+len(s.txs.running)+len(s.roll.loads) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

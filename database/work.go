@@ -31,7 +31,7 @@ type Work struct {
 	Manual  bool       // write: refuse changes of the tables
 	Forgive bool       // write: set aside what the new schema cannot keep
 
-	overtaken map[int][]wire.DBLost // by operation: what was left out of a group, because the row is newer
+	overtaken map[int][]wire.DBLost // by operation: what was left out of a group, because the row is newer; without a code
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -124,7 +124,10 @@ func (w *Work) refusalOf(ctx context.Context, b Backend, why error) wire.Code {
 func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 	worked := &wire.DBWorked{Work: w.Number}
 	for i := range w.Ops {
-		w.leaveOvertaken(ctx, b, i)
+		if err := w.leaveOvertaken(ctx, b, i); err != nil {
+			worked.Code, worked.Text = wire.CodeAway, err.Error()
+			return worked
+		}
 	}
 	results, err := b.Do(ctx, w.Schema, w.Ops)
 	if err == nil && len(results) != len(w.Ops) {

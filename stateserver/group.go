@@ -10,8 +10,9 @@ import (
 // included, and so are the groups of those. After a crash, the database has either everything that a handler has set or nothing
 // of it, and nothing that was based on lost changes.
 type group struct {
-	members []*rowWriter // each has something to write
-	turns   []uint64     // of the members, once the group is on its way
+	members []*rowWriter   // each has something to write
+	turns   []uint64       // of the members, once the group is on its way
+	copies  []wire.DBWrite // of a part of a bundle: what other States write with it
 }
 
 // maxGroup limits the rows of one group. Groups are not joined if the result would be larger.
@@ -65,7 +66,6 @@ func (rs *rows) postGroup(g *group, r *dbRequest, all *wire.DBWriteAll, out *wir
 		w.inFlight = overlay(w.inFlight, w.dirty)
 		w.dirty, w.group, w.flight = nil, nil, g
 		w.turn++
-		w.tries++
 		w.request = all.Context
 		g.turns = append(g.turns, w.turn)
 		set := &all.Writes[i]
@@ -74,9 +74,7 @@ func (rs *rows) postGroup(g *group, r *dbRequest, all *wire.DBWriteAll, out *wir
 			set.Row = w.row
 		}
 		set.Fields, set.Delete = split(w.inFlight)
-		if b := rs.state.waits.blockOf(w.id); b != nil && b.share != nil {
-			set.AsOf = b.share.will // its changes are yet to come
-		}
+		set.Stamp = rs.stampToSend(w, r.part != nil)
 	}
 	if r.part != nil && len(rs.unheard) > 0 {
 		r.unheard = true
@@ -93,6 +91,7 @@ func (rs *rows) groupWritten(b *wire.DBWritten, out *wire.Outbox) error {
 		return nil
 	}
 	rs.backoff = 0
+	rs.copiesWritten(r.group.copies)
 	for i, w := range r.group.members {
 		rs.counters.Writes++
 		delete(rs.refusing, w.class)

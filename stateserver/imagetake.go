@@ -148,9 +148,6 @@ func (o *object) takeImage(k *class, img *wire.Image) {
 	x.by, x.writes = img.Writer, slices.Clone(img.Written)
 }
 
-// triesBefore is how many writes of a row the State before may have sent without an answer, at most.
-const triesBefore = 100
-
 // takeImage takes in what is known of a row. What may not be in the database is written after Start.
 func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter {
 	if len(list) == 0 || gone && list[0].Fields.Len()+len(list[0].Delete) == 0 {
@@ -164,7 +161,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 		rs.all[id] = w
 	}
 	w.class, w.row, w.gone, w.dirty, w.since = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete), rs.now
-	w.tries = triesBefore
+	w.stamp, w.changed = img.Stamp, false
 	return w
 }
 

@@ -20,8 +20,10 @@ type joints struct {
 	births   []birth           // oldest first
 
 	promises     map[promiseKey]*promise
-	openPromises []*promise                 // oldest first; some may be over
-	kept         recent[promiseKey, uint32] // the promises that were kept, and how many States had to write something
+	openPromises []*promise // oldest first; some may be over
+	kept         recent[promiseKey, keptPromise]
+
+	rollCalls []rollCall
 }
 
 // joint is a bundle over objects of several States, of which this one decides: see wire.PrepareBundle.
@@ -31,7 +33,8 @@ type joint struct {
 	stage   jointStage
 	share   *share         // its objects here, until the bundle is decided
 	parts   uint32         // how many States set something in rows
-	others  []wire.DBShare // what they write; in the end also what this State does
+	copies  []wire.DBWrite // of what they write
+	sent    bool           // this State has sent a part with them
 	asked   []do.ID        // one object of each partition elsewhere
 	left    []do.ID        // those of asked whose State has not answered yet
 	calls   []*call        // answered by the bundle
@@ -79,7 +82,7 @@ func (js *joints) prepare(j *joint, d *draft, out *wire.Outbox) {
 	j.left = slices.Clone(j.asked)
 	j.share = js.reserve(&j.message, promiseKey{s.self, j.context}, b, j.message.From, bundleObjects(b), d)
 	j.share.joint = j
-	j.parts, j.others = 0, nil
+	j.parts, j.copies = 0, nil
 	if j.share.stores {
 		j.parts = 1
 	}
@@ -124,7 +127,7 @@ func (js *joints) prepared(b *wire.BundlePrepared, out *wire.Outbox) {
 	}
 	if b.Stores {
 		j.parts++
-		j.others = append(j.others, b.Share)
+		j.copies = append(j.copies, b.Copies...)
 	}
 	mo := j.share.block.move
 	for n, step := range b.Moves {
@@ -254,11 +257,9 @@ func (js *joints) commit(j *joint, out *wire.Outbox) {
 	js.note(b.DO)
 	j.left = slices.Clone(j.asked)
 	j.calls = s.calls.take(b.Ops)
-	sh.others = j.others
+	sh.copies = j.copies
 	writers := js.apply(sh, j.parts, out)
-	if len(sh.own.Writes) > 0 {
-		j.others = append(slices.Clone(j.others), sh.own)
-	}
+	j.copies, j.sent = sh.copies, sh.stores && len(sh.copies) > 0
 	out.Send(objectChannels(j.asked), s.self, decision(j, j.context, b.DO))
 	j.changed = s.changedBy(b, true)
 	js.noteBirths(b)
@@ -272,7 +273,7 @@ func (js *joints) commit(j *joint, out *wire.Outbox) {
 func decision(j *joint, context uint32, id do.ID) *wire.DecideBundle {
 	d := &wire.DecideBundle{Context: context, DO: id, Committed: j != nil}
 	if j != nil && j.parts > 1 {
-		d.Parts, d.Others = j.parts, j.others
+		d.Parts, d.Copies = j.parts, j.copies
 	}
 	return d
 }
@@ -326,7 +327,7 @@ func (js *joints) othersApplied(b *wire.BundleApplied, out *wire.Outbox) {
 
 // decided takes over a bundle that other States have yet to apply.
 func (js *joints) decided(j *joint, to []do.Channel, b *wire.DecideBundle) {
-	j.context, j.parts, j.others = b.Context, b.Parts, b.Others
+	j.context, j.parts, j.copies = b.Context, b.Parts, b.Copies
 	for _, c := range to {
 		j.left = append(j.left, c.ID)
 	}
@@ -426,8 +427,7 @@ func (js *joints) linkLost(b *wire.LinkLost, out *wire.Outbox) {
 		switch {
 		case j.stage == jointApplied && b.Dead:
 			code, text := wire.CodeOK, ""
-			writes := func(o wire.DBShare) bool { return o.State == js.self }
-			if j.bundle().Durable && slices.ContainsFunc(j.left, b.Holds) && !slices.ContainsFunc(j.others, writes) {
+			if j.bundle().Durable && slices.ContainsFunc(j.left, b.Holds) && !j.sent {
 				code, text = wire.CodeUnknown, "a State has died, and the database may not have what it had to write"
 			}
 			j.left = slices.DeleteFunc(j.left, b.Holds)
@@ -458,7 +458,7 @@ func (js *joints) depose(out *wire.Outbox) {
 		}
 		_ = js.fail(requestOf(&j.message), code, "", out)
 	}
-	js.all, js.resting, js.openPromises = nil, nil, nil
+	js.all, js.resting, js.openPromises, js.rollCalls = nil, nil, nil, nil
 	clear(js.attempts)
 	clear(js.promises)
 }

@@ -240,17 +240,3 @@ func TestBundlesOverStates(t *testing.T) {
 	require.Greater(t, done, 100)
 	require.Greater(t, refusals[wire.CodeConflict], 10)
 }
-
-// The State before has moved, and promised newer changes of the row since it sent its part. If this one dies, the database role must not take
-// the part, which comes again in a new epoch, for newer than that promise.
-func TestPartOfAnotherEpochIsNoNewer(t *testing.T) {
-	s, err := New(Config{Instance: do.NewID(0, 9, 9), Partitions: []do.Partition{1}, Epoch: 2})
-	require.NoError(t, err)
-	var out wire.Outbox
-	part := &wire.DBWriteAll{Context: 5, Attempt: 3, Parts: 2, Writes: []wire.DBWrite{{Kind: wire.DBWriteSet, DO: do.NewID(1, 1, 1), Epoch: 1}}}
-	s.rows.goOnWithPart(part)
-	s.rows.partsAgain(&out)
-	again := out.Messages[0].Body.(*wire.DBWriteAll)
-	require.EqualValues(t, 2, again.Writes[0].Epoch)
-	require.EqualValues(t, 5, again.Writes[0].AsOf)
-}

@@ -2,7 +2,6 @@ package stateserver
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -14,55 +13,22 @@ import (
 // role writes all parts together. A part includes all earlier changes of its rows, and of the rows that belong to them, that the
 // database may not have yet. So it need not wait for writes that are on their way, and it has no later changes.
 
-// sendPart sends what there is to write of the rows in which a bundle over several States has set something.
-func (rs *rows) sendPart(key promiseKey, parts uint32, others []wire.DBShare, writers []*rowWriter, out *wire.Outbox) wire.DBShare {
+// sendPart sends what there is to write of the rows in which a bundle over several States has set something. It returns the copies for the
+// other States.
+func (rs *rows) sendPart(sh *share, parts uint32, writers []*rowWriter, out *wire.Outbox) []wire.DBWrite {
 	members, rest := together(writers, maxGroup/int(parts))
 	for g, left := range rest { // those for which there was no room stay together
 		g.members = left
 	}
-	g := &group{members: members}
-	all := &wire.DBWriteAll{Decides: key.decides, Attempt: key.context, Parts: parts, Others: others}
+	g := &group{members: members, copies: newestCopies(sh.copies, rs.earlierCopies(members))}
+	all := &wire.DBWriteAll{Decides: sh.key.decides, Attempt: sh.key.context, Parts: parts, Unsure: sh.promise != nil && sh.promise.alone}
 	rs.postGroup(g, &dbRequest{group: g, part: all}, all, out)
-	share := wire.DBShare{State: rs.self, Context: all.Context, Writes: slices.Clone(all.Writes)}
-	for i, w := range members {
-		if w.row > 0 {
-			share.Writes[i].Row = w.newest() - 2 // without the part itself
-		}
+	if !rs.cfg.Cluster {
+		return nil
 	}
-	return share
-}
-
-// willWrite is what the part of a share will have when its steps are done, as things are now. Until then its objects are blocked.
-func (js *joints) willWrite(sh *share) wire.DBShare {
-	s := js.state
-	sets := map[*rowWriter][]fields.Pair{}
-	var writers []*rowWriter
-	for i := range sh.bundle.Ops {
-		op := &sh.bundle.Ops[i]
-		o := s.objects[op.DO]
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset || o == nil || o.row() == nil {
-			continue
-		}
-		w := o.row()
-		if _, ok := sets[w]; !ok {
-			writers = append(writers, w)
-		}
-		sets[w] = overlay(sets[w], o.class.forRow(op))
-	}
-	belong, _ := together(writers, maxGroup)
-	for _, w := range belong {
-		if _, ok := sets[w]; !ok {
-			writers = append(writers, w)
-		}
-	}
-	will := wire.DBShare{State: s.self, Context: s.newContext(), Writes: make([]wire.DBWrite, len(writers))}
-	for i, w := range writers {
-		set := &will.Writes[i]
-		set.Kind, set.DO, set.Class, set.Epoch, set.Row = wire.DBWriteSet, w.id, w.class, s.cfg.Epoch, w.newest()
-		set.Fields, set.Delete = split(overlay(overlay(w.inFlight, w.dirty), sets[w]))
-	}
-	sh.will = will.Context
-	return will
+	g.copies = newerCopies(g.copies, all.Writes)
+	all.Copies = g.copies
+	return slices.Concat(all.Writes, g.copies)
 }
 
 // together returns some writers and all others whose rows belong to theirs, at most so many, and what is left of the groups of those.
@@ -109,25 +75,6 @@ func overlay(older, newer []fields.Pair) []fields.Pair {
 	return all
 }
 
-// statesDied notes in the parts without an answer that those of some others will not come. A new database role does not hear of it
-// otherwise.
-func (rs *rows) statesDied(b *wire.LinkLost) {
-	for _, context := range rs.sent {
-		r := rs.requests[context]
-		if r == nil || r.part == nil || !slices.ContainsFunc(r.part.Others, func(o wire.DBShare) bool { return b.Ends(o.State) }) {
-			continue
-		}
-		part := *r.part
-		part.Others = slices.Clone(part.Others)
-		for i := range part.Others {
-			o := &part.Others[i]
-			o.Dead = o.Dead || b.Ends(o.State)
-		}
-		r.part = &part
-		rs.note(r.group.members[0].id)
-	}
-}
-
 // partHeld is called when the database does not take a part for now.
 func (rs *rows) partHeld(b *wire.DBHeld, out *wire.Outbox) {
 	r := rs.requests[b.Context]
@@ -144,11 +91,11 @@ func (rs *rows) partHeld(b *wire.DBHeld, out *wire.Outbox) {
 // partLeft is the part to send again, without the values of rows of which a later message with newer values was sent.
 func (r *dbRequest) partLeft() *wire.DBWriteAll {
 	left := *r.part
-	left.More = false
+	left.Unsure = true
 	left.Writes = slices.Clone(left.Writes)
 	for i, w := range r.group.members {
 		if w.request != r.context {
-			left.Writes[i].Fields, left.Writes[i].Delete = nil, nil
+			left.Writes[i].Fields, left.Writes[i].Delete, left.Writes[i].Stamp = nil, nil, 0
 		}
 	}
 	return &left
@@ -165,37 +112,14 @@ func (rs *rows) partsUnheard() {
 	}
 }
 
-// partsAgain sends the parts that no database role has, with everything that their rows lack by now. Written apart from those of the
-// other States, they could be half of what a handler did.
+// partsAgain sends the parts that no database role has.
 func (rs *rows) partsAgain(out *wire.Outbox) {
-	unheard, first := rs.unheard, len(out.Messages)
-	rs.unheard = nil
-	defer func() { // the values in them are of the same time
-		for i := first; i < len(out.Messages); i++ {
-			part := out.Messages[i].Body.(*wire.DBWriteAll)
-			part.Again, part.More = true, i < len(out.Messages)-1
-		}
-	}()
-	for _, r := range unheard {
-		r.unheard = false
-		switch {
-		case rs.requests[r.context] != r:
-		case r.asIs, !slices.ContainsFunc(r.group.members, (*rowWriter).pending): // the other States wait for it all the same
-			r.asIs = false
-			for _, w := range r.group.members {
-				w.tries++
-			}
+	for _, r := range rs.unheard {
+		if r.unheard = false; rs.requests[r.context] == r {
 			out.SendTo(database, rs.self, r.partLeft())
-		default:
-			rs.answered(r.context)
-			for _, w := range r.group.members {
-				if w.request == r.context {
-					w.regather()
-				}
-			}
-			rs.sendPart(promiseKey{r.part.Decides, r.part.Attempt}, r.part.Parts, r.part.Others, r.group.members, out)
 		}
 	}
+	rs.unheard = nil
 }
 
 // superseded notes that a later message than the part with a row's changes is about to be sent.
@@ -217,7 +141,7 @@ func (rs *rows) openParts(add func(do.ID, wire.Message)) {
 // goOnWithPart goes on with a part that the State before has sent. It is sent again: the database role may be another one by now, and it
 // refuses what came in another epoch.
 func (rs *rows) goOnWithPart(part *wire.DBWriteAll) {
-	r := &dbRequest{at: rs.now, context: part.Context, group: &group{}, part: part, unheard: true, asIs: true}
+	r := &dbRequest{at: rs.now, context: part.Context, group: &group{copies: part.Copies}, part: part, unheard: true}
 	rs.unheard = append(rs.unheard, r)
 	if part.Epoch() == rs.cfg.Epoch {
 		rs.requests[r.context] = r
@@ -226,8 +150,7 @@ func (rs *rows) goOnWithPart(part *wire.DBWriteAll) {
 		renewed := *part
 		renewed.Writes = slices.Clone(part.Writes)
 		for i := range renewed.Writes {
-			set := &renewed.Writes[i]
-			set.Epoch, set.AsOf = rs.cfg.Epoch, cmp.Or(set.AsOf, part.Context) // the State before may have promised newer changes
+			renewed.Writes[i].Epoch = rs.cfg.Epoch
 		}
 		r.part = &renewed
 		renewed.Context = rs.ask(r)

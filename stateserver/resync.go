@@ -11,9 +11,6 @@ import (
 // each part compares what it knows with the new one.
 func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 	s.moves.probeAgain(out)
-	if b.Dead {
-		s.rows.statesDied(b)
-	}
 	if b.Ends(database) {
 		s.rows.linkLost(out)
 	}
@@ -31,7 +28,7 @@ func (s *State) databaseCame(out *wire.Outbox) {
 		s.rows.backoff, s.rows.nextWrite = 0, s.now
 	}
 	for _, p := range s.joints.openPromises {
-		if !p.over && p.alone && len(p.left) == 0 {
+		if p.asksDatabase() {
 			s.joints.askAbout(p, out)
 		}
 	}

@@ -45,11 +45,11 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 	}
 	rs.state.note(b.Role.ID)
 	x, by := rs.of(b.Role), candidate{r, b.Joins}
-	if x.process == m.From || x.process.IsZero() && (x.vacant || b.Again) {
+	if x.process == m.From || x.process.IsZero() && (x.vacant || b.Again && !b.Back) {
 		rs.give(x, by, out)
 		return nil
 	}
-	if b.Again {
+	if b.Again && !x.process.IsZero() {
 		return rs.state.fail(r, wire.CodeExists, "another process has the role", out)
 	}
 	if i := slices.IndexFunc(x.next, func(o candidate) bool { return o.From == m.From }); i >= 0 {

@@ -26,11 +26,12 @@ type rows struct {
 	nextWrite int64
 	backoff   int64 // delay between attempts while the database is unavailable
 	requests  map[uint32]*dbRequest
-	sent      []uint32            // contexts of requests in the order of sending; answered ones may remain
-	unheard   []*dbRequest        // parts of bundles that no database role has: see partsAgain
-	commits   int                 // answers that wait for the database
-	refusing  map[uint32]refusing // by class
-	nextIdle  int64               // when to look for unused objects
+	sent      []uint32              // contexts of requests in the order of sending; answered ones may remain
+	unheard   []*dbRequest          // parts of bundles that no database role has: see partsAgain
+	copied    recent[do.ID, uint64] // the stamps of copies that are known to be written
+	commits   int                   // answers that wait for the database
+	refusing  map[uint32]refusing   // by class
+	nextIdle  int64                 // when to look for unused objects
 }
 
 // rowWriter writes the db fields of one object. It has at most one write under way, so that writes stay in order, and it
@@ -50,7 +51,8 @@ type rowWriter struct {
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 
 	turn    uint64 // counts the writes
-	tries   uint64 // how many were sent since row was the version for sure
+	stamp   uint64 // the last one that its values were given: see copies.go
+	changed bool   // since then
 	commits []turnCommit
 }
 
@@ -75,14 +77,8 @@ type turnCommit struct {
 	turn uint64
 }
 
-// newest is the highest version that the row can have before anything else is written. 0: any. The database role tries a write a second time
-// if it has not heard what became of it.
-func (w *rowWriter) newest() uint64 {
-	if w.row == 0 {
-		return 0
-	}
-	return w.row + 2*w.tries
-}
+// anyRow has the next write accept any version of the row.
+func (w *rowWriter) anyRow() { w.stamp, w.row = max(w.stamp, w.row), 0 }
 
 // pending reports whether the row still lacks changes.
 func (w *rowWriter) pending() bool { return len(w.dirty) > 0 || w.request != 0 }
@@ -95,7 +91,6 @@ type dbRequest struct {
 	group   *group           // a write of several rows
 	part    *wire.DBWriteAll // this State's part of a write by several States, repeated until it is answered
 	unheard bool             // part is in rows.unheard
-	asIs    bool             // and is sent again without later changes
 	turn    uint64           // the writer's
 	repeat  int64            // when part was last sent again
 	fault   do.ID            // the object whose row caused the refusal of a group, if it is known
@@ -133,7 +128,7 @@ func (rs *rows) write(w *rowWriter, n fields.Number, v []byte) {
 	default:
 		w.dirty[i].Value = append(w.dirty[i].Value[:0], v...)
 	}
-	w.since = cmp.Or(w.since, rs.now)
+	w.since, w.changed = cmp.Or(w.since, rs.now), true
 	rs.note(w.id)
 	rs.enqueue(w)
 }
@@ -168,6 +163,9 @@ func (rs *rows) writeDue(out *wire.Outbox) {
 
 // send writes the collected changes, unless an earlier write is still under way.
 func (rs *rows) send(w *rowWriter, out *wire.Outbox) {
+	if w.group == nil && len(w.dirty) > 0 && rs.owesStamp(w) {
+		w.group = &group{members: []*rowWriter{w}} // a DBSet has none
+	}
 	if w.group != nil {
 		rs.sendGroup(w.group, out)
 		return
@@ -177,7 +175,6 @@ func (rs *rows) send(w *rowWriter, out *wire.Outbox) {
 	}
 	w.inFlight, w.dirty = w.dirty, nil
 	w.turn++
-	w.tries++
 	rs.post(w, out)
 }
 
@@ -274,9 +271,6 @@ func (rs *rows) notCommitted(c *commit, code wire.Code, text string, out *wire.O
 // landed ends a write. CodeOK means that the database has it. With any other code it will never be written.
 func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outbox) {
 	w.inFlight, w.flight, w.request = nil, nil, 0
-	if code == wire.CodeOK {
-		w.tries = 0
-	}
 	rs.note(w.id)
 	rs.endCommits(w, w.turn, code, text, out)
 	w.since = 0
@@ -498,7 +492,7 @@ func takesNone(code wire.Code) bool { return code == wire.CodeReadOnly || code =
 // again schedules a failed write for another attempt.
 func (rs *rows) again(w *rowWriter, code wire.Code) {
 	if code == wire.CodeConflict {
-		w.row = 0
+		w.anyRow()
 	}
 	rs.note(w.id)
 	w.regather()

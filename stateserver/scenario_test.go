@@ -131,6 +131,11 @@ func (s *stage) do(cmd *scenario.Command) error {
 		s.states[slices.Index(s.states, f.first)] = f.second
 		s.net.Give(wire.Message{Body: &wire.Tick{Unix: int64(s.now)}})
 		return nil
+	case "rollcall": // of the database role
+		n, err := strconv.Atoi(cmd.Word(0))
+		p := do.Partition(n)
+		s.net.Send(wire.Message{To: []do.Channel{do.PartitionChannel(p)}, From: database, Body: &wire.AskParts{Round: 1, Partition: p}})
+		return err
 	case "restart":
 		return s.restart(cmd.Has("killed"))
 	case "lastword":
@@ -165,7 +170,7 @@ func (s *stage) do(cmd *scenario.Command) error {
 // state starts a State: state state1 partitions=1,2 epoch=1 database show.
 func (s *stage) state(cmd *scenario.Command) error {
 	name := cmd.Word(0)
-	cfg := Config{Instance: s.world.ID(name), Epoch: 1, Schema: s.world.Schema, NoDatabase: !cmd.Has("database")}
+	cfg := Config{Instance: s.world.ID(name), Epoch: 1, Schema: s.world.Schema, NoDatabase: !cmd.Has("database"), Cluster: cmd.Has("cluster")}
 	if cmd.Has("noschema") {
 		cfg.Schema = nil
 	}

@@ -14,10 +14,8 @@ type share struct {
 	block  *block
 	lost   []*object // deleted meanwhile, with an AI or a parent
 	key    promiseKey
-	will   uint32         // the context of the promise, until it is kept: see wire.DBWrite.AsOf
 	stores bool           // it sets something in rows
-	others []wire.DBShare // what the other States write, once that is known
-	own    wire.DBShare   // what this one has sent to the database
+	copies []wire.DBWrite // of what the other States write, once that is known; when it is applied, of what all write
 
 	joint   *joint   // if this State decides
 	promise *promise // if another one does
@@ -32,6 +30,16 @@ type promise struct {
 	alone bool    // the State that decides is dead: the others are asked, and a late decision is ignored
 	left  []do.ID // objects of the others that have not answered yet
 	over  bool
+	row   *rowWriter // one in which it sets something: see wire.AskBundle
+}
+
+// asksDatabase reports whether no living State knows the decision.
+func (p *promise) asksDatabase() bool { return !p.over && p.alone && len(p.left) == 0 }
+
+// keptPromise is what others may ask about a promise that was kept: see wire.BundleHeard.
+type keptPromise struct {
+	parts  uint32
+	copies []wire.DBWrite
 }
 
 // promiseKey names an attempt. Contexts are unique for the State that decides.
@@ -230,8 +238,10 @@ func (w *world) addressed(m *wire.Message) (ids []do.ID) {
 // promised sends a promise to the State that decides.
 func (js *joints) promised(p *promise, out *wire.Outbox) {
 	answer := &wire.BundlePrepared{Context: p.key.context, DOs: p.dos, Stores: p.share.stores}
-	if p.share.stores {
-		answer.Share = js.willWrite(p.share)
+	if p.share.stores && js.cfg.Cluster {
+		if answer.Copies = js.willWrite(p.share); len(answer.Copies) > 0 {
+			p.row = js.state.rows.all[answer.Copies[0].DO]
+		}
 	}
 	if mo := p.share.block.move; mo != nil {
 		for _, mv := range mo.moves {
@@ -248,7 +258,7 @@ func (js *joints) decide(m *wire.Message, b *wire.DecideBundle, out *wire.Outbox
 	p := js.promises[promiseKey{m.From, b.Context}]
 	switch {
 	case p != nil && !p.alone:
-		p.share.others = slices.DeleteFunc(slices.Clone(b.Others), func(o wire.DBShare) bool { return o.State == js.self })
+		p.share.copies = b.Copies
 		js.keep(p, b.Committed, b.Parts, out)
 	case p == nil && b.Committed:
 		out.SendTo(m.From, js.self, &wire.BundleApplied{Context: b.Context, DOs: js.state.addressed(m)})
@@ -264,7 +274,7 @@ func (js *joints) keep(p *promise, committed bool, parts uint32, out *wire.Outbo
 		js.giveBack(p.share)
 		return
 	}
-	js.kept.add(p.key, parts, s.now)
+	js.kept.add(p.key, keptPromise{parts, p.share.copies}, s.now)
 	orphans := js.orphans(p)
 	writers := js.apply(p.share, parts, out)
 	s.release(p.share.block)
@@ -297,7 +307,6 @@ func (js *joints) orphans(p *promise) (deletes []wire.Message) {
 // its row is written.
 func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*rowWriter) {
 	s := js.state
-	sh.will = 0
 	var written *object
 	if h := sh.block.held; h != nil {
 		written, h.dropped = h.object, true
@@ -320,7 +329,7 @@ func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*r
 		}
 	}
 	if sh.stores && parts > 1 {
-		sh.own = s.rows.sendPart(sh.key, parts, sh.others, writers, out)
+		sh.copies = s.rows.sendPart(sh, parts, writers, out)
 	} else {
 		tie(writers)
 	}
@@ -378,6 +387,9 @@ func (js *joints) askAbout(p *promise, out *wire.Outbox) {
 	case len(p.left) == 0 && !p.share.stores:
 		js.keep(p, false, 0, out)
 	case len(p.left) == 0: // the State that decided may have sent its part there
+		if w := p.row; w != nil {
+			ask.Row, ask.Stamp = w.id, max(w.stamp, w.row)
+		}
 		out.SendTo(database, js.self, ask)
 	default:
 		out.Send(objectChannels(p.left), js.self, ask)
@@ -398,9 +410,9 @@ func (js *joints) asked(m *wire.Message, b *wire.AskBundle, out *wire.Outbox) {
 	if p := js.promises[key]; p != nil && !p.alone {
 		js.goAlone(p, nil, out)
 	}
-	parts, committed := js.kept.get(key, s.now)
+	kept, committed := js.kept.get(key, s.now)
 	out.SendTo(m.From, s.self, &wire.BundleHeard{
-		Decides: b.Decides, Context: b.Context, DOs: s.addressed(m), Committed: committed, Parts: parts,
+		Decides: b.Decides, Context: b.Context, DOs: s.addressed(m), Committed: committed, Parts: kept.parts, Copies: kept.copies,
 	})
 }
 
@@ -418,6 +430,7 @@ func (js *joints) heard(b *wire.BundleHeard, out *wire.Outbox) {
 	p.left = slices.DeleteFunc(p.left, func(id do.ID) bool { return slices.Contains(b.DOs, id) })
 	switch {
 	case b.Committed || last && len(b.DOs) == 0:
+		p.share.copies = b.Copies
 		js.keep(p, b.Committed, b.Parts, out)
 	case len(p.left) == 0 && !last:
 		js.askAbout(p, out)

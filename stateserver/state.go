@@ -128,6 +128,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	err := s.step(&m, out)
 	s.goOn(out)
 	s.fresh = nil
+	if len(s.joints.rollCalls) > 0 {
+		s.joints.answerRollCalls(out)
+	}
 	return err
 }
 
@@ -282,6 +285,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.joints.asked(m, b, out)
 	case *wire.BundleHeard:
 		s.joints.heard(b, out)
+	case *wire.AskParts:
+		s.joints.partsAsked(b, out)
 
 	// Transactions over several objects.
 	case *wire.Freeze:

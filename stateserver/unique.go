@@ -105,7 +105,7 @@ func (us *uniques) end(p *block, refusal *wire.Failed, out *wire.Outbox) {
 // write is repeated.
 func (us *uniques) refused(p *block, code wire.Code, text string, out *wire.Outbox) {
 	if w := p.held.object.row(); unanswered(code) && !p.held.unsure || code == wire.CodeConflict && w.row != 0 {
-		w.row = 0
+		w.anyRow()
 		p.held.unsure = p.held.unsure || unanswered(code)
 		us.ask(p, out)
 		return
@@ -134,7 +134,7 @@ func (us *uniques) refuse(p *block, code wire.Code, text string, out *wire.Outbo
 // takeBack writes the values in memory to the database again, over those of a refused message.
 func (us *uniques) takeBack(h *held) {
 	w := h.object.row()
-	w.row = 0
+	w.anyRow()
 	for _, p := range h.before() {
 		us.state.rows.write(w, p.Number, p.Value)
 	}

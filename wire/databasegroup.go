@@ -23,9 +23,8 @@ type DBWriteAll struct {
 	Decides do.Channel // the State that decided
 	Attempt uint32     // its context
 	Parts   uint32     // 0: there are no other parts
-	More    bool       // the sender sends other parts at once, with changes that belong to these
-	Others  []DBShare  // what the other States write, as far as the sender knows
-	Again   bool       // an earlier database role may have written it
+	Copies  []DBWrite  // what other States write with it, as far as the sender knows; written if their own parts do not come
+	Unsure  bool       // sent again, or the State that decided is dead: other parts may be written already, or lost
 }
 
 func (*DBWriteAll) Type() Type       { return 5107 }
@@ -46,24 +45,8 @@ func (m *DBWriteAll) code(c *coder) {
 	c.channel("decides", &m.Decides)
 	num(c, "attempt", &m.Attempt)
 	num(c, "parts", &m.Parts)
-	c.bool("more", &m.More)
-	list(c, "others", &m.Others, 2, nest[*DBShare])
-	c.bool("again", &m.Again)
-}
-
-// DBShare is what a State will write when it has done its steps of a bundle. It is written in its place if the State dies before.
-type DBShare struct {
-	State   do.Channel
-	Context uint32    // what the State has sent to the database up to this one is older
-	Dead    bool      // no part will come from it
-	Writes  []DBWrite // Row is the highest version that the row can have before this is written
-}
-
-func (m *DBShare) code(c *coder) {
-	c.channel("state", &m.State)
-	num(c, "after", &m.Context)
-	c.bool("dead", &m.Dead)
-	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
+	list(c, "copies", &m.Copies, 7, nest[*DBWrite])
+	c.bool("unsure", &m.Unsure)
 }
 
 // DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored.
@@ -75,7 +58,7 @@ type DBWrite struct {
 	Row    uint64          // DBWriteSet, DBWriteDelete: the version that the row must have, 0 for any
 	Fields fields.Map      // DBWriteSet, DBWriteCreate
 	Delete []fields.Number // DBWriteSet: fields to remove
-	AsOf   uint32          // the context up to which it has all changes, if that is not the one of the message: see DBShare
+	Stamp  uint64          // DBWriteSet: the least version of the row afterwards. Newer values of a row have a higher stamp; 0: none
 }
 
 func (m *DBWrite) code(c *coder) {
@@ -86,7 +69,7 @@ func (m *DBWrite) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
-	num(c, "asOf", &m.AsOf)
+	num(c, "stamp", &m.Stamp)
 }
 
 // DBWriteKind is what a DBWrite does.
@@ -164,3 +147,34 @@ func (m *DBHeld) code(c *coder) {
 	num(c, "code", &m.Code)
 	c.string("text", &m.Text)
 }
+
+// AskParts asks the State of a partition for all parts of bundles that the database role may lack. PartsSent follows them, once the bundles
+// that are undecided at that moment have been decided. The question is repeated until it has an answer.
+//
+//	database → partition
+type AskParts struct {
+	Round     uint64
+	Partition do.Partition
+}
+
+func (*AskParts) Type() Type       { return 5141 }
+func (m *AskParts) String() string { return text(m) }
+func (m *AskParts) Facts() Facts   { return Facts{} }
+
+func (m *AskParts) code(c *coder) {
+	num(c, "round", &m.Round)
+	num(c, "partition", &m.Partition)
+}
+
+// PartsSent answers AskParts. The director answers for a partition without a State.
+//
+//	state server, director → control database
+type PartsSent struct {
+	Round     uint64
+	Partition do.Partition
+}
+
+func (*PartsSent) Type() Type       { return 5142 }
+func (m *PartsSent) String() string { return text(m) }
+func (m *PartsSent) Facts() Facts   { return Facts{} }
+func (m *PartsSent) code(c *coder)  { (*AskParts)(m).code(c) }

@@ -201,6 +201,8 @@ var messages = specs[Type, Body]{
 	of[GetSessionData](),
 	of[SessionData](),
 	of[TakeSessions](),
+	of[AskParts](),
+	of[PartsSent](),
 	of[ChannelsAdded](),
 	of[LinkLost](),
 	of[Done](),

@@ -23,6 +23,7 @@ type TakeRole struct {
 	Again   bool       // the sender was it before: it is refused (Exists) if another process is by now
 	Turn    uint64     // of the sender, if it has the role; only between State and State
 	Joins   uint32     // how often the process has joined the cluster again
+	Back    bool       // with Again: it was cut off since, so a State that does not know the role asks who has it
 }
 
 func (*TakeRole) Type() Type       { return 5030 }
@@ -35,6 +36,7 @@ func (m *TakeRole) code(c *coder) {
 	c.bool("again", &m.Again)
 	num(c, "turn", &m.Turn)
 	num(c, "joins", &m.Joins)
+	c.bool("back", &m.Back)
 }
 
 // LeaveRole says that the sender is gone, and that the next process may have the role. If none comes in time, the objects of the AI

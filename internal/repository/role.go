@@ -94,7 +94,7 @@ func (r *role) join(again bool) {
 	r.asked, r.pause = 0, roleAgain
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
-		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Joins: r.joins}
+		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins}
 	})
 }
 

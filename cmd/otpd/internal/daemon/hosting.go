@@ -76,7 +76,7 @@ func (h *hosting) databaseServer() *database.Server {
 }
 
 func (d *Daemon) startDatabase() error {
-	cfg := database.Config{Partitions: d.cfg.Partitions, Manual: d.cfg.manual()}
+	cfg := database.Config{Partitions: d.cfg.Partitions, Manual: d.cfg.manual(), Cluster: d.cfg.Cluster}
 	if d.cfg.DB != "" {
 		cfg.Workers = 4
 	}
@@ -123,7 +123,7 @@ func (d *Daemon) startStates(epoch uint32, dealt [][]do.Partition, left func([]d
 
 // newState makes a state server. world is what another one has left, or nil.
 func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.Replica, stored func() (*do.Schema, error)) (hosted, error) {
-	cfg := stateserver.Config{Instance: newID(), Partitions: partitions, Epoch: epoch, IdleUnload: d.cfg.IdleUnload}
+	cfg := stateserver.Config{Instance: newID(), Partitions: partitions, Epoch: epoch, IdleUnload: d.cfg.IdleUnload, Cluster: d.cfg.Cluster}
 	var err error
 	switch {
 	case world != nil && len(world.Schema) > 0: // the database may be away
