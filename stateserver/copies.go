@@ -61,8 +61,8 @@ func (js *joints) willWrite(sh *share) []wire.DBWrite {
 	var writers []*rowWriter
 	for i := range sh.bundle.Ops {
 		op := &sh.bundle.Ops[i]
-		o := js.state.objects[op.DO]
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset || o == nil || o.row() == nil {
+		o := js.objectOf(sh, op.DO)
+		if !setsFields(*op) || o == nil || o.row() == nil {
 			continue
 		}
 		w, pairs := o.row(), o.class.forRow(op)

@@ -75,7 +75,7 @@ func (b *block) message(id do.ID) (m wire.Message) {
 	case b.share != nil && b.share.promise != nil && slices.Contains(b.share.promise.dos, id):
 		sh := b.share
 		m.To = objectChannels(sh.promise.dos)
-		m.From, m.Body = sh.key.decides, &wire.PrepareBundle{Context: sh.key.context, Writer: sh.writer, Bundle: *sh.bundle}
+		m.From, m.Body = sh.key.decides, &wire.PrepareBundle{Context: sh.key.context, Writer: sh.writer, Bundle: *sh.bundle, Lost: sh.lostImages}
 	case b.share != nil || b.ids[0] != id:
 	case b.txHold != nil:
 		h := b.txHold

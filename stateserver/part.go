@@ -88,16 +88,23 @@ func (rs *rows) partHeld(b *wire.DBHeld, out *wire.Outbox) {
 	}
 }
 
-// partLeft is the part to send again, without the values of rows of which a later message with newer values was sent.
+// partLeft is the part to send again, without the values of rows of which a later message with newer values was sent. These become copies,
+// since that message may not arrive.
 func (r *dbRequest) partLeft() *wire.DBWriteAll {
 	left := *r.part
-	left.Unsure = true
-	left.Writes = slices.Clone(left.Writes)
+	left.Unsure, left.Writes = true, slices.Clone(left.Writes)
+	var replaced []wire.DBWrite
 	for i, w := range r.group.members {
-		if w.request != r.context {
-			left.Writes[i].Fields, left.Writes[i].Delete, left.Writes[i].Stamp = nil, nil, 0
+		set := &left.Writes[i]
+		if w.request == r.context {
+			continue
 		}
+		if set.Stamp != 0 {
+			replaced = append(replaced, *set)
+		}
+		set.Fields, set.Delete, set.Stamp = nil, nil, 0
 	}
+	left.Copies = newestCopies(left.Copies, replaced)
 	return &left
 }
 

@@ -9,13 +9,14 @@ import (
 
 // share is the part of a bundle over several States that concerns this one. Its objects are blocked until the bundle is decided.
 type share struct {
-	bundle *wire.Bundle
-	writer do.Channel // the sender of the bundle
-	block  *block
-	lost   []*object // deleted meanwhile, with an AI or a parent
-	key    promiseKey
-	stores bool           // it sets something in rows
-	copies []wire.DBWrite // of what the other States write, once that is known; when it is applied, of what all write
+	bundle     *wire.Bundle
+	writer     do.Channel // the sender of the bundle
+	block      *block
+	lost       []*object    // deleted meanwhile, with an AI or a parent
+	lostImages []wire.Image // the same for a successor
+	key        promiseKey
+	stores     bool           // it sets something in rows
+	copies     []wire.DBWrite // of what the other States write, once that is known; when it is applied, of what all write
 
 	joint   *joint   // if this State decides
 	promise *promise // if another one does
@@ -52,7 +53,11 @@ type promiseKey struct {
 // the move must stay true.
 func (js *joints) reserve(m *wire.Message, key promiseKey, b *wire.Bundle, writer do.Channel, ids []do.ID, d *draft) *share {
 	s := js.state
-	sh := &share{bundle: b, writer: writer, key: key, stores: js.stores(b, d.unique)}
+	sh := &share{bundle: b, writer: writer, key: key}
+	if asked, ok := m.Body.(*wire.PrepareBundle); ok {
+		js.takeLost(sh, asked.Lost)
+	}
+	sh.stores = js.stores(sh, d.unique)
 	sh.block = &block{ids: ids, until: untilDecided, share: sh}
 	if d.unique != nil {
 		sh.block.held = &held{message: *m, object: d.unique, set: d.uniqueFields}
@@ -81,12 +86,12 @@ func (js *joints) reserve(m *wire.Message, key promiseKey, b *wire.Bundle, write
 
 // stores reports whether there is something to write in the rows of this State when a bundle is done. What it sets of an object with a
 // unique value, if there is one, is in the database by then.
-func (js *joints) stores(b *wire.Bundle, unique *object) bool {
-	return slices.ContainsFunc(b.Ops, func(op wire.Op) bool {
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset || !js.state.mine(op.DO) {
+func (js *joints) stores(sh *share, unique *object) bool {
+	return slices.ContainsFunc(sh.bundle.Ops, func(op wire.Op) bool {
+		if !setsFields(op) || !js.state.mine(op.DO) {
 			return false
 		}
-		o := js.state.objects[op.DO]
+		o := js.objectOf(sh, op.DO)
 		return o != nil && o.row() != nil && (o != unique || op.Kind == wire.OpUnset) && len(o.class.forRow(&op)) > 0
 	})
 }
@@ -146,15 +151,6 @@ func (js *joints) shareRefused(sh *share, code wire.Code, text string, out *wire
 	js.keep(sh.promise, false, 0, out)
 }
 
-// shareLost is called when an object of a share is deleted, with its AI or a parent. If this State has yet to decide about the bundle it
-// refuses it.
-func (js *joints) shareLost(sh *share, o *object, out *wire.Outbox) {
-	sh.lost = append(sh.lost, o)
-	if j := sh.joint; j != nil && j.share == sh {
-		js.refuse(j, &wire.Failed{Code: wire.CodeGone, DO: o.id}, out)
-	}
-}
-
 // giveBack ends a share of which nothing is done.
 func (js *joints) giveBack(sh *share) {
 	if h := sh.block.held; h != nil && !h.dropped {
@@ -193,7 +189,7 @@ func (js *joints) promise(m *wire.Message, b *wire.PrepareBundle, out *wire.Outb
 		}
 		ids = append(ids, id)
 	}
-	d, refusal := s.bundles.check(&b.Bundle)
+	d, refusal := s.bundles.check(withoutLost(b))
 	if d.unknown != wire.AnyClass && !s.cfg.NoDatabase {
 		s.askSchema(out)
 		refusal.Code = wire.CodeNotReady
@@ -240,7 +236,7 @@ func (js *joints) promised(p *promise, out *wire.Outbox) {
 	answer := &wire.BundlePrepared{Context: p.key.context, DOs: p.dos, Stores: p.share.stores}
 	if p.share.stores && js.cfg.Cluster {
 		if answer.Copies = js.willWrite(p.share); len(answer.Copies) > 0 {
-			p.row = js.state.rows.all[answer.Copies[0].DO]
+			p.row = js.objectOf(p.share, answer.Copies[0].DO).row()
 		}
 	}
 	if mo := p.share.block.move; mo != nil {
@@ -319,8 +315,8 @@ func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*r
 		}
 		o := s.objects[op.DO]
 		if o == nil && op.Kind != wire.OpCreate {
-			if i := slices.IndexFunc(sh.lost, func(o *object) bool { return o.id == op.DO }); i >= 0 {
-				writers = append(writers, js.writeLost(sh.lost[i], op))
+			if lost := js.objectOf(sh, op.DO); lost != nil {
+				writers = append(writers, js.writeLost(lost, op))
 			}
 			continue
 		}
@@ -334,21 +330,6 @@ func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*r
 		tie(writers)
 	}
 	return writers
-}
-
-// writeLost writes what a step sets in the row of an object that is gone.
-func (js *joints) writeLost(o *object, op *wire.Op) *rowWriter {
-	s := js.state
-	w := o.row()
-	if w == nil || op.Kind != wire.OpSet && op.Kind != wire.OpUnset {
-		return w
-	}
-	s.rows.all[o.id] = w
-	for _, p := range o.class.forRow(op) {
-		s.rows.write(w, p.Number, p.Value)
-	}
-	s.rows.retire(w)
-	return w
 }
 
 // promisesLost is ownerChanged for promises. If the State that decides is dead, the others are asked for its decision. If none has heard

@@ -18,6 +18,7 @@ type PrepareBundle struct {
 	Context uint32
 	Writer  do.Channel // the sender of the bundle
 	Bundle  Bundle
+	Lost    []Image // only from a State to its successor: id, class and row of the objects that have gone since it promised its steps
 }
 
 func (*PrepareBundle) Type() Type       { return TypePrepareBundle }
@@ -28,6 +29,7 @@ func (m *PrepareBundle) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.channel("writer", &m.Writer)
 	c.nested("bundle", &m.Bundle)
+	list(c, "lost", &m.Lost, 1, nest[*Image])
 }
 
 // BundlePrepared promises to do the steps if the bundle is decided. DOs are those recipients of PrepareBundle for which the State
