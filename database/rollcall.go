@@ -128,8 +128,9 @@ func (c *rollCall) endRound(out *wire.Outbox) {
 			return d.round < c.round
 		})
 		c.beginRound(2, out)
+	case !c.state.completeBefore(c.round):
+		c.beginRound(2, out)
 	default:
-		c.state.completeBefore(c.round)
 		loads := c.loads
 		c.rounds, c.holds, c.loads = 0, false, nil
 		for _, m := range loads {
@@ -161,8 +162,10 @@ func (s *State) decision(b *wire.AskBundle) *wire.BundleHeard {
 	return heard
 }
 
-// completeBefore completes bundles with the copies in their parts, unless one of these came after a round had begun.
-func (s *State) completeBefore(round uint64) {
+// completeBefore completes bundles with the copies in their parts, unless one of these came after a round had begun. It returns false if
+// such a bundle may be older than the round, and so needs another.
+func (s *State) completeBefore(round uint64) (done bool) {
+	done = true
 	var parts []*request
 	late := map[*bundle]bool{}
 	for _, r := range s.queue.waiting {
@@ -174,7 +177,7 @@ func (s *State) completeBefore(round uint64) {
 	for _, p := range parts {
 		w := p.bundle
 		if late[w] {
-			s.roll.wanted = true
+			done = done && !w.unsure && p.round >= round
 			continue
 		}
 		w.missing, w.unsure, w.copied = 0, false, true
@@ -185,4 +188,5 @@ func (s *State) completeBefore(round uint64) {
 			s.queue.add(r)
 		}
 	}
+	return done
 }
