@@ -7,7 +7,7 @@ import "github.com/otpd/otpd/wire"
 
 // images returns the unanswered requests of a session. Refusals that wait for the current values are sent without them.
 func (rq *requests) images(t *session) []wire.AskedImage {
-	rq.giveUp(t, func(q *request) bool { return q.kind == requestCurrent })
+	rq.giveUp(t, func(q *request) bool { return q.kind == requestCurrent || q.hasReply() })
 	all := make([]wire.AskedImage, len(t.asked))
 	for i, q := range t.asked {
 		all[i] = wire.AskedImage{Context: q.context, Kind: uint8(q.kind), Client: q.client, Alias: q.alias, To: q.to, Until: q.deadline}

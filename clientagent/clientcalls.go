@@ -1,6 +1,10 @@
 package clientagent
 
-import "github.com/otpd/otpd/wire"
+import (
+	"cmp"
+
+	"github.com/otpd/otpd/wire"
+)
 
 // clientCalls has the calls of one client: those without a reply, and the last replies. A call that the client repeats
 // is answered from memory, and is not made twice.
@@ -68,11 +72,20 @@ func (e *env) callTime(ms uint32) int64 {
 
 // answeredCall passes the first reply to a call on to the client.
 func (rq *requests) answeredCall(m *wire.Message, b *wire.CallReply) {
-	if t := rq.sessions.addressed(m.To); t != nil {
-		if q, ok := rq.answered(t, b.Context); ok && q.kind == requestCall {
-			rq.reply(t, &wire.ClientReply{Call: q.client, Code: b.Code, Text: b.Text, Result: b.Result})
-		}
+	t := rq.sessions.addressed(m.To)
+	if t == nil {
+		return
 	}
+	q, ok := rq.answered(t, b.Context)
+	if !ok || q.kind != requestCall {
+		return
+	}
+	q.reply = cmp.Or(q.reply, &wire.ClientReply{Call: q.client, Code: b.Code, Text: b.Text, Result: b.Result})
+	if t.arriving {
+		t.asked = append(t.asked, q)
+		return
+	}
+	rq.reply(t, q.reply)
 }
 
 // reply answers a call and remembers the reply.

@@ -186,6 +186,9 @@ func (t *session) interestImage(h *handle) wire.InterestImage {
 // orders returns the orders of the cluster that have made the session what it is.
 func (t *session) orders() (all []wire.Message) {
 	add := func(b wire.Body) { all = append(all, wire.Message{To: []do.Channel{t.channel}, Body: b}) }
+	if last := t.lastHook(); last != nil {
+		add(last)
+	}
 	for _, parent := range slices.SortedFunc(maps.Keys(t.permits), do.ID.Compare) {
 		add(&wire.PermitInterest{Parent: parent, Zones: t.permits[parent].zones, All: t.permits[parent].all})
 	}
@@ -309,6 +312,10 @@ func (c *connection) revive(i *wire.StreamImage) {
 func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 	s := m.state
 	for _, m := range i.Orders {
+		if last, ok := m.Body.(*wire.AddPostRemove); ok {
+			t.hookBefore = last
+			continue
+		}
 		_ = s.step(&m) // it was accepted before
 	}
 	if t.hooked {
@@ -355,4 +362,5 @@ func (m *moving) arrived(t *session) {
 		}
 		s.objects.release(k, false)
 	}
+	s.requests.giveUp(t, (*request).hasReply)
 }

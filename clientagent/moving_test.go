@@ -198,3 +198,18 @@ func TestOwnedObjectWentMeanwhile(t *testing.T) {
 	step(&wire.ZoneEntries{Context: asked.Context})
 	require.Empty(t, s.sessions.order[0].owned)
 }
+
+// The first post-remove of the next agent cancels those of the agent before. Without one, the game would hear that a session which lives has
+// ended with that agent.
+func TestAgentWithoutSchemaTakesOverTheLastHook(t *testing.T) {
+	s, err := New(Config{Instance: do.NewID(0, 9, 9)})
+	require.NoError(t, err)
+	session := do.NewID(0, 1, 1)
+	last := &wire.AddPostRemove{Key: do.Session(session), Message: wire.Message{Body: &wire.SendFields{}}}
+	var out wire.Outbox
+	require.NoError(t, s.Step(wire.Message{Body: &wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
+		Session: session, State: wire.StateEstablished, Hooked: true, Orders: []wire.Message{{Body: last}},
+	}}}}, &out))
+	require.Contains(t, out.Messages, wire.Message{To: []do.Channel{do.Control(do.RoleDirector)}, From: s.self, Body: last})
+	require.Same(t, last, s.sessions.order[0].orders()[0].Body, "it may move on")
+}

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -25,8 +26,11 @@ type request struct {
 	alias    uint32
 	to       do.Channel // the receiver
 	deadline int64
-	refusal  verdict // only of requestCurrent
+	refusal  verdict           // only of requestCurrent
+	reply    *wire.ClientReply // of a call; it waits until a session that has moved sees what the call has done
 }
+
+func (q *request) hasReply() bool { return q.reply != nil }
 
 // requests forwards what clients ask of the cluster, and passes the replies on. A repeated reply does not match.
 type requests struct {
@@ -58,7 +62,7 @@ func (rq *requests) answered(t *session, context uint32) (q request, ok bool) {
 	return q, true
 }
 
-// giveUp answers those requests of a client of which lost is true. Their outcome is unknown.
+// giveUp answers those requests of a client of which lost is true. Their outcome is unknown, unless they have a reply.
 func (rq *requests) giveUp(t *session, lost func(*request) bool) {
 	for i := 0; i < len(t.asked); {
 		if !lost(&t.asked[i]) {
@@ -67,7 +71,7 @@ func (rq *requests) giveUp(t *session, lost func(*request) bool) {
 		}
 		switch q, _ := rq.answered(t, t.asked[i].context); q.kind {
 		case requestCall:
-			rq.reply(t, &wire.ClientReply{Call: q.client, Code: wire.CodeUnknown, Text: "no answer"})
+			rq.reply(t, cmp.Or(q.reply, &wire.ClientReply{Call: q.client, Code: wire.CodeUnknown, Text: "no answer"}))
 		case requestCurrent:
 			rq.refuse(t, q.client, q.alias, q.refusal, nil)
 		default:

@@ -26,8 +26,9 @@ type session struct {
 	account  do.ID
 	closing  closing
 
-	arriving bool       // it came from another agent, and its view is not complete
-	renamed  []renaming // one for each ClientAliases that the client has not answered
+	arriving   bool                // it came from another agent, and its view is not complete
+	hookBefore *wire.AddPostRemove // lastHook of that agent
+	renamed    []renaming          // one for each ClientAliases that the client has not answered
 
 	hooked   bool              // the game hears what becomes of it
 	data     map[string]string // that the game keeps on it

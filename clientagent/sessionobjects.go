@@ -43,10 +43,18 @@ func (t *session) mirrorPostRemoves() {
 	for _, m := range t.postRemoves {
 		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
 	}
-	if h := &t.env.hooks; t.hooked && !h.to.IsZero() {
-		last := h.event(t, h.end, ended(t, wire.ReasonInternal, "its agent is gone"))
-		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: last})
+	if last := t.lastHook(); last != nil {
+		t.env.control(last)
 	}
+}
+
+// lastHook is how the game hears of the session's end if the agent dies, or nil. An agent without a schema goes by the one before it.
+func (t *session) lastHook() *wire.AddPostRemove {
+	h := &t.env.hooks
+	if !t.hooked || h.to.IsZero() {
+		return t.hookBefore
+	}
+	return &wire.AddPostRemove{Key: t.channel, Message: h.event(t, h.end, ended(t, wire.ReasonInternal, "its agent is gone"))}
 }
 
 func (t *session) addPostRemove(m wire.Message) {
