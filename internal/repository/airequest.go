@@ -90,6 +90,9 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if owner.IsZero() && !p.NoAI {
 		owner = a.channel
 	}
+	if err := a.savePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
+		return nil, err
+	}
 	if err := a.lastWrites.wait(ctx, id); err != nil {
 		return nil, fmt.Errorf("repository: activate %s: %w", id, err)
 	}
