@@ -50,6 +50,9 @@ func (d *differences) wrong(format string, args ...any) {
 
 // class compares what two classes of the same name declare themselves.
 func (d *differences) class(a, b *Class) {
+	if a.text == b.text {
+		return
+	}
 	if pa, pb := mapped(a.parents, (*Class).Name), mapped(b.parents, (*Class).Name); !slices.Equal(pa, pb) {
 		d.wrong("class %s has the parents %q in the old schema and %q in the new", a, pa, pb)
 	}
