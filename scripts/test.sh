@@ -80,7 +80,7 @@ stage_tests() { go list ./... | grep -v '/internal/compat$' | xargs go test -rac
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
-stage_sim() { go test -run TestSeeds -count=1 -v -timeout 20m ./internal/sim -seed "$SEED" -seeds "$SEEDS"; }
+stage_sim() { go test -run 'TestSeeds|TestPayments' -count=1 -v -timeout 20m ./internal/sim -seed "$SEED" -seeds "$SEEDS"; }
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {

@@ -17,6 +17,8 @@ import (
 func (a *process) actAI() {
 	a.run(func() {
 		switch n := a.w.rand.IntN(100); {
+		case a.w.opts.Payments:
+			a.payFromCoffer()
 		case n < 8:
 			a.makeSomething()
 		case n < 13:
@@ -402,12 +404,16 @@ func (a *process) useDatabase() {
 		case what == 1 && here:
 			v.Name = text
 			err := v.Commit(ctx)
-			a.toldTaken(v.Name, err) // it may be a newer one by now
+			if v.Name == text { // else a newer one has replaced it
+				a.toldTaken(text, err)
+			}
 			return err
 		case what <= 3 && here:
 			v.Nick = text
 			err := v.Commit(ctx)
-			a.toldTaken(v.Nick, err)
+			if v.Nick == text {
+				a.toldTaken(text, err)
+			}
 			if err == nil {
 				w.count.Unique++
 			}

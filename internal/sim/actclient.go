@@ -36,7 +36,7 @@ func (c *player) actClient() {
 			c.talk()
 		case n < 985:
 			c.askSeen()
-		case n < 990 && !c.w.opts.Calm && !c.line.left:
+		case n < 990 && !c.w.opts.Calm && !c.line.left && !c.line.asks: // else it would stand before frames that are repeated
 			c.attack()
 		}
 	})

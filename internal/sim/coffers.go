@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -49,26 +50,47 @@ func (a *process) toldTaken(text string, err error) {
 	}
 }
 
-// coffers are those of one AI, which it uses until a State dies.
+// coffers are those of one AI.
 type coffers struct {
 	ids  []do.ID
 	made bool
-	died int // StatesDied when they were made
+	busy bool // they are being made, or brought back after the death of a State
 }
 
 // payFromCoffer pays from one coffer to another, and at times to a third.
 func (a *process) payFromCoffer() {
-	w := a.w
-	if c := a.coffers; c == nil || c.died != w.count.StatesDied {
-		a.coffers = &coffers{died: w.count.StatesDied}
-		a.try("coffers", func(ctx context.Context) error { return a.coffers.fill(ctx, a) })
-		return
+	if c := a.coffers; c == nil || !c.made && !c.busy {
+		a.coffers = &coffers{}
+	}
+	c := a.coffers
+	if !c.busy && (!c.made || slices.ContainsFunc(c.ids, func(id do.ID) bool { return a.ai.Find(id) == nil })) {
+		c.busy = true
+		a.try("coffers", func(ctx context.Context) error {
+			defer func() { c.busy = false }()
+			if c.made {
+				return c.wake(ctx, a)
+			}
+			return c.fill(ctx, a)
+		})
 	}
 	for range 3 {
-		if a.coffers.made {
-			a.coffers.pay(a)
+		if c.made {
+			c.pay(a)
 		}
 	}
+}
+
+// wake loads the coffers that are gone. Their rows must have what the others were paid from them.
+func (c *coffers) wake(ctx context.Context, a *process) error {
+	for _, id := range c.ids {
+		if a.ai.Find(id) != nil {
+			continue
+		}
+		if _, err := a.ai.Activate(ctx, id, repository.Place{}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // pay pays from one of the coffers to two others, or from one to another while a third gets a new seal.

@@ -13,6 +13,8 @@ func (w *world) disturb() {
 		return
 	}
 	switch n := w.rand.IntN(20); {
+	case w.opts.Payments && n >= 12:
+		w.killMachine()
 	case n < 2:
 		if a := w.agents[w.rand.IntN(len(w.agents))]; !a.gone {
 			w.net.cut(a.participant, w.net.all, w.within(400*ms))

@@ -19,14 +19,14 @@ type doors struct {
 	open   bool // everybody comes in unasked
 	visits map[do.Channel]*visit
 	order  []do.Channel
-	last   *player // who came when all was quiet
+	ended  map[do.Channel]*participant // the agent that has said so, which may be before the game is asked
+	last   *player                     // who came when all was quiet
 }
 
 // visit is a session of which the game was asked.
 type visit struct {
 	yes, no bool
 	by      *participant // who decided
-	last    *participant // the agent that has said that it ended
 	heard   map[*participant]*heardVisit
 }
 
@@ -119,12 +119,11 @@ func (x *doorUD) OnEnd(ctx context.Context, _ sessions.Ended) {
 // observe notes who says that a session has ended.
 func (d *doors) observe(from *participant, m wire.Message) {
 	b, ok := m.Body.(*wire.SendFields)
-	v := d.visits[m.From]
-	if !ok || v == nil || b.DO != sessions.ID() {
+	if !ok || b.DO != sessions.ID() {
 		return
 	}
 	if _, ended := b.Fields.Get(d.w.game.Schema().Class("Sessions").FieldByName("End").Number); ended {
-		v.last = from
+		d.ended[m.From] = from
 	}
 }
 
@@ -179,7 +178,7 @@ func (w *world) judgeDoors() {
 		if h := v.heard[v.by]; h != nil {
 			ended = h.ended
 		}
-		if ended == 0 && v.last != nil && w.net.lost[v.last] != nil {
+		if ended == 0 && w.net.lost[d.ended[session]] != nil {
 			continue // the word was on its way when that agent died
 		}
 		if ended != want {

@@ -140,7 +140,8 @@ type chronicle struct {
 	w     *world
 	lands map[do.ID][]landSince // ascending by time; only looked up
 	stays map[do.ID][]stay
-	died  map[do.ID]int64 // when each object died last; what is below it is dying
+	moved map[do.ID]do.Version // of the last stay
+	died  map[do.ID]int64      // when each object died last; what is below it is dying
 }
 
 type landSince struct {
@@ -181,7 +182,9 @@ func (c *chronicle) observe(m wire.Message) {
 	case *wire.EnterOwner:
 		c.enter(&b.Entry)
 	case *wire.ChangingLocation:
-		c.noteStay(b.DO, b.New)
+		if c.isNews(b.DO, b.Version) {
+			c.noteStay(b.DO, b.New)
+		}
 	case *wire.Deleted:
 		c.gone(b.DO)
 	case *wire.Update:
@@ -189,8 +192,17 @@ func (c *chronicle) observe(m wire.Message) {
 	}
 }
 
+// isNews reports whether nothing newer was said of where an object is. A State that has moved repeats what some did not get.
+func (c *chronicle) isNews(id do.ID, v do.Version) bool {
+	if v.Compare(c.moved[id]) < 0 {
+		return false
+	}
+	c.moved[id] = v
+	return true
+}
+
 func (c *chronicle) enter(e *wire.Entry) {
-	if list := c.stays[e.DO]; len(list) == 0 || list[len(list)-1].at != e.Location {
+	if list := c.stays[e.DO]; c.isNews(e.DO, e.Version) && (len(list) == 0 || list[len(list)-1].at != e.Location) {
 		c.noteStay(e.DO, e.Location)
 	}
 	if c.w.places[e.DO] { // a set without a recipient is in the entry only

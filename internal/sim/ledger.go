@@ -16,9 +16,7 @@ type ledger struct {
 	w     *world
 	open  map[question]int
 	order []question
-	owes  map[question]*participant // that was asked last
-
-	excused map[question]bool // who was asked before has died with some of them
+	owes  map[question][]*participant // that were asked since all had answered: all latest values have the same context
 }
 
 // question identifies a request.
@@ -61,16 +59,19 @@ func (l *ledger) arrived(to *participant, m wire.Message) {
 // asked notes the participant that must answer. A request that is repeated until it is answered has one answer.
 func (l *ledger) asked(to *participant, asker do.Channel, context uint32, again bool) {
 	if l.owes == nil {
-		l.owes, l.excused = map[question]*participant{}, map[question]bool{}
+		l.owes = map[question][]*participant{}
 	}
 	q := question{asker, context}
-	if before := l.owes[q]; before != nil && before.gone && l.open[q] > 0 {
-		l.excused[q] = true // all latest values have the same context, and what is dead answers none of them
-	}
-	if !again || l.owes[q] != to && l.open[q] == 0 {
+	settled, repeated := l.open[q] == 0, slices.Contains(l.owes[q], to)
+	if !again || !repeated && settled {
 		l.book(asker, context, 1)
 	}
-	l.owes[q] = to
+	if settled {
+		l.owes[q] = nil
+	}
+	if settled || !repeated {
+		l.owes[q] = append(l.owes[q], to)
+	}
 }
 
 // again notes what a State promises a second time, after it has moved.
@@ -120,7 +121,7 @@ func (l *ledger) answers(m wire.Message, n int) {
 // check reports the questions that were not answered exactly once. Participants that died owe no answer.
 func (l *ledger) check() {
 	for _, q := range l.order {
-		if n := l.open[q]; n < 0 || n > 0 && !l.owes[q].gone && !l.excused[q] {
+		if n := l.open[q]; n < 0 || n > 0 && !slices.ContainsFunc(l.owes[q], func(p *participant) bool { return p.gone }) {
 			l.w.problem("request %d of %s has %s", q.context, l.name(q.asker), many(n))
 		}
 	}

@@ -293,12 +293,18 @@ func (n *network) arrived(p *participant) int64 {
 	return at
 }
 
-// came announces a new participant that hosts objects. Messages to its predecessor are lost.
-func (n *network) came(p *participant) {
+// came announces a new participant that hosts objects. Messages to its predecessor are lost. If that one was giving them away, a director
+// only knows so once it has heard of its death.
+func (n *network) came(p, before *participant) {
 	for _, q := range n.all {
-		if q != p && !q.gone {
-			n.tell(n.link(p, q), q, linkLost(p, n.table.Hosts(p.member)))
+		if q == p || q.gone {
+			continue
 		}
+		l := n.link(p, q)
+		if before.moved {
+			l.last = max(l.last, n.link(before, q).last)
+		}
+		n.tell(l, q, linkLost(p, n.table.Hosts(p.member)))
 	}
 }
 

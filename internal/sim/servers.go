@@ -77,7 +77,7 @@ func (sv *servers) build() error {
 // buildDatabase makes the database role, over a backend that outlives it.
 func (sv *servers) buildDatabase() error {
 	w := sv.w
-	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2, FreezeTimeout: 2 * time.Second})
+	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2, Cluster: true, FreezeTimeout: 2 * time.Second})
 	if err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (sv *servers) startShard(i int, far bool, epoch uint32, schema *do.Schema, 
 
 func newState(id do.ID, partitions []do.Partition, epoch uint32, schema *do.Schema) (*stateserver.State, error) {
 	return stateserver.New(stateserver.Config{
-		Instance: id, Partitions: partitions, Epoch: epoch, Schema: schema,
+		Instance: id, Partitions: partitions, Epoch: epoch, Schema: schema, Cluster: true,
 		AnswerTimeout: 2 * time.Second, CallTimeout: 2 * time.Second, LastWord: 2 * time.Second,
 	})
 }
@@ -305,11 +305,31 @@ func (sv *servers) replaceAgent(i int) {
 // killState kills a State and all objects of its partitions, and starts another one after a while. Only one State is missing at
 // a time.
 func (sv *servers) killState(i int) {
+	if !sv.lacksState() {
+		sv.loseState(i)
+	}
+}
+
+func (sv *servers) lacksState() bool {
+	return slices.ContainsFunc(sv.states, func(s *shard) bool { return s.gone })
+}
+
+// killMachine kills what one daemon of several may have: up to two States, and the database role.
+func (sv *servers) killMachine() {
 	w := sv.w
-	s := sv.states[i]
-	if s.gone || slices.ContainsFunc(sv.states, func(other *shard) bool { return other.gone }) {
+	if sv.lacksState() {
 		return
 	}
+	for _, i := range w.rand.Perm(len(sv.states))[:w.rand.IntN(len(sv.states))] {
+		sv.loseState(i)
+	}
+	if w.chance(60) {
+		sv.killDatabase()
+	}
+}
+
+func (sv *servers) loseState(i int) {
+	w, s := sv.w, sv.states[i]
 	w.count.StatesDied++
 	w.diaries.noteUnwritten(s)
 	w.net.kill(s.participant)
@@ -326,7 +346,7 @@ func (sv *servers) killState(i int) {
 			return
 		}
 		sv.statesLost = w.now
-		w.net.came(sv.states[i].participant)
+		w.net.came(sv.states[i].participant, s.participant)
 	})
 }
 

@@ -20,6 +20,8 @@ type Options struct {
 	Calm bool
 	// Rough is how many times as often as else links are cut and processes end; default 1.
 	Rough int
+	// Payments is a world without clients, in which AIs only pay, and whole machines die.
+	Payments bool
 }
 
 // Flags adds the options to a command line.
@@ -31,6 +33,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 		return nil
 	})
 	set.BoolVar(&o.Calm, "calm", false, "lose and end nothing")
+	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
 

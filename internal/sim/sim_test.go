@@ -60,3 +60,15 @@ func TestMoves(t *testing.T) {
 	}
 	require.Greater(t, moved, 25)
 }
+
+// TestPayments simulates worlds in which whole machines die while gold is paid: rule 169.
+func TestPayments(t *testing.T) {
+	var sum Counters
+	for s := range uint64(*seeds / 2) {
+		r, err := Run(*seed+s, Options{Payments: true, Steps: 5000})
+		require.NoError(t, err, "go run ./internal/sim/cmd/simulate -payments -steps 5000 -seed %d", *seed+s)
+		sum.Add(r.Counters)
+	}
+	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds/2*50)
+	require.GreaterOrEqual(t, sum.StatesDied, *seeds/2)
+}

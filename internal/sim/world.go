@@ -89,8 +89,8 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.trace = trace{clock: &w.calendar, hash: sha256.New(), named: map[string]int{}, names: map[do.ID]string{gateID: "gate", sessions.ID(): "door"}}
 	w.net = network{w: w, table: messagedirector.NewTable(seed), lost: map[*participant]*wire.LinkLost{}}
 	w.servers.w, w.asks.w, w.ledger.w, w.watch.w, w.keepers.w, w.watch.present = w, w, w, w, w, map[do.ID]presence{}
-	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}}
-	w.told = chronicle{w: w, lands: map[do.ID][]landSince{}, stays: map[do.ID][]stay{}, died: map[do.ID]int64{}}
+	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}, ended: map[do.Channel]*participant{}}
+	w.told = chronicle{w: w, lands: map[do.ID][]landSince{}, stays: map[do.ID][]stay{}, died: map[do.ID]int64{}, moved: map[do.ID]do.Version{}}
 	w.tellings = tellings{w: w, class: map[do.ID]*do.Class{}, list: map[slot][]string{}, owned: map[do.Channel]map[do.ID]bool{}}
 	w.departed = newDeparted()
 	w.diaries = diaries{w: w, stocked: map[do.ID]bool{}}
@@ -133,7 +133,9 @@ func (w *world) build() error {
 		c := &player{actor: actor{w: w, place: i, name: fmt.Sprint("client", i+1)}}
 		c.player = c
 		w.clients = append(w.clients, c)
-		w.after(300*ms+w.within(second), func() { c.dial() })
+		if !w.opts.Payments {
+			w.after(300*ms+w.within(second), func() { c.dial() })
+		}
 	}
 	w.every(25*ms, w.servers.tick)
 	w.every(25*ms, w.tickRepositories)
