@@ -195,7 +195,7 @@ func (s *State) writePart(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox)
 		w.missing--
 	}
 	s.bundles.known[key] = w
-	w.from[m.From], w.unsure = sent{b.Epoch(), b.Context}, w.unsure || b.Unsure
+	w.from[m.From], w.unsure = sent{b.Epoch(), b.Context}, w.unsure || b.Unsure || s.roll.first && s.roll.rounds != 1
 	s.roll.wanted = s.roll.wanted || b.Unsure
 	for i := range ops {
 		ops[i].Copy = w.copied // newer copies may be written by now

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -32,6 +33,8 @@ type rollCall struct {
 	absent []do.Partition // that have not answered
 	until  int64          // when to go on without them
 
+	first  bool                // none has ended yet, and there may have been another role
+	met    map[do.Channel]bool // the States that have loaded rows
 	doubts []doubt
 	holds  bool           // rows may lack what dead States had to write
 	loads  []wire.Message // of States, which must not see such rows
@@ -48,19 +51,30 @@ type doubt struct {
 // linkLost begins anew when States have died.
 func (c *rollCall) linkLost(b *wire.LinkLost) {
 	if b.Dead && (len(b.Hosts) > 0 || slices.ContainsFunc(b.Alone, isState)) {
-		c.holds, c.wanted, c.rounds = true, true, 0
+		c.hold()
+		maps.DeleteFunc(c.met, func(state do.Channel, _ bool) bool { return b.Ends(state) })
 	}
 }
 
+// hold has loads wait for the end of a roll call that has yet to begin.
+func (c *rollCall) hold() { c.holds, c.wanted, c.rounds = true, true, 0 }
+
 func isState(c do.Channel) bool { return c == do.ControlOf(do.RoleStateServer, c.ID) }
 
-// holdsBack keeps a DBGet until the end of the roll call, if it has to wait.
+// holdsBack keeps a DBGet until the end of the roll call, if it has to wait. A new State may have taken over from one whose death is not
+// known here yet.
 func (c *rollCall) holdsBack(m *wire.Message) bool {
-	if !c.holds || !isState(m.From) || c.state.schema == nil {
+	if !isState(m.From) || c.state.schema == nil {
 		return false
 	}
-	c.loads = append(c.loads, *m)
-	return true
+	if c.state.cfg.Cluster && !c.met[m.From] {
+		c.met[m.From] = true
+		c.hold()
+	}
+	if c.holds {
+		c.loads = append(c.loads, *m)
+	}
+	return c.holds
 }
 
 // askedAbout notes a doubt. Its State repeats it in each round.
@@ -102,7 +116,7 @@ func (c *rollCall) beginRound(rounds int, out *wire.Outbox) {
 func (c *rollCall) ask(out *wire.Outbox) {
 	c.next = c.state.now + int64(partsWait)
 	for p := range do.Partition(c.state.cfg.Partitions) + 1 {
-		out.SendTo(do.PartitionChannel(p), service, &wire.AskParts{Round: c.round, Partition: p})
+		out.SendTo(do.PartitionChannel(p), service, &wire.AskParts{Round: c.round, Partition: p, New: c.first && c.rounds == 2 && slices.Contains(c.absent, p)})
 	}
 }
 
@@ -132,7 +146,7 @@ func (c *rollCall) endRound(out *wire.Outbox) {
 		c.beginRound(2, out)
 	default:
 		loads := c.loads
-		c.rounds, c.holds, c.loads = 0, false, nil
+		c.rounds, c.first, c.holds, c.loads = 0, false, false, nil
 		for _, m := range loads {
 			_ = c.state.Step(m, out) // the sender has its answer
 		}

@@ -83,7 +83,7 @@ func New(cfg Config) (*State, error) {
 		txs:     transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
 	}
 	s.txs.state = s
-	s.roll = rollCall{state: s, holds: cfg.Cluster}
+	s.roll = rollCall{state: s, first: cfg.Cluster, holds: cfg.Cluster, met: make(map[do.Channel]bool)}
 	return s, nil
 }
 

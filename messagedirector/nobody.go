@@ -40,7 +40,7 @@ func Nobody(m *wire.Message) (answer wire.Message, ok bool) {
 		if !ok {
 			return answer, false
 		}
-		answer.Body = (*wire.PartsSent)(b)
+		answer.Body = &wire.PartsSent{Round: b.Round, Partition: b.Partition}
 	case do.KindControl:
 		context := m.Body.Facts().Asked()
 		if context == 0 || m.To[0] != do.Control(do.RoleDatabase) {

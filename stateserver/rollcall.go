@@ -24,6 +24,9 @@ func (js *joints) partsAsked(b *wire.AskParts, out *wire.Outbox) {
 		return
 	}
 	js.rollCalls = slices.DeleteFunc(js.rollCalls, func(c rollCall) bool { return c.asked.Round != b.Round })
+	if b.New { // word that the one before is gone may come later
+		js.state.rows.partsUnheard()
+	}
 	c := rollCall{asked: *b}
 	for _, p := range js.openPromises {
 		if !p.over && p.share.stores && p.share.block.until == untilDecided {
@@ -46,7 +49,7 @@ func (js *joints) answerRollCalls(out *wire.Outbox) {
 				js.askAbout(p, out)
 			}
 		}
-		out.SendTo(database, js.self, (*wire.PartsSent)(&c.asked))
+		out.SendTo(database, js.self, &wire.PartsSent{Round: c.asked.Round, Partition: c.asked.Partition})
 		return true
 	})
 }

@@ -155,6 +155,7 @@ func (m *DBHeld) code(c *coder) {
 type AskParts struct {
 	Round     uint64
 	Partition do.Partition
+	New       bool // the role is, and lacks what was sent to the one before
 }
 
 func (*AskParts) Type() Type       { return 5141 }
@@ -164,6 +165,7 @@ func (m *AskParts) Facts() Facts   { return Facts{} }
 func (m *AskParts) code(c *coder) {
 	num(c, "round", &m.Round)
 	num(c, "partition", &m.Partition)
+	c.bool("new", &m.New)
 }
 
 // PartsSent answers AskParts. The director answers for a partition without a State.
@@ -177,4 +179,8 @@ type PartsSent struct {
 func (*PartsSent) Type() Type       { return 5142 }
 func (m *PartsSent) String() string { return text(m) }
 func (m *PartsSent) Facts() Facts   { return Facts{} }
-func (m *PartsSent) code(c *coder)  { (*AskParts)(m).code(c) }
+
+func (m *PartsSent) code(c *coder) {
+	num(c, "round", &m.Round)
+	num(c, "partition", &m.Partition)
+}

@@ -152,7 +152,9 @@ func (d *diaries) open(ctx context.Context, a *process) error {
 		if _, err := a.ai.Stored(ctx, x, repository.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
 			return err
 		}
-		d.stocked[id] = true
+		if d.stocked[id] = true; d.runs(a, a.place) { // another task was faster
+			return nil
+		}
 	}
 	_, err := a.ai.Activate(ctx, id, repository.Place{At: do.Location{Parent: hallOf(a.place)}}, nil)
 	return err

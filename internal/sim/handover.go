@@ -107,6 +107,13 @@ func (h *handover) end() {
 	a.step(wire.Message{To: []do.Channel{do.AllClients()}, Body: &wire.Eject{Reason: wire.ReasonShutdown, Text: "shutting down"}})
 	h.w.net.leave(a.participant)
 	h.w.replaceAgent(a.place)
+	h.w.after(3*second, func() { // connections that it had not accepted yet end with its process
+		for _, c := range h.w.clients {
+			if l := c.line; l != nil && l.agent == a && !l.closed {
+				l.breakDown()
+			}
+		}
+	})
 }
 
 // takes notes the sessions that reach an agent.
