@@ -170,6 +170,8 @@ func (a *Agent) loop(ctx context.Context) error {
 	defer tick.Stop()
 	flush := time.NewTimer(time.Hour)
 	defer flush.Stop()
+	others := link.NewYielder()
+	defer others.Close()
 	for {
 		select {
 		case <-ctx.Done():
@@ -197,8 +199,8 @@ func (a *Agent) loop(ctx context.Context) error {
 			}
 		}
 		a.route()
-		if late := a.late(time.Now()); late > 0 {
-			if err := a.catchUp(late); err != nil {
+		if a.behind(time.Now()) {
+			if err := a.catchUp(others); err != nil {
 				return fmt.Errorf("clientagent: %s: %w", a.cfg.Name, err)
 			}
 		}
@@ -216,37 +218,28 @@ func (a *Agent) late(now time.Time) time.Duration {
 	return max(0, now.Sub(a.flushed)-a.pace.interval()-flushLate)
 }
 
-const (
-	// readGap is how long the agent sleeps so that Go looks for connections that can be read. While anything is ready to run on every
-	// processor, Go does so only every 10 ms.
-	readGap = 50 * time.Microsecond
-	// muchCame is the number of inputs from which on more are likely to wait in connections.
-	muchCame = 32
-)
+// behind reports whether the next flush is overdue by more than a timer may be late.
+func (a *Agent) behind(now time.Time) bool {
+	step, _ := a.pace.step()
+	return a.owes && step > 0 && now.Sub(a.flushed) > step+flushLate
+}
 
 // catchUp handles what came while the agent was stopped or too busy, before it flushes output that is late. Then each session is written to
 // once for all of that. Otherwise the agent would write to most sessions for every few inputs, and stay behind.
-func (a *Agent) catchUp(late time.Duration) error {
-	for begin := time.Now(); ; {
-		time.Sleep(readGap)
-		runtime.Gosched() // lets readers and States run if there is only one processor
-		a.tick(time.Now())
-		came := len(a.input)
-		for n := came; n > 0 && len(a.input) > 0; n -= most {
-			a.take(<-a.input)
-			a.route()
-		}
-		select {
-		case <-a.part.Inbox().Wake():
-			if err := a.takeInbox(); err != nil {
-				return err
-			}
-			a.route()
-		default:
-		}
-		if came < muchCame || time.Since(begin) > late {
-			return nil
-		}
+func (a *Agent) catchUp(others *link.Yielder) error {
+	others.Yield()
+	a.tick(time.Now())
+	for n := len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; n -= most { // each reader may wait with one
+		a.take(<-a.input)
+		a.route()
+	}
+	runtime.Gosched() // lets the States run if there is only one processor
+	select {
+	case <-a.part.Inbox().Wake():
+		defer a.route()
+		return a.takeInbox()
+	default:
+		return nil
 	}
 }
 

@@ -105,6 +105,6 @@ func TestAcknowledgementsWaitForOtherOutput(t *testing.T) {
 
 	n = acknowledge()
 	require.Zero(t, flushed(20))
-	s.sweepSessions()
+	s.beginSweep()
 	require.Equal(t, n, flushed(20))
 }

@@ -63,7 +63,8 @@ func newPace(most time.Duration) pace {
 	return pace{most: most, atOnce: flushAtOnce * share, packets: flushPackets * share, latest: flushLatest * share, window: 1}
 }
 
-// measure updates the load at the end of each window. frames is the number of frames so far. An agent that is late takes fewer than there are.
+// measure updates the load at the end of each window. frames is the number of frames so far. An agent that is late counts fewer frames and
+// sessions than there are.
 func (p *pace) measure(now time.Time, frames uint64, late bool) {
 	passed := now.Sub(p.began)
 	if passed < paceWindow {
@@ -75,7 +76,9 @@ func (p *pace) measure(now time.Time, frames uint64, late bool) {
 	if change := float64(frames-p.frames)/passed.Seconds() - p.rate; change > 0 || !late {
 		p.rate += change / 2
 	}
-	p.gather = p.gatherFor(p.active, p.rate)
+	if gather := p.gatherFor(p.active, p.rate); gather > p.gather || !late {
+		p.gather = gather
+	}
 	p.began, p.frames, p.last, p.active = now, frames, p.active, 0
 	p.window++
 }

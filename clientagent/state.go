@@ -35,6 +35,7 @@ type State struct {
 
 	sweepAt int64 // when deadlines are checked next
 	swept   int   // number of sessions that were checked in this round
+	unswept int   // sessions that the present sweep has yet to check
 }
 
 // errRefused is wrapped by the errors that Step returns for messages that changed nothing.
@@ -253,13 +254,14 @@ func (s *State) tick(unix int64) {
 	s.now = unix
 	s.fanout.repeatLatest()
 	if unix < s.sweepAt {
+		s.sweepSessions(int(int64(sweepShare(len(s.sessions.order))) * (s.sweepAt - unix) / sweepEvery))
 		return
 	}
 	s.sweepAt = unix + sweepEvery
 	s.openings.sweep()
 	s.zones.sweep()
 	s.views.sweepMoving()
-	s.sweepSessions()
+	s.beginSweep()
 	s.moving.sweep()
 	s.deletions.sweep()
 	if s.schema.current == nil {

@@ -13,9 +13,19 @@ const (
 // sweepShare returns how many of n sessions or requests one sweep checks.
 func sweepShare(n int) int { return min(n, max(sweepSome, n/sweepRound)) }
 
-// sweepSessions checks the deadlines of the next sessions.
-func (s *State) sweepSessions() {
-	for range sweepShare(len(s.sessions.order)) {
+// beginSweep ends the last sweep of sessions, and begins the next. If there are many it is spread over the ticks to come: each session may
+// need a packet, and players would wait for hundreds of them.
+func (s *State) beginSweep() {
+	s.sweepSessions(0)
+	n := len(s.sessions.order)
+	if s.unswept = sweepShare(n); n <= sweepSome {
+		s.sweepSessions(0)
+	}
+}
+
+// sweepSessions checks the deadlines of the next sessions, until so many of the sweep are left.
+func (s *State) sweepSessions(left int) {
+	for s.unswept = min(s.unswept, len(s.sessions.order)); s.unswept > left; s.unswept-- {
 		if s.swept >= len(s.sessions.order) {
 			s.swept = 0
 		}

@@ -28,8 +28,11 @@ func TestManySessionsAreSweptInTurn(t *testing.T) {
 	}
 	tick(s.cfg.HelloTimeout)
 	require.Equal(t, sessions, len(s.sessions.order))
-	tick(time.Second) // no session has said Hello, so the first part ends
-	require.Equal(t, sessions-sessions/sweepRound, len(s.sessions.order))
+	tick(time.Second) // no session has said Hello, so the first part ends, little by little
+	gone := sessions - len(s.sessions.order)
+	require.Equal(t, sessions/sweepRound, gone)
+	tick(time.Duration(sweepEvery / 10))
+	require.InDelta(t, gone/10, sessions-gone-len(s.sessions.order), float64(gone)/10-1)
 	sweeps := 1
 	for len(s.sessions.order) > 0 {
 		tick(time.Duration(sweepEvery))
