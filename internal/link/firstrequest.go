@@ -29,6 +29,7 @@ func (s *webSockets) accept() {
 		c, err := s.tcp.Accept()
 		switch {
 		case err == nil:
+			s.work.admit()
 			s.meeting.Go(func() { s.meet(c) })
 		case errors.Is(err, net.ErrClosed):
 			return

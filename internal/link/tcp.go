@@ -29,7 +29,6 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 		conn := &tcpConn{TCPConn: c, l: t.l, proxied: t.l.cfg.Web.trusts(c.RemoteAddr())}
 		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = c.Close() }}
 		if t.l.arrive(conn.arrival) {
-			gate(turn)
 			return conn, nil
 		}
 	}
@@ -49,23 +48,7 @@ type tcpConn struct {
 
 	prompt *promptWrites // Set when it carries a WebSocket. nil: writes wait
 
-	work workers // has a place for this one until its first request has come. Then nil
-}
-
-// workers are places for connections whose first request has not come, one for each core. Those who play would otherwise wait behind the
-// handshakes of all clients that answer at the same moment. Nobody has a place while it waits for its client.
-type workers chan struct{}
-
-func (w workers) begin() {
-	if w != nil {
-		w <- struct{}{}
-	}
-}
-
-func (w workers) rest() {
-	if w != nil {
-		<-w
-	}
+	work *workers // has a place for this one until its first request has come. Then nil
 }
 
 // met ends what begin has begun, for good.

@@ -52,7 +52,10 @@ func (c *returnCmd) others(ctx context.Context, server Info) (s sample, err erro
 		fmt.Sprint("--for=", cfg.For), fmt.Sprint("--warmup=", cfg.Warmup), "--runs=1", "--json",
 	}
 	var r Report
-	line := c.launcher().before(append([]string{self}, args...))
+	line := append([]string{self}, args...)
+	if c.Apart { // an ordinary process may have to wait for the next tick of the system, also behind one that steps back
+		line = append([]string{"chrt", "--rr", "1"}, line...)
+	}
 	out, err := exec.CommandContext(ctx, line[0], line[1:]...).Output()
 	if err == nil {
 		err = json.Unmarshal(out, &r)

@@ -215,10 +215,14 @@ func startControl(addr string, info *Info, usage func() Usage, more map[string]f
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /info", func(w http.ResponseWriter, _ *http.Request) { daemon.WriteJSON(w, said) })
 	mux.HandleFunc("GET /usage", func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has("collect") {
+		var files []os.DirEntry
+		if r.URL.Query().Has("collect") { // nobody is being timed
 			debug.FreeOSMemory()
+			files, _ = os.ReadDir("/proc/self/fd")
 		}
-		daemon.WriteJSON(w, usage())
+		u := usage()
+		u.Files = len(files)
+		daemon.WriteJSON(w, u)
 	})
 	for pattern, page := range more {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

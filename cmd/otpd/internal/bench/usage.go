@@ -37,11 +37,10 @@ func ownUsage() Usage {
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/allocs:objects"}, {Name: "/gc/cycles/total:gc-cycles"},
 	}
 	metrics.Read(samples)
-	files, _ := os.ReadDir("/proc/self/fd")
 	return Usage{
 		Unix: time.Now().UnixNano(), User: program.Seconds(), System: kernel.Seconds(), RSS: residentBytes(),
 		Heap: samples[0].Value.Uint64(), Allocs: samples[1].Value.Uint64(), GCs: samples[2].Value.Uint64(),
-		Procs: runtime.GOMAXPROCS(0), Gos: runtime.NumGoroutine(), Files: len(files),
+		Procs: runtime.GOMAXPROCS(0), Gos: runtime.NumGoroutine(),
 	}
 }
 
