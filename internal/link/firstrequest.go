@@ -29,7 +29,7 @@ func (s *webSockets) accept() {
 		c, err := s.tcp.Accept()
 		switch {
 		case err == nil:
-			s.work.admit()
+			s.l.gate.admit()
 			s.meeting.Go(func() { s.meet(c) })
 		case errors.Is(err, net.ErrClosed):
 			return
@@ -47,7 +47,7 @@ func (s *webSockets) meet(below *tcpConn) {
 	}
 	_ = below.RemoteAddr() // a load balancer's header has a deadline of its own
 	_ = below.SetDeadline(time.Now().Add(s.l.cfg.StreamTimeout))
-	below.work = s.work
+	below.work = s.l.gate
 	below.work.begin()
 	defer below.met()
 	r, read, behind, err := firstRequest(conn)

@@ -2,6 +2,7 @@ package link
 
 import (
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -12,39 +13,63 @@ import (
 // and clients repeat the ones that do not fit there.
 
 const (
-	// gateShort is how soon a goroutine that lets others run has its turn again while there is time for a handshake.
+	// gateShort is how soon a handshake has its turn if nobody else needs the core.
 	gateShort = 200 * time.Microsecond
-	// gateNap is the time between two looks.
-	gateNap = 200 * time.Microsecond
-	// gateLongest is how long a handshake may have to wait for that. A server that is always busy lets players in, too, before those behind
-	// them in quic-go's queue give up.
-	gateLongest = 10 * time.Millisecond
+	// gateMarking is the time between two handshakes while the garbage collector marks.
+	gateMarking = 10 * time.Millisecond
 )
 
-// gate waits until a handshake may begin, and reports whether it had to. turn lets others run, and returns how long that took.
-func gate(turn func() time.Duration) (waited bool) {
-	for begin := time.Now(); turn() > gateShort && time.Since(begin) < gateLongest; waited = true {
-		time.Sleep(gateNap)
-	}
-	return waited
+// gate has places for handshakes, one for every two cores. Those who play go first whenever a place is taken. By QUIC that is at the
+// beginning, over TCP at each step. Nobody has a place while it waits for its client.
+type gate struct {
+	places  chan struct{}
+	players *Yielder
+
+	mu        sync.Mutex
+	collector collector // Guarded by mu
 }
 
-// turn lets others run who are ready to.
-func turn() time.Duration {
-	begin := time.Now()
-	runtime.Gosched()
-	return time.Since(begin)
+func newGate() *gate {
+	return &gate{places: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), players: NewYielder()}
+}
+
+// admit waits until another handshake may begin, and reports whether it had to. Few begin while the garbage collector marks: of a busy core
+// it takes slices of several milliseconds, for which players wait, and on an idle one it is done sooner and gives way to them.
+func (g *gate) admit() (waited bool) {
+	asked := time.Now()
+	g.begin()
+	defer g.rest()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.collector.marks() {
+		time.Sleep(gateMarking)
+	}
+	return time.Since(asked) > gateShort
+}
+
+// begin takes a place, and rest gives it back. Both do nothing without a gate.
+func (g *gate) begin() {
+	if g != nil {
+		g.places <- struct{}{}
+		g.players.Yield()
+	}
+}
+
+func (g *gate) rest() {
+	if g != nil {
+		<-g.places
+	}
 }
 
 // gated has the handshakes of a listener spread out. Connections that had to wait do not look for the largest packet that their path carries,
 // which would cost as many packets as the handshake.
-func gated(conf *quic.Config) *quic.Config {
+func (g *gate) gated(conf *quic.Config) *quic.Config {
 	plain := conf.Clone()
 	plain.DisablePathMTUDiscovery = true
 	all := conf.Clone()
 	// quic-go calls it on the goroutine that begins handshakes, one after the other.
 	all.GetConfigForClient = func(*quic.ClientInfo) (*quic.Config, error) {
-		if gate(turn) {
+		if g.admit() {
 			return plain, nil
 		}
 		return conf, nil

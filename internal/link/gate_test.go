@@ -8,29 +8,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A handshake waits while others have to wait for their turn, but not for ever.
-func TestHandshakesLeaveTimeToOthers(t *testing.T) {
-	for _, c := range []struct {
-		name   string
-		busy   time.Duration // until when there is a lot to do
-		passed time.Duration
-	}{
-		{"idle", 0, 0},
-		{"busy for a moment", 3 * time.Millisecond, 3 * time.Millisecond},
-		{"always busy", time.Hour, gateLongest},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				begin := time.Now()
-				waited := gate(func() time.Duration {
-					if time.Since(begin) < c.busy {
-						return time.Millisecond
-					}
-					return gateShort
-				})
-				require.Equal(t, c.busy > 0, waited)
-				require.Equal(t, c.passed, time.Since(begin))
-			})
-		})
-	}
+// A handshake waits for a place, and no longer.
+func TestHandshakesWaitForAPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGate()
+		defer g.players.Close()
+		for range cap(g.places) {
+			g.begin()
+		}
+		begin := time.Now()
+		time.AfterFunc(time.Second, g.rest)
+		require.True(t, g.admit())
+		require.WithinRange(t, time.Now(), begin.Add(time.Second), begin.Add(time.Second+gateMarking))
+		require.Len(t, g.places, cap(g.places)-1)
+	})
 }

@@ -83,6 +83,7 @@ func Listen(cfg ListenConfig) (Listener, error) {
 			Conn: packets, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID,
 		},
 		ready: make(chan Conn),
+		gate:  newGate(),
 		conns: map[*quic.Conn]*arrival{},
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -97,7 +98,8 @@ func Listen(cfg ListenConfig) (Listener, error) {
 	if cfg.Web != nil {
 		l.webTransport(tlsConf, conf)
 	}
-	if l.ln, err = l.tr.Listen(tlsConf, gated(conf)); err != nil {
+	if l.ln, err = l.tr.Listen(tlsConf, l.gate.gated(conf)); err != nil {
+		l.gate.players.Close()
 		l.cancel()
 		return nil, errors.Join(fmt.Errorf("link: listen on %q: %w", cfg.Addr, err), l.tr.Close(), udp.Close(), closeTCP(tcp))
 	}
@@ -168,6 +170,7 @@ type listener struct {
 
 	wg    sync.WaitGroup
 	ready chan Conn
+	gate  *gate
 	h3    *webtransport.Server // nil without browsers
 	web   *webSockets          // nil without
 
@@ -255,5 +258,6 @@ func (l *listener) Close() error {
 		err = errors.Join(err, l.web.close())
 	}
 	l.wg.Wait()
+	l.gate.players.Close()
 	return errors.Join(err, l.tr.Close(), l.udp.Close())
 }

@@ -48,7 +48,7 @@ type tcpConn struct {
 
 	prompt *promptWrites // Set when it carries a WebSocket. nil: writes wait
 
-	work *workers // has a place for this one until its first request has come. Then nil
+	work *gate // has a place for this one until its first request has come. Then nil
 }
 
 // met ends what begin has begun, for good.

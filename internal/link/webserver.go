@@ -19,7 +19,6 @@ type webSockets struct {
 	l       *listener
 	tcp     *tcpArrivals
 	conf    *tls.Config
-	work    *workers
 	http    *http.Server
 	others  handedOver     // connections for http
 	meeting sync.WaitGroup // accept, and connections whose first request has not come
@@ -38,7 +37,7 @@ const pageTimeout = time.Minute
 type connKey struct{}
 
 func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
-	s := &webSockets{l: l, work: newWorkers(), conns: map[*webSocketConn]struct{}{}, others: handedOver{l: l, conns: make(chan net.Conn)}}
+	s := &webSockets{l: l, conns: map[*webSocketConn]struct{}{}, others: handedOver{l: l, conns: make(chan net.Conn)}}
 	s.http = &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: l.cfg.StreamTimeout,
@@ -145,7 +144,6 @@ func (s *webSockets) forget(c *webSocketConn) {
 func (s *webSockets) close() error {
 	err := s.tcp.Close()
 	s.meeting.Wait()
-	s.work.players.Close()
 	err = errors.Join(err, s.http.Close())
 	s.mu.Lock()
 	s.closed = true
