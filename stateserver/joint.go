@@ -303,6 +303,9 @@ func (js *joints) noteBirths(b *wire.Bundle) {
 
 // deleteCreated has the objects deleted that were created in other States for an AI that is gone.
 func (js *joints) deleteCreated(ai do.Channel, out *wire.Outbox) {
+	for _, p := range js.openPromises {
+		p.died = append(p.died, ai)
+	}
 	var to []do.Channel
 	js.births = slices.DeleteFunc(js.births, func(b birth) bool {
 		if b.ai == ai {

@@ -26,10 +26,11 @@ type share struct {
 type promise struct {
 	key   promiseKey
 	share *share
-	dos   []do.ID // the recipients of PrepareBundle in this State
-	until int64   // when to ask for the decision
-	alone bool    // the State that decides is dead: the others are asked, and a late decision is ignored
-	left  []do.ID // objects of the others that have not answered yet
+	dos   []do.ID      // the recipients of PrepareBundle in this State
+	until int64        // when to ask for the decision
+	alone bool         // the State that decides is dead: the others are asked, and a late decision is ignored
+	left  []do.ID      // objects of the others that have not answered yet
+	died  []do.Channel // AIs, since it was given
 	over  bool
 	row   *rowWriter // one in which it sets something: see wire.AskBundle
 }
@@ -285,14 +286,15 @@ func (js *joints) keep(p *promise, committed bool, parts uint32, out *wire.Outbo
 	out.SendTo(p.key.decides, s.self, answer)
 }
 
-// orphans returns the messages that delete what a bundle creates for AIs that have died since. The State that decided would send them: see
-// noteBirths. It is dead, too.
+// orphans returns the messages that delete what a bundle creates for AIs that have died since. The State that decided sends them, too,
+// unless it dies first: see noteBirths.
 func (js *joints) orphans(p *promise) (deletes []wire.Message) {
-	if !p.alone {
-		return nil
-	}
 	for i := range p.share.bundle.Ops {
-		if op := &p.share.bundle.Ops[i]; op.Kind == wire.OpCreate && js.state.mine(op.DO) && js.state.waits.deadAIs.has(op.AI.ID, js.state.now) {
+		op := &p.share.bundle.Ops[i]
+		if op.Kind != wire.OpCreate || !js.state.mine(op.DO) {
+			continue
+		}
+		if slices.Contains(p.died, op.AI) || p.alone && js.state.waits.deadAIs.has(op.AI.ID, js.now) {
 			deletes = append(deletes, wire.Message{To: []do.Channel{do.ObjectChannel(op.DO)}, From: js.self, Body: &wire.DeleteAIObjects{AI: op.AI}})
 		}
 	}
