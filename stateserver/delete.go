@@ -204,7 +204,15 @@ func (s *State) refuseCreations(ai do.Channel, out *wire.Outbox) {
 		}
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.waits.lines), do.ID.Compare) {
-		if p := s.waits.blockOf(id); p != nil && p.share != nil {
+		p := s.waits.blockOf(id)
+		s.waits.removeIf(id, func(m *wire.Message) bool { // first, or the end of the block would let them through
+			if !givesAI(m.Body, ai) || p != nil && p.move != nil && p.move.message.Body == m.Body {
+				return false
+			}
+			_ = s.fail(requestOf(m), wire.CodeGone, "", out)
+			return true
+		})
+		if p != nil && p.share != nil {
 			if j := p.share.joint; j != nil && j.share == p.share && givesAI(p.share.bundle, ai) {
 				s.joints.refuse(j, &wire.Failed{Code: wire.CodeGone}, out)
 			}
@@ -213,13 +221,6 @@ func (s *State) refuseCreations(ai do.Channel, out *wire.Outbox) {
 		} else if p != nil && p.held != nil && givesAI(p.held.message.Body, ai) {
 			p.held.late = true
 		}
-		s.waits.removeIf(id, func(m *wire.Message) bool {
-			if !givesAI(m.Body, ai) {
-				return false
-			}
-			_ = s.fail(requestOf(m), wire.CodeGone, "", out)
-			return true
-		})
 	}
 }
 

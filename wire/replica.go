@@ -120,5 +120,7 @@ func (m *RowImage) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
-	num(c, "stamp", &m.Stamp)
+	if c.optional(m.Stamp == 0) {
+		num(c, "stamp", &m.Stamp)
+	}
 }
