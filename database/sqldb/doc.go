@@ -5,7 +5,7 @@
 // inherited ones. So anybody who knows SQL can read, index and constrain it:
 //
 //	otpd_id       the DoID: uuid; in SQLite its text
-//	otpd_version  the row version, 1 at creation
+//	otpd_version  the row version: 1 at creation, then higher with each write, in a cluster not always by one
 //	otpd_created  when the row was made
 //	otpd_updated  when it was last written
 //	"Name" ...    the fields; NULL = absent
