@@ -5,13 +5,17 @@ import (
 	"net"
 	"sync"
 	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // promptWrites writes to a TCP connection without waiting. TLS holds a lock while it writes, and the agent must not wait for that because a
 // client does not read. So what the system has no room for is kept, and flush waits for room without that lock.
 type promptWrites struct {
-	raw        syscall.RawConn
-	try, drain func(fd uintptr) bool // methods as values, made once
+	raw   syscall.RawConn
+	try   func(fd uintptr) // made once, as drain
+	drain func(fd uintptr) bool
 
 	mu sync.Mutex
 	// Guarded by mu.
@@ -31,10 +35,7 @@ func newPromptWrites(c *net.TCPConn) *promptWrites {
 		return nil // it is closed
 	}
 	w := &promptWrites{raw: raw}
-	w.try = func(fd uintptr) bool {
-		w.next = w.some(fd, w.next)
-		return true
-	}
+	w.try = func(fd uintptr) { w.next = w.some(fd, w.next) }
 	w.drain = func(fd uintptr) bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -47,13 +48,14 @@ func newPromptWrites(c *net.TCPConn) *promptWrites {
 // some writes until the system has no room, and returns what is left.
 func (w *promptWrites) some(fd uintptr, p []byte) []byte {
 	for len(p) > 0 {
-		n, err := syscall.Write(int(fd), p)
+		// It never waits, so Go need not know of it, and does not hand the processor to another thread if it takes 20 µs.
+		n, _, err := unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT, 0, 0)
 		switch {
-		case n > 0:
+		case err == 0:
 			p = p[n:]
-		case errors.Is(err, syscall.EAGAIN):
+		case err == unix.EAGAIN:
 			return p
-		case !errors.Is(err, syscall.EINTR):
+		case err != unix.EINTR:
 			w.err = err
 			return p
 		}
@@ -68,7 +70,7 @@ func (w *promptWrites) Write(p []byte) (int, error) {
 	defer w.mu.Unlock()
 	if len(w.rest) == 0 && w.err == nil {
 		w.next = p
-		if err := w.raw.Write(w.try); err != nil {
+		if err := w.raw.Control(w.try); err != nil {
 			return 0, err
 		}
 		p, w.next = w.next, nil
