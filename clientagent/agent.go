@@ -199,10 +199,11 @@ func (a *Agent) loop(ctx context.Context) error {
 			}
 		}
 		a.route()
-		if a.behind(time.Now()) {
+		if begin := time.Now(); a.readsFirst(begin) {
 			if err := a.catchUp(others); err != nil {
 				return fmt.Errorf("clientagent: %s: %w", a.cfg.Name, err)
 			}
+			a.makeUpFor(time.Since(begin))
 		}
 		if wait := a.flush(time.Now()); wait > 0 {
 			flush.Reset(wait)
@@ -218,13 +219,15 @@ func (a *Agent) late(now time.Time) time.Duration {
 	return max(0, now.Sub(a.flushed)-a.pace.interval()-flushLate)
 }
 
-// behind reports whether the next flush is overdue by more than a timer may be late.
-func (a *Agent) behind(now time.Time) bool {
+// readsFirst reports whether a flush is due before which the agent has to catch up: there is so much output that it gathers for as long as it
+// may, or the flush is later than a timer may be.
+func (a *Agent) readsFirst(now time.Time) bool {
 	step, _ := a.pace.step()
-	return a.owes && step > 0 && now.Sub(a.flushed) > step+flushLate
+	over := now.Sub(a.flushed) - step
+	return a.owes && step > 0 && (over > flushLate || over >= 0 && a.pace.interval() == a.pace.most)
 }
 
-// catchUp handles what came while the agent was stopped or too busy, before it flushes output that is late. Then each session is written to
+// catchUp handles all that has come, also while the agent was stopped or too busy, before it flushes. Then each session is written to
 // once for all of that. Otherwise the agent would write to most sessions for every few inputs, and stay behind.
 func (a *Agent) catchUp(others *link.Yielder) error {
 	others.Yield()
@@ -240,6 +243,15 @@ func (a *Agent) catchUp(others *link.Yielder) error {
 		return a.takeInbox()
 	default:
 		return nil
+	}
+}
+
+// makeUpFor flushes the parts that have become due while the agent caught up, so that much input does not keep output waiting for ever.
+func (a *Agent) makeUpFor(took time.Duration) {
+	step, slots := a.pace.step()
+	for range min(int(took/max(step, 1)), slots) - 1 {
+		f := a.nextPart(slots)
+		a.flushPart(&f)
 	}
 }
 
@@ -360,6 +372,9 @@ func (a *Agent) flush(now time.Time) time.Duration {
 		return 0
 	case f.Slots == 1 && f.Turns == 1:
 		return tickEvery // only sessions that are behind have output left, and ticks tell when they have caught up
+	}
+	if a.readsFirst(time.Now()) {
+		return time.Nanosecond // catchUp lets others run
 	}
 	return max(step-now.Sub(a.flushed), time.Millisecond)
 }
