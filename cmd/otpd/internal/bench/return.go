@@ -141,17 +141,12 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 	if err := atOnce(ctx, n, c.AtOnce, func(ctx context.Context, i int) error { return guests[i].enter(ctx, l, server, i) }); err != nil {
 		return s, err
 	}
-	there, err := settled(ctx, server, n)
-	if err != nil {
-		return s, err
+	lose := func() {
+		for i := range guests {
+			_ = guests[i].conn.Close(0, "lost") // nothing is to be said any more
+		}
 	}
-	for i := range guests {
-		_ = guests[i].conn.Close(0, "lost") // nothing is to be said any more
-	}
-	away, err := settled(ctx, server, n)
-	if err != nil {
-		return s, err
-	}
+	lose()
 	played := make(chan error, 1)
 	go func() {
 		var err error
@@ -171,7 +166,13 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 	if err := errors.Join(err, <-played, <-profiled); err != nil {
 		return s, err
 	}
-	if _, err := settled(ctx, server, n); err != nil {
+	there, err := settled(ctx, server, n) // not before: it would decide when the collector runs next
+	if err != nil {
+		return s, err
+	}
+	lose()
+	away, err := settled(ctx, server, n)
+	if err != nil {
 		return s, err
 	}
 	v["quiet_p99_ms"], v["others_p99_ms"] = quiet.values["p99_ms"], s.values["p99_ms"]
