@@ -52,7 +52,7 @@ func TestMoves(t *testing.T) {
 	moved := 0
 	for s := range uint64(32) {
 		if s == 0 {
-			s = 134 // a new life that would be older than the last one
+			s = 60 // children of which a parent that has moved has not heard
 		}
 		r, err := Run(s, Options{})
 		require.NoError(t, err)
