@@ -460,6 +460,7 @@ func (n *Node) named(node do.ID) *peer {
 // bury removes a dead peer and keeps its will until the registry says that it has been run. Called under the director's mu.
 func (n *Node) bury(p *peer, why string) {
 	n.part(p, why)
+	n.loseEntrusted()
 	if p.synced {
 		n.estates[p.id] = p.wills
 	}

@@ -190,6 +190,9 @@ func (n *Node) snapshot(p *peer) {
 		if t.from.IsZero() || t.from == n.id {
 			p.queue(&wire.BusSync{Leaves: t.partitions, Channels: t.channels})
 		}
+		if t.from == n.id && !t.next.IsZero() {
+			p.queue(&wire.BusSync{Leaves: t.partitions, Next: t.next})
+		}
 	}
 	p.queue(&wire.BusSync{Number: n.syncs})
 }

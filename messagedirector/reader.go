@@ -45,7 +45,7 @@ func (n *Node) receive(data []byte, in *sending) {
 			n.carryOut(p, packet)
 		}
 	}
-	if q, ok := packet.(*wire.BusSync); ok && !q.Answer {
+	if q, ok := packet.(*wire.BusSync); ok && !q.Answer && q.Next.IsZero() {
 		n.director.still(carryOut)
 		return
 	}

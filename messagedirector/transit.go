@@ -13,10 +13,11 @@ import (
 // Partitions, and the channels of sessions, move from one node to another without a lost, doubled or overtaken message:
 //
 //  1. The old host tells all nodes that it leaves. From then on each node keeps what is sent there.
-//  2. It waits until everything that was sent before has arrived, handles that, and hands the objects or sessions over.
+//  2. It waits until everything that was sent before has arrived, and handles that.
 //  3. It waits until everything that it has sent has arrived, so that nothing of the new host overtakes it. What its node
 //     keeps for others that move at the same time, the new host sends.
-//  4. The new host subscribes. What was kept is sent to it, ahead of everything newer.
+//  4. It hands the objects or sessions over. Of partitions it first tells all nodes who gets them: see Entrust.
+//  5. The new host subscribes. What was kept is sent to it, ahead of everything newer.
 //
 // What is said to all state servers goes the same way as what is sent to partitions.
 
@@ -27,6 +28,7 @@ var allStates = do.Control(do.RoleStateServer)
 type transit struct {
 	member     *Member
 	from       do.ID // the node of the old host
+	next       do.ID // the node to which it has entrusted the partitions
 	partitions []do.Partition
 	channels   []do.Channel
 
@@ -82,6 +84,45 @@ func (p *Participant) depart(ctx context.Context, t *transit) error {
 		n.tell(d.leave(p.member, t))
 	})
 	return err
+}
+
+// Entrust tells all nodes that a partition that has departed from this node goes to another one, or with this node's id that it stays. It
+// reports false if that node is gone, or if the partition is not this node's any more.
+//
+// If the other node dies from then on, the partition is lost with it. It may have served some nodes without a word having reached
+// others, so they cannot tell by themselves whether the next host continues what they know.
+func (n *Node) Entrust(p do.Partition, to do.ID) bool {
+	n.director.mu.Lock()
+	defer n.director.mu.Unlock()
+	t := n.director.transitOf(n.id, p)
+	if t == nil || to != n.id && n.named(to) == nil {
+		return false
+	}
+	t.next = to
+	for _, q := range n.peers {
+		q.queue(&wire.BusSync{Leaves: t.partitions, Next: to})
+	}
+	return true
+}
+
+// transitOf returns the transit of a partition that a node has given up, nil if there is none. Called under the director's mu.
+func (d *Director) transitOf(from do.ID, p do.Partition) *transit {
+	for _, t := range d.transits {
+		if t.from == from && slices.Contains(t.partitions, p) {
+			return t
+		}
+	}
+	return nil
+}
+
+// loseEntrusted makes partitions vacant whose next host has died before this node heard of their arrival. Called under the director's mu.
+func (n *Node) loseEntrusted() {
+	for _, t := range n.director.transits {
+		if left, gone := n.gone[t.next]; gone && !left && t.from != t.next {
+			t.from = t.next
+			n.vacant = append(n.vacant, minus(t.partitions, n.vacant)...)
+		}
+	}
 }
 
 // TakeBack returns what the participant has sent to others that are on the move, and they do not get it. Its successor on another node is
@@ -253,6 +294,15 @@ func (n *Node) sync(ctx context.Context, leaves *transit) error {
 
 // asked handles a BusSync. Called under the director's mu, for a question by still.
 func (n *Node) asked(p *peer, q *wire.BusSync) {
+	if !q.Next.IsZero() {
+		for _, partition := range q.Leaves {
+			if t := n.director.transitOf(p.id, partition); t != nil {
+				t.next = q.Next
+			}
+		}
+		n.loseEntrusted()
+		return
+	}
 	if !q.Answer {
 		p.hosted = minus(p.hosted, q.Leaves)
 		n.director.leave(p.member, &transit{from: p.id, partitions: q.Leaves, channels: q.Channels})

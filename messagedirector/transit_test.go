@@ -216,3 +216,60 @@ func TestHostsMoveTogether(t *testing.T) {
 	require.Equal(t, []int{2, 3, 4}, slices.DeleteFunc(got, func(n int) bool { return n == 1 }))
 	old.Leave()
 }
+
+// The next host of a partition dies, and no word of its own has reached the others. It may have served some node all the same. So everybody
+// takes the partition for vacant, and hears that its host has changed when somebody begins with it anew.
+func TestNextHostDiesUnheard(t *testing.T) {
+	all := daemons(t, 4)
+	giver, taker, heir := all[0], all[3], all[1]
+	old := giver.director.Join("old host")
+	hosting(old)
+	_, err := old.Depart(t.Context())
+	require.NoError(t, err)
+	require.True(t, giver.Entrust(1, taker.ID()))
+	old.Leave()
+	_, late := connect(t, all[2], "joins meanwhile")
+	living := append(all[:3:3], late)
+	var listeners []*Participant
+	for _, n := range living {
+		listeners = append(listeners, n.director.Join("listener"))
+	}
+
+	kill(taker)
+	for i, n := range living {
+		require.Equal(t, taker.ID(), next(t, listeners[i], 1)[0].Body.(*wire.LinkLost).Node)
+		known, _ := n.Daemons()
+		for _, d := range known {
+			require.Empty(t, d.Hosts)
+		}
+	}
+	require.False(t, giver.Entrust(1, giver.ID()), "it must not go on with what it had")
+	hosting(heir.director.Join("next host"))
+	for _, p := range listeners {
+		require.Equal(t, &wire.LinkLost{Node: heir.ID(), Epoch: heir.Epoch(), Hosts: rangesOf([]do.Partition{1})}, next(t, p, 1)[0].Body)
+	}
+}
+
+// A partition that was taken back, or that its next host never got, does not die with that one.
+func TestPartitionThatStaysOutlivesNextHost(t *testing.T) {
+	all := daemons(t, 3)
+	giver, taker := all[0], all[2]
+	old := giver.director.Join("old host")
+	hosting(old)
+	_, err := old.Depart(t.Context())
+	require.NoError(t, err)
+	require.True(t, giver.Entrust(1, taker.ID()))
+	require.True(t, giver.Entrust(1, giver.ID()))
+	require.NoError(t, old.Sync(t.Context()))
+	old.Leave()
+	own, other := giver.director.Join("listener"), all[1].director.Join("listener")
+
+	kill(taker)
+	next(t, own, 1)
+	next(t, other, 1)
+	require.False(t, giver.Entrust(1, taker.ID()))
+	for _, n := range all[:2] {
+		known, _ := n.Daemons()
+		require.Equal(t, []do.Partition{1}, known[slices.IndexFunc(known, func(d DaemonInfo) bool { return d.ID == giver.ID() })].Hosts)
+	}
+}

@@ -230,6 +230,7 @@ type BusSync struct {
 	Answer   bool
 	Leaves   []do.Partition // the sender hosts these no more. What is sent to them waits until another node hosts them
 	Channels []do.Channel   // the same, of sessions
+	Next     do.ID          // if set, Leaves have left before, and are lost with this node from now on. There is no answer
 }
 
 func (*BusSync) PacketType() PacketType { return 10 }
@@ -240,6 +241,7 @@ func (m *BusSync) code(c *coder) {
 	c.bool("answer", &m.Answer)
 	list(c, "leaves", &m.Leaves, 1, plainPartition)
 	list(c, "channels", &m.Channels, 1, plainChannel)
+	c.id("next", &m.Next)
 }
 
 // AppendPacket appends p.

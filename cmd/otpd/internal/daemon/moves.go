@@ -37,7 +37,7 @@ func (c *cluster) begin(partitions []do.Partition, left func([]do.Partition) *wi
 var errNotHere = errors.New("the partition is not here")
 
 // give hands a partition over to another daemon, with all its objects, and waits until that one hosts it, however long it takes: two must
-// never have it. If the other daemon refuses it or dies, the partition stays here.
+// never have it. If the other daemon refuses it, or dies before it was sent all of it, the partition stays here.
 func (c *cluster) give(p do.Partition, to do.ID) error {
 	c.moves.Lock()
 	defer c.moves.Unlock()
@@ -54,6 +54,9 @@ func (c *cluster) give(p do.Partition, to do.ID) error {
 	}
 	c.d.hosting.remove(server)
 	if err := c.arrived(p, to); err != nil {
+		if !c.d.node.Entrust(p, c.d.node.ID()) {
+			return fmt.Errorf("%w, and the partition with it", err)
+		}
 		return errors.Join(err, c.beginAgain(p, server.Last()))
 	}
 	c.given.Add(1)
@@ -63,6 +66,9 @@ func (c *cluster) give(p do.Partition, to do.ID) error {
 
 // send sends objects to the daemon that is to host them. If more follow, it waits until that one has them.
 func (c *cluster) send(part *wire.Replica, to do.ID) error {
+	if !part.More && !c.d.node.Entrust(part.Partitions[0], to) {
+		return nil // it is gone, as arrived finds out
+	}
 	c.host.Route([]wire.Message{{To: []do.Channel{messagedirector.HostChannel(to)}, From: messagedirector.HostChannel(c.d.node.ID()), Body: part}})
 	if !part.More {
 		return nil
@@ -113,7 +119,7 @@ func (c *cluster) arrived(p do.Partition, at do.ID) error {
 			return fmt.Errorf("daemon %s could not host it", at)
 		case i < 0:
 			return fmt.Errorf("daemon %s is gone", at)
-		case slices.Contains(daemons[i].Hosts, p):
+		case !slices.Contains(daemons[0].Hosts, p): // it may have passed it on already
 			return nil
 		case lost:
 			return fmt.Errorf("daemon %s: %w", at, errEnds)
