@@ -61,6 +61,8 @@ type carrier struct {
 	lossy         bool // it has datagrams, or one before had: the newest of the latest values may have been lost
 }
 
+func (c *carrier) byTCP() bool { return c.kind == "websocket" }
+
 // open starts a connection on a carrier that the shell has accepted.
 func (c *connection) open(b *wire.SessionOpened) {
 	o := c.output

@@ -10,11 +10,12 @@ import "github.com/otpd/otpd/internal/serials"
 // Values of an object are in the feed only while every session that watches the place sees the object, which is nearly
 // always the case. Otherwise they are marked for each viewer: see knownObject.mark.
 type feed struct {
-	frames  []byte // consecutive ClientLatest frames
-	values  []feedValue
-	clean   int  // no value from this index on is over
-	most    int  // number of values at which the feed is trimmed
-	waiting bool // in output.feeds
+	frames []byte // consecutive ClientLatest frames
+	values []feedValue
+	clean  int  // no value from this index on is over
+	most   int  // number of values at which the feed is trimmed
+	owing  int  // number of its watches in output.owing
+	fresh  bool // in output.feeds
 }
 
 // feedValue is one value in a feed.
@@ -58,8 +59,8 @@ func (q *output) feedLatest(p *place, o *object, i int, writer *session) {
 			w.wrote = lf.inFeed
 		}
 	}
-	if !f.waiting {
-		f.waiting = true
+	if !f.fresh {
+		f.fresh = true
 		q.feeds = append(q.feeds, p)
 	}
 	q.owed += uint64(len(p.watches))
@@ -155,31 +156,60 @@ func (q *output) trimFeed(p *place) {
 	f.most = 2*kept + len(p.watches) + q.feedLeast
 }
 
+// owedWatch is a watch whose session was not sent all values of the feed. It repeats what decides about the session's slot, because most
+// flushes are for other slots, and should not have to fetch thousands of sessions from memory to find that out.
+type owedWatch struct {
+	watch  *placeWatch
+	number uint32
+	tcp    bool
+}
+
 // flushFeeds sends the values in the feeds to the sessions of one part. Sessions that are behind have to wait, and will
 // get the values that are newest then.
 func (q *output) flushFeeds(part *part) {
-	keep := q.feeds[:0]
+	keep := q.owing[:0]
+	for _, x := range q.owing {
+		w := x.watch
+		if part.skips(x.number, x.tcp) || !q.tellIfDue(part, w) {
+			keep = append(keep, x)
+			continue
+		}
+		f := &w.place.feed
+		w.owed = false
+		if f.owing--; f.owing == 0 && !f.fresh {
+			q.trimFeed(w.place)
+		}
+	}
+	clear(q.owing[len(keep):])
+	q.owing = keep
+
 	for _, p := range q.feeds {
-		waits := false
 		for _, w := range p.watches {
-			switch {
-			case w.told == len(p.feed.values):
-			case !part.has(w.session) || !q.latestDue(part, w.session):
-				waits = true
-			default:
-				q.writeLatest(w.session) // values for this session alone come first
-				q.tell(w)
+			if t := w.session; !w.owed && !q.tellIfDue(part, w) {
+				w.owed = true
+				p.feed.owing++
+				q.owing = append(q.owing, owedWatch{w, uint32(t.number), t.conn.byTCP()})
 			}
 		}
-		if waits {
-			keep = append(keep, p)
-		} else {
-			p.feed.waiting = false
+		if p.feed.fresh = false; p.feed.owing == 0 {
 			q.trimFeed(p)
 		}
 	}
-	clear(q.feeds[len(keep):])
-	q.feeds = keep
+	clear(q.feeds)
+	q.feeds = q.feeds[:0]
+}
+
+// tellIfDue sends a session the rest of a feed if the flush is for it. It reports whether nothing is left to send.
+func (q *output) tellIfDue(part *part, w *placeWatch) bool {
+	if w.closed || w.told == len(w.place.feed.values) {
+		return true
+	}
+	if !part.has(w.session) || !q.latestDue(part, w.session) {
+		return false
+	}
+	q.writeLatest(w.session) // values for this session alone come first
+	q.tell(w)
+	return true
 }
 
 // tell sends a session the rest of a feed, without the session's own values.

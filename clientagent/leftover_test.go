@@ -235,7 +235,7 @@ func (w *wild) empty() {
 	a := w.s.agent
 	for what, n := range map[string]int{
 		"sessions": len(a.sessions.byID), "order": len(a.sessions.order), "channels": len(a.sessions.channels), "dirty": len(a.output.dirty),
-		"fed": len(a.output.feeds), "unwritten": len(a.Backlogged()), "objects": len(a.objects.byID), "places": len(a.views.places), "needed": len(a.needed) - 3,
+		"fed": len(a.output.feeds) + len(a.output.owing), "unwritten": len(a.Backlogged()), "objects": len(a.objects.byID), "places": len(a.views.places), "needed": len(a.needed) - 3,
 		"waiting": len(a.openings.waiting), "openings": len(a.openings.byContext), "openList": len(a.openings.list), "questions": len(a.openings.questions), "asks": len(a.objects.gaps),
 		"rules": len(a.zones.byParent), "rulesList": len(a.zones.list), "subscribing": len(a.zones.subscribing), "rulesAsks": len(a.zones.asks),
 		"holding": len(a.waiting.sessions), "panics": int(a.stats.Panics),

@@ -43,9 +43,10 @@ type output struct {
 	loaded    int        // bytes that openings have produced since the last flush
 	datagrams int        // number of connections with datagrams
 
-	feeds     []*place // places whose feeds may have values to send, in the order in which they got them
-	feedLeast int      // a feed with fewer values is not trimmed
-	moved     []int    // buffer of trimFeed
+	feeds     []*place    // places whose feeds have got values since the last flush, in that order
+	owing     []owedWatch // watches that a flush has passed over
+	feedLeast int         // a feed with fewer values is not trimmed
+	moved     []int       // buffer of trimFeed
 }
 
 // Backlog is the output of a session that may not be written yet.
@@ -73,7 +74,9 @@ func (s *State) Backlogged() []Backlog {
 func (s *State) Owed() uint64 { return s.output.owed }
 
 // Dirty reports whether a session has output. A session that is behind counts even if the output has to wait.
-func (s *State) Dirty() bool { return len(s.output.dirty)+len(s.output.feeds)+len(s.output.cuts) > 0 }
+func (s *State) Dirty() bool {
+	return len(s.output.dirty)+len(s.output.feeds)+len(s.output.owing)+len(s.output.cuts) > 0
+}
 
 // part is the part of the sessions that a flush is for.
 type part struct {
@@ -94,17 +97,23 @@ const ackSoon = int64(20e6)
 // client must be sent anyway, and then skips its slot if that comes soon after.
 func (p *part) has(t *session) bool {
 	c, own := &t.conn, uint32(t.number)%p.slots == p.slot
-	if p.gathered <= ackSoon || c.kind == "websocket" {
+	if p.bySlot(c.byTCP()) {
 		return own
 	}
 	return c.heard > c.flushed && p.now-c.heard >= ackSoon || own && p.now-c.flushed >= p.gathered/2
 }
 
+// bySlot reports whether nothing but its slot decides if a session is in the part.
+func (p *part) bySlot(tcp bool) bool { return tcp || p.gathered <= ackSoon }
+
+// skips reports whether a session is certainly not in the part.
+func (p *part) skips(number uint32, tcp bool) bool { return p.bySlot(tcp) && number%p.slots != p.slot }
+
 // keepsAcks reports whether a session is sent nothing because it has only acknowledgements of latest values. While output is gathered for
 // long, they leave with what comes next, or when the session's deadlines are checked. By QUIC a packet has to acknowledge what came anyway.
 func (p *part) keepsAcks(t *session) bool {
 	c := &t.conn
-	return p.gathered > ackSoon && c.kind == "websocket" && c.acks > 0 && !c.prompt() && len(c.resent)+len(t.latest) == 0 && !c.closed && !c.paused
+	return p.gathered > ackSoon && c.byTCP() && c.acks > 0 && !c.prompt() && len(c.resent)+len(t.latest) == 0 && !c.closed && !c.paused
 }
 
 // turnOf reports whether the session gets latest values even without other output.

@@ -28,6 +28,8 @@ type placeWatch struct {
 	handles int      // number of interests that cover the place
 	told    int      // number of values in the feed that the session was sent
 	wrote   int      // values in the feed before this index may be the session's own
+	owed    bool     // in output.owing
+	closed  bool     // not in place.watches any more
 	opening *opening // loads the place; nil if the session has seen all objects
 	late    *opening // has timed out, but may still load the place (rule 114)
 }
@@ -126,6 +128,7 @@ func (ld *openings) showsSessionObject(t *session, watches []*placeWatch) bool {
 func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) []do.Channel {
 	p := w.place
 	delete(t.watches, p.loc)
+	w.closed = true
 	last := len(p.watches) - 1
 	p.watches[w.at] = p.watches[last]
 	p.watches[w.at].at = w.at
