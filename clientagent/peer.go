@@ -20,20 +20,21 @@ import (
 // peer is the shell's side of a connection. One goroutine reads the stream, one reads datagrams, and one writes what the agent does not write
 // itself, from when there is any.
 type peer struct {
+	// What each delivery uses comes first, so that it shares a cache line.
+	conn    link.Conn
+	flushed uint64 // Owned by Agent.Run. See pace.flushing.
+	writes  bool   // Owned by Agent.Run. The goroutine that writes has begun.
+	direct  bool   // the agent itself may write: see writer.direct
+	w       writer
+
 	a      *Agent
 	id     do.ID
-	conn   link.Conn
 	host   string
-	w      writer
 	ended  context.Context // done when the connection is closed
 	closed context.CancelFunc
 	reads  chan struct{} // closed when the reader of the stream has ended
-	direct bool          // the agent itself may write: see writer.direct
 
 	returned atomic.Pointer[do.ID] // the session that its client came back to
-
-	flushed uint64 // Owned by Agent.Run. See pace.flushing.
-	writes  bool   // Owned by Agent.Run. The goroutine that writes has begun.
 }
 
 func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {

@@ -31,10 +31,9 @@ func (c *eitherConn) begin() {
 	if n, c.err = io.ReadAtLeast(c.tcpConn, first, 1); c.err != nil {
 		return
 	}
-	whole := &rereadConn{c.tcpConn, first[:n]}
-	c.above = whole
+	c.peeked = first[:n]
 	if c.tcpConn.secure = first[0] == tlsHandshake; c.tcpConn.secure {
-		c.above = tls.Server(whole, c.conf)
+		c.above = tls.Server(c.tcpConn, c.conf)
 	}
 }
 
@@ -61,9 +60,14 @@ func (c *rereadConn) Read(p []byte) (int, error) {
 	if len(c.again) == 0 {
 		return c.Conn.Read(p)
 	}
-	n := copy(p, c.again)
-	if c.again = c.again[n:]; len(c.again) == 0 {
-		c.again = nil
+	return takeFrom(&c.again, p), nil
+}
+
+// takeFrom moves the first bytes of a buffer to p, and lets go of the buffer when it is empty.
+func takeFrom(buf *[]byte, p []byte) int {
+	n := copy(p, *buf)
+	if *buf = (*buf)[n:]; len(*buf) == 0 {
+		*buf = nil
 	}
-	return n, nil
+	return n
 }

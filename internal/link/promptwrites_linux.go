@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"sync"
@@ -12,16 +13,17 @@ import (
 
 // promptWrites writes to a TCP connection without waiting. TLS holds a lock while it writes, and the agent must not wait for that because a
 // client does not read. So what the system has no room for is kept, and flush waits for room without that lock.
+//
+// It keeps the number of the file itself. With thousands of connections each object on the way to the system has to be fetched from memory,
+// and those of package net would be two more. So close has to be called before the connection is closed.
 type promptWrites struct {
-	raw   syscall.RawConn
-	try   func(fd uintptr) // made once, as drain
-	drain func(fd uintptr) bool
-
 	mu sync.Mutex
 	// Guarded by mu.
+	fd   uintptr
 	rest []byte // what the system had no room for
-	next []byte // what try writes
 	err  error  // the first one
+
+	raw syscall.RawConn // Set by begin. nil: writes are not prompt
 }
 
 // restMost is the most that is kept: more than one piece of a Write. TLS answers a client even if that does not read.
@@ -29,27 +31,30 @@ const restMost = 64 << 10
 
 var errNotRead = errors.New("link: the peer does not read")
 
-func newPromptWrites(c *net.TCPConn) *promptWrites {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return nil // it is closed
+// begin makes writes to c prompt, unless it is closed.
+func (w *promptWrites) begin(c *net.TCPConn) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if raw, err := c.SyscallConn(); err == nil && raw.Control(func(fd uintptr) { w.fd = fd }) == nil {
+		w.raw = raw
 	}
-	w := &promptWrites{raw: raw}
-	w.try = func(fd uintptr) { w.next = w.some(fd, w.next) }
-	w.drain = func(fd uintptr) bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.rest = w.some(fd, w.rest)
-		return len(w.rest) == 0 || w.err != nil
-	}
-	return w
+}
+
+// begun reports whether writes are prompt.
+func (w *promptWrites) begun() bool { return w.raw != nil }
+
+// close ends all writes. The number of the file may be another connection's afterwards.
+func (w *promptWrites) close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.err = cmp.Or(w.err, net.ErrClosed)
 }
 
 // some writes until the system has no room, and returns what is left.
-func (w *promptWrites) some(fd uintptr, p []byte) []byte {
-	for len(p) > 0 {
+func (w *promptWrites) some(p []byte) []byte {
+	for len(p) > 0 && w.err == nil {
 		// It never waits, so Go need not know of it, and does not hand the processor to another thread if it takes 20 µs.
-		n, _, err := unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT, 0, 0)
+		n, _, err := unix.RawSyscall6(unix.SYS_SENDTO, w.fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_DONTWAIT, 0, 0)
 		switch {
 		case err == 0:
 			p = p[n:]
@@ -57,10 +62,9 @@ func (w *promptWrites) some(fd uintptr, p []byte) []byte {
 			return p
 		case err != unix.EINTR:
 			w.err = err
-			return p
 		}
 	}
-	return nil
+	return p
 }
 
 // Write takes all of p, or fails.
@@ -68,12 +72,8 @@ func (w *promptWrites) Write(p []byte) (int, error) {
 	all := len(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.rest) == 0 && w.err == nil {
-		w.next = p
-		if err := w.raw.Control(w.try); err != nil {
-			return 0, err
-		}
-		p, w.next = w.next, nil
+	if len(w.rest) == 0 {
+		p = w.some(p)
 	}
 	if w.err == nil && len(w.rest)+len(p) > restMost {
 		w.err = errNotRead
@@ -103,4 +103,14 @@ func (w *promptWrites) flush() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
+}
+
+// drain writes what was kept, and reports whether there is nothing more to wait for.
+func (w *promptWrites) drain(uintptr) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.rest = w.some(w.rest); len(w.rest) == 0 {
+		w.rest = nil
+	}
+	return w.rest == nil || w.err != nil
 }

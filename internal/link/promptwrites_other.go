@@ -2,12 +2,16 @@
 
 package link
 
-import "net"
+import (
+	"io"
+	"net"
+)
 
 // promptWrites exist on Linux only. Elsewhere each write waits.
-type promptWrites struct{ net.Conn }
+type promptWrites struct{ io.Writer }
 
-func newPromptWrites(*net.TCPConn) *promptWrites { return nil }
-
-func (*promptWrites) flushed() bool { return true }
-func (*promptWrites) flush() error  { return nil }
+func (*promptWrites) begin(*net.TCPConn) {}
+func (*promptWrites) begun() bool        { return false }
+func (*promptWrites) close()             {}
+func (*promptWrites) flushed() bool      { return true }
+func (*promptWrites) flush() error       { return nil }

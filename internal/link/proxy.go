@@ -81,6 +81,9 @@ func (c *tcpConn) greet() error {
 
 // Read implements net.Conn.
 func (c *tcpConn) Read(p []byte) (int, error) {
+	if len(c.peeked) > 0 {
+		return takeFrom(&c.peeked, p), nil
+	}
 	if c.proxied {
 		if err := c.greet(); err != nil {
 			return 0, err

@@ -27,7 +27,7 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
 		keepLittle(c)
 		conn := &tcpConn{TCPConn: c, l: t.l, proxied: t.l.cfg.Web.trusts(c.RemoteAddr())}
-		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = c.Close() }}
+		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
 		if t.l.arrive(conn.arrival) {
 			return conn, nil
 		}
@@ -36,6 +36,8 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 
 // tcpConn is a connection over TCP with its place among the arrivals.
 type tcpConn struct {
+	prompt promptWrites // begun when it carries a WebSocket
+
 	*net.TCPConn
 	l       *listener
 	arrival *arrival
@@ -46,7 +48,7 @@ type tcpConn struct {
 	client  net.Addr // Set by greeted, as refused. nil: the load balancer itself
 	refused error
 
-	prompt *promptWrites // Set when it carries a WebSocket. nil: writes wait
+	peeked []byte // Owned by the reader. What was read to find out about TLS, and is read again
 
 	work *gate // has a place for this one until its first request has come. Then nil
 }
@@ -61,7 +63,7 @@ func (c *tcpConn) met() {
 
 // Write implements net.Conn.
 func (c *tcpConn) Write(p []byte) (int, error) {
-	if c.prompt != nil {
+	if c.prompt.begun() {
 		return c.prompt.Write(p)
 	}
 	c.work.rest()
@@ -72,5 +74,11 @@ func (c *tcpConn) Write(p []byte) (int, error) {
 // Close implements net.Conn.
 func (c *tcpConn) Close() error {
 	c.l.accepted(c.arrival)
+	return c.hangUp()
+}
+
+// hangUp closes the connection, whether or not it is among the arrivals.
+func (c *tcpConn) hangUp() error {
+	c.prompt.close()
 	return c.TCPConn.Close()
 }

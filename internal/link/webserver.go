@@ -103,8 +103,13 @@ func (s *webSockets) upgrade(conn net.Conn, early []byte, r *http.Request, below
 		return
 	}
 	_ = below.SetDeadline(time.Time{})
-	below.prompt = newPromptWrites(below.TCPConn)
-	c := &webSocketConn{conn: conn, below: below, prompt: below.prompt, early: early, in: wsReader{fromClient: true}}
+	c := &webSocketConn{conn: conn, below: below, early: early, in: wsReader{fromClient: true}}
+	if either, ok := conn.(*eitherConn); ok {
+		c.conn = either.above
+	}
+	if below.prompt.begin(below.TCPConn); below.prompt.begun() {
+		c.prompt = &below.prompt
+	}
 	c.ended = func() { s.forget(c) }
 	if !s.keep(c) {
 		_ = conn.Close()

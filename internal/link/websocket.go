@@ -32,17 +32,18 @@ const (
 
 // webSocketConn is a Conn over a WebSocket. Its binary messages are pieces of the stream, cut anywhere.
 type webSocketConn struct {
-	conn   io.ReadWriter // with TLS, if there is any
-	below  net.Conn      // what carries it
-	prompt *promptWrites // of below; nil: writes wait
-	client bool          // this end is the client's
-	ended  func()        // when it is closed; nil: nobody asks
+	// What each write uses comes first, in one cache line.
+	conn    io.ReadWriter // with TLS, if there is any
+	prompt  *promptWrites // of below; nil: writes wait
+	writing sync.Mutex
+	closed  atomic.Pointer[ClosedError] // by either end
+	client  bool                        // this end is the client's
+
+	below net.Conn // what carries it
+	ended func()   // when it is closed; nil: nobody asks
 
 	in    wsReader // Owned by the reader
 	early []byte   // Owned by the reader. What came behind the handshake
-
-	writing sync.Mutex
-	closed  atomic.Pointer[ClosedError] // by either end
 }
 
 // DialWebSocket connects to an agent by WebSocket: ws://host:port/, or wss:// with that TLS configuration; nil: the system's roots.
@@ -160,8 +161,7 @@ func (c *webSocketConn) Read(p []byte) (int, error) {
 // receive reads what comes, with the headers of WebSocket frames. Nothing comes after the end.
 func (c *webSocketConn) receive(p []byte) (n int, err error) {
 	if len(c.early) > 0 {
-		n = copy(p, c.early)
-		c.early = c.early[n:]
+		n = takeFrom(&c.early, p)
 	} else {
 		n, err = c.conn.Read(p)
 	}
