@@ -1,6 +1,7 @@
 package link
 
 import (
+	"crypto/tls"
 	"runtime"
 	"sync"
 	"time"
@@ -17,21 +18,29 @@ const (
 	gateShort = 200 * time.Microsecond
 	// gateMarking is the time between two handshakes while the garbage collector marks.
 	gateMarking = 10 * time.Millisecond
+	// gateAlone is how soon a goroutine that yields goes on if no other is ready.
+	gateAlone = 10 * time.Microsecond
+	// gateWay is the time after which a handshake does not yield again. Players may keep the core busy for ever.
+	gateWay = time.Millisecond
 )
 
-// gate has places for handshakes, one for every two cores. Those who play go first whenever a place is taken. By QUIC that is at the
+// Places are for handshakes that run at the same time. The listeners of a process share them, as they share its cores.
+type Places chan struct{}
+
+// NewPlaces returns one for every two cores.
+func NewPlaces() Places { return make(Places, max(1, runtime.GOMAXPROCS(0)/2)) }
+
+// gate has handshakes take places. Those who play go first whenever a place is taken. By QUIC that is at the
 // beginning, over TCP at each step. Nobody has a place while it waits for its client.
 type gate struct {
-	places  chan struct{}
+	places  Places
 	players *Yielder
 
 	mu        sync.Mutex
 	collector collector // Guarded by mu
 }
 
-func newGate() *gate {
-	return &gate{places: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), players: NewYielder()}
-}
+func newGate(places Places) *gate { return &gate{places: places, players: NewYielder()} }
 
 // admit waits until another handshake may begin, and reports whether it had to. Few begin while the garbage collector marks: of a busy core
 // it takes slices of several milliseconds, for which players wait, and on an idle one it is done sooner and gives way to them.
@@ -51,7 +60,26 @@ func (g *gate) admit() (waited bool) {
 func (g *gate) begin() {
 	if g != nil {
 		g.places <- struct{}{}
-		g.players.Yield()
+		g.giveWay()
+	}
+}
+
+// giveWay lets players run. What one of them sends passes through many goroutines, and Go may come back here before the last has run.
+func (g *gate) giveWay() {
+	begin := time.Now()
+	g.players.Yield()
+	for now := time.Now(); now.Sub(begin) < gateWay; now = time.Now() {
+		if runtime.Gosched(); time.Since(now) < gateAlone {
+			return
+		}
+	}
+}
+
+// halved has the handshake of a client that comes back give way in the middle, too: between its key exchange and the rest.
+func (g *gate) halved(conf *tls.Config) {
+	conf.UnwrapSession = func(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
+		g.giveWay()
+		return conf.DecryptTicket(ticket, state)
 	}
 }
 

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +12,7 @@ import (
 // A handshake waits for a place, and no longer.
 func TestHandshakesWaitForAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate()
+		g := newGate(NewPlaces())
 		defer g.players.Close()
 		for range cap(g.places) {
 			g.begin()
@@ -22,4 +23,26 @@ func TestHandshakesWaitForAPlace(t *testing.T) {
 		require.WithinRange(t, time.Now(), begin.Add(time.Second), begin.Add(time.Second+gateMarking))
 		require.Len(t, g.places, cap(g.places)-1)
 	})
+}
+
+// While the handshakes of one listener have all places, another listener of the process begins none.
+func TestListenersShareTheirPlaces(t *testing.T) {
+	places := make(Places, 1)
+	first, _ := serveWeb(t, WebConfig{}, func(c *ListenConfig) { c.Places = places })
+	second, cert := serveWeb(t, WebConfig{}, func(c *ListenConfig) { c.Places = places })
+	dial := func(ctx context.Context) error {
+		conn, err := DialTLS(ctx, second.Addr().String(), DialConfig{TLS: Pinned(Pin(cert))})
+		if err == nil {
+			err = conn.Close(0, "")
+		}
+		return err
+	}
+	busy := first.(*listener).gate
+	busy.begin()
+	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	err := dial(soon)
+	busy.rest()
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NoError(t, dial(t.Context()))
 }

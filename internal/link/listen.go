@@ -45,6 +45,8 @@ type ListenConfig struct {
 	// have to, which costs them a round trip (RFC 9000, 8.1.2). Otherwise handshakes from forged addresses would use up the
 	// agent's memory. Default 500.
 	Unproven int
+	// Places limit the handshakes that run at the same time. nil: the listener has its own.
+	Places Places
 	// Web lets browsers in, too. nil: QUIC only.
 	Web *WebConfig
 }
@@ -59,6 +61,9 @@ func (c *ListenConfig) validate() error {
 	c.MaxPending = cmp.Or(c.MaxPending, 256)
 	c.StreamTimeout = cmp.Or(c.StreamTimeout, 5*time.Second)
 	c.Unproven = cmp.Or(c.Unproven, 500)
+	if c.Places == nil {
+		c.Places = NewPlaces()
+	}
 	return nil
 }
 
@@ -83,7 +88,7 @@ func Listen(cfg ListenConfig) (Listener, error) {
 			Conn: packets, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID,
 		},
 		ready: make(chan Conn),
-		gate:  newGate(),
+		gate:  newGate(cfg.Places),
 		conns: map[*quic.Conn]*arrival{},
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())

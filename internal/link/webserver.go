@@ -53,6 +53,7 @@ func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 	s.conf = l.cfg.TLS.Clone()
 	s.conf.NextProtos = []string{"http/1.1"}
 	s.conf.DynamicRecordSizingDisabled = true // each record is a system call
+	l.gate.halved(s.conf)
 	l.wg.Go(func() { _ = s.http.Serve(&s.others) })
 	s.tcp = &tcpArrivals{TCPListener: tcp, l: l}
 	s.meeting.Go(s.accept)

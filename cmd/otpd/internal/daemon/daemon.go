@@ -409,6 +409,7 @@ func (d *Daemon) startAgents() error {
 	if err != nil {
 		return err
 	}
+	places := link.NewPlaces()
 	for i := range d.cfg.agents() {
 		next := base
 		if base != 0 {
@@ -416,7 +417,9 @@ func (d *Daemon) startAgents() error {
 		}
 		at := strconv.Itoa(next)
 		var served atomic.Pointer[clientagent.Agent]
-		l, err := link.Listen(link.ListenConfig{Addr: net.JoinHostPort(host, at), TLS: d.serving(), ResetKey: reset, Web: d.web(at, &served)})
+		l, err := link.Listen(link.ListenConfig{
+			Addr: net.JoinHostPort(host, at), TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(at, &served),
+		})
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)
 		}
