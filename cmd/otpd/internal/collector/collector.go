@@ -5,8 +5,10 @@ package collector
 import (
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"sync"
 	"time"
 )
@@ -17,10 +19,17 @@ const (
 	spare = 512 << 20
 	// mostPercent is the largest GOGC. It limits the garbage of small heaps, so that an idle daemon stays small.
 	mostPercent = 300
+	// outagePercent takes its place after an outage, until the next collection. A client that comes back by TLS makes six times as much
+	// garbage as its session keeps alive.
+	outagePercent = 900
+	// outageLeast is how many goroutines have to end for an outage. Each connection has at least one.
+	outageLeast = 1000
 	// leastPercent is Go's default.
 	leastPercent = 100
 	// adjustEvery is how often GOGC is adjusted to the size of the heap.
-	adjustEvery = time.Second
+	adjustEvery = 100 * time.Millisecond
+	// outageWithin is the time in which the connections of an outage end.
+	outageWithin = 3 * time.Second
 )
 
 // Start adjusts GOGC to the size of the heap until stop is called. If GOGC is set in the environment, Start does nothing.
@@ -30,8 +39,13 @@ func Start() (stop func()) {
 		return func() {}
 	}
 	set := leastPercent
+	var w watch
 	adjust := func() {
-		if p := percent(live()); p != set {
+		if w.outage(runtime.NumGoroutine()) && read(liveBytes) < spare { // a larger heap is mostly the world, and takes long
+			runtime.GC()
+			w.collected = read(cycles)
+		}
+		if p := percent(read(liveBytes), w.most(read(cycles))); p != set {
 			set = p
 			debug.SetGCPercent(p)
 		}
@@ -58,9 +72,41 @@ func Start() (stop func()) {
 	})
 }
 
-// live returns the size of the heap after the last collection.
-func live() uint64 {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+// watch notices outages, in which most connections are lost at once. That is the time for a collection: it frees much, it is short, and few
+// players wait for it. It leaves all the room for the handshakes of those who come back.
+type watch struct {
+	goroutines [outageWithin / adjustEvery]int // at the last looks, the newest first
+	collected  uint64                          // the collection after the last outage; 0: there was none
+}
+
+// outage takes in the number of goroutines. It reports whether half of them have just ended, and no more are ending.
+func (w *watch) outage(now int) bool {
+	last, before := w.goroutines[0], slices.Max(w.goroutines[:])
+	copy(w.goroutines[1:], w.goroutines[:])
+	w.goroutines[0] = now
+	if before-now < max(before/2, outageLeast) || last-now > before/100 {
+		return false
+	}
+	clear(w.goroutines[:])
+	return true
+}
+
+// most returns the largest GOGC after so many collections.
+func (w *watch) most(cycles uint64) int {
+	if w.collected > 0 && cycles == w.collected {
+		return outagePercent
+	}
+	return mostPercent
+}
+
+const (
+	liveBytes = "/gc/heap/live:bytes" // after the last collection
+	cycles    = "/gc/cycles/total:gc-cycles"
+)
+
+// read returns a metric of the runtime, or the largest number if there is no such metric.
+func read(name string) uint64 {
+	s := []metrics.Sample{{Name: name}}
 	metrics.Read(s)
 	if s[0].Value.Kind() != metrics.KindUint64 {
 		return math.MaxUint64
@@ -70,9 +116,6 @@ func live() uint64 {
 
 // percent returns GOGC for a heap with this much live memory. It changes in steps of 25, because each change stops the world for
 // a moment.
-func percent(live uint64) int {
-	if live <= spare*100/mostPercent {
-		return mostPercent
-	}
-	return max(leastPercent, int(spare*100/live/25*25))
+func percent(live uint64, most int) int {
+	return max(leastPercent, int(min(uint64(most), spare*100/max(live, 1))/25*25))
 }
