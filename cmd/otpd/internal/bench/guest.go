@@ -22,9 +22,12 @@ type guest struct {
 	said    uint64 // frames of its session
 }
 
+// guestChunk is how much a guest reads at once. It is told little, and there are thousands.
+const guestChunk = 1 << 10
+
 // enter connects a guest and logs it in.
 func (g *guest) enter(ctx context.Context, l *load, server Info, i int) error {
-	g.dialer, g.tickets = &l.dialer, link.NewTickets()
+	g.dialer, g.tickets, g.chunk = &l.dialer, link.NewTickets(), guestChunk
 	sum := l.schema.Fingerprint()
 	hello := &wire.ClientHello{Schema: sum[:], Meta: "otpd bench", Enters: true, Reads: wire.ReadsToken}
 	err := patiently(ctx, func() error {

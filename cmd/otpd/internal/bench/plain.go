@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ type plain struct {
 	buf    []byte
 	frames uint64 // that were read
 
+	chunk   int           // how much it reads at once; 0: readBuffer
 	web     bool          // by WebSocket
 	dialer  *link.Dialer  // shared by all
 	tickets *link.Tickets // nil: each handshake is a whole one
@@ -73,7 +75,7 @@ func (p *plain) say(f wire.Frame) error {
 
 // read hands over the whole frames of one read. An eject and a refusal are errors.
 func (p *plain) read(handle func(wire.Frame) error) error {
-	p.buf = slices.Grow(p.buf, readBuffer)
+	p.buf = slices.Grow(p.buf, cmp.Or(p.chunk, readBuffer))
 	n, err := p.conn.Read(p.buf[len(p.buf):cap(p.buf)])
 	if err != nil {
 		return fmt.Errorf("bench: %w", err)

@@ -176,6 +176,7 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 		return s, err
 	}
 	v["quiet_p99_ms"], v["others_p99_ms"] = quiet.values["p99_ms"], s.values["p99_ms"]
+	v["server_gcs"] = s.values["server_gcs"]
 	if before.RSS > 0 {
 		v["bytes_per_session"] = (float64(there.RSS) - float64(before.RSS)) / float64(n)
 		v["away_bytes_per_session"] = (float64(away.RSS) - float64(before.RSS)) / float64(n)
