@@ -40,8 +40,8 @@ func (x *lastWrites) begin(o *object) {
 // awaitSaved waits for the answers to what was saved just before the object went. Its State keeps nothing of it, so what the database
 // cannot take now is a last write, too. Where a handler waits for the answer, that decides what to do.
 func (x *lastWrites) awaitSaved(w *objectWrites, o *object) {
-	for _, r := range requestsOf[*write](&x.a.requests) {
-		if r.settled || r.run != nil || r.waited || slices.ContainsFunc(r.ops, func(p op) bool { return p.o != o || p.kind != opSet && p.kind != opUnset }) {
+	for _, r := range slices.Compact(slices.Clone(o.unanswered)) {
+		if r.run != nil || r.waited || slices.ContainsFunc(r.ops, func(p op) bool { return p.o != o || p.kind != opSet && p.kind != opUnset }) {
 			continue
 		}
 		w.handlers++

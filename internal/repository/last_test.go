@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ type lastTest struct {
 	count func(ctx context.Context, c *ChestAI) error
 }
 
-func newLastTest(t *testing.T) *lastTest {
+func newLastTest(t testing.TB) *lastTest {
 	x := &lastTest{}
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Chest{}))
@@ -641,4 +642,27 @@ func TestK7CloseSendsLastWrites(t *testing.T) {
 	require.Equal(t, x.gold(15), x.one().(*wire.SetFields).Fields)
 	x.a.Close()
 	require.Empty(t, x.sent())
+}
+
+// Many objects go at once while a save of each is under way. The time for one must not grow with their number.
+func BenchmarkManyGoWhileSaved(b *testing.B) {
+	for _, n := range []uint64{1000, 8000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				x := newLastTest(b)
+				for i := range n {
+					crate := x.enter("Crate", i+1).(*CrateAI)
+					crate.Gold++
+					require.NoError(b, x.a.Save(&crate.Object))
+					x.one()
+				}
+				b.StartTimer()
+				for i := range n {
+					x.gone(i + 1)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(uint64(b.N)*n), "ns/object")
+		})
+	}
 }

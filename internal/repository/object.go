@@ -37,7 +37,7 @@ type object struct {
 	vals         [][]byte      // values by slot of the class, as this side has saved them; nil: unset
 	pending      pendingFields // fields with open writes
 	moving       moving
-	unanswered   []uint64      // numbers of the open writes that concern it
+	unanswered   []*write      // the open writes that concern it, in order, each once for each of its ops
 	deleting     bool          // this side is deleting it
 	tracked      bool          // it is in State.strays
 	usedBy       uint64        // number of the last handler that used it

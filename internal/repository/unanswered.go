@@ -37,7 +37,7 @@ func (w *write) eachObject(fn func(o *object, p *op)) {
 func (ws *writes) track(w *write) {
 	spreads := ws.s.port.bundles() && w.spreads()
 	w.eachObject(func(o *object, p *op) {
-		o.unanswered = append(o.unanswered, w.number)
+		o.unanswered = append(o.unanswered, w)
 		if spreads || p != nil && p.kind == opDelete {
 			o.awaitWrites(w.number - 1)
 		}
@@ -59,14 +59,14 @@ func (o *object) awaitWrites(after uint64) {
 // hasUnanswered reports whether a write with a number above after is open.
 func (o *object) hasUnanswered(after uint64) bool {
 	n := len(o.unanswered)
-	return n > 0 && o.unanswered[n-1] > after
+	return n > 0 && o.unanswered[n-1].number > after
 }
 
 // untrack lets handlers continue that waited for a write. If the write was refused, they also wait for later writes, which
 // were based on it. An earlier write may be a commit, which can take as long as the database is away.
 func (ws *writes) untrack(w *write) {
 	w.eachObject(func(o *object, _ *op) {
-		i := slices.Index(o.unanswered, w.number)
+		i := slices.Index(o.unanswered, w)
 		o.unanswered = slices.Delete(o.unanswered, i, i+1)
 		if w.err != nil && ws.s.port.bundles() && o.hasUnanswered(w.number) {
 			o.awaitWrites(w.number)
