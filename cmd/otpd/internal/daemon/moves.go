@@ -294,7 +294,7 @@ func (c *cluster) leave() {
 				if failed++; errors.Is(err, errNobody) {
 					failed = leaveTries
 				}
-				c.d.log.Warn("cluster: a partition has not moved, and is still here", "partition", partitions[0], "to", to, "err", err)
+				c.d.log.Warn("cluster: a partition has not moved", "partition", partitions[0], "to", to, "err", err)
 			}
 		}
 	}

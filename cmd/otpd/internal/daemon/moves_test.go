@@ -61,6 +61,7 @@ func TestWhoEndsRefusesPartitions(t *testing.T) {
 	require.Nil(t, d.hosting.hostOf(1))
 
 	c.offer(&wire.RemoveChannels{Channels: c.offers()})
+	c.offer(&wire.AddRanges{Ranges: []do.Range{do.PartitionRange(do.KindObject, 2)}}) // the giver has it until another one does
 	require.ErrorIs(t, c.arrived(2, d.node.ID()), errEnds, "what is sent now goes nowhere")
 	end()
 	require.NoError(t, <-taken)
