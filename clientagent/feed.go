@@ -159,9 +159,10 @@ func (q *output) trimFeed(p *place) {
 // owedWatch is a watch whose session was not sent all values of the feed. It repeats what decides about the session's slot, because most
 // flushes are for other slots, and should not have to fetch thousands of sessions from memory to find that out.
 type owedWatch struct {
-	watch  *placeWatch
-	number uint32
-	tcp    bool
+	watch   *placeWatch
+	session *session
+	number  uint32
+	tcp     bool
 }
 
 // flushFeeds sends the values in the feeds to the sessions of one part. Sessions that are behind have to wait, and will
@@ -170,7 +171,7 @@ func (q *output) flushFeeds(part *part) {
 	keep := q.owing[:0]
 	for _, x := range q.owing {
 		w := x.watch
-		if part.skips(x.number, x.tcp) || !q.tellIfDue(part, w) {
+		if part.skips(x.number, x.tcp) || !part.has(x.session) || !q.tellIfDue(part, w) {
 			keep = append(keep, x)
 			continue
 		}
@@ -185,10 +186,11 @@ func (q *output) flushFeeds(part *part) {
 
 	for _, p := range q.feeds {
 		for _, w := range p.watches {
-			if t := w.session; !w.owed && !q.tellIfDue(part, w) {
+			if !w.owed && !q.tellIfDue(part, w) {
+				t := w.session
 				w.owed = true
 				p.feed.owing++
-				q.owing = append(q.owing, owedWatch{w, uint32(t.number), t.conn.byTCP()})
+				q.owing = append(q.owing, owedWatch{w, t, uint32(t.number), t.conn.byTCP()})
 			}
 		}
 		if p.feed.fresh = false; p.feed.owing == 0 {
