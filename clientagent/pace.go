@@ -18,6 +18,8 @@ const (
 	latestWait   = 8 * time.Millisecond
 	// flushPackets is the number of packets that an agent should write per second and two cores.
 	flushPackets = 20_000
+	// flushShort is the interval below which it should write a quarter fewer: there, that costs players less than a millisecond.
+	flushShort = 10 * time.Millisecond
 	// flushFrames is the number of frames that a packet should carry on average. It costs more than that many.
 	flushFrames = 4
 	// flushLatest is the number of packets per second and two cores that may contain nothing but latest values. If even
@@ -92,7 +94,11 @@ func (p *pace) gatherFor(sessions int, rate float64) time.Duration {
 		return latestWait
 	}
 	packets := min(p.packets, rate/flushFrames)
-	return time.Duration(float64(sessions) / packets * float64(time.Second))
+	interval := time.Duration(float64(sessions) / packets * float64(time.Second))
+	if packets == p.packets {
+		return max(interval, min(interval*4/3, flushShort))
+	}
+	return interval
 }
 
 // flushing counts a session that is flushed, once in each window. seen is the last result for that session.

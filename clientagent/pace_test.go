@@ -27,7 +27,7 @@ func (p *pace) load(now time.Time, frames, sessions int) time.Time {
 
 func testPace() pace {
 	p := newPace(0)
-	p.atOnce, p.packets, p.latest = 26_000, 15_000, 25_000
+	p.atOnce, p.packets, p.latest = flushAtOnce, flushPackets, flushLatest // as on two cores
 	return p
 }
 
@@ -41,7 +41,9 @@ func TestFlushFollowsTheLoad(t *testing.T) {
 		{10_000, 50, 0, 0},
 		{24_500, 50, latestWait, latestWait}, // only latest values wait
 		{200_000, 100, 6 * time.Millisecond, 7 * time.Millisecond},
-		{800_000, 200, 13 * time.Millisecond, 14 * time.Millisecond},
+		{510_000, 160, flushShort, flushShort},
+		{800_000, 200, flushShort, flushShort},
+		{3_200_000, 400, 20 * time.Millisecond, 20 * time.Millisecond},
 		{200_000, 2, 0, 200 * time.Microsecond},                     // two sessions with many frames need few packets
 		{40_000, 200, 19 * time.Millisecond, 21 * time.Millisecond}, // each session gets a frame every 5 ms
 		{40_000, 400, flushMost, flushMost},                         // every 10 ms
