@@ -18,7 +18,7 @@ const (
 	latestWait   = 8 * time.Millisecond
 	// flushPackets is the number of packets that an agent should write per second and two cores.
 	flushPackets = 20_000
-	// flushShort is the interval below which it should write a quarter fewer: there, that costs players less than a millisecond.
+	// flushShort is the interval below which it should write a quarter fewer: there, that costs players about a millisecond.
 	flushShort = 10 * time.Millisecond
 	// flushFrames is the number of frames that a packet should carry on average. It costs more than that many.
 	flushFrames = 4

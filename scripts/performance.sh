@@ -49,7 +49,8 @@ short=(--for 4s --warmup 1s)
 bench floor floor "${pinned[@]}" --for 2s
 bench players players --pin --runs 1 --for 2s --warmup 1500ms
 bench players-latency players --group 10 --players 400,500,1000,1500,2000 --no-bare --pin --runs 1 --for 2s --warmup 1500ms
-bench players-zones players --group 10 --carrier websocket --players 10000 --most 10000 --hz 0.4 --say 0 --move 0 --pause 500ms --no-bare --pin --runs 1 --for 8s --warmup 3s
+bench players-zones players --group 10 --carrier websocket --players 10000 --most 10000 --hz 0.4 --say 0 --move 0 --pause 500ms --no-bare --pin --runs 5 --for 8s --warmup 3s
+[ "$(id -u)" -ne 0 ] || bench return return --split --pin --apart --sessions=10000 --for=8s --carrier=websocket --runs=5 # --apart needs root
 bench players-growth --draw players --group 10 --carrier quic --players 300,600,900,1200,1500 --flush 40ms "${short[@]}" "${pinned[@]}"
 bench growth --draw zone --clients 10,50,100,200,400 --hz 20 --bare "${short[@]}" "${pinned[@]}"
 bench small zone --clients 50 --hz 10 --both --bare --flush 0 "${short[@]}" "${pinned[@]}"
