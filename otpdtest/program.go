@@ -107,9 +107,14 @@ func (w *World) runPrograms() (any bool) {
 	return any
 }
 
+// lockPatience is for how long a program keeps its turn while it waits for a lock or the like. Libraries and Go itself take locks for a moment,
+// and the program goes on by itself behind them: the world must not run beside it.
+const lockPatience = time.Second
+
 // await waits until a program has ended its turn. It returns false if the program waits for something outside of the world, which
 // may need the world to go on.
 func (w *World) await(p *program) bool {
+	busy := time.Now()
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		select {
 		case <-p.back:
@@ -117,7 +122,10 @@ func (w *World) await(p *program) bool {
 			return true
 		case <-time.After(pause): // Go has no event for a goroutine that waits
 		}
-		if waits(p.id) && len(p.back) == 0 {
+		switch s := status(p.id); {
+		case len(p.back) > 0, s.is("run", "syscall", "GC", "copystack", "preempted"), s == nil:
+			busy = time.Now()
+		case p.away, s.is("chan", "select", "sleep", "IO wait", "sync.WaitGroup", "sync.Cond"), time.Since(busy) > lockPatience:
 			p.away = true
 			return false
 		}
@@ -153,16 +161,17 @@ func (w *World) endPrograms() {
 	}
 }
 
-// waits reports whether a goroutine is waiting: its stack begins with "goroutine 7 [chan receive]:".
-func waits(goroutine uint64) bool {
-	s := stack(goroutine)
-	_, s, _ = bytes.Cut(s, []byte("["))
-	for _, busy := range []string{"run", "syscall", "GC", "copystack", "preempted"} {
-		if bytes.HasPrefix(s, []byte(busy)) {
-			return false
-		}
-	}
-	return len(s) > 0
+// activity is what a goroutine does, as its stack says at the beginning: "goroutine 7 [chan receive]:".
+type activity []byte
+
+// status returns nil for a goroutine that has ended.
+func status(goroutine uint64) activity {
+	_, s, _ := bytes.Cut(stack(goroutine), []byte("["))
+	return s
+}
+
+func (a activity) is(kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool { return bytes.HasPrefix(a, []byte(kind)) })
 }
 
 // stack returns the stack of a goroutine.
