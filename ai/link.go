@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/textfile"
-	"github.com/otpd/otpd/messagedirector"
 )
 
 // The times of a lost link.

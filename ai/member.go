@@ -1,8 +1,8 @@
 package ai
 
 import (
+	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
-	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -1,6 +1,9 @@
 // Package messagedirector carries messages between the participants of a cluster: states, agents and repositories.
 // It routes by channel and knows no game.
 //
+// Importing this package links the NATS server; importing ai does not. The types here are aliases of those in
+// [github.com/otpd/otpd/internal/messagedirector], where each method has its full documentation.
+//
 // # Rules
 //
 //   - A message is handled once by each participant that subscribed to at least one of its recipients (rule 1), and

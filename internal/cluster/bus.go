@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -23,18 +23,19 @@ do/dc               : do do/internal/lex fields         # reads .dc files into a
 wire                : do fields                         # the protocol in one place, for both ends
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
-messagedirector     : wire do fields                    # routes by channel: knows no game and no role
-stateserver/...     : messagedirector wire do fields    # siblings meet on channels, never by import
-clientagent/...     : messagedirector internal/link wire do fields                  # siblings meet on channels, never by import
+internal/messagedirector : wire do fields               # routes by channel: knows no game and no role
+messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
+stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
+clientagent/...     : internal/messagedirector internal/link wire do fields                  # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
-database/...        : messagedirector wire do fields    # siblings meet on channels, never by import
-ai                  : internal/repository messagedirector wire do fields            # joins the cluster's bus; no server role
+database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
+ai                  : internal/repository internal/messagedirector wire do fields            # joins the cluster's bus; no server role
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
 client              : internal/repository internal/link wire do fields              # a game client carries no bus and no server
-uberdog/...         : ai internal/repository messagedirector wire do fields         # global objects, served by an AI process
+uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
 examples/...        : do ai ai/jobs client uberdog/...  # a game needs only what games import
-internal/cluster    : stateserver clientagent database messagedirector wire do # a daemon's cores in one goroutine, for tests
+internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 otpdtest            : ai client database internal/cluster internal/repository wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
@@ -48,7 +49,8 @@ cmd/...             : *                                 # the only place where r
 
 // externalMap says which packages may import a module from outside: what is not named here is free.
 const externalMap = `
-github.com/nats-io        : messagedirector/... cmd/... internal/sim/...               # one carrier between processes, known to one package
+github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
+github.com/nats-io        : messagedirector internal/messagedirector cmd/... internal/sim/... # one carrier between processes
 github.com/quic-go        : internal/link/... clientagent/... client/... cmd/... internal/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/testpg cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... cmd/...                                       # SQL stays behind database.Backend
@@ -65,15 +67,15 @@ wire   :                                                # nothing between the by
 
 // never lists what no change of importMap may bring about, over any number of steps.
 const never = `
-client              : messagedirector                   # a game client carries no bus
+client              : internal/messagedirector                 # a game client carries no bus
 ai                  : stateserver clientagent database  # an AI needs no server role
 client              : stateserver clientagent database
-internal/repository : stateserver clientagent database messagedirector internal/link
+internal/repository : stateserver clientagent database internal/messagedirector internal/link
 stateserver         : clientagent database ai client uberdog
 clientagent         : stateserver database ai client uberdog
 database            : stateserver clientagent ai client uberdog
 messagedirector     : stateserver clientagent database ai client uberdog internal/repository
-wire                : messagedirector
+wire                : internal/messagedirector
 do                  : wire
 fields              : do
 `
@@ -217,12 +219,13 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 	}{
 		{"stateserver", "clientagent", false},
 		{"stateserver", "database", false},
-		{"stateserver", "messagedirector", true},
+		{"stateserver", "internal/messagedirector", true},
 		{"client", "messagedirector", false},
 		{"client", "internal/link", true},
 		{"client", "internal/repository", true},
 		{"ai", "stateserver", false},
-		{"ai", "messagedirector", true},
+		{"ai", "internal/messagedirector", true},
+		{"ai", "messagedirector", false},
 		{"uberdog", "ai", true},
 		{"messagedirector", "ai", false},
 		{"fields", "do", false},
@@ -246,7 +249,7 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		broken := brokenImports(rules, map[string]*pkg{c.path: {inside: []string{c.to}}})
 		require.Equal(t, c.ok, len(broken) == 0, "%s imports %s: %v", c.path, c.to, broken)
 	}
-	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"messagedirector"}}}
+	over := map[string]*pkg{"client": {inside: []string{"internal/x"}}, "internal/x": {inside: []string{"internal/messagedirector"}}}
 	require.Len(t, brokenNever(parseRules(t, never), over), 1)
 	outside := map[string]*pkg{"fields": {outside: []string{"github.com/google/uuid"}}, "ai": {outside: []string{"github.com/nats-io/nats.go"}}}
 	require.Len(t, brokenExternals(parseRules(t, externalMap), parseRules(t, allowedOutside), outside), 2)

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
@@ -29,8 +28,8 @@ type Node struct {
 	bus
 	director *Director
 	config   NodeConfig
-	leases   *nats.Conn     // to the registry: renewals do not wait behind packets
-	serves   *server.Server // the NATS server in this process; nil: there is none
+	leases   *nats.Conn // to the registry: renewals do not wait behind packets
+	serves   Server     // the NATS server in this process; nil: there is none
 	answer   func([]byte) []byte
 	registry *registry
 	url      string

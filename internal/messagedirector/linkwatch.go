@@ -35,7 +35,7 @@ func newLinkWatch(k *keeper) *linkWatch {
 
 // linked reports whether there is a connection to a node, by way of other daemons if need be.
 func (n *Node) linked(node do.ID) bool {
-	return n.serves.GlobalAccount().SubscriptionInterest(n.subject(node))
+	return n.serves.HasSubscriber(n.subject(node))
 }
 
 // look returns ErrCut if this node is the one that is cut off.

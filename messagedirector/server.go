@@ -2,10 +2,7 @@ package messagedirector
 
 import (
 	"cmp"
-	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"encoding/hex"
 	"fmt"
 	"net"
 	"net/url"
@@ -15,7 +12,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/otpd/otpd/internal/authority"
+	core "github.com/otpd/otpd/internal/messagedirector"
 )
+
+// Serve is a method of the core's Director, and the core must not import the server: package ai would link it.
+func init() { core.StartServer = embed }
 
 // Limits of the embedded NATS server.
 const (
@@ -24,34 +25,23 @@ const (
 	startTimeout  = 10 * time.Second
 )
 
-// Serve starts a NATS server in this process and makes the director a node of it. Other processes join with the node's URL. ctx
-// limits only the start.
-func (d *Director) Serve(ctx context.Context, config BusConfig) (*Node, error) {
-	if err := config.validate(); err != nil {
-		return nil, err
-	}
-	if config.Token == "" {
-		b := make([]byte, 16)
-		if _, err := rand.Read(b); err != nil {
-			return nil, fmt.Errorf("messagedirector: serve: %w", err)
-		}
-		config.Token = hex.EncodeToString(b)
-	}
-	s, err := embed(&config)
-	if err != nil {
-		return nil, err
-	}
-	closing := []func(){func() { s.Shutdown(); s.WaitForShutdown() }}
-	u := joinURL(s.Addr().String(), config.Token, config.Certificate)
-	return d.connect(ctx, u, config.NodeConfig, closing, s, config)
+// embedded is a running NATS server and the configuration that it was started with.
+type embedded struct {
+	*server.Server
+	config BusConfig
+}
+
+func (e *embedded) HasSubscriber(subject string) bool {
+	return e.GlobalAccount().SubscriptionInterest(subject)
 }
 
 // embed starts a NATS server.
-func embed(c *BusConfig) (*server.Server, error) {
+func embed(c *BusConfig) (core.Server, error) {
 	if err := free(c.Host, c.Port); err != nil {
 		return nil, err
 	}
-	s, err := server.NewServer(c.options())
+	e := &embedded{config: *c}
+	s, err := server.NewServer(e.Options())
 	if err != nil {
 		return nil, fmt.Errorf("messagedirector: serve: %w", err)
 	}
@@ -61,10 +51,13 @@ func embed(c *BusConfig) (*server.Server, error) {
 		s.WaitForShutdown()
 		return nil, fmt.Errorf("messagedirector: serve on %s:%d: not ready after %v", c.Host, c.Port, startTimeout)
 	}
-	return s, nil
+	e.Server = s
+	return e, nil
 }
 
-func (c *BusConfig) options() *server.Options {
+// Options returns new options for the configuration.
+func (e *embedded) Options() *server.Options {
+	c := &e.config
 	options := &server.Options{
 		Host: c.Host, Port: cmp.Or(c.Port, server.RANDOM_PORT), Authorization: c.Token,
 		NoLog: true, NoSigs: true,
@@ -74,7 +67,7 @@ func (c *BusConfig) options() *server.Options {
 		options.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{*c.Certificate}}
 		options.TLSTimeout = startTimeout.Seconds()
 	}
-	c.route(options)
+	route(c, options)
 	return options
 }
 
@@ -83,7 +76,7 @@ const routeUser = "otpd"
 
 // route connects the server with those of the other daemons of a cluster. Each new one dials all that run already, so that every two
 // are connected. NATS would pass messages over no third one.
-func (c *BusConfig) route(options *server.Options) {
+func route(c *BusConfig, options *server.Options) {
 	if c.Arbiter == nil {
 		return
 	}
@@ -91,7 +84,7 @@ func (c *BusConfig) route(options *server.Options) {
 	port = cmp.Or(port, server.RANDOM_PORT)
 	options.Cluster = server.ClusterOpts{
 		Name: c.Cluster, Host: c.Host, Port: port, Username: routeUser, Password: c.Token,
-		PingInterval: pingEvery, MaxPingsOut: int(patience / pingEvery), WriteDeadline: writeDeadline,
+		PingInterval: core.RoutePingInterval, MaxPingsOut: core.RouteMaxPingsOut, WriteDeadline: writeDeadline,
 	}
 	if c.Certificate != nil {
 		options.Cluster.TLSConfig, options.Cluster.TLSTimeout = authority.Mutual(*c.Certificate), startTimeout.Seconds()
@@ -108,10 +101,4 @@ func free(host string, port int) error {
 		return fmt.Errorf("messagedirector: serve: %w", err)
 	}
 	return l.Close()
-}
-
-func closeAll(closing []func()) {
-	for i := len(closing) - 1; i >= 0; i-- {
-		closing[i]()
-	}
 }

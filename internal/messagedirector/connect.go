@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
@@ -38,7 +37,7 @@ func (d *Director) Connect(ctx context.Context, url string, config NodeConfig) (
 }
 
 // connect is Connect with functions to call when the node ends, or at once if it fails.
-func (d *Director) connect(ctx context.Context, url string, config NodeConfig, closing []func(), serves *server.Server, more BusConfig) (*Node, error) {
+func (d *Director) connect(ctx context.Context, url string, config NodeConfig, closing []func(), serves Server, more BusConfig) (*Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	n, err := d.newNode(url, config, more.ID)

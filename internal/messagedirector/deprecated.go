@@ -2,11 +2,6 @@ package messagedirector
 
 import "context"
 
-// NotInToken are characters that a bus's token must not have.
-//
-// Deprecated: use CheckToken, which also knows of others.
-const NotInToken = "@:/?# "
-
 // Credit returns a channel that is closed when the director is not Overloaded, or when the caller should ask again.
 //
 // Deprecated: use CreditFor, which also waits when only the receivers of one sender are overloaded.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
@@ -72,13 +73,19 @@ func daemons(t testing.TB, count int) []*Node {
 	return all
 }
 
+// reloadable is what cuttable needs of the NATS server.
+type reloadable interface {
+	Options() *server.Options
+	ReloadOptions(*server.Options) error
+	NumRoutes() int
+}
+
 // cuttable is daemons with a function that cuts one off from all others and from the arbiter. Processes still reach it.
 func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut func(*Node)) {
 	t.Helper()
 	arbiter := &memoryArbiter{}
 	a, err := authority.New(time.Now())
 	require.NoError(t, err)
-	var configs []BusConfig
 	var routes []string
 	for i := range count {
 		d := newLoggingDirector(t, "daemon "+string(rune('A'+i)))
@@ -92,22 +99,22 @@ func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut fu
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = n.Close(context.Background()) }) // the test may have killed it
 		routes = append(slices.Clone(routes), n.RouteAddr())
-		all, configs = append(all, n), append(configs, c)
+		all = append(all, n)
 	}
 	return all, func(n *Node) {
 		n.leadership.arbiter.(*wayTo).cut.Store(true)
-		for i, c := range configs {
-			options := c.options()
+		for _, each := range all {
+			options := each.serves.(reloadable).Options()
 			options.Cluster.Password = "of the others"
-			if all[i] == n {
+			if each == n {
 				options.Cluster.Password = "of nobody else"
 			}
 			for _, u := range options.Routes {
-				u.User = url.UserPassword(routeUser, options.Cluster.Password)
+				u.User = url.UserPassword(options.Cluster.Username, options.Cluster.Password)
 			}
-			require.NoError(t, all[i].serves.ReloadOptions(options))
+			require.NoError(t, each.serves.(reloadable).ReloadOptions(options))
 		}
-		require.Eventually(t, func() bool { return n.serves.NumRoutes() == 0 }, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return n.serves.(reloadable).NumRoutes() == 0 }, time.Minute, time.Millisecond)
 	}
 }
 

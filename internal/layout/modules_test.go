@@ -1,0 +1,40 @@
+package layout
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The modules that games link, by what they import. Adding one makes every game larger: say why in docs/dependencies.md.
+var (
+	busModules = []string{
+		"github.com/google/uuid", "github.com/klauspost/compress", "github.com/nats-io/nats.go", "github.com/nats-io/nkeys",
+		"github.com/nats-io/nuid", "golang.org/x/crypto", "golang.org/x/sys",
+	}
+	clientModules = []string{
+		"github.com/dunglas/httpsfv", "github.com/google/uuid", "github.com/quic-go/qpack", "github.com/quic-go/quic-go",
+		"github.com/quic-go/webtransport-go", "golang.org/x/crypto", "golang.org/x/net", "golang.org/x/sys", "golang.org/x/text",
+	}
+	accountModules = []string{"github.com/mtibben/confusables", "golang.org/x/text"}
+)
+
+func TestGamesLinkOnlyTheirModules(t *testing.T) {
+	for imports, allowed := range map[string][]string{
+		"./ai/... ./uberdog ./uberdog/auth ./uberdog/sessions": busModules,
+		"./uberdog/...": slices.Concat(busModules, accountModules),
+		"./client":      clientModules,
+		"./otpdtest":    slices.Concat(busModules, clientModules),
+	} {
+		list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}")
+		list.Args, list.Dir = append(list.Args, strings.Fields(imports)...), root(t)
+		out, err := list.Output()
+		require.NoError(t, err)
+		linked := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+		require.Contains(t, linked, "github.com/google/uuid")
+		require.Subset(t, allowed, linked, "%s links a module that it did not need before", imports)
+	}
+}
