@@ -1,9 +1,12 @@
 import type { Game, Schema } from './schema.js';
-import { ServerError } from './line.js';
-import { Session, type Options, type World } from './world.js';
+import { ServerError } from './errors.js';
+import type { Options } from './options.js';
+import { Session, type World } from './world.js';
 export type { Class, Field, Game, Given, Handlers, Schema, Thing, Values } from './schema.js';
 export type { Type } from './codec.js';
-export type { Interest, Options, World } from './world.js';
+export type { Interest } from './interests.js';
+export type { Options } from './options.js';
+export type { World } from './world.js';
 export { Clock, Smoother } from './time.js';
 export { ServerError, Session };
 /**

@@ -1,3 +1,18 @@
+// src/errors.ts
+var ServerError = class extends Error {
+  /**
+   * @param code why a request failed; 0: the session has ended.
+   * @param reason why the session ended; 0: the connection is lost.
+   */
+  constructor(text2, code, reason = 0) {
+    super(text2 || (code ? `refused with code ${code}` : `the session has ended: reason ${reason}`));
+    this.code = code;
+    this.reason = reason;
+  }
+  code;
+  reason;
+};
+
 // src/codec.ts
 var hex = (b) => Array.from(b, (x) => x.toString(16).padStart(2, "0")).join(""), unhex = (s) => Uint8Array.from(s.match(/../g) ?? [], (x) => parseInt(x, 16)), utf8 = new TextEncoder(), text = new TextDecoder("utf-8", { fatal: !0 }), Reader = class {
   constructor(b) {
@@ -304,6 +319,277 @@ function order(a, b) {
   return i < 0 ? a.length - b.length : a[i] - (b[i] ?? -1);
 }
 
+// src/fields.ts
+function encode(e, name, v) {
+  let f = e.kind.named.get(name);
+  if (!f?.type) throw new TypeError(`${e.kind.name} has no field ${name}`);
+  if (f.send !== "all" && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`${e.kind.name}.${name} is not for this client to set`, 11);
+  let w = new Writer();
+  try {
+    write(w, f.type, v);
+  } catch (error) {
+    throw new RangeError(`${e.kind.name}.${name}: ${error.message}`);
+  }
+  let b = w.take();
+  return { f, v: read(new Reader(b), f.type), b };
+}
+function place(r) {
+  return r.nil() ? { parent: "", zone: 0 } : (r.array(), { parent: r.id(), zone: r.int() });
+}
+function fields(e, r, tell) {
+  for (let n = r.nil() ? 0 : r.map(); n > 0; n--) field(e, r.int(), r, tell);
+}
+function field(e, n, r, tell) {
+  let f = e.kind.number.get(n);
+  if (f?.parts) {
+    r.array();
+    for (let part of f.parts) field(e, part, r, tell);
+  } else f ? tell(f, r.nil() ? zero(f) : read(r, f.type)) : r.value();
+}
+function zero(f) {
+  return f.zero && read(new Reader(unhex(f.zero)), f.type);
+}
+function same(a, b) {
+  if (a === b || typeof a != "object" || typeof b != "object" || !a || !b) return a === b;
+  if (a instanceof Date) return a.getTime() === b.getTime();
+  let keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((k) => same(a[k], b[k]));
+}
+
+// src/calls.ts
+var callTimeout = 1e4, Calls = class {
+  constructor(line, requests, view, listeners) {
+    this.line = line;
+    this.requests = requests;
+    this.view = view;
+    this.listeners = listeners;
+  }
+  line;
+  requests;
+  view;
+  listeners;
+  async call(e, f, arg) {
+    let { b } = encode(e, f.name, arg);
+    return new Promise((resolve, reject) => {
+      let context = this.requests.ask((error, r) => error ? reject(error) : resolve(read(r, f.reply)));
+      this.line.frame(11 /* Call */, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b);
+    });
+  }
+  /** Answers what the server asks this client as an owner. */
+  async called(r) {
+    let call = r.int(), e = this.view.aliases.get(r.int()), f = e?.kind.number.get(r.int());
+    r.int();
+    try {
+      if (!e || !f) throw new Error("no such object");
+      let arg = read(r, f.type), handler = this.listeners.find(e, f.name);
+      if (!handler) throw new Error(`nobody answers ${f.name}`);
+      let w = new Writer();
+      write(w, f.reply, await handler[f.name](e.o, arg)), this.line.frame(18 /* Answer */, 4).int(call).int(0).string("").raw(w.take());
+    } catch (error) {
+      this.line.frame(18 /* Answer */, 4).int(call).int(22).string(error.message).nil();
+    }
+  }
+};
+
+// src/classes.ts
+var Classes = class {
+  /** @param invoke sends an event or makes a call. */
+  constructor(schema, invoke) {
+    this.schema = schema;
+    this.invoke = invoke;
+    this.number(schema.classes.map((c) => c.name));
+  }
+  schema;
+  invoke;
+  /** By the server's numbers. A class that this client does not know leaves a gap. */
+  kinds = [];
+  named(name) {
+    return this.kinds.find((k) => k?.name === name);
+  }
+  /** Takes in the text of the server's schema. What differs besides the numbers of classes is compatible, or does not decode. */
+  adopt(text2) {
+    this.number([...text2.matchAll(/^dclass (\w+)/gm)].map((m) => m[1]));
+  }
+  /** Gives classes the numbers of the server. */
+  number(names) {
+    let kinds = new Map(this.schema.classes.map((c) => [c.name, this.named(c.name) ?? this.kind(c)]));
+    this.kinds = names.map((name) => kinds.get(name));
+  }
+  kind(c) {
+    let make = {}, { invoke } = this;
+    for (let f of c.fields)
+      (f.kind === "event" || f.kind === "call") && (make[f.name] = function(...args) {
+        return invoke(this, f, ...args);
+      });
+    return { ...c, make, number: new Map(c.fields.map((f) => [f.n, f])), named: new Map(c.fields.map((f) => [f.name, f])) };
+  }
+};
+
+// src/grid.ts
+var Grids = class {
+  grounds = /* @__PURE__ */ new Map();
+  /** Takes in a Ground frame. */
+  hear(r) {
+    let parent = r.id();
+    this.grounds.delete(parent), !r.nil() && (r.array(), this.grounds.set(parent, { Start: r.int(), Cols: r.int(), Rows: r.int(), Cell: r.float(), Hysteresis: (r.int(), r.float()) }));
+  }
+  clear() {
+    this.grounds.clear();
+  }
+  /** Where an object goes whose position is v: undefined if it stays in its cell. */
+  step(e, v) {
+    let g = v && this.grounds.get(e.o.parent), i = e.o.zone - (g?.Start ?? 0);
+    if (!g || i < 0 || i >= g.Cols * g.Rows) return;
+    let col = v.X / g.Cell + g.Cols / 2, row = v.Y / g.Cell + g.Rows / 2, h = g.Hysteresis / g.Cell, inside = (at, cell) => at >= cell - h && at <= cell + 1 + h;
+    if (!(inside(col, i % g.Cols) && inside(row, Math.floor(i / g.Cols)))) {
+      if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`${v.X}, ${v.Y} is outside of the grid`);
+      return { parent: e.o.parent, zone: g.Start + Math.floor(row) * g.Cols + Math.floor(col) };
+    }
+  }
+};
+
+// src/handlers.ts
+var Listeners = class {
+  handlers = {};
+  add(type, handlers) {
+    (this.handlers[type] ??= []).push(handlers);
+  }
+  /** The first handlers for that object that have one of that name. */
+  find(e, name) {
+    return e.kind.is.flatMap((type) => this.handlers[type] ?? []).find((h) => h[name]);
+  }
+  tell(e, what, ...args) {
+    for (let type of e.kind.is) for (let h of this.handlers[type] ?? []) run(() => h[what]?.(e.o, ...args));
+  }
+};
+function run(f) {
+  try {
+    f();
+  } catch (error) {
+    console.error("otpd: a handler failed:", error);
+  }
+}
+
+// src/interests.ts
+var Interests = class {
+  constructor(line, requests, view) {
+    this.line = line;
+    this.requests = requests;
+    this.view = view;
+  }
+  line;
+  requests;
+  view;
+  /** How many sessions there were before this one. */
+  session = 0;
+  handle = 0;
+  /** What asks for each interest, and in which session it was opened. Nothing is asked if it cannot be opened any more. */
+  interests = /* @__PURE__ */ new Map();
+  open(parent, zones) {
+    return this.interest((handle) => this.zones(handle, parent, zones));
+  }
+  follow(o, outer) {
+    return this.view.of(o), this.interest((handle) => (context) => {
+      let e = this.view.objects.get(o.id);
+      return e?.owned ? this.line.frame(205 /* Follow */, 4).int(context).int(handle).int(e.ref).int(outer) : void 0;
+    });
+  }
+  /** Opens again what the session before had open. */
+  reopen() {
+    let { session } = this;
+    for (let [handle, x] of this.interests) {
+      if (x.session === session) continue;
+      x.session = session;
+      let context = this.requests.ask((error) => error && session === this.session && this.interests.delete(handle));
+      x.request(context) || this.requests.answer(context, new ServerError("", 1));
+    }
+  }
+  zones(handle, parent, zones) {
+    return zones.sort((a, b) => a - b), (context) => zones.reduce((w, z) => w.int(z), this.line.frame(200 /* AddInterest */, 4).int(context).int(handle).id(parent).array(zones.length));
+  }
+  async interest(wish) {
+    let handle = this.handle = this.handle % 32767 + 1, ask = async (request) => {
+      await this.requests.done(request), this.interests.set(handle, { request, session: this.session });
+    };
+    return await ask(wish(handle)), {
+      alter: (parent, ...zones) => ask(this.zones(handle, parent, zones)),
+      close: () => (this.interests.delete(handle), this.requests.done((context) => this.line.frame(203 /* RemoveInterest */, 2).int(context).int(handle)))
+    };
+  }
+};
+
+// src/entry.ts
+var newer = (a, b) => a - b << 16 >> 16 > 0;
+function fresh(e, f, serial) {
+  return newer(serial, e.heard.get(f) ?? e.serial) ? (e.heard.set(f, serial), !0) : !1;
+}
+
+// src/prediction.ts
+function hold(e, f, v) {
+  let p = e.pending.get(f) ?? { count: 0, truth: f ? e.o[f.name] : { parent: e.o.parent, zone: e.o.zone } };
+  p.count++, e.pending.set(f, p), f ? e.o[f.name] = v : Object.assign(e.o, v);
+}
+function release(view, e, f, truth, now) {
+  let p = e.pending.get(f);
+  p && (truth.has(f) && (!f?.latest || !now || fresh(e, f, now)) && (p.truth = truth.get(f)), !(--p.count > 0) && (e.pending.delete(f), f ? view.show(e, f, p.truth, !1) : view.moved(e, p.truth)));
+}
+
+// src/latest.ts
+var repeatAfter = 200, datagram = 1100, Latest = class {
+  constructor(line, view) {
+    this.line = line;
+    this.view = view;
+  }
+  line;
+  view;
+  /** Counters of latest values, by object, for when it comes back. */
+  counters = /* @__PURE__ */ new Map();
+  repeating = !1;
+  set(e, list) {
+    for (let x of list) {
+      let before = e.sent.find((s) => s.f === x.f && !s.past);
+      before ? (before.past = !0, e.o[x.f.name] = x.v) : hold(e, x.f, x.v);
+      let serial = (this.counters.get(e.o.id) ?? 0) + 1 & 65535;
+      this.counters.set(e.o.id, serial), e.sent.push({ ...x, serial, at: performance.now() });
+    }
+    e.sent = e.sent.slice(-64);
+    let grams = this.line.datagrams && !e.streaming && !e.sent.some((x) => x.streamed && !x.past), w = new Writer();
+    for (let x of e.sent)
+      x.past || x.streamed || !this.line.open || (!grams || w.length + x.b.length > datagram ? this.stream(e, x) : this.latest(w.array(5).int(111 /* SetLatest */), e, x));
+    w.length && this.line.datagram(w.take()), this.repeating || this.repeat();
+  }
+  latest(w, e, x) {
+    w.int(e.ref).int(x.serial).int(x.f.n).raw(x.b);
+  }
+  stream(e, x) {
+    x.streamed = !0, this.latest(this.line.frame(111 /* SetLatest */, 4), e, x);
+  }
+  /** Sends again on the stream what may have been lost. */
+  repeat() {
+    this.repeating = !1;
+    for (let e of this.view.objects.values())
+      for (let x of e.sent)
+        x.past || x.streamed || (this.line.open && performance.now() - x.at >= repeatAfter ? this.stream(e, x) : this.repeating = !0);
+    this.repeating && setTimeout(() => this.repeat(), repeatAfter / 4);
+  }
+  done(e, serial, now) {
+    let done = e.sent.filter((x) => !newer(x.serial, serial));
+    e.sent = e.sent.filter((x) => newer(x.serial, serial));
+    for (let x of done) {
+      let truth = new Map(x.serial === serial ? [[x.f, x.v]] : []);
+      x.past || release(this.view, e, x.f, truth, now);
+    }
+  }
+  /** Takes back a value that the server refused. */
+  refused(e, serial, error, r) {
+    let x = e.sent.find((x2) => x2.serial === serial);
+    if (!x || x.past) return;
+    x.past = !0, place(r);
+    let truth = /* @__PURE__ */ new Map();
+    fields(e, r, (f, v) => truth.set(f, v)), release(this.view, e, x.f, truth, r.int()), console.warn(`otpd: set ${x.f.name} of ${e.kind.name}:`, error.message);
+  }
+};
+
 // src/link.ts
 var patience = 3e3, goodbye = 500;
 async function dial(url, carrier, ears) {
@@ -408,19 +694,7 @@ var Clock = class {
 };
 
 // src/line.ts
-var ServerError = class extends Error {
-  /**
-   * @param code why a request failed; 0: the session has ended.
-   * @param reason why the session ended; 0: the connection is lost.
-   */
-  constructor(text2, code, reason = 0) {
-    super(text2 || (code ? `refused with code ${code}` : `the session has ended: reason ${reason}`));
-    this.code = code;
-    this.reason = reason;
-  }
-  code;
-  reason;
-}, doubtAfter = 500, dialEvery = 250, dialHard = 5e3, dialRarely = 2e3, transportEvery = 1e3, moveBack = 1e4, grace = 5e3, Line = class {
+var doubtAfter = 500, dialEvery = 250, dialHard = 5e3, dialRarely = 2e3, transportEvery = 1e3, moveBack = 1e4, grace = 5e3, Line = class {
   // when to dial again
   constructor(url, schema, only, ends) {
     this.url = url;
@@ -658,16 +932,216 @@ var ServerError = class extends Error {
   }
 };
 
+// src/requests.ts
+var Requests = class {
+  /** The number of the last request. */
+  context = 0;
+  /** Why the world is closed, once it is. */
+  over;
+  waiting = /* @__PURE__ */ new Map();
+  /** A number for a request, whose answer `done` gets. */
+  ask(done) {
+    let context = this.context = this.context + 1 >>> 0 || 1;
+    return this.waiting.set(context, done), this.over && queueMicrotask(() => this.answer(context, this.over)), context;
+  }
+  answer(context, error, r) {
+    let done = this.waiting.get(context);
+    this.waiting.delete(context), done?.(error, r);
+  }
+  /** Asks for something, and waits until it is done. */
+  done(request) {
+    return new Promise((resolve, reject) => request(this.ask((error) => error ? reject(error) : resolve())));
+  }
+  /** Fails all that wait. */
+  lose(why) {
+    for (let context of [...this.waiting.keys()]) this.answer(context, why);
+  }
+};
+
+// src/view.ts
+var uberdogs = 2 ** 31, View = class {
+  constructor(classes, listeners) {
+    this.classes = classes;
+    this.listeners = listeners;
+  }
+  classes;
+  listeners;
+  objects = /* @__PURE__ */ new Map();
+  aliases = /* @__PURE__ */ new Map();
+  entries = /* @__PURE__ */ new WeakMap();
+  /** Who waits for another object of this client's own. */
+  changes = [];
+  /** Makes the object of an UberDOG. */
+  uberdog(id, type) {
+    let n = Number(id.slice(1)), e = this.entry(id, this.classes.named(type), -n);
+    return this.aliases.set(uberdogs + n, e), e.o;
+  }
+  all(type) {
+    return [...this.objects.values()].filter((e) => e.entered && e.kind.is.includes(type)).map((e) => e.o);
+  }
+  /** Resolves when the client owns another object, or has lost all. */
+  changed() {
+    return new Promise((resolve) => this.changes.push(resolve));
+  }
+  /** All objects leave. */
+  clear() {
+    for (let e of [...this.objects.values()]) this.leave(e, !1);
+    this.wake();
+  }
+  of(o) {
+    let e = this.entries.get(o);
+    if (!e || !o.here) throw new Error(`${o.type} ${o.id} has left`);
+    return e;
+  }
+  /** Takes in a frame about objects. */
+  hear(kind, r) {
+    let about = () => this.aliases.get(r.int());
+    switch (kind) {
+      case 143 /* Enter */:
+      case 173 /* EnterOwner */:
+        return this.enter(r, kind === 173 /* EnterOwner */);
+      case 19 /* Declare */: {
+        let alias = r.int(), id = r.id(), kind2 = this.classes.kinds[r.int()];
+        kind2 && (this.name(this.objects.get(id) ?? this.entry(id, kind2, alias), alias).told = !0);
+        return;
+      }
+      case 25 /* Aliases */: {
+        let old = new Map(this.aliases);
+        for (let alias of old.keys()) alias < uberdogs && this.aliases.delete(alias);
+        for (let n = r.array(); n > 0; n -= 2) {
+          let e = old.get(r.int()), alias = r.int();
+          e && this.aliases.set(e.ref = alias, e);
+        }
+        return;
+      }
+      case 132 /* Leave */:
+      case 161 /* LeaveOwner */:
+      case 20 /* Undeclare */: {
+        let e = about();
+        if (!e) return;
+        e[kind === 132 /* Leave */ ? "seen" : kind === 161 /* LeaveOwner */ ? "owned" : "told"] = !1, e.o.owned = !!e.owned, !e.seen && !e.owned && !e.told && this.leave(e, kind !== 20 /* Undeclare */ && r.int() === 3);
+        return;
+      }
+      case 140 /* Location */: {
+        let e = about();
+        return e && this.moved(e, place(r));
+      }
+      case 120 /* Update */: {
+        let e = about();
+        return e && field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, !0));
+      }
+      case 112 /* Updates */: {
+        let e = about();
+        return e && fields(e, r, (f, v) => f.latest || this.heard(e, f, v, !0));
+      }
+      case 118 /* Values */: {
+        let e = about();
+        return e ? (e.serial = r.int(), fields(e, r, (f, v) => this.heard(e, f, v, !1))) : void 0;
+      }
+      case 110 /* Latest */: {
+        let e = about(), serial = r.int();
+        return e && field(e, r.int(), r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, !0));
+      }
+    }
+  }
+  entry(id, kind, ref) {
+    let o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: "", zone: 0, owned: !1, here: !0 });
+    for (let f of kind.fields) f.kind || (o[f.name] = zero(f));
+    let e = { o, kind, ref, life: 0n, serial: 0, heard: /* @__PURE__ */ new Map(), pending: /* @__PURE__ */ new Map(), sent: [], streaming: 0 };
+    return this.entries.set(o, e), e;
+  }
+  name(e, alias) {
+    return this.aliases.get(e.ref) === e && this.aliases.delete(e.ref), e.ref = alias, this.aliases.set(alias, e), this.objects.set(e.o.id, e), e;
+  }
+  /** An object comes into view, or into this client's hands, or is told once more. */
+  enter(r, owner) {
+    let alias = r.int(), id = r.id(), kind = this.classes.kinds[r.int()];
+    if (!kind) return;
+    let at = place(r), serial = r.int(), owned = owner || r.bool();
+    r.array();
+    let life = r.bigint();
+    r.int(), r.int();
+    let e = this.objects.get(id);
+    e?.entered && e.life !== life && (this.leave(e, !0), e = void 0), e = this.name(e ?? this.entry(id, kind, alias), alias), e.life = life, e.serial = serial, e.heard.clear(), owner || (e.seen = !0), e.owned ||= owned, e.o.owned = e.owned, this.moved(e, at), fields(e, r, (f, v) => this.heard(e, f, v, !1)), e.entered || (e.entered = !0, this.listeners.tell(e, "enter")), owned && this.wake();
+  }
+  wake() {
+    this.changes.splice(0).forEach((f) => f());
+  }
+  leave(e, gone) {
+    this.aliases.delete(e.ref), this.objects.delete(e.o.id), e.o.here = !1, e.entered && this.listeners.tell(e, "leave", gone);
+  }
+  moved(e, at) {
+    let p = e.pending.get(null);
+    p ? p.truth = at : (e.o.parent !== at.parent || e.o.zone !== at.zone) && (Object.assign(e.o, at), e.entered && this.listeners.tell(e, "move"));
+  }
+  /** Somebody else set a value, or sent an event. */
+  heard(e, f, v, live) {
+    let p = e.pending.get(f);
+    f.kind ? this.listeners.tell(e, f.name, v) : p ? p.truth = v : this.show(e, f, v, live);
+  }
+  show(e, f, v, always) {
+    let old = e.o[f.name];
+    e.o[f.name] = v, e.entered && (always || !same(old, v)) && this.listeners.tell(e, f.name, v, old);
+  }
+};
+
+// src/writes.ts
+var Writes = class {
+  constructor(line, requests, view, grids, latest) {
+    this.line = line;
+    this.requests = requests;
+    this.view = view;
+    this.grids = grids;
+    this.latest = latest;
+  }
+  line;
+  requests;
+  view;
+  grids;
+  latest;
+  /** Sends values, events included, and a move if there is one. */
+  put(o, values, to) {
+    let e = this.view.of(o), list = Object.entries(values).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n);
+    if (to ??= this.grids.step(e, list.find((x) => x.f.position)?.v), !to && list.every((x) => x.f.latest))
+      return this.latest.set(e, list), Promise.resolve();
+    for (let x of e.sent) !x.streamed && !x.past && this.latest.stream(e, x);
+    for (let x of list) x.f.kind || hold(e, x.f, x.v);
+    to && hold(e, null, to), e.streaming++;
+    let result = new Promise((resolve, reject) => {
+      let context = this.requests.ask((error, r) => {
+        e.streaming--;
+        let truth = new Map(error ? [] : [...list.map((x) => [x.f, x.v]), [null, to]]);
+        if (error && r) {
+          let at = place(r);
+          at.parent && truth.set(null, at), fields(e, r, (f, v) => truth.set(f, v));
+        }
+        let now = r?.int() ?? 0;
+        for (let f of [...list.filter((x) => !x.f.kind).map((x) => x.f), ...to ? [null] : []]) release(this.view, e, f, truth, now);
+        error ? reject(error) : resolve();
+      }), w = to ? this.line.frame(10 /* Move */, 4).int(context).int(e.ref).array(2).id(to.parent).int(to.zone) : this.line.frame(121 /* Set */, 3).int(context).int(e.ref);
+      w.map(list.length);
+      for (let x of list) w.int(x.f.n).raw(x.b);
+    });
+    return result.catch((error) => this.requests.over || console.warn(`otpd: set ${Object.keys(values)} of ${e.kind.name}:`, error.message)), result;
+  }
+};
+
 // src/world.ts
-var uberdogs = 2 ** 31, repeatAfter = 200, datagram = 1100, callTimeout = 1e4, passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18, 19, 21, 23, 24, 29], newer = (a, b) => a - b << 16 >> 16 > 0, Session = class {
+var passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18, 19, 21, 23, 24, 29], Session = class {
   /** @internal */
-  constructor(schema, options) {
+  constructor(url, schema, options) {
     this.schema = schema;
     this.options = options;
-    this.closed = new Promise((resolve) => this.end = resolve), this.number(schema.classes.map((c) => c.name));
+    this.closed = new Promise((resolve) => this.end = resolve), this.line = new Line(url, this.schema.hash, this.options.carrier, {
+      hello: () => this.hello(!1),
+      hear: (kind, r) => this.hear(kind, r),
+      connected: (yes) => this.connected(yes),
+      ended: (why) => this.ended(why),
+      fail: (why) => this.fail(why)
+    }), this.classes = new Classes(schema, (o, f, arg = {}) => f.kind === "call" ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })), this.view = new View(this.classes, this.listeners), this.interests = new Interests(this.line, this.requests, this.view), this.latest = new Latest(this.line, this.view), this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest), this.calls = new Calls(this.line, this.requests, this.view, this.listeners);
     for (let [id, type] of Object.entries(schema.uberdogs)) {
-      let kind = this.kinds.find((k) => k.name === type), n = Number(id.slice(1)), e = this.entry(id, kind, -n);
-      this.aliases.set(uberdogs + n, e), this[type] ??= e.o;
+      let o = this.view.uberdog(id, type);
+      this[type] ??= o;
     }
   }
   schema;
@@ -682,38 +1156,24 @@ var uberdogs = 2 ** 31, repeatAfter = 200, datagram = 1100, callTimeout = 1e4, p
   before = 0;
   /** The page was reloaded, and does not know yet who it is. */
   reloaded = !1;
-  kinds = [];
-  objects = /* @__PURE__ */ new Map();
-  aliases = /* @__PURE__ */ new Map();
-  entries = /* @__PURE__ */ new WeakMap();
-  handlers = {};
-  grounds = /* @__PURE__ */ new Map();
-  /** Counters of latest values, by object, for when it comes back. */
-  counters = /* @__PURE__ */ new Map();
-  waiting = /* @__PURE__ */ new Map();
-  context = 0;
-  handle = 0;
-  /** What asks for each interest, and in which session it was opened. Nothing is asked if it cannot be opened any more. */
-  interests = /* @__PURE__ */ new Map();
-  repeating = !1;
-  /** Who waits for another object of this client's own. */
-  changes = [];
-  over;
+  classes;
+  view;
+  interests;
+  latest;
+  writes;
+  calls;
+  requests = new Requests();
+  listeners = new Listeners();
+  grids = new Grids();
   end;
   ready;
   /** @internal Connects, or comes back to the session of the page before it was reloaded. */
   async start(url) {
     let ready = new Promise((resolve, reject) => this.ready = (e) => e ? reject(e) : resolve());
     ready.catch(() => {
-    }), this.line = new Line(url, this.schema.hash, this.options.carrier, {
-      hello: () => this.hello(!1),
-      hear: (kind, r) => this.hear(kind, r),
-      connected: (yes) => this.connected(yes),
-      ended: (why) => this.ended(why),
-      fail: (why) => this.fail(why)
     });
     let saved = this.keep(`otpd ${url}`);
-    saved ? (this.reloaded = !0, this.context = saved.context, this.number(saved.names), this.line.resume(saved)) : await this.line.start(), await ready;
+    saved ? (this.reloaded = !0, this.requests.context = saved.context, this.classes.number(saved.names), this.line.resume(saved)) : await this.line.start(), await ready;
   }
   /**
    * Has the tab remember the session when the page goes, and gives what it remembers. A copy of the tab does not get it. Without a login
@@ -724,7 +1184,7 @@ var uberdogs = 2 ** 31, repeatAfter = 200, datagram = 1100, callTimeout = 1e4, p
       let saved = sessionStorage.getItem(key);
       return sessionStorage.removeItem(key), addEventListener("pagehide", (e) => {
         let { returns } = this.line;
-        this.options.login ? returns && sessionStorage.setItem(key, JSON.stringify({ ...returns, context: this.context, names: this.kinds.map((k) => k?.name) })) : e.persisted || this.close();
+        this.options.login ? returns && sessionStorage.setItem(key, JSON.stringify({ ...returns, context: this.requests.context, names: this.classes.kinds.map((k) => k?.name) })) : e.persisted || this.close();
       }), this.options.login && saved && JSON.parse(saved);
     } catch {
       return;
@@ -743,304 +1203,112 @@ var uberdogs = 2 ** 31, repeatAfter = 200, datagram = 1100, callTimeout = 1e4, p
   }
   /** Says what to do when something happens to objects of a class, or of one that inherits from it. Those that are here enter now. */
   on(type, handlers) {
-    let fields = this.kinds.find((k) => k?.name === type)?.named;
+    let fields2 = this.classes.named(type)?.named;
     for (let name in handlers)
-      fields && (fields.has(name) || "enter leave move".includes(name)) || console.warn(`${type} has no field ${name}`);
-    (this.handlers[type] ??= []).push(handlers);
+      fields2 && (fields2.has(name) || "enter leave move".includes(name)) || console.warn(`${type} has no field ${name}`);
+    this.listeners.add(type, handlers);
     let enter = handlers.enter;
-    for (let e of this.objects.values()) e.entered && e.kind.is.includes(type) && this.run(() => enter?.(e.o));
+    for (let o of this.view.all(type)) o.here && run(() => enter?.(o));
   }
   /** All objects of a class that are here. */
   all(type) {
-    return [...this.objects.values()].filter((e) => e.entered && e.kind.is.includes(type)).map((e) => e.o);
+    return this.view.all(type);
   }
   /** The object with that id, if it is here. */
   find(id) {
-    return this.objects.get(id)?.o;
+    return this.view.objects.get(id)?.o;
   }
   /** Waits for an object of this client's own: its avatar. */
   async own(type) {
     for (; ; ) {
       let mine = this.all(type).find((o) => o.owned);
       if (mine) return mine;
-      if (this.over) throw this.over;
-      await new Promise((resolve) => this.changes.push(resolve));
+      if (this.requests.over) throw this.requests.over;
+      await this.view.changed();
     }
   }
   /** Shows what is in some zones. Resolves when all that is there has entered. */
   async open(parent, ...zones) {
-    return this.interest((handle) => this.zones(handle, parent, zones));
+    return this.interests.open(parent, zones);
   }
   /**
    * Shows what is around an object of this client's own, wherever it goes: on a grid the cells around it. With outer the same around so
    * many of the parents above: the street around a tavern.
    */
   async follow(o, outer = 0) {
-    return this.of(o), this.interest((handle) => (context) => {
-      let e = this.objects.get(o.id);
-      return e?.owned ? this.frame(205 /* Follow */, 4).int(context).int(handle).int(e.ref).int(outer) : void 0;
-    });
+    return this.interests.follow(o, outer);
   }
   /**
    * Sets fields of an object: all, or none. They have their new values at once, and the old ones again if the server refuses. An object
    * whose position has left its cell is moved to the next one.
    */
   set(o, values) {
-    return this.put(o, values);
+    return this.writes.put(o, values);
   }
   /** Moves an object to another zone, through a door say, and sets fields with that. */
   move(o, parent, zone, values = {}) {
-    return this.put(o, values, { parent, zone });
+    return this.writes.put(o, values, { parent, zone });
   }
   /** Says that the game has let this client set fields of an object that it otherwise may not. */
   allow(o, ...names) {
-    this.of(o).granted = names;
+    this.view.of(o).granted = names;
   }
   /** Says goodbye. */
   close() {
-    this.over || this.frame(3 /* Disconnect */, 0), this.fail(new ServerError("closed", 0));
-  }
-  // Frames out.
-  frame(kind, members) {
-    return this.line.frame(kind, members);
+    this.requests.over || this.line.frame(3 /* Disconnect */, 0), this.fail(new ServerError("closed", 0));
   }
   hello(early) {
     let w = new Writer().array(7).int(1 /* Hello */).string(this.options.version ?? "").bytes(unhex(this.schema.hash));
     this.line.greet(w.string(this.options.meta ?? "").bool(early).bool(!1).int(this.options.draining ? 22 : 18));
   }
-  /** A number for a request, whose answer `done` gets. */
-  ask(done) {
-    let context = this.context = this.context + 1 >>> 0 || 1;
-    return this.waiting.set(context, done), this.over && queueMicrotask(() => this.answer(context, this.over)), context;
-  }
-  answer(context, error, r) {
-    let done = this.waiting.get(context);
-    this.waiting.delete(context), done?.(error, r);
-  }
-  /** Asks for something, and waits until it is done. */
-  done(request) {
-    return new Promise((resolve, reject) => request(this.ask((error) => error ? reject(error) : resolve())));
-  }
-  zones(handle, parent, zones) {
-    return zones.sort((a, b) => a - b), (context) => zones.reduce((w, z) => w.int(z), this.frame(200 /* AddInterest */, 4).int(context).int(handle).id(parent).array(zones.length));
-  }
-  async interest(wish) {
-    let handle = this.handle = this.handle % 32767 + 1, ask = async (request) => {
-      await this.done(request), this.interests.set(handle, { request, session: this.before });
-    };
-    return await ask(wish(handle)), {
-      alter: (parent, ...zones) => ask(this.zones(handle, parent, zones)),
-      close: () => (this.interests.delete(handle), this.done((context) => this.frame(203 /* RemoveInterest */, 2).int(context).int(handle)))
-    };
-  }
-  of(o) {
-    let e = this.entries.get(o);
-    if (!e || !o.here) throw new Error(`${o.type} ${o.id} has left`);
-    return e;
-  }
-  encode(e, name, v) {
-    let f = e.kind.named.get(name);
-    if (!f?.type) throw new TypeError(`${e.kind.name} has no field ${name}`);
-    if (f.send !== "all" && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`${e.kind.name}.${name} is not for this client to set`, 11);
-    let w = new Writer();
-    try {
-      write(w, f.type, v);
-    } catch (error) {
-      throw new RangeError(`${e.kind.name}.${name}: ${error.message}`);
-    }
-    let b = w.take();
-    return { f, v: read(new Reader(b), f.type), b };
-  }
-  /** Sends values, events included, and a move if there is one. */
-  put(o, values, to) {
-    let e = this.of(o), list = Object.entries(values).map(([name, v]) => this.encode(e, name, v)).sort((a, b) => a.f.n - b.f.n);
-    if (to ??= this.step(e, list.find((x) => x.f.position)?.v), !to && list.every((x) => x.f.latest))
-      return this.setLatest(e, list), Promise.resolve();
-    for (let x of e.sent) !x.streamed && !x.past && this.streamLatest(e, x);
-    for (let x of list) x.f.kind || this.hold(e, x.f, x.v);
-    to && this.hold(e, null, to), e.streaming++;
-    let result = new Promise((resolve, reject) => {
-      let context = this.ask((error, r) => {
-        e.streaming--;
-        let truth = new Map(error ? [] : [...list.map((x) => [x.f, x.v]), [null, to]]);
-        if (error && r) {
-          let at = this.place(r);
-          at.parent && truth.set(null, at), this.fields(e, r, (f, v) => truth.set(f, v));
-        }
-        let now = r?.int() ?? 0;
-        for (let f of [...list.filter((x) => !x.f.kind).map((x) => x.f), ...to ? [null] : []]) this.release(e, f, truth, now);
-        error ? reject(error) : resolve();
-      }), w = to ? this.frame(10 /* Move */, 4).int(context).int(e.ref).array(2).id(to.parent).int(to.zone) : this.frame(121 /* Set */, 3).int(context).int(e.ref);
-      w.map(list.length);
-      for (let x of list) w.int(x.f.n).raw(x.b);
-    });
-    return result.catch((error) => this.over || console.warn(`otpd: set ${Object.keys(values)} of ${e.kind.name}:`, error.message)), result;
-  }
-  /** Where an object goes whose position is v: undefined if it stays in its cell. */
-  step(e, v) {
-    let g = v && this.grounds.get(e.o.parent), i = e.o.zone - (g?.Start ?? 0);
-    if (!g || i < 0 || i >= g.Cols * g.Rows) return;
-    let col = v.X / g.Cell + g.Cols / 2, row = v.Y / g.Cell + g.Rows / 2, h = g.Hysteresis / g.Cell, inside = (at, cell) => at >= cell - h && at <= cell + 1 + h;
-    if (!(inside(col, i % g.Cols) && inside(row, Math.floor(i / g.Cols)))) {
-      if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`${v.X}, ${v.Y} is outside of the grid`);
-      return { parent: e.o.parent, zone: g.Start + Math.floor(row) * g.Cols + Math.floor(col) };
-    }
-  }
-  /** Shows a value that is on its way: what others say meanwhile is kept for when it is settled. Without a field it is the place. */
-  hold(e, f, v) {
-    let p = e.pending.get(f) ?? { count: 0, truth: f ? e.o[f.name] : { parent: e.o.parent, zone: e.o.zone } };
-    p.count++, e.pending.set(f, p), f ? e.o[f.name] = v : Object.assign(e.o, v);
-  }
-  release(e, f, truth, now) {
-    let p = e.pending.get(f);
-    p && (truth.has(f) && (!f?.latest || !now || this.fresh(e, f, now)) && (p.truth = truth.get(f)), !(--p.count > 0) && (e.pending.delete(f), f ? this.show(e, f, p.truth, !1) : this.moved(e, p.truth)));
-  }
-  // Latest values: only the newest counts, so that they may travel as datagrams.
-  setLatest(e, list) {
-    for (let x of list) {
-      let before = e.sent.find((s) => s.f === x.f && !s.past);
-      before ? (before.past = !0, e.o[x.f.name] = x.v) : this.hold(e, x.f, x.v);
-      let serial = (this.counters.get(e.o.id) ?? 0) + 1 & 65535;
-      this.counters.set(e.o.id, serial), e.sent.push({ ...x, serial, at: performance.now() });
-    }
-    e.sent = e.sent.slice(-64);
-    let grams = this.line.datagrams && !e.streaming && !e.sent.some((x) => x.streamed && !x.past), w = new Writer();
-    for (let x of e.sent)
-      x.past || x.streamed || !this.line.open || (!grams || w.length + x.b.length > datagram ? this.streamLatest(e, x) : this.latest(w.array(5).int(111 /* SetLatest */), e, x));
-    w.length && this.line.datagram(w.take()), this.repeating || this.repeat();
-  }
-  latest(w, e, x) {
-    w.int(e.ref).int(x.serial).int(x.f.n).raw(x.b);
-  }
-  streamLatest(e, x) {
-    x.streamed = !0, this.latest(this.frame(111 /* SetLatest */, 4), e, x);
-  }
-  /** Sends again on the stream what may have been lost. */
-  repeat() {
-    this.repeating = !1;
-    for (let e of this.objects.values())
-      for (let x of e.sent)
-        x.past || x.streamed || (this.line.open && performance.now() - x.at >= repeatAfter ? this.streamLatest(e, x) : this.repeating = !0);
-    this.repeating && setTimeout(() => this.repeat(), repeatAfter / 4);
-  }
-  latestDone(e, serial, now) {
-    let done = e.sent.filter((x) => !newer(x.serial, serial));
-    e.sent = e.sent.filter((x) => newer(x.serial, serial));
-    for (let x of done) {
-      let truth = new Map(x.serial === serial ? [[x.f, x.v]] : []);
-      x.past || this.release(e, x.f, truth, now);
-    }
-  }
-  /** Whether a latest value with that serial is newer than what was heard; it counts as heard then. */
-  fresh(e, f, serial) {
-    return newer(serial, e.heard.get(f) ?? e.serial) ? (e.heard.set(f, serial), !0) : !1;
-  }
-  // Frames in.
   hear(kind, r) {
-    let about = () => this.aliases.get(r.int());
+    let about = () => this.view.aliases.get(r.int());
     switch (kind) {
       case 2 /* Welcome */:
         return void this.begin();
       case 15 /* Schema */:
-        return this.number([...new TextDecoder().decode(r.bytes()).matchAll(/^dclass (\w+)/gm)].map((m) => m[1])), this.hello(!0);
+        return this.classes.adopt(new TextDecoder().decode(r.bytes())), this.hello(!0);
       case 14 /* State */:
         r.int(), this.account = r.id(), this.reloaded && this.ready();
         return;
       case 23 /* Draining */: {
         let until = r.int() / 1e6;
-        return this.run(() => this.options.draining(until ? new Date(until) : void 0, r.string()));
-      }
-      case 143 /* Enter */:
-      case 173 /* EnterOwner */:
-        return this.enter(r, kind === 173 /* EnterOwner */);
-      case 19 /* Declare */: {
-        let alias = r.int(), id = r.id(), kind2 = this.kinds[r.int()];
-        kind2 && (this.name(this.objects.get(id) ?? this.entry(id, kind2, alias), alias).told = !0);
-        return;
-      }
-      case 25 /* Aliases */: {
-        let old = new Map(this.aliases);
-        for (let alias of old.keys()) alias < uberdogs && this.aliases.delete(alias);
-        for (let n = r.array(); n > 0; n -= 2) {
-          let e = old.get(r.int()), alias = r.int();
-          e && this.aliases.set(e.ref = alias, e);
-        }
-        return void this.frame(26 /* AliasesTaken */, 0);
-      }
-      case 132 /* Leave */:
-      case 161 /* LeaveOwner */:
-      case 20 /* Undeclare */: {
-        let e = about();
-        if (!e) return;
-        e[kind === 132 /* Leave */ ? "seen" : kind === 161 /* LeaveOwner */ ? "owned" : "told"] = !1, e.o.owned = !!e.owned, !e.seen && !e.owned && !e.told && this.leave(e, kind !== 20 /* Undeclare */ && r.int() === 3);
-        return;
-      }
-      case 140 /* Location */: {
-        let e = about();
-        return e && this.moved(e, this.place(r));
-      }
-      case 120 /* Update */: {
-        let e = about();
-        return e && this.field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, !0));
-      }
-      case 112 /* Updates */: {
-        let e = about();
-        return e && this.fields(e, r, (f, v) => f.latest || this.heard(e, f, v, !0));
-      }
-      case 118 /* Values */: {
-        let e = about();
-        return e ? (e.serial = r.int(), this.fields(e, r, (f, v) => this.heard(e, f, v, !1))) : void 0;
-      }
-      case 110 /* Latest */: {
-        let e = about(), serial = r.int();
-        return e && this.field(e, r.int(), r, (f, v) => this.fresh(e, f, serial) && this.heard(e, f, v, !0));
+        return run(() => this.options.draining(until ? new Date(until) : void 0, r.string()));
       }
       case 113 /* Done */: {
         let context = r.int();
-        return r.value(), this.answer(context, null, r);
+        return r.value(), this.requests.answer(context, null, r);
       }
       case 114 /* LatestDone */: {
         let e = about();
-        return e && this.latestDone(e, r.int(), r.int());
+        return e && this.latest.done(e, r.int(), r.int());
       }
       case 13 /* Refused */: {
         let context = r.int(), e = about(), serial = r.int(), code = r.int(), error = new ServerError(r.string(), code);
-        if (context) return this.answer(context, error, r);
-        let x = e?.sent.find((x2) => x2.serial === serial);
-        if (!e || !x || x.past) return;
-        x.past = !0, this.place(r);
-        let truth = /* @__PURE__ */ new Map();
-        return this.fields(e, r, (f, v) => truth.set(f, v)), this.release(e, x.f, truth, r.int()), console.warn(`otpd: set ${x.f.name} of ${e.kind.name}:`, error.message);
+        return context ? this.requests.answer(context, error, r) : e && this.latest.refused(e, serial, error, r);
       }
       case 12 /* Reply */:
       case 204 /* InterestDone */: {
         let context = r.int();
         kind === 204 /* InterestDone */ && r.int();
         let code = r.int(), text2 = r.string();
-        return this.answer(context, code ? new ServerError(text2, code) : null, r);
+        return this.requests.answer(context, code ? new ServerError(text2, code) : null, r);
       }
       case 17 /* Called */:
-        return void this.called(r);
-      case 21 /* Ground */: {
-        let parent = r.id();
-        if (this.grounds.delete(parent), r.nil()) return;
-        r.array(), this.grounds.set(parent, { Start: r.int(), Cols: r.int(), Rows: r.int(), Cell: r.float(), Hysteresis: (r.int(), r.float()) });
-        return;
-      }
+        return void this.calls.called(r);
+      case 21 /* Ground */:
+        return this.grids.hear(r);
+      case 25 /* Aliases */:
+        this.line.frame(26 /* AliasesTaken */, 0);
     }
+    this.view.hear(kind, r);
   }
   /** Begins a session: the player is logged in, and sees again what the session before has shown. */
   async begin() {
     let { before } = this;
     try {
       if (await this.options.login?.(this), before !== this.before) return;
-      for (let [handle, x] of this.interests) {
-        if (x.session === before) continue;
-        x.session = before;
-        let context = this.ask((error) => error && before === this.before && this.interests.delete(handle));
-        x.request(context) || this.answer(context, new ServerError("", 1));
-      }
-      this.ready();
+      this.interests.reopen(), this.ready();
     } catch (error) {
       if (before !== this.before) return;
       if (before && soon.includes(error.code)) return void setTimeout(() => before === this.before && this.begin(), 500);
@@ -1048,140 +1316,28 @@ var uberdogs = 2 ** 31, repeatAfter = 200, datagram = 1100, callTimeout = 1e4, p
     }
   }
   connected(yes) {
-    yes !== this.online && this.run(() => this.options.connected?.(yes)), this.online = yes;
-  }
-  /** Gives classes the numbers of the server. */
-  number(names) {
-    let kinds = new Map(this.schema.classes.map((c) => [c.name, this.kinds.find((k) => k?.name === c.name) ?? this.kind(c)]));
-    this.kinds = names.map((name) => kinds.get(name));
-  }
-  kind(c) {
-    let make = {}, session = this;
-    for (let f of c.fields)
-      f.kind === "event" && (make[f.name] = function(arg = {}) {
-        return session.put(this, { [f.name]: arg });
-      }), f.kind === "call" && (make[f.name] = function(arg = {}) {
-        return session.call(session.of(this), f, arg);
-      });
-    return { ...c, make, number: new Map(c.fields.map((f) => [f.n, f])), named: new Map(c.fields.map((f) => [f.name, f])) };
-  }
-  async call(e, f, arg) {
-    let { b } = this.encode(e, f.name, arg);
-    return new Promise((resolve, reject) => {
-      let context = this.ask((error, r) => error ? reject(error) : resolve(read(r, f.reply)));
-      this.frame(11 /* Call */, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b);
-    });
-  }
-  /** Answers what the server asks this client as an owner. */
-  async called(r) {
-    let call = r.int(), e = this.aliases.get(r.int()), f = e?.kind.number.get(r.int());
-    r.int();
-    try {
-      if (!e || !f) throw new Error("no such object");
-      let arg = read(r, f.type), handler = e.kind.is.flatMap((type) => this.handlers[type] ?? []).find((h) => h[f.name]);
-      if (!handler) throw new Error(`nobody answers ${f.name}`);
-      let w = new Writer();
-      write(w, f.reply, await handler[f.name](e.o, arg)), this.frame(18 /* Answer */, 4).int(call).int(0).string("").raw(w.take());
-    } catch (error) {
-      this.frame(18 /* Answer */, 4).int(call).int(22).string(error.message).nil();
-    }
-  }
-  place(r) {
-    return r.nil() ? { parent: "", zone: 0 } : (r.array(), { parent: r.id(), zone: r.int() });
-  }
-  /** Reads fields, and tells each that is known. */
-  fields(e, r, tell) {
-    for (let n = r.nil() ? 0 : r.map(); n > 0; n--) this.field(e, r.int(), r, tell);
-  }
-  field(e, n, r, tell) {
-    let f = e.kind.number.get(n);
-    if (f?.parts) {
-      r.array();
-      for (let part of f.parts) this.field(e, part, r, tell);
-    } else f ? tell(f, r.nil() ? this.zero(f) : read(r, f.type)) : r.value();
-  }
-  zero(f) {
-    return f.zero && read(new Reader(unhex(f.zero)), f.type);
-  }
-  entry(id, kind, ref) {
-    let o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: "", zone: 0, owned: !1, here: !0 });
-    for (let f of kind.fields) f.kind || (o[f.name] = this.zero(f));
-    let e = { o, kind, ref, life: 0n, serial: 0, heard: /* @__PURE__ */ new Map(), pending: /* @__PURE__ */ new Map(), sent: [], streaming: 0 };
-    return this.entries.set(o, e), e;
-  }
-  name(e, alias) {
-    return this.aliases.get(e.ref) === e && this.aliases.delete(e.ref), e.ref = alias, this.aliases.set(alias, e), this.objects.set(e.o.id, e), e;
-  }
-  /** An object comes into view, or into this client's hands, or is told once more. */
-  enter(r, owner) {
-    let alias = r.int(), id = r.id(), kind = this.kinds[r.int()];
-    if (!kind) return;
-    let at = this.place(r), serial = r.int(), owned = owner || r.bool();
-    r.array();
-    let life = r.bigint();
-    r.int(), r.int();
-    let e = this.objects.get(id);
-    e?.entered && e.life !== life && (this.leave(e, !0), e = void 0), e = this.name(e ?? this.entry(id, kind, alias), alias), e.life = life, e.serial = serial, e.heard.clear(), owner || (e.seen = !0), e.owned ||= owned, e.o.owned = e.owned, this.moved(e, at), this.fields(e, r, (f, v) => this.heard(e, f, v, !1)), e.entered || (e.entered = !0, this.tell(e, "enter")), owned && this.wake();
-  }
-  wake() {
-    this.changes.splice(0).forEach((f) => f());
-  }
-  leave(e, gone) {
-    this.aliases.delete(e.ref), this.objects.delete(e.o.id), e.o.here = !1, e.entered && this.tell(e, "leave", gone);
-  }
-  moved(e, at) {
-    let p = e.pending.get(null);
-    p ? p.truth = at : (e.o.parent !== at.parent || e.o.zone !== at.zone) && (Object.assign(e.o, at), e.entered && this.tell(e, "move"));
-  }
-  /** Somebody else set a value, or sent an event. */
-  heard(e, f, v, live) {
-    let p = e.pending.get(f);
-    f.kind ? this.tell(e, f.name, v) : p ? p.truth = v : this.show(e, f, v, live);
-  }
-  show(e, f, v, always) {
-    let old = e.o[f.name];
-    e.o[f.name] = v, e.entered && (always || !same(old, v)) && this.tell(e, f.name, v, old);
-  }
-  tell(e, what, ...args) {
-    for (let type of e.kind.is) for (let h of this.handlers[type] ?? []) this.run(() => h[what]?.(e.o, ...args));
-  }
-  /** Runs the game's code, whose errors are its own. */
-  run(f) {
-    try {
-      f();
-    } catch (error) {
-      console.error("otpd: a handler failed:", error);
-    }
+    yes !== this.online && run(() => this.options.connected?.(yes)), this.online = yes;
   }
   /** The server has ended the session. If the game can log in again, another one takes its place. */
   ended(why) {
     if (!this.options.login || !this.line.known || !(passing.includes(why.reason) || this.reloaded && why.reason === 125)) return this.fail(why);
-    this.before++, this.reloaded = !1, this.line.restart(), this.connected(!1), this.lose(why);
+    this.interests.session = ++this.before, this.reloaded = !1, this.line.restart(), this.connected(!1), this.lose(why);
   }
   fail(why) {
-    this.over || (this.over = why, this.line.close(), this.ready(why), this.lose(why), this.end(why));
+    this.requests.over || (this.requests.over = why, this.line.close(), this.ready(why), this.lose(why), this.end(why));
   }
   /** All that waits fails, and all objects leave. */
   lose(why) {
-    this.account = "", this.grounds.clear();
-    for (let context of [...this.waiting.keys()]) this.answer(context, why);
-    for (let e of [...this.objects.values()]) this.leave(e, !1);
-    this.wake();
+    this.account = "", this.grids.clear(), this.requests.lose(why), this.view.clear();
   }
 };
-function same(a, b) {
-  if (a === b || typeof a != "object" || typeof b != "object" || !a || !b) return a === b;
-  if (a instanceof Date) return a.getTime() === b.getTime();
-  let keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((k) => same(a[k], b[k]));
-}
 
 // src/index.ts
 var passing2 = [1, 126];
 async function connect(url, schema, options = {}) {
   if (schema && !schema.classes) throw new TypeError("no schema");
   for (let wait = 50; ; wait *= 2) {
-    let classes = schema ?? await (await fetch(new URL("schema.json", new URL(url, globalThis.location?.href)))).json(), session = new Session(classes, options);
+    let classes = schema ?? await (await fetch(new URL("schema.json", new URL(url, globalThis.location?.href)))).json(), session = new Session(url, classes, options);
     try {
       return await session.start(url), session;
     } catch (e) {

@@ -1,35 +1,10 @@
-import { ServerError } from './line.js';
+import { ServerError } from './errors.js';
+import { type Interest } from './interests.js';
 import type { Link } from './link.js';
 import type { Game, Handlers, Thing, Values } from './schema.js';
 import type { Clock } from './time.js';
 /** A session with the game's UberDOGs by their names, as in `world.Auth.Login(...)`. */
 export type World<G extends Game = Game> = Session<G> & G['uberdogs'];
-export interface Options<G extends Game = Game> {
-    /** Of the game, where the server asks for one. */
-    version?: string;
-    /** Free text for the server's log. */
-    meta?: string;
-    /** Only this one. By default WebTransport, and WebSocket where that does not get through. */
-    carrier?: Link['carrier'];
-    /**
-     * Logs the player in, at the beginning of each session: the first one, and one that takes the place of a session that has ended,
-     * because the server was restarted, say. With it a page that is reloaded comes back to its session, and need not log in.
-     */
-    login?(world: World<G>): Promise<unknown>;
-    /** The connection is lost, and the session looks for another one (false), or all is well again. */
-    connected?(connected: boolean): void;
-    /**
-     * The server will end then, or goes on after all (no time). It waits for this player to finish and close. One can go on at that address,
-     * or if it is empty, here, as soon as a server is there again.
-     */
-    draining?(until: Date | undefined, to: string): void;
-}
-/** A wish to see the objects in some zones. */
-export interface Interest {
-    /** Changes what is seen; what is in both stays in view. */
-    alter(parent: string, ...zones: number[]): Promise<void>;
-    close(): Promise<void>;
-}
 /** A session with its view of the world. */
 export declare class Session<G extends Game = Game> {
     private schema;
@@ -44,23 +19,15 @@ export declare class Session<G extends Game = Game> {
     private before;
     /** The page was reloaded, and does not know yet who it is. */
     private reloaded;
-    private kinds;
-    private objects;
-    private aliases;
-    private entries;
-    private handlers;
-    private grounds;
-    /** Counters of latest values, by object, for when it comes back. */
-    private counters;
-    private waiting;
-    private context;
-    private handle;
-    /** What asks for each interest, and in which session it was opened. Nothing is asked if it cannot be opened any more. */
+    private classes;
+    private view;
     private interests;
-    private repeating;
-    /** Who waits for another object of this client's own. */
-    private changes;
-    private over?;
+    private latest;
+    private writes;
+    private calls;
+    private requests;
+    private listeners;
+    private grids;
     private end;
     private ready;
     /**
@@ -99,60 +66,11 @@ export declare class Session<G extends Game = Game> {
     allow(o: Thing, ...names: string[]): void;
     /** Says goodbye. */
     close(): void;
-    private frame;
     private hello;
-    /** A number for a request, whose answer `done` gets. */
-    private ask;
-    private answer;
-    /** Asks for something, and waits until it is done. */
-    private done;
-    private zones;
-    private interest;
-    private of;
-    private encode;
-    /** Sends values, events included, and a move if there is one. */
-    private put;
-    /** Where an object goes whose position is v: undefined if it stays in its cell. */
-    private step;
-    /** Shows a value that is on its way: what others say meanwhile is kept for when it is settled. Without a field it is the place. */
-    private hold;
-    private release;
-    private setLatest;
-    private latest;
-    private streamLatest;
-    /** Sends again on the stream what may have been lost. */
-    private repeat;
-    private latestDone;
-    /** Whether a latest value with that serial is newer than what was heard; it counts as heard then. */
-    private fresh;
     private hear;
     /** Begins a session: the player is logged in, and sees again what the session before has shown. */
     private begin;
     private connected;
-    /** Gives classes the numbers of the server. */
-    private number;
-    private kind;
-    private call;
-    /** Answers what the server asks this client as an owner. */
-    private called;
-    private place;
-    /** Reads fields, and tells each that is known. */
-    private fields;
-    private field;
-    private zero;
-    private entry;
-    private name;
-    /** An object comes into view, or into this client's hands, or is told once more. */
-    private enter;
-    private wake;
-    private leave;
-    private moved;
-    /** Somebody else set a value, or sent an event. */
-    private heard;
-    private show;
-    private tell;
-    /** Runs the game's code, whose errors are its own. */
-    private run;
     /** The server has ended the session. If the game can log in again, another one takes its place. */
     private ended;
     private fail;

@@ -1,12 +1,15 @@
 // The client of otpd for browsers. See README.md.
 
 import type { Game, Schema } from './schema.js'
-import { ServerError } from './line.js'
-import { Session, type Options, type World } from './world.js'
+import { ServerError } from './errors.js'
+import type { Options } from './options.js'
+import { Session, type World } from './world.js'
 
 export type { Class, Field, Game, Given, Handlers, Schema, Thing, Values } from './schema.js'
 export type { Type } from './codec.js'
-export type { Interest, Options, World } from './world.js'
+export type { Interest } from './interests.js'
+export type { Options } from './options.js'
+export type { World } from './world.js'
 export { Clock, Smoother } from './time.js'
 export { ServerError, Session }
 
@@ -21,7 +24,7 @@ export async function connect<G extends Game = Game>(url: string, schema?: Schem
   if (schema && !schema.classes) throw new TypeError('no schema')
   for (let wait = 50; ; wait *= 2) {
     const classes = schema ?? (await (await fetch(new URL('schema.json', new URL(url, globalThis.location?.href)))).json())
-    const session = new Session<G>(classes, options)
+    const session = new Session<G>(url, classes, options)
     try {
       await session.start(url)
       return session as unknown as World<G>

@@ -1,0 +1,45 @@
+import type { Kind } from './classes.js';
+import type { Field } from './schema.js';
+export interface Place {
+    parent: string;
+    zone: number;
+}
+/** A latest value that was set here and is not acknowledged. */
+export interface Sent {
+    f: Field;
+    v: any;
+    b: Uint8Array;
+    serial: number;
+    at: number;
+    streamed?: boolean;
+    /** A newer one follows: nobody waits for it. */
+    past?: boolean;
+}
+/** What is known of an object besides what the game sees. */
+export interface Entry {
+    o: any;
+    kind: Kind;
+    ref: number;
+    life: bigint;
+    /** Fields that this client may set beyond the schema. */
+    granted?: string[];
+    seen?: boolean;
+    owned?: boolean;
+    told?: boolean;
+    entered?: boolean;
+    /** Serials of latest values that were heard. */
+    serial: number;
+    heard: Map<Field, number>;
+    /** Own writes in flight, and what the value is without them. */
+    pending: Map<Field | null, {
+        count: number;
+        truth: any;
+    }>;
+    sent: Sent[];
+    /** Writes on the stream that are not settled. */
+    streaming: number;
+}
+/** Whether a serial of 16 bits is newer than another. */
+export declare const newer: (a: number, b: number) => boolean;
+/** Whether a latest value with that serial is newer than what was heard; it counts as heard then. */
+export declare function fresh(e: Entry, f: Field, serial: number): boolean;

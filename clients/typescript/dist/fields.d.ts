@@ -1,0 +1,17 @@
+import { Reader } from './codec.js';
+import type { Entry, Place } from './entry.js';
+import type { Field } from './schema.js';
+/** A value that is ready to be sent: its field, the value as others will see it, and its bytes. */
+export interface Encoded {
+    f: Field;
+    v: any;
+    b: Uint8Array;
+}
+export declare function encode(e: Entry, name: string, v: any): Encoded;
+export declare function place(r: Reader): Place;
+/** Reads fields, and tells each that is known. */
+export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void;
+export declare function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void): void;
+export declare function zero(f: Field): any;
+/** Whether two values of a field are the same. */
+export declare function same(a: any, b: any): boolean;

@@ -1,0 +1,36 @@
+import type { Classes } from './classes.js';
+import type { Reader } from './codec.js';
+import { type Entry, type Place } from './entry.js';
+import { F } from './frames.js';
+import type { Listeners } from './handlers.js';
+import type { Field, Thing } from './schema.js';
+export declare class View {
+    private classes;
+    private listeners;
+    readonly objects: Map<string, Entry>;
+    readonly aliases: Map<number, Entry>;
+    private entries;
+    /** Who waits for another object of this client's own. */
+    private changes;
+    constructor(classes: Classes, listeners: Listeners);
+    /** Makes the object of an UberDOG. */
+    uberdog(id: string, type: string): Thing;
+    all(type: string): any[];
+    /** Resolves when the client owns another object, or has lost all. */
+    changed(): Promise<void>;
+    /** All objects leave. */
+    clear(): void;
+    of(o: Thing): Entry;
+    /** Takes in a frame about objects. */
+    hear(kind: F, r: Reader): void;
+    private entry;
+    private name;
+    /** An object comes into view, or into this client's hands, or is told once more. */
+    private enter;
+    private wake;
+    private leave;
+    moved(e: Entry, at: Place): void;
+    /** Somebody else set a value, or sent an event. */
+    private heard;
+    show(e: Entry, f: Field, v: any, always: boolean): void;
+}

@@ -1,0 +1,45 @@
+// Calls: those that the client makes, and those that it answers as an owner.
+
+import { Writer, read, write, type Reader } from './codec.js'
+import type { Entry } from './entry.js'
+import { encode } from './fields.js'
+import { F } from './frames.js'
+import type { Listeners } from './handlers.js'
+import type { Line } from './line.js'
+import type { Requests } from './requests.js'
+import type { Field } from './schema.js'
+import type { View } from './view.js'
+
+/** How long a call may take. */
+const callTimeout = 10000
+
+export class Calls {
+  constructor(private line: Line, private requests: Requests, private view: View, private listeners: Listeners) {}
+
+  async call(e: Entry, f: Field, arg: any): Promise<any> {
+    const { b } = encode(e, f.name, arg)
+    return new Promise((resolve, reject) => {
+      const context = this.requests.ask((error, r) => (error ? reject(error) : resolve(read(r!, f.reply!))))
+      this.line.frame(F.Call, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b)
+    })
+  }
+
+  /** Answers what the server asks this client as an owner. */
+  async called(r: Reader): Promise<void> {
+    const call = r.int()
+    const e = this.view.aliases.get(r.int())
+    const f = e?.kind.number.get(r.int())
+    r.int()
+    try {
+      if (!e || !f) throw new Error('no such object')
+      const arg = read(r, f.type!)
+      const handler = this.listeners.find(e, f.name)
+      if (!handler) throw new Error(`nobody answers ${f.name}`)
+      const w = new Writer()
+      write(w, f.reply!, await handler[f.name](e.o, arg))
+      this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(w.take())
+    } catch (error) {
+      this.line.frame(F.Answer, 4).int(call).int(22).string((error as Error).message).nil() // 22: refused by the game
+    }
+  }
+}

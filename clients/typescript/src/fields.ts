@@ -1,0 +1,60 @@
+// The fields of an object as frames carry them.
+
+import { Reader, Writer, read, unhex, write } from './codec.js'
+import type { Entry, Place } from './entry.js'
+import { ServerError } from './errors.js'
+import type { Field } from './schema.js'
+
+/** A value that is ready to be sent: its field, the value as others will see it, and its bytes. */
+export interface Encoded {
+  f: Field
+  v: any
+  b: Uint8Array
+}
+
+export function encode(e: Entry, name: string, v: any): Encoded {
+  const f = e.kind.named.get(name)
+  if (!f?.type) throw new TypeError(`${e.kind.name} has no field ${name}`)
+  // The server would end the session.
+  if (f.send !== 'all' && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`${e.kind.name}.${name} is not for this client to set`, 11)
+  const w = new Writer()
+  try {
+    write(w, f.type, v)
+  } catch (error) {
+    throw new RangeError(`${e.kind.name}.${name}: ${(error as Error).message}`)
+  }
+  const b = w.take()
+  return { f, v: read(new Reader(b), f.type), b } // as others see it
+}
+
+export function place(r: Reader): Place {
+  if (r.nil()) return { parent: '', zone: 0 }
+  r.array()
+  return { parent: r.id(), zone: r.int() }
+}
+
+/** Reads fields, and tells each that is known. */
+export function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void {
+  for (let n = r.nil() ? 0 : r.map(); n > 0; n--) field(e, r.int(), r, tell)
+}
+
+export function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void): void {
+  const f = e.kind.number.get(n)
+  if (f?.parts) {
+    r.array()
+    for (const part of f.parts) field(e, part, r, tell)
+  } else if (!f) r.value()
+  else tell(f, r.nil() ? zero(f) : read(r, f.type!))
+}
+
+export function zero(f: Field): any {
+  return f.zero && read(new Reader(unhex(f.zero)), f.type!)
+}
+
+/** Whether two values of a field are the same. */
+export function same(a: any, b: any): boolean {
+  if (a === b || typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b
+  if (a instanceof Date) return a.getTime() === b.getTime()
+  const keys = Object.keys(a)
+  return keys.length === Object.keys(b).length && keys.every(k => same(a[k], b[k]))
+}

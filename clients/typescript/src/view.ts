@@ -1,0 +1,194 @@
+// The objects that the session sees or owns, kept up to date by the server's frames.
+
+import type { Classes, Kind } from './classes.js'
+import type { Reader } from './codec.js'
+import { fresh, type Entry, type Place } from './entry.js'
+import { field, fields, place, same, zero } from './fields.js'
+import { F } from './frames.js'
+import type { Listeners } from './handlers.js'
+import type { Field, Thing } from './schema.js'
+
+/** Aliases from here on name UberDOGs. */
+const uberdogs = 2 ** 31
+
+export class View {
+  readonly objects = new Map<string, Entry>()
+  readonly aliases = new Map<number, Entry>()
+  private entries = new WeakMap<object, Entry>()
+  /** Who waits for another object of this client's own. */
+  private changes: (() => void)[] = []
+
+  constructor(private classes: Classes, private listeners: Listeners) {}
+
+  /** Makes the object of an UberDOG. */
+  uberdog(id: string, type: string): Thing {
+    const n = Number(id.slice(1))
+    const e = this.entry(id, this.classes.named(type)!, -n)
+    this.aliases.set(uberdogs + n, e)
+    return e.o
+  }
+
+  all(type: string): any[] {
+    return [...this.objects.values()].filter(e => e.entered && e.kind.is.includes(type)).map(e => e.o)
+  }
+
+  /** Resolves when the client owns another object, or has lost all. */
+  changed(): Promise<void> {
+    return new Promise(resolve => this.changes.push(resolve))
+  }
+
+  /** All objects leave. */
+  clear(): void {
+    for (const e of [...this.objects.values()]) this.leave(e, false)
+    this.wake()
+  }
+
+  of(o: Thing): Entry {
+    const e = this.entries.get(o)
+    if (!e || !o.here) throw new Error(`${o.type} ${o.id} has left`)
+    return e
+  }
+
+  /** Takes in a frame about objects. */
+  hear(kind: F, r: Reader): void {
+    const about = () => this.aliases.get(r.int())
+    switch (kind) {
+      case F.Enter:
+      case F.EnterOwner: return this.enter(r, kind === F.EnterOwner)
+      case F.Declare: {
+        const alias = r.int()
+        const id = r.id()
+        const kind = this.classes.kinds[r.int()]
+        if (kind) this.name(this.objects.get(id) ?? this.entry(id, kind, alias), alias).told = true
+        return
+      }
+      case F.Aliases: { // the session has another agent
+        const old = new Map(this.aliases)
+        for (const alias of old.keys()) if (alias < uberdogs) this.aliases.delete(alias)
+        for (let n = r.array(); n > 0; n -= 2) {
+          const e = old.get(r.int())
+          const alias = r.int()
+          if (e) this.aliases.set((e.ref = alias), e)
+        }
+        return
+      }
+      case F.Leave:
+      case F.LeaveOwner:
+      case F.Undeclare: {
+        const e = about()
+        if (!e) return
+        e[kind === F.Leave ? 'seen' : kind === F.LeaveOwner ? 'owned' : 'told'] = false
+        e.o.owned = !!e.owned
+        if (!e.seen && !e.owned && !e.told) this.leave(e, kind !== F.Undeclare && r.int() === 3)
+        return
+      }
+      case F.Location: {
+        const e = about()
+        return e && this.moved(e, place(r))
+      }
+      case F.Update: {
+        const e = about()
+        return e && field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, true))
+      }
+      case F.Updates: {
+        const e = about()
+        return e && fields(e, r, (f, v) => f.latest || this.heard(e, f, v, true))
+      }
+      case F.Values: {
+        const e = about()
+        if (!e) return
+        e.serial = r.int()
+        return fields(e, r, (f, v) => this.heard(e, f, v, false))
+      }
+      case F.Latest: {
+        const e = about()
+        const serial = r.int()
+        return e && field(e, r.int(), r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
+      }
+    }
+  }
+
+  private entry(id: string, kind: Kind, ref: number): Entry {
+    const o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: '', zone: 0, owned: false, here: true })
+    for (const f of kind.fields) if (!f.kind) o[f.name] = zero(f)
+    const e: Entry = { o, kind, ref, life: 0n, serial: 0, heard: new Map(), pending: new Map(), sent: [], streaming: 0 }
+    this.entries.set(o, e)
+    return e
+  }
+
+  private name(e: Entry, alias: number): Entry {
+    if (this.aliases.get(e.ref) === e) this.aliases.delete(e.ref)
+    e.ref = alias
+    this.aliases.set(alias, e)
+    this.objects.set(e.o.id, e)
+    return e
+  }
+
+  /** An object comes into view, or into this client's hands, or is told once more. */
+  private enter(r: Reader, owner: boolean): void {
+    const alias = r.int()
+    const id = r.id()
+    const kind = this.classes.kinds[r.int()]
+    if (!kind) return // of a class that this client does not know
+    const at = place(r)
+    const serial = r.int()
+    const owned = owner || r.bool()
+    r.array()
+    const life = r.bigint()
+    r.int()
+    r.int()
+    let e = this.objects.get(id)
+    if (e?.entered && e.life !== life) {
+      this.leave(e, true)
+      e = undefined
+    }
+    e = this.name(e ?? this.entry(id, kind, alias), alias)
+    e.life = life
+    e.serial = serial
+    e.heard.clear()
+    if (!owner) e.seen = true
+    e.owned ||= owned
+    e.o.owned = e.owned
+    this.moved(e, at)
+    fields(e, r, (f, v) => this.heard(e, f, v, false))
+    if (!e.entered) {
+      e.entered = true
+      this.listeners.tell(e, 'enter')
+    }
+    if (owned) this.wake()
+  }
+
+  private wake(): void {
+    this.changes.splice(0).forEach(f => f())
+  }
+
+  private leave(e: Entry, gone: boolean): void {
+    this.aliases.delete(e.ref)
+    this.objects.delete(e.o.id)
+    e.o.here = false
+    if (e.entered) this.listeners.tell(e, 'leave', gone)
+  }
+
+  moved(e: Entry, at: Place): void {
+    const p = e.pending.get(null)
+    if (p) p.truth = at
+    else if (e.o.parent !== at.parent || e.o.zone !== at.zone) {
+      Object.assign(e.o, at)
+      if (e.entered) this.listeners.tell(e, 'move')
+    }
+  }
+
+  /** Somebody else set a value, or sent an event. */
+  private heard(e: Entry, f: Field, v: any, live: boolean): void {
+    const p = e.pending.get(f)
+    if (f.kind) this.listeners.tell(e, f.name, v)
+    else if (p) p.truth = v
+    else this.show(e, f, v, live)
+  }
+
+  show(e: Entry, f: Field, v: any, always: boolean): void {
+    const old = e.o[f.name]
+    e.o[f.name] = v
+    if (e.entered && (always || !same(old, v))) this.listeners.tell(e, f.name, v, old)
+  }
+}

@@ -1,0 +1,53 @@
+// Sets, events and moves: what the client changes of objects.
+
+import { encode, fields, place } from './fields.js'
+import type { Place } from './entry.js'
+import { F } from './frames.js'
+import type { Grids } from './grid.js'
+import type { Latest } from './latest.js'
+import type { Line } from './line.js'
+import { hold, release } from './prediction.js'
+import type { Requests } from './requests.js'
+import type { Field, Thing } from './schema.js'
+import type { View } from './view.js'
+
+export class Writes {
+  constructor(private line: Line, private requests: Requests, private view: View, private grids: Grids, private latest: Latest) {}
+
+  /** Sends values, events included, and a move if there is one. */
+  put(o: Thing, values: object, to?: Place): Promise<void> {
+    const e = this.view.of(o)
+    const list = Object.entries(values).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n)
+    to ??= this.grids.step(e, list.find(x => x.f.position)?.v)
+    if (!to && list.every(x => x.f.latest)) {
+      this.latest.set(e, list)
+      return Promise.resolve()
+    }
+    // A datagram that came later than this would bring back what it replaces.
+    for (const x of e.sent) if (!x.streamed && !x.past) this.latest.stream(e, x)
+    for (const x of list) if (!x.f.kind) hold(e, x.f, x.v)
+    if (to) hold(e, null, to)
+    e.streaming++
+    const result = new Promise<void>((resolve, reject) => {
+      const context = this.requests.ask((error, r) => {
+        e.streaming--
+        // An answer has the object's counter of latest values, a refusal also what the values are.
+        const truth = new Map<Field | null, any>(error ? [] : [...list.map(x => [x.f, x.v] as const), [null, to]])
+        if (error && r) {
+          const at = place(r)
+          if (at.parent) truth.set(null, at)
+          fields(e, r, (f, v) => truth.set(f, v))
+        }
+        const now = r?.int() ?? 0
+        for (const f of [...list.filter(x => !x.f.kind).map(x => x.f), ...(to ? [null] : [])]) release(this.view, e, f, truth, now)
+        if (error) reject(error)
+        else resolve()
+      })
+      const w = to ? this.line.frame(F.Move, 4).int(context).int(e.ref).array(2).id(to.parent).int(to.zone) : this.line.frame(F.Set, 3).int(context).int(e.ref)
+      w.map(list.length)
+      for (const x of list) w.int(x.f.n).raw(x.b)
+    })
+    result.catch(error => this.requests.over || console.warn(`otpd: set ${Object.keys(values)} of ${e.kind.name}:`, error.message))
+    return result
+  }
+}
