@@ -16,37 +16,68 @@ const maxFields = 1 << 18
 // and name class and field.
 func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
 	s := &Schema{byName: make(map[string]*Class, len(classes))}
+	if err := s.extend(classes, uberdogs); err != nil {
+		return nil, err
+	}
+	s.text = schemaText(s)
+	s.summary = sha256.Sum256(s.text)
+	return s, nil
+}
+
+// extend adds classes and bindings to a schema under construction, without looking at its other classes again. After an error
+// the schema is as before.
+func (s *Schema) extend(classes []ClassDecl, uberdogs []Binding) error {
+	before := *s
+	err := s.addClasses(classes)
+	if err == nil && len(uberdogs) > 0 {
+		err = s.bind(uberdogs)
+	}
+	if err != nil {
+		for _, c := range s.classes[len(before.classes):] {
+			delete(s.byName, c.name)
+		}
+		*s = before
+	}
+	return err
+}
+
+// addClasses appends classes and checks their defaults.
+func (s *Schema) addClasses(classes []ClassDecl) error {
+	first := len(s.classes)
 	for i := range classes {
 		if err := s.add(&classes[i]); err != nil {
 			at := classes[i].At
 			if in, ok := err.(*fieldError); ok {
 				at = in.at
 			}
-			return nil, fmt.Errorf("do: %sclass %s: %w", at, classes[i].Name, err)
+			return fmt.Errorf("do: %sclass %s: %w", at, classes[i].Name, err)
 		}
 	}
-	for _, c := range s.classes { // now that all names are known
+	for _, c := range s.classes[first:] { // now that all names are known
 		for _, f := range c.stored {
 			if m := markOf(f.Keywords); m != nil && m.check != nil {
 				if err := m.check(s, f.initial); err != nil {
-					return nil, fmt.Errorf("do: %sclass %s: field %s: %w: the default: %w", c.ownAt(f.Name), c.name, f.Name, ErrSchema, err)
+					return fmt.Errorf("do: %sclass %s: field %s: %w: the default: %w", c.ownAt(f.Name), c.name, f.Name, ErrSchema, err)
 				}
 			}
 		}
 	}
-	s.uberdogs = slices.Clone(uberdogs)
-	slices.SortFunc(s.uberdogs, func(a, b Binding) int { return a.ID.Compare(b.ID) })
+	return nil
+}
+
+// bind adds bindings of UberDOGs and checks them.
+func (s *Schema) bind(uberdogs []Binding) error {
+	s.uberdogs = slices.Concat(s.uberdogs, uberdogs)
+	slices.SortStableFunc(s.uberdogs, func(a, b Binding) int { return a.ID.Compare(b.ID) })
 	for i, b := range s.uberdogs {
 		if err := s.checkUberDOG(b); err != nil {
-			return nil, fmt.Errorf("do: uberdog %s: %w", b.ID, err)
+			return fmt.Errorf("do: uberdog %s: %w", b.ID, err)
 		}
 		if i > 0 && s.uberdogs[i-1].ID == b.ID {
-			return nil, fmt.Errorf("do: uberdog %s: %w: the id is bound twice, to %s and %s", b.ID, ErrSchema, s.uberdogs[i-1].Class, b.Class)
+			return fmt.Errorf("do: uberdog %s: %w: the id is bound twice, to %s and %s", b.ID, ErrSchema, s.uberdogs[i-1].Class, b.Class)
 		}
 	}
-	s.text = schemaText(s)
-	s.summary = sha256.Sum256(s.text)
-	return s, nil
+	return nil
 }
 
 // fieldError wraps an error with the name and the position of a field.

@@ -2,10 +2,9 @@ package do
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
@@ -15,8 +14,8 @@ import (
 type Registry struct {
 	decls      []ClassDecl
 	types      map[string]reflect.Type // by class name
-	bindings   []Binding
-	schema     *Schema
+	draft      *Schema                 // grows with each registration and finds its errors; never handed out, since a Schema is immutable
+	schema     func() *Schema          // builds the schema of what is registered now, once
 	behaviours map[behaviourKey]*Behaviour
 	byType     map[reflect.Type]*Behaviour
 	clients    atomic.Bool // use it, too
@@ -29,16 +28,26 @@ type behaviourKey struct {
 
 // NewRegistry returns an empty Registry.
 func NewRegistry() *Registry {
-	s, _ := NewSchema(nil, nil) // an empty schema cannot fail
-	return &Registry{
-		types: make(map[string]reflect.Type), schema: s,
+	r := &Registry{
+		types: make(map[string]reflect.Type), draft: &Schema{byName: make(map[string]*Class)},
 		behaviours: make(map[behaviourKey]*Behaviour), byType: make(map[reflect.Type]*Behaviour),
 	}
+	r.schema = sync.OnceValue(r.build)
+	return r
+}
+
+// build makes the schema of what is registered.
+func (r *Registry) build() *Schema {
+	s, err := NewSchema(r.decls, r.draft.uberdogs)
+	if err != nil {
+		panic(err) // the draft has accepted the same declarations
+	}
+	return s
 }
 
 // Schema returns the schema of the registered classes, in the order of registration. Parents that were not registered come before
 // the class that embeds them.
-func (r *Registry) Schema() *Schema { return r.schema }
+func (r *Registry) Schema() *Schema { return r.schema() }
 
 // Class registers a class, given as a value (Avatar{}) or a pointer, and the classes that it embeds.
 func (r *Registry) Class(v any) error {
@@ -46,8 +55,7 @@ func (r *Registry) Class(v any) error {
 	if rt == nil {
 		return fmt.Errorf("do: register %T: %w: want a class, like Avatar{}", v, ErrSchema)
 	}
-	_, err := r.class(rt)
-	return err
+	return r.class(rt)
 }
 
 // UberDOG registers a class and binds it to a well-known id. An anonymous UberDOG can be reached before login.
@@ -56,20 +64,7 @@ func (r *Registry) UberDOG(id ID, v any, anonymous bool) error {
 	if rt == nil {
 		return fmt.Errorf("do: register %T: %w: want a class, like Auth{}", v, ErrSchema)
 	}
-	decls, schema, types := r.decls, r.schema, maps.Clone(r.types)
-	byType, behaviours := maps.Clone(r.byType), maps.Clone(r.behaviours)
-	p, err := r.class(rt)
-	if err != nil {
-		return err
-	}
-	bindings := append(slices.Clone(r.bindings), Binding{ID: id, Class: p.class.name, Anonymous: anonymous})
-	s, err := NewSchema(r.decls, bindings)
-	if err != nil {
-		r.decls, r.schema, r.types, r.byType, r.behaviours = decls, schema, types, byType, behaviours
-		return err
-	}
-	r.bindings, r.schema = bindings, s
-	return nil
+	return r.class(rt, Binding{ID: id, Class: rt.Name(), Anonymous: anonymous})
 }
 
 // structOf returns the struct type of a value or pointer, nil if it is neither.
@@ -84,46 +79,45 @@ func structOf(v any) reflect.Type {
 	return rt
 }
 
-// class registers the class rt with its ancestors. Each is also its own behaviour, for processes that register none: its own
-// methods are the handlers then.
-func (r *Registry) class(rt reflect.Type) (*plan, error) {
+// class registers the class rt with its ancestors and bindings. Each class is also its own behaviour, for processes that register
+// none: its own methods are the handlers then.
+func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 	p, err := planOf(rt)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if p.types[p.class.name] != rt {
-		return nil, fmt.Errorf("do: class %s: %w: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of %s", rt.Name(), ErrSchema, p.class)
+		return fmt.Errorf("do: class %s: %w: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of %s", rt.Name(), ErrSchema, p.class)
 	}
-	decls := slices.Clone(r.decls)
+	var decls []ClassDecl
 	var added []*Behaviour
 	for _, d := range p.decls {
 		if other := r.types[d.Name]; other != nil && other != p.types[d.Name] {
-			return nil, fmt.Errorf("do: class %s: %w: %v and %v have the same name", d.Name, ErrSchema, other, p.types[d.Name])
+			return fmt.Errorf("do: class %s: %w: %v and %v have the same name", d.Name, ErrSchema, other, p.types[d.Name])
 		} else if other != nil {
 			continue
 		}
 		decls = append(decls, d)
 		own, err := planOf(p.types[d.Name])
 		if err != nil {
-			return nil, err
+			return err
 		}
 		b, err := matchMethods(own, SideAny, nil)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		added = append(added, b)
 	}
-	s, err := NewSchema(decls, r.bindings)
-	if err != nil {
-		return nil, err
+	if err := r.draft.extend(decls, bindings); err != nil {
+		return err
 	}
-	r.decls, r.schema = decls, s
+	r.decls, r.schema = append(r.decls, decls...), sync.OnceValue(r.build)
 	for _, b := range added {
 		r.types[b.Class().name] = b.plan.rt
 		r.behaviours[behaviourKey{b.Class().name, SideAny}] = b
 		r.byType[b.plan.rt] = b
 	}
-	return p, nil
+	return nil
 }
 
 // Behave registers a behaviour by a function that makes one, like func() *AvatarAI { return &AvatarAI{shop: s} }. The type embeds
@@ -184,7 +178,7 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 		return fmt.Errorf("do: behaviour %s: %w: class %s has the %s behaviour %s already", rt.Name(), ErrSchema, p.class, side, o.plan.rt.Name())
 	}
 	if r.types[p.class.name] == nil {
-		if _, err := r.class(p.types[p.class.name]); err != nil {
+		if err := r.class(p.types[p.class.name]); err != nil {
 			return err
 		}
 	} else if r.types[p.class.name] != p.types[p.class.name] {
