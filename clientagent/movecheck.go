@@ -48,7 +48,7 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 	if there == nil || !there.grid.Contains(l.Zone) || !to.class.Marks().Has(fields.Position) {
 		return verdict{}
 	}
-	x, y, ok := position(to.class, set)
+	x, y, ok := to.class.PositionIn(set)
 	switch {
 	case !ok:
 		return excuse(wire.CodePlace, "a move on a grid has the position with it")
@@ -72,7 +72,7 @@ func (pm *permissions) checkPosition(to *target, set fields.Map) verdict {
 	if !pm.hasPosition(to) {
 		return verdict{}
 	}
-	if x, y, ok := position(to.class, set); ok {
+	if x, y, ok := to.class.PositionIn(set); ok {
 		return pm.checkCell(to.k.destination(), x, y)
 	}
 	return verdict{}
@@ -83,7 +83,7 @@ func (pm *permissions) checkPositionOf(to *target, n fields.Number, value []byte
 	if !pm.hasPosition(to) {
 		return verdict{}
 	}
-	if x, y, ok := fieldPosition(to.class.Field(n), value); ok {
+	if x, y, ok := to.class.Field(n).PositionIn(value); ok {
 		return pm.checkCell(to.k.destination(), x, y)
 	}
 	return verdict{}
@@ -92,36 +92,6 @@ func (pm *permissions) checkPositionOf(to *target, n fields.Number, value []byte
 // hasPosition reports whether the target's positions have to be checked.
 func (pm *permissions) hasPosition(to *target) bool {
 	return pm.schema.zoned && to.k != nil && to.k.owned && to.class.Marks().Has(fields.Position)
-}
-
-// position returns the position in a set. It may be part of a molecular field.
-func position(class *do.Class, set fields.Map) (x, y float64, ok bool) {
-	for it := set.Iter(); it.Next(); {
-		if fx, fy, is := fieldPosition(class.Field(it.Number()), it.Value()); is {
-			x, y, ok = fx, fy, true
-		}
-	}
-	return x, y, ok
-}
-
-func fieldPosition(f *do.Field, value []byte) (x, y float64, ok bool) {
-	switch {
-	case f == nil:
-	case f.Keywords.Has(fields.Position):
-		return f.Position(value)
-	case f.Kind == do.FieldMolecular:
-		return partPosition(f, value)
-	}
-	return 0, 0, false
-}
-
-func partPosition(f *do.Field, value []byte) (x, y float64, ok bool) {
-	_ = f.Split(value, func(part *do.Field, v []byte) {
-		if part.Keywords.Has(fields.Position) {
-			x, y, ok = part.Position(v)
-		}
-	})
-	return x, y, ok
 }
 
 // checkCell checks that a position is in the cell of a location. Locations that are not on a grid have no cell.

@@ -19,6 +19,7 @@ x-settings: &settings
   OTPD_DB: postgres://postgres:${PASSWORD:-secret}@postgres/postgres
   OTPD_BUS_TOKEN: ${TOKEN:-secret}
   OTPD_MIGRATE: auto
+  OTPD_PLAIN_FROM: 172.16.0.0/12,192.168.0.0/16 # Docker's networks: a browser on this machine comes from their gateway, without TLS
 
 services:
   postgres:

@@ -167,3 +167,34 @@ func (f *Field) Position(value []byte) (x, y float64, ok bool) {
 	y, okY := f.Type.NumberAt(value, j)
 	return x, y, okX && okY
 }
+
+// PositionIn returns the position among the fields of a set. ok is false if the set has none.
+func (c *Class) PositionIn(set fields.Map) (x, y float64, ok bool) {
+	for it := set.Iter(); it.Next(); {
+		if fx, fy, is := c.Field(it.Number()).PositionIn(it.Value()); is {
+			x, y, ok = fx, fy, true
+		}
+	}
+	return x, y, ok
+}
+
+// PositionIn returns the position in a value of f, if f has the keyword position, or is a molecular field with such a part. f may be nil.
+func (f *Field) PositionIn(value []byte) (x, y float64, ok bool) {
+	switch {
+	case f == nil:
+	case f.Keywords.Has(fields.Position):
+		return f.Position(value)
+	case f.Kind == FieldMolecular:
+		return f.partPosition(value)
+	}
+	return 0, 0, false
+}
+
+func (f *Field) partPosition(value []byte) (x, y float64, ok bool) {
+	_ = f.Split(value, func(part *Field, v []byte) {
+		if part.Keywords.Has(fields.Position) {
+			x, y, ok = part.Position(v)
+		}
+	})
+	return x, y, ok
+}

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -22,8 +23,12 @@ import (
 // Classes and fields have their names, and objects their ids. It knows the objects that its client was told about, and which requests
 // are not answered. It has one owner.
 type JSON struct {
-	Schema *do.Schema // to be kept up to date; nil: there is none yet
+	Schema     *do.Schema // to be kept up to date; nil: there is none yet
+	NoRelocate bool       // the agent ejects a client that moves an object, so a set never becomes a move
 
+	phase   jsonPhase
+	grids   map[do.ID]do.Grid // by parent
+	pings   []json.RawMessage // the ids of unanswered pings, the oldest first
 	objects map[do.ID]*jsonObject
 	aliases map[uint32]*jsonObject
 	asked   map[uint32]jsonRequest // by context, or number of a call
@@ -36,6 +41,10 @@ type jsonObject struct {
 	alias uint32
 	class uint32
 	why   uint8 // the client sees it, owns it, or was told about it
+
+	at      do.Location
+	heading do.Location // of the newest move of the client
+	moves   int         // that have not been answered
 }
 
 // Why a client knows an object.
@@ -50,6 +59,7 @@ type jsonRequest struct {
 	method string
 	id     json.RawMessage
 	reply  *fields.Type // of a call
+	move   jsonMove
 }
 
 // jsonError is why a request failed.
@@ -67,7 +77,7 @@ type jsonMessage struct {
 }
 
 // learn notes that the client knows an object.
-func (j *JSON) learn(alias uint32, id do.ID, class uint32, why uint8) {
+func (j *JSON) learn(alias uint32, id do.ID, class uint32, why uint8) *jsonObject {
 	if j.objects == nil {
 		j.objects, j.aliases = map[do.ID]*jsonObject{}, map[uint32]*jsonObject{}
 	}
@@ -79,6 +89,22 @@ func (j *JSON) learn(alias uint32, id do.ID, class uint32, why uint8) {
 	delete(j.aliases, o.alias)
 	o.alias, o.class, o.why = alias, class, o.why|why
 	j.aliases[alias] = o
+	return o
+}
+
+// byAlias returns the id and the class of an object or an UberDOG. The id is zero if the client does not know it.
+func (j *JSON) byAlias(alias uint32) (do.ID, *do.Class) {
+	if o := j.aliases[alias]; o != nil {
+		return o.id, j.class(o.class)
+	}
+	if alias >= UberDOGAliases && j.Schema != nil {
+		for _, b := range j.Schema.UberDOGs() {
+			if UberDOGAlias(b.ID) == alias {
+				return b.ID, j.Schema.Class(b.Class)
+			}
+		}
+	}
+	return do.ID{}, nil
 }
 
 // forget notes that the client has lost one reason to know an object.
@@ -98,13 +124,13 @@ func (j *JSON) class(number uint32) *do.Class {
 	return j.Schema.ByNumber(number)
 }
 
-// Append appends what the client gets for a frame, which can be nothing.
+// Append appends what the client gets for a frame: nothing, a message, or two with a newline between them.
 func (j *JSON) Append(dst []byte, f Frame) []byte {
 	switch f := f.(type) {
 	case *ClientEnter:
-		j.learn(f.Alias, f.DO, f.Class, jsonSeen)
+		j.learn(f.Alias, f.DO, f.Class, jsonSeen).at = f.Location
 	case *ClientEnterOwner:
-		j.learn(f.Alias, f.DO, f.Class, jsonOwned)
+		j.learn(f.Alias, f.DO, f.Class, jsonOwned).at = f.Location
 	case *ClientDeclare:
 		j.learn(f.Alias, f.DO, f.Class, jsonDeclared)
 	case *ClientLeave:
@@ -114,18 +140,46 @@ func (j *JSON) Append(dst []byte, f Frame) []byte {
 	case *ClientUndeclare:
 		defer j.forget(f.Alias, jsonDeclared)
 	case *ClientUpdate:
-		return j.Append(dst, &ClientUpdates{Alias: f.Alias, Fields: fields.MapOf(fields.Pair{Number: f.Field, Value: f.Value})})
+		return j.Append(dst, &ClientUpdates{Alias: f.Alias, Fields: oneField(f.Field, f.Value)})
 	case *ClientLatest:
-		return j.Append(dst, &ClientUpdates{Alias: f.Alias, Fields: fields.MapOf(fields.Pair{Number: f.Field, Value: f.Value})})
+		return j.Append(dst, &ClientUpdates{Alias: f.Alias, Fields: oneField(f.Field, f.Value)})
 	case *ClientValues:
 		return j.Append(dst, &ClientUpdates{Alias: f.Alias, Fields: f.Fields})
 	case *ClientCalled:
 		return j.appendCalled(dst, f)
-	case *ServerHeartbeat, *ClientLatestDone, *ClientGround:
+	case *ClientGround:
+		return j.appendGround(dst, f)
+	case *ClientLocation:
+		if o := j.aliases[f.Alias]; o != nil {
+			o.at = f.Location
+		}
+	case *ClientDone:
+		if stepped := j.moved(f.Context, true); stepped != nil {
+			if dst = j.Append(dst, stepped); j.asked[f.Context].id != nil {
+				dst = append(dst, '\n')
+			}
+		}
+	case *ClientRefused:
+		j.moved(f.Context, false)
+	case *ClientReturned:
+		j.returned(f)
+		return j.appendFrame(dst, &ClientReturned{Token: f.Token})
+	case *ServerHeartbeat, *ClientLatestDone:
 		return dst // for clients that count frames, or predict what they see
 	}
+	return j.appendFrame(dst, f)
+}
+
+// appendFrame appends the message that has the members of a frame.
+func (j *JSON) appendFrame(dst []byte, f Frame) []byte {
 	w := jsonWriter{j: j}
 	f.code(&coder{mode: describing, sink: &w})
+	if w.stale && w.request.method == "" {
+		return dst
+	}
+	if _, pong := f.(*ClientPong); pong && len(j.pings) > 0 {
+		w.request.id, j.pings = j.pings[0], j.pings[1:]
+	}
 	m := jsonMessage{Method: cmp.Or(w.request.method, strings.TrimPrefix(f.FrameType().String(), "Client")), ID: w.request.id}
 	if w.result != nil {
 		m.Message = w.result
@@ -173,6 +227,7 @@ type jsonWriter struct {
 	list    bool // its elements have no names
 	class   *do.Class
 	named   bool // the object was
+	stale   bool // the frame is about an object or a request of an earlier connection
 	request jsonRequest
 	result  json.RawMessage // of a call
 	failed  jsonError
@@ -215,7 +270,11 @@ func (w *jsonWriter) closeList() { w.list, w.out = false, append(w.out, ']') }
 
 func (w *jsonWriter) member(name string, value any) {
 	switch v := value.(type) {
-	case do.Version, []byte: // the schema's fingerprint
+	case do.Version:
+	case []byte:
+		if name == "token" { // and not the schema's fingerprint
+			w.text(name, "0x"+hex.EncodeToString(v))
+		}
 	case Code:
 		w.failed.Code = v
 	case classNumber:
@@ -258,11 +317,14 @@ func (w *jsonWriter) number(name string, value any) {
 	switch {
 	case name == "context", name == "call":
 		w.request = w.j.asked[n]
+		w.stale = n != 0 && w.request.method == ""
 		delete(w.j.asked, n)
 	case name == "alias":
-		if o := w.j.aliases[n]; o != nil {
-			w.class, w.named = w.j.class(o.class), true
-			w.text("do", o.id.String())
+		if id, class := w.j.byAlias(n); id.IsZero() {
+			w.stale = true
+		} else {
+			w.class, w.named = class, true
+			w.text("do", id.String())
 		}
 	case name == "serial", name == "now", !w.list && reflect.ValueOf(value).IsZero():
 	default:

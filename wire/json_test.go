@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
@@ -201,12 +202,21 @@ func TestWrongJSON(t *testing.T) {
 		`{"method":"AddInterest","message":{"handle":70000}}`: `AddInterest: handle: fields: check uint16: value out of range`,
 		`{"method":"AddInterest","message":7}`:                `AddInterest: the message is no object`,
 		`{"method":"Move","message":{"location":"here"}}`:     `Move: do: you know no object ""`,
-		`{"method":"Call","message":{"do":"Door"}}`:           `Call: field: use the method OBJECT.FIELD`,
+		`{"method":"Move","message":{"do":"MINE","location":{"parent":"#1","zone":7}}}`: `Move: location: want a string "parent/zone", such as "#1000/7"`,
+		`{"method":"Move","message":{"do":"MINE"}}`:                                     `Move: location is missing: want "parent/zone"`,
+		`{"method":"Move","message":{"do":"MINE","location":"MINE/7"}}`:                 `Move: location: an object cannot be its own parent`,
+		`{"method":"AddInterest","message":{"parent":2}}`:                               `AddInterest: parent: want a string with an id, such as "#1000"`,
+		`{"method":"Set","message":{"do":"MINE","fields":{"Buy":{}}}}`:                  `Set: fields: Buy is a call: use the method OBJECT.Buy`,
+		`{"method":"Return"}`:                               `Return must be the first message of a connection to /json?resume`,
+		"{\"method\":\"MINE.Say\",\"message\":\"caf\xe9\"}": `the message is not valid UTF-8`,
+		"{\"method\":\"Door.Enter\",\"id\":\"\xff\"}":       `the message is not valid UTF-8`,
+		`{"method":"Call","message":{"do":"Door"}}`:         `Call: field: use the method OBJECT.FIELD`,
 	} {
 		asked := len(j.asked)
 		frame, answer := j.Parse([]byte(strings.ReplaceAll(text, "MINE", mine.String())))
 		require.Empty(t, frame, text)
 		require.Len(t, j.asked, asked)
+		require.True(t, utf8.Valid(answer), "a browser closes the connection otherwise")
 		var m struct{ Error jsonError }
 		require.NoError(t, json.Unmarshal(answer, &m))
 		require.Equal(t, jsonError{CodeMalformed, want}, m.Error, text)

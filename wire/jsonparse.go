@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -21,6 +22,14 @@ const jsonIDMost = 100
 func (j *JSON) Parse(text []byte) (frame, answer []byte) {
 	var m jsonMessage
 	err := fields.ParseJSON(text, &m)
+	if !utf8.Valid(text) { // the decoder has replaced such bytes, except in the id
+		if err = errors.New("the message is not valid UTF-8"); !utf8.Valid(m.ID) {
+			m.ID = nil
+		}
+	}
+	if err == nil {
+		err = j.expects(m.Method)
+	}
 	if err == nil && len(m.ID) > jsonIDMost {
 		err = fmt.Errorf("an id of %d bytes: at most %d", len(m.ID), jsonIDMost)
 	}
@@ -56,7 +65,7 @@ func (j *JSON) parse(m *jsonMessage) ([]byte, error) {
 	if f.Kind == do.FieldCall {
 		return AppendFrame(nil, &ClientCall{Call: j.ask(m, f.Reply), Ref: ref, Field: f.Number, Args: value}), nil
 	}
-	return AppendFrame(nil, &ClientSet{Context: j.ask(m, nil), Ref: ref, Fields: fields.MapOf(fields.Pair{Number: f.Number, Value: value})}), nil
+	return AppendFrame(nil, j.set(&ClientSet{Context: j.ask(m, nil), Ref: ref, Fields: oneField(f.Number, value)})), nil
 }
 
 // answerCall returns the answer to a call that the client got as the owner of an object.
@@ -82,7 +91,7 @@ func (j *JSON) ask(m *jsonMessage, reply *fields.Type) uint32 {
 		j.asked = map[uint32]jsonRequest{}
 	}
 	j.last++
-	j.asked[j.last] = jsonRequest{m.Method, m.ID, reply}
+	j.asked[j.last] = jsonRequest{method: m.Method, id: m.ID, reply: reply}
 	return j.last
 }
 
@@ -130,13 +139,46 @@ func (j *JSON) parseFrame(m *jsonMessage) ([]byte, error) {
 	if r.err == nil && len(r.given) > 0 {
 		r.err = fmt.Errorf("no member %q: there are %s", slices.Min(slices.Collect(maps.Keys(r.given))), strings.Join(r.names, ", "))
 	}
+	var f Frame
+	if r.err == nil {
+		f, _, r.err = NextFrame(r.out)
+	}
+	if r.err == nil {
+		f, r.err = j.complete(m, f, r.asks)
+	}
 	if r.err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Method, r.err)
 	}
-	if r.asks {
+	return AppendFrame(nil, f), nil
+}
+
+// complete checks a frame that a client has written, notes it, and returns the one that the agent gets.
+func (j *JSON) complete(m *jsonMessage, f Frame, asks bool) (Frame, error) {
+	if f, ok := f.(*ClientMove); ok {
+		alias, _ := f.Ref.Alias()
+		switch id, _ := j.byAlias(alias); {
+		case f.Location.Parent.IsZero():
+			return nil, errors.New(`location is missing: want "parent/zone"`)
+		case f.Location.Parent == id:
+			return nil, errors.New("location: an object cannot be its own parent")
+		}
+	}
+	if asks {
 		j.ask(m, nil)
 	}
-	return r.out, nil
+	switch f := f.(type) {
+	case *ClientHello:
+		return j.greet(f), nil
+	case *ClientReturn:
+		return j.comeBack(f)
+	case *ClientSet:
+		return j.set(f), nil
+	case *ClientMove:
+		return j.move(f, false), nil
+	case *ClientPing:
+		j.pings = append(j.pings, m.ID)
+	}
+	return f, nil
 }
 
 // jsonReader is the sink that encodes the members of a frame from those of an object. What is left out is 0, false or empty.
@@ -178,7 +220,15 @@ func (r *jsonReader) member(name string, member any) {
 }
 
 func (r *jsonReader) append(member, v any) ([]byte, error) {
-	text, _ := v.(string)
+	text, isText := v.(string)
+	if !isText && v != nil {
+		switch member.(type) {
+		case Ref, do.ID:
+			return nil, errors.New(`want a string with an id, such as "#1000"`)
+		case do.Location:
+			return nil, errors.New(`want a string "parent/zone", such as "#1000/7"`)
+		}
+	}
 	switch member.(type) {
 	case Ref:
 		ref, class, err := r.j.object(text)
@@ -209,6 +259,9 @@ func (r *jsonReader) fields(v any) ([]byte, error) {
 		f := r.class.FieldByName(name)
 		if f == nil {
 			return nil, fmt.Errorf("%s has no field %q", r.class, name)
+		}
+		if f.Kind == do.FieldCall {
+			return nil, fmt.Errorf("%s is a call: use the method OBJECT.%[1]s", name)
 		}
 		value, err := parseFieldJSON(f, v)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -18,7 +19,11 @@ const (
 )
 
 // DialAny connects by QUIC, with d, and by WebSocket where UDP gets no answer: some networks block it. The first connection counts.
+// A URL is dialed by WebSocket only.
 func DialAny(ctx context.Context, d *Dialer, addr string, cfg DialConfig) (Conn, error) {
+	if IsURL(addr) {
+		return DialTLS(ctx, addr, cfg)
+	}
 	conn, err := dialEither(ctx, cfg.Tickets.tcpAfter(),
 		func(ctx context.Context) (Conn, error) { return d.Dial(ctx, addr, cfg) },
 		func(ctx context.Context) (Conn, error) { return DialTLS(ctx, addr, cfg) })
@@ -28,9 +33,20 @@ func DialAny(ctx context.Context, d *Dialer, addr string, cfg DialConfig) (Conn,
 	return conn, err
 }
 
-// DialTLS connects by WebSocket with TLS to the agent at addr (host:port).
+// DialTLS connects by WebSocket to the agent at addr, which is host:port or a URL. It uses TLS unless the scheme is http or ws.
 func DialTLS(ctx context.Context, addr string, cfg DialConfig) (Conn, error) {
-	return dialWebSocket(ctx, "wss://"+addr+"/", cfg, nil)
+	if !IsURL(addr) {
+		addr = "wss://" + addr
+	}
+	u, err := ParseURL(addr)
+	if err != nil {
+		return nil, fmt.Errorf("link: dial: %w", err)
+	}
+	conn, err := dialWebSocket(ctx, "ws"+strings.TrimPrefix(u.String(), "http"), cfg, nil)
+	if err != nil {
+		return nil, err // not a nil pointer in a Conn
+	}
+	return conn, nil
 }
 
 // dialEither dials by QUIC, and after a while or a failure by WebSocket as well.

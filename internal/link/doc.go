@@ -13,6 +13,9 @@
 //
 // [DialAny] takes QUIC, or WebSocket where UDP does not get through.
 //
+// WebSockets also pass through proxies: a reverse proxy in front of the agent ([WebConfig], [ParseURL]), and the one that HTTPS_PROXY names
+// at the client.
+//
 // [WebConfig] says which pages may come. Memory ([Pipe], [NewMemory]) is for tests and simulations: the same semantics without a
 // network, with a hook that loses datagrams.
 //

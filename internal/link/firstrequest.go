@@ -41,21 +41,29 @@ func (s *webSockets) accept() {
 
 // meet serves a client that asks for a WebSocket, and gives others to the HTTP server.
 func (s *webSockets) meet(below *tcpConn) {
-	var conn net.Conn = &eitherConn{tcpConn: below, conf: s.conf}
-	if !s.l.cfg.Web.Plain {
-		conn = tls.Server(below, s.conf)
-	}
-	_ = below.RemoteAddr() // a load balancer's header has a deadline of its own
 	_ = below.SetDeadline(time.Now().Add(s.l.cfg.StreamTimeout))
 	below.work = s.l.gate
 	below.work.begin()
 	defer below.met()
+	if err := below.greet(); err != nil {
+		s.refuseHeader(below, err)
+		return
+	}
+	conn, err := below.above(s.conf)
+	if err != nil {
+		_ = below.Close()
+		return
+	}
 	r, read, behind, err := firstRequest(conn)
+	harmless := err == nil || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, bufio.ErrBufferFull)
+	if !harmless && below.proxied && !below.announced { // after a PROXY header, the mistake is the client's
+		s.mistakes.warn(below, logRequest, "err", err)
+	}
 	var broken net.Error
 	switch {
 	case errors.Is(err, io.EOF), errors.As(err, &broken):
 		_ = conn.Close()
-	case err == nil && asksForWebSocket(r) && r.Body == http.NoBody && s.serves(below):
+	case err == nil && asksForWebSocket(r) && r.Body == http.NoBody && s.admit(r, below) == nil:
 		s.upgrade(conn, behind, r, below)
 	default:
 		_ = below.SetDeadline(time.Time{})
@@ -65,6 +73,25 @@ func (s *webSockets) meet(below *tcpConn) {
 		below.met()
 		s.others.give(conn)
 	}
+}
+
+// refuseHeader ends a connection whose first bytes did not come, or are a PROXY header that is invalid or not trusted.
+func (s *webSockets) refuseHeader(c *tcpConn, err error) {
+	defer c.Close()
+	switch {
+	case errors.Is(err, errUntrusted):
+		s.mistakes.warn(c, logUntrusted, "err", err)
+	case errors.Is(err, ErrProxy):
+		s.mistakes.warn(c, logHeader, "err", err)
+	default:
+		return // a health check that only connects, for example
+	}
+	c.met()
+	_, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+	// Closing with unread input would reset the connection, and the answer could be lost.
+	_ = c.CloseWrite()
+	_ = c.SetReadDeadline(time.Now().Add(lastWords))
+	_, _ = io.Copy(io.Discard, c.TCPConn)
 }
 
 // firstRequest reads a request, and returns all that it has read, and what came behind it.
@@ -122,8 +149,6 @@ func belowOf(c net.Conn) *tcpConn {
 	switch c := c.(type) {
 	case *tls.Conn:
 		return belowOf(c.NetConn())
-	case *eitherConn:
-		return c.tcpConn
 	case *rereadConn:
 		return belowOf(c.Conn)
 	}

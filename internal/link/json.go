@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,22 +40,23 @@ type jsonConn struct {
 	json wire.JSON // Guarded by mu
 }
 
-// newJSONConn begins a session for a request, which may have the version of the game: ?version=1.2.
-func newJSONConn(c *webSocketConn, r *http.Request, schema func() *do.Schema) *jsonConn {
-	hello := wire.ClientHello{Version: r.URL.Query().Get("version"), Schema: make([]byte, 32), Meta: "JSON", Reads: wire.ReadsCaughtUp}
-	if s := schema(); s != nil {
-		sum := s.Fingerprint()
-		hello.Schema = sum[:]
-	}
+// newJSONConn begins a session for a request, which may have the version of the game: ?version=1.2. With ?resume the client sends the first
+// message itself.
+func newJSONConn(c *webSocketConn, r *http.Request, web *WebConfig) *jsonConn {
 	c.in.messages = true
-	j := &jsonConn{webSocketConn: c, schema: schema, frames: wire.AppendFrame(nil, &hello)}
+	j := &jsonConn{webSocketConn: c, schema: web.Schema, json: wire.JSON{Schema: web.Schema(), NoRelocate: web.NoRelocate}}
+	if query := r.URL.Query(); query.Has("resume") {
+		j.json.AwaitHello()
+	} else {
+		j.frames = j.json.Hello(query.Get("version"))
+	}
 	time.AfterFunc(beatEvery, j.beat)
 	return j
 }
 
-// beat sends a ping with what the client shall say: that it has read all frames so far. Every client returns that by itself.
+// beat sends a ping with the number of frames so far. Every WebSocket library returns that by itself, once it has read them.
 func (c *jsonConn) beat() {
-	text := fmt.Appendf(nil, `{"method":"Heartbeat","message":{"frames":%d}}`, c.written.Load())
+	text := strconv.AppendUint(nil, c.written.Load(), 10)
 	if c.closed.Load() == nil && c.frame(wsPing, text) == nil {
 		time.AfterFunc(beatEvery, c.beat)
 	}
@@ -90,7 +92,7 @@ func (c *jsonConn) said(kind byte) bool {
 		_ = c.Close(wire.ReasonOversized, fmt.Sprintf("a message of more than %d bytes", jsonMost))
 		return false
 	case kind == wsPong && len(c.in.control) > 0:
-		c.translate(c.in.control)
+		c.pong(c.in.control)
 	case kind == wsText:
 		c.translate(c.text)
 		c.text = nil
@@ -98,11 +100,25 @@ func (c *jsonConn) said(kind byte) bool {
 	return true
 }
 
+// pong passes on the heartbeat that a ping has asked for. It does not go through the translation, which takes no message while a client
+// returns. A pong that no ping has asked for acknowledges nothing.
+func (c *jsonConn) pong(text []byte) {
+	c.mu.Lock()
+	greeted := c.json.Greeted()
+	c.mu.Unlock()
+	if frames, _ := strconv.ParseUint(string(text), 10, 64); greeted {
+		c.frames = wire.AppendFrame(c.frames, &wire.ClientHeartbeat{Frames: frames})
+	}
+}
+
 // translate translates a message. A mistake is answered. It counts as a frame against the client's rate, and so does every further KiB of text:
 // as heartbeats that say nothing.
 func (c *jsonConn) translate(text []byte) {
 	frame, answer := c.parse(text)
 	cost := len(text) / jsonUnit
+	if kind, _ := wire.PeekFrame(frame); kind == wire.FrameClientHello || kind == wire.FrameClientReturn {
+		cost = 0 // nothing may come before it
+	}
 	if answer != nil {
 		_ = c.frame(wsText, answer) // after an error Read ends, too
 		cost++
@@ -140,11 +156,14 @@ func (c *jsonConn) Write(p []byte) (int, error) {
 		if f.FrameType() == wire.FrameClientSchema {
 			_ = c.Close(wire.ReasonNotReady, "the schema has just changed: try again")
 		}
-		if text = c.json.Append(text[:0], f); len(text) > 0 {
-			out = c.appendFrame(out, wsText, text)
+		text = c.json.Append(text[:0], f)
+		for message := range bytes.Lines(text) {
+			out = c.appendFrame(out, wsText, bytes.TrimSuffix(message, []byte("\n")))
 		}
 		rest = rest[n:]
-		frames++
+		if t := f.FrameType(); t != wire.FrameClientReturned && t != wire.FrameClientMoving { // these are not part of the stream
+			frames++
+		}
 	}
 	c.mu.Unlock()
 	c.part = bytes.Clone(rest)

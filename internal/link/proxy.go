@@ -1,105 +1,90 @@
 package link
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
-	"time"
+	"slices"
+	"strings"
 )
 
-// ErrProxy is wrapped by errors about a load balancer that does not say where a client is.
-var ErrProxy = errors.New("no PROXY protocol, version 2")
+// A trusted proxy must name its client: by a PROXY header before the first byte, or by X-Forwarded-For in each request. One that does neither
+// is refused, because it would pass on whatever its clients claim, and because all of them would share its address.
 
-// proxySignature begins the header of the PROXY protocol, version 2 (haproxy.org, proxy-protocol.txt, 2.2).
-const proxySignature = "\r\n\r\n\x00\r\nQUIT\n"
-
-// What a header says: its version and command, and the kind of the addresses.
-const (
-	proxyLocal = 0x20 // the load balancer itself, to see whether we live
-	proxyFor   = 0x21
-	proxyTCP4  = 0x11
-	proxyTCP6  = 0x21
-	proxyMost  = 4 << 10 // bytes behind the header's first 16
-)
-
-// readProxy reads the header, and gives the client's address: the zero one for the load balancer itself.
-func readProxy(r io.Reader) (client netip.AddrPort, err error) {
-	var head [len(proxySignature) + 4]byte
-	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return client, fmt.Errorf("%w: %w", ErrProxy, err)
-	}
-	kind, family := head[len(proxySignature)], head[len(proxySignature)+1]
-	size := int(binary.BigEndian.Uint16(head[len(head)-2:]))
-	if string(head[:len(proxySignature)]) != proxySignature || kind != proxyLocal && kind != proxyFor || size > proxyMost {
-		return client, ErrProxy
-	}
-	rest := make([]byte, size)
-	if _, err := io.ReadFull(r, rest); err != nil {
-		return client, fmt.Errorf("%w: %w", ErrProxy, err)
-	}
-	// The client's address, ours, the client's port, ours; what may follow says more than we ask.
-	ip := map[byte]int{proxyTCP4: 4, proxyTCP6: 16}[family]
-	switch {
-	case kind == proxyLocal:
-		return client, nil
-	case ip == 0 || size < 2*ip+4:
-		return client, fmt.Errorf("%w: addresses of kind %#x in %d bytes", ErrProxy, family, size)
-	}
-	from, _ := netip.AddrFromSlice(rest[:ip])
-	return netip.AddrPortFrom(from, binary.BigEndian.Uint16(rest[2*ip:])), nil
+// addressOf returns the IP address of a TCP peer.
+func addressOf(peer net.Addr) netip.Addr {
+	at, _ := netip.ParseAddrPort(peer.String()) // the zero address is in no network
+	return at.Addr().Unmap().WithZone("")
 }
 
-// trusts reports whether a peer is a load balancer, which says where its clients are.
-func (c *WebConfig) trusts(peer net.Addr) bool {
-	at, err := netip.ParseAddrPort(peer.String())
-	if err != nil {
-		return false
-	}
-	for _, p := range c.Proxies {
-		if p.Contains(at.Addr().Unmap()) {
-			return true
-		}
-	}
-	return false
+// within reports whether ip is in one of the networks.
+func within(networks []netip.Prefix, ip netip.Addr) bool {
+	return slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// greet reads what the load balancer says, before anything else. Without it nothing is read from the connection.
+// greet reads the PROXY header, if the connection starts with one.
 func (c *tcpConn) greet() error {
-	c.greeted.Do(func() {
-		_ = c.TCPConn.SetReadDeadline(time.Now().Add(c.l.cfg.StreamTimeout))
-		var client netip.AddrPort
-		if client, c.refused = readProxy(c.TCPConn); client.IsValid() {
-			c.client = net.TCPAddrFromAddrPort(client)
-		}
-		_ = c.TCPConn.SetReadDeadline(time.Time{})
-	})
-	return c.refused
+	first := make([]byte, firstRead)
+	n, err := io.ReadAtLeast(c, first, len(proxyWord))
+	if err != nil {
+		return err
+	}
+	if c.peeked = first[:n]; !startsProxyHeader(c.peeked) {
+		return nil
+	}
+	if !c.proxied {
+		return errUntrusted
+	}
+	client, err := readProxy(c)
+	if client.IsValid() {
+		c.client = net.TCPAddrFromAddrPort(client)
+	}
+	c.announced = err == nil
+	return err
 }
 
-// Read implements net.Conn.
-func (c *tcpConn) Read(p []byte) (int, error) {
-	if len(c.peeked) > 0 {
-		return takeFrom(&c.peeked, p), nil
+var (
+	errUntrusted = errors.New("a PROXY header from an address that is not in proxies")
+	errNoClient  = errors.New("the proxy sent neither X-Forwarded-For nor a PROXY header")
+)
+
+// clientOf returns the address of the client that made a request.
+func (c *tcpConn) clientOf(r *http.Request) (net.Addr, error) {
+	if !c.proxied || c.announced { // after a PROXY header, the request is the client's own
+		return c.RemoteAddr(), nil
 	}
-	if c.proxied {
-		if err := c.greet(); err != nil {
-			return 0, err
-		}
-	}
-	c.work.rest()
-	defer c.work.begin()
-	return c.TCPConn.Read(p)
+	client, err := forwardedFor(r.Header.Values("X-Forwarded-For"), c.l.cfg.Web.Proxies)
+	return net.TCPAddrFromAddrPort(client), err
 }
 
-// RemoteAddr is where the client is, behind a load balancer, too.
+// forwardedFor returns the last address in the X-Forwarded-For headers that is not a trusted proxy. Each proxy appends its peer, so
+// everything to the left of that address is the client's own claim. The port is 0 unless the proxy sent one.
+func forwardedFor(headers []string, proxies []netip.Prefix) (client netip.AddrPort, err error) {
+	if len(headers) == 0 {
+		return client, errNoClient
+	}
+	for _, hop := range slices.Backward(strings.Split(strings.Join(headers, ","), ",")) {
+		hop = strings.TrimSpace(hop)
+		if ip, err := netip.ParseAddr(hop); err == nil {
+			client = netip.AddrPortFrom(ip, 0)
+		} else if client, err = netip.ParseAddrPort(hop); err != nil {
+			return client, fmt.Errorf("X-Forwarded-For has %.60q, which is not an IP address", hop)
+		}
+		client = netip.AddrPortFrom(client.Addr().Unmap().WithZone(""), client.Port())
+		if !within(proxies, client.Addr()) {
+			break
+		}
+	}
+	return client, nil
+}
+
+// RemoteAddr is the client's address, also behind a proxy.
 func (c *tcpConn) RemoteAddr() net.Addr {
-	if c.proxied {
-		if _ = c.greet(); c.client != nil {
-			return c.client
-		}
+	if c.client != nil {
+		return c.client
 	}
 	return c.TCPConn.RemoteAddr()
 }

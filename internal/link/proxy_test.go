@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,14 +34,19 @@ func TestProxyHeader(t *testing.T) {
 		want netip.AddrPort
 		ok   bool
 	}{
-		"IPv4":             {proxyHeader(proxyFor, proxyTCP4, four), four, true},
-		"IPv6, and more":   {proxyHeader(proxyFor, proxyTCP6, six, 4, 0, 1, 0), six, true},
-		"a health check":   {proxyHeader(proxyLocal, 0, four), netip.AddrPort{}, true},
-		"another version":  {proxyHeader(0x31, proxyTCP4, four), netip.AddrPort{}, false},
-		"a Unix socket":    {proxyHeader(proxyFor, 0x31, four), netip.AddrPort{}, false},
-		"too short":        {proxyHeader(proxyFor, proxyTCP6, four), netip.AddrPort{}, false},
-		"version 1":        {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"), netip.AddrPort{}, false},
-		"no header at all": {[]byte("GET / HTTP/1.1\r\nHost: a\r\n\r\n"), netip.AddrPort{}, false},
+		"IPv4":                    {proxyHeader(proxyFor, proxyTCP4, four), four, true},
+		"IPv6, and more":          {proxyHeader(proxyFor, proxyTCP6, six, 4, 0, 1, 0), six, true},
+		"a health check":          {proxyHeader(proxyLocal, 0, four), netip.AddrPort{}, true},
+		"another version":         {proxyHeader(0x31, proxyTCP4, four), netip.AddrPort{}, false},
+		"a Unix socket":           {proxyHeader(proxyFor, 0x31, four), netip.AddrPort{}, false},
+		"too short":               {proxyHeader(proxyFor, proxyTCP6, four), netip.AddrPort{}, false},
+		"version 1":               {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"), four, true},
+		"version 1, IPv6":         {[]byte("PROXY TCP6 2001:db8::7 2001:db8::8 4711 443\r\n"), six, true},
+		"version 1, no client":    {[]byte("PROXY UNKNOWN\r\n"), netip.AddrPort{}, true},
+		"version 1, wrong family": {[]byte("PROXY TCP6 192.0.2.7 192.0.2.8 4711 443\r\n"), netip.AddrPort{}, false},
+		"version 1, wrong port":   {[]byte("PROXY TCP4 192.0.2.7 192.0.2.8 70000 443\r\n"), netip.AddrPort{}, false},
+		"version 1, too long":     {[]byte("PROXY UNKNOWN " + strings.Repeat("x", 100) + "\r\n"), netip.AddrPort{}, false},
+		"no header at all":        {[]byte("GET / HTTP/1.1\r\nHost: a\r\n\r\n"), netip.AddrPort{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := readProxy(bytes.NewReader(append(c.in, "GET /"...)))
@@ -97,6 +103,7 @@ func TestPlayerBehindALoadBalancer(t *testing.T) {
 func FuzzProxyHeader(f *testing.F) {
 	f.Add(proxyHeader(proxyFor, proxyTCP4, netip.MustParseAddrPort("192.0.2.7:4711")))
 	f.Add(proxyHeader(proxyFor, proxyTCP6, netip.MustParseAddrPort("[2001:db8::7]:4711"), 4, 0, 1, 0))
+	f.Add([]byte("PROXY TCP4 192.0.2.7 192.0.2.8 4711 443\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if _, err := readProxy(bytes.NewReader(b)); err != nil {
 			require.ErrorIs(t, err, ErrProxy)

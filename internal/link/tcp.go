@@ -2,7 +2,6 @@ package link
 
 import (
 	"net"
-	"sync"
 	"time"
 
 	"github.com/otpd/otpd/wire"
@@ -26,7 +25,7 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 		}
 		_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: aliveEvery, Interval: aliveEvery, Count: 2})
 		keepLittle(c)
-		conn := &tcpConn{TCPConn: c, l: t.l, proxied: t.l.cfg.Web.trusts(c.RemoteAddr())}
+		conn := &tcpConn{TCPConn: c, l: t.l, proxied: within(t.l.cfg.Web.Proxies, addressOf(c.RemoteAddr()))}
 		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
 		if t.l.arrive(conn.arrival) {
 			return conn, nil
@@ -42,13 +41,14 @@ type tcpConn struct {
 	l       *listener
 	arrival *arrival
 
-	secure  bool // with TLS, where both are served. Set by its first Read
-	proxied bool // by a load balancer
-	greeted sync.Once
-	client  net.Addr // Set by greeted, as refused. nil: the load balancer itself
-	refused error
+	proxied bool // the peer is a trusted proxy
 
-	peeked []byte // Owned by the reader. What was read to find out about TLS, and is read again
+	// Set before the connection is a WebSocket.
+	secure    bool     // it has TLS
+	announced bool     // it started with a PROXY header
+	client    net.Addr // as the proxy says; nil: the peer itself
+
+	peeked []byte // Owned by the reader. What was read to find out about the PROXY protocol and TLS, and is read again
 
 	work *gate // has a place for this one until its first request has come. Then nil
 }
@@ -59,6 +59,16 @@ func (c *tcpConn) met() {
 		c.work.rest()
 		c.work = nil
 	}
+}
+
+// Read implements net.Conn.
+func (c *tcpConn) Read(p []byte) (int, error) {
+	if len(c.peeked) > 0 {
+		return takeFrom(&c.peeked, p), nil
+	}
+	c.work.rest()
+	defer c.work.begin()
+	return c.TCPConn.Read(p)
 }
 
 // Write implements net.Conn.

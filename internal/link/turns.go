@@ -1,7 +1,6 @@
 package link
 
 import (
-	"cmp"
 	"net"
 	"net/http"
 )
@@ -16,7 +15,7 @@ type turns struct {
 
 // dialTurns connects to where a request goes.
 func dialTurns(r *http.Request) (*turns, error) {
-	conn, err := new(net.Dialer).DialContext(r.Context(), "tcp", net.JoinHostPort(r.URL.Hostname(), cmp.Or(r.URL.Port(), r.URL.Scheme)))
+	conn, err := dialTCP(r.Context(), r.URL)
 	return &turns{Conn: conn}, err
 }
 

@@ -2,6 +2,7 @@ package link
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -20,13 +21,19 @@ type WebConfig struct {
 	Origins []string
 	// Plain serves TCP without TLS, and to this machine only: browsers take no self-signed certificate there.
 	Plain bool
-	// Proxies are the load balancers in front of the TCP port. Connections from there begin with a header of the PROXY protocol,
-	// version 2, which says where the client is.
+	// PlainFrom are further networks that are served without TLS.
+	PlainFrom []netip.Prefix
+	// Proxies are the trusted proxies and load balancers in front of the TCP port. They need no TLS, and must name each client: by a
+	// PROXY header of version 1 or 2, or by X-Forwarded-For.
 	Proxies []netip.Prefix
+	// Log gets a warning when a proxy is refused, at a bounded rate. nil: nothing is logged.
+	Log *slog.Logger
 	// Pages answers what is no WebSocket. nil: 404.
 	Pages http.Handler
 	// Schema returns the agent's schema for clients that play in JSON, or nil until it is known. If it is not set, there are none.
 	Schema func() *do.Schema
+	// NoRelocate says that clients may not move objects, so that those in JSON are not moved from cell to cell of a grid.
+	NoRelocate bool
 	// NoWebSocket leaves the TCP port alone.
 	NoWebSocket bool
 	// Taken, if set, hears why the TCP port could not be had: there are no WebSockets then. nil: Listen fails.

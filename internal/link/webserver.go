@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,12 +18,13 @@ import (
 
 // webSockets is the TCP side of a listener: it makes connections of WebSockets, and has an HTTP server for everything else.
 type webSockets struct {
-	l       *listener
-	tcp     *tcpArrivals
-	conf    *tls.Config
-	http    *http.Server
-	others  handedOver     // connections for http
-	meeting sync.WaitGroup // accept, and connections whose first request has not come
+	l        *listener
+	tcp      *tcpArrivals
+	conf     *tls.Config
+	http     *http.Server
+	mistakes proxyLog
+	others   handedOver     // connections for http
+	meeting  sync.WaitGroup // accept, and connections whose first request has not come
 
 	open sync.WaitGroup // connections
 	mu   sync.Mutex
@@ -33,11 +36,19 @@ type webSockets struct {
 // pageTimeout is how long one may take to get a page. It does not hold for WebSockets.
 const pageTimeout = time.Minute
 
+// suitesOfTLS12 are for proxies and game engines that lack TLS 1.3. All have forward secrecy and authenticated encryption.
+var suitesOfTLS12 = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
 // connKey finds the connection in the context of a request.
 type connKey struct{}
 
 func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 	s := &webSockets{l: l, conns: map[*webSocketConn]struct{}{}, others: handedOver{l: l, conns: make(chan net.Conn)}}
+	s.mistakes.log = l.cfg.Web.Log
 	s.http = &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: l.cfg.StreamTimeout,
@@ -51,6 +62,7 @@ func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 		},
 	}
 	s.conf = l.cfg.TLS.Clone()
+	s.conf.MinVersion, s.conf.CipherSuites = tls.VersionTLS12, suitesOfTLS12
 	s.conf.NextProtos = []string{"http/1.1"}
 	s.conf.DynamicRecordSizingDisabled = true // each record is a system call
 	l.gate.halved(s.conf)
@@ -64,26 +76,85 @@ func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn, _ := r.Context().Value(connKey{}).(*tcpConn)
 	web := s.l.cfg.Web
-	switch {
-	case !s.serves(conn):
-		http.Error(w, "in development only this machine is served: others need TLS, and the server a certificate", http.StatusForbidden)
-	case r.Header.Get("Upgrade") != "":
+	switch denied := s.admit(r, conn); {
+	case denied != nil:
+		w.Header().Set("Connection", "close")
+		http.Error(w, denied.text, denied.status)
+	case r.Header.Get("Upgrade") != "" || r.Header.Get("Sec-WebSocket-Key") != "":
 		s.takeOver(w, r, conn)
 	case web.Pages != nil:
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath = conn.pathOf(r), ""
 		web.Pages.ServeHTTP(w, r)
 	default:
 		http.NotFound(w, r)
 	}
 }
 
-// serves reports whether a client has TLS where it needs it.
-func (s *webSockets) serves(c *tcpConn) bool {
-	return !s.l.cfg.Web.Plain || c.secure || fromHere(c.RemoteAddr())
+// denial is the answer to a request that is not served.
+type denial struct {
+	status int
+	text   string
+}
+
+// admit checks that a request has TLS where it needs it, and that a proxy names its client. It returns nil if the request is served.
+func (s *webSockets) admit(r *http.Request, c *tcpConn) *denial {
+	if _, err := c.clientOf(r); err != nil {
+		s.mistakes.warn(c, logNoClient, "err", err)
+		return &denial{http.StatusBadRequest, err.Error()}
+	}
+	if c.proxied {
+		return nil
+	}
+	web, peer := s.l.cfg.Web, c.RemoteAddr()
+	forwarded := r.Header.Get("X-Forwarded-For") != ""
+	if c.secure || web.Plain && fromHere(peer) || within(web.PlainFrom, addressOf(peer)) {
+		if forwarded {
+			s.mistakes.warn(c, logIgnored)
+		}
+		return nil
+	}
+	status, text := http.StatusBadRequest, "an HTTP request to an HTTPS server: use https:// or wss://"
+	if web.Plain {
+		status, text = http.StatusForbidden, "in development only this machine is served: others need TLS, and the server a certificate"
+	}
+	text += fmt.Sprintf(". To serve %s without TLS, add it to proxies or plain_from", addressOf(peer))
+	message := logPlain
+	if forwarded {
+		message = logUntrusted
+	}
+	s.mistakes.warn(c, message, "err", "a request without TLS")
+	return &denial{status, text}
+}
+
+// pathOf returns the path that a request asks for. A proxy may serve the agent below a path, and need not remove that.
+func (c *tcpConn) pathOf(r *http.Request) string {
+	if !c.proxied {
+		return r.URL.Path
+	}
+	return "/" + r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
+}
+
+// refusePage says why the page that made a request may not open a session; empty: it may.
+func (s *webSockets) refusePage(r *http.Request, c *tcpConn) string {
+	web := *s.l.cfg.Web
+	why := web.refusal(r)
+	if why != "" && c.proxied && web.Plain { // the proxy has the certificate, so pages of its host are the game's own
+		web.Plain = false
+		why = web.refusal(r)
+	}
+	if why != "" && (c.proxied || r.Header.Get("X-Forwarded-For") != "") {
+		s.mistakes.warn(c, logOrigin, "origin", fmt.Sprintf("%.100s", r.Header.Get("Origin")), "host", fmt.Sprintf("%.100s", r.Host))
+	}
+	return why
 }
 
 // takeOver takes a connection over from the HTTP server that asks for a WebSocket later than in its first request.
 func (s *webSockets) takeOver(w http.ResponseWriter, r *http.Request, below *tcpConn) {
 	if !asksForWebSocket(r) {
+		if !below.announced && r.Header.Get("Upgrade") == "" { // only a proxy removes that header, and leaves the others
+			s.mistakes.warn(below, logUpgrade)
+		}
 		w.Header().Set("Sec-WebSocket-Version", "13")
 		http.Error(w, "no request for a WebSocket of version 13", http.StatusUpgradeRequired)
 		return
@@ -99,15 +170,13 @@ func (s *webSockets) takeOver(w http.ResponseWriter, r *http.Request, below *tcp
 // upgrade makes a connection of a request. A page that may not connect is let in to hear that: it would not see an HTTP status.
 func (s *webSockets) upgrade(conn net.Conn, early []byte, r *http.Request, below *tcpConn) {
 	below.met()
+	below.client, _ = below.clientOf(r) // admit has checked it
 	if err := acceptWebSocket(conn, r); err != nil {
 		_ = conn.Close()
 		return
 	}
 	_ = below.SetDeadline(time.Time{})
 	c := &webSocketConn{conn: conn, below: below, early: early, in: wsReader{fromClient: true}}
-	if either, ok := conn.(*eitherConn); ok {
-		c.conn = either.above
-	}
 	if below.prompt.begin(below.TCPConn); below.prompt.begun() {
 		c.prompt = &below.prompt
 	}
@@ -116,13 +185,13 @@ func (s *webSockets) upgrade(conn net.Conn, early []byte, r *http.Request, below
 		_ = conn.Close()
 		return
 	}
-	if why := s.l.cfg.Web.refusal(r); why != "" {
+	if why := s.refusePage(r, below); why != "" {
 		_ = c.Close(wire.ReasonOrigin, why)
 		return
 	}
 	s.l.hasOpened(below.arrival)
-	if r.URL.Path == JSONPath && s.l.cfg.Web.Schema != nil {
-		s.l.give(below.arrival, newJSONConn(c, r, s.l.cfg.Web.Schema))
+	if below.pathOf(r) == JSONPath && s.l.cfg.Web.Schema != nil {
+		s.l.give(below.arrival, newJSONConn(c, r, s.l.cfg.Web))
 		return
 	}
 	s.l.give(below.arrival, c)

@@ -75,7 +75,7 @@ func reach(r *http.Request, cfg DialConfig) (*webSocketConn, error) {
 		below, err := dialTurns(r)
 		return &webSocketConn{conn: below, below: below, client: true}, err
 	}
-	conf := &tls.Config{MinVersion: tls.VersionTLS13}
+	conf := &tls.Config{MinVersion: tls.VersionTLS12} // a proxy may have nothing newer
 	if cfg.TLS != nil {
 		conf = cfg.TLS.Clone()
 	}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/otpd/otpd/internal/link"
 )
 
 // agencies knows the agents of the cluster that players can go to.
@@ -54,15 +56,31 @@ func (d *Daemon) serveAgent(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "no daemon lets players in", http.StatusServiceUnavailable)
 		return
 	}
+	w.Header().Set("Location", d.wayTo(address, r)+"client.json") // http.Redirect would resolve it without the path of a proxy
+	w.WriteHeader(http.StatusTemporaryRedirect)
+}
+
+// wayTo returns the URL at which the sender of a request reaches an agent. It may be relative to the request.
+func (d *Daemon) wayTo(address string, r *http.Request) string {
+	if link.IsURL(address) {
+		return address
+	}
+	// Behind a proxy or a forwarded port, only the address of the request is known to work.
+	only := d.cluster == nil && d.cfg.Agents == 1
+	if d.cfg.Public == "" && (only || r.Header.Get("X-Forwarded-For") != "") {
+		return "./"
+	}
 	if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().IsUnspecified() {
 		u := url.URL{Host: r.Host} // it is where the browser is already
 		address = net.JoinHostPort(u.Hostname(), strconv.Itoa(int(at.Port())))
 	}
-	scheme := "https"
-	if d.cfg.Cert == "" {
-		scheme = "http"
+	switch {
+	case d.cfg.Cert != "":
+		return "https://" + address + "/"
+	case d.cfg.Proxies != "":
+		return "//" + address + "/" // the proxy may have TLS
 	}
-	http.Redirect(w, r, scheme+"://"+address+"/client.json", http.StatusTemporaryRedirect)
+	return "http://" + address + "/"
 }
 
 // ownAgents describes the agents of this daemon.

@@ -18,16 +18,17 @@ import (
 // default. Settings with the tag live can change while the daemon runs: see Reload.
 type Config struct {
 	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" help:"Address where game clients connect: in UDP by QUIC and WebTransport, in TCP by WebSocket; :PORT is that port on all addresses."`
-	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: host:port where players reach this daemon, if that is not the host of bus with the port of listen. Other daemons send players there."`
+	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: host:port where players reach this daemon, if that is not the host of bus with the port of listen; behind a reverse proxy its URL, such as https://example.com/game/one/. Other daemons send players there."`
 	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" help:"Directory for the SQLite database, the bus and the join URL."`
 	DB         string        `yaml:"db" env:"OTPD_DB" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"For how long the start waits for a database that is not up yet; 0: not at all."`
 	Migrate    string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"Who makes the tables, columns and indexes that the game's schema needs: auto, the daemon; manual, otpd migrate up; empty: manual; with dev, the daemon, which then accepts any change of a class."`
-	Cert       string        `yaml:"cert" env:"OTPD_CERT" live:"" help:"TLS certificate chain (PEM). Needed unless dev or cluster is set."`
+	Cert       string        `yaml:"cert" env:"OTPD_CERT" live:"" help:"TLS certificate chain (PEM). Needed unless dev, cluster or proxies is set."`
 	Key        string        `yaml:"key" env:"OTPD_KEY" live:"" help:"TLS private key (PEM)."`
 	Dev        bool          `yaml:"dev" env:"OTPD_DEV" help:"Development: make a self-signed certificate at start."`
 	Origins    string        `yaml:"origins" env:"OTPD_ORIGINS" help:"Sites whose pages may connect besides those of the daemon's own host, several with commas: https://play.example.com, or https://*.example.com. With a self-signed certificate those of this machine may, and no others without this."`
-	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" help:"Load balancers in front of the TCP port of listen, which say by PROXY protocol version 2 where a client is: addresses or networks such as 10.0.0.0/8, several with commas."`
+	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" help:"Trusted reverse proxies and load balancers in front of the TCP port of listen: addresses or networks such as 10.0.0.0/8, several with commas. They need no TLS, and must name each client by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
+	PlainFrom  string        `yaml:"plain_from" env:"OTPD_PLAIN_FROM" help:"Addresses or networks whose clients may use the TCP port of listen without TLS, such as Docker's gateway, several with commas."`
 	Version    string        `yaml:"version" env:"OTPD_VERSION" help:"Game version that clients must have; empty: any."`
 	Schema     string        `yaml:"schema" env:"OTPD_SCHEMA" live:"" help:"The game's classes: a .dc file as otpd schema export writes it, several with commas; empty: the first AI process brings them."`
 	Interests  string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"What clients may open interests in: any zone; zones below objects that they know (visible); zones that the parent has open or an AI permits (permitted); none (disabled)."`
@@ -64,7 +65,7 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("%s: %w: %w", key, fmt.Errorf(format, args...), ErrConfig)
 	}
 	for _, a := range []struct{ key, addr string }{{"listen", c.Listen}, {"bus", c.Bus}, {"admin", c.Admin}, {"public", c.Public}} {
-		if a.addr == "" && a.key != "listen" {
+		if a.addr == "" && a.key != "listen" || a.key == "public" && link.IsURL(a.addr) {
 			continue
 		}
 		_, port, err := net.SplitHostPort(a.addr)
@@ -80,8 +81,8 @@ func (c *Config) Validate() error {
 			return bad("origins", "%w", err)
 		}
 	}
-	if _, err := c.proxies(); err != nil {
-		return bad("proxies", "%w", err)
+	if key, err := c.checkEdge(); err != nil {
+		return bad(key, "%w", err)
 	}
 	if err := c.checkRoles(); err != nil {
 		return bad("roles", "%w", err)
@@ -107,7 +108,7 @@ func (c *Config) Validate() error {
 		return bad("agents", "each listens on the next port, up to %d", c.lastPort())
 	case (c.Cert == "") != (c.Key == ""):
 		return bad("cert", "cert and key go together")
-	case c.Cert == "" && !c.Dev && !c.Cluster:
+	case c.Cert == "" && !c.Dev && !c.Cluster && len(words(c.Proxies)) == 0:
 		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one")
 	case c.Cluster && c.DB == "":
 		return bad("cluster", "several daemons meet in a PostgreSQL: set db to its postgres:// URL")

@@ -9,6 +9,9 @@ import (
 // publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
 // and so on.
 func (d *Daemon) publicAddr(i int, addr net.Addr) string {
+	if url := d.cfg.publicURL(); url != "" {
+		return url
+	}
 	host, at, _ := net.SplitHostPort(addr.String())
 	public, port, _ := net.SplitHostPort(d.cfg.Public) // checked by Validate
 	switch {

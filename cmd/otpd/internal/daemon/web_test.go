@@ -1,15 +1,19 @@
 package daemon
 
 import (
+	"compress/gzip"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )
@@ -52,4 +56,66 @@ func TestAdminPortMayHaveTheNumberOfTheAgents(t *testing.T) {
 	d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	require.NoError(t, d.Stop())
+}
+
+func TestPagesAreCompressedAndCached(t *testing.T) {
+	parse := func(text string) *do.Schema {
+		s, err := do.ParseSchema([]byte(text))
+		require.NoError(t, err)
+		return s
+	}
+	schema := parse("dclass Room {\n};\n")
+	pages := Pages(nil, func() *do.Schema { return schema })
+	get := func(path, encoding, tag string) *httptest.ResponseRecorder {
+		r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+		r.Header.Set("Accept-Encoding", encoding)
+		r.Header.Set("If-None-Match", tag)
+		pages.ServeHTTP(w, r)
+		require.Equal(t, "*", w.Header().Get("Access-Control-Allow-Origin"))
+		return w
+	}
+	for _, path := range []string{"/otpd.js", "/schema.json"} {
+		plain, zipped := get(path, "br, gzip;q=0", ""), get(path, "br, gzip", "")
+		require.Empty(t, plain.Header().Get("Content-Encoding"))
+		require.Equal(t, "gzip", zipped.Header().Get("Content-Encoding"))
+		r, err := gzip.NewReader(zipped.Body)
+		require.NoError(t, err)
+		text, err := io.ReadAll(r)
+		require.NoError(t, err)
+		require.Equal(t, plain.Body.String(), string(text))
+		require.Equal(t, http.StatusNotModified, get(path, "gzip", zipped.Header().Get("ETag")).Code)
+	}
+	tag := get("/schema.json", "", "").Header().Get("ETag")
+	schema = parse("dclass Hall {\n};\n")
+	require.Contains(t, get("/schema.json", "", tag).Body.String(), "Hall")
+}
+
+func TestAgentRedirectsToAnAddressThatWorks(t *testing.T) {
+	for _, c := range []struct {
+		cfg             Config
+		agent, by, want string
+	}{
+		{Config{Agents: 1}, "0.0.0.0:7198", "", "./"}, // the port outside may be another one
+		{Config{Agents: 2}, "0.0.0.0:7199", "", "http://example.com:7199/"},
+		{Config{Agents: 2}, "127.0.0.1:7199", "192.0.2.7", "./"},
+		{Config{Public: "a:1", Cert: "cert.pem"}, "b:2", "", "https://b:2/"},
+		{Config{Public: "a:1", Proxies: "10.0.0.1"}, "b:2", "192.0.2.7", "//b:2/"},
+		{Config{}, "https://example.com/two/", "192.0.2.7", "https://example.com/two/"},
+	} {
+		r := httptest.NewRequest(http.MethodGet, "/agent", nil)
+		r.Header.Set("X-Forwarded-For", c.by)
+		require.Equal(t, c.want, (&Daemon{cfg: c.cfg}).wayTo(c.agent, r))
+	}
+}
+
+func TestSettingsOfTheEdge(t *testing.T) {
+	for want, cfg := range map[string]Config{
+		"is neither an address nor a network": {PlainFrom: "docker"},
+		"is not a URL":                        {Public: "ftp://example.com/"},
+		"only a scheme, a host and a path":    {Public: "https://ann:secret@example.com/"},
+		"leads to one agent":                  {Public: "https://example.com/", Agents: 2},
+	} {
+		_, err := cfg.checkEdge()
+		require.ErrorContains(t, err, want)
+	}
 }
