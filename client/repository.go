@@ -125,6 +125,9 @@ type Repository struct {
 // another one, Dial connects there. If the agent is busy, has no schema yet, or is about to be restarted, Dial tries again for some seconds,
 // as long as ctx lasts. Its errors are an *EjectError with the agent's reason, a wire.Error with CodeSchema and the first difference if the classes do not fit, or an
 // error of the network.
+//
+// An address can also be the URL of a reverse proxy, such as https://example.com/game/, which is dialed by WebSocket. WebSockets go through
+// the proxy that HTTPS_PROXY names (HTTP_PROXY for an http URL), unless NO_PROXY excludes the host. QUIC uses no proxy.
 func Dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 	ends := false
 	for wait := againWait; ; wait *= 2 {
@@ -179,6 +182,9 @@ func dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 	all := strings.Split(addr, ",")
 	for i := range all {
 		all[i] = strings.TrimSpace(all[i])
+		if err := cfg.Carrier.reaches(all[i]); err != nil {
+			return nil, err
+		}
 	}
 	by, err := cfg.Carrier.dial(dialer)
 	if err != nil {
@@ -186,7 +192,7 @@ func dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 	}
 	again := func(ctx context.Context, addr string) (link.Conn, error) {
 		kept, _ := tickets.LoadOrStore(addr, link.NewTickets())
-		return by(ctx, addr, link.DialConfig{TLS: cfg.TLS, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*link.Tickets)})
+		return by(ctx, beside(all, addr), link.DialConfig{TLS: cfg.TLS, NoDatagrams: cfg.NoDatagrams, Tickets: kept.(*link.Tickets)})
 	}
 	conn, at, err := dialAny(ctx, again, all)
 	if err != nil {
@@ -367,6 +373,17 @@ func (r *Repository) Now() (now time.Time, bound time.Duration, ok bool) {
 	}
 	server, err, ok := c.Time(r.loop.Now())
 	return time.Unix(0, server), time.Duration(err), ok
+}
+
+// RoundTrip returns the round-trip time (ping) to the agent, as last measured. It is measured every five seconds. Before the agent's first
+// answer ok is false. It can be called on any goroutine.
+func (r *Repository) RoundTrip() (rtt time.Duration, ok bool) {
+	c := r.clock.Load()
+	if c == nil {
+		return 0, false
+	}
+	ns, ok := c.RoundTrip()
+	return time.Duration(ns), ok
 }
 
 // Silence returns how long the agent has been silent, if it does not answer, or 0. So it begins at 5 s. The session

@@ -10,6 +10,7 @@ type Clock struct {
 	at     int64 // local
 	known  bool
 	jumps  int
+	trip   int64 // of the newest sample
 }
 
 // Drift is how far two clocks may drift apart, in nanoseconds per second (50 ppm, the worst of a quartz).
@@ -33,6 +34,7 @@ func (c *Clock) Sample(t1, t2, t3, t4 int64) {
 		}
 	}
 	c.lo, c.hi, c.at, c.known = lo, hi, t4, true
+	c.trip = t4 - t1 - (t3 - t2)
 }
 
 // widened returns by how much the bounds have grown at a local time.
@@ -48,6 +50,9 @@ func (c *Clock) Time(local int64) (server, bound int64, known bool) {
 	}
 	return local + c.lo + (c.hi-c.lo)/2, (c.hi-c.lo)/2 + c.widened(local) + 1, true
 }
+
+// RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first sample known is false.
+func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }
 
 // Jumps counts how often one of the clocks has jumped.
 func (c *Clock) Jumps() int { return c.jumps }
