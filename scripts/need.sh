@@ -2,7 +2,7 @@
 # Usage: scripts/need.sh
 #
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
-# PostgreSQL (initdb, postgres) and PgBouncer, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
+# PostgreSQL (initdb, postgres) and PgBouncer, nginx, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/testpg starts its own, in a temporary directory.
 set -euo pipefail
@@ -84,6 +84,16 @@ if ! command -v pgbouncer >/dev/null && ! [ -x /usr/sbin/pgbouncer ]; then
 	fi
 fi
 echo "PgBouncer: $(command -v pgbouncer || echo /usr/sbin/pgbouncer)"
+if ! command -v nginx >/dev/null && ! [ -x /usr/sbin/nginx ]; then
+	install nginx nginx
+	# Debian's package starts one on port 80, unless the machine's policy forbids it.
+	if [ -d /run/systemd/system ]; then
+		"${root[@]}" systemctl disable --now nginx
+	else
+		"${root[@]}" invoke-rc.d nginx stop || true
+	fi
+fi
+echo "nginx: $(command -v nginx || echo /usr/sbin/nginx)"
 # The names that internal/browser looks for, too.
 have_chromium() {
 	command -v "${OTPD_CHROMIUM:-chromium}" || command -v chromium-browser || command -v google-chrome

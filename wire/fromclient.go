@@ -81,9 +81,10 @@ func (m *ClientSet) code(c *coder) {
 }
 
 // ClientSetLatest sets one latest field, and may be sent as a datagram. ClientLatestDone acknowledges it cumulatively by serial.
+// The newest value of a field is repeated on the stream if it is not acknowledged within 200 ms.
 type ClientSetLatest struct {
 	Ref    Ref
-	Serial uint16 // the client's counter for this object
+	Serial uint16 // the client's counter for this object: it starts at 1, and wraps around as in ClientLatest
 	Field  fields.Number
 	Value  []byte
 }
@@ -121,7 +122,7 @@ type ClientCall struct {
 	Call    uint32
 	Ref     Ref
 	Field   fields.Number
-	Timeout uint32 // milliseconds
+	Timeout uint32 // milliseconds; 0: as long as the agent allows, by default 60 s
 	Args    []byte
 }
 

@@ -11,7 +11,7 @@ import (
 // ClientMoving is the last frame on a connection: the session goes on with the agent at To, where the client returns. Like ClientReturn it
 // is no part of the stream. It is sent only to clients whose Hello says that they read it.
 type ClientMoving struct {
-	To string // host:port
+	To string // host:port, or the URL of a reverse proxy
 }
 
 func (*ClientMoving) FrameType() FrameType { return FrameClientMoving }

@@ -222,125 +222,14 @@ func (p *page) entry(name string, m coded) {
 	}
 }
 
-// protocolClient is what somebody has to know who writes a client in another language.
-const protocolClient = `# How to write a client
-
-There are two ways: in JSON, with nothing but a WebSocket, or in binary frames, which take less traffic and can use datagrams.
-
-## In JSON
-
-Open a WebSocket at ` + "`wss://host:port/json`" + `, in development ` + "`ws://`" + ` from the same machine. Each text message is an object. This is
-the room of [examples/chat](../examples/chat/main.go), typed by hand; [plain.html](../examples/chat/plain.html) is a page for it:
-
-    < {"method":"Welcome","message":{"session":"...","partitions":16,"heartbeat":90000,"now":"..."}}
-    > {"method":"Door.Enter"}
-    < {"method":"State","message":{"state":"established"}}
-    < {"method":"Door.Enter","message":true}
-    > {"method":"AddInterest","message":{"parent":"#2","zones":[1]}}
-    < {"method":"Enter","message":{"do":"...","class":"Room","location":"#2/1"}}
-    < {"method":"AddInterest"}
-    > {"method":"Room.Say","message":{"Name":"Flippy","Text":"hi"}}
-    < {"method":"Updates","message":{"do":"...","fields":{"Lines":[{"Name":"Flippy","Text":"hi"}]}}}
-    > {"method":"Room.Say","message":{"Nmae":"Flippy"},"id":7}
-    < {"method":"Room.Say","id":7,"error":{"code":25,"text":"Say: no member \"Nmae\": there are Name, Text"}}
-
-**A method is OBJECT.FIELD**, for calls, events, and values that you set. OBJECT is the id of an object that you see or own, or the name of its class if
-you know only one of it. UberDOGs have the name of their class. The message is the value of the field.
-
-**Or it is a frame**, without ` + "`Client`" + `: [AddInterest](#200-clientaddinterest), [Follow](#205-clientfollow), [Set](#121-clientset) for several fields at
-once, [Move](#10-clientmove). All that the server says comes so, too. The message has the frame's members, except that
-
-- objects are called by their id in ` + "`do`" + `, instead of a ` + "`ref`" + ` or ` + "`alias`" + `, and classes and fields by their names;
-- what is 0, false or empty is left out, and you can do so, too;
-- all new values and events come as [Updates](#112-clientupdates).
-
-**An answer** has the method and the ` + "`id`" + ` of your message, and the result or an ` + "`error`" + ` with one of the [codes](#codes). What you set is only
-answered if it has an ` + "`id`" + `, or is refused. If a call to an object that you own comes, answer with its method and ` + "`id`" + `.
-
-**Values** are in their usual JSON form. An int from 2^53 on comes as a string, because JavaScript cannot hold it. Other strings are ids (` + "`\"#4670\"`" + `
-or a UUID), times (` + "`\"2026-01-02T03:04:05.5Z\"`" + `), bytes (` + "`\"0x0a0b\"`" + `), ` + "`\"NaN\"`" + ` and ` + "`\"Infinity\"`" + `. A duration is in nanoseconds.
-
-**A mistake** is answered with an ` + "`error`" + `. What the server forbids, such as setting a field without ` + "`clsend`" + ` or ` + "`ownsend`" + `, ends the session: you get
-[Eject](#4-clienteject), and a close code of 4000 plus the [reason](#reasons). A lost connection ends the session, too. If the game wants a version, add
-` + "`?version=1.2`" + ` to the address.
-
-## In binary frames
-
-[examples/python](../examples/python/street.py) does all of this in one file, without any package.
-
-**1. Connect.** All carriers have the same port number, and the same frames:
-
-| carrier | how | datagrams |
-|---|---|---|
-| WebSocket | ` + "`wss://host:port/`, in development `ws://`" + ` from the same machine. Binary messages, which are pieces of one stream: a frame can end in another message than it began in. A close code from 4000 on is 4000 plus the [reason](#reasons) | no |
-| WebTransport | ` + "`https://host:port/`" + `. One bidirectional stream, which the client opens | yes |
-| QUIC | ALPN ` + "`otp/1`" + `. The same | yes |
-
-**2. Say hello** ([ClientHello](#1-clienthello)). If you do not know the schema's fingerprint, send 32 zero bytes. The agent then sends the
-schema ([ClientSchema](#15-clientschema)); say hello again with ` + "`early`" + `. When [ClientWelcome](#2-clientwelcome) comes, the session is open.
-
-**3. Find the numbers in the schema.** Its text has one line for each field ([the language](schema.md#how-dc-is-mapped)):
-
-    dclass Avatar {
-      string(0-24) Name required db broadcast;                                  field 0
-      Say(string(1-200)) broadcast ownsend airecv;                              field 1, an event
-      blob Pos ram broadcast; //! latest type="{X float32, Y float32}"          field 2; the type is in the comment
-      Buy(blob) ownsend; //! type="{Item string}" reply="{Paid int64}"          field 3, a call
-    };
-    //! uberdog #4670 Gate anonymous;
-
-- A class's number is its place in the text, from 0.
-- A field's number is its place in its class, from 0 to 63. Lines with ` + "`//! gone;`" + ` count. If the class has parents, the formula in
-  [encoding](#encoding) counts: the level is how many classes it inherits from, the root first, and the index the place in the class
-  that has the line.
-
-Write each value, and the header of each array, in its shortest form:
-
-| type | value |
-|---|---|
-| bool, ints, string | the same in msgpack |
-| float32, float64 | float 32; a float64 can also be a float 64. Never an int |
-| ` + "`blob`, `bytes`, `id`" + ` | bin; an id has 16 bytes |
-| time, duration | an int: nanoseconds, of a time since 1970 |
-| ` + "`[]T`, `[3]T`, `T[]`" + ` | array |
-| ` + "`map T`" + ` | map with strings as keys, in ascending order |
-| ` + "`{X T, Y U}`" + ` | array of the members, without their names; the argument of ` + "`Name()`" + ` is an empty one |
-| ` + "`float32 as int16/10`" + ` | an int, the value times 10. A struct of only such members is one bin of little-endian ints |
-
-**4. Log in** by a call to an UberDOG ([ClientCall](#11-clientcall)). Its ` + "`ref`" + ` is the negative number: -4670 for ` + "`#4670`" + `. Only those with
-` + "`anonymous`" + ` can be called before the login, and an interest ends the session then. [ClientReply](#12-clientreply) has the answer.
-
-**5. See.** Open an interest in some zones ([ClientAddInterest](#200-clientaddinterest)), or one that follows your avatar
-([ClientFollow](#205-clientfollow)). Each object that is there comes as a [ClientEnter](#143-cliententer), with an alias by which later frames
-name it. What you own comes as a [ClientEnterOwner](#173-cliententerowner), seen or not.
-
-**6. Act.** [ClientSet](#121-clientset) sets fields and sends events, [ClientMove](#10-clientmove) also changes the zone. What you set is not
-sent back to you: [ClientDone](#113-clientdone) says that it counts, and [ClientRefused](#13-clientrefused) has the present values. You may set what has the keyword ` + "`clsend`" + `, and
-` + "`ownsend`" + ` of what you own. Anything else, or a value beyond its limits, ends the session.
-
-**7. Stay.** Send a [ClientHeartbeat](#5-clientheartbeat) every two seconds, with the number of frames that you have received on the stream.
-Skip frames, classes and fields that you do not know.
-
-**8. Come back** when the connection is lost, if you like: without this your session ends with it.
-
-- Set the bit 2 in the hello's ` + "`reads`" + `. [ClientToken](#9-clienttoken) then follows the welcome. Keep the frames that you send until a
-  [ServerHeartbeat](#6-serverheartbeat) acknowledges them.
-- Begin a new connection, on any carrier, with [ClientReturn](#7-clientreturn) in place of the hello. [ClientReturned](#8-clientreturned) says how many of
-  your frames have arrived: send the later ones again, and go on. You get what you have missed, in order.
-- Both sides count the frames on the stream since the first hello, except for your heartbeats and these two.
-- Dial every 250 ms, and after 5 s less often. An eject with 128 says that the session is over: say hello, and log in again.
-- A client that was started anew, such as a page that was reloaded, returns with ` + "`anew`" + `, and then begins with step 5.
-
-`
-
 const protocolHead = `# The protocol
 
 Every message within a cluster, every frame between client and agent, and every packet between two processes.
+To write a client, in JSON or in binary frames, start with [writing-a-client.md](writing-a-client.md).
 
 This page is made from package wire by ` + "`go test ./wire -run TestProtocolDoc -update`" + `. A test compares them.
 
 - [How to read an entry](#how-to-read-an-entry), [encoding](#encoding)
-- [How to write a client](#how-to-write-a-client)
 - [Messages](#messages): what AIs, agents, state servers and the database role say to each other
 - [Frames of the client link](#frames-of-the-client-link): what a client has to speak
 - [Packets between directors](#packets-between-directors)
@@ -381,13 +270,13 @@ Ints are written in the smallest form and read in any.
 | uint8 to uint64, int64 | an int in that range |
 | bool, string | bool; str, UTF-8, at most 65,536 bytes |
 | bytes | bin, at most 16 MiB |
-| id | bin of 16 bytes; nil: none |
+| id | bin of 16 bytes, in the order of a UUID's text; #2 is the number 2, big endian; nil: none |
 | zone | uint32 |
 | location | [parent id, zone]; nil: nowhere |
 | channel | [kind, id, zone]; nil: none. The kinds are in a table at the end |
 | range | [lowest channel, highest channel] |
 | version | [incarnation uint64, n uint32, m uint32]; nil: none |
-| class | uint32: the class's place in the cluster's schema |
+| class | uint32: the class's place in the cluster's schema. [/schema.json](writing-a-client.md#the-schema) has all numbers and types |
 | field | a field's number: (level>>4)<<14, (index>>6)<<10, (level&15)<<6 and index&63 put together |
 | value | one encoded value in place, of the field's type; nil: none |
 | fields | map of field to value, ascending |
@@ -408,7 +297,6 @@ func protocol(t *testing.T) string {
 	p := &page{t: t, parts: map[string]coded{}}
 	p.structs, p.heads = sources(t)
 	p.WriteString(protocolHead)
-	p.WriteString(protocolClient)
 	p.printf("# Messages\n\n")
 	p.messages()
 	p.printf("# Frames of the client link\n\n%s\n\n", p.heads["frame.go"])

@@ -33,7 +33,8 @@ func (m *ClientEnter) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// ClientEnterOwner gives an object to the client as its owner, whether it is in view or not (rules 53, 55).
+// ClientEnterOwner gives an object to the client as its owner, whether it is in view or not (rules 53, 55). No ClientEnter need
+// come for it. A client keeps an object as long as it sees it, owns it, or has it declared.
 type ClientEnterOwner struct {
 	Alias    uint32
 	DO       do.ID
@@ -81,7 +82,7 @@ func (*ClientUndeclare) FrameType() FrameType { return FrameClientUndeclare }
 func (m *ClientUndeclare) String() string     { return text(m) }
 func (m *ClientUndeclare) code(c *coder)      { num(c, "alias", &m.Alias) }
 
-// ClientLeave removes an object from view.
+// ClientLeave removes an object from view. The client keeps it if it still owns it, or has it declared.
 type ClientLeave struct {
 	Alias  uint32
 	Reason LeaveReason
@@ -109,7 +110,7 @@ func (m *ClientLeaveOwner) code(c *coder) {
 	enum(c, "reason", &m.Reason, LeaveMoved, LeaveDeleted)
 }
 
-// ClientUpdate brings one field.
+// ClientUpdate brings one field. Changes also come as ClientUpdates, ClientLatest and ClientValues.
 type ClientUpdate struct {
 	Alias uint32
 	Field fields.Number
@@ -157,7 +158,8 @@ func (m *ClientValues) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// ClientLatest brings one latest field, on the stream or in a datagram.
+// ClientLatest brings one latest field, on the stream or in a datagram. It counts only if Serial is newer than the last one of that
+// field, or else that of the entry. Serials wrap around: a is newer than b if (a - b) mod 65536 is between 1 and 32767.
 type ClientLatest struct {
 	Alias  uint32
 	Serial uint16

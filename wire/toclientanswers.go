@@ -63,7 +63,7 @@ func (m *ClientState) code(c *coder) {
 	c.id("account", &m.Account)
 }
 
-// ClientDone acknowledges a ClientSet or ClientMove.
+// ClientDone acknowledges a ClientSet or ClientMove. The client is not sent its own values, nor a ClientLocation for its own move.
 type ClientDone struct {
 	Context uint32
 	Version do.Version
@@ -197,7 +197,9 @@ func (m *ClientInterestOpened) code(c *coder) {
 }
 
 // ClientGround tells a client that follows an object the grid below its parent, as the parent's field has it; nil if there is
-// none.
+// none. The grid is [Start uint32, Cols int32, Rows int32, Cell float64, Radius int32, Hysteresis float64]. The point (x, y) is in the zone
+// Start + floor(y/Cell + Rows/2)*Cols + floor(x/Cell + Cols/2). The client computes that zone itself, and sends ClientMove when its object is
+// more than Hysteresis outside of its cell.
 type ClientGround struct {
 	Parent do.ID
 	Grid   []byte
@@ -249,8 +251,8 @@ func (m *ClientPong) code(c *coder) {
 	c.int("t3", &m.T3)
 }
 
-// ServerHeartbeat acknowledges the client's frames on the stream except heartbeats, cumulatively. It is sent with other output, at most once a
-// second, and alone after 5 s without output.
+// ServerHeartbeat acknowledges the client's frames on the stream except heartbeats, cumulatively. It is sent only while some are
+// unacknowledged: with other output, at most once a second, or alone after 5 s. So it is no sign of life: ClientPing asks for one.
 type ServerHeartbeat struct{ Frames uint64 }
 
 func (*ServerHeartbeat) FrameType() FrameType { return FrameServerHeartbeat }

@@ -250,7 +250,7 @@ func TestBrowsersChat(t *testing.T) {
 	require.Equal(t, []string{"TypeError: no schema", "Room has no field Liens", "Rome has no field enter"}, warnings)
 }
 
-// docs/protocol.md is sufficient to write a client in another language.
+// docs/writing-a-client.md is sufficient to write a client in another language.
 func TestPythonWalksTheStreet(t *testing.T) {
 	s := newStreet(t, "--bots=0")
 	var all []do.Zone
@@ -261,7 +261,8 @@ func TestPythonWalksTheStreet(t *testing.T) {
 	p := start(t, nil, "python3", "../../examples/python/street.py", s.info.Addr, "monty")
 	from := float32(0)
 	s.sees(watcher, "it comes", func(a *tavern.Avatar) bool { from = a.Pos.X; return a.Name == "monty" && a.Pos.At != 0 })
-	s.sees(watcher, "it walks", func(a *tavern.Avatar) bool { return a.Name == "monty" && a.Pos.X > from })
+	s.sees(watcher, "it walks", func(a *tavern.Avatar) bool { return a.Name == "monty" && a.Pos.X != from })
 	p.succeeds()
 	require.Contains(t, p.out.String(), "monty has 10000 gold and sees")
+	require.Contains(t, p.out.String(), "monty has walked from -99 to 99, through 8 zones")
 }

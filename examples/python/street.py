@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
-"""A client in Python, with nothing but the standard library: it logs in to the street of examples/tavern, walks, and prints
-whom it sees. docs/protocol.md, "How to write a client", explains each step.
+"""A client in Python, with nothing but the standard library: it logs in to the street of examples/tavern, prints whom it
+sees, and walks from one end to the other. docs/writing-a-client.md explains each step.
 
     go run ./cmd/otpd demo                                # prints: world up in 145ms: clients [127.0.0.1:44152]
     python3 examples/python/street.py 127.0.0.1:44152 monty
 """
 
+import http.client
+import json
+import math
 import os
-import re
 import socket
 import struct
 import sys
 import time
+from dataclasses import dataclass, field
+from typing import Any
 
 # Msgpack, as far as the protocol needs it.
 
@@ -107,40 +111,76 @@ class WebSocket:
         return data if kind & 15 in (0, 2) else b""
 
 
+# The numbers of frames.
+HELLO, WELCOME, DISCONNECT, EJECT, HEARTBEAT, MOVE, CALL, REPLY, REFUSED, SCHEMA = 1, 2, 3, 4, 5, 10, 11, 12, 13, 15
+DECLARE, UNDECLARE, GROUND, LATEST, UPDATES, DONE, VALUES, UPDATE, SET = 19, 20, 21, 110, 112, 113, 118, 120, 121
+LEAVE, LOCATION, ENTER, LEAVE_OWNER, ENTER_OWNER, INTEREST_DONE, FOLLOW = 132, 140, 143, 161, 173, 204, 205
+
+# An object is kept as long as there is one of three reasons for it.
+COMES = {ENTER: "seen", ENTER_OWNER: "owned", DECLARE: "declared"}
+GOES = {LEAVE: "seen", LEAVE_OWNER: "owned", UNDECLARE: "declared"}
+
+
+@dataclass
+class Grid:
+    start: int
+    cols: int
+    rows: int
+    cell: float
+    radius: int
+    hysteresis: float
+
+    def next_zone(self, zone: int, x: float, y: float) -> int:
+        """The zone of an object that was in zone, and is at (x, y) now."""
+        if not self.start <= zone < self.start + self.cols * self.rows:
+            return zone
+        row, col = divmod(zone - self.start, self.cols)
+        left, bottom = (col - self.cols / 2) * self.cell, (row - self.rows / 2) * self.cell
+        near = self.hysteresis
+        if left - near <= x <= left + self.cell + near and bottom - near <= y <= bottom + self.cell + near:
+            return zone
+        col, row = math.floor(x / self.cell + self.cols / 2), math.floor(y / self.cell + self.rows / 2)
+        if not (0 <= col < self.cols and 0 <= row < self.rows):
+            raise ValueError(f"{x}, {y} is outside of the grid")
+        return self.start + row * self.cols + col
+
+
+@dataclass
+class Thing:
+    kind: dict[str, Any]  # its class, as in /schema.json
+    location: Any = None  # [parent, zone]
+    values: dict[str, Any] = field(default_factory=dict)
+    reasons: set[str] = field(default_factory=set)
+
+    def update(self, changes: dict[int, Any] | None) -> None:
+        """Stores values. Events are not stored, and this game has no molecular fields."""
+        for f in self.kind["fields"]:
+            if f["n"] in (changes or {}) and "kind" not in f:
+                self.values[f["name"]] = changes[f["n"]]
+
+
 class Client:
-    def __init__(self, address):
-        host, port = address.rsplit(":", 1)
-        self.link = WebSocket(host, int(port))
+    def __init__(self, address: str) -> None:
+        web = http.client.HTTPConnection(address)
+        web.request("GET", "/schema.json")
+        self.schema = json.load(web.getresponse())
+        web.close()
+        self.link = WebSocket(web.host, web.port)
         self.rest, self.frames, self.last, self.beat = b"", 0, 0, time.time()
-        self.seen = {}  # by alias: the id, the class and the fields of an object
-        self.mine = None  # the alias of the avatar
-        self.send(1, "", bytes(32), "python", False)
-        self.schema(self.wait(15)[1].decode())
-        self.send(1, "", bytes(32), "python", True)
-        self.wait(2)
+        self.things: dict[int, Thing] = {}  # by alias
+        self.grids: dict[bytes, Grid] = {}  # by parent
+        self.mine: int | None = None  # the alias of the avatar
+        self.send(HELLO, "", bytes.fromhex(self.schema["hash"]), "python", False)
+        self.wait(WELCOME)
 
-    def schema(self, text):
-        """Numbers of classes, of their fields, and of UberDOGs. No class of this game has parents."""
-        self.classes, self.dogs = [], {}
-        for line in text.splitlines():
-            if found := re.match(r"dclass (\w+)", line):
-                self.classes.append((found[1], {}))
-            elif found := re.match(r"//! uberdog #(\d+) (\w+)", line):
-                self.dogs[found[2]] = int(found[1])
-            elif line.startswith("  "):
-                # "TYPE Name ...;" is a value, "Name(TYPE) ...;" an event or a call.
-                name = re.match(r"(?:(?:u?int\d+|float\d+|string|blob)\S* )?(\w+)", line.strip())
-                fields = self.classes[-1][1]
-                fields[name[1] if name else len(fields)] = len(fields)
+    def number(self, kind: str, name: str) -> int:
+        return next(f["n"] for c in self.schema["classes"] if c["name"] == kind for f in c["fields"] if f["name"] == name)
 
-    def field(self, kind, name):
-        return dict(self.classes)[kind][name]
-
-    def send(self, kind, *members):
+    def send(self, kind: int, *members: Any) -> None:
         self.link.send(pack([kind, *members]))
 
-    def hear(self):
-        """The next frame, after what it says of the world was taken in."""
+    def hear(self) -> list[Any]:
+        """The next frame, after it has been applied to the world."""
         while True:
             try:
                 frame, end = unpack(self.rest)
@@ -151,66 +191,112 @@ class Client:
         self.frames += 1
         if time.time() - self.beat > 1:
             self.beat = time.time()
-            self.send(5, self.frames)
-        kind = frame[0]
-        if kind == 4:
-            raise EOFError(f"ejected: reason {frame[1]}: {frame[2]}")
-        if kind in (143, 173):  # ClientEnter, ClientEnterOwner
-            alias, _, number, location = frame[1:5]
-            name = self.classes[number][0]
-            self.seen[alias] = (name, location, frame[-1] or {})
-            if kind == 173 and name == "Avatar":
-                self.mine = alias
-        elif kind == 132:  # ClientLeave
-            self.seen.pop(frame[1], None)
-        elif kind == 120 and frame[1] in self.seen:  # ClientUpdate
-            self.seen[frame[1]][2][frame[2]] = frame[3]
+            self.send(HEARTBEAT, self.frames)
+        self.apply(*frame)
         return frame
 
-    def wait(self, kind, context=None):
+    def apply(self, kind: int, *members: Any) -> None:
+        if kind == EJECT:
+            raise EOFError(f"ejected: reason {members[0]}: {members[1]}")
+        elif kind == SCHEMA:
+            raise EOFError("the schema has just changed: try again")
+        elif kind == GROUND:
+            parent, grid = members[:2]
+            self.grids.pop(parent, None)
+            if grid:
+                self.grids[parent] = Grid(*grid)
+        elif kind in COMES:
+            alias, _, number = members[:3]
+            thing = self.things.setdefault(alias, Thing(self.schema["classes"][number]))
+            thing.reasons.add(COMES[kind])
+            if kind != DECLARE:
+                thing.location = members[3]
+                thing.update(members[7 if kind == ENTER else 6])
+            if kind == ENTER_OWNER and thing.kind["name"] == "Avatar":
+                self.mine = alias
+        elif kind in (*GOES, LOCATION, UPDATE, UPDATES, LATEST, VALUES) and members[0] in self.things:
+            self.change(kind, *members)
+
+    def change(self, kind: int, alias: int, *members: Any) -> None:
+        thing = self.things[alias]
+        if kind in GOES:
+            thing.reasons.discard(GOES[kind])
+            if not thing.reasons:
+                del self.things[alias]
+        elif kind == LOCATION:
+            thing.location = members[0]
+        elif kind == UPDATE:
+            thing.update({members[0]: members[1]})
+        elif kind == UPDATES:
+            thing.update(members[0])
+        elif kind == LATEST:  # a WebSocket keeps the order, so the serial is not needed
+            thing.update({members[1]: members[2]})
+        elif kind == VALUES:
+            thing.update(members[1])
+
+    def wait(self, kind: int, context: int | None = None) -> list[Any]:
         while True:
             frame = self.hear()
-            if frame[0] == 13 and frame[1] == context:
+            if frame[0] == REFUSED and frame[1] == context:
                 raise PermissionError(f"refused with code {frame[4]}: {frame[5]}")
             if frame[0] == kind and context in (None, frame[1]):
                 return frame
 
-    def call(self, dog, name, *args):
-        """Calls an UberDOG; the arguments of both that are called here are structs."""
+    def ask(self, kind: int, answer: int, *members: Any) -> list[Any]:
+        """Sends a request, and waits for its answer."""
         self.last += 1
-        self.send(11, self.last, -self.dogs[dog], self.field(dog, name), 10000, list(args))
-        _, _, code, text, result = self.wait(12, self.last)
+        self.send(kind, self.last, *members)
+        return self.wait(answer, self.last)
+
+    def call(self, dog: str, name: str, *args: Any) -> Any:
+        """Calls an UberDOG; the arguments of all that are called here are structs."""
+        ref = next(-int(id[1:]) for id, kind in self.schema["uberdogs"].items() if kind == dog)
+        code, text, result = self.ask(CALL, REPLY, ref, self.number(dog, name), 10000, list(args))[2:5]
         if code:
             raise PermissionError(f"{dog}.{name}: code {code}: {text}")
         return result
 
-    def set(self, name, value):
-        self.last += 1
-        self.send(121, self.last, self.mine, {self.field("Avatar", name): value})
-        self.wait(113, self.last)
+    def set(self, name: str, value: Any) -> None:
+        self.ask(SET, DONE, self.mine, {self.number("Avatar", name): value})
+
+    def step(self, x: float, y: float) -> int:
+        """Sets the avatar's position, by a move if it has left its cell. Returns its zone."""
+        me, position = self.things[self.mine], [x, y, time.time_ns() // 1000]
+        parent, zone = me.location
+        to = self.grids[parent].next_zone(zone, x, y)
+        if to == zone:
+            self.set("Pos", position)
+        else:
+            self.ask(MOVE, DONE, self.mine, [parent, to], {self.number("Avatar", "Pos"): position})
+            me.location = [parent, to]  # the server does not tell the mover
+        return to
 
 
-def main(address, name):
+def main(address: str, name: str) -> None:
     client = Client(address)
     password = f"password of {name}"
     try:
         client.call("Auth", "SignUp", name, password)
     except PermissionError:  # the account is there already
         client.call("Auth", "SignIn", name, password)
-    _, _, _, (x, y, _), gold = client.call("Realm", "Enter", name)
+    _, street, _, (x, y, _), gold = client.call("Realm", "Enter", name)
     while client.mine is None:
         client.hear()
-    client.last += 1
-    client.send(205, client.last, 1, client.mine, 0)  # ClientFollow
-    client.wait(204, client.last)
-    names = [fields[client.field("Avatar", "Name")] for kind, _, fields in client.seen.values() if kind == "Avatar"]
-    print(f"{name} has {gold} gold and sees {len(client.seen)} objects; avatars: {', '.join(sorted(names))}", flush=True)
-    for step in range(1, 11):
-        client.set("Pos", [x + step, y, time.time_ns() // 1000])
-        time.sleep(0.1)
+    client.ask(FOLLOW, INTEREST_DONE, 1, client.mine, 0)
+    names = [thing.values["Name"] for thing in client.things.values() if thing.kind["name"] == "Avatar"]
+    print(f"{name} has {gold} gold and sees {len(client.things)} objects; avatars: {', '.join(sorted(names))}", flush=True)
+    grid = client.grids[street]
+    end = int(grid.cols * grid.cell / 2) - 1
+    for at in range(int(x), -end, -2):  # to the west end
+        client.step(float(at), y)
+        time.sleep(0.01)
+    zones = set()
+    for at in range(-end, end + 1, 2):
+        zones.add(client.step(float(at), y))
+        time.sleep(0.01)
     client.set("Say", "hello from Python")
-    print(f"{name} has walked to {x + 10:g}, {y:g}", flush=True)
-    client.send(3)
+    print(f"{name} has walked from {-end} to {at}, through {len(zones)} zones", flush=True)
+    client.send(DISCONNECT)
 
 
 if __name__ == "__main__":
