@@ -151,6 +151,36 @@ func readCluster(rows []sqlRow) (database.Cluster, error) {
 
 // RaiseEpoch implements database.Backend.
 func (b *Backend) RaiseEpoch(ctx context.Context, partitions []do.Partition) (uint32, error) {
+	return b.RaiseEpochFrom(ctx, partitions, math.MaxUint32)
+}
+
+// LastEpoch returns the highest epoch of all partitions, or 0 if none was ever taken over.
+func (b *Backend) LastEpoch(ctx context.Context) (epoch uint32, err error) {
+	err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
+		epoch, err = lastEpoch(ctx, tx)
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("database: read epoch: %w", err)
+	}
+	return epoch, nil
+}
+
+func lastEpoch(ctx context.Context, tx transaction) (uint32, error) {
+	rows, err := tx.query(ctx, statement{sql: "SELECT COALESCE(MAX(epoch), 0) FROM otpd_partition"})
+	if err != nil {
+		return 0, err
+	}
+	last, ok := asInt(rows[0][0])
+	if !ok || last < 0 || last >= math.MaxUint32 {
+		return 0, fmt.Errorf("%w: %v is the last epoch", database.ErrValue, rows[0][0])
+	}
+	return uint32(last), nil
+}
+
+// RaiseEpochFrom is RaiseEpoch as a compare-and-set: if one of the partitions has an epoch above known, it changes nothing and returns
+// database.ErrEpoch. So a daemon that was paused cannot take partitions from one that took them over in the meantime.
+func (b *Backend) RaiseEpochFrom(ctx context.Context, partitions []do.Partition, known uint32) (uint32, error) {
 	sorted := slices.Clone(partitions)
 	slices.Sort(sorted)
 	sorted = slices.Compact(sorted)
@@ -159,16 +189,21 @@ func (b *Backend) RaiseEpoch(ctx context.Context, partitions []do.Partition) (ui
 		if err := b.lockEpochs(ctx, tx, sorted); err != nil {
 			return err
 		}
-		// Higher than the epochs of all partitions, so that an epoch is given only once and identifies its owner.
-		rows, err := tx.query(ctx, statement{sql: "SELECT COALESCE(MAX(epoch), 0) FROM otpd_partition"})
+		newer, err := tx.query(ctx, statement{sql: fmt.Sprintf("SELECT partition FROM otpd_partition WHERE epoch > %d", known)})
 		if err != nil {
 			return err
 		}
-		last, ok := asInt(rows[0][0])
-		if !ok || last < 0 || last >= math.MaxUint32 {
-			return fmt.Errorf("%w: %v is the last epoch", database.ErrValue, rows[0][0])
+		for _, row := range newer {
+			if p, _ := asInt(row[0]); slices.Contains(sorted, do.Partition(p)) {
+				return fmt.Errorf("%w: partition %d was taken over after epoch %d", database.ErrEpoch, p, known)
+			}
 		}
-		next = last + 1
+		// Higher than the epochs of all partitions, so that an epoch is given only once and identifies its owner.
+		last, err := lastEpoch(ctx, tx)
+		if err != nil {
+			return err
+		}
+		next = int64(last) + 1
 		return b.writeEpochs(ctx, tx, sorted, next)
 	})
 	if err != nil {

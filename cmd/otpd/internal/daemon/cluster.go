@@ -227,14 +227,14 @@ func (c *cluster) ask(ctx context.Context, to do.ID, o order) error {
 func (c *cluster) answer(request []byte) []byte {
 	var o order
 	err := json.Unmarshal(request, &o)
-	if err == nil && o.Term > 0 {
+	if err == nil && o.Database {
 		err = c.leads(o.Term)
 	}
 	if err == nil && o.Database && c.d.hosting.databaseServer() == nil {
 		err = c.d.startDatabase()
 	}
 	if err == nil && len(o.Host) > 0 {
-		err = c.takeOver(o.Host)
+		err = c.takeOver(o.Host, o.Term)
 	}
 	for _, p := range o.Give {
 		switch {

@@ -326,12 +326,17 @@ func (d *Daemon) serve(s *stage, ctx context.Context, name string, run func(cont
 			err = errors.New("ended by itself")
 		}
 		if err != nil {
-			select {
-			case d.failed <- fmt.Errorf("%s: %w", name, err):
-			default: // another role has ended first
-			}
+			d.fail(name, err)
 		}
 	})
+}
+
+// fail stops the daemon because one of its parts cannot continue.
+func (d *Daemon) fail(part string, err error) {
+	select {
+	case d.failed <- fmt.Errorf("%s: %w", part, err):
+	default: // another part has failed first
+	}
 }
 
 // awaitDatabase is openDatabase for a database that may still be starting.

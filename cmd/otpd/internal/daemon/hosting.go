@@ -28,6 +28,7 @@ type hosted struct {
 	*stateserver.Server
 	name       string
 	partitions []do.Partition
+	epoch      uint32
 }
 
 // prepare makes the stages, so that the roles end behind the agents, whenever they are started.
@@ -137,7 +138,7 @@ func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.R
 	if world != nil && !world.Instance.IsZero() { // the answers for the old State are for this one
 		cfg.Instance = world.Instance
 	}
-	h := hosted{name: fmt.Sprintf("stateserver-%d", partitions[0]+1), partitions: partitions}
+	h := hosted{name: fmt.Sprintf("stateserver-%d", partitions[0]+1), partitions: partitions, epoch: epoch}
 	rec, err := d.records.open(h.name, "stateserver", cfg.Text())
 	if err != nil {
 		return hosted{}, err

@@ -7,26 +7,39 @@ import (
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
-// takeOver hosts partitions that nobody hosts any more. Whoever had them is refused by the database from then on.
-func (c *cluster) takeOver(partitions []do.Partition) error {
-	nothing := func([]do.Partition) *wire.Replica { return nil }
-	return c.begin(partitions, nothing)
-}
-
-func (c *cluster) begin(partitions []do.Partition, left func([]do.Partition) *wire.Replica) error {
+// takeOver hosts unhosted partitions, as the leader of a term has ordered. From then on the database refuses their previous host.
+func (c *cluster) takeOver(partitions []do.Partition, term uint64) error {
 	ctx, cancel := context.WithTimeout(c.d.hosting.stateCtx, orderTime)
 	defer cancel()
-	epoch, err := c.d.backend.RaiseEpoch(ctx, partitions)
+	// The epoch is read before the term is checked: whatever a later leader assigns has a higher one, however long this daemon is paused.
+	epoch, err := c.d.backend.LastEpoch(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.d.startStates(epoch, deal(partitions, len(partitions)), left); err != nil {
+	if err := c.leads(term); err != nil {
+		return err
+	}
+	return c.begin(partitions, &epoch, nil)
+}
+
+// begin raises the epoch of partitions and hosts them, with the objects of world if that is not nil. It returns database.ErrEpoch if they were
+// taken over after the given epoch. Once it has raised that, it updates it, so that the caller can try again.
+func (c *cluster) begin(partitions []do.Partition, epoch *uint32, world *wire.Replica) error {
+	ctx, cancel := context.WithTimeout(c.d.hosting.stateCtx, orderTime)
+	defer cancel()
+	raised, err := c.d.backend.RaiseEpochFrom(ctx, partitions, *epoch)
+	if err != nil {
+		return err
+	}
+	*epoch = raised
+	if err := c.d.startStates(raised, deal(partitions, len(partitions)), func([]do.Partition) *wire.Replica { return world }); err != nil {
 		return err
 	}
 	c.d.log.Info("partitions are hosted here now", "partitions", partitions)
@@ -57,7 +70,7 @@ func (c *cluster) give(p do.Partition, to do.ID) error {
 		if !c.d.node.Entrust(p, c.d.node.ID()) {
 			return fmt.Errorf("%w, and the partition with it", err)
 		}
-		return errors.Join(err, c.beginAgain(p, server.Last()))
+		return errors.Join(err, c.beginAgain(p, server.epoch, server.Last()))
 	}
 	c.given.Add(1)
 	c.d.log.Info("a partition has moved", "partition", p, "to", to, "objects", objects, "took", time.Since(began))
@@ -86,12 +99,17 @@ var errNobody = errors.New("nobody hosts the partition until the database is bac
 
 // beginAgain hosts a partition that another daemon has not taken. While the database is away it waits, unless this daemon ends: what the
 // other one may still write has to be refused.
-func (c *cluster) beginAgain(p do.Partition, all *wire.Replica) error {
+//
+// If the epoch is no longer the one that it had here, the cluster has given this daemon up and the partition to another. Then this one ends.
+func (c *cluster) beginAgain(p do.Partition, epoch uint32, all *wire.Replica) error {
 	ctx := c.d.hosting.stateCtx
 	for {
-		err := c.begin([]do.Partition{p}, func([]do.Partition) *wire.Replica { return all })
+		err := c.begin([]do.Partition{p}, &epoch, all)
 		switch {
 		case err == nil || ctx.Err() != nil:
+			return err
+		case errors.Is(err, database.ErrEpoch):
+			c.d.fail("cluster", err)
 			return err
 		case c.leaves.Load():
 			return errors.Join(errNobody, err)

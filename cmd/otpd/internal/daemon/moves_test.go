@@ -3,10 +3,13 @@ package daemon
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -65,4 +68,31 @@ func TestWhoEndsRefusesPartitions(t *testing.T) {
 	require.ErrorIs(t, c.arrived(2, d.node.ID()), errEnds, "what is sent now goes nowhere")
 	end()
 	require.NoError(t, <-taken)
+}
+
+// A daemon is paused while it gives a partition away, and wakes up after the cluster has replaced it. It must not take the partition back:
+// that would depose the healthy daemon that hosts it now.
+func TestPausedGiverLeavesTheNewHostAlone(t *testing.T) {
+	backend, err := sqldb.OpenSQLite(t.Context(), filepath.Join(t.TempDir(), "db"))
+	require.NoError(t, err)
+	defer backend.Close()
+	log := slog.New(slog.DiscardHandler)
+	director, err := messagedirector.New(messagedirector.Config{Log: log})
+	require.NoError(t, err)
+	d := &Daemon{log: log, director: director, backend: backend, failed: make(chan error, 1)}
+	d.hosting.stateCtx = t.Context()
+	partitions := []do.Partition{4}
+	own, err := backend.RaiseEpoch(t.Context(), partitions)
+	require.NoError(t, err)
+	successor, err := backend.RaiseEpoch(t.Context(), partitions)
+	require.NoError(t, err)
+
+	require.ErrorIs(t, (&cluster{d: d}).beginAgain(4, own, nil), database.ErrEpoch)
+	require.ErrorIs(t, <-d.failed, database.ErrEpoch)
+	last, err := backend.LastEpoch(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, successor, last)
+
+	_, err = backend.RaiseEpochFrom(t.Context(), []do.Partition{5}, own)
+	require.NoError(t, err, "the epochs of other partitions do not count")
 }
