@@ -62,6 +62,7 @@ func (l *leadership) claim(ctx context.Context, known []*record) error {
 		}
 		r.term, r.epoch = term, max(r.epoch, term<<32)
 		r.retired = func() { l.retire(r) }
+		r.graceEnds = time.Now().Add(n.config.Lease * 2 / 3) // a renewal that went to the old registrar times out, and the next is due
 	}
 	if err := r.start(); err != nil {
 		return err

@@ -183,7 +183,7 @@ func (k *keeper) tick(ctx context.Context) error {
 		k.expired(ctx, k.records[node])
 	}
 	for _, rec := range k.expelled() {
-		k.declareDead(ctx, rec)
+		k.declareDead(ctx, rec, true)
 	}
 	k.tellCredit()
 	return nil
@@ -364,17 +364,17 @@ func (k *keeper) claim(ctx context.Context, rec *record) {
 	if !k.hasWill(rec.Node) && k.hasPeers() && k.now()-k.leases.seen[rec.Node] < 3*n.config.Lease {
 		return
 	}
-	k.declareDead(ctx, rec)
+	k.declareDead(ctx, rec, false)
 }
 
-// declareDead is claim without waiting for others.
-func (k *keeper) declareDead(ctx context.Context, rec *record) {
+// declareDead is claim without waiting for others. certain says that the reason is not the node's lease.
+func (k *keeper) declareDead(ctx context.Context, rec *record, certain bool) {
 	n := k.node
 	ctx, cancel := context.WithTimeout(ctx, n.config.Lease/3)
 	defer cancel()
 	dead := *rec
 	dead.State, dead.By, dead.Done = stateDead, n.id, false
-	if err := n.registry.swap(ctx, &dead); err != nil {
+	if err := n.registry.write(ctx, &dead, certain); err != nil {
 		if !errors.Is(err, errLost) {
 			n.log.Warn("node not declared dead", "node", rec.Node, "err", err)
 		}

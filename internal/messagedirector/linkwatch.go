@@ -68,7 +68,7 @@ func (w *linkWatch) look(ctx context.Context) error {
 	slices.SortFunc(dead, do.ID.Compare)
 	for _, id := range dead {
 		delete(w.gone, id)
-		w.k.declareDead(ctx, w.k.records[id])
+		w.k.declareDead(ctx, w.k.records[id], true)
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package messagedirector
 
 import (
+	"runtime"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -95,4 +97,39 @@ func TestCallToAnOwnerWhoIsGoneIsAnswered(t *testing.T) {
 	op := answer.Body.(*wire.Bundle).Ops[0]
 	require.Equal(t, caller, op.Caller)
 	require.Equal(t, wire.CallReply{Context: 7, DO: object, Code: wire.CodeGone, Text: "the owner's session ended"}, op.Reply)
+}
+
+// A process stops serving an UberDOG while a sender has already looked it up. The message must arrive before the director's confirmation,
+// because the process exits once it has that.
+func TestNothingArrivesAfterAnUberDOGWasGivenUp(t *testing.T) {
+	d, err := New(Config{})
+	require.NoError(t, err)
+	id := do.WellKnown(4)
+	dog := do.UberDOG(id)
+	first, slow, leaving, sender := d.Join("first"), d.Join("slow"), d.Join("leaving"), d.Join("sender")
+	for _, p := range []*Participant{first, slow, leaving} {
+		p.Route([]wire.Message{subscribe(dog)})
+	}
+
+	slow.inbox.mu.Lock() // stops the sender between its lookup and the last delivery
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		sender.Route([]wire.Message{{To: []do.Channel{dog}, From: asker, Body: &wire.SendFields{DO: id}}})
+	})
+	next(t, first, 1)
+	wg.Go(func() {
+		leaving.Route([]wire.Message{
+			control(&wire.RemoveChannels{Channels: []do.Channel{dog}}), control(&wire.AddChannels{Context: 1, Channels: []do.Channel{session}}),
+		})
+	})
+	for leaving.inbox.Stats().Depth == 0 && d.table.serving.TryRLock() { // until it is confirmed, or waits for the sender
+		d.table.serving.RUnlock()
+		runtime.Gosched()
+	}
+	slow.inbox.mu.Unlock()
+	wg.Wait()
+
+	got := next(t, leaving, 2)
+	require.IsType(t, &wire.SendFields{}, got[0].Body)
+	require.IsType(t, &wire.ChannelsAdded{}, got[1].Body)
 }

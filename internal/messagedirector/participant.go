@@ -60,9 +60,7 @@ func (p *Participant) routeAll(messages []wire.Message) {
 			p.director.control(p, m)
 			continue
 		}
-		if !p.send(m, p.member) {
-			p.nobody(m, p.member)
-		}
+		p.deliver(m, p.member)
 	}
 	p.publish()
 }
@@ -86,6 +84,17 @@ type sending struct {
 	copies   uint64
 	silent   uint64
 	count    counters
+}
+
+// deliver sends m, and handles the case that it has no receiver.
+func (s *sending) deliver(m *wire.Message, sender *Member) {
+	if len(m.To) == 1 && m.To[0].Kind == do.KindUberDOG {
+		s.router.table.serving.RLock()
+		defer s.router.table.serving.RUnlock()
+	}
+	if !s.send(m, sender) {
+		s.nobody(m, sender)
+	}
 }
 
 // send puts m into the inbox of each receiver, once (rules 1, 171). It returns false if there is no receiver.

@@ -97,9 +97,7 @@ func (n *Node) deliver(p *peer, messages []wire.Message, in *sending) {
 	in.router.past = p.past
 	n.director.mu.Unlock()
 	for i := range messages {
-		if !in.send(&messages[i], p.member) {
-			in.nobody(&messages[i], p.member) // the receiver left while the message was on its way
-		}
+		in.deliver(&messages[i], p.member)
 	}
 	in.flush(n.director)
 }

@@ -3,6 +3,7 @@ package messagedirector
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -21,6 +22,10 @@ type registrar struct {
 	epoch    uint64 // the last one given
 	records  map[do.ID]*record
 	retired  func() // is called when there is a registrar with a higher term; nil: there is only one in this cluster
+
+	// graceEnds is when leases begin to run out again after a takeover. Nobody could renew one while there was no registrar, and that time
+	// must not count against a healthy node.
+	graceEnds time.Time
 }
 
 // registryRequest is what a node asks the registrar.
@@ -28,6 +33,9 @@ type registryRequest struct {
 	Op     registryOp `json:"op"`
 	Term   uint64     `json:"term"` // the highest that the node has heard of
 	Record *record    `json:"record,omitempty"`
+
+	// Certain says that the sender declares a node dead for another reason than its lease: its connection is closed, say.
+	Certain bool `json:"certain,omitempty"`
 }
 
 type registryOp string
@@ -149,10 +157,11 @@ func (r *registrar) answer(q *registryRequest) (a *registryAnswer, change *regis
 		return a, nil
 	}
 	var now uint64 // the revision of the record, 0 if there is none
+	expires := false
 	if rec := r.records[q.Record.Node]; rec != nil {
-		now = rec.Revision
+		now, expires = rec.Revision, rec.State == stateAlive && q.Record.State == stateDead && !q.Certain
 	}
-	if q.Record.Revision != now {
+	if q.Record.Revision != now || expires && time.Now().Before(r.graceEnds) {
 		a.Lost = true
 		return a, nil
 	}

@@ -54,7 +54,12 @@ type registry struct {
 
 // request asks the registrar.
 func (r *registry) request(ctx context.Context, op registryOp, rec *record) (*registryAnswer, error) {
-	b, err := json.Marshal(&registryRequest{Op: op, Term: r.term.Load(), Record: rec})
+	return r.send(ctx, registryRequest{Op: op, Record: rec})
+}
+
+func (r *registry) send(ctx context.Context, q registryRequest) (*registryAnswer, error) {
+	q.Term = r.term.Load()
+	b, err := json.Marshal(&q)
 	if err != nil {
 		return nil, err
 	}
@@ -127,8 +132,11 @@ func (r *registry) nextEpoch(ctx context.Context) (uint64, error) {
 }
 
 // swap replaces the record if it still has rec's revision, else it returns errLost.
-func (r *registry) swap(ctx context.Context, rec *record) error {
-	a, err := r.request(ctx, opSwap, rec)
+func (r *registry) swap(ctx context.Context, rec *record) error { return r.write(ctx, rec, false) }
+
+// write is swap with registryRequest.Certain.
+func (r *registry) write(ctx context.Context, rec *record, certain bool) error {
+	a, err := r.send(ctx, registryRequest{Op: opSwap, Record: rec, Certain: certain})
 	if err != nil {
 		return fmt.Errorf("messagedirector: write node %s: %w", rec.Node, err)
 	}

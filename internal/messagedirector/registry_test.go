@@ -2,6 +2,7 @@ package messagedirector
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,28 @@ func TestRegistryComparesAndSets(t *testing.T) {
 	}
 	list, _ := r.answer(&registryRequest{Op: opList})
 	require.Equal(t, []*record{&renewed}, list.Records)
+}
+
+// Nobody can renew a lease while there is no registrar. After two daemons have died in a row, that can be a whole lease, which an AI
+// process would hold against the last daemon.
+func TestNoLeaseRunsOutRightAfterATakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		known := []*record{
+			{Node: do.NewID(0, 1, 1), State: stateAlive, Revision: 1},
+			{Node: do.NewID(0, 1, 2), State: stateAlive, Revision: 2},
+		}
+		r := newRegistrar(nil, "test", 3, known)
+		r.graceEnds = time.Now().Add(2 * time.Second)
+		dies := func(rec record, certain bool) bool {
+			rec.State = stateDead
+			a, _ := r.answer(&registryRequest{Op: opSwap, Record: &rec, Certain: certain})
+			return !a.Lost
+		}
+		require.False(t, dies(*known[0], false))
+		require.True(t, dies(*known[1], true), "a closed connection is proof at any time")
+		time.Sleep(2 * time.Second)
+		require.True(t, dies(*known[0], false))
+	})
 }
 
 // Processes come and go for as long as the bus runs: nothing is left of one that was forgotten.

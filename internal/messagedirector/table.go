@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/otpd/otpd/do"
@@ -31,6 +32,10 @@ type Table struct {
 	exact  index
 	ranges [kinds]atomic.Pointer[segments]
 	slots  atomic.Uint32 // the number of slots ever used
+
+	// serving is read-locked while a message to an UberDOG is routed, and locked while its subscribers change. Without it a sender could
+	// look up a process that is leaving, and deliver after that process has read its inbox for the last time.
+	serving sync.RWMutex
 
 	// Owned by the goroutine that changes the table.
 	joined uint64
@@ -173,7 +178,7 @@ func (t *Table) add(m *Member, c do.Channel, d *Delta) {
 		delete(old[i].channels, c)
 		old = drop(old, old[i])
 	}
-	t.exact.set(c, insert(old, m))
+	t.set(c, insert(old, m))
 	if !m.peer && !anyLocal(old) {
 		d.Add = append(d.Add, c)
 	}
@@ -185,10 +190,19 @@ func (t *Table) remove(m *Member, c do.Channel, d *Delta) {
 	}
 	delete(m.channels, c)
 	left := drop(t.exact.lookup(c), m)
-	t.exact.set(c, left)
+	t.set(c, left)
 	if !m.peer && !anyLocal(left) {
 		d.Remove = append(d.Remove, c)
 	}
+}
+
+// set replaces the subscribers of a channel.
+func (t *Table) set(c do.Channel, members []*Member) {
+	if c.Kind == do.KindUberDOG {
+		t.serving.Lock()
+		defer t.serving.Unlock()
+	}
+	t.exact.set(c, members)
 }
 
 func (t *Table) cover(m *Member, r do.Range, d *Delta) {
