@@ -1,8 +1,8 @@
-# make test is the whole check, and does all of its own set-up. The other targets are parts of it or tools.
+# make test checks a change and make test-all a release. Both do their own set-up. The other targets are parts of them or tools.
 
 export GOFLAGS ?= -buildvcs=false
 
-.PHONY: build test install lint fuzz sim bench bench-check performance crash chaos networks mutants
+.PHONY: build test test-all install lint fuzz sim bench bench-check performance crash chaos networks mutants
 
 # A program carries its commit where git can tell it: otpd version and otpd bench show it.
 STAMP := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
@@ -15,6 +15,9 @@ build:
 
 test:
 	@bash scripts/test.sh
+
+test-all:
+	@bash scripts/test.sh --all
 
 install:
 	go install -buildvcs=$(STAMP) ./cmd/otpd
@@ -39,14 +42,14 @@ bench:
 ROUNDS ?= 50
 AWAY ?= 30s
 crash:
-	go test ./cmd/otpd -run 'TestCrash|TestDatabaseAway' -count=1 -v -timeout 60m -args -crash.rounds=$(ROUNDS) -crash.away=$(AWAY)
+	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestCrash|TestDatabaseAway' -count=1 -v -timeout 60m -args -crash.rounds=$(ROUNDS) -crash.away=$(AWAY)
 
 # CHAOS is how many daemons of a cluster are killed, stopped or ended, one after the other; SEED is which; FROM is the commit from which
 # a cluster is updated, none: another build of this one.
 CHAOS ?= 300
 FROM ?=
 chaos:
-	go test ./cmd/otpd -run 'TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons' -count=1 -v -timeout 25h \
+	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons' -count=1 -v -timeout 25h \
 		-args -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
 
 # FOR is how long the networks of some players fail again and again; SEED is what happens when.

@@ -8,11 +8,13 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testcluster"
 )
 
 // A player begins in a hotel that blocks UDP, goes on in a network that blocks TCP, and comes back to the hotel: all in one session.
 func TestPlayerGoesThroughNetworksThatBlockUDP(t *testing.T) {
+	tier.Integration(t)
 	c := testcluster.New(t)
 	serve(t, c, make(chan *FighterAI, 3))
 	udp, tcp := linktest.NewRelays(t, c.Addr)

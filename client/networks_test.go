@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testcluster"
 	"github.com/otpd/otpd/uberdog"
 )
@@ -167,6 +168,7 @@ func (p *ringer) outage(more time.Duration) time.Duration {
 // Networks change, forget their clients (NAT), are gone for seconds, and lose 2 % of all packets. At the end all see the same, and each event
 // came once, in order. The log has how long players waited for news after an outage.
 func TestBadNetworks(t *testing.T) {
+	tier.Integration(t)
 	c := testcluster.New(t)
 	var wrongs atomic.Int32
 	wrong := func(what string) {

@@ -26,7 +26,7 @@ for patch in testdata/mutants/*.patch; do
 	tried=$((tried + 1)) verdict=STALE start=$SECONDS
 	if git apply -C0 --whitespace=nowarn "$patch" 2>/dev/null; then
 		# Without paths in what is built, the copy uses the build cache of the tree.
-		if GOFLAGS=-trimpath go test -vet=off -ldflags=-w -count=1 -timeout 2m -run "^${test//\//\$/^}\$" "./$package" >out.txt 2>&1; then
+		if OTPD_TEST_ALL=1 GOFLAGS=-trimpath go test -vet=off -ldflags=-w -count=1 -timeout 2m -run "^${test//\//\$/^}\$" "./$package" >out.txt 2>&1; then
 			verdict=LIVES
 		elif grep -qF -e "--- FAIL: $test" -e 'panic: ' out.txt; then
 			verdict=found found=$((found + 1))

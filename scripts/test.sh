@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Usage: scripts/test.sh [STAGE...]
+# Usage: scripts/test.sh [--all | STAGE...]
 #
-# Runs the stages of `make test` in order (or only those named) and ends at the first that fails, with its name.
+# Runs the stages of `make test`, with --all those of `make test-all`, or only those named. It stops at the first that fails, and names it.
 # Each stage is a function stage_NAME below and runs in a shell of its own, under set -e.
 # FUZZTIME is how long each fuzz target is run, SEEDS how many worlds are simulated, from SEED on (0: fresh ones). By default FUZZTIME is a
 # number of inputs: when a time is over, go test before 1.27 sometimes fails with "context deadline exceeded" on a busy
@@ -9,7 +9,10 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-stages=(tools build vet staticcheck format tidy deploy typescript compat tests sim fuzz)
+# The tests mostly wait for processes and timers, so the linters run beside them, at the lowest priority.
+linters=(format tidy typescript vet staticcheck)
+# What does not fit into the 12 minutes of make test.
+long=(race systems deploy sim fuzz)
 
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
 : "${FUZZTIME:=20000x}"
@@ -21,6 +24,9 @@ if [ -z "${HOME:-}" ]; then
 fi
 command -v go >/dev/null || PATH=$PATH:/usr/local/go/bin
 export PATH FUZZTIME SEEDS SEED
+# The compiler, the linker and the linters spend much of their time collecting garbage. The tests run with Go's defaults.
+export GOGC=400 GOMEMLIMIT=3GiB
+go_test() { go test -vet=off -exec 'env -u GOGC -u GOMEMLIMIT' "$@"; }
 
 # What the tests need besides Go: see scripts/need.sh.
 stage_tools() {
@@ -28,10 +34,12 @@ stage_tools() {
 	bash scripts/need.sh
 }
 
-# Windows has files of its own, which nothing else here compiles.
-stage_build() {
-	go build ./...
+stage_build() { go build ./...; }
+
+# Other systems have files of their own, which nothing else here compiles.
+stage_systems() {
 	GOOS=windows go build -o /dev/null ./cmd/otpd
+	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/otpd
 }
 
 stage_vet() { go vet ./...; }
@@ -73,14 +81,23 @@ stage_typescript() {
 stage_bench() { go run ./internal/benchcheck; }
 
 # What was released keeps working. The old side is built from the git history: see internal/compat.
-stage_compat() { go test -count=1 -timeout 20m ./internal/compat; }
+stage_compat() { go_test -count=1 -timeout 20m ./internal/compat; }
 
-# All but the stage above, which has no use for the race detector.
-stage_tests() { go list ./... | grep -v '/internal/compat$' | xargs go test -race -shuffle=on -timeout 20m; }
+# The slowest packages come first, so that the others run while those wait.
+packages() {
+	local first=(./cmd/otpd ./internal/compat ./internal/messagedirector ./database/sqldb)
+	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
+}
+
+# All tests but the long ones: see internal/test/tier. They include the stage above.
+stage_tests() { go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
+
+# All tests, the long ones too, with the race detector.
+stage_race() { OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
-stage_sim() { go test -run 'TestSeeds|TestPayments' -count=1 -v -timeout 20m ./internal/sim -seed "$SEED" -seeds "$SEEDS"; }
+stage_sim() { go_test -run 'TestSeeds|TestPayments' -count=1 -v -timeout 20m ./internal/sim -seed "$SEED" -seeds "$SEEDS"; }
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {
@@ -102,20 +119,41 @@ if [ "${1:-}" = --stage ]; then
 	exit
 fi
 
-if [ $# -gt 0 ]; then
-	stages=("$@")
+run() {
+	local stage start
+	for stage in "$@"; do
+		if ! declare -F "stage_$stage" >/dev/null; then
+			echo "scripts/test.sh: no stage $stage" >&2
+			exit 2
+		fi
+		echo "==> $stage"
+		start=$SECONDS
+		if ! bash "$0" --stage "$stage" </dev/null; then
+			echo "==> FAILED: $stage, after $((SECONDS - start)) s" >&2
+			return 1
+		fi
+		echo "    $stage: $((SECONDS - start)) s"
+	done
+}
+
+if [ $# -gt 0 ] && [ "$1" != --all ]; then
+	run "$@"
+	exit
 fi
-for stage in "${stages[@]}"; do
-	if ! declare -F "stage_$stage" >/dev/null; then
-		echo "scripts/test.sh: no stage $stage" >&2
-		exit 2
-	fi
-	echo "==> $stage"
-	start=$SECONDS
-	if ! bash "$0" --stage "$stage" </dev/null; then
-		echo "==> FAILED: $stage, after $((SECONDS - start)) s" >&2
-		exit 1
-	fi
-	echo "    $stage: $((SECONDS - start)) s"
-done
-echo "==> all passed: ${stages[*]}"
+
+run tools build
+lint_log=$(mktemp)
+trap 'rm -f "$lint_log"' EXIT
+nice -n 19 bash "$0" "${linters[@]}" >"$lint_log" 2>&1 &
+failed=0
+run tests || failed=1
+wait $! || failed=1
+cat "$lint_log"
+if [ $failed = 1 ]; then
+	echo "==> FAILED, after $SECONDS s" >&2
+	exit 1
+fi
+if [ "${1:-}" = --all ]; then
+	run "${long[@]}"
+fi
+echo "==> all passed in $SECONDS s"

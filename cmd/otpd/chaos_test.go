@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
 )
@@ -30,6 +31,7 @@ var (
 // each, the others go on, the daemon comes back, and the players, who know all addresses, play with the same heroes. The rows of those who
 // trade meanwhile have all of the gold.
 func TestClusterInChaos(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	db := testpg.URL(t)
 	all := []*server{serveWith(t, db), serveWith(t, db), serveWith(t, db)}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -152,6 +153,7 @@ func TestPartitionsMoveWithoutSchema(t *testing.T) {
 
 // While the database is away, a daemon ends as always: the others take what it had in memory.
 func TestDaemonEndsWithoutItsDatabase(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	for name, away := range map[string]func(*testpg.Server) error{"gone": (*testpg.Server).Kill, "hangs": (*testpg.Server).Hang} {
 		t.Run(name, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
 )
@@ -351,6 +352,7 @@ func TestCrash(t *testing.T) {
 // TestDatabaseAway stops PostgreSQL under load and starts it again. No session and no change may be lost, and writes must soon
 // be as fast as before.
 func TestDatabaseAway(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	b := newBank(t, 1)
 	first := start(t, nil, hello(t), "ai", b.s.join)

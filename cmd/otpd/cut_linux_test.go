@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 var (
@@ -52,6 +53,7 @@ func both(a, b int) [][2]int { return [][2]int{{a, b}, {b, a}} }
 // Links between the machines of a cluster fail while people play and trade. The world goes on for everybody before the links are back, no gold
 // is lost, and all daemons that had to end can join again.
 func TestClusterWithCutLinks(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if !inOwnNetwork(t) {
 		return

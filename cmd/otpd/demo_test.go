@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -186,6 +187,7 @@ func TestStreetIsWholeAgain(t *testing.T) {
 // Three daemons share the street, and are replaced by another release one after the other, while the bots play and trade. No player loses
 // the session, and everything is there afterwards.
 func TestDemoWithSeveralDaemons(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
 	p := start(t, []string{"OTPD_DB="}, otpd(t), "demo", "--cluster=3", "--bots=12", "--for=14s", "--replace=3s", "--from="+before(t), "--json", "--data="+data).succeeds()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // deployed is an example in the folder deploy.
@@ -101,6 +102,7 @@ func TestDeployedByKubernetes(t *testing.T) {
 }
 
 func TestDeployedBySystemd(t *testing.T) {
+	tier.Integration(t)
 	unit := string(deployed(t, "otpd.service"))
 	c := accepts(t, nil, "--config="+filepath.Join("..", "..", "deploy", "otpd.yaml"))
 	require.Contains(t, unit, "\nTimeoutStopSec="+strings.TrimSuffix((c.Drain+leaves).String(), "s")+"\n")

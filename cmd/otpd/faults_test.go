@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // fault is a demo that loses messages or datagrams on purpose.
@@ -62,6 +63,7 @@ func (f *fault) wanted() int {
 
 // Lost datagrams do no harm: the demo ends without any difference.
 func TestLostDatagramsAreRepaired(t *testing.T) {
+	tier.Long(t)
 	lose(t, []fault{{name: "last datagrams, repeated on the stream", env: "datagram:1100"}}, func(t *testing.T, f fault, s demo.Summary) {
 		require.Zero(t, f.p.wait(), f.p.errs.String())
 		require.Zero(t, s.Diverged)

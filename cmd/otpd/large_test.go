@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -105,6 +106,7 @@ func moveTo(b testing.TB, to *server) {
 
 // A daemon joins while a partition with many objects moves to and fro. It gets its share, and every object is there once.
 func TestDaemonJoinsWhileObjectsMove(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	db, all := daemons(t, 2)
 	const count = 20_000

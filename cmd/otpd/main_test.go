@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -40,6 +41,7 @@ func TestMain(m *testing.M) {
 // build builds an executable if necessary and returns its path. Its name is the last element of the package's path.
 func (p *programs) build(t testing.TB, pkg, tags string) string {
 	t.Helper()
+	tier.Integration(t)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if path, ok := p.built[pkg+" "+tags]; ok {

@@ -21,6 +21,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -294,6 +295,7 @@ func closing(t *testing.T, c link.Conn) wire.Reason {
 // Each misbehaving client gets its numbered reason. Other clients do not notice, and the daemon uses no more resources
 // afterwards.
 func TestBadClientsBesideAGoodOne(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	s := serve(t, t.TempDir())
 	start(t, nil, hello(t), "ai", s.join)

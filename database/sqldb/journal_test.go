@@ -13,10 +13,12 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // SQLite's journal does not grow without end while somebody always reads, and readers miss nothing by that.
 func TestJournalOfSQLiteIsBounded(t *testing.T) {
+	tier.Long(t)
 	const size, writes = 200_000, 400
 	file := filepath.Join(t.TempDir(), "otpd.db")
 	s := newStored(t, "sqlite:"+file, "bytes")

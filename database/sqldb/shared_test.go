@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
 )
@@ -139,6 +140,7 @@ func TestStoppedDaemonLetsGoOfItsPartitions(t *testing.T) {
 // A server that is about to run out of transaction ids can be read and takes no writes, until somebody has vacuumed. It
 // says so with the code of a value that is too large.
 func TestNoTransactionIDsLeft(t *testing.T) {
+	tier.Long(t)
 	server := testpg.Own(t)
 	s := newStored(t, server.URL(), "int32")
 	// The server's own vacuum would help itself. It finds a table that it cannot have: a prepared transaction keeps the lock over restarts.

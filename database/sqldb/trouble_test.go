@@ -21,6 +21,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
 )
@@ -504,6 +505,7 @@ func TestTriggerByOtherHandsRefusesOneOperation(t *testing.T) {
 
 // A short lock of another process is waited for, as long as there is time.
 func TestLockedSQLiteFileIsWaitedFor(t *testing.T) {
+	tier.Integration(t)
 	s := newStored(t, newSQLite(t), "int32")
 	other, err := sql.Open("sqlite", sqliteDSN(strings.TrimPrefix(s.address, "sqlite:"), "_txlock=immediate"))
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // schemaOf reads one text.
@@ -70,6 +71,7 @@ func registered(t *testing.T, source []byte) string {
 }
 
 func TestGoSourceCompilesToTheSameSchema(t *testing.T) {
+	tier.Integration(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	s, err := randomSchema(80, rng.IntN)
 	require.NoError(t, err)
@@ -80,6 +82,7 @@ func TestGoSourceCompilesToTheSameSchema(t *testing.T) {
 }
 
 func TestGoSourceOfAForeignFile(t *testing.T) {
+	tier.Integration(t)
 	text, err := os.ReadFile("testdata/language.dc")
 	require.NoError(t, err)
 	f, err := Read(Source{"language.dc", text})
@@ -96,6 +99,7 @@ func TestGoSourceOfAForeignFile(t *testing.T) {
 
 // What a game has of package do it has after an import, too: a struct like do.Grid has no ZoneAt.
 func TestGoSourceHasTheTypesOfZones(t *testing.T) {
+	tier.Integration(t)
 	type Meadow struct {
 		do.Object
 		Grid  do.Grid                       `do:"required,broadcast,grid"`
@@ -115,6 +119,7 @@ func TestGoSourceHasTheTypesOfZones(t *testing.T) {
 // What Go names only once, or keeps no value of: a field that a child redefines (rule 153), parents with something in common,
 // and moleculars of events.
 func TestGoSourceOfWhatClassesShare(t *testing.T) {
+	tier.Integration(t)
 	s, _ := schemaOf(t, `
 		dclass A { say(string(0-200) text) broadcast clsend; wave(int8 hand, int16/10 height) broadcast clsend; stop() broadcast clsend;
 			greet : say, wave, stop; x(int8) ram; };

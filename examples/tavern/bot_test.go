@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // play lets bots play until enough says so, then brings them to rest.
@@ -52,6 +53,7 @@ func all(bots []*Bot, fits func(s *Stats) bool) bool {
 }
 
 func TestBotsPlay(t *testing.T) {
+	tier.Integration(t)
 	c := newCluster(t)
 	var bots []*Bot
 	for i := range 12 {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/otpdtest"
 )
 
@@ -68,6 +69,7 @@ func TestTrade(t *testing.T) {
 
 // Many trade with each other at once, and drink beside it: nothing is lost, and nothing is there twice.
 func TestTradesAtOnceKeepTheSums(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	for seed := range uint64(10) {
 		g := newGame(t, otpdtest.Seed(seed))

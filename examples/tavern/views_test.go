@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -69,6 +70,7 @@ func fieldDifferences(o stateserver.Scanned, h client.ObjectView, owns bool) (di
 }
 
 func TestViewsAreTheTruthWhenTheWorldIsQuiet(t *testing.T) {
+	tier.Integration(t)
 	c := newCluster(t)
 	var bots []*Bot
 	for i := range 24 {

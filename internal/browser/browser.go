@@ -14,6 +14,8 @@ import (
 
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // patience is how long a browser may take for anything: tests share the processors.
@@ -74,6 +76,7 @@ type event struct {
 // Start starts a browser.
 func Start(t *testing.T) *Browser {
 	t.Helper()
+	tier.Integration(t)
 	b := &Browser{t: t, maker: chromium{}, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
 	if path := os.Getenv("OTPD_FIREFOX"); path != "" {
 		b.maker = firefox{path}

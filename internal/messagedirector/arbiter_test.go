@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -145,6 +146,7 @@ func TestBeatenDaemonIsPatient(t *testing.T) {
 // A daemon does not hear of the registry any more. If the arbiter does, it has lost its lease, and players wait in vain for what it says: it ends
 // without more patience. If the arbiter does not answer either, others may wait like this one.
 func TestDaemonThatOnlyTheLeaderMissesEnds(t *testing.T) {
+	tier.Integration(t)
 	all, _ := cuttable(t, longLease, 2)
 	n, arbiter := all[1], all[1].leadership.arbiter.(*wayTo)
 	arbiter.cut.Store(true)
@@ -167,6 +169,7 @@ func TestDaemonThatOnlyTheLeaderMissesEnds(t *testing.T) {
 // The daemon with the registry is cut off from the others and from the database. It ends, and does not believe that all others are dead: when
 // the link is back, it would take away what they have.
 func TestLeaderThatIsCutOffEnds(t *testing.T) {
+	tier.Integration(t)
 	all, cut := cuttable(t, time.Second, 3)
 	registrar := all[0].leadership.registrar.Load()
 	require.NotNil(t, registrar)
@@ -201,6 +204,7 @@ func TestDaemonsShareABus(t *testing.T) {
 
 // When the daemon with the registry dies, another one takes it over. A process that was connected by way of the dead one goes on.
 func TestRegistrySurvivesItsDaemon(t *testing.T) {
+	tier.Integration(t)
 	all := daemons(t, 3)
 	require.True(t, all[0].leadership.held())
 	_, m := connect(t, all[0], "game")
@@ -227,6 +231,7 @@ func TestRegistrySurvivesItsDaemon(t *testing.T) {
 
 // A process whose daemon is cut off from the others, and dies then, joins again by way of one of them.
 func TestProcessRemembersTheOtherDaemons(t *testing.T) {
+	tier.Integration(t)
 	all, cut := cuttable(t, time.Second, 2)
 	p := all[1].director.Join("p")
 	settled(t, p, zone20)

@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // TestOneRegistrarActs runs the registrars of a cluster in simulated time, from seeds: daemons stop for a while, die and come back, requests
 // and answers are lost, late or repeated, and the clock of the database jumps. At any time the nodes go by one registrar, and a
 // daemon that wakes up and still believes that it leads does no harm.
 func TestOneRegistrarActs(t *testing.T) {
+	tier.Integration(t)
 	took := 0
 	for seed := range uint64(100) {
 		c := &council{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 1)), epochs: map[uint64]bool{}, winners: map[uint64]do.ID{}}

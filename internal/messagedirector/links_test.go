@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -161,6 +162,7 @@ func TestRule13LossOfTheDaemonDoesNotEndTheProcess(t *testing.T) {
 
 // TestLargeMessagesComeInParts: what a packet of the bus has no room for, one message or many small ones, costs no link.
 func TestLargeMessagesComeInParts(t *testing.T) {
+	tier.Integration(t)
 	n1, n2, p1, p2 := pair(t)
 	text := make([]byte, 3*largest+5)
 	for i := range text {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -31,6 +32,7 @@ func count(t *testing.T, p *Participant, n int) {
 
 // Connections break again and again, on both sides, while messages pass in both directions.
 func TestBrokenConnectionsLoseNothing(t *testing.T) {
+	tier.Integration(t)
 	n1, n2, p1, p2 := pairFor(t, longLease)
 	const rounds, each = 12, 500
 	var work sync.WaitGroup
@@ -94,6 +96,7 @@ func TestLostLastPacketIsFound(t *testing.T) {
 
 // A node that does not read for a moment misses nothing, however many packets come meanwhile.
 func TestManySmallPacketsWait(t *testing.T) {
+	tier.Long(t)
 	n1, n2, p1, p2 := pairFor(t, longLease)
 	const many = 80_000
 	n2.director.mu.Lock()
@@ -195,6 +198,7 @@ func (r *relay) far(t *testing.T, n *Node) (*Participant, *Node) {
 
 // A firewall forgets a process's connections: nobody hears of it, and the process lives on.
 func TestSilentlyDeadConnectionsCostNothing(t *testing.T) {
+	tier.Long(t)
 	d, n := serve(t, DefaultLease)
 	p1 := d.Join("one")
 	hosting(p1)
@@ -222,6 +226,7 @@ func TestSilentlyDeadConnectionsCostNothing(t *testing.T) {
 
 // A healthy process that is sent more than its connection carries in a lease keeps it.
 func TestBacklogDoesNotCostTheLease(t *testing.T) {
+	tier.Long(t)
 	d, n := serve(t, time.Second)
 	p1 := d.Join("one")
 	hosting(p1)
@@ -239,6 +244,7 @@ func TestBacklogDoesNotCostTheLease(t *testing.T) {
 
 // A node that several living ones do not answer is the one that is not heard: it ends, and declares nobody dead.
 func TestWhoSeveralDoNotAnswerEndsItself(t *testing.T) {
+	tier.Integration(t)
 	_, n := serve(t, 300*time.Millisecond)
 	_, deaf := connect(t, n, "deaf")
 	_, alone := connect(t, n, "alone")

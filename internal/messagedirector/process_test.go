@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -308,6 +309,7 @@ func TestProcessHearsAMessageToThreeOfItsChannelsOnce(t *testing.T) {
 }
 
 func TestProcessHears100000MessagesInOrder(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, longLease)
 	c := start(t, w.node)
@@ -319,6 +321,7 @@ func TestProcessHears100000MessagesInOrder(t *testing.T) {
 }
 
 func TestProcessStoppedFor2sMissesNothing(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, longLease)
 	c := start(t, w.node)
@@ -336,6 +339,7 @@ func TestProcessStoppedFor2sMissesNothing(t *testing.T) {
 
 // One process stops for 2 s while it is sent 10 MB a second. Nobody has to wait, not even the sender.
 func TestProcessThatStandsStillIsNotNoticed(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, longLease)
 	c := start(t, w.node)
@@ -358,6 +362,7 @@ func TestProcessThatStandsStillIsNotNoticed(t *testing.T) {
 }
 
 func TestRule11ProcessStoppedFor5sIsDeadAndJoinsAsANewOne(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, DefaultLease)
 	c := start(t, w.node)
@@ -399,6 +404,7 @@ func TestRule11ProcessStoppedFor5sIsDeadAndJoinsAsANewOne(t *testing.T) {
 }
 
 func TestRule11ProcessKilledHasItsWillRunOnce(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, DefaultLease)
 	c := start(t, w.node)
@@ -419,6 +425,7 @@ func TestRule11ProcessKilledHasItsWillRunOnce(t *testing.T) {
 }
 
 func TestRule11WillIsNotRunOnAHiccup(t *testing.T) {
+	tier.Integration(t)
 	t.Parallel()
 	w := newWorld(t, longLease)
 	c := start(t, w.node)

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -325,6 +326,7 @@ func (w *twin) checkTold(t *rapid.T, table *Table, world []do.Channel) {
 }
 
 func TestHundredThousandSubscriptions(t *testing.T) {
+	tier.Integration(t)
 	table := NewTable(7)
 	ms := []*Member{table.Join("a"), table.Join("b")}
 	var all []do.Channel

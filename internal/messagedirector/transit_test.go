@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -220,6 +221,7 @@ func TestHostsMoveTogether(t *testing.T) {
 // The next host of a partition dies, and no word of its own has reached the others. It may have served some node all the same. So everybody
 // takes the partition for vacant, and hears that its host has changed when somebody begins with it anew.
 func TestNextHostDiesUnheard(t *testing.T) {
+	tier.Integration(t)
 	all := daemons(t, 4)
 	giver, taker, heir := all[0], all[3], all[1]
 	old := giver.director.Join("old host")

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 var (
@@ -49,6 +51,7 @@ func TestSeeds(t *testing.T) {
 
 // TestMoves simulates some worlds in which partitions move at difficult moments. Each known mistake about that shows in one of them.
 func TestMoves(t *testing.T) {
+	tier.Integration(t)
 	moved := 0
 	for s := range uint64(32) {
 		if s == 0 {
@@ -63,6 +66,7 @@ func TestMoves(t *testing.T) {
 
 // TestPayments simulates worlds in which whole machines die while gold is paid: rule 169.
 func TestPayments(t *testing.T) {
+	tier.Integration(t)
 	var sum Counters
 	for s := range uint64(*seeds / 2) {
 		r, err := Run(*seed+s, Options{Payments: true, Steps: 5000})

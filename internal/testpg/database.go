@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // test is what this package needs of a testing.TB. Programs that start a Server do not import that.
@@ -16,6 +18,7 @@ type test interface {
 	Error(args ...any)
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
+	Skip(args ...any)
 }
 
 // startLimit limits the time for starting the shared server and making a database together.
@@ -77,6 +80,7 @@ func Main(m interface{ Run() int }) int {
 // which the first call starts. If it does not start, the test fails.
 func URL(t test) string {
 	t.Helper()
+	tier.Integration(t)
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
 	server, name, err := shared.next(ctx)
@@ -100,6 +104,7 @@ func URL(t test) string {
 // Own returns a server that the test may kill. It ends with the test.
 func Own(t test, options ...Option) *Server {
 	t.Helper()
+	tier.Integration(t)
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
 	s, err := Start(ctx, options...)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // childVariable tells this test binary, started by TestKilledProcessLeavesNothing, to be the process that dies.
@@ -58,6 +60,7 @@ func TestEachTestGetsAnEmptyDatabase(t *testing.T) {
 }
 
 func TestKillKeepsWhatWasCommitted(t *testing.T) {
+	tier.Integration(t)
 	s, err := Start(t.Context(), WithFsync())
 	require.NoError(t, err)
 	defer func() {
@@ -83,6 +86,7 @@ func TestKillKeepsWhatWasCommitted(t *testing.T) {
 }
 
 func TestKilledProcessLeavesNothing(t *testing.T) {
+	tier.Integration(t)
 	child := exec.Command(os.Args[0])
 	child.Env = append(os.Environ(), childVariable+"=1")
 	out, err := child.StdoutPipe()
@@ -101,6 +105,7 @@ func TestKilledProcessLeavesNothing(t *testing.T) {
 }
 
 func TestFailedStartLeavesNothing(t *testing.T) {
+	tier.Integration(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	if os.Geteuid() == 0 { // so that the server's user can get there
 		for _, dir := range []string{os.TempDir(), os.TempDir() + "/.."} {
@@ -123,6 +128,7 @@ func TestMissingProgramsSayWhatToDo(t *testing.T) {
 }
 
 func TestDirectoryTooLongForASocketIsNotUsed(t *testing.T) {
+	tier.Integration(t)
 	long := t.TempDir() + "/" + strings.Repeat("x", maxSocketPath)
 	require.NoError(t, os.MkdirAll(long, 0o755))
 	t.Setenv("TMPDIR", long)

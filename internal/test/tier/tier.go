@@ -8,20 +8,27 @@
 package tier
 
 import (
+	"flag"
 	"os"
-	"testing"
 )
 
+// Test is the part of testing.TB that this package uses. The demo links the package that starts PostgreSQL, and must not link package testing.
+type Test interface {
+	Helper()
+	Skip(args ...any)
+}
+
 // Integration skips the test under -short. It marks tests that build or start programs, need PostgreSQL or a browser, or take seconds.
-func Integration(t testing.TB) {
+// The helpers that start PostgreSQL, a browser or the daemon call it themselves.
+func Integration(t Test) {
 	t.Helper()
-	if testing.Short() {
+	if short := flag.Lookup("test.short"); short != nil && short.Value.String() == "true" {
 		t.Skip("an integration test: run it without -short")
 	}
 }
 
 // Long skips the test unless All reports true. The subject of a long test keeps one quick case in a lower tier.
-func Long(t testing.TB) {
+func Long(t Test) {
 	t.Helper()
 	if !All() {
 		t.Skip("a long test: run make test-all, or set OTPD_TEST_ALL=1")

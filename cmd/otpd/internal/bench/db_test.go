@@ -11,9 +11,11 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 func TestDatabaseIsMeasured(t *testing.T) {
+	tier.Integration(t)
 	address := "sqlite:" + filepath.Join(t.TempDir(), "bench.db")
 	c := dbCmd{
 		DB: address, Rate: []int{200}, Objects: 20, Activate: 30, List: 2500,

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // measured runs jobs once.
@@ -31,6 +33,7 @@ func (r *Row) value(t *testing.T, name string) float64 {
 }
 
 func TestZoneRowsAreAllCombinations(t *testing.T) {
+	tier.Integration(t)
 	z := zoneCmd{
 		zoneFlags:   zoneFlags{Clients: []int{2, 4}, Zones: []int{1}, Hz: []float64{20}, Stall: []int{0}, Both: true, For: 200 * time.Millisecond, Warmup: 50 * time.Millisecond, Ack: true},
 		serverFlags: serverFlags{Agents: []int{1, 2}, Flush: time.Millisecond, States: 2}, Bare: true,
@@ -80,6 +83,7 @@ func TestOneZoneHasAsManyDeliveries(t *testing.T) {
 }
 
 func TestWhoStopsReadingStaysAndCountsForNothing(t *testing.T) {
+	tier.Long(t)
 	cfg := loadConfig{Clients: 12, Zones: 1, Stall: 1, Hz: 200, For: 3 * time.Second, Warmup: 100 * time.Millisecond}
 	r := run(t, cfg)
 	require.Equal(t, r.values["expected"], r.values["deliveries"])
@@ -91,6 +95,7 @@ func TestWhoStopsReadingStaysAndCountsForNothing(t *testing.T) {
 }
 
 func TestHighestRateOfAServer(t *testing.T) {
+	tier.Integration(t)
 	z := zoneCmd{
 		zoneFlags:   zoneFlags{Clients: []int{2}, Zones: []int{1}, Stall: []int{0}, Highest: time.Minute, Ack: true, For: 100 * time.Millisecond, Warmup: 10 * time.Millisecond},
 		serverFlags: serverFlags{Agents: []int{1}},
@@ -102,6 +107,7 @@ func TestHighestRateOfAServer(t *testing.T) {
 }
 
 func TestFloorIsMeasured(t *testing.T) {
+	tier.Integration(t)
 	jobs, err := (&floorCmd{For: 300 * time.Millisecond}).jobs(nil)
 	r := measured(t, jobs, err)
 	require.Len(t, r.Rows, 5)

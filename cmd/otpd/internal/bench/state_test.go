@@ -9,9 +9,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 func TestStateIsMeasured(t *testing.T) {
+	tier.Integration(t)
 	cfg := stateCmd{
 		For: 10 * time.Millisecond, Fill: []int{0, 2000}, Creates: 1000, Objects: 3000, Zone: []int{50}, Others: []int{0, 200}, Openings: 2, Delete: 300,
 	}
@@ -54,6 +57,7 @@ func TestServerIsFilled(t *testing.T) {
 
 // An AI that makes many objects hears of each: that must not take the credit away from itself.
 func TestManyObjectsAreMade(t *testing.T) {
+	tier.Integration(t)
 	s, err := serveDaemon(t.Context(), ServerConfig{Core: -1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()

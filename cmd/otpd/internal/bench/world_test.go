@@ -7,9 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 func TestMixedWorldIsMeasured(t *testing.T) {
+	tier.Integration(t)
 	cfg := mixedCmd{
 		Clients: []int{12}, Zones: 12, Hz: 20, Step: 200 * time.Millisecond, Say: 200 * time.Millisecond, Ask: 200 * time.Millisecond,
 		For: 1500 * time.Millisecond, Warmup: 100 * time.Millisecond, Agents: 2,
@@ -51,6 +53,7 @@ func TestWalkersStayOnTheGrid(t *testing.T) {
 }
 
 func TestIdleSessionsAreMeasured(t *testing.T) {
+	tier.Integration(t)
 	jobs, err := (&idleCmd{Sessions: []int{20}, For: 100 * time.Millisecond}).jobs(nil)
 	r := measured(t, jobs, err)
 	require.EqualValues(t, 20, r.Rows[0].value(t, "sessions"))
@@ -61,6 +64,7 @@ func TestIdleSessionsAreMeasured(t *testing.T) {
 }
 
 func TestLoginsAreMeasured(t *testing.T) {
+	tier.Long(t)
 	cfg := loginCmd{Clients: 6, AtOnce: 3, Way: []string{"gate", "password", "token"}}
 	jobs, err := cfg.jobs(nil)
 	r := measured(t, jobs, err)

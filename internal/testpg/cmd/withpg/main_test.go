@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // TestMain is the command too, so that the test needs no build: it writes the version of the database that it is given.
@@ -37,6 +39,7 @@ func version(url, file string) error {
 }
 
 func TestCommandRunsBesideADatabase(t *testing.T) {
+	tier.Integration(t)
 	self, err := os.Executable()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "version")
