@@ -203,8 +203,7 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 	return verdict{}
 }
 
-// hello checks the client's version, then its schema (rule 85). If the agent does not know the schema's fingerprint, it
-// sends the text of its own schema. The client compares them, and says Hello again or disconnects.
+// hello checks the client's version, then its schema (rule 85).
 func (s *State) hello(t *session, f *wire.ClientHello) {
 	switch {
 	case s.draining.Until != 0:
@@ -223,16 +222,10 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 		t.eject(wire.ReasonFull, "this agent is full")
 		return
 	}
-	ours := s.schema.current.Fingerprint()
-	if string(f.Schema) != string(ours[:]) && !(t.offered && f.Early) {
-		if t.offered || len(f.Schema) != len(ours) {
-			t.eject(wire.ReasonSchema, fmt.Sprintf("schema %x, this is %x", f.Schema, ours))
-			return
-		}
-		t.offered = true
-		t.conn.send(&wire.ClientSchema{Text: s.schema.current.Text()})
+	if !s.schema.agreeOnSchema(t, f) {
 		return
 	}
+	ours := s.schema.current.Fingerprint()
 	t.state, t.schema, t.enters, t.reads = wire.StateAnonymous, string(f.Schema), f.Enters, f.Reads
 	t.welcomed = true
 	s.sessions.welcomed++

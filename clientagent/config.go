@@ -86,6 +86,9 @@ type Config struct {
 	// WriteStall is how long output may wait without progress before the session ends (rule 100). Default 90 s.
 	WriteStall time.Duration
 
+	// Superseded has the schemas whose clients are refused. It may be nil.
+	Superseded *Superseded `json:",omitempty"`
+
 	// MaxSessions limits the sessions of this State (reason 1). Default 10,000.
 	MaxSessions int
 	// MaxFrame limits the size of a client's frame in bytes (reason 106). Default wire.MaxClientFrame.

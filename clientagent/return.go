@@ -228,6 +228,7 @@ func (s *State) forgetTold(t *session) {
 
 // tellAgain tells a client what its session has without its interests.
 func (s *State) tellAgain(t *session) {
+	s.schema.tellChange(t)
 	t.conn.send(&wire.ClientState{State: t.state, Account: t.account})
 	for _, k := range t.known.sorted() {
 		for i := range k.in {

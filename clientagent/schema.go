@@ -14,6 +14,7 @@ type schemas struct {
 	*env
 	current  *do.Schema // nil until the first one comes
 	record   *wire.SchemaRecord
+	json     []byte // current for clients that read JSON; nil until one needs it
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
 	zoned    bool  // a class has a grid, edges, or zones to open
@@ -48,6 +49,10 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	}
 	first := s.schema.current == nil
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
+	s.schema.json = nil
+	for _, t := range s.sessions.order {
+		s.schema.tellChange(t) // before anything that uses the new classes
+	}
 	clear(s.schema.uberdogs)
 	for _, b := range schema.UberDOGs() {
 		s.schema.uberdogs[b.ID] = binding{class: schema.Class(b.Class), anonymous: b.Anonymous}

@@ -14,7 +14,7 @@ type ClientHello struct {
 	Meta    string // free text of the client: platform, build
 	Early   bool   // after ClientSchema: the client has compared the schemas and stays
 	Enters  bool   // the client reads ClientEnters; the member may be missing
-	Reads   Reads  // bits for frames that were added later: 1 is ClientCaughtUp, 2 is ClientToken, 4 and 8 are ClientDraining, 16 is ClientMoving; the member may be missing
+	Reads   Reads  // bits for frames that were added later: 1 is ClientCaughtUp, 2 is ClientToken, 4 and 8 are ClientDraining, 16 is ClientMoving, 32 and 64 are ClientSchema; the member may be missing
 }
 
 // Reads says which of the frames that are newer than ClientEnters a client reads. An agent sends it no others of these.
@@ -22,11 +22,13 @@ type Reads uint32
 
 // The bits of Reads.
 const (
-	ReadsCaughtUp Reads = 1 << iota
-	ReadsToken          // of a client that comes back: its session outlives its connection
-	ReadsDraining       // of a game that makes use of the time that is left to it
-	ReadsTo             // ClientDraining, of a client that goes on at To by itself; the server need not wait for it
-	ReadsMoving         // and ClientAliases: the client's session can move to another agent
+	ReadsCaughtUp      Reads = 1 << iota
+	ReadsToken               // of a client that comes back: its session outlives its connection
+	ReadsDraining            // of a game that makes use of the time that is left to it
+	ReadsTo                  // ClientDraining, of a client that goes on at To by itself; the server need not wait for it
+	ReadsMoving              // and ClientAliases: the client's session can move to another agent
+	ReadsSchemaJSON          // ClientSchema has JSON instead of .dc text; the client compares it with its own schema
+	ReadsSchemaChanges       // ClientSchema also comes during the session, when the cluster's schema has grown
 
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )

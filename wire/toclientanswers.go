@@ -28,7 +28,10 @@ func (m *ClientWelcome) code(c *coder) {
 }
 
 // ClientSchema answers a ClientHello whose fingerprint the agent does not know. The client compares the schemas, and then sends
-// ClientHello again with Early or leaves.
+// ClientHello again with Early or leaves. The agent still refuses a fingerprint that an incompatible change has superseded (reason 125).
+//
+// Text is .dc text, or with the bit 32 of Reads the JSON of /schema.json. With the bit 64 the frame also comes during the session:
+// whenever the cluster's schema has grown, and first after a ClientReturn with Anew. The client does not answer these.
 type ClientSchema struct{ Text []byte }
 
 func (*ClientSchema) FrameType() FrameType { return FrameClientSchema }

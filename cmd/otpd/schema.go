@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/wire"
 )
 
 // schemaCmd is `otpd schema`. Its commands take a schema in any of these forms: a .dc file, or several separated by commas, the
@@ -91,20 +92,45 @@ func (c schemaImportCmd) Run(out io.Writer, notices noticeWriter) error {
 // schemaTSCmd is `otpd schema ts`.
 type schemaTSCmd struct {
 	Schema string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Strict bool   `help:"Print types that say what a client may see, set and send, with named structs and constants for codes. Use this for new games."`
 }
 
 // Run prints the module.
 func (c schemaTSCmd) Run(out io.Writer, notices noticeWriter) error {
-	s, _, err := loadSchema(c.Schema, notices)
+	s, files, err := loadSchema(c.Schema, notices)
 	if err != nil {
 		return fmt.Errorf("schema ts: %w", err)
 	}
-	source, err := dc.TypeScript(s)
+	source, err := c.module(s, files)
 	if err != nil {
 		return fmt.Errorf("schema ts: %w", err)
 	}
 	_, err = out.Write(source)
 	return err
+}
+
+// module returns the source. files is nil unless the schema is from .dc files.
+func (c schemaTSCmd) module(s *do.Schema, files *dc.File) ([]byte, error) {
+	if !c.Strict {
+		return dc.TypeScript(s)
+	}
+	var names map[string]string
+	if files != nil {
+		names = files.TypeNames()
+	}
+	source, err := dc.StrictTypeScript(s, names)
+	if err != nil {
+		return nil, err
+	}
+	source = append(source, "\n/** Why a request failed: the code of a ServerError. */\nexport const Code = {\n"...)
+	for _, code := range wire.Codes()[1:] {
+		source = fmt.Appendf(source, "  /** %s */\n  %s: %d,\n", code.String(), code.Name(), uint16(code))
+	}
+	source = append(source, "} as const\n\n/** Why a session ended: the reason of a ServerError. */\nexport const Reason = {\n"...)
+	for _, r := range wire.Reasons() {
+		source = fmt.Appendf(source, "  /** %s */\n  %s: %d,\n", r.Text, r.Name, uint16(r.Reason))
+	}
+	return append(source, "} as const\n"...), nil
 }
 
 // schemaDiffCmd is `otpd schema diff`.

@@ -32,7 +32,7 @@
 // duration nanoseconds, and a float without a number the text NaN, Infinity or -Infinity.
 //
 // Other tables: otpd_meta (format of the database, cluster record), otpd_schema (schema record), otpd_partition (epochs),
-// otpd_object (the class of each id).
+// otpd_object (the class of each id), otpd_schema_history (earlier schemas).
 //
 // A schema is applied by adding tables, columns and indexes. The column of a removed field stays.
 package sqldb

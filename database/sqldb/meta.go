@@ -276,7 +276,7 @@ func (b *Backend) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (u
 		if err := b.migrate(ctx, tx, s); err != nil {
 			return err
 		}
-		return b.writeSchema(ctx, tx, expect+1, s.Text())
+		return b.writeSchema(ctx, tx, record, s.Text())
 	})
 	if err != nil {
 		return 0, fmt.Errorf("database: set schema: %w", err)
@@ -284,7 +284,14 @@ func (b *Backend) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (u
 	return expect + 1, nil
 }
 
-func (b *Backend) writeSchema(ctx context.Context, tx transaction, version uint64, text []byte) error {
+// writeSchema replaces the schema record, which goes into the history.
+func (b *Backend) writeSchema(ctx context.Context, tx transaction, before database.SchemaRecord, text []byte) error {
+	if before.Version > 0 {
+		if err := b.remember(ctx, tx, before.Version, before.Text); err != nil {
+			return err
+		}
+	}
+	version := before.Version + 1
 	q := builder{d: b.d}
 	q.text("INSERT INTO otpd_schema (one, version, text, updated) VALUES (1, %s, %s, %s)", q.param(int64(version)), q.param(string(text)), b.d.now())
 	q.text(" ON CONFLICT (one) DO UPDATE SET version = excluded.version, text = excluded.text, updated = excluded.updated")

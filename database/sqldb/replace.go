@@ -28,6 +28,10 @@ func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, er
 			if err != nil {
 				return fmt.Errorf("schema record %d: %w", record.Version, err)
 			}
+			// Pages may be built from the game's own schema, whose fingerprint is not the cluster's if other classes stay.
+			if err := b.remember(ctx, tx, record.Version+1, s.Text()); err != nil {
+				return err
+			}
 			var left []string
 			s, left = do.Replace(before, s)
 			for _, class := range left {
@@ -42,7 +46,7 @@ func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, er
 		if err := b.migrate(ctx, tx, s); err != nil {
 			return err
 		}
-		return b.writeSchema(ctx, tx, record.Version+1, s.Text())
+		return b.writeSchema(ctx, tx, record, s.Text())
 	})
 	if err != nil {
 		return nil, fmt.Errorf("database: replace schema: %w", err)

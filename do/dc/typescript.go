@@ -1,11 +1,14 @@
 package dc
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -14,14 +17,17 @@ import (
 // What the client for browsers reads of a schema, as clients/typescript/src/schema.ts declares it.
 type (
 	tsSchema struct {
-		Hash     string            `json:"hash"`
-		Classes  []tsClass         `json:"classes"`
-		UberDOGs map[string]string `json:"uberdogs"`
+		Hash      string            `json:"hash"`
+		Classes   []tsClass         `json:"classes"`
+		UberDOGs  map[string]string `json:"uberdogs"`
+		Anonymous []string          `json:"anonymous"` // ids of the UberDOGs that can be reached before login
+		Strict    bool              `json:"strict,omitempty"`
 	}
 	tsClass struct {
-		Name   string    `json:"name"`
-		Is     []string  `json:"is"`
-		Fields []tsField `json:"fields"`
+		Name    string    `json:"name"`
+		Is      []string  `json:"is"`
+		Parents []string  `json:"parents,omitempty"`
+		Fields  []tsField `json:"fields"`
 	}
 	tsField struct {
 		Number   fields.Number   `json:"n"`
@@ -34,6 +40,9 @@ type (
 		Send     string          `json:"send,omitempty"` // who may set or send it: "all" who see the object, or its "owner"
 		Latest   bool            `json:"latest,omitempty"`
 		Position bool            `json:"position,omitempty"`
+		Hidden   string          `json:"hidden,omitempty"` // from whom the value may be hidden: "others" than the owner, or "all"
+		Keywords string          `json:"keywords,omitempty"`
+		Line     string          `json:"line,omitempty"` // of the canonical text; only in the class that declares the field
 	}
 	tsType struct {
 		Is      string   `json:"is"`
@@ -46,6 +55,15 @@ type (
 		Scale   float64  `json:"scale,omitempty"`
 		Mod     float64  `json:"mod,omitempty"`
 		Row     bool     `json:"row,omitempty"`
+
+		// The first client reads only the members above, and needs Pattern in JavaScript's syntax.
+		Kind    string     `json:"kind,omitempty"` // the exact one, where Is stands for several
+		Lo      string     `json:"lo,omitempty"`   // of an int of 64 bits or a duration: the exact limits of what is sent
+		Hi      string     `json:"hi,omitempty"`
+		Ints    []string   `json:"ints,omitempty"` // One, exactly
+		Key     *tsType    `json:"key,omitempty"`
+		Source  string     `json:"source,omitempty"` // the pattern as declared
+		Program *tsProgram `json:"program,omitempty"`
 	}
 	// tsMembers are the members of a struct, in order.
 	tsMembers []tsMember
@@ -73,26 +91,47 @@ func (m tsMembers) MarshalJSON() ([]byte, error) {
 
 // BrowserSchema is s as JSON, for the client of browsers.
 func BrowserSchema(s *do.Schema) ([]byte, error) {
+	b, err := json.Marshal(describe(s))
+	if err != nil {
+		return nil, fmt.Errorf("dc: schema for browsers: %w", err)
+	}
+	return b, nil
+}
+
+func describe(s *do.Schema) tsSchema {
 	sum := s.Fingerprint()
-	out := tsSchema{Hash: hex.EncodeToString(sum[:]), Classes: []tsClass{}, UberDOGs: map[string]string{}}
+	out := tsSchema{Hash: hex.EncodeToString(sum[:]), Classes: []tsClass{}, UberDOGs: map[string]string{}, Anonymous: []string{}}
 	for _, u := range s.UberDOGs() {
 		out.UberDOGs[u.ID.String()] = u.Class
+		if u.Anonymous {
+			out.Anonymous = append(out.Anonymous, u.ID.String())
+		}
 	}
+	lines := strings.Split(string(s.Text()), "\n") // of each class: its head, a line for each declaration, and its end
 	for _, c := range s.Classes() {
 		class := tsClass{Name: c.Name(), Fields: []tsField{}}
 		for _, a := range c.Ancestors() {
 			class.Is = append(class.Is, a.Name())
 		}
-		for _, f := range c.Fields() {
-			class.Fields = append(class.Fields, tsFieldOf(f))
+		for _, p := range c.Parents() {
+			class.Parents = append(class.Parents, p.Name())
 		}
+		for _, f := range c.Fields() {
+			field := tsFieldOf(f)
+			if f.Class == c {
+				field.Line = strings.TrimSpace(lines[1+f.Number.Index()])
+			}
+			class.Fields = append(class.Fields, field)
+		}
+		lines = lines[len(c.Own())+2:]
 		out.Classes = append(out.Classes, class)
 	}
-	b, err := json.Marshal(out)
-	if err != nil {
-		return nil, fmt.Errorf("dc: schema for browsers: %w", err)
-	}
-	return b, nil
+	return out
+}
+
+// alwaysShown reports whether a client with the relation r knows the value of a state field, in whatever party it is.
+func alwaysShown(f *do.Field, r fields.Relation) bool {
+	return f.Stored() && f.Keywords.ShownTo(r|fields.Outside)
 }
 
 func tsFieldOf(f *do.Field) tsField {
@@ -102,6 +141,16 @@ func tsFieldOf(f *do.Field) tsField {
 	}
 	if f.Kind != do.FieldState {
 		out.Kind = f.Kind.String()
+	}
+	if f.Kind != do.FieldMolecular {
+		out.Keywords = f.Keywords.String()
+	}
+	switch {
+	case f.Kind != do.FieldState || alwaysShown(f, fields.Views):
+	case alwaysShown(f, fields.Owns):
+		out.Hidden = "others"
+	default:
+		out.Hidden = "all"
 	}
 	switch {
 	case f.OwnerAnswers(): // AIs call it
@@ -126,7 +175,10 @@ func tsFieldOf(f *do.Field) tsField {
 const exact = 1<<53 - 1
 
 func tsTypeOf(t *fields.Type) *tsType {
-	out := &tsType{Is: t.Kind().String(), Pattern: t.Pattern()}
+	out := &tsType{Is: t.Kind().String(), Source: t.Pattern()}
+	if out.Source != "" {
+		out.Pattern, out.Program = translatePattern(out.Source)
+	}
 	switch k := t.Kind(); k {
 	case fields.KindInt8, fields.KindInt16, fields.KindInt32, fields.KindUint8, fields.KindUint16, fields.KindUint32:
 		bits, _ := strconv.Atoi(strings.TrimLeft(out.Is, "uint"))
@@ -142,10 +194,14 @@ func tsTypeOf(t *fields.Type) *tsType {
 		} else {
 			out.Is = "bigint"
 		}
+		out.exactly(t)
+	case fields.KindDuration:
+		out.exactly(t)
 	case fields.KindFloat32, fields.KindFloat64:
 		out.bound(t)
 	case fields.KindPacked:
-		_, as, scale, mod := t.Packing()
+		base, as, scale, mod := t.Packing()
+		out.Kind = base.String()
 		out.As, out.Scale, out.Mod = as.String(), scale, mod
 		out.bound(t)
 	case fields.KindString, fields.KindBytes:
@@ -155,6 +211,9 @@ func tsTypeOf(t *fields.Type) *tsType {
 		out.lengths(t)
 	case fields.KindMap:
 		out.Of = tsTypeOf(t.Elem())
+		if t.Key().Bare() != t.Key() {
+			out.Key = tsTypeOf(t.Key())
+		}
 		out.lengths(t)
 	case fields.KindStruct:
 		members := tsMembers{}
@@ -164,6 +223,9 @@ func tsTypeOf(t *fields.Type) *tsType {
 			out.Row = out.Row && m.Type.Kind() == fields.KindPacked
 		}
 		out.Of = members
+	}
+	if kind := t.Kind().String(); kind != out.Is {
+		out.Kind = kind
 	}
 	for _, v := range t.OneOf() {
 		if n, err := strconv.ParseFloat(v, 64); err == nil && t.Kind() != fields.KindString {
@@ -184,6 +246,28 @@ func (t *tsType) bound(of *fields.Type) {
 	if v, err := strconv.ParseFloat(hi, 64); err == nil {
 		t.Max = &v
 	}
+}
+
+// exactly takes over the limits of a type that is sent as an int of 64 bits. JSON's numbers would lose digits.
+func (t *tsType) exactly(of *fields.Type) {
+	lo, hi := of.Range()
+	least, most := "0", strconv.FormatUint(math.MaxUint64, 10)
+	if of.Kind() != fields.KindUint64 {
+		least, most = strconv.FormatInt(math.MinInt64, 10), strconv.FormatInt(math.MaxInt64, 10)
+	}
+	if of.Kind() == fields.KindDuration {
+		lo, hi = nanoseconds(lo), nanoseconds(hi)
+	}
+	t.Lo, t.Hi, t.Ints = cmp.Or(lo, least), cmp.Or(hi, most), of.OneOf()
+}
+
+// nanoseconds converts the bound of a duration, which may be "".
+func nanoseconds(bound string) string {
+	d, err := time.ParseDuration(bound)
+	if err != nil {
+		return ""
+	}
+	return strconv.FormatInt(int64(d), 10)
 }
 
 // lengths takes over the bounds of a length.

@@ -26,7 +26,7 @@ internal/link       : wire do fields                    # the client link's Conn
 internal/messagedirector : wire do fields               # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
-clientagent/...     : internal/messagedirector internal/link wire do fields                  # siblings meet on channels, never by import
+clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/messagedirector wire do fields            # joins the cluster's bus; no server role

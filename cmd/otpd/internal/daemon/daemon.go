@@ -31,23 +31,24 @@ import (
 // Daemon is a running process of server roles.
 type Daemon struct {
 	// Set before Start returns, then read-only.
-	given     Config // the configuration at the start
-	cfg       Config // the same with the number of partitions that the cluster has
-	log       *slog.Logger
-	director  *messagedirector.Director
-	backend   *sqldb.Backend
-	hosting   hosting
-	world     world
-	cluster   *cluster             // nil: there is one daemon
-	authority *authority.Authority // of the cluster, or nil
-	agents    []*clientagent.Agent
-	node      *messagedirector.Node // nil without a bus
-	admin     *admin                // nil without one
-	records   recordings
-	load      cpu.Meter
-	agencies  agencies
-	written   []string     // files of the data directory that are removed at the end
-	unlock    func() error // releases the data directory; nil if it is not locked
+	given      Config // the configuration at the start
+	cfg        Config // the same with the number of partitions that the cluster has
+	log        *slog.Logger
+	director   *messagedirector.Director
+	backend    *sqldb.Backend
+	hosting    hosting
+	world      world
+	cluster    *cluster             // nil: there is one daemon
+	authority  *authority.Authority // of the cluster, or nil
+	agents     []*clientagent.Agent
+	node       *messagedirector.Node // nil without a bus
+	admin      *admin                // nil without one
+	records    recordings
+	load       cpu.Meter
+	agencies   agencies
+	superseded *clientagent.Superseded // nil: there are none
+	written    []string                // files of the data directory that are removed at the end
+	unlock     func() error            // releases the data directory; nil if it is not locked
 
 	// Each group of roles has a context of its own, so that they can end in order.
 	stages []*stage
@@ -221,6 +222,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	if err := d.replaceSchema(ctx, cmp.Or(schema, from.schema)); err != nil {
 		return err
 	}
+	d.readSuperseded(ctx)
 	d.hosting.prepare(d)
 	if d.cfg.Cluster {
 		if err := d.fits(ctx, schema); err != nil {
@@ -433,6 +435,7 @@ func (d *Daemon) startAgents() error {
 		if err := cfg.Interests.UnmarshalText([]byte(d.cfg.Interests)); err != nil {
 			return fmt.Errorf("interests: %w: %w", err, ErrConfig)
 		}
+		cfg.Superseded = d.superseded
 		if d.cluster != nil {
 			cfg.Address = d.publicAddr(i, l.Addr())
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
@@ -50,6 +51,25 @@ func (d *Daemon) readSchema(paths string) (*do.Schema, error) {
 		d.log.Warn("schema", "notice", n.String())
 	}
 	return schema, nil
+}
+
+// maxDifference is how many bytes of a difference an agent keeps. All of them are in the header of its recording.
+const maxDifference = 300
+
+// readSuperseded finds the schemas whose clients the agents refuse. Once is enough: an incompatible change restarts every daemon.
+func (d *Daemon) readSuperseded(ctx context.Context) {
+	all, err := d.backend.Superseded(ctx)
+	if err != nil {
+		d.log.Warn("pages with an old client library and an incompatible schema will not be refused", "err", err)
+	}
+	for fingerprint, why := range all {
+		if len(why) > maxDifference {
+			all[fingerprint] = strings.ToValidUTF8(why[:maxDifference], "") + "..."
+		}
+	}
+	if len(all) > 0 {
+		d.superseded = &clientagent.Superseded{Differences: all}
+	}
 }
 
 // How long the database has to accept the schema, and how often it is asked while it is not ready.

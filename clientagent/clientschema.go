@@ -1,0 +1,66 @@
+package clientagent
+
+import (
+	"encoding/hex"
+	"fmt"
+
+	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/wire"
+)
+
+// Superseded has the schemas that an incompatible change has replaced. Clients compare schemas themselves, but the first
+// TypeScript client only claims to. The agent therefore refuses these fingerprints (reason 125).
+type Superseded struct {
+	// Differences has the first difference from the present schema, by the fingerprint in hex.
+	Differences map[string]string
+}
+
+// difference returns the first difference of a superseded schema. s may be nil.
+func (s *Superseded) difference(fingerprint []byte) (text string, superseded bool) {
+	if s == nil {
+		return "", false
+	}
+	text, superseded = s.Differences[hex.EncodeToString(fingerprint)]
+	return text, superseded
+}
+
+// agreeOnSchema reports whether the schema of a hello lets the session begin. If not, the client was either refused, or sent the
+// cluster's schema: it compares the two, and says hello again or disconnects.
+func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
+	ours := sc.current.Fingerprint()
+	switch {
+	case string(f.Schema) == string(ours[:]):
+		return true
+	case t.offered && f.Early:
+		why, superseded := sc.cfg.Superseded.difference(f.Schema)
+		if superseded {
+			t.eject(wire.ReasonSchema, "the client's schema is out of date: "+why)
+		}
+		return !superseded
+	case t.offered || len(f.Schema) != len(ours):
+		t.eject(wire.ReasonSchema, fmt.Sprintf("schema %x, this is %x", f.Schema, ours))
+		return false
+	}
+	t.offered = true
+	sc.tell(t, f.Reads)
+	return false
+}
+
+// tell sends the cluster's schema in the form that the client reads.
+func (sc *schemas) tell(t *session, reads wire.Reads) {
+	if reads&wire.ReadsSchemaJSON == 0 {
+		t.conn.send(&wire.ClientSchema{Text: sc.current.Text()})
+		return
+	}
+	if sc.json == nil {
+		sc.json, _ = dc.BrowserSchema(sc.current) // a schema has only finite numbers, so it always marshals
+	}
+	t.conn.send(&wire.ClientSchema{Text: sc.json})
+}
+
+// tellChange sends the cluster's schema during a session, if its client wants that.
+func (sc *schemas) tellChange(t *session) {
+	if t.reads&wire.ReadsSchemaChanges != 0 && sc.current != nil {
+		sc.tell(t, t.reads)
+	}
+}
