@@ -108,13 +108,16 @@ func TestSchemaImport(t *testing.T) {
 	require.Contains(t, problems.String(), "class B: field A cannot be declared in Go")
 }
 
-// The module with which the TypeScript client is checked is the output of the command.
+// The modules with which the TypeScript client is checked are the output of the command.
 func TestSchemaTS(t *testing.T) {
-	var out strings.Builder
-	require.NoError(t, schemaTSCmd{Schema: "../../clients/typescript/test/game.dc"}.Run(&out, io.Discard))
-	want, err := os.ReadFile("../../clients/typescript/test/game.ts")
-	require.NoError(t, err)
-	require.Equal(t, string(want), out.String(), "otpd schema ts clients/typescript/test/game.dc > clients/typescript/test/game.ts")
+	for name, strict := range map[string]bool{"game": false, "strict": true} {
+		path := "../../clients/typescript/test/" + name
+		var out strings.Builder
+		require.NoError(t, schemaTSCmd{Schema: path + ".dc", Strict: strict}.Run(&out, io.Discard))
+		want, err := os.ReadFile(path + ".ts")
+		require.NoError(t, err)
+		require.Equal(t, string(want), out.String(), "in clients/typescript/test: otpd schema ts --strict=%t %s.dc > %[2]s.ts", strict, name)
+	}
 }
 
 func TestSchemaDiff(t *testing.T) {

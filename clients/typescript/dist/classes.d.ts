@@ -3,20 +3,31 @@ import type { Class, Field, Schema, Thing } from './schema.js';
 export interface Kind extends Class {
     number: Map<number, Field>;
     named: Map<string, Field>;
+    /** The fields as the server declares them, by number. Its limits are the ones that count. */
+    served: Map<number, Field>;
     /** The prototype of its objects, which has a method for each event and call. */
-    make: object;
+    make: Record<string, any>;
 }
 export declare class Classes {
-    readonly schema: Schema<unknown>;
+    schema: Schema<unknown>;
+    readonly follows: boolean;
     private invoke;
     /** By the server's numbers. A class that this client does not know leaves a gap. */
     kinds: (Kind | undefined)[];
-    /** @param invoke sends an event or makes a call. */
-    constructor(schema: Schema<unknown>, invoke: (o: Thing, f: Field, ...args: any[]) => Promise<any>);
+    /** The server's schema; the game's own until the server has sent another. */
+    server: Schema<unknown>;
+    /** Objects keep their kind, so a kind is updated in place when the schema changes. */
+    private known;
+    /**
+     * @param follows the schema came from the server, and is replaced when that has another.
+     * @param invoke sends an event or makes a call.
+     */
+    constructor(schema: Schema<unknown>, follows: boolean, invoke: (o: Thing, f: Field, ...args: any[]) => Promise<any>);
     named(name: string): Kind | undefined;
-    /** Takes in the text of the server's schema. What differs besides the numbers of classes is compatible, or does not decode. */
-    adopt(text: string): void;
+    /** Takes in the server's schema. Returns the first difference if it contradicts the schema that the client had so far. */
+    adopt(server: Schema<unknown>): string | undefined;
     /** Gives classes the numbers of the server. */
     number(names: (string | null | undefined)[]): void;
-    private kind;
+    /** @param compatible fields keep their identity, by which writes in flight find them. */
+    private update;
 }

@@ -1,3 +1,4 @@
+import type { Program } from './pattern.js';
 /** What a value looks like, as `otpd schema ts` writes it. */
 export interface Type {
     is: 'bool' | 'int' | 'bigint' | 'float32' | 'float64' | 'string' | 'bytes' | 'time' | 'duration' | 'id' | 'list' | 'map' | 'struct' | 'packed';
@@ -6,7 +7,18 @@ export interface Type {
     max?: number;
     /** The allowed values. */
     one?: (number | string)[];
+    /** The pattern of a string: as declared, as a program, and in JavaScript's syntax, which only the first release reads. */
+    source?: string;
+    program?: Program;
     pattern?: string;
+    /** The type's name in Go, where `is` stands for several. */
+    kind?: string;
+    /** Of an int of 64 bits, or a duration in nanoseconds: min, max and one, without lost digits. */
+    lo?: string;
+    hi?: string;
+    ints?: string[];
+    /** Of the keys of a map, if they have limits. */
+    key?: Type;
     /** Of the elements; of a struct's members by name. */
     of?: Type | Record<string, Type>;
     /** Of a packed number: the int that travels, as `int16`, which is the value times scale, brought into [0, mod). */
@@ -18,6 +30,7 @@ export interface Type {
 }
 export declare const hex: (b: Uint8Array) => string;
 export declare const unhex: (s: string) => Uint8Array<ArrayBuffer>;
+export declare const utf8: TextEncoder;
 /** Reads msgpack from the front of some bytes. What is cut short or of another type throws. */
 export declare class Reader {
     readonly b: Uint8Array;
@@ -72,7 +85,7 @@ export declare class Writer {
     map(n: number): this;
     id(id: string): this;
 }
+/** How many bytes an int like `uint16` has. */
+export declare const sizeOf: (as: string) => number;
 /** Reads a value of a type. */
 export declare function read(r: Reader, t: Type): any;
-/** Writes a value of a type, or throws. */
-export declare function write(w: Writer, t: Type, v: any): void;

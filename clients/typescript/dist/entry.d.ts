@@ -23,6 +23,8 @@ export interface Entry {
     life: bigint;
     /** Fields that this client may set beyond the schema. */
     granted?: string[];
+    /** It is an UberDOG that the server does not have. */
+    unbound?: boolean;
     seen?: boolean;
     owned?: boolean;
     told?: boolean;

@@ -7,7 +7,8 @@ export interface Encoded {
     v: any;
     b: Uint8Array;
 }
-export declare function encode(e: Entry, name: string, v: any): Encoded;
+/** Checks a value for a set or an event, or else for a call. The server would end the session for all that this throws for. */
+export declare function encode(e: Entry, name: string, v: any, call?: boolean): Encoded;
 export declare function place(r: Reader): Place;
 /** Reads fields, and tells each that is known. */
 export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void;

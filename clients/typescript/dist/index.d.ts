@@ -2,7 +2,7 @@ import type { Game, Schema } from './schema.js';
 import { ServerError } from './errors.js';
 import type { Options } from './options.js';
 import { Session, type World } from './world.js';
-export type { Class, Field, Game, Given, Handlers, Schema, Thing, Values } from './schema.js';
+export type { Allowed, Class, Field, Game, Given, Handlers, Own, Schema, Thing, Values } from './schema.js';
 export type { Type } from './codec.js';
 export type { Interest } from './interests.js';
 export type { Options } from './options.js';
@@ -14,4 +14,6 @@ export { ServerError, Session };
  * and nothing has types.
  */
 export declare function connect<G extends Game = Game>(url: string, schema?: Schema<G> | null, options?: Options<G>): Promise<World<G>>;
-export { Reader, Writer, read, write } from './codec.js';
+export { Reader, Writer, read } from './codec.js';
+export { difference } from './compare.js';
+export { write } from './values.js';

@@ -14,7 +14,7 @@ var ServerError = class extends Error {
 };
 
 // src/codec.ts
-var hex = (b) => Array.from(b, (x) => x.toString(16).padStart(2, "0")).join(""), unhex = (s) => Uint8Array.from(s.match(/../g) ?? [], (x) => parseInt(x, 16)), utf8 = new TextEncoder(), text = new TextDecoder("utf-8", { fatal: !0 }), Reader = class {
+var hex = (b) => Array.from(b, (x) => x.toString(16).padStart(2, "0")).join(""), unhex = (s) => Uint8Array.from(s.match(/../g) ?? [], (x) => parseInt(x, 16)), utf8 = new TextEncoder(), text = new TextDecoder("utf-8", { fatal: !0, ignoreBOM: !0 }), Reader = class {
   constructor(b) {
     this.b = b;
     this.view = new DataView(b.buffer, b.byteOffset, b.byteLength);
@@ -239,98 +239,119 @@ function read(r, t) {
     }
   }
 }
-function pack(t, v) {
-  let n = Math.round((t.mod ? (v % t.mod + t.mod) % t.mod : v) * t.scale), bits = 8 * sizeOf(t.as) - (t.as[0] === "u" ? 0 : 1);
-  if (!(n < 2 ** bits && n >= (t.as[0] === "u" ? 0 : -(2 ** bits)))) throw new RangeError(`${v} does not fit`);
-  return n;
+
+// src/pattern.ts
+var compiled = /* @__PURE__ */ new WeakMap();
+function matches({ program, pattern }, text2) {
+  if (!program) return new RegExp(`^(?:${pattern})$`, "u").test(text2);
+  let tests = compiled.get(program) ?? program.tests.map((t) => new RegExp(t, "uy"));
+  compiled.set(program, tests);
+  let now = /* @__PURE__ */ new Set([0]);
+  for (let at = 0; now.size; at += text2.codePointAt(at) > 65535 ? 2 : 1) {
+    let next = /* @__PURE__ */ new Set();
+    for (let step of now) {
+      if (step < 0) continue;
+      let [test, ...following] = program.steps[step], re = tests[test];
+      if (re.lastIndex = at, re.test(text2)) for (let to of following) (re.lastIndex > at ? next : now).add(to);
+    }
+    if (at === text2.length) return now.has(-1);
+    now = next;
+  }
+  return !1;
 }
-function check(t, v) {
-  let length = t.is === "string" ? utf8.encode(v).length : t.is === "map" ? Object.keys(v).length : v.length, n = typeof v == "number" || typeof v == "bigint" ? v : length;
-  if (n < t.min || n > t.max) throw new RangeError(`${length === void 0 ? v : `a length of ${n}`}: allowed is ${t.min ?? ""} to ${t.max ?? ""}`);
-  if (t.one && !t.one.includes(typeof v == "bigint" ? Number(v) : v)) throw new RangeError(`${v} is none of ${t.one}`);
-  if (t.pattern && !new RegExp(`^(?:${t.pattern})$`, "u").test(v)) throw new RangeError(`${v} does not match ${t.pattern}`);
+
+// src/values.ts
+var frameRoom = 65516, classOf = (v) => Object.prototype.toString.call(v).slice(8, -1), isList = (v) => /Array$/.test(classOf(v));
+function refuse(name, v, must) {
+  let shown = typeof v == "string" ? JSON.stringify(v.length > 40 ? v.slice(0, 40) + "..." : v) : classOf(v) === "Date" ? v.toJSON() ?? v : Object(v) === v ? `this ${classOf(v)}` : String(v);
+  throw new RangeError(`${name} cannot be ${shown}: it must ${must}.`);
 }
-function write(w, t, v) {
-  if (v == null) throw new TypeError(`there is no ${t.is}`);
-  switch (check(t, v), t.is) {
+var plain = (v, name) => classOf(v) === "Object" ? v : refuse(name, v, "be a plain object");
+function checkSize(name, bytes) {
+  if (bytes > frameRoom) throw new RangeError(`${name} cannot be sent: it takes ${bytes} bytes, and the limit is ${frameRoom}.`);
+}
+var limits = (t) => t.lo ? [BigInt(t.lo), BigInt(t.hi)] : t.is === "bigint" || t.is === "duration" ? [t.min ?? -(2n ** 63n), t.max ?? 2n ** 64n - 1n] : [t.min, t.max], choices = (t) => t.ints?.map(BigInt) ?? t.one, within = (n, lo, hi) => (lo === void 0 || n >= lo) && (hi === void 0 || n <= hi), range = (lo, hi) => lo === void 0 ? hi === void 0 ? "" : ` up to ${hi}` : hi === void 0 ? ` from ${lo} up` : ` from ${lo} to ${hi}`;
+function pack(t, v, name) {
+  let { mod } = t, scale = t.scale, unsigned = t.as[0] === "u", end = 2 ** (8 * sizeOf(t.as) - (unsigned ? 0 : 1)), round = (x) => Math.sign(x) * Math.round(Math.abs(x * scale)), lo = round(t.min ?? (unsigned || mod ? 0 : -end / scale)), hi = t.max === void 0 ? (mod ? round(mod) : end) - 1 : round(t.max), n = typeof v != "number" ? NaN : mod ? round(v % mod + (v % mod < 0 ? mod : 0)) % round(mod) : round(v);
+  return within(n, lo, hi) ? n : refuse(name, v, `be a number${range(lo / scale, hi / scale)}`);
+}
+function write(w, t, v, name = "The value") {
+  let must = (what) => refuse(name, v, what), [lo, hi] = limits(t), count = (n, unit) => within(n, lo, hi) ? n : must(`have a length${range(lo, hi)}${unit}, not ${n}`), one = choices(t);
+  switch (one && !one.some((x) => x == v) && must(`be one of ${one.join(", ")}`), t.is) {
     case "bool":
-      w.bool(v);
+      typeof v != "boolean" && must("be true or false"), w.bool(v);
       break;
     case "int":
     case "bigint":
-      w.int(v);
+      (typeof v == "bigint" || Number.isInteger(v)) && within(v, lo, hi) || must(`be a whole number${range(lo, hi)}`), typeof v == "number" && !Number.isSafeInteger(v) && must("be a bigint, because a number this large is not exact"), w.int(v);
       break;
     case "float32":
-      w.float(v, 4);
+    case "float64": {
+      let round = t.is === "float32" ? Math.fround : Number;
+      (typeof v != "number" || !within(round(v), t.min && round(t.min), t.max && round(t.max))) && must(`be a number${range(lo, hi)}`), isFinite(v) && !isFinite(round(v)) && must("fit into a float32"), w.float(v, t.is === "float32" ? 4 : 8);
       break;
-    case "float64":
-      w.float(v, 8);
-      break;
+    }
     case "string":
-      w.string(v);
+      typeof v != "string" && must("be a string"), /\p{Cs}/u.test(v) && must("be valid Unicode, without half of a surrogate pair"), checkSize(name, count(utf8.encode(v).length, " bytes of UTF-8")), t.pattern && !matches(t, v) && must(`match ${t.source ?? t.pattern}`), w.string(v);
       break;
     case "bytes":
-      w.bytes(v);
+      (!isList(v) || ![...v].every((x) => Number.isInteger(x) && x >= 0 && x < 256)) && must("be a Uint8Array"), count(v.length, " bytes"), w.bytes(v);
       break;
     case "time":
-      w.int(BigInt(v.getTime()) * 1000000n);
+      (classOf(v) !== "Date" || !(Math.abs(+v) <= 9223372036854)) && must("be a Date from 1677-09-22 to 2262-04-11"), w.int(BigInt(+v) * 1000000n);
       break;
-    case "duration":
-      w.int(BigInt(Math.round(v * 1e6)));
+    case "duration": {
+      let ns = Number.isFinite(v) ? BigInt(Math.trunc(v)) * 1000000n + BigInt(Math.round(v % 1 * 1e6)) : NaN;
+      within(ns, lo, hi) || must(`be a number of milliseconds${range(Number(lo) / 1e6, Number(hi) / 1e6)}`), w.int(ns);
       break;
+    }
     case "id":
-      v ? w.id(v) : w.bytes(new Uint8Array(16));
+      (typeof v != "string" || !(/^#\d+$/.test(v) ? BigInt(v.slice(1)) < 2n ** 64n : /^(([\da-f]-?){32})?$/i.test(v))) && must("be an id: a UUID, or # and a number"), w.id(v || "#0");
       break;
     case "packed":
-      w.int(pack(t, v));
+      w.int(pack(t, v, name));
       break;
     case "list":
-      w.array(v.length);
-      for (let x of v) write(w, t.of, x);
+      isList(v) || must("be an array"), w.array(count(v.length, ""));
+      for (let i = 0; i < v.length; i++) write(w, t.of, v[i], `${name}[${i}]`);
       break;
     case "map": {
-      let keys = Object.keys(v).map((k) => [k, utf8.encode(k)]).sort(([, a], [, b]) => order(a, b));
-      w.map(keys.length);
-      for (let [k] of keys) write(w.string(k), t.of, v[k]);
+      let keys = Object.keys(plain(v, name)).map((k) => [k, utf8.encode(k)]).sort(([, a], [, b]) => order(a, b));
+      w.map(count(keys.length, " entries"));
+      for (let [k] of keys)
+        write(w, t.key ?? { is: "string" }, k, `A key of ${name}`), write(w, t.of, v[k], `${name}[${JSON.stringify(k)}]`);
       break;
     }
     case "struct": {
-      let members = Object.entries(t.of), each = (f) => members.forEach(([name, m]) => {
-        try {
-          f(m, v[name]);
-        } catch (e) {
-          throw new RangeError(`${name}: ${e.message}`);
-        }
-      });
-      if (!t.row) {
-        w.array(members.length), each((m, x) => write(w, m, x));
-        break;
-      }
+      let members = Object.entries(t.of);
+      members.length && Object(v) !== v && must(`be an object with ${Object.keys(t.of).join(", ")}`);
       let row = [];
-      each((m, x) => {
-        check(m, x);
-        for (let i = 0, n = pack(m, x); i < sizeOf(m.as); i++, n = Math.floor(n / 256)) row.push(n & 255);
-      }), w.bytes(Uint8Array.from(row));
+      t.row || w.array(members.length);
+      for (let [member, m] of members)
+        if (!t.row) write(w, m, v[member], `${name}.${member}`);
+        else for (let i = 0, n = pack(m, v[member], `${name}.${member}`); i < sizeOf(m.as); i++, n >>= 8) row.push(n);
+      t.row && w.bytes(Uint8Array.from(row));
     }
   }
 }
+function bytesOf(t, v, name) {
+  let w = new Writer();
+  return write(w, t, v, name), checkSize(name, w.length), w.take();
+}
+var checked = (t, v, name) => read(new Reader(bytesOf(t, v, name)), t), checkParent = (v) => checked({ is: "id" }, v, "The parent") || refuse("The parent", v, "be the id of an object"), checkZone = (v) => checked({ is: "int", min: 0, max: 2 ** 32 - 1 }, v, "A zone");
 function order(a, b) {
   let i = a.findIndex((x, i2) => x !== b[i2]);
   return i < 0 ? a.length - b.length : a[i] - (b[i] ?? -1);
 }
 
 // src/fields.ts
-function encode(e, name, v) {
+function encode(e, name, v, call = !1) {
   let f = e.kind.named.get(name);
-  if (!f?.type) throw new TypeError(`${e.kind.name} has no field ${name}`);
-  if (f.send !== "all" && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`${e.kind.name}.${name} is not for this client to set`, 11);
-  let w = new Writer();
-  try {
-    write(w, f.type, v);
-  } catch (error) {
-    throw new RangeError(`${e.kind.name}.${name}: ${error.message}`);
-  }
-  let b = w.take();
+  if (!f?.type || call !== (f.kind === "call")) throw new TypeError(`${e.kind.name} has no ${call ? "call" : "field"} ${name}.`);
+  let full = `${e.kind.name}.${name}`, served = e.kind.served.get(f.n);
+  if (!served || e.unbound) throw new ServerError(`The server's schema has no ${full}.`, served ? 23 : 4);
+  if (f.send !== "all" && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`This client may not set or send ${full}.`, 11);
+  let b = bytesOf(served.type, v, full);
   return { f, v: read(new Reader(b), f.type), b };
 }
 function place(r) {
@@ -369,7 +390,7 @@ var callTimeout = 1e4, Calls = class {
   view;
   listeners;
   async call(e, f, arg) {
-    let { b } = encode(e, f.name, arg);
+    let { b } = encode(e, f.name, arg, !0);
     return new Promise((resolve, reject) => {
       let context = this.requests.ask((error, r) => error ? reject(error) : resolve(read(r, f.reply)));
       this.line.frame(11 /* Call */, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b);
@@ -383,45 +404,97 @@ var callTimeout = 1e4, Calls = class {
       if (!e || !f) throw new Error("no such object");
       let arg = read(r, f.type), handler = this.listeners.find(e, f.name);
       if (!handler) throw new Error(`nobody answers ${f.name}`);
-      let w = new Writer();
-      write(w, f.reply, await handler[f.name](e.o, arg)), this.line.frame(18 /* Answer */, 4).int(call).int(0).string("").raw(w.take());
+      let answer = bytesOf(e.kind.served.get(f.n).reply, await handler[f.name](e.o, arg), `The answer to ${e.kind.name}.${f.name}`);
+      this.line.frame(18 /* Answer */, 4).int(call).int(0).string("").raw(answer);
     } catch (error) {
-      this.line.frame(18 /* Answer */, 4).int(call).int(22).string(error.message).nil();
+      let text2 = String(error?.message ?? error).slice(0, 1e3);
+      this.line.frame(18 /* Answer */, 4).int(call).int(22).string(text2).nil();
     }
   }
 };
 
+// src/compare.ts
+function difference(server, own) {
+  let exact = !!own.anonymous, differ = (what, a, b) => `${what} ${a} on the server and ${b} in this client`;
+  for (let a of server.classes) {
+    let b = own.classes.find((c) => c.name === a.name);
+    if (!b) continue;
+    let [pa, pb] = [a, b].map((c) => `[${(exact ? c.parents : c.is.slice(0, -1)) ?? ""}]`);
+    if (pa !== pb) return differ(`class ${a.name} has the parents`, pa, pb);
+    for (let x of a.fields) {
+      let y = x.line && b.fields.find((f) => f.n === x.n);
+      if (y && !fit(x, y, exact)) return differ(`class ${a.name}: field ${x.n >> 4 & 960 | x.n & 63} is`, x.line, y.line ?? y.name);
+    }
+  }
+  for (let [id, a] of Object.entries(server.uberdogs)) {
+    let b = own.uberdogs[id];
+    if (b && a !== b) return differ(`uberdog ${id} is a`, a, `a ${b}`);
+    if (b && exact && server.anonymous.includes(id) !== own.anonymous.includes(id)) return `uberdog ${id} is anonymous in only one of the schemas`;
+  }
+}
+function fit(x, y, exact) {
+  return x.line === y.line ? !0 : ["name", "kind", "parts", "zero", "send", "latest", "position"].every((k) => `${x[k]}` == `${y[k]}`) && (!exact || x.keywords === y.keywords) && ["type", "reply"].every((k) => !x[k] || includes(x[k], y[k], exact) || includes(y[k], x[k], exact));
+}
+function includes(a, b, exact) {
+  let shape = (t) => `${[exact ? t.kind ?? t.is : t.is.replace("big", ""), t.as, t.scale, t.mod, t.is === "struct" && Object.keys(t.of)]}`, parts = (t) => t.is === "struct" ? Object.values(t.of) : t.of ? [t.of, t.key ?? { is: "string" }] : [];
+  if (shape(a) !== shape(b) || !parts(a).every((part, i) => includes(part, parts(b)[i], exact))) return !1;
+  if (!exact) return !0;
+  let one = choices(b);
+  try {
+    one?.forEach((v) => write(new Writer(), a, v));
+  } catch {
+    return !1;
+  }
+  let [alo = -1 / 0, ahi = 1 / 0] = limits(a), [blo = -1 / 0, bhi = 1 / 0] = limits(b);
+  return !!one || !a.one && (!a.source || a.source === b.source) && alo <= blo && bhi <= ahi;
+}
+
 // src/classes.ts
 var Classes = class {
-  /** @param invoke sends an event or makes a call. */
-  constructor(schema, invoke) {
+  /**
+   * @param follows the schema came from the server, and is replaced when that has another.
+   * @param invoke sends an event or makes a call.
+   */
+  constructor(schema, follows, invoke) {
     this.schema = schema;
+    this.follows = follows;
     this.invoke = invoke;
-    this.number(schema.classes.map((c) => c.name));
+    this.adopt(this.server = schema);
   }
   schema;
+  follows;
   invoke;
   /** By the server's numbers. A class that this client does not know leaves a gap. */
   kinds = [];
+  /** The server's schema; the game's own until the server has sent another. */
+  server;
+  /** Objects keep their kind, so a kind is updated in place when the schema changes. */
+  known = /* @__PURE__ */ new Map();
   named(name) {
-    return this.kinds.find((k) => k?.name === name);
+    return this.known.get(name);
   }
-  /** Takes in the text of the server's schema. What differs besides the numbers of classes is compatible, or does not decode. */
-  adopt(text2) {
-    this.number([...text2.matchAll(/^dclass (\w+)/gm)].map((m) => m[1]));
+  /** Takes in the server's schema. Returns the first difference if it contradicts the schema that the client had so far. */
+  adopt(server) {
+    let why = server === this.schema ? void 0 : difference(server, this.schema);
+    if (this.follows) this.schema = server;
+    else if (why) return why;
+    this.server = server;
+    for (let c of this.schema.classes) this.update(c, !why);
+    for (let kind of this.known.values()) kind.served = new Map(server.classes.find((c) => c.name === kind.name)?.fields.map((f) => [f.n, f]));
+    return this.number(server.classes.map((c) => c.name)), why;
   }
   /** Gives classes the numbers of the server. */
   number(names) {
-    let kinds = new Map(this.schema.classes.map((c) => [c.name, this.named(c.name) ?? this.kind(c)]));
-    this.kinds = names.map((name) => kinds.get(name));
+    this.kinds = names.map((name) => this.named(name));
   }
-  kind(c) {
-    let make = {}, { invoke } = this;
-    for (let f of c.fields)
-      (f.kind === "event" || f.kind === "call") && (make[f.name] = function(...args) {
-        return invoke(this, f, ...args);
+  /** @param compatible fields keep their identity, by which writes in flight find them. */
+  update(c, compatible) {
+    let kind = this.named(c.name) ?? { make: {} }, { invoke } = this, fields2 = c.fields.map((f) => Object.assign(compatible && kind.number?.get(f.n) || {}, f, { hidden: this.schema.strict && f.hidden }));
+    for (let f of fields2)
+      (f.kind === "event" || f.kind === "call") && (kind.make[f.name] = function(...args) {
+        return invoke(this, kind.named.get(f.name) ?? f, ...args);
       });
-    return { ...c, make, number: new Map(c.fields.map((f) => [f.n, f])), named: new Map(c.fields.map((f) => [f.name, f])) };
+    this.known.set(c.name, Object.assign(kind, c, { fields: fields2, number: new Map(fields2.map((f) => [f.n, f])), named: new Map(fields2.map((f) => [f.name, f])) }));
   }
 };
 
@@ -442,7 +515,7 @@ var Grids = class {
     if (!g || i < 0 || i >= g.Cols * g.Rows) return;
     let col = v.X / g.Cell + g.Cols / 2, row = v.Y / g.Cell + g.Rows / 2, h = g.Hysteresis / g.Cell, inside = (at, cell) => at >= cell - h && at <= cell + 1 + h;
     if (!(inside(col, i % g.Cols) && inside(row, Math.floor(i / g.Cols)))) {
-      if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`${v.X}, ${v.Y} is outside of the grid`);
+      if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`The position of ${e.kind.name} cannot be ${v.X}, ${v.Y}: it must be within ±${g.Cols * g.Cell / 2}, ±${g.Rows * g.Cell / 2}, the grid.`);
       return { parent: e.o.parent, zone: g.Start + Math.floor(row) * g.Cols + Math.floor(col) };
     }
   }
@@ -489,7 +562,8 @@ var Interests = class {
     return this.interest((handle) => this.zones(handle, parent, zones));
   }
   follow(o, outer) {
-    return this.view.of(o), this.interest((handle) => (context) => {
+    if (!this.view.of(o).owned) throw new ServerError(`This client may not follow a ${o.type} that it does not own.`, 11);
+    return checked({ is: "int", min: 0, max: 255 }, outer, "The number of outer parents"), this.interest((handle) => (context) => {
       let e = this.view.objects.get(o.id);
       return e?.owned ? this.line.frame(205 /* Follow */, 4).int(context).int(handle).int(e.ref).int(outer) : void 0;
     });
@@ -505,14 +579,14 @@ var Interests = class {
     }
   }
   zones(handle, parent, zones) {
-    return zones.sort((a, b) => a - b), (context) => zones.reduce((w, z) => w.int(z), this.line.frame(200 /* AddInterest */, 4).int(context).int(handle).id(parent).array(zones.length));
+    return checkParent(parent), zones = zones.map(checkZone).sort((a, b) => a - b), checkSize("The interest", 18 + 5 * zones.length), (context) => zones.reduce((w, z) => w.int(z), this.line.frame(200 /* AddInterest */, 4).int(context).int(handle).id(parent).array(zones.length));
   }
   async interest(wish) {
     let handle = this.handle = this.handle % 32767 + 1, ask = async (request) => {
       await this.requests.done(request), this.interests.set(handle, { request, session: this.session });
     };
     return await ask(wish(handle)), {
-      alter: (parent, ...zones) => ask(this.zones(handle, parent, zones)),
+      alter: async (parent, ...zones) => ask(this.zones(handle, parent, zones)),
       close: () => (this.interests.delete(handle), this.requests.done((context) => this.line.frame(203 /* RemoveInterest */, 2).int(context).int(handle)))
     };
   }
@@ -593,14 +667,14 @@ var repeatAfter = 200, datagram = 1100, Latest = class {
 // src/link.ts
 var patience = 3e3, goodbye = 500;
 async function dial(url, carrier, ears) {
-  let at = new URL(url, globalThis.location?.href), plain = at.protocol === "http:", info = plain ? await (await fetch(new URL("client.json", at))).json() : { addr: at.host };
+  let at = new URL(url, globalThis.location?.href), plain2 = at.protocol === "http:", info = plain2 ? await (await fetch(new URL("client.json", at))).json() : { addr: at.host };
   if (carrier !== "websocket" && "WebTransport" in globalThis)
     try {
       return await webTransport(info, ears);
     } catch (e) {
       if (carrier) throw e;
     }
-  return webSocket(`${plain ? "ws" : "wss"}://${info.addr}/`, ears);
+  return webSocket(`${plain2 ? "ws" : "wss"}://${info.addr}/`, ears);
 }
 async function webTransport(info, ears) {
   let pinned = info.pin && { serverCertificateHashes: [{ algorithm: "sha-256", value: unhex(info.pin) }] }, session = new WebTransport(`https://${info.addr}/`, pinned || {}), late = setTimeout(() => session.close(), patience);
@@ -971,10 +1045,15 @@ var uberdogs = 2 ** 31, View = class {
   entries = /* @__PURE__ */ new WeakMap();
   /** Who waits for another object of this client's own. */
   changes = [];
-  /** Makes the object of an UberDOG. */
-  uberdog(id, type) {
-    let n = Number(id.slice(1)), e = this.entry(id, this.classes.named(type), -n);
-    return this.aliases.set(uberdogs + n, e), e.o;
+  /** Brings the objects up to date with the schemas, and returns the UberDOGs that the server has. */
+  adopt() {
+    let { schema, server } = this.classes;
+    for (let e of this.objects.values()) this.defaults(e);
+    for (let [id, type] of Object.entries(schema.uberdogs)) {
+      let n = Number(id.slice(1)), old = this.aliases.get(uberdogs + n);
+      old?.o.type !== type && (old && (old.unbound = !0), this.aliases.set(uberdogs + n, this.entry(id, this.classes.named(type), -n)));
+    }
+    return [...this.aliases.values()].filter((e) => e.ref < 0 && !(e.unbound = server.uberdogs[e.o.id] !== e.o.type)).map((e) => e.o);
   }
   all(type) {
     return [...this.objects.values()].filter((e) => e.entered && e.kind.is.includes(type)).map((e) => e.o);
@@ -1019,7 +1098,8 @@ var uberdogs = 2 ** 31, View = class {
       case 20 /* Undeclare */: {
         let e = about();
         if (!e) return;
-        e[kind === 132 /* Leave */ ? "seen" : kind === 161 /* LeaveOwner */ ? "owned" : "told"] = !1, e.o.owned = !!e.owned, !e.seen && !e.owned && !e.told && this.leave(e, kind !== 20 /* Undeclare */ && r.int() === 3);
+        if (e[kind === 132 /* Leave */ ? "seen" : kind === 161 /* LeaveOwner */ ? "owned" : "told"] = !1, e.o.owned = !!e.owned, !e.seen && !e.owned && !e.told) this.leave(e, kind !== 20 /* Undeclare */ && r.int() === 3);
+        else if (kind === 161 /* LeaveOwner */) for (let f of e.kind.fields) f.hidden && this.heard(e, f, void 0, !1);
         return;
       }
       case 140 /* Location */: {
@@ -1045,10 +1125,13 @@ var uberdogs = 2 ** 31, View = class {
     }
   }
   entry(id, kind, ref) {
-    let o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: "", zone: 0, owned: !1, here: !0 });
-    for (let f of kind.fields) f.kind || (o[f.name] = zero(f));
-    let e = { o, kind, ref, life: 0n, serial: 0, heard: /* @__PURE__ */ new Map(), pending: /* @__PURE__ */ new Map(), sent: [], streaming: 0 };
-    return this.entries.set(o, e), e;
+    let o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: "", zone: 0, owned: !1, here: !0 }), e = { o, kind, ref, life: 0n, serial: 0, heard: /* @__PURE__ */ new Map(), pending: /* @__PURE__ */ new Map(), sent: [], streaming: 0 };
+    return this.entries.set(o, e), this.defaults(e), e;
+  }
+  /** Gives fields without a value their default, unless they are hidden from this client. */
+  defaults(e) {
+    for (let f of e.kind.fields)
+      !f.kind && e.o[f.name] === void 0 && this.show(e, f, !f.hidden || f.hidden === "others" && e.owned ? zero(f) : void 0, !1);
   }
   name(e, alias) {
     return this.aliases.get(e.ref) === e && this.aliases.delete(e.ref), e.ref = alias, this.aliases.set(alias, e), this.objects.set(e.o.id, e), e;
@@ -1062,7 +1145,7 @@ var uberdogs = 2 ** 31, View = class {
     let life = r.bigint();
     r.int(), r.int();
     let e = this.objects.get(id);
-    e?.entered && e.life !== life && (this.leave(e, !0), e = void 0), e = this.name(e ?? this.entry(id, kind, alias), alias), e.life = life, e.serial = serial, e.heard.clear(), owner || (e.seen = !0), e.owned ||= owned, e.o.owned = e.owned, this.moved(e, at), fields(e, r, (f, v) => this.heard(e, f, v, !1)), e.entered || (e.entered = !0, this.listeners.tell(e, "enter")), owned && this.wake();
+    e?.entered && e.life !== life && (this.leave(e, !0), e = void 0), e = this.name(e ?? this.entry(id, kind, alias), alias), e.life = life, e.serial = serial, e.heard.clear(), owner || (e.seen = !0), e.owned ||= owned, e.o.owned = e.owned, this.moved(e, at), fields(e, r, (f, v) => this.heard(e, f, v, !1)), owned && this.defaults(e), e.entered || (e.entered = !0, this.listeners.tell(e, "enter")), owned && this.wake();
   }
   wake() {
     this.changes.splice(0).forEach((f) => f());
@@ -1101,8 +1184,9 @@ var Writes = class {
   latest;
   /** Sends values, events included, and a move if there is one. */
   put(o, values, to) {
-    let e = this.view.of(o), list = Object.entries(values).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n);
-    if (to ??= this.grids.step(e, list.find((x) => x.f.position)?.v), !to && list.every((x) => x.f.latest))
+    let e = this.view.of(o), list = Object.entries(plain(values, "The argument with the values")).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n);
+    if (to = to ? { parent: checkParent(to.parent), zone: checkZone(to.zone) } : this.grids.step(e, list.find((x) => x.f.position)?.v), to?.parent === o.id && refuse("The parent", o.id, "be another object than the one that moves"), to && !e.owned) throw new ServerError(`This client may not move a ${o.type} that it does not own.`, 11);
+    if (checkSize(list.map((x) => `${o.type}.${x.f.name}`).join(" with "), list.reduce((n, x) => n + 3 + x.b.length, to ? 21 : -3)), !to && list.every((x) => x.f.latest))
       return this.latest.set(e, list), Promise.resolve();
     for (let x of e.sent) !x.streamed && !x.past && this.latest.stream(e, x);
     for (let x of list) x.f.kind || hold(e, x.f, x.v);
@@ -1129,22 +1213,16 @@ var Writes = class {
 // src/world.ts
 var passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18, 19, 21, 23, 24, 29], Session = class {
   /** @internal */
-  constructor(url, schema, options) {
-    this.schema = schema;
+  constructor(url, schema, options, follows) {
     this.options = options;
-    this.closed = new Promise((resolve) => this.end = resolve), this.line = new Line(url, this.schema.hash, this.options.carrier, {
+    this.closed = new Promise((resolve) => this.end = resolve), this.line = new Line(url, schema.hash, this.options.carrier, {
       hello: () => this.hello(!1),
       hear: (kind, r) => this.hear(kind, r),
       connected: (yes) => this.connected(yes),
       ended: (why) => this.ended(why),
       fail: (why) => this.fail(why)
-    }), this.classes = new Classes(schema, (o, f, arg = {}) => f.kind === "call" ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })), this.view = new View(this.classes, this.listeners), this.interests = new Interests(this.line, this.requests, this.view), this.latest = new Latest(this.line, this.view), this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest), this.calls = new Calls(this.line, this.requests, this.view, this.listeners);
-    for (let [id, type] of Object.entries(schema.uberdogs)) {
-      let o = this.view.uberdog(id, type);
-      this[type] ??= o;
-    }
+    }), this.classes = new Classes(schema, follows, (o, f, arg) => f.kind === "call" ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })), this.view = new View(this.classes, this.listeners), this.interests = new Interests(this.line, this.requests, this.view), this.latest = new Latest(this.line, this.view), this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest), this.calls = new Calls(this.line, this.requests, this.view, this.listeners), this.adopt(schema);
   }
-  schema;
   options;
   /** The account that is logged in, or ''. */
   account = "";
@@ -1221,7 +1299,7 @@ var passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18
   /** Waits for an object of this client's own: its avatar. */
   async own(type) {
     for (; ; ) {
-      let mine = this.all(type).find((o) => o.owned);
+      let mine = this.view.all(type).find((o) => o.owned);
       if (mine) return mine;
       if (this.requests.over) throw this.requests.over;
       await this.view.changed();
@@ -1249,25 +1327,37 @@ var passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18
   move(o, parent, zone, values = {}) {
     return this.writes.put(o, values, { parent, zone });
   }
-  /** Says that the game has let this client set fields of an object that it otherwise may not. */
+  /** Says that the game has let this client set fields of an object that it otherwise may not. Returns it with a type that allows that. */
   allow(o, ...names) {
-    this.view.of(o).granted = names;
+    return this.view.of(o).granted = names, o;
   }
   /** Says goodbye. */
   close() {
     this.requests.over || this.line.frame(3 /* Disconnect */, 0), this.fail(new ServerError("closed", 0));
   }
   hello(early) {
-    let w = new Writer().array(7).int(1 /* Hello */).string(this.options.version ?? "").bytes(unhex(this.schema.hash));
-    this.line.greet(w.string(this.options.meta ?? "").bool(early).bool(!1).int(this.options.draining ? 22 : 18));
+    let { schema, server, follows } = this.classes;
+    !early && server !== schema && schema.anonymous && this.adopt(schema);
+    let hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32), w = new Writer().array(7).int(1 /* Hello */).string(this.options.version ?? "").bytes(hash);
+    this.line.greet(w.string(this.options.meta ?? "").bool(early).bool(!1).int(50 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)));
+  }
+  /** Takes in the server's schema. Returns false if the session has ended because of it. */
+  adopt(server) {
+    let why = this.classes.adopt(server);
+    for (let o of this.view.adopt().reverse()) this[o.type] = o;
+    return why && this.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125)), !why;
   }
   hear(kind, r) {
     let about = () => this.view.aliases.get(r.int());
     switch (kind) {
       case 2 /* Welcome */:
         return void this.begin();
-      case 15 /* Schema */:
-        return this.classes.adopt(new TextDecoder().decode(r.bytes())), this.hello(!0);
+      case 15 /* Schema */: {
+        let text2 = new TextDecoder().decode(r.bytes());
+        if (text2[0] !== "{") this.classes.number([...text2.matchAll(/^dclass (\w+)/gm)].map((m) => m[1]));
+        else if (!this.adopt(JSON.parse(text2))) return;
+        return this.line.open ? void 0 : this.hello(!0);
+      }
       case 14 /* State */:
         r.int(), this.account = r.id(), this.reloaded && this.ready();
         return;
@@ -1337,7 +1427,7 @@ var passing2 = [1, 126];
 async function connect(url, schema, options = {}) {
   if (schema && !schema.classes) throw new TypeError("no schema");
   for (let wait = 50; ; wait *= 2) {
-    let classes = schema ?? await (await fetch(new URL("schema.json", new URL(url, globalThis.location?.href)))).json(), session = new Session(url, classes, options);
+    let classes = schema ?? await (await fetch(new URL("schema.json", new URL(url, globalThis.location?.href)))).json(), session = new Session(url, classes, options, !schema);
     try {
       return await session.start(url), session;
     } catch (e) {
@@ -1354,6 +1444,7 @@ export {
   Smoother,
   Writer,
   connect,
+  difference,
   read,
   write
 };

@@ -7,12 +7,17 @@ export interface Schema<G = Game> {
     classes: Class[];
     /** Classes of the UberDOGs, by their ids. */
     uberdogs: Record<string, string>;
+    /** Ids of the UberDOGs that can be reached before login. A schema from the first release has no such member. */
+    anonymous?: string[];
+    /** It is from `otpd schema ts --strict`: a field that the client may not see is undefined. */
+    strict?: boolean;
     readonly game?: G;
 }
 export interface Class {
     name: string;
     /** The class itself and all that it inherits from. */
     is: string[];
+    parents?: string[];
     fields: Field[];
 }
 export interface Field {
@@ -30,6 +35,11 @@ export interface Field {
     send?: 'all' | 'owner';
     latest?: boolean;
     position?: boolean;
+    /** From whom the value may be hidden: from others than the owner, or from all clients. */
+    hidden?: 'others' | 'all';
+    keywords?: string;
+    /** Its line in the schema's text. Only the class that declares the field has it. */
+    line?: string;
 }
 /** The types of a game: what `otpd schema ts` calls Game. */
 export interface Game {
@@ -51,13 +61,34 @@ export interface Thing {
     readonly here: boolean;
 }
 /** What may be given for a value: an int of 64 bits is read as a bigint, and can be given as a number. */
-export type Given<T> = T extends bigint ? bigint | number : T extends Date | Uint8Array | string | number | boolean ? T : T extends object ? {
+export type Given<T> = T extends bigint ? (bigint extends T ? bigint | number : T) : T extends Date | Uint8Array | string | number | boolean ? T : T extends object ? {
     [K in keyof T]: Given<T[K]>;
 } : T;
+/**
+ * What the types of `otpd schema ts --strict` say under the key '~rights', which no object really has: all fields, and the keys of
+ * those that the client may set, and may have handlers for.
+ */
+type Rights<O, What extends 'fields' | 'set' | 'hear'> = NonNullable<O['~rights' & keyof O]> extends infer R ? R[What & keyof R] : never;
+/** Strict for the types of `otpd schema ts --strict`, else Loose. */
+type IfStrict<O, Strict, Loose> = string extends keyof O ? Loose : '~rights' extends keyof O ? Strict : Loose;
+/** An object as its owner has it. */
+export type Own<O> = O extends {
+    owned: false;
+} ? never : O;
+/** An object of which the client may also set or send the fields K. */
+export type Allowed<O, K extends string> = IfStrict<O, O & {
+    readonly [F in K & keyof Rights<O, 'fields'> as F extends keyof O ? never : F]: Rights<O, 'fields'>[F];
+} & {
+    readonly '~rights'?: {
+        set: Record<K, true>;
+    };
+}, O>;
 /** Values of some fields of an object. */
-export type Values<O> = {
+export type Values<O> = IfStrict<O, {
+    [K in keyof O & string]?: K extends keyof Rights<O, 'set'> ? Given<Exclude<O[K], undefined>> : never;
+}, {
     [K in keyof O as K extends keyof Thing ? never : O[K] extends (...args: any) => any ? never : K]?: Given<O[K]>;
-};
+}>;
 /** What a game does when something happens to the objects of a class. */
 export type Handlers<O> = {
     /** It came into view, or became this client's own. */
@@ -66,6 +97,9 @@ export type Handlers<O> = {
     leave?(o: O, gone: boolean): void;
     /** It is in another zone now. */
     move?(o: O): void;
-} & {
-    [K in Exclude<keyof O, keyof Thing>]?: O[K] extends (arg: infer A) => Promise<infer R> ? (o: O, arg: A) => void | R | Promise<R> : (o: O, now: O[K], old: O[K]) => void;
+} & IfStrict<O, FieldHandlers<O, Rights<O, 'fields'>, keyof Rights<O, 'fields'> & keyof Rights<O, 'hear'>>, FieldHandlers<O, O, Exclude<keyof O, keyof Thing>>>;
+/** Somebody else set a field, sent an event, or calls what only owners answer. */
+type FieldHandlers<O, Fields, Names extends keyof Fields> = {
+    [K in Names]?: Fields[K] extends (arg: infer A) => Promise<infer R> ? (o: O, arg: A) => void | R | Promise<R> : (o: O, now: Fields[K], old: Fields[K]) => void;
 };
+export {};

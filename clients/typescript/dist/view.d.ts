@@ -13,8 +13,8 @@ export declare class View {
     /** Who waits for another object of this client's own. */
     private changes;
     constructor(classes: Classes, listeners: Listeners);
-    /** Makes the object of an UberDOG. */
-    uberdog(id: string, type: string): Thing;
+    /** Brings the objects up to date with the schemas, and returns the UberDOGs that the server has. */
+    adopt(): Thing[];
     all(type: string): any[];
     /** Resolves when the client owns another object, or has lost all. */
     changed(): Promise<void>;
@@ -24,6 +24,8 @@ export declare class View {
     /** Takes in a frame about objects. */
     hear(kind: F, r: Reader): void;
     private entry;
+    /** Gives fields without a value their default, unless they are hidden from this client. */
+    private defaults;
     private name;
     /** An object comes into view, or into this client's hands, or is told once more. */
     private enter;

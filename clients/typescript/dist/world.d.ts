@@ -1,13 +1,12 @@
 import { ServerError } from './errors.js';
 import { type Interest } from './interests.js';
 import type { Link } from './link.js';
-import type { Game, Handlers, Thing, Values } from './schema.js';
+import type { Allowed, Game, Handlers, Own, Thing, Values } from './schema.js';
 import type { Clock } from './time.js';
 /** A session with the game's UberDOGs by their names, as in `world.Auth.Login(...)`. */
 export type World<G extends Game = Game> = Session<G> & G['uberdogs'];
 /** A session with its view of the world. */
 export declare class Session<G extends Game = Game> {
-    private schema;
     private options;
     /** The account that is logged in, or ''. */
     account: string;
@@ -47,7 +46,7 @@ export declare class Session<G extends Game = Game> {
     /** The object with that id, if it is here. */
     find(id: string): any;
     /** Waits for an object of this client's own: its avatar. */
-    own<K extends string & keyof G['classes']>(type: K): Promise<G['classes'][K]>;
+    own<K extends string & keyof G['classes']>(type: K): Promise<Own<G['classes'][K]>>;
     /** Shows what is in some zones. Resolves when all that is there has entered. */
     open(parent: string, ...zones: number[]): Promise<Interest>;
     /**
@@ -62,11 +61,13 @@ export declare class Session<G extends Game = Game> {
     set<O extends Thing>(o: O, values: Values<O>): Promise<void>;
     /** Moves an object to another zone, through a door say, and sets fields with that. */
     move<O extends Thing>(o: O, parent: string, zone: number, values?: Values<O>): Promise<void>;
-    /** Says that the game has let this client set fields of an object that it otherwise may not. */
-    allow(o: Thing, ...names: string[]): void;
+    /** Says that the game has let this client set fields of an object that it otherwise may not. Returns it with a type that allows that. */
+    allow<O extends Thing, K extends string>(o: O, ...names: K[]): Allowed<O, K>;
     /** Says goodbye. */
     close(): void;
     private hello;
+    /** Takes in the server's schema. Returns false if the session has ended because of it. */
+    private adopt;
     private hear;
     /** Begins a session: the player is logged in, and sees again what the session before has shown. */
     private begin;

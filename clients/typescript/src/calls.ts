@@ -1,6 +1,6 @@
 // Calls: those that the client makes, and those that it answers as an owner.
 
-import { Writer, read, write, type Reader } from './codec.js'
+import { read, type Reader } from './codec.js'
 import type { Entry } from './entry.js'
 import { encode } from './fields.js'
 import { F } from './frames.js'
@@ -8,6 +8,7 @@ import type { Listeners } from './handlers.js'
 import type { Line } from './line.js'
 import type { Requests } from './requests.js'
 import type { Field } from './schema.js'
+import { bytesOf } from './values.js'
 import type { View } from './view.js'
 
 /** How long a call may take. */
@@ -17,7 +18,7 @@ export class Calls {
   constructor(private line: Line, private requests: Requests, private view: View, private listeners: Listeners) {}
 
   async call(e: Entry, f: Field, arg: any): Promise<any> {
-    const { b } = encode(e, f.name, arg)
+    const { b } = encode(e, f.name, arg, true)
     return new Promise((resolve, reject) => {
       const context = this.requests.ask((error, r) => (error ? reject(error) : resolve(read(r!, f.reply!))))
       this.line.frame(F.Call, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b)
@@ -35,11 +36,11 @@ export class Calls {
       const arg = read(r, f.type!)
       const handler = this.listeners.find(e, f.name)
       if (!handler) throw new Error(`nobody answers ${f.name}`)
-      const w = new Writer()
-      write(w, f.reply!, await handler[f.name](e.o, arg))
-      this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(w.take())
+      const answer = bytesOf(e.kind.served.get(f.n)!.reply!, await handler[f.name](e.o, arg), `The answer to ${e.kind.name}.${f.name}`)
+      this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(answer)
     } catch (error) {
-      this.line.frame(F.Answer, 4).int(call).int(22).string((error as Error).message).nil() // 22: refused by the game
+      const text = String((error as Error | null)?.message ?? error).slice(0, 1000)
+      this.line.frame(F.Answer, 4).int(call).int(22).string(text).nil() // 22: refused by the game
     }
   }
 }

@@ -1,47 +1,65 @@
 // The classes of the game, by the numbers that the server uses for them.
 
+import { difference } from './compare.js'
 import type { Class, Field, Schema, Thing } from './schema.js'
 
 /** A class with its fields indexed. */
 export interface Kind extends Class {
   number: Map<number, Field>
   named: Map<string, Field>
+  /** The fields as the server declares them, by number. Its limits are the ones that count. */
+  served: Map<number, Field>
   /** The prototype of its objects, which has a method for each event and call. */
-  make: object
+  make: Record<string, any>
 }
 
 export class Classes {
   /** By the server's numbers. A class that this client does not know leaves a gap. */
   kinds: (Kind | undefined)[] = []
+  /** The server's schema; the game's own until the server has sent another. */
+  server: Schema<unknown>
+  /** Objects keep their kind, so a kind is updated in place when the schema changes. */
+  private known = new Map<string, Kind>()
 
-  /** @param invoke sends an event or makes a call. */
-  constructor(readonly schema: Schema<unknown>, private invoke: (o: Thing, f: Field, ...args: any[]) => Promise<any>) {
-    this.number(schema.classes.map(c => c.name))
+  /**
+   * @param follows the schema came from the server, and is replaced when that has another.
+   * @param invoke sends an event or makes a call.
+   */
+  constructor(public schema: Schema<unknown>, readonly follows: boolean, private invoke: (o: Thing, f: Field, ...args: any[]) => Promise<any>) {
+    this.adopt((this.server = schema))
   }
 
   named(name: string): Kind | undefined {
-    return this.kinds.find(k => k?.name === name)
+    return this.known.get(name)
   }
 
-  /** Takes in the text of the server's schema. What differs besides the numbers of classes is compatible, or does not decode. */
-  adopt(text: string): void {
-    this.number([...text.matchAll(/^dclass (\w+)/gm)].map(m => m[1]!))
+  /** Takes in the server's schema. Returns the first difference if it contradicts the schema that the client had so far. */
+  adopt(server: Schema<unknown>): string | undefined {
+    const why = server === this.schema ? undefined : difference(server, this.schema)
+    if (this.follows) this.schema = server
+    else if (why) return why
+    this.server = server
+    for (const c of this.schema.classes) this.update(c, !why)
+    for (const kind of this.known.values()) kind.served = new Map(server.classes.find(c => c.name === kind.name)?.fields.map(f => [f.n, f]))
+    this.number(server.classes.map(c => c.name))
+    return why
   }
 
   /** Gives classes the numbers of the server. */
   number(names: (string | null | undefined)[]): void {
-    const kinds = new Map(this.schema.classes.map(c => [c.name, this.named(c.name) ?? this.kind(c)]))
-    this.kinds = names.map(name => kinds.get(name!))
+    this.kinds = names.map(name => this.named(name!))
   }
 
-  private kind(c: Class): Kind {
-    const make: Record<string, any> = {}
+  /** @param compatible fields keep their identity, by which writes in flight find them. */
+  private update(c: Class, compatible: boolean): void {
+    const kind = this.named(c.name) ?? ({ make: {} } as Kind)
     const { invoke } = this
-    for (const f of c.fields) {
-      if (f.kind === 'event' || f.kind === 'call') make[f.name] = function (this: Thing, ...args: any[]) {
-        return invoke(this, f, ...args)
+    const fields = c.fields.map(f => Object.assign((compatible && kind.number?.get(f.n)) || {}, f, { hidden: this.schema.strict && f.hidden }) as Field)
+    for (const f of fields) {
+      if (f.kind === 'event' || f.kind === 'call') kind.make[f.name] = function (this: Thing, ...args: any[]) {
+        return invoke(this, kind.named.get(f.name) ?? f, ...args) // the game may keep a method beyond a change
       }
     }
-    return { ...c, make, number: new Map(c.fields.map(f => [f.n, f])), named: new Map(c.fields.map(f => [f.name, f])) }
+    this.known.set(c.name, Object.assign(kind, c, { fields, number: new Map(fields.map(f => [f.n, f])), named: new Map(fields.map(f => [f.name, f])) }))
   }
 }

@@ -1,6 +1,8 @@
 // Values as they travel: msgpack, in the form that the schema's types say. A generic msgpack package would lose digits of
 // 64-bit ints, and write 1.0 as an int, which float fields refuse.
 
+import type { Program } from './pattern.js'
+
 /** What a value looks like, as `otpd schema ts` writes it. */
 export interface Type {
   is: 'bool' | 'int' | 'bigint' | 'float32' | 'float64' | 'string' | 'bytes' | 'time' | 'duration' | 'id' | 'list' | 'map' | 'struct' | 'packed'
@@ -9,7 +11,18 @@ export interface Type {
   max?: number
   /** The allowed values. */
   one?: (number | string)[]
+  /** The pattern of a string: as declared, as a program, and in JavaScript's syntax, which only the first release reads. */
+  source?: string
+  program?: Program
   pattern?: string
+  /** The type's name in Go, where `is` stands for several. */
+  kind?: string
+  /** Of an int of 64 bits, or a duration in nanoseconds: min, max and one, without lost digits. */
+  lo?: string
+  hi?: string
+  ints?: string[]
+  /** Of the keys of a map, if they have limits. */
+  key?: Type
   /** Of the elements; of a struct's members by name. */
   of?: Type | Record<string, Type>
   /** Of a packed number: the int that travels, as `int16`, which is the value times scale, brought into [0, mod). */
@@ -23,8 +36,8 @@ export interface Type {
 export const hex = (b: Uint8Array) => Array.from(b, x => x.toString(16).padStart(2, '0')).join('')
 export const unhex = (s: string) => Uint8Array.from(s.match(/../g) ?? [], x => parseInt(x, 16))
 
-const utf8 = new TextEncoder()
-const text = new TextDecoder('utf-8', { fatal: true })
+export const utf8 = new TextEncoder()
+const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }) // a leading U+FEFF is part of the value
 
 /** Reads msgpack from the front of some bytes. What is cut short or of another type throws. */
 export class Reader {
@@ -269,7 +282,7 @@ export class Writer {
 }
 
 /** How many bytes an int like `uint16` has. */
-const sizeOf = (as: string) => parseInt(as.replace(/\D+/, '')) / 8
+export const sizeOf = (as: string) => parseInt(as.replace(/\D+/, '')) / 8
 
 /** Reads a value of a type. */
 export function read(r: Reader, t: Type): any {
@@ -305,81 +318,4 @@ export function read(r: Reader, t: Type): any {
       }))
     }
   }
-}
-
-/** The int by which a packed number travels. */
-function pack(t: Type, v: number): number {
-  const n = Math.round((t.mod ? ((v % t.mod) + t.mod) % t.mod : v) * t.scale!)
-  const bits = 8 * sizeOf(t.as!) - (t.as![0] === 'u' ? 0 : 1)
-  if (!(n < 2 ** bits && n >= (t.as![0] === 'u' ? 0 : -(2 ** bits)))) throw new RangeError(`${v} does not fit`)
-  return n
-}
-
-/** Refuses what the server would, which ends a session for it. */
-function check(t: Type, v: any): void {
-  const length = t.is === 'string' ? utf8.encode(v).length : t.is === 'map' ? Object.keys(v).length : v.length
-  const n = typeof v === 'number' || typeof v === 'bigint' ? v : length
-  if (n < t.min! || n > t.max!) throw new RangeError(`${length === undefined ? v : `a length of ${n}`}: allowed is ${t.min ?? ''} to ${t.max ?? ''}`)
-  if (t.one && !t.one.includes(typeof v === 'bigint' ? Number(v) : v)) throw new RangeError(`${v} is none of ${t.one}`)
-  if (t.pattern && !new RegExp(`^(?:${t.pattern})$`, 'u').test(v)) throw new RangeError(`${v} does not match ${t.pattern}`)
-}
-
-/** Writes a value of a type, or throws. */
-export function write(w: Writer, t: Type, v: any): void {
-  if (v === undefined || v === null) throw new TypeError(`there is no ${t.is}`)
-  check(t, v)
-  switch (t.is) {
-    case 'bool': w.bool(v); break
-    case 'int':
-    case 'bigint': w.int(v); break
-    case 'float32': w.float(v, 4); break
-    case 'float64': w.float(v, 8); break
-    case 'string': w.string(v); break
-    case 'bytes': w.bytes(v); break
-    case 'time': w.int(BigInt(v.getTime()) * 1000000n); break
-    case 'duration': w.int(BigInt(Math.round(v * 1e6))); break
-    case 'id':
-      if (v) w.id(v)
-      else w.bytes(new Uint8Array(16))
-      break
-    case 'packed': w.int(pack(t, v)); break
-    case 'list':
-      w.array(v.length)
-      for (const x of v) write(w, t.of as Type, x)
-      break
-    case 'map': {
-      // In the order of their bytes, which is that of code points.
-      const keys = Object.keys(v).map(k => [k, utf8.encode(k)] as const).sort(([, a], [, b]) => order(a, b))
-      w.map(keys.length)
-      for (const [k] of keys) write(w.string(k), t.of as Type, v[k])
-      break
-    }
-    case 'struct': {
-      const members = Object.entries(t.of!)
-      const each = (f: (m: Type, v: any) => void) => members.forEach(([name, m]) => {
-        try {
-          f(m, v[name])
-        } catch (e) {
-          throw new RangeError(`${name}: ${(e as Error).message}`)
-        }
-      })
-      if (!t.row) {
-        w.array(members.length)
-        each((m, x) => write(w, m, x))
-        break
-      }
-      const row: number[] = []
-      each((m, x) => {
-        check(m, x)
-        for (let i = 0, n = pack(m, x); i < sizeOf(m.as!); i++, n = Math.floor(n / 256)) row.push(n & 255)
-      })
-      w.bytes(Uint8Array.from(row))
-    }
-  }
-}
-
-/** Orders bytes. */
-function order(a: Uint8Array, b: Uint8Array): number {
-  const i = a.findIndex((x, i) => x !== b[i])
-  return i < 0 ? a.length - b.length : a[i]! - (b[i] ?? -1)
 }

@@ -1,9 +1,10 @@
 // The fields of an object as frames carry them.
 
-import { Reader, Writer, read, unhex, write } from './codec.js'
+import { Reader, read, unhex } from './codec.js'
 import type { Entry, Place } from './entry.js'
 import { ServerError } from './errors.js'
 import type { Field } from './schema.js'
+import { bytesOf } from './values.js'
 
 /** A value that is ready to be sent: its field, the value as others will see it, and its bytes. */
 export interface Encoded {
@@ -12,18 +13,15 @@ export interface Encoded {
   b: Uint8Array
 }
 
-export function encode(e: Entry, name: string, v: any): Encoded {
+/** Checks a value for a set or an event, or else for a call. The server would end the session for all that this throws for. */
+export function encode(e: Entry, name: string, v: any, call = false): Encoded {
   const f = e.kind.named.get(name)
-  if (!f?.type) throw new TypeError(`${e.kind.name} has no field ${name}`)
-  // The server would end the session.
-  if (f.send !== 'all' && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`${e.kind.name}.${name} is not for this client to set`, 11)
-  const w = new Writer()
-  try {
-    write(w, f.type, v)
-  } catch (error) {
-    throw new RangeError(`${e.kind.name}.${name}: ${(error as Error).message}`)
-  }
-  const b = w.take()
+  if (!f?.type || call !== (f.kind === 'call')) throw new TypeError(`${e.kind.name} has no ${call ? 'call' : 'field'} ${name}.`)
+  const full = `${e.kind.name}.${name}`
+  const served = e.kind.served.get(f.n)
+  if (!served || e.unbound) throw new ServerError(`The server's schema has no ${full}.`, served ? 23 : 4)
+  if (f.send !== 'all' && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`This client may not set or send ${full}.`, 11)
+  const b = bytesOf(served.type!, v, full)
   return { f, v: read(new Reader(b), f.type), b } // as others see it
 }
 

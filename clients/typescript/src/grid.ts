@@ -37,7 +37,7 @@ export class Grids {
     const h = g.Hysteresis / g.Cell
     const inside = (at: number, cell: number) => at >= cell - h && at <= cell + 1 + h
     if (inside(col, i % g.Cols) && inside(row, Math.floor(i / g.Cols))) return
-    if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`${v.X}, ${v.Y} is outside of the grid`)
+    if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`The position of ${e.kind.name} cannot be ${v.X}, ${v.Y}: it must be within ±${g.Cols * g.Cell / 2}, ±${g.Rows * g.Cell / 2}, the grid.`)
     return { parent: e.o.parent, zone: g.Start + Math.floor(row) * g.Cols + Math.floor(col) }
   }
 }

@@ -5,7 +5,7 @@ import { ServerError } from './errors.js'
 import type { Options } from './options.js'
 import { Session, type World } from './world.js'
 
-export type { Class, Field, Game, Given, Handlers, Schema, Thing, Values } from './schema.js'
+export type { Allowed, Class, Field, Game, Given, Handlers, Own, Schema, Thing, Values } from './schema.js'
 export type { Type } from './codec.js'
 export type { Interest } from './interests.js'
 export type { Options } from './options.js'
@@ -24,7 +24,7 @@ export async function connect<G extends Game = Game>(url: string, schema?: Schem
   if (schema && !schema.classes) throw new TypeError('no schema')
   for (let wait = 50; ; wait *= 2) {
     const classes = schema ?? (await (await fetch(new URL('schema.json', new URL(url, globalThis.location?.href)))).json())
-    const session = new Session<G>(url, classes, options)
+    const session = new Session<G>(url, classes, options, !schema)
     try {
       await session.start(url)
       return session as unknown as World<G>
@@ -36,4 +36,6 @@ export async function connect<G extends Game = Game>(url: string, schema?: Schem
 }
 
 // Values as they travel, for tools and tests.
-export { Reader, Writer, read, write } from './codec.js'
+export { Reader, Writer, read } from './codec.js'
+export { difference } from './compare.js'
+export { write } from './values.js'

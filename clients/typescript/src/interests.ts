@@ -6,6 +6,7 @@ import { F } from './frames.js'
 import type { Line } from './line.js'
 import type { Requests } from './requests.js'
 import type { Thing } from './schema.js'
+import { checkParent, checkSize, checkZone, checked } from './values.js'
 import type { View } from './view.js'
 
 /** A wish to see the objects in some zones. */
@@ -29,7 +30,8 @@ export class Interests {
   }
 
   follow(o: Thing, outer: number): Promise<Interest> {
-    this.view.of(o)
+    if (!this.view.of(o).owned) throw new ServerError(`This client may not follow a ${o.type} that it does not own.`, 11)
+    checked({ is: 'int', min: 0, max: 255 }, outer, 'The number of outer parents')
     return this.interest(handle => context => {
       const e = this.view.objects.get(o.id) // the same in the next session, if it is this client's own there
       return e?.owned ? this.line.frame(F.Follow, 4).int(context).int(handle).int(e.ref).int(outer) : undefined
@@ -48,7 +50,9 @@ export class Interests {
   }
 
   private zones(handle: number, parent: string, zones: number[]) {
-    zones.sort((a, b) => a - b)
+    checkParent(parent)
+    zones = zones.map(checkZone).sort((a, b) => a - b)
+    checkSize('The interest', 18 + 5 * zones.length)
     return (context: number) => zones.reduce((w, z) => w.int(z), this.line.frame(F.AddInterest, 4).int(context).int(handle).id(parent).array(zones.length))
   }
 
@@ -60,7 +64,7 @@ export class Interests {
     }
     await ask(wish(handle))
     return {
-      alter: (parent, ...zones) => ask(this.zones(handle, parent, zones)),
+      alter: async (parent, ...zones) => ask(this.zones(handle, parent, zones)),
       close: () => {
         this.interests.delete(handle)
         return this.requests.done(context => this.line.frame(F.RemoveInterest, 2).int(context).int(handle))

@@ -20,12 +20,18 @@ export class View {
 
   constructor(private classes: Classes, private listeners: Listeners) {}
 
-  /** Makes the object of an UberDOG. */
-  uberdog(id: string, type: string): Thing {
-    const n = Number(id.slice(1))
-    const e = this.entry(id, this.classes.named(type)!, -n)
-    this.aliases.set(uberdogs + n, e)
-    return e.o
+  /** Brings the objects up to date with the schemas, and returns the UberDOGs that the server has. */
+  adopt(): Thing[] {
+    const { schema, server } = this.classes
+    for (const e of this.objects.values()) this.defaults(e)
+    for (const [id, type] of Object.entries(schema.uberdogs)) {
+      const n = Number(id.slice(1))
+      const old = this.aliases.get(uberdogs + n)
+      if (old?.o.type === type) continue
+      if (old) old.unbound = true
+      this.aliases.set(uberdogs + n, this.entry(id, this.classes.named(type)!, -n))
+    }
+    return [...this.aliases.values()].filter(e => e.ref < 0 && !(e.unbound = server.uberdogs[e.o.id] !== e.o.type)).map(e => e.o)
   }
 
   all(type: string): any[] {
@@ -80,6 +86,7 @@ export class View {
         e[kind === F.Leave ? 'seen' : kind === F.LeaveOwner ? 'owned' : 'told'] = false
         e.o.owned = !!e.owned
         if (!e.seen && !e.owned && !e.told) this.leave(e, kind !== F.Undeclare && r.int() === 3)
+        else if (kind === F.LeaveOwner) for (const f of e.kind.fields) if (f.hidden) this.heard(e, f, undefined, false)
         return
       }
       case F.Location: {
@@ -110,10 +117,17 @@ export class View {
 
   private entry(id: string, kind: Kind, ref: number): Entry {
     const o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: '', zone: 0, owned: false, here: true })
-    for (const f of kind.fields) if (!f.kind) o[f.name] = zero(f)
     const e: Entry = { o, kind, ref, life: 0n, serial: 0, heard: new Map(), pending: new Map(), sent: [], streaming: 0 }
     this.entries.set(o, e)
+    this.defaults(e)
     return e
+  }
+
+  /** Gives fields without a value their default, unless they are hidden from this client. */
+  private defaults(e: Entry): void {
+    for (const f of e.kind.fields) {
+      if (!f.kind && e.o[f.name] === undefined) this.show(e, f, !f.hidden || (f.hidden === 'others' && e.owned) ? zero(f) : undefined, false)
+    }
   }
 
   private name(e: Entry, alias: number): Entry {
@@ -151,6 +165,7 @@ export class View {
     e.o.owned = e.owned
     this.moved(e, at)
     fields(e, r, (f, v) => this.heard(e, f, v, false))
+    if (owned) this.defaults(e)
     if (!e.entered) {
       e.entered = true
       this.listeners.tell(e, 'enter')

@@ -13,7 +13,7 @@ import { Line, type Pass } from './line.js'
 import type { Link } from './link.js'
 import type { Options } from './options.js'
 import { Requests } from './requests.js'
-import type { Game, Handlers, Schema, Thing, Values } from './schema.js'
+import type { Allowed, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
 import type { Clock } from './time.js'
 import { View } from './view.js'
 import { Writes } from './writes.js'
@@ -53,25 +53,22 @@ export class Session<G extends Game = Game> {
   private ready!: (error?: unknown) => void
 
   /** @internal */
-  constructor(url: string, private schema: Schema<G>, private options: Options<G>) {
+  constructor(url: string, schema: Schema<G>, private options: Options<G>, follows: boolean) {
     this.closed = new Promise(resolve => (this.end = resolve))
-    this.line = new Line(url, this.schema.hash, this.options.carrier, {
+    this.line = new Line(url, schema.hash, this.options.carrier, {
       hello: () => this.hello(false),
       hear: (kind, r) => this.hear(kind, r),
       connected: yes => this.connected(yes),
       ended: why => this.ended(why),
       fail: why => this.fail(why),
     })
-    this.classes = new Classes(schema, (o, f, arg = {}) => (f.kind === 'call' ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })))
+    this.classes = new Classes(schema, follows, (o, f, arg) => (f.kind === 'call' ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })))
     this.view = new View(this.classes, this.listeners)
     this.interests = new Interests(this.line, this.requests, this.view)
     this.latest = new Latest(this.line, this.view)
     this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest)
     this.calls = new Calls(this.line, this.requests, this.view, this.listeners)
-    for (const [id, type] of Object.entries(schema.uberdogs)) {
-      const o = this.view.uberdog(id, type)
-      ;(this as any)[type] ??= o
-    }
+    this.adopt(schema)
   }
 
   /** @internal Connects, or comes back to the session of the page before it was reloaded. */
@@ -142,9 +139,9 @@ export class Session<G extends Game = Game> {
   }
 
   /** Waits for an object of this client's own: its avatar. */
-  async own<K extends string & keyof G['classes']>(type: K): Promise<G['classes'][K]> {
+  async own<K extends string & keyof G['classes']>(type: K): Promise<Own<G['classes'][K]>> {
     for (;;) {
-      const mine = this.all(type).find(o => o.owned)
+      const mine = this.view.all(type).find(o => o.owned)
       if (mine) return mine
       if (this.requests.over) throw this.requests.over
       await this.view.changed()
@@ -173,13 +170,14 @@ export class Session<G extends Game = Game> {
   }
 
   /** Moves an object to another zone, through a door say, and sets fields with that. */
-  move<O extends Thing>(o: O, parent: string, zone: number, values: Values<O> = {}): Promise<void> {
+  move<O extends Thing>(o: O, parent: string, zone: number, values = {} as Values<O>): Promise<void> {
     return this.writes.put(o, values, { parent, zone })
   }
 
-  /** Says that the game has let this client set fields of an object that it otherwise may not. */
-  allow(o: Thing, ...names: string[]): void {
+  /** Says that the game has let this client set fields of an object that it otherwise may not. Returns it with a type that allows that. */
+  allow<O extends Thing, K extends string>(o: O, ...names: K[]): Allowed<O, K> {
     this.view.of(o).granted = names
+    return o as Allowed<O, K>
   }
 
   /** Says goodbye. */
@@ -189,17 +187,35 @@ export class Session<G extends Game = Game> {
   }
 
   private hello(early: boolean): void {
-    const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(unhex(this.schema.hash))
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(this.options.draining ? 22 : 18)) // it reads tokens, Moving, and Draining
+    const { schema, server, follows } = this.classes
+    if (!early && server !== schema && schema.anonymous) this.adopt(schema) // this server may have another schema than the last one
+    // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
+    const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
+    const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
+    // It reads tokens, Moving and schemas as JSON; and Draining, and changes of a schema that is not simply its own.
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(50 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)))
+  }
+
+  /** Takes in the server's schema. Returns false if the session has ended because of it. */
+  private adopt(server: Schema<unknown>): boolean {
+    const why = this.classes.adopt(server)
+    for (const o of this.view.adopt().reverse()) (this as any)[o.type] = o
+    // Requests that wait have the old field numbers, so a page that follows the change starts another session (126: try again).
+    if (why) this.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125))
+    return !why
   }
 
   private hear(kind: F, r: Reader): void {
     const about = () => this.view.aliases.get(r.int())
     switch (kind) {
       case F.Welcome: return void this.begin()
-      case F.Schema:
-        this.classes.adopt(new TextDecoder().decode(r.bytes()))
-        return this.hello(true)
+      case F.Schema: {
+        const text = new TextDecoder().decode(r.bytes())
+        // A daemon of the first release sends .dc text, of which only the numbers of classes are read.
+        if (text[0] !== '{') this.classes.number([...text.matchAll(/^dclass (\w+)/gm)].map(m => m[1]!))
+        else if (!this.adopt(JSON.parse(text))) return
+        return this.line.open ? undefined : this.hello(true)
+      }
       case F.State:
         r.int()
         this.account = r.id()

@@ -2,6 +2,7 @@
 
 import { encode, fields, place } from './fields.js'
 import type { Place } from './entry.js'
+import { ServerError } from './errors.js'
 import { F } from './frames.js'
 import type { Grids } from './grid.js'
 import type { Latest } from './latest.js'
@@ -9,6 +10,7 @@ import type { Line } from './line.js'
 import { hold, release } from './prediction.js'
 import type { Requests } from './requests.js'
 import type { Field, Thing } from './schema.js'
+import { checkParent, checkSize, checkZone, plain, refuse } from './values.js'
 import type { View } from './view.js'
 
 export class Writes {
@@ -17,8 +19,12 @@ export class Writes {
   /** Sends values, events included, and a move if there is one. */
   put(o: Thing, values: object, to?: Place): Promise<void> {
     const e = this.view.of(o)
-    const list = Object.entries(values).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n)
-    to ??= this.grids.step(e, list.find(x => x.f.position)?.v)
+    const list = Object.entries(plain(values, 'The argument with the values')).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n)
+    to = to ? { parent: checkParent(to.parent), zone: checkZone(to.zone) } : this.grids.step(e, list.find(x => x.f.position)?.v)
+    if (to?.parent === o.id) refuse('The parent', o.id, 'be another object than the one that moves')
+    if (to && !e.owned) throw new ServerError(`This client may not move a ${o.type} that it does not own.`, 11)
+    // The location takes up to 24 bytes, and the number of each further field 3.
+    checkSize(list.map(x => `${o.type}.${x.f.name}`).join(' with '), list.reduce((n, x) => n + 3 + x.b.length, to ? 21 : -3))
     if (!to && list.every(x => x.f.latest)) {
       this.latest.set(e, list)
       return Promise.resolve()

@@ -1,0 +1,255 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/browser"
+	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/uberdog"
+)
+
+// Stall is an UberDOG after its first call was removed.
+type Stall struct {
+	do.Object
+	Sell    do.Call[string, string] `do:"clsend,max=8"`
+	Destroy do.Call[string, string] `do:"clsend,max=8"`
+	Enter   do.Call[string, do.ID]  `do:"clsend"`
+}
+
+// Peddler is the avatar of a player at the Stall.
+type Peddler struct {
+	do.Object
+	Gold   int32                   `do:"required,ownrecv,default=100"`
+	Secret int32                   `do:"required,default=5"`
+	Stock  uint64                  `do:"ram,ownsend"`
+	Sign   string                  `do:"ram,ownsend,pattern='(?i)[\\pL\\s]*'"`
+	Note   string                  `do:"ram,ownsend"`
+	Haggle do.Call[string, string] `do:"ownrecv,max=8"`
+}
+
+// Bazaar is where peddlers are.
+type Bazaar struct{ do.Object }
+
+type stallUD struct {
+	Stall
+	repo   *ai.Repository
+	bazaar do.ID
+}
+
+func (*stallUD) OnSell(_ context.Context, item string) (string, error) { return "sold " + item, nil }
+func (*stallUD) OnDestroy(_ context.Context, item string) (string, error) {
+	return "no " + item, nil
+}
+
+func (s *stallUD) OnEnter(ctx context.Context, _ string) (do.ID, error) {
+	session, p := s.repo.Session(ai.CallerOf(ctx).Channel), do.New[Peddler]()
+	place := ai.Place{At: do.Location{Parent: s.bazaar, Zone: 1}, Owner: session.Channel()}
+	err := errors.Join(session.Establish(ctx), s.repo.CreateAs(p, place), s.repo.Await(ctx, &p.Object))
+	return p.ID(), errors.Join(err, session.AddObject(ctx, p.ID()))
+}
+
+// stallClasses registers a version of Stall.
+func stallClasses(t *testing.T, stall any, more ...any) *do.Registry {
+	r := registered(t, more...)
+	require.NoError(t, r.UberDOG(do.WellKnown(3), stall, true))
+	return r
+}
+
+// firstStall contradicts Stall: its Sell has the number of Destroy.
+func firstStall(t *testing.T) *do.Registry {
+	type Stall struct {
+		do.Object
+		Look do.Call[string, string] `do:"clsend,max=8"`
+		Sell do.Call[string, string] `do:"clsend,max=8"`
+	}
+	return stallClasses(t, Stall{})
+}
+
+// smallStall is compatible with Stall: it has fewer calls, and a looser limit.
+func smallStall(t *testing.T) *do.Registry {
+	type Stall struct {
+		do.Object
+		Sell do.Call[string, string] `do:"clsend,max=80"`
+	}
+	return stallClasses(t, Stall{})
+}
+
+// openStall joins a daemon with the present classes, and serves the Stall.
+func openStall(t *testing.T, s *server) *ai.Repository {
+	r := stallClasses(t, Stall{}, Peddler{}, Bazaar{})
+	require.NoError(t, r.Behave(func() *stallUD { return &stallUD{} }))
+	game := joined(t, s.join, "stall", r, 0)
+	drive(t, game.Run)
+	require.NoError(t, game.DoWait(t.Context(), func(ctx context.Context) error {
+		b := do.New[Bazaar]()
+		err := errors.Join(game.CreateAs(b, ai.Place{At: do.Location{Parent: dollhouse, Zone: 1}}), game.Await(ctx, &b.Object))
+		return errors.Join(err, uberdog.Serve(game, do.WellKnown(3), &stallUD{repo: game, bazaar: b.ID()}))
+	}))
+	return game
+}
+
+// schemaPage opens a page that has this library as present, and the first released one as first. firstForm(schema) is a schema as
+// the first release generated it. sell(library, url, schema, item) connects and returns the answer, or the error with its reason.
+func schemaPage(t *testing.T) *browser.Page {
+	first, err := exec.CommandContext(t.Context(), "git", "show", "ca94e5aa:clients/typescript/dist/otpd.js").Output()
+	require.NoError(t, err, "the test needs the history of the repository")
+	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if serveClient(w, r); r.URL.Path == "/first.js" {
+			w.Header().Set("Content-Type", "text/javascript")
+			_, _ = w.Write(first)
+		}
+	}))
+	t.Cleanup(pages.Close)
+	page := browser.Start(t).Open(pages.URL)
+	page.Until("location.port")
+	page.Eval(`(async () => {
+		present = await import('/otpd.js')
+		first = await import('/first.js')
+		const later = ['anonymous', 'parents', 'hidden', 'keywords', 'line', 'lo', 'hi', 'ints', 'key', 'source', 'program']
+		firstForm = schema => JSON.parse(JSON.stringify(schema, function (k, v) {
+			return k === 'pattern' ? this.source : later.includes(k) || (k === 'kind' && this.is) ? undefined : v
+		}))
+		sell = async (library, url, schema, item = 'sword') => {
+			let world
+			try {
+				world = await library.connect(url, schema, { carrier: 'websocket' })
+				return await world.Stall.Sell(item)
+			} catch (e) {
+				return (e.reason ?? 'refused') + ' ' + e.message
+			} finally {
+				world?.close()
+			}
+		}
+	})()`, nil)
+	return page
+}
+
+func schemaJSON(t *testing.T, r *do.Registry) string {
+	b, err := dc.BrowserSchema(r.Schema())
+	require.NoError(t, err)
+	return string(b)
+}
+
+// A game changes in a way that contradicts its pages. They are refused with the first difference, whichever library and types they
+// have. Compatible ones play, and one that asked the daemon for its schema follows.
+func TestBrowserWithAnotherSchema(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	s := serve(t, t.TempDir())
+	joined(t, s.join, "first", firstStall(t), 0).Close()
+	page := schemaPage(t)
+	page.Eval(fmt.Sprintf(`(async () => {
+		url = 'http://%s', old = %s, small = %s, logins = 0
+		const options = { carrier: 'websocket', login: async () => logins++ }
+		asked = await present.connect(url, null, options)
+		kept = await present.connect(url, old, options)
+		stall = asked.Stall
+	})()`, s.addr, schemaJSON(t, firstStall(t)), schemaJSON(t, smallStall(t))), nil)
+
+	openStall(t, s)
+	require.Equal(t, "125", text(page, "kept.closed.then(e => String(e.reason))"))
+	page.Until("logins === 3")
+	require.Equal(t, "sold sword", text(page, "stall.Sell('sword')"))
+	require.Equal(t, "Stall has no call Look.", text(page, "stall.Look('sword').catch(e => e.message)"))
+
+	for _, with := range []string{"present, url, old", "present, url, firstForm(old)", "first, url, old", "first, url, firstForm(old)"} {
+		require.Regexp(t, `^125 .*class Stall: field 0 is .*Look`, text(page, "sell("+with+")"), with)
+	}
+	for _, with := range []string{"present, url, small", "present, url, firstForm(small)", "first, url, firstForm(small)", "first, url, null"} {
+		require.Equal(t, "sold sword", text(page, "sell("+with+")"), with)
+	}
+	require.Contains(t, text(page, "sell(present, url, small, 'a long sword')"), "refused Stall.Sell cannot be", "the server's limit counts")
+
+	// A compatible change reaches an open session.
+	type Cart struct{ do.Object }
+	more := do.NewRegistry()
+	require.NoError(t, more.UberDOG(do.WellKnown(4), Cart{}, true))
+	joined(t, s.join, "cart", more, 0).Close()
+	page.Until("asked.Cart")
+	require.Equal(t, "3", text(page, "String(logins)"))
+}
+
+// The daemon refuses the first library's pages after migrate up --replace, too: it remembers earlier schemas in its database.
+func TestBrowserOfTheFirstReleaseAfterAMigration(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	data := filepath.Join(t.TempDir(), "data")
+	s := serve(t, data, "--schema="+dcFile(t, "old.dc", string(firstStall(t).Schema().Text())))
+	s.signal(syscall.SIGTERM).succeeds()
+	next := dcFile(t, "new.dc", string(stallClasses(t, Stall{}, Peddler{}).Schema().Text()))
+	require.NoError(t, migrateUpCmd{place: place{Data: data, Schema: next}, Replace: true}.Run(io.Discard, io.Discard))
+	s = serve(t, data, "--schema="+next)
+	got := text(schemaPage(t), fmt.Sprintf("sell(first, 'http://%s', firstForm(%s))", s.addr, schemaJSON(t, firstStall(t))))
+	require.Regexp(t, `^125 .*class Stall: field 0 is Look`, got)
+}
+
+// Nothing that a page gives to a set, a move, an interest or an answer ends its session, even with the types of the first release.
+// With strict types, a field that it may not see is undefined.
+func TestBrowserRefusesWhatTheServerWould(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	s := serve(t, t.TempDir())
+	game := openStall(t, s)
+	page := schemaPage(t)
+	page.Eval(fmt.Sprintf(`(async () => {
+		url = 'http://%s', schema = await (await fetch(url + '/schema.json')).json()
+		enter = schema => present.connect(url, schema, { carrier: 'websocket', login: w => w.Stall.Enter('') })
+		world = await enter(firstForm(schema)), me = await world.own('Peddler')
+		view = await world.open(me.parent, 1)
+		refusal = async f => { try { await f() } catch (e) { return e.message } return 'accepted' }
+	})()`, s.addr), nil)
+	for js, want := range map[string]string{
+		"world.set(me, { Stock: -1 })":                       "Peddler.Stock cannot be -1: it must be a whole number from 0 to 18446744073709551615.",
+		"world.set(me, { Sign: 'Åsa Ω' })":                   "accepted",
+		"world.set(me, { Sign: 'a\\u00a0b' })":               "it must match",
+		"world.set(me, { Note: 'x'.repeat(65513) })":         "accepted",
+		"world.set(me, { Note: 'x'.repeat(65514) })":         "Peddler.Note cannot be sent: it takes 65517 bytes, and the limit is 65516.",
+		"world.set(me, { Haggle: '' })":                      "Peddler has no field Haggle.",
+		"world.set(me, new Map([['Note', '']]))":             "it must be a plain object",
+		"world.Stall.Sell(undefined)":                        "Stall.Sell cannot be undefined: it must be a string.",
+		"world.move(me, me.parent, -1)":                      "A zone cannot be -1",
+		"world.move(me, '', 1)":                              "it must be the id of an object",
+		"world.move(me, me.id, 1)":                           "another object",
+		"world.move(world.Stall, me.parent, 1)":              "does not own",
+		"world.open(me.parent, '1')":                         `A zone cannot be "1"`,
+		"world.open(undefined, 1)":                           "The parent cannot be undefined",
+		"world.open(me.parent, ...Array(20000).fill(2**31))": "The interest cannot be sent",
+		"view.alter(me.parent, NaN)":                         "A zone cannot be NaN",
+		"world.follow(me, 256)":                              "from 0 to 255",
+
+		"world.set(me, { Sign: 'x'.repeat(40000), Note: 'x'.repeat(40000) })": "Peddler.Sign with Peddler.Note cannot be sent",
+	} {
+		require.Contains(t, text(page, "refusal(() => "+js+")"), want, js)
+	}
+
+	page.Eval("void world.on('Peddler', { Haggle(_, js) { return js === 'number' ? 500 : Promise.reject(js === 'null' ? null : new Error('x'.repeat(70000))) } })", nil)
+	for arg, want := range map[string]string{"number": "The answer to Peddler.Haggle cannot be", "null": "null", "huge": strings.Repeat("x", 1000)} {
+		require.ErrorContains(t, game.DoWait(t.Context(), func(ctx context.Context) error {
+			_, err := ai.FindAll[Peddler](game)[0].Haggle.Call(ctx, arg)
+			return err
+		}), want)
+	}
+	require.Equal(t, "sold it", text(page, "world.Stall.Sell('it')"))
+	require.Equal(t, "true", text(page, "String(me.here)"))
+
+	require.Equal(t, "strict: 100 undefined undefined, loose: 100 5", text(page, `(async () => {
+		const strict = await enter({ ...schema, strict: true }), own = await strict.own('Peddler')
+		await strict.open(own.parent, 1)
+		return 'strict: ' + own.Gold + ' ' + own.Secret + ' ' + strict.find(me.id).Gold + ', loose: ' + me.Gold + ' ' + me.Secret
+	})()`))
+}
