@@ -11,6 +11,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,7 +23,8 @@ import (
 )
 
 // admin is the HTTP port for operators: /healthz (the process answers), /readyz (it can serve clients; else 503 and the reason),
-// /metrics (Prometheus), /drain (see serveDrain), /status (see Status), /partitions (see serveMove), /truth (every object in memory, see Truth), /debug/pprof.
+// /metrics (Prometheus), /drain (see serveDrain), /status (see Status), /stats (see Stats), /partitions (see serveMove). Two routes
+// are private: /truth (every object in memory, see Truth) and /debug/pprof.
 type admin struct {
 	listener net.Listener
 	server   *http.Server
@@ -48,19 +53,19 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { WriteJSON(w, d.Status(r.Context())) })
 	mux.HandleFunc("PUT /partitions", d.serveMove)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /truth", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("GET /truth", d.private(func(w http.ResponseWriter, r *http.Request) {
 		truth, err := d.Truth(r.Context())
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		WriteJSON(w, truth)
-	})
+	}))
 	mux.HandleFunc("GET /stats", func(w http.ResponseWriter, _ *http.Request) { WriteJSON(w, d.Stats()) })
-	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
-	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc("GET /debug/pprof/", d.private(pprof.Index))
+	mux.HandleFunc("GET /debug/pprof/profile", d.private(pprof.Profile))
+	mux.HandleFunc("GET /debug/pprof/symbol", d.private(pprof.Symbol))
+	mux.HandleFunc("GET /debug/pprof/trace", d.private(pprof.Trace))
 	a := &admin{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}, done: make(chan struct{})}
 	go func() {
 		defer close(a.done)
@@ -113,8 +118,32 @@ func (d *Daemon) mayCommand(w http.ResponseWriter, r *http.Request) bool {
 	if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+d.adminKey)) == 1 {
 		return true
 	}
-	http.Error(w, "this needs the key in "+AdminKeyFile, http.StatusUnauthorized)
+	w.Header().Set("WWW-Authenticate", "Bearer")
+	http.Error(w, "this needs the key in "+AdminKeyFile+": send it as Authorization: Bearer KEY", http.StatusUnauthorized)
 	return false
+}
+
+// private guards a route that shows objects or profiles: it needs the key, unless the request is local.
+func (d *Daemon) private(serve http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if isLocal(r) || d.mayCommand(w, r) {
+			serve(w, r)
+		}
+	}
+}
+
+// isLocal reports whether a request both comes from loopback and is addressed to it. The peer alone is not enough: a web page can
+// point its own name at 127.0.0.1, and a reverse proxy on this machine forwards the requests of others.
+func isLocal(r *http.Request) bool {
+	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(h string) bool { return r.Header.Get(h) != "" })
+	return !forwarded && isLoopback(r.RemoteAddr) && isLoopback(r.Host)
+}
+
+// isLoopback reports whether host[:port] is localhost or a loopback address.
+func isLoopback(address string) bool {
+	host := (&url.URL{Host: address}).Hostname()
+	ip, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && ip.Unmap().IsLoopback()
 }
 
 // Ready returns why clients cannot be served, nil if they can.

@@ -18,7 +18,7 @@ const (
 	JoinFile     = "join.url"    // the join URL for AI processes
 	PinFile      = "client.pin"  // SHA-256 of the client link's certificate, in hex
 	AdminFile    = "admin.addr"  // host:port of the admin port
-	AdminKeyFile = "admin.key"   // what otpd drain shows there
+	AdminKeyFile = "admin.key"   // the credential for its commands and private routes
 	ReadyFile    = "client.addr" // host:port for clients, one line for each agent
 )
 
