@@ -21,7 +21,7 @@ const (
 	jsonMost = wire.MaxClientFrame
 	// jsonUnit is how many bytes of text count as a frame against the client's rate.
 	jsonUnit = 1 << 10
-	// beatEvery is how often such a client is asked for a heartbeat.
+	// beatEvery is how often such a client is asked for a heartbeat, unless the agent needs them more often.
 	beatEvery = 2 * time.Second
 )
 
@@ -29,6 +29,7 @@ const (
 type jsonConn struct {
 	*webSocketConn
 	schema func() *do.Schema
+	every  time.Duration // between two pings
 
 	text   []byte // Owned by the reader. What has come of a message
 	frames []byte // Owned by the reader. To be read
@@ -44,13 +45,16 @@ type jsonConn struct {
 // message itself.
 func newJSONConn(c *webSocketConn, r *http.Request, web *WebConfig) *jsonConn {
 	c.in.messages = true
-	j := &jsonConn{webSocketConn: c, schema: web.Schema, json: wire.JSON{Schema: web.Schema(), NoRelocate: web.NoRelocate}}
+	j := &jsonConn{webSocketConn: c, schema: web.Schema, every: beatEvery, json: wire.JSON{Schema: web.Schema(), NoRelocate: web.NoRelocate}}
 	if query := r.URL.Query(); query.Has("resume") {
 		j.json.AwaitHello()
 	} else {
 		j.frames = j.json.Hello(query.Get("version"))
 	}
-	time.AfterFunc(beatEvery, j.beat)
+	if web.Heartbeat > 0 {
+		j.every = min(beatEvery, web.Heartbeat/3)
+	}
+	time.AfterFunc(j.every, j.beat)
 	return j
 }
 
@@ -58,7 +62,7 @@ func newJSONConn(c *webSocketConn, r *http.Request, web *WebConfig) *jsonConn {
 func (c *jsonConn) beat() {
 	text := strconv.AppendUint(nil, c.written.Load(), 10)
 	if c.closed.Load() == nil && c.frame(wsPing, text) == nil {
-		time.AfterFunc(beatEvery, c.beat)
+		time.AfterFunc(c.every, c.beat)
 	}
 }
 

@@ -1,8 +1,11 @@
 package link
 
 import (
+	"context"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
@@ -118,4 +121,21 @@ func TestPanicInJSONEndsTheSession(t *testing.T) {
 	var closed *ClosedError
 	require.ErrorAs(t, err, &closed)
 	require.Equal(t, &ClosedError{Reason: wire.ReasonInternal, Text: "internal error: a bug"}, closed)
+}
+
+// A client in JSON is pinged often enough for a heartbeat that is shorter than the usual time between pings.
+func TestJSONClientKeepsAShortHeartbeat(t *testing.T) {
+	l, _ := serveWeb(t, WebConfig{Plain: true, Heartbeat: 300 * time.Millisecond, Schema: func() *do.Schema { return nil }}, nil)
+	pinged := make(chan struct{})
+	once := sync.OnceFunc(func() { close(pinged) })
+	client, _, err := websocket.Dial(t.Context(), "ws://"+l.Addr().String()+JSONPath, &websocket.DialOptions{
+		OnPingReceived: func(context.Context, []byte) bool { once(); return true },
+	})
+	require.NoError(t, err)
+	defer func() { _ = client.CloseNow() }()
+	server, err := l.Accept(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, 100*time.Millisecond, server.(*jsonConn).every)
+	client.CloseRead(t.Context())
+	<-pinged
 }

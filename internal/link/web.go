@@ -7,8 +7,9 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 )
@@ -34,6 +35,8 @@ type WebConfig struct {
 	Schema func() *do.Schema
 	// NoRelocate says that clients may not move objects, so that those in JSON are not moved from cell to cell of a grid.
 	NoRelocate bool
+	// Heartbeat is how long the agent lets a client be silent, so that clients in JSON are pinged in time. 0: for ever.
+	Heartbeat time.Duration
 	// NoWebSocket leaves the TCP port alone.
 	NoWebSocket bool
 	// Taken, if set, hears why the TCP port could not be had: there are no WebSockets then. nil: Listen fails.
@@ -61,31 +64,7 @@ func (c *WebConfig) allows(origin, host string) bool {
 	if c.Plain && loopback(u.Hostname()) || !c.Plain && u.Hostname() == hostname(host) {
 		return true
 	}
-	for _, pattern := range c.Origins {
-		of := u.Host
-		if strings.Contains(pattern, "://") {
-			of = u.Scheme + "://" + u.Host
-		}
-		if ok, err := path.Match(strings.ToLower(pattern), of); ok && err == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// CheckOrigin says what is wrong with one of Origins.
-func CheckOrigin(pattern string) error {
-	if _, err := path.Match(pattern, ""); err != nil {
-		return fmt.Errorf("%q: %w", pattern, err)
-	}
-	_, host, scheme := strings.Cut(pattern, "://")
-	if !scheme {
-		host = pattern
-	}
-	if host == "" || strings.ContainsAny(host, "/ ") {
-		return fmt.Errorf("%q is no origin: want https://host", pattern)
-	}
-	return nil
+	return slices.ContainsFunc(c.Origins, func(pattern string) bool { return matchOrigin(pattern, u) })
 }
 
 // hostname is a Host header without its port, in lower case.

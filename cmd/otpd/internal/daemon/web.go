@@ -84,6 +84,7 @@ func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *lin
 		NoRelocate: d.cfg.NoRelocate,
 		Pages:      pages,
 		Schema:     schema,
+		Heartbeat:  d.cfg.Heartbeat,
 		// The admin port, which has its own, starts later.
 		NoWebSocket: port != "0" && strings.HasSuffix(d.cfg.Admin, ":"+port),
 		Taken: func(err error) {
