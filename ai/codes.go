@@ -3,7 +3,7 @@ package ai
 import "github.com/otpd/otpd/wire"
 
 // Error is an error that the cluster returned. errors.Is(err, CodeGone) checks its code. If a handler returns one, its
-// caller gets that code.
+// caller gets that code. The caller also gets the text of an Error that the game made; that of the cluster is logged.
 type Error = wire.Error
 
 // Code says why the cluster refused a request.

@@ -242,6 +242,8 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 func (r *Repository) report(err error) {
 	h, level := new(repository.HandlerError), slog.LevelError
 	switch {
+	case errors.Is(err, repository.ErrConcealed): // only the log has the details
+		level = slog.LevelInfo
 	case errors.Is(err, repository.ErrAnswered), errors.Is(err, wire.CodeLinkLost):
 		level = slog.LevelDebug
 	case errors.As(err, &h) && r.core != nil && r.core.Restores(): // it may have missed an object that Restore creates again

@@ -106,6 +106,11 @@ func (rq *requests) answeredDone(m *wire.Message, b *wire.Done) {
 
 // refused passes a refusal on to the client.
 func (rq *requests) refused(t *session, b *wire.Failed) {
+	if isDatabaseFailure(b.Code) {
+		plain := *b
+		plain.Text = ""
+		b = &plain
+	}
 	if b.Latest {
 		rq.refuseLatest(t, b)
 		rq.refuseFormer(t, b)
@@ -125,6 +130,12 @@ func (rq *requests) refused(t *session, b *wire.Failed) {
 	default:
 		rq.refuse(t, q.client, q.alias, excuse(b.Code, b.Text), b)
 	}
+}
+
+// isDatabaseFailure reports whether the text of a refusal may quote the database's driver, with its hosts, files and tables. That is
+// for the log of the database role, not for players.
+func isDatabaseFailure(code wire.Code) bool {
+	return code == wire.CodeAway || code == wire.CodeReadOnly || code == wire.CodeDiskFull || code == wire.CodeDBError || code == wire.CodeEpoch
 }
 
 // answeredFields completes a refusal with the current values.

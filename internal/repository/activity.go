@@ -280,7 +280,9 @@ func (a *activity) ended(err error) {
 		return
 	}
 	if err != nil {
-		a.refuse(err)
+		if a.refuse(err) {
+			err = fmt.Errorf("%w (%w)", err, ErrConcealed)
+		}
 		if a.call != nil && !errors.Is(err, ErrPanic) {
 			err = fmt.Errorf("%w: %w", ErrAnswered, err)
 		}
@@ -384,17 +386,22 @@ func whenSettled(writes []*write, done func(err error)) {
 	settled(nil)
 }
 
-// refuse answers the caller of the handler with an error.
-func (a *activity) refuse(err error) {
+// refuse answers the caller of the handler with an error. It reports whether details were concealed from it.
+func (a *activity) refuse(err error) (concealed bool) {
 	switch {
 	case a.call != nil:
 		if a.isReplaced() && (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) {
 			err = &wire.Error{Code: wire.CodeNoObject} // the State then asks the object's new AI
 		}
-		a.s.writes.emitReply(nil, a.call, errorReply(a.call, err), a.o)
+		reply := errorReply(a.call, err)
+		if a.s.port.bundles() { // a client answers the game, and has nothing to hide from it
+			reply, concealed = publicReply(a.call, err)
+		}
+		a.s.writes.emitReply(nil, a.call, reply, a.o)
 	case a.refused != nil:
 		a.refused(err)
 	}
+	return concealed
 }
 
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI

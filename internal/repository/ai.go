@@ -338,6 +338,9 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 	if err == nil {
 		err = &wire.Error{Code: wire.CodeUnknown, Text: b.Text}
 	}
+	if b.Text != "" {
+		err = clusterError{err}
+	}
 	switch r := a.requests.open[b.Context].(type) {
 	case roleQuestion, roleClaim:
 		a.role.refused(b)

@@ -82,7 +82,7 @@ func (h *Handle) ask(parent do.ID, zones []do.Zone) {
 	h.parent, h.zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
 	ctx := h.operate(false)
 	if fits(maxZoneBytes*len(h.zones)) != nil {
-		h.c.finishOp(ctx, &wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("%d zones", len(h.zones))})
+		h.c.finishOp(ctx, &wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("%d zones, at most %d fit into a frame", len(h.zones), maxContent/maxZoneBytes)})
 		return
 	}
 	h.c.link.send(&wire.ClientAddInterest{Context: ctx, Handle: h.id, Parent: parent, Zones: h.zones})

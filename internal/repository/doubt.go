@@ -44,16 +44,16 @@ func (o *object) checkDoubt(m fields.Map, removed []fields.Number) error {
 		return nil
 	}
 	if d.linkLost {
-		return fmt.Errorf("repository: save %s: %w", o.id, &wire.Error{
+		return fmt.Errorf("repository: save %s: %w", o.id, clusterError{&wire.Error{
 			Code: wire.CodeLinkLost, Text: "its State has not said yet what it has",
-		})
+		}})
 	}
 	for _, p := range d.transactions {
 		set := func(n fields.Number) bool { return p.changes(o.class, n) }
 		if bad := m.Filter(set); bad.Len() > 0 || slices.ContainsFunc(removed, set) {
-			return fmt.Errorf("repository: save %s: %w", o.id, &wire.Error{
+			return fmt.Errorf("repository: save %s: %w", o.id, clusterError{&wire.Error{
 				Code: wire.CodeConflict, Text: "a transaction that sets it is under way",
-			})
+			}})
 		}
 	}
 	return nil
@@ -96,7 +96,7 @@ func (s *State) holdBack(r runnable) bool {
 	d := o.doubt
 	if r.start != nil && !a.ofLife() {
 		if d.starts == maxDoubtful {
-			a.reject(&wire.Error{Code: wire.CodeOverload, Text: "too many handlers wait for an object in doubt"})
+			a.reject(&wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("too many handlers wait for an object in doubt: the limit is %d", maxDoubtful)})
 			return true
 		}
 		d.starts++

@@ -26,6 +26,8 @@ var (
 	ErrSchema = errors.New("class is not in the cluster's schema")
 	// ErrAnswered marks reported errors that the caller of the handler has received, such as a game's refusal.
 	ErrAnswered = errors.New("refused")
+	// ErrConcealed marks reported errors whose details the caller of the handler was not told, because they are otpd's own.
+	ErrConcealed = errors.New("the caller was not told the details")
 	// ErrPanic is wrapped by the error of a handler that panicked.
 	ErrPanic = errors.New("handler panicked")
 	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown.

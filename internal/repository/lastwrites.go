@@ -74,7 +74,7 @@ func (x *lastWrites) of(id do.ID) *objectWrites {
 func (x *lastWrites) write(o *object, set fields.Map, removed []fields.Number) {
 	err := x.a.failure
 	if err == nil && len(x.byID) > maxLastWrites {
-		err = fmt.Errorf("%w: too many wait for the database", wire.CodeOverload)
+		err = fmt.Errorf("%w: too many wait for the database: the limit is %d", wire.CodeOverload, maxLastWrites)
 	}
 	if err != nil {
 		x.a.report(fmt.Errorf("repository: last write of %s: %w", o, err))

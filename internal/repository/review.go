@@ -75,7 +75,7 @@ func (a *AI) answerReview(o *object, in *incoming, set fields.Map, err error) {
 	var ops []op
 	reply := wire.CallReply{Context: in.context, DO: in.id}
 	if err != nil {
-		reply = errorReply(in, err)
+		reply, _ = publicReply(in, err) // the review's activity reports err
 	} else {
 		p := op{kind: opSet, o: o, fields: set}
 		o.eachValue(set, func(f *do.Field, value []byte) {

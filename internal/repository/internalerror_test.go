@@ -1,0 +1,59 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
+	save := fmt.Errorf("repository: save: do: Hero.Gold: %w", fields.ErrRange)
+	refusal := func(code wire.Code, text string) error {
+		return fmt.Errorf("repository: commit: %w", clusterError{code.Err(text)})
+	}
+	for _, c := range []struct {
+		err       error
+		code      wire.Code
+		text      string
+		concealed bool
+	}{
+		{errors.New("nothing to do: the shop is closed"), wire.CodeHandler, "nothing to do: the shop is closed", false},
+		{fmt.Errorf("ai: %w", errors.New("no path")), wire.CodeHandler, "ai: no path", false},
+		{fmt.Errorf("buy: %w", wire.CodeAway.Err("back at noon")), wire.CodeAway, "back at noon", false},
+		{fmt.Errorf("repository: call Bank.Pay: %w", wire.CodeDenied.Err("too poor")), wire.CodeDenied, "too poor", false},
+		{refusal(wire.CodeUnique, "Hero.Name"), wire.CodeUnique, "Hero.Name", false},
+		{refusal(wire.CodeAway, "dial tcp 192.0.2.1:5432"), wire.CodeAway, "", true},
+		{save, wire.CodeHandler, "internal error", true},
+		{fmt.Errorf("ai: load #5: %w", ErrSchema), wire.CodeHandler, "internal error", true},
+		{fmt.Errorf("buy: %w, try again", save), wire.CodeHandler, "buy: internal error, try again", true},
+		{errors.Join(errors.New("sold out"), save), wire.CodeHandler, "sold out\ninternal error", true},
+		{fmt.Errorf("buy: %v", save), wire.CodeHandler, "buy: internal error", true},
+		{wire.CodeDenied.Err(save.Error()), wire.CodeDenied, "internal error", true},
+	} {
+		r, concealed := publicReply(&incoming{}, c.err)
+		require.Equal(t, wire.CallReply{Code: c.code, Text: c.text}, r, c.err)
+		require.Equal(t, c.concealed, concealed, c.err)
+	}
+}
+
+// A value that breaks its constraint fails the call after the handler has returned. The report has the details, the reply does not.
+func TestAFailedSaveIsReportedAndConcealed(t *testing.T) {
+	x := newAITest(t)
+	a := x.made("Flippy", Place{})
+	x.buy = func(_ context.Context, a *AvatarAI, _ order) (receipt, error) {
+		a.HP = 101
+		return receipt{}, nil
+	}
+	x.step(x.call(a, 77, "tea"))
+	reply := x.one().(*wire.Bundle).Ops[0].Reply
+	require.Equal(t, wire.CodeHandler, reply.Code)
+	require.Equal(t, "internal error", reply.Text)
+	require.ErrorIs(t, x.errs[0], ErrConcealed)
+	require.ErrorContains(t, x.errs[0], "Avatar.HP")
+}
