@@ -97,7 +97,7 @@ func (s Session) Follow(ctx context.Context, handle uint16, id do.ID, outer uint
 }
 
 // PermitInterest replaces the zones below one parent that this session may open beyond the agent's policy. Without zones it
-// may open none. Its open interests stay (rule 95).
+// may open none. Its open interests stay (rule 95). With interests: permitted, it may also move its objects to these zones.
 func (s Session) PermitInterest(ctx context.Context, parent do.ID, zones ...do.Zone) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.PermitInterest{Context: c, Parent: parent, Zones: zones} })
 }

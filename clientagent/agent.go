@@ -474,7 +474,7 @@ func (a *Agent) cut(p *peer, o *Out) {
 func (a *Agent) open(p *peer) {
 	if most := int(a.perAddr.Load()); most > 0 && a.byHost[p.host] >= most {
 		p.closed()
-		_ = p.conn.Close(wire.ReasonFull, "too many connections from this address")
+		_ = p.conn.Close(wire.ReasonFull, fmt.Sprintf("too many connections from this address: the limit is %d", most))
 		return
 	}
 	a.byHost[p.host]++

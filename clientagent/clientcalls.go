@@ -46,7 +46,7 @@ func (rq *requests) clientCall(t *session, f *wire.ClientCall) {
 		rq.reply(t, &wire.ClientReply{Call: f.Call, Code: v.code, Text: v.text})
 		return
 	case len(t.asked) >= rq.cfg.MaxRequests:
-		rq.reply(t, &wire.ClientReply{Call: f.Call, Code: wire.CodeOverload, Text: "too many unanswered requests"})
+		rq.reply(t, &wire.ClientReply{Call: f.Call, Code: wire.CodeOverload, Text: rq.tooManyRequests()})
 		return
 	}
 	deadline := rq.now + rq.callTime(f.Timeout)

@@ -219,7 +219,7 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 		t.eject(wire.ReasonNotReady, "not ready, retry")
 		return
 	case s.sessions.welcomed >= s.cfg.MaxSessions:
-		t.eject(wire.ReasonFull, "this agent is full")
+		t.eject(wire.ReasonFull, fmt.Sprintf("this agent is full: the limit is %d sessions", s.cfg.MaxSessions))
 		return
 	}
 	if !s.schema.agreeOnSchema(t, f) {

@@ -1,6 +1,8 @@
 package clientagent
 
 import (
+	"fmt"
+
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
@@ -45,10 +47,14 @@ func (rq *requests) clientSet(t *session, f *wire.ClientSet) {
 // request stores a request and returns its context. If the client has too many, it is refused and request returns 0.
 func (rq *requests) request(t *session, kind requestKind, client uint32, to *target) uint32 {
 	if len(t.asked) >= rq.cfg.MaxRequests {
-		rq.refuse(t, client, to.alias, excuse(wire.CodeOverload, "too many unanswered requests"), nil)
+		rq.refuse(t, client, to.alias, excuse(wire.CodeOverload, rq.tooManyRequests()), nil)
 		return 0
 	}
 	return t.ask(request{kind: kind, client: client, alias: to.alias, to: to.channel(), deadline: rq.now + int64(rq.cfg.RequestTimeout)})
+}
+
+func (rq *requests) tooManyRequests() string {
+	return fmt.Sprintf("too many unanswered requests: the limit is %d", rq.cfg.MaxRequests)
 }
 
 // refuseFrame ends the session, or refuses a set or move and sends the current values of its fields. For an object that

@@ -19,7 +19,7 @@ const (
 	InterestAny       InterestPolicy = iota // below any parent
 	InterestVisible                         // below parents that the client knows (rule 89), and below well-known roots
 	InterestDisabled                        // only the cluster opens interests
-	InterestPermitted                       // in zones that the parent declares open or an AI permits; and interests that follow an owned object
+	InterestPermitted                       // in zones that the parent declares open or an AI permits, and around owned objects; it also limits where clients move these
 )
 
 // policyNames are indexed by policy.

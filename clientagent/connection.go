@@ -225,7 +225,7 @@ func (c *connection) overflow(waits int) {
 		c.paused = true
 		c.output.stats.Pauses++
 	case waits > c.output.cfg.Backlog+mustHear:
-		c.session.eject(wire.ReasonSlow, "it does not read")
+		c.session.eject(wire.ReasonSlow, fmt.Sprintf("it does not read: more than %d bytes are waiting", c.output.cfg.Backlog+mustHear))
 	}
 }
 
@@ -347,10 +347,10 @@ func (c *connection) checkAlive(greeted bool) {
 	cfg, now := &c.output.cfg, c.output.now
 	switch {
 	case !greeted && now-c.heard > int64(cfg.HelloTimeout):
-		c.session.eject(wire.ReasonHeartbeat, "no Hello")
+		c.session.eject(wire.ReasonHeartbeat, fmt.Sprintf("no Hello within %v", cfg.HelloTimeout))
 	case c.silent():
-		c.session.eject(wire.ReasonHeartbeat, "no sign of life")
+		c.session.eject(wire.ReasonHeartbeat, fmt.Sprintf("no sign of life for %v", cfg.Heartbeat))
 	case c.pending > 0 && now-c.progress > int64(cfg.WriteStall):
-		c.session.eject(wire.ReasonSlow, "output stalled")
+		c.session.eject(wire.ReasonSlow, fmt.Sprintf("output stalled for %v", cfg.WriteStall))
 	}
 }

@@ -39,7 +39,7 @@
 // other, and hears of changes on the channel of the parent's children. DONE waits until all of them are known.
 //
 // The same rules decide which moves and positions of clients are valid, and, if clients need a permission, which interests
-// they may open. The session's input waits while they are unknown. Auto zones open and close with the objects that a
+// they may open and where they may move (permitted.go). The session's input waits while they are unknown. Auto zones open and close with the objects that a
 // session sees (rule 163). All this is settled at the end of a Step, when no loop over viewers is running.
 //
 // # Calls

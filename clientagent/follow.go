@@ -162,9 +162,14 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 		sure = sure && r.sure()
 		return r
 	}
-	see := func(r *zoneRules, l do.Location, certain bool) {
+	// Unless the view is granted as a whole, each zone needs a permission.
+	see := func(r *zoneRules, l do.Location, certain, granted bool) {
 		from := len(locs)
 		locs = r.sees(locs, l)
+		if !granted && in.limits(h) {
+			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return !t.isPermitted(r, x) })
+			locs = locs[:from+len(rest)]
+		}
 		if !certain || !r.sure() {
 			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return (!certain || x != l) && !among(f.locs, x) })
 			locs = locs[:from+len(rest)]
@@ -172,20 +177,22 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 	}
 	if l := o.location; !l.IsZero() {
 		here := use(l.Parent)
-		see(here, l, true)
+		see(here, l, true, true)
 		for _, e := range here.edges {
 			if e.See && e.From == l.Zone {
-				see(use(e.To.Parent), e.To, here.sure())
+				see(use(e.To.Parent), e.To, here.sure(), here.grants())
 			}
 		}
-		certain := true
+		certain, granted := true, true
 		for range f.outer {
 			if here.at.IsZero() {
 				break
 			}
 			certain = certain && here.sure()
-			l, here = here.at, use(here.at.Parent)
-			see(here, l, certain)
+			above := use(here.at.Parent)
+			granted = granted && looksOut(here, l, above, here.at)
+			l, here = here.at, above
+			see(here, l, certain, granted)
 		}
 	}
 	for _, r := range old {

@@ -127,6 +127,7 @@ func (in *interests) serverInterest(m *wire.Message, b *wire.SessionInterest) er
 		}
 		t.conn.send(&wire.ClientInterestOpened{Handle: number, Parent: b.Parent, Zones: slices.Compact(slices.Sorted(slices.Values(b.Zones)))})
 		in.addInterest(op, number, b.Parent, b.Zones)
+		in.notePermissions(t)
 	})
 }
 
@@ -139,6 +140,7 @@ func (in *interests) removeServerInterest(m *wire.Message, b *wire.RemoveSession
 			t.conn.send(&wire.ClientInterestOpened{Handle: h.number, Parent: h.parent, Zones: h.zones, Closed: true})
 		}
 		in.removeInterest(op, number)
+		in.notePermissions(t)
 	})
 }
 

@@ -25,7 +25,10 @@ func (pm *permissions) checkMove(t *session, to *target, f *wire.ClientMove) ver
 	if v := pm.checkSet(t, to, f.Fields); !v.ok() {
 		return v
 	}
-	return pm.checkRoute(to, f.Location, f.Fields)
+	if v := pm.checkRoute(to, f.Location, f.Fields); !v.ok() {
+		return v
+	}
+	return pm.mayEnter(t, to.k, f.Location)
 }
 
 // checkRoute checks that a move is possible. A zone with edges is entered and left only through them. On a grid, the
@@ -60,11 +63,16 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 
 // passes reports whether there is a way between two locations.
 func passes(here *zoneRules, from do.Location, there *zoneRules, to do.Location) bool {
-	if here == there && here != nil && here.grid.Contains(from.Zone) && here.grid.Contains(to.Zone) {
+	if sameGrid(here, from, there, to) {
 		return true
 	}
 	closed := here != nil && here.closed(from.Zone) || there != nil && there.closed(to.Zone)
 	return !closed || here != nil && here.leads(from.Zone, to) || there != nil && there.leads(to.Zone, from)
+}
+
+// sameGrid reports whether two locations are cells of one grid.
+func sameGrid(here *zoneRules, from do.Location, there *zoneRules, to do.Location) bool {
+	return here == there && here != nil && here.grid.Contains(from.Zone) && here.grid.Contains(to.Zone)
 }
 
 // checkPosition checks that a set without a move keeps the object in its cell.

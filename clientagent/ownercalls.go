@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -50,7 +51,7 @@ func (s *State) callOwner(m *wire.Message, b *wire.Call) {
 		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeNoClass, Text: "the agent does not know the class yet"})
 		return
 	case len(t.ownerCalls.open) >= s.cfg.MaxRequests:
-		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeOverload, Text: "too many unanswered calls"})
+		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeOverload, Text: fmt.Sprintf("too many unanswered calls: the limit is %d", s.cfg.MaxRequests)})
 		return
 	}
 	if c.field = k.o.class.Field(b.Field); c.field == nil || !c.field.OwnerAnswers() {

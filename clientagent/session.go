@@ -93,7 +93,7 @@ func (s *State) sessionOpened(b *wire.SessionOpened) error {
 	t.conn.open(b)
 	s.listen(t.channel)
 	if len(s.sessions.order) > 2*s.cfg.MaxSessions {
-		t.eject(wire.ReasonFull, "too many connections")
+		t.eject(wire.ReasonFull, fmt.Sprintf("too many connections: the limit is %d", 2*s.cfg.MaxSessions))
 	}
 	return nil
 }

@@ -210,7 +210,10 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.SessionFollow:
 		return s.interests.sessionFollow(m, b)
 	case *wire.PermitInterest:
-		return s.sessions.each(m, func(t *session) { t.permit(b) })
+		return s.sessions.each(m, func(t *session) {
+			t.permit(b)
+			s.interests.notePermissions(t)
+		})
 
 	// Other messages on the children channels of parents.
 	case *wire.WakeChildren:

@@ -1,6 +1,10 @@
 package clientagent
 
-import "github.com/otpd/otpd/wire"
+import (
+	"fmt"
+
+	"github.com/otpd/otpd/wire"
+)
 
 const (
 	// sweepSome is the least number of sessions or requests that a sweep checks.
@@ -49,7 +53,7 @@ func (s *State) sweepSession(t *session) {
 	s.waiting.sweepAsked(t)
 	s.tellAway(t)
 	if t.unacked.len() > s.cfg.Backlog/leastLeave {
-		t.eject(wire.ReasonSlow, "it does not acknowledge what left")
+		t.eject(wire.ReasonSlow, fmt.Sprintf("it does not acknowledge what left: more than %d objects", s.cfg.Backlog/leastLeave))
 	}
 	s.interests.resume(t)
 	if !t.conn.away() {

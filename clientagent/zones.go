@@ -158,7 +158,9 @@ func (zs *zones) read(r *zoneRules, m fields.Map) (changed bool) {
 			r.edges = edges
 		default:
 			open, _ := do.ParseZones(v)
+			old := r.open
 			zs.setOpen(r, open)
+			changed = changed || zs.cfg.Interests == InterestPermitted && !slices.Equal(old, r.open)
 		}
 	}
 	return changed

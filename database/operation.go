@@ -1,6 +1,8 @@
 package database
 
 import (
+	"fmt"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -20,7 +22,7 @@ func (s *State) come(m *wire.Message, id do.ID, out *wire.Outbox) (*request, err
 	case s.schema == nil:
 		return nil, s.fail(r, wire.CodeNotReady, "there is no schema", out)
 	case len(s.queue.waiting) >= s.cfg.Waiting:
-		return nil, s.fail(r, wire.CodeOverload, "", out)
+		return nil, s.fail(r, wire.CodeOverload, fmt.Sprintf("too many requests wait for the database: the limit is %d", s.cfg.Waiting), out)
 	}
 	return r, nil
 }

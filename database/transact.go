@@ -69,7 +69,7 @@ func (ts *transactions) transact(m *wire.Message, b *wire.DBTransact, out *wire.
 		return s.fail(r, wire.CodeMalformed, text, out)
 	}
 	if len(ts.running) >= s.cfg.Waiting {
-		return s.fail(r, wire.CodeOverload, "", out)
+		return s.fail(r, wire.CodeOverload, fmt.Sprintf("too many transactions: the limit is %d", s.cfg.Waiting), out)
 	}
 	t := &transaction{
 		id: b.Tx, parts: b.Parts, askers: []*request{r},

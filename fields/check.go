@@ -27,7 +27,7 @@ func (t *Type) Check(b []byte) error {
 func (t *Type) CheckPrefix(b []byte) (rest []byte, err error) {
 	rest, err = t.check(b)
 	if err == nil && len(b)-len(rest) > MaxValueLen {
-		err = ErrLength
+		err = tooLong(len(b) - len(rest))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("fields: check %s: %w", t.text, err)
@@ -112,10 +112,18 @@ func (t *Type) readFloat(b []byte) (float64, []byte, error) {
 
 // length returns an error if n bytes or elements are not allowed.
 func (t *Type) length(n uint64) error {
-	if n < uint64(t.minLen) || n > uint64(t.maxLen) {
-		return ErrLength
+	switch {
+	case n >= uint64(t.minLen) && n <= uint64(t.maxLen):
+		return nil
+	case n > MaxValueLen:
+		return fmt.Errorf("%w: %d, and the limit of a value is %d bytes", ErrLength, n, MaxValueLen)
 	}
-	return nil
+	return ErrLength // the text of the type has the declared bounds
+}
+
+// tooLong is the error for an encoded value of n bytes, which is more than MaxValueLen.
+func tooLong(n int) error {
+	return fmt.Errorf("%w: %d bytes, and the limit of a value is %d bytes", ErrLength, n, MaxValueLen)
 }
 
 func (t *Type) checkString(b []byte) ([]byte, error) {

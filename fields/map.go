@@ -115,7 +115,7 @@ func (it *Iter) Next() bool {
 		return it.fail(fmt.Errorf("fields: map: value of %v: %w", number, err))
 	}
 	if n > MaxValueLen {
-		return it.fail(fmt.Errorf("fields: map: value of %v: %w", number, ErrLength))
+		return it.fail(fmt.Errorf("fields: map: value of %v: %w", number, tooLong(n)))
 	}
 	it.begun, it.number, it.value, it.rest = true, number, rest[:n:n], rest[n:]
 	return true

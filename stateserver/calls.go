@@ -60,7 +60,7 @@ func (cs *calls) forward(m *wire.Message, b *wire.Call, out *wire.Outbox) error 
 		return cs.refuse(b, wire.ValueCode(err), f.Name+": "+err.Error(), out)
 	}
 	if s.resting[o.answers(f)].full() {
-		return cs.refuse(b, wire.CodeOverload, "", out)
+		return cs.refuse(b, wire.CodeOverload, restingFull(), out)
 	}
 	key := callKey{b.Caller, b.Context}
 	if cs.open[key] != nil {

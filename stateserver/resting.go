@@ -1,6 +1,8 @@
 package stateserver
 
 import (
+	"fmt"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -30,6 +32,11 @@ const (
 
 func (r *resting) full() bool {
 	return r != nil && (len(r.kept) >= maxKept || r.weight >= maxKeptWeight)
+}
+
+// restingFull is the text of a refusal because of these limits.
+func restingFull() string {
+	return fmt.Sprintf("too much waits for the next AI process: the limit is %d messages or %d bytes", maxKept, maxKeptWeight)
 }
 
 func (r *resting) keep(k keptMessage) {

@@ -20,7 +20,7 @@ func (s *State) review(m *wire.Message, b *wire.SetFields, o *object, out *wire.
 		return s.sets.refuseSet(m, b, o, wire.CodeOverload, "the context is in use", out)
 	}
 	if s.resting[o.ai].full() {
-		return s.sets.refuseSet(m, b, o, wire.CodeOverload, "", out)
+		return s.sets.refuseSet(m, b, o, wire.CodeOverload, restingFull(), out)
 	}
 	s.calls.ask(c, m.From, out)
 	return nil

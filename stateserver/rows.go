@@ -238,7 +238,7 @@ type refusing struct {
 // of the class.
 func (rs *rows) mayCommit(class uint32) (wire.Code, string) {
 	if rs.commits >= rs.cfg.MaxCommits {
-		return wire.CodeOverload, errCommits
+		return wire.CodeOverload, fmt.Sprintf("%s: the limit is %d", errCommits, rs.cfg.MaxCommits)
 	}
 	r := rs.refusing[class]
 	return r.code, r.text

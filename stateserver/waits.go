@@ -3,6 +3,7 @@ package stateserver
 import (
 	"cmp"
 	"container/heap"
+	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -158,7 +159,7 @@ func (w *waits) add(m *wire.Message, forWord bool) (code wire.Code, text string)
 		case !forWord && m.Body.Type() == wire.TypeActivate && l.activates():
 			return wire.CodeActive, "loading"
 		case len(l.queue) >= w.cfg.MaxParked && !freeze:
-			return wire.CodeOverload, ""
+			return wire.CodeOverload, fmt.Sprintf("too many messages wait for the object: the limit is %d", w.cfg.MaxParked)
 		}
 	}
 	w.queue(m, ids, forWord)

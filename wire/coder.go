@@ -257,7 +257,7 @@ func (c *coder) string(name string, v *string) {
 	case decoding:
 		b, rest, err := fields.ReadString(c.buf)
 		if err == nil && len(b) > maxText {
-			err = fields.ErrLength
+			err = fmt.Errorf("%w: the limit is %d bytes", fields.ErrLength, maxText)
 		}
 		if c.took(name, rest, err) {
 			*v = string(b)
@@ -279,7 +279,7 @@ func (c *coder) bytes(name string, v *[]byte) {
 	case decoding:
 		b, rest, err := fields.ReadBin(c.buf)
 		if err == nil && len(b) > maxBytes {
-			err = fields.ErrLength
+			err = fmt.Errorf("%w: the limit is %d bytes", fields.ErrLength, maxBytes)
 		}
 		if c.took(name, rest, err) {
 			*v = b
@@ -357,7 +357,7 @@ func packed[T any](c *coder, name string, v *[]T, each func(*coder, *T)) {
 	case decoding:
 		b, rest, err := fields.ReadBin(c.buf)
 		if err == nil && len(b) > maxBytes {
-			err = fields.ErrLength
+			err = fmt.Errorf("%w: the limit is %d bytes", fields.ErrLength, maxBytes)
 		}
 		if !c.took(name, b, err) {
 			return

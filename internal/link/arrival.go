@@ -1,6 +1,7 @@
 package link
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/quic-go/quic-go"
@@ -26,7 +27,7 @@ func newArrival(conn *quic.Conn) *arrival {
 func (l *listener) arrive(a *arrival) bool {
 	late := l.book(a)
 	if late != nil {
-		late.drop(wire.ReasonFull, "too many connections at once")
+		late.drop(wire.ReasonFull, fmt.Sprintf("too many connections at once: the limit is %d", l.cfg.MaxPending))
 	}
 	return late != a
 }

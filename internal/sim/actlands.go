@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
@@ -96,6 +97,9 @@ func (c *player) follow() {
 		return
 	}
 	outer := c.w.rand.IntN(3)
+	if c.w.policy == clientagent.InterestPermitted {
+		outer = 0 // the oracles do not model which zones above a client may see
+	}
 	h, err := c.client.Follow(&x.Object, outer)
 	c.attempt("follow", err)
 	if err == nil {
