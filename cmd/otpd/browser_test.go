@@ -198,7 +198,9 @@ func TestBrowserPlaysOnTheStreet(t *testing.T) {
 func TestBrowsersChat(t *testing.T) {
 	s := serve(t, t.TempDir())
 	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), s.join)
-	pages := httptest.NewServer(http.FileServer(http.Dir("../../examples/chat")))
+	site := daemon.Pages(nil, nil) // for /otpd.js
+	site.Handle("GET /", http.FileServer(http.Dir("../../examples/chat")))
+	pages := httptest.NewServer(site)
 	defer pages.Close()
 	b := browser.Start(t)
 	said := "document.querySelector('ul').innerText"

@@ -1,12 +1,13 @@
 // The street of examples/tavern in a browser. Walk with the arrow keys or WASD.
 //
-// The page is served by otpd demo. From anywhere else, say where the server is: index.html?server=http://127.0.0.1:7198
+// The page is served by otpd demo. To serve it from elsewhere, put the daemon's /otpd.js beside it, and say where the server is:
+// index.html?server=http://127.0.0.1:7198
 
 import { draw } from './draw.js'
+import { connect, Smoother } from './otpd.js' // never from that server: anybody can send a link that names one
 
 const asked = new URLSearchParams(location.search)
 const server = asked.get('server') ?? location.origin
-const { connect, Smoother } = await import(new URL('otpd.js', server + '/'))
 const $ = id => document.getElementById(id)
 
 const speed = 12 // metres per second
@@ -16,19 +17,29 @@ const middle = (a, b, f) => ({ X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * 
 let me // my avatar
 const here = { x: 0, y: 0 } // where I am
 
-// Everybody who opens the page has an account, which this browser remembers.
-const who = JSON.parse(localStorage.getItem('street') ?? 'null') ??
-  { Name: `guest-${Math.floor(Math.random() * 1e6)}`, Password: crypto.getRandomValues(new Uint32Array(4)).join('-') }
+// Everybody who opens the page gets an account. The browser keeps a token for it, which expires and can be revoked, and no password.
+// Each server has its own entry, so that a link to another one cannot collect the token.
+const entry = `street ${server}`
+let who = JSON.parse(localStorage.getItem(entry) ?? '{}')
+localStorage.removeItem('street') // earlier versions of this page kept a password there
+
+/** Logs in with the token, or as a new guest if there is no valid one. */
+async function logIn(world) {
+  const resumed = who.Secret && await world.Auth.Resume({ Secret: who.Secret }).catch(why => {
+    if (why.code !== 11) throw why // 11: denied
+  })
+  if (resumed) return
+  const Name = `guest-${Math.floor(Math.random() * 1e6)}`
+  await world.Auth.Register({ Name, Password: crypto.getRandomValues(new Uint32Array(4)).join('-') })
+  who = { Name, Secret: (await world.Auth.Token({ Device: 'browser' })).Secret }
+  localStorage.setItem(entry, JSON.stringify(who))
+}
 
 const world = await connect(server, null, {
   carrier: asked.get('carrier') ?? undefined,
   // Not after a lost connection, nor when the page was reloaded: then the session goes on.
   async login(world) {
-    await world.Auth.Login(who).catch(why => {
-      if (why.code !== 11) throw why // 11: denied, as there is no such account yet
-      return world.Auth.Register(who)
-    })
-    localStorage.setItem('street', JSON.stringify(who))
+    await logIn(world)
     await world.Realm.Enter({ Name: who.Name })
   },
   connected(yes) { $('lost').hidden = yes },

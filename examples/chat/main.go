@@ -13,6 +13,7 @@ import (
 	"os"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/clients/typescript"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/uberdog"
 )
@@ -94,7 +95,12 @@ func run(ctx context.Context, url string) error {
 var page embed.FS
 
 func main() {
-	go func() { fmt.Fprintln(os.Stderr, http.ListenAndServe("127.0.0.1:8000", http.FileServerFS(page))) }()
+	http.Handle("/", http.FileServerFS(page))
+	http.HandleFunc("/otpd.js", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/javascript")
+		_, _ = w.Write(typescript.Client) // the browser may be gone
+	})
+	go func() { fmt.Fprintln(os.Stderr, http.ListenAndServe("127.0.0.1:8000", nil)) }()
 	if err := run(context.Background(), os.Args[len(os.Args)-1]); err != nil {
 		fmt.Fprintln(os.Stderr, "chat:", err)
 		os.Exit(1)

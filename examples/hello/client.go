@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/otpd/otpd/client"
 )
@@ -15,7 +16,7 @@ type SeenBell struct {
 	out io.Writer
 }
 
-func (b *SeenBell) OnRing(who string) { fmt.Fprintln(b.out, "ding, says", who) }
+func (b *SeenBell) OnRing(who string) { fmt.Fprintln(b.out, "ding, says", escaped(who)) }
 func (b *SeenBell) OnRings(old int64) { fmt.Fprintln(b.out, "rung", b.Rings, "times") }
 
 // ring runs a player, who enters the square and rings each bell there.
@@ -65,4 +66,10 @@ func ring(ctx context.Context, addr, name string, cfg client.Config, out io.Writ
 	}
 	err = c.Run(ctx)
 	return errors.Join(failed, err)
+}
+
+// escaped makes another player's text safe to print: a terminal would obey control codes in it.
+func escaped(text string) string {
+	quoted := strconv.Quote(text)
+	return quoted[1 : len(quoted)-1]
 }

@@ -283,7 +283,8 @@ def main(address: str, name: str) -> None:
     while client.mine is None:
         client.hear()
     client.ask(FOLLOW, INTEREST_DONE, 1, client.mine, 0)
-    names = [thing.values["Name"] for thing in client.things.values() if thing.kind["name"] == "Avatar"]
+    # repr escapes control codes in what other players wrote.
+    names = [repr(thing.values["Name"])[1:-1] for thing in client.things.values() if thing.kind["name"] == "Avatar"]
     print(f"{name} has {gold} gold and sees {len(client.things)} objects; avatars: {', '.join(sorted(names))}", flush=True)
     grid = client.grids[street]
     end = int(grid.cols * grid.cell / 2) - 1

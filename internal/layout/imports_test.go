@@ -34,7 +34,7 @@ ai/jobs             : ai wire do fields                 # durable jobs, as a gam
 client              : internal/repository internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
-examples/...        : do ai ai/jobs client uberdog/...  # a game needs only what games import
+examples/...        : do ai ai/jobs client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 otpdtest            : ai client database internal/cluster internal/repository wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
