@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/cmd/otpd/internal/collector"
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 )
 
 // cli is the command line. Each command's Run is in the file with its name.
@@ -28,10 +30,12 @@ type cli struct {
 	Drain      drainCmd      `cmd:"" help:"End a daemon when its players have left."`
 	Replay     replayCmd     `cmd:"" help:"Run recorded inputs again and show the messages."`
 	Bench      benchCmd      `cmd:"" help:"Measure whole paths."`
-	Config     configCmd     `cmd:"" help:"Print or check the configuration."`
+	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Make a database fit a game's schema."`
 	Version    versionCmd    `cmd:"" help:"Print the version."`
+
+	sources daemon.Sources
 }
 
 func main() { os.Exit(execute(os.Args[1:])) }
@@ -40,9 +44,9 @@ func main() { os.Exit(execute(os.Args[1:])) }
 func execute(args []string) int {
 	args = habits(args)
 	forgetEmpty()
-	_, k, err := parse(args)
+	c, k, err := parse(args)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "otpd:", err)
+		printError(err)
 		return 2
 	}
 	defer collector.Start()()
@@ -50,12 +54,15 @@ func execute(args []string) int {
 		c, _, err := parse(args)
 		return c.Run.Config, err
 	})
-	if err := k.Run(again); err != nil {
-		fmt.Fprintf(os.Stderr, "otpd: %v\n", err)
+	if err := k.Run(again, c.sources); err != nil {
+		printError(err)
 		return exitStatus(err)
 	}
 	return 0
 }
+
+// printError prints the error that ends a command. It may quote what players have stored.
+func printError(err error) { fmt.Fprintln(os.Stderr, "otpd:", printable.Lines(err.Error())) }
 
 // parse parses a command line, with the configuration file of its command.
 func parse(args []string) (*cli, *kong.Context, error) {
@@ -70,13 +77,18 @@ func parse(args []string) (*cli, *kong.Context, error) {
 	}
 	options = append(options, daemon.CommandLine()...)
 	path, given := configFile(args)
+	path, err := daemon.ExpandHome(path)
+	if err != nil {
+		return c, nil, fmt.Errorf("config: %w", err)
+	}
+	var file *daemon.File
 	if path != "" {
-		resolver, err := daemon.FileResolver(path)
+		file, err = daemon.ReadFile(path)
 		if err != nil && (given || !os.IsNotExist(err)) {
 			return c, nil, err
 		}
 		if err == nil {
-			options = append(options, kong.Resolvers(resolver))
+			options = append(options, kong.Resolvers(file))
 		}
 	}
 	parser, err := kong.New(c, options...)
@@ -85,6 +97,12 @@ func parse(args []string) (*cli, *kong.Context, error) {
 	}
 	k, err := parser.Parse(args)
 	c.Run.ConfigFile = path
+	if err == nil {
+		c.sources, err = daemon.Finish(k, file)
+	} else if failed, ok := errors.AsType[*kong.ParseError](err); ok && errors.Is(err, daemon.ErrConfig) {
+		sources, _ := daemon.Finish(failed.Context, file) // the first error is the one to report
+		err = sources.Locate(err)
+	}
 	return c, k, err
 }
 
@@ -114,7 +132,8 @@ func forgetEmpty() {
 // configFile returns the file of -c or --config, else the first existing file of the usual places. It is needed before the
 // command line is parsed, because its values are defaults of flags. Not all commands read one.
 func configFile(args []string) (path string, given bool) {
-	if len(args) == 0 || !slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) && (args[0] != "config" || !slices.Contains(args, "check")) {
+	if len(args) == 0 || !slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) &&
+		(args[0] != "config" || !slices.Contains(args, "check") && !slices.Contains(args, "show")) {
 		return "", false
 	}
 	for i, a := range args {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
@@ -247,7 +248,7 @@ func (c migrateUpCmd) replace(ctx context.Context, out, notices io.Writer) (err 
 		return fmt.Errorf("migrate: %w", err)
 	}
 	for _, text := range aside {
-		fmt.Fprintln(out, "-- set aside:", text)
+		fmt.Fprintln(out, "-- set aside:", printable.Line(text))
 	}
 	version, err := m.unbind(ctx, offered, out)
 	if err != nil {

@@ -8,11 +8,9 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
-
-	"github.com/lmittmann/tint"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 )
 
 // runCmd is `otpd run`.
@@ -36,6 +34,9 @@ func (c *runCmd) Run(again rereader) error {
 	}
 	if err != nil {
 		return err
+	}
+	for _, warning := range c.Warnings() {
+		log.Warn(warning)
 	}
 	for _, a := range d.Addrs() {
 		log.Info("clients connect by QUIC", "addr", a.String())
@@ -112,6 +113,7 @@ func terminalIsGone(f *os.File) bool {
 type configCmd struct {
 	Default configDefaultCmd `cmd:"" help:"Print a configuration file with every key, its default and what it means."`
 	Check   configCheckCmd   `cmd:"" help:"Read the configuration as run would, and say what is wrong."`
+	Show    configShowCmd    `cmd:"" help:"Print the settings that run would use, and where each comes from. Secrets are hidden."`
 }
 
 type configDefaultCmd struct{}
@@ -119,6 +121,20 @@ type configDefaultCmd struct{}
 // Run prints the default configuration.
 func (configDefaultCmd) Run() error {
 	_, err := fmt.Print(daemon.Default())
+	return err
+}
+
+type configShowCmd struct {
+	ConfigFile string      `name:"config" short:"c" placeholder:"FILE" help:"YAML file, as for run."`
+	Config     unvalidated `embed:""`
+}
+
+// unvalidated is a Config without the method Validate, which kong would call: a configuration that run refuses is worth seeing, too.
+type unvalidated daemon.Config
+
+// Run prints the effective configuration.
+func (c *configShowCmd) Run(sources daemon.Sources) error {
+	_, err := fmt.Print(daemon.Show(daemon.Config(c.Config), sources))
 	return err
 }
 
@@ -131,10 +147,14 @@ type configCheckCmd struct {
 func (c *configCheckCmd) Run() error {
 	notices, err := daemon.Check(untilSignal(), c.Config)
 	for _, n := range notices {
-		fmt.Fprintln(os.Stderr, n)
+		fmt.Fprintln(os.Stderr, printable.Lines(n))
 	}
 	if err != nil {
 		return err
+	}
+	if len(c.Warnings()) > 0 {
+		fmt.Println("the daemon would start, but not every setting would have its effect")
+		return nil
 	}
 	fmt.Println("the configuration is good")
 	return nil
@@ -157,12 +177,7 @@ func setLevel(level *slog.LevelVar, name string) {
 
 // logger logs to standard error: coloured lines on a terminal, else JSON, unless format says otherwise.
 func logger(l slog.Leveler, format string) *slog.Logger {
-	terminal := isTerminal(os.Stderr)
-	switch {
-	case format == "json", format == "auto" && !terminal:
-		return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: l}))
-	}
-	return slog.New(tint.NewTextHandler(os.Stderr, &tint.Options{Level: l, TimeFormat: time.TimeOnly, NoColor: !terminal}))
+	return slog.New(logHandler(os.Stderr, l, format, isTerminal(os.Stderr)))
 }
 
 // isTerminal reports whether f is a character device. That is accurate enough for colours.

@@ -22,6 +22,7 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	notices = cfg.Warnings()
 	var schema *do.Schema
 	if cfg.Schema != "" {
 		read, _, said, err := ReadSchema(cfg.Schema)

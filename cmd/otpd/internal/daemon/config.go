@@ -15,23 +15,26 @@ import (
 
 // Config has all settings of an operator. The same struct defines the YAML file (keys in lower case with underscores), the OTPD_*
 // environment and the flags of `otpd run`. A flag overrides the environment, which overrides the file, which overrides the
-// default. Settings with the tag live can change while the daemon runs: see Reload.
+// default.
+//
+// Settings with the tag live can change while the daemon runs: see Reload. The tag list marks values that are separated by commas,
+// path marks names of files, and secret says what Show hides.
 type Config struct {
 	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" help:"Address where game clients connect: in UDP by QUIC and WebTransport, in TCP by WebSocket; :PORT is that port on all addresses."`
 	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: host:port where players reach this daemon, if that is not the host of bus with the port of listen; behind a reverse proxy its URL, such as https://example.com/game/one/. Other daemons send players there."`
-	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" help:"Directory for the SQLite database, the bus and the join URL."`
-	DB         string        `yaml:"db" env:"OTPD_DB" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
+	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Directory for the SQLite database, the bus and the join URL."`
+	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"For how long the start waits for a database that is not up yet; 0: not at all."`
 	Migrate    string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"Who makes the tables, columns and indexes that the game's schema needs: auto, the daemon; manual, otpd migrate up; empty: manual; with dev, the daemon, which then accepts any change of a class."`
-	Cert       string        `yaml:"cert" env:"OTPD_CERT" live:"" help:"TLS certificate chain (PEM). Needed unless dev, cluster or proxies is set."`
-	Key        string        `yaml:"key" env:"OTPD_KEY" live:"" help:"TLS private key (PEM)."`
+	Cert       string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Needed unless dev, cluster or proxies is set."`
+	Key        string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
 	Dev        bool          `yaml:"dev" env:"OTPD_DEV" help:"Development: make a self-signed certificate at start."`
-	Origins    string        `yaml:"origins" env:"OTPD_ORIGINS" help:"Sites whose pages may connect besides those of the daemon's own host, several with commas: https://play.example.com, or https://*.example.com. With a self-signed certificate those of this machine may, and no others without this."`
-	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" help:"Trusted reverse proxies and load balancers in front of the TCP port of listen: addresses or networks such as 10.0.0.0/8, several with commas. They need no TLS, and must name each client by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
-	PlainFrom  string        `yaml:"plain_from" env:"OTPD_PLAIN_FROM" help:"Addresses or networks whose clients may use the TCP port of listen without TLS, such as Docker's gateway, several with commas."`
+	Origins    string        `yaml:"origins" env:"OTPD_ORIGINS" list:"" help:"Sites whose pages may connect besides those of the daemon's own host, several with commas: https://play.example.com, or https://*.example.com. With a self-signed certificate those of this machine may, and no others without this."`
+	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" list:"" help:"Trusted reverse proxies and load balancers in front of the TCP port of listen: addresses or networks such as 10.0.0.0/8, several with commas. They need no TLS, and must name each client by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
+	PlainFrom  string        `yaml:"plain_from" env:"OTPD_PLAIN_FROM" list:"" help:"Addresses or networks whose clients may use the TCP port of listen without TLS, such as Docker's gateway, several with commas."`
 	Version    string        `yaml:"version" env:"OTPD_VERSION" help:"Game version that clients must have; empty: any."`
-	Schema     string        `yaml:"schema" env:"OTPD_SCHEMA" live:"" help:"The game's classes: a .dc file as otpd schema export writes it, several with commas; empty: the first AI process brings them."`
-	Interests  string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"What clients may open interests in: any zone; zones below objects that they know (visible); zones that the parent has open or an AI permits (permitted); none (disabled)."`
+	Schema     string        `yaml:"schema" env:"OTPD_SCHEMA" path:"" list:"" live:"" help:"The game's classes: a .dc file as otpd schema export writes it, several with commas; empty: the first AI process brings them."`
+	Interests  string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"What clients may open interests in: any zone; zones below objects that they know (visible); zones that the parent has open or an AI permits (permitted, which also limits where they may move); none (disabled)."`
 	NoRelocate bool          `yaml:"no_relocate" env:"OTPD_NO_RELOCATE" help:"Clients may not move the objects that they own."`
 	Partitions uint16        `yaml:"partitions" default:"16" env:"OTPD_PARTITIONS" help:"Shards of the object space, fixed when the cluster record is made (1 to 4096)."`
 	States     int           `yaml:"states" default:"4" env:"OTPD_STATES" help:"State servers in this process; the partitions are dealt out among them."`
@@ -39,11 +42,11 @@ type Config struct {
 	Agents     int           `yaml:"agents" default:"1" env:"OTPD_AGENTS" help:"Client agents in this process. Each listens on the next port, or on a free one when the port is 0."`
 	Bus        string        `yaml:"bus" default:"127.0.0.1:7199" env:"OTPD_BUS" help:"TCP address where AI processes and tools join; :PORT is that port on loopback only, 0.0.0.0:PORT on all addresses; empty: nobody can."`
 	Cluster    bool          `yaml:"cluster" env:"OTPD_CLUSTER" help:"This daemon is one of several that share the world. All have the same db, a PostgreSQL, and the same bus_token; bus is where the others reach this one, there and at the next port."`
-	Roles      string        `yaml:"roles" env:"OTPD_ROLES" help:"What this daemon of a cluster does, several with commas: agent, clients connect here; state, it hosts objects; database, it writes them. Empty: all."`
+	Roles      string        `yaml:"roles" env:"OTPD_ROLES" list:"" help:"What this daemon of a cluster does, several with commas: agent, clients connect here; state, it hosts objects; database, it writes them. Empty: all."`
 	BusQueue   int           `yaml:"bus_queue" default:"512" env:"OTPD_BUS_QUEUE" help:"MiB that may wait for one AI process that is behind; past it the process counts as dead and joins anew."`
 	BusQueues  int           `yaml:"bus_queues" default:"1024" env:"OTPD_BUS_QUEUES" help:"MiB that may wait for all of them together; past it the one that is furthest behind counts as dead."`
-	BusToken   string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" help:"Credential in the join URL; empty: a random one at each start."`
-	Admin      string        `yaml:"admin" default:"127.0.0.1:7180" env:"OTPD_ADMIN" help:"HTTP address of /metrics, /healthz and /readyz; :PORT is that port on all addresses; empty: none."`
+	BusToken   string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" secret:"all" help:"Credential in the join URL; empty: a random one at each start."`
+	Admin      string        `yaml:"admin" default:"127.0.0.1:7180" env:"OTPD_ADMIN" help:"HTTP address of /metrics, /healthz, /readyz and /status, and of /truth and /debug/pprof, which need admin.key from other machines; :PORT is that port on all addresses; empty: none."`
 	Heartbeat  time.Duration `yaml:"heartbeat" default:"90s" env:"OTPD_HEARTBEAT" help:"A client that is silent for longer is ejected (345); 0: never."`
 	Linger     time.Duration `yaml:"linger" default:"30s" env:"OTPD_LINGER" help:"How long a session goes on after its connection was lost, for its client to come back; 0: it ends with the connection."`
 	Drain      time.Duration `yaml:"drain" default:"20s" env:"OTPD_DRAIN" help:"How long SIGTERM waits at most for players whose games make use of it, and otpd drain for all. Whoever runs the daemon must give it 10s more before it is killed."`
@@ -51,7 +54,7 @@ type Config struct {
 	PerAddress int           `yaml:"per_address" default:"0" env:"OTPD_PER_ADDRESS" live:"" help:"Client connections from one IP address, or one /64 of IPv6, at once, for each agent; more are refused with reason 1. 0: any number. Players behind one router share an address."`
 	FlushMost  time.Duration `yaml:"flush_most" default:"40ms" env:"OTPD_FLUSH_MOST" help:"For how long output to a client is gathered at most when there is much of it; latest values alone, for so many clients that even this makes too many packets, up to three times as long. 0: 40ms."`
 	World      string        `yaml:"world" default:"end" enum:"end,always,never" env:"OTPD_WORLD" help:"When the objects in memory are written to the data directory, so that the next daemon goes on with them: end, when this one ends in order; always, before anybody hears of a change, so that nothing is lost when it is killed; never."`
-	Record     string        `yaml:"record" env:"OTPD_RECORD" help:"Directory for recordings of every core's inputs, for otpd replay."`
+	Record     string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory for recordings of every core's inputs, for otpd replay."`
 	LogLevel   string        `yaml:"log_level" default:"info" enum:"debug,info,warn,error" env:"OTPD_LOG_LEVEL" live:"" help:"debug, info, warn or error."`
 	LogFormat  string        `yaml:"log_format" default:"auto" enum:"auto,text,json" env:"OTPD_LOG_FORMAT" help:"auto (coloured text on a terminal, else JSON), text or json."`
 }
@@ -59,10 +62,22 @@ type Config struct {
 // ErrConfig is wrapped by every error about a setting.
 var ErrConfig = errors.New("bad configuration")
 
+// settingError is an error about the value of one key.
+type settingError struct {
+	key string
+	err error
+}
+
+func (e *settingError) Error() string   { return fmt.Sprintf("%s: %v: %v", e.key, e.err, ErrConfig) }
+func (e *settingError) Unwrap() []error { return []error{e.err, ErrConfig} }
+
+// minHeartbeat is the shortest heartbeat. Below it, ordinary delays in the network eject healthy clients.
+const minHeartbeat = 100 * time.Millisecond
+
 // Validate checks settings that depend on each other. Errors wrap ErrConfig and name the key.
 func (c *Config) Validate() error {
 	bad := func(key, format string, args ...any) error {
-		return fmt.Errorf("%s: %w: %w", key, fmt.Errorf(format, args...), ErrConfig)
+		return &settingError{key, fmt.Errorf(format, args...)}
 	}
 	for _, a := range []struct{ key, addr string }{{"listen", c.Listen}, {"bus", c.Bus}, {"admin", c.Admin}, {"public", c.Public}} {
 		if a.addr == "" && a.key != "listen" || a.key == "public" && link.IsURL(a.addr) {
@@ -122,6 +137,8 @@ func (c *Config) Validate() error {
 		return bad("bus_queues", "%d is not between bus_queue (%d) and %d", c.BusQueues, c.BusQueue, maxMiB)
 	case messagedirector.CheckToken(c.BusToken) != nil:
 		return bad("bus_token", "%w", messagedirector.CheckToken(c.BusToken))
+	case c.Heartbeat > 0 && c.Heartbeat < minHeartbeat:
+		return bad("heartbeat", "%v would eject healthy clients: use at least %v, or 0 for no limit", c.Heartbeat, minHeartbeat)
 	case c.PerAddress < 0:
 		return bad("per_address", "%d is negative", c.PerAddress)
 	case c.FlushMost < 0 || c.FlushMost > time.Second:
@@ -129,7 +146,7 @@ func (c *Config) Validate() error {
 	case c.DB != "" && !strings.HasPrefix(c.DB, "postgres://") && !strings.HasPrefix(c.DB, "postgresql://"):
 		return bad("db", "want a postgres:// URL, or nothing for SQLite")
 	}
-	return nil
+	return c.checkPorts()
 }
 
 // manual reports whether only otpd migrate may change tables.

@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
@@ -18,63 +19,137 @@ import (
 	"github.com/otpd/otpd/internal/textfile"
 )
 
-// FileResolver reads a YAML file for kong. Its values are used if neither a flag nor the environment sets them. An unknown key or
-// a value of the wrong type is an error with line and column.
-func FileResolver(path string) (kong.Resolver, error) {
+// File is a YAML configuration file. As a kong.Resolver it supplies the values that neither a flag nor the environment sets.
+type File struct {
+	path string
+	raw  []byte
+	set  map[string]any
+}
+
+// ReadFile reads a configuration file. An unknown key or a value of the wrong type is an error with line and column.
+func ReadFile(path string) (*File, error) {
 	raw, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read config: %w", err)
 	}
-	set, err := readFile(raw)
-	if err != nil {
-		return nil, fmt.Errorf("config %s: %w: %w", path, ErrConfig, err)
+	f := &File{path: path, raw: bytes.ReplaceAll(raw, []byte("\u00a0"), []byte(" "))} // no-break spaces, from text that was copied from a web page
+	if f.set, err = readFile(f.raw); err != nil {
+		return nil, f.bad(err)
 	}
-	return kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
-		for _, env := range flag.Envs {
-			if _, ok := os.LookupEnv(env); ok {
-				return nil, nil
-			}
-		}
-		v := set[strings.ReplaceAll(flag.Name, "-", "_")]
-		if v == nil { // missing, or a key without a value
-			return nil, nil
-		}
-		return fmt.Sprint(v), nil
-	}), nil
+	return f, nil
 }
 
-// durations are written as in flags. 0 needs no unit.
-var durations = yaml.CustomUnmarshaler(func(d *time.Duration, value []byte) error {
-	var written any
-	err := yaml.Unmarshal(value, &written)
-	if err == nil && written != nil {
-		*d, err = time.ParseDuration(fmt.Sprint(written))
-	}
-	return err
-})
+func (f *File) bad(err error) error { return fmt.Errorf("config %s: %w: %w", f.path, ErrConfig, err) }
 
-// readFile checks a configuration file and returns its values by key.
+// Validate implements kong.Resolver. ReadFile has checked the keys.
+func (*File) Validate(*kong.Application) error { return nil }
+
+// Resolve returns the value of a flag, or nil. Variables are expanded only now, so that a command such as otpd status does not need
+// those of settings that it does not read.
+func (f *File) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	key := keyOf(flag)
+	if variableOf(flag) != "" || f.set[key] == nil { // nil: missing, or a key without a value
+		return nil, nil
+	}
+	text, err := expand(fmt.Sprint(f.set[key]), os.Getenv)
+	var value any
+	if err == nil {
+		field, _ := settingOf(key)
+		value, err = typed(field, text)
+	}
+	if err != nil {
+		return nil, f.bad(fmt.Errorf("%s%w", place(f.raw, key), err))
+	}
+	return fmt.Sprint(value), nil
+}
+
+// source says where the file sets a key, and from which variables.
+func (f *File) source(key string) string {
+	source := "file " + f.path
+	if node := valueOf(f.raw, key); node != nil {
+		source += fmt.Sprintf(":%d", node.GetToken().Position.Line)
+	}
+	_, _ = expand(fmt.Sprint(f.set[key]), func(name string) string { // only to learn the names
+		if os.Getenv(name) != "" {
+			source += ", variable " + name
+		}
+		return name
+	})
+	return source
+}
+
+// readFile checks a configuration file and returns its values by key. Values with variables are checked when they are expanded.
 func readFile(raw []byte) (set map[string]any, err error) {
-	raw = bytes.ReplaceAll(raw, []byte("\u00a0"), []byte(" ")) // no-break spaces, from text that was copied from a web page
-	var strict Config
-	strictErr := yaml.UnmarshalWithOptions(raw, &strict, yaml.Strict(), durations)
-	if _, ok := errors.AsType[yaml.Error](strictErr); ok {
-		return nil, errors.New(strings.TrimSpace(yaml.FormatError(strictErr, false, true)))
-	}
 	if err := yaml.Unmarshal(raw, &set); err != nil {
-		return nil, errors.New(strings.TrimSpace(yaml.FormatError(err, false, true)))
+		return nil, errors.New(strings.TrimSpace(yaml.FormatError(err, false, false))) // without the lines around it, which may hold secrets
 	}
-	if strictErr != nil {
-		return nil, fmt.Errorf("%s%w", wrongKey(raw, set), strictErr)
+	file, err := parser.ParseBytes(raw, 0)
+	if err != nil {
+		return nil, errors.New(yaml.FormatError(err, false, false))
 	}
-	if file, err := parser.ParseBytes(raw, 0); err == nil && len(file.Docs) > 1 {
+	if len(file.Docs) > 1 {
 		return nil, errors.New("more than one document: what is behind --- would be ignored")
 	}
 	literally(raw, set)
+	for _, key := range slices.Sorted(maps.Keys(set)) {
+		field, ok := settingOf(key)
+		if !ok {
+			return nil, fmt.Errorf("%sunknown field %q: otpd config default lists all keys", keyPlace(file, key), key)
+		}
+		if set[key], err = fileValue(field, set[key]); err != nil {
+			return nil, fmt.Errorf("%s%w", place(raw, key), err)
+		}
+	}
 	if textfile.IsLegacy(raw) {
 		return set, legible(raw, set)
 	}
 	return set, nil
+}
+
+// fileValue converts what YAML has read to the value of a setting.
+func fileValue(field reflect.StructField, value any) (any, error) {
+	_, isList := field.Tag.Lookup("list")
+	switch v := value.(type) {
+	case nil:
+		return nil, nil
+	case map[string]any:
+		return nil, errors.New("want a value, not a mapping: put it in quotes if it has braces, or a colon and a space")
+	case []any:
+		if isList {
+			return joined(v)
+		}
+		if field.Type.Kind() == reflect.String {
+			return nil, errors.New("want one value, not a list")
+		}
+	}
+	text := strings.TrimRight(fmt.Sprint(value), "\n") // block scalars end with a newline
+	if reference.MatchString(text) {
+		return text, nil
+	}
+	return typed(field, text)
+}
+
+// joined returns the items of a YAML list as flags and variables have them.
+func joined(items []any) (string, error) {
+	texts := make([]string, len(items))
+	for i, item := range items {
+		text, ok := item.(string)
+		if !ok {
+			return "", fmt.Errorf("item %d of the list is not text: put it in quotes", i+1)
+		}
+		texts[i] = text
+	}
+	return strings.Join(texts, ","), nil
+}
+
+// keyPlace returns the position of a key as a prefix for errors.
+func keyPlace(file *ast.File, key string) string {
+	for _, node := range ast.FilterFile(ast.MappingValueType, file) {
+		if t := node.(*ast.MappingValueNode).Key.GetToken(); t.Value == key {
+			return fmt.Sprintf("[%d:%d] ", t.Position.Line, t.Position.Column)
+		}
+	}
+	return ""
 }
 
 // legible refuses values with letters of a legacy code page, which the parser replaces by U+FFFD.
@@ -92,12 +167,15 @@ func legible(raw []byte, set map[string]any) error {
 func literally(raw []byte, set map[string]any) {
 	for i, t := 0, reflect.TypeFor[Config](); i < t.NumField(); i++ {
 		key := t.Field(i).Tag.Get("yaml")
-		value := set[key]
-		if _, text := value.(string); text || value == nil {
+		switch set[key].(type) {
+		case nil, string, []any, map[string]any:
 			continue
 		}
 		node := valueOf(raw, key)
-		if node == nil {
+		if anchor, ok := node.(*ast.AnchorNode); ok {
+			node = anchor.Value
+		}
+		if node == nil || node.Type() == ast.AliasType || node.Type() == ast.TagType {
 			continue
 		}
 		if written := node.GetToken().Value; t.Field(i).Type.Kind() == reflect.String || zerosFirst.MatchString(written) {
@@ -127,23 +205,4 @@ func valueOf(raw []byte, key string) ast.Node {
 		return nil
 	}
 	return node
-}
-
-// wrongKey finds the key with the wrong value if the decoder does not name it, which is so for durations.
-func wrongKey(raw []byte, set map[string]any) string {
-	for i, t := 0, reflect.TypeFor[Config](); i < t.NumField(); i++ {
-		key := t.Field(i).Tag.Get("yaml")
-		value, ok := set[key]
-		if !ok {
-			continue
-		}
-		one, err := yaml.Marshal(map[string]any{key: value})
-		if err != nil || yaml.UnmarshalWithOptions(one, &Config{}, durations) == nil {
-			continue
-		}
-		if at := place(raw, key); at != "" {
-			return at
-		}
-	}
-	return ""
 }

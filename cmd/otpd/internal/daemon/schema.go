@@ -22,6 +22,7 @@ func ReadSchema(paths string) (s *do.Schema, files *dc.File, notices []dc.Notice
 	var sources []dc.Source
 	legacy := false
 	for path := range strings.SplitSeq(paths, ",") {
+		path = strings.TrimSpace(path)
 		text, err := textfile.Read(path)
 		if err != nil {
 			return nil, nil, nil, err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/clients/typescript"
@@ -151,5 +152,5 @@ func networks(setting string) (all []netip.Prefix, err error) {
 
 // words are the parts of a setting with several values.
 func words(s string) []string {
-	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' })
+	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/stateserver"
@@ -193,7 +194,7 @@ func (p *player) client(text *string, out *clientagent.Out) {
 	show("stream", out.Stream)
 	show("datagram", out.Datagrams)
 	if out.Close {
-		*text += fmt.Sprintf("\n    >> close %s: %s %s", out.Session, out.Reason, out.Text)
+		*text += fmt.Sprintf("\n    >> close %s: %s %s", out.Session, out.Reason, printable.Line(out.Text))
 	}
 	out.Stream, out.Datagrams, out.Ends = out.Stream[:0], out.Datagrams[:0], out.Ends[:0]
 }
@@ -216,5 +217,5 @@ func (p *player) line(format string, args ...any) {
 	if p.o.Quiet || p.o.Object != "" && !strings.Contains(text, p.o.Object) {
 		return
 	}
-	fmt.Fprintln(p.w, text)
+	fmt.Fprintln(p.w, printable.Lines(text))
 }
