@@ -25,6 +25,8 @@ const (
 	maxHeartbeats = 100
 	// goodbyeTime is how long Close waits for an agent that does not read.
 	goodbyeTime = 500 * time.Millisecond
+	// lastWordsTime is how long it waits for the agent to take the game's last sets and events.
+	lastWordsTime = 3 * time.Second
 )
 
 var errBehind = errors.New("the agent does not read")
@@ -41,6 +43,7 @@ type connection struct {
 	work    sync.WaitGroup
 	wake    chan struct{} // tells the writer that there is something to do
 	written chan struct{} // closed when the writer has returned
+	read    chan struct{} // closed when the stream from the agent has ended
 
 	mu        sync.Mutex
 	stream    []byte   // Guarded by mu.
@@ -54,10 +57,14 @@ var _ repository.Line = (*connection)(nil)
 
 // newConnection starts the goroutines of a connection. They end with it, or by Close.
 func newConnection(conn link.Conn, loop *repository.Loop, receive func(b []byte, datagram bool, at int64), lost func(err error)) *connection {
-	c := &connection{conn: conn, loop: loop, receive: receive, lost: lost, wake: make(chan struct{}, 1), written: make(chan struct{})}
+	c := &connection{conn: conn, loop: loop, receive: receive, lost: lost, wake: make(chan struct{}, 1), written: make(chan struct{}), read: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
-	c.work.Go(func() { c.readStream(ctx) })
+	c.work.Go(func() {
+		defer close(c.read)
+		c.readStream(ctx)
+		_, _ = io.Copy(io.Discard, conn) // until either end closes it
+	})
 	c.work.Go(c.write)
 	if conn.Datagrams() {
 		c.work.Go(func() { c.readDatagrams(ctx) })
@@ -153,6 +160,16 @@ func (c *connection) Close() {
 	case <-time.After(goodbyeTime):
 	}
 	c.end(link.Goodbye)
+}
+
+// awaitAgent waits until the agent has closed the connection after a goodbye, and has therefore read everything before it. QUIC drops
+// what is unread when the client closes first.
+func (c *connection) awaitAgent() {
+	c.cancel()
+	select {
+	case <-c.read:
+	case <-time.After(lastWordsTime):
+	}
 }
 
 // abandon ends the connection. The session goes on with another one.

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"net"
+	"net/url"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -152,7 +155,10 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 		go func() {
 			ctx, cancel := context.WithTimeout(all, dialTime)
 			defer cancel()
-			conn, _ := dial(ctx, addr) // why it failed is told by the one that follows
+			conn, err := dial(ctx, addr)
+			if err != nil {
+				conn = nil // why it failed is told by the one that follows
+			}
 			made <- result{conn, addr}
 		}()
 	}
@@ -188,10 +194,17 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 	}
 }
 
-// login is the game's Login as a handler.
+// login is the game's Login as a handler. An error of the network, while it fetches a token for example, counts as a lost link, so that
+// it is tried again.
 func (r *Repository) login(f func(context.Context, *Repository) error) func(context.Context) error {
 	if f == nil {
 		return nil
 	}
-	return func(ctx context.Context) error { return f(ctx, r) }
+	return func(ctx context.Context) error {
+		err := f(ctx, r)
+		if errors.As(err, new(*net.OpError)) || errors.As(err, new(*url.Error)) {
+			return fmt.Errorf("%w: %w", &Error{Code: CodeLinkLost}, err)
+		}
+		return err
+	}
 }

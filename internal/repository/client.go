@@ -47,6 +47,9 @@ type Client struct {
 	moveTo    string // the address at which the next one can begin; empty: the server named none
 	returnTo  string // the address to which this one has moved; empty: it has not
 	connected bool
+	lastWords bool // see LastWords
+
+	beforeLogin beforeLogin
 
 	// What the session sees.
 	byAlias map[uint32]*object
@@ -84,6 +87,7 @@ func NewClient(cfg Config, cc ClientConfig) *Client {
 
 // begin makes what each session has anew.
 func (c *Client) begin() {
+	c.beforeLogin = beforeLogin{}
 	c.latest = latestSender{c: c, departed: make(map[do.ID]*object), formerAliases: make(map[uint32]*object)}
 	c.link = &agentLink{timers: &c.timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.cc.Datagrams, traffic: &c.traffic}
 }
@@ -114,9 +118,16 @@ func (c *Client) hello(early bool) {
 func (c *Client) Goodbye() {
 	if c.failure == nil {
 		c.link.send(&wire.ClientDisconnect{})
+		for _, o := range c.objects {
+			c.lastWords = c.lastWords || o.setsOnStream > 0 && !c.link.away() && !c.link.doubtful
+		}
 	}
 	c.fail(ErrClosed)
 }
+
+// LastWords reports whether sets or events were on their way at Goodbye. They may be lost if the client closes the connection before
+// the agent does.
+func (c *Client) LastWords() bool { return c.lastWords }
 
 // fail ends the session: all open requests fail, and all objects leave the view.
 func (c *Client) fail(err error) {
@@ -239,7 +250,7 @@ func (c *Client) write(w *write) {
 		c.link.send(&wire.ClientMove{Context: w.context, Ref: c.ref(o), Location: *to, Fields: m})
 		return
 	}
-	c.link.send(&wire.ClientSet{Context: w.context, Ref: c.ref(o), Fields: m})
+	c.sendAbout(o, &wire.ClientSet{Context: w.context, Ref: c.ref(o), Fields: m})
 }
 
 func (c *Client) call(context uint32, o *object, f *do.Field, arg []byte, deadline int64) error {
@@ -256,6 +267,6 @@ func (c *Client) call(context uint32, o *object, f *do.Field, arg []byte, deadli
 		return fmt.Errorf("repository: call %s of %s: %w", f, o.id, err)
 	}
 	left := max(1, (deadline-c.now)/int64(time.Millisecond))
-	c.link.send(&wire.ClientCall{Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg})
+	c.sendAbout(o, &wire.ClientCall{Call: context, Ref: c.ref(o), Field: f.Number, Timeout: uint32(min(left, 1<<31)), Args: arg})
 	return nil
 }

@@ -35,7 +35,7 @@ func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
 }
 
 func (h *Handle) follow(o *object) {
-	h.c.link.send(&wire.ClientFollow{Context: h.operate(false), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
+	h.c.sendAfterLogin(&wire.ClientFollow{Context: h.operate(false), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
 }
 
 // receiveGround learns the grid below a parent.

@@ -149,7 +149,9 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientEject:
 		c.end(&EjectError{Reason: f.Reason, Text: f.Text, To: c.moveTo})
 	case *wire.ClientState:
-		c.state, c.account = f.State, f.Account
+		if c.state, c.account = f.State, f.Account; c.state == wire.StateEstablished {
+			c.loggedIn()
+		}
 		c.changed()
 	case *wire.ClientEnter:
 		return c.receiveEnter(f)

@@ -85,7 +85,7 @@ func (h *Handle) ask(parent do.ID, zones []do.Zone) {
 		h.c.finishOp(ctx, &wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("%d zones, at most %d fit into a frame", len(h.zones), maxContent/maxZoneBytes)})
 		return
 	}
-	h.c.link.send(&wire.ClientAddInterest{Context: ctx, Handle: h.id, Parent: parent, Zones: h.zones})
+	h.c.sendAfterLogin(&wire.ClientAddInterest{Context: ctx, Handle: h.id, Parent: parent, Zones: h.zones})
 }
 
 // operate begins an operation. Only the end of the newest one counts (rule 162).
@@ -112,7 +112,7 @@ func (h *Handle) Remove() error {
 		return err
 	}
 	h.removing = true
-	h.c.link.send(&wire.ClientRemoveInterest{Context: h.operate(true), Handle: h.id})
+	h.c.sendAfterLogin(&wire.ClientRemoveInterest{Context: h.operate(true), Handle: h.id})
 	return nil
 }
 

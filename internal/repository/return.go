@@ -241,6 +241,7 @@ func (c *Client) loseSession(err error) {
 
 // loseRequests answers all that waits for an answer of the agent.
 func (c *Client) loseRequests(err error) {
+	c.beforeLogin.held = nil
 	c.writes.loseAll(err)
 	for _, context := range sortedKeys(c.requests.open) {
 		if op, ok := c.requests.open[context].(*interestOp); ok && op.remove {
@@ -268,7 +269,7 @@ func (c *Client) login() {
 		return
 	}
 	l := c.link
-	c.spawn(&activity{what: "login", task: c.cc.Login, after: func(err error) {
+	c.beforeLogin.run = &activity{what: "login", task: c.cc.Login, after: func(err error) {
 		switch {
 		case c.link != l || c.failure != nil: // that session is over
 		case c.sessions > 0 && notReady(err):
@@ -280,9 +281,11 @@ func (c *Client) login() {
 		case err != nil:
 			c.fail(fmt.Errorf("repository: login: %w", err))
 		default:
+			c.loggedIn()
 			c.reopen()
 		}
-	}})
+	}}
+	c.spawn(c.beforeLogin.run)
 }
 
 // reopen opens the interests of the session before. One that followed an object which is not owned now is closed.
