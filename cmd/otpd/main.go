@@ -30,6 +30,7 @@ type cli struct {
 	Drain      drainCmd      `cmd:"" help:"End a daemon when its players have left."`
 	Replay     replayCmd     `cmd:"" help:"Run recorded inputs again and show the messages."`
 	Bench      benchCmd      `cmd:"" help:"Measure whole paths."`
+	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`
 	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Make a database fit a game's schema."`

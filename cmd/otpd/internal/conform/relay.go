@@ -1,0 +1,242 @@
+package conform
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+// direction is the way that bytes travel through a relay.
+type direction int
+
+const (
+	up   direction = iota // from the client to the daemon
+	down                  // from the daemon to the client
+)
+
+// maxParked is how many UDP packets a relay holds. More are lost.
+const maxParked = 1000
+
+// relay is the network between a client and a daemon: one port on loopback, in TCP and UDP.
+type relay struct {
+	// Set by newRelay, then read-only.
+	tcp  net.Listener
+	udp  *net.UDPConn
+	work sync.WaitGroup
+
+	mu      sync.Mutex
+	changed sync.Cond // wakes TCP connections that are held
+
+	// Guarded by mu.
+	daemon  netip.AddrPort // zero: there is none
+	isCut   bool
+	blocked bool // UDP is dropped
+	held    [2]bool
+	delay   time.Duration
+	conns   map[net.Conn]bool               // both ends of each TCP connection
+	flows   map[netip.AddrPort]*net.UDPConn // the socket towards the daemon, by the client's address
+	dead    map[[4]byte]bool                // the QUIC connection ids seen so far, by their first bytes; true: from before a cut
+	parked  []func()                        // UDP packets that are held
+}
+
+func listenUDP() (*net.UDPConn, error) {
+	return net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+}
+
+func newRelay() (r *relay, err error) {
+	r = &relay{conns: map[net.Conn]bool{}, flows: map[netip.AddrPort]*net.UDPConn{}, dead: map[[4]byte]bool{}}
+	r.changed.L = &r.mu
+	for range 100 { // the port number may be taken in TCP
+		if r.udp, err = listenUDP(); err != nil {
+			return nil, err
+		}
+		if r.tcp, err = net.Listen("tcp4", r.addr()); err == nil {
+			r.work.Go(r.accept)
+			r.work.Go(r.packetsUp)
+			return r, nil
+		}
+		err = errors.Join(err, r.udp.Close())
+	}
+	return nil, err
+}
+
+func (r *relay) addr() string { return r.udp.LocalAddr().String() }
+
+func (r *relay) close() error {
+	err := errors.Join(r.tcp.Close(), r.udp.Close())
+	r.cut()
+	r.work.Wait()
+	return err
+}
+
+func (r *relay) change(f func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f()
+	r.changed.Broadcast()
+}
+
+// cut ends all connections for good, with whatever is held, and lets no new one through until mend.
+func (r *relay) cut() {
+	r.change(func() {
+		r.isCut, r.parked = true, nil
+		for c := range r.conns {
+			_ = c.Close()
+		}
+		for _, far := range r.flows {
+			_ = far.Close()
+		}
+		for id := range r.dead {
+			r.dead[id] = true
+		}
+		clear(r.conns)
+		clear(r.flows)
+	})
+}
+
+// mend ends a cut, a block and a hold, and delivers what was held.
+func (r *relay) mend() {
+	r.change(func() {
+		for _, send := range r.parked {
+			send()
+		}
+		r.isCut, r.blocked, r.held, r.parked = false, false, [2]bool{}, nil
+	})
+}
+
+func (r *relay) accept() {
+	for {
+		near, err := r.tcp.Accept()
+		if err != nil {
+			return
+		}
+		r.work.Go(func() { r.connect(near) })
+	}
+}
+
+// connect carries one TCP connection.
+func (r *relay) connect(near net.Conn) {
+	defer near.Close()
+	r.mu.Lock()
+	daemon, isCut := r.daemon, r.isCut
+	r.conns[near] = true
+	r.mu.Unlock()
+	defer r.change(func() { delete(r.conns, near) })
+	if isCut || !daemon.IsValid() {
+		return
+	}
+	far, err := net.Dial("tcp4", daemon.String())
+	if err != nil {
+		return
+	}
+	defer far.Close()
+	r.mu.Lock()
+	alive := r.conns[near]
+	r.conns[far] = true
+	r.mu.Unlock()
+	defer r.change(func() { delete(r.conns, far) })
+	if !alive {
+		return
+	}
+	var other sync.WaitGroup
+	other.Go(func() { r.stream(up, far, near) })
+	r.stream(down, near, far)
+	other.Wait()
+}
+
+// stream copies one direction of a TCP connection. It reads to the end even if it cannot write: closing a socket with unread bytes
+// would reset the connection, and lose the last bytes of the other direction.
+func (r *relay) stream(d direction, to, from net.Conn) {
+	defer func() { _ = to.(*net.TCPConn).CloseWrite() }()
+	for b := make([]byte, 32<<10); ; {
+		n, err := from.Read(b)
+		r.mu.Lock()
+		for r.held[d] && r.conns[from] {
+			r.changed.Wait()
+		}
+		delay := r.delay
+		r.mu.Unlock()
+		if err != nil {
+			return
+		}
+		time.Sleep(delay)
+		if _, err := to.Write(b[:n]); err != nil {
+			_, _ = io.Copy(io.Discard, from)
+			return
+		}
+	}
+}
+
+func (r *relay) packetsUp() {
+	for b := make([]byte, 1<<16); ; {
+		n, from, err := r.udp.ReadFromUDPAddrPort(b)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		r.mu.Lock()
+		if err == nil && r.alive(b[:n]) && !r.isCut && r.daemon.IsValid() {
+			if far := r.flow(from); far != nil {
+				r.pass(up, far, b[:n], r.daemon)
+			}
+		}
+		r.mu.Unlock()
+	}
+}
+
+// alive reports whether a client's packet belongs to a connection that no cut has ended. Without that a QUIC connection would
+// outlive a short cut, and the client would never have to return to its session. It is called with mu locked.
+func (r *relay) alive(packet []byte) bool {
+	if len(packet) < 5 || packet[0]&0x80 != 0 {
+		return true // a long header: the handshake of a new connection (RFC 9000, 17.2)
+	}
+	id := [4]byte(packet[1:5])
+	r.dead[id] = r.dead[id] || r.isCut
+	return !r.dead[id]
+}
+
+// flow returns the socket that stands for a client towards the daemon, or nil if none can be opened. It is called with mu locked.
+func (r *relay) flow(client netip.AddrPort) *net.UDPConn {
+	if far := r.flows[client]; far != nil {
+		return far
+	}
+	far, err := listenUDP()
+	if err != nil {
+		return nil
+	}
+	r.flows[client] = far
+	r.work.Go(func() {
+		for b := make([]byte, 1<<16); ; {
+			n, err := far.Read(b)
+			if errors.Is(err, net.ErrClosed) {
+				return
+			}
+			r.mu.Lock()
+			if err == nil && r.flows[client] == far {
+				r.pass(down, r.udp, b[:n], client)
+			}
+			r.mu.Unlock()
+		}
+	})
+	return far
+}
+
+// pass sends, holds, delays or drops a UDP packet. It is called with mu locked.
+func (r *relay) pass(d direction, by *net.UDPConn, packet []byte, to netip.AddrPort) {
+	packet = slices.Clone(packet)
+	send := func() { _, _ = by.WriteToUDPAddrPort(packet, to) }
+	switch {
+	case r.blocked:
+	case r.held[d]:
+		if len(r.parked) < maxParked {
+			r.parked = append(r.parked, send)
+		}
+	case r.delay > 0:
+		time.AfterFunc(r.delay, send)
+	default:
+		send()
+	}
+}

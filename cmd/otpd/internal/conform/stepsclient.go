@@ -1,0 +1,139 @@
+package conform
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+)
+
+// send sends the command of a step.
+func (p *play) send(ctx context.Context, m message, r request) (_ request, err error) {
+	r.answer, err = p.driver.ask(ctx, m)
+	return r, err
+}
+
+// plain makes a step that sends a command without arguments.
+func plain(command string) func(*play, context.Context, []string) (request, error) {
+	return func(p *play, ctx context.Context, _ []string) (request, error) {
+		return p.send(ctx, message{"do": command}, request{})
+	}
+}
+
+func (p *play) connect(ctx context.Context, args []string) (request, error) {
+	pin, addresses := p.world.daemon.Pin(), []string{p.world.relays[0].addr()}
+	m := message{"do": "connect", "addresses": addresses, "pin": hex.EncodeToString(pin[:]), "version": gameVersion, "login": true, "any": false}
+	for _, option := range args {
+		switch option {
+		case "no-login":
+			m["login"] = false
+		case "any-carrier":
+			m["any"] = true
+		case "old-version":
+			m["version"] = "0.9"
+		case "two-addresses":
+			m["addresses"] = append(addresses, p.world.relays[1].addr())
+		default:
+			return request{}, fmt.Errorf("unknown option %q", option)
+		}
+	}
+	return p.send(ctx, m, request{done: func() { p.playing = true }})
+}
+
+// zones makes a step that opens or alters an interest: NAME PARENT/ZONE,ZONE...
+func zones(command string) func(*play, context.Context, []string) (request, error) {
+	return func(p *play, ctx context.Context, args []string) (request, error) {
+		in, err := p.parseInterest(args[1])
+		if err != nil {
+			return request{}, err
+		}
+		m := message{"do": command, "interest": args[0], "parent": in.parent, "zones": in.zones}
+		return p.send(ctx, m, request{done: func() { p.interests[args[0]] = in }})
+	}
+}
+
+func (p *play) parseInterest(word string) (interest, error) {
+	name, list, _ := strings.Cut(word, "/")
+	var in interest
+	for zone := range strings.SplitSeq(list, ",") {
+		l, err := p.location(name + "/" + zone)
+		if err != nil {
+			return in, err
+		}
+		in.parent, in.zones = l.Parent, append(in.zones, l.Zone)
+	}
+	return in, nil
+}
+
+// follow is NAME OBJECT [OUTER].
+func (p *play) follow(ctx context.Context, args []string) (request, error) {
+	o, err := p.named(args[1])
+	in := interest{follows: o.id}
+	if err == nil && len(args) > 2 {
+		in.outer, err = strconv.Atoi(args[2])
+	}
+	if err != nil {
+		return request{}, err
+	}
+	m := message{"do": "follow", "interest": args[0], "id": o.id, "outer": in.outer}
+	return p.send(ctx, m, request{done: func() { p.interests[args[0]] = in }})
+}
+
+func (p *play) closeInterest(ctx context.Context, args []string) (request, error) {
+	delete(p.interests, args[0]) // even if the command fails: the game does not want it any more
+	return p.send(ctx, message{"do": "close", "interest": args[0]}, request{})
+}
+
+// clientSet is OBJECT Field=VALUE...
+func (p *play) clientSet(ctx context.Context, args []string) (request, error) {
+	return p.write(ctx, message{"do": "set"}, args[0], args[1:])
+}
+
+// clientMove is OBJECT PARENT/ZONE Field=VALUE...
+func (p *play) clientMove(ctx context.Context, args []string) (request, error) {
+	to, err := p.location(args[1])
+	if err != nil {
+		return request{}, err
+	}
+	return p.write(ctx, message{"do": "move", "parent": to.Parent, "zone": to.Zone}, args[0], args[2:])
+}
+
+func (p *play) write(ctx context.Context, m message, name string, words []string) (request, error) {
+	o, err := p.named(name)
+	if err != nil {
+		return request{}, err
+	}
+	m["id"] = o.id
+	if m["values"], err = assignments(words); err != nil {
+		return request{}, err
+	}
+	return p.send(ctx, m, request{})
+}
+
+// withField makes a step of the form OBJECT Field [VALUE].
+func withField(command string) func(*play, context.Context, []string) (request, error) {
+	return func(p *play, ctx context.Context, args []string) (request, error) {
+		o, f, err := p.member(args[0], args[1])
+		m := message{"do": command, "id": o.id, "field": args[1]}
+		if err == nil && len(args) > 2 {
+			m["value"], err = value(args[2])
+		}
+		if err != nil {
+			return request{}, err
+		}
+		return p.send(ctx, m, request{result: f.Reply})
+	}
+}
+
+// member returns an object and one of its fields.
+func (p *play) member(name, field string) (object, *do.Field, error) {
+	o, err := p.named(name)
+	if err != nil {
+		return o, nil, err
+	}
+	f, err := o.field(field)
+	return o, f, err
+}

@@ -1,0 +1,234 @@
+package conform
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+// interest is an interest that is open: some zones below a parent, or those around an object.
+type interest struct {
+	parent  do.ID
+	zones   []do.Zone
+	follows do.ID
+	outer   int
+}
+
+// state is an object as the state server or the client has it.
+type state struct {
+	class  *do.Class
+	at     do.Location
+	owned  bool              // by the client
+	values map[string]string // canonical texts; a field without a value is missing
+	stored fields.Map        // of the state server
+}
+
+// text returns the value of a field. One without a value counts as its default.
+func (s *state) text(f *do.Field) string {
+	if v, ok := s.values[f.Name]; ok {
+		return v
+	}
+	return f.Type.Text(f.Initial())
+}
+
+// marked returns the encoded value of the field with a keyword such as grid, or nil.
+func (s *state) marked(k fields.Keyword) []byte {
+	if s == nil || s.class.Marked(k) == nil {
+		return nil
+	}
+	v, _ := s.stored.Get(s.class.Marked(k).Number)
+	return v
+}
+
+// truth returns the objects in the state server's memory.
+func (p *play) truth(ctx context.Context) (map[do.ID]*state, error) {
+	objects, err := p.world.daemon.Truth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := map[do.ID]*state{}
+	for _, o := range objects {
+		id, err1 := do.ParseID(o.ID)
+		at, err2 := do.ParseLocation(o.Location)
+		if err := errors.Join(err1, err2); err != nil {
+			return nil, err
+		}
+		s := &state{
+			class: p.world.registry.Schema().Class(o.Class), at: at, owned: o.Owner == p.world.logic.player().String(),
+			values: map[string]string{}, stored: o.Fields,
+		}
+		for it := s.stored.Iter(); it.Next(); {
+			f := s.class.Field(it.Number())
+			s.values[f.Name] = f.Type.Text(it.Value())
+		}
+		all[id] = s
+	}
+	return all, nil
+}
+
+// view returns the objects that the client has.
+func (p *play) view(ctx context.Context) (map[do.ID]*state, error) {
+	text, err := p.command(ctx, message{"do": "view"})
+	if err != nil {
+		return nil, fmt.Errorf("view: %w", err)
+	}
+	var objects []struct {
+		ID, Parent do.ID
+		Class      string
+		Zone       do.Zone
+		Owned      bool
+		Values     map[string]json.RawMessage
+	}
+	if err := json.Unmarshal(text, &objects); err != nil {
+		return nil, fmt.Errorf("view: %w", err)
+	}
+	all := map[do.ID]*state{}
+	for _, o := range objects {
+		s := &state{class: p.driver.suite.schema.Class(o.Class), at: do.Location{Parent: o.Parent, Zone: o.Zone}, owned: o.Owned, values: map[string]string{}}
+		if s.class == nil || all[o.ID] != nil {
+			return nil, fmt.Errorf("view: %s is there twice, or its class %q is not in the client's schema", p.identify(o.ID).name, o.Class)
+		}
+		for _, f := range s.class.Stored() {
+			if v, ok := o.Values[f.Name]; ok {
+				s.values[f.Name] = canonical(f.Type, v)
+			}
+		}
+		all[o.ID] = s
+	}
+	return all, nil
+}
+
+// covered returns the locations that the client's interests show. It shares no code with the client agent.
+func (p *play) covered(truth map[do.ID]*state) map[do.Location]bool {
+	covered := map[do.Location]bool{}
+	cover := func(parent do.ID, zones []do.Zone) {
+		for _, z := range zones {
+			covered[do.Location{Parent: parent, Zone: z}] = true
+		}
+	}
+	for _, in := range p.interests {
+		cover(in.parent, in.zones)
+		for s, level := truth[in.follows], 0; s != nil && !s.at.IsZero() && level <= in.outer; s, level = truth[s.at.Parent], level+1 {
+			covered[s.at] = true
+			if grid, err := do.ParseGrid(truth[s.at.Parent].marked(fields.Grid)); err == nil {
+				cover(s.at.Parent, grid.Around(nil, s.at.Zone))
+			}
+		}
+	}
+	for before := -1; before < len(covered); {
+		before = len(covered)
+		for id, s := range truth {
+			if zones, err := do.ParseZones(s.marked(fields.Auto)); err == nil && covered[s.at] {
+				cover(id, zones)
+			}
+		}
+	}
+	return covered
+}
+
+// compare returns the differences between the client's view and what it must see.
+func (p *play) compare(ctx context.Context) error {
+	view, err := p.view(ctx)
+	if err != nil {
+		return err
+	}
+	truth, err := p.truth(ctx)
+	if err != nil {
+		return err
+	}
+	var wrong []string
+	covered := p.covered(truth)
+	for id, want := range truth {
+		o, got := p.identify(id), view[id]
+		if !p.playing || p.ended || o.class == nil || !covered[want.at] && !want.owned {
+			continue
+		}
+		delete(view, id)
+		if got == nil {
+			wrong = append(wrong, o.name+" is missing")
+		} else if err := p.same(o.name, got, want); err != nil {
+			wrong = append(wrong, err.Error())
+		}
+	}
+	for id := range view {
+		wrong = append(wrong, p.identify(id).name+" should not be in view")
+	}
+	if len(wrong) > 0 {
+		slices.Sort(wrong)
+		return fmt.Errorf("the client's view is not the truth:\n%s", strings.Join(wrong, "\n"))
+	}
+	return nil
+}
+
+// same compares an object of the client with the state server's. A field that the client may not see must have no value.
+func (p *play) same(name string, got, want *state) error {
+	errs := []error{
+		differs(name+"'s class", got.class.Name(), want.class.Name()),
+		differs(name+"'s location", p.place(got.at), p.place(want.at)),
+		differs(name+".owned", strconv.FormatBool(got.owned), strconv.FormatBool(want.owned)),
+	}
+	for _, f := range got.class.Stored() {
+		shown := want
+		if !f.Keywords.ShownTo(fields.Views) && (!want.owned || !f.Keywords.ShownTo(fields.Owns)) {
+			shown = &state{}
+		}
+		errs = append(errs, differs(name+"."+f.Name, got.text(f), shown.text(f)))
+	}
+	return errors.Join(errs...)
+}
+
+func (p *play) place(l do.Location) string {
+	return fmt.Sprintf("%s/%d", p.identify(l.Parent).name, l.Zone)
+}
+
+// shows waits until the client has an object as the arguments describe it.
+func (p *play) shows(ctx context.Context, args []string) error {
+	return p.describes(ctx, args, func(ctx context.Context, id do.ID) (*state, error) {
+		all, err := p.view(ctx)
+		return all[id], err
+	})
+}
+
+// describes waits until an object fits the words after its name: PARENT/ZONE, owned, and Field=VALUE.
+func (p *play) describes(ctx context.Context, args []string, get func(context.Context, do.ID) (*state, error)) error {
+	o, err := p.named(args[0])
+	if err != nil {
+		return err
+	}
+	return p.eventually(ctx, func(ctx context.Context) error {
+		s, err := get(ctx, o.id)
+		if err == nil && s == nil {
+			err = fmt.Errorf("%s is missing", o.name)
+		}
+		for i := 1; i < len(args) && err == nil; i++ {
+			err = p.fits(o, s, args[i])
+		}
+		return err
+	})
+}
+
+func (p *play) fits(o object, s *state, word string) error {
+	name, text, isField := strings.Cut(word, "=")
+	switch {
+	case word == "owned":
+		return differs(o.name+".owned", strconv.FormatBool(s.owned), "true")
+	case !isField:
+		return differs(o.name+"'s location", p.place(s.at), word)
+	}
+	f, err := o.field(name)
+	if err != nil {
+		return err
+	}
+	want, err := value(text)
+	if err != nil {
+		return err
+	}
+	return differs(o.name+"."+name, s.text(f), canonical(f.Type, want))
+}
