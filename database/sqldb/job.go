@@ -351,67 +351,6 @@ func (j *job) find(d dialect, t *table) error {
 	return j.page(d, t, col.name+" = "+value, t.wanted(j.op), b.args...)
 }
 
-// page lists rows, with an optional condition. args are the parameters of the condition.
-func (j *job) page(d dialect, t *table, condition string, cols []*column, args ...any) error {
-	b := builder{d: d, args: args}
-	from, order, err := j.order(&b, t)
-	if err != nil {
-		return err
-	}
-	b.text("SELECT %s FROM %s WHERE %s", selectList(cols), t.name, from)
-	if condition != "" {
-		b.text(" AND %s", condition)
-	}
-	limit := j.op.Limit
-	if limit <= 0 || limit > database.MaxPage {
-		limit = database.MaxPage
-	}
-	b.text(" ORDER BY %s LIMIT %d", order, limit)
-	j.statements = []statement{b.statement()}
-	j.finish = func(answers [][]sqlRow) error {
-		rows := make([]database.Row, len(answers[0]))
-		for i, r := range answers[0] {
-			if err := readRow(&rows[i], r, cols); err != nil {
-				return err
-			}
-		}
-		j.result.Rows = rows
-		return nil
-	}
-	return nil
-}
-
-// order returns the condition for rows after the previous page, and the ORDER BY terms. The condition starts with a plain
-// comparison of the field, so that the database can use its index.
-func (j *job) order(b *builder, t *table) (from, order string, err error) {
-	after := func() string { return b.param(b.d.id(j.op.After)) }
-	o := j.op.Order
-	if o == nil {
-		return "otpd_id > " + after(), "otpd_id", nil
-	}
-	col, err := t.column(o.Field)
-	if err != nil {
-		return "", "", err
-	}
-	if !col.field.Keywords.Any(fields.Index | fields.Unique) {
-		return "", "", fmt.Errorf("%w: %s", database.ErrNotIndexed, col.field)
-	}
-	behind, direction := ">", ""
-	if o.Desc {
-		behind, direction = "<", " DESC"
-	}
-	order = col.name + direction + ", otpd_id"
-	if o.Value == nil {
-		return col.name + " IS NOT NULL", order, nil
-	}
-	value, err := b.value(col, o.Value)
-	if err != nil {
-		return "", "", err
-	}
-	from = fmt.Sprintf("%s %s= %s AND (%s %s %s OR otpd_id > %s)", col.name, behind, value, col.name, behind, value, after())
-	return from, order, nil
-}
-
 func readRow(row *database.Row, r sqlRow, cols []*column) (err error) {
 	if row.ID, err = r.id(); err != nil {
 		return err

@@ -1,0 +1,179 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/fields"
+)
+
+// pageQuery writes the statement for one page of a find or list. Rows with equal values are in ascending order of their ids, in
+// both directions.
+type pageQuery struct {
+	builder
+	list      string // the select list
+	table     string
+	condition string // of a find; empty for a list
+	limit     int
+}
+
+// page lists rows, with an optional condition. args are the parameters of the condition.
+func (j *job) page(d dialect, t *table, condition string, cols []*column, args ...any) error {
+	limit := j.op.Limit
+	if limit <= 0 || limit > database.MaxPage {
+		limit = database.MaxPage
+	}
+	query := func() *pageQuery {
+		return &pageQuery{builder: builder{d: d, args: slices.Clone(args)}, list: selectList(cols), table: t.name, condition: condition, limit: limit}
+	}
+	q := query()
+	if err := q.write(t, j.op); err != nil {
+		return err
+	}
+	finish := func(answers [][]sqlRow) error {
+		rows := make([]database.Row, len(answers[0]))
+		for i, r := range answers[0] {
+			if err := readRow(&rows[i], r, cols); err != nil {
+				return err
+			}
+		}
+		j.result.Rows = rows
+		return nil
+	}
+	if !q.sortsAllMatches() || j.op.Order == nil {
+		j.statements, j.finish = []statement{q.statement()}, finish
+		return nil
+	}
+	j.script = func(ctx context.Context, tx transaction) error {
+		rows, err := pageFromTheTop(ctx, tx, t, j.op, query)
+		if err == nil && rows == nil {
+			rows, err = tx.query(ctx, q.statement())
+		}
+		if err != nil {
+			return err
+		}
+		return finish([][]sqlRow{rows})
+	}
+	return nil
+}
+
+// sortsAllMatches reports whether the database reads and sorts all rows that meet the condition, in either direction. SQLite does:
+// unlike PostgreSQL it has no statistics that tell it when the index of the order is the shorter way.
+func (q *pageQuery) sortsAllMatches() bool {
+	_, sqlite := q.d.(sqliteDialect)
+	return sqlite && q.condition != ""
+}
+
+// pageFromTheTop looks for a page of an ordered find among the first rows of the order, which is cheap if many rows match. It
+// widens the search as long as that reads far fewer rows than match. It returns nil if it has not found a full page by then.
+func pageFromTheTop(ctx context.Context, tx transaction, t *table, op *database.Op, query func() *pageQuery) ([]sqlRow, error) {
+	const growth = 4
+	for window := growth * query().limit; ; window *= growth {
+		q := query()
+		q.text("SELECT 1 FROM %s WHERE %s LIMIT 1 OFFSET %d", q.table, q.condition, growth*window)
+		if many, err := tx.query(ctx, q.statement()); err != nil || len(many) == 0 {
+			return nil, err
+		}
+		q = query()
+		limit := q.limit
+		q.list += fmt.Sprintf(", %s AS otpd_value, %s AS otpd_match", t.byNum[op.Order.Field].name, q.condition)
+		q.condition, q.limit = "", window
+		q.text("SELECT * FROM (")
+		if err := q.write(t, op); err != nil {
+			return nil, err
+		}
+		direction := ""
+		if op.Order.Desc {
+			direction = " DESC"
+		}
+		q.text(") WHERE otpd_match ORDER BY otpd_value%s, otpd_id LIMIT %d", direction, limit)
+		if rows, err := tx.query(ctx, q.statement()); err != nil || len(rows) == limit {
+			return rows, err
+		}
+	}
+}
+
+// write chooses the form of the statement that reads the fewest rows.
+func (q *pageQuery) write(t *table, op *database.Op) error {
+	o := op.Order
+	if o == nil {
+		q.text("%s", q.rows("otpd_id > "+q.param(q.d.id(op.After)), "otpd_id"))
+		return nil
+	}
+	col, err := t.column(o.Field)
+	if err != nil {
+		return err
+	}
+	if !col.field.Keywords.Any(fields.Index | fields.Unique) {
+		return fmt.Errorf("%w: %s", database.ErrNotIndexed, col.field)
+	}
+	var value, id string // of the last row of the previous page; empty for the first page
+	if o.Value != nil {
+		if value, err = q.value(col, o.Value); err != nil {
+			return err
+		}
+		id = q.param(q.d.id(op.After))
+	}
+	switch {
+	case !o.Desc:
+		q.ascending(col.name, value, id)
+	case t.unique(col), q.sortsAllMatches():
+		q.descending(col.name, value, id)
+	default:
+		q.descendingAmongEquals(col.name, value, id)
+	}
+	return nil
+}
+
+// rows returns a select of at most one page.
+func (q *pageQuery) rows(where, order string) string {
+	if q.condition != "" {
+		where += " AND " + q.condition
+	}
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", q.list, q.table, where, order, q.limit)
+}
+
+// ascending follows the index (field, otpd_id). The comparison of both columns lets a page begin in the middle of equal values.
+func (q *pageQuery) ascending(field, value, id string) {
+	where := field + " IS NOT NULL"
+	if value != "" {
+		where = fmt.Sprintf("(%s, otpd_id) > (%s, %s)", field, value, id)
+	}
+	q.text("%s", q.rows(where, field+", otpd_id"))
+}
+
+// descending leaves it to the database to sort equal values by id, for which it reads all of them.
+func (q *pageQuery) descending(field, value, id string) {
+	where := field + " IS NOT NULL"
+	if value != "" {
+		where = fmt.Sprintf("%[1]s <= %[2]s AND (%[1]s < %[2]s OR otpd_id > %[3]s)", field, value, id)
+	}
+	q.text("%s", q.rows(where, field+" DESC, otpd_id"))
+}
+
+// descendingAmongEquals reads at most three pages of the index (field, otpd_id), however many values are equal. Descending
+// values with ascending ids are not the order of that index in either direction, and a second index would slow down every write.
+//
+//  1. Reading backwards finds the values of the page. It has all rows of these, except those of the lowest: the edge.
+//  2. Reading forwards from the edge finds its first rows.
+//  3. Reading forwards from the end of the previous page finds the remaining rows with that value.
+//
+// Steps 2 and 3 avoid "field = value": for that, PostgreSQL may walk the primary key.
+func (q *pageQuery) descendingAmongEquals(field, value, id string) {
+	q.list += ", " + field + " AS otpd_key"
+	below := field + " IS NOT NULL"
+	if value != "" {
+		below = field + " < " + value
+	}
+	const edge = "(SELECT otpd_key FROM otpd_top ORDER BY otpd_key LIMIT 1)"
+	forwards := field + ", otpd_id"
+	q.text("WITH otpd_top AS MATERIALIZED (%s) SELECT * FROM otpd_top WHERE otpd_key > %s", q.rows(below, field+" DESC, otpd_id DESC"), edge)
+	q.text(" UNION ALL SELECT * FROM (%s) AS otpd_edge WHERE otpd_key = %s", q.rows(field+" >= "+edge+" AND "+below, forwards), edge)
+	if value != "" {
+		rest := fmt.Sprintf("(%[1]s, otpd_id) > (%[2]s, %[3]s) AND %[1]s <= %[2]s", field, value, id)
+		q.text(" UNION ALL SELECT * FROM (%s) AS otpd_rest", q.rows(rest, forwards))
+	}
+	q.text(" ORDER BY otpd_key DESC, otpd_id LIMIT %d", q.limit)
+}
