@@ -39,6 +39,8 @@ var (
 	// ErrFailed says that the database failed for a reason that concerns this row or table, such as a time-out or a damaged
 	// index. Nothing was done. It may succeed later.
 	ErrFailed = errors.New("the database failed to do it")
+	// ErrLocked says that another session held a lock for too long, as a backup does against changes of tables. It is an ErrFailed.
+	ErrLocked = fmt.Errorf("%w: another session, such as a backup, has locked the table", ErrFailed)
 
 	// ErrUnavailable says that the database is away or locked, or gave up on the transaction. The batch may or may not have been
 	// stored. Repeating it is safe if its operations have an expected version.

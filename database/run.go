@@ -234,6 +234,9 @@ func (s *Server) outcome(m wire.Message) {
 		if code == wire.CodeOK && text != "" {
 			s.cfg.Log.Warn("set aside: " + text)
 		}
+		if code == wire.CodeNotReady {
+			s.cfg.Log.Warn("database: a new schema has to wait until the tables can be changed", "err", text)
+		}
 	case *wire.DBWorked:
 		code, text = b.Code, b.Text
 	}

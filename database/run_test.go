@@ -136,7 +136,7 @@ func TestServerComesBack(t *testing.T) {
 
 		c.mem.Fail(ErrUnavailable)
 		c.ask(&wire.DBSet{Context: 2, DO: avatarID, Fields: c.gold(7)})
-		require.Equal(t, []string{`Failed DBSet avatar1 Away text="database: memory: database is not available" context=2`}, c.heard())
+		require.Equal(t, []string{`Failed DBSet avatar1 Away text="database: memory: database is not available; the write may have been stored" context=2`}, c.heard())
 		require.ErrorIs(t, c.server.Ready(), ErrUnavailable)
 		require.True(t, c.server.Counters().Away)
 

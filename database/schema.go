@@ -3,6 +3,7 @@ package database
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -13,6 +14,16 @@ type offer struct {
 	request
 	schema *do.Schema
 }
+
+// lockedTables remembers that the tables could not be changed because of somebody else's lock.
+type lockedTables struct {
+	until  int64 // unix nanoseconds
+	reason string
+}
+
+// lockedPause is the time between two attempts to change locked tables. All batches wait for an attempt, and AI processes repeat
+// their offer every second, so without a pause nothing would be written until the lock is released.
+const lockedPause = 5 * time.Second
 
 // schemaGet answers with the present schema record. A running change does not count yet.
 func (s *State) schemaGet(m *wire.Message, out *wire.Outbox) error {
@@ -56,6 +67,8 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 		return s.fail(&o.request, wire.CodeSchema, text+whatToDo, out)
 	case merged == s.schema && s.version > 0:
 		s.tellSchema(&o.request, out)
+	case s.now < s.locked.until:
+		return s.fail(&o.request, wire.CodeNotReady, s.locked.reason, out)
 	default:
 		s.offers = append(s.offers, o)
 	}
@@ -180,6 +193,11 @@ func (s *State) schemaIs(b *wire.DBSchemaIs, out *wire.Outbox) error {
 	case wrote && b.Code == wire.CodeConflict:
 		// Somebody else changed the record: read it and merge again.
 		s.readSchema()
+	case wrote && b.Code == wire.CodeNotReady:
+		s.locked = lockedTables{s.now + int64(lockedPause), reasonOr(b)}
+		for len(s.offers) > 0 {
+			s.endOffer(b.Code, s.locked.reason, out)
+		}
 	case wrote && b.Code != wire.CodeAway:
 		if takesNone(b.Code) {
 			s.refusesWrites(b.Code, b.Reason)

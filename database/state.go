@@ -35,6 +35,7 @@ type State struct {
 	late        bool         // the record was changed since that began: the result may be old
 	writing     uint32       // number of the work that changes it, or 0
 	offers      []offer      // schemas to merge; the first may be under way
+	locked      lockedTables // why offers are refused for now
 	replacement *Replacement // see Config.Replace
 	away        bool         // the backend failed, and nothing has succeeded since
 	reason      string       // why it is away

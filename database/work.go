@@ -86,6 +86,8 @@ func (w *Work) writeSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
 		return is
 	case errors.Is(err, ErrSchemaVersion):
 		is.Code = wire.CodeConflict
+	case errors.Is(err, ErrLocked):
+		is.Code = wire.CodeNotReady
 	case errors.Is(err, ErrDestructive), errors.Is(err, ErrSchema), errors.Is(err, ErrFailed), errors.Is(err, ErrValue):
 		is.Code = wire.CodeSchema
 	default:

@@ -175,6 +175,9 @@ func (s *stage) command(cmd *scenario.Command) error {
 	case "full":
 		s.mem.Refuse(fmt.Errorf("%w: no space left", ErrFull))
 		return nil
+	case "locked":
+		s.mem.Refuse(ErrLocked)
+		return nil
 	case "wait":
 		d, err := time.ParseDuration(cmd.Word(0))
 		s.now += int64(d)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
@@ -30,10 +32,27 @@ type migrateCmd struct {
 
 // place selects the database.
 type place struct {
-	DB     string `placeholder:"URL" env:"OTPD_DB" xor:"place" help:"The database at a postgres:// URL."`
-	Data   string `placeholder:"DIR" env:"OTPD_DATA" xor:"place" help:"The SQLite database in a daemon's data directory."`
+	DB     string `placeholder:"URL" env:"OTPD_DB" help:"The database at a postgres:// URL."`
+	Data   string `placeholder:"DIR" env:"OTPD_DATA" help:"The SQLite database in a daemon's data directory."`
 	JSON   bool   `help:"Print JSON, for programs."`
 	Schema string `arg:"" optional:"" help:"The game's schema: a .dc file (several with commas), a data directory, a database's address, or a join URL."`
+}
+
+// AfterApply chooses between the two places. A flag wins over a variable. Of two variables OTPD_DB wins, as it does in otpd run:
+// a container image sets OTPD_DATA whatever the database is.
+func (p *place) AfterApply(k *kong.Context) error {
+	given := func(name string) bool {
+		return slices.ContainsFunc(k.Path, func(e *kong.Path) bool { return e.Flag != nil && e.Flag.Name == name })
+	}
+	switch {
+	case given("db") && given("data"):
+		return errors.New("--db and --data can't be used together")
+	case given("data"):
+		p.DB = ""
+	case p.DB != "":
+		p.Data = ""
+	}
+	return nil
 }
 
 // migrateTimeout limits reading and planning. Building the index of a large table may take as long as it needs.
@@ -300,13 +319,20 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 	if err := m.print(out, c.JSON); err != nil {
 		return err
 	}
-	switch {
-	case len(m.state.Destructive) > 0:
+	if len(m.state.Destructive) > 0 {
 		return errLossy
-	case len(m.state.Additive) == 0 && !m.state.NewVersion:
+	}
+	// A role that may not do this can still run a single daemon.
+	if err := m.backend.MakeClusterTables(ctx); err != nil && !errors.Is(err, database.ErrDenied) {
+		return fmt.Errorf("migrate: %w", err)
+	}
+	if len(m.state.Additive) == 0 && !m.state.NewVersion {
 		return nil
 	}
 	version, err := m.backend.SetSchema(ctx, m.record.Version, m.schema)
+	if errors.Is(err, database.ErrLocked) {
+		return fmt.Errorf("migrate: nothing was changed; run it again when the lock is released: %w", err)
+	}
 	if errors.Is(err, database.ErrSchemaVersion) {
 		return fmt.Errorf("migrate: somebody else has changed the schema meanwhile; look at the plan again: %w", err)
 	}

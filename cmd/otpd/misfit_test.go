@@ -42,6 +42,6 @@ func TestMisfitsDoNotJoin(t *testing.T) {
 
 	require.NoError(t, pg.Kill())
 	require.NoError(t, pg.Standby(t.Context()))
-	refused(1, "this server is a standby: use the address of the primary", clustered(db)...)
+	refused(1, "this server is a standby: use the address of the primary", clustered(db, "--db-wait=0")...)
 	require.NotContains(t, s.errs.String(), `"level":"ERROR"`)
 }

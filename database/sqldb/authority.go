@@ -7,8 +7,7 @@ import (
 	"github.com/otpd/otpd/database"
 )
 
-// authorityTable is made by the first daemon of a cluster. It has the authority that issues the daemons' certificates, sealed: see
-// internal/authority.
+// authorityTable has the authority that issues the daemons' certificates, sealed: see internal/authority.
 const authorityTable = `CREATE TABLE IF NOT EXISTS otpd_authority (one integer PRIMARY KEY CHECK (one = 1), sealed text NOT NULL)`
 
 // Authority returns the cluster's authority as it was stored. If there is none yet, made makes one. That takes long on a busy machine, and
@@ -29,30 +28,24 @@ func (b *Backend) Authority(ctx context.Context, made func() (sealed string, err
 // authority returns what is stored, which is fresh if there was nothing.
 func (b *Backend) authority(ctx context.Context, fresh string) (sealed string, err error) {
 	err = b.change(ctx, func(tx transaction) error {
-		if err := b.lockSchema(ctx, tx); err != nil {
+		if err := b.prepareCluster(ctx, tx); err != nil {
 			return err
 		}
-		for _, text := range clusterTables {
-			if _, err := tx.query(ctx, statement{sql: text}); err != nil {
+		if fresh != "" { // of two daemons that get here together, the first wins
+			insert := statement{"INSERT INTO otpd_authority (one, sealed) VALUES (1, $1) ON CONFLICT DO NOTHING", []any{fresh}}
+			if _, err := tx.query(ctx, insert); err != nil {
 				return err
 			}
 		}
 		rows, err := tx.query(ctx, statement{sql: "SELECT sealed FROM otpd_authority"})
-		if err != nil {
+		if err != nil || len(rows) == 0 {
 			return err
 		}
-		if len(rows) > 0 {
-			var ok bool
-			if sealed, ok = rows[0][0].(string); !ok {
-				return fmt.Errorf("%w: otpd_authority has %v", database.ErrValue, rows[0])
-			}
-			return nil
+		var ok bool
+		if sealed, ok = rows[0][0].(string); !ok {
+			return fmt.Errorf("%w: otpd_authority has %v", database.ErrValue, rows[0])
 		}
-		if sealed = fresh; fresh == "" {
-			return nil
-		}
-		_, err = tx.query(ctx, statement{"INSERT INTO otpd_authority (one, sealed) VALUES (1, $1)", []any{fresh}})
-		return err
+		return nil
 	})
 	return sealed, err
 }

@@ -27,14 +27,55 @@ type Daemons struct {
 // alive is how long a daemon may be silent before the others take it for dead.
 const alive = 5 * time.Second
 
-// daemonTable is made by the first daemon of a cluster. A single daemon has no use for it. term is that of the registry, 0 for a daemon
+// daemonTable has a row for each daemon of a cluster. A single daemon has no use for it. term is that of the registry, 0 for a daemon
 // that never had it. joined says that it has met the others, asked when it last heard nothing of the registry.
 const daemonTable = `CREATE TABLE IF NOT EXISTS otpd_daemon (id uuid PRIMARY KEY, name text NOT NULL, route text NOT NULL, clients text NOT NULL,
 	term bigint NOT NULL DEFAULT 0, held timestamp with time zone, seen timestamp with time zone NOT NULL, joined boolean NOT NULL DEFAULT false,
 	asked timestamp with time zone)`
 
-// clusterTables prepare a database for a cluster.
-var clusterTables = []string{daemonTable, "ALTER TABLE otpd_daemon ADD COLUMN IF NOT EXISTS asked timestamp with time zone", authorityTable, fmt.Sprintf("UPDATE otpd_meta SET format = %d WHERE format = %d", clusterFormat, format)}
+// clusterTables are the tables that only a cluster uses.
+var clusterTables = []struct{ name, create string }{{"otpd_daemon", daemonTable}, {"otpd_authority", authorityTable}}
+
+// MakeClusterTables makes the tables of a cluster in a PostgreSQL database that lacks them, so that daemons can run as a role that
+// may not create tables. A new database has them. Single daemons and older releases can still use the database.
+func (b *Backend) MakeClusterTables(ctx context.Context) error {
+	if err := b.change(ctx, func(tx transaction) error { return b.makeClusterTables(ctx, tx) }); err != nil {
+		return fmt.Errorf("database: tables of the cluster: %w", err)
+	}
+	return nil
+}
+
+// makeClusterTables asks the catalog first: even DDL that has nothing to do needs privileges, and may take locks.
+func (b *Backend) makeClusterTables(ctx context.Context, tx transaction) error {
+	if _, ok := b.d.(postgresDialect); !ok {
+		return nil
+	}
+	for _, t := range clusterTables {
+		rows, err := tx.query(ctx, statement{sql: tableExists(t.name)})
+		if err != nil {
+			return err
+		}
+		if len(rows) > 0 {
+			continue
+		}
+		if err := b.lockSchema(ctx, tx); err != nil {
+			return err
+		}
+		if _, err := tx.query(ctx, statement{sql: t.create}); err != nil {
+			return fmt.Errorf("create %s, which otpd migrate up can do as the owner of the tables: %w", t.name, err)
+		}
+	}
+	return nil
+}
+
+// prepareCluster makes a database that of a cluster. If it is one already, this waits for nobody.
+func (b *Backend) prepareCluster(ctx context.Context, tx transaction) error {
+	if err := b.makeClusterTables(ctx, tx); err != nil {
+		return err
+	}
+	_, err := tx.query(ctx, statement{sql: fmt.Sprintf("UPDATE otpd_meta SET format = %d WHERE format = %d", clusterFormat, format)})
+	return err
+}
 
 // Enter adds a daemon to those of its cluster and returns the others that are alive. Of two that enter at the same time, at least one
 // is told of the other. Rows of daemons that ended a day ago are removed, except that with the highest term.
@@ -44,26 +85,24 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 	}
 	ds = &Daemons{b: b, me: me}
 	err = b.change(ctx, func(tx transaction) error {
-		if err := b.lockSchema(ctx, tx); err != nil {
+		if err := b.prepareCluster(ctx, tx); err != nil {
 			return err
 		}
-		for _, text := range append(clusterTables,
-			"DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)",
-		) {
-			if _, err := tx.query(ctx, statement{sql: text}); err != nil {
-				return err
-			}
-		}
-		_, err := tx.query(ctx, statement{
-			"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp())",
-			[]any{b.d.id(me.ID), me.Name, me.Route, me.Clients},
+		_, err := exchange(ctx, tx, []statement{
+			{sql: "DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)"},
+			{
+				"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp())",
+				[]any{b.d.id(me.ID), me.Name, me.Route, me.Clients},
+			},
 		})
-		if err != nil {
-			return err
-		}
-		others, err = ds.living(ctx, tx)
 		return err
 	})
+	if err == nil { // each daemon commits its row before it reads the others, so two cannot miss each other
+		err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
+			others, err = ds.living(ctx, tx)
+			return err
+		})
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("database: enter the cluster: %w", err)
 	}
@@ -76,7 +115,7 @@ func (b *Backend) Daemons(ctx context.Context) (found []Daemon, err error) {
 		return nil, nil
 	}
 	err = b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: "SELECT 1 FROM pg_class WHERE relname = 'otpd_daemon' AND relnamespace = " + ownSchema})
+		rows, err := tx.query(ctx, statement{sql: tableExists("otpd_daemon")})
 		if err != nil || len(rows) == 0 {
 			return err
 		}

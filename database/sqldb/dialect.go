@@ -43,8 +43,8 @@ type dialect interface {
 	// metaExists is a query with a row if otpd_meta exists.
 	metaExists() string
 	// lockSchema and lockEpochs are statements that admit one transaction at a time. They are empty if there is only one writer
-	// at a time.
-	lockSchema() string
+	// at a time. lockSchema also limits how long the statements after it wait for a lock.
+	lockSchema() []statement
 	lockEpochs() string
 	// listColumns is a query for table, column and type of all columns, listIndexes one for the names of all indexes.
 	listColumns() string
@@ -95,8 +95,16 @@ func (d postgresDialect) fence(partitions []do.Partition, exclusive bool) []stat
 // schemaLock is an arbitrary number that all releases of otpd share.
 const schemaLock = 0x6f747064
 
-func (postgresDialect) lockSchema() string {
-	return fmt.Sprintf("SELECT pg_advisory_xact_lock(%d)::text", schemaLock)
+// ddlLockTimeout is how long a change of a table waits for its lock. Every other use of the table queues up behind it, so it is
+// less than the 2 s that a statement of a batch has. It is more than the default deadlock_timeout, after which autovacuum gives way.
+const ddlLockTimeout = 1200 * time.Millisecond
+
+// The timeout is set second: waiting for another migration holds nobody up.
+func (postgresDialect) lockSchema() []statement {
+	return []statement{
+		{sql: fmt.Sprintf("SELECT pg_advisory_xact_lock(%d)::text", schemaLock)},
+		{sql: fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true)", ddlLockTimeout.Milliseconds())},
+	}
 }
 
 // The mode conflicts with itself but not with batches.
@@ -107,9 +115,12 @@ func (postgresDialect) lockEpochs() string {
 // ownSchema is the PostgreSQL schema of new tables.
 const ownSchema = "(SELECT oid FROM pg_namespace WHERE nspname = current_schema())"
 
-func (postgresDialect) metaExists() string {
-	return "SELECT 1 FROM pg_class WHERE relname = 'otpd_meta' AND relnamespace = " + ownSchema
+// tableExists is a query with a row if PostgreSQL has one of otpd's own tables.
+func tableExists(name string) string {
+	return "SELECT 1 FROM pg_class WHERE relname = '" + name + "' AND relnamespace = " + ownSchema
 }
+
+func (postgresDialect) metaExists() string { return tableExists("otpd_meta") }
 
 func (postgresDialect) listColumns() string {
 	return "SELECT c.relname::text, a.attname::text, format_type(a.atttypid, a.atttypmod) FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid" +
@@ -194,8 +205,8 @@ func (sqliteDialect) ago(hours int) string {
 
 func (sqliteDialect) fence([]do.Partition, bool) []statement { return nil }
 
-func (sqliteDialect) lockSchema() string { return "" }
-func (sqliteDialect) lockEpochs() string { return "" }
+func (sqliteDialect) lockSchema() []statement { return nil }
+func (sqliteDialect) lockEpochs() string      { return "" }
 
 func (sqliteDialect) metaExists() string {
 	return "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = 'otpd_meta'"

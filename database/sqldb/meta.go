@@ -59,6 +59,9 @@ func (b *Backend) makeMeta(ctx context.Context, tx transaction) error {
 			return err
 		}
 	}
+	if err := b.makeClusterTables(ctx, tx); err != nil {
+		return err
+	}
 	q := builder{d: b.d}
 	q.text("INSERT INTO otpd_meta (one, format) VALUES (1, %s)", q.param(int64(format)))
 	_, err := tx.query(ctx, q.statement())
@@ -88,11 +91,13 @@ func (b *Backend) readFormat(ctx context.Context, tx transaction) (int, error) {
 	return min(int(got), format), nil
 }
 
-// lockSchema keeps others from changing tables until the transaction ends.
+// lockSchema keeps others from changing tables until the transaction ends. It comes before all DDL, which then fails with
+// database.ErrLocked rather than wait long for a table.
 func (b *Backend) lockSchema(ctx context.Context, tx transaction) error {
-	if text := b.d.lockSchema(); text != "" {
-		_, err := tx.query(ctx, statement{sql: text})
-		return err
+	for _, s := range b.d.lockSchema() {
+		if _, err := tx.query(ctx, s); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -5,9 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/otpd/otpd/database"
@@ -30,16 +34,41 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "otpd"
 	}
+	seekPrimary(&config.ConnConfig.Config, url)
 	heedPooler(config, url)
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, fmt.Errorf("database: open: %w", postgresError(err))
 	}
-	return newBackend(ctx, postgresDialect{}, &postgres{pool}, of)
+	return newBackend(ctx, postgresDialect{}, &postgres{pool: pool}, of)
+}
+
+// seekPrimary makes an address with several hosts lead to the primary, unless it sets target_session_attrs. The driver's default
+// is the first host that answers, and after a failover that is a standby.
+func seekPrimary(c *pgconn.Config, address string) {
+	several := slices.ContainsFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != c.Host || f.Port != c.Port })
+	if several && c.ValidateConnect == nil && !strings.Contains(address, "target_session_attrs") {
+		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
+	}
 }
 
 // postgres is the engine on a pool of connections.
-type postgres struct{ pool *pgxpool.Pool }
+type postgres struct {
+	pool      *pgxpool.Pool
+	lastReset atomic.Pointer[time.Time] // of the pool; nil: never
+}
+
+// resetEvery limits how often the connections are replaced while the server stays read-only.
+const resetEvery = time.Second
+
+// reconnect replaces all connections after one of them was refused a write. After a failover they lead to a standby, and the pool
+// would keep them for an hour, although the address already leads to the new primary.
+func (p *postgres) reconnect() {
+	last, now := p.lastReset.Load(), time.Now()
+	if (last == nil || now.Sub(*last) >= resetEvery) && p.lastReset.CompareAndSwap(last, &now) {
+		p.pool.Reset()
+	}
+}
 
 // closeTimeout is how long close waits for the server. For a connection on which a query was given up, pgx would wait 15 s.
 const closeTimeout = time.Second
@@ -58,7 +87,7 @@ func (p *postgres) close() error {
 }
 
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
-	return attempts(ctx, func() (err error) {
+	err := attempts(ctx, func() (err error) {
 		tx, err := p.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
 		if err != nil {
 			return postgresError(err)
@@ -70,6 +99,10 @@ func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transactio
 		}
 		return postgresError(tx.Commit(ctx))
 	})
+	if errors.Is(err, database.ErrReadOnly) {
+		p.reconnect()
+	}
+	return err
 }
 
 // idleLimit is how long a transaction may be idle between two statements before the server ends it. Otherwise a daemon that was

@@ -45,6 +45,8 @@ func postgresError(err error) error {
 		return &refusedError{fmt.Errorf("%w: %w", database.ErrDenied, err)}
 	case "25006": // read_only_sql_transaction: default_transaction_read_only, or a standby
 		return fmt.Errorf("%w: %w", database.ErrReadOnly, err)
+	case "55P03": // lock_not_available
+		return &refusedError{fmt.Errorf("%w: %w", database.ErrLocked, err)}
 	case "53100": // disk_full
 		return fmt.Errorf("%w: %w", database.ErrFull, err)
 	case "3D000": // invalid_catalog_name: no such database

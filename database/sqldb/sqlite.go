@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net/url"
@@ -138,20 +139,17 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 		s.prepared = make(map[string]*sql.Stmt)
 	}
 	w := sqliteTx{&sqliteWriter{s}}
+	ended := false
+	// The only connection must never stay in a transaction. This includes a panic of f, and an error of BEGIN: if ctx ends while
+	// SQLite waits for the lock, the driver reports that even though the transaction has begun.
+	defer func() {
+		if !ended {
+			s.rollback()
+		}
+	}()
 	if err := w.exec(ctx, "BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
-	ended := false
-	// Also if f panics, because the only connection must not stay in the transaction.
-	defer func() {
-		if !ended {
-			if undoErr := w.exec(context.WithoutCancel(ctx), "ROLLBACK"); undoErr != nil {
-				// SQLite may have ended the transaction itself, as after a full disk. A connection in an unknown state is not
-				// reused.
-				err = errors.Join(err, s.hangUp())
-			}
-		}
-	}()
 	if err := f(w); err != nil {
 		return err
 	}
@@ -164,6 +162,18 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 	ended = true
 	s.emptyJournal()
 	return nil
+}
+
+// rollback ends the writer's transaction, if there is one: BEGIN may have failed, or SQLite has rolled back by itself, as it does
+// on a full disk. If that fails, it discards the connection. The caller holds the turn.
+func (s *sqliteEngine) rollback() {
+	_, err := s.conn.ExecContext(context.Background(), "ROLLBACK")
+	if err == nil || strings.Contains(err.Error(), "no transaction is active") {
+		return
+	}
+	// Close alone would put the connection back into the pool, in its transaction.
+	_ = s.conn.Raw(func(any) error { return driver.ErrBadConn })
+	_ = s.hangUp() // it can only report that the connection is closed
 }
 
 const (

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The container image sets OTPD_DATA, also for daemons that use PostgreSQL.
+func TestMigrateChoosesItsDatabase(t *testing.T) {
+	for _, c := range []struct {
+		envDB string
+		args  []string
+		want  place
+	}{
+		{"", nil, place{Data: "/data"}},
+		{"", []string{"--db=postgres://flag"}, place{DB: "postgres://flag"}},
+		{"postgres://env", nil, place{DB: "postgres://env"}},
+		{"postgres://env", []string{"--data=/flag"}, place{Data: "/flag"}},
+	} {
+		t.Setenv("OTPD_DATA", "/data")
+		t.Setenv("OTPD_DB", c.envDB)
+		got, _, err := parse(append([]string{"migrate", "status"}, c.args...))
+		require.NoError(t, err)
+		require.Equal(t, c.want, got.Migrate.Status.place)
+	}
+	_, _, err := parse([]string{"migrate", "up", "--db=postgres://flag", "--data=/flag"})
+	require.ErrorContains(t, err, "--db and --data can't be used together")
+}

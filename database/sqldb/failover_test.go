@@ -1,0 +1,48 @@
+package sqldb
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/testpg"
+)
+
+// Connections that were made while the address led to a read-only server stay read-only. They are replaced.
+func TestPoolLeavesReadOnlyConnections(t *testing.T) {
+	tier.Integration(t)
+	address := newPostgres(t)
+	s := newStored(t, address, "int32")
+	config, err := pgx.ParseConfig(address)
+	require.NoError(t, err)
+	alter := func(how string) {
+		raw(t, address, fmt.Sprintf("BEGIN READ WRITE; ALTER DATABASE %q %s; COMMIT", config.Database, how))
+	}
+	alter("SET default_transaction_read_only = on")
+	s.b = opened(t, address)
+	require.ErrorIs(t, s.b.Probe(t.Context()), database.ErrReadOnly)
+	alter("RESET default_transaction_read_only") // for new connections only
+	require.Eventually(t, func() bool { return s.b.Probe(t.Context()) == nil }, time.Minute, 20*time.Millisecond)
+	s.takes(9)
+}
+
+func TestAddressWithSeveralHostsLeadsToThePrimary(t *testing.T) {
+	tier.Integration(t)
+	standby := testpg.Own(t)
+	require.NoError(t, standby.Kill())
+	require.NoError(t, standby.Standby(t.Context()))
+	first, err := pgx.ParseConfig(standby.URL())
+	require.NoError(t, err)
+	second, err := pgx.ParseConfig(testpg.Own(t).URL())
+	require.NoError(t, err)
+	address := fmt.Sprintf("postgres:///postgres?user=postgres&host=%s,%s&port=%d,%d", first.Host, second.Host, first.Port, second.Port)
+
+	newStored(t, address, "int32").takes(9)
+	_, err = Open(t.Context(), address+"&target_session_attrs=any")
+	require.ErrorIs(t, err, errStandby, "what the address says is respected")
+}

@@ -1,0 +1,126 @@
+package sqldb
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/testpg"
+	"github.com/otpd/otpd/wire"
+)
+
+// SQLite gets the write lock after the batch that asked for it has run out of time. The next batch must be written.
+func TestSQLiteWritesAfterALockThatOutlastsABatch(t *testing.T) {
+	s := newStored(t, newSQLite(t), "int32")
+	other, err := sql.Open("sqlite", sqliteDSN(strings.TrimPrefix(s.address, "sqlite:"), "_txlock=immediate"))
+	require.NoError(t, err)
+	defer other.Close()
+	lock, err := other.BeginTx(t.Context(), nil)
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = lock.Rollback() })
+
+	_, err = s.b.Do(ctx, s.schema, []database.Op{s.set(8)})
+	require.ErrorIs(t, err, database.ErrUnavailable)
+	s.has(7)
+	s.takes(9)
+	raw(t, s.address, `UPDATE "Thing" SET "A" = 10`) // and the file is not left locked
+}
+
+// holding runs statements in a transaction that stays open until release is called or the test ends.
+func holding(t *testing.T, address, statements string) (release func()) {
+	t.Helper()
+	tx, conn := begin(t, address)
+	_, err := tx.Exec(t.Context(), statements)
+	require.NoError(t, err)
+	release = func() { _ = conn.Close(context.Background()) }
+	t.Cleanup(release)
+	return release
+}
+
+// startInCluster does to the database what a daemon of a cluster does when it starts and takes the lead.
+func startInCluster(t *testing.T, b *Backend, n uint64) {
+	t.Helper()
+	ctx := t.Context()
+	o, err := database.Read(ctx, b, database.Cluster{ID: do.NewID(1, 1, 1), Created: time.Now()})
+	require.NoError(t, err)
+	sealed, err := b.Authority(ctx, func() (string, error) { return "sealed", nil })
+	require.NoError(t, err)
+	require.Equal(t, "sealed", sealed)
+	ds, _, err := b.Enter(ctx, Daemon{ID: do.NewID(0, 1, n), Name: fmt.Sprint(n), Route: fmt.Sprint("host:", n)})
+	require.NoError(t, err)
+	_, err = ds.Claim(ctx, time.Second, true)
+	require.NoError(t, err)
+	_, err = ds.Beat(ctx)
+	require.NoError(t, err)
+	_, err = b.RaiseEpoch(ctx, o.Partitions)
+	require.NoError(t, err)
+}
+
+// A start or a check of the configuration waits neither for a backup nor for a migration.
+func TestStartTakesNoLockThatItDoesNotNeed(t *testing.T) {
+	tier.Integration(t)
+	address := newPostgres(t)
+	startInCluster(t, opened(t, address), 1)
+	holding(t, address, "LOCK TABLE otpd_meta, otpd_schema, otpd_partition, otpd_object, otpd_outcome, otpd_daemon, otpd_authority IN ACCESS SHARE MODE;"+
+		postgresDialect{}.lockSchema()[0].sql)
+
+	impatient := address + "&lock_timeout=1" // any wait is an error
+	startInCluster(t, opened(t, impatient), 2)
+	checked, _, err := Examine(t.Context(), impatient)
+	require.NoError(t, err)
+	defer checked.Close()
+	require.NoError(t, checked.Probe(t.Context()))
+	_, err = checked.Authority(t.Context(), nil)
+	require.NoError(t, err)
+}
+
+// A migration gives up on a table that a backup is reading, changes nothing, and succeeds afterwards.
+func TestMigrationDoesNotWaitForABackup(t *testing.T) {
+	tier.Integration(t)
+	s := newStored(t, newPostgres(t), "int32")
+	release := holding(t, s.address, `LOCK TABLE "Thing" IN ACCESS SHARE MODE`)
+	w := database.Work{Number: 1, Kind: database.WorkWriteSchema, Expect: 1, Schema: declared(t, "Thing", "A db int32", "B db int32")}
+
+	is := w.Run(t.Context(), s.b).Body.(*wire.DBSchemaIs)
+	require.Equal(t, wire.CodeNotReady, is.Code, is.Reason)
+	require.Contains(t, is.Reason, `ALTER TABLE "Thing"`)
+	require.Contains(t, is.Reason, "backup")
+	s.takes(9)
+
+	release()
+	is = w.Run(t.Context(), s.b).Body.(*wire.DBSchemaIs)
+	require.Equal(t, wire.CodeOK, is.Code, is.Reason)
+}
+
+func TestClusterRunsAsARoleThatOwnsNoTable(t *testing.T) {
+	tier.Integration(t)
+	for _, name := range []string{"new database", "database of an older release"} {
+		t.Run(name, func(t *testing.T) {
+			address := newPostgres(t)
+			owner := opened(t, address)
+			user := guarded(t, address, "")("right")
+			grant := "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO " + testpg.Guarded
+			raw(t, address, "REVOKE CREATE ON SCHEMA public FROM PUBLIC", grant)
+			if name != "new database" {
+				raw(t, address, "DROP TABLE otpd_daemon, otpd_authority")
+				_, _, err := opened(t, user).Enter(t.Context(), Daemon{})
+				require.ErrorIs(t, err, database.ErrDenied)
+				require.ErrorContains(t, err, "otpd migrate up")
+				require.NoError(t, owner.MakeClusterTables(t.Context()))
+				raw(t, address, grant)
+			}
+			startInCluster(t, opened(t, user), 1)
+			startInCluster(t, opened(t, user), 2)
+		})
+	}
+}
