@@ -421,6 +421,8 @@ func errorReply(in *incoming, err error) wire.CallReply {
 		r.Code, r.Text = coded.Code, coded.Text
 	case errors.Is(err, ErrClosed):
 		r.Code, r.Text = wire.CodeClosed, ""
+	case errors.Is(err, wire.CodeUnknown):
+		r.Code, r.Text = wire.CodeUnknown, ""
 	}
 	return r
 }
@@ -460,6 +462,7 @@ func (a *activity) sendAndWait(ops []op, w *write, wait *waiter) error {
 	before := a.sent
 	a.sent = true
 	whenSettled(a.s.writes.emit(ops, w), func(err error) { a.s.sched.wake(wait, nil, err) })
+	wait.delivery = w.delivery
 	_, err := a.s.sched.await(wait, a.s.deadline(wait.ctx))
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before

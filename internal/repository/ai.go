@@ -243,7 +243,7 @@ func (a *AI) handle(m wire.Message) {
 	case *wire.Call:
 		a.receiveCall(b)
 	case *wire.CallReply:
-		a.answer(b.Context, bytes.Clone(b.Result), b.Code.Err(b.Text))
+		a.answer(b.Context, bytes.Clone(b.Result), callError(b.Code, b.Text))
 	case *wire.Unserved:
 		a.handle(b.Message)
 	case *wire.TakeRole:
@@ -334,7 +334,7 @@ func (v *zoneView) movedBy(w *write) {
 }
 
 func (a *AI) receiveFailed(b *wire.Failed) {
-	err := b.Code.Err(b.Text)
+	err := requestError(b.Code, b.Text)
 	if err == nil {
 		err = &wire.Error{Code: wire.CodeUnknown, Text: b.Text}
 	}

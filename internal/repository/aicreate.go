@@ -159,7 +159,9 @@ func (cs *creations) answered(o *object, err error) {
 	c, entered := o.creating, !o.version.IsZero()
 	o.creating = nil
 	if errors.Is(err, wire.CodeLinkLost) {
-		err = &wire.Error{Code: wire.CodeUnknown}
+		if errors.Is(err, wire.CodeUnknown) { // otherwise it was never sent
+			err = &wire.Error{Code: wire.CodeUnknown}
+		}
 		o.endIfUnreferenced()
 	} else if err != nil {
 		o.runs, o.owned, o.visible = false, false, false
@@ -194,7 +196,7 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 		return nil
 	}
 	if err := c.waiting.until(&a.State, ctx, "create "+o.String(), func() bool { return o.creating != c }); err != nil {
-		return err
+		return unknown(err)
 	}
 	return c.err
 }

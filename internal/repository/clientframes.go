@@ -140,6 +140,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		if err := c.link.returned(f); err != nil {
 			return err
 		}
+		c.requests.sendQueued()
 		c.refusals = 0
 		c.tellConnected(true)
 	case *wire.ClientMoving:
@@ -194,7 +195,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientRefused:
 		c.receiveRefused(f)
 	case *wire.ClientReply:
-		c.answer(f.Call, bytes.Clone(f.Result), f.Code.Err(f.Text))
+		c.answer(f.Call, bytes.Clone(f.Result), callError(f.Code, f.Text))
 	case *wire.ClientCalled:
 		c.receiveCalled(f)
 	case *wire.ClientInterestDone:
@@ -235,7 +236,7 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 		if o != nil {
 			c.latest.refused(o, f)
 		}
-		c.report(fmt.Errorf("repository: set latest: %w", f.Code.Err(f.Text)))
+		c.report(fmt.Errorf("repository: set latest: %w", requestError(f.Code, f.Text)))
 		return
 	}
 	r := refusal{err: f.Code.Err(f.Text), fields: f.Fields, now: f.Now, at: f.Location, located: !f.Location.IsZero()}

@@ -184,6 +184,10 @@ func (a *activity) awaitDoubts() error {
 func (l *reloads) withdraw(lost func(*write) bool) {
 	l.a.out.Messages = slices.DeleteFunc(l.a.out.Messages, func(m wire.Message) bool {
 		w, ok := l.a.requests.open[m.Body.Facts().Asked()].(*write)
-		return ok && m.From == l.a.channel && lost(w)
+		withdrawn := ok && m.From == l.a.channel && lost(w)
+		if withdrawn {
+			w.delivery = notSent
+		}
+		return withdrawn
 	})
 }

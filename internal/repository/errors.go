@@ -30,6 +30,7 @@ var (
 	ErrConcealed = errors.New("the caller was not told the details")
 	// ErrPanic is wrapped by the error of a handler that panicked.
 	ErrPanic = errors.New("handler panicked")
-	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown.
+	// ErrUnanswered means that the deadline passed without an answer. The outcome of a call or set is then unknown, unless
+	// there was no connection to send it on.
 	ErrUnanswered = errors.New("no answer before the deadline")
 )

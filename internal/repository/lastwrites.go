@@ -175,7 +175,9 @@ func (x *lastWrites) commit(ctx context.Context, o *object) error {
 	}
 	failures := w.failures
 	err := w.waiting.until(&x.a.State, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
-	if err == nil && w.failures > failures {
+	if err != nil {
+		err = unknown(err) // the writes stay queued
+	} else if w.failures > failures {
 		err = w.err
 	}
 	if err != nil {

@@ -108,12 +108,17 @@ func (l *Loop) Do(fn func(ctx context.Context) error) error {
 
 // DoWait runs fn as a handler on the loop and waits until it has returned and what it caused was sent. It must not be
 // called on the loop: there, and in a handler, fn can simply be called. When ctx ends first, fn sees its waits end, or does not begin.
+// If it may have begun, the error also matches wire.CodeUnknown.
 func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) error {
 	if l.driver.OnLoop() {
 		return fmt.Errorf("repository: wait for the loop: %w", ErrOnLoop)
 	}
 	result := make(chan error, 1)
+	var claimed atomic.Bool // by the loop when it takes fn, or by the caller who gives up before that
 	if !l.Post(func() {
+		if claimed.Swap(true) {
+			return
+		}
 		l.driver.Do(ctx, fn, func(err error) {
 			l.ended = append(l.ended, func() { result <- err })
 		})
@@ -132,6 +137,9 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 	case <-l.dead:
 		return fmt.Errorf("%w: a handler ended its goroutine, as FailNow and Skip of a test do", ErrClosed)
 	case <-ctx.Done():
+		if claimed.Swap(true) {
+			return unknown(ctx.Err())
+		}
 		return ctx.Err()
 	}
 }

@@ -255,16 +255,30 @@ func (c *Client) loseRequests(err error) {
 // loginAgain is after how long a Login runs again for which the cluster was not ready.
 const loginAgain = 500 * time.Millisecond
 
-// notReady reports whether a Login may succeed in a moment: after a restart the agent is there before the process that serves logins.
+// restoreTries is how often the client tries again what needs an object that is missing: for a minute. The object may be waiting
+// for its AI to restore it, or be gone for good.
+const restoreTries = int(time.Minute / loginAgain)
+
+// notReady reports whether a Login may succeed in a moment. After a restart or a failover the agent is there before the process
+// that serves logins, and that is there before the root of the world is restored.
 func notReady(err error) bool {
 	return slices.ContainsFunc([]wire.Code{
 		wire.CodeNoAI, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeLinkLost, wire.CodeRate, wire.CodeGone, wire.CodeUnknown,
+		wire.CodeNoParent, wire.CodeClosed, wire.CodeTimeout, wire.CodeReadOnly,
 	}, func(code wire.Code) bool { return errors.Is(err, code) })
+}
+
+// missing reports whether a Login failed for lack of an object, or because the agent closed its interest below one.
+func missing(err error) bool {
+	return errors.Is(err, wire.CodeNoObject) || errors.Is(err, ErrNoObject) || errors.Is(err, ErrClosed)
 }
 
 // login runs the game's Login at the beginning of a session, and then opens again what was open before. In a session that follows
 // another one it is repeated until the cluster is ready for it.
-func (c *Client) login() {
+func (c *Client) login() { c.tryLogin(restoreTries) }
+
+// tryLogin is login. tries is how often an object may still be missing.
+func (c *Client) tryLogin(tries int) {
 	if c.cc.Login == nil {
 		return
 	}
@@ -272,10 +286,13 @@ func (c *Client) login() {
 	c.beforeLogin.run = &activity{what: "login", task: c.cc.Login, after: func(err error) {
 		switch {
 		case c.link != l || c.failure != nil: // that session is over
-		case c.sessions > 0 && notReady(err):
+		case c.sessions > 0 && (notReady(err) || missing(err) && tries > 0):
+			if !notReady(err) {
+				tries--
+			}
 			c.timers.after(loginAgain, func() {
 				if c.link == l && c.failure == nil {
-					c.login()
+					c.tryLogin(tries)
 				}
 			})
 		case err != nil:
@@ -296,10 +313,26 @@ func (c *Client) reopen() {
 		case h.session == c.sessions: // opened by Login
 		case h.follows.IsZero():
 			h.ask(h.parent, h.zones)
+			c.awaitParent(h, restoreTries)
 		case o != nil && o.owned:
 			h.follow(o)
 		default:
 			h.close()
 		}
 	}
+}
+
+// awaitParent opens an interest again if it is refused because its parent is not restored yet, unless the game has changed it since.
+func (c *Client) awaitParent(h *Handle, tries int) {
+	l, asked := c.link, h.newest
+	c.timers.after(loginAgain, func() {
+		switch {
+		case c.link != l || c.failure != nil || h.closed || h.newest != asked || tries == 0:
+		case !h.done:
+			c.awaitParent(h, tries-1)
+		case errors.Is(h.err, wire.CodeNoParent):
+			h.ask(h.parent, h.zones)
+			c.awaitParent(h, tries-1)
+		}
+	})
 }

@@ -74,3 +74,44 @@ func TestLoginWaitsForTheCluster(t *testing.T) {
 	require.Equal(t, 3, runs)
 	require.ErrorIs(t, x.c.Err(), wire.CodeDenied)
 }
+
+// After a failover the root is missing until its AI has restored it. Only an object that stays missing ends the client.
+func TestLoginWaitsForTheRoot(t *testing.T) {
+	x := newClientTest(t)
+	runs := 0
+	answer := wire.CodeNoParent.Err("")
+	x.c.cc.Login = func(context.Context) error { runs++; return answer }
+	x.newSession()
+	for i, err := range []error{wire.CodeClosed.Err("the parent was deleted"), wire.CodeNoObject.Err(""), ErrClosed, nil} {
+		answer = err
+		x.tick(second / 2)
+		require.NoError(t, x.c.Err())
+		require.Equal(t, i+2, runs)
+	}
+
+	answer = wire.CodeNoObject.Err("")
+	x.newSession()
+	for range restoreTries {
+		require.NoError(t, x.c.Err())
+		x.tick(second / 2)
+	}
+	require.ErrorIs(t, x.c.Err(), wire.CodeNoObject)
+}
+
+func TestInterestIsOpenedAgainWhenItsParentIsRestored(t *testing.T) {
+	x := newClientTest(t)
+	x.c.cc.Login = func(context.Context) error { return nil }
+	h, err := x.c.AddInterest(streetAt.Parent, 1)
+	require.NoError(t, err)
+	x.newSession()
+	for _, code := range []wire.Code{wire.CodeNoParent, wire.CodeNoParent, wire.CodeOK} {
+		frames := x.sent()
+		require.Len(t, frames, 1)
+		x.feed(&wire.ClientInterestDone{Context: frames[0].(*wire.ClientAddInterest).Context, Handle: h.id, Code: code})
+		x.tick(second / 2)
+	}
+	require.Empty(t, x.sent())
+	done, err := h.Done()
+	require.True(t, done)
+	require.NoError(t, err)
+}

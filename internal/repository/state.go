@@ -78,6 +78,8 @@ type port interface {
 	write(w *write)
 	// call sends a call of a field of o. Its answer goes to State.answer.
 	call(context uint32, o *object, f *do.Field, arg []byte, deadline int64) error
+	// delivery says how far a message to a channel gets if it is sent now.
+	delivery(to do.Channel) delivery
 	// maySet reports whether this side may set or send the field.
 	maySet(o *object, f *do.Field) bool
 	// bundles reports whether changes of several objects can leave as one message. AIs can do that, clients cannot.
@@ -194,11 +196,15 @@ func (s *State) Close() {
 	for _, w := range requestsOf[*write](&s.requests) {
 		run, done := w.run, w.done
 		w.run, w.done = nil, nil // a settled write has none
+		err := errLeft
+		if w.delivery != sent {
+			err = ErrClosed
+		}
 		for _, f := range done {
-			f(errLeft)
+			f(err)
 		}
 		if run != nil && run.after != nil {
-			run.after(errLeft)
+			run.after(err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,6 +144,9 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 
 // decide requests a transaction, and its outcome if there is no answer. CodeUnknown: there is still none.
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
+	if ts.a.delivery(do.Control(do.RoleDatabase)) == notSent {
+		return cmp.Or(ts.a.failure, errLinkLost)
+	}
 	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		b := &wire.DBTransact{Context: c, Tx: t.tx}
 		for i := range t.parts {
@@ -245,7 +249,7 @@ func (ts *transactions) settle(ctx context.Context, t *transaction, why error) e
 		return fmt.Errorf("repository: transact %s: %w: %w, and then %w", t.tx, &wire.Error{Code: wire.CodeUnknown}, why, err)
 	}
 	if !committed {
-		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, why)
+		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, notDoneError{why})
 	}
 	return nil
 }

@@ -21,6 +21,22 @@ type waiter struct {
 	done  bool
 	body  any // a wire.Body, or the result of a call
 	err   error
+
+	delivery delivery // of the request or write that it waits for
+}
+
+// interrupted returns the error of a wait that ends before its answer.
+func (w *waiter) interrupted(why error) error {
+	return fmt.Errorf("repository: %s: %w", w.what, w.delivery.abandoned(why))
+}
+
+// unanswered returns the error of a wait whose deadline has passed.
+func (w *waiter) unanswered() error {
+	var outcome error = &wire.Error{Code: wire.CodeUnknown}
+	if w.delivery == notSent {
+		outcome = &wire.Error{Code: wire.CodeTimeout, Text: "there was no connection"}
+	}
+	return fmt.Errorf("repository: %s: %w: %w", w.what, ErrUnanswered, errors.Join(context.DeadlineExceeded, outcome))
 }
 
 // deadline returns when a wait under ctx ends, by the repository's clock.
@@ -72,11 +88,11 @@ func (d *scheduler) await(w *waiter, deadline int64) (any, error) {
 		return w.body, w.err
 	}
 	if err := w.ctx.Err(); err != nil {
-		return nil, fmt.Errorf("repository: %s: %w", w.what, err)
+		return nil, w.interrupted(err)
 	}
 	w.co = a.co
 	w.timer = d.timers.add(deadline, 0, func() {
-		d.wake(w, nil, fmt.Errorf("repository: %s: %w: %w", w.what, ErrUnanswered, errors.Join(context.DeadlineExceeded, &wire.Error{Code: wire.CodeUnknown})))
+		d.wake(w, nil, w.unanswered())
 	})
 	if cancelled(w.ctx) {
 		d.cancels = append(d.cancels, w)
@@ -88,7 +104,7 @@ func (d *scheduler) await(w *waiter, deadline int64) (any, error) {
 		ok = a.awaitDoubts() == nil
 	}
 	if !ok {
-		return nil, fmt.Errorf("repository: %s: %w", w.what, ErrClosed)
+		return nil, w.interrupted(ErrClosed)
 	}
 	return w.body, w.err
 }
@@ -108,7 +124,7 @@ func (d *scheduler) wake(w *waiter, body any, err error) {
 func (d *scheduler) checkCancelled() {
 	for _, w := range d.cancels {
 		if err := w.ctx.Err(); err != nil {
-			d.wake(w, nil, fmt.Errorf("repository: %s: %w", w.what, err))
+			d.wake(w, nil, w.interrupted(err))
 		}
 	}
 }
@@ -132,7 +148,7 @@ func (s *State) request(ctx context.Context, what string, to do.Channel, deadlin
 		return nil, err
 	}
 	a.sent = true
-	w := &waiter{what: what, to: to, ctx: ctx}
+	w := &waiter{what: what, to: to, ctx: ctx, delivery: s.port.delivery(to)}
 	context := s.requests.add(w)
 	defer s.requests.remove(context)
 	if err := ask(context); err != nil {

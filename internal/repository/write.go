@@ -18,20 +18,21 @@ type writes struct {
 
 // write is what left as one message and has one answer. Everything in it is applied, or nothing.
 type write struct {
-	context uint32
-	number  uint64 // increasing; a State applies the writes of one object in this order
-	ops     []op
-	run     *activity // the handler that ends with it; nil: the handler has ended, or continues
-	commit  *object   // the database must have this object's changes; nil: no commit
-	call    *incoming // the call that its last op replies to
-	reply   *wire.CallReply
-	owner   *object // with call: the object whose State gets the bundle
-	done    []func(error)
-	waited  bool   // a handler waits for it and learns why it was refused
-	release func() // called when it is settled
-	settled bool
-	slow    bool  // it was not answered when askAgain last looked
-	err     error // why it was refused
+	context  uint32
+	number   uint64 // increasing; a State applies the writes of one object in this order
+	ops      []op
+	run      *activity // the handler that ends with it; nil: the handler has ended, or continues
+	commit   *object   // the database must have this object's changes; nil: no commit
+	call     *incoming // the call that its last op replies to
+	reply    *wire.CallReply
+	owner    *object // with call: the object whose State gets the bundle
+	done     []func(error)
+	waited   bool   // a handler waits for it and learns why it was refused
+	release  func() // called when it is settled
+	settled  bool
+	delivery delivery
+	slow     bool  // it was not answered when askAgain last looked
+	err      error // why it was refused
 }
 
 // lead returns the object whose State gets the write, or nil.
@@ -78,6 +79,7 @@ func (ws *writes) send(w *write) *write {
 		}
 	}
 	ws.track(w)
+	w.delivery = ws.s.port.delivery(w.lead().channel())
 	ws.s.port.write(w)
 	return w
 }
@@ -308,7 +310,7 @@ func (ws *writes) lose(err error, lostWrite func(*write) bool, lostWait func(*wa
 		case w.settled:
 			before = append(before, w)
 		case lostWrite(w):
-			ws.refuse(w, refusal{err: err, lost: true})
+			ws.refuse(w, refusal{err: w.delivery.lost(err), lost: true})
 		}
 	}
 	for _, w := range before[:max(0, len(before)-maxLost)] {
@@ -316,7 +318,7 @@ func (ws *writes) lose(err error, lostWrite func(*write) bool, lostWait func(*wa
 	}
 	for _, w := range requestsOf[*waiter](&ws.s.requests) {
 		if lostWait(w) {
-			ws.s.sched.wake(w, nil, err)
+			ws.s.sched.wake(w, nil, w.delivery.lost(err))
 		}
 	}
 }

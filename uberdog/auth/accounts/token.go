@@ -76,13 +76,17 @@ func (s *service) dropExpired(a *account) {
 
 // OnResume logs a session in by a token.
 func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identity, error) {
+	raw, err := base64.RawURLEncoding.Strict().DecodeString(r.Secret)
+	wellFormed := err == nil && len(raw) == len(do.ID{})+tokenSecret
+	if a, err := s.callersAccount(ctx); err == nil && wellFormed && a.id == do.ID(raw[:len(do.ID{})]) {
+		return a.identity(), nil // the client's Login failed at a later step, and runs again
+	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
 		return auth.Identity{}, err
 	}
 	defer end()
-	raw, err := base64.RawURLEncoding.Strict().DecodeString(r.Secret)
-	if err != nil || len(raw) != len(do.ID{})+tokenSecret {
+	if !wellFormed {
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongToken()
 	}

@@ -212,3 +212,18 @@ func TestOverloadSaysWhenToTryAgain(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, 5*time.Second, wait)
 }
+
+// A client's Login that failed after it had resumed runs again in the same session.
+func TestResumeCanBeRepeatedInItsSession(t *testing.T) {
+	w, tok := holding(t)
+	w.as(2)
+	first, err := w.OnResume(context.Background(), auth.Resumption{Secret: tok.Secret})
+	require.NoError(t, err)
+	w.who.Account = first.Account
+	again, err := w.OnResume(context.Background(), auth.Resumption{Secret: tok.Secret})
+	require.NoError(t, err)
+	require.Equal(t, first, again)
+
+	_, err = w.OnResume(context.Background(), auth.Resumption{Secret: "another"})
+	require.ErrorIs(t, err, wire.CodeDenied)
+}
