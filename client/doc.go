@@ -25,6 +25,8 @@
 // Connections are made by QUIC. Where a network blocks UDP, the client connects by WebSocket instead, which takes a second the first time.
 // A session can change between them ([Config].Carrier, [Repository.Carrier]).
 //
+// The package compiles for js/wasm, but cannot connect there. In a browser, use the TypeScript client.
+//
 // A process with many sessions gives each the same [Dialer], so that they share sockets.
 //
 // # The loop

@@ -5,9 +5,8 @@
 #
 # TOKEN and PASSWORD are secrets. HOST is where players reach this machine.
 x-daemon: &daemon
-  build: {context: .., dockerfile: deploy/Dockerfile}
-  image: otpd
-  restart: on-failure
+  build: {context: .., dockerfile: deploy/Dockerfile} # without an image name: two services must not build the same tag
+  restart: unless-stopped
   stop_grace_period: 30s # 10s more than drain
   depends_on: [postgres]
   healthcheck:
@@ -24,7 +23,7 @@ x-settings: &settings
 services:
   postgres:
     image: postgres:17
-    restart: on-failure
+    restart: unless-stopped
     environment: {POSTGRES_PASSWORD: "${PASSWORD:-secret}"}
     volumes: [world:/var/lib/postgresql/data]
 

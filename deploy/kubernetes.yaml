@@ -21,7 +21,7 @@ metadata: {name: otpd}
 data:
   OTPD_CLUSTER: "true"
   OTPD_LISTEN: ":7198"
-  OTPD_ADMIN: ":7180"
+  OTPD_ADMIN: ":7180" # for the probes; the NetworkPolicy keeps other pods away
   OTPD_DATA: /data
   OTPD_CERT: /cert/tls.crt
   OTPD_KEY: /cert/tls.key
@@ -84,7 +84,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - {name: OTPD_BUS, value: "$(IP):7199"}
+            - {name: OTPD_BUS, value: "[$(IP)]:7199"} # the brackets are for IPv6, and do no harm with IPv4
             - {name: OTPD_PUBLIC, value: "$(POD).play.example.com:7198"}
           ports:
             - {name: quic, containerPort: 7198, protocol: UDP}
@@ -97,7 +97,7 @@ spec:
           livenessProbe:
             httpGet: {path: /healthz, port: admin}
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            httpGet: {path: "/readyz?exclude=overloaded", port: admin} # a pod that is not ready loses its UDP flows
             periodSeconds: 2
           volumeMounts:
             - {name: data, mountPath: /data}
@@ -114,13 +114,34 @@ spec:
   selector:
     matchLabels: {app: otpd}
 ---
-# Each daemon also has an address of its own, so that players can go from one that ends to another.
+# The admin port, 7180, is left out: only the pod's own node reaches it, for the probes. Add a rule for your Prometheus.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: otpd}
+spec:
+  podSelector:
+    matchLabels: {app: otpd}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: # players and AI processes
+        - {port: 7198, protocol: UDP}
+        - {port: 7198}
+        - {port: 7199}
+    - from: # the other daemons
+        - podSelector:
+            matchLabels: {app: otpd}
+      ports:
+        - {port: 7200}
+---
+# Each daemon also has an address of its own, so that players can go from one that ends to another. It stays reachable while the
+# daemon is not ready, for the players who have a session there.
 apiVersion: v1
 kind: Service
 metadata: {name: otpd-0}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
+  publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: otpd-0}
   ports:
     - {name: quic, port: 7198, protocol: UDP}
@@ -132,6 +153,7 @@ metadata: {name: otpd-1}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
+  publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: otpd-1}
   ports:
     - {name: quic, port: 7198, protocol: UDP}
@@ -143,6 +165,7 @@ metadata: {name: otpd-2}
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
+  publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: otpd-2}
   ports:
     - {name: quic, port: 7198, protocol: UDP}

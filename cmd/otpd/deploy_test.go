@@ -94,7 +94,7 @@ func TestDeployedByKubernetes(t *testing.T) {
 		for _, c := range o.Spec.Template.Spec.Containers {
 			grace = o.Spec.Template.Spec.Grace
 			for _, v := range c.Env {
-				env[v.Name] = strings.NewReplacer("$(IP)", "10.0.0.1", "$(POD)", "otpd-0").Replace(v.Value)
+				env[v.Name] = strings.NewReplacer("$(IP)", "fd00::1", "$(POD)", "otpd-0").Replace(v.Value)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/cli"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
+	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -44,7 +45,7 @@ func kubernetes(path string) error {
 		return err
 	}
 	types := runtime.NewScheme()
-	errs := []error{apps.AddToScheme(types), core.AddToScheme(types), policy.AddToScheme(types)}
+	errs := []error{apps.AddToScheme(types), core.AddToScheme(types), networking.AddToScheme(types), policy.AddToScheme(types)}
 	decoder := serializer.NewCodecFactory(types, serializer.EnableStrict).UniversalDeserializer()
 	for i, object := range bytes.Split(text, []byte("\n---\n")) {
 		if _, _, err := decoder.Decode(object, nil, nil); err != nil {

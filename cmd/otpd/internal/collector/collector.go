@@ -32,11 +32,12 @@ const (
 	outageWithin = 3 * time.Second
 )
 
-// Start adjusts GOGC to the size of the heap until stop is called. If GOGC is set in the environment, Start does nothing.
-// GOMEMLIMIT always applies.
+// Start adjusts GOGC to the size of the heap, and sets the memory limit to fit the container's, until stop is called. GOGC and
+// GOMEMLIMIT in the environment each take the place of one of these.
 func Start() (stop func()) {
+	unlimit := limitMemory(os.DirFS("/"), os.Getenv)
 	if os.Getenv("GOGC") != "" {
-		return func() {}
+		return unlimit
 	}
 	set := leastPercent
 	var w watch
@@ -69,6 +70,7 @@ func Start() (stop func()) {
 		close(done)
 		wg.Wait()
 		debug.SetGCPercent(leastPercent)
+		unlimit()
 	})
 }
 

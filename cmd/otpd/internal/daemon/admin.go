@@ -40,13 +40,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	registry.MustRegister(metrics{d}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := d.Ready(); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, "ready")
-	})
+	mux.HandleFunc("GET /readyz", serveReady(d.Ready))
 	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
 		mux.HandleFunc(method+" /drain", d.serveDrain)
 	}
@@ -74,6 +68,19 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 		}
 	}()
 	return a, nil
+}
+
+// serveReady is /readyz. With ?exclude=overloaded an overloaded daemon counts as ready. That is for load balancers which cut the
+// UDP flows of a daemon that is not ready, so that all its players would reconnect at the worst moment.
+func serveReady(ready func() error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		err := ready()
+		if err != nil && (!errors.Is(err, errOverloaded) || r.URL.Query().Get("exclude") != "overloaded") {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ready")
+	}
 }
 
 // WriteJSON answers a request. Whoever asked may be gone.
@@ -169,10 +176,13 @@ func (d *Daemon) Ready() error {
 		}
 	}
 	if d.director.Overloaded() {
-		return errors.New("overloaded: some inbox is past its high-water mark")
+		return errOverloaded
 	}
 	return nil
 }
+
+// errOverloaded is the last reason that Ready checks, so that it hides no other.
+var errOverloaded = errors.New("overloaded: some inbox is past its high-water mark")
 
 // errNoSchema says that a new cluster has no schema yet.
 var errNoSchema = errors.New("no schema yet: the first AI process brings it, or a file (schema in the configuration)")

@@ -130,7 +130,7 @@ func (d *Daemon) serving() *tls.Config {
 	}}
 }
 
-// renewed returns the new certificate, nil if it has not changed. The self-signed one of dev mode is kept while it is valid,
+// renewed returns the new certificate, nil if it has not changed. The self-signed one of dev mode is kept until just before it expires,
 // because clients have its pin.
 func (d *Daemon) renewed(cfg Config) (*certified, error) {
 	now := d.cert.Load()
@@ -139,12 +139,19 @@ func (d *Daemon) renewed(cfg Config) (*certified, error) {
 		return nil, nil
 	case cfg.issues():
 		return d.issue(cfg)
-	case cfg.Cert == "" && now.expired() == nil:
+	case cfg.Cert == "" && time.Until(now.until) > 2*lookEvery:
 		return nil, nil
 	}
 	fresh, err := certificate(cfg)
 	if err != nil || fresh.same(now) {
 		return nil, err
+	}
+	if cfg.Cert == "" {
+		saved, err := sameAsBefore(d.cfg.Data, fresh)
+		if err == nil {
+			return saved, nil
+		}
+		d.log.Warn("the renewed certificate is not saved: its pin changes again at the next start", "err", err)
 	}
 	return fresh, fresh.expired()
 }

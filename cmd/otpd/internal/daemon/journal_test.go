@@ -33,3 +33,12 @@ func TestJournalOnAFullDisk(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, w.journal.file.Load().Close())
 }
+
+// Only Linux has a boot id. Elsewhere a journal would be of no use, and Windows cannot rename it while it is open.
+func TestNoJournalWithoutABootID(t *testing.T) {
+	d := &Daemon{cfg: Config{Data: t.TempDir(), World: worldAlways}}
+	d.world.d = d
+	d.world.begin()
+	require.Empty(t, d.stages, "nothing keeps a journal")
+	require.True(t, d.world.kept(), "the world is still written at the end")
+}

@@ -63,3 +63,23 @@ func TestRenewedCertificateIsNoticed(t *testing.T) {
 	require.NoError(t, <-done)
 	require.Equal(t, 1, strings.Count(log.String(), "level=ERROR"), "it is said once: %s", &log)
 }
+
+// The self-signed certificate is renewed before it expires, and the next start has the renewed one.
+func TestSelfSignedCertificateIsRenewedInTimeAndSaved(t *testing.T) {
+	d := &Daemon{cfg: Config{Data: t.TempDir(), Dev: true}}
+	old, err := certificate(d.cfg)
+	require.NoError(t, err)
+	d.cert.Store(&certified{old.Certificate, time.Now().Add(time.Hour)})
+	fresh, err := d.renewed(d.cfg)
+	require.NoError(t, err)
+	require.Nil(t, fresh)
+
+	d.cert.Store(&certified{old.Certificate, time.Now().Add(lookEvery)})
+	fresh, err = d.renewed(d.cfg)
+	require.NoError(t, err)
+	require.NotNil(t, fresh)
+	next, err := sameAsBefore(d.cfg.Data, old)
+	require.NoError(t, err)
+	require.True(t, next.same(fresh))
+	require.False(t, next.same(old))
+}

@@ -3,7 +3,11 @@ package daemon
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
+	"time"
+
+	"github.com/otpd/otpd/clientagent"
 )
 
 // publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
@@ -24,14 +28,37 @@ func (d *Daemon) publicAddr(i int, addr net.Addr) string {
 	return net.JoinHostPort(host, at)
 }
 
-// otherAgents returns the agents of other daemons that let players in.
+// askAgainAfter is the pause before the other daemons are asked again whether they take sessions.
+const askAgainAfter = 100 * time.Millisecond
+
+// otherAgents returns the agents of other daemons that let players in. It waits while there are none but may soon be: a busy daemon
+// may not have answered in time, or not be ready for a moment. It does not wait for daemons that are draining too, or have no agents.
 func (c *cluster) otherAgents(ctx context.Context) (all []Agent) {
-	for _, d := range c.status(ctx).Daemons {
-		if d.ID != c.d.node.ID() && d.State == StateReady {
-			all = append(all, d.Agents...)
+	for {
+		soon := false
+		for _, d := range c.status(ctx).Daemons {
+			switch {
+			case d.ID == c.d.node.ID():
+			case d.State == StateReady:
+				all = append(all, d.Agents...)
+			case d.State == StateSilent, d.State == StateStarting, d.State == StateUnready && len(d.Agents) > 0:
+				soon = true
+			}
+		}
+		if daemons, _ := c.d.node.Daemons(); len(all) > 0 || !soon || len(daemons) < 2 || !c.d.hasSessions() {
+			return all
+		}
+		select {
+		case <-time.After(askAgainAfter):
+		case <-ctx.Done():
+			return nil
 		}
 	}
-	return all
+}
+
+// hasSessions reports whether any agent of this daemon has a session.
+func (d *Daemon) hasSessions() bool {
+	return slices.ContainsFunc(d.agents, func(a *clientagent.Agent) bool { return a.Stats().Sessions > 0 })
 }
 
 // moveSessions hands the sessions of this daemon over to others, as far as their clients can follow. It returns where other players can go
@@ -40,11 +67,8 @@ func (c *cluster) moveSessions(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, orderTime)
 	defer cancel()
 	others := c.otherAgents(ctx)
-	for len(others) == 0 { // busy ones may not have answered in time
-		if daemons, _ := c.d.node.Daemons(); len(daemons) < 2 || ctx.Err() != nil {
-			return ""
-		}
-		others = c.otherAgents(ctx)
+	if len(others) == 0 {
+		return ""
 	}
 	for _, a := range c.d.agents {
 		share := a.Stats().Sessions/len(others) + 1

@@ -53,7 +53,7 @@ func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) e
 	if err := w.load(ctx); err != nil {
 		return err
 	}
-	if d.cfg.World == worldAlways {
+	if w.journals() {
 		w.journal.open(w)
 	}
 	return nil
@@ -62,6 +62,9 @@ func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) e
 func (w *world) kept() bool {
 	return w.d != nil && (w.d.cfg.World == worldEnd || w.d.cfg.World == worldAlways)
 }
+
+// journals reports whether changes are written as they happen. Without a boot id the next daemon could not trust such a file.
+func (w *world) journals() bool { return w.d.cfg.World == worldAlways && w.header.Boot != "" }
 
 // load reads what was left. If that cannot be used, the file gets another name.
 func (w *world) load(ctx context.Context) error {
@@ -170,7 +173,7 @@ func (w *world) of(partitions []do.Partition) *wire.Replica {
 // begin is called when the States have what was left.
 func (w *world) begin() {
 	w.serves, w.left = true, nil
-	if w.d.cfg.World == worldAlways {
+	if w.journals() {
 		w.journal.begin()
 	}
 }

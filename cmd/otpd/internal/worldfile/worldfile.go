@@ -20,6 +20,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -51,7 +52,10 @@ type Header struct {
 }
 
 // File is a file that is being written. Add may be called by several goroutines.
-type File struct{ f *os.File }
+type File struct {
+	f     *os.File
+	ended bool
+}
 
 // Create begins a file. It replaces another one when it is complete: see Replace.
 func Create(path string, epoch uint32, h Header) (*File, error) {
@@ -59,7 +63,7 @@ func Create(path string, epoch uint32, h Header) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &File{f}
+	w := &File{f: f}
 	text, err := json.Marshal(h)
 	if err == nil {
 		_, err = f.Write(appendRecord(prefix(epoch), text))
@@ -105,8 +109,19 @@ func appendMessage(dst []byte, r *wire.Replica) []byte {
 	return dst
 }
 
-// Replace gives the file the name of an older one. It can still be added to.
-func (w *File) Replace(path string) error { return os.Rename(w.f.Name(), path) }
+// Replace gives the file the name of an older one. It can still be added to, unless it has ended: then the new name survives a
+// power cut, too.
+func (w *File) Replace(path string) error {
+	if err := os.Rename(w.f.Name(), path); err != nil || !w.ended {
+		return err
+	}
+	// Not every system can sync a directory. The file is in its place all the same, and an older one is known by its epoch.
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_ = dir.Sync()
+		_ = dir.Close()
+	}
+	return nil
+}
 
 // End ends a file in order, so that it survives a power cut. After an error there is no file.
 func (w *File) End() error {
@@ -117,6 +132,7 @@ func (w *File) End() error {
 	if err = errors.Join(err, w.f.Close()); err != nil {
 		return errors.Join(err, os.Remove(w.f.Name()))
 	}
+	w.ended = true
 	return nil
 }
 
