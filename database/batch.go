@@ -147,7 +147,7 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 			case r.tx != nil:
 				s.txs.doubt(r)
 			case r.op.Kind.writes() && !r.asks:
-				_ = s.fail(r, wire.CodeAway, text+wire.MaybeStored, out)
+				_ = s.fail(r, wire.CodeAway, text+"; "+wire.MaybeStored, out)
 			default:
 				_ = s.fail(r, wire.CodeAway, text, out)
 			}

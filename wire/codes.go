@@ -140,7 +140,7 @@ type Error struct {
 const NoDatabaseRole = "no daemon has the database role yet"
 
 // MaybeStored ends the text of a CodeAway for a write that was under way when the database went away. Its commit may have succeeded.
-const MaybeStored = "; the write may have been stored"
+const MaybeStored = "the write may have been stored"
 
 // Err returns nil for CodeOK, else an *Error.
 func (c Code) Err(text string) error {

@@ -37,8 +37,11 @@ func publicReply(in *incoming, err error) (r wire.CallReply, concealed bool) {
 	case errors.Is(err, ErrPanic), r.Text == "":
 	case !isCoded:
 		r.Text = withoutOwnErrors(err)
-	case cluster.error == error(coded) && !slices.Contains(publicCodes, r.Code):
+	case errors.Is(cluster.error, coded) && !slices.Contains(publicCodes, r.Code):
 		r.Text = ""
+		if strings.HasSuffix(full, wire.MaybeStored) {
+			r.Text = wire.MaybeStored
+		}
 	default:
 		r.Text = cutOwnText(r.Text)
 	}

@@ -56,7 +56,7 @@ func TestCallThatMayHaveBeenDoneIsUnknown(t *testing.T) {
 		"object is gone":      {func(b *buyer) { b.reply(wire.CodeGone, "") }, wire.CodeGone},
 		"AI has closed":       {func(b *buyer) { b.reply(wire.CodeClosed, "") }, wire.CodeClosed},
 		"AI has lost a link":  {func(b *buyer) { b.reply(wire.CodeLinkLost, "") }, wire.CodeLinkLost},
-		"database lost a row": {func(b *buyer) { b.reply(wire.CodeAway, "EOF"+wire.MaybeStored) }, wire.CodeAway},
+		"database lost a row": {func(b *buyer) { b.reply(wire.CodeAway, "EOF; "+wire.MaybeStored) }, wire.CodeAway},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBuyer(t)
@@ -130,4 +130,16 @@ func TestRequestsOfAnAIAreUnknownOnlyIfSent(t *testing.T) {
 // The caller of a handler learns that the handler does not know what became of its changes.
 func TestHandlerPassesAnUnknownOutcomeOn(t *testing.T) {
 	require.Equal(t, wire.CodeUnknown, errorReply(&incoming{}, unknown(context.Canceled)).Code)
+}
+
+// A player is not told the database's error, but still that the write may have been stored.
+func TestConcealedErrorStaysUnknown(t *testing.T) {
+	x := newAITest(t)
+	err := x.do(func(ctx context.Context) error { return x.a.Unload(ctx, do.NewID(1, 1, 99)) })
+	x.step(&wire.Failed{Context: x.one().(*wire.Unload).Context, Code: wire.CodeAway, Text: "db.internal:5432: EOF; " + wire.MaybeStored})
+	reply, _ := publicReply(&incoming{}, *err)
+	require.NotContains(t, reply.Text, "db.internal")
+	told := callError(reply.Code, reply.Text)
+	require.ErrorIs(t, told, wire.CodeAway)
+	require.ErrorIs(t, told, wire.CodeUnknown)
 }
