@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )
@@ -74,8 +75,12 @@ func hostOf(addr net.Addr) string {
 func (p *peer) read() {
 	defer close(p.reads)
 	r := link.NewReader(p.conn, p.a.cfg.maxFrame())
-	for {
+	for pinged := false; ; {
 		b, err := r.Next()
+		if !pinged && hasHeartbeat(b) { // not earlier: pongs must not keep a connection without a session open
+			pinged = true
+			p.pingPage()
+		}
 		if len(b) > 0 && !p.post(&wire.SessionFrames{Session: p.id, Bytes: b}) {
 			return
 		}
@@ -86,6 +91,30 @@ func (p *peer) read() {
 			return
 		}
 	}
+}
+
+// pingEvery is how often a quiet page is asked for a sign of life. Two intervals and a round trip have to fit into quietAfter.
+const pingEvery = 2 * time.Second
+
+// pingPage lets the pongs of a page's WebSocket count as heartbeats, so that a player in a hidden tab is not away.
+func (p *peer) pingPage() {
+	every := pingEvery
+	if limit := p.a.cfg.Heartbeat; limit > 0 {
+		every = min(every, limit/3)
+	}
+	link.PingPage(p.conn, every, func() { p.give(&wire.SessionFrames{Session: p.id}) })
+}
+
+// hasHeartbeat reports whether one of the frames in b is a heartbeat.
+func hasHeartbeat(b []byte) bool {
+	for len(b) > 0 && counts(b) {
+		n, err := fields.Skip(b)
+		if err != nil {
+			return false
+		}
+		b = b[n:]
+	}
+	return len(b) > 0
 }
 
 // post passes an input to the agent as soon as there is credit. It returns false if the session has ended.

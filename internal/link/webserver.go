@@ -181,6 +181,7 @@ func (s *webSockets) upgrade(conn net.Conn, early []byte, r *http.Request, below
 		c.prompt = &below.prompt
 	}
 	c.ended = func() { s.forget(c) }
+	c.page = r.Header.Get("Origin") != ""
 	if !s.keep(c) {
 		_ = conn.Close()
 		return

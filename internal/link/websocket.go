@@ -44,6 +44,9 @@ type webSocketConn struct {
 
 	in    wsReader // Owned by the reader
 	early []byte   // Owned by the reader. What came behind the handshake
+
+	page  bool       // the client is a web page
+	pings *pagePings // Owned by the reader. nil: see PingPage
 }
 
 // DialWebSocket connects to an agent by WebSocket: ws://host:port/, or wss:// with that TLS configuration; nil: the system's roots.
@@ -176,6 +179,9 @@ func (c *webSocketConn) take(p []byte) (n int) {
 	for rest := p; len(rest) > 0; {
 		stream, more, kind, err := c.in.take(rest)
 		n += copy(p[n:], stream)
+		if c.pings != nil {
+			c.pings.heard(len(stream), kind)
+		}
 		if rest = more; c.ends(kind, err) {
 			break
 		}

@@ -1,0 +1,45 @@
+package link
+
+import (
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/stretchr/testify/require"
+)
+
+// A page that sends nothing shows by its pongs that it is there. A client that is no page has to send its own heartbeats.
+func TestQuietPageIsPinged(t *testing.T) {
+	l, _ := serveWeb(t, WebConfig{Plain: true}, nil)
+	accept := func(header http.Header) *webSocketConn {
+		ws, _, err := websocket.Dial(t.Context(), "ws://"+l.Addr().String(), &websocket.DialOptions{HTTPHeader: header})
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = ws.CloseNow() })
+		require.NoError(t, ws.Write(t.Context(), websocket.MessageBinary, hello()))
+		ws.CloseRead(t.Context()) // answers pings
+		server, err := l.Accept(t.Context())
+		require.NoError(t, err)
+		return server.(*webSocketConn)
+	}
+
+	program := accept(nil)
+	PingPage(program, time.Millisecond, func() {})
+	require.Nil(t, program.pings)
+
+	page := accept(http.Header{"Origin": {"http://localhost"}})
+	pongs := 0
+	PingPage(page, time.Millisecond, func() {
+		if pongs++; pongs == 3 {
+			_ = page.Close(0, "")
+		}
+	})
+	stream, _ := io.ReadAll(page)
+	require.Equal(t, hello(), stream)
+	require.Equal(t, 3, pongs)
+
+	page.pings.asked.Store(false)
+	page.pings.heard(0, wsPong)
+	require.Equal(t, 3, pongs, "a pong without a ping")
+}
