@@ -2,10 +2,12 @@ package daemon
 
 import (
 	"context"
+	"encoding/json"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -30,21 +32,46 @@ func (d *Daemon) leastLoaded(ctx context.Context) (address string, ok bool) {
 	a := &d.agencies
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if time.Since(a.asked) > askAgents {
-		a.agents = nil
-		for _, one := range d.Status(ctx).Daemons {
-			if one.State == StateReady {
-				a.agents = append(a.agents, one.Agents...)
-			}
-		}
-		a.asked = time.Now()
-	}
+	d.refreshAgents(ctx)
 	if len(a.agents) == 0 {
 		return "", false
 	}
 	to := least(a.agents)
 	to.Sessions++
 	return to.Address, true
+}
+
+// refreshAgents asks the daemons for their agents, unless that was done a moment ago. The caller holds agencies.mu.
+func (d *Daemon) refreshAgents(ctx context.Context) {
+	a := &d.agencies
+	if time.Since(a.asked) <= askAgents {
+		return
+	}
+	a.agents = nil
+	for _, one := range d.Status(context.WithoutCancel(ctx)).Daemons { // the result is shared, so one request must not cut it short
+		if one.State == StateReady {
+			a.agents = append(a.agents, one.Agents...)
+		}
+	}
+	a.asked = time.Now()
+}
+
+// serveAgents is /agents: a JSON array with the URLs of all agents that take players, which may be relative to the request. A page goes on at
+// one of them when its own daemon dies.
+func (d *Daemon) serveAgents(w http.ResponseWriter, r *http.Request) {
+	all := []string{}
+	a := &d.agencies
+	a.mu.Lock()
+	d.refreshAgents(r.Context())
+	for _, agent := range a.agents {
+		all = append(all, d.wayTo(agent.Address, r))
+	}
+	a.mu.Unlock()
+	slices.Sort(all)
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(slices.Compact(all)) // the client may be gone
 }
 
 // serveAgent is /agent: it sends a browser to /client.json of the least-loaded agent.

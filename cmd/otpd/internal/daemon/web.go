@@ -74,6 +74,7 @@ func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *lin
 	}
 	pages := Pages(info, schema)
 	pages.HandleFunc("GET /agent", d.serveAgent)
+	pages.HandleFunc("GET /agents", d.serveAgents)
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &link.WebConfig{

@@ -25,6 +25,8 @@ func showPage(w world) (*page, error) {
 		return nil, err
 	}
 	mux := daemon.Pages(func(r *http.Request) daemon.ClientInfo { return w.way(r.Context()) }, func() *do.Schema { return schema })
+	// The demo chooses the daemon for each connection, so the page needs no other addresses.
+	mux.HandleFunc("GET /agents", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("[]")) })
 	mux.Handle("GET /", http.FileServerFS(browser.Pages))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
