@@ -65,7 +65,7 @@ stage_typescript() {
 	local out
 	out=$(mktemp -d)
 	cp -r clients/typescript/{src,test,*.json} "$out"
-	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check); then
+	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint); then
 		rm -rf "$out"
 		return 1
 	fi

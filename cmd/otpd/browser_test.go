@@ -249,7 +249,10 @@ func TestBrowsersChat(t *testing.T) {
 		world.on('Rome', { enter() {} })
 		return said
 	})('http://%s')`, s.addr), &warnings)
-	require.Equal(t, []string{"TypeError: no schema", "Room has no field Liens", "Rome has no field enter"}, warnings)
+	require.Equal(t, []string{
+		"TypeError: The second argument of connect must be a schema or null. The options are the third.",
+		"otpd: Room has no field Liens.", "otpd: Rome has no field enter.",
+	}, warnings)
 }
 
 // docs/writing-a-client.md is sufficient to write a client in another language.

@@ -303,7 +303,7 @@ func TypeScript(s *do.Schema) ([]byte, error) {
 			case do.FieldEvent:
 				fmt.Fprintf(&b, "  %s(%s): Promise<void>\n", f.Name, tsArgument(f))
 			case do.FieldCall:
-				fmt.Fprintf(&b, "  %s(%s): Promise<%s>\n", f.Name, tsArgument(f), tsText(tsTypeOf(f.Reply)))
+				fmt.Fprintf(&b, "  %s(%s): Promise<%s>\n", f.Name, tsWithOptions(tsArgument(f)), tsText(tsTypeOf(f.Reply)))
 			}
 		}
 		b.WriteString("}\n")
@@ -326,6 +326,11 @@ func tsArgument(f *do.Field) string {
 		return ""
 	}
 	return "arg: " + tsText(tsTypeOf(f.Type))
+}
+
+// tsWithOptions adds the options of a call to its parameter, which may be empty.
+func tsWithOptions(arg string) string {
+	return strings.TrimPrefix(arg+", options?: { signal?: AbortSignal }", ", ")
 }
 
 // tsText is a type as TypeScript writes it.

@@ -22,7 +22,7 @@ func StrictTypeScript(s *do.Schema, names map[string]string) ([]byte, error) {
 		return nil, fmt.Errorf("dc: schema for browsers: %w", err)
 	}
 	m := strictModule{given: names, taken: map[string]bool{}, structs: map[string]string{}}
-	for _, name := range strings.Fields("Schema Thing Game Code Reason Date Promise Record Partial Readonly ReadonlyArray Uint8Array") {
+	for _, name := range strings.Fields("Schema Thing Game Code Reason AbortSignal Date Promise Record Partial Readonly ReadonlyArray Uint8Array") {
 		m.taken[name] = true
 	}
 	classes := map[string]string{}
@@ -152,6 +152,9 @@ func (m *strictModule) member(f *do.Field, r fields.Relation) string {
 	}
 	if !isEmpty(f.Type) {
 		arg = "arg: " + m.text(f.Type, place)
+	}
+	if f.Kind == do.FieldCall {
+		arg = tsWithOptions(arg)
 	}
 	return fmt.Sprintf("%s(%s): Promise<%s>", f.Name, arg, reply)
 }

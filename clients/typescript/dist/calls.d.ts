@@ -2,16 +2,17 @@ import { type Reader } from './codec.js';
 import type { Entry } from './entry.js';
 import type { Listeners } from './handlers.js';
 import type { Line } from './line.js';
-import type { Requests } from './requests.js';
-import type { Field } from './schema.js';
+import { type Requests } from './requests.js';
 import type { View } from './view.js';
+/** How long a call may take. */
+export declare const callTimeout = 10000;
 export declare class Calls {
     private line;
     private requests;
     private view;
     private listeners;
     constructor(line: Line, requests: Requests, view: View, listeners: Listeners);
-    call(e: Entry, f: Field, arg: any): Promise<any>;
+    call(e: Entry, name: string, arg: any, signal?: AbortSignal): Promise<any>;
     /** Answers what the server asks this client as an owner. */
     called(r: Reader): Promise<void>;
 }

@@ -1,5 +1,6 @@
 import type { Kind } from './classes.js';
 import type { Field } from './schema.js';
+import type { Snapshots } from './stores.js';
 export interface Place {
     parent: string;
     zone: number;
@@ -40,6 +41,8 @@ export interface Entry {
     sent: Sent[];
     /** Writes on the stream that are not settled. */
     streaming: number;
+    /** Set once the game watches the object. It is told of each change of o. */
+    store?: Snapshots<any>;
 }
 /** Whether a serial of 16 bits is newer than another. */
 export declare const newer: (a: number, b: number) => boolean;

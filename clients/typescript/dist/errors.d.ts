@@ -1,10 +1,19 @@
-/** An answer of the server that something did not work, or why the session ended. */
+/** The server's refusal of a request, or the reason why a session ended. */
 export declare class ServerError extends Error {
     readonly code: number;
     readonly reason: number;
+    name: string;
     /**
-     * @param code why a request failed; 0: the session has ended.
+     * @param code why a request failed. 0: the session has ended. 18: the outcome is unknown, for example because the session ended before
+     * the answer came.
      * @param reason why the session ended; 0: the connection is lost.
      */
     constructor(text: string, code: number, reason?: number);
+    /** The request may have been carried out. Check that before you repeat a payment. */
+    get unknown(): boolean;
 }
+/**
+ * Whether a request that failed in a new session may succeed in a moment. After a restart or a failover, the agent is there before the
+ * process that serves logins, and that is there before the objects of the world.
+ */
+export declare function notReady(error: unknown): boolean;

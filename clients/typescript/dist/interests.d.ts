@@ -1,5 +1,6 @@
+import type { Gate } from './gate.js';
 import type { Line } from './line.js';
-import type { Requests } from './requests.js';
+import { type Requests } from './requests.js';
 import type { Thing } from './schema.js';
 import type { View } from './view.js';
 /** A wish to see the objects in some zones. */
@@ -8,20 +9,36 @@ export interface Interest {
     alter(parent: string, ...zones: number[]): Promise<void>;
     close(): Promise<void>;
 }
+/** What an interest asks for: zones below the object `id`, or what is around it. */
+export type Wish = {
+    id: string;
+    zones: number[];
+} | {
+    id: string;
+    outer: number;
+};
 export declare class Interests {
     private line;
     private requests;
     private view;
+    private gate;
     /** How many sessions there were before this one. */
     session: number;
     private handle;
-    /** What asks for each interest, and in which session it was opened. Nothing is asked if it cannot be opened any more. */
-    private interests;
-    constructor(line: Line, requests: Requests, view: View);
-    open(parent: string, zones: number[]): Promise<Interest>;
-    follow(o: Thing, outer: number): Promise<Interest>;
+    private all;
+    constructor(line: Line, requests: Requests, view: View, gate: Gate);
+    /** @param who see Gate.pass. */
+    open(who: object, parent: string, zones: number[]): Promise<Interest>;
+    follow(who: object, o: Thing, outer: number): Promise<Interest>;
     /** Opens again what the session before had open. */
     reopen(): void;
-    private zones;
-    private interest;
+    /** The interests that the login has opened. A resumed session needs them, and its page does not run the login. */
+    ofLogin(): [string, Wish][];
+    /** Opens what ofLogin has returned in the page before. */
+    restore(saved: [string, Wish][]): Promise<unknown>;
+    private keep;
+    private add;
+    private ask;
+    /** Asks for an interest of an earlier session, and drops it if the server does not agree. */
+    private again;
 }

@@ -1,7 +1,8 @@
 import { Reader, Writer } from './codec.js';
 import { ServerError } from './errors.js';
 import { F } from './frames.js';
-import { type Link } from './link.js';
+import { type Carrier } from './link.js';
+import { Search } from './search.js';
 import { Clock } from './time.js';
 /** What the session does with its line. */
 interface Ends {
@@ -24,27 +25,29 @@ export interface Pass {
     linger: number;
     /** The time between two heartbeats. */
     beat: number;
-    /** Where the session is, if it has moved. */
-    url?: string;
+    /** The daemon that has the session. */
+    url: string;
 }
 export declare class Line {
-    private url;
-    private schema;
-    private only;
     private ends;
     readonly clock: Clock;
-    carrier: Link['carrier'];
+    readonly search: Search;
+    carrier: Carrier;
     /** The session is on this connection. */
     open: boolean;
     /** The agent has the session, or had it when the connection was lost. Until then frames wait: a hello comes first. */
     private begun;
     private link?;
     private pass;
-    /** The agent's stream begins with the next connection. */
+    /** If the agent's stream begins again with the next connection: the fingerprint of the page's schema. */
     private anew;
     /** A session takes the place of one that has ended. */
     private again;
     private over;
+    /** Something has come on this connection's stream. */
+    private answered;
+    /** Tells `start` whether the connection that it tries works. */
+    private trial?;
     private out;
     private queued;
     private sent;
@@ -52,23 +55,21 @@ export declare class Line {
     private received;
     private rest;
     private heardAt;
+    private beatAt;
+    /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
+    private owed;
     private doubtful;
     private doubting?;
     private leaving?;
     private timers;
-    private searching;
-    private began;
-    private transport;
-    private best?;
-    private wait;
-    private next;
-    constructor(url: string, schema: string, only: Link['carrier'] | undefined, ends: Ends);
-    /** Makes the first connection. */
+    /** @param roams see Search. */
+    constructor(addresses: string[], only: Carrier | undefined, roams: boolean, ends: Ends);
+    /** Makes the first connection. One that opens and then carries nothing counts as failed, as long as there is another way to try. */
     start(): Promise<void>;
-    /** Comes back to the session of the page before. */
-    resume(pass: Pass): void;
-    /** Begins a new session in place of one that has ended. */
-    restart(): void;
+    /** Comes back to the session of the page before. The agent compares the fingerprint `schema` with that of the session. */
+    resume(pass: Pass, schema: string): void;
+    /** Begins a new session in place of one that has ended. `refused`: the daemon takes no players now. */
+    restart(refused: boolean): void;
     close(): void;
     /** What brings a page back after a reload; undefined if nothing does. */
     get returns(): Pass | undefined;
@@ -97,6 +98,8 @@ export declare class Line {
     /** Moves to another connection, and asks for the session there. */
     private use;
     private lost;
+    /** Closes the connection. The session goes on. */
+    private hangUp;
     /** The session has no connection any more. If it has the next one already, the game need not hear of it. */
     private drop;
     /** Gives the session up when the agent has done so. */
@@ -104,9 +107,5 @@ export declare class Line {
     /** Notes that something was sent which the agent answers. */
     private expect;
     private get needs();
-    /** Dials until there is a connection that answers. */
-    private search;
-    /** Makes a connection, and moves there if that is still needed; or better. */
-    private attempt;
 }
 export {};

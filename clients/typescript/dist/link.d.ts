@@ -1,5 +1,8 @@
+export type Carrier = 'webtransport' | 'websocket';
 export interface Link {
-    carrier: 'webtransport' | 'websocket';
+    /** The address that was dialed. */
+    url: string;
+    carrier: Carrier;
     /** Whole frames. */
     send(b: Uint8Array<ArrayBuffer>): void;
     /** May be lost. Missing where there are none. */
@@ -13,8 +16,9 @@ export interface Ears {
     /** Once. The reason is the agent's, 0 if it gave none. */
     closed(reason: number, text: string): void;
 }
-/**
- * Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. Where UDP
- * does not get through, WebSocket does.
- */
-export declare function dial(url: string, carrier: Link['carrier'] | undefined, ears: Ears): Promise<Link>;
+/** How long it may take to connect. A firewall that drops UDP does not say so: then WebSocket is tried. */
+export declare const patience = 3000;
+/** The carriers to try for an address, the best one first. */
+export declare function carriers(url: string, only?: Carrier): Carrier[];
+/** Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. */
+export declare function dial(url: string, carrier: Carrier, ears: Ears): Promise<Link>;

@@ -1,1450 +1,290 @@
-// src/errors.ts
-var ServerError = class extends Error {
-  /**
-   * @param code why a request failed; 0: the session has ended.
-   * @param reason why the session ended; 0: the connection is lost.
-   */
-  constructor(text2, code, reason = 0) {
-    super(text2 || (code ? `refused with code ${code}` : `the session has ended: reason ${reason}`));
-    this.code = code;
-    this.reason = reason;
-  }
-  code;
-  reason;
-};
-
-// src/codec.ts
-var hex = (b) => Array.from(b, (x) => x.toString(16).padStart(2, "0")).join(""), unhex = (s) => Uint8Array.from(s.match(/../g) ?? [], (x) => parseInt(x, 16)), utf8 = new TextEncoder(), text = new TextDecoder("utf-8", { fatal: !0, ignoreBOM: !0 }), Reader = class {
-  constructor(b) {
-    this.b = b;
-    this.view = new DataView(b.buffer, b.byteOffset, b.byteLength);
-  }
-  b;
-  at = 0;
-  view;
-  fail(want) {
-    throw new TypeError(`byte ${this.at - 1}: no ${want}`);
-  }
-  /** A big-endian number of so many bytes. */
-  uint(size) {
-    let at = this.at;
-    return this.at += size, size === 1 ? this.view.getUint8(at) : size === 2 ? this.view.getUint16(at) : this.view.getUint32(at);
-  }
-  int() {
-    let c = this.uint(1);
-    if (c < 128) return c;
-    if (c >= 224) return c - 256;
-    if (c >= 204 && c <= 206) return this.uint(1 << c - 204);
-    if (c >= 208 && c <= 210) {
-      let bits = 32 - (8 << c - 208);
-      return this.uint(1 << c - 208) << bits >> bits;
-    }
-    return this.at--, Number(this.bigint());
-  }
-  bigint() {
-    let c = this.b[this.at];
-    return c !== 207 && c !== 211 ? BigInt(this.int64()) : (this.at += 9, c === 207 ? this.view.getBigUint64(this.at - 8) : this.view.getBigInt64(this.at - 8));
-  }
-  /** An int that is not one of 64 bits. */
-  int64() {
-    let c = this.b[this.at];
-    return (c >= 128 && c < 204 || c === 207 || c >= 211 && c < 224) && this.fail("int"), this.int();
-  }
-  float() {
-    let c = this.uint(1);
-    return this.at += c === 202 ? 4 : 8, c === 202 ? this.view.getFloat32(this.at - 4) : c === 203 ? this.view.getFloat64(this.at - 8) : this.fail("float");
-  }
-  bool() {
-    let c = this.uint(1);
-    return c === 195 || c !== 194 && this.fail("bool");
-  }
-  take(n) {
-    if (this.at += n, this.at > this.b.length) throw new RangeError("cut short");
-    return this.b.subarray(this.at - n, this.at);
-  }
-  string() {
-    let c = this.uint(1);
-    return text.decode(this.take(c >= 160 && c < 192 ? c & 31 : c >= 217 && c <= 219 ? this.uint(1 << c - 217) : this.fail("string")));
-  }
-  /** Bytes; they share the memory of the frame. */
-  bytes() {
-    let c = this.uint(1);
-    return c === 192 ? new Uint8Array() : this.take(c >= 196 && c <= 198 ? this.uint(1 << c - 196) : this.fail("bytes"));
-  }
-  /** How many elements follow. */
-  array() {
-    let c = this.uint(1);
-    return c >> 4 === 9 ? c & 15 : c === 220 || c === 221 ? this.uint(2 << c - 220) : this.fail("array");
-  }
-  /** How many pairs follow. */
-  map() {
-    let c = this.uint(1);
-    return c >> 4 === 8 ? c & 15 : c === 222 || c === 223 ? this.uint(2 << c - 222) : this.fail("map");
-  }
-  nil() {
-    return this.b[this.at] !== 192 ? !1 : (this.at++, !0);
-  }
-  /** A DoID: a UUID, #4670 for a well-known one, or '' for none. */
-  id() {
-    let s = hex(this.bytes());
-    return /^0{16}/.test(s) ? BigInt("0x" + s) ? "#" + BigInt("0x" + s) : "" : s.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
-  }
-  /** The bytes of the next value, whatever it is. */
-  value() {
-    let end = skip(this.b, this.at);
-    if (end < 0) throw new RangeError("cut short");
-    return this.take(end - this.at);
-  }
-};
-function skip(b, at) {
-  let size = (n) => {
-    let v = 0;
-    for (; n > 0; n--) v = v * 256 + (b[at++] ?? NaN);
-    return v;
-  };
-  for (let need = 1; need > 0; need--) {
-    let c = b[at++];
-    if (c === void 0) return -1;
-    if (!(c < 128 || c >= 224 || c >= 192 && c <= 195)) {
-      if (c < 144) need += 2 * (c & 15);
-      else if (c < 160) need += c & 15;
-      else if (c < 192) at += c & 31;
-      else if (c <= 198) at = size(1 << c - 196) + at;
-      else if (c === 202 || c === 203) at += c === 202 ? 4 : 8;
-      else if (c >= 204 && c <= 211) at += 1 << (c & 3);
-      else if (c >= 217 && c <= 219) at = size(1 << c - 217) + at;
-      else if (c >= 220) need += size(c & 1 ? 4 : 2) * (c >= 222 ? 2 : 1);
-      else throw new TypeError(`byte ${c} begins no value`);
-      if (!(at <= b.length)) return -1;
-    }
-  }
-  return at;
-}
-var Writer = class {
-  b = new Uint8Array(256);
-  view = new DataView(this.b.buffer);
-  n = 0;
-  get length() {
-    return this.n;
-  }
-  /** All that was written; the writer begins anew. */
-  take() {
-    let out = this.b.slice(0, this.n);
-    return this.n = 0, out;
-  }
-  /** Makes room for n bytes, and gives their place. */
-  room(n) {
-    if (this.n + n > this.b.length) {
-      let grown = new Uint8Array(2 * (this.n + n));
-      grown.set(this.b), this.b = grown, this.view = new DataView(grown.buffer);
-    }
-    return this.n += n, this.n - n;
-  }
-  raw(b) {
-    let at = this.room(b.length);
-    return this.b.set(b, at), this;
-  }
-  /** A byte, and a big-endian number of so many bytes behind it. */
-  head(c, size, n) {
-    let at = this.room(1 + size);
-    return this.b[at] = c, size === 1 ? this.view.setUint8(at + 1, n) : size === 2 ? this.view.setUint16(at + 1, n) : size === 4 && this.view.setUint32(at + 1, n), this;
-  }
-  int(v) {
-    if (typeof v == "number" && !Number.isSafeInteger(v)) throw new RangeError(`${v} is no whole number`);
-    let n = Number(v);
-    if (n >= 0) {
-      if (n < 128) return this.head(n, 0, 0);
-      if (n < 256) return this.head(204, 1, n);
-      if (n < 65536) return this.head(205, 2, n);
-      if (n < 4294967296) return this.head(206, 4, n);
-    } else {
-      if (n >= -32) return this.head(n & 255, 0, 0);
-      if (n >= -128) return this.head(208, 1, n);
-      if (n >= -32768) return this.head(209, 2, n);
-      if (n >= -2147483648) return this.head(210, 4, n);
-    }
-    let at = this.room(9);
-    return this.b[at] = n < 0 ? 211 : 207, this.view.setBigInt64(at + 1, BigInt(v)), this;
-  }
-  float(v, size) {
-    let at = this.room(1 + size);
-    return this.b[at] = size === 4 ? 202 : 203, size === 4 ? this.view.setFloat32(at + 1, v) : this.view.setFloat64(at + 1, v), this;
-  }
-  bool(v) {
-    return this.head(v ? 195 : 194, 0, 0);
-  }
-  nil() {
-    return this.head(192, 0, 0);
-  }
-  string(s) {
-    let b = utf8.encode(s), n = b.length;
-    return (n < 32 ? this.head(160 | n, 0, 0) : n < 256 ? this.head(217, 1, n) : n < 65536 ? this.head(218, 2, n) : this.head(219, 4, n)).raw(b);
-  }
-  bytes(b) {
-    let n = b.length;
-    return (n < 256 ? this.head(196, 1, n) : n < 65536 ? this.head(197, 2, n) : this.head(198, 4, n)).raw(b);
-  }
-  array(n) {
-    return n < 16 ? this.head(144 | n, 0, 0) : n < 65536 ? this.head(220, 2, n) : this.head(221, 4, n);
-  }
-  map(n) {
-    return n < 16 ? this.head(128 | n, 0, 0) : n < 65536 ? this.head(222, 2, n) : this.head(223, 4, n);
-  }
-  id(id) {
-    if (!id) return this.nil();
-    let hex2 = (id[0] === "#" ? BigInt(id.slice(1)).toString(16) : id.replaceAll("-", "")).padStart(32, "0");
-    if (!/^[0-9a-f]{32}$/i.test(hex2)) throw new TypeError(`${id} is no id`);
-    return this.bytes(Uint8Array.from(hex2.match(/../g), (x) => parseInt(x, 16)));
-  }
-}, sizeOf = (as) => parseInt(as.replace(/\D+/, "")) / 8;
-function read(r, t) {
-  switch (t.is) {
-    case "bool":
-      return r.bool();
-    case "int":
-      return r.int();
-    case "bigint":
-      return r.bigint();
-    case "float32":
-    case "float64":
-      return r.float();
-    case "string":
-      return r.string();
-    case "bytes":
-      return r.bytes().slice();
-    case "time":
-      return new Date(Number(r.bigint() / 1000000n));
-    case "duration":
-      return Number(r.bigint()) / 1e6;
-    case "id":
-      return r.id();
-    case "packed":
-      return r.int() / t.scale;
-    case "list":
-      return Array.from({ length: r.array() }, () => read(r, t.of));
-    case "map":
-      return Object.fromEntries(Array.from({ length: r.map() }, () => [r.string(), read(r, t.of)]));
-    case "struct": {
-      let members = Object.entries(t.of);
-      if (!t.row) {
-        if (r.array() !== members.length) throw new TypeError("another struct");
-        return Object.fromEntries(members.map(([name, m]) => [name, read(r, m)]));
-      }
-      let b = r.bytes(), at = 0;
-      return Object.fromEntries(members.map(([name, m]) => {
-        let size = sizeOf(m.as), v = 0;
-        for (let i = size; i-- > 0; ) v = v * 256 + b[at + i];
-        return at += size, m.as[0] !== "u" && v >= 2 ** (8 * size - 1) && (v -= 2 ** (8 * size)), [name, v / m.scale];
-      }));
-    }
-  }
-}
-
-// src/pattern.ts
-var compiled = /* @__PURE__ */ new WeakMap();
-function matches({ program, pattern }, text2) {
-  if (!program) return new RegExp(`^(?:${pattern})$`, "u").test(text2);
-  let tests = compiled.get(program) ?? program.tests.map((t) => new RegExp(t, "uy"));
-  compiled.set(program, tests);
-  let now = /* @__PURE__ */ new Set([0]);
-  for (let at = 0; now.size; at += text2.codePointAt(at) > 65535 ? 2 : 1) {
-    let next = /* @__PURE__ */ new Set();
-    for (let step of now) {
-      if (step < 0) continue;
-      let [test, ...following] = program.steps[step], re = tests[test];
-      if (re.lastIndex = at, re.test(text2)) for (let to of following) (re.lastIndex > at ? next : now).add(to);
-    }
-    if (at === text2.length) return now.has(-1);
-    now = next;
-  }
-  return !1;
-}
-
-// src/values.ts
-var frameRoom = 65516, classOf = (v) => Object.prototype.toString.call(v).slice(8, -1), isList = (v) => /Array$/.test(classOf(v));
-function refuse(name, v, must) {
-  let shown = typeof v == "string" ? JSON.stringify(v.length > 40 ? v.slice(0, 40) + "..." : v) : classOf(v) === "Date" ? v.toJSON() ?? v : Object(v) === v ? `this ${classOf(v)}` : String(v);
-  throw new RangeError(`${name} cannot be ${shown}: it must ${must}.`);
-}
-var plain = (v, name) => classOf(v) === "Object" ? v : refuse(name, v, "be a plain object");
-function checkSize(name, bytes) {
-  if (bytes > frameRoom) throw new RangeError(`${name} cannot be sent: it takes ${bytes} bytes, and the limit is ${frameRoom}.`);
-}
-var limits = (t) => t.lo ? [BigInt(t.lo), BigInt(t.hi)] : t.is === "bigint" || t.is === "duration" ? [t.min ?? -(2n ** 63n), t.max ?? 2n ** 64n - 1n] : [t.min, t.max], choices = (t) => t.ints?.map(BigInt) ?? t.one, within = (n, lo, hi) => (lo === void 0 || n >= lo) && (hi === void 0 || n <= hi), range = (lo, hi) => lo === void 0 ? hi === void 0 ? "" : ` up to ${hi}` : hi === void 0 ? ` from ${lo} up` : ` from ${lo} to ${hi}`;
-function pack(t, v, name) {
-  let { mod } = t, scale = t.scale, unsigned = t.as[0] === "u", end = 2 ** (8 * sizeOf(t.as) - (unsigned ? 0 : 1)), round = (x) => Math.sign(x) * Math.round(Math.abs(x * scale)), lo = round(t.min ?? (unsigned || mod ? 0 : -end / scale)), hi = t.max === void 0 ? (mod ? round(mod) : end) - 1 : round(t.max), n = typeof v != "number" ? NaN : mod ? round(v % mod + (v % mod < 0 ? mod : 0)) % round(mod) : round(v);
-  return within(n, lo, hi) ? n : refuse(name, v, `be a number${range(lo / scale, hi / scale)}`);
-}
-function write(w, t, v, name = "The value") {
-  let must = (what) => refuse(name, v, what), [lo, hi] = limits(t), count = (n, unit) => within(n, lo, hi) ? n : must(`have a length${range(lo, hi)}${unit}, not ${n}`), one = choices(t);
-  switch (one && !one.some((x) => x == v) && must(`be one of ${one.join(", ")}`), t.is) {
-    case "bool":
-      typeof v != "boolean" && must("be true or false"), w.bool(v);
-      break;
-    case "int":
-    case "bigint":
-      (typeof v == "bigint" || Number.isInteger(v)) && within(v, lo, hi) || must(`be a whole number${range(lo, hi)}`), typeof v == "number" && !Number.isSafeInteger(v) && must("be a bigint, because a number this large is not exact"), w.int(v);
-      break;
-    case "float32":
-    case "float64": {
-      let round = t.is === "float32" ? Math.fround : Number;
-      (typeof v != "number" || !within(round(v), t.min && round(t.min), t.max && round(t.max))) && must(`be a number${range(lo, hi)}`), isFinite(v) && !isFinite(round(v)) && must("fit into a float32"), w.float(v, t.is === "float32" ? 4 : 8);
-      break;
-    }
-    case "string":
-      typeof v != "string" && must("be a string"), /\p{Cs}/u.test(v) && must("be valid Unicode, without half of a surrogate pair"), checkSize(name, count(utf8.encode(v).length, " bytes of UTF-8")), t.pattern && !matches(t, v) && must(`match ${t.source ?? t.pattern}`), w.string(v);
-      break;
-    case "bytes":
-      (!isList(v) || ![...v].every((x) => Number.isInteger(x) && x >= 0 && x < 256)) && must("be a Uint8Array"), count(v.length, " bytes"), w.bytes(v);
-      break;
-    case "time":
-      (classOf(v) !== "Date" || !(Math.abs(+v) <= 9223372036854)) && must("be a Date from 1677-09-22 to 2262-04-11"), w.int(BigInt(+v) * 1000000n);
-      break;
-    case "duration": {
-      let ns = Number.isFinite(v) ? BigInt(Math.trunc(v)) * 1000000n + BigInt(Math.round(v % 1 * 1e6)) : NaN;
-      within(ns, lo, hi) || must(`be a number of milliseconds${range(Number(lo) / 1e6, Number(hi) / 1e6)}`), w.int(ns);
-      break;
-    }
-    case "id":
-      (typeof v != "string" || !(/^#\d+$/.test(v) ? BigInt(v.slice(1)) < 2n ** 64n : /^(([\da-f]-?){32})?$/i.test(v))) && must("be an id: a UUID, or # and a number"), w.id(v || "#0");
-      break;
-    case "packed":
-      w.int(pack(t, v, name));
-      break;
-    case "list":
-      isList(v) || must("be an array"), w.array(count(v.length, ""));
-      for (let i = 0; i < v.length; i++) write(w, t.of, v[i], `${name}[${i}]`);
-      break;
-    case "map": {
-      let keys = Object.keys(plain(v, name)).map((k) => [k, utf8.encode(k)]).sort(([, a], [, b]) => order(a, b));
-      w.map(count(keys.length, " entries"));
-      for (let [k] of keys)
-        write(w, t.key ?? { is: "string" }, k, `A key of ${name}`), write(w, t.of, v[k], `${name}[${JSON.stringify(k)}]`);
-      break;
-    }
-    case "struct": {
-      let members = Object.entries(t.of);
-      members.length && Object(v) !== v && must(`be an object with ${Object.keys(t.of).join(", ")}`);
-      let row = [];
-      t.row || w.array(members.length);
-      for (let [member, m] of members)
-        if (!t.row) write(w, m, v[member], `${name}.${member}`);
-        else for (let i = 0, n = pack(m, v[member], `${name}.${member}`); i < sizeOf(m.as); i++, n >>= 8) row.push(n);
-      t.row && w.bytes(Uint8Array.from(row));
-    }
-  }
-}
-function bytesOf(t, v, name) {
-  let w = new Writer();
-  return write(w, t, v, name), checkSize(name, w.length), w.take();
-}
-var checked = (t, v, name) => read(new Reader(bytesOf(t, v, name)), t), checkParent = (v) => checked({ is: "id" }, v, "The parent") || refuse("The parent", v, "be the id of an object"), checkZone = (v) => checked({ is: "int", min: 0, max: 2 ** 32 - 1 }, v, "A zone");
-function order(a, b) {
-  let i = a.findIndex((x, i2) => x !== b[i2]);
-  return i < 0 ? a.length - b.length : a[i] - (b[i] ?? -1);
-}
-
-// src/fields.ts
-function encode(e, name, v, call = !1) {
-  let f = e.kind.named.get(name);
-  if (!f?.type || call !== (f.kind === "call")) throw new TypeError(`${e.kind.name} has no ${call ? "call" : "field"} ${name}.`);
-  let full = `${e.kind.name}.${name}`, served = e.kind.served.get(f.n);
-  if (!served || e.unbound) throw new ServerError(`The server's schema has no ${full}.`, served ? 23 : 4);
-  if (f.send !== "all" && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`This client may not set or send ${full}.`, 11);
-  let b = bytesOf(served.type, v, full);
-  return { f, v: read(new Reader(b), f.type), b };
-}
-function place(r) {
-  return r.nil() ? { parent: "", zone: 0 } : (r.array(), { parent: r.id(), zone: r.int() });
-}
-function fields(e, r, tell) {
-  for (let n = r.nil() ? 0 : r.map(); n > 0; n--) field(e, r.int(), r, tell);
-}
-function field(e, n, r, tell) {
-  let f = e.kind.number.get(n);
-  if (f?.parts) {
-    r.array();
-    for (let part of f.parts) field(e, part, r, tell);
-  } else f ? tell(f, r.nil() ? zero(f) : read(r, f.type)) : r.value();
-}
-function zero(f) {
-  return f.zero && read(new Reader(unhex(f.zero)), f.type);
-}
-function same(a, b) {
-  if (a === b || typeof a != "object" || typeof b != "object" || !a || !b) return a === b;
-  if (a instanceof Date) return a.getTime() === b.getTime();
-  let keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((k) => same(a[k], b[k]));
-}
-
-// src/calls.ts
-var callTimeout = 1e4, Calls = class {
-  constructor(line, requests, view, listeners) {
-    this.line = line;
-    this.requests = requests;
-    this.view = view;
-    this.listeners = listeners;
-  }
-  line;
-  requests;
-  view;
-  listeners;
-  async call(e, f, arg) {
-    let { b } = encode(e, f.name, arg, !0);
-    return new Promise((resolve, reject) => {
-      let context = this.requests.ask((error, r) => error ? reject(error) : resolve(read(r, f.reply)));
-      this.line.frame(11 /* Call */, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b);
-    });
-  }
-  /** Answers what the server asks this client as an owner. */
-  async called(r) {
-    let call = r.int(), e = this.view.aliases.get(r.int()), f = e?.kind.number.get(r.int());
-    r.int();
-    try {
-      if (!e || !f) throw new Error("no such object");
-      let arg = read(r, f.type), handler = this.listeners.find(e, f.name);
-      if (!handler) throw new Error(`nobody answers ${f.name}`);
-      let answer = bytesOf(e.kind.served.get(f.n).reply, await handler[f.name](e.o, arg), `The answer to ${e.kind.name}.${f.name}`);
-      this.line.frame(18 /* Answer */, 4).int(call).int(0).string("").raw(answer);
-    } catch (error) {
-      let text2 = String(error?.message ?? error).slice(0, 1e3);
-      this.line.frame(18 /* Answer */, 4).int(call).int(22).string(text2).nil();
-    }
-  }
-};
-
-// src/compare.ts
-function difference(server, own) {
-  let exact = !!own.anonymous, differ = (what, a, b) => `${what} ${a} on the server and ${b} in this client`;
-  for (let a of server.classes) {
-    let b = own.classes.find((c) => c.name === a.name);
-    if (!b) continue;
-    let [pa, pb] = [a, b].map((c) => `[${(exact ? c.parents : c.is.slice(0, -1)) ?? ""}]`);
-    if (pa !== pb) return differ(`class ${a.name} has the parents`, pa, pb);
-    for (let x of a.fields) {
-      let y = x.line && b.fields.find((f) => f.n === x.n);
-      if (y && !fit(x, y, exact)) return differ(`class ${a.name}: field ${x.n >> 4 & 960 | x.n & 63} is`, x.line, y.line ?? y.name);
-    }
-  }
-  for (let [id, a] of Object.entries(server.uberdogs)) {
-    let b = own.uberdogs[id];
-    if (b && a !== b) return differ(`uberdog ${id} is a`, a, `a ${b}`);
-    if (b && exact && server.anonymous.includes(id) !== own.anonymous.includes(id)) return `uberdog ${id} is anonymous in only one of the schemas`;
-  }
-}
-function fit(x, y, exact) {
-  return x.line === y.line ? !0 : ["name", "kind", "parts", "zero", "send", "latest", "position"].every((k) => `${x[k]}` == `${y[k]}`) && (!exact || x.keywords === y.keywords) && ["type", "reply"].every((k) => !x[k] || includes(x[k], y[k], exact) || includes(y[k], x[k], exact));
-}
-function includes(a, b, exact) {
-  let shape = (t) => `${[exact ? t.kind ?? t.is : t.is.replace("big", ""), t.as, t.scale, t.mod, t.is === "struct" && Object.keys(t.of)]}`, parts = (t) => t.is === "struct" ? Object.values(t.of) : t.of ? [t.of, t.key ?? { is: "string" }] : [];
-  if (shape(a) !== shape(b) || !parts(a).every((part, i) => includes(part, parts(b)[i], exact))) return !1;
-  if (!exact) return !0;
-  let one = choices(b);
-  try {
-    one?.forEach((v) => write(new Writer(), a, v));
-  } catch {
-    return !1;
-  }
-  let [alo = -1 / 0, ahi = 1 / 0] = limits(a), [blo = -1 / 0, bhi = 1 / 0] = limits(b);
-  return !!one || !a.one && (!a.source || a.source === b.source) && alo <= blo && bhi <= ahi;
-}
-
-// src/classes.ts
-var Classes = class {
-  /**
-   * @param follows the schema came from the server, and is replaced when that has another.
-   * @param invoke sends an event or makes a call.
-   */
-  constructor(schema, follows, invoke) {
-    this.schema = schema;
-    this.follows = follows;
-    this.invoke = invoke;
-    this.adopt(this.server = schema);
-  }
-  schema;
-  follows;
-  invoke;
-  /** By the server's numbers. A class that this client does not know leaves a gap. */
-  kinds = [];
-  /** The server's schema; the game's own until the server has sent another. */
-  server;
-  /** Objects keep their kind, so a kind is updated in place when the schema changes. */
-  known = /* @__PURE__ */ new Map();
-  named(name) {
-    return this.known.get(name);
-  }
-  /** Takes in the server's schema. Returns the first difference if it contradicts the schema that the client had so far. */
-  adopt(server) {
-    let why = server === this.schema ? void 0 : difference(server, this.schema);
-    if (this.follows) this.schema = server;
-    else if (why) return why;
-    this.server = server;
-    for (let c of this.schema.classes) this.update(c, !why);
-    for (let kind of this.known.values()) kind.served = new Map(server.classes.find((c) => c.name === kind.name)?.fields.map((f) => [f.n, f]));
-    return this.number(server.classes.map((c) => c.name)), why;
-  }
-  /** Gives classes the numbers of the server. */
-  number(names) {
-    this.kinds = names.map((name) => this.named(name));
-  }
-  /** @param compatible fields keep their identity, by which writes in flight find them. */
-  update(c, compatible) {
-    let kind = this.named(c.name) ?? { make: {} }, { invoke } = this, fields2 = c.fields.map((f) => Object.assign(compatible && kind.number?.get(f.n) || {}, f, { hidden: this.schema.strict && f.hidden }));
-    for (let f of fields2)
-      (f.kind === "event" || f.kind === "call") && (kind.make[f.name] = function(...args) {
-        return invoke(this, kind.named.get(f.name) ?? f, ...args);
-      });
-    this.known.set(c.name, Object.assign(kind, c, { fields: fields2, number: new Map(fields2.map((f) => [f.n, f])), named: new Map(fields2.map((f) => [f.name, f])) }));
-  }
-};
-
-// src/grid.ts
-var Grids = class {
-  grounds = /* @__PURE__ */ new Map();
-  /** Takes in a Ground frame. */
-  hear(r) {
-    let parent = r.id();
-    this.grounds.delete(parent), !r.nil() && (r.array(), this.grounds.set(parent, { Start: r.int(), Cols: r.int(), Rows: r.int(), Cell: r.float(), Hysteresis: (r.int(), r.float()) }));
-  }
-  clear() {
-    this.grounds.clear();
-  }
-  /** Where an object goes whose position is v: undefined if it stays in its cell. */
-  step(e, v) {
-    let g = v && this.grounds.get(e.o.parent), i = e.o.zone - (g?.Start ?? 0);
-    if (!g || i < 0 || i >= g.Cols * g.Rows) return;
-    let col = v.X / g.Cell + g.Cols / 2, row = v.Y / g.Cell + g.Rows / 2, h = g.Hysteresis / g.Cell, inside = (at, cell) => at >= cell - h && at <= cell + 1 + h;
-    if (!(inside(col, i % g.Cols) && inside(row, Math.floor(i / g.Cols)))) {
-      if (!(col >= 0 && col < g.Cols && row >= 0 && row < g.Rows)) throw new RangeError(`The position of ${e.kind.name} cannot be ${v.X}, ${v.Y}: it must be within ±${g.Cols * g.Cell / 2}, ±${g.Rows * g.Cell / 2}, the grid.`);
-      return { parent: e.o.parent, zone: g.Start + Math.floor(row) * g.Cols + Math.floor(col) };
-    }
-  }
-};
-
-// src/handlers.ts
-var Listeners = class {
-  handlers = {};
-  add(type, handlers) {
-    (this.handlers[type] ??= []).push(handlers);
-  }
-  /** The first handlers for that object that have one of that name. */
-  find(e, name) {
-    return e.kind.is.flatMap((type) => this.handlers[type] ?? []).find((h) => h[name]);
-  }
-  tell(e, what, ...args) {
-    for (let type of e.kind.is) for (let h of this.handlers[type] ?? []) run(() => h[what]?.(e.o, ...args));
-  }
-};
-function run(f) {
-  try {
-    f();
-  } catch (error) {
-    console.error("otpd: a handler failed:", error);
-  }
-}
-
-// src/interests.ts
-var Interests = class {
-  constructor(line, requests, view) {
-    this.line = line;
-    this.requests = requests;
-    this.view = view;
-  }
-  line;
-  requests;
-  view;
-  /** How many sessions there were before this one. */
-  session = 0;
-  handle = 0;
-  /** What asks for each interest, and in which session it was opened. Nothing is asked if it cannot be opened any more. */
-  interests = /* @__PURE__ */ new Map();
-  open(parent, zones) {
-    return this.interest((handle) => this.zones(handle, parent, zones));
-  }
-  follow(o, outer) {
-    if (!this.view.of(o).owned) throw new ServerError(`This client may not follow a ${o.type} that it does not own.`, 11);
-    return checked({ is: "int", min: 0, max: 255 }, outer, "The number of outer parents"), this.interest((handle) => (context) => {
-      let e = this.view.objects.get(o.id);
-      return e?.owned ? this.line.frame(205 /* Follow */, 4).int(context).int(handle).int(e.ref).int(outer) : void 0;
-    });
-  }
-  /** Opens again what the session before had open. */
-  reopen() {
-    let { session } = this;
-    for (let [handle, x] of this.interests) {
-      if (x.session === session) continue;
-      x.session = session;
-      let context = this.requests.ask((error) => error && session === this.session && this.interests.delete(handle));
-      x.request(context) || this.requests.answer(context, new ServerError("", 1));
-    }
-  }
-  zones(handle, parent, zones) {
-    return checkParent(parent), zones = zones.map(checkZone).sort((a, b) => a - b), checkSize("The interest", 18 + 5 * zones.length), (context) => zones.reduce((w, z) => w.int(z), this.line.frame(200 /* AddInterest */, 4).int(context).int(handle).id(parent).array(zones.length));
-  }
-  async interest(wish) {
-    let handle = this.handle = this.handle % 32767 + 1, ask = async (request) => {
-      await this.requests.done(request), this.interests.set(handle, { request, session: this.session });
-    };
-    return await ask(wish(handle)), {
-      alter: async (parent, ...zones) => ask(this.zones(handle, parent, zones)),
-      close: () => (this.interests.delete(handle), this.requests.done((context) => this.line.frame(203 /* RemoveInterest */, 2).int(context).int(handle)))
-    };
-  }
-};
-
-// src/entry.ts
-var newer = (a, b) => a - b << 16 >> 16 > 0;
-function fresh(e, f, serial) {
-  return newer(serial, e.heard.get(f) ?? e.serial) ? (e.heard.set(f, serial), !0) : !1;
-}
-
-// src/prediction.ts
-function hold(e, f, v) {
-  let p = e.pending.get(f) ?? { count: 0, truth: f ? e.o[f.name] : { parent: e.o.parent, zone: e.o.zone } };
-  p.count++, e.pending.set(f, p), f ? e.o[f.name] = v : Object.assign(e.o, v);
-}
-function release(view, e, f, truth, now) {
-  let p = e.pending.get(f);
-  p && (truth.has(f) && (!f?.latest || !now || fresh(e, f, now)) && (p.truth = truth.get(f)), !(--p.count > 0) && (e.pending.delete(f), f ? view.show(e, f, p.truth, !1) : view.moved(e, p.truth)));
-}
-
-// src/latest.ts
-var repeatAfter = 200, datagram = 1100, Latest = class {
-  constructor(line, view) {
-    this.line = line;
-    this.view = view;
-  }
-  line;
-  view;
-  /** Counters of latest values, by object, for when it comes back. */
-  counters = /* @__PURE__ */ new Map();
-  repeating = !1;
-  set(e, list) {
-    for (let x of list) {
-      let before = e.sent.find((s) => s.f === x.f && !s.past);
-      before ? (before.past = !0, e.o[x.f.name] = x.v) : hold(e, x.f, x.v);
-      let serial = (this.counters.get(e.o.id) ?? 0) + 1 & 65535;
-      this.counters.set(e.o.id, serial), e.sent.push({ ...x, serial, at: performance.now() });
-    }
-    e.sent = e.sent.slice(-64);
-    let grams = this.line.datagrams && !e.streaming && !e.sent.some((x) => x.streamed && !x.past), w = new Writer();
-    for (let x of e.sent)
-      x.past || x.streamed || !this.line.open || (!grams || w.length + x.b.length > datagram ? this.stream(e, x) : this.latest(w.array(5).int(111 /* SetLatest */), e, x));
-    w.length && this.line.datagram(w.take()), this.repeating || this.repeat();
-  }
-  latest(w, e, x) {
-    w.int(e.ref).int(x.serial).int(x.f.n).raw(x.b);
-  }
-  stream(e, x) {
-    x.streamed = !0, this.latest(this.line.frame(111 /* SetLatest */, 4), e, x);
-  }
-  /** Sends again on the stream what may have been lost. */
-  repeat() {
-    this.repeating = !1;
-    for (let e of this.view.objects.values())
-      for (let x of e.sent)
-        x.past || x.streamed || (this.line.open && performance.now() - x.at >= repeatAfter ? this.stream(e, x) : this.repeating = !0);
-    this.repeating && setTimeout(() => this.repeat(), repeatAfter / 4);
-  }
-  done(e, serial, now) {
-    let done = e.sent.filter((x) => !newer(x.serial, serial));
-    e.sent = e.sent.filter((x) => newer(x.serial, serial));
-    for (let x of done) {
-      let truth = new Map(x.serial === serial ? [[x.f, x.v]] : []);
-      x.past || release(this.view, e, x.f, truth, now);
-    }
-  }
-  /** Takes back a value that the server refused. */
-  refused(e, serial, error, r) {
-    let x = e.sent.find((x2) => x2.serial === serial);
-    if (!x || x.past) return;
-    x.past = !0, place(r);
-    let truth = /* @__PURE__ */ new Map();
-    fields(e, r, (f, v) => truth.set(f, v)), release(this.view, e, x.f, truth, r.int()), console.warn(`otpd: set ${x.f.name} of ${e.kind.name}:`, error.message);
-  }
-};
-
-// src/link.ts
-var patience = 3e3, goodbye = 500;
-async function dial(url, carrier, ears) {
-  let at = new URL(url, globalThis.location?.href), plain2 = at.protocol === "http:", info = plain2 ? await (await fetch(new URL("client.json", at))).json() : { addr: at.host };
-  if (carrier !== "websocket" && "WebTransport" in globalThis)
-    try {
-      return await webTransport(info, ears);
-    } catch (e) {
-      if (carrier) throw e;
-    }
-  return webSocket(`${plain2 ? "ws" : "wss"}://${info.addr}/`, ears);
-}
-async function webTransport(info, ears) {
-  let pinned = info.pin && { serverCertificateHashes: [{ algorithm: "sha-256", value: unhex(info.pin) }] }, session = new WebTransport(`https://${info.addr}/`, pinned || {}), late = setTimeout(() => session.close(), patience);
-  session.closed.catch(() => {
-  }), await session.ready.finally(() => clearTimeout(late));
-  let stream = await session.createBidirectionalStream(), out = stream.writable.getWriter(), { datagrams } = session, grams = (datagrams.createWritable?.() ?? datagrams.writable).getWriter(), open = !0, closed = (reason, text2) => {
-    open && ears.closed(reason, text2), open = !1;
-  }, listen = async (from, hear) => {
-    let reader = from.getReader();
-    for (let r; !(r = await reader.read()).done; ) hear(r.value);
-  }, over = () => session.closed.then((i) => closed(i.closeCode ?? 0, i.reason ?? ""), (e) => closed(0, String(e)));
-  return listen(stream.readable, (b) => ears.stream(b)).then(over, over), listen(datagrams.readable, (b) => ears.datagram(b)).catch(() => {
-  }), {
-    carrier: "webtransport",
-    send: (b) => {
-      out.write(b).catch(() => {
-      });
-    },
-    sendDatagram: (b) => {
-      grams.write(b).catch(() => {
-      });
-    },
-    // What was written before goes out first.
-    close: () => {
-      Promise.race([out.close().catch(() => {
-      }), new Promise((resolve) => setTimeout(resolve, goodbye))]).then(() => session.close());
-    }
-  };
-}
-var closeCode = 4e3;
-function webSocket(url, ears) {
-  return new Promise((resolve, reject) => {
-    let socket = new WebSocket(url);
-    socket.binaryType = "arraybuffer", socket.onmessage = (m) => ears.stream(new Uint8Array(m.data));
-    let late = setTimeout(() => socket.close(), patience);
-    socket.onerror = () => reject(new Error(`${url} does not answer`)), socket.onopen = () => {
-      clearTimeout(late), socket.onerror = null, resolve({ carrier: "websocket", send: (b) => socket.send(b), close: () => socket.close() });
-    }, socket.onclose = (e) => ears.closed(Math.max(0, e.code - closeCode), e.reason);
-  });
-}
-
-// src/time.ts
-var Clock = class {
-  low = -1 / 0;
-  high = 1 / 0;
-  at = 0;
-  /** How often a clock was seen to jump. */
-  jumps = 0;
-  /** Takes in: a ping left at t1 and was answered at t4 by the local clock, and came at t2 and left at t3 by the server's. */
-  sample(t1, t2, t3, t4) {
-    if (t4 < t1 || t3 < t2) return;
-    let wide = (t4 - this.at) * 5e-5, low = Math.max(t3 - t4, this.low - wide), high = Math.min(t2 - t1, this.high + wide), jumped = low > high;
-    jumped && this.jumps++, this.low = jumped ? t3 - t4 : low, this.high = jumped ? t2 - t1 : high, this.at = t4;
-  }
-  /** The server's time at a local one; before the first sample the local clock's. */
-  time(local) {
-    return local + (this.high === 1 / 0 ? performance.timeOrigin : (this.low + this.high) / 2);
-  }
-}, Smoother = class {
-  /**
-   * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
-   * @param delay how late the object is shown.
-   */
-  constructor(between, delay = 200) {
-    this.between = between;
-    this.delay = delay;
-  }
-  between;
-  delay;
-  samples = [];
-  /** Puts the object to a place where it stands. */
-  set(at, v) {
-    this.samples = [{ at, v }];
-  }
-  /** Takes in where the object was at a time. What comes late, twice or out of order changes nothing wrong. */
-  add(at, v) {
-    let i = this.samples.findIndex((s) => s.at >= at);
-    i < 0 ? this.samples.push({ at, v }) : i > 0 && this.samples[i].at > at && this.samples.splice(i, 0, { at, v }), this.samples.length > 32 && this.samples.shift();
-  }
-  /** Where the object is to be shown at a time of the server; undefined before the first sample. */
-  at(now) {
-    let t = now - this.delay;
-    for (; this.samples.length > 2 && this.samples[1].at <= t; ) this.samples.shift();
-    let [a, b] = this.samples;
-    if (!a || !b || t <= a.at) return a?.v;
-    let from = b.at - a.at > 5 * this.delay ? b.at - this.delay : a.at;
-    if (t <= b.at) return this.between(a.v, b.v, Math.max(0, (t - from) / (b.at - from)));
-    let late = t - b.at, ahead = Math.min(late, this.delay, Math.max(0, 6 * this.delay - late));
-    return ahead > 0 ? this.between(a.v, b.v, 1 + ahead / (b.at - from)) : b.v;
-  }
-};
-
-// src/line.ts
-var doubtAfter = 500, dialEvery = 250, dialHard = 5e3, dialRarely = 2e3, transportEvery = 1e3, moveBack = 1e4, grace = 5e3, Line = class {
-  // when to dial again
-  constructor(url, schema, only, ends) {
-    this.url = url;
-    this.schema = schema;
-    this.only = only;
-    this.ends = ends;
-  }
-  url;
-  schema;
-  only;
-  ends;
-  clock = new Clock();
-  carrier = "websocket";
-  /** The session is on this connection. */
-  open = !1;
-  /** The agent has the session, or had it when the connection was lost. Until then frames wait: a hello comes first. */
-  begun = !1;
-  link;
-  pass = { id: "", token: "", linger: 0, beat: 2e3 };
-  /** The agent's stream begins with the next connection. */
-  anew = !1;
-  /** A session takes the place of one that has ended. */
-  again = !1;
-  over = !1;
-  out = new Writer();
-  queued = 0;
-  // frames in out
-  sent = 0;
-  // frames before these
-  kept = [];
-  // what the agent has not acknowledged
-  received = 0;
-  rest = new Uint8Array();
-  heardAt = 0;
-  doubtful = !1;
-  doubting;
-  leaving;
-  timers = [];
-  searching = !1;
-  began = 0;
-  // when the search did
-  transport = 0;
-  // when to try the next WebTransport
-  best;
-  // what carried the session first
-  wait = dialEvery;
-  next = 0;
-  /** Makes the first connection. */
-  async start() {
-    this.use(await this.dial(this.only));
-  }
-  /** Comes back to the session of the page before. */
-  resume(pass) {
-    this.pass = pass, this.anew = !0, this.leave(), this.search();
-  }
-  /** Begins a new session in place of one that has ended. */
-  restart() {
-    this.drop(), clearTimeout(this.leaving), this.link?.close(), this.link = void 0, this.pass.token = "", this.pass.url = void 0, this.begun = !1, this.queued = 0, this.out.take(), this.kept = [], this.again = !0, this.search();
-  }
-  close() {
-    this.flush(), this.over = !0, this.drop(), clearTimeout(this.leaving), this.link?.close();
-  }
-  /** What brings a page back after a reload; undefined if nothing does. */
-  get returns() {
-    return this.pass.token ? this.pass : void 0;
-  }
-  /** Whether there was a session. */
-  get known() {
-    return !!this.pass.id;
-  }
-  /** Whether values can be sent that may be lost. */
-  get datagrams() {
-    return this.open && !!this.link.sendDatagram;
-  }
-  // Out.
-  /** Begins a frame; its members follow. */
-  frame(kind, members) {
-    return this.queued++ || queueMicrotask(() => this.flush()), this.out.array(members + 1).int(kind);
-  }
-  datagram(b) {
-    this.link.sendDatagram(b), this.expect();
-  }
-  /** Sends a hello, which comes before all other frames. */
-  greet(w) {
-    this.sent++, this.link.send(w.take());
-  }
-  flush() {
-    if (!this.queued || !this.begun) return;
-    let b = this.out.take();
-    this.kept.push({ b, from: this.sent, end: this.sent += this.queued }), this.queued = 0, this.open && (this.link.send(b), this.expect());
-  }
-  acknowledged(frames) {
-    this.kept = this.kept.filter((x) => x.end > frames);
-  }
-  ping() {
-    return this.frame(115 /* Ping */, 1).int(Math.round(performance.now() * 1e3));
-  }
-  /** Asks for the agent's time: some times at the start, then every five seconds. */
-  tick(left) {
-    this.datagrams ? this.datagram(new Writer().array(2).int(115 /* Ping */).int(Math.round(performance.now() * 1e3)).take()) : this.ping(), this.timers[0] = setTimeout(() => this.tick(left - 1), left > 0 ? 200 : 5e3);
-  }
-  /** Shows that the client is alive, and what it has received. */
-  beat() {
-    this.link.send(new Writer().array(2).int(5 /* Heartbeat */).int(this.received).take()), performance.now() - this.heardAt > 1e3 && this.ping(), this.timers[1] = setTimeout(() => this.beat(), this.pass.beat);
-  }
-  // In.
-  hear(f) {
-    clearTimeout(this.doubting), this.doubting = void 0, this.heardAt = performance.now(), this.doubtful && (this.doubtful = !1, this.open && this.ends.connected(!0));
-    try {
-      f();
-    } catch (error) {
-      console.error("otpd:", error), this.ends.fail(new ServerError(`what the server sent cannot be read: ${error.message}`, 0));
-    }
-  }
-  stream(b) {
-    let { link } = this;
-    if (this.rest.length) {
-      let both = new Uint8Array(this.rest.length + b.length);
-      both.set(this.rest), both.set(b, this.rest.length), b = both;
-    }
-    let at = 0;
-    for (let end; at < b.length && (end = skip(b, at)) > 0; at = end)
-      if (this.received++, this.take(b.subarray(at, end)), this.over || this.link !== link) return;
-    this.rest = b.slice(at);
-  }
-  take(b) {
-    let r = new Reader(b);
-    r.array();
-    let kind = r.int();
-    switch (kind) {
-      case 2 /* Welcome */:
-        return this.pass.id = r.id(), r.bytes(), r.int(), this.pass.beat = Math.min(2e3, r.int() / 3 || 2e3), this.carry(), this.ends.hear(kind, r);
-      case 9 /* Token */:
-        this.pass.token = hex(r.bytes()), this.pass.linger = r.int();
-        return;
-      case 8 /* Returned */: {
-        this.received--, this.pass.token = hex(r.bytes());
-        let had = r.int();
-        this.anew && (this.sent = had), this.anew = !1, this.acknowledged(had);
-        for (let x of this.kept) {
-          let at = 0;
-          for (let n = x.from; n < had; n++) at = skip(x.b, at);
-          this.link.send(x.b.slice(at));
-        }
-        return this.carry();
-      }
-      case 24 /* Moving */: {
-        this.received--;
-        let to = new URL(this.url, globalThis.location?.href);
-        return to.host = r.string(), this.pass.url = to.href, this.drop(!0), this.link.close(), this.link = void 0, void this.search();
-      }
-      case 4 /* Eject */: {
-        let reason = r.int();
-        return this.ends.ended(new ServerError(r.string(), 0, reason));
-      }
-      case 6 /* Acknowledged */:
-        return this.acknowledged(r.int());
-      case 116 /* Pong */: {
-        let [t1, t2, t3] = [r.int() / 1e3, Number(r.bigint()) / 1e6, Number(r.bigint()) / 1e6];
-        return this.clock.sample(t1, t2, t3, performance.now());
-      }
-    }
-    this.ends.hear(kind, r);
-  }
-  // Connections.
-  /** The session goes on, on the present connection. */
-  carry() {
-    this.open = this.begun = !0, clearTimeout(this.leaving), this.began = 0, this.wait = dialEvery, this.beat(), this.tick(5), this.best ??= this.carrier, this.best !== this.carrier && this.best === "webtransport" && (this.timers[2] = setTimeout(() => this.attempt(!0), moveBack)), this.flush(), this.ends.connected(!0);
-  }
-  async dial(carrier) {
-    let link, mine = (f) => {
-      link && link === this.link && !this.over && f();
-    };
-    return link = await dial(this.pass.url ?? this.url, carrier, {
-      stream: (b) => mine(() => this.hear(() => this.stream(b))),
-      datagram: (b) => mine(() => this.hear(() => {
-        for (let at = 0, end; at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end));
-      })),
-      closed: (reason, text2) => mine(() => this.lost(reason, text2))
-    }), link;
-  }
-  /** Moves to another connection, and asks for the session there. */
-  use(link) {
-    this.drop(!0), this.link?.close(), this.link = link, this.carrier = link.carrier;
-    let { id, token } = this.pass;
-    if (token) {
-      let w = new Writer().array(this.anew ? 6 : 4).int(7 /* Return */).id(id).bytes(unhex(token)).int(this.received);
-      link.send((this.anew ? w.bool(!0).bytes(unhex(this.schema)) : w).take());
-    } else
-      this.sent = this.received = 0, this.ends.hello();
-    this.expect();
-  }
-  lost(reason, text2) {
-    this.drop(), this.link = void 0, reason || !(this.pass.token || this.again) ? this.ends.ended(new ServerError(text2 || "the connection is lost", 0, reason)) : this.search();
-  }
-  /** The session has no connection any more. If it has the next one already, the game need not hear of it. */
-  drop(quietly = !1) {
-    this.timers.forEach(clearTimeout), clearTimeout(this.doubting), this.doubting = void 0, this.doubtful = !1, this.rest = new Uint8Array(), this.open && (this.open = !1, !this.over && (this.leave(), quietly || this.ends.connected(!1)));
-  }
-  /** Gives the session up when the agent has done so. */
-  leave() {
-    this.leaving = setTimeout(() => this.ends.ended(new ServerError("the connection is lost", 0)), this.pass.linger + grace);
-  }
-  /** Notes that something was sent which the agent answers. */
-  expect() {
-    this.doubting ??= setTimeout(() => {
-      this.open && this.ping(), this.doubting = setTimeout(() => {
-        this.doubtful = !0, this.begun && this.ends.connected(!1), this.search();
-      }, doubtAfter);
-    }, doubtAfter);
-  }
-  get needs() {
-    return !this.over && (!this.link || this.doubtful) && !!(this.pass.token || this.again);
-  }
-  /** Dials until there is a connection that answers. */
-  async search() {
-    if (!this.searching) {
-      for (this.searching = !0; this.needs; ) {
-        let now = performance.now();
-        now >= this.next && (this.began ||= now, now - this.began > dialHard && (this.wait = Math.min(2 * this.wait, dialRarely)), this.next = now + this.wait * (0.5 + Math.random()), this.attempt()), await new Promise((resolve) => setTimeout(resolve, this.next - now));
-      }
-      this.searching = !1;
-    }
-  }
-  /** Makes a connection, and moves there if that is still needed; or better. */
-  async attempt(better = !1) {
-    let now = performance.now(), transport = (this.only ?? this.best) !== "websocket" && now >= this.transport;
-    if (transport) this.transport = now + transportEvery;
-    else if (this.only === "webtransport" || better) return;
-    try {
-      let link = await this.dial(transport ? "webtransport" : "websocket");
-      this.needs || better && this.open && link.carrier !== this.carrier ? this.use(link) : link.close();
-    } catch {
-    }
-  }
-};
-
-// src/requests.ts
-var Requests = class {
-  /** The number of the last request. */
-  context = 0;
-  /** Why the world is closed, once it is. */
-  over;
-  waiting = /* @__PURE__ */ new Map();
-  /** A number for a request, whose answer `done` gets. */
-  ask(done) {
-    let context = this.context = this.context + 1 >>> 0 || 1;
-    return this.waiting.set(context, done), this.over && queueMicrotask(() => this.answer(context, this.over)), context;
-  }
-  answer(context, error, r) {
-    let done = this.waiting.get(context);
-    this.waiting.delete(context), done?.(error, r);
-  }
-  /** Asks for something, and waits until it is done. */
-  done(request) {
-    return new Promise((resolve, reject) => request(this.ask((error) => error ? reject(error) : resolve())));
-  }
-  /** Fails all that wait. */
-  lose(why) {
-    for (let context of [...this.waiting.keys()]) this.answer(context, why);
-  }
-};
-
-// src/view.ts
-var uberdogs = 2 ** 31, View = class {
-  constructor(classes, listeners) {
-    this.classes = classes;
-    this.listeners = listeners;
-  }
-  classes;
-  listeners;
-  objects = /* @__PURE__ */ new Map();
-  aliases = /* @__PURE__ */ new Map();
-  entries = /* @__PURE__ */ new WeakMap();
-  /** Who waits for another object of this client's own. */
-  changes = [];
-  /** Brings the objects up to date with the schemas, and returns the UberDOGs that the server has. */
-  adopt() {
-    let { schema, server } = this.classes;
-    for (let e of this.objects.values()) this.defaults(e);
-    for (let [id, type] of Object.entries(schema.uberdogs)) {
-      let n = Number(id.slice(1)), old = this.aliases.get(uberdogs + n);
-      old?.o.type !== type && (old && (old.unbound = !0), this.aliases.set(uberdogs + n, this.entry(id, this.classes.named(type), -n)));
-    }
-    return [...this.aliases.values()].filter((e) => e.ref < 0 && !(e.unbound = server.uberdogs[e.o.id] !== e.o.type)).map((e) => e.o);
-  }
-  all(type) {
-    return [...this.objects.values()].filter((e) => e.entered && e.kind.is.includes(type)).map((e) => e.o);
-  }
-  /** Resolves when the client owns another object, or has lost all. */
-  changed() {
-    return new Promise((resolve) => this.changes.push(resolve));
-  }
-  /** All objects leave. */
-  clear() {
-    for (let e of [...this.objects.values()]) this.leave(e, !1);
-    this.wake();
-  }
-  of(o) {
-    let e = this.entries.get(o);
-    if (!e || !o.here) throw new Error(`${o.type} ${o.id} has left`);
-    return e;
-  }
-  /** Takes in a frame about objects. */
-  hear(kind, r) {
-    let about = () => this.aliases.get(r.int());
-    switch (kind) {
-      case 143 /* Enter */:
-      case 173 /* EnterOwner */:
-        return this.enter(r, kind === 173 /* EnterOwner */);
-      case 19 /* Declare */: {
-        let alias = r.int(), id = r.id(), kind2 = this.classes.kinds[r.int()];
-        kind2 && (this.name(this.objects.get(id) ?? this.entry(id, kind2, alias), alias).told = !0);
-        return;
-      }
-      case 25 /* Aliases */: {
-        let old = new Map(this.aliases);
-        for (let alias of old.keys()) alias < uberdogs && this.aliases.delete(alias);
-        for (let n = r.array(); n > 0; n -= 2) {
-          let e = old.get(r.int()), alias = r.int();
-          e && this.aliases.set(e.ref = alias, e);
-        }
-        return;
-      }
-      case 132 /* Leave */:
-      case 161 /* LeaveOwner */:
-      case 20 /* Undeclare */: {
-        let e = about();
-        if (!e) return;
-        if (e[kind === 132 /* Leave */ ? "seen" : kind === 161 /* LeaveOwner */ ? "owned" : "told"] = !1, e.o.owned = !!e.owned, !e.seen && !e.owned && !e.told) this.leave(e, kind !== 20 /* Undeclare */ && r.int() === 3);
-        else if (kind === 161 /* LeaveOwner */) for (let f of e.kind.fields) f.hidden && this.heard(e, f, void 0, !1);
-        return;
-      }
-      case 140 /* Location */: {
-        let e = about();
-        return e && this.moved(e, place(r));
-      }
-      case 120 /* Update */: {
-        let e = about();
-        return e && field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, !0));
-      }
-      case 112 /* Updates */: {
-        let e = about();
-        return e && fields(e, r, (f, v) => f.latest || this.heard(e, f, v, !0));
-      }
-      case 118 /* Values */: {
-        let e = about();
-        return e ? (e.serial = r.int(), fields(e, r, (f, v) => this.heard(e, f, v, !1))) : void 0;
-      }
-      case 110 /* Latest */: {
-        let e = about(), serial = r.int();
-        return e && field(e, r.int(), r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, !0));
-      }
-    }
-  }
-  entry(id, kind, ref) {
-    let o = Object.assign(Object.create(kind.make), { id, type: kind.name, parent: "", zone: 0, owned: !1, here: !0 }), e = { o, kind, ref, life: 0n, serial: 0, heard: /* @__PURE__ */ new Map(), pending: /* @__PURE__ */ new Map(), sent: [], streaming: 0 };
-    return this.entries.set(o, e), this.defaults(e), e;
-  }
-  /** Gives fields without a value their default, unless they are hidden from this client. */
-  defaults(e) {
-    for (let f of e.kind.fields)
-      !f.kind && e.o[f.name] === void 0 && this.show(e, f, !f.hidden || f.hidden === "others" && e.owned ? zero(f) : void 0, !1);
-  }
-  name(e, alias) {
-    return this.aliases.get(e.ref) === e && this.aliases.delete(e.ref), e.ref = alias, this.aliases.set(alias, e), this.objects.set(e.o.id, e), e;
-  }
-  /** An object comes into view, or into this client's hands, or is told once more. */
-  enter(r, owner) {
-    let alias = r.int(), id = r.id(), kind = this.classes.kinds[r.int()];
-    if (!kind) return;
-    let at = place(r), serial = r.int(), owned = owner || r.bool();
-    r.array();
-    let life = r.bigint();
-    r.int(), r.int();
-    let e = this.objects.get(id);
-    e?.entered && e.life !== life && (this.leave(e, !0), e = void 0), e = this.name(e ?? this.entry(id, kind, alias), alias), e.life = life, e.serial = serial, e.heard.clear(), owner || (e.seen = !0), e.owned ||= owned, e.o.owned = e.owned, this.moved(e, at), fields(e, r, (f, v) => this.heard(e, f, v, !1)), owned && this.defaults(e), e.entered || (e.entered = !0, this.listeners.tell(e, "enter")), owned && this.wake();
-  }
-  wake() {
-    this.changes.splice(0).forEach((f) => f());
-  }
-  leave(e, gone) {
-    this.aliases.delete(e.ref), this.objects.delete(e.o.id), e.o.here = !1, e.entered && this.listeners.tell(e, "leave", gone);
-  }
-  moved(e, at) {
-    let p = e.pending.get(null);
-    p ? p.truth = at : (e.o.parent !== at.parent || e.o.zone !== at.zone) && (Object.assign(e.o, at), e.entered && this.listeners.tell(e, "move"));
-  }
-  /** Somebody else set a value, or sent an event. */
-  heard(e, f, v, live) {
-    let p = e.pending.get(f);
-    f.kind ? this.listeners.tell(e, f.name, v) : p ? p.truth = v : this.show(e, f, v, live);
-  }
-  show(e, f, v, always) {
-    let old = e.o[f.name];
-    e.o[f.name] = v, e.entered && (always || !same(old, v)) && this.listeners.tell(e, f.name, v, old);
-  }
-};
-
-// src/writes.ts
-var Writes = class {
-  constructor(line, requests, view, grids, latest) {
-    this.line = line;
-    this.requests = requests;
-    this.view = view;
-    this.grids = grids;
-    this.latest = latest;
-  }
-  line;
-  requests;
-  view;
-  grids;
-  latest;
-  /** Sends values, events included, and a move if there is one. */
-  put(o, values, to) {
-    let e = this.view.of(o), list = Object.entries(plain(values, "The argument with the values")).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n);
-    if (to = to ? { parent: checkParent(to.parent), zone: checkZone(to.zone) } : this.grids.step(e, list.find((x) => x.f.position)?.v), to?.parent === o.id && refuse("The parent", o.id, "be another object than the one that moves"), to && !e.owned) throw new ServerError(`This client may not move a ${o.type} that it does not own.`, 11);
-    if (checkSize(list.map((x) => `${o.type}.${x.f.name}`).join(" with "), list.reduce((n, x) => n + 3 + x.b.length, to ? 21 : -3)), !to && list.every((x) => x.f.latest))
-      return this.latest.set(e, list), Promise.resolve();
-    for (let x of e.sent) !x.streamed && !x.past && this.latest.stream(e, x);
-    for (let x of list) x.f.kind || hold(e, x.f, x.v);
-    to && hold(e, null, to), e.streaming++;
-    let result = new Promise((resolve, reject) => {
-      let context = this.requests.ask((error, r) => {
-        e.streaming--;
-        let truth = new Map(error ? [] : [...list.map((x) => [x.f, x.v]), [null, to]]);
-        if (error && r) {
-          let at = place(r);
-          at.parent && truth.set(null, at), fields(e, r, (f, v) => truth.set(f, v));
-        }
-        let now = r?.int() ?? 0;
-        for (let f of [...list.filter((x) => !x.f.kind).map((x) => x.f), ...to ? [null] : []]) release(this.view, e, f, truth, now);
-        error ? reject(error) : resolve();
-      }), w = to ? this.line.frame(10 /* Move */, 4).int(context).int(e.ref).array(2).id(to.parent).int(to.zone) : this.line.frame(121 /* Set */, 3).int(context).int(e.ref);
-      w.map(list.length);
-      for (let x of list) w.int(x.f.n).raw(x.b);
-    });
-    return result.catch((error) => this.requests.over || console.warn(`otpd: set ${Object.keys(values)} of ${e.kind.name}:`, error.message)), result;
-  }
-};
-
-// src/world.ts
-var passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348], soon = [15, 17, 18, 19, 21, 23, 24, 29], Session = class {
-  /** @internal */
-  constructor(url, schema, options, follows) {
-    this.options = options;
-    this.closed = new Promise((resolve) => this.end = resolve), this.line = new Line(url, schema.hash, this.options.carrier, {
-      hello: () => this.hello(!1),
-      hear: (kind, r) => this.hear(kind, r),
-      connected: (yes) => this.connected(yes),
-      ended: (why) => this.ended(why),
-      fail: (why) => this.fail(why)
-    }), this.classes = new Classes(schema, follows, (o, f, arg) => f.kind === "call" ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })), this.view = new View(this.classes, this.listeners), this.interests = new Interests(this.line, this.requests, this.view), this.latest = new Latest(this.line, this.view), this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest), this.calls = new Calls(this.line, this.requests, this.view, this.listeners), this.adopt(schema);
-  }
-  options;
-  /** The account that is logged in, or ''. */
-  account = "";
-  /** Resolves when the session has ended, with the reason. */
-  closed;
-  line;
-  online = !0;
-  /** How many sessions there were before this one. */
-  before = 0;
-  /** The page was reloaded, and does not know yet who it is. */
-  reloaded = !1;
-  classes;
-  view;
-  interests;
-  latest;
-  writes;
-  calls;
-  requests = new Requests();
-  listeners = new Listeners();
-  grids = new Grids();
-  end;
-  ready;
-  /** @internal Connects, or comes back to the session of the page before it was reloaded. */
-  async start(url) {
-    let ready = new Promise((resolve, reject) => this.ready = (e) => e ? reject(e) : resolve());
-    ready.catch(() => {
-    });
-    let saved = this.keep(`otpd ${url}`);
-    saved ? (this.reloaded = !0, this.requests.context = saved.context, this.classes.number(saved.names), this.line.resume(saved)) : await this.line.start(), await ready;
-  }
-  /**
-   * Has the tab remember the session when the page goes, and gives what it remembers. A copy of the tab does not get it. Without a login
-   * function the session ends with the page, which will log in again.
-   */
-  keep(key) {
-    try {
-      let saved = sessionStorage.getItem(key);
-      return sessionStorage.removeItem(key), addEventListener("pagehide", (e) => {
-        let { returns } = this.line;
-        this.options.login ? returns && sessionStorage.setItem(key, JSON.stringify({ ...returns, context: this.requests.context, names: this.classes.kinds.map((k) => k?.name) })) : e.persisted || this.close();
-      }), this.options.login && saved && JSON.parse(saved);
-    } catch {
-      return;
-    }
-  }
-  /** How it is connected. */
-  get carrier() {
-    return this.line.carrier;
-  }
-  get clock() {
-    return this.line.clock;
-  }
-  /** The server's time in milliseconds since 1970. */
-  now() {
-    return this.clock.time(performance.now());
-  }
-  /** Says what to do when something happens to objects of a class, or of one that inherits from it. Those that are here enter now. */
-  on(type, handlers) {
-    let fields2 = this.classes.named(type)?.named;
-    for (let name in handlers)
-      fields2 && (fields2.has(name) || "enter leave move".includes(name)) || console.warn(`${type} has no field ${name}`);
-    this.listeners.add(type, handlers);
-    let enter = handlers.enter;
-    for (let o of this.view.all(type)) o.here && run(() => enter?.(o));
-  }
-  /** All objects of a class that are here. */
-  all(type) {
-    return this.view.all(type);
-  }
-  /** The object with that id, if it is here. */
-  find(id) {
-    return this.view.objects.get(id)?.o;
-  }
-  /** Waits for an object of this client's own: its avatar. */
-  async own(type) {
-    for (; ; ) {
-      let mine = this.view.all(type).find((o) => o.owned);
-      if (mine) return mine;
-      if (this.requests.over) throw this.requests.over;
-      await this.view.changed();
-    }
-  }
-  /** Shows what is in some zones. Resolves when all that is there has entered. */
-  async open(parent, ...zones) {
-    return this.interests.open(parent, zones);
-  }
-  /**
-   * Shows what is around an object of this client's own, wherever it goes: on a grid the cells around it. With outer the same around so
-   * many of the parents above: the street around a tavern.
-   */
-  async follow(o, outer = 0) {
-    return this.interests.follow(o, outer);
-  }
-  /**
-   * Sets fields of an object: all, or none. They have their new values at once, and the old ones again if the server refuses. An object
-   * whose position has left its cell is moved to the next one.
-   */
-  set(o, values) {
-    return this.writes.put(o, values);
-  }
-  /** Moves an object to another zone, through a door say, and sets fields with that. */
-  move(o, parent, zone, values = {}) {
-    return this.writes.put(o, values, { parent, zone });
-  }
-  /** Says that the game has let this client set fields of an object that it otherwise may not. Returns it with a type that allows that. */
-  allow(o, ...names) {
-    return this.view.of(o).granted = names, o;
-  }
-  /** Says goodbye. */
-  close() {
-    this.requests.over || this.line.frame(3 /* Disconnect */, 0), this.fail(new ServerError("closed", 0));
-  }
-  hello(early) {
-    let { schema, server, follows } = this.classes;
-    !early && server !== schema && schema.anonymous && this.adopt(schema);
-    let hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32), w = new Writer().array(7).int(1 /* Hello */).string(this.options.version ?? "").bytes(hash);
-    this.line.greet(w.string(this.options.meta ?? "").bool(early).bool(!1).int(50 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)));
-  }
-  /** Takes in the server's schema. Returns false if the session has ended because of it. */
-  adopt(server) {
-    let why = this.classes.adopt(server);
-    for (let o of this.view.adopt().reverse()) this[o.type] = o;
-    return why && this.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125)), !why;
-  }
-  hear(kind, r) {
-    let about = () => this.view.aliases.get(r.int());
-    switch (kind) {
-      case 2 /* Welcome */:
-        return void this.begin();
-      case 15 /* Schema */: {
-        let text2 = new TextDecoder().decode(r.bytes());
-        if (text2[0] !== "{") this.classes.number([...text2.matchAll(/^dclass (\w+)/gm)].map((m) => m[1]));
-        else if (!this.adopt(JSON.parse(text2))) return;
-        return this.line.open ? void 0 : this.hello(!0);
-      }
-      case 14 /* State */:
-        r.int(), this.account = r.id(), this.reloaded && this.ready();
-        return;
-      case 23 /* Draining */: {
-        let until = r.int() / 1e6;
-        return run(() => this.options.draining(until ? new Date(until) : void 0, r.string()));
-      }
-      case 113 /* Done */: {
-        let context = r.int();
-        return r.value(), this.requests.answer(context, null, r);
-      }
-      case 114 /* LatestDone */: {
-        let e = about();
-        return e && this.latest.done(e, r.int(), r.int());
-      }
-      case 13 /* Refused */: {
-        let context = r.int(), e = about(), serial = r.int(), code = r.int(), error = new ServerError(r.string(), code);
-        return context ? this.requests.answer(context, error, r) : e && this.latest.refused(e, serial, error, r);
-      }
-      case 12 /* Reply */:
-      case 204 /* InterestDone */: {
-        let context = r.int();
-        kind === 204 /* InterestDone */ && r.int();
-        let code = r.int(), text2 = r.string();
-        return this.requests.answer(context, code ? new ServerError(text2, code) : null, r);
-      }
-      case 17 /* Called */:
-        return void this.calls.called(r);
-      case 21 /* Ground */:
-        return this.grids.hear(r);
-      case 25 /* Aliases */:
-        this.line.frame(26 /* AliasesTaken */, 0);
-    }
-    this.view.hear(kind, r);
-  }
-  /** Begins a session: the player is logged in, and sees again what the session before has shown. */
-  async begin() {
-    let { before } = this;
-    try {
-      if (await this.options.login?.(this), before !== this.before) return;
-      this.interests.reopen(), this.ready();
-    } catch (error) {
-      if (before !== this.before) return;
-      if (before && soon.includes(error.code)) return void setTimeout(() => before === this.before && this.begin(), 500);
-      this.ready(error), this.fail(error instanceof ServerError ? error : new ServerError(`login: ${error}`, 0));
-    }
-  }
-  connected(yes) {
-    yes !== this.online && run(() => this.options.connected?.(yes)), this.online = yes;
-  }
-  /** The server has ended the session. If the game can log in again, another one takes its place. */
-  ended(why) {
-    if (!this.options.login || !this.line.known || !(passing.includes(why.reason) || this.reloaded && why.reason === 125)) return this.fail(why);
-    this.interests.session = ++this.before, this.reloaded = !1, this.line.restart(), this.connected(!1), this.lose(why);
-  }
-  fail(why) {
-    this.requests.over || (this.requests.over = why, this.line.close(), this.ready(why), this.lose(why), this.end(why));
-  }
-  /** All that waits fails, and all objects leave. */
-  lose(why) {
-    this.account = "", this.grids.clear(), this.requests.lose(why), this.view.clear();
-  }
-};
-
-// src/index.ts
-var passing2 = [1, 126];
-async function connect(url, schema, options = {}) {
-  if (schema && !schema.classes) throw new TypeError("no schema");
-  for (let wait = 50; ; wait *= 2) {
-    let classes = schema ?? await (await fetch(new URL("schema.json", new URL(url, globalThis.location?.href)))).json(), session = new Session(url, classes, options, !schema);
-    try {
-      return await session.start(url), session;
-    } catch (e) {
-      if (!(e instanceof ServerError && passing2.includes(e.reason)) || wait > 3e3) throw e;
-    }
-    await new Promise((resolve) => setTimeout(resolve, wait));
-  }
-}
-export {
-  Clock,
-  Reader,
-  ServerError,
-  Session,
-  Smoother,
-  Writer,
-  connect,
-  difference,
-  read,
-  write
-};
+var et=[17,18,24],u=class extends Error{constructor(t,s,i=0){super(t||(s?`The server refused the request with code ${s}.`:i?`The server ended the session with r\
+eason ${i}.`:"The connection to the server is lost."));this.code=s;this.reason=i}code;reason;name="ServerError";get unknown(){return et.includes(this.code)}};function z(r){
+return r instanceof u&&[15,16,17,18,19,21,23,24,28,29,30,33].includes(r.code)}var B=r=>Array.from(r,e=>e.toString(16).padStart(2,"0")).join(""),v=r=>Uint8Array.from(r.match(/../g)??[],e=>parseInt(e,16)),H=new TextEncoder,tt=new TextDecoder(
+"utf-8",{fatal:!0,ignoreBOM:!0}),y=class{constructor(e){this.b=e;this.view=new DataView(e.buffer,e.byteOffset,e.byteLength)}b;at=0;view;fail(e){throw new TypeError(
+`byte ${this.at-1}: no ${e}`)}uint(e){let t=this.at;return this.at+=e,e===1?this.view.getUint8(t):e===2?this.view.getUint16(t):this.view.getUint32(t)}int(){let e=this.
+uint(1);if(e<128)return e;if(e>=224)return e-256;if(e>=204&&e<=206)return this.uint(1<<e-204);if(e>=208&&e<=210){let t=32-(8<<e-208);return this.uint(1<<e-208)<<
+t>>t}return this.at--,Number(this.bigint())}bigint(){let e=this.b[this.at];return e!==207&&e!==211?BigInt(this.int64()):(this.at+=9,e===207?this.view.getBigUint64(
+this.at-8):this.view.getBigInt64(this.at-8))}int64(){let e=this.b[this.at];return(e>=128&&e<204||e===207||e>=211&&e<224)&&this.fail("int"),this.int()}float(){let e=this.
+uint(1);return this.at+=e===202?4:8,e===202?this.view.getFloat32(this.at-4):e===203?this.view.getFloat64(this.at-8):this.fail("float")}bool(){let e=this.uint(1);
+return e===195||e!==194&&this.fail("bool")}take(e){if(this.at+=e,this.at>this.b.length)throw new RangeError("cut short");return this.b.subarray(this.at-e,this.at)}string(){
+let e=this.uint(1);return tt.decode(this.take(e>=160&&e<192?e&31:e>=217&&e<=219?this.uint(1<<e-217):this.fail("string")))}bytes(){let e=this.uint(1);return e===
+192?new Uint8Array:this.take(e>=196&&e<=198?this.uint(1<<e-196):this.fail("bytes"))}array(){let e=this.uint(1);return e>>4===9?e&15:e===220||e===221?this.uint(2<<
+e-220):this.fail("array")}map(){let e=this.uint(1);return e>>4===8?e&15:e===222||e===223?this.uint(2<<e-222):this.fail("map")}nil(){return this.b[this.at]!==192?
+!1:(this.at++,!0)}id(){let e=B(this.bytes());return/^0{16}/.test(e)?BigInt("0x"+e)?"#"+BigInt("0x"+e):"":e.replace(/^(.{8})(.{4})(.{4})(.{4})/,"$1-$2-$3-$4-")}value(){
+let e=R(this.b,this.at);if(e<0)throw new RangeError("cut short");return this.take(e-this.at)}};function R(r,e){let t=s=>{let i=0;for(;s>0;s--)i=i*256+(r[e++]??NaN);
+return i};for(let s=1;s>0;s--){let i=r[e++];if(i===void 0)return-1;if(!(i<128||i>=224||i>=192&&i<=195)){if(i<144)s+=2*(i&15);else if(i<160)s+=i&15;else if(i<192)
+e+=i&31;else if(i<=198)e=t(1<<i-196)+e;else if(i===202||i===203)e+=i===202?4:8;else if(i>=204&&i<=211)e+=1<<(i&3);else if(i>=217&&i<=219)e=t(1<<i-217)+e;else if(i>=
+220)s+=t(i&1?4:2)*(i>=222?2:1);else throw new TypeError(`byte ${i} begins no value`);if(!(e<=r.length))return-1}}return e}var g=class{b=new Uint8Array(256);view=new DataView(
+this.b.buffer);n=0;get length(){return this.n}take(){let e=this.b.slice(0,this.n);return this.n=0,e}room(e){if(this.n+e>this.b.length){let t=new Uint8Array(2*(this.
+n+e));t.set(this.b),this.b=t,this.view=new DataView(t.buffer)}return this.n+=e,this.n-e}raw(e){let t=this.room(e.length);return this.b.set(e,t),this}head(e,t,s){
+let i=this.room(1+t);return this.b[i]=e,t===1?this.view.setUint8(i+1,s):t===2?this.view.setUint16(i+1,s):t===4&&this.view.setUint32(i+1,s),this}int(e){if(typeof e==
+"number"&&!Number.isSafeInteger(e))throw new RangeError(`${e} is no whole number`);let t=Number(e);if(t>=0){if(t<128)return this.head(t,0,0);if(t<256)return this.
+head(204,1,t);if(t<65536)return this.head(205,2,t);if(t<4294967296)return this.head(206,4,t)}else{if(t>=-32)return this.head(t&255,0,0);if(t>=-128)return this.head(
+208,1,t);if(t>=-32768)return this.head(209,2,t);if(t>=-2147483648)return this.head(210,4,t)}let s=this.room(9);return this.b[s]=t<0?211:207,this.view.setBigInt64(
+s+1,BigInt(e)),this}float(e,t){let s=this.room(1+t);return this.b[s]=t===4?202:203,t===4?this.view.setFloat32(s+1,e):this.view.setFloat64(s+1,e),this}bool(e){return this.
+head(e?195:194,0,0)}nil(){return this.head(192,0,0)}string(e){let t=H.encode(e),s=t.length;return(s<32?this.head(160|s,0,0):s<256?this.head(217,1,s):s<65536?this.
+head(218,2,s):this.head(219,4,s)).raw(t)}bytes(e){let t=e.length;return(t<256?this.head(196,1,t):t<65536?this.head(197,2,t):this.head(198,4,t)).raw(e)}array(e){
+return e<16?this.head(144|e,0,0):e<65536?this.head(220,2,e):this.head(221,4,e)}map(e){return e<16?this.head(128|e,0,0):e<65536?this.head(222,2,e):this.head(223,
+4,e)}id(e){if(!e)return this.nil();let t=(e[0]==="#"?BigInt(e.slice(1)).toString(16):e.replaceAll("-","")).padStart(32,"0");if(!/^[0-9a-f]{32}$/i.test(t))throw new TypeError(
+`${e} is no id`);return this.bytes(Uint8Array.from(t.match(/../g),s=>parseInt(s,16)))}},J=r=>parseInt(r.replace(/\D+/,""))/8;function w(r,e){switch(e.is){case"b\
+ool":return r.bool();case"int":return r.int();case"bigint":return r.bigint();case"float32":case"float64":return r.float();case"string":return r.string();case"by\
+tes":return r.bytes().slice();case"time":return new Date(Number(r.bigint()/1000000n));case"duration":return Number(r.bigint())/1e6;case"id":return r.id();case"p\
+acked":return r.int()/e.scale;case"list":return Array.from({length:r.array()},()=>w(r,e.of));case"map":return Object.fromEntries(Array.from({length:r.map()},()=>[
+r.string(),w(r,e.of)]));case"struct":{let t=Object.entries(e.of);if(!e.row){if(r.array()!==t.length)throw new TypeError("another struct");return Object.fromEntries(
+t.map(([n,o])=>[n,w(r,o)]))}let s=r.bytes(),i=0;return Object.fromEntries(t.map(([n,o])=>{let a=J(o.as),h=0;for(let l=a;l-- >0;)h=h*256+s[i+l];return i+=a,o.as[0]!==
+"u"&&h>=2**(8*a-1)&&(h-=2**(8*a)),[n,h/o.scale]}))}}}var Ie=new WeakMap;function Le({program:r,pattern:e},t){if(!r)return new RegExp(`^(?:${e})$`,"u").test(t);let s=Ie.get(r)??r.tests.map(n=>new RegExp(n,"uy"));Ie.
+set(r,s);let i=new Set([0]);for(let n=0;i.size;n+=t.codePointAt(n)>65535?2:1){let o=new Set;for(let a of i){if(a<0)continue;let[h,...l]=r.steps[a],c=s[h];if(c.lastIndex=
+n,c.test(t))for(let d of l)(c.lastIndex>n?o:i).add(d)}if(n===t.length)return i.has(-1);i=o}return!1}var Ue=65516,U=r=>Object.prototype.toString.call(r).slice(8,-1),Me=r=>U(r).endsWith("Array");function P(r,e,t){let s=typeof e=="string"?JSON.stringify(e.length>
+40?e.slice(0,40)+"...":e):U(e)==="Date"?e.toJSON()??e:Object(e)===e?`this ${U(e)}`:String(e);throw new RangeError(`${r} cannot be ${s}: it must ${t}.`)}var xe=(r,e)=>U(
+r)==="Object"?r:P(e,r,"be a plain object");function A(r,e){if(e>Ue)throw new RangeError(`${r} cannot be sent: it takes ${e} bytes, and the limit is ${Ue}.`)}var Z=r=>r.
+lo?[BigInt(r.lo),BigInt(r.hi)]:r.is==="bigint"||r.is==="duration"?[r.min??-(2n**63n),r.max??2n**64n-1n]:[r.min,r.max],ke=r=>r.ints?.map(BigInt)??r.one,I=(r,e,t)=>(e===
+void 0||r>=e)&&(t===void 0||r<=t),L=(r,e)=>r===void 0?e===void 0?"":` up to ${e}`:e===void 0?` from ${r} up`:` from ${r} to ${e}`;function Ce(r,e,t){let{mod:s}=r,
+i=r.scale,n=r.as[0]==="u",o=2**(8*J(r.as)-(n?0:1)),a=d=>Math.sign(d)*Math.round(Math.abs(d*i)),h=a(r.min??(n||s?0:-o/i)),l=r.max===void 0?(s?a(s):o)-1:a(r.max),
+c=typeof e!="number"?NaN:s?a(e%s+(e%s<0?s:0))%a(s):a(e);return I(c,h,l)?c:P(t,e,`be a number${L(h/i,l/i)}`)}function k(r,e,t,s="The value"){let i=l=>P(s,t,l),[n,
+o]=Z(e),a=(l,c)=>I(l,n,o)?l:i(`have a length${L(n,o)}${c}, not ${l}`),h=ke(e);switch(h&&!h.some(l=>l==t)&&i(`be one of ${h.join(", ")}`),e.is){case"bool":typeof t!=
+"boolean"&&i("be true or false"),r.bool(t);break;case"int":case"bigint":(typeof t=="bigint"||Number.isInteger(t))&&I(t,n,o)||i(`be a whole number${L(n,o)}`),typeof t==
+"number"&&!Number.isSafeInteger(t)&&i("be a bigint, because a number this large is not exact"),r.int(t);break;case"float32":case"float64":{let l=e.is==="float32"?
+Math.fround:Number;(typeof t!="number"||!I(l(t),e.min&&l(e.min),e.max&&l(e.max)))&&i(`be a number${L(n,o)}`),isFinite(t)&&!isFinite(l(t))&&i("fit into a float32"),
+r.float(t,e.is==="float32"?4:8);break}case"string":typeof t!="string"&&i("be a string"),/\p{Cs}/u.test(t)&&i("be valid Unicode, without half of a surrogate pair"),
+A(s,a(H.encode(t).length," bytes of UTF-8")),e.pattern&&!Le(e,t)&&i(`match ${e.source??e.pattern}`),r.string(t);break;case"bytes":(!Me(t)||![...t].every(l=>Number.
+isInteger(l)&&l>=0&&l<256))&&i("be a Uint8Array"),a(t.length," bytes"),r.bytes(t);break;case"time":(U(t)!=="Date"||!(Math.abs(+t)<=9223372036854))&&i("be a Date\
+ from 1677-09-22 to 2262-04-11"),r.int(BigInt(+t)*1000000n);break;case"duration":{let l=Number.isFinite(t)?BigInt(Math.trunc(t))*1000000n+BigInt(Math.round(t%1*
+1e6)):NaN;I(l,n,o)||i(`be a number of milliseconds${L(Number(n)/1e6,Number(o)/1e6)}`),r.int(l);break}case"id":(typeof t!="string"||!(/^#\d+$/.test(t)?BigInt(t.slice(
+1))<2n**64n:/^(([\da-f]-?){32})?$/i.test(t)))&&i("be an id: a UUID, or # and a number"),r.id(t||"#0");break;case"packed":r.int(Ce(e,t,s));break;case"list":Me(t)||
+i("be an array"),r.array(a(t.length,""));for(let l=0;l<t.length;l++)k(r,e.of,t[l],`${s}[${l}]`);break;case"map":{let l=Object.keys(xe(t,s)).map(c=>[c,H.encode(c)]).
+sort(([,c],[,d])=>st(c,d));r.map(a(l.length," entries"));for(let[c]of l)k(r,e.key??{is:"string"},c,`A key of ${s}`),k(r,e.of,t[c],`${s}[${JSON.stringify(c)}]`);
+break}case"struct":{let l=Object.entries(e.of);l.length&&Object(t)!==t&&i(`be an object with ${Object.keys(e.of).join(", ")}`);let c=[];e.row||r.array(l.length);
+for(let[d,f]of l)if(!e.row)k(r,f,t[d],`${s}.${d}`);else for(let b=0,p=Ce(f,t[d],`${s}.${d}`);b<J(f.as);b++,p>>=8)c.push(p);e.row&&r.bytes(Uint8Array.from(c))}}}
+function M(r,e,t){let s=new g;return k(s,r,e,t),A(t,s.length),s.take()}var X=(r,e,t)=>w(new y(M(r,e,t)),r),Y=r=>X({is:"id"},r,"The parent")||P("The parent",r,"b\
+e the id of an object"),Q=r=>X({is:"int",min:0,max:2**32-1},r,"A zone");function st(r,e){let t=r.findIndex((s,i)=>s!==e[i]);return t<0?r.length-e.length:r[t]-(e[t]??
+-1)}function O(r,e,t,s=!1){let i=r.kind.named.get(e);if(!i?.type||s!==(i.kind==="call"))throw new TypeError(`${r.kind.name} has no ${s?"call":"field"} ${e}.`);let n=`${r.
+kind.name}.${e}`,o=r.kind.served.get(i.n);if(!o||r.unbound)throw new u(`The server's schema has no ${n}.`,o?23:4);if(i.send!=="all"&&!(i.send&&r.owned)&&!r.granted?.
+includes(e))throw new u(`This client may not set or send ${n}.`,11);let a=M(o.type,t,n);return{f:i,v:w(new y(a),i.type),b:a}}function $(r){return r.nil()?{parent:"",
+zone:0}:(r.array(),{parent:r.id(),zone:r.int()})}function T(r,e,t){for(let s=e.nil()?0:e.map();s>0;s--)C(r,e.int(),e,t)}function C(r,e,t,s){let i=r.kind.number.
+get(e);if(i?.parts){t.array();for(let n of i.parts)C(r,n,t,s)}else i?s(i,t.nil()?Te(i):w(t,i.type)):t.value()}function Te(r){return r.zero&&w(new y(v(r.zero)),r.
+type)}function _(r,e){if(r===e||typeof r!="object"||typeof e!="object"||!r||!e)return r===e;if(r instanceof Date)return r.getTime()===e.getTime();let t=Object.keys(
+r);return t.length===Object.keys(e).length&&t.every(s=>_(r[s],e[s]))}function x(r,e){return r?new Promise((t,s)=>{let i=()=>s(r.reason);r.aborted&&i(),r.addEventListener("abort",i),e.then(t,s).finally(()=>r.removeEventListener("a\
+bort",i))}):e}function j(r){return new Promise(e=>setTimeout(e,r))}var ee=class{context=0;over;waiting=new Map;get idle(){return!this.waiting.size}ask(e,t=!0){let s=this.
+context=this.context+1>>>0||1;return this.waiting.set(s,{done:e,lasts:t}),this.over&&queueMicrotask(()=>this.answer(s,this.over)),s}answer(e,t,s){let i=this.waiting.
+get(e);this.waiting.delete(e),i?.done(t,s)}done(e){return new Promise((t,s)=>e(this.ask(i=>i?s(i):t(),!1)))}lose(e){let t=new u(`The session ended before the an\
+swer came, so the outcome is unknown: ${e.message}`,18,e.reason);for(let[s,{lasts:i}]of Array.from(this.waiting))this.answer(s,i?t:e)}};var se=1e4,te=class{constructor(e,t,s,i){this.line=e;this.requests=t;this.view=s;this.listeners=i}line;requests;view;listeners;async call(e,t,s,i){i?.throwIfAborted();
+let{f:n,b:o}=O(e,t,s,!0);return x(i,new Promise((a,h)=>{let l=this.requests.ask((c,d)=>c?h(c):a(w(d,n.reply)));this.line.frame(11,5).int(l).int(e.ref).int(n.n).
+int(se).raw(o)}))}async called(e){let t=e.int(),s=this.view.aliases.get(e.int()),i=s?.kind.number.get(e.int());e.int();try{if(!s||!i)throw new Error("The client\
+ does not know the object.");let n=w(e,i.type),o=this.listeners.find(s,i.name);if(!o)throw new Error(`The client has no handler for ${s.kind.name}.${i.name}.`);
+let a=M(s.kind.served.get(i.n).reply,await o[i.name](s.o,n),`The answer to ${s.kind.name}.${i.name}`);this.line.frame(18,4).int(t).int(0).string("").raw(a)}catch(n){
+let o=String(n?.message??n).slice(0,1e3);this.line.frame(18,4).int(t).int(22).string(o).nil()}}};function Se(r,e){let t=!!e.anonymous,s=(i,n,o)=>`${i} ${n} on the server and ${o} in this client`;for(let i of r.classes){let n=e.classes.find(h=>h.name===i.name);
+if(!n)continue;let[o,a]=[i,n].map(h=>`[${(t?h.parents:h.is.slice(0,-1))??""}]`);if(o!==a)return s(`class ${i.name} has the parents`,o,a);for(let h of i.fields){
+let l=h.line&&n.fields.find(c=>c.n===h.n);if(l&&!it(h,l,t))return s(`class ${i.name}: field ${h.n>>4&960|h.n&63} is`,h.line,l.line??l.name)}}for(let[i,n]of Object.
+entries(r.uberdogs)){let o=e.uberdogs[i];if(o&&n!==o)return s(`uberdog ${i} is a`,n,`a ${o}`);if(o&&t&&r.anonymous.includes(i)!==e.anonymous.includes(i))return`\
+uberdog ${i} is anonymous in only one of the schemas`}}function it(r,e,t){return r.line===e.line?!0:["name","kind","parts","zero","send","latest","position"].every(
+s=>`${r[s]}`==`${e[s]}`)&&(!t||r.keywords===e.keywords)&&["type","reply"].every(s=>!r[s]||je(r[s],e[s],t)||je(e[s],r[s],t))}function je(r,e,t){let s=c=>`${[t?c.
+kind??c.is:c.is.replace("big",""),c.as,c.scale,c.mod,c.is==="struct"&&Object.keys(c.of)]}`,i=c=>c.is==="struct"?Object.values(c.of):c.of?[c.of,c.key??{is:"strin\
+g"}]:[];if(s(r)!==s(e)||!i(r).every((c,d)=>je(c,i(e)[d],t)))return!1;if(!t)return!0;let n=ke(e);try{n?.forEach(c=>k(new g,r,c))}catch{return!1}let[o=-1/0,a=1/0]=Z(
+r),[h=-1/0,l=1/0]=Z(e);return!!n||!r.one&&(!r.source||r.source===e.source)&&o<=h&&l<=a}var ie=class{constructor(e,t,s){this.schema=e;this.follows=t;this.invoke=s;this.adopt(this.server=e)}schema;follows;invoke;kinds=[];server;known=new Map;named(e){
+return this.known.get(e)}adopt(e){let t=e===this.schema?void 0:Se(e,this.schema);if(this.follows)this.schema=e;else if(t)return t;this.server=e;for(let s of this.
+schema.classes)this.update(s,!t);for(let s of this.known.values())s.served=new Map(e.classes.find(i=>i.name===s.name)?.fields.map(i=>[i.n,i]));return this.number(
+e.classes.map(s=>s.name)),t}number(e){this.kinds=e.map(t=>this.named(t))}update(e,t){let s=this.named(e.name)??{make:{}},{invoke:i}=this,n=e.fields.map(o=>Object.
+assign(t&&s.number?.get(o.n)||{},o,{hidden:this.schema.strict&&o.hidden}));for(let o of n)(o.kind==="event"||o.kind==="call")&&(s.make[o.name]=function(...a){return i(
+this,s.named.get(o.name)??o,...a)});this.known.set(e.name,Object.assign(s,e,{fields:n,number:new Map(n.map(o=>[o.n,o])),named:new Map(n.map(o=>[o.name,o]))}))}};var ne=class{established=!1;logins=new Set;current;closed=!1;inside=!1;runs=new Set;held=new Set;close(e){this.current&&(this.current.lost=e),this.current=void 0,
+this.established=!1,this.closed=!0}open(){this.closed=!1;for(let e of this.held)e()}async login(e){let t=this.current={keys:new Set};this.runs.add(t);try{let s;
+try{this.inside=!0,s=e(t)}finally{this.inside=!1}await s}finally{this.runs.delete(t),this.current===t&&(this.current=void 0)}}runOf(e){return this.inside||this.
+current?.keys.has(e)?this.current:void 0}pass(e,t,{call:s,signal:i,timeout:n}={}){let o=s&&this.current&&!this.established&&(this.runOf(e)||this.logins.has(s));
+if(o&&this.logins.add(s),!this.closed||o||this.runOf(e))return t();for(let h of this.runs)if(h.lost&&h.keys.has(e))return Promise.reject(h.lost);let a;return x(
+i,new Promise((h,l)=>{let c=n&&setTimeout(()=>l(new u("The request was not sent, because the player is not logged in again yet.",16)),n);a=()=>{clearTimeout(c),
+this.held.delete(d)};let d=()=>{a();try{h(t())}catch(f){l(f)}};this.held.add(d)})).finally(()=>a())}};var re=class{grounds=new Map;hear(e){let t=e.id();this.grounds.delete(t),!e.nil()&&(e.array(),this.grounds.set(t,{Start:e.int(),Cols:e.int(),Rows:e.int(),Cell:e.
+float(),Hysteresis:(e.int(),e.float())}))}clear(){this.grounds.clear()}step(e,t){let s=t&&this.grounds.get(e.o.parent),i=e.o.zone-(s?.Start??0);if(!s||i<0||i>=s.
+Cols*s.Rows)return;let n=t.X/s.Cell+s.Cols/2,o=t.Y/s.Cell+s.Rows/2,a=s.Hysteresis/s.Cell,h=(l,c)=>l>=c-a&&l<=c+1+a;if(!(h(n,i%s.Cols)&&h(o,Math.floor(i/s.Cols)))){
+if(!(n>=0&&n<s.Cols&&o>=0&&o<s.Rows))throw new RangeError(`The position of ${e.kind.name} cannot be ${t.X}, ${t.Y}: it must be within ±${s.Cols*s.Cell/2}, ±${s.
+Rows*s.Cell/2}, the grid.`);return{parent:e.o.parent,zone:s.Start+Math.floor(o)*s.Cols+Math.floor(n)}}}};var oe=class{lists=new Map;add(e,t){let s={handlers:t};return this.lists.set(e,[...this.of(e),s]),()=>{s.handlers={},this.lists.set(e,this.of(e).filter(i=>i!==s))}}find(e,t){
+return e.kind.is.flatMap(s=>this.of(s)).find(s=>s.handlers[t])?.handlers}tell(e,t,...s){for(let i of e.kind.is)for(let n of this.of(i))S(()=>n.handlers[t]?.(e.o,
+...s))}of(e){return this.lists.get(e)??[]}};function S(r){try{r()}catch(e){console.error("otpd: A handler failed:",e)}}var Ee=32767,nt=120,rt=500,ae=class{constructor(e,t,s,i){this.line=e;this.requests=t;this.view=s;this.gate=i}line;requests;view;gate;session=0;handle=0;all=new Map;open(e,t,s){
+return this.add(e,Fe(t,s))}follow(e,t,s){if(!this.view.of(t).owned)throw We(t.type);return X({is:"int",min:0,max:255},s,"The number of outer parents"),this.add(
+e,{id:t.id,outer:s})}reopen(){for(let[e,t]of this.all)t.wish&&t.session!==this.session&&this.again(e,t,nt)}ofLogin(){return[...this.all.values()].flatMap(e=>e.origin&&
+e.wish?[[e.origin,e.wish]]:[])}restore(e){return Promise.all(e.map(([t,s])=>{let i={origin:t,wish:s};return this.again(this.keep(i),i,0)}))}keep(e){if(this.all.
+size>=Ee)throw new RangeError(`A client cannot have more than ${Ee} interests.`);do this.handle=this.handle%Ee+1;while(this.all.has(this.handle));return this.all.
+set(this.handle,e),this.handle}async add(e,t){let s=this.gate.runOf(e),i=s&&JSON.stringify(t),n=s&&[...this.all].find(([,l])=>l.origin===i&&l.run!==s),o=Object.
+assign(n?.[1]??{},{run:s,origin:i}),a=n?.[0]??this.keep(o),h=l=>this.gate.pass(e,()=>this.ask(a,o,l));try{await h(t)}catch(l){throw o.wish||this.all.delete(a),l}
+return{alter:async(l,...c)=>h(Fe(l,c)),close:async()=>{let{session:l}=this;this.all.get(a)===o&&(this.all.delete(a),o.session===l&&await this.requests.done(c=>this.
+line.frame(203,2).int(c).int(a)).catch(c=>{if(l===this.session)throw c}))}}}async ask(e,t,s){if(this.all.get(e)!==t)throw new u("The interest is closed.",30);let i=this.
+view.objects.get(s.id);if("outer"in s&&!i?.owned)throw We("object");t.session=this.session,await this.requests.done(n=>"outer"in s?this.line.frame(205,4).int(n).
+int(e).int(i.ref).int(s.outer):s.zones.reduce((o,a)=>o.int(a),this.line.frame(200,4).int(n).int(e).id(s.id).array(s.zones.length))),t.wish=s}async again(e,t,s){
+let{session:i}=this,{wish:n}=t;for(;i===this.session&&t.wish===n&&this.all.get(e)===t;s--){try{return await this.ask(e,t,n)}catch(o){if(i!==this.session||t.wish!==
+n)return;if(!s||!z(o))return void this.all.delete(e)}await j(rt)}}};function Fe(r,e){return A("The interest",18+5*e.length),{id:Y(r),zones:e.map(Q).sort((t,s)=>t-
+s)}}function We(r){return new u(`This client may not follow the ${r}, because it does not own it.`,11)}var he=(r,e)=>r-e<<16>>16>0;function ce(r,e,t){return he(t,r.heard.get(e)??r.serial)?(r.heard.set(e,t),!0):!1}function F(r,e,t){let s=r.pending.get(e)??{count:0,truth:e?r.o[e.name]:{parent:r.o.parent,zone:r.o.zone}};s.count++,r.pending.set(e,s),e?r.o[e.name]=t:Object.assign(
+r.o,t),r.store?.changed()}function W(r,e,t,s,i){let n=e.pending.get(t);n&&(s.has(t)&&(!t?.latest||!i||ce(e,t,i))&&(n.truth=s.get(t)),!(--n.count>0)&&(e.pending.
+delete(t),t?r.show(e,t,n.truth,!1):r.moved(e,n.truth)))}var qe=200,ot=1100,le=class{constructor(e,t){this.line=e;this.view=t}line;view;counters=new Map;repeating=!1;set(e,t){for(let n of t){let o=e.sent.find(h=>h.f===
+n.f&&!h.past);o?(o.past=!0,e.o[n.f.name]=n.v,e.store?.changed()):F(e,n.f,n.v);let a=(this.counters.get(e.o.id)??0)+1&65535;this.counters.set(e.o.id,a),e.sent.push(
+{...n,serial:a,at:performance.now()})}e.sent=e.sent.slice(-64);let s=this.line.datagrams&&!e.streaming&&!e.sent.some(n=>n.streamed&&!n.past),i=new g;for(let n of e.
+sent)n.past||n.streamed||!this.line.open||(!s||i.length+n.b.length>ot?this.stream(e,n):this.latest(i.array(5).int(111),e,n));i.length&&this.line.datagram(i.take()),
+this.repeating||this.repeat()}latest(e,t,s){e.int(t.ref).int(s.serial).int(s.f.n).raw(s.b)}stream(e,t){t.streamed=!0,this.latest(this.line.frame(111,4),e,t)}repeat(){
+this.repeating=!1;for(let e of this.view.objects.values())for(let t of e.sent)t.past||t.streamed||(this.line.open&&performance.now()-t.at>=qe?this.stream(e,t):this.
+repeating=!0);this.repeating&&setTimeout(()=>this.repeat(),qe/4)}done(e,t,s){let i=e.sent.filter(n=>!he(n.serial,t));e.sent=e.sent.filter(n=>he(n.serial,t));for(let n of i){
+let o=new Map(n.serial===t?[[n.f,n.v]]:[]);n.past||W(this.view,e,n.f,o,s)}}refused(e,t,s,i){let n=e.sent.find(a=>a.serial===t);if(!n||n.past)return;n.past=!0,$(
+i);let o=new Map;T(e,i,(a,h)=>o.set(a,h)),W(this.view,e,n.f,o,i.int()),console.warn(`otpd: Setting ${e.kind.name}.${n.f.name} failed:`,s.message)}};function Ge(r){let e=Array.isArray(r)?r:String(r).replace(/[?#].*/,"").split(","),t=e.map(s=>s.trim()).filter(s=>s||e.length===1);if(!t.length)throw new TypeError(
+"The list of server addresses is empty.");return t}function $e(r){let e=globalThis.location,t=r.replace(/^ws(s?:\/\/)/i,"http$1");!/^[^/]*:\/\//.test(t)&&/^(localhost|[\w-]+[.:]|\[)/.
+test(t)&&(t=`${/^(localhost|127\.[\d.]+|\[::1])([:/]|$)/.test(t)&&e?.protocol!=="https:"?"http":"https"}://${t}`);try{let{protocol:s,host:i,pathname:n}=new URL(
+t,e?.href);if(/^https?:$/.test(s))return`${s}//${i}${n.replace(/[^/]*\.(json|html?|php)$/,"").replace(/\/?$/,"/")}`}catch{}throw new TypeError(`"${r}" is not a \
+server address. Use one such as https://play.example.com:7198.`)}function de(r,e){let{protocol:t,pathname:s}=new URL(r);return $e(e.includes("/")?new URL(e,r).href:
+`${t}//${e}${s}`)}async function q(r,e){let t=0;try{let s=await fetch(r+e,{signal:AbortSignal.timeout(1e4)});return t=s.status,await(s.ok?s.json():Promise.reject(
+await s.text()))}catch(s){let i=t?`The answer from ${r}${e} (status ${t}) is not that of a running otpd.`:`The server at ${r} does not answer.`;throw Object.assign(
+new Error(i,{cause:s}),{status:t})}}async function ue(r){try{return(await q(r,"agents")).map(e=>de(r,e))}catch{return[]}}function Ne(r){return r.map(e=>({url:e,
+rank:Math.random()})).sort((e,t)=>e.rank-t.rank).map(e=>e.url)}var fe="otpd session ",at=250;function Pe(r){try{return globalThis.document&&r(sessionStorage)}catch{return}}function De(r){Pe(e=>e.setItem(fe+r.pass.id,JSON.stringify(
+r)))}function G(r){return Pe(e=>{let t=!!e.getItem(fe+r);return e.removeItem(fe+r),t})??!0}async function Ve(r){let e=Pe(i=>Object.keys(i).filter(n=>n.startsWith(
+fe)).map(n=>JSON.parse(i.getItem(n))))??[],t=[],s;for(let i of e.sort((n,o)=>o.left-n.left))Date.now()-i.left>i.pass.linger?G(i.pass.id):(r.some(n=>n===i.pass.url||
+i.given.includes(n))||(s??=await ue(r[0])).includes(i.pass.url))&&t.push(i);return t}function Ke(r,e){if(r.player!==e)return!1;let[t]=performance.getEntriesByType(
+"navigation");return e!==void 0||t?.type==="reload"&&r.left>Date.now()-performance.now()-at}var me=[1,126,155],ht=[...me,0,128,153,345,346,347,348],ct=[108,113],ze=2,lt=500,dt=2,ut=20,ft=3e3,pt=3e3,Be=r=>!(r instanceof u)&&/fetch|network|load failed|timed? ?out/i.
+test(r?.message),pe=class{constructor(e,t,s,i){this.given=e;this.options=t;this.parts=s;this.login=i;this.closed=new Promise(n=>this.end=n)}given;options;parts;login;account="";closed;session=0;online=!0;loggedIn=!1;resuming;left;listening=new AbortController;end;ready;refuse;start(){
+let{signal:e}=this.listening,t=new Promise((s,i)=>(this.ready=s,this.refuse=i));return this.options.signal?.addEventListener("abort",()=>this.close(),{signal:e}),
+globalThis.document&&(addEventListener("pagehide",s=>this.hide(s.persisted),{signal:e}),addEventListener("pageshow",s=>s.persisted&&this.show(),{signal:e})),this.
+connect().catch(s=>{this.refuse(s),this.close()}),t}close(e=new u("The world was closed.",0)){let{line:t,requests:s,gate:i}=this.parts;s.over||(s.over=e,this.listening.
+abort(),this.left&&G(this.left),t.frame(3,0),t.close(),this.refuse(e),this.lose(e),i.open(),this.end(e))}ended(e){let{line:t,gate:s}=this.parts,i=this.resuming||
+ht.includes(e.reason)||this.session&&s.current&&ct.includes(e.reason);if(!this.options.login||!t.known||!i)return this.close(e);t.restart(me.includes(e.reason)),
+this.lose(e),this.connected(!1)}connected(e){e===this.online||this.parts.requests.over||(this.online=e,S(()=>this.options.connected?.(e)))}state(e,t){let{gate:s}=this.
+parts,i=s.established&&e<ze;this.account=t,s.established=e>=ze,i&&(this.loggedIn=!1),!(!this.resuming||this.loggedIn)&&(i?(this.resuming=void 0,this.welcomed()):
+this.restore(this.resuming))}async welcomed(){let{session:e}=this,{gate:t,interests:s}=this.parts;for(let i=1;e===this.session;i++){try{let n=t.login(o=>this.login(
+o,!e));return e&&this.watchLogin(),await n,e!==this.session?void 0:(this.loggedIn=!0,s.reopen(),t.open(),this.ready())}catch(n){if(e!==this.session)return;let o=n instanceof
+u&&n.code===1&&i<=ut;if(!(e?Be(n)||z(n)||o:Be(n)&&i<=dt))return this.refuse(n),this.close(n instanceof u?n:new u(`The login failed: ${n}`,0))}await j(lt*Math.min(
+i,10)*(.5+Math.random()/2))}}async watchLogin(){let{gate:e,requests:t}=this.parts,{current:s}=e;for(;s&&s===e.current;){let{context:i}=t,n=e.established&&t.idle;
+if(await j(ft),s===e.current&&n&&i===t.context)return e.open()}}async connect(){let{line:e,requests:t,classes:s,gate:i}=this.parts,n=await(this.options.login?Ve(
+this.given):[]);if(t.over)return;let o=n.filter(a=>G(a.pass.id)).find(a=>Ke(a,this.options.player));if(!o)return e.start();this.resuming=o,t.context=o.context,s.
+number(o.names),i.logins=new Set(o.logins),i.established=o.established,e.resume(o.pass,s.schema.hash)}async restore(e){let{session:t}=this,{view:s,interests:i}=this.
+parts;this.loggedIn=!0;let n=!1,o=j(pt).then(()=>n=!0),a=()=>!n&&t===this.session&&e.owned.some(([h])=>!s.objects.get(h)?.owned);for(;a();)await Promise.race([s.
+changed(),o]);if(t===this.session){for(let[h,l]of e.owned)s.objects.has(h)&&(s.objects.get(h).granted=l);await i.restore(e.interests),t===this.session&&(this.resuming=
+void 0,this.ready())}}hide(e){let{line:t,gate:s,requests:i,classes:n,view:o,interests:a}=this.parts,h=t.returns;if(h&&this.options.login&&(this.loggedIn||this.resuming)){
+let{interests:l,owned:c}=this.resuming??{interests:a.ofLogin(),owned:[...o.objects.values()].filter(d=>d.owned).map(d=>[d.o.id,d.granted])};this.left=h.id,De({pass:h,
+given:this.given,player:this.options.player,left:Date.now(),established:s.established,context:i.context,names:n.kinds.map(d=>d?.name),logins:[...s.logins],interests:l,
+owned:c})}else e||this.close()}show(){this.left&&!G(this.left)&&this.ended(new u("Another page of this tab has taken the session.",0,128)),this.left=void 0}lose(e){
+let{gate:t,grids:s,requests:i,view:n,interests:o}=this.parts;o.session=++this.session,this.resuming=void 0,this.loggedIn=!1,this.account="",t.close(e),s.clear(),
+i.lose(e),n.clear()}};var ge=3e3,mt=500;function Ae(r,e){if(!("WebTransport"in globalThis))return["websocket"];if(e)return[e];let t=globalThis.navigator?.userAgent??"";return t.includes(
+"AppleWebKit")&&!/Chrom(e|ium)\//.test(t)||new URL(r).pathname!=="/"?["websocket"]:["webtransport","websocket"]}async function He(r,e,t){let{protocol:s,host:i,hostname:n,
+pathname:o}=new URL(r),a=s==="http:",h=a&&o==="/"?await q(r,"client.json"):{addr:i};return(h.url||h.addr===n)&&(h.addr=i),e==="webtransport"?gt(r,h,t):wt(r,`${a?
+"ws":"wss"}://${h.addr}${o}`,t)}async function gt(r,e,t){let s=e.pin&&{serverCertificateHashes:[{algorithm:"sha-256",value:v(e.pin)}]},i=new WebTransport(`https\
+://${e.addr}/`,s||{});i.closed.catch(()=>{});let n,o=await new Promise((p,m)=>{n=setTimeout(m,ge),i.ready.then(()=>i.createBidirectionalStream()).then(p,m)}).catch(
+p=>{throw i.close(),new Error(`The server at ${r} does not answer by WebTransport.`,{cause:p})}).finally(()=>clearTimeout(n)),a=o.writable.getWriter(),{datagrams:h}=i,
+l=(h.createWritable?.()??h.writable).getWriter(),c=!0,d=(p,m)=>{c&&t.closed(p,m),c=!1},f=async(p,m)=>{let E=p.getReader();for(let K;!(K=await E.read()).done;)m(
+K.value)},b=()=>i.closed.then(p=>d(p.closeCode??0,p.reason??""),()=>d(0,""));return f(o.readable,p=>t.stream(p)).then(b,b),f(h.readable,p=>t.datagram(p)).catch(
+()=>{}),{url:r,carrier:"webtransport",send:p=>{a.write(p).catch(()=>{})},sendDatagram:p=>{l.write(p).catch(()=>{})},close:()=>{Promise.race([a.close().catch(()=>{}),
+new Promise(p=>setTimeout(p,mt))]).then(()=>i.close())}}}var bt=4e3;function wt(r,e,t){return new Promise((s,i)=>{if(!globalThis.WebSocket)throw new Error("This\
+ runtime has no WebSocket. Use Node.js 22, or Node.js 20 with --experimental-websocket.");let n=new WebSocket(e);n.binaryType="arraybuffer",n.onmessage=h=>t.stream(
+new Uint8Array(h.data));let o=()=>{clearTimeout(a),n.onerror=null,n.close(),i(new Error(`The server at ${e} does not answer.`))},a=setTimeout(o,ge);n.onerror=o,
+n.onopen=()=>{clearTimeout(a),n.onerror=null,s({url:r,carrier:"websocket",send:h=>n.send(h),close:()=>n.close()})},n.onclose=h=>t.closed(Math.max(0,h.code-bt),h.
+reason)})}var Je=250,yt=5e3,vt=2e3,xt=1e3,Ze=1e4,kt=3e3,Xe=3e5,be=class{constructor(e,t,s,i){this.given=e;this.only=t;this.roams=s;this.line=i;this.at=e[0]}given;only;roams;line;at;successor;others=[];refreshed=-1/0;first;turn=0;running=!1;began=0;wait=Je;next=0;best;transport=0;penalty=Ze;ways(){
+return this.given.flatMap(e=>Ae(e,this.only).map(t=>[e,t]))}async run(){if(!this.running){for(this.running=!0;this.line.needs();){let e=performance.now();e>=this.
+next&&(this.began||=e,e-this.began>yt&&(this.wait=Math.min(2*this.wait,vt)),this.next=e+this.wait*(.5+Math.random()),this.attempt(this.where(e),!1)),await new Promise(
+t=>setTimeout(t,this.next-e))}this.running=!1}}found(e){if(e.url!==this.at&&(this.refreshed=-1/0,this.successor=void 0),this.at=e.url,this.first=void 0,this.reset(),
+this.best??=e.carrier,!(e.carrier===this.best||this.best==="websocket"))return setTimeout(()=>this.attempt(this.at,!0),Math.max(Ze,this.transport-performance.now()))}reset(){
+this.began=0,this.wait=Je}refresh(){!this.roams||performance.now()-this.refreshed<Xe||(this.refreshed=performance.now(),ue(this.at).then(e=>e.length&&(this.others=
+e)))}moved(e,t){this.first=this.at=de(e,t),this.refreshed=-1/0}drains(e){try{this.successor=e?de(this.at,e):void 0}catch{}}restart(e){this.first=this.successor??
+e,this.refreshed=-1/0}mute(){this.only||(this.transport=performance.now()+this.penalty,this.penalty=Math.min(2*this.penalty,Xe))}where(e){let{first:t}=this;if(this.
+first=void 0,t)return t;if(this.line.returns()&&!(this.roams&&e-this.began>kt))return this.at;let s=this.turn++%2&&this.others.length?this.others:[...new Set([this.
+successor??this.at,...this.given])];return s[Math.floor(Math.random()*s.length)]}async attempt(e,t){let s=performance.now(),i=(t||s>=this.transport)&&(this.only??
+this.best)!=="websocket",n=Ae(e,this.only).find(o=>o==="websocket"?!t:i);if(n){n==="webtransport"&&(this.transport=s+xt);try{this.line.offer(await this.line.dial(
+e,n),t)}catch{}}}};var N=class{low=-1/0;high=1/0;at=0;jumps=0;roundTrip;sample(e,t,s,i){if(i<e||s<t)return;let n=(i-this.at)*5e-5,o=Math.max(s-i,this.low-n),a=Math.min(t-e,this.high+
+n),h=o>a;h&&this.jumps++,this.low=h?s-i:o,this.high=h?t-e:a,this.at=i,this.roundTrip=Math.max(0,i-e-(s-t))}time(e){return e+(this.high===1/0?performance.timeOrigin:
+(this.low+this.high)/2)}},Oe=class{constructor(e,t=200){this.between=e;this.delay=t}between;delay;samples=[];set(e,t){this.samples=[{at:e,v:t}]}add(e,t){let s=this.
+samples.findIndex(i=>i.at>=e);s<0?this.samples.push({at:e,v:t}):s>0&&this.samples[s].at>e&&this.samples.splice(s,0,{at:e,v:t}),this.samples.length>32&&this.samples.
+shift()}at(e){let t=e-this.delay;for(;this.samples.length>2&&this.samples[1].at<=t;)this.samples.shift();let[s,i]=this.samples;if(!s||!i||t<=s.at)return s?.v;let n=i.
+at-s.at>5*this.delay?i.at-this.delay:s.at;if(t<=i.at)return this.between(s.v,i.v,Math.max(0,(t-n)/(i.at-n)));let o=t-i.at,a=Math.min(o,this.delay,Math.max(0,6*this.
+delay-o));return a>0?this.between(s.v,i.v,1+a/(i.at-n)):i.v}};var Ye=500,Qe=1e4,Tt=5e3,we=class{constructor(e,t,s,i){this.ends=i;this.search=new be(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(n,o)=>this.
+dial(n,o),offer:(n,o)=>this.needs||o&&this.open&&n.carrier!==this.carrier?this.use(n):n.close()})}ends;clock=new N;search;carrier="websocket";open=!1;begun=!1;link;pass={
+id:"",token:"",linger:0,beat:2e3};anew="";again=!1;over=!1;answered=!1;trial;out=new g;queued=0;sent=0;kept=[];received=0;rest=new Uint8Array;heardAt=0;beatAt=0;owed=0;doubtful=!1;doubting;leaving;timers=[];async start(){
+let e=this.search.ways();for(let t;!this.over&&(t=e.shift());){let s=await this.dial(...t).catch(n=>e.length?void 0:Promise.reject(n));if(!s)continue;if(this.over)
+return s.close();if(this.use(s),!e.length)return;let i=await new Promise(n=>{this.trial=n,this.leaving=setTimeout(n,ge)});if(this.trial=void 0,i)return;clearTimeout(
+this.leaving),this.hangUp()}}resume(e,t){this.pass={id:e.id,token:e.token,linger:e.linger,beat:e.beat},this.search.at=e.url,this.anew=t,this.leave(),this.search.
+run()}restart(e){this.search.restart(e?void 0:this.link?.url),this.hangUp(!0),clearTimeout(this.leaving),this.pass.token=this.anew="",this.begun=!1,this.queued=
+0,this.out.take(),this.kept=[],this.again=!0,this.search.run()}close(){this.flush(),this.over=!0,this.trial?.(!0),this.hangUp(),clearTimeout(this.leaving)}get returns(){
+return this.pass.token?{...this.pass,url:this.search.at}:void 0}get known(){return!!this.pass.id}get datagrams(){return this.open&&!!this.link.sendDatagram}frame(e,t){
+return this.queued++||queueMicrotask(()=>this.flush()),this.out.array(t+1).int(e)}datagram(e){this.link.sendDatagram(e),this.expect()}greet(e){this.sent++,this.
+link.send(e.take())}flush(){if(!this.queued||!this.begun)return;let e=this.out.take();this.kept.push({b:e,from:this.sent,end:this.sent+=this.queued}),this.queued=
+0,this.open&&(this.link.send(e),this.owed||=performance.now(),this.expect())}acknowledged(e){this.kept=this.kept.filter(t=>t.end>e)}ping(){return this.frame(115,
+1).int(Math.round(performance.now()*1e3))}tick(e){this.datagrams?this.datagram(new g().array(2).int(115).int(Math.round(performance.now()*1e3)).take()):this.ping(),
+this.search.refresh(),this.timers[0]=setTimeout(()=>this.tick(e-1),e>0?200:5e3)}beat(){let e=this.beatAt=performance.now();if(this.datagrams&&this.owed&&e-this.
+owed>Qe&&e-this.heardAt<Qe)return this.search.mute(),this.hangUp(),this.lost(0,"");this.link.send(new g().array(2).int(5).int(this.received).take()),e-this.heardAt>
+1e3&&this.ping(),clearTimeout(this.timers[1]),this.timers[1]=setTimeout(()=>this.beat(),this.pass.beat)}hear(e){clearTimeout(this.doubting),this.doubting=void 0,
+this.heardAt=performance.now(),this.doubtful&&(this.doubtful=!1,this.open&&(this.search.reset(),this.ends.connected(!0)));try{e(),this.open&&this.heardAt-this.beatAt>
+1.5*this.pass.beat&&this.beat()}catch(t){console.error("otpd:",t),this.ends.fail(new u(`The server sent something that the client cannot read: ${t.message}`,0))}}stream(e){
+let{link:t}=this;if(this.answered=!0,this.owed=0,this.trial&&clearTimeout(this.leaving),this.trial?.(!0),this.rest.length){let i=new Uint8Array(this.rest.length+
+e.length);i.set(this.rest),i.set(e,this.rest.length),e=i}let s=0;for(let i;s<e.length&&(i=R(e,s))>0;s=i)if(this.received++,this.take(e.subarray(s,i)),this.over||
+this.link!==t)return;this.rest=e.slice(s)}take(e){let t=new y(e);t.array();let s=t.int();switch(s){case 2:return this.pass.id=t.id(),t.bytes(),t.int(),this.pass.
+beat=Math.min(2e3,t.int()/3||2e3),this.carry(),this.ends.hear(s,t);case 9:this.pass.token=B(t.bytes()),this.pass.linger=t.int();return;case 8:{this.received--,this.
+pass.token=B(t.bytes());let i=t.int();this.anew&&(this.sent=i),this.anew="",this.acknowledged(i);for(let n of this.kept){let o=0;for(let a=n.from;a<i;a++)o=R(n.
+b,o);this.link.send(n.b.slice(o))}return this.carry()}case 24:return this.received--,this.search.moved(this.link.url,t.string()),this.hangUp(!0),void this.search.
+run();case 4:{let i=t.int();return this.ends.ended(new u(t.string(),0,i))}case 6:return this.acknowledged(t.int());case 116:{let[i,n,o]=[t.int()/1e3,Number(t.bigint())/
+1e6,Number(t.bigint())/1e6];return this.clock.sample(i,n,o,performance.now())}}this.ends.hear(s,t)}carry(){this.open=this.begun=!0,clearTimeout(this.leaving),this.
+timers[2]=this.search.found(this.link),this.beat(),this.tick(5),this.flush(),this.ends.connected(!0)}async dial(e,t){let s,i=n=>{s&&s===this.link&&!this.over&&n()};
+return s=await He(e,t,{stream:n=>i(()=>this.hear(()=>this.stream(n))),datagram:n=>i(()=>this.hear(()=>{for(let o=0,a;o<n.length&&(a=R(n,o))>0;o=a)this.take(n.subarray(
+o,a))})),closed:(n,o)=>i(()=>this.lost(n,o))}),s}use(e){this.link?.sendDatagram&&!this.answered&&this.search.mute(),this.hangUp(!0),this.link=e,this.answered=!1,
+this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let i=new g().array(this.anew?6:4).int(7).id(t).bytes(v(s)).int(this.received);e.send((this.anew?i.bool(
+!0).bytes(v(this.anew)):i).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){this.drop(!!e),this.link=void 0,this.trial&&!e?this.
+trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new u(t,0,e)):this.search.run()}hangUp(e=!1){let{link:t}=this;this.link=void 0,t?.close(),this.drop(
+e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=!1,this.owed=0,this.rest=new Uint8Array,this.open&&
+(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.ends.ended(new u("",0)),this.pass.linger+Tt)}expect(){
+this.doubting??=setTimeout(()=>{this.open&&this.ping(),this.doubting=setTimeout(()=>{this.doubtful=!0,this.begun&&this.ends.connected(!1),this.search.run()},Ye)},
+Ye)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||this.again)}};var D=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
+delete(t)}};getSnapshot=()=>this.snapshot??=Object.freeze(this.take());changed(){this.snapshot=void 0,!this.due&&(this.due=!0,queueMicrotask(()=>{this.due=!1;for(let e of Array.
+from(this.listeners))this.listeners.has(e)&&S(e.listener)}))}};var Re=2**31,ye=class{constructor(e,t){this.classes=e;this.listeners=t}classes;listeners;objects=new Map;aliases=new Map;entries=new WeakMap;members=new Map;changes=[];adopt(){
+let{schema:e,server:t}=this.classes;for(let s of this.objects.values())this.defaults(s);for(let[s,i]of Object.entries(e.uberdogs)){let n=Number(s.slice(1)),o=this.
+aliases.get(Re+n);o?.o.type!==i&&(o&&(o.unbound=!0),this.aliases.set(Re+n,this.entry(s,this.classes.named(i),-n)))}return[...this.aliases.values()].filter(s=>s.
+ref<0&&!(s.unbound=t.uberdogs[s.o.id]!==s.o.type)).map(s=>s.o)}all(e){return Array.from(this.ofClass(e).entries,t=>t.o)}watch(e){if(typeof e=="string")return this.
+ofClass(e).store;let t=this.entries.get(e);if(!t)throw new TypeError("Only an object of this world, or the name of a class, can be watched.");return t.store??=new D(
+()=>this.copy(t.o))}copy(e){let t=Object.assign(Object.create(Object.getPrototypeOf(e)),e);return this.entries.set(t,this.entries.get(e)),t}ofClass(e){return this.
+members.has(e)||this.members.set(e,{entries:new Set,store:new D(()=>this.all(e))}),this.members.get(e)}index(e,t){for(let s of e.kind.is){let{entries:i,store:n}=this.
+ofClass(s);i[t](e),n.changed()}}changed(){return new Promise(e=>this.changes.push(e))}clear(){for(let e of Array.from(this.objects.values()))this.leave(e,!1);this.
+wake()}of(e){let t=this.entries.get(e);if(!t?.o.here)throw new Error(`The ${e.type} ${e.id} has left. After a new session, world.own and the enter handlers give\
+ new objects.`);return t}hear(e,t){let s=()=>this.aliases.get(t.int());switch(e){case 143:case 173:return this.enter(t,e===173);case 19:{let i=t.int(),n=t.id(),
+o=this.classes.kinds[t.int()];o&&(this.name(this.objects.get(n)??this.entry(n,o,i),i).told=!0);return}case 25:{let i=new Map(this.aliases);for(let n of i.keys())
+n<Re&&this.aliases.delete(n);for(let n=t.array();n>0;n-=2){let o=i.get(t.int()),a=t.int();o&&this.aliases.set(o.ref=a,o)}return}case 132:case 161:case 20:{let i=s();
+if(!i)return;if(i[e===132?"seen":e===161?"owned":"told"]=!1,i.o.owned=!!i.owned,i.store?.changed(),!i.seen&&!i.owned&&!i.told)this.leave(i,e!==20&&t.int()===3);else if(e===
+161)for(let n of i.kind.fields)n.hidden&&this.heard(i,n,void 0,!1);return}case 140:{let i=s();return i&&this.moved(i,$(t))}case 120:{let i=s();return i&&C(i,t.int(),
+t,(n,o)=>n.latest||this.heard(i,n,o,!0))}case 112:{let i=s();return i&&T(i,t,(n,o)=>n.latest||this.heard(i,n,o,!0))}case 118:{let i=s();return i?(i.serial=t.int(),
+T(i,t,(n,o)=>this.heard(i,n,o,!1))):void 0}case 110:{let i=s(),n=t.int();return i&&C(i,t.int(),t,(o,a)=>ce(i,o,n)&&this.heard(i,o,a,!0))}}}entry(e,t,s){let i=Object.
+assign(Object.create(t.make),{id:e,type:t.name,parent:"",zone:0,owned:!1,here:!0}),n={o:i,kind:t,ref:s,life:0n,serial:0,heard:new Map,pending:new Map,sent:[],streaming:0};
+return this.entries.set(i,n),this.defaults(n),n}defaults(e){for(let t of e.kind.fields)!t.kind&&e.o[t.name]===void 0&&this.show(e,t,!t.hidden||t.hidden==="other\
+s"&&e.owned?Te(t):void 0,!1)}name(e,t){return this.aliases.get(e.ref)===e&&this.aliases.delete(e.ref),e.ref=t,this.aliases.set(t,e),this.objects.set(e.o.id,e),e}enter(e,t){
+let s=e.int(),i=e.id(),n=this.classes.kinds[e.int()];if(!n)return;let o=$(e),a=e.int(),h=t||e.bool();e.array();let l=e.bigint();e.int(),e.int();let c=this.objects.
+get(i);c?.entered&&c.life!==l&&(this.leave(c,!0),c=void 0),c=this.name(c??this.entry(i,n,s),s),c.life=l,c.serial=a,c.heard.clear(),t||(c.seen=!0),c.owned||=h,c.
+o.owned=c.owned,c.store?.changed(),this.moved(c,o),T(c,e,(d,f)=>this.heard(c,d,f,!1)),h&&this.defaults(c),c.entered||(c.entered=!0,this.index(c,"add"),this.listeners.
+tell(c,"enter")),h&&this.wake()}wake(){this.changes.splice(0).forEach(e=>e())}leave(e,t){this.aliases.delete(e.ref),this.objects.delete(e.o.id),e.o.here=!1,e.store?.
+changed(),e.entered&&this.index(e,"delete"),e.entered&&this.listeners.tell(e,"leave",t)}moved(e,t){let s=e.pending.get(null);s?s.truth=t:(e.o.parent!==t.parent||
+e.o.zone!==t.zone)&&(Object.assign(e.o,t),e.store?.changed(),e.entered&&this.listeners.tell(e,"move"))}heard(e,t,s,i){let n=e.pending.get(t);t.kind?this.listeners.
+tell(e,t.name,s):n?n.truth=s:this.show(e,t,s,i)}show(e,t,s,i){let n=e.o[t.name];e.o[t.name]=s,e.store&&!_(n,s)&&e.store.changed(),e.entered&&(i||!_(n,s))&&this.
+listeners.tell(e,t.name,s,n)}};var ve=class{constructor(e,t,s,i,n){this.line=e;this.requests=t;this.view=s;this.grids=i;this.latest=n}line;requests;view;grids;latest;put(e,t,s){let i=this.view.
+of(e),n=Object.entries(xe(t,"The argument with the values")).map(([a,h])=>O(i,a,h)).sort((a,h)=>a.f.n-h.f.n);if(s=s?{parent:Y(s.parent),zone:Q(s.zone)}:this.grids.
+step(i,n.find(a=>a.f.position)?.v),s?.parent===e.id&&P("The parent",e.id,"be another object than the one that moves"),s&&!i.owned)throw new u(`This client may n\
+ot move a ${e.type} that it does not own.`,11);if(A(n.map(a=>`${e.type}.${a.f.name}`).join(" with "),n.reduce((a,h)=>a+3+h.b.length,s?21:-3)),!s&&n.every(a=>a.f.
+latest))return this.latest.set(i,n),Promise.resolve();for(let a of i.sent)!a.streamed&&!a.past&&this.latest.stream(i,a);for(let a of n)a.f.kind||F(i,a.f,a.v);s&&
+F(i,null,s),i.streaming++;let o=new Promise((a,h)=>{let l=this.requests.ask((d,f)=>{i.streaming--;let b=new Map(d?[]:[...n.map(m=>[m.f,m.v]),[null,s]]);if(d&&f){
+let m=$(f);m.parent&&b.set(null,m),T(i,f,(E,K)=>b.set(E,K))}let p=f?.int()??0;for(let m of[...n.filter(E=>!E.f.kind).map(E=>E.f),...s?[null]:[]])W(this.view,i,m,
+b,p);d?h(d):a()}),c=s?this.line.frame(10,4).int(l).int(i.ref).array(2).id(s.parent).int(s.zone):this.line.frame(121,3).int(l).int(i.ref);c.map(n.length);for(let d of n)
+c.int(d.f.n).raw(d.b)});return o.catch(a=>this.requests.over||console.warn(`otpd: Setting ${Object.keys(t).join(", ")} of ${i.kind.name} failed:`,a.message)),o}};var V=class{constructor(e,t,s,i){this.options=s;this.line=new we(e,s.carrier,!!s.login,{hello:()=>this.hello(!1),hear:(f,b)=>this.hear(f,b),connected:f=>this.life.
+connected(f),ended:f=>this.life.ended(f),fail:f=>this.life.close(f)}),this.classes=new ie(t,i,(f,b,p,m)=>this.invoke(f,b,p,m)),this.view=new ye(this.classes,this.
+listeners),this.interests=new ae(this.line,this.requests,this.view,this.gate),this.latest=new le(this.line,this.view),this.writes=new ve(this.line,this.requests,
+this.view,this.grids,this.latest),this.calls=new te(this.line,this.requests,this.view,this.listeners);let{line:n,gate:o,requests:a,classes:h,view:l,grids:c,interests:d}=this;
+this.life=new pe(e,s,{line:n,gate:o,requests:a,classes:h,view:l,grids:c,interests:d},(f,b)=>this.login(f,b)),this.closed=this.life.closed,this.adopt(t)}options;closed;line;life;classes;view;interests;latest;writes;calls;requests=new ee;listeners=new oe;grids=new re;gate=new ne;uberdogs=[];start(){
+return this.life.start()}get successor(){return this.line.search.successor}get account(){return this.life.account}get carrier(){return this.line.carrier}get roundTrip(){
+return this.clock.roundTrip}get clock(){return this.line.clock}now(){return this.clock.time(performance.now())}on(e,t){let s=this.classes.named(e)?.named;for(let o in t)
+s&&(s.has(o)||/^(enter|leave|move)$/.test(o))||console.warn(`otpd: ${e} has no field ${o}.`);let i=this.listeners.add(e,t),n=t.enter;for(let o of this.view.all(
+e))o.here&&S(()=>n?.call(t,o));return i}all(e){return this.view.all(e)}watch(e){return this.view.watch(e)}find(e){return this.view.objects.get(e)?.o}async own(e,{
+signal:t}={}){for(;;){t?.throwIfAborted();let s=this.view.all(e).find(i=>i.owned);if(s)return s;if(this.requests.over)throw this.requests.over;await x(t,this.view.
+changed())}}async open(e,...t){return this.interests.open(this,e,t)}async follow(e,t=0){return this.interests.follow(this,e,t)}set(e,t){return this.put(this,e,t)}move(e,t,s,i={}){
+return this.writes.put(e,i,{parent:t,zone:s})}allow(e,...t){return this.view.of(e).granted=t,e}close(){this.life.close()}login(e,t){let s=new Map(this.uberdogs.
+map(n=>[n,t?n:this.view.copy(n)])),i=t?this:new Proxy(this,{get(n,o,a){let h=Reflect.get(n,o,a);return s.get(h)??h}});return e.keys=new Set([i,...s.values()]),this.
+options.login?.(i)}invoke(e,t,s,i){if(t.kind!=="call")return this.put(e,e,{[t.name]:s});let n=this.view.of(e);s?.signal instanceof AbortSignal&&([s,i]=[void 0,s]);
+let o=i?.signal;return n.ref>=0?this.calls.call(n,t.name,s,o):(async()=>{let{v:h}=O(n,t.name,s,!0);return this.gate.pass(e,()=>this.calls.call(n,t.name,h,o),{call:`${e.
+type}.${t.name}`,signal:o,timeout:se})})()}put(e,t,s){if(this.view.of(t).ref>=0)return this.writes.put(t,s);let i=this.gate.pass(e,()=>this.writes.put(t,s),{timeout:se});
+return i.catch(()=>{}),i}hello(e){let{schema:t,server:s,follows:i}=this.classes;!e&&s!==t&&t.anonymous&&this.adopt(t);let n=e||t.anonymous?v(t.hash):new Uint8Array(
+32),o=new g().array(7).int(1).string(this.options.version??"").bytes(n);this.line.greet(o.string(this.options.meta??"").bool(e).bool(!1).int(58|(this.options.draining?
+4:0)|(e||i?64:0)))}adopt(e){let t=this.classes.adopt(e);this.uberdogs=this.view.adopt();for(let s of[...this.uberdogs].reverse())this[s.type]=s;return t&&this.life.
+ended(new u(`The server's schema is incompatible with the client's: ${t}`,0,this.classes.follows?126:125)),!t}hear(e,t){let s=()=>this.view.aliases.get(t.int());
+switch(e){case 2:return void this.life.welcomed();case 15:{let i=new TextDecoder().decode(t.bytes());if(i[0]!=="{")this.classes.number([...i.matchAll(/^dclass (\w+)/gm)].
+map(n=>n[1]));else if(!this.adopt(JSON.parse(i)))return;return this.line.open?void 0:this.hello(!0)}case 14:return this.life.state(t.int(),t.id());case 23:{let i=t.
+int()/1e6,n=t.string();return this.line.search.drains(i?n:""),S(()=>this.options.draining?.(i?new Date(i):void 0,n))}case 113:{let i=t.int();return t.value(),this.
+requests.answer(i,null,t)}case 114:{let i=s();return i&&this.latest.done(i,t.int(),t.int())}case 13:{let i=t.int(),n=s(),o=t.int(),a=t.int(),h=new u(t.string(),
+a);return i?this.requests.answer(i,h,t):n&&this.latest.refused(n,o,h,t)}case 12:case 204:{let i=t.int();e===204&&t.int();let n=t.int(),o=t.string();return this.
+requests.answer(i,n?new u(o,n):null,t)}case 17:return void this.calls.called(t);case 21:return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,
+t)}};var jt=3e3;async function St(r,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
+let s=Ge(r);!t.carrier&&s.every(a=>/^wss?:\/\//i.test(a))&&(t={...t,carrier:"websocket"});let i=s.map($e),{signal:n}=t,o;for(let a=50;;a*=2){let h=[...o?.successor?
+[o.successor]:[],...Ne(i)];try{let l=e??await x(n,_e(h));return n?.throwIfAborted(),o=new V(h,l,t,!e),await o.start(),n?.throwIfAborted(),o}catch(l){if(n?.throwIfAborted(),
+!(l instanceof u&&me.includes(l.reason))||a>jt)throw l}await x(n,j(a))}}async function _e([r,...e]){try{return await q(r,"schema.json")}catch(t){if(e.length)return _e(
+e);throw t.status===503?new u(`The server at ${r} has no schema yet.`,0,126):t}}export{N as Clock,y as Reader,u as ServerError,V as Session,Oe as Smoother,g as Writer,St as connect,Se as difference,w as read,k as write};

@@ -1,16 +1,23 @@
 import type { Reader } from './codec.js';
-import type { ServerError } from './errors.js';
+import { ServerError } from './errors.js';
+/** Settles like `promise`, or rejects with the signal's reason as soon as that is aborted. */
+export declare function abortable<T>(signal: AbortSignal | undefined, promise: Promise<T>): Promise<T>;
+export declare function sleep(ms: number): Promise<void>;
+type Done = (error: ServerError | null, r?: Reader) => void;
 export declare class Requests {
     /** The number of the last request. */
     context: number;
     /** Why the world is closed, once it is. */
     over?: ServerError;
     private waiting;
-    /** A number for a request, whose answer `done` gets. */
-    ask(done: (error: ServerError | null, r?: Reader) => void): number;
+    /** Whether all requests are answered. */
+    get idle(): boolean;
+    /** A number for a request, whose answer `done` gets. `lasts`: its effect outlives the session. */
+    ask(done: Done, lasts?: boolean): number;
     answer(context: number, error: ServerError | null, r?: Reader): void;
-    /** Asks for something, and waits until it is done. */
+    /** Asks for something that ends with the session, and waits until it is done. */
     done(request: (context: number) => unknown): Promise<void>;
-    /** Fails all that wait. */
+    /** Fails all that wait. The server may have carried them out. */
     lose(why: ServerError): void;
 }
+export {};

@@ -4,18 +4,26 @@ import { type Entry, type Place } from './entry.js';
 import { F } from './frames.js';
 import type { Listeners } from './handlers.js';
 import type { Field, Thing } from './schema.js';
+import { type Store } from './stores.js';
 export declare class View {
     private classes;
     private listeners;
     readonly objects: Map<string, Entry>;
     readonly aliases: Map<number, Entry>;
     private entries;
+    /** The objects that have entered, by their class and each class that it inherits from. */
+    private members;
     /** Who waits for another object of this client's own. */
     private changes;
     constructor(classes: Classes, listeners: Listeners);
     /** Brings the objects up to date with the schemas, and returns the UberDOGs that the server has. */
     adopt(): Thing[];
     all(type: string): any[];
+    watch(what: string | Thing): Store<any>;
+    /** Returns a copy of an object that stands for it in requests. */
+    copy(o: Thing): Thing;
+    private ofClass;
+    private index;
     /** Resolves when the client owns another object, or has lost all. */
     changed(): Promise<void>;
     /** All objects leave. */

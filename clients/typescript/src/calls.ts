@@ -6,23 +6,23 @@ import { encode } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Line } from './line.js'
-import type { Requests } from './requests.js'
-import type { Field } from './schema.js'
+import { abortable, type Requests } from './requests.js'
 import { bytesOf } from './values.js'
 import type { View } from './view.js'
 
 /** How long a call may take. */
-const callTimeout = 10000
+export const callTimeout = 10000
 
 export class Calls {
   constructor(private line: Line, private requests: Requests, private view: View, private listeners: Listeners) {}
 
-  async call(e: Entry, f: Field, arg: any): Promise<any> {
-    const { b } = encode(e, f.name, arg, true)
-    return new Promise((resolve, reject) => {
+  async call(e: Entry, name: string, arg: any, signal?: AbortSignal): Promise<any> {
+    signal?.throwIfAborted()
+    const { f, b } = encode(e, name, arg, true)
+    return abortable(signal, new Promise((resolve, reject) => {
       const context = this.requests.ask((error, r) => (error ? reject(error) : resolve(read(r!, f.reply!))))
       this.line.frame(F.Call, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b)
-    })
+    }))
   }
 
   /** Answers what the server asks this client as an owner. */
@@ -32,10 +32,10 @@ export class Calls {
     const f = e?.kind.number.get(r.int())
     r.int()
     try {
-      if (!e || !f) throw new Error('no such object')
+      if (!e || !f) throw new Error('The client does not know the object.')
       const arg = read(r, f.type!)
       const handler = this.listeners.find(e, f.name)
-      if (!handler) throw new Error(`nobody answers ${f.name}`)
+      if (!handler) throw new Error(`The client has no handler for ${e.kind.name}.${f.name}.`)
       const answer = bytesOf(e.kind.served.get(f.n)!.reply!, await handler[f.name](e.o, arg), `The answer to ${e.kind.name}.${f.name}`)
       this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(answer)
     } catch (error) {

@@ -2,6 +2,7 @@
 
 import type { Kind } from './classes.js'
 import type { Field } from './schema.js'
+import type { Snapshots } from './stores.js'
 
 export interface Place {
   parent: string
@@ -42,6 +43,8 @@ export interface Entry {
   sent: Sent[]
   /** Writes on the stream that are not settled. */
   streaming: number
+  /** Set once the game watches the object. It is told of each change of o. */
+  store?: Snapshots<any>
 }
 
 /** Whether a serial of 16 bits is newer than another. */

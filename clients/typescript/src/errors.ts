@@ -1,10 +1,31 @@
-/** An answer of the server that something did not work, or why the session ended. */
+/** The codes Gone, Unknown and LinkLost. */
+const uncertain = [17, 18, 24]
+
+/** The server's refusal of a request, or the reason why a session ended. */
 export class ServerError extends Error {
+  override name = 'ServerError'
+
   /**
-   * @param code why a request failed; 0: the session has ended.
+   * @param code why a request failed. 0: the session has ended. 18: the outcome is unknown, for example because the session ended before
+   * the answer came.
    * @param reason why the session ended; 0: the connection is lost.
    */
   constructor(text: string, readonly code: number, readonly reason = 0) {
-    super(text || (code ? `refused with code ${code}` : `the session has ended: reason ${reason}`))
+    super(text || (code ? `The server refused the request with code ${code}.`
+      : reason ? `The server ended the session with reason ${reason}.` : 'The connection to the server is lost.'))
   }
+
+  /** The request may have been carried out. Check that before you repeat a payment. */
+  get unknown(): boolean {
+    return uncertain.includes(this.code)
+  }
+}
+
+/**
+ * Whether a request that failed in a new session may succeed in a moment. After a restart or a failover, the agent is there before the
+ * process that serves logins, and that is there before the objects of the world.
+ */
+export function notReady(error: unknown): boolean {
+  // Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly
+  return error instanceof ServerError && [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33].includes(error.code)
 }

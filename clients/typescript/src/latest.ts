@@ -28,6 +28,7 @@ export class Latest {
       if (before) {
         before.past = true
         e.o[x.f.name] = x.v
+        e.store?.changed()
       } else hold(e, x.f, x.v)
       const serial = ((this.counters.get(e.o.id) ?? 0) + 1) & 0xffff
       this.counters.set(e.o.id, serial)
@@ -86,6 +87,6 @@ export class Latest {
     const truth = new Map<Field | null, any>()
     fields(e, r, (f, v) => truth.set(f, v))
     release(this.view, e, x.f, truth, r.int())
-    console.warn(`otpd: set ${x.f.name} of ${e.kind.name}:`, error.message)
+    console.warn(`otpd: Setting ${e.kind.name}.${x.f.name} failed:`, error.message)
   }
 }

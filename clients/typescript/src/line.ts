@@ -4,7 +4,8 @@
 import { Reader, Writer, hex, skip, unhex } from './codec.js'
 import { ServerError } from './errors.js'
 import { F } from './frames.js'
-import { dial, type Link } from './link.js'
+import { dial, patience, type Carrier, type Link } from './link.js'
+import { Search } from './search.js'
 import { Clock } from './time.js'
 
 /** What the session does with its line. */
@@ -29,41 +30,37 @@ export interface Pass {
   linger: number
   /** The time between two heartbeats. */
   beat: number
-  /** Where the session is, if it has moved. */
-  url?: string
+  /** The daemon that has the session. */
+  url: string
 }
 
 /** How long an answer may take before the agent is asked for a sign of life, and then that. */
 const doubtAfter = 500
-/** It begins to dial so often, without waiting for what it began before, and after some time up to so rarely. */
-const dialEvery = 250
-const dialHard = 5000
-const dialRarely = 2000
-/**
- * How long after a WebTransport the next one is tried. Browsers hold each one that fails against the page for minutes, and slow down those
- * that follow. Meanwhile WebSocket is tried.
- */
-const transportEvery = 1000
-/** After how long a session that had to move to WebSocket tries to move back. */
-const moveBack = 10000
+/** How long the stream may stay silent although datagrams arrive. The agent acknowledges every frame within about 5 s. */
+const stalledAfter = 10000
 /** How much longer than the agent a client believes in its session: their clocks begin at different times. */
 const grace = 5000
 
 export class Line {
   readonly clock = new Clock()
-  carrier: Link['carrier'] = 'websocket'
+  readonly search: Search
+  carrier: Carrier = 'websocket'
   /** The session is on this connection. */
   open = false
   /** The agent has the session, or had it when the connection was lost. Until then frames wait: a hello comes first. */
   private begun = false
 
   private link?: Link
-  private pass: Pass = { id: '', token: '', linger: 0, beat: 2000 }
-  /** The agent's stream begins with the next connection. */
-  private anew = false
+  private pass = { id: '', token: '', linger: 0, beat: 2000 }
+  /** If the agent's stream begins again with the next connection: the fingerprint of the page's schema. */
+  private anew = ''
   /** A session takes the place of one that has ended. */
   private again = false
   private over = false
+  /** Something has come on this connection's stream. */
+  private answered = false
+  /** Tells `start` whether the connection that it tries works. */
+  private trial?: (works: boolean) => void
 
   private out = new Writer()
   private queued = 0 // frames in out
@@ -73,60 +70,78 @@ export class Line {
   private rest = new Uint8Array()
 
   private heardAt = 0
+  private beatAt = 0
+  /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
+  private owed = 0
   private doubtful = false
   private doubting?: ReturnType<typeof setTimeout>
   private leaving?: ReturnType<typeof setTimeout>
-  private timers: ReturnType<typeof setTimeout>[] = []
+  private timers: (ReturnType<typeof setTimeout> | undefined)[] = []
 
-  private searching = false
-  private began = 0 // when the search did
-  private transport = 0 // when to try the next WebTransport
-  private best?: Link['carrier'] // what carried the session first
-  private wait = dialEvery
-  private next = 0 // when to dial again
+  /** @param roams see Search. */
+  constructor(addresses: string[], only: Carrier | undefined, roams: boolean, private ends: Ends) {
+    this.search = new Search(addresses, only, roams, {
+      needs: () => this.needs,
+      returns: () => !!this.pass.token,
+      dial: (url, carrier) => this.dial(url, carrier),
+      offer: (link, better) => (this.needs || (better && this.open && link.carrier !== this.carrier) ? this.use(link) : link.close()),
+    })
+  }
 
-  constructor(private url: string, private schema: string, private only: Link['carrier'] | undefined, private ends: Ends) {}
-
-  /** Makes the first connection. */
+  /** Makes the first connection. One that opens and then carries nothing counts as failed, as long as there is another way to try. */
   async start(): Promise<void> {
-    this.use(await this.dial(this.only))
+    const ways = this.search.ways()
+    for (let way; !this.over && (way = ways.shift());) {
+      const link = await this.dial(...way).catch(error => (ways.length ? undefined : Promise.reject(error)))
+      if (!link) continue
+      if (this.over) return link.close()
+      this.use(link)
+      if (!ways.length) return
+      const works = await new Promise(resolve => {
+        this.trial = resolve
+        this.leaving = setTimeout(resolve, patience)
+      })
+      this.trial = undefined
+      if (works) return
+      clearTimeout(this.leaving)
+      this.hangUp()
+    }
   }
 
-  /** Comes back to the session of the page before. */
-  resume(pass: Pass): void {
-    this.pass = pass
-    this.anew = true
+  /** Comes back to the session of the page before. The agent compares the fingerprint `schema` with that of the session. */
+  resume(pass: Pass, schema: string): void {
+    this.pass = { id: pass.id, token: pass.token, linger: pass.linger, beat: pass.beat }
+    this.search.at = pass.url
+    this.anew = schema
     this.leave()
-    this.search()
+    void this.search.run()
   }
 
-  /** Begins a new session in place of one that has ended. */
-  restart(): void {
-    this.drop()
+  /** Begins a new session in place of one that has ended. `refused`: the daemon takes no players now. */
+  restart(refused: boolean): void {
+    this.search.restart(refused ? undefined : this.link?.url)
+    this.hangUp(true)
     clearTimeout(this.leaving)
-    this.link?.close()
-    this.link = undefined
-    this.pass.token = ''
-    this.pass.url = undefined
+    this.pass.token = this.anew = ''
     this.begun = false
     this.queued = 0
     this.out.take()
     this.kept = []
     this.again = true
-    this.search()
+    void this.search.run()
   }
 
   close(): void {
     this.flush()
     this.over = true
-    this.drop()
+    this.trial?.(true)
+    this.hangUp()
     clearTimeout(this.leaving)
-    this.link?.close()
   }
 
   /** What brings a page back after a reload; undefined if nothing does. */
   get returns(): Pass | undefined {
-    return this.pass.token ? this.pass : undefined
+    return this.pass.token ? { ...this.pass, url: this.search.at } : undefined
   }
 
   /** Whether there was a session. */
@@ -165,6 +180,7 @@ export class Line {
     this.queued = 0
     if (!this.open) return
     this.link!.send(b)
+    this.owed ||= performance.now()
     this.expect()
   }
 
@@ -180,13 +196,21 @@ export class Line {
   private tick(left: number): void {
     if (this.datagrams) this.datagram(new Writer().array(2).int(F.Ping).int(Math.round(performance.now() * 1000)).take())
     else this.ping()
+    this.search.refresh()
     this.timers[0] = setTimeout(() => this.tick(left - 1), left > 0 ? 200 : 5000)
   }
 
   /** Shows that the client is alive, and what it has received. */
   private beat(): void {
+    const now = (this.beatAt = performance.now())
+    if (this.datagrams && this.owed && now - this.owed > stalledAfter && now - this.heardAt < stalledAfter) {
+      this.search.mute()
+      this.hangUp()
+      return this.lost(0, '')
+    }
     this.link!.send(new Writer().array(2).int(F.Heartbeat).int(this.received).take())
-    if (performance.now() - this.heardAt > 1000) this.ping()
+    if (now - this.heardAt > 1000) this.ping()
+    clearTimeout(this.timers[1])
     this.timers[1] = setTimeout(() => this.beat(), this.pass.beat)
   }
 
@@ -198,18 +222,27 @@ export class Line {
     this.heardAt = performance.now()
     if (this.doubtful) {
       this.doubtful = false
-      if (this.open) this.ends.connected(true)
+      if (this.open) {
+        this.search.reset()
+        this.ends.connected(true)
+      }
     }
     try {
       f()
+      // A hidden tab gets few timers, but all messages.
+      if (this.open && this.heardAt - this.beatAt > 1.5 * this.pass.beat) this.beat()
     } catch (error) {
       console.error('otpd:', error)
-      this.ends.fail(new ServerError(`what the server sent cannot be read: ${(error as Error).message}`, 0))
+      this.ends.fail(new ServerError(`The server sent something that the client cannot read: ${(error as Error).message}`, 0))
     }
   }
 
   private stream(b: Uint8Array): void {
     const { link } = this
+    this.answered = true
+    this.owed = 0
+    if (this.trial) clearTimeout(this.leaving)
+    this.trial?.(true)
     if (this.rest.length) {
       const both = new Uint8Array(this.rest.length + b.length)
       both.set(this.rest)
@@ -247,7 +280,7 @@ export class Line {
         this.pass.token = hex(r.bytes())
         const had = r.int()
         if (this.anew) this.sent = had
-        this.anew = false
+        this.anew = ''
         this.acknowledged(had)
         for (const x of this.kept) {
           let at = 0
@@ -258,13 +291,9 @@ export class Line {
       }
       case F.Moving: {
         this.received-- // nor is this
-        const to = new URL(this.url, globalThis.location?.href)
-        to.host = r.string()
-        this.pass.url = to.href
-        this.drop(true)
-        this.link!.close()
-        this.link = undefined
-        return void this.search()
+        this.search.moved(this.link!.url, r.string())
+        this.hangUp(true)
+        return void this.search.run()
       }
       case F.Eject: {
         const reason = r.int()
@@ -285,22 +314,19 @@ export class Line {
   private carry(): void {
     this.open = this.begun = true
     clearTimeout(this.leaving)
-    this.began = 0
-    this.wait = dialEvery
+    this.timers[2] = this.search.found(this.link!)
     this.beat()
     this.tick(5)
-    this.best ??= this.carrier
-    if (this.best !== this.carrier && this.best === 'webtransport') this.timers[2] = setTimeout(() => this.attempt(true), moveBack)
     this.flush()
     this.ends.connected(true)
   }
 
-  private async dial(carrier?: Link['carrier']): Promise<Link> {
+  private async dial(url: string, carrier: Carrier): Promise<Link> {
     let link: Link | undefined
     const mine = (f: () => void) => {
       if (link && link === this.link && !this.over) f()
     }
-    link = await dial(this.pass.url ?? this.url, carrier, {
+    link = await dial(url, carrier, {
       stream: b => mine(() => this.hear(() => this.stream(b))),
       datagram: b => mine(() => this.hear(() => {
         for (let at = 0, end; at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
@@ -312,14 +338,15 @@ export class Line {
 
   /** Moves to another connection, and asks for the session there. */
   private use(link: Link): void {
-    this.drop(true)
-    this.link?.close()
+    if (this.link?.sendDatagram && !this.answered) this.search.mute()
+    this.hangUp(true)
     this.link = link
+    this.answered = false
     this.carrier = link.carrier
     const { id, token } = this.pass
     if (token) {
       const w = new Writer().array(this.anew ? 6 : 4).int(F.Return).id(id).bytes(unhex(token)).int(this.received)
-      link.send((this.anew ? w.bool(true).bytes(unhex(this.schema)) : w).take())
+      link.send((this.anew ? w.bool(true).bytes(unhex(this.anew)) : w).take())
     } else {
       this.sent = this.received = 0
       this.ends.hello()
@@ -328,10 +355,19 @@ export class Line {
   }
 
   private lost(reason: number, text: string): void {
-    this.drop()
+    this.drop(!!reason) // the game hears of an ended session when its requests are held back
     this.link = undefined
-    if (reason || !(this.pass.token || this.again)) this.ends.ended(new ServerError(text || 'the connection is lost', 0, reason))
-    else this.search()
+    if (this.trial && !reason) this.trial(false)
+    else if (reason || !(this.pass.token || this.again)) this.ends.ended(new ServerError(text, 0, reason))
+    else void this.search.run()
+  }
+
+  /** Closes the connection. The session goes on. */
+  private hangUp(quietly = false): void {
+    const { link } = this
+    this.link = undefined
+    link?.close()
+    this.drop(quietly)
   }
 
   /** The session has no connection any more. If it has the next one already, the game need not hear of it. */
@@ -340,6 +376,7 @@ export class Line {
     clearTimeout(this.doubting)
     this.doubting = undefined
     this.doubtful = false
+    this.owed = 0
     this.rest = new Uint8Array()
     if (!this.open) return
     this.open = false
@@ -350,7 +387,7 @@ export class Line {
 
   /** Gives the session up when the agent has done so. */
   private leave(): void {
-    this.leaving = setTimeout(() => this.ends.ended(new ServerError('the connection is lost', 0)), this.pass.linger + grace)
+    this.leaving = setTimeout(() => this.ends.ended(new ServerError('', 0)), this.pass.linger + grace)
   }
 
   /** Notes that something was sent which the agent answers. */
@@ -360,44 +397,12 @@ export class Line {
       this.doubting = setTimeout(() => {
         this.doubtful = true
         if (this.begun) this.ends.connected(false)
-        this.search()
+        void this.search.run()
       }, doubtAfter)
     }, doubtAfter)
   }
 
   private get needs(): boolean {
     return !this.over && (!this.link || this.doubtful) && !!(this.pass.token || this.again)
-  }
-
-  /** Dials until there is a connection that answers. */
-  private async search(): Promise<void> {
-    if (this.searching) return
-    this.searching = true
-    while (this.needs) {
-      const now = performance.now()
-      if (now >= this.next) {
-        this.began ||= now
-        if (now - this.began > dialHard) this.wait = Math.min(2 * this.wait, dialRarely)
-        this.next = now + this.wait * (0.5 + Math.random())
-        this.attempt()
-      }
-      await new Promise(resolve => setTimeout(resolve, this.next - now))
-    }
-    this.searching = false
-  }
-
-  /** Makes a connection, and moves there if that is still needed; or better. */
-  private async attempt(better = false): Promise<void> {
-    const now = performance.now()
-    const transport = (this.only ?? this.best) !== 'websocket' && now >= this.transport
-    if (transport) this.transport = now + transportEvery
-    else if (this.only === 'webtransport' || better) return
-    try {
-      const link = await this.dial(transport ? 'webtransport' : 'websocket')
-      if (this.needs || (better && this.open && link.carrier !== this.carrier)) this.use(link)
-      else link.close()
-    } catch {
-      // the next one may get through
-    }
   }
 }

@@ -1,9 +1,14 @@
 // The connection to an agent: one stream of bytes in each direction, and datagrams where the carrier has them.
 
+import { fetchJSON } from './address.js'
 import { unhex } from './codec.js'
 
+export type Carrier = 'webtransport' | 'websocket'
+
 export interface Link {
-  carrier: 'webtransport' | 'websocket'
+  /** The address that was dialed. */
+  url: string
+  carrier: Carrier
   /** Whole frames. */
   send(b: Uint8Array<ArrayBuffer>): void
   /** May be lost. Missing where there are none. */
@@ -23,38 +28,47 @@ export interface Ears {
 interface Info {
   addr: string
   pin?: string
+  /** Set if the daemon is behind a proxy. */
+  url?: string
 }
 
 /** How long it may take to connect. A firewall that drops UDP does not say so: then WebSocket is tried. */
-const patience = 3000
+export const patience = 3000
 /** How long last words may take to leave. */
 const goodbye = 500
 
-/**
- * Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. Where UDP
- * does not get through, WebSocket does.
- */
-export async function dial(url: string, carrier: Link['carrier'] | undefined, ears: Ears): Promise<Link> {
-  const at = new URL(url, globalThis.location?.href)
-  const plain = at.protocol === 'http:'
-  const info: Info = plain ? await (await fetch(new URL('client.json', at))).json() : { addr: at.host }
-  if (carrier !== 'websocket' && 'WebTransport' in globalThis) {
-    try {
-      return await webTransport(info, ears)
-    } catch (e) {
-      if (carrier) throw e
-    }
-  }
-  return webSocket(`${plain ? 'ws' : 'wss'}://${info.addr}/`, ears)
+/** The carriers to try for an address, the best one first. */
+export function carriers(url: string, only?: Carrier): Carrier[] {
+  if (!('WebTransport' in globalThis)) return ['websocket']
+  if (only) return [only]
+  // WebKit, which is every browser on iOS, is reported to stall WebTransport sessions after 16 MiB (WebKit bug 319818).
+  const agent = globalThis.navigator?.userAgent ?? ''
+  const webKit = agent.includes('AppleWebKit') && !/Chrom(e|ium)\//.test(agent)
+  // A path means a reverse proxy, which passes only WebSockets on.
+  return webKit || new URL(url).pathname !== '/' ? ['websocket'] : ['webtransport', 'websocket']
 }
 
-async function webTransport(info: Info, ears: Ears): Promise<Link> {
+/** Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. */
+export async function dial(url: string, carrier: Carrier, ears: Ears): Promise<Link> {
+  const { protocol, host, hostname, pathname } = new URL(url)
+  const plain = protocol === 'http:'
+  const info: Info = plain && pathname === '/' ? await fetchJSON(url, 'client.json') : { addr: host }
+  if (info.url || info.addr === hostname) info.addr = host // a proxy, which may have removed the port
+  return carrier === 'webtransport' ? webTransport(url, info, ears) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears)
+}
+
+async function webTransport(url: string, info: Info, ears: Ears): Promise<Link> {
   const pinned = info.pin && { serverCertificateHashes: [{ algorithm: 'sha-256', value: unhex(info.pin) }] }
   const session = new WebTransport(`https://${info.addr}/`, pinned || {})
-  const late = setTimeout(() => session.close(), patience)
   session.closed.catch(() => {}) // told by ready, or below
-  await session.ready.finally(() => clearTimeout(late))
-  const stream = await session.createBidirectionalStream()
+  let late: ReturnType<typeof setTimeout>
+  const stream = await new Promise<WebTransportBidirectionalStream>((resolve, reject) => {
+    late = setTimeout(reject, patience)
+    session.ready.then(() => session.createBidirectionalStream()).then(resolve, reject)
+  }).catch(cause => {
+    session.close()
+    throw new Error(`The server at ${url} does not answer by WebTransport.`, { cause })
+  }).finally(() => clearTimeout(late))
   const out = stream.writable.getWriter()
   const { datagrams } = session
   // The newer standard has a function where the older one has a stream.
@@ -68,10 +82,11 @@ async function webTransport(info: Info, ears: Ears): Promise<Link> {
     const reader = from.getReader()
     for (let r; !(r = await reader.read()).done;) hear(r.value)
   }
-  const over = () => session.closed.then(i => closed(i.closeCode ?? 0, i.reason ?? ''), e => closed(0, String(e)))
+  const over = () => session.closed.then(i => closed(i.closeCode ?? 0, i.reason ?? ''), () => closed(0, ''))
   listen(stream.readable, b => ears.stream(b)).then(over, over)
   listen(datagrams.readable, b => ears.datagram(b)).catch(() => {}) // the stream tells
   return {
+    url,
     carrier: 'webtransport',
     send: b => void out.write(b).catch(() => {}),
     sendDatagram: b => void grams.write(b).catch(() => {}),
@@ -83,17 +98,24 @@ async function webTransport(info: Info, ears: Ears): Promise<Link> {
 /** Close codes of WebSockets from here on are reasons of an eject. */
 const closeCode = 4000
 
-function webSocket(url: string, ears: Ears): Promise<Link> {
+function webSocket(url: string, at: string, ears: Ears): Promise<Link> {
   return new Promise((resolve, reject) => {
-    const socket = new WebSocket(url)
+    if (!globalThis.WebSocket) throw new Error('This runtime has no WebSocket. Use Node.js 22, or Node.js 20 with --experimental-websocket.')
+    const socket = new WebSocket(at)
     socket.binaryType = 'arraybuffer'
     socket.onmessage = m => ears.stream(new Uint8Array(m.data))
-    const late = setTimeout(() => socket.close(), patience)
-    socket.onerror = () => reject(new Error(`${url} does not answer`))
+    const fail = () => {
+      clearTimeout(late)
+      socket.onerror = null
+      socket.close()
+      reject(new Error(`The server at ${at} does not answer.`))
+    }
+    const late = setTimeout(fail, patience)
+    socket.onerror = fail
     socket.onopen = () => {
       clearTimeout(late)
       socket.onerror = null
-      resolve({ carrier: 'websocket', send: b => socket.send(b), close: () => socket.close() })
+      resolve({ url, carrier: 'websocket', send: b => socket.send(b), close: () => socket.close() })
     }
     socket.onclose = e => ears.closed(Math.max(0, e.code - closeCode), e.reason)
   })

@@ -1,24 +1,39 @@
-import type { Link } from './link.js'
+import type { Carrier } from './link.js'
 import type { Game } from './schema.js'
 import type { World } from './world.js'
 
+/** The options of `connect`. */
 export interface Options<G extends Game = Game> {
-  /** Of the game, where the server asks for one. */
+  /** The version of the game, if the server asks for one. */
   version?: string
   /** Free text for the server's log. */
   meta?: string
-  /** Only this one. By default WebTransport, and WebSocket where that does not get through. */
-  carrier?: Link['carrier']
+  /** Use only this carrier. The default is WebTransport, and WebSocket where that does not work. */
+  carrier?: Carrier
+  /** Cancels `connect`, which then rejects with the signal's reason. Once connected, it closes the world. */
+  signal?: AbortSignal
   /**
-   * Logs the player in, at the beginning of each session: the first one, and one that takes the place of a session that has ended,
-   * because the server was restarted, say. With it a page that is reloaded comes back to its session, and need not log in.
+   * Logs the player in at the start of each session: the first one, and any that replaces one which has ended, after a restart of the
+   * server for example. Make its requests through its argument: all others wait until it is done. It runs again if it fails because of the
+   * network, or because a restarted server is not ready. It does not run when a page resumes a saved session: see `player`.
    */
   login?(world: World<G>): Promise<unknown>
-  /** The connection is lost, and the session looks for another one (false), or all is well again. */
+  /**
+   * Who is playing, such as the name of the account. The next page in the same tab resumes the session if it names the same player. Without
+   * it only a reload does.
+   */
+  player?: string
+  /** Called with false when the connection is lost and the client looks for another one, and with true when it has one. */
   connected?(connected: boolean): void
   /**
-   * The server will end then, or goes on after all (no time). It waits for this player to finish and close. One can go on at that address,
-   * or if it is empty, here, as soon as a server is there again.
+   * The server will shut down at `until`, and waits for this player to finish and close the world. Undefined: it keeps running after all.
+   * Players can continue at the address `to`, or if that is empty, at the same one once a server is back.
    */
   draining?(until: Date | undefined, to: string): void
+}
+
+/** The options of a call, and of `own`. */
+export interface CallOptions {
+  /** Stops waiting: the promise rejects with the signal's reason. A call that was sent already is carried out all the same. */
+  signal?: AbortSignal
 }

@@ -11,6 +11,7 @@ export function hold(e: Entry, f: Field | null, v: any): void {
   e.pending.set(f, p)
   if (f) e.o[f.name] = v
   else Object.assign(e.o, v)
+  e.store?.changed()
 }
 
 export function release(view: View, e: Entry, f: Field | null, truth: Map<Field | null, any>, now: number): void {

@@ -10,6 +10,8 @@ export class Clock {
   private at = 0
   /** How often a clock was seen to jump. */
   jumps = 0
+  /** How long the latest ping took there and back, without the time at the server. Undefined before the first answer. */
+  roundTrip?: number
 
   /** Takes in: a ping left at t1 and was answered at t4 by the local clock, and came at t2 and left at t3 by the server's. */
   sample(t1: number, t2: number, t3: number, t4: number): void {
@@ -22,6 +24,7 @@ export class Clock {
     this.low = jumped ? t3 - t4 : low
     this.high = jumped ? t2 - t1 : high
     this.at = t4
+    this.roundTrip = Math.max(0, t4 - t1 - (t3 - t2))
   }
 
   /** The server's time at a local one; before the first sample the local clock's. */

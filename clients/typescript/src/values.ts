@@ -12,7 +12,7 @@ type Limit = number | bigint | undefined
 const classOf = (v: unknown) => Object.prototype.toString.call(v).slice(8, -1)
 
 /** Whether v is an array or a typed array. */
-const isList = (v: unknown) => /Array$/.test(classOf(v))
+const isList = (v: unknown) => classOf(v).endsWith('Array')
 
 /** Throws the error for a value, which `name` names and `must` says what is wrong with. */
 export function refuse(name: string, v: any, must: string): never {

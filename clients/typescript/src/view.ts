@@ -7,6 +7,7 @@ import { field, fields, place, same, zero } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Field, Thing } from './schema.js'
+import { Snapshots, type Store } from './stores.js'
 
 /** Aliases from here on name UberDOGs. */
 const uberdogs = 2 ** 31
@@ -15,6 +16,8 @@ export class View {
   readonly objects = new Map<string, Entry>()
   readonly aliases = new Map<number, Entry>()
   private entries = new WeakMap<object, Entry>()
+  /** The objects that have entered, by their class and each class that it inherits from. */
+  private members = new Map<string, { entries: Set<Entry>; store: Snapshots<any[]> }>()
   /** Who waits for another object of this client's own. */
   private changes: (() => void)[] = []
 
@@ -35,7 +38,34 @@ export class View {
   }
 
   all(type: string): any[] {
-    return [...this.objects.values()].filter(e => e.entered && e.kind.is.includes(type)).map(e => e.o)
+    return Array.from(this.ofClass(type).entries, e => e.o)
+  }
+
+  watch(what: string | Thing): Store<any> {
+    if (typeof what === 'string') return this.ofClass(what).store
+    const e = this.entries.get(what)
+    if (!e) throw new TypeError('Only an object of this world, or the name of a class, can be watched.')
+    return (e.store ??= new Snapshots(() => this.copy(e.o)))
+  }
+
+  /** Returns a copy of an object that stands for it in requests. */
+  copy(o: Thing): Thing {
+    const copy = Object.assign(Object.create(Object.getPrototypeOf(o)), o)
+    this.entries.set(copy, this.entries.get(o)!)
+    return copy
+  }
+
+  private ofClass(type: string) {
+    if (!this.members.has(type)) this.members.set(type, { entries: new Set(), store: new Snapshots(() => this.all(type)) })
+    return this.members.get(type)!
+  }
+
+  private index(e: Entry, how: 'add' | 'delete'): void {
+    for (const type of e.kind.is) {
+      const { entries, store } = this.ofClass(type)
+      entries[how](e)
+      store.changed()
+    }
   }
 
   /** Resolves when the client owns another object, or has lost all. */
@@ -45,13 +75,13 @@ export class View {
 
   /** All objects leave. */
   clear(): void {
-    for (const e of [...this.objects.values()]) this.leave(e, false)
+    for (const e of Array.from(this.objects.values())) this.leave(e, false)
     this.wake()
   }
 
   of(o: Thing): Entry {
     const e = this.entries.get(o)
-    if (!e || !o.here) throw new Error(`${o.type} ${o.id} has left`)
+    if (!e?.o.here) throw new Error(`The ${o.type} ${o.id} has left. After a new session, world.own and the enter handlers give new objects.`)
     return e
   }
 
@@ -85,6 +115,7 @@ export class View {
         if (!e) return
         e[kind === F.Leave ? 'seen' : kind === F.LeaveOwner ? 'owned' : 'told'] = false
         e.o.owned = !!e.owned
+        e.store?.changed()
         if (!e.seen && !e.owned && !e.told) this.leave(e, kind !== F.Undeclare && r.int() === 3)
         else if (kind === F.LeaveOwner) for (const f of e.kind.fields) if (f.hidden) this.heard(e, f, undefined, false)
         return
@@ -163,11 +194,13 @@ export class View {
     if (!owner) e.seen = true
     e.owned ||= owned
     e.o.owned = e.owned
+    e.store?.changed()
     this.moved(e, at)
     fields(e, r, (f, v) => this.heard(e, f, v, false))
     if (owned) this.defaults(e)
     if (!e.entered) {
       e.entered = true
+      this.index(e, 'add')
       this.listeners.tell(e, 'enter')
     }
     if (owned) this.wake()
@@ -181,6 +214,8 @@ export class View {
     this.aliases.delete(e.ref)
     this.objects.delete(e.o.id)
     e.o.here = false
+    e.store?.changed()
+    if (e.entered) this.index(e, 'delete')
     if (e.entered) this.listeners.tell(e, 'leave', gone)
   }
 
@@ -189,6 +224,7 @@ export class View {
     if (p) p.truth = at
     else if (e.o.parent !== at.parent || e.o.zone !== at.zone) {
       Object.assign(e.o, at)
+      e.store?.changed()
       if (e.entered) this.listeners.tell(e, 'move')
     }
   }
@@ -204,6 +240,7 @@ export class View {
   show(e: Entry, f: Field, v: any, always: boolean): void {
     const old = e.o[f.name]
     e.o[f.name] = v
+    if (e.store && !same(old, v)) e.store.changed()
     if (e.entered && (always || !same(old, v))) this.listeners.tell(e, f.name, v, old)
   }
 }

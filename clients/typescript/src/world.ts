@@ -1,19 +1,23 @@
 // The world as a game uses it: the public methods of a session, and the parts that serve them.
 
-import { Calls } from './calls.js'
+import { Calls, callTimeout } from './calls.js'
 import { Classes } from './classes.js'
 import { Writer, unhex, type Reader } from './codec.js'
 import { ServerError } from './errors.js'
+import { encode } from './fields.js'
 import { F } from './frames.js'
+import { Gate, type Run } from './gate.js'
 import { Grids } from './grid.js'
 import { Listeners, run } from './handlers.js'
 import { Interests, type Interest } from './interests.js'
 import { Latest } from './latest.js'
-import { Line, type Pass } from './line.js'
-import type { Link } from './link.js'
-import type { Options } from './options.js'
-import { Requests } from './requests.js'
-import type { Allowed, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
+import { Life } from './life.js'
+import { Line } from './line.js'
+import type { Carrier } from './link.js'
+import type { CallOptions, Options } from './options.js'
+import { Requests, abortable } from './requests.js'
+import type { Allowed, Field, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
+import type { Store } from './stores.js'
 import type { Clock } from './time.js'
 import { View } from './view.js'
 import { Writes } from './writes.js'
@@ -21,25 +25,13 @@ import { Writes } from './writes.js'
 /** A session with the game's UberDOGs by their names, as in `world.Auth.Login(...)`. */
 export type World<G extends Game = Game> = Session<G> & G['uberdogs']
 
-/** Reasons after which it makes sense to log in again: the others say that the client must stay away. */
-const passing = [0, 1, 126, 128, 153, 155, 345, 346, 347, 348]
-
-/** Codes after which a login may succeed in a moment: after a restart the server is there before the process that serves logins. */
-const soon = [15, 17, 18, 19, 21, 23, 24, 29]
-
 /** A session with its view of the world. */
 export class Session<G extends Game = Game> {
-  /** The account that is logged in, or ''. */
-  account = ''
-  /** Resolves when the session has ended, with the reason. */
+  /** Resolves with the reason when the world is closed for good: no other session follows. */
   readonly closed: Promise<ServerError>
 
   private line: Line
-  private online = true
-  /** How many sessions there were before this one. */
-  private before = 0
-  /** The page was reloaded, and does not know yet who it is. */
-  private reloaded = false
+  private life: Life
   private classes: Classes
   private view: View
   private interests: Interests
@@ -49,64 +41,53 @@ export class Session<G extends Game = Game> {
   private requests = new Requests()
   private listeners = new Listeners()
   private grids = new Grids()
-  private end!: (why: ServerError) => void
-  private ready!: (error?: unknown) => void
+  private gate = new Gate()
+  private uberdogs: Thing[] = []
 
   /** @internal */
-  constructor(url: string, schema: Schema<G>, private options: Options<G>, follows: boolean) {
-    this.closed = new Promise(resolve => (this.end = resolve))
-    this.line = new Line(url, schema.hash, this.options.carrier, {
+  constructor(addresses: string[], schema: Schema<G>, private options: Options<G>, follows: boolean) {
+    this.line = new Line(addresses, options.carrier, !!options.login, {
       hello: () => this.hello(false),
       hear: (kind, r) => this.hear(kind, r),
-      connected: yes => this.connected(yes),
-      ended: why => this.ended(why),
-      fail: why => this.fail(why),
+      connected: yes => this.life.connected(yes),
+      ended: why => this.life.ended(why),
+      fail: why => this.life.close(why),
     })
-    this.classes = new Classes(schema, follows, (o, f, arg) => (f.kind === 'call' ? this.calls.call(this.view.of(o), f, arg) : this.writes.put(o, { [f.name]: arg })))
+    this.classes = new Classes(schema, follows, (o, f, arg, more) => this.invoke(o, f, arg, more))
     this.view = new View(this.classes, this.listeners)
-    this.interests = new Interests(this.line, this.requests, this.view)
+    this.interests = new Interests(this.line, this.requests, this.view, this.gate)
     this.latest = new Latest(this.line, this.view)
     this.writes = new Writes(this.line, this.requests, this.view, this.grids, this.latest)
     this.calls = new Calls(this.line, this.requests, this.view, this.listeners)
+    const { line, gate, requests, classes, view, grids, interests } = this
+    this.life = new Life(addresses, options, { line, gate, requests, classes, view, grids, interests }, (attempt, first) => this.login(attempt, first))
+    this.closed = this.life.closed
     this.adopt(schema)
   }
 
-  /** @internal Connects, or comes back to the session of the page before it was reloaded. */
-  async start(url: string): Promise<void> {
-    const ready = new Promise<void>((resolve, reject) => (this.ready = e => (e ? reject(e) : resolve())))
-    ready.catch(() => {})
-    const saved = this.keep(`otpd ${url}`)
-    if (saved) {
-      this.reloaded = true
-      this.requests.context = saved.context
-      this.classes.number(saved.names)
-      this.line.resume(saved)
-    } else await this.line.start()
-    await ready
+  /** @internal Connects, or resumes the session of the page before. */
+  start(): Promise<void> {
+    return this.life.start()
   }
 
-  /**
-   * Has the tab remember the session when the page goes, and gives what it remembers. A copy of the tab does not get it. Without a login
-   * function the session ends with the page, which will log in again.
-   */
-  private keep(key: string): (Pass & { context: number; names: string[] }) | undefined {
-    try {
-      const saved = sessionStorage.getItem(key)
-      sessionStorage.removeItem(key)
-      addEventListener('pagehide', e => {
-        const { returns } = this.line
-        if (!this.options.login) e.persisted || this.close()
-        else if (returns) sessionStorage.setItem(key, JSON.stringify({ ...returns, context: this.requests.context, names: this.classes.kinds.map(k => k?.name) }))
-      })
-      return this.options.login && saved && JSON.parse(saved)
-    } catch {
-      return // no page, or one that may not keep anything
-    }
+  /** @internal Where a draining server has told its players to continue. */
+  get successor(): string | undefined {
+    return this.line.search.successor
+  }
+
+  /** The account that is logged in, or ''. */
+  get account(): string {
+    return this.life.account
   }
 
   /** How it is connected. */
-  get carrier(): Link['carrier'] {
+  get carrier(): Carrier {
     return this.line.carrier
+  }
+
+  /** The round-trip time (ping) to the server in milliseconds, measured every five seconds. Undefined until the first answer has come. */
+  get roundTrip(): number | undefined {
+    return this.clock.roundTrip
   }
 
   get clock(): Clock {
@@ -118,19 +99,33 @@ export class Session<G extends Game = Game> {
     return this.clock.time(performance.now())
   }
 
-  /** Says what to do when something happens to objects of a class, or of one that inherits from it. Those that are here enter now. */
-  on<K extends string & (keyof G['classes'] | keyof G['uberdogs'])>(type: K, handlers: Handlers<(G['classes'] & G['uberdogs'])[K]>): void {
+  /**
+   * Says what to do when something happens to objects of a class, or of one that inherits from it. Those that are here enter now. Returns
+   * a function that removes the handlers again.
+   */
+  on<K extends string & (keyof G['classes'] | keyof G['uberdogs'])>(type: K, handlers: Handlers<(G['classes'] & G['uberdogs'])[K]>): () => void {
     const fields = this.classes.named(type)?.named
     for (const name in handlers)
-      if (!(fields && (fields.has(name) || 'enter leave move'.includes(name)))) console.warn(`${type} has no field ${name}`)
-    this.listeners.add(type, handlers)
+      if (!(fields && (fields.has(name) || /^(enter|leave|move)$/.test(name)))) console.warn(`otpd: ${type} has no field ${name}.`)
+    const off = this.listeners.add(type, handlers)
     const enter = (handlers as any).enter
-    for (const o of this.view.all(type)) if (o.here) run(() => enter?.(o))
+    for (const o of this.view.all(type)) if (o.here) run(() => enter?.call(handlers, o))
+    return off
   }
 
   /** All objects of a class that are here. */
   all<K extends string & keyof G['classes']>(type: K): G['classes'][K][] {
     return this.view.all(type)
+  }
+
+  /**
+   * Returns a store for React's useSyncExternalStore; the same one each time. That of an object gives frozen copies of it, which requests
+   * accept in its place. That of a class gives the list of `all`, and changes only when an object enters or leaves.
+   */
+  watch<O extends Thing>(o: O): Store<Readonly<O>>
+  watch<K extends string & keyof G['classes']>(type: K): Store<readonly G['classes'][K][]>
+  watch(what: string | Thing): Store<any> {
+    return this.view.watch(what)
   }
 
   /** The object with that id, if it is here. */
@@ -139,18 +134,19 @@ export class Session<G extends Game = Game> {
   }
 
   /** Waits for an object of this client's own: its avatar. */
-  async own<K extends string & keyof G['classes']>(type: K): Promise<Own<G['classes'][K]>> {
+  async own<K extends string & keyof G['classes']>(type: K, { signal }: CallOptions = {}): Promise<Own<G['classes'][K]>> {
     for (;;) {
+      signal?.throwIfAborted()
       const mine = this.view.all(type).find(o => o.owned)
       if (mine) return mine
       if (this.requests.over) throw this.requests.over
-      await this.view.changed()
+      await abortable(signal, this.view.changed())
     }
   }
 
   /** Shows what is in some zones. Resolves when all that is there has entered. */
   async open(parent: string, ...zones: number[]): Promise<Interest> {
-    return this.interests.open(parent, zones)
+    return this.interests.open(this, parent, zones)
   }
 
   /**
@@ -158,7 +154,7 @@ export class Session<G extends Game = Game> {
    * many of the parents above: the street around a tavern.
    */
   async follow(o: Thing, outer = 0): Promise<Interest> {
-    return this.interests.follow(o, outer)
+    return this.interests.follow(this, o, outer)
   }
 
   /**
@@ -166,7 +162,7 @@ export class Session<G extends Game = Game> {
    * whose position has left its cell is moved to the next one.
    */
   set<O extends Thing>(o: O, values: Values<O>): Promise<void> {
-    return this.writes.put(o, values)
+    return this.put(this, o, values)
   }
 
   /** Moves an object to another zone, through a door say, and sets fields with that. */
@@ -180,10 +176,44 @@ export class Session<G extends Game = Game> {
     return o as Allowed<O, K>
   }
 
-  /** Says goodbye. */
+  /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */
   close(): void {
-    if (!this.requests.over) this.line.frame(F.Disconnect, 0)
-    this.fail(new ServerError('closed', 0))
+    this.life.close()
+  }
+
+  /** Calls the game's login. After the first session the game has the world, too, so the login gets a stand-in: see Gate. */
+  private login(attempt: Run, first: boolean): unknown {
+    const own = new Map(this.uberdogs.map(o => [o, first ? o : this.view.copy(o)]))
+    const world = first ? this : new Proxy(this, {
+      get(target, key, receiver) {
+        const value: any = Reflect.get(target, key, receiver)
+        return own.get(value) ?? value
+      },
+    })
+    attempt.keys = new Set([world, ...own.values()])
+    return this.options.login?.(world as unknown as World<G>)
+  }
+
+  /** Sends an event or makes a call. */
+  private invoke(o: Thing, f: Field, arg: any, options?: CallOptions): Promise<any> {
+    if (f.kind !== 'call') return this.put(o, o, { [f.name]: arg })
+    const e = this.view.of(o)
+    if (arg?.signal instanceof AbortSignal) [arg, options] = [undefined, arg] // a call without an argument
+    const signal = options?.signal
+    if (e.ref >= 0) return this.calls.call(e, f.name, arg, signal)
+    const send = async () => {
+      const { v } = encode(e, f.name, arg, true) // the game may change arg while the call waits
+      return this.gate.pass(o, () => this.calls.call(e, f.name, v, signal), { call: `${o.type}.${f.name}`, signal, timeout: callTimeout })
+    }
+    return send()
+  }
+
+  /** @param who see Gate.pass. */
+  private put(who: object, o: Thing, values: object): Promise<void> {
+    if (this.view.of(o).ref >= 0) return this.writes.put(o, values)
+    const result = this.gate.pass(who, () => this.writes.put(o, values), { timeout: callTimeout })
+    result.catch(() => {}) // games do not wait for events
+    return result
   }
 
   private hello(early: boolean): void {
@@ -192,23 +222,24 @@ export class Session<G extends Game = Game> {
     // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
-    // It reads tokens, Moving and schemas as JSON; and Draining, and changes of a schema that is not simply its own.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(50 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)))
+    // It reads tokens, a draining server's successor, Moving and schemas as JSON; and Draining, and changes of a schema that is not simply its own.
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(58 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */
   private adopt(server: Schema<unknown>): boolean {
     const why = this.classes.adopt(server)
-    for (const o of this.view.adopt().reverse()) (this as any)[o.type] = o
+    this.uberdogs = this.view.adopt()
+    for (const o of [...this.uberdogs].reverse()) (this as any)[o.type] = o
     // Requests that wait have the old field numbers, so a page that follows the change starts another session (126: try again).
-    if (why) this.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125))
+    if (why) this.life.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125))
     return !why
   }
 
   private hear(kind: F, r: Reader): void {
     const about = () => this.view.aliases.get(r.int())
     switch (kind) {
-      case F.Welcome: return void this.begin()
+      case F.Welcome: return void this.life.welcomed()
       case F.Schema: {
         const text = new TextDecoder().decode(r.bytes())
         // A daemon of the first release sends .dc text, of which only the numbers of classes are read.
@@ -216,14 +247,12 @@ export class Session<G extends Game = Game> {
         else if (!this.adopt(JSON.parse(text))) return
         return this.line.open ? undefined : this.hello(true)
       }
-      case F.State:
-        r.int()
-        this.account = r.id()
-        if (this.reloaded) this.ready()
-        return
+      case F.State: return this.life.state(r.int(), r.id())
       case F.Draining: {
         const until = r.int() / 1e6
-        return run(() => this.options.draining!(until ? new Date(until) : undefined, r.string()))
+        const to = r.string()
+        this.line.search.drains(until ? to : '')
+        return run(() => this.options.draining?.(until ? new Date(until) : undefined, to))
       }
       case F.Done: {
         const context = r.int()
@@ -256,53 +285,5 @@ export class Session<G extends Game = Game> {
       case F.Aliases: this.line.frame(F.AliasesTaken, 0)
     }
     this.view.hear(kind, r)
-  }
-
-  /** Begins a session: the player is logged in, and sees again what the session before has shown. */
-  private async begin(): Promise<void> {
-    const { before } = this
-    try {
-      await this.options.login?.(this as unknown as World<G>)
-      if (before !== this.before) return // that session has ended meanwhile
-      this.interests.reopen()
-      this.ready()
-    } catch (error) {
-      if (before !== this.before) return
-      if (before && soon.includes((error as ServerError).code)) return void setTimeout(() => before === this.before && this.begin(), 500)
-      this.ready(error)
-      this.fail(error instanceof ServerError ? error : new ServerError(`login: ${error}`, 0))
-    }
-  }
-
-  private connected(yes: boolean): void {
-    if (yes !== this.online) run(() => this.options.connected?.(yes))
-    this.online = yes
-  }
-
-  /** The server has ended the session. If the game can log in again, another one takes its place. */
-  private ended(why: ServerError): void {
-    if (!this.options.login || !this.line.known || !(passing.includes(why.reason) || (this.reloaded && why.reason === 125))) return this.fail(why)
-    this.interests.session = ++this.before
-    this.reloaded = false
-    this.line.restart()
-    this.connected(false)
-    this.lose(why)
-  }
-
-  private fail(why: ServerError): void {
-    if (this.requests.over) return
-    this.requests.over = why
-    this.line.close()
-    this.ready(why)
-    this.lose(why)
-    this.end(why)
-  }
-
-  /** All that waits fails, and all objects leave. */
-  private lose(why: ServerError): void {
-    this.account = ''
-    this.grids.clear()
-    this.requests.lose(why)
-    this.view.clear()
   }
 }

@@ -53,7 +53,7 @@ export class Writes {
       w.map(list.length)
       for (const x of list) w.int(x.f.n).raw(x.b)
     })
-    result.catch(error => this.requests.over || console.warn(`otpd: set ${Object.keys(values)} of ${e.kind.name}:`, error.message))
+    result.catch(error => this.requests.over || console.warn(`otpd: Setting ${Object.keys(values).join(', ')} of ${e.kind.name} failed:`, error.message))
     return result
   }
 }

@@ -1,5 +1,6 @@
 // Compiled and never run: a game's types are those of its schema.
 
+import { useSyncExternalStore } from 'react'
 import { connect, Smoother } from '@otpd/client'
 import { schema, type Avatar } from './game.js'
 import { schema as releasedSchema } from './released.js'
@@ -24,6 +25,12 @@ export async function play(): Promise<void> {
   way.add(Number(me.Pos.At) / 1000, me.Pos)
   console.log(left, way.at(world.now())?.X)
   await view.close()
+  await me.Buy({ Item: 'beer' }, { signal: AbortSignal.timeout(1000) })
+  const off: () => void = world.on('Avatar', {})
+  const store = world.watch(me)
+  const list = world.watch('Avatar')
+  const hp: number = useSyncExternalStore(store.subscribe, store.getSnapshot).HP
+  console.log(off, hp, useSyncExternalStore(list.subscribe, list.getSnapshot)[0]?.Name, world.roundTrip?.toFixed())
 
   // @ts-expect-error: there is no such field
   await world.set(me, { Hat: 1 })

@@ -1,0 +1,161 @@
+// Where, when and by which carrier a session dials.
+
+import { beside, cluster } from './address.js'
+import { carriers, type Carrier, type Link } from './link.js'
+
+// All times are milliseconds.
+
+/** Attempts start this often, without waiting for earlier ones. After dialHard the interval grows to dialRarely. */
+const dialEvery = 250
+const dialHard = 5000
+const dialRarely = 2000
+/**
+ * The least time between two attempts by WebTransport; WebSocket is tried meanwhile. Browsers count each failed one against the page for
+ * minutes, and delay those that follow.
+ */
+const transportEvery = 1000
+/** When a session that had to fall back to WebSocket tries WebTransport again. */
+const moveBack = 10000
+/** How long a session dials only its own daemon before it also asks the others. */
+const elsewhereAfter = 3000
+/** How often the addresses of the cluster are fetched again. */
+const refreshEvery = 300000
+
+/** What the search needs of its line. */
+interface Seeker {
+  /** Whether it needs another connection. */
+  needs(): boolean
+  /** Whether it has a session to return to. */
+  returns(): boolean
+  dial(url: string, carrier: Carrier): Promise<Link>
+  /** Offers a connection, which the line uses or closes. `better`: it replaces one that works. */
+  offer(link: Link, better: boolean): void
+}
+
+export class Search {
+  /** The daemon that has the session, or had the last one. */
+  at: string
+  /** Where a draining server has told its players to continue. */
+  successor?: string
+
+  /** The other daemons of the cluster. */
+  private others: string[] = []
+  private refreshed = -Infinity
+  /** The address of the next attempt, if one is likelier than the rest. */
+  private first?: string
+  private turn = 0
+  private running = false
+  private began = 0
+  private wait = dialEvery
+  private next = 0
+  /** What carried the first session. */
+  private best?: Carrier
+  /** When WebTransport may be tried next. */
+  private transport = 0
+  private penalty = moveBack
+
+  /** @param roams the game can log in again, so another daemon is of use to it. */
+  constructor(private given: string[], private only: Carrier | undefined, private roams: boolean, private line: Seeker) {
+    this.at = given[0]!
+  }
+
+  /** The ways to try for the first connection, in order. */
+  ways(): [string, Carrier][] {
+    return this.given.flatMap(url => carriers(url, this.only).map(carrier => [url, carrier] as [string, Carrier]))
+  }
+
+  /** Dials until the line has a connection that answers. */
+  async run(): Promise<void> {
+    if (this.running) return
+    this.running = true
+    while (this.line.needs()) {
+      const now = performance.now()
+      if (now >= this.next) {
+        this.began ||= now
+        if (now - this.began > dialHard) this.wait = Math.min(2 * this.wait, dialRarely)
+        this.next = now + this.wait * (0.5 + Math.random())
+        void this.attempt(this.where(now), false)
+      }
+      await new Promise(resolve => setTimeout(resolve, this.next - now))
+    }
+    this.running = false
+  }
+
+  /** Ends the search: the session is on this link. Returns the timer that moves it back to WebTransport, if it had to leave that. */
+  found(link: Link): ReturnType<typeof setTimeout> | undefined {
+    if (link.url !== this.at) {
+      this.refreshed = -Infinity
+      this.successor = undefined
+    }
+    this.at = link.url
+    this.first = undefined
+    this.reset()
+    this.best ??= link.carrier
+    if (link.carrier === this.best || this.best === 'websocket') return
+    return setTimeout(() => this.attempt(this.at, true), Math.max(moveBack, this.transport - performance.now()))
+  }
+
+  /** The daemon answers again, so the next search starts afresh. */
+  reset(): void {
+    this.began = 0
+    this.wait = dialEvery
+  }
+
+  /** Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies. */
+  refresh(): void {
+    if (!this.roams || performance.now() - this.refreshed < refreshEvery) return
+    this.refreshed = performance.now()
+    void cluster(this.at).then(all => all.length && (this.others = all))
+  }
+
+  /** The daemon at `from` says that the session is at another one. */
+  moved(from: string, to: string): void {
+    this.first = this.at = beside(from, to)
+    this.refreshed = -Infinity
+  }
+
+  /** The daemon is draining, and names where to continue. Empty: it names nothing, or keeps running after all. */
+  drains(to: string): void {
+    try {
+      this.successor = to ? beside(this.at, to) : undefined
+    } catch {
+      // The operator's text is not an address. The game gets it all the same.
+    }
+  }
+
+  /** Prepares for a new session. It starts where the server said, or else at `here`, a daemon that has just answered and takes players. */
+  restart(here?: string): void {
+    this.first = this.successor ?? here
+    this.refreshed = -Infinity
+  }
+
+  /** Avoids WebTransport, each time for twice as long: one has opened and then carried nothing. */
+  mute(): void {
+    if (this.only) return
+    this.transport = performance.now() + this.penalty
+    this.penalty = Math.min(2 * this.penalty, refreshEvery)
+  }
+
+  private where(now: number): string {
+    const { first } = this
+    this.first = undefined
+    if (first) return first
+    if (this.line.returns() && !(this.roams && now - this.began > elsewhereAfter)) return this.at
+    // Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
+    const all = this.turn++ % 2 && this.others.length ? this.others : [...new Set([this.successor ?? this.at, ...this.given])]
+    return all[Math.floor(Math.random() * all.length)]!
+  }
+
+  private async attempt(url: string, better: boolean): Promise<void> {
+    const now = performance.now()
+    const allowed = (better || now >= this.transport) && (this.only ?? this.best) !== 'websocket'
+    const carrier = carriers(url, this.only).find(c => (c === 'websocket' ? !better : allowed))
+    if (!carrier) return
+    if (carrier === 'webtransport') this.transport = now + transportEvery
+    try {
+      this.line.offer(await this.line.dial(url, carrier), better)
+    } catch {
+      // the next attempt may get through
+    }
+  }
+}
