@@ -59,8 +59,8 @@ func (r *Repository) Await(ctx context.Context, obj *do.Object) error {
 	return r.core.Created(ctx, obj)
 }
 
-// Change names objects that the running handler has kept from earlier, so that its changes there leave with the rest. Its
-// own object, and those that it finds or makes, need not be named.
+// Change names objects that the running handler has kept from earlier, so that its changes there leave with the rest. Call it
+// before setting their fields. The handler's own object, and those that it finds or makes, need not be named.
 func (r *Repository) Change(objects ...*do.Object) error { return r.core.Change(objects...) }
 
 // Walk is Save for an object with a position on a grid. If the position has left its cell by more than the hysteresis, the
@@ -132,7 +132,8 @@ func Find[T any](r *Repository, id do.ID) *T {
 	return t
 }
 
-// FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids.
+// FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids. Its cost depends on the
+// number of results, not on the number of other objects.
 func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
 
 // AddInterest makes the objects in zones below a parent visible here, whatever process runs them.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,11 @@ type activity struct {
 	runs   int       // number of runs before, which used values that had changed
 	call   *incoming // the call that it answers
 	from   Caller
+
+	usedSet  objectSet // the same as used, once it has waited: see uses
+	waited   bool      // other handlers have run since it started
+	failures uint64    // strays.failures when it last started or continued
+	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
 
 	// One of the two: the On method of a field with its argument, or a function.
 	field *do.Field
@@ -204,9 +210,14 @@ func (a *activity) perform() {
 	if a.runs > 0 { // it will use the same objects
 		_ = a.awaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
-		a.number, a.used = a.s.handlers, nil
+		a.number, a.used, a.usedSet = a.s.handlers, nil, nil
+		a.waited, a.failures, a.stale = false, 0, nil
 	}
+	a.undoSuspects()
 	reply, err := a.invoke()
+	if a.stale != nil {
+		err = a.stale
+	}
 	if a.s.sched.closed.Load() && !errors.Is(err, ErrClosed) {
 		err = errors.Join(err, ErrClosed)
 	}
@@ -265,8 +276,8 @@ func (a *activity) finish(reply []byte, err error) {
 		a.s.last.end(a.o)
 	}
 	if err != nil {
-		a.findStrays(true)
 		a.undo()
+		a.undoStrays()
 		a.ended(err)
 		return
 	}
@@ -301,7 +312,10 @@ func (a *activity) ended(err error) {
 
 // gatherAll appends what changed on the objects that the handler used.
 func (a *activity) gatherAll() error {
-	a.findStrays(false)
+	if a.stale != nil {
+		return a.stale
+	}
+	a.findStrays()
 	if a.view != nil {
 		if err := a.view.checkUnchanged(); err != nil {
 			return err
@@ -475,7 +489,7 @@ func (a *activity) undo() {
 	for i := len(a.ops) - 1; i >= 0; i-- {
 		a.ops[i].undo()
 	}
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		if o.inst != nil {
 			o.inst.Undo()
 		}
@@ -487,11 +501,17 @@ func (a *activity) undo() {
 }
 
 // involved returns the objects that the handler used.
-func (a *activity) involved() []*object {
-	if a.o == nil {
-		return a.used
+func (a *activity) involved() iter.Seq[*object] {
+	return func(yield func(*object) bool) {
+		if a.o != nil && !yield(a.o) {
+			return
+		}
+		for _, o := range a.used {
+			if !yield(o) {
+				return
+			}
+		}
 	}
-	return append([]*object{a.o}, a.used...)
 }
 
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own
@@ -525,6 +545,7 @@ func (s *State) record(x *do.Object, verb string) (*object, error) {
 	if o == nil || o.inst == nil || o.isDeleting() || o.inst.Object() != do.InstanceOf(x).Object() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrNoObject)
 	}
+	o.checkNamed(false)
 	return o, nil
 }
 

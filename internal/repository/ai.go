@@ -476,6 +476,7 @@ func (a *AI) saveAll() {
 		if !o.runs || o.uberdog {
 			continue
 		}
+		o.undoSuspect()
 		ops, err := o.takeChanges()
 		if err != nil {
 			a.report(err)

@@ -13,6 +13,7 @@ func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *object)) 
 	if o := a.objects[e.DO]; o != nil && e.Version.Compare(o.version) < 0 {
 		// The entry is old: it only shows why the object is here.
 		mark(o)
+		o.reindexZone()
 		return o
 	}
 	o, err := a.enter(entry{

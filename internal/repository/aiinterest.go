@@ -109,11 +109,9 @@ func (v *zoneView) uncover(parent do.ID, zones []do.Zone) {
 		return
 	}
 	v.a.control(&wire.RemoveChannels{Channels: channels})
-	for _, o := range v.a.sorted() {
-		if o.visible && closed[o.confirmedLocation()] {
-			o.visible = false
-			o.endIfUnreferenced()
-		}
+	for _, o := range v.a.visibleIn(closed) {
+		o.visible = false
+		o.endIfUnreferenced()
 	}
 }
 
@@ -300,8 +298,8 @@ func (v *zoneView) opened(p *opening, err error) {
 		}
 	}
 	if err == nil && p.last {
-		for _, o := range v.a.sorted() {
-			if o.visible && covered[o.confirmedLocation()] && !p.listed[o.id] && !p.here[o.id] {
+		for _, o := range v.a.visibleIn(covered) {
+			if !p.listed[o.id] && !p.here[o.id] {
 				o.visible = false
 				o.endIfUnreferenced()
 			}

@@ -254,6 +254,7 @@ func (s *State) newInstance(b *do.Behaviour) (in *do.Instance, err error) {
 func (o *object) attach(in *do.Instance, b *do.Behaviour) {
 	o.inst, o.behaviour = in, b
 	in.Attach(o.id, o.class, o.s)
+	o.s.byType.add(in.GoType(), o)
 	if o.s.port.bundles() && !o.uberdog {
 		o.track()
 	}
@@ -343,6 +344,7 @@ func (o *object) end(l Life) {
 	}
 	o.tell(ends[l], nil, nil, nil)
 	o.view.end(l)
+	o.undoSuspect()
 	o.ranAtEnd, o.unconfirmed = o.runs, o.doubt != nil && o.doubt.linkLost
 	o.remove()
 	o.doubt.end()
@@ -364,7 +366,11 @@ func (o *object) remove() {
 	if o.s.objects[o.id] == o {
 		delete(o.s.objects, o.id)
 	}
+	o.untrack()
+	o.reindexZone()
+	delete(o.s.everOwned, o)
 	if o.inst != nil {
+		o.s.byType.remove(o.inst.GoType(), o)
 		o.inst.Detach()
 	}
 }

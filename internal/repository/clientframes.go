@@ -370,6 +370,7 @@ func (c *Client) entered(e entry, alias uint32, mark func(*object)) error {
 	o.declared = told // also in its next life
 	if o.owned {
 		o.track()
+		c.everOwned[o] = struct{}{}
 	}
 	c.setAlias(o, alias)
 	c.traffic.Entered++

@@ -142,6 +142,8 @@ func (d *scheduler) suspend(c *coroutine) bool {
 		c.dead = true
 		return false
 	}
+	c.run.waited = true
+	c.run.undoSuspects()
 	return true
 }
 

@@ -17,6 +17,7 @@
 //	requests       has everything without an answer, by the context that the answer will carry
 //	object         is the record of one object: values, open writes, Go object
 //	writes         sends the effects of handlers, and settles them by their answers
+//	strays         finds changes of objects that no handler has named
 //	doubt          makes the handlers of an object wait until its present values are known
 //	zoneView       opens zones for an AI; clients leave that to their agent
 //	lastWrites     writes what an AI has changed on objects that are gone

@@ -69,7 +69,7 @@ func (p *transactionPart) changes(c *do.Class, n fields.Number) bool {
 
 // objectInDoubt returns an object in doubt that the handler uses, or nil.
 func (a *activity) objectInDoubt() *object {
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		if o.doubt != nil {
 			return o
 		}

@@ -45,9 +45,10 @@ func (f *followUps) sendReady() {
 	list := *f
 	*f = nil
 	var wait followUps
+	blocked := make(map[do.Channel]bool) // the channels in wait
 	for _, m := range list {
-		if m.with != nil || slices.ContainsFunc(wait, func(w followUp) bool { return w.channel == m.channel }) {
-			wait = append(wait, m)
+		if m.with != nil || blocked[m.channel] {
+			wait, blocked[m.channel] = append(wait, m), true
 		} else {
 			m.send()
 		}

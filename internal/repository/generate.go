@@ -143,13 +143,13 @@ func (o *object) runHandler(a *activity) {
 // a save point.
 func (s *State) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
 	err := s.savePoint("wait for objects")
-	for end := s.deadline(ctx); err == nil; {
-		// An object may have left while the handler waited for another one.
-		i := slices.IndexFunc(ids, func(id do.ID) bool { return !id.IsZero() && s.Find(id) == nil })
-		if i < 0 {
-			break
+	// An object may have left while the handler waited for another one, so all must be here one after the other without a wait.
+	for i, here, end := 0, 0, s.deadline(ctx); err == nil && here < len(ids); {
+		if ids[i].IsZero() || s.Find(ids[i]) != nil {
+			i, here = (i+1)%len(ids), here+1
+			continue
 		}
-		err = s.waitFor(ctx, ids[i], end)
+		here, err = 0, s.waitFor(ctx, ids[i], end)
 	}
 	out := make([]any, len(ids))
 	for i, id := range ids {

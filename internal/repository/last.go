@@ -129,7 +129,7 @@ func (a *activity) gatherLast(o *object) error {
 // commitLast waits until the database has what the handler changed on an object that is gone: somebody hears how the handler ended, and a
 // last write may be refused. An object without a row has nothing to write.
 func (a *activity) commitLast() error {
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		if !o.gone || a.s.last == nil {
 			continue
 		}
@@ -149,7 +149,7 @@ func (a *activity) checkWhole() error {
 	}
 	var gone *object
 	changes := len(a.ops)
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		switch {
 		case o.gone && o.changedAfterEnd(o.inDatabase):
 			gone = o

@@ -37,9 +37,10 @@ type object struct {
 	vals         [][]byte      // values by slot of the class, as this side has saved them; nil: unset
 	pending      pendingFields // fields with open writes
 	moving       moving
-	unanswered   []*write      // the open writes that concern it, in order, each once for each of its ops
-	deleting     bool          // this side is deleting it
-	tracked      bool          // it is in State.strays
+	unanswered   []*write // the open writes that concern it, in order, each once for each of its ops
+	deleting     bool     // this side is deleting it
+	stray        strayEntry
+	zone         zoneEntry
 	usedBy       uint64        // number of the last handler that used it
 	serials      latestSerials // of latest values
 	latest       latestOut
@@ -204,6 +205,7 @@ func (o *object) setTruth(pd *pending, f *do.Field, value []byte, now uint16) {
 
 // updateTarget updates location, owner and version in the Go object.
 func (o *object) updateTarget() {
+	o.reindexZone()
 	if o.inst != nil {
 		o.inst.SetLocation(o.at)
 		o.inst.SetOwner(o.owner)
@@ -278,5 +280,5 @@ func (o *object) toView() ObjectView {
 
 // sorted returns all objects in the order of their ids.
 func (s *State) sorted() []*object {
-	return slices.SortedFunc(maps.Values(s.objects), func(a, b *object) int { return a.id.Compare(b.id) })
+	return sortByID(slices.Collect(maps.Values(s.objects)))
 }

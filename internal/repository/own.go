@@ -21,7 +21,7 @@ func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target
 }
 
 func (ow *owned) find(wanted func(target any) bool) any {
-	for _, o := range ow.c.sorted() {
+	for _, o := range ow.c.everOwned.sorted() {
 		if o.owned && o.generated && o.inst != nil && !o.deferred && wanted(o.inst.Target()) {
 			return o.inst.Target()
 		}
@@ -31,7 +31,7 @@ func (ow *owned) find(wanted func(target any) bool) any {
 
 // generate generates deferred objects at once that a handler waits for.
 func (ow *owned) generate(wanted func(target any) bool) {
-	for _, o := range ow.c.sorted() {
+	for _, o := range ow.c.everOwned.sorted() {
 		if o.owned && o.deferred && wanted(o.inst.Target()) {
 			o.generateNow()
 			ow.wake()

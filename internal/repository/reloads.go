@@ -240,13 +240,13 @@ func (l *reloads) superseded(w *write, id do.ID, v do.Version) bool {
 
 // reloadWritten asks for the objects of a write that was done although its answer was lost, or whose values are not known.
 func (l *reloads) reloadWritten(w *write) {
-	var asked []*object
+	asked := make(map[*object]bool)
 	for i := range w.ops {
 		o := w.ops[i].o
-		if o == nil || o.uberdog || slices.Contains(asked, o) || l.a.objects[o.id] == nil {
+		if o == nil || o.uberdog || asked[o] || l.a.objects[o.id] == nil {
 			continue
 		}
-		asked = append(asked, o)
+		asked[o] = true
 		l.getAll(l.a.objects[o.id])
 	}
 }

@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -48,6 +49,11 @@ type State struct {
 	schema  *do.Schema
 	objects map[do.ID]*object
 	build   fields.MapBuilder
+
+	// Indexes of objects.
+	byType    index[reflect.Type] // those with a Go object
+	byZone    index[do.Location]  // those that an AI sees, by their confirmed location
+	everOwned objectSet           // those that a client owns or has owned
 
 	// Handlers.
 	sched         scheduler
@@ -98,6 +104,8 @@ func (s *State) setup(cfg Config, p port) {
 	}
 	s.cfg, s.port, s.cache.size = cfg, p, cfg.Cache
 	s.objects = make(map[do.ID]*object)
+	s.byType, s.byZone, s.everOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
+	s.strays.classes = make(map[string]bool)
 	s.requests.open = make(map[uint32]any)
 	s.arrivals = make(map[do.ID]*waitlist)
 	s.sched.waiting = make(map[*coroutine]struct{})
@@ -169,7 +177,6 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 func (s *State) spawn(a *activity) {
 	s.handlers++
 	a.s, a.number = s, s.handlers
-	s.strays.checkSoon()
 	s.sched.enqueue(runnable{start: a})
 }
 
@@ -233,10 +240,23 @@ func (s *State) Find(id do.ID) any {
 	return o.inst.Target()
 }
 
-// FindAll returns the Go objects for which want returns true, in the order of their ids.
-func (s *State) FindAll(want func(target any) bool) []any {
-	var out []any
-	for _, o := range s.sorted() {
+// FindAll returns the Go objects for which want returns true, in the order of their ids. It looks at all objects, so it is for
+// tests.
+func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.sorted(), want) }
+
+// FindAll returns the Go objects that do.As returns as a *T, in the order of their ids. Objects of other types cost nothing.
+func FindAll[T any](s *State) []*T {
+	var all []*T
+	for _, x := range useAll(ofType[T](s.byType), func(any) bool { return true }) {
+		t, _ := do.As[T](x)
+		all = append(all, t)
+	}
+	return all
+}
+
+// useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
+func useAll(list []*object, want func(target any) bool) (out []any) {
+	for _, o := range list {
 		if o.gone || o.inst == nil || o.uberdog || o.deferred || o.isDeleting() || !want(o.inst.Target()) {
 			continue
 		}
@@ -245,19 +265,6 @@ func (s *State) FindAll(want func(target any) bool) []any {
 		}
 	}
 	return out
-}
-
-// FindAll returns the Go objects that do.As returns as a *T, in the order of their ids.
-func FindAll[T any](s *State) []*T {
-	var all []*T
-	s.FindAll(func(x any) bool {
-		t, ok := do.As[T](x)
-		if ok {
-			all = append(all, t)
-		}
-		return ok
-	})
-	return all
 }
 
 // Len returns the number of objects.

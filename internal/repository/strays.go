@@ -1,112 +1,275 @@
 package repository
 
 import (
+	"container/list"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
-// strays finds changes of objects that no handler has used: the game kept the object in a Go variable, and did not name it
-// by Change. In dev mode they are found when the handler ends, and leave with it. Otherwise they are sent within a second,
-// when all objects are checked in turn. An AI tracks all objects with a Go object, a client those that it owns.
+// strays finds stray changes: changes of an object that the game kept in a Go variable, made before a handler found or named
+// it. Only a comparison finds one, and comparing all objects would make a handler's cost depend on the size of the process.
+// So each object is in one of two queues:
+//
+//   - eager has the objects on which stray changes are expected: all objects in dev mode, a client's own objects, and otherwise
+//     the classes that have had one. They are compared after each failed handler, and within a second after any other.
+//   - lazy has the rest. They are compared in turn, at a fixed cost per second.
+//
+// A failed handler's change must never be sent. So an object that has not been compared since the last failure is suspect, and
+// everything that could send its changes calls undoSuspect or checkNamed first.
 type strays struct {
-	s     *State
-	list  []*object
-	next  int // index in list of the next object to check
-	left  int // number of objects still to check since the last handler ran
-	timer *Timer
+	s           *State
+	eager, lazy strayQueue
+	classes     map[string]bool // names of the classes that have had a stray change
+	failures    uint64          // number of handlers that have failed
+	credit      int             // what the lazy queue may still cost; negative after a large object
+	timer       *Timer
+}
+
+// strayQueue has objects in the order in which they are compared.
+type strayQueue struct {
+	list.List     // of *object
+	left      int // number of objects still to compare since the last handler ran
+}
+
+// strayEntry is an object's part of strays.
+type strayEntry struct {
+	queue    *strayQueue // nil: the object is not tracked
+	element  *list.Element
+	failures uint64 // strays.failures when the object was last compared
 }
 
 const (
 	strayRound  = time.Second
-	strayAtOnce = 64   // least number of objects in one call of checkSome
-	strayDev    = 128  // most objects checked after a handler, in dev mode
-	strayUndo   = 4096 // most objects checked after a handler that failed
+	strayAtOnce = 64        // a round is split into at most 16 parts of at least so many objects
+	strayDev    = 128       // most objects compared after a successful handler, in dev mode
+	strayFew    = 16        // a lazy queue of at most so many objects is also compared after each failure
+	strayBudget = 128 << 10 // what the lazy queue may cost in one strayRound: see compareCost
 )
 
-// track adds the object to those that are checked.
+// compareCost estimates the cost of comparing the object: the bytes of its values, and 64 for the object itself.
+func (o *object) compareCost() int {
+	n := 64
+	for _, v := range o.vals {
+		n += len(v)
+	}
+	return n
+}
+
+// track adds the object to those that are compared.
 func (o *object) track() {
-	if !o.tracked {
-		o.tracked = true
-		o.s.strays.list = append(o.s.strays.list, o)
-	}
-}
-
-// checkSoon is called when a handler runs. It has all objects checked within a second.
-func (x *strays) checkSoon() {
-	if x.left = len(x.list); x.timer == nil && x.left > 0 {
-		x.timer = x.s.timers.after(x.pause(), x.checkSome)
-	}
-}
-
-// pause returns the time between two calls of checkSome.
-func (x *strays) pause() time.Duration {
-	return strayRound / time.Duration(max(1, min(16, len(x.list)/strayAtOnce)))
-}
-
-// checkSome checks the next objects, and sends their changes.
-func (x *strays) checkSome() {
-	x.timer = nil
-	for n := max(strayAtOnce, len(x.list)/16+1); n > 0 && x.left > 0 && len(x.list) > 0; n-- {
-		x.left--
-		o := x.take()
-		if o == nil || o.doubt != nil {
-			continue
-		}
-		ops, err := o.takeChanges()
-		if err != nil {
-			x.s.report(fmt.Errorf("repository: set outside of a handler of %s: %w", o, err))
-			continue
-		}
-		x.s.writes.emit(ops, &write{})
-	}
-	if x.left > 0 {
-		x.timer = x.s.timers.after(x.pause(), x.checkSome)
-	}
-}
-
-// take returns the next object. It drops objects that are gone or were given away, and returns nil for these.
-func (x *strays) take() *object {
-	if x.next >= len(x.list) {
-		x.next = 0
-	}
-	o := x.list[x.next]
-	if !o.gone && o.related() {
-		x.next++
-		return o
-	}
-	last := len(x.list) - 1
-	x.list[x.next] = x.list[last]
-	x.list[last] = nil
-	x.list = x.list[:last]
-	o.tracked = false
-	return nil
-}
-
-// findStrays adds changed objects to those of the handler that it did not name: for a client's task, for an AI's handler in
-// dev mode, which is also reported, and for a handler that failed, whose changes are undone.
-func (a *activity) findStrays(failed bool) {
-	s := a.s
-	ai, most := s.port.bundles(), strayDev
-	switch {
-	case failed:
-		most = strayUndo
-	case ai && !s.cfg.Dev, !ai && a.task == nil:
+	if o.stray.queue != nil {
 		return
 	}
-	for n := min(len(s.strays.list), most); n > 0; n-- {
-		o := s.strays.take()
-		if o == nil || o == a.o || slices.Contains(a.used, o) {
+	x := &o.s.strays
+	o.stray.failures = x.failures
+	if o.s.cfg.Dev || !o.s.port.bundles() || x.classes[o.class.Name()] {
+		x.eager.add(o)
+	} else {
+		x.lazy.add(o)
+	}
+}
+
+// untrack reverts track.
+func (o *object) untrack() {
+	if q := o.stray.queue; q != nil {
+		q.Remove(o.stray.element)
+		o.stray.queue, o.stray.element = nil, nil
+	}
+}
+
+func (q *strayQueue) add(o *object) { o.stray.queue, o.stray.element = q, q.PushBack(o) }
+
+// take moves the first object to the end and returns it. It drops an object that was given away, and returns nil for it.
+func (q *strayQueue) take() *object {
+	o := q.Front().Value.(*object)
+	if !o.related() {
+		o.untrack()
+		return nil
+	}
+	q.MoveToBack(o.stray.element)
+	return o
+}
+
+// due reports whether an object has not been compared since the last handler ran.
+func (q *strayQueue) due() bool { return q.left > 0 && q.Len() > 0 }
+
+// expect makes the class of an object eager, after a stray change of it.
+func (x *strays) expect(o *object) {
+	if o.stray.queue != &x.lazy {
+		return
+	}
+	x.classes[o.class.Name()] = true
+	for e := x.lazy.Front(); e != nil; {
+		other := e.Value.(*object)
+		if e = e.Next(); other.class.Name() == o.class.Name() {
+			other.untrack()
+			x.eager.add(other)
+		}
+	}
+	x.checkSoon()
+}
+
+// checkSoon is called when a handler runs. It has all objects compared once more.
+func (x *strays) checkSoon() {
+	x.eager.left, x.lazy.left = x.eager.Len(), x.lazy.Len()
+	x.schedule()
+}
+
+func (x *strays) schedule() {
+	if x.timer == nil && (x.eager.due() || x.lazy.due()) {
+		x.timer = x.s.timers.after(strayRound/time.Duration(x.parts()), x.checkSome)
+	}
+}
+
+// parts returns how often checkSome runs in one strayRound.
+func (x *strays) parts() int { return max(1, min(16, (x.eager.Len()+x.lazy.Len())/strayAtOnce)) }
+
+// checkSome compares the next objects of both queues.
+func (x *strays) checkSome() {
+	x.timer = nil
+	parts := x.parts()
+	x.credit = min(x.credit, 0) + strayBudget/parts
+	for n := x.lazy.Len()/parts + 1; n > 0 && x.credit > 0 && x.lazy.due(); n-- {
+		x.credit -= x.checkNext(&x.lazy)
+	}
+	for n := x.eager.Len()/parts + 1; n > 0 && x.eager.due(); n-- {
+		x.checkNext(&x.eager)
+	}
+	x.schedule()
+}
+
+// checkNext compares the next object of a queue, sends its changes unless it is suspect, and returns the cost.
+func (x *strays) checkNext(q *strayQueue) (cost int) {
+	q.left--
+	o := q.take()
+	if o == nil || o.doubt != nil {
+		return 0
+	}
+	if o.suspect() {
+		o.undoSuspect()
+		return o.compareCost()
+	}
+	ops, err := o.takeChanges()
+	if err != nil {
+		x.s.report(fmt.Errorf("repository: set outside of a handler of %s: %w", o, err))
+	}
+	if len(ops) > 0 || err != nil {
+		x.expect(o)
+	}
+	x.s.writes.emit(ops, &write{})
+	return o.compareCost()
+}
+
+// suspect reports whether the object may have a change that a failed handler has made.
+func (o *object) suspect() bool {
+	return o.stray.queue != nil && o.stray.failures != o.s.strays.failures
+}
+
+// suspectChange returns a changed field of a suspect object, or nil. The object is not suspect afterwards.
+func (o *object) suspectChange() *do.Field {
+	if !o.suspect() {
+		return nil
+	}
+	o.stray.failures = o.s.strays.failures
+	changed := o.changedField()
+	if changed != nil {
+		o.s.strays.expect(o)
+	}
+	return changed
+}
+
+// undoSuspect undoes the changes of a suspect object, and reports whether it had any.
+func (o *object) undoSuspect() bool {
+	changed := o.suspectChange()
+	if changed == nil {
+		return false
+	}
+	o.inst.Undo()
+	o.s.report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or name it by Change, before you set its fields",
+		changed.Name, o))
+	return true
+}
+
+// checkNamed is called when the game finds or names an object. If that is suspect and changed, the change may be a failed
+// handler's or the running one's. So it is undone, and the running handler is repeated. Code that cannot be repeated keeps the
+// change if it has named the object, since it may be about to save it.
+func (o *object) checkNamed(found bool) {
+	if !o.suspect() {
+		return
+	}
+	a, err := o.s.sched.handler()
+	switch {
+	case err == nil && !a.waited && a.repeatable() && a.runs+1 < maxRuns:
+		if o.undoSuspect() {
+			a.stale = fmt.Errorf("repository: it used %s: %w: %w", o, errStale, &wire.Error{Code: wire.CodeConflict})
+		}
+	case found:
+		o.undoSuspect()
+	default:
+		o.suspectChange()
+	}
+}
+
+// undoSuspects is called when the handler starts or continues. Its objects have no changes of its own then.
+func (a *activity) undoSuspects() {
+	a.s.strays.checkSoon()
+	if a.failures == a.s.strays.failures {
+		return
+	}
+	a.failures = a.s.strays.failures
+	for o := range a.involved() {
+		o.undoSuspect()
+	}
+}
+
+// undoStrays is called when the handler has failed and its own objects are undone. It undoes the changes of eager objects, and
+// leaves the others suspect.
+func (a *activity) undoStrays() {
+	x := &a.s.strays
+	x.failures++
+	for o := range a.involved() {
+		o.stray.failures = x.failures
+	}
+	x.undo(&x.eager)
+	if x.lazy.Len() <= strayFew {
+		x.undo(&x.lazy)
+	}
+}
+
+// undo undoes the changes of the suspect objects of a queue.
+func (x *strays) undo(q *strayQueue) {
+	for range q.Len() {
+		if o := q.take(); o != nil && o.suspect() {
+			o.stray.failures = x.failures
+			if o.changedField() != nil {
+				o.inst.Undo()
+			}
+		}
+	}
+}
+
+// findStrays adds changed objects to those of a successful handler that it did not name: for a client's task, and for an AI's
+// handler in dev mode, which is also reported.
+func (a *activity) findStrays() {
+	s := a.s
+	ai := s.port.bundles()
+	if ai && !s.cfg.Dev || !ai && a.task == nil {
+		return
+	}
+	for range min(s.strays.eager.Len(), strayDev) {
+		o := s.strays.eager.take()
+		if o == nil || a.uses(o) {
 			continue
 		}
 		changed := o.changedField()
 		if changed == nil {
 			continue
 		}
-		a.used = append(a.used, o)
-		if ai && !failed {
+		a.involve(o)
+		if ai {
 			s.report(fmt.Errorf("repository: %s has set %s of %s, which it had from before: Find it in the handler, or name it by Change, so that it leaves with the rest",
 				a.name(), changed.Name, o))
 		}

@@ -95,10 +95,7 @@ func staleness(err error) error {
 // runAgain repeats a handler that failed because of old values, unless something that it did has left. It first waits for
 // objects in doubt. If another AI runs the object now, the call is that AI's to answer.
 func (a *activity) runAgain(err error) bool {
-	if a.o != nil && a.o.gone || a.isReplaced() {
-		return false
-	}
-	if !a.s.port.bundles() || !errors.Is(err, errStale) || a.sent || a.s.sched.closed.Load() || a.parent != nil && a.parent.Err() != nil {
+	if !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
 	if a.runs++; a.runs >= maxRuns {
@@ -117,12 +114,20 @@ func (a *activity) runAgain(err error) bool {
 	return true
 }
 
+// repeatable reports whether the handler could be undone and run again now.
+func (a *activity) repeatable() bool {
+	if a.o != nil && a.o.gone || a.isReplaced() {
+		return false
+	}
+	return a.s.port.bundles() && !a.sent && !a.s.sched.closed.Load() && (a.parent == nil || a.parent.Err() == nil)
+}
+
 // undecidedObject returns an object that the handler uses and whose writes by other handlers have no answer yet.
 func (a *activity) undecidedObject() *object {
 	if a.s.doubts == 0 {
 		return nil
 	}
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		if o.doubt != nil && o.doubt.writes && !o.gone {
 			return o
 		}
@@ -133,6 +138,7 @@ func (a *activity) undecidedObject() *object {
 // use adds the object to those of the running handler, whose changes leave together. If another handler's write of it is
 // open and this handler has changed nothing yet, it waits for the answer.
 func (o *object) use() {
+	o.checkNamed(true)
 	c := o.s.sched.current
 	if c == nil || c.run == nil || o.uberdog {
 		return
@@ -147,14 +153,31 @@ func (o *object) use() {
 
 // involve adds an object to those that are compared when the handler ends.
 func (a *activity) involve(o *object) {
-	if o == a.o || o.usedBy == a.number && !a.sent {
-		return
-	}
-	if a.sent && slices.Contains(a.used, o) {
+	if a.uses(o) {
 		return
 	}
 	o.usedBy = a.number
-	a.used = append(a.used, o)
+	if a.used = append(a.used, o); a.usedSet != nil {
+		a.usedSet[o] = struct{}{}
+	}
+}
+
+// uses reports whether an object is among those of the handler. Once it has waited, other handlers may have replaced its mark.
+func (a *activity) uses(o *object) bool {
+	if o == a.o || o.usedBy == a.number {
+		return true
+	}
+	if !a.waited {
+		return false
+	}
+	if a.usedSet == nil {
+		a.usedSet = make(objectSet, len(a.used))
+		for _, x := range a.used {
+			a.usedSet[x] = struct{}{}
+		}
+	}
+	_, ok := a.usedSet[o]
+	return ok
 }
 
 // unchanged reports whether the handler has changed nothing since it began or last waited.
@@ -162,7 +185,7 @@ func (a *activity) unchanged() bool {
 	if len(a.ops) > 0 {
 		return false
 	}
-	for _, o := range a.involved() {
+	for o := range a.involved() {
 		if o.changedField() != nil {
 			return false
 		}

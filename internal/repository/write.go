@@ -76,6 +76,7 @@ func (ws *writes) send(w *write) *write {
 				p.o.moving.confirmed = p.from
 			}
 			p.o.moving.count++
+			p.o.reindexZone()
 		}
 	}
 	ws.track(w)
@@ -287,12 +288,14 @@ func (o *object) endMove() {
 			o.updateTarget()
 		}
 	}
+	o.reindexZone()
 }
 
 // setLocation applies a location that the State has told.
 func (o *object) setLocation(to do.Location) {
 	if o.moving.count > 0 {
 		o.moving.confirmed = to
+		o.reindexZone()
 		return
 	}
 	if o.at != to {

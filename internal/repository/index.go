@@ -1,0 +1,87 @@
+package repository
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+)
+
+// objectSet is a set of objects.
+type objectSet map[*object]struct{}
+
+// sorted returns the objects in the order of their ids.
+func (set objectSet) sorted() []*object { return sortByID(slices.Collect(maps.Keys(set))) }
+
+func sortByID(list []*object) []*object {
+	slices.SortFunc(list, func(a, b *object) int { return a.id.Compare(b.id) })
+	return list
+}
+
+// index groups objects by a key, so that finding a few of them does not look at all. It has no empty sets.
+type index[K comparable] map[K]objectSet
+
+func (x index[K]) add(key K, o *object) {
+	if x[key] == nil {
+		x[key] = make(objectSet)
+	}
+	x[key][o] = struct{}{}
+}
+
+func (x index[K]) remove(key K, o *object) {
+	if delete(x[key], o); len(x[key]) == 0 {
+		delete(x, key)
+	}
+}
+
+// ofType returns the objects whose Go object do.As returns as a *T, in the order of their ids.
+func ofType[T any](byType index[reflect.Type]) []*object {
+	var list []*object
+	for _, set := range byType {
+		for o := range set {
+			if _, ok := do.As[T](o.inst.Target()); !ok {
+				break // the others of the set have the same type
+			}
+			list = append(list, o)
+		}
+	}
+	return sortByID(list)
+}
+
+// zoneEntry is the key of an object in State.byZone.
+type zoneEntry struct {
+	at     do.Location
+	listed bool
+}
+
+// reindexZone is called when an AI's object may have become visible, or may have another confirmed location. An object that
+// has left the view may stay listed.
+func (o *object) reindexZone() {
+	now := zoneEntry{}
+	if o.visible && o.s.port.bundles() {
+		now = zoneEntry{o.confirmedLocation(), true}
+	}
+	if now == o.zone {
+		return
+	}
+	if o.zone.listed {
+		o.s.byZone.remove(o.zone.at, o)
+	}
+	if o.zone = now; now.listed {
+		o.s.byZone.add(now.at, o)
+	}
+}
+
+// visibleIn returns the objects that an AI sees in some zones, in the order of their ids.
+func (s *State) visibleIn(zones map[do.Location]bool) []*object {
+	var list []*object
+	for at := range zones {
+		for o := range s.byZone[at] {
+			if o.visible {
+				list = append(list, o)
+			}
+		}
+	}
+	return sortByID(list)
+}
