@@ -115,10 +115,12 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (code wire.Code, text string) {
 	if o := ms.choosy(parent); o != nil {
 		var leave []do.ID
-		for i, mv := range before {
-			if mv.Parent != parent && lastMove(before, mv.DO) == i {
+		later := make(map[do.ID]bool, len(before))
+		for _, mv := range slices.Backward(before) {
+			if mv.Parent != parent && !later[mv.DO] {
 				leave = append(leave, mv.DO)
 			}
+			later[mv.DO] = true
 		}
 		if code, text = ms.accepts(o, []arrival{a}, leave); code != wire.CodeOK {
 			return code, text

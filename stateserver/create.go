@@ -141,7 +141,7 @@ func (s *State) parentsAI(f *family) (ai do.Channel, known bool) {
 	if f.parent != nil {
 		return f.parent.ai, true
 	}
-	ai = s.moves.parentsAI(f.id)
+	ai = s.moves.walked[f.id]
 	return ai, !ai.IsZero()
 }
 

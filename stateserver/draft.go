@@ -1,7 +1,7 @@
 package stateserver
 
 import (
-	"slices"
+	"math"
 	"strconv"
 
 	"github.com/otpd/otpd/do"
@@ -13,10 +13,13 @@ import (
 type draft struct {
 	state  *State
 	ops    []wire.Op
-	before []int32     // see stepsBefore
-	moves  []planned   // to another parent, or out of the world
-	left   []departure // deletions of objects that may have something below them
-	below  []do.ID     // the parents in moves, without repetitions in a row
+	before []int32   // see stepsBefore
+	moves  []planned // to another parent, or out of the world
+
+	earlier []int                 // for each of moves, the index of the one before it of the same object, or -1
+	latest  map[do.ID]int         // the index in moves of each object's last move
+	below   map[do.ID]int         // the parents in moves, with the first step that names each
+	left    map[do.ID][]departure // deletions of objects that may have something below them
 
 	unique       *object    // the object of which it sets a unique value; the database has to accept that first
 	uniqueFields fields.Map // all that the bundle sets of unique
@@ -27,7 +30,6 @@ type draft struct {
 
 // departure is a deletion in a draft.
 type departure struct {
-	id    do.ID
 	step  int
 	moves int // the number of moves before it
 }
@@ -90,10 +92,41 @@ func (d *draft) mayCommitAll(b *wire.Bundle) (code wire.Code, text string) {
 
 // plan notes that a step gives an object another parent.
 func (d *draft) plan(id, parent do.ID, class uint32, step int) {
-	d.moves = append(d.moves, planned{id: id, parent: parent, class: class, step: step})
-	if n := len(d.below); !parent.IsZero() && (n == 0 || d.below[n-1] != parent) {
-		d.below = append(d.below, parent)
+	if d.latest == nil {
+		d.latest, d.below = make(map[do.ID]int), make(map[do.ID]int)
 	}
+	d.earlier = append(d.earlier, d.lastMove(id))
+	d.latest[id] = len(d.moves)
+	d.moves = append(d.moves, planned{id: id, parent: parent, class: class, step: step})
+	if _, ok := d.below[parent]; !ok && !parent.IsZero() {
+		d.below[parent] = step
+	}
+}
+
+// putsBelow reports whether a step before a certain one puts something below an object.
+func (d *draft) putsBelow(id do.ID, before int) bool {
+	step, ok := d.below[id]
+	return ok && step < before
+}
+
+// lastMove returns the index in moves of the last move of an object so far, or -1.
+func (d *draft) lastMove(id do.ID) int {
+	if i, ok := d.latest[id]; ok {
+		return i
+	}
+	return -1
+}
+
+// parentAfter returns the parent that an object has after one of its moves, or before all of them if move is -1. It is zero if
+// there is none, or if this State does not know it.
+func (d *draft) parentAfter(id do.ID, move int) do.ID {
+	if move >= 0 {
+		return d.moves[move].parent
+	}
+	if o := d.state.objects[id]; o != nil {
+		return o.location().Parent
+	}
+	return do.ID{}
 }
 
 // atStep completes the refusal of a step with the object, and with the present values of the fields that it sets.
@@ -136,14 +169,17 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	}
 	switch op.Kind {
 	case wire.OpMove:
-		if s.parentOf(op.DO, d.moves) != op.Location.Parent {
+		if d.parentAfter(op.DO, d.lastMove(op.DO)) != op.Location.Parent {
 			d.plan(op.DO, op.Location.Parent, k.number, step)
 		}
 	case wire.OpDelete:
-		if !s.moves.leaf(op.DO) || slices.Contains(d.below, op.DO) {
-			d.left = append(d.left, departure{op.DO, step, len(d.moves)})
+		if !s.moves.leaf(op.DO) || d.putsBelow(op.DO, step) {
+			if d.left == nil {
+				d.left = make(map[do.ID][]departure)
+			}
+			d.left[op.DO] = append(d.left[op.DO], departure{step, len(d.moves)})
 		}
-		d.moves = append(d.moves, planned{id: op.DO, step: step})
+		d.plan(op.DO, do.ID{}, 0, step)
 	case wire.OpUnset:
 		if _, _, code, text := unsetting(k, op.Fields.Numbers()); code != wire.CodeOK {
 			return refused(code, text)
@@ -220,21 +256,31 @@ func (d *draft) drafted(step int) (k *class, o *object) {
 
 // wentWith reports whether a deletion after a certain step takes an object along, because it is below the deleted one.
 func (d *draft) wentWith(id do.ID, after int) bool {
-	s := d.state
-	for _, l := range d.left {
-		if l.step < after {
-			continue
-		}
-		moves := d.moves[:l.moves]
-		var mark do.ID // the moves may make a cycle, which is refused later: then the walk comes by here again
-		for at, n, next := s.parentOf(id, moves), 0, 1; !at.IsZero() && s.mine(at) && at != mark; at, n = s.parentOf(at, moves), n+1 {
-			if at == l.id {
+	return len(d.left) > 0 && d.deletedAbove(id, after, 0, math.MaxInt, make(map[do.ID]bool))
+}
+
+// deletedAbove reports whether a deletion after a certain step has an ancestor of id as its object. It looks only at deletions
+// with from to until moves before them, and splits that range where the parent of id changes. path has the objects by which the
+// walk came: the moves may make a cycle, which is refused later.
+func (d *draft) deletedAbove(id do.ID, after, from, until int, path map[do.ID]bool) bool {
+	path[id] = true
+	defer delete(path, id)
+	for move := d.lastMove(id); from <= until; move = d.earlier[move] {
+		parent, since := d.parentAfter(id, move), max(from, move+1)
+		if since <= until && !parent.IsZero() && d.state.mine(parent) {
+			for _, l := range d.left[parent] {
+				if l.step >= after && since <= l.moves && l.moves <= until {
+					return true
+				}
+			}
+			if !path[parent] && d.deletedAbove(parent, after, since, until, path) {
 				return true
 			}
-			if n == next {
-				mark, next = at, 2*next
-			}
 		}
+		if move < 0 {
+			break
+		}
+		until = min(until, move)
 	}
 	return false
 }

@@ -25,7 +25,7 @@ type Images struct {
 // changes are the ids about which there is something new since the last Replica.
 type changes struct {
 	known   []do.ID // since before Follow, and not returned yet
-	ordered bool    // known is
+	ordered bool    // whether known is sorted
 	ids     []do.ID
 	noted   map[do.ID]struct{}
 }

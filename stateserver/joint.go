@@ -131,12 +131,11 @@ func (js *joints) prepared(b *wire.BundlePrepared, out *wire.Outbox) {
 	}
 	mo := j.share.block.move
 	for n, step := range b.Moves {
-		for i := range mo.moves { // of all States
-			if mo.moves[i].step == int(step) {
-				mo.moves[i].walk = true
-				if n < len(b.Classes) {
-					mo.moves[i].class = b.Classes[n]
-				}
+		// The moves of all States are in the order of their steps.
+		if i, ok := slices.BinarySearchFunc(mo.moves, int(step), func(mv planned, step int) int { return mv.step - step }); ok {
+			mo.moves[i].walk = true
+			if n < len(b.Classes) {
+				mo.moves[i].class = b.Classes[n]
 			}
 		}
 	}

@@ -24,18 +24,6 @@ func (s *State) setLocation(m *wire.Message, b *wire.SetLocation, out *wire.Outb
 	return nil
 }
 
-// parentOf returns the parent that an object will have after plan. It is zero if there is none or if the object is not in this
-// State.
-func (s *State) parentOf(id do.ID, plan []planned) do.ID {
-	if i := lastPlanned(plan, id); i >= 0 {
-		return plan[i].parent
-	}
-	if o := s.objects[id]; o != nil {
-		return o.location().Parent
-	}
-	return do.ID{}
-}
-
 // move moves an object to another location (rules 30 to 36). Its AI, its owner, the old location and both parents are told first.
 // The new location gets the object once the new parent has it in its list. from is the sender of the request. With passing, the
 // bundle will move the object on: it does not inherit the AI of this parent, so that the result does not depend on which State

@@ -32,7 +32,7 @@ type moves struct {
 	order   []*pendingMove          // oldest first; decided ones may remain, but not at the front
 	resumed []*wire.Probe           // walks that waited for a move and continue before the end of the Step
 	cleared bool                    // the current message has had its walks
-	walked  []planned               // the moves of the current message, if it has had walks
+	walked  map[do.ID]do.Channel    // the AIs of the new parents, if the current message has had walks
 
 	expected  map[do.ID]arrivals // by parent
 	nextPrune int64              // when to remove old entries of expected
@@ -52,12 +52,14 @@ type pendingMove struct {
 	message wire.Message
 	block   *block
 	moves   []planned
-	next    int        // index of the move whose chain is being walked
-	context uint32     // of the last Probe
-	again   bool       // the chain may have changed: repeat the walks
-	lead    do.ID      // rank: the lower DoID goes first
-	held    bool       // the moves belong to a bundle over several States and cannot change until that is decided
-	of      promiseKey // that bundle
+	plan    []wire.PlannedMove // the same for Probes, which share it; nil before the first walk
+	long    *longWalks         // nil: the plan is short
+	next    int                // index of the move whose chain is being walked
+	context uint32             // of the last Probe
+	again   bool               // the chain may have changed: repeat the walks
+	lead    do.ID              // rank: the lower DoID goes first
+	held    bool               // the moves belong to a bundle over several States and cannot change until that is decided
+	of      promiseKey         // that bundle
 	until   int64
 	decided bool
 	waiting []*wire.Probe // walks of other moves that wait for the decision
@@ -194,16 +196,6 @@ func (ms *moves) checkChain(mv planned, before map[do.ID]do.ID, met *[]*pendingM
 	return false, false
 }
 
-// lastPlanned returns the index of the last move of an object, or -1.
-func lastPlanned(plan []planned, id do.ID) int {
-	for i := len(plan) - 1; i >= 0; i-- {
-		if plan[i].id == id {
-			return i
-		}
-	}
-	return -1
-}
-
 // refused returns the refusal of a message because of this move.
 func (mv planned) refused(code wire.Code, text string) *wire.Failed {
 	f := &wire.Failed{Code: code, DO: mv.id, Text: text}
@@ -226,7 +218,7 @@ func (ms *moves) expire(out *wire.Outbox) {
 // decided ends a pending move. Its message is handled or refused. Then the walks that waited for it continue.
 func (ms *moves) decided(p *pendingMove, refusal *wire.Failed, out *wire.Outbox) {
 	s, b := ms.state, p.block
-	ms.walked = p.moves
+	ms.walked = parentsAIs(p.moves)
 	defer func() { ms.walked = nil }()
 	if p.held {
 		s.joints.walked(b.share.joint, refusal, out)
@@ -258,14 +250,15 @@ func (ms *moves) decided(p *pendingMove, refusal *wire.Failed, out *wire.Outbox)
 	ms.resume(p)
 }
 
-// parentsAI returns the AI of a parent in another State, if the current message has asked whether an object may come there.
-func (ms *moves) parentsAI(parent do.ID) do.Channel {
-	for _, mv := range ms.walked {
-		if mv.parent == parent && !mv.ai.IsZero() {
-			return mv.ai
+// parentsAIs returns the AIs of the parents in other States, as far as the answers to walks have named them.
+func parentsAIs(plan []planned) map[do.ID]do.Channel {
+	ais := make(map[do.ID]do.Channel)
+	for _, mv := range slices.Backward(plan) {
+		if !mv.ai.IsZero() {
+			ais[mv.parent] = mv.ai
 		}
 	}
-	return do.Channel{}
+	return ais
 }
 
 // settle removes a move from the pending ones.

@@ -9,33 +9,61 @@ import (
 
 // advance walks the chains of the remaining moves until one of them continues in another State.
 func (ms *moves) advance(p *pendingMove, out *wire.Outbox) {
-	s := ms.state
 	p.again = false
-	for ; p.next < len(p.moves); p.next++ {
-		mv, before := p.moves[p.next], p.moves[:p.next]
-		if p.held && !mv.walk {
+	if p.next == 0 {
+		p.startWalks()
+	}
+	for p.next < len(p.moves) {
+		probe := ms.nextProbe(p)
+		if probe == nil {
+			p.next++
 			continue
 		}
 		delete(ms.asked, p.context)
-		p.context = s.newContext()
-		ms.asked[p.context] = p
-		probe := &wire.Probe{
-			Context: p.context, Asker: s.self, Mover: mv.id, Lead: p.lead, At: mv.parent, Class: mv.class,
-			Arrival: true, Leaf: len(before) == 0 && s.mine(mv.id) && ms.leaf(mv.id), Attempt: p.of.context,
-		}
-		for _, b := range before {
-			probe.Plan = append(probe.Plan, wire.PlannedMove{DO: b.id, Parent: b.parent})
-		}
-		answer := ms.walk(probe, out)
-		if answer == nil {
+		p.context = ms.state.newContext()
+		ms.asked[p.context], probe.Context = p, p.context
+		switch answer := ms.walk(probe, out); {
+		case answer == nil:
 			return
-		}
-		if answer.Code != wire.CodeOK {
+		case p.long.screened(answer):
+		case answer.Code != wire.CodeOK:
 			ms.refuse(p, answer, out)
 			return
+		default:
+			p.next++
 		}
 	}
 	ms.decided(p, nil, out)
+}
+
+// startWalks prepares the first walk, also when all walks are repeated.
+func (p *pendingMove) startWalks() {
+	p.plan = make([]wire.PlannedMove, len(p.moves))
+	for i, mv := range p.moves {
+		p.plan[i] = wire.PlannedMove{DO: mv.id, Parent: mv.parent}
+	}
+	if len(p.moves) > longPlan {
+		p.long = newLongWalks(p.moves)
+	}
+}
+
+// nextProbe returns the Probe for the next move, without a context, or nil if the move needs no walk.
+func (ms *moves) nextProbe(p *pendingMove) *wire.Probe {
+	s, mv := ms.state, p.moves[p.next]
+	if p.held && !mv.walk {
+		return nil
+	}
+	probe := &wire.Probe{
+		Asker: s.self, Mover: mv.id, Lead: p.lead, At: mv.parent, Class: mv.class, Arrival: true, Attempt: p.of.context,
+		Leaf: (p.next == 0 || p.long.nothingBelow(mv.id, p.next)) && s.mine(mv.id) && ms.leaf(mv.id),
+	}
+	if p.next > 0 {
+		probe.Plan = slices.Clip(p.plan[:p.next])
+	}
+	if p.long == nil || ms.anyChoosy() { // a choosy parent has to hear of each object
+		return probe
+	}
+	return p.long.shorten(probe)
 }
 
 // refuse refuses a pending move because of the answer to a walk.
@@ -65,7 +93,7 @@ func (ms *moves) walk(p *wire.Probe, out *wire.Outbox) *wire.Probed {
 				answer.AI = parent.ai
 			}
 		}
-		if i := lastMove(p.Plan, at); i >= 0 && (s.mine(at) || !p.Arrival || !ms.anyChoosy()) {
+		if i := ms.plannedMove(p, at); i >= 0 && (s.mine(at) || !p.Arrival || !ms.anyChoosy()) {
 			at, p.Arrival = p.Plan[i].Parent, false
 			// The planned moves and a move of another message may have closed a cycle that does not include the mover. A walk that
 			// comes back to this object is in such a cycle.
@@ -110,8 +138,14 @@ func (p *pendingMove) isOf(probe *wire.Probe) bool {
 	return p.lead == probe.Lead
 }
 
-// lastMove returns the index of the last move of an object, or -1.
-func lastMove(plan []wire.PlannedMove, id do.ID) int {
+// plannedMove returns the index of the last move of an object in the plan of a walk, or -1. A long plan is searched only for an
+// object that is pending here. For one in another State the walk continues there, where it is pending if the plan moves it. The
+// walk of a leaf ends at the new parent, wherever that goes.
+func (ms *moves) plannedMove(p *wire.Probe, id do.ID) int {
+	plan := p.Plan
+	if p.Leaf || len(plan) > longPlan && ms.pending[id] == nil {
+		return -1
+	}
 	for i := len(plan) - 1; i >= 0; i-- {
 		if plan[i].DO == id {
 			return i
@@ -146,6 +180,8 @@ func (ms *moves) probed(b *wire.Probed, out *wire.Outbox) {
 		ms.refuse(p, b, out)
 	case p.again:
 		p.next = 0
+		ms.advance(p, out)
+	case p.long.screened(b):
 		ms.advance(p, out)
 	case b.Code != wire.CodeOK:
 		ms.refuse(p, b, out)

@@ -202,8 +202,8 @@ func split(pairs []fields.Pair) (set fields.Map, remove []fields.Number) {
 
 // commit answers c when the database has all that the writers have gathered until now.
 func (rs *rows) commit(c *commit, out *wire.Outbox, writers ...*rowWriter) {
-	for i, w := range writers {
-		if w == nil || !w.pending() || slices.Contains(writers[:i], w) {
+	for _, w := range writers {
+		if w == nil || !w.pending() || len(w.commits) > 0 && w.commits[len(w.commits)-1].commit == c { // it may be named twice
 			continue
 		}
 		turn := w.turn

@@ -12,8 +12,8 @@ type share struct {
 	bundle     *wire.Bundle
 	writer     do.Channel // the sender of the bundle
 	block      *block
-	lost       []*object    // deleted meanwhile, with an AI or a parent
-	lostImages []wire.Image // the same for a successor
+	lost       map[do.ID]*object // deleted meanwhile, with an AI or a parent
+	lostImages []wire.Image      // the same for a successor
 	key        promiseKey
 	stores     bool           // it sets something in rows
 	copies     []wire.DBWrite // of what the other States write, once that is known; when it is applied, of what all write
@@ -68,9 +68,9 @@ func (js *joints) reserve(m *wire.Message, key promiseKey, b *wire.Bundle, write
 		return sh
 	}
 	mo := &pendingMove{block: sh.block, moves: d.moves, held: true, of: key}
-	var seen []do.ID
+	seen := make(map[do.ID]bool)
 	for i := range mo.moves {
-		mo.moves[i].walk = js.mustWalk(d, mo.moves[i], &seen)
+		mo.moves[i].walk = js.mustWalk(d, mo.moves[i], seen)
 	}
 	for i := range mo.moves {
 		mv := mo.moves[i]
@@ -100,18 +100,22 @@ func (js *joints) stores(sh *share, unique *object) bool {
 // mustWalk reports whether the parents above the target of a move must be looked at, for an object of this State. An object that leaves
 // the world needs no walk. One with nothing below it closes no cycle, but a parent in another State has to know that a child comes: one
 // walk for each such parent does, and seen has those that have one.
-func (js *joints) mustWalk(d *draft, mv planned, seen *[]do.ID) bool {
+func (js *joints) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 	s := js.state
 	if mv.parent.IsZero() || !s.mine(mv.id) {
 		return false
 	}
-	if !s.moves.leaf(mv.id) || slices.Contains(d.below, mv.id) {
+	until := len(d.ops)
+	if len(d.moves) > longPlan { // a later move below the object has a walk of its own, if it can close a cycle
+		until = mv.step + 1
+	}
+	if !s.moves.leaf(mv.id) || d.putsBelow(mv.id, until) {
 		return true
 	}
-	if s.mine(mv.parent) || slices.Contains(*seen, mv.parent) && !s.moves.anyChoosy() {
+	if s.mine(mv.parent) || seen[mv.parent] && !s.moves.anyChoosy() {
 		return false
 	}
-	*seen = append(*seen, mv.parent)
+	seen[mv.parent] = true
 	return true
 }
 

@@ -12,7 +12,7 @@ import (
 
 // shareLost is called when that happens. If this State has yet to decide about the bundle it refuses it.
 func (js *joints) shareLost(sh *share, o *object, out *wire.Outbox) {
-	sh.lost = append(sh.lost, o)
+	sh.lose(o)
 	if j := sh.joint; j != nil && j.share == sh {
 		js.refuse(j, &wire.Failed{Code: wire.CodeGone, DO: o.id}, out)
 	}
@@ -23,15 +23,25 @@ func (js *joints) shareLost(sh *share, o *object, out *wire.Outbox) {
 	if w := o.row(); w != nil {
 		img.Row = []wire.RowImage{{Class: w.class, Row: w.row, Stamp: w.stamp}}
 	}
-	sh.lostImages = append(slices.Clip(sh.lostImages), img)
+	sh.lostImages = append(sh.lostImages, img)
 	for _, id := range sh.promise.dos {
 		js.note(id)
 	}
 }
 
+// lose remembers a deleted object. If the bundle creates and deletes the id again, the first object counts.
+func (sh *share) lose(o *object) {
+	if sh.lost == nil {
+		sh.lost = make(map[do.ID]*object)
+	}
+	if sh.lost[o.id] == nil {
+		sh.lost[o.id] = o
+	}
+}
+
 // takeLost takes over what the State before had lost of a share.
 func (js *joints) takeLost(sh *share, images []wire.Image) {
-	sh.lostImages = images
+	sh.lostImages = slices.Clip(images) // appending must not write into the message
 	for i := range images {
 		img := &images[i]
 		o := &object{id: img.Entry.DO, class: js.state.class(img.Entry.Class)}
@@ -43,7 +53,7 @@ func (js *joints) takeLost(sh *share, images []wire.Image) {
 			w = &rowWriter{id: o.id, class: img.Row[0].Class, row: img.Row[0].Row, stamp: img.Row[0].Stamp, gone: true}
 		}
 		o.more().row = w
-		sh.lost = append(sh.lost, o)
+		sh.lose(o)
 	}
 }
 
@@ -71,10 +81,7 @@ func (js *joints) objectOf(sh *share, id do.ID) *object {
 	if o := js.state.objects[id]; o != nil {
 		return o
 	}
-	if i := slices.IndexFunc(sh.lost, func(o *object) bool { return o.id == id }); i >= 0 {
-		return sh.lost[i]
-	}
-	return nil
+	return sh.lost[id]
 }
 
 // writeLost writes what a step sets in the row of an object that is gone.
