@@ -2,10 +2,10 @@ package layout
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,14 +29,24 @@ func TestMutantsNameTheirTests(t *testing.T) {
 		if head[4] != "" {
 			require.FileExists(t, filepath.Join("../..", head[2], "testdata", head[4]+".txt"), path)
 		}
-		files, err := filepath.Glob(filepath.Join("../..", head[2], "*_test.go"))
-		require.NoError(t, err)
-		found := false
-		for _, f := range files {
-			source, err := os.ReadFile(f)
-			require.NoError(t, err)
-			found = found || strings.Contains(string(source), "func "+head[3]+"(")
+		require.True(t, hasTest(t, head[2], head[3]), "%s: no %s in %s", path, head[3], head[2])
+	}
+}
+
+// A mutant that no longer applies tests nothing. The options are those of scripts/mutants.sh.
+func TestMutantsApply(t *testing.T) {
+	paths, err := filepath.Glob("../../testdata/mutants/*.patch")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	for _, path := range paths {
+		check := exec.CommandContext(t.Context(), "git", "apply", "--check", "-C0", "--whitespace=nowarn", "testdata/mutants/"+filepath.Base(path))
+		check.Dir = root
+		// Inside another project's repository, git would skip the patch and succeed.
+		check.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(root))
+		if out, err := check.CombinedOutput(); err != nil {
+			t.Errorf("%s no longer applies: update it to the changed code: %v\n%s", filepath.Base(path), err, out)
 		}
-		require.True(t, found, "%s: no %s in %s", path, head[3], head[2])
 	}
 }
