@@ -30,7 +30,7 @@
 //
 // # The next process
 //
-// Without more, the objects that a process runs are deleted when it ends. With [Config].Role they stay, with their values, for the next
+// By default, a process's objects are deleted when it exits. With [Config].Role they stay, with their values, for the next
 // process of that role, which may have newer code. Connect returns when this process has the role and all of its objects. So the game
 // finds what is there, and creates the rest. A second process of a role waits in Connect, and takes over when the first one ends.
 // Meanwhile calls and events wait. If no process comes within Config.Grace, the objects are deleted. See docs/updates.md.
@@ -44,17 +44,44 @@
 //   - A wait (a call, a question, Await, Commit, Sleep) first sends what came before it, and begins when that is done. Other handlers run
 //     meanwhile. An error undoes what came since the last wait. If a wait's own changes are refused, it returns that error.
 //   - The library finds changes by comparing. At the end of a handler it compares the handler's own object, and those that it found
-//     ([Find], [FindAll]), made or named ([Repository.Change]). An object that a handler has kept in a Go variable must be named.
-//     Otherwise its changes leave separately within a second, and dev mode logs that.
+//     ([Find], [FindAll]), made or named ([Repository.Change]). An object that a handler has kept in a Go variable must be named
+//     before the handler sets its fields: see "Changes of objects that were not named".
 //   - An object that a handler deletes is gone for this process at once: Find returns nil.
 //   - A process has the present values of the objects that it runs: it is told everything that others set, except latest fields. If
 //     somebody else sets a field at the same moment as a handler, nothing of the handler is done, and it runs again with the new values.
 //     It runs at most three times, and only if it has not waited yet. Otherwise its caller gets [CodeConflict]. Changes of other Go
 //     values are not undone; [Again] tells a handler that it is repeated.
-//   - What a handler sets in the database is written as a whole, too, even if the machine loses power, or one of several daemons dies.
-//     Commit waits until it is on disk.
-//     Only a unique value is written before the rest, with what the handler sets of the same object: the database may refuse it.
+//   - What a handler sets in the database is written as a whole, too, within the limits below. Commit waits until it is on disk. Without
+//     Commit, a crash loses the changes that were not written yet, although their callers have had an answer.
 //
 // Changes of objects in one partition cost one message. For objects in several partitions the state servers agree first, and the
 // objects' handlers wait for that. [Repository.Transact] is for stored objects that other AIs run, or none.
+//
+// A handler's changes can reach the database in part in these cases:
+//
+//   - A unique value is written before the rest, with what the handler sets of the same object, because the database may refuse it.
+//   - A value that the database never accepts, because of a constraint on the table for example, is left out.
+//   - One transaction holds at most 10,000 rows, divided evenly among the state servers that take part. That includes the rows of earlier
+//     handlers that share an object with this one and are not written yet. The rest follows in other transactions, and a crash can come
+//     between them.
+//   - In a cluster, the daemon with the database role dies while unwritten changes of more than 32 rows build on each other, such as many
+//     payments into one till. The till can then keep money that no purse has paid. Use Commit for payments. See docs/cluster.md.
+//
+// # Changes of objects that were not named
+//
+// A change of an object that the handler has neither found nor named is a mistake. Dev mode compares up to 128 other objects after each
+// handler, sends such a change with the rest, and logs it. Outside of dev mode a handler's cost does not depend on other objects, so the
+// change is found later, by a comparison in the background:
+//
+//   - It covers about 128 KiB of values or 2,000 objects a second, whichever is less. A change that it finds is sent by itself, unless a
+//     handler has returned an error or panicked since the object was last compared. Then the change is undone, whichever handler made it.
+//   - So a failed handler's change is not sent. It is undone before the object's next handler starts, and when a handler finds or names
+//     the object. Until then, code that reads the object through a Go variable can see it. A running handler that finds or names the
+//     object runs again, since the change may have been its own.
+//   - There is one exception. Code that cannot run again (a handler that has waited or is in its third run, OnDisable, OnDelete, and code
+//     outside of handlers) keeps the change if it names or saves the object without finding it first.
+//   - After the first such change, all objects of that class are compared after each failed handler, which undoes their changes at once,
+//     and within a second after any other handler. A failed handler then costs as much as comparing them. Setting a field of a kept object
+//     and naming or saving it afterwards counts as such a change if a handler has failed since the object was last compared. Dev mode, and
+//     a process with at most 16 objects, compare all objects after each failed handler.
 package ai

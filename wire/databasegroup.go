@@ -155,7 +155,7 @@ func (m *DBHeld) code(c *coder) {
 type AskParts struct {
 	Round     uint64
 	Partition do.Partition
-	New       bool // the role is, and lacks what was sent to the one before
+	New       bool // the database role has just started, and has none of the parts that were sent to its predecessor
 }
 
 func (*AskParts) Type() Type       { return 5141 }

@@ -23,7 +23,7 @@ type Replica struct {
 	Schema     []byte    // its text, when a partition moves: the images can only be read with it
 	More       bool      // others follow before the successor may act
 	Before     uint32    // how many came before
-	Unsaid     []Message // what the State has said to others that move, too, and they have not got: its successor says it first
+	Unsaid     []Message // undelivered messages to partitions that are also moving; the successor sends them first
 }
 
 func (*Replica) Type() Type       { return 5060 }

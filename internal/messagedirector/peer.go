@@ -124,8 +124,8 @@ func join[T comparable](list, more []T) []T {
 	return list
 }
 
-// succeeded takes from all others what they have to send at the end of a session that is on a peer now. Else it would end there when the node
-// dies from which it has moved. Called under the director's mu.
+// succeeded drops the post-removes that other nodes hold for a session that has moved to a peer. Otherwise the death of its former
+// node would end the session. Called under the director's mu.
 func (n *Node) succeeded(w *wire.BusWill) {
 	if w.Key.Kind != do.KindSession || len(w.Messages) == 0 {
 		return

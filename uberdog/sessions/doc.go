@@ -7,8 +7,8 @@
 //
 //	// OnConnect runs before a client is let in. An error refuses it. What it returns is kept on the session.
 //	func (d *DoorUD) OnConnect(_ context.Context, c sessions.Client) (map[string]string, error) {
-//		if c.Version < "1.4" {
-//			return nil, sessions.Refuse(501, "version 1.4 is out")
+//		if build, _ := strconv.Atoi(c.Version); build < 140 {
+//			return nil, sessions.Refuse(501, "please update to build 140")
 //		}
 //		return map[string]string{"platform": c.Meta}, nil
 //	}

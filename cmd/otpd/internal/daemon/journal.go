@@ -138,7 +138,7 @@ func (j *journal) complete(f *worldfile.File) {
 func (j *journal) startOver(ctx context.Context) {
 	f, err := worldfile.Create(j.path(), j.w.epoch, j.w.header)
 	if err != nil {
-		return // a file that can be written goes on, and of another it was said
+		return // keep the current file; if writing to it has failed, that is already logged
 	}
 	j.size.Store(0)
 	old := j.file.Swap(f)

@@ -26,7 +26,7 @@ const leadEvery = 100 * time.Millisecond
 // againEvery is the time before a partition moves that could not: each attempt keeps its objects waiting.
 const againEvery = 2 * time.Second
 
-// lead has hosts found for partitions that have none, and daemons that join given their share, as long as this daemon leads.
+// lead assigns unhosted partitions and rebalances when a daemon joins, for as long as this daemon is the leader.
 func (c *cluster) lead(ctx context.Context) error {
 	tick := time.NewTicker(leadEvery)
 	defer tick.Stop()
