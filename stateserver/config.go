@@ -89,29 +89,18 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// configText is the form of Config in a recording.
+// configText is the form of Config in a recording. It embeds Config, so that it has every member.
 type configText struct {
-	Instance            do.ID
-	Partitions          []do.Partition
-	Epoch               uint32
-	Schema              string `json:",omitempty"`
-	NoDatabase          bool   `json:",omitempty"`
-	Write, Answer, Call time.Duration
-	Probe               time.Duration `json:",omitempty"`
-	MaxParked           int
-	MaxCommits          int           `json:",omitempty"`
-	Idle                time.Duration `json:",omitempty"`
-	Word                time.Duration `json:",omitempty"`
+	Config
+	Schema string `json:",omitempty"`
+	// What recordings of format 1 call the durations.
+	Write, Answer, Call, Probe, Idle, Word time.Duration `json:",omitempty"`
 }
 
 // Text returns the Config in the form that ParseConfig reads. It is the header of a recording, so that a replay uses the same
 // Config.
 func (c Config) Text() string {
-	t := configText{
-		Instance: c.Instance, Partitions: c.Partitions, Epoch: c.Epoch, NoDatabase: c.NoDatabase,
-		Write: c.WriteInterval, Answer: c.AnswerTimeout, Call: c.CallTimeout, Probe: c.ProbeTimeout, MaxParked: c.MaxParked,
-		MaxCommits: c.MaxCommits, Idle: c.IdleUnload, Word: c.LastWord,
-	}
+	t := configText{Config: c}
 	if c.Schema != nil {
 		t.Schema = string(c.Schema.Text())
 	}
@@ -128,11 +117,10 @@ func ParseConfig(text string) (Config, error) {
 	if err := json.Unmarshal([]byte(text), &t); err != nil {
 		return Config{}, fmt.Errorf("stateserver: parse config: %w", err)
 	}
-	c := Config{
-		Instance: t.Instance, Partitions: t.Partitions, Epoch: t.Epoch, NoDatabase: t.NoDatabase,
-		WriteInterval: t.Write, AnswerTimeout: t.Answer, CallTimeout: t.Call, ProbeTimeout: t.Probe, MaxParked: t.MaxParked,
-		MaxCommits: t.MaxCommits, IdleUnload: t.Idle, LastWord: t.Word,
-	}
+	c := t.Config
+	c.WriteInterval, c.AnswerTimeout = cmp.Or(c.WriteInterval, t.Write), cmp.Or(c.AnswerTimeout, t.Answer)
+	c.CallTimeout, c.ProbeTimeout = cmp.Or(c.CallTimeout, t.Call), cmp.Or(c.ProbeTimeout, t.Probe)
+	c.IdleUnload, c.LastWord = cmp.Or(c.IdleUnload, t.Idle), cmp.Or(c.LastWord, t.Word)
 	if t.Schema != "" {
 		schema, err := do.ParseSchema([]byte(t.Schema))
 		if err != nil {

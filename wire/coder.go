@@ -46,6 +46,7 @@ type coder struct {
 	members int
 	within  bool // in a message within a message, which must not contain another
 	loose   bool // a message may have no recipients: in recordings
+	older   bool // the last members of a struct may be missing, and stay zero: in recordings of an older release
 	err     error
 	sink    sink
 }
@@ -122,7 +123,9 @@ func (c *coder) next(name string) bool {
 			return false
 		}
 		if c.members == 0 {
-			c.fail(name, fmt.Errorf("missing: %w", fields.ErrLength))
+			if !c.older {
+				c.fail(name, errMissing)
+			}
 			return false
 		}
 		c.members--
@@ -130,6 +133,16 @@ func (c *coder) next(name string) bool {
 		return false
 	}
 	return true
+}
+
+var errMissing = fmt.Errorf("missing: %w", fields.ErrLength)
+
+// needed is next for a member whose zero value is not valid, so that it must be there even in an older recording.
+func (c *coder) needed(name string) bool {
+	if c.older && c.members == 0 {
+		c.fail(name, errMissing)
+	}
+	return c.next(name)
 }
 
 // weigh counts n bytes that a member has outside of its struct.

@@ -19,7 +19,7 @@ func (c *coder) nested(name string, v coded) {
 		v.code(c)
 		return
 	}
-	if !c.next(name) {
+	if !c.needed(name) {
 		return
 	}
 	if c.mode == describing {

@@ -44,7 +44,7 @@ func (c *coder) message(name string, v *Message) {
 	if c.mode == weighing && v.Body != nil {
 		v.Body.code(c)
 	}
-	if !c.next(name) {
+	if !c.needed(name) {
 		return
 	}
 	if c.mode == describing {

@@ -125,6 +125,7 @@ func FuzzDecodePacket(f *testing.F) {
 func FuzzRecording(f *testing.F) {
 	f.Add(recorded(nil, testRecording...))
 	f.Add([]byte(recordingMagic))
+	f.Add(inFormat(1, withBody(new(SessionClosed).Type()), withBody(5009)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rec, err := ReadRecording(bytes.NewReader(b))
 		if err != nil {

@@ -289,7 +289,7 @@ Ints are written in the smallest form and read in any.
 Decoders refuse a value that is cut short, has bytes after its end, is out of its range, or is nested deeper than 32.
 
 A recording is ` + "`otpd recording\\n`" + ` followed by records: a length (4 bytes, big endian) and as many bytes. The first record is
-[format, kind, config, start]. The others are messages; these may have no recipients.
+[format, kind, config, start]. The others are messages; these may have no recipients. The format rises after each release.
 
 `
 

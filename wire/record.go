@@ -19,8 +19,9 @@ import (
 // where a length has 4 bytes, big endian, and is the number of bytes up to the next length.
 const (
 	recordingMagic = "otpd recording\n"
-	// recordingFormat is raised when older readers cannot read the format any more.
-	recordingFormat = 1
+	// recordingFormat is raised after each release, because the cores of the next one behave differently. A test in
+	// internal/compat fails until it is. The first two releases both wrote format 1.
+	recordingFormat = 2
 	// maxRecorded is the most bytes of one message in a recording.
 	maxRecorded = 64 << 20
 )
@@ -28,6 +29,10 @@ const (
 // ErrTruncated says that a recording ends within a message, for example because its process was killed. All messages before are
 // complete.
 var ErrTruncated = errors.New("recording is cut off")
+
+// ErrOutdated says that a recording of an older release has a message that this release does not have, or not in that form.
+// Reading can continue with the next message.
+var ErrOutdated = errors.New("not a message of this release")
 
 // RecordingHeader describes a recording.
 type RecordingHeader struct {
@@ -37,10 +42,19 @@ type RecordingHeader struct {
 	Start  int64  // unix nanoseconds
 }
 
+// Older reports whether an older release wrote the recording. Today's cores may then respond differently to its messages.
+func (m *RecordingHeader) Older() bool { return m.Format < recordingFormat }
+
 func (m *RecordingHeader) code(c *coder) {
 	num(c, "format", &m.Format)
 	c.string("kind", &m.Kind)
-	c.string("config", &m.Config)
+	if m.Format == 1 {
+		c.string("config", &m.Config)
+	} else { // a string would be cut at 64 KiB, and a configuration may contain a schema
+		config := []byte(m.Config)
+		c.bytes("config", &config)
+		m.Config = string(config)
+	}
 	c.int("start", &m.Start)
 }
 
@@ -137,29 +151,47 @@ func OpenRecording(r io.Reader) (*RecordingReader, error) {
 	m := c.open()
 	f.Header.code(&c)
 	c.close(m)
+	if f.Header.Format > recordingFormat { // its header may have another layout
+		return nil, fmt.Errorf("wire: open recording: format %d, this program reads up to %d: use a newer otpd: %w",
+			f.Header.Format, recordingFormat, ErrMalformed)
+	}
 	if err := c.finish(); err != nil {
 		return nil, fmt.Errorf("wire: open recording: %w: %w", ErrMalformed, err)
-	}
-	if f.Header.Format != recordingFormat {
-		return nil, fmt.Errorf("wire: open recording: format %d, this program reads %d: %w", f.Header.Format, recordingFormat, ErrMalformed)
 	}
 	return f, nil
 }
 
 // Next returns the next message, io.EOF at the end, or an error that wraps ErrTruncated if the recording ends within a message.
+//
+// In a recording of an older release, members that were added since are zero. If that gives no valid message, the error wraps
+// ErrOutdated and shows the recorded values.
 func (f *RecordingReader) Next() (Message, error) {
 	b, err := f.record()
 	if err != nil {
 		return Message{}, err
 	}
-	var m Message
-	c := coder{mode: decoding, buf: b, loose: true}
-	c.envelope(&m)
-	if err := c.finish(); err != nil {
-		return Message{}, fmt.Errorf("wire: read recording: message %d: %w: %w", f.read+1, ErrMalformed, err)
-	}
 	f.read++
+	m, err := decodeRecorded(b, false)
+	if err == nil {
+		return m, nil
+	}
+	values, _, whole := appendAny(nil, b, 0)
+	if !f.Header.Older() || !whole {
+		return Message{}, fmt.Errorf("wire: read recording: message %d: %w: %w", f.read, ErrMalformed, err)
+	}
+	if m, err = decodeRecorded(b, true); err == nil {
+		m, err = decodeRecorded(AppendMessage(nil, &m), false) // checks the members that stayed zero
+	}
+	if err != nil {
+		return Message{}, fmt.Errorf("%w: %s", ErrOutdated, values)
+	}
 	return m, nil
+}
+
+func decodeRecorded(b []byte, older bool) (m Message, err error) {
+	c := coder{mode: decoding, buf: b, loose: true, older: older}
+	c.envelope(&m)
+	return m, c.finish()
 }
 
 // record reads a length and its bytes.
@@ -198,6 +230,7 @@ type Recording struct {
 	Header   RecordingHeader
 	Messages []Message
 	Notice   string // what is missing at the end, empty if nothing
+	Outdated int    // how many messages were left out: see ErrOutdated
 }
 
 // ReadRecording reads a whole recording. If it ends within a message, the messages before are returned, and Notice says so.
@@ -215,6 +248,9 @@ func ReadRecording(r io.Reader) (*Recording, error) {
 		case errors.Is(err, ErrTruncated):
 			rec.Notice = err.Error()
 			return rec, nil
+		case errors.Is(err, ErrOutdated):
+			rec.Outdated++
+			continue
 		case err != nil:
 			return nil, err
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"strings"
 	"testing"
 	"testing/iotest"
 
@@ -44,7 +45,7 @@ func recorded(h *RecordingHeader, list ...Message) []byte {
 func TestARecordingIsReadBack(t *testing.T) {
 	rec, err := ReadRecording(iotest.OneByteReader(bytes.NewReader(recorded(nil, testRecording...))))
 	require.NoError(t, err)
-	require.Equal(t, RecordingHeader{Format: 1, Kind: "stateserver", Config: "partitions: 4\n", Start: 12}, rec.Header)
+	require.Equal(t, RecordingHeader{Format: recordingFormat, Kind: "stateserver", Config: "partitions: 4\n", Start: 12}, rec.Header)
 	require.Equal(t, testRecording, rec.Messages)
 	require.Empty(t, rec.Notice)
 }
@@ -74,7 +75,7 @@ func TestARecordingCutOffAnywhereGivesWhatIsWhole(t *testing.T) {
 	}
 	rec, err := ReadRecording(bytes.NewReader(whole[:len(whole)-1]))
 	require.NoError(t, err)
-	require.Equal(t, "wire: read recording: 2 messages are whole, 76 bytes of the next at byte 96 are left out: recording is cut off", rec.Notice)
+	require.Equal(t, "wire: read recording: 2 messages are whole, 76 bytes of the next at byte 97 are left out: recording is cut off", rec.Notice)
 }
 
 func TestAFalseLengthInARecordingCostsNothing(t *testing.T) {
@@ -98,7 +99,8 @@ func TestWhatIsNoRecording(t *testing.T) {
 	newer := recorded(nil)
 	newer[len(recordingMagic)+recordLength+1]++
 	_, err = ReadRecording(bytes.NewReader(newer))
-	require.EqualError(t, err, "wire: open recording: format 2, this program reads 1: malformed")
+	require.ErrorIs(t, err, ErrMalformed)
+	require.ErrorContains(t, err, "use a newer otpd")
 }
 
 func TestAReadErrorIsNoEnd(t *testing.T) {
@@ -137,4 +139,76 @@ func TestRecordingAllocatesNothing(t *testing.T) {
 			panic(err)
 		}
 	}))
+}
+
+func TestRecordingKeepsALargeConfiguration(t *testing.T) {
+	h := RecordingHeader{Format: recordingFormat, Config: strings.Repeat("x", 2*maxText)}
+	rec, err := ReadRecording(bytes.NewReader(recorded(&h)))
+	require.NoError(t, err)
+	require.Len(t, rec.Header.Config, len(h.Config))
+}
+
+// inFormat is a recording of encoded messages.
+func inFormat(format uint32, records ...[]byte) []byte {
+	c := coder{mode: encoding}
+	m := c.open()
+	(&RecordingHeader{Format: format}).code(&c)
+	c.close(m)
+	b := []byte(recordingMagic)
+	for _, r := range append([][]byte{c.buf}, records...) {
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(r))), r...)
+	}
+	return b
+}
+
+// withBody is a message without recipients, whose body has the given encoded members.
+func withBody(number Type, members ...[]byte) []byte {
+	c := coder{mode: encoding}
+	m := c.open()
+	num(&c, "number", &number)
+	list(&c, "to", new([]do.Channel), 1, plainChannel)
+	c.channel("from", new(do.Channel))
+	body := append(fields.AppendArrayHeader(nil, len(members)), bytes.Join(members, nil)...)
+	c.value("body", &body)
+	c.close(m)
+	return c.buf
+}
+
+func TestRecordingOfAnOlderRelease(t *testing.T) {
+	id := do.WellKnown(7)
+	shorter := withBody(new(SessionClosed).Type(), fields.AppendBin(nil, id[:]), fields.AppendString(nil, "lost"))
+	removed := withBody(5009, fields.AppendUint(nil, 42))
+	old := inFormat(1, removed, shorter)
+
+	r, err := OpenRecording(bytes.NewReader(old))
+	require.NoError(t, err)
+	require.True(t, r.Header.Older())
+	_, err = r.Next()
+	require.ErrorIs(t, err, ErrOutdated)
+	require.Regexp(t, `\[5009.*\[42\]\]$`, err.Error())
+	rec, err := ReadRecording(bytes.NewReader(old))
+	require.NoError(t, err)
+	require.Equal(t, 1, rec.Outdated)
+	require.Equal(t, []Message{{Body: &SessionClosed{Session: id, Reason: "lost"}}}, rec.Messages)
+
+	for _, b := range [][]byte{inFormat(recordingFormat, shorter), inFormat(recordingFormat, removed), inFormat(1, shorter[:9])} {
+		_, err = ReadRecording(bytes.NewReader(b))
+		require.ErrorIs(t, err, ErrMalformed)
+	}
+}
+
+// Whatever an older recording lacks, a core gets only messages that are valid today.
+func TestMissingMembersGiveValidMessages(t *testing.T) {
+	var records [][]byte
+	for number := range Type(6000) {
+		if messages.find(number) != nil {
+			records = append(records, withBody(number))
+		}
+	}
+	rec, err := ReadRecording(bytes.NewReader(inFormat(1, records...)))
+	require.NoError(t, err)
+	require.NotEmpty(t, rec.Messages)
+	require.Positive(t, rec.Outdated)
+	_, err = ReadRecording(bytes.NewReader(recorded(nil, rec.Messages...)))
+	require.NoError(t, err)
 }

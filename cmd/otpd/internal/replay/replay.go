@@ -1,9 +1,11 @@
 // Package replay implements `otpd replay`. It feeds recorded inputs to new cores and prints their inputs and outputs in the
-// language of the scenarios. Cores are deterministic, so the outputs are those of the recorded run.
+// language of the scenarios. Cores are deterministic, so the outputs are those of the recorded run, unless an older
+// release made the recording.
 package replay
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,7 +13,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +29,7 @@ import (
 // Options select what to replay and what to print.
 type Options struct {
 	Dir    string
-	Core   string // name of the file without its suffix; empty for all
+	Core   string // name of the core, or of one file without its suffix; empty for all
 	Object string // print only lines that contain it
 	Quiet  bool
 }
@@ -47,12 +49,16 @@ func Run(w io.Writer, o Options) error {
 	if err != nil {
 		return err
 	}
-	sort.Strings(files)
+	slices.SortFunc(files, func(a, b string) int {
+		coreA, numberA := daemon.RecordedCore(a)
+		coreB, numberB := daemon.RecordedCore(b)
+		return cmp.Or(cmp.Compare(coreA, coreB), cmp.Compare(numberA, numberB))
+	})
 	found := false
 	out := bufio.NewWriter(w)
 	for _, path := range files {
 		name := strings.TrimSuffix(filepath.Base(path), daemon.RecordingSuffix)
-		if o.Core != "" && o.Core != name {
+		if core, _ := daemon.RecordedCore(path); o.Core != "" && o.Core != name && o.Core != core {
 			continue
 		}
 		found = true
@@ -77,12 +83,17 @@ func replayFile(w io.Writer, path, name string, o Options) error {
 	if err != nil {
 		return err
 	}
-	c, err := newCore(r.Header)
+	printer := &wire.Printer{Versions: true}
+	c, err := newCore(r.Header, printer)
 	if err != nil {
 		return err
 	}
-	p := player{w: w, core: c, o: o, printer: &wire.Printer{Versions: true}, sum: fnv.New64a()}
+	p := player{w: w, core: c, o: o, printer: printer, sum: fnv.New64a()}
 	p.line("# %s, recorded %s", name, time.Unix(0, r.Header.Start).UTC().Format(time.RFC3339Nano))
+	if r.Header.Older() {
+		fmt.Fprintf(w, "# %s: recorded by an older release, so it cannot be replayed exactly: the inputs are the recorded ones, "+
+			"but the outputs are those of this release\n", name)
+	}
 	c.Start(&p.out)
 	p.outputs()
 	for {
@@ -94,6 +105,10 @@ func replayFile(w io.Writer, path, name string, o Options) error {
 			fmt.Fprintf(w, "# cut off here: %v\n", err)
 			break
 		}
+		if errors.Is(err, wire.ErrOutdated) {
+			p.line("! skipped: %v", err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -103,14 +118,15 @@ func replayFile(w io.Writer, path, name string, o Options) error {
 	return nil
 }
 
-// newCore returns a core with the recorded configuration.
-func newCore(h wire.RecordingHeader) (core, error) {
+// newCore returns a core with the recorded configuration. If that has a schema, the printer gets it.
+func newCore(h wire.RecordingHeader, printer *wire.Printer) (core, error) {
 	switch h.Kind {
 	case "stateserver":
 		cfg, err := stateserver.ParseConfig(h.Config)
 		if err != nil {
 			return nil, err
 		}
+		printer.Schema = cfg.Schema
 		return stateserver.New(cfg)
 	case "clientagent":
 		cfg, err := clientagent.ParseConfig(h.Config)
