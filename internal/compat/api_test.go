@@ -2,20 +2,28 @@ package compat
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // imported is what games and tools import, "..." with what is below it, and what programs put a cluster together from.
 var imported = []string{
-	"./ai/...", "./client/...", "./uberdog/...", "./do/...", "./fields/...",
+	"./ai/...", "./client/...", "./uberdog/...", "./do/...", "./fields/...", "./otpdtest/...",
 	"./clientagent", "./database/...", "./messagedirector", "./stateserver",
 }
 
@@ -30,39 +38,77 @@ var spoken = []string{"Code", "Codes", "Error", "Reason", "Reasons", "Frame", "A
 // ai.Repository.Request for example.
 var between = []string{module + "/wire.Body", module + "/wire.Outbox", module + "/wire.Type"}
 
-// Each package still has everything that the released one exported, with the same types.
+// Each package still has everything that a released one exported, with the same types.
 func TestAPIHasWhatItHad(t *testing.T) {
-	src, err := releasedSource()
-	require.NoError(t, err)
-	old, now := load(t, src, slices.Concat(imported, partly)), load(t, "../..", slices.Concat(imported, partly))
-	var broken []string
-	shown := shownBy(old)
-	for path, was := range old {
-		is := now[path]
-		if is == nil {
-			broken = append(broken, path+": the package is gone")
-			continue
+	eachRelease(t, func(t *testing.T, r *release) {
+		old, err := load(must(t, r.source), must(t, releaseFlags))
+		require.NoError(t, err)
+		now := must(t, presentAPI)
+		var broken []string
+		shown := shownBy(old)
+		for path, was := range old {
+			is := now[path]
+			if is == nil {
+				broken = append(broken, path+": the package is gone")
+				continue
+			}
+			broken = append(broken, incompatible(was, is, shown[path])...)
 		}
-		broken = append(broken, incompatible(was, is, shown[path])...)
-	}
-	slices.Sort(broken)
-	require.Empty(t, broken, "programs that were written for %.7s do not compile any more, or behave differently. Keep what was there, "+
-		"as an alias or deprecated, and add the new beside it", released())
+		broken = slices.DeleteFunc(broken, func(change string) bool { return accepted(r.commit, change) })
+		slices.Sort(broken)
+		require.Empty(t, broken, "programs that were written for %s do not compile any more, or behave differently. Keep what was there, "+
+			"as an alias or deprecated, and add the new beside it", r)
+	})
 }
 
+// accepted reports whether a change since a release is one of the known exceptions. There are none for later releases.
+func accepted(commit, change string) bool {
+	if commit != firstRelease {
+		return false
+	}
+	// The second release gave these three a function or a list. No struct can have those and be comparable.
+	if name, ok := strings.CutSuffix(change, ": old is comparable, new is not"); ok {
+		return slices.Contains([]string{"client: Config", "database: ServerConfig", "messagedirector: BusConfig"}, name)
+	}
+	// The roles have an alias of the common Refusal, with the fields that theirs had.
+	return strings.Contains(change, ": Refusal: changed from Refusal to "+module+"/wire.Refusal")
+}
+
+var presentAPI = sync.OnceValues(func() (map[string]*types.Package, error) { return load("../..", []string{"-buildvcs=false"}) })
+
 // load gives the packages of a tree by path. Their types come from what the compiler exports, positions included.
-func load(t *testing.T, dir string, patterns []string) map[string]*types.Package {
-	t.Helper()
+func load(dir string, flags []string) (map[string]*types.Package, error) {
+	patterns := slices.DeleteFunc(slices.Concat(imported, partly), func(pattern string) bool {
+		_, err := os.Stat(filepath.Join(dir, strings.TrimSuffix(pattern, "...")))
+		return err != nil // it came with a later release
+	})
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedExportFile
-	all, err := packages.Load(&packages.Config{Mode: mode, Dir: dir, BuildFlags: []string{"-buildvcs=false"}}, patterns...)
-	require.NoError(t, err)
+	all, err := packages.Load(&packages.Config{Mode: mode, Dir: dir, BuildFlags: flags}, patterns...)
+	if err != nil {
+		return nil, err
+	}
 	found := map[string]*types.Package{}
 	for _, p := range all {
-		require.Empty(t, p.Errors, "%s", p.PkgPath)
+		if len(p.Errors) > 0 {
+			return nil, fmt.Errorf("%s: %v", p.PkgPath, p.Errors)
+		}
 		found[p.PkgPath] = p.Types
+		if core := p.Imports[module+"/internal/"+p.Name]; core != nil {
+			found[p.PkgPath] = asOnePackage(p.Types, core.Types)
+		}
 	}
-	require.NotEmpty(t, found)
-	return found
+	return found, nil
+}
+
+// asOnePackage merges a public package with the internal one of the same name whose types it aliases, and returns the result.
+// Programs see one package, but apidiff takes a type that has moved to another package for a different type, and does not look inside.
+// Every type of core points to core, so that is changed in place: it gets the path and the names of the public package.
+func asOnePackage(public, core *types.Package) *types.Package {
+	*core = *types.NewPackage(public.Path(), public.Name())
+	for _, name := range public.Scope().Names() {
+		core.Scope().Insert(public.Scope().Lookup(name))
+	}
+	return core
 }
 
 // firstName is the exported name that a change is about: Config of "Config.URL: removed", Interest of "(*Interest).Wait: ...".
@@ -72,12 +118,6 @@ var firstName = regexp.MustCompile(`^\(?\*?([A-Za-z0-9_]+)`)
 func incompatible(was, is *types.Package, names map[string]bool) (broken []string) {
 	for _, c := range apidiff.Changes(was, is).Changes {
 		name := firstName.FindStringSubmatch(c.Message)
-		if strings.HasSuffix(c.Message, "Config: old is comparable, new is not") {
-			continue // nobody compares configurations, and they may get a function or a list
-		}
-		if strings.HasPrefix(c.Message, "Refusal: changed from Refusal to "+module+"/wire.Refusal") {
-			continue // the roles have an alias of the common type, with the fields that theirs had
-		}
 		if !c.Compatible && (names == nil || name != nil && names[name[1]]) {
 			broken = append(broken, strings.TrimPrefix(was.Path(), module+"/")+": "+c.Message)
 		}
@@ -183,7 +223,8 @@ func (s shown) named(t *types.Named) {
 
 // The comparison is not blind: what it has to find is found, and nothing else.
 func TestAPIComparisonSees(t *testing.T) {
-	now := load(t, "../..", slices.Concat(imported, partly))
+	tier.Integration(t)
+	now := must(t, presentAPI)
 	names := shownBy(now)
 	for path, want := range map[string][]string{
 		"wire":                {"Code", "CodeGone", "ReasonKicked", "ClientHello", "StateEstablished", "Error", "FrameType", "NextFrame"},
@@ -206,4 +247,34 @@ func TestAPIComparisonSees(t *testing.T) {
 	}
 	require.Contains(t, fmt.Sprint(incompatible(p, less, nil)), "do: Grid: removed")
 	require.Empty(t, incompatible(p, p, nil))
+}
+
+// importer gives the type checker its one package.
+type importer struct{ *types.Package }
+
+func (i importer) Import(string) (*types.Package, error) { return i.Package, nil }
+
+func TestAPIComparisonLooksBehindAliases(t *testing.T) {
+	check := func(path, source string, imports *types.Package) *types.Package {
+		files := token.NewFileSet()
+		file, err := parser.ParseFile(files, "bus.go", "package bus; "+source, 0)
+		require.NoError(t, err)
+		p, err := (&types.Config{Importer: importer{imports}}).Check(module+path, files, []*ast.File{file}, nil)
+		require.NoError(t, err)
+		return p
+	}
+	const config, serve = "type Config struct{ Port int }; ", "func (Config) Serve() {}"
+	was := check("/bus", config+serve, nil)
+	for source, want := range map[string][]string{
+		config + serve + "; func Internal() {}": nil,
+		config:                                  {"bus: Config.Serve: removed"},
+		"type Config struct{ Port int; Routes []string }; " + serve: {"bus: Config: old is comparable, new is not"},
+	} {
+		core := check("/internal/bus", source, nil)
+		is := asOnePackage(check("/bus", `import core "core"; type Config = core.Config`, core), core)
+		require.Equal(t, want, incompatible(was, is, nil), source)
+	}
+	require.True(t, accepted(firstRelease, "client: Config: old is comparable, new is not"))
+	require.False(t, accepted(firstRelease, "ai: Config: old is comparable, new is not"))
+	require.False(t, accepted(latest().commit, "client: Config: old is comparable, new is not"))
 }

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -12,13 +13,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
-// Daemons of two releases tell by BusProtocol whether they understand each other.
+// AI processes and daemons of the latest release can be in one cluster with today's. So what they say keeps its meaning, and
+// BusProtocol tells them apart if there is more.
 func TestBusProtocolRisesWithItsMessages(t *testing.T) {
-	src, err := releasedSource()
-	require.NoError(t, err)
-	require.NoError(t, fits(protocolOf(t, src), protocolOf(t, "../..")))
+	tier.Integration(t)
+	require.NoError(t, fits(protocolOf(t, must(t, latest().source)), protocolOf(t, "../..")))
 }
 
 func protocolOf(t *testing.T, src string) string {
@@ -32,23 +35,31 @@ func protocolOf(t *testing.T, src string) string {
 func fits(old, now string) error {
 	was, is := busVersion(old), busVersion(now)
 	before, after := busLayouts(old), busLayouts(now)
-	var changed []string
+	var broken, added []string
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if after[name] != before[name] {
-			changed = append(changed, fmt.Sprintf("%s: was %s, is %s", name, before[name], after[name]))
+		change := fmt.Sprintf("%s: was %s, is %s", name, before[name], cmp.Or(after[name], "gone"))
+		switch {
+		case after[name] == before[name]:
+		case strings.HasPrefix(after[name], strings.TrimSuffix(before[name], "]")+", "), before[name] == "[]" && after[name] != "":
+			added = append(added, change)
+		default:
+			broken = append(broken, change)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if _, had := before[name]; !had {
-			changed = append(changed, name+": new")
+			added = append(added, name+": new")
 		}
 	}
 	switch {
+	case len(broken) > 0: // nothing translates between versions, so a higher BusProtocol does not help
+		return fmt.Errorf("processes of the release would be misunderstood: keep their messages and numbers, and add members only at the end, "+
+			"as optional ones:\n%s", strings.Join(broken, "\n"))
 	case is < was || is > was+1:
 		return fmt.Errorf("BusProtocol (wire/bus.go) is %d, and was %d in the release: it rises by one at most", is, was)
-	case is == was && len(changed) > 0:
-		return fmt.Errorf("what daemons say to each other is not what it was in the release: set BusProtocol (wire/bus.go) to %d, "+
-			"and see that both releases understand each other (FROM=%.7s make chaos):\n%s", was+1, released(), strings.Join(changed, "\n"))
+	case is == was && len(added) > 0:
+		return fmt.Errorf("daemons say more to each other than in the release: set BusProtocol (wire/bus.go) to %d, "+
+			"and see that both releases understand each other (FROM=%s make chaos):\n%s", was+1, latest(), strings.Join(added, "\n"))
 	}
 	return nil
 }
@@ -116,12 +127,18 @@ func TestChangedBusMessageIsNoticed(t *testing.T) {
 	now := protocolOf(t, "../..")
 	require.Greater(t, len(busLayouts(now)), 200)
 	require.NoError(t, fits(now, now))
-	for _, c := range []struct{ was, is, noticed string }{
-		{"\n### 2044 GetLocation\n", "\n### 2045 GetLocation\n", "2045 GetLocation: new"},
-		{"ask bool, again bool]", "again bool, ask bool]", "7 BusBeat: was [source Source, ask bool, again bool], is "},
-		{"seq uint64, taken uint64]", "seq uint64, taken uint32]", "Source: was "},
-		{"| 1 | NoObject |", "| 1 | NoSuchObject |", "1 | NoSuchObject: new"},
-		{"### 5 ClientHeartbeat", "### 6 ClientHeartbeat", ""},
+	for _, c := range []struct {
+		was, is, noticed string
+		addition         bool // which a higher BusProtocol allows
+	}{
+		{"\n### 2044 GetLocation\n", "\n### 2045 GetLocation\n", "2044 GetLocation: was ", false},
+		{"ask bool, again bool", "again bool, ask bool", "7 BusBeat: was [source Source, ask bool, again bool", false},
+		{"seq uint64, taken uint64", "seq uint64, taken uint32", "Source: was ", false},
+		{"| 1 | NoObject |", "| 1 | NoSuchObject |", "1 | NoObject: was Codes, is gone", false},
+		{"ask bool, again bool]", "ask bool, again bool, more bool]", "7 BusBeat: was ", true},
+		{"\n### 2044 GetLocation\n", "\n### 9999 New\n\n    [do id]\n\n### 2044 GetLocation\n", "9999 New: new", true},
+		{"| 1 | NoObject |", "| 999 | New | new |\n| 1 | NoObject |", "999 | New: new", true},
+		{"### 5 ClientHeartbeat", "### 6 ClientHeartbeat", "", false},
 	} {
 		require.Contains(t, now, c.was)
 		changed := strings.Replace(now, c.was, c.is, 1)
@@ -130,9 +147,12 @@ func TestChangedBusMessageIsNoticed(t *testing.T) {
 			continue
 		}
 		require.ErrorContains(t, fits(now, changed), c.noticed, c.was)
-		version := busVersion(now)
 		risen := func(by int) string {
-			return busVersionInPage.ReplaceAllLiteralString(changed, fmt.Sprintf("`BusProtocol` is %d", version+by))
+			return busVersionInPage.ReplaceAllLiteralString(changed, fmt.Sprintf("`BusProtocol` is %d", busVersion(now)+by))
+		}
+		if !c.addition {
+			require.ErrorContains(t, fits(now, risen(1)), c.noticed)
+			continue
 		}
 		require.NoError(t, fits(now, risen(1)))
 		require.ErrorContains(t, fits(now, risen(2)), "it rises by one at most")

@@ -1,17 +1,18 @@
-// Package compat checks that what was released keeps working. Its tests compare the checkout with the released commit,
-// which released.txt names:
+// Package compat checks that what was released keeps working. Its tests compare the checkout with each commit in released.txt:
 //
 //   - The exported API of what games and tools import has everything that it had (api_test.go).
-//   - So have the command line, the configuration, the admin port and the metrics (surface_test.go).
-//   - A player's program that was built from the released commit plays on today's daemon. The world there is run by an AI
-//     that was written against the released API and is built with today's packages, on a database that the released daemon
-//     wrote, whole (world_test.go). The program is package game.
-//   - BusProtocol rises when daemons say something else to each other (bus_test.go).
+//   - So have the command line, the configuration, the HTTP routes and the metrics (surface_test.go).
+//   - A released client binary plays on today's daemon, with databases that the released daemon wrote. The world is run by an AI
+//     that was written against the released API and is built with today's packages (world_test.go). The program is package game.
+//   - An AI binary of the latest release joins today's daemon, which opens the world file of that release.
+//   - Recordings of a released daemon print.
+//   - Messages between processes are only extended, and BusProtocol rises when they are (bus_test.go).
 //   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
 //
-// Additions are free. Where a test fails, mend the change: keep the old name as an alias, the old key, the old column.
+// It also checks that HEAD could be released: the README's commands fetch it as a module and make a game (install_test.go).
 //
-// The old side is built from the git history, once for all tests. Its source stays in the user's cache directory, so that
-// the next run finds it compiled. After a release, write its commit into released.txt; from then on the programs may use
-// what that release has.
+// Additions are free. Where a test fails, fix the change: keep the old name as an alias, the old key, the old column.
+//
+// Each release is built from the git history, once for all tests. Its source stays in the user's cache directory, so that
+// the next run finds it compiled. After a release, append its commit to released.txt.
 package compat

@@ -11,12 +11,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -25,45 +27,71 @@ const module = "github.com/otpd/otpd"
 //go:embed released.txt
 var releasedText string
 
-// released is the full hash of the released commit.
-func released() string { return strings.TrimSpace(releasedText) }
+// firstRelease is the commit that some exceptions are limited to.
+const firstRelease = "f83dee3336dd2b08cdce4364465953fb8121ea52"
+
+// release is a released commit. Its source and its programs are made when a test first needs them.
+type release struct {
+	commit string // the full hash
+	source func() (string, error)
+	built  func() (side, error)
+}
 
 // side is a source tree and the programs that were built from it.
 type side struct{ src, bin string }
 
 func (s side) program(name string) string { return filepath.Join(s.bin, name) }
 
-// sides are built by the first test that asks, and removed by TestMain.
-var sides = struct {
-	temp     string
-	old, now func() (side, error)
-}{}
+// Set by TestMain.
+var (
+	releases []*release // oldest first
+	checkout func() (side, error)
+)
 
 func TestMain(m *testing.M) {
-	var err error
-	if sides.temp, err = os.MkdirTemp("", "otpd-compat-"); err != nil {
+	temp, err := os.MkdirTemp("", "otpd-compat-")
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	sides.old = sync.OnceValues(func() (side, error) { return buildOld(sides.temp) })
-	sides.now = sync.OnceValues(func() (side, error) { return buildNow(sides.temp) })
+	for commit := range strings.FieldsSeq(releasedText) {
+		r := &release{commit: commit}
+		r.source = sync.OnceValues(func() (string, error) { return releasedSource(commit) })
+		r.built = sync.OnceValues(func() (side, error) { return r.build(temp) })
+		releases = append(releases, r)
+	}
+	checkout = sync.OnceValues(func() (side, error) { return buildNow(temp) })
 	code := testpg.Main(m)
-	if err := os.RemoveAll(sides.temp); err != nil {
+	if err := os.RemoveAll(temp); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = max(code, 1)
 	}
 	os.Exit(code)
 }
 
-// both gives the released side and today's.
-func both(t *testing.T) (old, now side) {
-	t.Helper()
-	old, err := sides.old()
-	require.NoError(t, err)
-	now, err = sides.now()
-	require.NoError(t, err)
-	return old, now
+func (r *release) String() string { return r.commit[:8] }
+
+// latest is the release that AI processes and other daemons of a cluster may still run.
+func latest() *release { return releases[len(releases)-1] }
+
+// eachRelease runs a subtest for each release.
+func eachRelease(t *testing.T, test func(*testing.T, *release)) {
+	tier.Integration(t)
+	for _, r := range releases {
+		t.Run(r.String(), func(t *testing.T) { test(t, r) })
+	}
 }
+
+// must returns what was made for all tests, or fails this one.
+func must[T any](t *testing.T, made func() (T, error)) T {
+	t.Helper()
+	v, err := made()
+	require.NoError(t, err)
+	return v
+}
+
+// quickLink leaves out debug information, which takes about half of the linker's time. Packages are compiled as always.
+const quickLink = "-ldflags=-w"
 
 // buildNow builds the programs from this checkout.
 func buildNow(temp string) (side, error) {
@@ -72,17 +100,27 @@ func buildNow(temp string) (side, error) {
 	if err != nil {
 		return s, err
 	}
-	_, err = run(s.src, "go", "build", "-buildvcs=false", "-o", s.bin+"/", "./cmd/otpd", "./internal/compat/game", "./internal/compat/roles")
+	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd", "./internal/compat/game", "./internal/compat/roles")
 	if err != nil {
-		err = fmt.Errorf("a program that was written for %.7s does not compile any more, or the checkout does not: %w", released(), err)
+		err = fmt.Errorf("a program that was written for the first release does not compile any more, or the checkout does not: %w", err)
 	}
 	return s, err
 }
 
-// buildOld builds the daemon of the released commit, and the game with the packages of that commit.
-func buildOld(temp string) (side, error) {
-	src, err := releasedSource()
-	s := side{src: src, bin: filepath.Join(temp, "old")}
+// releaseFlags are the go command's flags in the tree of a release. It gets today's versions of its dependencies, which are compiled
+// already. Only make test-all builds it with its own.
+func releaseFlags() ([]string, error) {
+	if tier.All() {
+		return []string{"-buildvcs=false"}, nil
+	}
+	mod, err := filepath.Abs("../../go.mod")
+	return []string{"-buildvcs=false", "-modfile=" + mod}, err
+}
+
+// build builds the daemon of the release, and the game with the packages of the release.
+func (r *release) build(temp string) (side, error) {
+	src, err := r.source()
+	s := side{src: src, bin: filepath.Join(temp, r.commit)}
 	if err != nil {
 		return s, err
 	}
@@ -104,36 +142,40 @@ func buildOld(temp string) (side, error) {
 	if err != nil {
 		return s, err
 	}
-	list := filepath.Join(temp, "overlay.json")
+	list := s.bin + ".overlay.json"
 	if err := os.WriteFile(list, text, 0o600); err != nil {
 		return s, err
 	}
-	_, err = run(src, "go", "build", "-buildvcs=false", "-overlay", list, "-o", s.bin+"/", "./cmd/otpd", "./"+game)
+	flags, err := releaseFlags()
 	if err != nil {
-		err = fmt.Errorf("package game has to compile with the packages of %.7s, which it was written for: %w", released(), err)
+		return s, err
+	}
+	_, err = run(src, "go", slices.Concat([]string{"build", quickLink, "-overlay", list, "-o", s.bin + "/"}, flags, []string{"./cmd/otpd", "./" + game})...)
+	if err != nil {
+		err = fmt.Errorf("the daemon of %s, and package game with its packages, have to compile with %v: %w", r, flags, err)
 	}
 	return s, err
 }
 
-// releasedSource returns the directory with the tree of the released commit. It is always the same directory, so that the go
+// releasedSource returns the directory with the tree of a released commit. It is always the same directory, so that the go
 // command can use its cache. The first run creates it.
-func releasedSource() (string, error) {
+func releasedSource(commit string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir() // a user without a home
 	}
 	cache = filepath.Join(cache, "otpd-compat")
-	dir := filepath.Join(cache, released())
+	dir := filepath.Join(cache, commit)
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
-	archive, err := run("../..", "git", "archive", "--format=zip", released())
+	archive, err := run("../..", "git", "archive", "--format=zip", commit)
 	if err != nil {
 		shallow, _ := run(".", "git", "rev-parse", "--is-shallow-repository")
 		if strings.TrimSpace(string(shallow)) == "true" {
-			return "", fmt.Errorf("the released commit %s is not in this shallow clone: run git fetch --unshallow, or clone with the whole history", released())
+			return "", fmt.Errorf("the released commit %s is not in this shallow clone: run git fetch --unshallow, or clone with the whole history", commit)
 		}
-		return "", fmt.Errorf("the released commit %s is needed from the git history (git fetch origin %[1]s): %w", released(), err)
+		return "", fmt.Errorf("the released commit %s is needed from the git history (git fetch origin %[1]s): %w", commit, err)
 	}
 	if err := os.MkdirAll(cache, 0o700); err != nil {
 		return "", err
@@ -157,10 +199,14 @@ func releasedSource() (string, error) {
 }
 
 // run is the standard output of a command, whose error has what it said.
-func run(dir, name string, args ...string) ([]byte, error) {
+func run(dir, name string, args ...string) ([]byte, error) { return runWith(nil, dir, name, args...) }
+
+// runWith is run with more environment variables.
+func runWith(env []string, dir, name string, args ...string) ([]byte, error) {
 	cmd := exec.Command(name, args...)
 	var errs bytes.Buffer
 	cmd.Dir, cmd.Stderr = dir, &errs
+	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s %s: %w\n%s", name, args[0], err, errs.String())

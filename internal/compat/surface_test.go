@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
@@ -15,10 +16,15 @@ import (
 
 // Scripts that start otpd find its commands and their flags.
 func TestCommandLineHasWhatItHad(t *testing.T) {
-	old, now := both(t)
-	was, is := commandLine(t, old.program("otpd")), commandLine(t, now.program("otpd"))
-	require.Greater(t, len(was), 100)
-	require.Empty(t, missing(was, is), "commands and flags that %.7s had, and scripts use", released())
+	var is []string
+	eachRelease(t, func(t *testing.T, r *release) {
+		if is == nil {
+			is = commandLine(t, must(t, checkout).program("otpd"))
+		}
+		was := commandLine(t, must(t, r.built).program("otpd"))
+		require.Greater(t, len(was), 100)
+		require.Empty(t, missing(was, is), "commands and flags that %s had, and scripts use", r)
+	})
 }
 
 var (
@@ -60,14 +66,16 @@ func missing(was, is []string) (gone []string) {
 }
 
 // A configuration file with all keys of the released daemon is good, and so are its environment variables.
-func TestConfigurationHasWhatItHad(t *testing.T) {
-	old, now := both(t)
+func TestConfigurationHasWhatItHad(t *testing.T) { eachRelease(t, hasConfiguration) }
+
+func hasConfiguration(t *testing.T, r *release) {
+	old, now := must(t, r.built), must(t, checkout)
 	file, err := run(".", old.program("otpd"), "config", "default")
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "otpd.yaml")
 	require.NoError(t, os.WriteFile(path, file, 0o600))
 	_, err = run(".", now.program("otpd"), "config", "check", "--dev", "-c", path)
-	require.NoError(t, err, "the file that otpd config default of %.7s prints", released())
+	require.NoError(t, err, "the file that otpd config default of %s prints", r)
 
 	present, err := run(".", now.program("otpd"), "config", "default")
 	require.NoError(t, err)
@@ -77,17 +85,17 @@ func TestConfigurationHasWhatItHad(t *testing.T) {
 	require.Empty(t, missing(was, variable.FindAllString(string(present), -1)), "environment variables")
 }
 
-var routeInSource = regexp.MustCompile(`"GET (/[^" ]*)"`)
+var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"`)
 
-// routes lists the pages of the admin port in a source tree.
-func routes(t *testing.T, src string) (all []string) {
+// paths lists the pages that the daemon of a source tree serves, on either port.
+func paths(t *testing.T, src string) (all []string) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(filepath.Join(src, "cmd/otpd/internal/daemon"), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		for _, m := range routeInSource.FindAllSubmatch(text, -1) {
+		for _, m := range pathInSource.FindAllSubmatch(text, -1) {
 			all = append(all, string(m[1]))
 		}
 		return err
@@ -96,15 +104,30 @@ func routes(t *testing.T, src string) (all []string) {
 	return all
 }
 
-// hasRoutes asks a daemon's admin port for each page.
-func hasRoutes(t *testing.T, admin string, paths []string) {
-	t.Helper()
-	for _, path := range paths {
-		resp, err := http.Get("http://" + admin + path + "?seconds=1") // some pages measure for so long
-		require.NoError(t, err)
-		require.NoError(t, resp.Body.Close())
-		require.Less(t, resp.StatusCode, 400, "the admin port of %.7s had %s", released(), path)
+// routes asks the daemon for each path, and lists those that it knows with the status. Requests that would change something have no
+// key, and are refused. The first release has no pages at the port for clients.
+func (w *world) routes(r *release, paths []string) (all []string) {
+	w.t.Helper()
+	ports := map[string]string{"admin": w.admin, "listen": w.addr}
+	if r.commit == firstRelease {
+		delete(ports, "listen")
 	}
+	for port, addr := range ports {
+		for _, path := range paths {
+			for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodDelete} {
+				req, err := http.NewRequest(method, "http://"+addr+path+"?seconds=1", nil) // some pages measure for so long
+				require.NoError(w.t, err)
+				resp, err := http.DefaultClient.Do(req)
+				require.NoError(w.t, err)
+				require.NoError(w.t, resp.Body.Close())
+				if resp.StatusCode != http.StatusNotFound && resp.StatusCode != http.StatusMethodNotAllowed {
+					all = append(all, fmt.Sprintf("%s: %s %s: %d", port, method, path, resp.StatusCode))
+				}
+			}
+		}
+	}
+	require.Contains(w.t, all, "admin: GET /metrics: 200")
+	return all
 }
 
 var (

@@ -1,11 +1,13 @@
 package compat
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,23 +15,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
-// A world that the released daemon ran goes on with today's: its rows are there, whole; its AI, built anew, runs it; and its
+// A world that a released daemon ran goes on with today's: its rows are there, whole; its AI, built anew, runs it; and its
 // players come back with the program that they have.
 func TestWorldGoesOn(t *testing.T) {
-	old, now := both(t)
-	for _, db := range []struct {
-		name string
-		args func(t *testing.T) []string
-	}{
-		{"SQLite", func(*testing.T) []string { return nil }},
-		{"PostgreSQL", func(t *testing.T) []string { return []string{"--db=" + testpg.URL(t)} }},
-	} {
-		t.Run(db.name, func(t *testing.T) {
-			t.Parallel()
-			data, args := t.TempDir(), db.args(t)
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r *release) {
+		t.Parallel()
+		onEachDatabase(t, func(t *testing.T, args ...string) {
+			old, now := must(t, r.built), must(t, checkout)
+			data := t.TempDir()
 			before := open(t, old, data, args)
 			first := before.play(old, "flippy")
 			require.Contains(t, first, "paid 3 has 17\n")
@@ -45,16 +43,92 @@ func TestWorldGoesOn(t *testing.T) {
 			require.Equal(t, first, after.play(old, "duke"), "a new player sees and hears the same")
 			require.Equal(t, first, after.play(now, "pete"), "and one whose program was built today")
 			require.Empty(t, missing(metrics(measured), metrics(after.get("/metrics"))), "metrics of the daemon, and their labels")
-			hasRoutes(t, after.admin, routes(t, old.src))
+			if r.commit == firstRelease {
+				_, err := run(".", old.program("game"), "rows", after.join)
+				require.ErrorContains(t, err, "this process is older than the otpd of its cluster", "the CHANGELOG asks for a new build")
+			}
 			require.Empty(t, missing(metrics(wasMeasured), metrics(after.close())), "metrics of AI processes, and their labels")
 		})
+	})
+}
+
+// onEachDatabase runs a subtest with the daemon's arguments for each kind of database.
+func onEachDatabase(t *testing.T, test func(t *testing.T, args ...string)) {
+	t.Run("SQLite", func(t *testing.T) { t.Parallel(); test(t) })
+	t.Run("PostgreSQL", func(t *testing.T) { t.Parallel(); test(t, "--db="+testpg.URL(t)) })
+}
+
+// An operator replaces the daemon alone. The AI binary of the latest release keeps running, joins today's daemon, and gets its objects
+// back from the world file that the released daemon wrote.
+func TestReleasedAIOutlivesItsDaemon(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	upgrade := func(t *testing.T, stop syscall.Signal, args ...string) {
+		old, now := must(t, latest().built), must(t, checkout)
+		data := t.TempDir()
+		w := open(t, old, data, args)
+		first := w.play(old, "flippy")
+		require.Contains(t, w.rows(now), `Secret="under the lid"`, "an AI process may be updated first, too")
+
+		require.NoError(t, w.daemon.Process.Signal(stop))
+		require.Equal(t, stop == syscall.SIGKILL, w.daemon.Wait() != nil)
+		w.serve(now, data, args)
+		w.daemon.until("the street and its chests", func() bool { return len(w.objects()) >= 3 })
+		require.Contains(t, w.play(old, "flippy"), "paid 3 has 13\n")
+		require.Equal(t, first, w.play(now, "pete"))
+		require.Equal(t, 1, strings.Count(w.game.said(), "a new street\n"), "the street is in no database, so it came from the file")
+		require.Equal(t, w.rows(now), w.rows(old), "a released AI binary that starts now joins as well")
+		w.close()
 	}
+	onEachDatabase(t, func(t *testing.T, args ...string) { upgrade(t, syscall.SIGTERM, args...) })
+	t.Run("killed", func(t *testing.T) { t.Parallel(); upgrade(t, syscall.SIGKILL, "--world=always") })
+}
+
+// Each page of a released daemon is still there, and answers with the same status.
+func TestRoutesAreStillThere(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r *release) {
+		t.Parallel()
+		old := must(t, r.built)
+		all := paths(t, old.src)
+		was, is := open(t, old, t.TempDir(), nil).routes(r, all), open(t, must(t, checkout), t.TempDir(), nil).routes(r, all)
+		if r.commit != firstRelease {
+			require.Subset(t, was, []string{"admin: PUT /drain: 401", "listen: GET /otpd.js: 200"})
+		}
+		require.Empty(t, missing(was, is))
+	})
+}
+
+// A recording of a released daemon prints to its end, with a warning for each core. After a release this fails until
+// recordingFormat (wire/record.go) is raised.
+func TestReleasedRecordingsPrint(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r *release) {
+		t.Parallel()
+		old, record := must(t, r.built), t.TempDir()
+		w := open(t, old, t.TempDir(), []string{"--record=" + record})
+		w.play(old, "flippy")
+		w.close()
+		out, err := run(".", must(t, checkout).program("otpd"), "replay", record)
+		require.NoError(t, err)
+		files, err := filepath.Glob(filepath.Join(record, "*.otprec"))
+		require.NoError(t, err)
+		text := string(out)
+		require.Equal(t, len(files), strings.Count(text, "cannot be replayed exactly"))
+		require.Equal(t, len(files), strings.Count(text, " frames out, hash "))
+		for _, line := range []string{`(?m)^< .*SessionOpened`, `(?m)^< .*SessionClosed`, `(?m)^< .*under the lid`} {
+			require.True(t, regexp.MustCompile(line).MatchString(text), line)
+		}
+		if r == latest() {
+			require.Empty(t, regexp.MustCompile(`(?m)^! skipped: .*`).FindString(text), "today's daemon has to understand all that it says")
+		}
+	})
 }
 
 // A program that puts a cluster together from the packages of the roles still does.
 func TestRolesStandAlone(t *testing.T) {
-	_, now := both(t)
-	out, err := run(".", now.program("roles"))
+	tier.Integration(t)
+	out, err := run(".", must(t, checkout).program("roles"))
 	require.NoError(t, err)
 	require.Equal(t, "the client saw the lamp\n", string(out))
 }
@@ -95,6 +169,23 @@ func (p *process) said() string {
 	return string(text)
 }
 
+// until waits for something that the process does.
+func (p *process) until(what string, done func() bool) {
+	p.t.Helper()
+	const patience = 2 * time.Minute // others share the processors
+	look := time.NewTicker(10 * time.Millisecond)
+	defer look.Stop()
+	for end := time.Now().Add(patience); !done(); <-look.C {
+		require.True(p.t, time.Now().Before(end), "waited %v for %s", patience, what)
+	}
+}
+
+// says waits until the process has printed a text.
+func (p *process) says(text string) {
+	p.t.Helper()
+	p.until(text, func() bool { return strings.Contains(p.said(), text) })
+}
+
 // world is a daemon with the game's AI.
 type world struct {
 	t                      *testing.T
@@ -105,25 +196,39 @@ type world struct {
 // open starts the daemon of a side, and the AI that was built there.
 func open(t *testing.T, s side, data string, args []string) *world {
 	t.Helper()
-	w := &world{t: t, join: "file:" + filepath.Join(data, "join.url")}
-	w.daemon = start(t, s.program("otpd"), append([]string{
+	w := &world{t: t}
+	w.serve(s, data, args)
+	w.game = start(t, s.program("game"), "ai", w.join)
+	w.game.says("the world stands\n")
+	return w
+}
+
+// serve starts the daemon of a side.
+func (w *world) serve(s side, data string, args []string) {
+	w.t.Helper()
+	ready := filepath.Join(data, "client.addr") // written last
+	require.NoError(w.t, os.RemoveAll(ready))   // a daemon that was killed leaves it behind
+	w.daemon = start(w.t, s.program("otpd"), append([]string{
 		"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
 	}, args...)...)
+	w.daemon.until("the daemon to be ready", func() bool {
+		_, err := os.Stat(ready)
+		return err == nil
+	})
 	file := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(data, name))
-		require.NoError(t, err)
+		require.NoError(w.t, err)
 		first, _, _ := strings.Cut(string(text), "\n")
 		return first
 	}
-	const patience = 2 * time.Minute    // others share the processors
-	require.Eventually(t, func() bool { // the file that is written last
-		_, err := os.Stat(filepath.Join(data, "client.addr"))
-		return err == nil
-	}, patience, 5*time.Millisecond, "the daemon is ready")
-	w.addr, w.pin, w.admin = file("client.addr"), file("client.pin"), file("admin.addr")
-	w.game = start(t, s.program("game"), "ai", w.join)
-	require.Eventually(t, func() bool { return strings.Contains(w.game.said(), "the world stands\n") }, patience, 5*time.Millisecond)
-	return w
+	w.addr, w.pin, w.admin, w.join = file("client.addr"), file("client.pin"), file("admin.addr"), "file:"+filepath.Join(data, "join.url")
+}
+
+// objects returns what the daemon has in memory.
+func (w *world) objects() (all []map[string]any) {
+	w.t.Helper()
+	require.NoError(w.t, json.Unmarshal([]byte(w.get("/truth")), &all))
+	return all
 }
 
 // tells is what a program of a side prints until it ends.

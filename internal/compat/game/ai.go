@@ -183,6 +183,7 @@ func (w *world) services() (err error) {
 // build makes the street and puts the chests on it. They are made the first time only.
 func (w *world) build(ctx context.Context) error {
 	if ai.Find[Street](w.repo, streetID()) == nil {
+		fmt.Println("a new street")
 		s := do.New[Street]()
 		s.Ground = ground()
 		if err := errors.Join(w.repo.CreateAs(s, ai.Place{ID: streetID()}), w.repo.Await(ctx, &s.Object)); err != nil {

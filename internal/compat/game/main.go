@@ -1,4 +1,4 @@
-// Command game is a small game as its author wrote it for the released commit: see package compat. It uses what games
+// Command game is a small game as its author wrote it for the first release: see package compat. It uses what games
 // use, and compiles there as it does here. When a change breaks it, mend the change and not the game.
 //
 //	game ai JOIN-URL              runs the world
