@@ -145,7 +145,7 @@ func start(t *testing.T, program string, args ...string) *process {
 	p := &process{t: t, Cmd: exec.Command(program, args...), log: filepath.Join(t.TempDir(), "out")}
 	out, err := os.Create(p.log)
 	require.NoError(t, err)
-	p.Stdout, p.Stderr = out, os.Stderr
+	p.Stdout, p.Stderr = out, t.Output()
 	require.NoError(t, p.Start())
 	t.Cleanup(func() {
 		_ = p.Process.Kill() // it has ended, if all is well
