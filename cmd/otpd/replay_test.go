@@ -42,12 +42,13 @@ func TestClusterReplaysWhatItSent(t *testing.T) {
 		text += start(t, nil, otpd(t), "replay", dir).succeeds().out.String()
 	}
 	require.NotContains(t, text, "cannot be replayed exactly")
-	writes := func(prefix string) (all []string) {
-		for _, m := range regexp.MustCompile(`(?m)^`+prefix+`(.*: DBWrite.*)$`).FindAllStringSubmatch(text, -1) {
-			all = append(all, m[1])
+	fieldName := regexp.MustCompile(`([{ ])[\w.]+:\b`) // a core that has not seen the object prints a number for it
+	requests := func(prefix string) (all []string) {
+		for _, m := range regexp.MustCompile(`(?m)^`+prefix+`(control stateserver\S* .*-> control database: DB.*)$`).FindAllStringSubmatch(text, -1) {
+			all = append(all, fieldName.ReplaceAllString(m[1], "$1"))
 		}
 		return all
 	}
-	require.GreaterOrEqual(t, len(writes("< ")), 4)
-	require.Subset(t, writes("    > "), writes("< "))
+	require.GreaterOrEqual(t, len(requests("< ")), 4)
+	require.Subset(t, requests("    > "), requests("< "))
 }
