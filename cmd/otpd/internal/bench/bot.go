@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,9 @@ type bot struct {
 	settled bool
 	rest    []byte                   // the beginning of a frame, of a lean connection
 	newest  map[uint32]time.Duration // when the last latest value of each body in view was meant to be sent
+
+	countedMu sync.Mutex
+	counted   map[uint32]time.Duration // as newest, for values that come by datagram and on the stream. Guarded by countedMu
 
 	inside chan struct{} // closed when it has its body and its interest is open
 
@@ -169,6 +173,9 @@ func (b *bot) frames(p []byte, now time.Duration, h *histogram) (used int, err e
 			continue
 		}
 		at, first := stampTime(stamp, now), time.Duration(0)
+		if b.load.cfg.Coalesce && b.repeated(frame, at) {
+			continue
+		}
 		if first = at; b.load.cfg.Latest {
 			first = b.replaced(frame, at)
 		}
@@ -203,6 +210,25 @@ func (b *bot) replaced(frame []byte, at time.Duration) time.Duration {
 	}
 	period := b.load.period
 	return at - ((at-last+period/2)/period-1)*period
+}
+
+// repeated reports whether the latest value in a frame is no newer than one that has come before, so that a client would drop it. The agent
+// sends a value again on the stream if its datagram is not acknowledged in time.
+func (b *bot) repeated(frame []byte, at time.Duration) bool {
+	alias, _, err := fields.ReadUint(frame[2:])
+	if err != nil || frame[1] != byte(wire.FrameClientLatest) {
+		return false
+	}
+	b.countedMu.Lock()
+	defer b.countedMu.Unlock()
+	if last, known := b.counted[uint32(alias)]; known && at <= last {
+		return true
+	}
+	if b.counted == nil {
+		b.counted = make(map[uint32]time.Duration)
+	}
+	b.counted[uint32(alias)] = at
+	return false
 }
 
 // lateDelivery is the latency from which on a server counts as behind.

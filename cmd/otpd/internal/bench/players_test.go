@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // Lean clients get what others do.
@@ -25,6 +27,7 @@ func TestPlayersByWebSocket(t *testing.T) {
 
 // Zones keep their sizes while players go from one to another, so what has to come is known.
 func TestPlayersChatAndChangeZones(t *testing.T) {
+	tier.Long(t)
 	v := run(t, loadConfig{
 		Clients: 12, Zones: 3, Hz: 20, For: time.Second, Warmup: 100 * time.Millisecond, Lean: true,
 		life: &life{say: 200 * time.Millisecond, swap: 200 * time.Millisecond},

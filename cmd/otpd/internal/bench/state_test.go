@@ -57,7 +57,7 @@ func TestServerIsFilled(t *testing.T) {
 
 // An AI that makes many objects hears of each: that must not take the credit away from itself.
 func TestManyObjectsAreMade(t *testing.T) {
-	tier.Integration(t)
+	tier.Long(t)
 	s, err := serveDaemon(t.Context(), ServerConfig{Core: -1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
