@@ -52,6 +52,7 @@ type stallUD struct {
 }
 
 func (*stallUD) OnSell(_ context.Context, item string) (string, error) { return "sold " + item, nil }
+
 func (*stallUD) OnDestroy(_ context.Context, item string) (string, error) {
 	return "no " + item, nil
 }

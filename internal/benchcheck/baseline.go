@@ -59,7 +59,7 @@ func writeBaseline(w io.Writer, head []string, entries []*entry) error {
 		}
 	}
 	for _, e := range entries {
-		if _, err := fmt.Fprintf(w, "%-24s %-28s %-5s %10.4g %6d\n", e.pkg, e.name, e.reference, e.ratio, e.allocs); err != nil {
+		if _, err := fmt.Fprintf(w, "%-26s %-28s %-5s %10.4g %6d\n", e.pkg, e.name, e.reference, e.ratio, e.allocs); err != nil {
 			return err
 		}
 	}
