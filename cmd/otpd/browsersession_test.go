@@ -41,8 +41,10 @@ type Desk struct {
 
 type Yard struct{ do.Object }
 
+type Resident struct{ do.Object }
+
 type Lodger struct {
-	do.Object
+	Resident
 	Name    string `do:"required,broadcast"`
 	Mood    string `do:"ram,broadcast,ownsend"`
 	WasAway bool   `do:"ram,broadcast"`
@@ -109,7 +111,7 @@ type lodge struct {
 
 func newLodge(t *testing.T, s *server) *lodge {
 	registry := do.NewRegistry()
-	require.NoError(t, errors.Join(registry.Class(Yard{}), registry.Class(Lodger{}),
+	require.NoError(t, errors.Join(registry.Class(Yard{}), registry.Class(Resident{}), registry.Class(Lodger{}),
 		registry.UberDOG(do.WellKnown(1), Porch{}, true), registry.UberDOG(do.WellKnown(3), Desk{}, false),
 		registry.Behave(func() *lodgerAI { return &lodgerAI{} }),
 		registry.Behave(func() *porchUD { return &porchUD{} }), registry.Behave(func() *deskUD { return &deskUD{} })))
@@ -167,6 +169,33 @@ func (p tab) leaves(js string) {
 	require.NoError(p.t, p.Try("ready = false, addEventListener('pageshow', () => { ready = true }), setTimeout(() => {"+js+"}), void 0", nil))
 	p.Until("window.ready")
 }
+
+// fakeTimers begins a script in which timers of 10 s or more fire only by pass(ms). No real time goes by in pass, so nothing arrives from the
+// server meanwhile, as if the network were down.
+const fakeTimers = `
+	const set = setTimeout, clear = clearTimeout, timers = new Set(), send = WebSocket.prototype.send, options = { carrier: 'websocket' }
+	let now = 0
+	window.setTimeout = (f, ms) => {
+		if (!(ms >= 10000)) return set(f, ms)
+		const timer = { f, at: now + ms }
+		timers.add(timer)
+		return timer
+	}
+	window.clearTimeout = timer => timers.delete(timer) || clear(timer)
+	const microtasks = async () => { for (let i = 0; i < 50; i++) await 0 }
+	const pass = async ms => {
+		const end = now + ms
+		await microtasks()
+		for (let next; next = [...timers].sort((a, b) => a.at - b.at).find(t => t.at <= end);) {
+			timers.delete(next)
+			now = next.at
+			next.f()
+		}
+		now = end
+		await microtasks()
+	}
+	const state = promise => Promise.race([promise, microtasks().then(() => 'pending')])
+`
 
 // What a page does with its session. The cases share one daemon and one browser.
 func TestBrowserSession(t *testing.T) {
@@ -288,6 +317,119 @@ func TestBrowserSession(t *testing.T) {
 			return (await world.closed).message`)
 	})
 
+	run("connect waits for a slow server, but not for a silent one", func(p tab) {
+		p.gives("pending,true,ann,0", fakeTimers+`
+			let hello
+			WebSocket.prototype.send = function (b) { hello = () => send.call(this, b) }
+			const silent = connect(server, null, options).catch(e => e.message.endsWith('does not answer.'))
+			await until(() => hello)
+			await pass(29999)
+			const seen = [await state(silent)]
+			await pass(1)
+			seen.push(await state(silent))
+
+			hello = undefined
+			const slow = connect(server, null, options)
+			await until(() => hello)
+			await pass(29999)
+			WebSocket.prototype.send = send
+			hello()
+			const world = await slow
+			await pass(60000)
+			await world.Porch.Enter('ann')
+			return [...seen, (await world.own('Lodger')).Name, timers.size]`)
+	})
+	run("a call ends while the network is down", func(p tab) {
+		p.gives("pending,18,next,18,again,false,0", fakeTimers+`
+			let socket, sent = ''
+			WebSocket.prototype.send = function (b) { sent += new TextDecoder().decode(b); send.call(socket = this, b) }
+			await enter('ann', options)
+			const call = world.Desk.Echo('late').catch(e => e.code)
+			await pass(44999)
+			const seen = [await state(call)]
+			await pass(1)
+			seen.push(await state(call), await world.Desk.Echo('next'))
+
+			socket.onclose({ code: 1006, reason: '' })
+			const held = world.Desk.Echo('never sent').catch(e => e.code)
+			await pass(45000)
+			seen.push(await state(held), await world.Desk.Echo('again'), sent.includes('never sent'))
+
+			world.Desk.Echo('').catch(() => {})
+			await pass(10000)
+			world.Desk.Echo('').catch(() => {})
+			world.close()
+			await pass(0)
+			return [...seen, timers.size]`)
+	})
+	run("the error of a login decides whether it runs again", func(p tab) {
+		// For each error: how often the login fails in connect, and in a later session, where it succeeds after 30 failures.
+		p.gives("3 30,3 30,3 21,1 1,1 1,3 30,1 1,1 1", `
+			const set = setTimeout, seen = []
+			window.setTimeout = (f, ms) => set(f, ms % 1 ? 0 : ms) // only the random pauses have fractions
+			for (const error of [
+				await fetch('/broken/').catch(e => e),
+				new DOMException('too slow', 'TimeoutError'),
+				await new Response('<html>502</html>').json().catch(e => e),
+				new Error('Failed to fetch token: 403'),
+				new TypeError('api.fetchToken is not a function'),
+				Object.assign(new Error('503'), { retry: true }),
+				Object.assign(new TypeError('Failed to fetch'), { retry: false }),
+				undefined,
+			]) {
+				let first = 0, later = 0, done
+				await connect(server, null, { carrier: 'websocket', async login() { first++; throw error } }).catch(() => {})
+				const world = await connect(server, null, { carrier: 'websocket', async login(w) {
+					if (!done) return w.Porch.Enter('ann')
+					if (later === 30) return done()
+					later++
+					throw error
+				} })
+				await new Promise(resolve => {
+					world.closed.then(done = resolve)
+					world.Desk.End(153).catch(() => {})
+				})
+				world.close()
+				seen.push(first + ' ' + later)
+			}
+			return seen`)
+	})
+	run("the world and its objects have tags, so Vue does not wrap them", func(p tab) {
+		p.gives("[object World],[object Thing],[object Thing],[object Thing]", `
+			await enter('ann')
+			const me = await world.own('Lodger')
+			return [world, me, world.Desk, world.watch(me).getSnapshot()].map(o => Object.prototype.toString.call(o))`)
+	})
+	run("a handler that is added by a handler hears enter once", func(p tab) {
+		p.gives("Resident,Lodger", `
+			const heard = []
+			for (const [outer, inner] of [['Lodger', 'Resident'], ['Resident', 'Lodger']]) {
+				const world = await connect(server)
+				world.on(outer, { enter() { world.on(inner, { enter() { heard.push(inner) } }) } })
+				await world.Porch.Enter('ann')
+				await world.own('Lodger')
+				world.close()
+			}
+			return heard`)
+	})
+	run("leave is the last thing heard when a handler closes the world", func(p tab) {
+		p.gives("leave", `
+			const world = await connect(server), heard = []
+			world.on('Lodger', { enter() { world.close() } })
+			world.on('Lodger', { enter() { heard.push('enter') }, leave() { heard.push('leave') } })
+			world.Porch.Enter('ann').catch(() => {})
+			await world.closed
+			return heard`)
+		p.gives("1", `
+			await (await connect(server)).Porch.Enter('bob')
+			await enter('ann')
+			const counts = new Map()
+			world.on('Lodger', { leave(l) { counts.set(l, (counts.get(l) ?? 0) + 1); world.close() } })
+			await world.Desk.End(153).catch(() => {})
+			await world.closed
+			return Math.max(...counts.values())`)
+	})
+
 	run("signals cancel, and handlers are removed", func(p tab) {
 		p.gives("stop,0,stop,stop,0,The world was closed.", `
 			const stop = () => { const c = new AbortController(); queueMicrotask(() => c.abort('stop')); return { signal: c.signal } }
@@ -352,13 +494,16 @@ func TestBrowserSession(t *testing.T) {
 		script := `
 			const { connect } = await import('@otpd/client')
 			const world = await connect(process.argv[1], null, { login: w => w.Porch.Enter('bot') })
-			console.log((await world.own('Lodger')).Name, await world.Desk.Echo('says hello'))
+			const me = await world.own('Lodger')
+			console.error = (text, error) => console.log(text, error.message)
+			world.on('Lodger', { async enter() { throw new Error('oops') } })
+			console.log(me.Name, await world.Desk.Echo('says hello'))
 			world.close()`
 		node := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "--no-warnings", "--input-type=module", "-e", script, l.addr)
 		node.Dir = clientDir
 		out, err := node.CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		require.Equal(t, "bot says hello\n", string(out))
+		require.Equal(t, "otpd: A handler failed: oops\nbot says hello\n", string(out))
 	})
 }
 

@@ -7,7 +7,8 @@ export declare class Listeners {
     /** The first handlers for that object that have one of that name. */
     find(e: Entry, name: string): any;
     tell(e: Entry, what: string, ...args: any[]): void;
+    private all;
     private of;
 }
-/** Runs the game's code, whose errors are its own. */
-export declare function run(f: () => void): void;
+/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
+export declare function run(f: () => unknown): void;

@@ -14,7 +14,7 @@ interface Ends {
     connected(yes: boolean): void;
     /** The agent has ended the session, or does not know it any more. */
     ended(why: ServerError): void;
-    /** What came cannot be read. */
+    /** What came cannot be read, or the first session does not begin. */
     fail(why: ServerError): void;
 }
 /** What a page needs to come back to its session. */
@@ -64,7 +64,7 @@ export declare class Line {
     private timers;
     /** @param roams see Search. */
     constructor(addresses: string[], only: Carrier | undefined, roams: boolean, ends: Ends);
-    /** Makes the first connection. One that opens and then carries nothing counts as failed, as long as there is another way to try. */
+    /** Makes the first connection. One that opens and then carries nothing counts as failed: soon, if there is another way to try. */
     start(): Promise<void>;
     /** Comes back to the session of the page before. The agent compares the fingerprint `schema` with that of the session. */
     resume(pass: Pass, schema: string): void;
@@ -73,6 +73,8 @@ export declare class Line {
     close(): void;
     /** What brings a page back after a reload; undefined if nothing does. */
     get returns(): Pass | undefined;
+    /** For how many milliseconds the session can be resumed after its connection is lost. */
+    get resumesWithin(): number;
     /** Whether there was a session. */
     get known(): boolean;
     /** Whether values can be sent that may be lost. */

@@ -14,7 +14,8 @@ export interface Options<G extends Game = Game> {
     /**
      * Logs the player in at the start of each session: the first one, and any that replaces one which has ended, after a restart of the
      * server for example. Make its requests through its argument: all others wait until it is done. It runs again if it fails because of the
-     * network, or because a restarted server is not ready. It does not run when a page resumes a saved session: see `player`.
+     * network, or because a restarted server is not ready. To decide that yourself, set `retry` to true or false on the error that you throw.
+     * It does not run when a page resumes a saved session: see `player`.
      */
     login?(world: World<G>): Promise<unknown>;
     /**

@@ -2,6 +2,7 @@
 
 import { read, type Reader } from './codec.js'
 import type { Entry } from './entry.js'
+import { ServerError } from './errors.js'
 import { encode } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
@@ -20,7 +21,16 @@ export class Calls {
     signal?.throwIfAborted()
     const { f, b } = encode(e, name, arg, true)
     return abortable(signal, new Promise((resolve, reject) => {
-      const context = this.requests.ask((error, r) => (error ? reject(error) : resolve(read(r!, f.reply!))))
+      const context = this.requests.ask((error, r) => {
+        clearTimeout(timer)
+        if (error) reject(error)
+        else resolve(read(r!, f.reply!))
+      })
+      // The server enforces callTimeout, but its answer cannot arrive while the network is down. A call that waits for a connection is never
+      // sent after this fires, because the line has given up the session and its frames by then.
+      const giveUp = () => this.requests.answer(context, new ServerError('No answer came, so the outcome is unknown.', 18))
+      // Two steps, because a login makes its first call before the server has said how long it keeps a session.
+      let timer = setTimeout(() => (timer = setTimeout(giveUp, this.line.resumesWithin)), callTimeout)
       this.line.frame(F.Call, 5).int(context).int(e.ref).int(f.n).int(callTimeout).raw(b)
     }))
   }

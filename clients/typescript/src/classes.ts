@@ -52,7 +52,8 @@ export class Classes {
 
   /** @param compatible fields keep their identity, by which writes in flight find them. */
   private update(c: Class, compatible: boolean): void {
-    const kind = this.named(c.name) ?? ({ make: {} } as Kind)
+    // Objects are found by their identity. Vue would wrap them in proxies, but leaves alone what has a tag of its own.
+    const kind = this.named(c.name) ?? ({ make: { [Symbol.toStringTag]: 'Thing' } as object } as Kind)
     const { invoke } = this
     const fields = c.fields.map(f => Object.assign((compatible && kind.number?.get(f.n)) || {}, f, { hidden: this.schema.strict && f.hidden }) as Field)
     for (const f of fields) {

@@ -18,11 +18,17 @@ export class Listeners {
 
   /** The first handlers for that object that have one of that name. */
   find(e: Entry, name: string): any {
-    return e.kind.is.flatMap(type => this.of(type)).find(x => x.handlers[name])?.handlers
+    return this.all(e).find(x => x.handlers[name])?.handlers
   }
 
   tell(e: Entry, what: string, ...args: any[]): void {
-    for (const type of e.kind.is) for (const x of this.of(type)) run(() => x.handlers[what]?.(e.o, ...args))
+    // The list is made first, because handlers that are added meanwhile get their `enter` from `on`. And a handler may close the world,
+    // after which the others must hear nothing but `leave`.
+    for (const x of this.all(e)) if (e.o.here || what === 'leave') run(() => x.handlers[what]?.(e.o, ...args))
+  }
+
+  private all(e: Entry): { handlers: any }[] {
+    return e.kind.is.flatMap(type => this.of(type))
   }
 
   private of(type: string): { handlers: any }[] {
@@ -30,11 +36,14 @@ export class Listeners {
   }
 }
 
-/** Runs the game's code, whose errors are its own. */
-export function run(f: () => void): void {
+const report = (error: unknown) => console.error('otpd: A handler failed:', error)
+
+/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
+export function run(f: () => unknown): void {
   try {
-    f()
+    const result = f()
+    if (result instanceof Promise) result.catch(report)
   } catch (error) {
-    console.error('otpd: A handler failed:', error)
+    report(error)
   }
 }

@@ -28,15 +28,18 @@ const established = 2
 const loginAgain = 500
 /** How often the network may fail the first login before `connect` does. */
 const firstRetries = 2
-/** How often a later login may fail for lack of an object, which may be gone for good or not restored yet: for about a minute. */
-const missingRetries = 20
+/** How often a later login may fail with an error that may or may not be temporary: for about a minute. */
+const unclearRetries = 20
 /** How long other requests wait for a login that has established the session and then asks the server for nothing. */
 const loginIdle = 3000
 /** How long a resumed session waits for the objects that it owned. One may have been taken from it meanwhile. */
 const ownedWithin = 3000
 
-/** Whether an error of the game's login is one of the network. Browsers give those of fetch no type of their own, only a message. */
-const ofNetwork = (error: any) => !(error instanceof ServerError) && /fetch|network|load failed|timed? ?out/i.test(error?.message)
+/** What fetch says in Chromium, Node.js, Safari and Firefox when the network fails. Only this tells its TypeError from a bug in the game. */
+const fetchFailed = /^(failed to fetch|fetch failed|terminated$|load failed|network ?error)/i
+
+/** Whether an error of the game's login comes from the network. */
+const ofNetwork = (error: any) => error?.name === 'TimeoutError' || (error?.name === 'TypeError' && fetchFailed.test(error.message))
 
 /** What the life of a session is made of. */
 export interface Parts {
@@ -139,7 +142,7 @@ export class Life {
   async welcomed(): Promise<void> {
     const { session } = this
     const { gate, interests } = this.parts
-    for (let failures = 1; session === this.session; failures++) {
+    for (let failures = 1, unclear = 0; session === this.session; failures++) {
       try {
         const login = gate.login(attempt => this.login(attempt, !session))
         if (session) void this.watchLogin()
@@ -149,10 +152,12 @@ export class Life {
         interests.reopen()
         gate.open()
         return this.ready()
-      } catch (error) {
+      } catch (error: any) {
         if (session !== this.session) return
-        const missing = error instanceof ServerError && error.code === 1 && failures <= missingRetries
-        if (!(session ? ofNetwork(error) || notReady(error) || missing : ofNetwork(error) && failures <= firstRetries)) {
+        // A SyntaxError may be a proxy's error page that was parsed as JSON, and a missing object may not be restored yet. Both may also last.
+        const maybe = error?.name === 'SyntaxError' || (session && error instanceof ServerError && error.code === 1)
+        const retry = error?.retry ?? (maybe ? ++unclear <= unclearRetries : ofNetwork(error) || (session && notReady(error)))
+        if (!retry || (!session && failures > firstRetries)) {
           this.refuse(error)
           return this.close(error instanceof ServerError ? error : new ServerError(`The login failed: ${error}`, 0))
         }

@@ -18,7 +18,7 @@ interface Ends {
   connected(yes: boolean): void
   /** The agent has ended the session, or does not know it any more. */
   ended(why: ServerError): void
-  /** What came cannot be read. */
+  /** What came cannot be read, or the first session does not begin. */
   fail(why: ServerError): void
 }
 
@@ -40,6 +40,8 @@ const doubtAfter = 500
 const stalledAfter = 10000
 /** How much longer than the agent a client believes in its session: their clocks begin at different times. */
 const grace = 5000
+/** How long the first session may take to begin once no other connection is left to try. It is generous, because the server may be busy. */
+const welcomeWithin = 30000
 
 export class Line {
   readonly clock = new Clock()
@@ -88,7 +90,7 @@ export class Line {
     })
   }
 
-  /** Makes the first connection. One that opens and then carries nothing counts as failed, as long as there is another way to try. */
+  /** Makes the first connection. One that opens and then carries nothing counts as failed: soon, if there is another way to try. */
   async start(): Promise<void> {
     const ways = this.search.ways()
     for (let way; !this.over && (way = ways.shift());) {
@@ -96,13 +98,16 @@ export class Line {
       if (!link) continue
       if (this.over) return link.close()
       this.use(link)
-      if (!ways.length) return
-      const works = await new Promise(resolve => {
+      const works = !ways.length || await new Promise(resolve => {
         this.trial = resolve
         this.leaving = setTimeout(resolve, patience)
       })
       this.trial = undefined
-      if (works) return
+      if (works) {
+        const silent = () => this.ends.fail(new ServerError(`The server at ${link.url} does not answer.`, 0))
+        if (!this.over && !this.known) this.leaving = setTimeout(silent, welcomeWithin)
+        return
+      }
       clearTimeout(this.leaving)
       this.hangUp()
     }
@@ -142,6 +147,11 @@ export class Line {
   /** What brings a page back after a reload; undefined if nothing does. */
   get returns(): Pass | undefined {
     return this.pass.token ? { ...this.pass, url: this.search.at } : undefined
+  }
+
+  /** For how many milliseconds the session can be resumed after its connection is lost. */
+  get resumesWithin(): number {
+    return this.pass.linger + grace
   }
 
   /** Whether there was a session. */
@@ -387,7 +397,7 @@ export class Line {
 
   /** Gives the session up when the agent has done so. */
   private leave(): void {
-    this.leaving = setTimeout(() => this.ends.ended(new ServerError('', 0)), this.pass.linger + grace)
+    this.leaving = setTimeout(() => this.ends.ended(new ServerError('', 0)), this.resumesWithin)
   }
 
   /** Notes that something was sent which the agent answers. */

@@ -211,6 +211,7 @@ export class View {
   }
 
   private leave(e: Entry, gone: boolean): void {
+    if (!e.o.here) return // a handler has closed the world while all objects were leaving
     this.aliases.delete(e.ref)
     this.objects.delete(e.o.id)
     e.o.here = false

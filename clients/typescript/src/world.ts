@@ -75,6 +75,11 @@ export class Session<G extends Game = Game> {
     return this.line.search.successor
   }
 
+  /** @internal Keeps Vue from wrapping the world in a proxy, as for objects: see Classes. */
+  get [Symbol.toStringTag](): string {
+    return 'World'
+  }
+
   /** The account that is logged in, or ''. */
   get account(): string {
     return this.life.account
