@@ -200,6 +200,26 @@ func TestServerOfAReadOnlyDatabase(t *testing.T) {
 	})
 }
 
+// A database that can be read while writes get no answer, like a locked SQLite file, is away until it answers a write.
+func TestServerStaysAwayWhileOnlyReadsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, ServerConfig{})
+		c.run()
+		later(time.Second)
+		c.mem.Refuse(fmt.Errorf("%w: locked", ErrUnavailable))
+		c.ask(c.create())
+		for range 10 {
+			later(time.Second)
+			require.ErrorIs(t, c.server.Ready(), ErrUnavailable)
+			require.ErrorContains(t, c.server.Ready(), "locked")
+		}
+		c.mem.Refuse(nil)
+		later(2 * time.Second)
+		require.NoError(t, c.server.Ready())
+		require.NoError(t, c.end())
+	})
+}
+
 func TestServerWaitsForASchemaThatCanBeRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, ServerConfig{})

@@ -129,7 +129,7 @@ func (s *State) readSchema() {
 		return
 	}
 	s.reading = s.number()
-	s.work = append(s.work, Work{Number: s.reading, Kind: WorkReadSchema})
+	s.work = append(s.work, Work{Number: s.reading, Kind: WorkReadSchema, away: s.away})
 }
 
 // offerSchema starts a change of the schema if one was asked for. It reports whether batches have to wait, so that their

@@ -31,6 +31,8 @@ type Work struct {
 	Manual  bool       // write: refuse changes of the tables
 	Forgive bool       // write: set aside what the new schema cannot keep
 
+	away bool // read: the database was away, so it must also answer a write
+
 	overtaken map[int][]wire.DBLost // by operation: what was left out of a group, because the row is newer; without a code
 }
 
@@ -57,6 +59,12 @@ func (w *Work) Run(ctx context.Context, b Backend) wire.Message {
 }
 
 func (w *Work) readSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
+	// A locked SQLite file can still be read. A write that is refused is an answer: that database is back.
+	if w.away {
+		if err := b.Probe(ctx); errors.Is(err, ErrUnavailable) {
+			return &wire.DBSchemaIs{Work: w.Number, Code: wire.CodeAway, Reason: err.Error()}
+		}
+	}
 	record, err := b.Schema(ctx)
 	if err != nil {
 		return &wire.DBSchemaIs{Work: w.Number, Code: wire.CodeAway, Reason: err.Error()}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"modernc.org/sqlite"
@@ -92,6 +93,8 @@ type sqliteEngine struct {
 	prepared map[string]*sql.Stmt // on conn, because the same few statements are repeated
 	kept     int64                // size of the journal when it was last emptied, or should have been
 
+	asking atomic.Int64 // since when the writer has been asking for the file's write lock, in unix nanoseconds; 0 if it is not
+
 	reading sync.RWMutex // held by readers; taken exclusively to empty the journal
 }
 
@@ -130,7 +133,7 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
-		return sqliteError(ctx.Err())
+		return s.blameLock(sqliteError(ctx.Err()))
 	}
 	if s.conn == nil {
 		if s.conn, err = s.writer.Conn(ctx); err != nil {
@@ -147,7 +150,7 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 			s.rollback()
 		}
 	}()
-	if err := w.exec(ctx, "BEGIN IMMEDIATE"); err != nil {
+	if err := s.begin(ctx, w); err != nil {
 		return err
 	}
 	if err := f(w); err != nil {
@@ -162,6 +165,25 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 	ended = true
 	s.emptyJournal()
 	return nil
+}
+
+// begin takes the file's write lock. The caller holds the turn.
+func (s *sqliteEngine) begin(ctx context.Context, w sqliteTx) error {
+	s.asking.Store(time.Now().UnixNano())
+	defer s.asking.Store(0)
+	return s.blameLock(w.exec(ctx, "BEGIN IMMEDIATE"))
+}
+
+// lockedAfter is how long the writer must have waited for the write lock before an error blames another program.
+const lockedAfter = 100 * time.Millisecond
+
+// blameLock adds the cause to the error of a write that ran out of time behind another program's lock. The driver reports only
+// the deadline.
+func (s *sqliteEngine) blameLock(err error) error {
+	if since := s.asking.Load(); err == nil || since == 0 || time.Since(time.Unix(0, since)) < lockedAfter {
+		return err
+	}
+	return fmt.Errorf("another program has locked the SQLite file: %w", err)
 }
 
 // rollback ends the writer's transaction, if there is one: BEGIN may have failed, or SQLite has rolled back by itself, as it does
