@@ -113,6 +113,10 @@ func (p place) open(ctx context.Context, notices io.Writer, makes bool) (*migrat
 
 // shown returns an address without its password.
 func shown(address string) string {
+	if strings.HasPrefix(address, "sqlite:") {
+		return address
+	}
+	address = daemon.WithoutPassword(address)
 	before, after, ok := strings.Cut(address, "@")
 	scheme, who, okWho := strings.Cut(before, "://")
 	if !ok || !okWho {

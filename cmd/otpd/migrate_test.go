@@ -27,3 +27,13 @@ func TestMigrateChoosesItsDatabase(t *testing.T) {
 	_, _, err := parse([]string{"migrate", "up", "--db=postgres://flag", "--data=/flag"})
 	require.ErrorContains(t, err, "--db and --data can't be used together")
 }
+
+func TestMigrateShowsNoPassword(t *testing.T) {
+	for address, want := range map[string]string{
+		"postgres://ann:secret@127.0.0.1/game":      "postgres://ann@127.0.0.1/game",
+		"postgres://127.0.0.1/game?password=secret": "postgres://127.0.0.1/game?password=xxxxx",
+		"sqlite:data/otpd.db":                       "sqlite:data/otpd.db",
+	} {
+		require.Equal(t, want, shown(address))
+	}
+}

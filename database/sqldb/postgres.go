@@ -26,7 +26,7 @@ func OpenPostgres(ctx context.Context, url string) (*Backend, error) {
 }
 
 func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
-	config, err := pgxpool.ParseConfig(url)
+	config, err := parseAddress(url)
 	if err != nil {
 		return nil, fmt.Errorf("database: open: %w: %w", database.ErrAddress, err)
 	}

@@ -60,6 +60,8 @@ func normalOrigin(pattern string) (string, error) {
 		return "", errors.New("cannot be allowed, because any site can pose as a file: open the page from a web server")
 	case scheme == "ws://" || scheme == "wss://":
 		return "", errors.New("is no origin: name the site of the page, as https://host")
+	case strings.ContainsAny(pattern, "${}%"):
+		return "", errors.New(`is no origin: write a variable as "${NAME}", which is expanded only in the configuration file`)
 	case host == "" || strings.ContainsAny(host, "/ @#;\"'"):
 		return "", errors.New("is no origin: want https://host")
 	}

@@ -27,7 +27,7 @@ func TestOriginsMatchAsBrowsersSpellThem(t *testing.T) {
 		web := WebConfig{Origins: []string{c.pattern}}
 		require.Equal(t, c.allowed, web.allows(c.origin, "server.test"), "%+v", c)
 	}
-	for _, never := range []string{"null", "file://", "wss://a.example", "https://a.example:https", "https://a.example;https://b.example", "https://*ü.example"} {
+	for _, never := range []string{"null", "file://", "wss://a.example", "https://a.example:https", "https://a.example;https://b.example", "https://*ü.example", "$SITE", "https://$HOST", "%SITE%"} {
 		require.ErrorContains(t, CheckOrigin(never), never)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -14,7 +15,9 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
 
 	"github.com/otpd/otpd/internal/textfile"
 )
@@ -80,12 +83,15 @@ func (f *File) source(key string) string {
 
 // readFile checks a configuration file and returns its values by key. Values with variables are checked when they are expanded.
 func readFile(raw []byte) (set map[string]any, err error) {
+	if err := checkTags(raw); err != nil {
+		return nil, err
+	}
 	if err := yaml.Unmarshal(raw, &set); err != nil {
-		return nil, errors.New(strings.TrimSpace(yaml.FormatError(err, false, false))) // without the lines around it, which may hold secrets
+		return nil, syntaxError(raw, err)
 	}
 	file, err := parser.ParseBytes(raw, 0)
 	if err != nil {
-		return nil, errors.New(yaml.FormatError(err, false, false))
+		return nil, syntaxError(raw, err)
 	}
 	if len(file.Docs) > 1 {
 		return nil, errors.New("more than one document: what is behind --- would be ignored")
@@ -96,6 +102,9 @@ func readFile(raw []byte) (set map[string]any, err error) {
 		if !ok {
 			return nil, fmt.Errorf("%sunknown field %q: otpd config default lists all keys", keyPlace(file, key), key)
 		}
+		if anchor, ok := valueOf(raw, key).(*ast.AnchorNode); ok && set[key] == nil && anchor.Value.GetToken().Type != token.NullType {
+			return nil, fmt.Errorf("%sYAML reads & as the start of an anchor: %s", place(raw, key), useQuotes)
+		}
 		if set[key], err = fileValue(field, set[key]); err != nil {
 			return nil, fmt.Errorf("%s%w", place(raw, key), err)
 		}
@@ -104,6 +113,40 @@ func readFile(raw []byte) (set map[string]any, err error) {
 		return set, legible(raw, set)
 	}
 	return set, nil
+}
+
+const useQuotes = "put the value in single quotes"
+
+// checkTags refuses values that start with !, which YAML would drop as an unknown tag.
+func checkTags(raw []byte) error {
+	for _, t := range lexer.Tokenize(string(raw) + "\n") { // the lexer drops a tag at the very end
+		if _, known := token.ReservedTagKeywordMap[token.ReservedTagKeyword(t.Value)]; t.Type == token.TagType && !known {
+			return fmt.Errorf("[%d:%d] YAML reads ! as the start of a tag: %s", t.Position.Line, t.Position.Column, useQuotes)
+		}
+	}
+	return nil
+}
+
+// quotedValue matches the pieces of a value that the YAML library repeats in its errors.
+var quotedValue = regexp.MustCompile(`(alias|convert|option|character):? ("(\\.|[^"\\])*"|'(\\.|[^'\\])*')|(alias) name .*`)
+
+// syntaxError returns an error of the YAML library without the value and the lines around it, which may hold secrets, and says
+// when quotes help.
+func syntaxError(raw []byte, err error) error {
+	full := strings.TrimSpace(yaml.FormatError(err, false, false))
+	text, line := quotedValue.ReplaceAllString(full, "$1$5"), ""
+	if at, ok := errors.AsType[yaml.Error](err); ok && at.GetToken() != nil {
+		if lines, n := strings.Split(string(raw), "\n"), at.GetToken().Position.Line; n >= 1 && n <= len(lines) {
+			line = lines[n-1]
+		}
+	}
+	switch {
+	case strings.Contains(line, "${") && strings.Contains(text, "must be specified"):
+		text += `: within brackets a variable needs quotes, as in ["${NAME}", other]`
+	case text != full, strings.Contains(text, "reserved character"), strings.Contains(text, "anchor"):
+		text += ": if this is meant as text, " + useQuotes
+	}
+	return errors.New(text)
 }
 
 // fileValue converts what YAML has read to the value of a setting.

@@ -58,3 +58,34 @@ func TestDurationsOfAFile(t *testing.T) {
 		require.ErrorContains(t, err, why)
 	}
 }
+
+// A secret that YAML reads as something else is neither printed nor dropped.
+func TestSecretsThatNeedQuotes(t *testing.T) {
+	for _, value := range []string{"*CANARY", "!CANARY", "!!CANARY", "!CANARY x", "&CANARY", "|CANARY", ">CANARY", "@CANARY", "!!bool CANARY", "{CANARY}"} {
+		for _, after := range []string{"", "\n", "\ndev: true\n"} {
+			text := "bus_token: " + value + after
+			_, err := readFile([]byte(text))
+			require.Error(t, err, "%q", text)
+			require.NotContains(t, err.Error(), "CANARY", "%q", text)
+			if after != "" {
+				require.ErrorContains(t, err, "quotes", "%q", text)
+			}
+		}
+		set, err := readFile([]byte("bus_token: '" + value + "'\n"))
+		require.NoError(t, err)
+		require.Equal(t, value, set["bus_token"])
+	}
+	set, err := readFile([]byte("version: &v !!str one\nbus_token: *v\ndb: &none null\n"))
+	require.NoError(t, err)
+	require.Equal(t, "one", set["bus_token"])
+}
+
+func TestVariablesInBracketsNeedQuotes(t *testing.T) {
+	for _, list := range []string{"[${SITE}, https://b.example]", "[https://b.example, ${SITE}]", "[https://${HOST}]", "[\n  ${SITE:-a},\n]"} {
+		_, err := readFile([]byte("origins: " + list + "\n"))
+		require.ErrorContains(t, err, "a variable needs quotes", list)
+	}
+	set, err := readFile([]byte(`origins: ["${SITE}", https://b.example]`))
+	require.NoError(t, err)
+	require.Equal(t, "${SITE},https://b.example", set["origins"])
+}

@@ -41,8 +41,10 @@ func TestDatabasePasswordsAreHidden(t *testing.T) {
 		"postgresql://ann:12/se#cr@et@db/game":          "postgresql://ann:xxxxx@db/game",
 		"postgres://db/game?user=ann&password=sec&ret":  "postgres://db/game?user=ann&password=xxxxx",
 		"postgres://db:5432/game?sslpassword=sec@ret":   "xxxxx",
+		"postgres://db/game?pass%77ord=secret":          "postgres://db/game?pass%77ord=xxxxx",
+		"postgres://db/game?password =secret":           "postgres://db/game?password =xxxxx",
 		"host=db password=secret":                       "xxxxx",
 	} {
-		require.Equal(t, want, withoutPassword(url))
+		require.Equal(t, want, WithoutPassword(url))
 	}
 }

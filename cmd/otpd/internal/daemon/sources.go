@@ -100,7 +100,7 @@ func Show(cfg Config, sources Sources) string {
 		switch secret := field.Tag.Get("secret"); {
 		case text == "":
 		case secret == "password":
-			text = withoutPassword(text)
+			text = WithoutPassword(text)
 		case secret != "":
 			text = hidden
 		}
@@ -121,12 +121,12 @@ const hidden = "xxxxx"
 
 var (
 	userPassword  = regexp.MustCompile(`(?s)^(postgres(?:ql)?://[^:]*:).*@`)
-	queryPassword = regexp.MustCompile(`(?is)(password=).*`)
+	queryPassword = regexp.MustCompile(`(?is)(password *=|[?&][^?&=]*%[^?&=]*=).*`) // a key with an escape may spell password
 )
 
-// withoutPassword hides the passwords of a database URL. It does not parse the URL, because a password with an unescaped /, # or &
+// WithoutPassword hides the passwords of a database URL. It does not parse the URL, because a password with an unescaped /, # or &
 // would then be taken for another part. In doubt it hides too much.
-func withoutPassword(url string) string {
+func WithoutPassword(url string) string {
 	query := queryPassword.FindStringIndex(url)
 	if !strings.HasPrefix(url, "postgres://") && !strings.HasPrefix(url, "postgresql://") || query != nil && query[0] < strings.LastIndex(url, "@") {
 		return hidden
