@@ -140,10 +140,11 @@ func (d *Daemon) private(serve http.HandlerFunc) http.HandlerFunc {
 }
 
 // isLocal reports whether a request both comes from loopback and is addressed to it. The peer alone is not enough: a web page can
-// point its own name at 127.0.0.1, and a reverse proxy on this machine forwards the requests of others.
+// point its own name at 127.0.0.1, and a reverse proxy on this machine forwards the requests of others. By default nginx adds no
+// header and rewrites Host, but it speaks HTTP/1.0.
 func isLocal(r *http.Request) bool {
 	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(h string) bool { return r.Header.Get(h) != "" })
-	return !forwarded && isLoopback(r.RemoteAddr) && isLoopback(r.Host)
+	return !forwarded && r.ProtoAtLeast(1, 1) && isLoopback(r.RemoteAddr) && isLoopback(r.Host)
 }
 
 // isLoopback reports whether host[:port] is localhost or a loopback address.

@@ -36,4 +36,12 @@ func TestPrivateRoutesNeedTheKeyUnlessTheRequestIsLocal(t *testing.T) {
 		require.Equal(t, http.StatusOK, status(path, there, "otpd.example", "Authorization", "Bearer the-key"), path)
 	}
 	require.Equal(t, http.StatusOK, status("/healthz", there, "otpd.example"))
+
+	// What nginx sends by default.
+	for path, want := range map[string]int{"/truth": http.StatusUnauthorized, "/debug/pprof/": http.StatusUnauthorized, "/healthz": http.StatusOK} {
+		r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+		r.RemoteAddr, r.Host, r.Proto, r.ProtoMinor = here, "127.0.0.1:7180", "HTTP/1.0", 0
+		a.server.Handler.ServeHTTP(w, r)
+		require.Equal(t, want, w.Code, path)
+	}
 }
