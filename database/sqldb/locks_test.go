@@ -36,6 +36,30 @@ func TestSQLiteWritesAfterALockThatOutlastsABatch(t *testing.T) {
 	raw(t, s.address, `UPDATE "Thing" SET "A" = 10`) // and the file is not left locked
 }
 
+// The writes that wait behind the one that asks for the lock run out of time first, and name the lock, too.
+func TestSQLiteNamesTheLockOfAnotherProgram(t *testing.T) {
+	s := newStored(t, newSQLite(t), "int32")
+	other, err := sql.Open("sqlite", sqliteDSN(strings.TrimPrefix(s.address, "sqlite:"), "_txlock=immediate"))
+	require.NoError(t, err)
+	defer other.Close()
+	lock, err := other.BeginTx(t.Context(), nil)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	first := make(chan error, 1)
+	go func() { first <- s.b.Probe(ctx) }()
+	require.Eventually(t, func() bool { return s.b.engine.(*sqliteEngine).asking.Load() != 0 }, time.Minute, time.Millisecond)
+
+	short, stop := context.WithTimeout(t.Context(), 2*lockedAfter)
+	defer stop()
+	second := s.b.Probe(short)
+	cancel()
+	require.NoError(t, lock.Rollback())
+	require.ErrorIs(t, <-first, database.ErrUnavailable)
+	require.ErrorIs(t, second, database.ErrUnavailable)
+	require.ErrorContains(t, second, "another program has locked")
+}
+
 // holding runs statements in a transaction that stays open until release is called or the test ends.
 func holding(t *testing.T, address, statements string) (release func()) {
 	t.Helper()
@@ -123,4 +147,25 @@ func TestClusterRunsAsARoleThatOwnsNoTable(t *testing.T) {
 			startInCluster(t, opened(t, user), 2)
 		})
 	}
+}
+
+func TestMissingPrivilegesAreNamed(t *testing.T) {
+	tier.Integration(t)
+	s := newStored(t, newPostgres(t), "int32")
+	user := guarded(t, s.address, "")("right")
+	const privileges = "SELECT, INSERT, UPDATE, DELETE"
+	grant := "GRANT " + privileges + " ON ALL TABLES IN SCHEMA public TO " + testpg.Guarded
+	raw(t, s.address, grant, `REVOKE INSERT, DELETE ON "Thing" FROM `+testpg.Guarded, "CREATE TABLE unrelated (a integer)")
+	_, err := s.b.SetSchema(t.Context(), 1, declared(t, "Thing", "A db int32", "B db int32")) // creates the history
+	require.NoError(t, err)
+	b := opened(t, user)
+	classes, own, err := b.MissingPrivileges(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{`INSERT, DELETE ON "Thing"`}, classes)
+	require.Equal(t, []string{privileges + ` ON "otpd_schema_history"`}, own)
+
+	raw(t, s.address, grant)
+	classes, own, err = b.MissingPrivileges(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, append(classes, own...))
 }

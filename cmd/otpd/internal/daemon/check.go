@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -47,7 +48,7 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 		err = checkAddresses(cfg)
 	}
 	if err == nil {
-		err = checkDatabase(ctx, cfg, schema)
+		err = checkDatabase(ctx, cfg, schema, func(notice string) { notices = append(notices, notice) })
 	}
 	if errors.Is(err, database.ErrUnavailable) {
 		notices, err = append(notices, fmt.Sprintf("otpd run would wait, see db_wait: %v", err)), nil
@@ -151,7 +152,7 @@ const examineTime = 5 * time.Second
 
 // checkDatabase checks whether the daemon could use the database, and whether the schema fits its contents. A missing or empty
 // SQLite file is no error.
-func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema) (err error) {
+func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func(string)) (err error) {
 	address := cfg.DB
 	if address == "" {
 		path := filepath.Join(cfg.Data, DatabaseFile)
@@ -172,6 +173,16 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema) (err erro
 	}
 	if err := b.Probe(ctx); err != nil {
 		return fmt.Errorf("db: %w", err)
+	}
+	classes, own, err := b.MissingPrivileges(ctx)
+	if err != nil {
+		return fmt.Errorf("db: %w", err)
+	}
+	if len(classes) > 0 {
+		return fmt.Errorf("db: %w: grant the role %s", database.ErrDenied, strings.Join(append(classes, own...), "; "))
+	}
+	if len(own) > 0 { // a daemon starts without them, and may never need them
+		warn("db: privileges are missing: grant the role " + strings.Join(own, "; "))
 	}
 	d := &Daemon{cfg: cfg, backend: b}
 	if cfg.Cluster {

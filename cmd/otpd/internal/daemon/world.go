@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -133,12 +134,18 @@ func (w *world) unfit(c *worldfile.Content, schema *do.Schema) string {
 	case c.Cluster != w.header.Cluster:
 		return "the file is that of another database"
 	case c.Epoch+1 != w.epoch:
-		return "the last daemon was killed, or ran elsewhere, and the file is older than the database"
+		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace has run since, or the last daemon was killed or ran elsewhere")
 	case !c.Ended && (c.Boot == "" || c.Boot != w.header.Boot):
 		return "the machine has stopped, and the file may be older than the database"
 	case schema == nil:
 		return "the database has no classes"
-	case c.Schema == "":
+	}
+	return changedClass(c, schema)
+}
+
+// changedClass says why the classes of a file contradict those of the database, if they do.
+func changedClass(c *worldfile.Content, schema *do.Schema) string {
+	if c.Schema == "" || schema == nil {
 		return ""
 	}
 	before, err := do.ParseSchema([]byte(c.Schema))

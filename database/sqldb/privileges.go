@@ -1,0 +1,50 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+)
+
+// lackingPrivileges is a query for each table on which the role lacks privileges, and their names.
+const lackingPrivileges = `SELECT relname::text, string_agg(p, ', ' ORDER BY n)
+	FROM pg_class c, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) WITH ORDINALITY AS needed (p, n)
+	WHERE relkind IN ('r', 'p') AND relnamespace = ` + ownSchema + ` AND NOT has_table_privilege(c.oid, p) GROUP BY relname ORDER BY relname`
+
+// MissingPrivileges returns what the role lacks on the tables of the stored schema's classes, and on those of otpd's own tables
+// that opening the database does not try. Each item has the form of a GRANT: INSERT, DELETE ON "Avatar". SQLite has no privileges.
+func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string, err error) {
+	if _, ok := b.d.(postgresDialect); !ok {
+		return nil, nil, nil
+	}
+	record, err := b.Schema(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	var schema *do.Schema
+	if record.Version > 0 {
+		if schema, err = do.ParseSchema(record.Text); err != nil {
+			return nil, nil, fmt.Errorf("database: schema record %d: %w", record.Version, err)
+		}
+	}
+	var rows []sqlRow
+	err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
+		rows, err = tx.query(ctx, statement{sql: lackingPrivileges})
+		return err
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("database: read privileges: %w", err)
+	}
+	for _, row := range rows {
+		name := fmt.Sprint(row[0])
+		grant := fmt.Sprintf("%s ON %s", row[1], quote(name))
+		switch {
+		case name == historyName, name == "otpd_object", name == "otpd_outcome":
+			own = append(own, grant)
+		case schema != nil && schema.Class(name) != nil && b.tables.of(schema.Class(name)) != nil:
+			classes = append(classes, grant)
+		}
+	}
+	return classes, own, nil
+}
