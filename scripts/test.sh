@@ -3,6 +3,7 @@
 #
 # Runs the stages of `make test`, with --all those of `make test-all`, or only those named. It stops at the first that fails, and names it.
 # Each stage is a function stage_NAME below and runs in a shell of its own, under set -e.
+# TESTFLAGS is passed to go test, for example -json.
 # FUZZTIME is how long each fuzz target is run, SEEDS how many worlds are simulated, from SEED on (0: fresh ones). By default FUZZTIME is a
 # number of inputs: when a time is over, go test before 1.27 sometimes fails with "context deadline exceeded" on a busy
 # machine (golang.org/issue/75804).
@@ -26,7 +27,7 @@ command -v go >/dev/null || PATH=$PATH:/usr/local/go/bin
 export PATH FUZZTIME SEEDS SEED
 # The compiler, the linker and the linters spend much of their time collecting garbage. The tests run with Go's defaults.
 export GOGC=400 GOMEMLIMIT=3GiB
-go_test() { go test -vet=off -exec 'env -u GOGC -u GOMEMLIMIT' "$@"; }
+go_test() { go test ${TESTFLAGS:-} -vet=off -exec 'env -u GOGC -u GOMEMLIMIT' "$@"; }
 
 # What the tests need besides Go: see scripts/need.sh.
 stage_tools() {
