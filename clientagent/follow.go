@@ -25,12 +25,11 @@ type follower struct {
 
 // clientFollow opens an interest that follows an object of the client.
 func (in *interests) clientFollow(t *session, f *wire.ClientFollow) {
-	if in.cfg.Interests == InterestDisabled {
-		t.eject(wire.ReasonInterestDenied, "interests are the server's")
-		return
-	}
 	op := &operation{t: t, context: f.Context}
 	to, v := in.permissions.resolve(t, f.Ref)
+	if in.cfg.Interests == InterestDisabled {
+		v = fault(wire.ReasonInterestDenied, "interests are the server's")
+	}
 	if v.ok() && t.state < wire.StateEstablished {
 		v = excuse(wire.CodeDenied, "the session was lowered")
 	}
@@ -40,7 +39,7 @@ func (in *interests) clientFollow(t *session, f *wire.ClientFollow) {
 			v = excuse(wire.CodeDenied, "it is no more owned")
 		}
 	}
-	if v.reason != 0 {
+	if v = in.permissions.excuseReopening(v, f.Context, do.ID{}); v.reason != 0 {
 		t.eject(v.reason, v.text)
 		return
 	}

@@ -254,3 +254,34 @@ func TestBrowserRefusesWhatTheServerWould(t *testing.T) {
 		return 'strict: ' + own.Gold + ' ' + own.Secret + ' ' + strict.find(me.id).Gold + ', loose: ' + me.Gold + ' ' + me.Secret
 	})()`))
 }
+
+// A page that has exactly the server's schema learns of looser limits, while it is open and after a reload.
+func TestBrowserLearnsOfLooserLimits(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	s := serve(t, t.TempDir())
+	openStall(t, s)
+	p := tab{schemaPage(t), t}
+	enter := fmt.Sprintf(`
+		let logins = 0
+		window.world = await (await import('/otpd.js')).connect('http://%s', %s, { login: async w => (logins++, w.Stall.Enter('')) })
+		return logins`, s.addr, s.get("http://"+s.addr+"/schema.json"))
+	const sell = `return world.Stall.Sell('a long sword').catch(e => e.name)`
+	p.gives("1", enter)
+	p.gives("RangeError", sell)
+
+	type Stall struct {
+		do.Object
+		Sell    do.Call[string, string] `do:"clsend,max=80"`
+		Destroy do.Call[string, string] `do:"clsend,max=8"`
+		Enter   do.Call[string, do.ID]  `do:"clsend"`
+	}
+	joined(t, s.join, "looser", stallClasses(t, Stall{}), 0).Close()
+	s.until(func() bool { return text(p.Page, "(() => {"+sell+"})()") != "RangeError" }, "the page has the new limit")
+	p.gives("sold a long sword", sell)
+
+	require.NoError(t, p.Try("void setTimeout(() => location.reload())", nil))
+	p.Until("!window.world && document.readyState === 'complete'")
+	p.gives("0", enter)
+	p.gives("sold a long sword", sell)
+}

@@ -575,3 +575,27 @@ func TestBrowserOutlivesItsDaemon(t *testing.T) {
 	p.Until("logins === 2")
 	p.gives("here", `return world.Desk.Echo('here')`)
 }
+
+// A new session lacks the permissions of the one before. The library drops what it may not reopen; the game's own attempt ends the world.
+func TestBrowserSessionDropsAnInterestThatIsNoLongerAllowed(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	l := newLodge(t, serve(t, t.TempDir(), "--interests=permitted"))
+	p := l.tab(t)
+	p.gives("1", `
+		window.world = await connect(server, null, { async login(w) {
+			await w.Porch.Enter('ann')
+			await w.follow(await w.own('Lodger'))
+			logins++
+		} })
+		return logins`)
+	require.NoError(t, l.r.DoWait(t.Context(), func(ctx context.Context) error {
+		s, _ := l.sessions.Load("ann")
+		return s.(ai.Session).PermitInterest(ctx, do.WellKnown(2), 2, 3)
+	}))
+	p.gives("2", `window.rooms = [await world.open('#2', 2), await world.open('#2', 3)]; return rooms.length`)
+	l.eject("ann", 348)
+	p.gives("11,11", `return Promise.all(rooms.map(room => Promise.race([room.dropped, world.closed]).then(e => e.code)))`)
+	p.gives("here 2", `return await world.Desk.Echo('here') + ' ' + logins`)
+	p.gives("115", `world.open('#2', 2).catch(() => {}); return (await world.closed).reason`)
+}

@@ -30,12 +30,12 @@ func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
 		return nil, err
 	}
 	h.follows, h.outer = o.id, outer
-	h.follow(o)
+	h.follow(o, 0)
 	return h, nil
 }
 
-func (h *Handle) follow(o *object) {
-	h.c.sendAfterLogin(&wire.ClientFollow{Context: h.operate(false), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
+func (h *Handle) follow(o *object, mark uint32) {
+	h.c.sendAfterLogin(&wire.ClientFollow{Context: h.operate(false, mark), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
 }
 
 // receiveGround learns the grid below a parent.

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,10 @@ import (
 
 // serverHandle is the bit of handles that servers choose (rule 162).
 const serverHandle = 1 << 15
+
+// reopening marks the context of a request that reopens an interest of an earlier session. If that is no longer allowed, the agent
+// refuses it and does not end the session.
+const reopening = 1 << 31
 
 // maxZoneBytes is the most bytes that a zone takes in a frame.
 const maxZoneBytes = 5
@@ -55,7 +60,7 @@ func (hs *handles) AddInterest(parent do.ID, zones ...do.Zone) (*Handle, error) 
 	if err != nil {
 		return nil, err
 	}
-	h.ask(parent, zones)
+	h.ask(parent, zones, 0)
 	return h, nil
 }
 
@@ -78,9 +83,10 @@ func (hs *handles) newHandle(same func(*Handle) bool) (*Handle, error) {
 	return nil, fmt.Errorf("repository: open an interest: %w: no handle is free; Remove those that are not needed", &wire.Error{Code: wire.CodeOverload})
 }
 
-func (h *Handle) ask(parent do.ID, zones []do.Zone) {
+// ask sends the interest to the agent. mark is 0 or reopening.
+func (h *Handle) ask(parent do.ID, zones []do.Zone, mark uint32) {
 	h.parent, h.zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
-	ctx := h.operate(false)
+	ctx := h.operate(false, mark)
 	if fits(maxZoneBytes*len(h.zones)) != nil {
 		h.c.finishOp(ctx, &wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("%d zones, at most %d fit into a frame", len(h.zones), maxContent/maxZoneBytes)})
 		return
@@ -89,8 +95,8 @@ func (h *Handle) ask(parent do.ID, zones []do.Zone) {
 }
 
 // operate begins an operation. Only the end of the newest one counts (rule 162).
-func (h *Handle) operate(remove bool) uint32 {
-	ctx := h.c.requests.add(&interestOp{h: h, remove: remove})
+func (h *Handle) operate(remove bool, mark uint32) uint32 {
+	ctx := h.c.requests.addMarked(&interestOp{h: h, remove: remove}, mark)
 	h.open++
 	h.session = h.c.sessions
 	h.newest, h.done, h.err = ctx, false, nil
@@ -102,7 +108,7 @@ func (h *Handle) Alter(parent do.ID, zones ...do.Zone) error {
 	if err := h.alive("alter"); err != nil {
 		return err
 	}
-	h.ask(parent, zones)
+	h.ask(parent, zones, 0)
 	return nil
 }
 
@@ -112,7 +118,7 @@ func (h *Handle) Remove() error {
 		return err
 	}
 	h.removing = true
-	h.c.sendAfterLogin(&wire.ClientRemoveInterest{Context: h.operate(true), Handle: h.id})
+	h.c.sendAfterLogin(&wire.ClientRemoveInterest{Context: h.operate(true, 0), Handle: h.id})
 	return nil
 }
 
@@ -146,7 +152,8 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 	h := op.h
 	h.open--
 	h.removing = h.removing && !op.remove
-	if op.remove && err == nil || hs.c.failure != nil {
+	dropped := ctx&reopening != 0 && h.newest == ctx && errors.Is(err, wire.CodeDenied)
+	if op.remove && err == nil || dropped || hs.c.failure != nil {
 		h.closed = true
 		if hs.interests[h.id] == h {
 			delete(hs.interests, h.id)

@@ -13,12 +13,15 @@ type requests struct {
 const maxContext = 1<<30 - 1
 
 // add returns the context for a new request.
-func (r *requests) add(request any) (context uint32) {
+func (r *requests) add(request any) (context uint32) { return r.addMarked(request, 0) }
+
+// addMarked is add for a context that also has the bits of mark, which are above maxContext.
+func (r *requests) addMarked(request any, mark uint32) (context uint32) {
 	for {
 		r.last = (r.last + 1) & maxContext
-		if _, used := r.open[r.last]; r.last != 0 && !used {
-			r.open[r.last] = request
-			return r.last
+		if _, used := r.open[r.last|mark]; r.last != 0 && !used {
+			r.open[r.last|mark] = request
+			return r.last | mark
 		}
 	}
 }

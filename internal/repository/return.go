@@ -305,17 +305,18 @@ func (c *Client) tryLogin(tries int) {
 	c.spawn(c.beforeLogin.run)
 }
 
-// reopen opens the interests of the session before. One that followed an object which is not owned now is closed.
+// reopen opens the interests of the session before. One that followed an object which is not owned now is closed, and so is one
+// that the agent no longer allows.
 func (c *Client) reopen() {
 	c.earlier = nil
 	for _, h := range c.Handles() {
 		switch o := c.objects[h.follows]; {
 		case h.session == c.sessions: // opened by Login
 		case h.follows.IsZero():
-			h.ask(h.parent, h.zones)
+			h.ask(h.parent, h.zones, reopening)
 			c.awaitParent(h, restoreTries)
 		case o != nil && o.owned:
-			h.follow(o)
+			h.follow(o, reopening)
 		default:
 			h.close()
 		}
@@ -331,7 +332,7 @@ func (c *Client) awaitParent(h *Handle, tries int) {
 		case !h.done:
 			c.awaitParent(h, tries-1)
 		case errors.Is(h.err, wire.CodeNoParent):
-			h.ask(h.parent, h.zones)
+			h.ask(h.parent, h.zones, reopening)
 			c.awaitParent(h, tries-1)
 		}
 	})

@@ -33,7 +33,7 @@ func TestOnlyOwnInterestsAreOpenedAgain(t *testing.T) {
 	x.feed(&wire.ClientInterestOpened{Handle: serverHandle + 1, Parent: streetAt.Parent, Zones: []do.Zone{7}})
 	x.tick(2 * second)
 	require.Equal(t, []wire.Frame{
-		&wire.ClientAddInterest{Context: 2, Handle: h.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
+		&wire.ClientAddInterest{Context: reopening | 2, Handle: h.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
 	}, x.sent())
 }
 
@@ -54,7 +54,7 @@ func TestLoginOpensItsInterestAgain(t *testing.T) {
 	require.Equal(t, []*Handle{other, view}, x.c.Handles())
 	require.Equal(t, []wire.Frame{
 		&wire.ClientAddInterest{Context: 4, Handle: view.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
-		&wire.ClientAddInterest{Context: 5, Handle: other.id, Parent: streetAt.Parent, Zones: []do.Zone{1}},
+		&wire.ClientAddInterest{Context: reopening | 5, Handle: other.id, Parent: streetAt.Parent, Zones: []do.Zone{1}},
 	}, x.sent())
 }
 
@@ -114,4 +114,26 @@ func TestInterestIsOpenedAgainWhenItsParentIsRestored(t *testing.T) {
 	done, err := h.Done()
 	require.True(t, done)
 	require.NoError(t, err)
+}
+
+func TestReopenedInterestIsClosedIfItIsNoLongerAllowed(t *testing.T) {
+	x := newClientTest(t)
+	x.c.cc.Login = func(context.Context) error { return nil }
+	h, err := x.c.AddInterest(streetAt.Parent, 1)
+	require.NoError(t, err)
+	require.Zero(t, h.newest&reopening, "the game has opened it")
+	x.newSession()
+	for _, code := range []wire.Code{wire.CodeNoParent, wire.CodeDenied} {
+		require.False(t, h.Closed())
+		frames := x.sent()
+		require.Len(t, frames, 1)
+		asked := frames[0].(*wire.ClientAddInterest).Context
+		require.EqualValues(t, uint32(1<<31), asked&(1<<31))
+		x.feed(&wire.ClientInterestDone{Context: asked, Handle: h.id, Code: code})
+		x.tick(second / 2)
+	}
+	require.True(t, h.Closed())
+	_, err = h.Done()
+	require.ErrorIs(t, err, wire.CodeDenied)
+	require.Empty(t, x.c.Handles())
 }

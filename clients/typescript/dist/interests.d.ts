@@ -1,3 +1,4 @@
+import { ServerError } from './errors.js';
 import type { Gate } from './gate.js';
 import type { Line } from './line.js';
 import { type Requests } from './requests.js';
@@ -8,6 +9,8 @@ export interface Interest {
     /** Changes what is seen; what is in both stays in view. */
     alter(parent: string, ...zones: number[]): Promise<void>;
     close(): Promise<void>;
+    /** Resolves with the error if a new session cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
+    readonly dropped: Promise<ServerError>;
 }
 /** What an interest asks for: zones below the object `id`, or what is around it. */
 export type Wish = {

@@ -4,7 +4,7 @@ import { ServerError, notReady } from './errors.js'
 import { F } from './frames.js'
 import type { Gate, Run } from './gate.js'
 import type { Line } from './line.js'
-import { sleep, type Requests } from './requests.js'
+import { reopening, sleep, type Requests } from './requests.js'
 import type { Thing } from './schema.js'
 import { checkParent, checkSize, checkZone, checked } from './values.js'
 import type { View } from './view.js'
@@ -14,6 +14,8 @@ export interface Interest {
   /** Changes what is seen; what is in both stays in view. */
   alter(parent: string, ...zones: number[]): Promise<void>
   close(): Promise<void>
+  /** Resolves with the error if a new session cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
+  readonly dropped: Promise<ServerError>
 }
 
 /** What an interest asks for: zones below the object `id`, or what is around it. */
@@ -27,6 +29,9 @@ interface Open {
   /** If a login has opened it: which run, and its wish as text. */
   run?: Run
   origin?: string
+  /** See Interest.dropped. */
+  dropped?: Promise<ServerError>
+  drop?(why: ServerError): void
 }
 
 /** The greatest handle of a client's interest. */
@@ -87,6 +92,7 @@ export class Interests {
     const earlier = run && [...this.all].find(([, x]) => x.origin === origin && x.run !== run)
     const x: Open = Object.assign(earlier?.[1] ?? {}, { run, origin })
     const handle = earlier?.[0] ?? this.keep(x)
+    const dropped = (x.dropped ??= new Promise(resolve => (x.drop = resolve)))
     const ask = (wish: Wish) => this.gate.pass(who, () => this.ask(handle, x, wish))
     try {
       await ask(first)
@@ -95,6 +101,7 @@ export class Interests {
       throw error
     }
     return {
+      dropped,
       alter: async (parent, ...zones) => ask(inZones(parent, zones)),
       close: async () => {
         const { session } = this
@@ -108,7 +115,7 @@ export class Interests {
     }
   }
 
-  private async ask(handle: number, x: Open, wish: Wish): Promise<void> {
+  private async ask(handle: number, x: Open, wish: Wish, mark = 0): Promise<void> {
     if (this.all.get(handle) !== x) throw new ServerError('The interest is closed.', 30)
     const e = this.view.objects.get(wish.id) // the same in the next session, if the client owns it there
     if ('outer' in wish && !e?.owned) throw notOwned('object')
@@ -116,7 +123,7 @@ export class Interests {
     await this.requests.done(context => {
       if ('outer' in wish) return this.line.frame(F.Follow, 4).int(context).int(handle).int(e!.ref).int(wish.outer)
       return wish.zones.reduce((w, z) => w.int(z), this.line.frame(F.AddInterest, 4).int(context).int(handle).id(wish.id).array(wish.zones.length))
-    })
+    }, mark)
     x.wish = wish
   }
 
@@ -126,10 +133,13 @@ export class Interests {
     const { wish } = x
     for (; session === this.session && x.wish === wish && this.all.get(handle) === x; left--) {
       try {
-        return await this.ask(handle, x, wish!)
+        return await this.ask(handle, x, wish!, reopening)
       } catch (error) {
         if (session !== this.session || x.wish !== wish) return
-        if (!left || !notReady(error)) return void this.all.delete(handle)
+        if (!left || !notReady(error)) {
+          if (this.all.delete(handle)) x.drop?.(error as ServerError) // unless the game has closed it meanwhile
+          return
+        }
       }
       await sleep(retryAfter)
     }

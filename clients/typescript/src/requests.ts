@@ -18,6 +18,9 @@ export function sleep(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms))
 }
 
+/** The bit of a context which says that the library reopens an interest. If that is no longer allowed, the server only refuses it. */
+export const reopening = 2 ** 31
+
 type Done = (error: ServerError | null, r?: Reader) => void
 
 export class Requests {
@@ -32,9 +35,9 @@ export class Requests {
     return !this.waiting.size
   }
 
-  /** A number for a request, whose answer `done` gets. `lasts`: its effect outlives the session. */
-  ask(done: Done, lasts = true): number {
-    const context = (this.context = (this.context + 1) >>> 0 || 1)
+  /** A number for a request, whose answer `done` gets. `lasts`: its effect outlives the session. `mark`: 0 or `reopening`. */
+  ask(done: Done, lasts = true, mark = 0): number {
+    const context = mark + (this.context = (this.context % (reopening - 1)) + 1)
     this.waiting.set(context, { done, lasts })
     if (this.over) queueMicrotask(() => this.answer(context, this.over!))
     return context
@@ -47,8 +50,8 @@ export class Requests {
   }
 
   /** Asks for something that ends with the session, and waits until it is done. */
-  done(request: (context: number) => unknown): Promise<void> {
-    return new Promise((resolve, reject) => request(this.ask(error => (error ? reject(error) : resolve()), false)))
+  done(request: (context: number) => unknown, mark = 0): Promise<void> {
+    return new Promise((resolve, reject) => request(this.ask(error => (error ? reject(error) : resolve()), false, mark)))
   }
 
   /** Fails all that wait. The server may have carried them out. */

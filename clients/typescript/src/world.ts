@@ -222,13 +222,13 @@ export class Session<G extends Game = Game> {
   }
 
   private hello(early: boolean): void {
-    const { schema, server, follows } = this.classes
+    const { schema, server } = this.classes
     if (!early && server !== schema && schema.anonymous) this.adopt(schema) // this server may have another schema than the last one
     // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
-    // It reads tokens, a draining server's successor, Moving and schemas as JSON; and Draining, and changes of a schema that is not simply its own.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(58 | (this.options.draining ? 4 : 0) | (early || follows ? 64 : 0)))
+    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes; and Draining, if the game wants it.
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | (this.options.draining ? 4 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */
