@@ -79,14 +79,10 @@ func (pm *permissions) mayOpen(t *session, parent do.ID, zones []do.Zone) (v ver
 	return fault(wire.ReasonInterestDenied, "interest below %s", parent), false
 }
 
-// reopening is the bit of a request's context by which a client library says that it reopens an interest of an earlier session.
-// It cannot know whether that is still allowed.
-const reopening = 1 << 31
-
 // excuseReopening turns the verdict on a reopened interest into a refusal, if it would end the session. parent is zero for an
 // interest that follows an object.
 func (pm *permissions) excuseReopening(v verdict, context uint32, parent do.ID) verdict {
-	if context&reopening == 0 || v.reason != wire.ReasonInterestDenied {
+	if context&wire.ContextReopening == 0 || v.reason != wire.ReasonInterestDenied {
 		return v
 	}
 	// Clients try again after NoParent: the parent may be restored, or come into view, in a moment.

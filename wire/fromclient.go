@@ -157,6 +157,10 @@ func (m *ClientAnswer) code(c *coder) {
 	c.value("result", &m.Result)
 }
 
+// ContextReopening is a bit in the Context of a ClientAddInterest or ClientFollow. A client library sets it when it reopens an interest of an
+// earlier session, since it cannot know whether that is still allowed. If it is not, the agent refuses the request and does not end the session.
+const ContextReopening = 1 << 31
+
 // ClientAddInterest opens an interest, or changes the one with the same handle (rules 106 to 118). Answered by
 // ClientInterestDone.
 type ClientAddInterest struct {

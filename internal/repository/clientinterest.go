@@ -12,10 +12,6 @@ import (
 // serverHandle is the bit of handles that servers choose (rule 162).
 const serverHandle = 1 << 15
 
-// reopening marks the context of a request that reopens an interest of an earlier session. If that is no longer allowed, the agent
-// refuses it and does not end the session.
-const reopening = 1 << 31
-
 // maxZoneBytes is the most bytes that a zone takes in a frame.
 const maxZoneBytes = 5
 
@@ -152,7 +148,7 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 	h := op.h
 	h.open--
 	h.removing = h.removing && !op.remove
-	dropped := ctx&reopening != 0 && h.newest == ctx && errors.Is(err, wire.CodeDenied)
+	dropped := ctx&wire.ContextReopening != 0 && h.newest == ctx && errors.Is(err, wire.CodeDenied)
 	if op.remove && err == nil || dropped || hs.c.failure != nil {
 		h.closed = true
 		if hs.interests[h.id] == h {

@@ -313,10 +313,10 @@ func (c *Client) reopen() {
 		switch o := c.objects[h.follows]; {
 		case h.session == c.sessions: // opened by Login
 		case h.follows.IsZero():
-			h.ask(h.parent, h.zones, reopening)
+			h.ask(h.parent, h.zones, wire.ContextReopening)
 			c.awaitParent(h, restoreTries)
 		case o != nil && o.owned:
-			h.follow(o, reopening)
+			h.follow(o, wire.ContextReopening)
 		default:
 			h.close()
 		}
@@ -332,7 +332,7 @@ func (c *Client) awaitParent(h *Handle, tries int) {
 		case !h.done:
 			c.awaitParent(h, tries-1)
 		case errors.Is(h.err, wire.CodeNoParent):
-			h.ask(h.parent, h.zones, reopening)
+			h.ask(h.parent, h.zones, wire.ContextReopening)
 			c.awaitParent(h, tries-1)
 		}
 	})

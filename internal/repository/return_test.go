@@ -33,7 +33,7 @@ func TestOnlyOwnInterestsAreOpenedAgain(t *testing.T) {
 	x.feed(&wire.ClientInterestOpened{Handle: serverHandle + 1, Parent: streetAt.Parent, Zones: []do.Zone{7}})
 	x.tick(2 * second)
 	require.Equal(t, []wire.Frame{
-		&wire.ClientAddInterest{Context: reopening | 2, Handle: h.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
+		&wire.ClientAddInterest{Context: wire.ContextReopening | 2, Handle: h.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
 	}, x.sent())
 }
 
@@ -54,7 +54,7 @@ func TestLoginOpensItsInterestAgain(t *testing.T) {
 	require.Equal(t, []*Handle{other, view}, x.c.Handles())
 	require.Equal(t, []wire.Frame{
 		&wire.ClientAddInterest{Context: 4, Handle: view.id, Parent: streetAt.Parent, Zones: []do.Zone{1, 2}},
-		&wire.ClientAddInterest{Context: reopening | 5, Handle: other.id, Parent: streetAt.Parent, Zones: []do.Zone{1}},
+		&wire.ClientAddInterest{Context: wire.ContextReopening | 5, Handle: other.id, Parent: streetAt.Parent, Zones: []do.Zone{1}},
 	}, x.sent())
 }
 
@@ -121,7 +121,7 @@ func TestReopenedInterestIsClosedIfItIsNoLongerAllowed(t *testing.T) {
 	x.c.cc.Login = func(context.Context) error { return nil }
 	h, err := x.c.AddInterest(streetAt.Parent, 1)
 	require.NoError(t, err)
-	require.Zero(t, h.newest&reopening, "the game has opened it")
+	require.Zero(t, h.newest&wire.ContextReopening, "the game has opened it")
 	x.newSession()
 	for _, code := range []wire.Code{wire.CodeNoParent, wire.CodeDenied} {
 		require.False(t, h.Closed())
