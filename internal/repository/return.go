@@ -184,6 +184,9 @@ func (c *Client) Connected(datagrams bool, now int64) {
 	if c.link.sent > 0 { // between two sessions: it cannot come before the hello, and may not be allowed before the login
 		c.loseRequests(fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkLost}))
 		c.link.unread, c.link.sent, c.link.out = resend.Buffer{}, 0, Output{}
+		for _, h := range c.earlier {
+			h.session = c.sessions - 1 // an Alter was dropped with the rest, so reopen must still ask for the interest
+		}
 	}
 	c.hello(false)
 }
