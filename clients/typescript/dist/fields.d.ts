@@ -9,6 +9,8 @@ export interface Encoded {
 }
 /** Checks a value for a set or an event, or else for a call. The server would end the session for all that this throws for. */
 export declare function encode(e: Entry, name: string, v: any, call?: boolean): Encoded;
+/** Whether the server's schema gives a field a keyword. */
+export declare function has(e: Entry, f: Field, keyword: string): boolean;
 export declare function place(r: Reader): Place;
 /** Reads fields, and tells each that is known. */
 export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void;

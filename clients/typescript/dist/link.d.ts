@@ -18,7 +18,9 @@ export interface Ears {
 }
 /** How long it may take to connect. A firewall that drops UDP does not say so: then WebSocket is tried. */
 export declare const patience = 3000;
+/** The same for the last way to make a first connection. To give that up is to fail, so a slow network or machine gets more time. */
+export declare const lastPatience = 15000;
 /** The carriers to try for an address, the best one first. */
 export declare function carriers(url: string, only?: Carrier): Carrier[];
 /** Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. */
-export declare function dial(url: string, carrier: Carrier, ears: Ears): Promise<Link>;
+export declare function dial(url: string, carrier: Carrier, ears: Ears, timeout?: number): Promise<Link>;

@@ -24,6 +24,8 @@ export declare class Search {
     /** The address of the next attempt, if one is likelier than the rest. */
     private first?;
     private turn;
+    /** The address of the last attempt. */
+    private last?;
     private running;
     private began;
     private wait;

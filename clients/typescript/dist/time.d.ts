@@ -20,6 +20,8 @@ export declare class Smoother<V> {
     private between;
     private delay;
     private samples;
+    /** The only sample is from `set`. */
+    private snapshot;
     /**
      * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
      * @param delay how late the object is shown.

@@ -34,6 +34,8 @@ export declare class View {
     private entry;
     /** Gives fields without a value their default, unless they are hidden from this client. */
     private defaults;
+    /** Forgets the values that only the owner sees. Nobody has set them, so no handler runs. */
+    private disown;
     private name;
     /** An object comes into view, or into this client's hands, or is told once more. */
     private enter;

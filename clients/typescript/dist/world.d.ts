@@ -25,6 +25,8 @@ export declare class Session<G extends Game = Game> {
     private grids;
     private gate;
     private uberdogs;
+    /** The error for requests that were made before the last incompatible change of the schema. */
+    private outdated?;
     /** The account that is logged in, or ''. */
     get account(): string;
     /** How it is connected. */
@@ -75,6 +77,8 @@ export declare class Session<G extends Game = Game> {
     private invoke;
     /** @param who see Gate.pass. */
     private put;
+    /** Guards a request that may wait for a login. After an incompatible change its field may mean something else, so it fails. */
+    private inThisSchema;
     private hello;
     /** Takes in the server's schema. Returns false if the session has ended because of it. */
     private adopt;

@@ -38,8 +38,8 @@ export interface Entry {
   /** Serials of latest values that were heard. */
   serial: number
   heard: Map<Field, number>
-  /** Own writes in flight, and what the value is without them. */
-  pending: Map<Field | null, { count: number; truth: any }>
+  /** Own writes in flight, and what the value is without them. `heard`: the server has sent that since its last answer. */
+  pending: Map<Field | null, { count: number; truth: any; heard?: boolean }>
   sent: Sent[]
   /** Writes on the stream that are not settled. */
   streaming: number

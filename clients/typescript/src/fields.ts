@@ -25,6 +25,11 @@ export function encode(e: Entry, name: string, v: any, call = false): Encoded {
   return { f, v: read(new Reader(b), f.type), b } // as others see it
 }
 
+/** Whether the server's schema gives a field a keyword. */
+export function has(e: Entry, f: Field, keyword: string): boolean {
+  return !!e.kind.served.get(f.n)?.keywords?.split(/\W+/).includes(keyword)
+}
+
 export function place(r: Reader): Place {
   if (r.nil()) return { parent: '', zone: 0 }
   r.array()

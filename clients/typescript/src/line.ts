@@ -4,7 +4,7 @@
 import { Reader, Writer, hex, skip, unhex } from './codec.js'
 import { ServerError } from './errors.js'
 import { F } from './frames.js'
-import { dial, patience, type Carrier, type Link } from './link.js'
+import { dial, lastPatience, patience, type Carrier, type Link } from './link.js'
 import { Search } from './search.js'
 import { Clock } from './time.js'
 
@@ -94,7 +94,7 @@ export class Line {
   async start(): Promise<void> {
     const ways = this.search.ways()
     for (let way; !this.over && (way = ways.shift());) {
-      const link = await this.dial(...way).catch(error => (ways.length ? undefined : Promise.reject(error)))
+      const link = await this.dial(...way, ways.length ? patience : lastPatience).catch(error => (ways.length ? undefined : Promise.reject(error)))
       if (!link) continue
       if (this.over) return link.close()
       this.use(link)
@@ -331,7 +331,7 @@ export class Line {
     this.ends.connected(true)
   }
 
-  private async dial(url: string, carrier: Carrier): Promise<Link> {
+  private async dial(url: string, carrier: Carrier, timeout?: number): Promise<Link> {
     let link: Link | undefined
     const mine = (f: () => void) => {
       if (link && link === this.link && !this.over) f()
@@ -342,7 +342,7 @@ export class Line {
         for (let at = 0, end; at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
       })),
       closed: (reason, text) => mine(() => this.lost(reason, text)),
-    })
+    }, timeout)
     return link
   }
 

@@ -34,8 +34,8 @@ interface Info {
 
 /** How long it may take to connect. A firewall that drops UDP does not say so: then WebSocket is tried. */
 export const patience = 3000
-/** How long last words may take to leave. */
-const goodbye = 500
+/** The same for the last way to make a first connection. To give that up is to fail, so a slow network or machine gets more time. */
+export const lastPatience = 15000
 
 /** The carriers to try for an address, the best one first. */
 export function carriers(url: string, only?: Carrier): Carrier[] {
@@ -49,21 +49,21 @@ export function carriers(url: string, only?: Carrier): Carrier[] {
 }
 
 /** Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. */
-export async function dial(url: string, carrier: Carrier, ears: Ears): Promise<Link> {
+export async function dial(url: string, carrier: Carrier, ears: Ears, timeout = patience): Promise<Link> {
   const { protocol, host, hostname, pathname } = new URL(url)
   const plain = protocol === 'http:'
   const info: Info = plain && pathname === '/' ? await fetchJSON(url, 'client.json') : { addr: host }
   if (info.url || info.addr === hostname) info.addr = host // a proxy, which may have removed the port
-  return carrier === 'webtransport' ? webTransport(url, info, ears) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears)
+  return carrier === 'webtransport' ? webTransport(url, info, ears, timeout) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears, timeout)
 }
 
-async function webTransport(url: string, info: Info, ears: Ears): Promise<Link> {
+async function webTransport(url: string, info: Info, ears: Ears, timeout: number): Promise<Link> {
   const pinned = info.pin && { serverCertificateHashes: [{ algorithm: 'sha-256', value: unhex(info.pin) }] }
   const session = new WebTransport(`https://${info.addr}/`, pinned || {})
   session.closed.catch(() => {}) // told by ready, or below
   let late: ReturnType<typeof setTimeout>
   const stream = await new Promise<WebTransportBidirectionalStream>((resolve, reject) => {
-    late = setTimeout(reject, patience)
+    late = setTimeout(reject, timeout)
     session.ready.then(() => session.createBidirectionalStream()).then(resolve, reject)
   }).catch(cause => {
     session.close()
@@ -90,15 +90,18 @@ async function webTransport(url: string, info: Info, ears: Ears): Promise<Link> 
     carrier: 'webtransport',
     send: b => void out.write(b).catch(() => {}),
     sendDatagram: b => void grams.write(b).catch(() => {}),
-    // What was written before goes out first.
-    close: () => void Promise.race([out.close().catch(() => {}), new Promise(resolve => setTimeout(resolve, goodbye))]).then(() => session.close()),
+    // Closing the session discards what the agent has not read yet. So the stream ends first, and the agent closes when it has read all.
+    close() {
+      out.close().catch(() => {})
+      setTimeout(() => open && session.close(), patience)
+    },
   }
 }
 
 /** Close codes of WebSockets from here on are reasons of an eject. */
 const closeCode = 4000
 
-function webSocket(url: string, at: string, ears: Ears): Promise<Link> {
+function webSocket(url: string, at: string, ears: Ears, timeout: number): Promise<Link> {
   return new Promise((resolve, reject) => {
     if (!globalThis.WebSocket) throw new Error('This runtime has no WebSocket. Use Node.js 22, or Node.js 20 with --experimental-websocket.')
     const socket = new WebSocket(at)
@@ -110,7 +113,7 @@ function webSocket(url: string, at: string, ears: Ears): Promise<Link> {
       socket.close()
       reject(new Error(`The server at ${at} does not answer.`))
     }
-    const late = setTimeout(fail, patience)
+    const late = setTimeout(fail, timeout)
     socket.onerror = fail
     socket.onopen = () => {
       clearTimeout(late)

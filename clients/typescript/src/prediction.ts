@@ -18,6 +18,7 @@ export function release(view: View, e: Entry, f: Field | null, truth: Map<Field 
   const p = e.pending.get(f)
   if (!p) return
   if (truth.has(f) && (!f?.latest || !now || fresh(e, f, now))) p.truth = truth.get(f)
+  p.heard = false
   if (--p.count > 0) return
   e.pending.delete(f)
   if (f) view.show(e, f, p.truth, false)

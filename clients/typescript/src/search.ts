@@ -1,6 +1,6 @@
 // Where, when and by which carrier a session dials.
 
-import { beside, cluster } from './address.js'
+import { beside, cluster, shuffled } from './address.js'
 import { carriers, type Carrier, type Link } from './link.js'
 
 // All times are milliseconds.
@@ -44,6 +44,8 @@ export class Search {
   /** The address of the next attempt, if one is likelier than the rest. */
   private first?: string
   private turn = 0
+  /** The address of the last attempt. */
+  private last?: string
   private running = false
   private began = 0
   private wait = dialEvery
@@ -74,7 +76,7 @@ export class Search {
         this.began ||= now
         if (now - this.began > dialHard) this.wait = Math.min(2 * this.wait, dialRarely)
         this.next = now + this.wait * (0.5 + Math.random())
-        void this.attempt(this.where(now), false)
+        void this.attempt((this.last = this.where(now)), false)
       }
       await new Promise(resolve => setTimeout(resolve, this.next - now))
     }
@@ -143,7 +145,7 @@ export class Search {
     if (this.line.returns() && !(this.roams && now - this.began > elsewhereAfter)) return this.at
     // Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
     const all = this.turn++ % 2 && this.others.length ? this.others : [...new Set([this.successor ?? this.at, ...this.given])]
-    return all[Math.floor(Math.random() * all.length)]!
+    return shuffled(all).find(url => url !== this.last) ?? all[0]! // by chance alone a dead one could get many attempts in a row
   }
 
   private async attempt(url: string, better: boolean): Promise<void> {

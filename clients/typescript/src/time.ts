@@ -39,6 +39,8 @@ export class Clock {
  */
 export class Smoother<V> {
   private samples: { at: number; v: V }[] = []
+  /** The only sample is from `set`. */
+  private snapshot = false
 
   /**
    * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
@@ -49,10 +51,14 @@ export class Smoother<V> {
   /** Puts the object to a place where it stands. */
   set(at: number, v: V): void {
     this.samples = [{ at, v }]
+    this.snapshot = true
   }
 
   /** Takes in where the object was at a time. What comes late, twice or out of order changes nothing wrong. */
   add(at: number, v: V): void {
+    // A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
+    if (this.snapshot && at <= this.samples[0]!.at) this.samples[0]!.at = at - Math.max(this.delay, 200)
+    this.snapshot = false
     const i = this.samples.findIndex(s => s.at >= at)
     if (i < 0) this.samples.push({ at, v })
     else if (i > 0 && this.samples[i]!.at > at) this.samples.splice(i, 0, { at, v })

@@ -3,7 +3,7 @@
 import type { Classes, Kind } from './classes.js'
 import type { Reader } from './codec.js'
 import { fresh, type Entry, type Place } from './entry.js'
-import { field, fields, place, same, zero } from './fields.js'
+import { field, fields, has, place, same, zero } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Field, Thing } from './schema.js'
@@ -115,10 +115,9 @@ export class View {
         if (!e) return
         e[kind === F.Leave ? 'seen' : kind === F.LeaveOwner ? 'owned' : 'told'] = false
         e.o.owned = !!e.owned
-        e.store?.changed()
-        if (!e.seen && !e.owned && !e.told) this.leave(e, kind !== F.Undeclare && r.int() === 3)
-        else if (kind === F.LeaveOwner) for (const f of e.kind.fields) if (f.hidden) this.heard(e, f, undefined, false)
-        return
+        if (!e.seen && !e.owned && !e.told) return this.leave(e, kind !== F.Undeclare && r.int() === 3)
+        if (kind === F.LeaveOwner) this.disown(e)
+        return e.store?.changed()
       }
       case F.Location: {
         const e = about()
@@ -158,6 +157,15 @@ export class View {
   private defaults(e: Entry): void {
     for (const f of e.kind.fields) {
       if (!f.kind && e.o[f.name] === undefined) this.show(e, f, !f.hidden || (f.hidden === 'others' && e.owned) ? zero(f) : undefined, false)
+    }
+  }
+
+  /** Forgets the values that only the owner sees. Nobody has set them, so no handler runs. */
+  private disown(e: Entry): void {
+    for (const f of e.kind.fields) {
+      if (!f.hidden && (e.kind.served.get(f.n)?.hidden !== 'others' || has(e, f, 'party'))) continue
+      e.pending.delete(f)
+      e.o[f.name] = f.hidden ? undefined : zero(f)
     }
   }
 
@@ -216,8 +224,10 @@ export class View {
     this.objects.delete(e.o.id)
     e.o.here = false
     e.store?.changed()
-    if (e.entered) this.index(e, 'delete')
-    if (e.entered) this.listeners.tell(e, 'leave', gone)
+    if (!e.entered) return
+    e.entered = false // a write that fails later is undone without a handler
+    this.index(e, 'delete')
+    this.listeners.tell(e, 'leave', gone)
   }
 
   moved(e: Entry, at: Place): void {
@@ -234,7 +244,7 @@ export class View {
   private heard(e: Entry, f: Field, v: any, live: boolean): void {
     const p = e.pending.get(f)
     if (f.kind) this.listeners.tell(e, f.name, v)
-    else if (p) p.truth = v
+    else if (p) Object.assign(p, { truth: v, heard: true })
     else this.show(e, f, v, live)
   }
 

@@ -43,6 +43,8 @@ export class Session<G extends Game = Game> {
   private grids = new Grids()
   private gate = new Gate()
   private uberdogs: Thing[] = []
+  /** The error for requests that were made before the last incompatible change of the schema. */
+  private outdated?: ServerError
 
   /** @internal */
   constructor(addresses: string[], schema: Schema<G>, private options: Options<G>, follows: boolean) {
@@ -208,7 +210,7 @@ export class Session<G extends Game = Game> {
     if (e.ref >= 0) return this.calls.call(e, f.name, arg, signal)
     const send = async () => {
       const { v } = encode(e, f.name, arg, true) // the game may change arg while the call waits
-      return this.gate.pass(o, () => this.calls.call(e, f.name, v, signal), { call: `${o.type}.${f.name}`, signal, timeout: callTimeout })
+      return this.gate.pass(o, this.inThisSchema(() => this.calls.call(e, f.name, v, signal)), { call: `${o.type}.${f.name}`, signal, timeout: callTimeout })
     }
     return send()
   }
@@ -216,9 +218,15 @@ export class Session<G extends Game = Game> {
   /** @param who see Gate.pass. */
   private put(who: object, o: Thing, values: object): Promise<void> {
     if (this.view.of(o).ref >= 0) return this.writes.put(o, values)
-    const result = this.gate.pass(who, () => this.writes.put(o, values), { timeout: callTimeout })
+    const result = this.gate.pass(who, this.inThisSchema(() => this.writes.put(o, values)), { timeout: callTimeout })
     result.catch(() => {}) // games do not wait for events
     return result
+  }
+
+  /** Guards a request that may wait for a login. After an incompatible change its field may mean something else, so it fails. */
+  private inThisSchema<T>(send: () => Promise<T>): () => Promise<T> {
+    const { outdated } = this
+    return () => (outdated === this.outdated ? send() : Promise.reject(this.outdated))
   }
 
   private hello(early: boolean): void {
@@ -236,9 +244,11 @@ export class Session<G extends Game = Game> {
     const why = this.classes.adopt(server)
     this.uberdogs = this.view.adopt()
     for (const o of [...this.uberdogs].reverse()) (this as any)[o.type] = o
+    if (!why) return true
+    this.outdated = new ServerError(`The request was not sent, because the server's schema has changed: ${why}`, 20)
     // Requests that wait have the old field numbers, so a page that follows the change starts another session (126: try again).
-    if (why) this.life.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125))
-    return !why
+    this.life.ended(new ServerError(`The server's schema is incompatible with the client's: ${why}`, 0, this.classes.follows ? 126 : 125))
+    return false
   }
 
   private hear(kind: F, r: Reader): void {

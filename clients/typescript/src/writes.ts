@@ -1,6 +1,6 @@
 // Sets, events and moves: what the client changes of objects.
 
-import { encode, fields, place } from './fields.js'
+import { encode, fields, has, place } from './fields.js'
 import type { Place } from './entry.js'
 import { ServerError } from './errors.js'
 import { F } from './frames.js'
@@ -38,7 +38,9 @@ export class Writes {
       const context = this.requests.ask((error, r) => {
         e.streaming--
         // An answer has the object's counter of latest values, a refusal also what the values are.
-        const truth = new Map<Field | null, any>(error ? [] : [...list.map(x => [x.f, x.v] as const), [null, to]])
+        // The game may have changed a value that it reviews. That one has arrived before the answer.
+        const accepted = list.filter(x => !(e.pending.get(x.f)?.heard && has(e, x.f, 'review')))
+        const truth = new Map<Field | null, any>(error ? [] : [...accepted.map(x => [x.f, x.v] as const), [null, to]])
         if (error && r) {
           const at = place(r)
           if (at.parent) truth.set(null, at)
