@@ -289,7 +289,7 @@ func (w *waitingInput) frames() (n uint64) {
 	return n
 }
 
-// unheard is the reason why a session ended while its client was away, for when it wants to come back.
+// unheard is the reason why a session ended, for a client that has missed it and wants to come back.
 type unheard struct {
 	id     do.ID
 	reason wire.Reason
@@ -300,12 +300,14 @@ type unheard struct {
 // unheardMost is how many of these reasons are kept.
 const unheardMost = 1024
 
-// rememberReason keeps the reason for the end of a session whose client is away.
+// rememberReason keeps the reason for the end of a session whose client is away. It also keeps every final reason: the connection may
+// close before a busy client has read it, and one that is told of no session logs in again.
 func (ss *sessions) rememberReason(t *session) {
 	for len(ss.unheard) > 0 && (ss.unheard[0].until < ss.now || len(ss.unheard) == unheardMost) {
 		ss.unheard = ss.unheard[1:]
 	}
-	if t.conn.away() && !t.closing.silent {
+	final := t.conn.keeps && t.closing.reason.Info().Advice == wire.AdviceStay
+	if (t.conn.away() || final) && !t.closing.silent {
 		ss.unheard = append(ss.unheard, unheard{t.id, t.closing.reason, t.closing.text, ss.now + int64(ss.cfg.Linger)})
 	}
 }
