@@ -32,13 +32,19 @@ type leadership struct {
 	node      *Node
 	arbiter   Arbiter // nil: no other daemon can keep it
 	registrar atomic.Pointer[registrar]
-	unheard   atomic.Bool // the arbiter has not answered the last time
-	beaten    atomic.Bool // another node has the registry, and this one has not heard it yet
-	refused   atomic.Bool // the last claim: the arbiter hears of another node that has the registry
+	unheard   atomic.Bool   // the arbiter has not answered the last time
+	lostTerm  atomic.Uint64 // the last term in which this node kept the registry and lost it; 0: none
+	refused   atomic.Bool   // the last claim: the arbiter hears of another node that has the registry
 }
 
 // held reports whether this node keeps the registry. It cannot be cut off from it then.
 func (l *leadership) held() bool { return l.registrar.Load() != nil }
+
+// beaten reports whether another node has taken the registry from this one, which has had no answer from it yet.
+func (l *leadership) beaten() bool {
+	lost := l.lostTerm.Load()
+	return lost != 0 && l.node.registry.term.Load() <= lost
+}
 
 // claim makes this node the one with the registry, if it serves a bus and no other node has it. known are the records that it
 // has heard of, nil if it is new.
@@ -52,7 +58,7 @@ func (l *leadership) claim(ctx context.Context, known []*record) error {
 		ctx, cancel := context.WithTimeout(ctx, arbiterLimit)
 		defer cancel()
 		patience := patienceHeld
-		if l.beaten.Load() { // this node is probably cut off, and ends soon
+		if l.beaten() { // this node is probably cut off, and ends soon
 			patience = patienceBeaten
 		}
 		term, err := l.arbiter.Claim(ctx, patience, known == nil)
@@ -77,7 +83,7 @@ func (l *leadership) claim(ctx context.Context, known []*record) error {
 
 // retire notes that another node keeps the registry.
 func (l *leadership) retire(r *registrar) {
-	l.beaten.Store(true)
+	l.lostTerm.Store(r.term)
 	if l.registrar.CompareAndSwap(r, nil) {
 		r.stop()
 		l.node.log.Warn("another node keeps the registry now", "term", r.term)

@@ -293,7 +293,6 @@ func (k *keeper) renew(ctx context.Context) error {
 	*k.own = rec
 	k.renewed, k.tried, k.cut = k.asked, k.now(), 0
 	k.node.down.Store(0)
-	k.node.leadership.beaten.Store(false)
 	return nil
 }
 
@@ -308,7 +307,7 @@ func (k *keeper) notRenewed(err error) error {
 	n.goElsewhere()
 	limit := cutOff * n.config.Lease
 	switch { // little doubt that this node is the one that is cut off
-	case n.leadership.beaten.Load() || n.serves != nil && k.alone():
+	case n.leadership.beaten() || n.serves != nil && k.alone():
 		limit = n.config.Lease
 	case n.leadership.refused.Load(): // the other one has lived since this lease ended
 		limit = min(limit, n.config.Lease+patienceHeld)
