@@ -58,8 +58,8 @@ SEED ?= 1
 networks:
 	go test ./client -run TestBadNetworks -count=1 -v -timeout 25h -args -networks.for=$(FOR) -networks.seed=$(SEED)
 
-# bench-check fails where the hot path got slower by half, or allocates more, than internal/benchcheck/baseline.txt says;
-# go run ./internal/benchcheck -update stores what is measured.
+# bench-check fails where the hot path got slower by half, or allocates more, than internal/test/benchcheck/baseline.txt says;
+# go run ./internal/test/benchcheck -update stores what is measured.
 bench-check:
 	@bash scripts/test.sh bench
 

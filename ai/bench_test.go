@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // Pile is what handlers of the benchmark pay from and to.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // One handler may make a whole level, change all of it, move it and clear it away: the time for that grows with the number of objects.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // Score is a line of a table of the best.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // rule 129: what is db without required or ram is not loaded, which is said once for each class; it is in the row, a set

@@ -8,7 +8,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // What was stored is what the database has: a transaction goes on from there. A value that was taken back is not left in the row

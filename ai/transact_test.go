@@ -13,7 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/test/testcluster"
 	"github.com/otpd/otpd/internal/test/tier"
-	"github.com/otpd/otpd/internal/testcluster"
 	"github.com/otpd/otpd/uberdog"
 )
 

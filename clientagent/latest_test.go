@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 )
 
 var worlds = flag.Int("worlds", 100, "how many random worlds TestNothingIsLeftOfSessions plays")

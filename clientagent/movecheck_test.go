@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -3,7 +3,7 @@ package database
 import (
 	"testing"
 
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 )
 
 // Each file of testdata is a story.

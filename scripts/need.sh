@@ -94,7 +94,7 @@ if ! command -v nginx >/dev/null && ! [ -x /usr/sbin/nginx ]; then
 	fi
 fi
 echo "nginx: $(command -v nginx || echo /usr/sbin/nginx)"
-# The names that internal/browser looks for, too.
+# The names that internal/test/browser looks for, too.
 have_chromium() {
 	command -v "${OTPD_CHROMIUM:-chromium}" || command -v chromium-browser || command -v google-chrome
 }

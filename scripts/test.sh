@@ -59,7 +59,7 @@ stage_format() {
 stage_tidy() { go mod tidy -diff; }
 
 # What Docker Compose and Kubernetes say to the examples. The tests in cmd/otpd ask systemd, and compare them with the settings.
-stage_deploy() { go -C internal/deploycheck run .; }
+stage_deploy() { go -C internal/test/deploycheck run .; }
 
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
 stage_typescript() {
@@ -78,15 +78,15 @@ stage_typescript() {
 	rm -rf "$out"
 }
 
-# The hot path's micro-benchmarks against internal/benchcheck/baseline.txt. Not part of make test: it measures.
-stage_bench() { go run ./internal/benchcheck; }
+# The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. Not part of make test: it measures.
+stage_bench() { go run ./internal/test/benchcheck; }
 
-# What was released keeps working. The old side is built from the git history: see internal/compat.
-stage_compat() { go_test -count=1 -timeout 20m ./internal/compat; }
+# What was released keeps working. The old side is built from the git history: see internal/test/compat.
+stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
 
 # The slowest packages come first, so that the others run while those wait.
 packages() {
-	local first=(./cmd/otpd ./internal/compat ./internal/messagedirector ./database/sqldb)
+	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector ./database/sqldb)
 	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
 }
 
@@ -98,7 +98,7 @@ stage_race() { OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
-stage_sim() { go_test -run 'TestSeeds|TestPayments' -count=1 -v -timeout 20m ./internal/sim -seed "$SEED" -seeds "$SEEDS"; }
+stage_sim() { go_test -run 'TestSeeds|TestPayments' -count=1 -v -timeout 20m ./internal/test/sim -seed "$SEED" -seeds "$SEEDS"; }
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {

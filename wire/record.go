@@ -20,7 +20,7 @@ import (
 const (
 	recordingMagic = "otpd recording\n"
 	// recordingFormat is raised after each release, because the cores of the next one behave differently. A test in
-	// internal/compat fails until it is. The first two releases both wrote format 1.
+	// internal/test/compat fails until it is. The first two releases both wrote format 1.
 	recordingFormat = 2
 	// maxRecorded is the most bytes of one message in a recording.
 	maxRecorded = 64 << 20

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // Workers are stopped at any moment and replaced, again and again. In the end each job is done, and what an idempotent

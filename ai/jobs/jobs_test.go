@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/jobs"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
 // limit is how long anything may take here: other tests share the processors.

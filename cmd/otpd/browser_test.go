@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
-	"github.com/otpd/otpd/internal/browser"
+	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/uberdog/auth"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/browser"
+	"github.com/otpd/otpd/internal/test/browser"
 )
 
 // A server that is about to end tells pages that make use of the time until when, and where to go on, and waits for them.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/browser"
 	"github.com/otpd/otpd/internal/link/linktest"
+	"github.com/otpd/otpd/internal/test/browser"
 )
 
 // badPath is the unreliable network between a page and a street. The page itself always loads, but its connection can be lost.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/browser"
+	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/testpg"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/internal/testcluster"
+	"github.com/otpd/otpd/internal/test/testcluster"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/browser"
+	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/test/tier"
 )
 

@@ -111,7 +111,7 @@ func (p *pkg) addImports(imports []*ast.ImportSpec) error {
 
 func TestEveryPackageHasADoc(t *testing.T) {
 	packages := readPackages(t)
-	require.Contains(t, packages, "internal/layout")
+	require.Contains(t, packages, "internal/test/layout")
 	for _, path := range sortedPaths(packages) {
 		p := packages[path]
 		if p.name == "main" {

@@ -25,7 +25,7 @@ const (
 func main() {
 	update := flag.Bool("update", false, "store the measured ratios")
 	runs := flag.Int("runs", 10, "runs of each benchmark in a series")
-	baseline := flag.String("baseline", filepath.Join("internal", "benchcheck", "baseline.txt"), "file with the stored ratios")
+	baseline := flag.String("baseline", filepath.Join("internal", "test", "benchcheck", "baseline.txt"), "file with the stored ratios")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

@@ -39,10 +39,10 @@ internal/cluster    : stateserver clientagent database internal/messagedirector 
 otpdtest            : ai client database internal/cluster internal/repository wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
-internal/sim/...    : *                                 # simulates the whole cluster in one goroutine
-internal/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
-internal/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
-internal/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
+internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
+internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
+internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
+internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
 internal/...        : wire do fields                    # what several roles share; no role
 cmd/...             : *                                 # the only place where roles are wired together
 `
@@ -50,8 +50,8 @@ cmd/...             : *                                 # the only place where r
 // externalMap says which packages may import a module from outside: what is not named here is free.
 const externalMap = `
 github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
-github.com/nats-io        : messagedirector internal/messagedirector cmd/... internal/sim/... # one carrier between processes
-github.com/quic-go        : internal/link/... clientagent/... client/... cmd/... internal/sim/... # the client link only
+github.com/nats-io        : messagedirector internal/messagedirector cmd/... internal/test/sim/... # one carrier between processes
+github.com/quic-go        : internal/link/... clientagent/... client/... cmd/... internal/test/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/testpg cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... cmd/...                                       # SQL stays behind database.Backend
 github.com/alecthomas/kong : cmd/...                                                   # flags are the command's
@@ -231,10 +231,10 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"fields", "do", false},
 		{"do", "wire", false},
 		{"do", "fields", true},
-		{"wire", "internal/scenario", true},
-		{"internal/scenario", "stateserver", false},
+		{"wire", "internal/test/scenario", true},
+		{"internal/test/scenario", "stateserver", false},
 		{"internal/repository", "messagedirector", false},
-		{"internal/sim", "stateserver", true},
+		{"internal/test/sim", "stateserver", true},
 		{"cmd/otpd", "stateserver", true},
 		{"examples/tavern", "stateserver", false},
 		{"examples/tavern", "wire", false},

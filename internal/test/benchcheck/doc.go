@@ -7,8 +7,8 @@
 // and fails only if it is too slow in all of them, because other programs may disturb a series. Allocations are exact: the
 // lowest number of all runs counts, and one more than stored is an error.
 //
-//	go run ./internal/benchcheck           # compare
-//	go run ./internal/benchcheck -update   # store the lowest median of five series
+//	go run ./internal/test/benchcheck           # compare
+//	go run ./internal/test/benchcheck -update   # store the lowest median of five series
 //
 // If a change makes a benchmark slower for a good reason, commit the new ratio with it, for the reviewer to see.
 package main

@@ -95,12 +95,12 @@ const quickLink = "-ldflags=-w"
 
 // buildNow builds the programs from this checkout.
 func buildNow(temp string) (side, error) {
-	src, err := filepath.Abs("../..")
+	src, err := filepath.Abs("../../..")
 	s := side{src: src, bin: filepath.Join(temp, "now")}
 	if err != nil {
 		return s, err
 	}
-	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd", "./internal/compat/game", "./internal/compat/roles")
+	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd", "./internal/test/compat/game", "./internal/test/compat/roles")
 	if err != nil {
 		err = fmt.Errorf("a program that was written for the first release does not compile any more, or the checkout does not: %w", err)
 	}
@@ -113,7 +113,7 @@ func releaseFlags() ([]string, error) {
 	if tier.All() {
 		return []string{"-buildvcs=false"}, nil
 	}
-	mod, err := filepath.Abs("../../go.mod")
+	mod, err := filepath.Abs("../../../go.mod")
 	return []string{"-buildvcs=false", "-modfile=" + mod}, err
 }
 
@@ -125,7 +125,7 @@ func (r *release) build(temp string) (side, error) {
 		return s, err
 	}
 	// The game stands in the old tree by an overlay, under a name that no release has.
-	const game = "internal/compat/present/game"
+	const game = "internal/test/compat/present/game"
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	files, err := filepath.Glob("game/*.go")
 	if err != nil {
@@ -169,7 +169,7 @@ func releasedSource(commit string) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
-	archive, err := run("../..", "git", "archive", "--format=zip", commit)
+	archive, err := run("../../..", "git", "archive", "--format=zip", commit)
 	if err != nil {
 		shallow, _ := run(".", "git", "rev-parse", "--is-shallow-repository")
 		if strings.TrimSpace(string(shallow)) == "true" {

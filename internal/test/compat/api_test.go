@@ -74,7 +74,7 @@ func accepted(commit, change string) bool {
 	return strings.Contains(change, ": Refusal: changed from Refusal to "+module+"/wire.Refusal")
 }
 
-var presentAPI = sync.OnceValues(func() (map[string]*types.Package, error) { return load("../..", []string{"-buildvcs=false"}) })
+var presentAPI = sync.OnceValues(func() (map[string]*types.Package, error) { return load("../../..", []string{"-buildvcs=false"}) })
 
 // load gives the packages of a tree by path. Their types come from what the compiler exports, positions included.
 func load(dir string, flags []string) (map[string]*types.Package, error) {

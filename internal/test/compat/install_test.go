@@ -24,7 +24,7 @@ var installInReadme = regexp.MustCompile("(?s)```\n(go install " + module + "/cm
 func TestGameIsMadeFromTheModule(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
-	readme, err := os.ReadFile("../../README.md")
+	readme, err := os.ReadFile("../../../README.md")
 	require.NoError(t, err)
 	commands := installInReadme.FindSubmatch(readme)
 	require.NotNil(t, commands, "the README's commands for a game of your own")
@@ -55,7 +55,7 @@ func TestGameIsMadeFromTheModule(t *testing.T) {
 // line is the output of a command that prints one line.
 func line(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	out, err := run("../..", name, args...)
+	out, err := run("../../..", name, args...)
 	require.NoError(t, err)
 	return strings.TrimSpace(string(out))
 }

@@ -15,7 +15,7 @@ var parityRow = regexp.MustCompile(`(?m)^\| ([KEPLT]\d+) \| .* \| (works|by othe
 // A row of docs/parity.md that "works" names tests ("package TestName") or scenarios. One that says "by other means" names the
 // means and, after a colon, tests, scenarios or other files.
 func TestParityRowsNameWhatShowsThem(t *testing.T) {
-	page, err := os.ReadFile("../../docs/parity.md")
+	page, err := os.ReadFile("../../../docs/parity.md")
 	require.NoError(t, err)
 	rows := parityRow.FindAllStringSubmatch(string(page), -1)
 	require.Equal(t, 143, len(rows), "one row for each capability")
@@ -37,7 +37,7 @@ func TestParityRowsNameWhatShowsThem(t *testing.T) {
 				require.True(t, hasTest(t, dir, name), "%s: no %s in %s", id, name, dir)
 				continue
 			}
-			require.FileExists(t, filepath.Join("../..", evidence), id)
+			require.FileExists(t, filepath.Join("../../..", evidence), id)
 			if state == "works" {
 				require.Contains(t, evidence, "testdata/", "%s: only a test or a scenario shows that something works", id)
 			}
@@ -47,7 +47,7 @@ func TestParityRowsNameWhatShowsThem(t *testing.T) {
 
 // hasTest reports whether a directory of the module has a test function.
 func hasTest(t *testing.T, dir, name string) bool {
-	files, err := filepath.Glob(filepath.Join("../..", dir, "*_test.go"))
+	files, err := filepath.Glob(filepath.Join("../../..", dir, "*_test.go"))
 	require.NoError(t, err)
 	for _, f := range files {
 		source, err := os.ReadFile(f)

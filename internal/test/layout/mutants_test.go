@@ -15,7 +15,7 @@ var mutantHeader = regexp.MustCompile(`^Rule: (\d+)\nFails: (\S+) (\w+)(?:/(\w+)
 
 // Each mutant names a rule and a test that exist. scripts/mutants.sh checks that the test finds it.
 func TestMutantsNameTheirTests(t *testing.T) {
-	paths, err := filepath.Glob("../../testdata/mutants/*.patch")
+	paths, err := filepath.Glob("../../../testdata/mutants/*.patch")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(paths), 60)
 	for _, path := range paths {
@@ -27,7 +27,7 @@ func TestMutantsNameTheirTests(t *testing.T) {
 		require.NoError(t, err)
 		require.LessOrEqual(t, rule, 172, path)
 		if head[4] != "" {
-			require.FileExists(t, filepath.Join("../..", head[2], "testdata", head[4]+".txt"), path)
+			require.FileExists(t, filepath.Join("../../..", head[2], "testdata", head[4]+".txt"), path)
 		}
 		require.True(t, hasTest(t, head[2], head[3]), "%s: no %s in %s", path, head[3], head[2])
 	}
@@ -35,10 +35,10 @@ func TestMutantsNameTheirTests(t *testing.T) {
 
 // A mutant that no longer applies tests nothing. The options are those of scripts/mutants.sh.
 func TestMutantsApply(t *testing.T) {
-	paths, err := filepath.Glob("../../testdata/mutants/*.patch")
+	paths, err := filepath.Glob("../../../testdata/mutants/*.patch")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	root, err := filepath.Abs("../..")
+	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	for _, path := range paths {
 		check := exec.CommandContext(t.Context(), "git", "apply", "--check", "-C0", "--whitespace=nowarn", "testdata/mutants/"+filepath.Base(path))

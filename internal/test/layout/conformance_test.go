@@ -31,11 +31,11 @@ const (
 // TestConformanceCoverage checks docs/conformance.md: every rule names where it is shown, a scenario or a Go test that
 // exists and carries the rule's number, or says why it does not apply. With -v it prints the table.
 func TestConformanceCoverage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/conformance.md")
+	page, err := os.ReadFile("../../../docs/conformance.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile(`(?m)^\| (\d+) \| ([^|]+) \| ([^|]+) \|$`).FindAllStringSubmatch(string(page), -1)
 	require.Len(t, rows, rules, "one row for each rule")
-	tests := goTests(t, "../..")
+	tests := goTests(t, "../../..")
 	inNeither := 0
 	for i, row := range rows {
 		n, shown := i+1, row[3]
@@ -62,7 +62,7 @@ func TestConformanceCoverage(t *testing.T) {
 func shows(tests map[string][]int, place string, rule int) error {
 	numbers, isTest := tests[place]
 	if !isTest {
-		text, err := os.ReadFile(filepath.Join("../..", place))
+		text, err := os.ReadFile(filepath.Join("../../..", place))
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ import (
 // BusProtocol tells them apart if there is more.
 func TestBusProtocolRisesWithItsMessages(t *testing.T) {
 	tier.Integration(t)
-	require.NoError(t, fits(protocolOf(t, must(t, latest().source)), protocolOf(t, "../..")))
+	require.NoError(t, fits(protocolOf(t, must(t, latest().source)), protocolOf(t, "../../..")))
 }
 
 func protocolOf(t *testing.T, src string) string {
@@ -124,7 +124,7 @@ func busLayouts(page string) map[string]string {
 
 // The comparison notices each kind of change, and none of what clients are told.
 func TestChangedBusMessageIsNoticed(t *testing.T) {
-	now := protocolOf(t, "../..")
+	now := protocolOf(t, "../../..")
 	require.Greater(t, len(busLayouts(now)), 200)
 	require.NoError(t, fits(now, now))
 	for _, c := range []struct {

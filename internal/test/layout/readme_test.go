@@ -12,9 +12,9 @@ import (
 
 // README shows parts of examples/hello: each of its Go blocks is in one of the files, unchanged.
 func TestReadmeShowsHello(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
+	readme, err := os.ReadFile("../../../README.md")
 	require.NoError(t, err)
-	files, err := filepath.Glob("../../examples/hello/*.go")
+	files, err := filepath.Glob("../../../examples/hello/*.go")
 	require.NoError(t, err)
 	var sources []string
 	for _, f := range files {

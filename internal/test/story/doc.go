@@ -13,5 +13,5 @@
 // way any more. Time stands still until a story says `wait`. The game is in game_test.go, the commands are in
 // commands_test.go.
 //
-// go test ./internal/story -args -rewrite writes the output into the files, to be read as a diff.
+// go test ./internal/test/story -args -rewrite writes the output into the files, to be read as a diff.
 package story

@@ -1,7 +1,7 @@
 // Command simulate runs simulated clusters from seeds, and tells what they met.
 //
-//	go run ./internal/sim/cmd/simulate -seeds 1000
-//	go run ./internal/sim/cmd/simulate -seed 42 -only avatar7,client3
+//	go run ./internal/test/sim/cmd/simulate -seeds 1000
+//	go run ./internal/test/sim/cmd/simulate -seed 42 -only avatar7,client3
 //
 // It exits with status 1 when an invariant does not hold, after the tail of the trace of that run.
 package main
@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/sim"
+	"github.com/otpd/otpd/internal/test/sim"
 )
 
 func main() {

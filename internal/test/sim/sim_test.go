@@ -33,7 +33,7 @@ func TestSeeds(t *testing.T) {
 			for _, line := range r.Trace {
 				fmt.Println(line)
 			}
-			require.NoError(t, err, "go test ./internal/sim -run TestSeeds -seed %d -seeds 1", s)
+			require.NoError(t, err, "go test ./internal/test/sim -run TestSeeds -seed %d -seeds 1", s)
 		}
 		require.GreaterOrEqual(t, r.Steps, 2000, "seed %d", s)
 		again, err := Run(s, opts)
@@ -70,7 +70,7 @@ func TestPayments(t *testing.T) {
 	var sum Counters
 	for s := range uint64(*seeds / 2) {
 		r, err := Run(*seed+s, Options{Payments: true, Steps: 5000})
-		require.NoError(t, err, "go run ./internal/sim/cmd/simulate -payments -steps 5000 -seed %d", *seed+s)
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -payments -steps 5000 -seed %d", *seed+s)
 		sum.Add(r.Counters)
 	}
 	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds/2*50)

@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	if err := errors.Join(compose("../../deploy/compose.yaml"), kubernetes("../../deploy/kubernetes.yaml")); err != nil {
+	if err := errors.Join(compose("../../../deploy/compose.yaml"), kubernetes("../../../deploy/kubernetes.yaml")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

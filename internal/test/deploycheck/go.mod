@@ -1,4 +1,4 @@
-module github.com/otpd/otpd/internal/deploycheck
+module github.com/otpd/otpd/internal/test/deploycheck
 
 go 1.26.0
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/messagedirector"
 )
 
 func TestStories(t *testing.T) {
-	scenario.Run(t, "../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
+	scenario.Run(t, "../../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
 		return newWorld(t, layout{states: 2}).run
 	})
 }
@@ -27,7 +27,7 @@ func TestStoriesElsewhere(t *testing.T) {
 		"three daemons": {states: partitions, spread: true, nodes: daemons(t, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			scenario.Run(t, "../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
+			scenario.Run(t, "../../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
 				here, there := newWorld(t, layout{states: 2}), newWorld(t, l)
 				same := true
 				return func(cmd scenario.Command) (string, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/cluster"
-	"github.com/otpd/otpd/internal/scenario"
+	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
