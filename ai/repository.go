@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -30,11 +31,11 @@ var (
 	// ErrOffGrid is wrapped by errors about a position outside of the grid that the object is on.
 	ErrOffGrid = repository.ErrOffGrid
 	// ErrNoParent is wrapped by what dev mode says of an object that was created below one that does not exist.
-	ErrNoParent = repository.ErrNoParent
+	ErrNoParent = aicore.ErrNoParent
 	// ErrConfig is wrapped by errors about a Config.
 	ErrConfig = errors.New("wrong configuration")
 	// ErrRole is wrapped by the error of Run when this process was cut off, and another one has taken its role.
-	ErrRole = repository.ErrRole
+	ErrRole = aicore.ErrRole
 )
 
 // goodbyeTime is how long Close waits for the peers to hear of it.
@@ -114,7 +115,7 @@ func random() uint64 {
 // its loop. Methods with a context wait, and are called in handlers.
 type Repository struct {
 	// Set by Connect, then read-only.
-	core     *repository.AI
+	core     *aicore.AI
 	loop     *repository.Loop
 	log      *slog.Logger
 	name     string
@@ -141,7 +142,7 @@ type Repository struct {
 //	AI        do.Channel   // zero: this AI
 //	Owner     do.Channel   // zero: this AI; a session's channel for a player's object
 //	NoAI      bool         // inherit the AI of the parent
-type Place = repository.Place
+type Place = aicore.Place
 
 // Caller is the sender of the event or call that a handler handles.
 //
@@ -203,7 +204,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	if cfg.Instance.IsZero() {
 		cfg.Instance = do.NewID(0, core.Now()/int64(time.Millisecond), core.Random())
 	}
-	r.core = repository.NewAI(core, repository.AIConfig{
+	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
 	})
 	r.loop = repository.NewLoop(r.core, shell)
@@ -249,7 +250,7 @@ func (r *Repository) report(err error) {
 	case errors.As(err, &h) && r.core != nil && r.core.Restores(): // it may have missed an object that Restore creates again
 		level = slog.LevelInfo
 	case !passes(err):
-	case errors.As(err, &h) && h.Handler == repository.RestoreName: // Restore is repeated
+	case errors.As(err, &h) && h.Handler == aicore.RestoreName: // Restore is repeated
 		level = slog.LevelDebug
 	default:
 		level = slog.LevelWarn

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -36,7 +37,7 @@ func (r *Repository) AddInterest(parent do.ID, zones ...do.Zone) (Interest, erro
 
 // Interests returns the open interests, including those that the server has opened. Each is an Interest, and its Where
 // returns parent and zones.
-func (r *Repository) Interests() []*repository.Handle { return r.core.Handles() }
+func (r *Repository) Interests() []*clientcore.Handle { return r.core.Handles() }
 
 // UberDOG returns an UberDOG to send and call through.
 func UberDOG[T any](r *Repository, id do.ID) (*T, error) {
@@ -94,7 +95,7 @@ func (r *Repository) View() []repository.ObjectView { return r.core.View() }
 //	Updates                        uint64 // frames with new values that were applied
 //	Stale                          uint64 // latest values that arrived too late
 //	Entered, Left                  uint64 // objects
-type Traffic = repository.Traffic
+type Traffic = clientcore.Traffic
 
 // Traffic returns the counts so far.
 func (r *Repository) Traffic() Traffic { return r.core.Traffic() }

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -38,7 +39,7 @@ var (
 //	Reason wire.Reason // Reason.Info says whose fault it was, and whether to connect again
 //	Text   string
 //	To     string      // where the player can go on, if the server ends and has said so
-type EjectError = repository.EjectError
+type EjectError = clientcore.EjectError
 
 // Interest makes the objects in some zones visible.
 //
@@ -99,7 +100,7 @@ type Config struct {
 // Methods with a context wait, and are called in handlers.
 type Repository struct {
 	// Set by Open, then read-only.
-	core *repository.Client
+	core *clientcore.Client
 	loop *repository.Loop
 	host repository.Host // of a test's world; nil: none
 	log  *slog.Logger
@@ -116,7 +117,7 @@ type Repository struct {
 
 	addresses atomic.Pointer[[]string] // where to search, set by the loop
 
-	clock  atomic.Pointer[repository.Clock] // a copy for other goroutines
+	clock  atomic.Pointer[clientcore.Clock] // a copy for other goroutines
 	silent atomic.Int64                     // the same of core.SilentSince
 
 	closing atomic.Bool
@@ -256,7 +257,7 @@ func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Ho
 	} else {
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Warn("client: " + text) }
 	}
-	r.core = repository.NewClient(core, repository.ClientConfig{
+	r.core = clientcore.NewClient(core, clientcore.ClientConfig{
 		Version: cfg.Version, Meta: cfg.Meta, Datagrams: !cfg.NoDatagrams && (conn == nil || conn.Datagrams()),
 		CaughtUp: cfg.CaughtUp, Draining: cfg.Draining, Returns: dial != nil, Connected: cfg.Connected, Login: r.login(cfg.Login),
 	})
@@ -351,7 +352,7 @@ func (r *Repository) lost(err error, line int) {
 	now := r.loop.Now()
 	var closed *link.ClosedError
 	if errors.As(err, &closed) && closed.Remote && closed.Reason != 0 {
-		err = &repository.EjectError{Reason: closed.Reason, Text: closed.Text}
+		err = &clientcore.EjectError{Reason: closed.Reason, Text: closed.Text}
 	}
 	r.loop.Post(func() {
 		if line == r.lines {

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -46,7 +47,7 @@ func TestRule99GameThatDoesNotPollProvesLife(t *testing.T) {
 // started anew at the same address answers with a reset. A heartbeat alone is not.
 func TestQuestionFindsOutThatTheAgentDied(t *testing.T) {
 	now := time.Now().UnixNano()
-	core := repository.NewClient(repository.Config{Registry: registry(t)}, repository.ClientConfig{Datagrams: true})
+	core := clientcore.NewClient(repository.Config{Registry: registry(t)}, clientcore.ClientConfig{Datagrams: true})
 	t.Cleanup(core.Close)
 	core.Start(now)
 	sum := registry(t).Schema().Fingerprint()

@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -129,7 +130,7 @@ func (e clientEnd) Output() (stream []byte, datagrams [][]byte) {
 
 func (e clientEnd) Ended(reason wire.Reason, text string) {
 	e.m.conn = nil
-	e.m.lost(&repository.EjectError{Reason: reason, Text: text})
+	e.m.lost(&clientcore.EjectError{Reason: reason, Text: text})
 	e.m.round()
 }
 

@@ -15,22 +15,22 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// activity is one run of one handler. What it does is kept in ops until it returns nil, together with what it changed on the
+// Activity is one run of one handler. What it does is kept in ops until it returns nil, together with what it changed on the
 // objects that it used; then all of it leaves as one bundle. An error drops the ops and undoes the changes. A wait inside
 // the handler is a save point: what it did before is sent, and an error undoes only what came after.
-type activity struct {
-	s      *State
-	number uint64
-	co     *coroutine
-	what   string // names it in errors and logs, if field is nil
-	o      *object
-	view   *ownerView // it is a handler of o's owner view
-	used   []*object  // objects that it found, named or made
-	ops    []op
-	sent   bool      // something that it did has left: it cannot run again
-	runs   int       // number of runs before, which used values that had changed
-	call   *incoming // the call that it answers
-	from   Caller
+type Activity struct {
+	s         *State
+	number    uint64
+	co        *coroutine
+	What      string // names it in errors and logs, if field is nil
+	Object    *Object
+	OwnerView *ownerView // it is a handler of o's owner view
+	used      []*Object  // objects that it found, named or made
+	ops       []Op
+	sent      bool      // something that it did has left: it cannot run again
+	runs      int       // number of runs before, which used values that had changed
+	Call      *Incoming // the call that it answers
+	From      Caller
 
 	usedSet  objectSet // the same as used, once it has waited: see uses
 	waited   bool      // other handlers have run since it started
@@ -38,12 +38,12 @@ type activity struct {
 	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
 
 	// One of the two: the On method of a field with its argument, or a function.
-	field *do.Field
-	arg   []byte
-	task  func(ctx context.Context) error
+	Field *do.Field
+	Arg   []byte
+	Task  func(ctx context.Context) error
 
 	parent context.Context // of the caller of Do; nil for handlers that the loop runs by itself
-	after  func(error)     // called at the end
+	After  func(error)     // called at the end
 
 	deadline int64 // of a handler that nobody waits for; 0: none
 	limit    atomic.Pointer[limit]
@@ -51,23 +51,23 @@ type activity struct {
 	reusable bool // the game cannot have kept it
 	missed   bool // the value was set earlier, when this side was not told
 
-	awaitsTransaction bool            // it waits for its own transaction, which is why its objects are in doubt
-	refused           func(err error) // tells a waiting caller why it failed; nil if call is answered instead, or nobody waits
+	AwaitsTransaction bool            // it waits for its own transaction, which is why its objects are in doubt
+	Refused           func(err error) // tells a waiting caller why it failed; nil if call is answered instead, or nobody waits
 }
 
 // changeHandler returns the run of the On method of a state field that has changed. Such runs come with every value of every
 // moving object, so those whose method takes no context, and cannot keep one, are reused.
-func (o *object) changeHandler(f *do.Field, before []byte, n news) *activity {
-	if o.behaviour.TakesContext(f.Number) {
-		return &activity{o: o, field: f, arg: bytes.Clone(before), missed: n == missed}
+func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Activity {
+	if o.Behaviour.TakesContext(f.Number) {
+		return &Activity{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
 	}
-	var a *activity
-	if n := len(o.s.spare); n > 0 {
-		a, o.s.spare = o.s.spare[n-1], o.s.spare[:n-1]
+	var a *Activity
+	if n := len(o.s.Spare); n > 0 {
+		a, o.s.Spare = o.s.Spare[n-1], o.s.Spare[:n-1]
 	} else {
-		a = new(activity)
+		a = new(Activity)
 	}
-	a.o, a.field, a.arg, a.reusable = o, f, append(a.arg, before...), true
+	a.Object, a.Field, a.Arg, a.reusable = o, f, append(a.Arg, before...), true
 	return a
 }
 
@@ -75,11 +75,11 @@ func (o *object) changeHandler(f *do.Field, before []byte, n news) *activity {
 const maxSpare = 64
 
 // recycle keeps a run for reuse.
-func (a *activity) recycle() {
+func (a *Activity) recycle() {
 	s := a.s
-	if a.reusable && len(s.spare) < maxSpare {
-		*a = activity{arg: a.arg[:0]}
-		s.spare = append(s.spare, a)
+	if a.reusable && len(s.Spare) < maxSpare {
+		*a = Activity{Arg: a.Arg[:0]}
+		s.Spare = append(s.Spare, a)
 	}
 }
 
@@ -90,19 +90,19 @@ type Caller struct {
 	Account do.ID
 }
 
-// incoming is a call from somebody else, which is answered once.
-type incoming struct {
-	context  uint32
-	caller   do.Channel
-	id       do.ID
-	field    fields.Number
-	deadline int64
+// Incoming is a call from somebody else, which is answered once.
+type Incoming struct {
+	Context  uint32
+	Caller   do.Channel
+	ID       do.ID
+	Field    fields.Number
+	Deadline int64
 }
 
 // handlerContext is the context of a handler. Its deadline is that of the call that the handler answers. Only handlers that
 // were started by Do can be cancelled. Every wait ends at the deadline, and when the repository closes. Other goroutines
 // that were given the context, or one derived from it, learn of the deadline and of the handler's end.
-type handlerContext struct{ a *activity }
+type handlerContext struct{ a *Activity }
 
 type callerKey struct{}
 
@@ -137,10 +137,10 @@ func (c handlerContext) Deadline() (time.Time, bool) {
 	if c.a.deadline != 0 {
 		return time.Unix(0, c.a.deadline), true
 	}
-	if c.a.call == nil || c.a.call.deadline == 0 {
+	if c.a.Call == nil || c.a.Call.Deadline == 0 {
 		return time.Time{}, false
 	}
-	return time.Unix(0, c.a.call.deadline), true
+	return time.Unix(0, c.a.Call.Deadline), true
 }
 
 // limit ends a handler's context for other goroutines. It is made when the first of them asks, which is rare.
@@ -154,12 +154,12 @@ func (c handlerContext) Done() <-chan struct{} {
 		return c.a.parent.Done()
 	}
 	at, ok := c.Deadline()
-	if !ok || c.a.s.cfg.Now == nil {
+	if !ok || c.a.s.Config.Now == nil {
 		return nil
 	}
 	if c.a.limit.Load() == nil {
 		l := &limit{}
-		l.Context, l.stop = context.WithTimeout(context.Background(), time.Duration(at.UnixNano()-c.a.s.cfg.Now()))
+		l.Context, l.stop = context.WithTimeout(context.Background(), time.Duration(at.UnixNano()-c.a.s.Config.Now()))
 		if !c.a.limit.CompareAndSwap(nil, l) {
 			l.stop()
 		}
@@ -178,7 +178,7 @@ func cancelled(ctx context.Context) bool {
 
 func (c handlerContext) Err() error {
 	switch {
-	case c.a.s.sched.closed.Load():
+	case c.a.s.Scheduler.Closed.Load():
 		return context.Canceled
 	case c.a.parent != nil:
 		return c.a.parent.Err()
@@ -196,7 +196,7 @@ func (c handlerContext) Value(key any) any {
 	case againKey:
 		return c.a.runs > 0
 	case callerKey:
-		return c.a.from
+		return c.a.From
 	}
 	if c.a.parent != nil {
 		return c.a.parent.Value(key)
@@ -205,10 +205,10 @@ func (c handlerContext) Value(key any) any {
 }
 
 // perform runs the handler on the current coroutine.
-func (a *activity) perform() {
-	a.co = a.s.sched.current
+func (a *Activity) perform() {
+	a.co = a.s.Scheduler.current
 	if a.runs > 0 { // it will use the same objects
-		_ = a.awaitDoubts() // if the repository is closed, the next wait fails
+		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
 		a.number, a.used, a.usedSet = a.s.handlers, nil, nil
 		a.waited, a.failures, a.stale = false, 0, nil
@@ -218,7 +218,7 @@ func (a *activity) perform() {
 	if a.stale != nil {
 		err = a.stale
 	}
-	if a.s.sched.closed.Load() && !errors.Is(err, ErrClosed) {
+	if a.s.Scheduler.Closed.Load() && !errors.Is(err, ErrClosed) {
 		err = errors.Join(err, ErrClosed)
 	}
 	a.finish(reply, err)
@@ -226,10 +226,10 @@ func (a *activity) perform() {
 
 // invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the process,
 // with the stack of the coroutine, which the loop's stack does not show.
-func (a *activity) invoke() (reply []byte, err error) {
+func (a *Activity) invoke() (reply []byte, err error) {
 	defer func() {
 		p := recover()
-		if p != nil && !a.s.cfg.Recover {
+		if p != nil && !a.s.Config.Recover {
 			panic(panicked(p))
 		}
 		if p != nil {
@@ -237,13 +237,13 @@ func (a *activity) invoke() (reply []byte, err error) {
 		}
 	}()
 	ctx := handlerContext{a}
-	if a.task != nil {
-		return nil, a.task(ctx)
+	if a.Task != nil {
+		return nil, a.Task(ctx)
 	}
-	if a.view != nil {
-		return a.view.behaviour.Handle(ctx, a.view.inst, a.field.Number, a.arg)
+	if a.OwnerView != nil {
+		return a.OwnerView.behaviour.Handle(ctx, a.OwnerView.inst, a.Field.Number, a.Arg)
 	}
-	return a.o.behaviour.Handle(ctx, a.o.inst, a.field.Number, a.arg)
+	return a.Object.Behaviour.Handle(ctx, a.Object.Instance, a.Field.Number, a.Arg)
 }
 
 // panicked makes an error of a recovered panic.
@@ -251,7 +251,7 @@ func panicked(p any) error { return fmt.Errorf("%w: %v\n%s", ErrPanic, p, debug.
 
 // guarded runs a piece of the game's code that is no handler. Its panic is handled like a handler's.
 func (s *State) guarded(fn func() error) (err error) {
-	if s.cfg.Recover {
+	if s.Config.Recover {
 		defer func() {
 			if p := recover(); p != nil {
 				err = panicked(p)
@@ -262,18 +262,18 @@ func (s *State) guarded(fn func() error) (err error) {
 }
 
 // finish sends what the handler did, or undoes it.
-func (a *activity) finish(reply []byte, err error) {
+func (a *Activity) finish(reply []byte, err error) {
 	if err == nil {
 		err = a.gatherAll()
 	}
-	if err == nil && a.after != nil {
+	if err == nil && a.After != nil {
 		err = a.commitLast()
 	}
-	if err == nil && a.undecidedObject() != nil && (len(a.ops) > 0 || a.call != nil || a.after != nil) {
+	if err == nil && a.undecidedObject() != nil && (len(a.ops) > 0 || a.Call != nil || a.After != nil) {
 		err = fmt.Errorf("repository: it used %s: %w: %w", a.undecidedObject(), errStale, &wire.Error{Code: wire.CodeConflict})
 	}
-	if a.deadline != 0 {
-		a.s.last.end(a.o)
+	if a.deadline != 0 && a.s.LastWriter != nil {
+		a.s.LastWriter.End(a.Object)
 	}
 	if err != nil {
 		a.undo()
@@ -286,7 +286,7 @@ func (a *activity) finish(reply []byte, err error) {
 
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
 // handler again if that had used old values.
-func (a *activity) ended(err error) {
+func (a *Activity) ended(err error) {
 	if err != nil && a.runAgain(err) {
 		return
 	}
@@ -294,15 +294,15 @@ func (a *activity) ended(err error) {
 		if a.refuse(err) {
 			err = fmt.Errorf("%w (%w)", err, ErrConcealed)
 		}
-		if a.call != nil && !errors.Is(err, ErrPanic) {
+		if a.Call != nil && !errors.Is(err, ErrPanic) {
 			err = fmt.Errorf("%w: %w", ErrAnswered, err)
 		}
-		if a.after == nil && !errors.Is(err, ErrClosed) {
-			a.s.report(a.failed(err))
+		if a.After == nil && !errors.Is(err, ErrClosed) {
+			a.s.Report(a.failed(err))
 		}
 	}
-	if a.after != nil {
-		a.after(err)
+	if a.After != nil {
+		a.After(err)
 	}
 	if l := a.limit.Load(); l != nil {
 		l.stop()
@@ -311,21 +311,21 @@ func (a *activity) ended(err error) {
 }
 
 // gatherAll appends what changed on the objects that the handler used.
-func (a *activity) gatherAll() error {
+func (a *Activity) gatherAll() error {
 	if a.stale != nil {
 		return a.stale
 	}
 	a.findStrays()
-	if a.view != nil {
-		if err := a.view.checkUnchanged(); err != nil {
+	if a.OwnerView != nil {
+		if err := a.OwnerView.checkUnchanged(); err != nil {
 			return err
 		}
 	}
 	if err := a.checkWhole(); err != nil {
 		return err
 	}
-	if a.o != nil {
-		if err := a.gather(a.o); err != nil {
+	if a.Object != nil {
+		if err := a.gather(a.Object); err != nil {
 			return err
 		}
 	}
@@ -338,11 +338,11 @@ func (a *activity) gatherAll() error {
 }
 
 // gather appends what changed on o since its last save.
-func (a *activity) gather(o *object) error {
-	if o.gone {
+func (a *Activity) gather(o *Object) error {
+	if o.Gone {
 		return a.gatherLast(o)
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	a.ops = append(a.ops, ops...)
 	return err
 }
@@ -350,33 +350,33 @@ func (a *activity) gather(o *object) error {
 // send sends the ops with the reply. The reply of an AI's object goes through the object's State, in one bundle with the
 // effects, so that it cannot overtake them. UberDOGs have no State, and clients cannot use it this way: they reply when
 // their writes are settled.
-func (a *activity) send(reply []byte) {
+func (a *Activity) send(reply []byte) {
 	ops := a.take()
-	if a.call == nil && (len(ops) == 0 || !a.s.port.bundles()) {
+	if a.Call == nil && (len(ops) == 0 || !a.s.port.Bundles()) {
 		if len(ops) > 0 {
-			a.s.writes.emit(ops, nil)
+			a.s.Writes.Emit(ops, nil)
 		}
 		a.ended(nil)
 		return
 	}
 	var answer wire.CallReply
-	if a.call != nil {
-		answer = wire.CallReply{Context: a.call.context, DO: a.call.id, Field: a.call.field, Result: reply}
-		if a.s.port.bundles() && a.o != nil && !a.o.uberdog {
-			a.s.writes.emit(ops, &write{run: a, call: a.call, reply: &answer, owner: a.o})
+	if a.Call != nil {
+		answer = wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Result: reply}
+		if a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG {
+			a.s.Writes.Emit(ops, &Write{Run: a, Call: a.Call, Reply: &answer, Owner: a.Object})
 			return
 		}
 	}
-	whenSettled(a.s.writes.emit(ops, &write{}), func(err error) {
-		if err == nil && a.call != nil {
-			a.s.port.answerCall(a.call, answer)
+	whenSettled(a.s.Writes.Emit(ops, &Write{}), func(err error) {
+		if err == nil && a.Call != nil {
+			a.s.port.AnswerCall(a.Call, answer)
 		}
 		a.ended(staleness(err))
 	})
 }
 
 // whenSettled calls done when all writes have their answers, with the first error.
-func whenSettled(writes []*write, done func(err error)) {
+func whenSettled(writes []*Write, done func(err error)) {
 	open := 1
 	var failed error
 	settled := func(err error) {
@@ -389,10 +389,10 @@ func whenSettled(writes []*write, done func(err error)) {
 	}
 	for _, w := range writes {
 		switch {
-		case !w.settled:
+		case !w.Settled:
 			open++
-			w.waited = true
-			w.done = append(w.done, settled)
+			w.Waited = true
+			w.Done = append(w.Done, settled)
 		case w.err != nil && failed == nil:
 			failed = w.err
 		}
@@ -401,32 +401,32 @@ func whenSettled(writes []*write, done func(err error)) {
 }
 
 // refuse answers the caller of the handler with an error. It reports whether details were concealed from it.
-func (a *activity) refuse(err error) (concealed bool) {
+func (a *Activity) refuse(err error) (concealed bool) {
 	switch {
-	case a.call != nil:
+	case a.Call != nil:
 		if a.isReplaced() && (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) {
 			err = &wire.Error{Code: wire.CodeNoObject} // the State then asks the object's new AI
 		}
-		reply := errorReply(a.call, err)
-		if a.s.port.bundles() { // a client answers the game, and has nothing to hide from it
-			reply, concealed = publicReply(a.call, err)
+		reply := errorReply(a.Call, err)
+		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
+			reply, concealed = PublicReply(a.Call, err)
 		}
-		a.s.writes.emitReply(nil, a.call, reply, a.o)
-	case a.refused != nil:
-		a.refused(err)
+		a.s.Writes.EmitReply(nil, a.Call, reply, a.Object)
+	case a.Refused != nil:
+		a.Refused(err)
 	}
 	return concealed
 }
 
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI
 // any more.
-func (a *activity) isReplaced() bool {
-	return a.call != nil && !a.sent && a.s.port.bundles() && a.o != nil && !a.o.runs && !a.o.uberdog && a.field != nil && !a.field.OwnerAnswers()
+func (a *Activity) isReplaced() bool {
+	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.Object != nil && !a.Object.Runs && !a.Object.UberDOG && a.Field != nil && !a.Field.OwnerAnswers()
 }
 
 // errorReply makes the reply of a handler that failed. It does not contain the text of a panic.
-func errorReply(in *incoming, err error) wire.CallReply {
-	r := wire.CallReply{Context: in.context, DO: in.id, Field: in.field, Code: wire.CodeHandler, Text: err.Error()}
+func errorReply(in *Incoming, err error) wire.CallReply {
+	r := wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field, Code: wire.CodeHandler, Text: err.Error()}
 	var coded *wire.Error
 	switch {
 	case errors.Is(err, ErrPanic):
@@ -442,15 +442,15 @@ func errorReply(in *incoming, err error) wire.CallReply {
 }
 
 // take returns the ops and removes them.
-func (a *activity) take() []op {
+func (a *Activity) take() []Op {
 	ops := a.ops
 	a.ops = nil
 	return ops
 }
 
-// savePoint sends what the handler did so far, and waits until that is applied, since what follows may depend on it.
-func (a *activity) savePoint() error {
-	if err := a.s.onlyFields(); err != nil {
+// SavePoint sends what the handler did so far, and waits until that is applied, since what follows may depend on it.
+func (a *Activity) SavePoint() error {
+	if err := a.s.OnlyFields(); err != nil {
 		return fmt.Errorf("repository: wait: %w", err)
 	}
 	if err := a.gatherAll(); err != nil {
@@ -463,21 +463,21 @@ func (a *activity) savePoint() error {
 	switch {
 	case len(ops) == 0:
 		return nil
-	case !a.s.port.bundles(): // a client does not wait for the answers to its sets
-		a.s.writes.emit(ops, nil)
+	case !a.s.port.Bundles(): // a client does not wait for the answers to its sets
+		a.s.Writes.Emit(ops, nil)
 		return nil
 	}
-	return a.sendAndWait(ops, &write{}, &waiter{what: a.name(), ctx: handlerContext{a}})
+	return a.sendAndWait(ops, &Write{}, &Waiter{what: a.name(), ctx: handlerContext{a}})
 }
 
 // sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the handler
 // may still run again.
-func (a *activity) sendAndWait(ops []op, w *write, wait *waiter) error {
+func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	before := a.sent
 	a.sent = true
-	whenSettled(a.s.writes.emit(ops, w), func(err error) { a.s.sched.wake(wait, nil, err) })
-	wait.delivery = w.delivery
-	_, err := a.s.sched.await(wait, a.s.deadline(wait.ctx))
+	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
+	wait.delivery = w.Delivery
+	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before
 	}
@@ -485,25 +485,25 @@ func (a *activity) sendAndWait(ops []op, w *write, wait *waiter) error {
 }
 
 // undo reverts everything that was not sent.
-func (a *activity) undo() {
+func (a *Activity) undo() {
 	for i := len(a.ops) - 1; i >= 0; i-- {
 		a.ops[i].undo()
 	}
 	for o := range a.involved() {
-		if o.inst != nil {
-			o.inst.Undo()
+		if o.Instance != nil {
+			o.Instance.Undo()
 		}
 	}
-	if a.view != nil {
-		a.view.inst.Undo()
+	if a.OwnerView != nil {
+		a.OwnerView.inst.Undo()
 	}
 	a.take()
 }
 
 // involved returns the objects that the handler used.
-func (a *activity) involved() iter.Seq[*object] {
-	return func(yield func(*object) bool) {
-		if a.o != nil && !yield(a.o) {
+func (a *Activity) involved() iter.Seq[*Object] {
+	return func(yield func(*Object) bool) {
+		if a.Object != nil && !yield(a.Object) {
 			return
 		}
 		for _, o := range a.used {
@@ -517,11 +517,11 @@ func (a *activity) involved() iter.Seq[*object] {
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own
 // object, and those that it finds or makes, need not be named.
 func (s *State) Change(objects ...*do.Object) error {
-	if _, err := s.sched.handler(); err != nil {
+	if _, err := s.Scheduler.Handler(); err != nil {
 		return fmt.Errorf("repository: change: %w", err)
 	}
 	for _, x := range objects {
-		o, err := s.record(x, "change")
+		o, err := s.Record(x, "change")
 		if err != nil {
 			return err
 		}
@@ -530,24 +530,24 @@ func (s *State) Change(objects ...*do.Object) error {
 	return nil
 }
 
-// record returns the record of a Go object that the game wants to use.
-func (s *State) record(x *do.Object, verb string) (*object, error) {
-	if err := s.onLoop(verb, x.ID()); err != nil {
+// Record returns the record of a Go object that the game wants to use.
+func (s *State) Record(x *do.Object, verb string) (*Object, error) {
+	if err := s.CheckLoop(verb, x.ID()); err != nil {
 		return nil, err
 	}
-	if s.sched.closed.Load() {
+	if s.Scheduler.Closed.Load() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrClosed)
 	}
-	if err := s.onlyFields(); err != nil {
+	if err := s.OnlyFields(); err != nil {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), err)
 	}
-	o := s.objects[x.ID()]
-	if o == nil || o.inst == nil || o.isDeleting() || o.inst.Object() != do.InstanceOf(x).Object() {
+	o := s.Objects[x.ID()]
+	if o == nil || o.Instance == nil || o.isDeleting() || o.Instance.Object() != do.InstanceOf(x).Object() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrNoObject)
 	}
 	o.checkNamed(false)
 	return o, nil
 }
 
-// equal compares encoded values. An unset value, nil, equals only itself.
-func equal(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+// Equal compares encoded values. An unset value, nil, equals only itself.
+func Equal(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }

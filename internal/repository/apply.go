@@ -12,18 +12,18 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
+func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// eachValue calls fn for each stored field of m that the class has, and for the parts of moleculars.
-func (o *object) eachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
+// EachValue calls fn for each stored field of m that the class has, and for the parts of moleculars.
+func (o *Object) EachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
 	for it := m.Iter(); it.Next(); {
-		f := o.class.Field(it.Number())
+		f := o.Class.Field(it.Number())
 		switch {
 		case f == nil:
 			// The field belongs to a newer schema.
 		case f.Kind == do.FieldMolecular:
 			if err := f.Split(it.Value(), fn); err != nil {
-				o.s.report(err)
+				o.s.Report(err)
 			}
 		case f.Slot >= 0:
 			fn(f, it.Value())
@@ -35,210 +35,210 @@ func (o *object) eachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
 type news uint8
 
 const (
-	snapshot news = iota // the object had it when it entered: no handler runs
+	Snapshot news = iota // the object had it when it entered: no handler runs
 	missed               // others have set it earlier, and this side was not told
-	live                 // somebody set it just now
+	Live                 // somebody set it just now
 )
 
-// applyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it only
+// ApplyRemote applies a value that somebody else set, or that an entry has. While own writes of the field are open, it only
 // becomes the confirmed value.
-func (o *object) applyRemote(f *do.Field, value []byte, n news) {
+func (o *Object) ApplyRemote(f *do.Field, value []byte, n news) {
 	if fields.IsNil(value) {
 		value = nil
 	}
-	if len(o.pending) > 0 {
-		if p := o.pending.field(f.Number); p != nil {
-			p.confirmed, p.foreignSince, p.at = bytes.Clone(value), true, o.version
+	if len(o.Pending) > 0 {
+		if p := o.Pending.Field(f.Number); p != nil {
+			p.Confirmed, p.foreignSince, p.at = bytes.Clone(value), true, o.Version
 			return
 		}
 	}
-	o.apply(f, value, n)
+	o.Apply(f, value, n)
 }
 
-// apply sets a field, or unsets it if value is nil, and runs its On handler.
-func (o *object) apply(f *do.Field, value []byte, n news) {
-	old := o.vals[f.Slot]
-	if n != snapshot && o.behaviour != nil && o.behaviour.Handles(f.Number) {
+// Apply sets a field, or unsets it if value is nil, and runs its On handler.
+func (o *Object) Apply(f *do.Field, value []byte, n news) {
+	old := o.Values[f.Slot]
+	if n != Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
 		before := old
 		if before == nil {
 			before = f.Initial()
 		}
 		o.runHandler(o.changeHandler(f, before, n))
 	}
-	if o.view != nil && f.Keywords.Audience().Any(fields.Owns) {
-		o.view.apply(f, value, n)
+	if o.OwnerView != nil && f.Keywords.Audience().Any(fields.Owns) {
+		o.OwnerView.apply(f, value, n)
 	}
-	if equal(old, value) {
+	if Equal(old, value) {
 		return
 	}
-	if n != snapshot {
-		o.tell(Changed, f, old, value)
+	if n != Snapshot {
+		o.Tell(Changed, f, old, value)
 	}
-	o.store(f, value)
+	o.Store(f, value)
 }
 
-// update applies what somebody else set, and runs the handlers of events.
-func (o *object) update(m fields.Map, from Caller) {
+// Update applies what somebody else set, and runs the handlers of events.
+func (o *Object) Update(m fields.Map, from Caller) {
 	for it := m.Iter(); it.Next(); {
-		o.updateField(it.Number(), it.Value(), from)
+		o.UpdateField(it.Number(), it.Value(), from)
 	}
 }
 
-func (o *object) updateField(n fields.Number, value []byte, from Caller) {
-	f := o.class.Field(n)
+func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
+	f := o.Class.Field(n)
 	switch {
 	case f == nil:
 	case f.Kind == do.FieldMolecular:
-		o.updateMolecular(f, value, from, func(*do.Field) bool { return true })
+		o.UpdateMolecular(f, value, from, func(*do.Field) bool { return true })
 	case f.Kind == do.FieldEvent:
-		o.event(f, value, from)
+		o.Event(f, value, from)
 	case f.Slot >= 0:
-		o.applyRemote(f, value, live)
+		o.ApplyRemote(f, value, Live)
 	}
 }
 
-// updateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there were
+// UpdateMolecular applies the wanted parts of a molecular, all of them before a handler runs. It reports whether there were
 // any.
-func (o *object) updateMolecular(f *do.Field, value []byte, from Caller, want func(part *do.Field) bool) (news bool) {
+func (o *Object) UpdateMolecular(f *do.Field, value []byte, from Caller, want func(part *do.Field) bool) (news bool) {
 	if err := f.CheckForm(value); err != nil {
-		o.s.report(fmt.Errorf("repository: update %s of %s: %w", f, o.id, err))
+		o.s.Report(fmt.Errorf("repository: update %s of %s: %w", f, o.ID, err))
 		return false
 	}
 	_ = f.Split(value, func(part *do.Field, v []byte) {
 		if want(part) {
 			news = true
-			o.updateField(part.Number, v, from)
+			o.UpdateField(part.Number, v, from)
 		}
 	})
-	if news && o.behaviour != nil && o.behaviour.Handles(f.Number) {
-		o.runHandler(&activity{o: o, field: f, arg: bytes.Clone(value), from: from})
+	if news && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
+		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(value), From: from})
 	}
-	if v := o.view; news && v != nil && f.Keywords.Audience().Any(fields.Owns) && v.behaviour.Handles(f.Number) {
-		o.s.spawn(&activity{o: o, view: v, field: f, arg: bytes.Clone(value), from: from})
+	if v := o.OwnerView; news && v != nil && f.Keywords.Audience().Any(fields.Owns) && v.behaviour.Handles(f.Number) {
+		o.s.Spawn(&Activity{Object: o, OwnerView: v, Field: f, Arg: bytes.Clone(value), From: from})
 	}
 	return news
 }
 
-// event runs the handler of an event.
-func (o *object) event(f *do.Field, arg []byte, from Caller) {
-	o.tell(Happened, f, nil, arg)
-	seen := o.behaviour != nil && o.behaviour.Handles(f.Number)
-	owned := o.view != nil && f.Keywords.Audience().Any(fields.Owns) && o.view.behaviour.Handles(f.Number)
+// Event runs the handler of an event.
+func (o *Object) Event(f *do.Field, arg []byte, from Caller) {
+	o.Tell(Happened, f, nil, arg)
+	seen := o.Behaviour != nil && o.Behaviour.Handles(f.Number)
+	owned := o.OwnerView != nil && f.Keywords.Audience().Any(fields.Owns) && o.OwnerView.behaviour.Handles(f.Number)
 	if !seen && !owned {
 		return
 	}
 	if err := f.CheckForm(arg); err != nil {
-		o.s.report(fmt.Errorf("repository: event %s of %s: %w", f, o.id, err))
+		o.s.Report(fmt.Errorf("repository: event %s of %s: %w", f, o.ID, err))
 		return
 	}
 	if seen {
-		o.runHandler(&activity{o: o, field: f, arg: bytes.Clone(arg), from: from})
+		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(arg), From: from})
 	}
 	if owned {
-		o.s.spawn(&activity{o: o, view: o.view, field: f, arg: bytes.Clone(arg), from: from})
+		o.s.Spawn(&Activity{Object: o, OwnerView: o.OwnerView, Field: f, Arg: bytes.Clone(arg), From: from})
 	}
 }
 
-// entry describes an object that enters, to any audience.
-type entry struct {
-	id      do.ID
-	class   uint32
-	at      do.Location
-	ai      do.Channel
-	owner   do.Channel
-	version do.Version
-	serial  uint16
-	fields  fields.Map
-	again   bool            // the object is here already: handlers run for what was missed
-	as      fields.Relation // the audience: fields that it is shown are unset if they are missing in fields
+// Entry describes an object that enters, to any audience.
+type Entry struct {
+	ID      do.ID
+	Class   uint32
+	At      do.Location
+	AI      do.Channel
+	Owner   do.Channel
+	Version do.Version
+	Serial  uint16
+	Fields  fields.Map
+	Again   bool            // the object is here already: handlers run for what was missed
+	As      fields.Relation // the audience: fields that it is shown are unset if they are missing in fields
 }
 
-// enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new object
+// Enter adds an object to the table, or applies the entry to the object that is there (rule 157). The order for a new object
 // is: required fields, OnGenerate, other fields (rule 156).
-func (s *State) enter(e entry, mark func(o *object)) (*object, error) {
-	o := s.objects[e.id]
-	if o != nil && o.isBefore(e.version) {
+func (s *State) Enter(e Entry, mark func(o *Object)) (*Object, error) {
+	o := s.Objects[e.ID]
+	if o != nil && o.IsBefore(e.Version) {
 		// This is another life of the same id. The earlier one has ended unnoticed (rule 78).
-		o.end(Delete)
+		o.End(Delete)
 		o = nil
 	}
 	fresh := o == nil
 	if fresh {
-		c, err := s.classOf(e.class)
+		c, err := s.ClassOf(e.Class)
 		if err != nil {
 			return nil, err
 		}
-		o = s.newObject(e.id, c)
-		s.objects[e.id] = o
-		if !o.restoreTarget(e.version.Inc) {
-			o.createTarget()
+		o = s.NewObject(e.ID, c)
+		s.Objects[e.ID] = o
+		if !o.restoreTarget(e.Version.Inc) {
+			o.CreateTarget()
 		}
 	}
-	if !fresh && o.declared && !o.generated {
+	if !fresh && o.Declared && !o.Generated {
 		fresh = true
 		o.clearValues() // the entry replaces what this side wrote while the object was only declared
 	}
 	mark(o)
-	if e.version.Compare(o.version) > 0 {
-		o.version = e.version
+	if e.Version.Compare(o.Version) > 0 {
+		o.Version = e.Version
 	}
-	if !e.ai.IsZero() {
-		o.ai = e.ai
+	if !e.AI.IsZero() {
+		o.AI = e.AI
 	}
-	if !e.owner.IsZero() {
-		o.owner = e.owner
+	if !e.Owner.IsZero() {
+		o.Owner = e.Owner
 	}
-	if fresh || e.as == fields.Runs {
-		o.filled = e.version
+	if fresh || e.As == fields.Runs {
+		o.Filled = e.Version
 	}
-	o.serials.reset(e.serial, fresh)
-	o.setLocation(e.at)
-	o.updateTarget()
+	o.Serials.Reset(e.Serial, fresh)
+	o.SetLocation(e.At)
+	o.UpdateTarget()
 	if !fresh {
-		o.applyEntry(e)
+		o.ApplyEntry(e)
 		return o, nil
 	}
-	e.again = false
-	o.applyFields(e, func(f *do.Field) bool { return f.Keywords.Has(fields.Required) })
-	o.generate()
-	s.sched.enqueue(runnable{step: func() {
-		if !o.gone {
+	e.Again = false
+	o.ApplyFields(e, func(f *do.Field) bool { return f.Keywords.Has(fields.Required) })
+	o.Generate()
+	s.Scheduler.Enqueue(Runnable{Step: func() {
+		if !o.Gone {
 			// Values that OnGenerate has set, or that are in flight, stay. The entry's become the confirmed ones.
-			o.applyFields(e, func(f *do.Field) bool {
-				return !f.Keywords.Has(fields.Required) && (o.vals[f.Slot] == nil || o.pending.field(f.Number) != nil)
+			o.ApplyFields(e, func(f *do.Field) bool {
+				return !f.Keywords.Has(fields.Required) && (o.Values[f.Slot] == nil || o.Pending.Field(f.Number) != nil)
 			})
-			o.tell(Entered, nil, nil, nil)
+			o.Tell(Entered, nil, nil, nil)
 		}
 	}})
 	return o, nil
 }
 
 // clearValues unsets fields without open writes.
-func (o *object) clearValues() {
-	for _, f := range o.class.Stored() {
-		if o.vals[f.Slot] != nil && o.pending.field(f.Number) == nil {
-			o.store(f, nil)
+func (o *Object) clearValues() {
+	for _, f := range o.Class.Stored() {
+		if o.Values[f.Slot] != nil && o.Pending.Field(f.Number) == nil {
+			o.Store(f, nil)
 		}
 	}
 }
 
-// createTarget makes the Go object, if the game has a type for the class.
-func (o *object) createTarget() { o.createTargetAs(o.s.cfg.Side) }
+// CreateTarget makes the Go object, if the game has a type for the class.
+func (o *Object) CreateTarget() { o.createTargetAs(o.s.Config.Side) }
 
-func (o *object) createTargetAs(side do.Side) {
-	if o.s.cfg.Registry == nil {
+func (o *Object) createTargetAs(side do.Side) {
+	if o.s.Config.Registry == nil {
 		return
 	}
-	b := o.s.cfg.Registry.Behaviour(o.class.Name(), side)
+	b := o.s.Config.Registry.Behaviour(o.Class.Name(), side)
 	if b == nil {
 		return
 	}
 	in, err := o.s.newInstance(b)
 	if err != nil {
-		o.s.report(fmt.Errorf("repository: enter %s: %w", o, err))
+		o.s.Report(fmt.Errorf("repository: enter %s: %w", o, err))
 		return
 	}
-	o.attach(in, b)
+	o.Attach(in, b)
 }
 
 // newInstance makes a Go object by the game's function.
@@ -250,127 +250,159 @@ func (s *State) newInstance(b *do.Behaviour) (in *do.Instance, err error) {
 	return in, err
 }
 
-// attach gives the record its Go object.
-func (o *object) attach(in *do.Instance, b *do.Behaviour) {
-	o.inst, o.behaviour = in, b
-	in.Attach(o.id, o.class, o.s)
+// Attach gives the record its Go object.
+func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
+	o.Instance, o.Behaviour = in, b
+	in.Attach(o.ID, o.Class, o.s)
 	o.s.byType.add(in.GoType(), o)
-	if o.s.port.bundles() && !o.uberdog {
-		o.track()
+	if o.s.port.Bundles() && !o.UberDOG {
+		o.Track()
 	}
 }
 
-// applyEntry applies an entry of an object that is here already.
-func (o *object) applyEntry(e entry) {
-	o.applyFields(e, func(f *do.Field) bool { return !o.serials.heard.Has(f.Number) })
+// ApplyEntry applies an entry of an object that is here already.
+func (o *Object) ApplyEntry(e Entry) {
+	o.ApplyFields(e, func(f *do.Field) bool { return !o.Serials.heard.Has(f.Number) })
 }
 
-// applyFields applies the wanted values of an entry, and unsets fields that it covers and does not have.
-func (o *object) applyFields(e entry, want func(f *do.Field) bool) {
-	it := e.fields.Iter()
+// ApplyFields applies the wanted values of an entry, and unsets fields that it covers and does not have.
+func (o *Object) ApplyFields(e Entry, want func(f *do.Field) bool) {
+	it := e.Fields.Iter()
 	more := it.Next()
-	for _, f := range o.class.Stored() { // in ascending order, like the entry's fields
+	for _, f := range o.Class.Stored() { // in ascending order, like the entry's fields
 		for more && it.Number() < f.Number {
 			more = it.Next()
 		}
 		if !want(f) {
 			continue
 		}
-		old, value := o.vals[f.Slot], []byte(nil)
+		old, value := o.Values[f.Slot], []byte(nil)
 		switch {
 		case more && it.Number() == f.Number:
 			value = it.Value()
-		case !f.Keywords.ShownTo(e.as) || old == nil || f.Keywords.Has(fields.Required):
+		case !f.Keywords.ShownTo(e.As) || old == nil || f.Keywords.Has(fields.Required):
 			continue
 		}
-		n := snapshot
-		if e.again && o.generated && !equal(old, value) {
+		n := Snapshot
+		if e.Again && o.Generated && !Equal(old, value) {
 			n = missed
 		}
-		o.applyRemote(f, value, n)
+		o.ApplyRemote(f, value, n)
 	}
 }
 
-// generate runs OnGenerate once, now or when it is the object's turn.
-func (o *object) generate() {
-	if !o.generated && !o.deferred && !o.deferGenerate() {
+// Generate runs OnGenerate once, now or when it is the object's turn.
+func (o *Object) Generate() {
+	if !o.Generated && !o.Deferred && !o.deferGenerate() {
 		o.runGenerate()
 	}
 }
 
 // runGenerate runs OnGenerate, and wakes handlers that wait for the object.
-func (o *object) runGenerate() {
-	o.generated = true
+func (o *Object) runGenerate() {
+	o.Generated = true
 	o.runLifeHandler(Generate)
-	if list := o.s.arrivals[o.id]; list != nil {
-		o.s.sched.enqueue(runnable{step: func() { list.wake(o.s) }}) // after the fields that follow OnGenerate
+	if list := o.s.Arrivals[o.ID]; list != nil {
+		o.s.Scheduler.Enqueue(Runnable{Step: func() { list.Wake(o.s) }}) // after the fields that follow OnGenerate
 	}
 }
 
 // runLifeHandler runs OnGenerate, OnDisable or OnDelete, and reports whether the game has it.
-func (o *object) runLifeHandler(l Life) (runs bool) {
-	if o.behaviour == nil {
+func (o *Object) runLifeHandler(l Life) (runs bool) {
+	if o.Behaviour == nil {
 		return false
 	}
-	run, ok := (*do.Behaviour).Delete, o.behaviour.Deletes()
+	run, ok := (*do.Behaviour).Delete, o.Behaviour.Deletes()
 	switch l {
 	case Generate:
-		run, ok = (*do.Behaviour).Generate, o.behaviour.Generates()
+		run, ok = (*do.Behaviour).Generate, o.Behaviour.Generates()
 	case Disable:
-		run, ok = (*do.Behaviour).Disable, o.behaviour.Disables()
+		run, ok = (*do.Behaviour).Disable, o.Behaviour.Disables()
 	}
 	if !ok {
 		return false
 	}
-	a := &activity{what: lifeNames[l], o: o, task: func(ctx context.Context) error { return run(o.behaviour, ctx, o.inst) }}
-	if o.gone {
-		a.deadline = o.s.now + int64(lastTime)
+	a := &Activity{What: lifeNames[l], Object: o, Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) }}
+	if o.Gone {
+		a.deadline = o.s.now + int64(LastTime)
 	}
-	o.s.spawn(a)
+	o.s.Spawn(a)
 	return true
 }
 
-// endIfUnreferenced ends an object that this side neither sees nor owns nor runs any more.
-func (o *object) endIfUnreferenced() {
+// EndIfUnreferenced ends an object that this side neither sees nor owns nor runs any more.
+func (o *Object) EndIfUnreferenced() {
 	if !o.referenced() {
-		o.end(Disable)
+		o.End(Disable)
 	}
 }
 
-// end takes an object out of the table and runs OnDisable, if it may come back, or OnDelete, if it is gone for good.
-func (o *object) end(l Life) {
-	if o.gone {
+// End takes an object out of the table and runs OnDisable, if it may come back, or OnDelete, if it is gone for good.
+func (o *Object) End(l Life) {
+	if o.Gone {
 		return
 	}
-	o.tell(ends[l], nil, nil, nil)
-	o.view.end(l)
-	o.undoSuspect()
-	o.ranAtEnd, o.unconfirmed = o.runs, o.doubt != nil && o.doubt.linkLost
+	o.Tell(ends[l], nil, nil, nil)
+	o.OwnerView.End(l)
+	o.UndoSuspect()
+	o.RanAtEnd, o.Unconfirmed = o.Runs, o.Doubt != nil && o.Doubt.LinkLost
 	o.remove()
-	o.doubt.end()
-	o.s.last.begin(o)
-	if runs := o.generated && o.runLifeHandler(l); !runs && o.s.last != nil {
-		o.s.sched.enqueue(runnable{step: func() { o.s.last.end(o) }})
+	o.Doubt.end()
+	if o.s.LastWriter != nil {
+		o.s.LastWriter.Begin(o)
+	}
+	if runs := o.Generated && o.runLifeHandler(l); !runs && o.s.LastWriter != nil {
+		o.s.Scheduler.Enqueue(Runnable{Step: func() { o.s.LastWriter.End(o) }})
 	}
 	if l == Disable {
 		o.s.cache.add(o)
 	} else {
-		o.s.cache.take(o.id)
+		o.s.cache.take(o.ID)
 	}
 }
 
 // remove takes an object out of the table without running handlers.
-func (o *object) remove() {
+func (o *Object) remove() {
 	o.setDeleting(false)
-	o.gone, o.visible, o.owned, o.declared, o.runs = true, false, false, false, false
-	if o.s.objects[o.id] == o {
-		delete(o.s.objects, o.id)
+	o.Gone, o.Visible, o.Owned, o.Declared, o.Runs = true, false, false, false, false
+	if o.s.Objects[o.ID] == o {
+		delete(o.s.Objects, o.ID)
 	}
 	o.untrack()
-	o.reindexZone()
-	delete(o.s.everOwned, o)
-	if o.inst != nil {
-		o.s.byType.remove(o.inst.GoType(), o)
-		o.inst.Detach()
+	o.ReindexZone()
+	delete(o.s.EverOwned, o)
+	if o.Instance != nil {
+		o.s.byType.remove(o.Instance.GoType(), o)
+		o.Instance.Detach()
 	}
+}
+
+// ApplySets applies what others set. An AI is told of all stored fields, so that it has the present values. Handlers run
+// only for fields whose keywords say so.
+func (o *Object) ApplySets(m fields.Map, from Caller) {
+	for it := m.Iter(); it.Next(); {
+		f := o.Class.Field(it.Number())
+		if f == nil || !o.Runs || f.Keywords.Handlers().Any(o.Relation()) {
+			o.UpdateField(it.Number(), it.Value(), from)
+			continue
+		}
+		o.EachValue(fields.MapOf(fields.Pair{Number: f.Number, Value: it.Value()}), func(f *do.Field, value []byte) {
+			o.ApplyRemote(f, value, Snapshot)
+		})
+	}
+}
+
+// ApplyOwn applies the update of an own write. Fields with open writes get their value by the answer. Others belong to an
+// object that has entered again since.
+func (o *Object) ApplyOwn(m fields.Map) {
+	o.EachValue(m, func(f *do.Field, value []byte) {
+		if o.Pending.Field(f.Number) == nil {
+			o.ApplyRemote(f, value, Snapshot)
+		}
+	})
+}
+
+// CompleteTarget runs the function that the game registered to complete new objects.
+func (s *State) CompleteTarget(b *do.Behaviour, in *do.Instance) error {
+	return s.guarded(func() error { return b.Complete(in) })
 }

@@ -12,7 +12,7 @@ type coroutine struct {
 	next  func() (struct{}, bool)
 	stop  func()
 	yield func(struct{}) bool
-	run   *activity // nil: idle
+	Run   *Activity // nil: idle
 	gid   uint64    // its goroutine, in dev mode
 	dead  bool      // stopped: waiting fails at once
 }
@@ -22,34 +22,34 @@ const maxIdle = 64
 
 // scheduler has the queue of what can run now, the coroutines, and the handlers that wait.
 type scheduler struct {
-	timers   *timers
-	cancels  []*waiter // whose context can be cancelled; checked on each tick
-	ready    []runnable
+	timers   *Timers
+	cancels  []*Waiter // whose context can be cancelled; checked on each tick
+	ready    []Runnable
 	idle     []*coroutine
-	waiting  map[*coroutine]struct{} // suspended coroutines; only counted and stopped, never ranged over for output
+	Waiting  map[*coroutine]struct{} // suspended coroutines; only counted and stopped, never ranged over for output
 	order    []*coroutine            // the same in the order of their creation, so that closing is deterministic
 	current  *coroutine
 	draining bool
-	closed   atomic.Bool // also read by contexts on other goroutines
+	Closed   atomic.Bool // also read by contexts on other goroutines
 	dev      bool
-	paused   bool // no handler runs: all wait in held
-	held     []runnable
-	holdBack func(r runnable) bool // takes what must not run now; nil: nothing
+	Paused   bool // no handler runs: all wait in held
+	held     []Runnable
+	HoldBack func(r Runnable) bool // takes what must not run now; nil: nothing
 	running  atomic.Uint64         // dev mode: the goroutine of the running coroutine; 0: the loop itself
 }
 
-// runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
-type runnable struct {
-	start  *activity
+// Runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
+type Runnable struct {
+	start  *Activity
 	resume *coroutine
-	step   func()
+	Step   func()
 }
 
-// enqueue appends to the queue.
-func (d *scheduler) enqueue(r runnable) { d.ready = append(d.ready, r) }
+// Enqueue appends to the queue.
+func (d *scheduler) Enqueue(r Runnable) { d.ready = append(d.ready, r) }
 
-// drain runs everything that can run. Inside a handler it does nothing, since the loop continues after that.
-func (d *scheduler) drain() {
+// Drain runs everything that can run. Inside a handler it does nothing, since the loop continues after that.
+func (d *scheduler) Drain() {
 	if d.draining || d.current != nil {
 		return
 	}
@@ -57,16 +57,16 @@ func (d *scheduler) drain() {
 	defer func() { d.draining = false }()
 	for i := 0; i < len(d.ready); i++ {
 		r := d.ready[i]
-		d.ready[i] = runnable{}
+		d.ready[i] = Runnable{}
 		switch {
-		case d.paused && r.step == nil:
+		case d.Paused && r.Step == nil:
 			d.held = append(d.held, r)
-		case d.holdBack != nil && d.holdBack(r):
-		case r.step != nil:
-			r.step()
+		case d.HoldBack != nil && d.HoldBack(r):
+		case r.Step != nil:
+			r.Step()
 		case r.start != nil:
 			c := d.take()
-			c.run = r.start
+			c.Run = r.start
 			d.enter(c)
 		default:
 			d.enter(r.resume)
@@ -75,10 +75,10 @@ func (d *scheduler) drain() {
 	d.ready = d.ready[:0]
 }
 
-// release ends a pause. What waited runs first, in its order.
-func (d *scheduler) release() {
+// Release ends a pause. What waited runs first, in its order.
+func (d *scheduler) Release() {
 	d.ready = append(d.ready, d.held...)
-	d.paused, d.held = false, nil
+	d.Paused, d.held = false, nil
 }
 
 // enter resumes a coroutine until its handler returns or waits.
@@ -86,7 +86,7 @@ func (d *scheduler) enter(c *coroutine) {
 	if c.dead {
 		return
 	}
-	delete(d.waiting, c)
+	delete(d.Waiting, c)
 	d.current = c
 	d.running.Store(c.gid)
 	defer func() {
@@ -94,8 +94,8 @@ func (d *scheduler) enter(c *coroutine) {
 		d.running.Store(0)
 	}()
 	c.next()
-	if c.run == nil && !c.dead {
-		if d.closed.Load() || len(d.idle) >= maxIdle {
+	if c.Run == nil && !c.dead {
+		if d.Closed.Load() || len(d.idle) >= maxIdle {
 			c.dead = true
 			c.stop()
 			d.forget(c)
@@ -120,8 +120,8 @@ func (d *scheduler) take() *coroutine {
 			d.running.Store(c.gid)
 		}
 		for {
-			c.run.perform()
-			c.run = nil
+			c.Run.perform()
+			c.Run = nil
 			if c.dead || !yield(struct{}{}) {
 				return
 			}
@@ -137,13 +137,13 @@ func (d *scheduler) suspend(c *coroutine) bool {
 	if c.dead {
 		return false
 	}
-	d.waiting[c] = struct{}{}
+	d.Waiting[c] = struct{}{}
 	if !c.yield(struct{}{}) {
 		c.dead = true
 		return false
 	}
-	c.run.waited = true
-	c.run.undoSuspects()
+	c.Run.waited = true
+	c.Run.undoSuspects()
 	return true
 }
 
@@ -160,10 +160,10 @@ func (d *scheduler) forget(c *coroutine) {
 // close ends all coroutines: the waits of their handlers fail. If a handler calls it, that handler's own coroutine ends when
 // it returns.
 func (d *scheduler) close() {
-	if d.closed.Load() {
+	if d.Closed.Load() {
 		return
 	}
-	d.closed.Store(true)
+	d.Closed.Store(true)
 	d.ready = nil
 	closer := d.current
 	for _, c := range d.order {
@@ -180,5 +180,5 @@ func (d *scheduler) close() {
 		d.running.Store(closer.gid)
 	}
 	d.order, d.idle = nil, nil
-	clear(d.waiting)
+	clear(d.Waiting)
 }

@@ -49,8 +49,8 @@ func (l *loopOwner) OnLoop() bool {
 	return me == loop || me == l.sched.running.Load()
 }
 
-// onLoop fails, in dev mode, when the caller is not on the loop. The error has both stacks.
-func (l *loopOwner) onLoop(verb string, id do.ID) error {
+// CheckLoop fails, in dev mode, when the caller is not on the loop. The error has both stacks.
+func (l *loopOwner) CheckLoop(verb string, id do.ID) error {
 	loop := l.goroutine.Load()
 	if !l.dev || loop == 0 || l.OnLoop() {
 		return nil

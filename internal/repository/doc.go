@@ -1,8 +1,8 @@
-// Package repository is what packages ai and client share: the objects that a process sees, owns or runs, its open requests, and the
+// Package repository is what the cores of AIs and clients share: the objects that a process sees, owns or runs, its open requests, and the
 // game's handlers. It is a pure core: no I/O, no clock, no randomness of its own.
 //
-// [State] has the common part. [AI] connects it to a director, by wire messages, and [Client] to an agent, by frames. Both are driven in
-// the same way, by a process or by a simulation:
+// [State] has the common part. Package aicore connects it to a director, by wire messages, and package clientcore to an agent, by frames.
+// Neither imports the other. Both are driven in the same way, by a process or by a simulation:
 //
 //	ai.Start(now)                          client.Start(now)
 //	ai.Step(message, now)                  client.Receive(bytes, datagram, now)
@@ -15,14 +15,10 @@
 //
 //	scheduler      runs handlers on coroutines, so that they can wait
 //	requests       has everything without an answer, by the context that the answer will carry
-//	object         is the record of one object: values, open writes, Go object
+//	Object         is the record of one object: values, open writes, Go object
 //	writes         sends the effects of handlers, and settles them by their answers
 //	strays         finds changes of objects that no handler has named
 //	doubt          makes the handlers of an object wait until its present values are known
-//	zoneView       opens zones for an AI; clients leave that to their agent
-//	lastWrites     writes what an AI has changed on objects that are gone
-//	reloads        asks States again after a link was lost
-//	agentLink      is a client's connection; the session, the Client itself, has the objects, interests and calls
 //
 // # Handlers
 //

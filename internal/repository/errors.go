@@ -1,8 +1,6 @@
 package repository
 
-import (
-	"errors"
-)
+import "errors"
 
 // Errors of the repository. What a server answers is a wire.Error, which errors.Is compares by its Code.
 var (
@@ -34,3 +32,6 @@ var (
 	// there was no connection to send it on.
 	ErrUnanswered = errors.New("no answer before the deadline")
 )
+
+// ErrTransaction is wrapped by errors about what is not possible in a transaction.
+var ErrTransaction = errors.New("not possible in a transaction")

@@ -13,13 +13,13 @@ type followUps []followUp
 type followUp struct {
 	channel do.Channel
 	send    func()
-	with    *write // nil: applied
+	with    *Write // nil: applied
 }
 
 // add sends messages when w is applied, or at once if w is nil.
-func (f *followUps) add(w *write, sends []op) {
+func (f *followUps) add(w *Write, sends []Op) {
 	for _, p := range sends {
-		*f = append(*f, followUp{p.channel, p.send, w})
+		*f = append(*f, followUp{p.Channel, p.Send, w})
 	}
 	if w == nil {
 		f.sendReady()
@@ -27,7 +27,7 @@ func (f *followUps) add(w *write, sends []op) {
 }
 
 // settled sends the messages that waited for an applied write, and drops those of a refused one.
-func (f *followUps) settled(w *write, applied bool) {
+func (f *followUps) settled(w *Write, applied bool) {
 	if len(*f) == 0 {
 		return
 	}

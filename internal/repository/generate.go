@@ -34,15 +34,15 @@ type targetCache struct {
 }
 
 // add keeps the Go object of o if it is Cacheable, in place of the oldest.
-func (c *targetCache) add(o *object) {
-	if o.inst == nil || c.size <= 0 {
+func (c *targetCache) add(o *Object) {
+	if o.Instance == nil || c.size <= 0 {
 		return
 	}
-	if t, ok := o.inst.Target().(Cacheable); !ok || !t.Cacheable() {
+	if t, ok := o.Instance.Target().(Cacheable); !ok || !t.Cacheable() {
 		return
 	}
-	c.take(o.id)
-	c.list = append(c.list, cachedTarget{o.id, o.version.Inc, o.class, o.inst, o.behaviour})
+	c.take(o.ID)
+	c.list = append(c.list, cachedTarget{o.ID, o.Version.Inc, o.Class, o.Instance, o.Behaviour})
 	if over := len(c.list) - c.size; over > 0 {
 		c.list = slices.Delete(c.list, 0, over)
 	}
@@ -60,38 +60,38 @@ func (c *targetCache) take(id do.ID) (t cachedTarget, ok bool) {
 }
 
 // restoreTarget gives the object its former Go object, without values, if the cache has it from the same life.
-func (o *object) restoreTarget(inc do.Incarnation) bool {
-	t, ok := o.s.cache.take(o.id)
-	if !ok || t.inc != inc || t.class != o.class {
+func (o *Object) restoreTarget(inc do.Incarnation) bool {
+	t, ok := o.s.cache.take(o.ID)
+	if !ok || t.inc != inc || t.class != o.Class {
 		return false
 	}
-	o.attach(t.inst, t.behaviour)
-	for _, f := range o.class.Stored() {
+	o.Attach(t.inst, t.behaviour)
+	for _, f := range o.Class.Stored() {
 		t.inst.Forget(f.Number)
 	}
 	return true
 }
 
-// maxDeferredHandlers is how many handlers wait for a deferred object; with more it is generated at once.
-const maxDeferredHandlers = 64
+// MaxDeferredHandlers is how many handlers wait for a deferred object; with more it is generated at once.
+const MaxDeferredHandlers = 64
 
 // deferGenerate reports whether OnGenerate of the object has to wait for its turn, and queues it in that case.
-func (o *object) deferGenerate() bool {
+func (o *Object) deferGenerate() bool {
 	s := o.s
-	if s.cfg.GenerateEvery <= 0 || o.inst == nil {
+	if s.Config.GenerateEvery <= 0 || o.Instance == nil {
 		return false
 	}
-	if d, ok := o.inst.Target().(Deferrable); !ok || !d.Deferrable() {
+	if d, ok := o.Instance.Target().(Deferrable); !ok || !d.Deferrable() {
 		return false
 	}
 	if len(s.deferred) == 0 && s.now >= s.nextGenerate {
-		s.nextGenerate = s.now + int64(s.cfg.GenerateEvery)
+		s.nextGenerate = s.now + int64(s.Config.GenerateEvery)
 		return false
 	}
-	o.deferred = true
+	o.Deferred = true
 	s.deferred = append(s.deferred, o)
 	if len(s.deferred) == 1 {
-		s.timers.add(s.nextGenerate, 0, s.generateNext)
+		s.Timers.Add(s.nextGenerate, 0, s.generateNext)
 	}
 	return true
 }
@@ -102,39 +102,39 @@ func (s *State) generateNext() {
 		o := s.deferred[0]
 		s.deferred[0] = nil
 		s.deferred = s.deferred[1:]
-		if !o.gone && o.deferred {
-			s.nextGenerate = s.now + int64(s.cfg.GenerateEvery)
-			o.generateNow()
+		if !o.Gone && o.Deferred {
+			s.nextGenerate = s.now + int64(s.Config.GenerateEvery)
+			o.GenerateNow()
 			break
 		}
 	}
 	if len(s.deferred) > 0 {
-		s.timers.add(s.nextGenerate, 0, s.generateNext)
+		s.Timers.Add(s.nextGenerate, 0, s.generateNext)
 	}
 }
 
-// generateNow runs OnGenerate of a deferred object, and then the handlers that waited for it in their order.
-func (o *object) generateNow() {
-	if !o.deferred {
+// GenerateNow runs OnGenerate of a deferred object, and then the handlers that waited for it in their order.
+func (o *Object) GenerateNow() {
+	if !o.Deferred {
 		return
 	}
-	o.deferred = false
+	o.Deferred = false
 	o.runGenerate()
-	handlers := o.deferredHandlers
-	o.deferredHandlers = nil
+	handlers := o.DeferredHandlers
+	o.DeferredHandlers = nil
 	for _, a := range handlers {
-		o.s.spawn(a)
+		o.s.Spawn(a)
 	}
 }
 
 // runHandler runs a handler of the object, after OnGenerate if that is deferred.
-func (o *object) runHandler(a *activity) {
-	if !o.deferred {
-		o.s.spawn(a)
+func (o *Object) runHandler(a *Activity) {
+	if !o.Deferred {
+		o.s.Spawn(a)
 		return
 	}
-	if o.deferredHandlers = append(o.deferredHandlers, a); len(o.deferredHandlers) > maxDeferredHandlers {
-		o.generateNow()
+	if o.DeferredHandlers = append(o.DeferredHandlers, a); len(o.DeferredHandlers) > MaxDeferredHandlers {
+		o.GenerateNow()
 	}
 }
 
@@ -142,14 +142,14 @@ func (o *object) runHandler(a *activity) {
 // skipped, and nil in the result (rule 170). With an error, the result has the objects that are here, and nil for the others. It is
 // a save point.
 func (s *State) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
-	err := s.savePoint("wait for objects")
+	err := s.SavePoint("wait for objects")
 	// An object may have left while the handler waited for another one, so all must be here one after the other without a wait.
-	for i, here, end := 0, 0, s.deadline(ctx); err == nil && here < len(ids); {
+	for i, here, end := 0, 0, s.Deadline(ctx); err == nil && here < len(ids); {
 		if ids[i].IsZero() || s.Find(ids[i]) != nil {
 			i, here = (i+1)%len(ids), here+1
 			continue
 		}
-		here, err = 0, s.waitFor(ctx, ids[i], end)
+		here, err = 0, s.WaitFor(ctx, ids[i], end)
 	}
 	out := make([]any, len(ids))
 	for i, id := range ids {
@@ -160,16 +160,16 @@ func (s *State) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
 	return out, err
 }
 
-// waitFor waits until an object is generated.
-func (s *State) waitFor(ctx context.Context, id do.ID, end int64) error {
-	list := s.arrivals[id]
+// WaitFor waits until an object is generated.
+func (s *State) WaitFor(ctx context.Context, id do.ID, end int64) error {
+	list := s.Arrivals[id]
 	if list == nil {
-		list = new(waitlist)
-		s.arrivals[id] = list
+		list = new(Waitlist)
+		s.Arrivals[id] = list
 	}
 	err := list.wait(s, ctx, fmt.Sprint("wait for ", id), end)
-	if len(*list) == 0 && s.arrivals[id] == list {
-		delete(s.arrivals, id)
+	if len(*list) == 0 && s.Arrivals[id] == list {
+		delete(s.Arrivals, id)
 	}
 	return err
 }

@@ -41,30 +41,30 @@ func LogAttrs(err error) []any {
 }
 
 // failed makes the HandlerError of an activity.
-func (a *activity) failed(err error) error {
+func (a *Activity) failed(err error) error {
 	e := &HandlerError{Handler: a.handlerName(), Err: err}
-	if a.o != nil {
-		e.Class, e.DO = a.o.class.Name(), a.o.id
+	if a.Object != nil {
+		e.Class, e.DO = a.Object.Class.Name(), a.Object.ID
 	}
 	return e
 }
 
-func (a *activity) handlerName() string {
+func (a *Activity) handlerName() string {
 	switch {
-	case a.field != nil:
-		return "On" + a.field.Name
-	case a.what == taskName && a.task != nil:
-		return runtime.FuncForPC(reflect.ValueOf(a.task).Pointer()).Name()
+	case a.Field != nil:
+		return "On" + a.Field.Name
+	case a.What == taskName && a.Task != nil:
+		return runtime.FuncForPC(reflect.ValueOf(a.Task).Pointer()).Name()
 	}
-	return a.what
+	return a.What
 }
 
 // name names the handler and its object.
-func (a *activity) name() string {
-	if a.o == nil {
+func (a *Activity) name() string {
+	if a.Object == nil {
 		return a.handlerName()
 	}
-	return a.handlerName() + " of " + a.o.String()
+	return a.handlerName() + " of " + a.Object.String()
 }
 
 // taskName marks functions that the game gave to Do, After or Every.

@@ -85,7 +85,7 @@ func (l *Loop) OnLoop() bool { return l.driver.OnLoop() }
 func (l *Loop) NextTimer() int64 { return l.driver.(hosted).NextTimer() }
 
 // NextTimer returns when the next timer is due, unix nanoseconds, or 0.
-func (s *State) NextTimer() int64 { return s.timers.next() }
+func (s *State) NextTimer() int64 { return s.Timers.next() }
 
 // GoroutineID is the number of the running goroutine.
 func GoroutineID() uint64 { return goroutineID() }
@@ -126,21 +126,28 @@ type FieldValue struct {
 // ends are the turns at the end of a life.
 var ends = [...]Turn{Disable: Left, Delete: Deleted}
 
-// tell reports an event to Config.Heard.
-func (o *object) tell(t Turn, f *do.Field, old, value []byte) {
-	if o.s.cfg.Heard == nil || (t == Left || t == Deleted) && o.version.IsZero() { // it has never entered
+// Tell reports an event to Config.Heard.
+func (o *Object) Tell(t Turn, f *do.Field, old, value []byte) {
+	if o.s.Config.Heard == nil || (t == Left || t == Deleted) && o.Version.IsZero() { // it has never entered
 		return
 	}
-	if o.uberdog && f == nil || f != nil && value != nil && f.Check(value) != nil {
+	if o.UberDOG && f == nil || f != nil && value != nil && f.Check(value) != nil {
 		return
 	}
-	h := Heard{Turn: t, ID: o.id, Class: o.class, At: o.at, Field: f, Old: old, Value: value}
+	h := Heard{Turn: t, ID: o.ID, Class: o.Class, At: o.At, Field: f, Old: old, Value: value}
 	if t == Entered {
-		for _, f := range o.class.Stored() {
-			if v := o.vals[f.Slot]; v != nil {
+		for _, f := range o.Class.Stored() {
+			if v := o.Values[f.Slot]; v != nil {
 				h.Fields = append(h.Fields, FieldValue{f, v})
 			}
 		}
 	}
-	o.s.cfg.Heard(h)
+	o.s.Config.Heard(h)
+}
+
+// Output is what a Client wants to send.
+type Output struct {
+	Stream    []byte   // whole frames
+	Datagrams [][]byte // each has whole frames, and may be lost
+	Received  uint64   // frames received so far, for a heartbeat by the connection itself; 0: not before the welcome
 }

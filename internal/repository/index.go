@@ -9,38 +9,38 @@ import (
 )
 
 // objectSet is a set of objects.
-type objectSet map[*object]struct{}
+type objectSet map[*Object]struct{}
 
-// sorted returns the objects in the order of their ids.
-func (set objectSet) sorted() []*object { return sortByID(slices.Collect(maps.Keys(set))) }
+// Sorted returns the objects in the order of their ids.
+func (set objectSet) Sorted() []*Object { return sortByID(slices.Collect(maps.Keys(set))) }
 
-func sortByID(list []*object) []*object {
-	slices.SortFunc(list, func(a, b *object) int { return a.id.Compare(b.id) })
+func sortByID(list []*Object) []*Object {
+	slices.SortFunc(list, func(a, b *Object) int { return a.ID.Compare(b.ID) })
 	return list
 }
 
 // index groups objects by a key, so that finding a few of them does not look at all. It has no empty sets.
 type index[K comparable] map[K]objectSet
 
-func (x index[K]) add(key K, o *object) {
+func (x index[K]) add(key K, o *Object) {
 	if x[key] == nil {
 		x[key] = make(objectSet)
 	}
 	x[key][o] = struct{}{}
 }
 
-func (x index[K]) remove(key K, o *object) {
+func (x index[K]) remove(key K, o *Object) {
 	if delete(x[key], o); len(x[key]) == 0 {
 		delete(x, key)
 	}
 }
 
 // ofType returns the objects whose Go object do.As returns as a *T, in the order of their ids.
-func ofType[T any](byType index[reflect.Type]) []*object {
-	var list []*object
+func ofType[T any](byType index[reflect.Type]) []*Object {
+	var list []*Object
 	for _, set := range byType {
 		for o := range set {
-			if _, ok := do.As[T](o.inst.Target()); !ok {
+			if _, ok := do.As[T](o.Instance.Target()); !ok {
 				break // the others of the set have the same type
 			}
 			list = append(list, o)
@@ -55,12 +55,12 @@ type zoneEntry struct {
 	listed bool
 }
 
-// reindexZone is called when an AI's object may have become visible, or may have another confirmed location. An object that
+// ReindexZone is called when an AI's object may have become visible, or may have another confirmed location. An object that
 // has left the view may stay listed.
-func (o *object) reindexZone() {
+func (o *Object) ReindexZone() {
 	now := zoneEntry{}
-	if o.visible && o.s.port.bundles() {
-		now = zoneEntry{o.confirmedLocation(), true}
+	if o.Visible && o.s.port.Bundles() {
+		now = zoneEntry{o.ConfirmedLocation(), true}
 	}
 	if now == o.zone {
 		return
@@ -73,12 +73,12 @@ func (o *object) reindexZone() {
 	}
 }
 
-// visibleIn returns the objects that an AI sees in some zones, in the order of their ids.
-func (s *State) visibleIn(zones map[do.Location]bool) []*object {
-	var list []*object
+// VisibleIn returns the objects that an AI sees in some zones, in the order of their ids.
+func (s *State) VisibleIn(zones map[do.Location]bool) []*Object {
+	var list []*Object
 	for at := range zones {
 		for o := range s.byZone[at] {
-			if o.visible {
+			if o.Visible {
 				list = append(list, o)
 			}
 		}

@@ -18,39 +18,39 @@ type Interest interface {
 	Done() (bool, error)
 }
 
-// interest is what the interests of AIs and clients have in common: the newest operation, and the handlers that wait for it.
-type interest struct {
-	s       *State
-	parent  do.ID
-	zones   []do.Zone
-	done    bool
-	err     error
-	closed  bool
-	waiting waitlist
+// BaseInterest is what the interests of AIs and clients have in common: the newest operation, and the handlers that wait for it.
+type BaseInterest struct {
+	State     *State
+	Parent    do.ID
+	Zones     []do.Zone
+	Completed bool
+	Err       error
+	IsClosed  bool
+	waiting   Waitlist
 }
 
 // Done reports whether the newest operation is complete.
-func (i *interest) Done() (bool, error) { return i.done, i.err }
+func (i *BaseInterest) Done() (bool, error) { return i.Completed, i.Err }
 
 // Closed reports whether the interest is gone.
-func (i *interest) Closed() bool { return i.closed }
+func (i *BaseInterest) Closed() bool { return i.IsClosed }
 
 // Where is what the interest was last asked to cover, even if that is not answered yet, or was refused.
-func (i *interest) Where() (parent do.ID, zones []do.Zone) { return i.parent, i.zones }
+func (i *BaseInterest) Where() (parent do.ID, zones []do.Zone) { return i.Parent, i.Zones }
 
 // Wait waits until the newest operation is complete. It is a save point.
-func (i *interest) Wait(ctx context.Context) error {
-	if i.done {
-		return i.err
+func (i *BaseInterest) Wait(ctx context.Context) error {
+	if i.Completed {
+		return i.Err
 	}
-	if err := i.waiting.until(i.s, ctx, "interest below "+i.parent.String(), func() bool { return i.done }); err != nil {
+	if err := i.waiting.Until(i.State, ctx, "interest below "+i.Parent.String(), func() bool { return i.Completed }); err != nil {
 		return err
 	}
-	return i.err
+	return i.Err
 }
 
-// complete ends the newest operation.
-func (i *interest) complete(err error) {
-	i.done, i.err = true, err
-	i.waiting.wake(i.s)
+// Complete ends the newest operation.
+func (i *BaseInterest) Complete(err error) {
+	i.Completed, i.Err = true, err
+	i.waiting.Wake(i.State)
 }

@@ -17,6 +17,9 @@ const internalText = "internal error"
 // clusterError is a refusal by a server role or the repository, as opposed to a wire.Error that a game made.
 type clusterError struct{ error }
 
+// ClusterError marks err as such a refusal.
+func ClusterError(err error) error { return clusterError{err} }
+
 func (e clusterError) Unwrap() error { return e.error }
 
 // ownPrefixes begin the errors of the packages that run below a handler. Those of ai wrap one of these, or a wire.Error.
@@ -28,8 +31,8 @@ var ownErrors = []error{ErrNoObject, ErrNoHandler, ErrDenied, ErrOffLoop, ErrOnL
 // publicCodes have texts that are meant for players: the name of a unique field, or a limit.
 var publicCodes = []wire.Code{wire.CodeUnique, wire.CodeFull, wire.CodePlace, wire.CodeRate, wire.CodeOverload}
 
-// publicReply is errorReply without otpd's own errors. concealed reports whether something was left out.
-func publicReply(in *incoming, err error) (r wire.CallReply, concealed bool) {
+// PublicReply is errorReply without otpd's own errors. concealed reports whether something was left out.
+func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
 	r = errorReply(in, err)
 	full := r.Text
 	coded, isCoded := errors.AsType[*wire.Error](err)

@@ -1,7 +1,6 @@
 package repository
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -36,24 +35,8 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 		{fmt.Errorf("buy: %v", save), wire.CodeHandler, "buy: internal error", true},
 		{wire.CodeDenied.Err(save.Error()), wire.CodeDenied, "internal error", true},
 	} {
-		r, concealed := publicReply(&incoming{}, c.err)
+		r, concealed := PublicReply(&Incoming{}, c.err)
 		require.Equal(t, wire.CallReply{Code: c.code, Text: c.text}, r, c.err)
 		require.Equal(t, c.concealed, concealed, c.err)
 	}
-}
-
-// A value that breaks its constraint fails the call after the handler has returned. The report has the details, the reply does not.
-func TestAFailedSaveIsReportedAndConcealed(t *testing.T) {
-	x := newAITest(t)
-	a := x.made("Flippy", Place{})
-	x.buy = func(_ context.Context, a *AvatarAI, _ order) (receipt, error) {
-		a.HP = 101
-		return receipt{}, nil
-	}
-	x.step(x.call(a, 77, "tea"))
-	reply := x.one().(*wire.Bundle).Ops[0].Reply
-	require.Equal(t, wire.CodeHandler, reply.Code)
-	require.Equal(t, "internal error", reply.Text)
-	require.ErrorIs(t, x.errs[0], ErrConcealed)
-	require.ErrorContains(t, x.errs[0], "Avatar.HP")
 }

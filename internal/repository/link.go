@@ -14,26 +14,26 @@ var _ do.Link = (*State)(nil)
 
 // Save sends what changed on an object. Within a handler that waits until the handler returns nil.
 func (s *State) Save(x *do.Object) error {
-	o, err := s.record(x, "save")
+	o, err := s.Record(x, "save")
 	if err != nil {
 		return err
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	s.addOps(o, ops...)
+	s.AddOps(o, ops...)
 	return nil
 }
 
-// addOps adds ops to the running handler, or sends them if there is none.
-func (s *State) addOps(o *object, ops ...op) {
-	if s.sched.closed.Load() {
+// AddOps adds ops to the running handler, or sends them if there is none.
+func (s *State) AddOps(o *Object, ops ...Op) {
+	if s.Scheduler.Closed.Load() {
 		return
 	}
-	a, err := s.sched.handler()
+	a, err := s.Scheduler.Handler()
 	if err != nil {
-		s.writes.emit(ops, &write{})
+		s.Writes.Emit(ops, &Write{})
 		return
 	}
 	if a.ops = append(a.ops, ops...); o != nil {
@@ -44,45 +44,45 @@ func (s *State) addOps(o *object, ops ...op) {
 // Commit is Save, and waits until the database has the object's changes and everything else that the handler did since its
 // last wait. It is a save point.
 func (s *State) Commit(ctx context.Context, x *do.Object) error {
-	o, err := s.record(x, "commit")
+	o, err := s.Record(x, "commit")
 	if err != nil {
 		return err
 	}
-	a, err := s.sched.handler()
+	a, err := s.Scheduler.Handler()
 	if err != nil {
-		return fmt.Errorf("repository: commit %s: %w", o.id, err)
+		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
 	}
-	if !s.port.bundles() {
-		return fmt.Errorf("repository: commit %s: %w: only AIs commit", o.id, ErrDenied)
+	if !s.port.Bundles() {
+		return fmt.Errorf("repository: commit %s: %w: only AIs commit", o.ID, ErrDenied)
 	}
 	a.involve(o)
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
-	w := &waiter{what: "commit " + o.String(), ctx: ctx}
-	return a.sendAndWait(a.take(), &write{commit: o}, w)
+	w := &Waiter{what: "commit " + o.String(), ctx: ctx}
+	return a.sendAndWait(a.take(), &Write{Commit: o}, w)
 }
 
 // Delete deletes an object. Find does not return it any more, unless the deletion is refused.
 func (s *State) Delete(x *do.Object) error {
-	o, err := s.record(x, "delete")
+	o, err := s.Record(x, "delete")
 	if err != nil {
 		return err
 	}
-	if !s.port.bundles() {
-		return fmt.Errorf("repository: delete %s: %w: only AIs delete", o.id, ErrDenied)
+	if !s.port.Bundles() {
+		return fmt.Errorf("repository: delete %s: %w: only AIs delete", o.ID, ErrDenied)
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	if err != nil {
 		return err
 	}
 	o.setDeleting(true)
-	s.addOps(o, append(ops, op{kind: opDelete, o: o})...)
+	s.AddOps(o, append(ops, Op{Kind: OpDelete, Object: o})...)
 	return nil
 }
 
 // setDeleting notes whether this side is deleting the object.
-func (o *object) setDeleting(doomed bool) {
+func (o *Object) setDeleting(doomed bool) {
 	if o.deleting == doomed {
 		return
 	}
@@ -94,57 +94,57 @@ func (o *object) setDeleting(doomed bool) {
 }
 
 // isDeleting reports whether this side is deleting the object or one above it.
-func (o *object) isDeleting() bool {
+func (o *Object) isDeleting() bool {
 	if o.s.deletions == 0 {
 		return false
 	}
-	for range len(o.s.objects) {
+	for range len(o.s.Objects) {
 		if o == nil || o.deleting {
 			break
 		}
-		o = o.s.objects[o.at.Parent]
+		o = o.s.Objects[o.At.Parent]
 	}
 	return o != nil && o.deleting
 }
 
 // Move moves an object. Its changes leave with the move as one bundle (rule 169).
 func (s *State) Move(x *do.Object, to do.Location) error {
-	o, err := s.record(x, "move")
+	o, err := s.Record(x, "move")
 	if err != nil {
 		return err
 	}
-	if !s.port.bundles() && !o.owned {
-		return fmt.Errorf("repository: move %s: %w: it is not owned", o.id, ErrDenied)
+	if !s.port.Bundles() && !o.Owned {
+		return fmt.Errorf("repository: move %s: %w: it is not owned", o.ID, ErrDenied)
 	}
 	if to.IsZero() {
 		to = do.Location{} // there are no zones without a parent
 	}
-	if f := o.class.Marked(fields.Position); f != nil && o.at != to && s.port.maySet(o, f) {
-		o.inst.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
+	if f := o.Class.Marked(fields.Position); f != nil && o.At != to && s.port.MaySet(o, f) {
+		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	if err != nil {
 		return err
 	}
-	if o.at != to {
-		ops = append(ops, op{kind: opMove, o: o, to: to, from: o.at})
-		o.at = to
-		o.updateTarget()
+	if o.At != to {
+		ops = append(ops, Op{Kind: OpMove, Object: o, To: to, from: o.At})
+		o.At = to
+		o.UpdateTarget()
 	}
 	if len(ops) > 0 {
-		s.addOps(o, ops...)
+		s.AddOps(o, ops...)
 	}
 	return nil
 }
 
 // SendEvent sends an event, or a molecular of events or of present values. Changes of the object leave first.
 func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) error {
-	o, err := s.record(x, "send "+f.Name+" of")
+	o, err := s.Record(x, "send "+f.Name+" of")
 	if err != nil {
 		return err
 	}
-	if !s.port.maySet(o, f) {
-		return fmt.Errorf("repository: send %s of %s: %w", f, o.id, ErrDenied)
+	if !s.port.MaySet(o, f) {
+		return fmt.Errorf("repository: send %s of %s: %w", f, o.ID, ErrDenied)
 	}
 	m := fields.MapOf(fields.Pair{Number: f.Number, Value: arg})
 	if !to.IsZero() {
@@ -152,52 +152,63 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 		if err != nil {
 			return err
 		}
-		s.addOps(o, op{kind: opSend, send: send, channel: to})
+		s.AddOps(o, Op{Kind: OpSend, Send: send, Channel: to})
 		return nil
 	}
 	if f.HasValue() {
 		if err := o.checkDoubt(m, nil); err != nil {
 			return err
 		}
-		p := op{kind: opSet, o: o, fields: m}
-		p.old = o.saveFields(m)
-		o.inst.MarkSavedField(f.Number) // the parts are sent with it
-		s.addOps(o, p)
+		p := Op{Kind: OpSet, Object: o, Fields: m}
+		p.Old = o.saveFields(m)
+		o.Instance.MarkSavedField(f.Number) // the parts are sent with it
+		s.AddOps(o, p)
 		return nil
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	if err != nil {
 		return err
 	}
-	s.addOps(o, append(ops, op{kind: opEvent, o: o, fields: m})...)
+	s.AddOps(o, append(ops, Op{Kind: OpEvent, Object: o, Fields: m})...)
 	return nil
 }
 
+// directSender is the port of an AI.
+type directSender interface {
+	SendTo(o *Object, m fields.Map, to do.Channel)
+}
+
 // direct returns the function that sends an event to one channel instead of the normal audience. Only AIs can do that.
-func (s *State) direct(o *object, m fields.Map, to do.Channel) (func(), error) {
-	d, ok := s.port.(interface {
-		sendTo(o *object, m fields.Map, to do.Channel)
-	})
+func (s *State) direct(o *Object, m fields.Map, to do.Channel) (func(), error) {
+	d, ok := s.port.(directSender)
 	if !ok {
 		return nil, fmt.Errorf("repository: send to %s: %w: only AIs can", to, ErrDenied)
 	}
-	return func() { d.sendTo(o, m, to) }, nil
+	return func() { d.SendTo(o, m, to) }, nil
 }
 
 // Call calls a field of an object and waits for the one answer. It is a save point.
 func (s *State) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte) ([]byte, error) {
-	o, err := s.record(x, "call "+f.Name+" of")
+	o, err := s.Record(x, "call "+f.Name+" of")
 	if err != nil {
 		return nil, err
 	}
-	deadline := s.deadline(ctx)
-	what := "call " + f.String() + " of " + o.id.String()
-	reply, err := s.request(ctx, what, o.channel(), deadline, func(context uint32) error {
-		return s.port.call(context, o, f, bytes.Clone(arg), deadline)
+	deadline := s.Deadline(ctx)
+	what := "call " + f.String() + " of " + o.ID.String()
+	reply, err := s.SendRequest(ctx, what, o.Channel(), deadline, func(context uint32) error {
+		return s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
 	})
 	if err != nil {
 		return nil, err
 	}
 	b, _ := reply.([]byte)
 	return b, nil
+}
+
+// OnlyFields is the error for anything that would leave before the transaction whose function runs.
+func (s *State) OnlyFields() error {
+	if !s.InTransaction {
+		return nil
+	}
+	return fmt.Errorf("%w: its function only changes fields; what else there is to do comes before or after it", ErrTransaction)
 }

@@ -138,7 +138,7 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 		return fmt.Errorf("%w: a handler ended its goroutine, as FailNow and Skip of a test do", ErrClosed)
 	case <-ctx.Done():
 		if claimed.Swap(true) {
-			return unknown(ctx.Err())
+			return OutcomeUnknown(ctx.Err())
 		}
 		return ctx.Err()
 	}

@@ -7,41 +7,41 @@ import (
 
 // Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.
 func (s *State) Sleep(ctx context.Context, d time.Duration) error {
-	a, err := s.sched.handler()
+	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return err
 	}
-	if err := a.savePoint(); err != nil {
+	if err := a.SavePoint(); err != nil {
 		return err
 	}
-	w := &waiter{what: "sleep", ctx: ctx}
+	w := &Waiter{what: "sleep", ctx: ctx}
 	end := s.now + int64(d)
-	t := s.timers.add(end, 0, func() { s.sched.wake(w, nil, nil) })
-	defer s.timers.stop(t)
+	t := s.Timers.Add(end, 0, func() { s.Scheduler.wake(w, nil, nil) })
+	defer s.Timers.Stop(t)
 	limit := end + 1
 	if at, ok := s.due(ctx); ok {
 		limit = min(limit, at)
 	}
-	_, err = s.sched.await(w, limit)
+	_, err = s.Scheduler.await(w, limit)
 	return err
 }
 
 // Elsewhere lets a handler wait for something that does not happen on the loop. start begins it and must not block. done is
 // called on the loop with the result, even if ctx has ended; then it has no effect. It is a save point.
 func (s *State) Elsewhere(ctx context.Context, what string, start func(done func(err error))) error {
-	a, err := s.sched.handler()
+	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return err
 	}
-	if err := a.savePoint(); err != nil {
+	if err := a.SavePoint(); err != nil {
 		return err
 	}
-	w := &waiter{what: what, ctx: ctx}
+	w := &Waiter{what: what, ctx: ctx}
 	start(func(err error) {
-		s.sched.wake(w, nil, err)
-		s.sched.drain()
+		s.Scheduler.wake(w, nil, err)
+		s.Scheduler.Drain()
 	})
-	_, err = s.sched.await(w, s.deadline(ctx))
+	_, err = s.Scheduler.await(w, s.Deadline(ctx))
 	return err
 }
 

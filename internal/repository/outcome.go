@@ -4,51 +4,50 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
 
 // A game may repeat a call or write that failed, unless its error matches wire.CodeUnknown. So every error of one that may have
 // been carried out matches that code, besides its cause, and no error of one that never left this process does.
 
-// delivery says how far a call or write has got.
-type delivery uint8
+// Delivery says how far a call or write has got.
+type Delivery uint8
 
 const (
-	noRequest delivery = iota // a wait for something else, such as an object or a time
-	notSent                   // it never will be
-	queued                    // it is sent if the client returns to its session
-	sent
+	noRequest Delivery = iota // a wait for something else, such as an object or a time
+	NotSent                   // it never will be
+	Queued                    // it is sent if the client returns to its session
+	Sent
 )
 
 // abandoned returns the error for a request that is not waited for any longer.
-func (d delivery) abandoned(err error) error {
-	if d == noRequest || d == notSent {
+func (d Delivery) abandoned(err error) error {
+	if d == noRequest || d == NotSent {
 		return err
 	}
-	return unknown(err)
+	return OutcomeUnknown(err)
 }
 
 // lost returns the error for a request whose link is gone, with all that was queued on it.
-func (d delivery) lost(err error) error {
-	if d != sent {
+func (d Delivery) lost(err error) error {
+	if d != Sent {
 		return err
 	}
-	return unknown(err)
+	return OutcomeUnknown(err)
 }
 
-// sendQueued notes that the queued requests have left.
-func (r *requests) sendQueued() {
-	for _, request := range r.open {
-		var d *delivery
+// SendQueued notes that the queued requests have left.
+func (r *requests) SendQueued() {
+	for _, request := range r.Open {
+		var d *Delivery
 		switch w := request.(type) {
-		case *write:
-			d = &w.delivery
-		case *waiter:
+		case *Write:
+			d = &w.Delivery
+		case *Waiter:
 			d = &w.delivery
 		}
-		if d != nil && *d == queued {
-			*d = sent
+		if d != nil && *d == Queued {
+			*d = Sent
 		}
 	}
 }
@@ -59,8 +58,8 @@ type unknownError struct{ cause error }
 func (e unknownError) Error() string   { return e.cause.Error() + " (outcome unknown)" }
 func (e unknownError) Unwrap() []error { return []error{e.cause, wire.CodeUnknown} }
 
-// unknown makes an error match wire.CodeUnknown.
-func unknown(err error) error {
+// OutcomeUnknown makes an error match wire.CodeUnknown.
+func OutcomeUnknown(err error) error {
 	if errors.Is(err, wire.CodeUnknown) {
 		return err
 	}
@@ -71,6 +70,9 @@ func unknown(err error) error {
 // wire.CodeUnknown.
 type notDoneError struct{ cause error }
 
+// NotDone takes wire.CodeUnknown out of an error.
+func NotDone(cause error) error { return notDoneError{cause} }
+
 func (e notDoneError) Error() string {
 	return strings.ReplaceAll(e.cause.Error(), " (outcome unknown)", "")
 }
@@ -79,38 +81,18 @@ func (e notDoneError) Is(target error) bool {
 	return target != error(wire.CodeUnknown) && errors.Is(e.cause, target)
 }
 
-// requestError returns the error for the cluster's answer to a request or write, nil for wire.CodeOK.
-func requestError(code wire.Code, text string) error {
+// RequestError returns the error for the cluster's answer to a request or write, nil for wire.CodeOK.
+func RequestError(code wire.Code, text string) error {
 	if code == wire.CodeLinkLost || code == wire.CodeAway && strings.HasSuffix(text, wire.MaybeStored) {
-		return unknown(code.Err(text))
+		return OutcomeUnknown(code.Err(text))
 	}
 	return code.Err(text)
 }
 
-// callError is requestError for a call. Its handler may have saved some changes before its object or its process went away.
-func callError(code wire.Code, text string) error {
+// CallError is RequestError for a call. Its handler may have saved some changes before its object or its process went away.
+func CallError(code wire.Code, text string) error {
 	if code == wire.CodeGone || code == wire.CodeClosed {
-		return unknown(code.Err(text))
+		return OutcomeUnknown(code.Err(text))
 	}
-	return requestError(code, text)
-}
-
-// delivery implements port. Between two sessions, Connected drops what was to be sent.
-func (c *Client) delivery(do.Channel) delivery {
-	switch {
-	case c.failure != nil, c.link.away() && c.link.token == nil:
-		return notSent
-	case c.link.away():
-		return queued
-	}
-	return sent
-}
-
-// delivery implements port. Without a link, only messages to the AI itself arrive.
-func (a *AI) delivery(to do.Channel) delivery {
-	local := to == a.channel || to.Kind == do.KindUberDOG && a.uberdogs[to.ID] != nil
-	if a.failure != nil || a.reloads.away && !local {
-		return notSent
-	}
-	return sent
+	return RequestError(code, text)
 }

@@ -16,19 +16,19 @@ var ErrOwnerView = errors.New("an owner view is only read")
 // ownerView is a second Go object of an owned object, for a type that the game registered for do.SideOwner. It has what the owner
 // is told (rule 158). It is the do.Link of that Go object: what the game sends or calls through it leaves as the object's.
 type ownerView struct {
-	o         *object
+	o         *Object
 	inst      *do.Instance
 	behaviour *do.Behaviour
 	generated bool
 }
 
-// enterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it. The order is:
+// EnterOwnerView applies the entry of an owned object to its owner view, which is made if the game has a type for it. The order is:
 // required fields, OnGenerate, other fields (rule 156).
-func (o *object) enterOwnerView(e entry) {
-	if o.view == nil {
-		o.view = newOwnerView(o)
+func (o *Object) EnterOwnerView(e Entry) {
+	if o.OwnerView == nil {
+		o.OwnerView = newOwnerView(o)
 	}
-	v := o.view
+	v := o.OwnerView
 	if v == nil {
 		return
 	}
@@ -40,41 +40,41 @@ func (o *object) enterOwnerView(e entry) {
 	}
 	v.generated = true
 	v.runLifeHandler(Generate)
-	o.s.sched.enqueue(runnable{step: func() {
-		if o.view == v {
+	o.s.Scheduler.Enqueue(Runnable{Step: func() {
+		if o.OwnerView == v {
 			v.applyFields(e, false)
 		}
 	}})
 }
 
 // newOwnerView returns nil if the game has no type for owners of the class.
-func newOwnerView(o *object) *ownerView {
-	if o.s.cfg.Registry == nil {
+func newOwnerView(o *Object) *ownerView {
+	if o.s.Config.Registry == nil {
 		return nil
 	}
-	b := o.s.cfg.Registry.Behaviour(o.class.Name(), do.SideOwner)
+	b := o.s.Config.Registry.Behaviour(o.Class.Name(), do.SideOwner)
 	if b == nil || b.Side() != do.SideOwner {
 		return nil
 	}
 	in, err := o.s.newInstance(b)
 	if err != nil {
-		o.s.report(fmt.Errorf("repository: owner view of %s: %w", o, err))
+		o.s.Report(fmt.Errorf("repository: owner view of %s: %w", o, err))
 		return nil
 	}
 	v := &ownerView{o: o, inst: in, behaviour: b}
-	in.Attach(o.id, o.class, v)
+	in.Attach(o.ID, o.Class, v)
 	return v
 }
 
-// applyFields applies an entry's required fields, or the others.
-func (v *ownerView) applyFields(e entry, required bool) {
-	for _, f := range v.o.class.Stored() {
+// ApplyFields applies an entry's required fields, or the others.
+func (v *ownerView) applyFields(e Entry, required bool) {
+	for _, f := range v.o.Class.Stored() {
 		if f.Keywords.Has(fields.Required) == required {
-			value, ok := e.fields.Get(f.Number)
+			value, ok := e.Fields.Get(f.Number)
 			if !ok {
 				value = nil
 			}
-			v.apply(f, value, snapshot)
+			v.apply(f, value, Snapshot)
 		}
 	}
 }
@@ -90,18 +90,18 @@ func (v *ownerView) apply(f *do.Field, value []byte, n news) {
 	if value == nil {
 		v.inst.Forget(f.Number)
 	} else if _, _, err := v.inst.Apply(f.Number, value); err != nil {
-		s.report(fmt.Errorf("repository: apply %s of the owner view of %s: %w", f.Name, v.o, err))
+		s.Report(fmt.Errorf("repository: apply %s of the owner view of %s: %w", f.Name, v.o, err))
 		return
 	}
-	if n != snapshot && v.behaviour.Handles(f.Number) {
-		s.spawn(&activity{o: v.o, view: v, field: f, arg: old, missed: n == missed})
+	if n != Snapshot && v.behaviour.Handles(f.Number) {
+		s.Spawn(&Activity{Object: v.o, OwnerView: v, Field: f, Arg: old, missed: n == missed})
 	}
 }
 
-// end ends the view with the ownership. v may be nil.
-func (v *ownerView) end(l Life) {
+// End ends the view with the ownership. v may be nil.
+func (v *ownerView) End(l Life) {
 	if v != nil {
-		v.o.view = nil
+		v.o.OwnerView = nil
 		v.runLifeHandler(l)
 		v.inst.Detach()
 	}
@@ -111,7 +111,7 @@ func (v *ownerView) runLifeHandler(l Life) {
 	run := [...]func(context.Context, *do.Instance) error{
 		Generate: v.behaviour.Generate, Disable: v.behaviour.Disable, Delete: v.behaviour.Delete,
 	}[l]
-	v.o.s.spawn(&activity{what: lifeNames[l], o: v.o, view: v, task: func(ctx context.Context) error { return run(ctx, v.inst) }})
+	v.o.s.Spawn(&Activity{What: lifeNames[l], Object: v.o, OwnerView: v, Task: func(ctx context.Context) error { return run(ctx, v.inst) }})
 }
 
 // checkUnchanged is the error of a handler that set fields of an owner view, which are never sent.
@@ -127,25 +127,25 @@ func (v *ownerView) checkUnchanged() error {
 // update updates location, owner and version in the Go object. v may be nil.
 func (v *ownerView) update() {
 	if v != nil {
-		v.inst.SetLocation(v.o.at)
-		v.inst.SetOwner(v.o.owner)
-		v.inst.SetVersion(v.o.version)
+		v.inst.SetLocation(v.o.At)
+		v.inst.SetOwner(v.o.Owner)
+		v.inst.SetVersion(v.o.Version)
 	}
 }
 
 // FindOwner is the owner view of an object, nil if it is not owned here or has none.
 func (s *State) FindOwner(id do.ID) any {
-	if o := s.objects[id]; o != nil && o.view != nil {
-		return o.view.inst.Target()
+	if o := s.Objects[id]; o != nil && o.OwnerView != nil {
+		return o.OwnerView.inst.Target()
 	}
 	return nil
 }
 
-func (v *ownerView) self() *do.Object { return v.o.inst.Object() }
+func (v *ownerView) self() *do.Object { return v.o.Instance.Object() }
 
 // Save fails: an owner view has no values of its own.
 func (v *ownerView) Save(*do.Object) error {
-	return fmt.Errorf("repository: save the owner view of %s: %w", v.o.id, ErrOwnerView)
+	return fmt.Errorf("repository: save the owner view of %s: %w", v.o.ID, ErrOwnerView)
 }
 
 // Commit fails like Save.
@@ -160,7 +160,7 @@ func (v *ownerView) Move(_ *do.Object, to do.Location) error { return v.o.s.Move
 // SendEvent sends an event of the object. A molecular is a set of values, and fails.
 func (v *ownerView) SendEvent(_ *do.Object, f *do.Field, arg []byte, to do.Channel) error {
 	if f.HasValue() {
-		return fmt.Errorf("repository: send %s of the owner view of %s: %w", f, v.o.id, ErrOwnerView)
+		return fmt.Errorf("repository: send %s of the owner view of %s: %w", f, v.o.ID, ErrOwnerView)
 	}
 	return v.o.s.SendEvent(v.self(), f, arg, to)
 }

@@ -42,100 +42,95 @@ type Config struct {
 // and starts no goroutine that runs beside it. Its owner is the loop. AI and Client embed it and connect it to the outside:
 // an AI exchanges messages with a director, a Client frames with an agent.
 type State struct {
-	timers
+	Timers
 	loopOwner
-	cfg     Config
-	port    port
-	schema  *do.Schema
-	objects map[do.ID]*object
-	build   fields.MapBuilder
+	Config        Config
+	port          port
+	ClusterSchema *do.Schema
+	Objects       map[do.ID]*Object
+	Builder       fields.MapBuilder
 
 	// Indexes of objects.
 	byType    index[reflect.Type] // those with a Go object
 	byZone    index[do.Location]  // those that an AI sees, by their confirmed location
-	everOwned objectSet           // those that a client owns or has owned
+	EverOwned objectSet           // those that a client owns or has owned
 
 	// Handlers.
-	sched         scheduler
-	spare         []*activity // to be used again
+	Scheduler     scheduler
+	Spare         []*Activity // to be used again
 	handlers      uint64      // number of handlers that began
-	arrivals      map[do.ID]*waitlist
-	doubts        int  // objects in doubt
-	linksLost     int  // of these, objects whose link was lost
+	Arrivals      map[do.ID]*Waitlist
+	Doubts        int  // objects in doubt
+	LinksLost     int  // of these, objects whose link was lost
 	deletions     int  // objects that this side is deleting
-	inTransaction bool // the function of a transaction runs
+	InTransaction bool // the function of a transaction runs
 	strays        strays
 
 	// What was sent.
-	requests  requests
-	writes    writes
-	followUps followUps
-	last      *lastWrites // nil on clients
+	Requests   requests
+	Writes     writes
+	followUps  followUps
+	LastWriter lastWriter // nil on clients
 
 	// Go objects.
 	cache        targetCache
-	deferred     []*object // wait to be generated, oldest first
+	deferred     []*Object // wait to be generated, oldest first
 	nextGenerate int64     // when the next of them is generated
 }
 
 // port is what a State needs of the AI or Client around it.
 type port interface {
-	// write sends a write, which its answer will settle.
-	write(w *write)
-	// call sends a call of a field of o. Its answer goes to State.answer.
-	call(context uint32, o *object, f *do.Field, arg []byte, deadline int64) error
-	// delivery says how far a message to a channel gets if it is sent now.
-	delivery(to do.Channel) delivery
-	// maySet reports whether this side may set or send the field.
-	maySet(o *object, f *do.Field) bool
-	// bundles reports whether changes of several objects can leave as one message. AIs can do that, clients cannot.
-	bundles() bool
-	// answerCall answers a call from somebody else.
-	answerCall(in *incoming, reply wire.CallReply)
+	// SendWrite sends a write, which its answer will settle.
+	SendWrite(w *Write)
+	// SendCall sends a call of a field of o. Its answer goes to State.answer.
+	SendCall(context uint32, o *Object, f *do.Field, arg []byte, deadline int64) error
+	// Delivery says how far a message to a channel gets if it is sent now.
+	Delivery(to do.Channel) Delivery
+	// MaySet reports whether this side may set or send the field.
+	MaySet(o *Object, f *do.Field) bool
+	// Bundles reports whether changes of several objects can leave as one message. AIs can do that, clients cannot.
+	Bundles() bool
+	// AnswerCall answers a call from somebody else.
+	AnswerCall(in *Incoming, reply wire.CallReply)
 }
 
-// setup initializes what AI and Client have in common.
-func (s *State) setup(cfg Config, p port) {
+// Setup initializes what AI and Client have in common.
+func (s *State) Setup(cfg Config, p port) {
 	if cfg.Timeout <= 0 {
 		cfg.Timeout = 10 * time.Second
 	}
 	if cfg.Report == nil {
 		cfg.Report = func(error) {}
 	}
-	s.cfg, s.port, s.cache.size = cfg, p, cfg.Cache
-	s.objects = make(map[do.ID]*object)
-	s.byType, s.byZone, s.everOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
+	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
+	s.Objects = make(map[do.ID]*Object)
+	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.strays.classes = make(map[string]bool)
-	s.requests.open = make(map[uint32]any)
-	s.arrivals = make(map[do.ID]*waitlist)
-	s.sched.waiting = make(map[*coroutine]struct{})
-	s.sched.dev = cfg.Dev
-	s.sched.timers, s.strays.s, s.writes.s = &s.timers, s, s
-	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.sched
+	s.Requests.Open = make(map[uint32]any)
+	s.Arrivals = make(map[do.ID]*Waitlist)
+	s.Scheduler.Waiting = make(map[*coroutine]struct{})
+	s.Scheduler.dev = cfg.Dev
+	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
+	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler
 }
 
-// Now returns the time of the last input, unix nanoseconds.
-func (s *State) Now() int64 { return s.now }
-
 // Schema returns the cluster's schema, nil before it is known.
-func (s *State) Schema() *do.Schema { return s.schema }
+func (s *State) Schema() *do.Schema { return s.ClusterSchema }
 
-func (s *State) report(err error) { s.cfg.Report(err) }
+// Report passes on an error that nobody waits for.
+func (s *State) Report(err error) { s.Config.Report(err) }
 
-// Advance moves the clock without firing timers, for input between two ticks.
-func (s *State) Advance(now int64) { s.advance(now) }
-
-// tick fires timers, and runs what they caused.
-func (s *State) tick() {
-	s.timers.run()
-	s.sched.checkCancelled()
-	s.sched.drain()
+// RunDue fires timers, and runs what they caused.
+func (s *State) RunDue() {
+	s.Timers.run()
+	s.Scheduler.checkCancelled()
+	s.Scheduler.Drain()
 }
 
 // Next returns when Tick has to be called at the latest, unix nanoseconds, or 0.
 func (s *State) Next() int64 {
-	next := s.timers.next()
-	if len(s.sched.cancels) > 0 {
+	next := s.Timers.next()
+	if len(s.Scheduler.cancels) > 0 {
 		if soon := s.now + int64(20*time.Millisecond); next == 0 || soon < next {
 			next = soon
 		}
@@ -145,22 +140,22 @@ func (s *State) Next() int64 {
 
 // After runs fn as a handler once, d from now.
 func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.timers.after(d, func() { s.spawn(&activity{what: taskName, task: fn}) })
+	return s.Timers.After(d, func() { s.Spawn(&Activity{What: taskName, Task: fn}) })
 }
 
 // Every runs fn as a handler each d. Missed runs are not repeated.
 func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.timers.add(s.now+int64(d), int64(max(d, time.Millisecond)), func() { s.spawn(&activity{what: taskName, task: fn}) })
+	return s.Timers.Add(s.now+int64(d), int64(max(d, time.Millisecond)), func() { s.Spawn(&Activity{What: taskName, Task: fn}) })
 }
 
 // StopTimer cancels a timer.
-func (s *State) StopTimer(t *Timer) { s.timers.stop(t) }
+func (s *State) StopTimer(t *Timer) { s.Timers.Stop(t) }
 
 // Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with the
 // handler's error at its end.
 func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, done func(error)) {
 	err := parent.Err() // the caller has given up
-	if s.sched.closed.Load() {
+	if s.Scheduler.Closed.Load() {
 		err = ErrClosed
 	}
 	if err != nil {
@@ -169,15 +164,15 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 		}
 		return
 	}
-	s.spawn(&activity{what: taskName, task: fn, parent: parent, after: done})
-	s.sched.drain()
+	s.Spawn(&Activity{What: taskName, Task: fn, parent: parent, After: done})
+	s.Scheduler.Drain()
 }
 
-// spawn queues a handler.
-func (s *State) spawn(a *activity) {
+// Spawn queues a handler.
+func (s *State) Spawn(a *Activity) {
 	s.handlers++
 	a.s, a.number = s, s.handlers
-	s.sched.enqueue(runnable{start: a})
+	s.Scheduler.Enqueue(Runnable{start: a})
 }
 
 // errLeft is the error of handlers whose last write has left when the repository is closed: its outcome stays unknown.
@@ -185,43 +180,43 @@ var errLeft = fmt.Errorf("%w: %w", ErrClosed, &wire.Error{Code: wire.CodeUnknown
 
 // Close ends all waits with ErrClosed, and their handlers with that. Handlers that have not begun do not run.
 func (s *State) Close() {
-	s.sched.release()
-	left := s.sched.ready
-	for _, o := range s.sorted() {
-		if o.doubt != nil {
-			left = append(left, o.doubt.queue...)
-			o.doubt.queue = nil
+	s.Scheduler.Release()
+	left := s.Scheduler.ready
+	for _, o := range s.Sorted() {
+		if o.Doubt != nil {
+			left = append(left, o.Doubt.queue...)
+			o.Doubt.queue = nil
 		}
 	}
-	s.sched.close()
+	s.Scheduler.close()
 	for _, r := range left {
-		if r.start != nil && r.start.after != nil {
-			r.start.after(ErrClosed)
+		if r.start != nil && r.start.After != nil {
+			r.start.After(ErrClosed)
 		}
 	}
-	s.timers = timers{}
-	for _, w := range requestsOf[*write](&s.requests) {
-		run, done := w.run, w.done
-		w.run, w.done = nil, nil // a settled write has none
+	s.Timers = Timers{}
+	for _, w := range RequestsOf[*Write](&s.Requests) {
+		run, done := w.Run, w.Done
+		w.Run, w.Done = nil, nil // a settled write has none
 		err := errLeft
-		if w.delivery != sent {
+		if w.Delivery != Sent {
 			err = ErrClosed
 		}
 		for _, f := range done {
 			f(err)
 		}
-		if run != nil && run.after != nil {
-			run.after(err)
+		if run != nil && run.After != nil {
+			run.After(err)
 		}
 	}
 }
 
-// classOf returns the class with a number of the cluster's schema.
-func (s *State) classOf(n uint32) (*do.Class, error) {
-	if s.schema == nil {
+// ClassOf returns the class with a number of the cluster's schema.
+func (s *State) ClassOf(n uint32) (*do.Class, error) {
+	if s.ClusterSchema == nil {
 		return nil, fmt.Errorf("repository: class %d: %w", n, ErrSchema)
 	}
-	c := s.schema.ByNumber(n)
+	c := s.ClusterSchema.ByNumber(n)
 	if c == nil {
 		return nil, fmt.Errorf("repository: class %d: %w", n, ErrSchema)
 	}
@@ -230,19 +225,19 @@ func (s *State) classOf(n uint32) (*do.Class, error) {
 
 // Find returns the Go object of id, or nil if it is not here, not generated yet, or has none.
 func (s *State) Find(id do.ID) any {
-	o := s.objects[id]
-	if o == nil || o.inst == nil || o.deferred || o.isDeleting() {
+	o := s.Objects[id]
+	if o == nil || o.Instance == nil || o.Deferred || o.isDeleting() {
 		return nil
 	}
-	if o.use(); o.gone { // it has ended while use waited
+	if o.use(); o.Gone { // it has ended while use waited
 		return nil
 	}
-	return o.inst.Target()
+	return o.Instance.Target()
 }
 
 // FindAll returns the Go objects for which want returns true, in the order of their ids. It looks at all objects, so it is for
 // tests.
-func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.sorted(), want) }
+func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.Sorted(), want) }
 
 // FindAll returns the Go objects that do.As returns as a *T, in the order of their ids. Objects of other types cost nothing.
 func FindAll[T any](s *State) []*T {
@@ -255,33 +250,33 @@ func FindAll[T any](s *State) []*T {
 }
 
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
-func useAll(list []*object, want func(target any) bool) (out []any) {
+func useAll(list []*Object, want func(target any) bool) (out []any) {
 	for _, o := range list {
-		if o.gone || o.inst == nil || o.uberdog || o.deferred || o.isDeleting() || !want(o.inst.Target()) {
+		if o.Gone || o.Instance == nil || o.UberDOG || o.Deferred || o.isDeleting() || !want(o.Instance.Target()) {
 			continue
 		}
-		if o.use(); !o.gone {
-			out = append(out, o.inst.Target())
+		if o.use(); !o.Gone {
+			out = append(out, o.Instance.Target())
 		}
 	}
 	return out
 }
 
 // Len returns the number of objects.
-func (s *State) Len() int { return len(s.objects) }
+func (s *State) Len() int { return len(s.Objects) }
 
 // Quiet reports whether no write is open, no object is in doubt, and no handler waits.
 func (s *State) Quiet() bool {
-	for _, r := range s.requests.open {
-		if w, ok := r.(*write); ok && !w.settled {
+	for _, r := range s.Requests.Open {
+		if w, ok := r.(*Write); ok && !w.Settled {
 			return false
 		}
 	}
-	return len(s.sched.waiting) == 0 && s.doubts == 0
+	return len(s.Scheduler.Waiting) == 0 && s.Doubts == 0
 }
 
 // Owns reports whether this side owns an object.
 func (s *State) Owns(id do.ID) bool {
-	o := s.objects[id]
-	return o != nil && o.owned
+	o := s.Objects[id]
+	return o != nil && o.Owned
 }

@@ -18,7 +18,7 @@ import (
 //   - lazy has the rest. They are compared in turn, at a fixed cost per second.
 //
 // A failed handler's change must never be sent. So an object that has not been compared since the last failure is suspect, and
-// everything that could send its changes calls undoSuspect or checkNamed first.
+// everything that could send its changes calls UndoSuspect or checkNamed first.
 type strays struct {
 	s           *State
 	eager, lazy strayQueue
@@ -50,22 +50,22 @@ const (
 )
 
 // compareCost estimates the cost of comparing the object: the bytes of its values, and 64 for the object itself.
-func (o *object) compareCost() int {
+func (o *Object) compareCost() int {
 	n := 64
-	for _, v := range o.vals {
+	for _, v := range o.Values {
 		n += len(v)
 	}
 	return n
 }
 
-// track adds the object to those that are compared.
-func (o *object) track() {
+// Track adds the object to those that are compared.
+func (o *Object) Track() {
 	if o.stray.queue != nil {
 		return
 	}
 	x := &o.s.strays
 	o.stray.failures = x.failures
-	if o.s.cfg.Dev || !o.s.port.bundles() || x.classes[o.class.Name()] {
+	if o.s.Config.Dev || !o.s.port.Bundles() || x.classes[o.Class.Name()] {
 		x.eager.add(o)
 	} else {
 		x.lazy.add(o)
@@ -73,19 +73,19 @@ func (o *object) track() {
 }
 
 // untrack reverts track.
-func (o *object) untrack() {
+func (o *Object) untrack() {
 	if q := o.stray.queue; q != nil {
 		q.Remove(o.stray.element)
 		o.stray.queue, o.stray.element = nil, nil
 	}
 }
 
-func (q *strayQueue) add(o *object) { o.stray.queue, o.stray.element = q, q.PushBack(o) }
+func (q *strayQueue) add(o *Object) { o.stray.queue, o.stray.element = q, q.PushBack(o) }
 
 // take moves the first object to the end and returns it. It drops an object that was given away, and returns nil for it.
-func (q *strayQueue) take() *object {
-	o := q.Front().Value.(*object)
-	if !o.related() {
+func (q *strayQueue) take() *Object {
+	o := q.Front().Value.(*Object)
+	if !o.Related() {
 		o.untrack()
 		return nil
 	}
@@ -97,14 +97,14 @@ func (q *strayQueue) take() *object {
 func (q *strayQueue) due() bool { return q.left > 0 && q.Len() > 0 }
 
 // expect makes the class of an object eager, after a stray change of it.
-func (x *strays) expect(o *object) {
+func (x *strays) expect(o *Object) {
 	if o.stray.queue != &x.lazy {
 		return
 	}
-	x.classes[o.class.Name()] = true
+	x.classes[o.Class.Name()] = true
 	for e := x.lazy.Front(); e != nil; {
-		other := e.Value.(*object)
-		if e = e.Next(); other.class.Name() == o.class.Name() {
+		other := e.Value.(*Object)
+		if e = e.Next(); other.Class.Name() == o.Class.Name() {
 			other.untrack()
 			x.eager.add(other)
 		}
@@ -120,7 +120,7 @@ func (x *strays) checkSoon() {
 
 func (x *strays) schedule() {
 	if x.timer == nil && (x.eager.due() || x.lazy.due()) {
-		x.timer = x.s.timers.after(strayRound/time.Duration(x.parts()), x.checkSome)
+		x.timer = x.s.Timers.After(strayRound/time.Duration(x.parts()), x.checkSome)
 	}
 }
 
@@ -145,32 +145,32 @@ func (x *strays) checkSome() {
 func (x *strays) checkNext(q *strayQueue) (cost int) {
 	q.left--
 	o := q.take()
-	if o == nil || o.doubt != nil {
+	if o == nil || o.Doubt != nil {
 		return 0
 	}
-	if o.suspect() {
-		o.undoSuspect()
+	if o.Suspect() {
+		o.UndoSuspect()
 		return o.compareCost()
 	}
-	ops, err := o.takeChanges()
+	ops, err := o.TakeChanges()
 	if err != nil {
-		x.s.report(fmt.Errorf("repository: set outside of a handler of %s: %w", o, err))
+		x.s.Report(fmt.Errorf("repository: set outside of a handler of %s: %w", o, err))
 	}
 	if len(ops) > 0 || err != nil {
 		x.expect(o)
 	}
-	x.s.writes.emit(ops, &write{})
+	x.s.Writes.Emit(ops, &Write{})
 	return o.compareCost()
 }
 
-// suspect reports whether the object may have a change that a failed handler has made.
-func (o *object) suspect() bool {
+// Suspect reports whether the object may have a change that a failed handler has made.
+func (o *Object) Suspect() bool {
 	return o.stray.queue != nil && o.stray.failures != o.s.strays.failures
 }
 
 // suspectChange returns a changed field of a suspect object, or nil. The object is not suspect afterwards.
-func (o *object) suspectChange() *do.Field {
-	if !o.suspect() {
+func (o *Object) suspectChange() *do.Field {
+	if !o.Suspect() {
 		return nil
 	}
 	o.stray.failures = o.s.strays.failures
@@ -181,14 +181,14 @@ func (o *object) suspectChange() *do.Field {
 	return changed
 }
 
-// undoSuspect undoes the changes of a suspect object, and reports whether it had any.
-func (o *object) undoSuspect() bool {
+// UndoSuspect undoes the changes of a suspect object, and reports whether it had any.
+func (o *Object) UndoSuspect() bool {
 	changed := o.suspectChange()
 	if changed == nil {
 		return false
 	}
-	o.inst.Undo()
-	o.s.report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or name it by Change, before you set its fields",
+	o.Instance.Undo()
+	o.s.Report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or name it by Change, before you set its fields",
 		changed.Name, o))
 	return true
 }
@@ -196,38 +196,38 @@ func (o *object) undoSuspect() bool {
 // checkNamed is called when the game finds or names an object. If that is suspect and changed, the change may be a failed
 // handler's or the running one's. So it is undone, and the running handler is repeated. Code that cannot be repeated keeps the
 // change if it has named the object, since it may be about to save it.
-func (o *object) checkNamed(found bool) {
-	if !o.suspect() {
+func (o *Object) checkNamed(found bool) {
+	if !o.Suspect() {
 		return
 	}
-	a, err := o.s.sched.handler()
+	a, err := o.s.Scheduler.Handler()
 	switch {
 	case err == nil && !a.waited && a.repeatable() && a.runs+1 < maxRuns:
-		if o.undoSuspect() {
+		if o.UndoSuspect() {
 			a.stale = fmt.Errorf("repository: it used %s: %w: %w", o, errStale, &wire.Error{Code: wire.CodeConflict})
 		}
 	case found:
-		o.undoSuspect()
+		o.UndoSuspect()
 	default:
 		o.suspectChange()
 	}
 }
 
 // undoSuspects is called when the handler starts or continues. Its objects have no changes of its own then.
-func (a *activity) undoSuspects() {
+func (a *Activity) undoSuspects() {
 	a.s.strays.checkSoon()
 	if a.failures == a.s.strays.failures {
 		return
 	}
 	a.failures = a.s.strays.failures
 	for o := range a.involved() {
-		o.undoSuspect()
+		o.UndoSuspect()
 	}
 }
 
 // undoStrays is called when the handler has failed and its own objects are undone. It undoes the changes of eager objects, and
 // leaves the others suspect.
-func (a *activity) undoStrays() {
+func (a *Activity) undoStrays() {
 	x := &a.s.strays
 	x.failures++
 	for o := range a.involved() {
@@ -242,10 +242,10 @@ func (a *activity) undoStrays() {
 // undo undoes the changes of the suspect objects of a queue.
 func (x *strays) undo(q *strayQueue) {
 	for range q.Len() {
-		if o := q.take(); o != nil && o.suspect() {
+		if o := q.take(); o != nil && o.Suspect() {
 			o.stray.failures = x.failures
 			if o.changedField() != nil {
-				o.inst.Undo()
+				o.Instance.Undo()
 			}
 		}
 	}
@@ -253,10 +253,10 @@ func (x *strays) undo(q *strayQueue) {
 
 // findStrays adds changed objects to those of a successful handler that it did not name: for a client's task, and for an AI's
 // handler in dev mode, which is also reported.
-func (a *activity) findStrays() {
+func (a *Activity) findStrays() {
 	s := a.s
-	ai := s.port.bundles()
-	if ai && !s.cfg.Dev || !ai && a.task == nil {
+	ai := s.port.Bundles()
+	if ai && !s.Config.Dev || !ai && a.Task == nil {
 		return
 	}
 	for range min(s.strays.eager.Len(), strayDev) {
@@ -270,20 +270,20 @@ func (a *activity) findStrays() {
 		}
 		a.involve(o)
 		if ai {
-			s.report(fmt.Errorf("repository: %s has set %s of %s, which it had from before: Find it in the handler, or name it by Change, so that it leaves with the rest",
+			s.Report(fmt.Errorf("repository: %s has set %s of %s, which it had from before: Find it in the handler, or name it by Change, so that it leaves with the rest",
 				a.name(), changed.Name, o))
 		}
 	}
 }
 
 // changedField returns a field that is changed since the last save, or nil.
-func (o *object) changedField() (changed *do.Field) {
-	if o.inst == nil {
+func (o *Object) changedField() (changed *do.Field) {
+	if o.Instance == nil {
 		return nil
 	}
-	o.inst.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = f })
-	if removed := o.inst.Removed(nil); changed == nil && len(removed) > 0 {
-		return o.inst.Object().Class().Field(removed[0])
+	o.Instance.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = f })
+	if removed := o.Instance.Removed(nil); changed == nil && len(removed) > 0 {
+		return o.Instance.Object().Class().Field(removed[0])
 	}
 	return changed
 }

@@ -13,27 +13,30 @@ type Timer struct {
 	fire         func()
 }
 
-// timers know the repository's time, and what is to happen later.
-type timers struct {
+// Timers know the repository's time, and what is to happen later.
+type Timers struct {
 	now  int64 // unix nanoseconds, as the last input said
 	list agenda.List[*Timer]
 }
 
-// advance moves the clock, never back.
-func (t *timers) advance(now int64) { t.now = max(t.now, now) }
+// Now returns the time of the last input, unix nanoseconds.
+func (t *Timers) Now() int64 { return t.now }
 
-// add calls fire at a time, and then every so often; every 0: once.
-func (t *timers) add(at, every int64, fire func()) *Timer {
+// Advance moves the clock, never back, without firing timers.
+func (t *Timers) Advance(now int64) { t.now = max(t.now, now) }
+
+// Add calls fire at a time, and then every so often; every 0: once.
+func (t *Timers) Add(at, every int64, fire func()) *Timer {
 	x := &Timer{every: every, fire: fire}
 	t.list.Add(at, x)
 	return x
 }
 
-// after calls fire once, d from now.
-func (t *timers) after(d time.Duration, fire func()) *Timer { return t.add(t.now+int64(d), 0, fire) }
+// After calls fire once, d from now.
+func (t *Timers) After(d time.Duration, fire func()) *Timer { return t.Add(t.now+int64(d), 0, fire) }
 
-// stop cancels a timer. It ignores nil and timers that have fired.
-func (t *timers) stop(x *Timer) {
+// Stop cancels a timer. It ignores nil and timers that have fired.
+func (t *Timers) Stop(x *Timer) {
 	if x != nil {
 		x.every = 0
 		t.list.Remove(x)
@@ -41,7 +44,7 @@ func (t *timers) stop(x *Timer) {
 }
 
 // run fires everything that is due. A repeating timer that missed several times fires once.
-func (t *timers) run() {
+func (t *Timers) run() {
 	now := t.now
 	for t.list.Due(now) {
 		x := t.list.First()
@@ -58,7 +61,7 @@ func (t *timers) run() {
 }
 
 // next is when the next timer is due, 0 if there is none.
-func (t *timers) next() int64 {
+func (t *Timers) next() int64 {
 	if t.list.Len() == 0 {
 		return 0
 	}

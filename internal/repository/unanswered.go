@@ -12,11 +12,11 @@ import (
 // Within one partition the next handler runs all the same: its writes follow on the same way, and are refused, too, if they set the same
 // fields. Handlers of objects of several partitions, and of an object that is being deleted, wait for the answer.
 
-// spreads reports whether the write concerns objects of several partitions.
-func (w *write) spreads() bool {
-	lead := w.lead()
-	for i := range w.ops {
-		if w.ops[i].o.id.Partition() != lead.id.Partition() {
+// Spreads reports whether the write concerns objects of several partitions.
+func (w *Write) Spreads() bool {
+	lead := w.Lead()
+	for i := range w.Ops {
+		if w.Ops[i].Object.ID.Partition() != lead.ID.Partition() {
 			return true
 		}
 	}
@@ -24,32 +24,32 @@ func (w *write) spreads() bool {
 }
 
 // eachObject calls fn for the object of each op, and for the object that the write is addressed to.
-func (w *write) eachObject(fn func(o *object, p *op)) {
-	for i := range w.ops {
-		fn(w.ops[i].o, &w.ops[i])
+func (w *Write) eachObject(fn func(o *Object, p *Op)) {
+	for i := range w.Ops {
+		fn(w.Ops[i].Object, &w.Ops[i])
 	}
-	if w.owner != nil {
-		fn(w.owner, nil)
+	if w.Owner != nil {
+		fn(w.Owner, nil)
 	}
 }
 
 // track notes that the objects of a write have an open write, and lets their handlers wait for the answer where they must.
-func (ws *writes) track(w *write) {
-	spreads := ws.s.port.bundles() && w.spreads()
-	w.eachObject(func(o *object, p *op) {
-		o.unanswered = append(o.unanswered, w)
-		if spreads || p != nil && p.kind == opDelete {
+func (ws *writes) track(w *Write) {
+	spreads := ws.s.port.Bundles() && w.Spreads()
+	w.eachObject(func(o *Object, p *Op) {
+		o.Unanswered = append(o.Unanswered, w)
+		if spreads || p != nil && p.Kind == OpDelete {
 			o.awaitWrites(w.number - 1)
 		}
 	})
 }
 
 // awaitWrites lets the object's handlers wait until its writes with a number above after are answered.
-func (o *object) awaitWrites(after uint64) {
-	if o.gone || o.uberdog {
+func (o *Object) awaitWrites(after uint64) {
+	if o.Gone || o.UberDOG {
 		return
 	}
-	d := o.raiseDoubt()
+	d := o.RaiseDoubt()
 	if d.writes {
 		after = min(after, d.after)
 	}
@@ -57,23 +57,23 @@ func (o *object) awaitWrites(after uint64) {
 }
 
 // hasUnanswered reports whether a write with a number above after is open.
-func (o *object) hasUnanswered(after uint64) bool {
-	n := len(o.unanswered)
-	return n > 0 && o.unanswered[n-1].number > after
+func (o *Object) hasUnanswered(after uint64) bool {
+	n := len(o.Unanswered)
+	return n > 0 && o.Unanswered[n-1].number > after
 }
 
 // untrack lets handlers continue that waited for a write. If the write was refused, they also wait for later writes, which
 // were based on it. An earlier write may be a commit, which can take as long as the database is away.
-func (ws *writes) untrack(w *write) {
-	w.eachObject(func(o *object, _ *op) {
-		i := slices.Index(o.unanswered, w)
-		o.unanswered = slices.Delete(o.unanswered, i, i+1)
-		if w.err != nil && ws.s.port.bundles() && o.hasUnanswered(w.number) {
+func (ws *writes) untrack(w *Write) {
+	w.eachObject(func(o *Object, _ *Op) {
+		i := slices.Index(o.Unanswered, w)
+		o.Unanswered = slices.Delete(o.Unanswered, i, i+1)
+		if w.err != nil && ws.s.port.Bundles() && o.hasUnanswered(w.number) {
 			o.awaitWrites(w.number)
 		}
-		if d := o.doubt; d != nil && d.writes && !o.hasUnanswered(d.after) {
+		if d := o.Doubt; d != nil && d.writes && !o.hasUnanswered(d.after) {
 			d.writes = false
-			d.settle()
+			d.Settle()
 		}
 	})
 }
@@ -94,7 +94,7 @@ func staleness(err error) error {
 
 // runAgain repeats a handler that failed because of old values, unless something that it did has left. It first waits for
 // objects in doubt. If another AI runs the object now, the call is that AI's to answer.
-func (a *activity) runAgain(err error) bool {
+func (a *Activity) runAgain(err error) bool {
 	if !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
@@ -107,28 +107,28 @@ func (a *activity) runAgain(err error) bool {
 	}
 	a.ops, a.co = nil, nil
 	if behind == nil {
-		a.s.spawn(a)
+		a.s.Spawn(a)
 		return true
 	}
-	behind.doubt.queue = append(behind.doubt.queue, runnable{start: a})
+	behind.Doubt.queue = append(behind.Doubt.queue, Runnable{start: a})
 	return true
 }
 
 // repeatable reports whether the handler could be undone and run again now.
-func (a *activity) repeatable() bool {
-	if a.o != nil && a.o.gone || a.isReplaced() {
+func (a *Activity) repeatable() bool {
+	if a.Object != nil && a.Object.Gone || a.isReplaced() {
 		return false
 	}
-	return a.s.port.bundles() && !a.sent && !a.s.sched.closed.Load() && (a.parent == nil || a.parent.Err() == nil)
+	return a.s.port.Bundles() && !a.sent && !a.s.Scheduler.Closed.Load() && (a.parent == nil || a.parent.Err() == nil)
 }
 
 // undecidedObject returns an object that the handler uses and whose writes by other handlers have no answer yet.
-func (a *activity) undecidedObject() *object {
-	if a.s.doubts == 0 {
+func (a *Activity) undecidedObject() *Object {
+	if a.s.Doubts == 0 {
 		return nil
 	}
 	for o := range a.involved() {
-		if o.doubt != nil && o.doubt.writes && !o.gone {
+		if o.Doubt != nil && o.Doubt.writes && !o.Gone {
 			return o
 		}
 	}
@@ -137,22 +137,22 @@ func (a *activity) undecidedObject() *object {
 
 // use adds the object to those of the running handler, whose changes leave together. If another handler's write of it is
 // open and this handler has changed nothing yet, it waits for the answer.
-func (o *object) use() {
+func (o *Object) use() {
 	o.checkNamed(true)
-	c := o.s.sched.current
-	if c == nil || c.run == nil || o.uberdog {
+	c := o.s.Scheduler.current
+	if c == nil || c.Run == nil || o.UberDOG {
 		return
 	}
-	a := c.run
+	a := c.Run
 	a.involve(o)
-	if o.doubt == nil || !o.doubt.writes || o.s.inTransaction || a.co == nil || a.awaitsTransaction || o.s.sched.closed.Load() || !a.unchanged() {
+	if o.Doubt == nil || !o.Doubt.writes || o.s.InTransaction || a.co == nil || a.AwaitsTransaction || o.s.Scheduler.Closed.Load() || !a.unchanged() {
 		return
 	}
-	_ = a.awaitDoubts() // if the repository is closed, the next wait fails
+	_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 }
 
 // involve adds an object to those that are compared when the handler ends.
-func (a *activity) involve(o *object) {
+func (a *Activity) involve(o *Object) {
 	if a.uses(o) {
 		return
 	}
@@ -163,8 +163,8 @@ func (a *activity) involve(o *object) {
 }
 
 // uses reports whether an object is among those of the handler. Once it has waited, other handlers may have replaced its mark.
-func (a *activity) uses(o *object) bool {
-	if o == a.o || o.usedBy == a.number {
+func (a *Activity) uses(o *Object) bool {
+	if o == a.Object || o.usedBy == a.number {
 		return true
 	}
 	if !a.waited {
@@ -181,7 +181,7 @@ func (a *activity) uses(o *object) bool {
 }
 
 // unchanged reports whether the handler has changed nothing since it began or last waited.
-func (a *activity) unchanged() bool {
+func (a *Activity) unchanged() bool {
 	if len(a.ops) > 0 {
 		return false
 	}

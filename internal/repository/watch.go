@@ -8,8 +8,8 @@ import (
 
 // Times after which watch, expectRun and neglected warn.
 const (
-	runPatience  = 3 * time.Second
-	loopPatience = 2 * time.Second
+	RunPatience  = 3 * time.Second
+	LoopPatience = 2 * time.Second
 )
 
 // ErrNotRun is returned in dev mode by waits that would never end.
@@ -28,7 +28,7 @@ func (l *Loop) expectRun() {
 	if l.shell.Warn == nil || l.begun.Load() || l.expected.Swap(true) {
 		return
 	}
-	time.AfterFunc(runPatience, func() {
+	time.AfterFunc(RunPatience, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if !l.begun.Load() && !l.closed {
@@ -43,7 +43,7 @@ func (l *Loop) neglected() <-chan struct{} {
 		return nil
 	}
 	c := make(chan struct{})
-	time.AfterFunc(runPatience, func() {
+	time.AfterFunc(RunPatience, func() {
 		if !l.begun.Load() {
 			close(c)
 		}
@@ -54,7 +54,7 @@ func (l *Loop) neglected() <-chan struct{} {
 // sayIfSlow warns once if a round took long.
 func (l *Loop) sayIfSlow(start int64) {
 	took := time.Duration(l.now() - start)
-	if took < loopPatience || l.slow || l.shell.Warn == nil {
+	if took < LoopPatience || l.slow || l.shell.Warn == nil {
 		return
 	}
 	l.slow = true
@@ -67,9 +67,9 @@ func (l *Loop) watch() (done func()) {
 	if l.shell.Warn == nil || !ok {
 		return func() {}
 	}
-	t := time.AfterFunc(loopPatience, func() {
+	t := time.AfterFunc(LoopPatience, func() {
 		l.shell.Warn(fmt.Sprintf("a handler has kept the loop for %s, and everything else here waits for it: what takes long or blocks is for Offload, "+
-			"and what waits for Sleep, After or Every\n%s", loopPatience, d.handlerStack()))
+			"and what waits for Sleep, After or Every\n%s", LoopPatience, d.handlerStack()))
 	})
 	return func() { t.Stop() }
 }

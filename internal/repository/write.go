@@ -16,82 +16,82 @@ type writes struct {
 	last uint64 // number of the last write
 }
 
-// write is what left as one message and has one answer. Everything in it is applied, or nothing.
-type write struct {
-	context  uint32
+// Write is what left as one message and has one answer. Everything in it is applied, or nothing.
+type Write struct {
+	Context  uint32
 	number   uint64 // increasing; a State applies the writes of one object in this order
-	ops      []op
-	run      *activity // the handler that ends with it; nil: the handler has ended, or continues
-	commit   *object   // the database must have this object's changes; nil: no commit
-	call     *incoming // the call that its last op replies to
-	reply    *wire.CallReply
-	owner    *object // with call: the object whose State gets the bundle
-	done     []func(error)
-	waited   bool   // a handler waits for it and learns why it was refused
-	release  func() // called when it is settled
-	settled  bool
-	delivery delivery
-	slow     bool  // it was not answered when askAgain last looked
+	Ops      []Op
+	Run      *Activity // the handler that ends with it; nil: the handler has ended, or continues
+	Commit   *Object   // the database must have this object's changes; nil: no commit
+	Call     *Incoming // the call that its last op replies to
+	Reply    *wire.CallReply
+	Owner    *Object // with call: the object whose State gets the bundle
+	Done     []func(error)
+	Waited   bool   // a handler waits for it and learns why it was refused
+	Release  func() // called when it is settled
+	Settled  bool
+	Delivery Delivery
+	Slow     bool  // it was not answered when askAgain last looked
 	err      error // why it was refused
 }
 
-// lead returns the object whose State gets the write, or nil.
-func (w *write) lead() *object {
+// Lead returns the object whose State gets the write, or nil.
+func (w *Write) Lead() *Object {
 	switch {
-	case w.owner != nil:
-		return w.owner
-	case w.commit != nil:
-		return w.commit
-	case len(w.ops) > 0:
-		return w.ops[0].o
+	case w.Owner != nil:
+		return w.Owner
+	case w.Commit != nil:
+		return w.Commit
+	case len(w.Ops) > 0:
+		return w.Ops[0].Object
 	}
 	return nil
 }
 
-// refusal is an error with the present values, as far as the answer has them.
-type refusal struct {
-	err     error
-	id      do.ID
-	fields  fields.Map
-	at      do.Location
-	located bool   // at is known
+// Refusal is an error with the present values, as far as the answer has them.
+type Refusal struct {
+	Err     error
+	ID      do.ID
+	Fields  fields.Map
+	At      do.Location
+	Located bool   // at is known
 	lost    bool   // the answer was lost with a link: the write may be done all the same, and its answer may still come
-	now     uint16 // the object's counter of latest values after fields; 0: not told
+	Now     uint16 // the object's counter of latest values after fields; 0: not told
 }
 
 // send registers a write and hands it to the port.
-func (ws *writes) send(w *write) *write {
-	w.context = ws.s.requests.add(w)
+func (ws *writes) send(w *Write) *Write {
+	w.Context = ws.s.Requests.Add(w)
 	ws.last++
 	w.number = ws.last
-	for i := range w.ops {
-		p := &w.ops[i]
-		switch p.kind {
-		case opSet, opUnset:
-			for _, x := range first(p.old) {
-				p.o.pending.begin(x.f.Number, x.value)
+	for i := range w.Ops {
+		p := &w.Ops[i]
+		switch p.Kind {
+		case OpSet, OpUnset:
+			for _, x := range first(p.Old) {
+				p.Object.Pending.Begin(x.Field.Number, x.Value)
 			}
-		case opMove:
-			if p.o.moving.count == 0 {
-				p.o.moving.confirmed = p.from
+		case OpMove:
+			if p.Object.moving.count == 0 {
+				p.Object.moving.confirmed = p.from
 			}
-			p.o.moving.count++
-			p.o.reindexZone()
+			p.Object.moving.count++
+			p.Object.ReindexZone()
 		}
 	}
 	ws.track(w)
-	w.delivery = ws.s.port.delivery(w.lead().channel())
-	ws.s.port.write(w)
+	w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
+	ws.s.port.SendWrite(w)
 	return w
 }
 
 // first leaves out the later of several values of one field, since an op counts once for each field.
-func first(old []was) []was {
+func first(old []OldValue) []OldValue {
 	out := old[:0:0]
 next:
 	for _, x := range old {
 		for _, y := range out {
-			if y.f == x.f {
+			if y.Field == x.Field {
 				continue next
 			}
 		}
@@ -100,10 +100,10 @@ next:
 	return out
 }
 
-// acknowledge settles a write that was applied. v is the version of the object id after it, and now its counter of latest
+// Acknowledge settles a write that was applied. v is the version of the object id after it, and now its counter of latest
 // values.
-func (ws *writes) acknowledge(w *write, id do.ID, v do.Version, now uint16, others []wire.Applied) {
-	ws.s.requests.remove(w.context)
+func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, others []wire.Applied) {
+	ws.s.Requests.Remove(w.Context)
 	var versions map[do.ID]do.Version
 	if len(others) > 0 {
 		versions = make(map[do.ID]do.Version, len(others))
@@ -111,77 +111,77 @@ func (ws *writes) acknowledge(w *write, id do.ID, v do.Version, now uint16, othe
 			versions[x.DO] = x.Version
 		}
 	}
-	for i := range w.ops {
-		p := &w.ops[i]
+	for i := range w.Ops {
+		p := &w.Ops[i]
 		o := ws.recordOf(p, id, v)
 		if o == nil {
 			continue
 		}
-		switch p.kind {
-		case opSet, opUnset:
-			if o.id == id {
+		switch p.Kind {
+		case OpSet, OpUnset:
+			if o.ID == id {
 				o.confirmFields(p, w.number, v, now)
 			} else {
-				o.confirmFields(p, w.number, versions[o.id], 0) // the counter is another object's
+				o.confirmFields(p, w.number, versions[o.ID], 0) // the counter is another object's
 			}
-		case opMove:
-			o.moving.confirmed = p.to
+		case OpMove:
+			o.moving.confirmed = p.To
 			o.endMove()
 		}
 	}
-	if o := ws.s.objects[id]; o != nil && v.Compare(o.version) > 0 {
-		o.version = v
-		o.updateTarget()
+	if o := ws.s.Objects[id]; o != nil && v.Compare(o.Version) > 0 {
+		o.Version = v
+		o.UpdateTarget()
 	}
-	ws.settle(w, nil)
+	ws.Settle(w, nil)
 }
 
 // recordOf returns the record that an acknowledged op applies to. The object may have left and entered again since. If the
 // entry of its new record is older than the write, the written values are applied to it, unless it has received something
 // newer: see reloads.superseded.
-func (ws *writes) recordOf(p *op, id do.ID, v do.Version) *object {
-	if p.o == nil {
+func (ws *writes) recordOf(p *Op, id do.ID, v do.Version) *Object {
+	if p.Object == nil {
 		return nil
 	}
-	if !p.o.gone {
-		return p.o
+	if !p.Object.Gone {
+		return p.Object
 	}
-	o := ws.s.objects[p.o.id]
-	if o == nil || o.id != id || v.Compare(o.filled) <= 0 || v.Compare(o.version) < 0 {
+	o := ws.s.Objects[p.Object.ID]
+	if o == nil || o.ID != id || v.Compare(o.Filled) <= 0 || v.Compare(o.Version) < 0 {
 		return nil
 	}
-	switch p.kind {
-	case opSet:
-		o.eachValue(p.fields, func(f *do.Field, value []byte) {
-			if ws.s.port.bundles() || !f.Keywords.Has(fields.Review) { // the AI sends the reviewed value as its own
-				o.applyRemote(f, value, live)
+	switch p.Kind {
+	case OpSet:
+		o.EachValue(p.Fields, func(f *do.Field, value []byte) {
+			if ws.s.port.Bundles() || !f.Keywords.Has(fields.Review) { // the AI sends the reviewed value as its own
+				o.ApplyRemote(f, value, Live)
 			}
 		})
-	case opUnset:
-		for _, x := range first(p.old) {
-			if f := o.class.Field(x.f.Number); f != nil {
-				o.applyRemote(f, f.Default, live)
+	case OpUnset:
+		for _, x := range first(p.Old) {
+			if f := o.Class.Field(x.Field.Number); f != nil {
+				o.ApplyRemote(f, f.Default, Live)
 			}
 		}
-	case opMove:
-		o.setLocation(p.to)
+	case OpMove:
+		o.SetLocation(p.To)
 	}
 	return nil
 }
 
 // confirmFields makes the values of an applied set the confirmed ones, as of version v, and ends the field's writes. The
 // answer to a commit may come after newer values of others, or of this side; these stay.
-func (o *object) confirmFields(p *op, number uint64, v do.Version, now uint16) {
-	if p.kind == opUnset {
-		for _, x := range first(p.old) {
-			if pd := o.pending.field(x.f.Number); pd != nil && !pd.after(v) && number >= pd.lastOwn {
-				pd.lastOwn, pd.confirmed, pd.at = number, bytes.Clone(x.f.Default), v
+func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
+	if p.Kind == OpUnset {
+		for _, x := range first(p.Old) {
+			if pd := o.Pending.Field(x.Field.Number); pd != nil && !pd.after(v) && number >= pd.lastOwn {
+				pd.lastOwn, pd.Confirmed, pd.at = number, bytes.Clone(x.Field.Default), v
 			}
 		}
 	} else {
-		o.eachValue(p.fields, func(f *do.Field, value []byte) {
-			pd := o.pending.field(f.Number)
-			if pd == nil || f.Keywords.Has(fields.Review) && pd.foreignSince && (!o.s.port.bundles() || pd.at == v) {
+		o.EachValue(p.Fields, func(f *do.Field, value []byte) {
+			pd := o.Pending.Field(f.Number)
+			if pd == nil || f.Keywords.Has(fields.Review) && pd.foreignSince && (!o.s.port.Bundles() || pd.at == v) {
 				// The reviewed value has arrived before this acknowledgement.
 				return
 			}
@@ -189,61 +189,61 @@ func (o *object) confirmFields(p *op, number uint64, v do.Version, now uint16) {
 				return
 			}
 			pd.lastOwn, pd.at = number, v
-			o.setTruth(pd, f, value, now)
+			o.SetTruth(pd, f, value, now)
 		})
 	}
 	o.endWrites(p)
 }
 
-// refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
+// Refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
 // confirmed one.
-func (ws *writes) refuse(w *write, r refusal) {
+func (ws *writes) Refuse(w *Write, r Refusal) {
 	if !r.lost {
-		ws.s.requests.remove(w.context)
+		ws.s.Requests.Remove(w.Context)
 	}
-	for i := len(w.ops) - 1; i >= 0; i-- {
-		p := &w.ops[i]
-		if p.o == nil || p.o.gone {
+	for i := len(w.Ops) - 1; i >= 0; i-- {
+		p := &w.Ops[i]
+		if p.Object == nil || p.Object.Gone {
 			continue
 		}
-		switch p.kind {
-		case opSet, opUnset:
-			if p.o.id == r.id {
-				p.o.eachValue(r.fields, func(f *do.Field, value []byte) {
-					if pd := p.o.pending.field(f.Number); pd != nil {
-						p.o.setTruth(pd, f, value, r.now)
+		switch p.Kind {
+		case OpSet, OpUnset:
+			if p.Object.ID == r.ID {
+				p.Object.EachValue(r.Fields, func(f *do.Field, value []byte) {
+					if pd := p.Object.Pending.Field(f.Number); pd != nil {
+						p.Object.SetTruth(pd, f, value, r.Now)
 					}
 				})
 			}
-			p.o.endWrites(p)
-		case opMove:
-			if r.located {
-				p.o.moving.confirmed = r.at
+			p.Object.endWrites(p)
+		case OpMove:
+			if r.Located {
+				p.Object.moving.confirmed = r.At
 			}
-			p.o.endMove()
-		case opDelete:
-			p.o.setDeleting(false)
+			p.Object.endMove()
+		case OpDelete:
+			p.Object.setDeleting(false)
 		}
 	}
-	if w.run == nil && w.call != nil && w.reply.Code == wire.CodeOK {
-		ws.emitReply(nil, w.call, errorReply(w.call, r.err), w.owner)
+	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
+		ws.EmitReply(nil, w.Call, errorReply(w.Call, r.Err), w.Owner)
 	}
-	if w.run == nil && !w.waited {
-		ws.s.report(fmt.Errorf("repository: %s: %w", w.describe(), r.err))
+	if w.Run == nil && !w.Waited {
+		ws.s.Report(fmt.Errorf("repository: %s: %w", w.describe(), r.Err))
 	}
-	ws.settle(w, r.err)
+	ws.Settle(w, r.Err)
 }
 
-// settle tells everything that waits for a write about its end.
-func (ws *writes) settle(w *write, err error) {
-	w.settled, w.err = true, err
-	if w.release != nil {
-		w.release()
+// Settle tells everything that waits for a write about its end.
+func (ws *writes) Settle(w *Write, err error) {
+	w.Settled, w.err = true, err
+	if w.Release != nil {
+		w.Release()
 	}
 	ws.untrack(w)
 	ws.s.followUps.settled(w, err == nil)
-	run, done := w.run, w.done
-	w.run, w.done = nil, nil
+	run, done := w.Run, w.Done
+	w.Run, w.Done = nil, nil
 	for _, f := range done {
 		f(err)
 	}
@@ -252,88 +252,91 @@ func (ws *writes) settle(w *write, err error) {
 	}
 }
 
-// size returns the number of bytes of its values.
-func (w *write) size() (n int) {
-	for i := range w.ops {
-		n += len(w.ops[i].fields)
+// Size returns the number of bytes of its values.
+func (w *Write) Size() (n int) {
+	for i := range w.Ops {
+		n += len(w.Ops[i].Fields)
 	}
 	return n
 }
 
-func (w *write) describe() string {
+func (w *Write) describe() string {
 	switch {
-	case len(w.ops) == 0:
+	case len(w.Ops) == 0:
 		return "reply"
-	case w.ops[0].kind == opCreate:
-		return "create " + w.ops[0].o.String()
+	case w.Ops[0].Kind == OpCreate:
+		return "create " + w.Ops[0].Object.String()
 	}
-	return "set " + w.ops[0].o.String()
+	return "set " + w.Ops[0].Object.String()
 }
 
 // endWrites ends the field writes of a settled op. Fields without other writes get their confirmed values.
-func (o *object) endWrites(p *op) {
-	for _, x := range first(p.old) {
-		if truth, last := o.pending.end(x.f.Number); last && !equal(truth, o.vals[x.f.Slot]) {
-			o.apply(x.f, truth, live)
+func (o *Object) endWrites(p *Op) {
+	for _, x := range first(p.Old) {
+		if truth, last := o.Pending.End(x.Field.Number); last && !Equal(truth, o.Values[x.Field.Slot]) {
+			o.Apply(x.Field, truth, Live)
 		}
 	}
 }
 
 // endMove ends the open move of a settled op.
-func (o *object) endMove() {
+func (o *Object) endMove() {
 	if o.moving.count--; o.moving.count <= 0 {
 		o.moving.count = 0
-		if o.at != o.moving.confirmed {
-			o.at = o.moving.confirmed
-			o.updateTarget()
+		if o.At != o.moving.confirmed {
+			o.At = o.moving.confirmed
+			o.UpdateTarget()
 		}
 	}
-	o.reindexZone()
+	o.ReindexZone()
 }
 
-// setLocation applies a location that the State has told.
-func (o *object) setLocation(to do.Location) {
+// SetLocation applies a location that the State has told.
+func (o *Object) SetLocation(to do.Location) {
 	if o.moving.count > 0 {
 		o.moving.confirmed = to
-		o.reindexZone()
+		o.ReindexZone()
 		return
 	}
-	if o.at != to {
-		o.at = to
-		o.updateTarget()
+	if o.At != to {
+		o.At = to
+		o.UpdateTarget()
 	}
 }
 
-// lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
+// Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
 // come.
-func (ws *writes) lose(err error, lostWrite func(*write) bool, lostWait func(*waiter) bool) {
-	var before []*write // writes that were lost earlier
-	for _, w := range requestsOf[*write](&ws.s.requests) {
+func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Waiter) bool) {
+	var before []*Write // writes that were lost earlier
+	for _, w := range RequestsOf[*Write](&ws.s.Requests) {
 		switch {
-		case w.settled:
+		case w.Settled:
 			before = append(before, w)
 		case lostWrite(w):
-			ws.refuse(w, refusal{err: w.delivery.lost(err), lost: true})
+			ws.Refuse(w, Refusal{Err: w.Delivery.lost(err), lost: true})
 		}
 	}
 	for _, w := range before[:max(0, len(before)-maxLost)] {
-		ws.s.requests.remove(w.context)
+		ws.s.Requests.Remove(w.Context)
 	}
-	for _, w := range requestsOf[*waiter](&ws.s.requests) {
+	for _, w := range RequestsOf[*Waiter](&ws.s.Requests) {
 		if lostWait(w) {
-			ws.s.sched.wake(w, nil, w.delivery.lost(err))
+			ws.s.Scheduler.wake(w, nil, w.delivery.lost(err))
 		}
 	}
 }
 
-// awaited reports whether a handler waits for an answer, or for an object that it creates.
-func (ws *writes) awaited() bool {
-	return len(requestsOf[*waiter](&ws.s.requests)) > 0 || slices.ContainsFunc(requestsOf[*write](&ws.s.requests), func(w *write) bool {
-		return !w.settled && slices.ContainsFunc(w.ops, func(p op) bool { return p.kind == opCreate })
+// Awaited reports whether a handler waits for an answer, or for an object that it creates.
+func (ws *writes) Awaited() bool {
+	return len(RequestsOf[*Waiter](&ws.s.Requests)) > 0 || slices.ContainsFunc(RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
+		return !w.Settled && slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpCreate })
 	})
 }
 
-// loseAll is lose after the link is gone for good.
-func (ws *writes) loseAll(err error) {
-	ws.lose(err, func(*write) bool { return true }, func(*waiter) bool { return true })
+// LoseAll is lose after the link is gone for good.
+func (ws *writes) LoseAll(err error) {
+	ws.Lose(err, func(*Write) bool { return true }, func(*Waiter) bool { return true })
 }
+
+// maxLost is how many writes are remembered whose answer was lost.
+const maxLost = 1024

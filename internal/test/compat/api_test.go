@@ -88,6 +88,7 @@ func load(dir string, flags []string) (map[string]*types.Package, error) {
 		return nil, err
 	}
 	found := map[string]*types.Package{}
+	var parts []*types.Package
 	for _, p := range all {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %v", p.PkgPath, p.Errors)
@@ -96,6 +97,14 @@ func load(dir string, flags []string) (map[string]*types.Package, error) {
 		if core := p.Imports[module+"/internal/"+p.Name]; core != nil {
 			found[p.PkgPath] = asOnePackage(p.Types, core.Types)
 		}
+		for _, path := range cores {
+			if core := p.Imports[path]; core != nil {
+				parts = append(parts, core.Types)
+			}
+		}
+	}
+	for _, part := range parts {
+		moveInto(found[module+"/internal/repository"], part)
 	}
 	return found, nil
 }
@@ -109,6 +118,22 @@ func asOnePackage(public, core *types.Package) *types.Package {
 		core.Scope().Insert(public.Scope().Lookup(name))
 	}
 	return core
+}
+
+// cores were part of internal/repository in earlier releases.
+var cores = []string{module + "/internal/repository/aicore", module + "/internal/repository/clientcore"}
+
+// moveInto declares the exported types of part in whole, too, with their methods, so that apidiff looks inside them there.
+// The types that other packages refer to get the path of whole, by which apidiff recognizes them.
+func moveInto(whole, part *types.Package) {
+	for _, name := range part.Scope().Names() {
+		if o, ok := part.Scope().Lookup(name).(*types.TypeName); ok && o.Exported() && !o.IsAlias() {
+			moved := types.NewTypeName(o.Pos(), whole, name, nil)
+			types.NewNamed(moved, o.Type().Underlying(), slices.Collect(o.Type().(*types.Named).Methods()))
+			whole.Scope().Insert(moved)
+		}
+	}
+	*part = *types.NewPackage(whole.Path(), whole.Name())
 }
 
 // firstName is the exported name that a change is about: Config of "Config.URL: removed", Interest of "(*Interest).Wait: ...".

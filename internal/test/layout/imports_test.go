@@ -21,6 +21,8 @@ do/internal/lex     :                                   # tokens, for both parse
 do                  : do/internal/lex fields            # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
 wire                : do fields                         # the protocol in one place, for both ends
+internal/repository/aicore : internal/repository wire do fields     # the AI's pure core
+internal/repository/clientcore : internal/repository wire do fields # the client's pure core
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
 internal/messagedirector : wire do fields               # routes by channel: knows no game and no role
@@ -29,17 +31,18 @@ stateserver/...     : internal/messagedirector wire do fields    # siblings meet
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
-ai                  : internal/repository internal/messagedirector wire do fields            # joins the cluster's bus; no server role
+ai                  : internal/repository internal/repository/aicore internal/messagedirector wire do fields            # joins the cluster's bus; no server role
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
-client              : internal/repository internal/link wire do fields              # a game client carries no bus and no server
+client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
 examples/...        : do ai ai/jobs client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
-otpdtest            : ai client database internal/cluster internal/repository wire do fields # a world in a game's test: every role
+otpdtest            : ai client database internal/cluster internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine
+internal/test/coretest : internal/repository do fields  # the game that the tests of both cores share
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
@@ -69,7 +72,8 @@ wire   :                                                # nothing between the by
 const never = `
 client              : internal/messagedirector                 # a game client carries no bus
 ai                  : stateserver clientagent database  # an AI needs no server role
-client              : stateserver clientagent database
+client              : stateserver clientagent database internal/repository/aicore
+ai                  : internal/repository/clientcore
 internal/repository : stateserver clientagent database internal/messagedirector internal/link
 stateserver         : clientagent database ai client uberdog
 clientagent         : stateserver database ai client uberdog
@@ -223,6 +227,8 @@ func TestMapRefusesWhatItShould(t *testing.T) {
 		{"client", "messagedirector", false},
 		{"client", "internal/link", true},
 		{"client", "internal/repository", true},
+		{"client", "internal/repository/aicore", false},
+		{"internal/repository/clientcore", "internal/repository/aicore", false},
 		{"ai", "stateserver", false},
 		{"ai", "internal/messagedirector", true},
 		{"ai", "messagedirector", false},

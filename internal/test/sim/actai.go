@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -108,7 +108,7 @@ func (a *process) makeSomething() {
 		a.removeSomething()
 		return
 	}
-	at := repository.Place{At: a.w.somewhere()}
+	at := aicore.Place{At: a.w.somewhere()}
 	switch n := a.w.rand.IntN(10); {
 	case n < 1:
 		at.At = do.Location{}
@@ -375,7 +375,7 @@ func (a *process) useDatabase() {
 		v.Name, v.Gold = "stored", 7
 		id := w.newID(0, "stored")
 		a.try("store", func(ctx context.Context) error {
-			_, err := a.ai.Stored(ctx, v, repository.Place{ID: id})
+			_, err := a.ai.Stored(ctx, v, aicore.Place{ID: id})
 			if err == nil {
 				w.stored, w.ids = append(w.stored, id), append(w.ids, id)
 			}
@@ -422,7 +422,7 @@ func (a *process) useDatabase() {
 			_, err := a.request(ctx, "get all", do.ObjectChannel(id), &wire.GetAll{DO: id})
 			return err
 		}
-		_, err := a.ai.Activate(ctx, id, repository.Place{At: at}, nil)
+		_, err := a.ai.Activate(ctx, id, aicore.Place{At: at}, nil)
 		if err == nil {
 			w.count.Activated++
 		}

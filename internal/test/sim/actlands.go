@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -158,14 +159,14 @@ func (s *situations) carries(id do.ID) bool {
 
 func (s *situations) isFollowed(id do.ID) bool {
 	return slices.ContainsFunc(s.w.clients, func(c *player) bool {
-		return slices.ContainsFunc(c.handles, func(h *repository.Handle) bool { return c.follows[h].id == id && !h.Closed() })
+		return slices.ContainsFunc(c.handles, func(h *clientcore.Handle) bool { return c.follows[h].id == id && !h.Closed() })
 	})
 }
 
 // walker picks one of the client's avatars, preferably one that it follows.
 func (c *player) walker() *avatarCL {
 	x, ok := c.seen(func(x any, v *repository.ObjectView) bool {
-		return ownAvatar(x, v) && slices.ContainsFunc(c.handles, func(h *repository.Handle) bool { return c.follows[h].id == v.ID })
+		return ownAvatar(x, v) && slices.ContainsFunc(c.handles, func(h *clientcore.Handle) bool { return c.follows[h].id == v.ID })
 	}).(*avatarCL)
 	if !ok || c.w.chance(30) {
 		x, _ = c.seen(ownAvatar).(*avatarCL)

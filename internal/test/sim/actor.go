@@ -8,6 +8,8 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -27,10 +29,10 @@ type actor struct {
 // process is an AI process.
 type process struct {
 	actor
-	ai       *repository.AI
+	ai       *aicore.AI
 	part     *participant
 	instance do.ID
-	watches  []*repository.Watch
+	watches  []*aicore.Watch
 	vaults   map[do.Partition][]do.ID
 	stands   [partitions + 1]do.ID // its posts, by slot
 	lastWord uint64                // the last page of its diary
@@ -50,15 +52,15 @@ type process struct {
 // player is a client, with one connection after the other.
 type player struct {
 	actor
-	client    *repository.Client
+	client    *clientcore.Client
 	conn      *conn // its session
 	line      *line // its newest connection
 	busy      int64 // until when the game does not read
 	dialling  bool
 	dialled   int
 	entering  bool // it is logging in
-	handles   []*repository.Handle
-	follows   map[*repository.Handle]followed
+	handles   []*clientcore.Handle
+	follows   map[*clientcore.Handle]followed
 	permitted map[do.ID]permit // by parent, as the AIs told the client
 	granted   map[do.ID]bool   // objects whose Secret it may set
 }
@@ -136,7 +138,7 @@ func (w *world) startAI(i int) {
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64())}
 	a.process, a.openings.a = a, a
 	a.name = w.name(a.instance, fmt.Sprint("ai", i+1, "."))
-	a.ai = repository.NewAI(a.config(do.SideAI), repository.AIConfig{Instance: a.instance, Restore: a.restore})
+	a.ai = aicore.NewAI(a.config(do.SideAI), aicore.AIConfig{Instance: a.instance, Restore: a.restore})
 	a.join()
 	w.ais[i] = a
 	a.run(func() { a.ai.Start(w.now) })
@@ -203,7 +205,7 @@ func (a *process) found(ctx context.Context, id do.ID) error {
 		a.w.name(id, "root")
 		a.w.ids = append(a.w.ids, id)
 	}
-	if err := a.ai.Create(p, repository.Place{ID: id}); err != nil {
+	if err := a.ai.Create(p, aicore.Place{ID: id}); err != nil {
 		return err
 	}
 	a.w.count.PutBack++
@@ -225,7 +227,7 @@ func (w *world) newID(part do.Partition, kind string) do.ID {
 }
 
 // create creates an object, and gives it a name for the trace.
-func (a *process) create(target any, at repository.Place, kind string) bool {
+func (a *process) create(target any, at aicore.Place, kind string) bool {
 	if at.ID.IsZero() {
 		at.ID = a.w.newID(at.Partition, kind)
 		a.w.ids = append(a.w.ids, at.ID)
@@ -246,7 +248,7 @@ func (a *process) login(ctx context.Context, session do.Channel, mode uint32) (d
 	var id do.ID
 	if mode%3 == 0 && len(a.w.stored) > 0 {
 		id = pick(a.w, a.w.stored)
-		if _, err := a.ai.Activate(ctx, id, repository.Place{At: a.w.somewhere(), Owner: session}, nil); err != nil {
+		if _, err := a.ai.Activate(ctx, id, aicore.Place{At: a.w.somewhere(), Owner: session}, nil); err != nil {
 			return do.ID{}, err
 		}
 		a.w.count.Activated++
@@ -254,7 +256,7 @@ func (a *process) login(ctx context.Context, session do.Channel, mode uint32) (d
 		v := made[avatarAI](a)
 		v.Name, v.Gold = "player", 10
 		v.join(1, "go")
-		a.create(v, repository.Place{At: a.w.somewhere(), Owner: session}, "avatar")
+		a.create(v, aicore.Place{At: a.w.somewhere(), Owner: session}, "avatar")
 		id = v.ID()
 		if err := a.ai.Created(ctx, &v.Object); err != nil {
 			return do.ID{}, err
@@ -288,12 +290,12 @@ func (c *player) come() {
 		c.w.after(c.w.within(500*ms), c.dial) // there is no agent now
 		return
 	}
-	config := repository.ClientConfig{Datagrams: c.w.chance(80), Returns: c.w.chance(85)}
+	config := clientcore.ClientConfig{Datagrams: c.w.chance(80), Returns: c.w.chance(85)}
 	if c.w.playing && c.w.chance(50) {
 		config.Login = c.login
 	}
-	c.client = repository.NewClient(c.config(do.SideClient), config)
-	c.handles, c.follows = nil, map[*repository.Handle]followed{}
+	c.client = clientcore.NewClient(c.config(do.SideClient), config)
+	c.handles, c.follows = nil, map[*clientcore.Handle]followed{}
 	c.generated, c.ended, c.tasks = 0, 0, 0
 	c.dialling, c.busy = false, 0
 	c.line = c.open(a)

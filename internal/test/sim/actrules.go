@@ -5,7 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -13,7 +13,7 @@ import (
 // whole zones.
 
 // makePlace creates a place, sometimes after the objects in it (rule 24).
-func (a *process) makePlace(at repository.Place) {
+func (a *process) makePlace(at aicore.Place) {
 	p := made[placeHere](a)
 	p.Name = "place"
 	if !a.w.chance(30) {
@@ -31,7 +31,7 @@ func (a *process) makePlace(at repository.Place) {
 	for range 1 + a.w.rand.IntN(3) {
 		v := made[avatarAI](a)
 		v.Name, v.Gold = "early", 1
-		a.create(v, repository.Place{At: do.Location{Parent: at.ID, Zone: do.Zone(a.w.rand.IntN(zones))}, NoAI: a.w.chance(30)}, "avatar")
+		a.create(v, aicore.Place{At: do.Location{Parent: at.ID, Zone: do.Zone(a.w.rand.IntN(zones))}, NoAI: a.w.chance(30)}, "avatar")
 		a.w.count.ChildrenFirst++
 	}
 	a.soon(a.w.within(60*ms), func() { a.create(p, at, "place") })

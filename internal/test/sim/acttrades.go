@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -32,7 +32,7 @@ func (a *process) makePurses() {
 			p.Items = append(p.Items, uint16(n*purseItems+i))
 		}
 		a.try("store", func(ctx context.Context) error {
-			_, err := a.ai.Stored(ctx, p, repository.Place{ID: id})
+			_, err := a.ai.Stored(ctx, p, aicore.Place{ID: id})
 			return err
 		})
 	}
@@ -52,7 +52,7 @@ func (a *process) tradeSomething() {
 			if _, here := a.ai.Find(id).(*purseHere); here && w.chance(30) {
 				return a.ai.Unload(ctx, id)
 			}
-			_, err := a.ai.Activate(ctx, id, repository.Place{At: w.somewhere()}, nil)
+			_, err := a.ai.Activate(ctx, id, aicore.Place{At: w.somewhere()}, nil)
 			return err
 		})
 	case n < 6:

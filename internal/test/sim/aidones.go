@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 )
 
 // This file checks the interests of AIs like those of clients: when one is complete, it shows everything that was there all the
@@ -12,7 +12,7 @@ import (
 
 // opening is an interest of an AI that is not complete yet.
 type opening struct {
-	h     *repository.Watch
+	h     *aicore.Watch
 	since int64
 }
 
@@ -23,7 +23,7 @@ type openInterests struct {
 }
 
 // add records an operation on an interest.
-func (oi *openInterests) add(h *repository.Watch) {
+func (oi *openInterests) add(h *aicore.Watch) {
 	oi.list = slices.DeleteFunc(oi.list, func(o opening) bool { return o.h == h })
 	oi.list = append(oi.list, opening{h, oi.a.w.now})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -89,7 +90,7 @@ func (l *asks) tellsMood(m wire.Message, to []*participant) {
 
 // loads reports whether an interest that may cover a place is still being opened for a client.
 func (a *player) loads(l do.Location) bool {
-	return slices.ContainsFunc(a.handles, func(h *repository.Handle) bool {
+	return slices.ContainsFunc(a.handles, func(h *clientcore.Handle) bool {
 		if done, _ := h.Done(); done || h.Closed() {
 			return false
 		}

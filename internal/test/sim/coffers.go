@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -86,7 +86,7 @@ func (c *coffers) wake(ctx context.Context, a *process) error {
 		if a.ai.Find(id) != nil {
 			continue
 		}
-		if _, err := a.ai.Activate(ctx, id, repository.Place{}, nil); err != nil {
+		if _, err := a.ai.Activate(ctx, id, aicore.Place{}, nil); err != nil {
 			return err
 		}
 	}
@@ -139,10 +139,10 @@ func (c *coffers) fill(ctx context.Context, a *process) error {
 		id := a.w.newID(part+1, "coffer")
 		x := made[cofferAI](a)
 		x.Gold = cofferGold
-		if _, err := a.ai.Stored(ctx, x, repository.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
+		if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
 			return err
 		}
-		if _, err := a.ai.Activate(ctx, id, repository.Place{}, nil); err != nil {
+		if _, err := a.ai.Activate(ctx, id, aicore.Place{}, nil); err != nil {
 			return err
 		}
 		c.ids = append(c.ids, id)

@@ -8,6 +8,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -149,14 +150,14 @@ func (d *diaries) open(ctx context.Context, a *process) error {
 	}
 	if !d.stocked[id] {
 		x := made[diaryAI](a)
-		if _, err := a.ai.Stored(ctx, x, repository.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
+		if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
 			return err
 		}
 		if d.stocked[id] = true; d.runs(a, a.place) { // another task was faster
 			return nil
 		}
 	}
-	_, err := a.ai.Activate(ctx, id, repository.Place{At: do.Location{Parent: hallOf(a.place)}}, nil)
+	_, err := a.ai.Activate(ctx, id, aicore.Place{At: do.Location{Parent: hallOf(a.place)}}, nil)
 	return err
 }
 
@@ -175,7 +176,7 @@ func (d *diaries) borrow(a *process, place int) {
 	a.borrowed = true
 	stay := w.rand.Uint32N(300)
 	a.task(func(ctx context.Context) error {
-		x, err := a.ai.Activate(ctx, id, repository.Place{At: do.Location{Parent: hallOf(a.place), Zone: 1}}, nil)
+		x, err := a.ai.Activate(ctx, id, aicore.Place{At: do.Location{Parent: hallOf(a.place), Zone: 1}}, nil)
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -92,7 +92,7 @@ func (k *keepers) start(i int) {
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64()), keeps: true}
 	a.process, a.openings.a = a, a
 	a.name = w.name(a.instance, fmt.Sprint("keeper", i+1, "."))
-	a.ai = repository.NewAI(a.config(do.SideAI), repository.AIConfig{Instance: a.instance, Restore: a.makeTills, Role: "keeper", Grace: -1})
+	a.ai = aicore.NewAI(a.config(do.SideAI), aicore.AIConfig{Instance: a.instance, Restore: a.makeTills, Role: "keeper", Grace: -1})
 	a.join()
 	k.list[i] = a
 	a.run(func() { a.ai.Start(w.now) })
@@ -106,7 +106,7 @@ func (k *keepers) tick() {
 		}
 		a.run(func() { a.ai.Tick(k.w.now + a.part.skew) })
 		switch {
-		case errors.Is(a.ai.Err(), repository.ErrRole):
+		case errors.Is(a.ai.Err(), aicore.ErrRole):
 			k.w.count.RolesLost++
 			k.end(i, false)
 		case a.ai.Err() != nil:
@@ -141,7 +141,7 @@ func (a *process) makeTills(ctx context.Context) error {
 		k.lives++
 		v.Sum = k.lives * tillLife
 		x.made, x.dead = false, k.w.deaths()
-		if err := a.ai.Create(v, repository.Place{ID: x.id}); err != nil {
+		if err := a.ai.Create(v, aicore.Place{ID: x.id}); err != nil {
 			return err
 		}
 		if err := a.ai.Created(ctx, &v.Object); err != nil {

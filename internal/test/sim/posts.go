@@ -7,7 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -74,7 +74,7 @@ func (a *process) begin() {
 	})
 }
 
-// restore creates what is missing. It is the callback in repository.AIConfig.
+// restore creates what is missing. It is the callback in aicore.AIConfig.
 func (a *process) restore(ctx context.Context) error {
 	if a.place == 0 {
 		for n := range uint64(2) {
@@ -102,7 +102,7 @@ func (a *process) post(ctx context.Context, slot int) error {
 	if a.ai.Find(id) != nil {
 		return nil
 	}
-	at := repository.Place{ID: id}
+	at := aicore.Place{ID: id}
 	switch {
 	case slot == hallSlot:
 		at.ID = hallOf(a.place)
@@ -143,7 +143,7 @@ func (a *process) fillVaults() {
 		for range vaultsEach {
 			v := made[vaultAI](a)
 			v.Gold = vaultGold
-			if a.create(v, repository.Place{At: a.w.somewhere(), Partition: part + 1}, "vault") {
+			if a.create(v, aicore.Place{At: a.w.somewhere(), Partition: part + 1}, "vault") {
 				a.vaults[part+1] = append(a.vaults[part+1], v.ID())
 			}
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -133,8 +133,8 @@ type hoard struct {
 }
 
 // inHall is a place for a new object, in any partition, in the AI's hall. Only that AI deletes objects there.
-func (a *process) inHall() repository.Place {
-	return repository.Place{ID: a.w.newID(0, "treasure"), At: do.Location{Parent: hallOf(a.place), Zone: do.Zone(a.w.rand.IntN(zones))}}
+func (a *process) inHall() aicore.Place {
+	return aicore.Place{ID: a.w.newID(0, "treasure"), At: do.Location{Parent: hallOf(a.place), Zone: do.Zone(a.w.rand.IntN(zones))}}
 }
 
 // playForPrizes has some of the AI's prizes taken, each by several at once.

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/internal/test/scenario"
 )
 
@@ -178,7 +179,7 @@ func (w *world) create(cmd *scenario.Command) error {
 	if err := w.fill(in, class, cmd, "by", "at", "partition"); err != nil {
 		return err
 	}
-	place := repository.Place{ID: w.names.ID(cmd.Word(0)), At: at, NoAI: cmd.Has("inherits")}
+	place := aicore.Place{ID: w.names.ID(cmd.Word(0)), At: at, NoAI: cmd.Has("inherits")}
 	w.names.Is(place.ID, class)
 	p.task(func(ctx context.Context) error {
 		if cmd.Name == "store" {

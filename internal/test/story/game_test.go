@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -167,13 +168,13 @@ func (x *gateUD) OnLogin(ctx context.Context, t Ticket) (do.ID, error) {
 		a.p, a.Name, a.HP, a.Gold = x.p, t.Name, 100, 10
 		id = x.p.w.names.ID(t.Name)
 		x.p.w.names.Is(id, x.p.w.game.Schema().Class("Avatar"))
-		if err := ai.Create(a, repository.Place{ID: id, At: at, Owner: session}); err != nil {
+		if err := ai.Create(a, aicore.Place{ID: id, At: at, Owner: session}); err != nil {
 			return do.ID{}, err
 		}
 		if err := ai.Created(ctx, &a.Object); err != nil {
 			return do.ID{}, err
 		}
-	} else if _, err := ai.Activate(ctx, id, repository.Place{At: at, Owner: session}, nil); err != nil {
+	} else if _, err := ai.Activate(ctx, id, aicore.Place{At: at, Owner: session}, nil); err != nil {
 		return do.ID{}, err
 	}
 	_, err = ai.Request(ctx, "tie", session, func(context uint32) wire.Body { return &wire.AddSessionObject{Context: context, DO: id} })

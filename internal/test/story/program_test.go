@@ -11,6 +11,8 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -19,9 +21,9 @@ type program struct {
 	w      *world
 	name   string
 	id     do.ID // of its session or process
-	ai     *repository.AI
+	ai     *aicore.AI
 	part   *cluster.Part
-	client *repository.Client
+	client *clientcore.Client
 	conn   *cluster.Conn
 
 	interests map[string]repository.Interest
@@ -49,7 +51,7 @@ func (p *program) say(format string, args ...any) { p.w.say(p.name+": "+format, 
 func (w *world) startAI(name string) {
 	p := w.newProgram(name)
 	p.id = w.names.ID(name)
-	p.ai = repository.NewAI(p.config(do.SideAI), repository.AIConfig{Instance: p.id})
+	p.ai = aicore.NewAI(p.config(do.SideAI), aicore.AIConfig{Instance: p.id})
 	p.part = w.Join(name, func(m wire.Message) []wire.Message {
 		p.on(func() { p.ai.Step(m, w.Now()) })
 		return p.ai.TakeOutput()
@@ -69,7 +71,7 @@ func (w *world) startClient(name string) *program {
 	p := w.newProgram(name)
 	p.id = do.NewID(0, w.Now()/int64(time.Millisecond), w.random())
 	w.names.Printer.Names[p.id] = name + "'s session"
-	p.client = repository.NewClient(p.config(do.SideClient), repository.ClientConfig{Datagrams: true})
+	p.client = clientcore.NewClient(p.config(do.SideClient), clientcore.ClientConfig{Datagrams: true})
 	p.conn = w.Connect(name, p.id, p)
 	p.run(func() { p.client.Start(w.Now()) })
 	return p

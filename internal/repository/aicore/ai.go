@@ -1,0 +1,462 @@
+package aicore
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// AIConfig configures an AI, besides Config.
+type AIConfig struct {
+	// Instance is the id of this process's AI channel.
+	Instance do.ID
+	// Guest makes the AI read the cluster's schema without offering one.
+	Guest bool
+	// Keep keeps the AI's objects when it ends, so that another AI can adopt them.
+	Keep bool
+	// Role is the name of the AI that this process is to be, as one of several, one at a time. It has that one's channel then.
+	Role string
+	// Grace is how long the objects of a role wait for the next process; below 0: for good.
+	Grace time.Duration
+	// Restore puts back what is missing after objects of the AI were lost with a State, or while it was cut off. It is a
+	// handler, and run again until it returns nil. nil: nobody does.
+	Restore func(ctx context.Context) error
+}
+
+// AI is the repository of an AI process, a participant of a director: it exchanges messages with States, agents and the
+// database. It is driven by Step and Tick, and TakeOutput returns what it wants to send, so it works in a simulation as well
+// as in a process.
+type AI struct {
+	repository.State
+	clusterLink
+	ac      AIConfig
+	ready   bool // the schema is known
+	failure error
+	onReady []func()
+
+	earlyMessages []wire.Message // wait for the schema, or for Begin
+
+	// Embedded parts have methods that games call.
+	creations
+	takeovers
+	transactions
+	role
+	schemas    schemaSync
+	view       zoneView
+	reloads    reloads
+	lastWrites lastWrites
+	restorer   restorer
+	mistakes   mistakes
+}
+
+// NewAI makes an AI. Start makes it join.
+func NewAI(cfg repository.Config, ac AIConfig) *AI {
+	if cfg.Side == do.SideAny {
+		cfg.Side = do.SideAI
+	}
+	a := &AI{ac: ac, clusterLink: clusterLink{channel: do.AI(ac.Instance), uberdogs: make(map[do.ID]*repository.Object)}}
+	a.Setup(cfg, a)
+	a.Scheduler.HoldBack = a.HoldBack
+	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a, a.mistakes.a = a, a, a, a, a
+	a.takeovers = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}
+	a.view = zoneView{
+		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),
+	}
+	a.lastWrites = lastWrites{a: a, byID: make(map[do.ID]*objectWrites), words: make(map[do.ID]do.Version)}
+	a.LastWriter = &a.lastWrites
+	a.role = role{a: a, process: a.channel}
+	if ac.Role != "" {
+		a.role.ai = RoleChannel(ac.Role)
+		a.Requests.Last = uint32(cfg.Random()) & repository.MaxContext // late answers to the process before are not for this one
+	}
+	return a
+}
+
+// Start subscribes to the AI's channel, leaves a post-remove that deletes its objects (rule 51), and offers the game's
+// schema.
+func (a *AI) Start(now int64) {
+	a.Advance(now)
+	a.enterCluster([]do.Channel{a.channel})
+	if a.role.wanted() {
+		a.OnReady(func() { a.role.join(false) })
+	}
+}
+
+// leaveOrders leaves the post-removes that are run when this AI is gone.
+func (a *AI) leaveOrders() {
+	last := wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: a.channel, Body: &wire.DeleteAIObjects{AI: a.channel}}
+	switch {
+	case a.role.taken: // it has left it when it asked for the role
+		return
+	case a.role.wanted():
+		last = a.role.postRemove(a.ac.Grace)
+	case a.ac.Keep:
+		return
+	}
+	a.control(&wire.AddPostRemove{Key: last.From, Message: last})
+}
+
+// enterCluster tells a director and the cluster about this AI.
+func (a *AI) enterCluster(channels []do.Channel) {
+	a.control(&wire.AddChannels{Channels: channels})
+	a.leaveOrders()
+	a.schemas.offer()
+}
+
+// Ready reports whether the cluster's schema is known, so that objects can be made, and the AI has those of its role.
+func (a *AI) Ready() bool { return a.ready && (a.role.loaded || !a.role.wanted()) }
+
+// Err returns why the AI cannot continue, or nil.
+func (a *AI) Err() error { return a.failure }
+
+// OnReady calls fn once, when the AI is ready or has failed.
+func (a *AI) OnReady(fn func()) {
+	if a.ready || a.failure != nil {
+		fn()
+		return
+	}
+	a.onReady = append(a.onReady, fn)
+}
+
+// Lost says that the link to the cluster is lost for good.
+func (a *AI) Lost(err error, now int64) {
+	a.Advance(now)
+	a.fail(fmt.Errorf("repository: %w: %w", &wire.Error{Code: wire.CodeLinkLost}, err))
+}
+
+func (a *AI) fail(err error) {
+	if a.failure != nil {
+		return
+	}
+	a.failure = err
+	a.Writes.LoseAll(err)
+	a.lastWrites.fail(err)
+	for _, w := range a.view.watches {
+		w.Complete(err)
+	}
+	a.settled()
+	a.Scheduler.Drain()
+}
+
+func (a *AI) settled() {
+	hooks := a.onReady
+	a.onReady = nil
+	for _, f := range hooks {
+		f()
+	}
+}
+
+// Tick advances the clock and runs what is due.
+func (a *AI) Tick(now int64) {
+	a.Advance(now)
+	a.RunDue()
+	a.settleLocal()
+	a.restorer.begin(a)
+}
+
+// settleLocal handles the messages that the AI has sent to itself.
+func (a *AI) settleLocal() {
+	for len(a.local) > 0 {
+		m := a.local[0]
+		a.local = a.local[1:]
+		a.dispatch(m)
+		a.Scheduler.Drain()
+	}
+	a.local = nil
+}
+
+// Step handles one message that arrived at now.
+func (a *AI) Step(m wire.Message, now int64) {
+	a.Advance(now)
+	a.dispatch(m)
+	a.Scheduler.Drain()
+	a.settleLocal()
+	a.restorer.begin(a)
+}
+
+// dispatch handles a message, or keeps it until it can be understood and is in order.
+func (a *AI) dispatch(m wire.Message) {
+	if (!a.ready || a.role.waitsForBegin()) && a.failure == nil && !beforeSchema(m.Body) {
+		a.earlyMessages = append(a.earlyMessages, m)
+		return
+	}
+	if len(a.role.early) > 0 && a.role.keepsOrder(m) {
+		return
+	}
+	a.handle(m)
+}
+
+// handle calls the function for a message that need not wait.
+func (a *AI) handle(m wire.Message) {
+	switch b := m.Body.(type) {
+	case *wire.Tick:
+		a.Advance(b.Unix)
+		a.RunDue()
+	case *wire.SchemaRecord:
+		a.schemas.receive(b)
+	case *wire.Done:
+		a.receiveDone(b)
+	case *wire.Failed:
+		a.receiveFailed(b)
+	case *wire.Update:
+		a.receiveUpdate(m, b)
+	case *wire.SendFields:
+		a.receiveSent(m, b)
+	case *wire.ReviewFields:
+		a.receiveReview(m, b)
+	case *wire.ChangingLocation:
+		a.view.receiveMoving(m, b)
+	case *wire.EnterLocation:
+		a.view.receiveEnter(&b.Entry)
+	case *wire.EnterAI:
+		a.receiveEnterAI(&b.Entry)
+	case *wire.EnterOwner:
+		a.receiveEnterOwner(&b.Entry)
+	case *wire.ChangingAI:
+		a.receiveChangingAI(b)
+	case *wire.OwnerAway:
+		a.receiveOwnerAway(b)
+	case *wire.ChangingOwner:
+		a.receiveChangingOwner(b)
+	case *wire.Deleted:
+		a.receiveDeleted(m.From, b)
+	case *wire.ChannelsAdded:
+		if _, own := a.Requests.Open[b.Context].(roleQuestion); own {
+			a.role.end()
+			a.role.silent = true
+			return
+		}
+		a.view.subscribed(b.Context)
+	case *wire.ZonesObjects:
+		a.view.receiveZones(b)
+	case *wire.ZoneEntries:
+		a.view.receiveEntries(b)
+	case *wire.AskLastWord:
+		a.lastWrites.askLastWord(b)
+	case *wire.AIEntered:
+		a.takeovers.entered(b)
+	case *wire.Call:
+		a.receiveCall(b)
+	case *wire.CallReply:
+		a.Answer(b.Context, bytes.Clone(b.Result), repository.CallError(b.Code, b.Text))
+	case *wire.Unserved:
+		a.handle(b.Message)
+	case *wire.TakeRole:
+		a.role.claim()
+	case *wire.StateDone:
+		a.role.stateDone(b)
+	case *wire.LinkLost:
+		a.ownerChanged(b)
+	case *wire.GetAllResp:
+		switch r := a.Requests.Open[b.Context].(type) {
+		case *objectWrites:
+			a.lastWrites.rowLoaded(r, b)
+		case *reload:
+			a.reloads.received(r, b)
+		default:
+			a.Answer(b.Context, b, nil)
+		}
+	default:
+		if f := m.Body.Facts(); f.Kind == wire.Answer {
+			a.Answer(f.Context, m.Body, nil)
+		}
+	}
+}
+
+// beforeSchema reports whether a message can be handled before the schema is known. Messages about objects cannot, and have
+// to wait, since they are not repeated.
+func beforeSchema(b wire.Body) bool {
+	switch b.(type) {
+	case *wire.Tick, *wire.SchemaRecord, *wire.Done, *wire.Failed, *wire.ChannelsAdded, *wire.StateDone:
+		return true
+	}
+	return false
+}
+
+func (a *AI) receiveDone(b *wire.Done) {
+	switch r := a.Requests.Open[b.Context].(type) {
+	case roleQuestion:
+		a.role.take(uint64(b.Version.Inc))
+	case roleClaim:
+		a.Requests.Remove(b.Context)
+		a.role.turn = uint64(b.Version.Inc)
+	case serving:
+		a.Requests.Remove(b.Context)
+		a.role.serves(r.id)
+	case *objectWrites:
+		a.lastWrites.answered(r, b.Version.N, nil)
+	case *repository.Write:
+		a.applied(r, b)
+	default:
+		a.Answer(b.Context, b, nil)
+	}
+}
+
+// applied handles that a State has applied a write.
+func (a *AI) applied(w *repository.Write, b *wire.Done) {
+	if w.Settled { // the answer seemed to be lost
+		a.Requests.Remove(w.Context)
+		a.reloads.reloadWritten(w)
+		return
+	}
+	if o := a.Objects[b.DO]; o != nil && o.Visible && !b.Version.IsZero() {
+		o.Renew(b.Version)
+	}
+	if a.reloads.superseded(w, b.DO, b.Version) {
+		a.reloads.reloadWritten(w)
+	}
+	for i := range w.Ops {
+		if w.Ops[i].Kind == repository.OpDelete {
+			w.Ops[i].Object.End(repository.Delete)
+		}
+	}
+	a.Writes.Acknowledge(w, b.DO, b.Version, b.Now, b.Others)
+	a.view.movedBy(w)
+}
+
+// movedBy takes objects out of view that an acknowledged move took to another place. Only watchers of the old location are
+// told of it, and that may be out of view already.
+func (v *zoneView) movedBy(w *repository.Write) {
+	for i := range w.Ops {
+		if w.Ops[i].Kind != repository.OpMove {
+			continue
+		}
+		if o := v.a.Objects[w.Ops[i].Object.ID]; o != nil && o.Visible && v.a.view.watched[o.ConfirmedLocation()] == nil {
+			o.Visible = false
+			o.EndIfUnreferenced()
+		}
+	}
+}
+
+func (a *AI) receiveFailed(b *wire.Failed) {
+	err := repository.RequestError(b.Code, b.Text)
+	if err == nil {
+		err = &wire.Error{Code: wire.CodeUnknown, Text: b.Text}
+	}
+	if b.Text != "" {
+		err = repository.ClusterError(err)
+	}
+	switch r := a.Requests.Open[b.Context].(type) {
+	case roleQuestion, roleClaim:
+		a.role.refused(b)
+	case schemaRequest:
+		if !a.schemas.joined && (b.Code == wire.CodeSchema || b.Code == wire.CodeDenied) {
+			a.fail(fmt.Errorf("repository: offer schema: %w", err))
+		}
+	case *opening:
+		a.view.opened(r, err)
+	case *objectWrites:
+		a.lastWrites.answered(r, 0, err)
+	case *reload:
+		a.reloads.failed(r, b)
+	case *repository.Write:
+		if r.Settled { // the answer seemed to be lost
+			a.Requests.Remove(b.Context)
+			return
+		}
+		a.Writes.Refuse(r, repository.Refusal{Err: err, ID: b.DO, Fields: b.Fields})
+		if r.Commit != nil && keptInMemory(b.Code) {
+			a.reloads.reloadWritten(r)
+		}
+	default:
+		a.Answer(b.Context, nil, err)
+	}
+}
+
+// keptInMemory reports whether a State may keep the values of a commit that failed for this reason. Then this side has to keep them,
+// too.
+func keptInMemory(code wire.Code) bool {
+	switch code {
+	case wire.CodeConstraint, wire.CodeValue, wire.CodeUnique, wire.CodeNoObject, wire.CodeNoClass, wire.CodeNoField, wire.CodeUnknown:
+		return true
+	}
+	return false
+}
+
+// receiveUpdate applies what somebody set. An own write has no news: its answer follows.
+func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
+	o := a.Objects[b.DO]
+	if o == nil || o.UberDOG {
+		return
+	}
+	if b.Version.Compare(o.Version) <= 0 {
+		return
+	}
+	o.Version = b.Version
+	o.UpdateTarget()
+	if m.From == a.channel {
+		a.transactions.ownSet(b.DO, b.Fields)
+		o.ApplyOwn(b.Fields)
+	} else {
+		a.transactions.othersSet(b.DO, b.Fields)
+		o.ApplySets(b.Fields, repository.Caller{Channel: m.From})
+	}
+}
+
+// receiveCall runs the handler of a call. Every call gets exactly one answer.
+func (a *AI) receiveCall(b *wire.Call) {
+	in := &repository.Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field, Deadline: b.Deadline}
+	o := a.Objects[b.DO]
+	code, text := a.Answerable(o, b.Field, b.Args, b.Deadline)
+	if code != wire.CodeOK {
+		reply := wire.CallReply{Context: b.Context, DO: b.DO, Field: b.Field, Code: code, Text: text}
+		switch {
+		case o != nil && o.UberDOG || b.DO.IsWellKnown() && a.uberdogs[b.DO] != nil:
+			a.AnswerCall(in, reply)
+		default:
+			if o == nil {
+				o = a.Absent(b.DO)
+			}
+			a.Writes.EmitReply(nil, in, reply, o)
+		}
+		return
+	}
+	o.GenerateNow()
+	f := o.Class.Field(b.Field)
+	o.Tell(repository.Called, f, nil, b.Args)
+	a.Spawn(&repository.Activity{Object: o, Field: f, Arg: bytes.Clone(b.Args), Call: in, From: repository.Caller{Channel: b.Caller, Account: b.Account}})
+}
+
+// AnswerCall answers a call directly, without a State.
+func (a *AI) AnswerCall(in *repository.Incoming, reply wire.CallReply) { a.send(in.Caller, &reply) }
+
+// What follows makes an AI the port of its State.
+
+func (a *AI) Bundles() bool { return true }
+
+// MaySet returns true: AIs may set every field (rule 40), and States check the values.
+func (a *AI) MaySet(*repository.Object, *do.Field) bool { return true }
+
+// Close ends the AI. It saves the objects that the AI runs, ends the waits of handlers, and sends the queued last writes. It
+// waits for no answer: States write what they have.
+func (a *AI) Close() {
+	open := !a.Scheduler.Closed.Load() && a.failure == nil
+	if open {
+		a.saveAll()
+	}
+	a.State.Close()
+	if open {
+		a.lastWrites.close()
+	}
+}
+
+// saveAll saves changes made outside handlers. Handlers that wait have sent theirs.
+func (a *AI) saveAll() {
+	for _, o := range a.Sorted() {
+		if !o.Runs || o.UberDOG {
+			continue
+		}
+		o.UndoSuspect()
+		ops, err := o.TakeChanges()
+		if err != nil {
+			a.Report(err)
+			continue
+		}
+		a.Writes.Emit(ops, &repository.Write{})
+	}
+}

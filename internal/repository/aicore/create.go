@@ -1,0 +1,248 @@
+package aicore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// Place says where and how an object is created. The zero value of all but At is the usual choice.
+type Place struct {
+	At        do.Location
+	ID        do.ID        // zero: a new one; a well-known one for a root
+	Partition do.Partition // zero: the parent's, or a random one
+	AI        do.Channel   // zero: this AI
+	Owner     do.Channel   // zero: this AI
+	NoAI      bool         // inherit the AI of the parent
+}
+
+// creations makes objects.
+type creations struct {
+	a          *AI
+	partitions uint16 // of the cluster; new objects without a parent are spread over them
+}
+
+// Create creates an object for a Go object of a registered type, and gives it its id. It does not wait: Created does. Within
+// a handler it leaves when the handler returns nil.
+func (cs *creations) Create(target any, p Place) error {
+	a := cs.a
+	in, b, class, err := cs.creatable(target)
+	if err == nil && p.AI.IsZero() && !p.NoAI {
+		err = a.mistakes.refuseOverlooked(b, do.SideAI)
+	}
+	if err == nil {
+		err = a.CompleteTarget(b, in)
+	}
+	if err != nil {
+		return fmt.Errorf("repository: create: %w", err)
+	}
+	id := p.ID
+	if id.IsZero() {
+		if id, err = cs.newID(p); err != nil {
+			return err
+		}
+	}
+	if a.Objects[id] != nil {
+		return fmt.Errorf("repository: create %s: %w", id, &wire.Error{Code: wire.CodeExists})
+	}
+	a.Builder.Reset()
+	if err := in.Entry(&a.Builder); err != nil {
+		return fmt.Errorf("repository: create: %w", err)
+	}
+	m := slices.Clone(a.Builder.Map())
+	o := cs.newRecord(id, class, p, m)
+	o.Attach(in, b)
+	in.MarkSaved()
+	o.UpdateTarget()
+	a.Objects[id] = o
+	a.AddOps(o, repository.Op{Kind: repository.OpCreate, Object: o, Fields: m, To: p.At})
+	a.Scheduler.Drain()
+	return nil
+}
+
+// sent is called when a write has left: the objects that it creates are generated.
+func (cs *creations) sent(w *repository.Write) {
+	a := cs.a
+	for i := range w.Ops {
+		if w.Ops[i].Kind != repository.OpCreate {
+			continue
+		}
+		a.reloads.askLater()
+		w.Ops[i].Object.Tell(repository.Made, nil, nil, nil)
+		a.mistakes.reportOverlooked(w.Ops[i].Object)
+		w.Ops[i].Object.Generate()
+	}
+}
+
+// creatable checks that an object can be created for target.
+func (cs *creations) creatable(target any) (*do.Instance, *do.Behaviour, *do.Class, error) {
+	a := cs.a
+	if !a.ready {
+		return nil, nil, nil, repository.ErrSchema
+	}
+	if a.failure != nil {
+		return nil, nil, nil, a.failure
+	}
+	if err := a.OnlyFields(); err != nil {
+		return nil, nil, nil, err
+	}
+	b, err := a.Config.Registry.BehaviourOf(target)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	in, err := do.Bind(target)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	if id := in.Object().ID(); !id.IsZero() && a.Objects[id] != nil {
+		return nil, nil, nil, fmt.Errorf("%s: %w", id, &wire.Error{Code: wire.CodeExists})
+	}
+	class := a.ClusterSchema.Class(b.Class().Name())
+	if class == nil {
+		return nil, nil, nil, fmt.Errorf("%s: %w", b.Class(), repository.ErrSchema)
+	}
+	return in, b, class, nil
+}
+
+func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map) *repository.Object {
+	a := cs.a
+	o := a.NewObject(id, class)
+	o.Creating, o.At = new(repository.Creation), p.At
+	if o.AI = p.AI; o.AI.IsZero() && !p.NoAI {
+		o.AI = a.channel
+	}
+	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI {
+		o.Owner = a.channel
+	}
+	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
+	for _, f := range class.Stored() {
+		if v, ok := m.Get(f.Number); ok {
+			o.Values[f.Slot] = bytes.Clone(v)
+		} else if f.Keywords.Has(fields.Required) {
+			o.Values[f.Slot] = bytes.Clone(f.Initial())
+		}
+	}
+	return o
+}
+
+// newID makes an id in the partition of the parent, or in a random one without a parent.
+func (cs *creations) newID(p Place) (do.ID, error) {
+	a := cs.a
+	if a.Config.Random == nil {
+		return do.ID{}, errors.New("repository: create: no source of ids")
+	}
+	part := p.Partition
+	if part == 0 {
+		part = p.At.Parent.Partition()
+	}
+	if part == 0 {
+		part = do.Partition(a.Config.Random()%uint64(max(1, cs.partitions))) + 1
+	}
+	return do.NewID(part, a.Now()/1e6, a.Config.Random()), nil
+}
+
+// answered settles a Create. If the link was lost, the State will say whether it has the object.
+func (cs *creations) answered(o *repository.Object, err error) {
+	a := cs.a
+	c, entered := o.Creating, !o.Version.IsZero()
+	o.Creating = nil
+	if errors.Is(err, wire.CodeLinkLost) {
+		if errors.Is(err, wire.CodeUnknown) { // otherwise it was never sent
+			err = &wire.Error{Code: wire.CodeUnknown}
+		}
+		o.EndIfUnreferenced()
+	} else if err != nil {
+		o.Runs, o.Owned, o.Visible = false, false, false
+		o.End(repository.Delete)
+		// It may be this AI's: from a Create that seemed to have failed, or from this one, of which one State had not heard yet.
+		if errors.Is(err, wire.CodeExists) || errors.Is(err, wire.CodeUnknown) && entered {
+			a.send(do.ObjectChannel(o.ID), &wire.AskHeld{Owners: []do.Channel{a.channel}, AI: a.channel, DOs: []do.ID{o.ID}})
+		}
+	} else {
+		if o.Doubt != nil && o.Doubt.LinkLost {
+			a.reloads.askAgain() // it was not there when it was asked for
+		}
+		o.EndIfUnreferenced()
+		a.mistakes.checkParent(o)
+	}
+	c.Err = err
+	c.Waiting.Wake(&a.State)
+}
+
+// Created waits until the State has answered the Create of an object. It is a save point.
+func (cs *creations) Created(ctx context.Context, x *do.Object) error {
+	a := cs.a
+	o, err := a.Record(x, "await")
+	if err != nil {
+		return err
+	}
+	if err := a.SavePoint("await " + o.ID.String()); err != nil {
+		return err
+	}
+	c := o.Creating
+	if c == nil {
+		return nil
+	}
+	if err := c.Waiting.Until(&a.State, ctx, "create "+o.String(), func() bool { return o.Creating != c }); err != nil {
+		return repository.OutcomeUnknown(err)
+	}
+	return c.Err
+}
+
+// CreateWait is Create, and waits for the State's answer. In dev mode it fails if the parent does not exist.
+func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error {
+	a := cs.a
+	if _, err := a.Scheduler.Handler(); err != nil {
+		return fmt.Errorf("repository: create: %w", err)
+	}
+	if a.Config.Dev {
+		if err := a.mistakes.checkParentExists(ctx, p.At.Parent); err != nil {
+			return err
+		}
+	}
+	if err := cs.Create(target, p); err != nil {
+		return err
+	}
+	in, err := do.Bind(target)
+	if err != nil {
+		return err
+	}
+	if err := cs.Created(ctx, in.Object()); err != nil {
+		return fmt.Errorf("repository: create %s %s: %w", in.Object().Class(), in.Object().ID(), err)
+	}
+	return nil
+}
+
+// Stored creates the row of an object that is not active, and waits.
+func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, error) {
+	a := cs.a
+	in, _, class, err := cs.creatable(target)
+	if err != nil {
+		return do.ID{}, fmt.Errorf("repository: create stored: %w", err)
+	}
+	id := p.ID
+	if id.IsZero() {
+		if id, err = cs.newID(p); err != nil {
+			return do.ID{}, err
+		}
+	}
+	a.Builder.Reset()
+	if err := in.Entry(&a.Builder); err != nil {
+		return do.ID{}, fmt.Errorf("repository: create stored: %w", err)
+	}
+	m := a.Builder.Map().Filter(func(n fields.Number) bool {
+		f := class.Field(n)
+		return f != nil && f.Keywords.Has(fields.DB)
+	})
+	m = slices.Clone(m)
+	return id, a.ask(ctx, "create stored "+id.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+		return &wire.DBCreate{Context: c, DO: id, Class: class.Number(), Fields: m}
+	})
+}

@@ -1,0 +1,418 @@
+package aicore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// openingTimeout is how long an opening waits for a State that does not answer (rule 114).
+const openingTimeout = 3 * time.Second
+
+// Watch is an interest of an AI.
+type Watch struct {
+	repository.BaseInterest
+	a *AI
+}
+
+var _ repository.Interest = (*Watch)(nil)
+
+// zoneView is what an AI sees through its interests. It opens zones as an agent does for its clients: it subscribes to them, asks
+// their parent for its list, and takes in entries until every listed object is accounted for.
+type zoneView struct {
+	a            *AI
+	watches      []*Watch
+	watched      map[do.Location]*watched
+	watchedBelow map[do.ID]int // number of watched locations by parent, whose children channel announces its end (rule 123)
+	openings     []*opening
+	unsubscribed bool // the director has forgotten the subscriptions
+}
+
+// watched is a location that this AI is subscribed to.
+type watched struct {
+	users   int      // interests that cover it
+	opening *opening // nil: complete
+}
+
+// opening is a request to a parent for the objects in some of its zones.
+type opening struct {
+	context uint32
+	parent  do.ID
+	zones   []do.Zone
+	asked   bool // the request was sent
+	last    bool // the list is complete
+	listed  map[do.ID]bool
+	here    map[do.ID]bool // accounted for, whether listed yet or not
+	timer   *repository.Timer
+}
+
+// AddInterest opens an interest.
+func (a *AI) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {
+	if a.failure != nil {
+		return nil, a.failure
+	}
+	w := &Watch{BaseInterest: repository.BaseInterest{State: &a.State}, a: a}
+	a.view.watches = append(a.view.watches, w)
+	w.cover(parent, zones)
+	return w, nil
+}
+
+// cover changes what the interest covers. It opens new zones, and closes those that no interest covers any more.
+func (w *Watch) cover(parent do.ID, zones []do.Zone) {
+	oldParent, old := w.Parent, w.Zones
+	w.Parent, w.Zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
+	w.Completed, w.Err = false, nil
+	var fresh []do.Zone
+	for _, z := range w.Zones {
+		at := do.Location{Parent: parent, Zone: z}
+		if x := w.a.view.watched[at]; x != nil {
+			x.users++
+			continue
+		}
+		w.a.view.watched[at] = &watched{users: 1}
+		w.a.view.watchedBelow[parent]++
+		fresh = append(fresh, z)
+	}
+	w.a.view.uncover(oldParent, old)
+	w.a.view.open(parent, fresh, false)
+	w.a.view.checkWatches()
+	w.a.Scheduler.Drain()
+}
+
+// uncover removes an interest from zones. It closes zones without any, whose objects leave the view (rule 117).
+func (v *zoneView) uncover(parent do.ID, zones []do.Zone) {
+	var channels []do.Channel
+	closed := make(map[do.Location]bool)
+	for _, z := range zones {
+		at := do.Location{Parent: parent, Zone: z}
+		x := v.watched[at]
+		if x == nil {
+			continue
+		}
+		if x.users--; x.users > 0 {
+			continue
+		}
+		delete(v.watched, at)
+		closed[at] = true
+		channels = append(channels, do.At(at))
+		if v.watchedBelow[parent]--; v.watchedBelow[parent] == 0 {
+			delete(v.watchedBelow, parent)
+			channels = append(channels, do.Children(parent))
+		}
+	}
+	if len(channels) == 0 {
+		return
+	}
+	v.a.control(&wire.RemoveChannels{Channels: channels})
+	for _, o := range v.a.VisibleIn(closed) {
+		o.Visible = false
+		o.EndIfUnreferenced()
+	}
+}
+
+// open asks a parent for zones, after the subscriptions to them are known everywhere (rule 106).
+func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
+	if len(zones) == 0 {
+		return
+	}
+	p := &opening{parent: parent, zones: zones, listed: make(map[do.ID]bool), here: make(map[do.ID]bool)}
+	p.context = v.a.Requests.Add(p)
+	v.openings = append(v.openings, p)
+	channels := make([]do.Channel, 0, len(zones)+1)
+	for _, z := range zones {
+		at := do.Location{Parent: parent, Zone: z}
+		v.watched[at].opening = p
+		channels = append(channels, do.At(at))
+	}
+	if v.watchedBelow[parent] == len(zones) {
+		channels = append(channels, do.Children(parent)) // the first ones below it
+	}
+	end := v.a.Now() + int64(openingTimeout)
+	p.timer = v.a.Timers.After(openingTimeout/2, func() {
+		v.askMissing(p)
+		p.timer = v.a.Timers.Add(end, 0, func() {
+			v.askMissing(p) // late answers are still shown
+			v.opened(p, nil)
+		})
+	})
+	if refresh {
+		v.subscribed(p.context)
+		return
+	}
+	v.a.control(&wire.AddChannels{Context: p.context, Channels: channels})
+}
+
+// subscribed sends the request of an opening whose subscriptions are in place.
+func (v *zoneView) subscribed(context uint32) {
+	p, _ := v.a.Requests.Open[context].(*opening)
+	if p == nil || p.asked {
+		return
+	}
+	p.asked = true
+	v.a.send(do.ObjectChannel(p.parent), &wire.GetZonesObjects{Context: context, Parent: p.parent, Zones: p.zones})
+}
+
+// askMissing asks the States of listed objects that are not accounted for. The parent's State has asked them already, but
+// their answers to this AI may have been lost.
+func (v *zoneView) askMissing(p *opening) {
+	var ids []do.ID
+	for id := range p.listed {
+		if !p.here[id] {
+			ids = append(ids, id)
+		}
+	}
+	ask := wire.AskEntries{Context: p.context, Asker: v.a.channel, Parent: p.parent, Zones: p.zones, DOs: ids}
+	for _, b := range ask.Split() {
+		v.a.send(do.ObjectChannel(b.DOs[0]), b)
+	}
+}
+
+// receiveZones handles a part of the parent's answer.
+func (v *zoneView) receiveZones(b *wire.ZonesObjects) {
+	p, _ := v.a.Requests.Open[b.Context].(*opening)
+	if p == nil {
+		return
+	}
+	for i := range b.List {
+		p.listed[b.List[i].DO] = true
+	}
+	for i := range b.Entries {
+		p.listed[b.Entries[i].DO] = true
+		v.see(&b.Entries[i], false)
+	}
+	p.last = p.last || b.Last
+	v.checkOpenings()
+}
+
+// receiveEntries handles entries that were asked for. They count for every opening that lists their objects (rule 113).
+func (v *zoneView) receiveEntries(b *wire.ZoneEntries) {
+	for i := range b.Entries {
+		v.see(&b.Entries[i], slices.Contains(b.Unseen, b.Entries[i].DO))
+	}
+	for i := range b.Gone {
+		v.notThere(b.Parent, &b.Gone[i])
+	}
+	v.checkOpenings()
+}
+
+// see applies an entry. The object enters the view if its location is watched. If it is unseen, it waits for its parent, and
+// is in no view.
+func (v *zoneView) see(e *wire.Entry, unseen bool) {
+	v.account(e.DO)
+	v.a.view.checkRelations(e)
+	if v.watched[e.Location] != nil && !unseen {
+		v.a.takeEntry(e, fields.Views, func(o *repository.Object) { o.Visible = true })
+		return
+	}
+	o := v.a.Objects[e.DO]
+	switch {
+	case o == nil || e.Version.Compare(o.Version) < 0:
+	case o.IsBefore(e.Version):
+		o.End(repository.Delete)
+	default:
+		v.a.takeEntry(e, fields.Views, func(o *repository.Object) { o.Visible = false })
+		o.EndIfUnreferenced()
+	}
+}
+
+// checkRelations notes that an object has another AI or owner now, which this AI may not have been told.
+func (v *zoneView) checkRelations(e *wire.Entry) {
+	o := v.a.Objects[e.DO]
+	if o == nil || o.Creating != nil || e.Version.Compare(o.Version) < 0 {
+		return
+	}
+	o.Runs = o.Runs && e.AI == v.a.channel
+	o.Owned = o.Owned && e.Owner == v.a.channel
+}
+
+// notThere handles that an object is not where it was listed.
+func (v *zoneView) notThere(parent do.ID, l *wire.Listed) {
+	v.account(l.DO)
+	o := v.a.Objects[l.DO]
+	if o == nil || o.Creating != nil || o.UberDOG {
+		return
+	}
+	if l.Version.IsZero() || o.IsBefore(l.Version) {
+		o.End(repository.Delete)
+		return
+	}
+	if !o.Visible || o.ConfirmedLocation().Parent != parent && !parent.IsZero() {
+		return
+	}
+	if l.Version.Compare(o.Version) >= 0 {
+		o.Visible = false
+		o.EndIfUnreferenced()
+	}
+}
+
+// account marks an object as accounted for in all openings.
+func (v *zoneView) account(id do.ID) {
+	for _, p := range v.openings {
+		p.here[id] = true
+	}
+}
+
+// checkOpenings completes the openings whose objects are all accounted for.
+func (v *zoneView) checkOpenings() {
+	for _, p := range slices.Clone(v.openings) {
+		if p.complete() {
+			v.opened(p, nil)
+		}
+	}
+}
+
+func (p *opening) complete() bool {
+	if !p.last {
+		return false
+	}
+	for id := range p.listed {
+		if !p.here[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// opened ends an opening. Objects in its zones that were not listed leave the view, and interests are completed.
+func (v *zoneView) opened(p *opening, err error) {
+	v.forgetOpening(p)
+	covered := make(map[do.Location]bool)
+	for _, z := range p.zones {
+		at := do.Location{Parent: p.parent, Zone: z}
+		if x := v.watched[at]; x != nil && x.opening == p {
+			x.opening = nil
+			covered[at] = true
+		}
+	}
+	if err == nil && p.last {
+		for _, o := range v.a.VisibleIn(covered) {
+			if !p.listed[o.ID] && !p.here[o.ID] {
+				o.Visible = false
+				o.EndIfUnreferenced()
+			}
+		}
+	}
+	if err != nil {
+		v.closeWatches(func(w *Watch) bool { return w.Parent == p.parent && overlap(w.Zones, p.zones) }, err)
+	}
+	v.checkWatches()
+}
+
+func overlap(x, y []do.Zone) bool {
+	return slices.ContainsFunc(x, func(z do.Zone) bool { return slices.Contains(y, z) })
+}
+
+func (v *zoneView) forgetOpening(p *opening) {
+	v.a.Requests.Remove(p.context)
+	v.a.Timers.Stop(p.timer)
+	v.openings = slices.DeleteFunc(v.openings, func(x *opening) bool { return x == p })
+}
+
+// checkWatches completes the interests without an opening zone (rule 107).
+func (v *zoneView) checkWatches() {
+	for _, w := range v.watches {
+		if w.Completed || slices.ContainsFunc(w.Zones, func(z do.Zone) bool {
+			x := v.watched[do.Location{Parent: w.Parent, Zone: z}]
+			return x != nil && x.opening != nil
+		}) {
+			continue
+		}
+		w.Complete(nil)
+	}
+}
+
+// closeWatches closes interests.
+func (v *zoneView) closeWatches(which func(*Watch) bool, err error) {
+	var left, closing []*Watch
+	for _, w := range v.watches {
+		if which(w) {
+			closing = append(closing, w)
+		} else {
+			left = append(left, w)
+		}
+	}
+	v.watches = left
+	for _, w := range closing {
+		w.IsClosed = true
+		v.uncover(w.Parent, w.Zones)
+		w.Complete(err)
+	}
+}
+
+// closeBelow closes the interests below an object that was deleted (rule 123).
+func (v *zoneView) closeBelow(parent do.ID) {
+	v.closeWatches(func(w *Watch) bool { return w.Parent == parent }, fmt.Errorf("repository: interest below %s: %w", parent, &wire.Error{Code: wire.CodeGone}))
+}
+
+// reopen opens all watched zones again.
+func (v *zoneView) reopen() {
+	zones := make(map[do.ID][]do.Zone)
+	for at, x := range v.watched {
+		if x.opening != nil {
+			v.forgetOpening(x.opening)
+		}
+		zones[at.Parent] = append(zones[at.Parent], at.Zone)
+	}
+	parents := slices.SortedFunc(maps.Keys(zones), do.ID.Compare)
+	for _, id := range parents {
+		slices.Sort(zones[id])
+		v.open(id, zones[id], !v.unsubscribed)
+	}
+}
+
+// receiveEnter handles an object that came to a watched location (rule 32).
+func (v *zoneView) receiveEnter(e *wire.Entry) {
+	o := v.a.Objects[e.DO]
+	if v.watched[e.Location] == nil || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
+		return
+	}
+	v.see(e, false)
+	v.checkOpenings()
+}
+
+// receiveMoving handles a move out of view or to another watched location (rule 120).
+func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
+	o := v.a.Objects[b.DO]
+	if o == nil {
+		return
+	}
+	if b.Version.Compare(o.Version) <= 0 {
+		return
+	}
+	o.Version = b.Version
+	o.SetLocation(b.New)
+	if m.From != v.a.channel {
+		o.Tell(repository.Moved, nil, nil, nil)
+	}
+	o.UpdateTarget()
+	if o.Visible && v.watched[b.New] == nil {
+		o.Visible = false
+		o.EndIfUnreferenced()
+	}
+}
+
+// Alter changes parent and zones. What is in both the old and the new zones stays in view (rule 118).
+func (w *Watch) Alter(parent do.ID, zones ...do.Zone) error {
+	if w.IsClosed {
+		return fmt.Errorf("repository: alter interest: %w", repository.ErrClosed)
+	}
+	w.cover(parent, zones)
+	return nil
+}
+
+// Remove closes the interest at once.
+func (w *Watch) Remove() error {
+	if w.IsClosed {
+		return fmt.Errorf("repository: remove interest: %w", repository.ErrClosed)
+	}
+	w.a.view.closeWatches(func(x *Watch) bool { return x == w }, nil)
+	w.a.view.checkOpenings()
+	w.a.Scheduler.Drain()
+	return nil
+}

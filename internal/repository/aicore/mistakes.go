@@ -1,0 +1,98 @@
+package aicore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// mistakes finds what a game gets wrong without an error: handlers that nothing calls, and objects that no client can see.
+// In dev mode these are errors. Otherwise each is reported once.
+type mistakes struct {
+	a       *AI
+	warned  map[*do.Behaviour]bool // reported
+	parents map[do.ID]bool         // known to exist
+	placed  map[*do.Class]bool     // the parent of one object of the class was checked
+}
+
+// refuseOverlooked refuses, in dev mode, a behaviour with handlers that nothing would call.
+func (m *mistakes) refuseOverlooked(b *do.Behaviour, side do.Side) error {
+	if !m.a.Config.Dev {
+		return nil // reportOverlooked does it once
+	}
+	return m.a.Config.Registry.Overlooked(b, side)
+}
+
+// reportOverlooked reports such a behaviour when this process runs its first object.
+func (m *mistakes) reportOverlooked(o *repository.Object) {
+	if o.Behaviour == nil || m.warned[o.Behaviour] || !o.Runs && !o.UberDOG {
+		return
+	}
+	if m.warned == nil {
+		m.warned = make(map[*do.Behaviour]bool)
+	}
+	m.warned[o.Behaviour] = true
+	side := do.SideAI
+	if o.UberDOG {
+		side = do.SideUberDOG
+	}
+	if err := m.a.Config.Registry.Overlooked(o.Behaviour, side); err != nil {
+		m.a.Report(fmt.Errorf("repository: run %s: %w", o, err))
+	}
+}
+
+// checkBinding checks that the schema binds an UberDOG's id to its class. Otherwise nothing that is sent to it is
+// understood.
+func (m *mistakes) checkBinding(id do.ID, class *do.Class) error {
+	for _, b := range m.a.ClusterSchema.UberDOGs() {
+		switch {
+		case b.ID != id:
+		case class.IsA(m.a.ClusterSchema.Class(b.Class)):
+			return nil
+		default:
+			return fmt.Errorf("%w: the schema has the class %s there, not %s", do.ErrOverlooked, b.Class, class)
+		}
+	}
+	return fmt.Errorf("%w: the schema has no UberDOG there: bind %s to it by Registry.UberDOG", do.ErrOverlooked, class)
+}
+
+// ErrNoParent is wrapped by errors about an object below a parent that does not exist, where no client can see it.
+var ErrNoParent = fmt.Errorf("%w: there is no such parent, so nobody sees what is below it: create it first, with its id in ai.Place, or Activate it", do.ErrOverlooked)
+
+// checkParentExists asks for the parent of a new object, unless this AI knows it.
+func (m *mistakes) checkParentExists(ctx context.Context, parent do.ID) error {
+	if parent.IsZero() || m.a.Objects[parent] != nil || m.parents[parent] {
+		return nil
+	}
+	b, err := m.a.Request(ctx, "look for parent "+parent.String(), do.ObjectChannel(parent), func(c uint32) wire.Body {
+		return &wire.GetActivated{Context: c, DO: parent}
+	})
+	if err != nil {
+		return err
+	}
+	if active, ok := b.(*wire.Activated); ok && !active.Active {
+		return fmt.Errorf("repository: create below %s: %w", parent, ErrNoParent)
+	}
+	if m.parents == nil {
+		m.parents = make(map[do.ID]bool)
+	}
+	m.parents[parent] = true
+	return nil
+}
+
+// checkParent reports a new object whose parent does not exist. It checks every object in dev mode, otherwise the first of
+// each class.
+func (m *mistakes) checkParent(o *repository.Object) {
+	parent := o.At.Parent
+	if parent.IsZero() || m.a.Objects[parent] != nil || m.parents[parent] || !m.a.Config.Dev && m.placed[o.Class] {
+		return
+	}
+	if m.placed == nil {
+		m.placed = make(map[*do.Class]bool)
+	}
+	m.placed[o.Class] = true
+	m.a.Spawn(&repository.Activity{What: "create " + o.String(), Task: func(ctx context.Context) error { return m.checkParentExists(ctx, parent) }})
+}

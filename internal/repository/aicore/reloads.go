@@ -1,0 +1,308 @@
+package aicore
+
+import (
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// reloads ask States for all values of objects: of those in doubt because a link was lost, and where the outcome of a write, or of
+// a Create, is not known.
+type reloads struct {
+	a     *AI
+	timer *repository.Timer // for look; nil: there is nothing to ask for
+	left  int               // objects in doubt when it was last looked
+	away  bool              // there is no link, so that nobody hears questions
+}
+
+// doubtLinks puts the objects that this AI runs or owns behind a lost link in doubt. Earlier requests for their values will
+// not be answered.
+func (l *reloads) doubtLinks(b *wire.LinkLost) {
+	for _, r := range repository.RequestsOf[*reload](&l.a.Requests) {
+		if b.Holds(r.o.ID) {
+			l.a.Requests.Remove(r.context)
+		}
+	}
+	for _, o := range l.a.Objects {
+		if (o.Runs || o.Owned) && !o.UberDOG && b.Holds(o.ID) {
+			known := o.Doubt == nil || o.Doubt.Brought
+			l.doubtLink(o)
+			o.Doubt.Brought = known && o.Runs && len(o.Unanswered) == 0
+		}
+	}
+}
+
+// doubtLink puts an object in doubt until its State has said what it has.
+func (l *reloads) doubtLink(o *repository.Object) {
+	d := o.RaiseDoubt()
+	if !d.LinkLost {
+		l.a.State.LinksLost++
+	}
+	d.LinkLost, d.Asked, d.Brought = true, 0, false
+}
+
+// inDoubt returns requests for the values of the objects in doubt, in the order of their ids. If AskHeld has just been sent, that brings
+// most of them. Then one object of each partition is asked for, whose answer comes behind them, and after it those that are missing.
+func (l *reloads) inDoubt(heldAsked bool) (list []*reload) {
+	last := make(map[do.Partition]*reload)
+	for _, o := range l.a.Objects {
+		switch p := o.ID.Partition(); {
+		case o.Doubt == nil || !o.Doubt.LinkLost:
+		case !heldAsked || !o.Doubt.Brought || last[p] == nil:
+			r := &reload{o: o}
+			if list = append(list, r); heldAsked && o.Doubt.Brought {
+				last[p] = r
+			}
+		default:
+			r := last[p]
+			if r.o.ID.Compare(o.ID) < 0 {
+				o, r.o = r.o, o
+			}
+			r.others = append(r.others, o)
+		}
+	}
+	slices.SortFunc(list, func(a, b *reload) int { return a.o.ID.Compare(b.o.ID) })
+	return list
+}
+
+// askAgain asks the States of objects in doubt for their values, and repeats that until all have answered: a State that is
+// starting may miss the request, and one without its database does not answer about objects that are not in memory. It also asks
+// for objects whose Create has had no answer since it last looked: the State may not have been there to get it.
+func (l *reloads) askAgain() { l.ask(false) }
+
+func (l *reloads) ask(heldAsked bool) {
+	l.a.Timers.Stop(l.timer)
+	l.timer, l.left = nil, l.a.LinksLost
+	if l.away {
+		return
+	}
+	again := l.a.LinksLost > 0
+	if again {
+		for _, r := range l.inDoubt(heldAsked) {
+			l.a.Requests.Remove(r.o.Doubt.Asked)
+			r.o.Doubt.Asked = l.send(r)
+		}
+	}
+	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+		for i := range w.Ops {
+			if p := &w.Ops[i]; p.Kind == repository.OpCreate && !w.Settled {
+				again = true
+				if w.Slow {
+					l.getAll(p.Object)
+				}
+			}
+		}
+		w.Slow = true
+	}
+	if again {
+		l.askLater()
+	}
+}
+
+// askLater schedules askAgain.
+func (l *reloads) askLater() {
+	if l.timer == nil {
+		l.timer = l.a.Timers.After(openingTimeout, l.look)
+	}
+}
+
+// look asks again, unless answers are still coming: to many questions they take long, and more questions would make it longer.
+func (l *reloads) look() {
+	if left := l.a.LinksLost; left > 0 && left < l.left {
+		l.timer, l.left = nil, left
+		l.askLater()
+		return
+	}
+	l.askAgain()
+}
+
+// reload is a request for all values of an object.
+type reload struct {
+	o       *repository.Object // it may have gone since
+	context uint32
+	others  []*repository.Object // that AskHeld has brought when the answer comes, if they are still there
+}
+
+// getAll asks for all values of an object.
+func (l *reloads) getAll(o *repository.Object) (context uint32) { return l.send(&reload{o: o}) }
+
+func (l *reloads) send(r *reload) (context uint32) {
+	r.context = l.a.Requests.Add(r)
+	l.a.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
+	return r.context
+}
+
+// brought takes in an entry that AskHeld has brought.
+func (l *reloads) brought(e *wire.Entry) *repository.Object {
+	o := l.a.Objects[e.DO]
+	told := o != nil && o.Doubt != nil && o.Doubt.Brought && e.Version.Inc == o.Version.Inc
+	if told {
+		l.a.view.checkRelations(e)
+	}
+	o = l.a.takeEntry(e, fields.Runs, func(o *repository.Object) {
+		o.Runs = true
+		o.AI = l.a.channel
+	})
+	if told && o != nil {
+		o.Doubt.Told()
+	}
+	return o
+}
+
+// askMissing asks for objects that AskHeld has not brought.
+func (l *reloads) askMissing(r *reload) {
+	missing := slices.DeleteFunc(r.others, func(o *repository.Object) bool { return o.Gone || o.Doubt == nil || !o.Doubt.Brought })
+	slices.SortFunc(missing, func(a, b *repository.Object) int { return a.ID.Compare(b.ID) })
+	for _, o := range missing {
+		o.Doubt.Asked, o.Doubt.Brought = l.getAll(o), false
+	}
+	r.others = nil
+}
+
+// received applies the answer to getAll.
+func (l *reloads) received(r *reload, b *wire.GetAllResp) {
+	l.a.Requests.Remove(r.context)
+	l.askMissing(r)
+	id := r.o.ID
+	o := l.a.Objects[id]
+	if o == nil || b.Entry.DO != id {
+		return
+	}
+	told := o.Doubt != nil && o.Doubt.Asked == b.Context && o.Doubt.LinkLost
+	switch inc := b.Entry.Version.Inc; {
+	case told && inc == 0:
+		l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+		l.endDormant(o, &b.Entry)
+		return
+	case inc < o.Version.Inc || inc > o.Version.Inc && !told:
+		return
+	}
+	l.a.view.checkRelations(&b.Entry)
+	l.a.takeEntry(&b.Entry, fields.Runs, func(o *repository.Object) { o.Visible = o.Visible && l.a.view.watched[b.Entry.Location] != nil })
+	if told {
+		o.Doubt.Told()
+	}
+	if o = l.a.Objects[id]; o != nil {
+		o.EndIfUnreferenced()
+	}
+}
+
+// failed handles that getAll was refused. Unless there is no such object, askAgain repeats the request.
+func (l *reloads) failed(r *reload, b *wire.Failed) {
+	l.a.Requests.Remove(r.context)
+	if b.Code != wire.CodeNoObject {
+		return
+	}
+	l.askMissing(r)
+	o := r.o
+	if l.a.Objects[o.ID] != o { // it answers for an earlier life
+		return
+	}
+	l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+	if o.Creating == nil {
+		o.End(repository.Delete)
+		return
+	}
+	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+		// If the write went to another State, that one decides, and may not have told this one yet.
+		if !w.Settled && creates(w, o) && w.Lead().ID.Partition() == o.ID.Partition() {
+			l.a.Writes.Refuse(w, repository.Refusal{Err: &wire.Error{Code: wire.CodeUnknown, Text: "no State heard it"}})
+		}
+	}
+}
+
+// endDormant ends an object that is only in the database any more. It may have been active elsewhere since, so the row's
+// values replace those here, and what this side writes last must find the row at this version.
+func (l *reloads) endDormant(o *repository.Object, e *wire.Entry) {
+	o.ApplyFields(repository.Entry{Fields: e.Fields, As: fields.Runs}, func(f *do.Field) bool { return f.Keywords.Has(fields.DB) })
+	o.RowVersion = e.Version.N
+	o.End(repository.Disable)
+}
+
+// creates reports whether the write creates o.
+func creates(w *repository.Write, o *repository.Object) bool {
+	return slices.ContainsFunc(w.Ops, func(p repository.Op) bool { return p.Kind == repository.OpCreate && p.Object == o })
+}
+
+// superseded reports whether an acknowledged write set an object that has a new record here, whose values are not certain:
+// something newer was received since, or the version is another object's.
+func (l *reloads) superseded(w *repository.Write, id do.ID, v do.Version) bool {
+	return slices.ContainsFunc(w.Ops, func(p repository.Op) bool {
+		if p.Object == nil || !p.Object.Gone {
+			return false
+		}
+		o := l.a.Objects[p.Object.ID]
+		return o != nil && (o.ID != id || v.Compare(o.Filled) > 0 && v.Compare(o.Version) < 0)
+	})
+}
+
+// reloadWritten asks for the objects of a write that was done although its answer was lost, or whose values are not known.
+func (l *reloads) reloadWritten(w *repository.Write) {
+	asked := make(map[*repository.Object]bool)
+	for i := range w.Ops {
+		o := w.Ops[i].Object
+		if o == nil || o.UberDOG || asked[o] || l.a.Objects[o.ID] == nil {
+			continue
+		}
+		asked[o] = true
+		l.getAll(l.a.Objects[o.ID])
+	}
+}
+
+// doubtOtherStates puts objects of other States in doubt whose part of a lost write may have been done.
+func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write) bool) {
+	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
+		if w.Settled || !lost(w) || !w.Spreads() {
+			continue
+		}
+		for i := range w.Ops {
+			if o := w.Ops[i].Object; !o.Gone && !o.UberDOG && !b.Holds(o.ID) {
+				l.doubtLink(o)
+			}
+		}
+	}
+}
+
+// askHeld asks all States for the objects that this AI runs and owns.
+func (l *reloads) askHeld() {
+	l.a.send(do.Control(do.RoleStateServer), &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel})
+}
+
+// endDead ends the objects of dead States, which are gone from memory.
+func (l *reloads) endDead(b *wire.LinkLost) {
+	for _, w := range slices.Clone(l.a.view.watches) {
+		if b.Holds(w.Parent) {
+			l.a.view.closeBelow(w.Parent)
+		}
+	}
+	for _, o := range l.a.Sorted() {
+		if !o.UberDOG && b.Holds(o.ID) {
+			l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+			o.End(repository.Delete)
+		}
+	}
+}
+
+// Changes reports whether the transaction sets a field or a part of it.
+func (p *transactionPart) Changes(c *do.Class, n fields.Number) bool {
+	return slices.ContainsFunc(p.sets, func(x transactionSet) bool {
+		f := c.Field(n)
+		return x.Number == n || f != nil && slices.ContainsFunc(f.Parts, func(part *do.Field) bool { return part.Number == x.Number })
+	})
+}
+
+// withdraw removes own writes from the output that were not sent yet when their link was lost. They were based on others
+// that are lost, and must not arrive alone.
+func (l *reloads) withdraw(lost func(*repository.Write) bool) {
+	l.a.out.Messages = slices.DeleteFunc(l.a.out.Messages, func(m wire.Message) bool {
+		w, ok := l.a.Requests.Open[m.Body.Facts().Asked()].(*repository.Write)
+		withdrawn := ok && m.From == l.a.channel && lost(w)
+		if withdrawn {
+			w.Delivery = repository.NotSent
+		}
+		return withdrawn
+	})
+}

@@ -1,0 +1,127 @@
+package aicore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// ask is Request without a result.
+func (a *AI) ask(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) error {
+	_, err := a.Request(ctx, what, to, body)
+	return err
+}
+
+// databaseAgain is after how long the database is asked again while its role moves to another daemon.
+const databaseAgain = 50 * time.Millisecond
+
+// Request sends a message with a context and waits for its answer. It is a save point.
+func (a *AI) Request(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
+	for limit := a.Deadline(ctx); ; {
+		b, err := a.requestOnce(ctx, what, to, body)
+		var refused *wire.Error
+		moves := errors.As(err, &refused) && refused.Code == wire.CodeAway && refused.Text == wire.NoDatabaseRole
+		if !moves || a.Now() >= limit || a.Sleep(ctx, databaseAgain) != nil {
+			return b, err
+		}
+	}
+}
+
+func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body func(context uint32) wire.Body) (wire.Body, error) {
+	if a.failure != nil {
+		return nil, a.failure
+	}
+	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) error {
+		a.send(to, body(c))
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("repository: %s: %w", what, err)
+	}
+	b, _ := x.(wire.Body)
+	return b, nil
+}
+
+// Send sends a message without waiting. Within a handler it leaves when the handler returns nil.
+func (a *AI) Send(to do.Channel, b wire.Body) error {
+	if err := a.CheckLoop("send to", to.ID); err != nil {
+		return err
+	}
+	if err := a.OnlyFields(); err != nil {
+		return fmt.Errorf("repository: send to %s: %w", to, err)
+	}
+	a.AddOps(nil, repository.Op{Kind: repository.OpSend, Channel: to, Send: func() { a.send(to, b) }})
+	return nil
+}
+
+// SetOwner gives an object another owner, such as a session, and waits.
+func (a *AI) SetOwner(ctx context.Context, id do.ID, owner do.Channel) error {
+	return a.ask(ctx, "set owner of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.SetOwner{Context: c, DO: id, Owner: owner}
+	})
+}
+
+// SetAI gives an object another AI, and waits.
+func (a *AI) SetAI(ctx context.Context, id do.ID, ai do.Channel) error {
+	return a.ask(ctx, "set AI of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.SetAI{Context: c, DO: id, AI: ai}
+	})
+}
+
+// Unload writes the unwritten changes of a stored object and removes it from memory, and waits.
+func (a *AI) Unload(ctx context.Context, id do.ID) error {
+	return a.ask(ctx, "unload "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.Unload{Context: c, DO: id}
+	})
+}
+
+// Activate loads an object from the database into a place, and waits until it has entered. If this AI ran it before, its
+// last writes go first.
+func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Map) (any, error) {
+	ai, owner := p.AI, p.Owner
+	if ai.IsZero() && !p.NoAI {
+		ai = a.channel
+	}
+	if owner.IsZero() && !p.NoAI {
+		owner = a.channel
+	}
+	if err := a.SavePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
+		return nil, err
+	}
+	if err := a.lastWrites.wait(ctx, id); err != nil {
+		return nil, fmt.Errorf("repository: activate %s: %w", id, err)
+	}
+	err := a.ask(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
+		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass, Location: p.At, AI: ai, Owner: owner, Fields: override}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if ai != a.channel && owner != a.channel {
+		return nil, nil
+	}
+	return a.Arrived(ctx, id)
+}
+
+// Arrived waits until an object is in this repository, and returns its Go object. It is a save point.
+func (a *AI) Arrived(ctx context.Context, id do.ID) (any, error) {
+	if a.Objects[id] == nil {
+		err := a.SavePoint("await " + id.String())
+		for end := a.Deadline(ctx); err == nil && a.Objects[id] == nil; {
+			err = a.WaitFor(ctx, id, end)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if x := a.Find(id); x != nil {
+		return x, nil
+	}
+	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
+}

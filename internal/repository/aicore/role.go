@@ -1,0 +1,287 @@
+package aicore
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// ErrRole is the error of a process that was cut off for so long that another one has taken its role.
+var ErrRole = errors.New("another process has the role now")
+
+// RoleChannel returns the channel of the AI that the processes of a role are, one after the other.
+func RoleChannel(name string) do.Channel {
+	sum := sha256.Sum256([]byte("otpd role " + name))
+	return do.AI(do.NewID(0, int64(binary.BigEndian.Uint64(sum[:])), binary.BigEndian.Uint64(sum[8:])))
+}
+
+// role makes this process the AI of a role. Until it is its turn, the process is an AI of its own that runs nothing. Then it takes
+// the role's channel, and with it the objects that the process before it has left. No handler runs before it has them all: see Begin.
+type role struct {
+	a       *AI
+	ai      do.Channel        // of the role; none: this process has no role
+	process do.Channel        // of this process alone
+	taken   bool              // this process is the AI
+	turn    uint64            // number of the process among those that have been it
+	joins   uint32            // how often this process has joined the cluster again
+	loaded  bool              // all States have sent the objects
+	begun   bool              // the game has made what its objects need
+	asked   int               // how often it has asked for the role since it wanted it
+	context uint32            // of the newest question
+	claimed uint32            // of the newest roleClaim
+	timer   *repository.Timer // repeats it: the State may not be there yet
+	pause   time.Duration
+	leaving bool // the States keep what comes for the next process
+	silent  bool // and nothing is under way any more
+
+	answered map[do.Partition]bool    // whose States have answered the question
+	early    map[do.ID][]wire.Message // by UberDOG: what comes before that which was kept for it
+}
+
+// roleQuestion is a request of role: TakeRole, WakeAI or RestAI.
+type roleQuestion struct{}
+
+// roleClaim is a TakeRole of the process that has the role.
+type roleClaim struct{}
+
+// serving is a ServeUberDOG.
+type serving struct{ id do.ID }
+
+// roleAgain is after how long a question is repeated.
+const roleAgain = time.Second
+
+// wanted reports whether this process has a role, or waits for one.
+func (r *role) wanted() bool { return !r.ai.IsZero() }
+
+// ask sends a question, and again until it is answered. The one before it is over.
+func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
+	a := r.a
+	a.Requests.Remove(r.context)
+	a.Timers.Stop(r.timer)
+	if a.failure != nil {
+		return
+	}
+	r.context = a.Requests.Add(roleQuestion{})
+	r.answered = make(map[do.Partition]bool)
+	from := r.process
+	if r.taken {
+		from = r.ai
+	}
+	a.out.SendTo(to, from, question(r.context))
+	r.timer = a.Timers.After(r.pause, func() {
+		if r.taken { // the answer may be large, and asking again makes it later
+			r.pause *= 2
+		}
+		r.ask(to, question)
+	})
+}
+
+// end stops repeating the question.
+func (r *role) end() {
+	r.a.Requests.Remove(r.context)
+	r.a.Timers.Stop(r.timer)
+}
+
+// join asks for the role. again: this process had it before it was cut off.
+func (r *role) join(again bool) {
+	r.asked, r.pause = 0, roleAgain
+	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
+		r.asked++
+		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins}
+	})
+}
+
+// rejoin asks for the role again, after which the AI goes on; another process may have it by now. False: the AI may go on at once.
+func (r *role) rejoin() bool {
+	a := r.a
+	r.joins++
+	r.taken = false
+	if r.loaded {
+		a.Scheduler.Paused = true
+		a.control(&wire.AddChannels{Channels: []do.Channel{r.process}})
+		a.leaveOrders()
+		r.join(true)
+		return true
+	}
+	if a.channel = r.process; r.wanted() && a.ready {
+		r.join(false)
+	}
+	return false
+}
+
+// postRemove is what the cluster does when this process is gone.
+func (r *role) postRemove(grace time.Duration) wire.Message {
+	return wire.Message{
+		To: []do.Channel{do.ObjectChannel(r.ai.ID)}, From: r.process, Body: &wire.LeaveRole{Role: r.ai, Grace: int64(grace), Joins: r.joins},
+	}
+}
+
+// take makes this process the AI.
+func (r *role) take(turn uint64) {
+	r.end()
+	r.taken, r.turn = true, turn
+	if r.loaded { // it has been the AI before
+		r.a.rejoined()
+		r.a.Scheduler.Release()
+	} else {
+		r.a.channel = r.ai
+		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
+	}
+	r.askStates(func(context uint32) wire.Body { return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn} })
+}
+
+// claim tells the State of the role, which may be another one now, that this process has it.
+func (r *role) claim() {
+	if !r.taken {
+		return
+	}
+	a, to := r.a, do.ObjectChannel(r.ai.ID)
+	a.Requests.Remove(r.claimed)
+	r.claimed = a.Requests.Add(roleClaim{})
+	a.out.SendTo(to, r.process, &wire.TakeRole{Context: r.claimed, Role: r.ai, Again: true, Joins: r.joins})
+	for _, id := range slices.SortedFunc(maps.Keys(a.uberdogs), do.ID.Compare) {
+		a.send(to, &wire.ServeUberDOG{Role: r.ai, UberDOG: id})
+	}
+}
+
+func (r *role) askStates(question func(context uint32) wire.Body) {
+	r.pause = roleAgain
+	r.ask(do.Control(do.RoleStateServer), question)
+}
+
+// refused takes in why this process does not get the role. Only the loss of it is final.
+func (r *role) refused(b *wire.Failed) {
+	if b.Code == wire.CodeExists {
+		r.end()
+		r.a.fail(fmt.Errorf("repository: %w", ErrRole))
+	}
+}
+
+// stateDone takes in the answer of one State. The last one completes the objects, or the end of what comes.
+func (r *role) stateDone(b *wire.StateDone) {
+	if b.Context != r.context {
+		return
+	}
+	for _, p := range b.Partitions {
+		r.answered[p] = true
+	}
+	if len(r.answered) > int(r.a.partitions) { // there is partition 0, too
+		r.end()
+		r.loaded = true
+		if r.leaving {
+			r.serveNoMore()
+		}
+	}
+}
+
+// serve tells that this process serves an UberDOG, and waits for what came while nobody did.
+func (r *role) serve(id do.ID) {
+	if !r.wanted() {
+		return
+	}
+	if r.early == nil {
+		r.early = make(map[do.ID][]wire.Message)
+	}
+	r.early[id] = nil
+	r.a.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{Context: r.a.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
+}
+
+// keepsOrder takes a message to an UberDOG that has to wait for those that came before it.
+func (r *role) keepsOrder(m wire.Message) bool {
+	if len(m.To) != 1 || m.To[0].Kind != do.KindUberDOG {
+		return false
+	}
+	id := m.To[0].ID
+	_, waits := r.early[id]
+	if waits {
+		r.early[id] = append(r.early[id], m)
+	}
+	return waits
+}
+
+// serves takes in what came for an UberDOG before word that this was all of what was kept for it.
+func (r *role) serves(id do.ID) {
+	early := r.early[id]
+	delete(r.early, id)
+	for _, m := range early {
+		r.a.dispatch(m)
+	}
+}
+
+// serveNoMore leaves the UberDOGs to the next process. The answer comes behind the last that was sent to this one.
+func (r *role) serveNoMore() {
+	var channels []do.Channel
+	for _, id := range slices.SortedFunc(maps.Keys(r.a.uberdogs), do.ID.Compare) {
+		channels = append(channels, do.UberDOG(id))
+	}
+	r.context = r.a.Requests.Add(roleQuestion{})
+	r.a.control(&wire.RemoveChannels{Channels: channels})
+	r.a.control(&wire.AddChannels{Context: r.context, Channels: []do.Channel{r.process}})
+}
+
+// waitsForBegin reports whether objects must not be made yet.
+func (r *role) waitsForBegin() bool { return r.wanted() && !r.begun }
+
+// Begin takes in the objects that the process before this one has left, and what was kept for them. It is called when the game is
+// ready: its functions make the Go objects. No handler runs before all objects are here.
+func (r *role) Begin() {
+	a := r.a
+	if !r.waitsForBegin() {
+		return
+	}
+	r.begun = true
+	a.restorer.need, a.restorer.doubts = false, false // the game makes what is missing when it begins
+	early := a.earlyMessages
+	a.earlyMessages = nil
+	a.Scheduler.Paused = true
+	for _, m := range early {
+		a.dispatch(m)
+		a.Scheduler.Drain()
+	}
+	a.Scheduler.Release()
+	a.Scheduler.Drain()
+	a.settleLocal()
+}
+
+// Waits reports whether another process has the role of this one.
+func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 }
+
+// LeaveRole has the States keep the calls and events that come from now on for the next process of the role. This one goes on with
+// what it has.
+func (r *role) LeaveRole(now int64) {
+	r.a.Advance(now)
+	if r.taken && r.a.failure == nil {
+		r.leaving = true
+		r.askStates(func(context uint32) wire.Body { return &wire.RestAI{Context: context, AI: r.ai, Turn: r.turn} })
+	}
+}
+
+// Left reports whether nothing comes any more after LeaveRole, and all that came is done and answered.
+func (r *role) Left() bool {
+	a := r.a
+	if !r.leaving || a.failure != nil {
+		return true
+	}
+	if !r.silent || a.Doubts > 0 {
+		return false
+	}
+	for _, x := range a.Requests.Open {
+		if w, ok := x.(*repository.Write); ok && !w.Settled {
+			return false
+		}
+	}
+	for c := range a.Scheduler.Waiting {
+		if c.Run != nil && c.Run.From != (repository.Caller{}) { // somebody has called, or sent an event
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,112 @@
+package aicore
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// schemaSync keeps an AI's schema that of the cluster. When the AI joins, it offers the game's schema, and asks for a newer one
+// when it meets an unknown class.
+type schemaSync struct {
+	a         *AI
+	context   uint32            // of the newest schemaRequest
+	version   uint32            // of the schema record
+	joined    bool              // the AI has the present schema of the cluster
+	asksFirst bool              // the next offer follows a look at the cluster's schema
+	outdated  bool              // an object has a class that is not known
+	timer     *repository.Timer // repeats the offer
+}
+
+// offer sends the game's schema to the cluster, and repeats it each second until there is an answer, since the database may
+// be starting. An AI that joins again first asks for the present schema: it may have new classes, and only a process that
+// was started later may change them.
+func (y *schemaSync) offer() {
+	if y.joined || y.a.failure != nil {
+		return
+	}
+	y.newRequest()
+	var m wire.Body = &wire.SchemaGet{Context: y.context}
+	if !y.asksFirst && !y.a.ac.Guest && y.a.Config.Registry != nil {
+		m = &wire.SchemaSet{Context: y.context, Text: y.a.Config.Registry.Schema().Text()}
+	}
+	y.a.send(do.Control(do.RoleDatabase), m)
+	y.a.Timers.Stop(y.timer)
+	y.timer = y.a.Timers.After(time.Second, y.offer)
+}
+
+// schemaRequest is a request for the cluster's schema, or an offer of the game's.
+type schemaRequest struct{}
+
+// newRequest replaces the open request.
+func (y *schemaSync) newRequest() (context uint32) {
+	y.a.Requests.Remove(y.context)
+	y.context = y.a.Requests.Add(schemaRequest{})
+	return y.context
+}
+
+// requestNewer is called for an object of an unknown class: the schema must have grown. It asks each second until there is a
+// newer one.
+func (y *schemaSync) requestNewer() {
+	if y.outdated {
+		return
+	}
+	y.outdated = true
+	y.ask()
+}
+
+func (y *schemaSync) ask() {
+	if !y.outdated || y.a.failure != nil {
+		return
+	}
+	if y.joined {
+		y.a.send(do.Control(do.RoleDatabase), &wire.SchemaGet{Context: y.newRequest()})
+	}
+	y.a.Timers.After(time.Second, y.ask)
+}
+
+// receive takes in the cluster's schema, if that contains the game's.
+func (y *schemaSync) receive(b *wire.SchemaRecord) {
+	if b.Version == 0 && y.asksFirst && !y.joined {
+		y.asksFirst = false
+		y.offer()
+	}
+	if b.Version == 0 || y.joined && b.Version <= y.version {
+		return
+	}
+	s, err := do.ParseSchema(bytes.Clone(b.Text))
+	if err == nil && y.a.Config.Registry != nil {
+		own := y.a.Config.Registry.Schema()
+		if fit, why := do.Compare(s, own); fit == do.Incompatible {
+			err = &wire.Error{Code: wire.CodeSchema, Text: why}
+		} else if both, merged := do.Merge(s, own); y.asksFirst && !y.joined && !y.a.ac.Guest && merged == nil && both != s {
+			y.asksFirst = false
+			y.offer()
+			return
+		}
+	}
+	if err != nil {
+		y.a.fail(fmt.Errorf("repository: schema of the cluster: %w", err))
+		return
+	}
+	grown := y.joined || y.outdated
+	y.a.ClusterSchema, y.version, y.a.partitions, y.a.ready, y.joined = s, b.Version, b.Partitions, true, true
+	if grown {
+		y.outdated = false
+		// Objects of new classes were ignored so far. The present objects keep their classes, since this process was built
+		// without the new fields.
+		y.a.reloads.askHeld()
+		y.a.view.reopen()
+	}
+	y.a.settled()
+	early := y.a.earlyMessages
+	y.a.earlyMessages = nil
+	for _, m := range early {
+		y.a.dispatch(m)
+		y.a.Scheduler.Drain()
+	}
+}

@@ -1,0 +1,358 @@
+package aicore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// transactions are this repository's transactions without an outcome. Until it is known, handlers of their objects wait: they would
+// use values that the transaction may change.
+type transactions struct {
+	a    *AI
+	open []*transaction
+}
+
+// transaction is a transaction without an outcome.
+type transaction struct {
+	tx    do.ID
+	parts []transactionPart
+}
+
+// transactionPart is its effect on one object.
+type transactionPart struct {
+	in    *do.Instance
+	id    do.ID
+	o     *repository.Object // the object's record; nil: it is not here, and in is a loaded row
+	late  bool               // it entered, or its values were told again, during the transaction
+	sets  []transactionSet
+	where wire.DBPart
+}
+
+// transactionSet is its effect on one field.
+type transactionSet struct {
+	fields.Pair
+	old   []byte // the value before; nil: unset
+	heard bool   // the State has told the new value, so the present one is not older
+	other bool   // somebody else has set it since the transaction was requested
+}
+
+// Transact lets fn change db fields of stored objects, whatever their States and whether they are active, and applies all of
+// that in one transaction of the database, or nothing. If a changed field no longer has the value known here, the error is
+// CodeConflict, and the objects are as before.
+//
+// It is a save point: what the handler did before is sent first, and fn only changes fields. When Transact returns nil, the
+// changes are on disk and were broadcast. If the answer does not come, the database is asked for the outcome. CodeUnknown
+// means that this has no answer yet either. The request is then repeated in the background. Until the outcome is known,
+// handlers of the objects here wait, and the fields cannot be saved.
+func (ts *transactions) Transact(ctx context.Context, fn func() error, objects []*do.Object) error {
+	a := ts.a
+	h, err := a.Scheduler.Handler()
+	if err != nil {
+		return fmt.Errorf("repository: transact: %w", err)
+	}
+	t := &transaction{}
+	if err := ts.begin(h, t, objects); err != nil {
+		return err
+	}
+	if err := ts.collect(t, fn); err != nil {
+		return err
+	}
+	if t.tx, err = a.newID(Place{Partition: 1}); err != nil {
+		return err
+	}
+	ts.doubt(t)
+	h.AwaitsTransaction = true
+	err = ts.decide(ctx, t)
+	h.AwaitsTransaction = false
+	if errors.Is(err, wire.CodeUnknown) {
+		if !errors.Is(err, repository.ErrClosed) {
+			a.Spawn(&repository.Activity{What: "outcome", Task: func(ctx context.Context) error { return ts.findOut(ctx, t) }})
+		}
+		return err
+	}
+	ts.decided(t, err == nil)
+	return errors.Join(err, h.AwaitDoubts())
+}
+
+// doubt puts the objects of a transaction in doubt until it has an outcome, since it may change the values that their
+// handlers would use.
+func (ts *transactions) doubt(t *transaction) {
+	ts.open = append(ts.open, t)
+	for i := range t.parts {
+		if o := ts.a.Objects[t.parts[i].id]; o != nil {
+			ts.doubtPart(&t.parts[i], o)
+		}
+	}
+}
+
+func (ts *transactions) doubtPart(p *transactionPart, o *repository.Object) {
+	p.o = o
+	d := o.RaiseDoubt()
+	d.Transactions = append(d.Transactions, p)
+}
+
+// entered puts an object in doubt that enters during a transaction over it. Its entry may be older or newer than that.
+func (ts *transactions) entered(o *repository.Object) {
+	for _, t := range ts.open {
+		for i := range t.parts {
+			p := &t.parts[i]
+			if p.id != o.ID {
+				continue
+			}
+			if p.late = true; p.o != o {
+				ts.doubtPart(p, o)
+			}
+		}
+	}
+}
+
+// decided ends a transaction.
+func (ts *transactions) decided(t *transaction, committed bool) {
+	if committed {
+		ts.apply(t)
+	}
+	ts.open = slices.DeleteFunc(ts.open, func(x *transaction) bool { return x == t })
+	for i := range t.parts {
+		p := &t.parts[i]
+		if p.o == nil || p.o.Doubt == nil {
+			continue
+		}
+		p.o.Doubt.Transactions = slices.DeleteFunc(p.o.Doubt.Transactions, func(x repository.OpenTransaction) bool { return x == p })
+		p.o.Doubt.Settle()
+	}
+}
+
+// decide requests a transaction, and its outcome if there is no answer. CodeUnknown: there is still none.
+func (ts *transactions) decide(ctx context.Context, t *transaction) error {
+	if ts.a.Delivery(do.Control(do.RoleDatabase)) == repository.NotSent {
+		return cmp.Or(ts.a.failure, errLinkLost)
+	}
+	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+		b := &wire.DBTransact{Context: c, Tx: t.tx}
+		for i := range t.parts {
+			b.Parts = append(b.Parts, t.parts[i].where)
+		}
+		return b
+	})
+	if unsure(err) {
+		return ts.settle(ctx, t, err)
+	}
+	return err
+}
+
+// begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
+func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []*do.Object) error {
+	for i, x := range objects {
+		in := do.InstanceOf(x)
+		if in == nil || x.ID().IsZero() {
+			return fmt.Errorf("repository: transact: %w: object %d has no id", repository.ErrTransaction, i)
+		}
+		if slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.id == x.ID() }) {
+			return fmt.Errorf("repository: transact: %w: %s is there twice", repository.ErrTransaction, x.ID())
+		}
+		if o := ts.a.Objects[x.ID()]; o != nil && o.Instance == in {
+			if err := ts.a.Save(x); err != nil {
+				return err
+			}
+		} else {
+			in.Undo()
+		}
+		t.parts = append(t.parts, transactionPart{in: in, id: x.ID(), where: wire.DBPart{DO: x.ID()}})
+	}
+	if len(t.parts) == 0 {
+		return fmt.Errorf("repository: transact: %w: no objects", repository.ErrTransaction)
+	}
+	return h.SavePoint()
+}
+
+// collect runs fn and takes what it changed. The objects are afterwards as they were, whatever happens.
+func (ts *transactions) collect(t *transaction, fn func() error) error {
+	ts.a.InTransaction = true
+	defer func() {
+		ts.a.InTransaction = false
+		for i := range t.parts {
+			t.parts[i].in.Undo()
+		}
+	}()
+	if err := fn(); err != nil {
+		return err
+	}
+	return t.gather()
+}
+
+// gather takes what fn changed, and the values before.
+func (t *transaction) gather() error {
+	changed := false
+	for i := range t.parts {
+		p := &t.parts[i]
+		var build fields.MapBuilder
+		if err := p.in.Changed(&build); err != nil {
+			return fmt.Errorf("repository: transact: %w", err)
+		}
+		if removed := p.in.Removed(nil); len(removed) > 0 {
+			return fmt.Errorf("repository: transact %s: %w: field %s is unset", p.id, repository.ErrTransaction, removed[0])
+		}
+		var pairs, expect []fields.Pair
+		for it := build.Map().Iter(); it.Next(); {
+			f := p.in.Object().Class().Field(it.Number())
+			if f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
+				return fmt.Errorf("repository: transact %s: %w: %v is no db field", p.id, repository.ErrTransaction, f)
+			}
+			set := transactionSet{Pair: fields.Pair{Number: f.Number, Value: bytes.Clone(it.Value())}}
+			if old, ok := p.in.Saved(f.Number); ok {
+				set.old = bytes.Clone(old)
+				expect = append(expect, fields.Pair{Number: f.Number, Value: set.old})
+			} else {
+				p.where.Absent = append(p.where.Absent, f.Number)
+			}
+			p.sets, pairs = append(p.sets, set), append(pairs, set.Pair)
+		}
+		p.where.Fields, p.where.Expect = fields.MapOf(pairs...), fields.MapOf(expect...)
+		changed = changed || len(pairs) > 0
+	}
+	if !changed {
+		return fmt.Errorf("repository: transact: %w: nothing is changed", repository.ErrTransaction)
+	}
+	return nil
+}
+
+// unsure reports whether the transaction may have been done in spite of the error.
+func unsure(err error) bool {
+	return errors.Is(err, repository.ErrUnanswered) || errors.Is(err, wire.CodeLinkLost) || errors.Is(err, wire.CodeUnknown) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// settle asks for the outcome of a transaction without an answer, for as long as a request may take.
+func (ts *transactions) settle(ctx context.Context, t *transaction, why error) error {
+	committed, err := ts.outcome(limited{context.WithoutCancel(ctx), ts.a.Now() + int64(ts.a.Config.Timeout)}, t.tx)
+	if err != nil {
+		return fmt.Errorf("repository: transact %s: %w: %w, and then %w", t.tx, &wire.Error{Code: wire.CodeUnknown}, why, err)
+	}
+	if !committed {
+		return fmt.Errorf("repository: transact %s: %w: nothing was done: %w", t.tx, &wire.Error{Code: wire.CodeTimeout}, repository.NotDone(why))
+	}
+	return nil
+}
+
+// limited is a context with a deadline by the repository's clock.
+type limited struct {
+	context.Context
+	until int64 // unix nanoseconds
+}
+
+func (c limited) Deadline() (time.Time, bool) { return time.Unix(0, c.until), true }
+
+// outcomeEvery is the pause between two requests for an outcome.
+const outcomeEvery = 500 * time.Millisecond
+
+// outcome asks for the outcome of a transaction until there is an answer, or ctx ends.
+func (ts *transactions) outcome(ctx context.Context, tx do.ID) (committed bool, err error) {
+	for {
+		if committed, err = ts.Outcome(ctx, tx); err == nil || ts.a.failure != nil || errors.Is(err, repository.ErrClosed) {
+			return committed, err
+		}
+		if late := ts.a.Sleep(ctx, outcomeEvery); late != nil {
+			return false, err
+		}
+	}
+}
+
+// findOut goes on asking after the handler that began the transaction has given up. The objects stay in doubt until there is
+// an answer.
+func (ts *transactions) findOut(ctx context.Context, t *transaction) error {
+	committed, err := ts.outcome(ctx, t.tx)
+	if err != nil {
+		return err
+	}
+	ts.decided(t, committed)
+	return nil
+}
+
+// Outcome asks for the outcome of a transaction. If it was not committed, it never will be.
+func (ts *transactions) Outcome(ctx context.Context, tx do.ID) (committed bool, err error) {
+	b, err := ts.a.Request(ctx, "outcome of "+tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+		return &wire.DBOutcome{Context: c, Tx: tx}
+	})
+	if err != nil {
+		return false, err
+	}
+	decided, ok := b.(*wire.DBDecided)
+	if !ok {
+		return false, fmt.Errorf("repository: outcome of %s: unexpected %s", tx, b.Type())
+	}
+	return decided.Committed, nil
+}
+
+// apply gives the objects here the committed values, unless their State has told them already. A State does not tell an AI
+// what that has set itself.
+func (ts *transactions) apply(t *transaction) {
+	for i := range t.parts {
+		p := &t.parts[i]
+		o := ts.a.Objects[p.id]
+		ask := o != nil && p.late // the State has applied it, and knows the present values
+		row := o == nil || o.Instance != p.in
+		for _, set := range p.sets {
+			f := p.in.Object().Class().Field(set.Number)
+			if f == nil {
+				continue
+			}
+			if row {
+				// gather has checked the value.
+				_, _, _ = p.in.Apply(set.Number, set.Value)
+			}
+			if o == nil || p.late || set.heard {
+				continue
+			}
+			if f = o.Class.Field(set.Number); f == nil || f.Slot < 0 {
+				continue
+			}
+			switch {
+			case o.Pending.Field(f.Number) == nil && !repository.Equal(o.Values[f.Slot], set.old):
+				// The present value is newer.
+			case set.other:
+				// Somebody has set it to the old value, before the transaction or after it. Only the State knows.
+				ask = true
+			default:
+				o.ApplyRemote(f, set.Value, repository.Snapshot)
+			}
+		}
+		if ask {
+			ts.a.reloads.doubtLink(o)
+			ts.a.reloads.askAgain()
+		}
+	}
+}
+
+// othersSet notes which fields somebody else has set during a transaction.
+func (ts *transactions) othersSet(id do.ID, m fields.Map) {
+	ts.eachSet(id, m, func(x *transactionSet, _ []byte) { x.other = true })
+}
+
+// ownSet notes which effects of a transaction a State has told.
+func (ts *transactions) ownSet(id do.ID, m fields.Map) {
+	ts.eachSet(id, m, func(x *transactionSet, told []byte) { x.heard = x.heard || bytes.Equal(told, x.Value) })
+}
+
+// eachSet calls fn for what open transactions set of an object and m has, too.
+func (ts *transactions) eachSet(id do.ID, m fields.Map, fn func(x *transactionSet, told []byte)) {
+	for _, t := range ts.open {
+		for i := range t.parts {
+			p := &t.parts[i]
+			for j := range p.sets {
+				if told, ok := m.Get(p.sets[j].Number); ok && p.id == id {
+					fn(&p.sets[j], told)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package aicore
+
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+func (a *AI) SendWrite(w *repository.Write) {
+	for i := range w.Ops {
+		if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpCreate {
+			w.Done = append(w.Done, func(err error) { a.creations.answered(o, err) })
+		}
+	}
+	if a.failure != nil {
+		a.Writes.Refuse(w, repository.Refusal{Err: a.failure})
+		return
+	}
+	if w.Reply == nil && len(w.Ops) == 1 && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
+		a.writeOne(w, &w.Ops[0])
+		return
+	}
+	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil}
+	for i := range w.Ops {
+		p := &w.Ops[i]
+		step := wire.Op{DO: p.Object.ID}
+		switch p.Kind {
+		case repository.OpSet, repository.OpEvent:
+			step.Kind, step.Fields, step.Had = wire.OpSet, p.Fields, had(p, p.Fields)
+		case repository.OpUnset:
+			step.Kind, step.Fields = wire.OpUnset, nothing(p.Numbers)
+			step.Had = had(p, step.Fields)
+		case repository.OpMove:
+			step.Kind, step.Location = wire.OpMove, p.To
+		case repository.OpDelete:
+			step.Kind = wire.OpDelete
+		case repository.OpCreate:
+			step.Kind, step.Fields, step.Location = wire.OpCreate, p.Fields, p.To
+			step.Class, step.AI, step.Owner = p.Object.Class.Number(), p.Object.AI, p.Object.Owner
+		}
+		b.Ops = append(b.Ops, step)
+	}
+	if w.Reply != nil {
+		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller})
+	}
+	a.send(do.ObjectChannel(b.DO), b)
+	a.creations.sent(w)
+}
+
+// had sums up what a set replaces, so that the State refuses it if somebody else was faster. Of an object that another AI
+// runs, this side only knows the fields that it is told of, or the values from when it ran the object.
+func had(p *repository.Op, set fields.Map) uint32 {
+	if !p.Object.Runs && p.Object.Creating == nil && !p.Object.RanBefore {
+		for it := set.Iter(); it.Next(); {
+			if f := p.Object.Class.Field(it.Number()); f == nil || !f.Keywords.Audience().Any(p.Object.Relation()) {
+				return 0
+			}
+		}
+	}
+	return p.Object.Class.Had(set, func(slot int) []byte {
+		for _, x := range p.Old {
+			if x.Field.Slot == slot {
+				return x.Value
+			}
+		}
+		return p.Object.Values[slot]
+	})
+}
+
+// nothing returns a map with nil for each field.
+func nothing(numbers []fields.Number) fields.Map {
+	pairs := make([]fields.Pair, len(numbers))
+	for i, n := range numbers {
+		pairs[i] = fields.Pair{Number: n, Value: fields.AppendNil(nil)}
+	}
+	return fields.MapOf(pairs...)
+}
+
+// writeOne sends a write of a single op as the plain message for it.
+func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
+	to := p.Object.Channel()
+	switch p.Kind {
+	case repository.OpSet, repository.OpEvent:
+		if p.Object.UberDOG {
+			a.send(to, &wire.SendFields{Context: w.Context, DO: p.Object.ID, Fields: p.Fields})
+			return
+		}
+		// Latest values need no serial here, since messages stay in order.
+		a.send(to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: p.Fields, Durable: w.Commit != nil, Had: had(p, p.Fields)})
+	case repository.OpUnset:
+		a.send(to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
+	case repository.OpMove:
+		a.send(to, &wire.SetLocation{Context: w.Context, DO: p.Object.ID, Location: p.To})
+	case repository.OpDelete:
+		a.send(to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID})
+	case repository.OpCreate:
+		a.send(to, &wire.Create{Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI, Owner: p.Object.Owner, Fields: p.Fields})
+		a.creations.sent(w)
+	}
+}
+
+func (a *AI) SendCall(context uint32, o *repository.Object, f *do.Field, arg []byte, deadline int64) error {
+	if a.failure != nil {
+		return a.failure
+	}
+	a.send(o.Channel(), &wire.Call{Context: context, Caller: a.channel, DO: o.ID, Field: f.Number, Args: arg, Deadline: deadline})
+	return nil
+}
+
+// SendTo sends an event to one channel, past the normal audience. All clients receive an event to AllClients, whether they
+// know the object or not.
+func (a *AI) SendTo(o *repository.Object, m fields.Map, to do.Channel) {
+	if to == do.AllClients() && !o.UberDOG {
+		a.send(to, &wire.Announce{DO: o.ID, Class: o.Class.Number(), Fields: m})
+		return
+	}
+	a.send(to, &wire.SendFields{DO: o.ID, Fields: m})
+}
+
+// Delivery implements port. Without a link, only messages to the AI itself arrive.
+func (a *AI) Delivery(to do.Channel) repository.Delivery {
+	local := to == a.channel || to.Kind == do.KindUberDOG && a.uberdogs[to.ID] != nil
+	if a.failure != nil || a.reloads.away && !local {
+		return repository.NotSent
+	}
+	return repository.Sent
+}

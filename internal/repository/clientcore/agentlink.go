@@ -1,0 +1,268 @@
+package clientcore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// agentLink is a client's end of one connection to an agent. It splits what arrives into frames, collects what is to be sent,
+// measures the agent's clock, and notices when the agent does not answer. It knows nothing of objects: frames go to take, which
+// belongs to the session.
+type agentLink struct {
+	timers    *repository.Timers
+	take      func(b []byte, datagram bool) (n int, err error) // handles the frame at the front of b
+	answers   func(bool)                                       // told when the agent does not answer, and when it does again
+	datagrams bool                                             // the connection carries them
+	traffic   *Traffic
+	closed    bool
+
+	out       repository.Output
+	uncounted []byte        // frames that are no part of the counted stream; they are sent first
+	partial   []byte        // the beginning of a frame whose rest has not arrived
+	frames    uint64        // received on the stream; a heartbeat acknowledges them
+	started   bool          // the agent has welcomed the client
+	beat      time.Duration // between two heartbeats
+	returning
+
+	heard  int64 // when anything last arrived
+	asked  int64 // when the agent was asked for an answer since; 0: it was not
+	silent bool  // it did not answer in time
+
+	clock  Clock
+	pings  int
+	pinged int64 // T1 of the ping without an answer; 0: none
+
+	waiting  int64 // when something was sent that the agent answers, since anything last arrived; 0: nothing was
+	doubtful bool  // it is not answered: the connection may be dead
+
+	beating, checking, pinging, doubting *repository.Timer // they run while there is a connection
+}
+
+// Traffic counts what a client sent and received.
+type Traffic struct {
+	FramesIn     uint64 // on the stream
+	DatagramsIn  uint64
+	BytesIn      uint64 // of both
+	DatagramsOut uint64
+	BytesOut     uint64
+	Updates      uint64 // frames with new values that were applied
+	Stale        uint64 // latest values that arrived too late
+	Entered      uint64
+	Left         uint64
+}
+
+const (
+	// askAfter is how long the agent may be silent before the client asks for an answer, nanoseconds.
+	askAfter = int64(2e9)
+	// answerWithin is how long the answer may take, nanoseconds.
+	answerWithin = int64(3e9)
+)
+
+// welcome notes that the agent has taken the client, and expects a heartbeat each limit at least.
+func (l *agentLink) welcome(limit time.Duration) {
+	l.started, l.beat = true, 2*time.Second
+	if limit > 0 {
+		l.beat = min(l.beat, limit/3)
+	}
+	l.start()
+}
+
+// start begins heartbeats, and checks of the agent's clock and liveness, on a connection.
+func (l *agentLink) start() {
+	l.heard, l.asked, l.silent, l.pinged, l.waiting, l.doubtful = l.timers.Now(), 0, false, 0, 0, false
+	l.beating = l.timers.Add(l.timers.Now()+int64(l.beat), int64(l.beat), func() {
+		if l.timers.Now()-l.heard >= askAfter/2 {
+			l.ask()
+		} else {
+			l.heartbeat()
+		}
+	})
+	l.checkLiveness()
+	l.ping()
+}
+
+// stop ends what start began.
+func (l *agentLink) stop() {
+	for _, t := range []*repository.Timer{l.beating, l.checking, l.pinging, l.doubting} {
+		l.timers.Stop(t)
+	}
+	l.doubting = nil
+}
+
+// receive splits bytes of the stream, or one datagram, into frames. An error ends the session.
+func (l *agentLink) receive(b []byte, datagram bool) error {
+	l.heard, l.asked, l.silent, l.waiting = l.timers.Now(), 0, false, 0
+	if l.doubtful {
+		l.doubtful = false
+		l.answers(!l.away())
+	}
+	l.traffic.BytesIn += uint64(len(b))
+	if datagram {
+		l.traffic.DatagramsIn++
+		for len(b) > 0 && !l.closed {
+			n, err := l.take(b, true)
+			if err != nil {
+				return err
+			}
+			b = b[n:]
+		}
+		return nil
+	}
+	if len(l.partial) > 0 {
+		l.partial = append(l.partial, b...)
+		b = l.partial
+	}
+	for len(b) > 0 && !l.closed {
+		n, err := l.take(b, false)
+		if errors.Is(err, fields.ErrShort) {
+			if len(b) > wire.MaxFrame {
+				return fmt.Errorf("frame of more than %d bytes: %w", wire.MaxFrame, fields.ErrLength)
+			}
+			l.partial = append(l.partial[:0], b...)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		l.frames++
+		l.traffic.FramesIn++
+		b = b[n:]
+	}
+	l.partial = l.partial[:0]
+	return nil
+}
+
+// send sends a frame on the stream.
+func (l *agentLink) send(f wire.Frame) {
+	l.out.Stream = wire.AppendFrame(l.out.Stream, f)
+	l.sent++
+}
+
+// sendDatagram sends encoded frames that may be lost.
+func (l *agentLink) sendDatagram(b []byte) { l.out.Datagrams = append(l.out.Datagrams, b) }
+
+// takeOutput returns what there is to send; the bytes are the caller's.
+func (l *agentLink) takeOutput() repository.Output {
+	out := l.out
+	l.out = repository.Output{}
+	l.unread.Add(out.Stream, l.sent)
+	if l.away() {
+		out = repository.Output{} // it is sent when there is a connection again
+	}
+	if l.started && len(out.Stream)+len(out.Datagrams) > 0 {
+		l.expect()
+	}
+	if len(l.uncounted) > 0 {
+		out.Stream, l.uncounted = append(l.uncounted, out.Stream...), nil
+	}
+	l.traffic.BytesOut += uint64(len(out.Stream))
+	l.traffic.DatagramsOut += uint64(len(out.Datagrams))
+	for _, d := range out.Datagrams {
+		l.traffic.BytesOut += uint64(len(d))
+	}
+	if l.started {
+		out.Received = l.frames
+	}
+	return out
+}
+
+// heartbeat shows that the client is alive, and acknowledges the frames received.
+func (l *agentLink) heartbeat() {
+	if !l.away() {
+		l.uncounted = wire.AppendFrame(l.uncounted, &wire.ClientHeartbeat{Frames: l.frames})
+	}
+}
+
+// checkLiveness asks a silent agent for an answer, and notes when none comes. Without it a client in a quiet zone would only learn
+// after half a minute, by the end of the connection, that its agent is gone.
+func (l *agentLink) checkLiveness() {
+	now := l.timers.Now()
+	next := l.heard + askAfter
+	if l.asked != 0 {
+		next = l.asked + answerWithin
+	}
+	switch {
+	case next > now:
+	case l.asked == 0:
+		l.ask()
+		next = now + answerWithin
+	default:
+		l.silent = true
+		next = now + askAfter
+	}
+	l.checking = l.timers.Add(next, 0, l.checkLiveness)
+}
+
+const (
+	// askSoon is how long the answer to anything may take before the client asks for a sign of life, nanoseconds.
+	askSoon = int64(500e6)
+	// doubtAfter is how long that may take before the connection is doubtful.
+	doubtAfter = int64(1e9)
+)
+
+// expect notes that something was sent which the agent answers.
+func (l *agentLink) expect() {
+	l.waiting = cmp.Or(l.waiting, l.timers.Now())
+	if l.doubting == nil {
+		l.doubting = l.timers.Add(l.waiting+askSoon, 0, l.doubt)
+	}
+}
+
+// doubt asks for a sign of life, and doubts the connection when none comes. An answer may take long because a handler does.
+func (l *agentLink) doubt() {
+	l.doubting = nil
+	waited := l.timers.Now() - l.waiting
+	switch {
+	case l.waiting == 0:
+	case waited >= doubtAfter:
+		l.doubtful = true
+		l.wakeForElsewhere()
+		l.answers(false)
+	case waited >= askSoon:
+		if !l.away() {
+			l.ask()
+		}
+		l.doubting = l.timers.Add(l.waiting+doubtAfter, 0, l.doubt)
+	default:
+		l.doubting = l.timers.Add(l.waiting+askSoon, 0, l.doubt)
+	}
+}
+
+// ask asks the agent for an answer, on the stream, so that the agent's core gives it and not only its connection. With a heartbeat
+// the packet is large enough for a stateless reset (RFC 9000, 10.3), by which a restarted agent says that it does not know the
+// session.
+func (l *agentLink) ask() {
+	l.asked = cmp.Or(l.asked, l.timers.Now())
+	l.heartbeat()
+	l.send(&wire.ClientPing{T1: l.timers.Now()})
+}
+
+// ping asks for the agent's time: five times at the start, then every five seconds. A lost ping is repeated on the stream.
+func (l *agentLink) ping() {
+	f := wire.ClientPing{T1: l.timers.Now()}
+	lost := l.pinged != 0
+	l.pinged = f.T1
+	if l.datagrams && !lost {
+		l.sendDatagram(wire.AppendFrame(nil, &f))
+	} else {
+		l.send(&f)
+	}
+	l.pings++
+	wait := 5 * time.Second
+	if l.pings < 5 || lost {
+		wait = 200 * time.Millisecond
+	}
+	l.pinging = l.timers.Add(l.timers.Now()+int64(wait), 0, l.ping)
+}
+
+// pong takes in the answer to a ping.
+func (l *agentLink) pong(f *wire.ClientPong) {
+	l.pinged = 0
+	l.clock.Sample(f.T1, f.T2, f.T3, l.timers.Now())
+}

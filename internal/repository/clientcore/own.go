@@ -1,0 +1,49 @@
+package clientcore
+
+import (
+	"context"
+
+	"github.com/otpd/otpd/internal/repository"
+)
+
+// owned lets handlers wait for objects that this client owns.
+type owned struct {
+	c       *Client
+	waiting repository.Waitlist // handlers in AwaitOwned
+}
+
+// AwaitOwned waits until this client owns an object for whose Go object wanted returns true. Of several it returns the one with
+// the lowest id. It is a save point.
+func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target any) bool) (found any, err error) {
+	err = ow.waiting.Until(&ow.c.State, ctx, "wait for "+what, func() bool {
+		if found = ow.find(wanted); found == nil {
+			ow.generate(wanted)
+		}
+		return found != nil
+	})
+	return found, err
+}
+
+func (ow *owned) find(wanted func(target any) bool) any {
+	for _, o := range ow.c.EverOwned.Sorted() {
+		if o.Owned && o.Generated && o.Instance != nil && !o.Deferred && wanted(o.Instance.Target()) {
+			return o.Instance.Target()
+		}
+	}
+	return nil
+}
+
+// generate generates deferred objects at once that a handler waits for.
+func (ow *owned) generate(wanted func(target any) bool) {
+	for _, o := range ow.c.EverOwned.Sorted() {
+		if o.Owned && o.Deferred && wanted(o.Instance.Target()) {
+			o.GenerateNow()
+			ow.wake()
+		}
+	}
+}
+
+// wake wakes the handlers in AwaitOwned, after the fields of a new object were applied.
+func (ow *owned) wake() {
+	ow.c.Scheduler.Enqueue(repository.Runnable{Step: func() { ow.waiting.Wake(&ow.c.State) }})
+}

@@ -1,0 +1,343 @@
+package clientcore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/resend"
+	"github.com/otpd/otpd/wire"
+)
+
+// A session outlives its connection. While there is none, requests wait, and what the game sees stands still. On the next
+// connection each side sends the frames that the other has not received, and the session goes on. If the agent does not know
+// the session any more, a game with a Login gets a new one: its interests are opened again, under the same handles.
+
+// returning is what lets a client come back to its session.
+type returning struct {
+	unread   resend.Buffer // frames that the agent has not acknowledged
+	sent     uint64        // frames sent on the stream
+	token    []byte        // to return with; nil: the agent cannot take the session up again
+	linger   int64         // how long the agent keeps the session, nanoseconds
+	awayFrom int64         // when the connection was lost; 0: there is one, or none yet
+	asks     bool          // for the session, on a new connection
+}
+
+// graceAway is how much longer than the agent a client believes in its session: their clocks begin at different times.
+const graceAway = int64(5 * time.Second)
+
+// wakeForElsewhere has whoever drives the client ask for Elsewhere in time.
+func (l *agentLink) wakeForElsewhere() { l.timers.Add(l.timers.Now()+elsewhereAfter, 0, func() {}) }
+
+// away reports whether the connection was lost.
+func (l *agentLink) away() bool { return l.awayFrom != 0 }
+
+// lose notes that the connection is lost.
+func (l *agentLink) lose() {
+	if !l.away() {
+		l.awayFrom = l.timers.Now()
+	}
+	l.stop()
+	l.wakeForElsewhere()
+	l.asks, l.doubtful = false, false
+	l.partial, l.uncounted, l.out.Datagrams = nil, nil, nil
+}
+
+// comeBack asks for the session on a new connection.
+func (l *agentLink) comeBack(f *wire.ClientReturn) {
+	f.Token, f.Frames = l.token, l.frames
+	l.uncounted = wire.AppendFrame(nil, f)
+	l.asks, l.waiting, l.doubtful = true, 0, false
+	l.expect()
+}
+
+// returned takes up the stream where the agent has it.
+func (l *agentLink) returned(f *wire.ClientReturned) error {
+	l.frames-- // receive counts this frame, which is no part of the stream
+	missing, err := l.unread.After(f.Frames)
+	if err != nil {
+		return err
+	}
+	l.uncounted = append(l.uncounted, missing...)
+	l.token, l.awayFrom, l.asks = slices.Clone(f.Token), 0, false
+	l.start()
+	return nil
+}
+
+// Doubtful reports whether the agent does not answer. Another connection may reach it sooner than this one recovers.
+func (c *Client) Doubtful() bool {
+	return c.failure == nil && c.link.doubtful && (c.link.token != nil || c.sessions > 0)
+}
+
+// Away reports whether the client needs another connection: to return to its session, or for a new one.
+func (c *Client) Away() bool { return c.failure == nil && c.link.away() && !c.link.asks }
+
+// Returns reports whether the client goes back to its session, which is where it was. A new one can begin elsewhere.
+func (c *Client) Returns() bool { return c.link.token != nil }
+
+// ReturnTo is the address of the agent to which the session has moved; empty: it has not.
+func (c *Client) ReturnTo() string { return c.returnTo }
+
+// elsewhereAfter is how long the client tries to reach its session before it would rather begin a new one with another server.
+const elsewhereAfter = int64(3 * time.Second)
+
+// Elsewhere reports whether the client may ask any server, and begin a new session there, because it cannot reach its own.
+func (c *Client) Elsewhere() bool {
+	l := c.link
+	return c.cc.Login != nil && (l.away() || l.doubtful) && c.Now()-cmp.Or(l.awayFrom, l.waiting) >= elsewhereAfter
+}
+
+// MoveTo is the address at which a new session can begin, as the server said that was about to end; empty: it named none.
+func (c *Client) MoveTo() string { return c.moveTo }
+
+// Refusals is how often in a row the client was not let in. It should ask less often then.
+func (c *Client) Refusals() int { return c.refusals }
+
+// Lost tells that the connection is gone.
+func (c *Client) Lost(err error, now int64) {
+	c.Advance(now)
+	var eject *EjectError
+	switch {
+	case errors.Is(err, repository.ErrClosed):
+		c.fail(err)
+	case c.Away(): // so there was none to lose
+	case errors.As(err, &eject) && c.link.asks: // an agent that knows of the session answers with a frame; this one was too busy, or ended
+		c.refusals++
+		c.link.lose()
+	case errors.As(err, &eject):
+		c.end(err)
+	case c.link.token == nil:
+		c.end(fmt.Errorf("repository: %w: %w", &wire.Error{Code: wire.CodeLinkLost}, err))
+	case !c.link.away():
+		c.leaveConnection(err)
+		c.tellConnected(false)
+	default:
+		c.link.lose() // the next connection is lost, too
+	}
+}
+
+// leaveConnection leaves the session without a connection. It ends if there is no other one in time.
+func (c *Client) leaveConnection(why error) {
+	c.link.lose()
+	c.Timers.Add(c.Now()+c.link.linger+graceAway, 0, c.giveUp(c.link, why))
+}
+
+// errMoving says why there was no connection for a session that has moved.
+var errMoving = errors.New("the session has moved to another agent, which does not answer")
+
+// receiveMoving follows the session to another agent.
+func (c *Client) receiveMoving(f *wire.ClientMoving) {
+	c.link.frames-- // receive counts this frame, which is no part of the stream
+	if c.link.asks {
+		c.refusals++ // so that agents which send it to each other are not asked all the time
+	}
+	c.returnTo = f.To
+	c.leaveConnection(errMoving)
+}
+
+// receiveAliases takes the aliases of another agent over.
+func (c *Client) receiveAliases(f *wire.ClientAliases) error {
+	if len(f.Aliases)%2 != 0 {
+		return fmt.Errorf("%w: aliases without a pair", wire.ErrMalformed)
+	}
+	old := c.byAlias
+	c.byAlias = make(map[uint32]*repository.Object, len(f.Aliases)/2)
+	for alias, o := range old {
+		if o.UberDOG {
+			c.byAlias[alias] = o
+		}
+	}
+	for pair := range slices.Chunk(f.Aliases, 2) {
+		if o := old[pair[0]]; o != nil {
+			o.Alias = pair[1]
+			c.byAlias[o.Alias] = o
+		}
+	}
+	c.latest.forgetAllAliases()
+	c.link.send(&wire.ClientAliasesTaken{})
+	return nil
+}
+
+// giveUp ends the session if the client is away when it is called.
+func (c *Client) giveUp(l *agentLink, err error) func() {
+	since := l.awayFrom
+	return func() {
+		if c.link == l && l.awayFrom == since {
+			c.end(fmt.Errorf("repository: %w: %w", &wire.Error{Code: wire.CodeLinkLost}, err))
+		}
+	}
+}
+
+// Connected tells that there is a connection after Away asked for one.
+func (c *Client) Connected(datagrams bool, now int64) {
+	c.Advance(now)
+	c.link.datagrams = datagrams
+	if c.link.token != nil {
+		c.link.comeBack(&wire.ClientReturn{Session: c.session.id})
+		return
+	}
+	c.link.awayFrom = 0
+	if c.link.sent > 0 { // between two sessions: it cannot come before the hello, and may not be allowed before the login
+		c.loseRequests(fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkLost}))
+		c.link.unread, c.link.sent, c.link.out = resend.Buffer{}, 0, repository.Output{}
+		for _, h := range c.earlier {
+			h.session = c.sessions - 1 // an Alter was dropped with the rest, so reopen must still ask for the interest
+		}
+	}
+	c.hello(false)
+}
+
+// tellConnected tells the game of a connection that was lost, or that there is one again.
+func (c *Client) tellConnected(connected bool) {
+	if c.connected == connected {
+		return
+	}
+	if c.connected = connected; c.cc.Connected != nil {
+		c.Spawn(&repository.Activity{What: "connected", Task: func(ctx context.Context) error { return c.cc.Connected(ctx, connected) }})
+	}
+}
+
+// end ends the session. A game with a Login gets another one, unless the agent's reason says that it must stay away.
+func (c *Client) end(err error) {
+	var eject *EjectError
+	first := !c.ready && c.sessions == 0
+	if c.failure != nil || c.cc.Login == nil || first || errors.As(err, &eject) && eject.Reason.Info().Advice == wire.AdviceStay {
+		c.fail(err)
+		return
+	}
+	c.tellConnected(false)
+	if c.refusals++; c.ready {
+		c.refusals = 0
+	}
+	c.sessions++
+	c.earlier = c.Handles()
+	c.loseSession(err)
+	c.begin()
+	c.link.lose()
+	c.ready, c.state, c.account = false, wire.StateNew, do.ID{}
+	c.Scheduler.Drain()
+	c.changed()
+}
+
+// loseSession ends everything that belongs to the session: what waits fails, and all objects leave.
+func (c *Client) loseSession(err error) {
+	c.link.closed = true
+	c.link.stop()
+	c.loseRequests(err)
+	for _, h := range c.Handles() {
+		if h.server {
+			h.close()
+		}
+	}
+	for _, o := range c.Sorted() {
+		if c.failure != nil || !o.UberDOG {
+			delete(c.byAlias, o.Alias)
+			o.End(repository.Disable)
+		}
+	}
+	c.grids = nil
+}
+
+// loseRequests answers all that waits for an answer of the agent.
+func (c *Client) loseRequests(err error) {
+	c.beforeLogin.held = nil
+	c.Writes.LoseAll(err)
+	for _, context := range repository.SortedKeys(c.Requests.Open) {
+		if op, ok := c.Requests.Open[context].(*interestOp); ok && op.remove {
+			c.finishOp(context, nil) // as wished
+		} else {
+			c.finishOp(context, err)
+		}
+	}
+}
+
+// loginAgain is after how long a Login runs again for which the cluster was not ready.
+const loginAgain = 500 * time.Millisecond
+
+// restoreTries is how often the client tries again what needs an object that is missing: for a minute. The object may be waiting
+// for its AI to restore it, or be gone for good.
+const restoreTries = int(time.Minute / loginAgain)
+
+// notReady reports whether a Login may succeed in a moment. After a restart or a failover the agent is there before the process
+// that serves logins, and that is there before the root of the world is restored.
+func notReady(err error) bool {
+	return slices.ContainsFunc([]wire.Code{
+		wire.CodeNoAI, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeLinkLost, wire.CodeRate, wire.CodeGone, wire.CodeUnknown,
+		wire.CodeNoParent, wire.CodeClosed, wire.CodeTimeout, wire.CodeReadOnly,
+	}, func(code wire.Code) bool { return errors.Is(err, code) })
+}
+
+// missing reports whether a Login failed for lack of an object, or because the agent closed its interest below one.
+func missing(err error) bool {
+	return errors.Is(err, wire.CodeNoObject) || errors.Is(err, repository.ErrNoObject) || errors.Is(err, repository.ErrClosed)
+}
+
+// login runs the game's Login at the beginning of a session, and then opens again what was open before. In a session that follows
+// another one it is repeated until the cluster is ready for it.
+func (c *Client) login() { c.tryLogin(restoreTries) }
+
+// tryLogin is login. tries is how often an object may still be missing.
+func (c *Client) tryLogin(tries int) {
+	if c.cc.Login == nil {
+		return
+	}
+	l := c.link
+	c.beforeLogin.run = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
+		switch {
+		case c.link != l || c.failure != nil: // that session is over
+		case c.sessions > 0 && (notReady(err) || missing(err) && tries > 0):
+			if !notReady(err) {
+				tries--
+			}
+			c.Timers.After(loginAgain, func() {
+				if c.link == l && c.failure == nil {
+					c.tryLogin(tries)
+				}
+			})
+		case err != nil:
+			c.fail(fmt.Errorf("repository: login: %w", err))
+		default:
+			c.loggedIn()
+			c.reopen()
+		}
+	}}
+	c.Spawn(c.beforeLogin.run)
+}
+
+// reopen opens the interests of the session before. One that followed an object which is not owned now is closed, and so is one
+// that the agent no longer allows.
+func (c *Client) reopen() {
+	c.earlier = nil
+	for _, h := range c.Handles() {
+		switch o := c.Objects[h.follows]; {
+		case h.session == c.sessions: // opened by Login
+		case h.follows.IsZero():
+			h.ask(h.interest.Parent, h.interest.Zones, wire.ContextReopening)
+			c.awaitParent(h, restoreTries)
+		case o != nil && o.Owned:
+			h.follow(o, wire.ContextReopening)
+		default:
+			h.close()
+		}
+	}
+}
+
+// awaitParent opens an interest again if it is refused because its parent is not restored yet, unless the game has changed it since.
+func (c *Client) awaitParent(h *Handle, tries int) {
+	l, asked := c.link, h.newest
+	c.Timers.After(loginAgain, func() {
+		switch {
+		case c.link != l || c.failure != nil || h.interest.IsClosed || h.newest != asked || tries == 0:
+		case !h.interest.Completed:
+			c.awaitParent(h, tries-1)
+		case errors.Is(h.interest.Err, wire.CodeNoParent):
+			h.ask(h.interest.Parent, h.interest.Zones, wire.ContextReopening)
+			c.awaitParent(h, tries-1)
+		}
+	})
+}
