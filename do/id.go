@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/google/uuid"
@@ -18,8 +19,21 @@ import (
 // Well-known ids are different: a number in the last 8 bytes, and zeros before it. The zero ID names no object.
 type ID [16]byte
 
-// Partition is a shard of the state servers. Partition 0 has only well-known ids (roots).
+// Partition is a part of the id space. Partition 0 has only well-known ids (roots).
 type Partition uint16
+
+// Shard returns the number of the shard that has p in a world of the given number of shards, which must be positive. A shard is the
+// partitions of one State.
+func (p Partition) Shard(shards int) int { return int(p) % shards }
+
+// Shards groups partitions by their shard, in the order of the shards. It leaves out shards that have none of them.
+func Shards(partitions []Partition, shards int) [][]Partition {
+	groups := make([][]Partition, shards)
+	for _, p := range partitions {
+		groups[p.Shard(shards)] = append(groups[p.Shard(shards)], p)
+	}
+	return slices.DeleteFunc(groups, func(g []Partition) bool { return len(g) == 0 })
+}
 
 // ErrID is wrapped by errors about malformed DoIDs.
 var ErrID = errors.New("not a DoID")

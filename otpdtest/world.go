@@ -51,8 +51,9 @@ type World struct {
 }
 
 type config struct {
-	seed uint64
-	data database.Backend
+	shards int
+	seed   uint64
+	data   database.Backend
 }
 
 // Option is an option of New.
@@ -61,6 +62,10 @@ type Option func(*config)
 // Seed selects another run of the same test, with other IDs and another order of messages between different pairs of processes.
 // The same seed gives the same run. With seed 0, the default, no message overtakes another one.
 func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
+
+// Shards cuts the world into n state servers, like the daemon's setting shards. The default is 1. A world has five partitions, so
+// more than five shards are five.
+func Shards(n int) Option { return func(c *config) { c.shards = n } }
 
 // Database sets the backend for stored objects. The default is a new one in memory. It may be the backend of an earlier world, or
 // SQLite from package database/sqldb. The caller has to close it.
@@ -97,7 +102,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 // start starts the daemon's roles.
 func (w *World) start(now time.Time) (err error) {
 	cfg := cluster.Config{
-		Now: now, Backend: w.cfg.data, Partitions: 4, States: 2,
+		Now: now, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
 		ID: func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
 	}
 	if w.cfg.seed != 0 {

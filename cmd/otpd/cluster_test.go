@@ -40,7 +40,7 @@ func serveWith(t testing.TB, db string) *server {
 }
 
 func clustered(db string, more ...string) []string {
-	return append([]string{"--cluster", "--db=" + db, "--bus-token=secret", "--migrate=auto", "--partitions=8"}, more...)
+	return append([]string{"--cluster", "--db=" + db, "--bus-token=secret", "--migrate=auto", "--partitions=8", "--shards=9"}, more...)
 }
 
 // stand waits until the square and its bell are there, wherever that is, and rings it by way of one of the daemons.

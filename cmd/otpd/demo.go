@@ -26,6 +26,7 @@ type demoCmd struct {
 	JSON    bool          `help:"End with one JSON object on standard output; the lines for people go to standard error."`
 	Split   bool          `help:"Three processes: the daemon, the AI, the bots, with NATS between daemon and AI."`
 	Cluster int           `placeholder:"N" help:"N daemons that share the world, each a process, 2 to 8. This needs PostgreSQL: --db, OTPD_DB, or installed on this machine."`
+	Shards  int           `default:"1" help:"State servers that share the world."`
 	Replace time.Duration `placeholder:"INTERVAL" help:"With --cluster: end one daemon after the other and start it again, as in an update."`
 	From    string        `type:"existingfile" placeholder:"OTPD" help:"With --replace: an otpd of another release, by which the daemons begin, to try an update."`
 	Record  string        `type:"path" placeholder:"DIR" help:"Keep a recording of every core's inputs, for otpd replay."`
@@ -60,7 +61,7 @@ func (c *demoCmd) Run() error {
 	}
 	ctx := untilSignal()
 	opts := demo.Options{
-		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, JSON: c.JSON, Split: c.Split, Cluster: c.Cluster, Replace: c.Replace, From: c.From, Record: c.Record,
+		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, JSON: c.JSON, Split: c.Split, Cluster: c.Cluster, Shards: c.Shards, Replace: c.Replace, From: c.From, Record: c.Record,
 		Out: os.Stdout, Errs: os.Stderr, Log: logger(level, "auto"),
 	}
 	if c.JSON {

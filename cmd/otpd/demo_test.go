@@ -218,7 +218,7 @@ func TestDemoKeepsTheRecordingThatIsAskedFor(t *testing.T) {
 		hashes[i] = r.out.String()
 	}
 	require.Equal(t, hashes[0], hashes[1], "the same inputs, the same outputs")
-	require.Equal(t, 6, strings.Count(hashes[0], ", hash "), "database, four States, an agent")
+	require.Equal(t, 3, strings.Count(hashes[0], ", hash "), "database, a State, an agent")
 
 	// The clients of the replayed agent get the same bytes as the bots did, and nothing is refused.
 	r := start(t, nil, otpd(t), "replay", "--core=clientagent-1", record).succeeds()

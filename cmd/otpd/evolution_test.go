@@ -113,7 +113,7 @@ type evolving struct {
 func evolve(t *testing.T, r *do.Registry) *evolving {
 	e := &evolving{t: t, dir: t.TempDir()}
 	e.cfg = daemon.Config{
-		Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: filepath.Join(e.dir, "data"), Dev: true, Partitions: 2, States: 2, Agents: 1,
+		Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: filepath.Join(e.dir, "data"), Dev: true, Partitions: 2, Shards: 2, Agents: 1,
 		Schema: e.file("game.dc", string(r.Schema().Text())),
 	}
 	var err error

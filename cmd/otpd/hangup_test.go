@@ -61,11 +61,11 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	require.NoError(t, err)
 
 	renewed := writeCertificate(t, dir)
-	write("per_address: 1\nstates: 2\nversion: '2'\n")
+	write("per_address: 1\nshards: 2\nversion: '2'\n")
 	s.signal(syscall.SIGHUP)
 	s.says("the configuration was read again")
 	require.Contains(t, s.errs.String(), `"msg":"this setting has changed, and needs a restart","key":"version"`)
-	require.Contains(t, s.errs.String(), `"msg":"this setting has changed, and needs a restart","key":"states"`)
+	require.Contains(t, s.errs.String(), `"msg":"this setting has changed, and needs a restart","key":"shards"`)
 	require.Equal(t, 2, strings.Count(s.errs.String(), "needs a restart"))
 	require.Equal(t, renewed, s.file(dir, daemon.PinFile))
 	_, err = s.connect(old)

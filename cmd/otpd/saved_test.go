@@ -49,7 +49,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	require.Equal(t, empty+":1:1: there is no class in it\n", notices.String())
 
 	config := filepath.Join(t.TempDir(), "otpd.yaml")
-	const good = "# Für José\ndev: true\nstates: 3\nlisten: 127.0.0.1:0\nbus: ''\nadmin: ''\ndata: " // and a folder
+	const good = "# Für José\ndev: true\nshards: 3\nlisten: 127.0.0.1:0\nbus: ''\nadmin: ''\ndata: " // and a folder
 	for name, text := range map[string]string{
 		"as it is":          good + "d",
 		"a byte-order mark": "\ufeff" + good + "d",
@@ -62,7 +62,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		c, _, err := parse([]string{"run", "-c", config})
 		require.NoError(t, err, name)
 		require.True(t, c.Run.Dev)
-		require.Equal(t, 3, c.Run.States, name)
+		require.Equal(t, 3, c.Run.Shards, name)
 		require.Equal(t, "d", c.Run.Data, name)
 	}
 	require.NoError(t, os.WriteFile(config, []byte(legacy.Replace(good+"Straße")), 0o600))

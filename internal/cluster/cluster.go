@@ -22,7 +22,7 @@ type Config struct {
 	Now        time.Time // when it begins
 	Backend    database.Backend
 	Partitions uint16                  // of a database without a cluster; one that has one keeps its own
-	States     int                     // among which the partitions are divided, in order
+	Shards     int                     // States: see do.Shards
 	ID         func(name string) do.ID // of a process or role: "state1", "agent1"
 
 	// Nodes carry the messages between the parts, over the bus of a real cluster. Without them a table does.
@@ -76,11 +76,8 @@ func New(cfg Config) (*Cluster, error) {
 	if err := c.addDatabase(opening.Cluster.Partitions); err != nil {
 		return nil, err
 	}
-	per := (len(opening.Partitions) + cfg.States - 1) / cfg.States
-	i := 0
-	for parts := range slices.Chunk(opening.Partitions, per) {
-		i++
-		name := fmt.Sprintf("state%d", i)
+	for i, parts := range do.Shards(opening.Partitions, cfg.Shards) {
+		name := fmt.Sprintf("state%d", i+1)
 		s, err := stateserver.New(stateserver.Config{Instance: cfg.ID(name), Partitions: parts, Epoch: opening.Epoch})
 		if err != nil {
 			return nil, err

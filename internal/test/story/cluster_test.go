@@ -58,7 +58,7 @@ func newWorld(t *testing.T, l layout) *world {
 	}
 	var err error
 	w.Cluster, err = cluster.New(cluster.Config{
-		Now: begins, Backend: w.backend, Partitions: partitions - 1, States: l.states, Nodes: l.nodes, ID: w.names.ID, Sent: w.sent, Carried: w.carried,
+		Now: begins, Backend: w.backend, Partitions: partitions - 1, Shards: l.states, Nodes: l.nodes, ID: w.names.ID, Sent: w.sent, Carried: w.carried,
 	})
 	require.NoError(t, err)
 	t.Cleanup(w.close)

@@ -152,20 +152,12 @@ func (c *dbCmd) start(w *dbWorld, opening database.Opening) error {
 		return err
 	}
 	w.serve(db.Run)
-	const states = 4
-	for i := range states {
-		cfg := stateserver.Config{Instance: do.NewID(0, time.Now().UnixMilli(), uint64(10+i)), Epoch: opening.Epoch}
-		for _, p := range opening.Partitions {
-			if int(p)%states == i {
-				cfg.Partitions = append(cfg.Partitions, p)
-			}
-		}
-		s, err := stateserver.NewServer(cfg, director.Join(fmt.Sprintf("state %d", i)), stateserver.Options{Log: c.log})
-		if err != nil {
-			return err
-		}
-		w.serve(s.Run)
+	cfg := stateserver.Config{Instance: do.NewID(0, time.Now().UnixMilli(), 10), Partitions: opening.Partitions, Epoch: opening.Epoch}
+	s, err := stateserver.NewServer(cfg, director.Join("state"), stateserver.Options{Log: c.log})
+	if err != nil {
+		return err
 	}
+	w.serve(s.Run)
 	w.tool = newTool(director)
 	w.stops = append(w.stops, w.leave)
 	return nil

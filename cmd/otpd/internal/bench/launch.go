@@ -81,8 +81,8 @@ func (l *launcher) start(ctx context.Context, cfg ServerConfig) (running, error)
 	if cfg.Agents > 0 {
 		args = append(args, fmt.Sprint("--agents=", cfg.Agents))
 	}
-	if cfg.States > 0 {
-		args = append(args, fmt.Sprint("--states=", cfg.States))
+	if cfg.Shards > 0 {
+		args = append(args, fmt.Sprint("--states=", cfg.Shards))
 	}
 	if cfg.FlushMost > 0 {
 		args = append(args, fmt.Sprint("--flush-most=", cfg.FlushMost))

@@ -71,7 +71,7 @@ func (c *playersCmd) jobs(start *launcher) (jobs []job, err error) {
 
 // group has the rows of one size of zones.
 func (c *playersCmd) group(start *launcher, group int, carrier string, bare bool) (jobs []job) {
-	server := ServerConfig{Agents: c.Agents[0], States: c.States, FlushMost: c.FlushMost, Bare: bare, Flush: c.Flush}
+	server := ServerConfig{Agents: c.Agents[0], Shards: c.Shards, FlushMost: c.FlushMost, Bare: bare, Flush: c.Flush}
 	add := func(name string, players int, run func(context.Context) (sample, error)) {
 		name = fmt.Sprintf("%s, zones of %d, %s", name, group, carrier)
 		if bare {

@@ -36,7 +36,7 @@ func TestZoneRowsAreAllCombinations(t *testing.T) {
 	tier.Integration(t)
 	z := zoneCmd{
 		zoneFlags:   zoneFlags{Clients: []int{2, 4}, Zones: []int{1}, Hz: []float64{20}, Stall: []int{0}, Both: true, For: 200 * time.Millisecond, Warmup: 50 * time.Millisecond, Ack: true},
-		serverFlags: serverFlags{Agents: []int{1, 2}, Flush: time.Millisecond, States: 2}, Bare: true,
+		serverFlags: serverFlags{Agents: []int{1, 2}, Flush: time.Millisecond, Shards: 2}, Bare: true,
 	}
 	jobs, err := z.jobs(together(t))
 	require.NoError(t, err)

@@ -23,7 +23,7 @@ import (
 // serverFlags say how a server is built.
 type serverFlags struct {
 	Agents []int         `default:"1" help:"Client agents of the server."`
-	States int           `default:"4" help:"State servers of the server."`
+	Shards int           `name:"states" aliases:"shards" default:"1" help:"State servers of the server, one for each shard; --shards is the same."`
 	Flush  time.Duration `default:"5ms" help:"How long a bare server gathers; 0: not at all."`
 
 	FlushMost time.Duration `help:"The server's flush_most."`
@@ -42,7 +42,7 @@ type serverCmd struct {
 func (c *serverCmd) run(ctx context.Context, log *slog.Logger) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	cfg := ServerConfig{Listen: c.Listen, Control: c.Control, States: c.States, Core: c.Core, Bare: c.Serve, Flush: c.Flush, FlushMost: c.FlushMost, Log: log}
+	cfg := ServerConfig{Listen: c.Listen, Control: c.Control, Shards: c.Shards, Core: c.Core, Bare: c.Serve, Flush: c.Flush, FlushMost: c.FlushMost, Log: log}
 	if len(c.Agents) > 0 {
 		cfg.Agents = c.Agents[0]
 	}
@@ -96,7 +96,7 @@ type ServerConfig struct {
 	Listen  string // UDP for clients
 	Control string // TCP for this package's clients
 	Agents  int    // default 1
-	States  int    // default 4
+	Shards  int    // default 1
 	Core    int    // that the process is bound to, for Info. -1: none
 	Log     *slog.Logger
 
@@ -116,7 +116,7 @@ type Served interface {
 
 func (c *ServerConfig) fill() {
 	c.Listen, c.Control = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Control, "127.0.0.1:0")
-	c.Agents, c.States = cmp.Or(c.Agents, 1), cmp.Or(c.States, 4)
+	c.Agents, c.Shards = cmp.Or(c.Agents, 1), cmp.Or(c.Shards, 1)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 }
 
@@ -154,7 +154,7 @@ func serveDaemon(ctx context.Context, cfg ServerConfig) (_ *Server, err error) {
 		}
 	}()
 	s.daemon, err = daemon.Start(ctx, daemon.Config{
-		Listen: cfg.Listen, Data: dir, Dev: true, Partitions: 16, States: cfg.States, Agents: cfg.Agents,
+		Listen: cfg.Listen, Data: dir, Dev: true, Partitions: 16, Shards: cfg.Shards, Agents: cfg.Agents,
 		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Linger: time.Minute, FlushMost: cfg.FlushMost,
 	}, cfg.Log)
 	if err != nil {

@@ -112,7 +112,7 @@ func (c *zoneCmd) modes(jobs []job, start *launcher, agents int, cfg loadConfig)
 		if m.bare && cfg.Stall > 0 {
 			return nil, fmt.Errorf("a bare server ejects nobody: %w", ErrConfig)
 		}
-		jobs = append(jobs, c.job(start, cfg, ServerConfig{Agents: agents, States: c.States, Bare: m.bare, Flush: c.Flush}))
+		jobs = append(jobs, c.job(start, cfg, ServerConfig{Agents: agents, Shards: c.Shards, Bare: m.bare, Flush: c.Flush}))
 	}
 	return jobs, nil
 }

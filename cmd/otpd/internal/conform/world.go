@@ -82,7 +82,7 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 	log := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	w.daemon, err = daemon.Start(ctx, daemon.Config{
 		Listen: "127.0.0.1:0", Data: w.dir, Dev: true, Migrate: "auto", Version: gameVersion, World: "never",
-		Partitions: 2, States: 1, Agents: 1, Linger: time.Hour, // no session ends because the machine is slow
+		Partitions: 2, Shards: 1, Agents: 1, Linger: time.Hour, // no session ends because the machine is slow
 	}, log)
 	if err != nil {
 		return fmt.Errorf("daemon: %w", err)

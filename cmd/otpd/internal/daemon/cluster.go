@@ -22,7 +22,7 @@ import (
 )
 
 // cluster is this daemon's part in a cluster of several. The daemons meet in the database. One of them leads: it says who hosts which
-// partition. Each partition has a state server of its own, so that it can move alone.
+// partition. Each shard has a state server of its own, and moves as a whole.
 type cluster struct {
 	d          *Daemon
 	daemons    *sqldb.Daemons

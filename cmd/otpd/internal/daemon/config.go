@@ -36,8 +36,9 @@ type Config struct {
 	Schema     string        `yaml:"schema" env:"OTPD_SCHEMA" path:"" list:"" live:"" help:"The game's classes: a .dc file as otpd schema export writes it, several with commas; empty: the first AI process brings them."`
 	Interests  string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"What clients may open interests in: any zone; zones below objects that they know (visible); zones that the parent has open or an AI permits (permitted, which also limits where they may move); none (disabled)."`
 	NoRelocate bool          `yaml:"no_relocate" env:"OTPD_NO_RELOCATE" help:"Clients may not move the objects that they own."`
-	Partitions uint16        `yaml:"partitions" default:"16" env:"OTPD_PARTITIONS" help:"Shards of the object space, fixed when the cluster record is made (1 to 4096)."`
-	States     int           `yaml:"states" default:"4" env:"OTPD_STATES" help:"State servers in this process; the partitions are dealt out among them."`
+	Partitions uint16        `yaml:"partitions" default:"16" env:"OTPD_PARTITIONS" help:"Parts of the id space, fixed when the cluster record is made (1 to 4096). They limit the number of shards."`
+	Shards     int           `yaml:"shards" default:"1" env:"OTPD_SHARDS" help:"State servers that share the world; partition p is in shard p mod shards. The same for all daemons of a cluster, and changed only while all are down."`
+	States     int           `yaml:"states" default:"0" env:"OTPD_STATES" help:"Has no effect: see shards."`
 	IdleUnload time.Duration `yaml:"idle_unload" env:"OTPD_IDLE_UNLOAD" default:"0s" help:"An object of the database that no message was sent to for as long, and that no client owns, is taken out of memory; 0: never."`
 	Agents     int           `yaml:"agents" default:"1" env:"OTPD_AGENTS" help:"Client agents in this process. Each listens on the next port, or on a free one when the port is 0."`
 	Bus        string        `yaml:"bus" default:"127.0.0.1:7199" env:"OTPD_BUS" help:"TCP address where AI processes and tools join; :PORT is that port on loopback only, 0.0.0.0:PORT on all addresses; empty: nobody can."`
@@ -115,8 +116,8 @@ func (c *Config) Validate() error {
 		return bad("data", "it is empty")
 	case c.Partitions < 1 || c.Partitions > 4096:
 		return bad("partitions", "%d is not between 1 and 4096", c.Partitions)
-	case c.States < 1 || c.States > int(c.Partitions):
-		return bad("states", "%d is not between 1 and the number of partitions (%d)", c.States, c.Partitions)
+	case c.Shards < 1 || c.Shards > int(c.Partitions)+1:
+		return bad("shards", "%d is not between 1 and %d: a shard needs one of the partitions 0 to %d", c.Shards, c.Partitions+1, c.Partitions)
 	case c.Agents < 1 || c.Agents > 64:
 		return bad("agents", "%d is not between 1 and 64", c.Agents)
 	case c.lastPort() > 65535:

@@ -70,6 +70,9 @@ func (c *Config) Warnings() (warnings []string) {
 			}
 		}
 	}
+	if c.States != 0 {
+		warnings = append(warnings, "states: this setting has no effect: one state server has the whole world, unless shards is set")
+	}
 	if c.Cluster && c.World == "always" {
 		warnings = append(warnings, "world: always has no effect with cluster: the daemons of a cluster write no world file")
 	}

@@ -240,7 +240,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	if err := errors.Join(d.startDatabase(), d.offerConfigured(ctx, schema)); err != nil {
 		return err
 	}
-	if err := d.startStates(opening.Epoch, deal(opening.Partitions, d.cfg.States), d.world.of); err != nil {
+	if err := d.startStates(opening.Epoch, opening.Partitions, d.world.of); err != nil {
 		return err
 	}
 	d.world.begin()
@@ -399,7 +399,7 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 	if made := opening.Cluster.Partitions; made != d.cfg.Partitions {
 		d.log.Info("the cluster record fixes the partitions", "configured", d.cfg.Partitions, "partitions", made)
 		d.cfg.Partitions = made
-		d.cfg.States = min(d.cfg.States, int(made))
+		d.cfg.Shards = min(d.cfg.Shards, int(made)+1)
 	}
 	return opening, nil
 }

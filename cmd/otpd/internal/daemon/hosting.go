@@ -98,21 +98,11 @@ func (d *Daemon) startDatabase() error {
 	return nil
 }
 
-// deal distributes the partitions among the States in turn, so that adjacent numbers are in different ones. Partition 0, with the
-// well-known roots, is in the first.
-func deal(partitions []do.Partition, states int) [][]do.Partition {
-	dealt := make([][]do.Partition, states)
-	for n, p := range partitions {
-		dealt[n%states] = append(dealt[n%states], p)
-	}
-	return dealt
-}
-
-// startStates starts a state server for each list of partitions. left returns what another one has left of them, or nil.
-func (d *Daemon) startStates(epoch uint32, dealt [][]do.Partition, left func([]do.Partition) *wire.Replica) error {
+// startStates starts a state server for each shard of the partitions. left returns what another one has left of them, or nil.
+func (d *Daemon) startStates(epoch uint32, all []do.Partition, left func([]do.Partition) *wire.Replica) error {
 	var fresh []hosted
 	stored := sync.OnceValues(d.storedSchema)
-	for _, partitions := range dealt {
+	for _, partitions := range do.Shards(all, d.cfg.Shards) {
 		server, err := d.newState(epoch, partitions, left(partitions), stored)
 		if err != nil {
 			return err

@@ -100,7 +100,7 @@ func (c *cluster) dealOut(ctx context.Context, vacant []do.Partition, takers []m
 		return !slices.ContainsFunc(takers, func(d messagedirector.DaemonInfo) bool { return d.ID == to })
 	})
 	vacant = slices.DeleteFunc(vacant, func(p do.Partition) bool { return !l.given[p].IsZero() })
-	for to, partitions := range assign(vacant, takers) {
+	for to, partitions := range assign(do.Shards(vacant, c.d.cfg.Shards), takers) {
 		if err := c.command(ctx, to, order{Host: partitions, Term: l.term}); err != nil {
 			c.d.log.Error("cluster: partitions have no host yet", "partitions", partitions, "daemon", to, "err", err)
 			continue
@@ -114,14 +114,14 @@ func (c *cluster) dealOut(ctx context.Context, vacant []do.Partition, takers []m
 	}
 }
 
-// assign gives each vacant partition to the daemon that has the fewest then, the first of those.
-func assign(vacant []do.Partition, takers []messagedirector.DaemonInfo) map[do.ID][]do.Partition {
+// assign gives each vacant shard to the daemon that has the fewest partitions then, the first of those.
+func assign(vacant [][]do.Partition, takers []messagedirector.DaemonInfo) map[do.ID][]do.Partition {
 	plan := make(map[do.ID][]do.Partition)
-	for _, p := range vacant {
+	for _, shard := range vacant {
 		to := slices.MinFunc(takers, func(a, b messagedirector.DaemonInfo) int {
 			return cmp.Compare(len(a.Hosts)+len(plan[a.ID]), len(b.Hosts)+len(plan[b.ID]))
 		})
-		plan[to.ID] = append(plan[to.ID], p)
+		plan[to.ID] = append(plan[to.ID], shard...)
 	}
 	return plan
 }
@@ -140,15 +140,16 @@ func (l *leader) hasBalanced(takers []messagedirector.DaemonInfo) bool {
 	return slices.Equal(idsOf(takers), l.balanced)
 }
 
-// balance moves one partition if the daemons that host some are not the ones from before, and one has at least two more than another. So
+// balance moves one shard if the daemons that host some are not the ones from before, and one has at least two more than another. So
 // what an operator has moved since stays.
 func (c *cluster) balance(ctx context.Context, takers []messagedirector.DaemonInfo) {
 	if c.leader.hasBalanced(takers) || time.Since(c.leader.failed) < againEvery {
 		return
 	}
-	size := func(a, b messagedirector.DaemonInfo) int { return cmp.Compare(len(a.Hosts), len(b.Hosts)) }
+	shards := func(d messagedirector.DaemonInfo) int { return len(do.Shards(d.Hosts, c.d.cfg.Shards)) }
+	size := func(a, b messagedirector.DaemonInfo) int { return cmp.Compare(shards(a), shards(b)) }
 	least, most := slices.MinFunc(takers, size), slices.MaxFunc(takers, size)
-	if len(most.Hosts)-len(least.Hosts) < 2 {
+	if shards(most)-shards(least) < 2 {
 		c.leader.balanced = idsOf(takers)
 		return
 	}

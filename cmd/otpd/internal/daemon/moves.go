@@ -39,7 +39,7 @@ func (c *cluster) begin(partitions []do.Partition, epoch *uint32, world *wire.Re
 		return err
 	}
 	*epoch = raised
-	if err := c.d.startStates(raised, deal(partitions, len(partitions)), func([]do.Partition) *wire.Replica { return world }); err != nil {
+	if err := c.d.startStates(raised, partitions, func([]do.Partition) *wire.Replica { return world }); err != nil {
 		return err
 	}
 	c.d.log.Info("partitions are hosted here now", "partitions", partitions)
@@ -49,7 +49,7 @@ func (c *cluster) begin(partitions []do.Partition, epoch *uint32, world *wire.Re
 // errNotHere says that a daemon does not host what it is to give away.
 var errNotHere = errors.New("the partition is not here")
 
-// give hands a partition over to another daemon, with all its objects, and waits until that one hosts it, however long it takes: two must
+// give hands the shard of a partition over to another daemon, with all its objects, and waits until that one hosts it, however long it takes: two must
 // never have it. If the other daemon refuses it, or dies before it was sent all of it, the partition stays here.
 func (c *cluster) give(p do.Partition, to do.ID) error {
 	c.moves.Lock()
@@ -104,7 +104,7 @@ var errNobody = errors.New("nobody hosts the partition until the database is bac
 func (c *cluster) beginAgain(p do.Partition, epoch uint32, all *wire.Replica) error {
 	ctx := c.d.hosting.stateCtx
 	for {
-		err := c.begin([]do.Partition{p}, &epoch, all)
+		err := c.begin(do.Shards(c.partitions, c.d.cfg.Shards)[p.Shard(c.d.cfg.Shards)], &epoch, all)
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return err
@@ -307,7 +307,7 @@ func (c *cluster) leave() {
 		if len(takers) == 0 {
 			return
 		}
-		for to, partitions := range assign(daemons[0].Hosts[:1], takers) { // one at a time: others may end, too
+		for to, partitions := range assign(do.Shards(daemons[0].Hosts, c.d.cfg.Shards)[:1], takers) { // one at a time: others may end, too
 			if err := c.give(partitions[0], to); err != nil {
 				if failed++; errors.Is(err, errNobody) {
 					failed = leaveTries

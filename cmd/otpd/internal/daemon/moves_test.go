@@ -79,7 +79,7 @@ func TestPausedGiverLeavesTheNewHostAlone(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	director, err := messagedirector.New(messagedirector.Config{Log: log})
 	require.NoError(t, err)
-	d := &Daemon{log: log, director: director, backend: backend, failed: make(chan error, 1)}
+	d := &Daemon{cfg: Config{Shards: 1}, log: log, director: director, backend: backend, failed: make(chan error, 1)}
 	d.hosting.stateCtx = t.Context()
 	partitions := []do.Partition{4}
 	own, err := backend.RaiseEpoch(t.Context(), partitions)
@@ -87,7 +87,7 @@ func TestPausedGiverLeavesTheNewHostAlone(t *testing.T) {
 	successor, err := backend.RaiseEpoch(t.Context(), partitions)
 	require.NoError(t, err)
 
-	require.ErrorIs(t, (&cluster{d: d}).beginAgain(4, own, nil), database.ErrEpoch)
+	require.ErrorIs(t, (&cluster{d: d, partitions: partitions}).beginAgain(4, own, nil), database.ErrEpoch)
 	require.ErrorIs(t, <-d.failed, database.ErrEpoch)
 	last, err := backend.LastEpoch(t.Context())
 	require.NoError(t, err)

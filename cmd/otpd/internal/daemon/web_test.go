@@ -20,7 +20,7 @@ import (
 
 // A page learns from the daemon how to reach it, and does by WebSocket.
 func TestBrowsersFindTheirWay(t *testing.T) {
-	cfg := Config{Listen: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Partitions: 4, States: 1, Agents: 1, Heartbeat: time.Minute}
+	cfg := Config{Listen: "127.0.0.1:0", Data: t.TempDir(), Dev: true, Partitions: 4, Shards: 1, Agents: 1, Heartbeat: time.Minute}
 	d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, d.Stop()) }()
@@ -52,7 +52,7 @@ func TestAdminPortMayHaveTheNumberOfTheAgents(t *testing.T) {
 	require.NoError(t, err)
 	addr := l.Addr().String()
 	require.NoError(t, l.Close())
-	cfg := Config{Listen: addr, Admin: addr, Data: t.TempDir(), Dev: true, Partitions: 4, States: 1, Agents: 1, Heartbeat: time.Minute}
+	cfg := Config{Listen: addr, Admin: addr, Data: t.TempDir(), Dev: true, Partitions: 4, Shards: 1, Agents: 1, Heartbeat: time.Minute}
 	d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	require.NoError(t, d.Stop())

@@ -30,6 +30,7 @@ type Options struct {
 	Split bool
 	// Cluster is how many daemons share the world, each a process; 0: one. It needs a PostgreSQL, and starts one if DB is empty.
 	Cluster int
+	Shards  int           // of the world; 0: one
 	Replace time.Duration // after which another daemon of the cluster is replaced, as in an update; 0: none is
 	From    string        // the program of the daemons that are replaced, an otpd of an earlier release, say; empty: this one
 	Record  string        // empty: recorded in Data while For is above 0, and kept only when the check fails
@@ -136,7 +137,7 @@ func (d *demo) prepare() error {
 // config is the daemon's: free ports on loopback.
 func (d *demo) config() daemon.Config {
 	return daemon.Config{
-		Listen: "127.0.0.1:0", Data: d.opts.Data, DB: d.opts.DB, Dev: true, Migrate: "auto", Partitions: 16, States: 4, Agents: 1,
+		Listen: "127.0.0.1:0", Data: d.opts.Data, DB: d.opts.DB, Dev: true, Migrate: "auto", Partitions: 16, Shards: max(d.opts.Shards, 1), Agents: 1,
 		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Heartbeat: 30 * time.Second, Linger: 30 * time.Second, Record: d.record,
 		LogLevel: "warn", LogFormat: "auto",
 	}

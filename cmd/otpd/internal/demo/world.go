@@ -190,7 +190,7 @@ func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []s
 func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) error {
 	args := []string{
 		"run", "--dev", "--data=" + cfg.Data, "--listen=" + cfg.Listen, "--bus=" + cfg.Bus, "--admin=" + cfg.Admin,
-		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--states=", cfg.States), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
+		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--shards=", cfg.Shards), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
 	}
 	if cfg.DB != "" {
 		args = append(args, "--db="+cfg.DB)
