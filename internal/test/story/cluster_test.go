@@ -42,7 +42,7 @@ const partitions = 5
 
 // layout says where the objects of a story are.
 type layout struct {
-	states int                         // among which the partitions are divided
+	shards int
 	spread bool                        // objects are in all partitions, if the story does not say in which
 	nodes  []*messagedirector.Director // among which the state servers and all others are divided; none: they are in one process
 }
@@ -58,7 +58,7 @@ func newWorld(t *testing.T, l layout) *world {
 	}
 	var err error
 	w.Cluster, err = cluster.New(cluster.Config{
-		Now: begins, Backend: w.backend, Partitions: partitions - 1, Shards: l.states, Nodes: l.nodes, ID: w.names.ID, Sent: w.sent, Carried: w.carried,
+		Now: begins, Backend: w.backend, Partitions: partitions - 1, Shards: l.shards, Nodes: l.nodes, ID: w.names.ID, Sent: w.sent, Carried: w.carried,
 	})
 	require.NoError(t, err)
 	t.Cleanup(w.close)

@@ -383,7 +383,7 @@ func (w *world) kill(cmd *scenario.Command) error {
 	if n, ok := cmd.Get("partition"); ok {
 		partition, err := strconv.Atoi(n)
 		if err == nil {
-			w.Leave(w.Part(fmt.Sprintf("state%d", 1+partition*w.states/partitions)))
+			w.Leave(w.Part(fmt.Sprintf("state%d", 1+partition%w.shards)))
 		}
 		return err
 	}

@@ -16,19 +16,19 @@ import (
 
 func TestStories(t *testing.T) {
 	scenario.Run(t, "../../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
-		return newWorld(t, layout{states: 2}).run
+		return newWorld(t, layout{shards: 3}).run
 	})
 }
 
 // Programs notice nothing of where the objects are: all in one state server, or each in a partition on one of three daemons.
 func TestStoriesElsewhere(t *testing.T) {
 	for name, l := range map[string]layout{
-		"one state":     {states: 1},
-		"three daemons": {states: partitions, spread: true, nodes: daemons(t, 3)},
+		"one shard":     {shards: 1},
+		"three daemons": {shards: partitions, spread: true, nodes: daemons(t, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scenario.Run(t, "../../../testdata/*.txt", func(t *testing.T) func(scenario.Command) (string, error) {
-				here, there := newWorld(t, layout{states: 2}), newWorld(t, l)
+				here, there := newWorld(t, layout{shards: 3}), newWorld(t, l)
 				same := true
 				return func(cmd scenario.Command) (string, error) {
 					want, err := here.run(cmd)
