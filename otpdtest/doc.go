@@ -21,6 +21,10 @@
 //
 // time.Now and time.Sleep do not use this clock. Games should use the methods of their repository: Now, Sleep, After and Every.
 //
+// # Latency and loss
+//
+// By default messages take no time, and none is lost. [World.SetLink] gives a client or an AI a real network.
+//
 // # What fails a test
 //
 // A warning or an error in the log of a repository fails the test, unless [World.Expect] has announced it. Examples are a refused

@@ -43,6 +43,9 @@ func (w *World) settle() (any bool) {
 		w.moved = false
 		for _, m := range slices.Clone(w.members) {
 			m.round()
+			if up, down := m.up.deliver(), m.down.deliver(); up || down {
+				w.moved = true
+			}
 		}
 		w.removeEnded()
 		if w.cluster.Settle() || w.moved || w.runPrograms() || w.runWork() {
@@ -55,7 +58,7 @@ func (w *World) settle() (any bool) {
 // idle is the longest step of the clock while nothing happens.
 const idle = time.Second
 
-// pass advances the clock by at most d: until the next timer of an AI or a client, or by a small step while much is going on.
+// pass advances the clock by at most d: until the next timer or packet of an AI or a client, or by a small step while much is going on.
 func (w *World) pass(d time.Duration) {
 	step := idle
 	if w.busy {
@@ -66,6 +69,7 @@ func (w *World) pass(d time.Duration) {
 		if next := m.loop.NextTimer(); next > now {
 			step = min(step, time.Duration(next-now))
 		}
+		step = m.down.shorten(m.up.shorten(step))
 	}
 	w.cluster.Tick(min(d, step))
 	w.busy = w.settle()
@@ -89,6 +93,7 @@ func (w *World) removeEnded() {
 		if !m.over {
 			continue
 		}
+		m.up.flush()
 		w.cluster.Settle() // its last messages come first
 		w.moved = true
 		w.members = slices.DeleteFunc(w.members, func(x *member) bool { return x == m })

@@ -3,6 +3,7 @@ package otpdtest
 import (
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/cluster"
@@ -15,6 +16,7 @@ import (
 type host struct {
 	w     *World
 	name  string
+	link  Link
 	heard []line
 	told  int // lines that Saw returned
 }
@@ -26,6 +28,8 @@ type member struct {
 	host *host
 	loop *repository.Loop
 	end  func() // closes the repository
+
+	up, down pipe // to the daemon, and from it
 
 	// Of an AI.
 	part  *cluster.Part
@@ -48,13 +52,19 @@ func (s *host) Random() uint64 { return s.w.rand.Uint64() }
 
 func (s *host) Log(given *slog.Logger) *slog.Logger { return s.w.log.of(s.name, given) }
 
+func (s *host) newMember(l *repository.Loop, end func()) *member {
+	return &member{host: s, loop: l, end: end, up: pipe{host: s}, down: pipe{host: s}}
+}
+
 func (s *host) Join(l *repository.Loop, end func()) repository.Member {
 	defer s.w.take()()
-	m := &member{host: s, loop: l, end: end}
+	m := s.newMember(l, end)
 	m.part = s.w.cluster.Join(s.name, func(msg wire.Message) []wire.Message {
 		if _, tick := msg.Body.(*wire.Tick); !tick { // its loop has a round anyway
-			m.inbox = append(m.inbox, msg)
-			m.round()
+			m.down.send(false, func() {
+				m.inbox = append(m.inbox, msg)
+				m.round()
+			})
 		}
 		return nil
 	})
@@ -64,7 +74,8 @@ func (s *host) Join(l *repository.Loop, end func()) repository.Member {
 
 func (s *host) Connect(l *repository.Loop, end func(), receive func([]byte, bool), lost func(error)) repository.Line {
 	defer s.w.take()()
-	m := &member{host: s, loop: l, end: end, receive: receive, lost: lost}
+	m := s.newMember(l, end)
+	m.receive, m.lost = receive, lost
 	m.conn = s.w.cluster.Connect(s.name, do.NewID(0, s.w.cluster.Now()/1e6, s.w.rand.Uint64()), clientEnd{m})
 	s.w.members = append(s.w.members, m)
 	return m
@@ -89,7 +100,8 @@ func (m *member) Wake() <-chan struct{} { return nil }
 func (m *member) Route(messages []wire.Message) {
 	if m.part != nil {
 		m.host.w.moved = true
-		m.host.w.cluster.Route(m.part, messages)
+		messages = slices.Clone(messages)
+		m.up.send(false, func() { m.host.w.cluster.Route(m.part, messages) })
 	}
 }
 
@@ -100,8 +112,12 @@ func (m *member) Leave() { m.over = true }
 func (m *member) Send(out repository.Output) {
 	if len(out.Stream)+len(out.Datagrams) > 0 && m.conn != nil {
 		m.host.w.moved = true
-		m.stream = append(m.stream, out.Stream...)
-		m.datagrams = append(m.datagrams, out.Datagrams...)
+		if len(out.Stream) > 0 {
+			m.up.send(false, func() { m.stream = append(m.stream, out.Stream...) })
+		}
+		for _, d := range out.Datagrams {
+			m.up.send(true, func() { m.datagrams = append(m.datagrams, d) })
+		}
 	}
 }
 
@@ -111,6 +127,19 @@ func (m *member) Close() { m.over = true }
 type clientEnd struct{ m *member }
 
 func (e clientEnd) Receive(stream []byte, datagrams [][]byte) {
+	if e.m.down.direct() {
+		e.arrive(stream, datagrams)
+		return
+	}
+	if len(stream) > 0 {
+		e.m.down.send(false, func() { e.arrive(stream, nil) })
+	}
+	for _, d := range datagrams {
+		e.m.down.send(true, func() { e.arrive(nil, [][]byte{d}) })
+	}
+}
+
+func (e clientEnd) arrive(stream []byte, datagrams [][]byte) {
 	e.m.loop.Post(func() {
 		if len(stream) > 0 {
 			e.m.receive(stream, false)
@@ -129,17 +158,27 @@ func (e clientEnd) Output() (stream []byte, datagrams [][]byte) {
 }
 
 func (e clientEnd) Ended(reason wire.Reason, text string) {
-	e.m.conn = nil
-	e.m.lost(&clientcore.EjectError{Reason: reason, Text: text})
-	e.m.round()
+	e.m.down.send(false, func() {
+		e.m.conn = nil
+		e.m.dropPackets()
+		e.m.lost(&clientcore.EjectError{Reason: reason, Text: text})
+		e.m.round()
+	})
 }
 
 // Ends from outside.
 
 var errCut = errors.New("the connection was cut")
 
+// dropPackets loses what is under way on the link.
+func (m *member) dropPackets() {
+	m.up.drop()
+	m.down.drop()
+}
+
 // cut cuts a client's connection.
 func (m *member) cut() {
+	m.dropPackets()
 	if c := m.conn; c != nil {
 		m.conn = nil
 		m.host.w.cluster.Cut(c, errCut.Error())
@@ -152,6 +191,7 @@ func (m *member) cut() {
 func (m *member) crash() {
 	w, part, conn := m.host.w, m.part, m.conn
 	m.part, m.conn = nil, nil
+	m.dropPackets()
 	m.end()
 	if part != nil {
 		w.cluster.Leave(part)

@@ -38,6 +38,7 @@ type World struct {
 
 	cfg      config
 	rand     *rand.Rand
+	chance   *rand.Rand // for links, so that they do not change the IDs
 	cluster  *cluster.Cluster
 	tool     *cluster.Part // lets clients in
 	hosts    []*host       // in the order of creation
@@ -91,6 +92,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))
+	w.chance = rand.New(rand.NewPCG(w.cfg.seed, 2))
 	w.log.now = func() time.Duration { return time.Duration(w.cluster.Now() - begins.UnixNano()) }
 	if err := w.start(begins); err != nil {
 		t.Fatalf("otpdtest: %v", err)
