@@ -175,9 +175,9 @@ type Op struct {
 	Expect uint64          // row version, 0 for any
 	Equals fields.Map      // set: fields that must have these values; an absent field does not (rule 146)
 	Empty  []fields.Number // set: fields that must be absent (rule 147)
-	// Stamp is the least version that a set leaves its row with.
+	// Deprecated: Stamp has no effect.
 	Stamp uint64
-	// Copy says that a set in a group is left out if the row's version has reached Stamp. Work does that, and not the backend.
+	// Deprecated: Copy has no effect.
 	Copy bool
 	// Initial says that Equals compares an absent field by its initial value, if it has one. The State that holds the object does
 	// the same.

@@ -3,7 +3,6 @@ package database
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -19,55 +18,28 @@ func (s *State) makeWork(out *wire.Outbox) {
 	if s.reading != 0 || s.writing != 0 || s.offerSchema(out) {
 		return
 	}
-	s.tellHeld(out)
 	s.probe()
-	for len(s.batches) < s.cfg.Workers && s.makeBatch(out) {
+	for len(s.batches) < s.cfg.Workers && s.makeBatch() {
 	}
 }
 
 // makeBatch gives the backend a batch of requests. It returns false if there are none that can be done now.
-func (s *State) makeBatch(out *wire.Outbox) bool {
-	b := s.queue.take(s.cfg.Batch, s.refusal.code == wire.CodeOK, s.now)
+func (s *State) makeBatch() bool {
+	b := s.queue.take(s.cfg.Batch)
 	if len(b.requests) == 0 {
 		return false
 	}
-	taken := b.requests
-	b.requests = nil
-	w := Work{Kind: WorkBatch, Schema: s.schema}
-	for _, r := range taken {
-		op := s.operation(r)
-		switch {
-		case r.parts != nil && !slices.ContainsFunc(r.parts, (*request).awaited): // all their States have lost their partitions (rule 139)
-			s.wroteAll(r, &wire.DBResult{Code: wire.CodeEpoch}, out)
-			b.dropped = append(b.dropped, r)
-		case r.parts != nil && len(op.Parts) == 0: // a bundle that changed no row
-			s.wroteAll(r, &wire.DBResult{}, out)
-		default:
-			b.requests, w.Ops = append(b.requests, r), append(w.Ops, op)
-		}
+	w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
+	for _, r := range b.requests {
+		w.Ops = append(w.Ops, s.operation(r))
 	}
-	if len(b.requests) > 0 {
-		w.Number = s.number()
-		s.batches[w.Number] = b
-		s.work = append(s.work, w)
-	} else {
-		s.queue.end(b)
-	}
+	s.batches[w.Number] = b
+	s.work = append(s.work, w)
 	return true
 }
 
 // operation returns the operation of a request, with the classes of the present schema.
 func (s *State) operation(r *request) Op {
-	for _, p := range r.parts {
-		if p.bundle != nil {
-			p.bundle.running = true
-		}
-		s.operation(p)
-	}
-	if r.parts != nil {
-		r.op = mergeParts(r.parts)
-		return r.op
-	}
 	for i := range r.op.Parts {
 		if r.all != nil {
 			r.op.Parts[i].Class = s.schema.ByNumber(r.all.Writes[i].Class)
@@ -85,15 +57,15 @@ func (s *State) number() uint32 {
 	return s.works
 }
 
-// giveUp answers the waiting requests, because the database is away: the senders try again. Parts of bundles stay, and so do
-// transactions that may be committed already. What waits for a running batch is answered when that ends.
+// giveUp answers the waiting requests, because the database is away: the senders try again. Transactions that may be
+// committed already stay. What waits for a running batch is answered when that ends.
 func (s *State) giveUp(text string, out *wire.Outbox) {
 	s.reason = text
 	waiting := s.queue.waiting
-	s.queue.waiting, s.queue.parts = nil, 0
+	s.queue.waiting = nil
 	for _, r := range waiting {
 		switch {
-		case r.bundle != nil, s.queue.runs(r):
+		case s.queue.runs(r):
 			s.queue.add(r)
 		case r.doubted:
 			s.txs.doubt(r)
@@ -142,8 +114,6 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 		s.counters.Failures++
 		for _, r := range done.requests {
 			switch {
-			case r.parts != nil:
-				done.putBack(r)
 			case r.tx != nil:
 				s.txs.doubt(r)
 			case r.op.Kind.writes() && !r.asks:
@@ -179,12 +149,9 @@ func (s *State) result(b *batch, r *request, res *wire.DBResult, out *wire.Outbo
 		res = &wire.DBResult{Code: code, Text: text}
 	}
 	switch {
-	case r.parts != nil && (takesNone(res.Code) && res.Class == wire.AnyClass || res.Code == wire.CodeAway):
-		b.putBack(r)
-	case r.parts != nil && s.withoutOld(b, r, res, out):
 	case r.tx != nil:
 		s.txs.ran(r, res, out)
-	case r.all != nil || r.parts != nil:
+	case r.all != nil:
 		s.wroteAll(r, res, out)
 	case res.Code != wire.CodeOK:
 		_ = s.failWith(r, &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}, out)

@@ -24,7 +24,7 @@ type Config struct {
 	// Replace leaves a schema that contradicts the cluster's without an answer. Replacement returns it, and the world has to
 	// start over.
 	Replace bool `json:"replace,omitempty"`
-	// Cluster says that States and database roles can die apart from each other, and that others take over.
+	// Deprecated: Cluster has no effect.
 	Cluster bool `json:"cluster,omitempty"`
 	// FreezeTimeout is how long a transaction waits for the States of its objects; default 5 s.
 	FreezeTimeout time.Duration `json:"freezeTimeout"`

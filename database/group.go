@@ -8,9 +8,6 @@ import (
 
 // writeAll writes the rows of several objects, all or none.
 func (s *State) writeAll(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox) error {
-	if b.Parts > 1 {
-		return s.writePart(m, b, out)
-	}
 	r, err := s.come(m, do.ID{}, out)
 	if err != nil {
 		return err
@@ -38,7 +35,7 @@ func (s *State) understandAll(b *wire.DBWriteAll) ([]Op, *wire.Failed) {
 			return nil, &wire.Failed{DO: w.DO, Code: code, Text: text}
 		}
 	}
-	if err := CheckParts(&Op{Kind: OpGroup, Parts: ops}); err != nil && (len(ops) > 0 || b.Parts < 2) {
+	if err := CheckParts(&Op{Kind: OpGroup, Parts: ops}); err != nil {
 		return nil, &wire.Failed{Code: wire.CodeMalformed, Text: partsText(err)}
 	}
 	return ops, nil
@@ -53,7 +50,7 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	case !stores(class):
 		return wire.CodeNoClass, class.Name() + " has no db field"
 	}
-	*op = Op{ID: w.DO, Epoch: w.Epoch, Expect: w.Row, Stamp: w.Stamp}
+	*op = Op{ID: w.DO, Epoch: w.Epoch, Expect: w.Row}
 	if w.Kind == wire.DBWriteDelete {
 		op.Kind = OpDelete
 		return wire.CodeOK, ""
@@ -74,65 +71,31 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	return code, text
 }
 
-// wroteAll answers a group, or parts that were written together, and announces what changed.
+// wroteAll answers a group, and announces what changed.
 func (s *State) wroteAll(r *request, res *wire.DBResult, out *wire.Outbox) {
-	parts := r.parts
-	if parts == nil {
-		parts = []*request{r}
+	if res.Code != wire.CodeOK {
+		f := &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}
+		if len(res.Rows) == 1 && (!takesNone(res.Code) || res.Class != wire.AnyClass) {
+			f.DO = res.Rows[0].DO
+		}
+		_ = s.failWith(r, f, out)
+		return
 	}
-	rows := make(map[do.ID]wire.DBRow, len(res.Rows))
+	rows := make(map[do.ID]uint64, len(res.Rows))
 	for _, row := range res.Rows {
-		rows[row.DO] = row
+		rows[row.DO] = row.Row
 	}
-	answers, newest := make([]wire.Body, len(parts)), newestOps(parts)
-	for i, p := range parts {
-		if p.bundle != nil {
-			s.bundles.end(p.bundle, s.now)
-		}
-		if res.Code != wire.CodeOK {
-			answers[i] = p.refusalOf(res, rows)
-			continue
-		}
-		written := &wire.DBWritten{Context: p.Context}
-		for n, op := range p.op.Parts {
-			for _, l := range res.Lost {
-				if l.DO != op.ID {
-					continue
-				}
-				if op = op.without(l.Fields); l.Code != wire.CodeOK {
-					written.Lost = append(written.Lost, l)
-				}
-			}
-			row := rows[op.ID].Row
-			written.Rows = append(written.Rows, row)
-			if newest[op.ID] == &p.op.Parts[n] {
-				announce(p.From, &op, row, out)
+	written := &wire.DBWritten{Context: r.Context, Lost: res.Lost}
+	for _, op := range r.op.Parts {
+		for _, l := range res.Lost {
+			if l.DO == op.ID {
+				op = op.without(l.Fields)
 			}
 		}
-		answers[i] = written
+		written.Rows = append(written.Rows, rows[op.ID])
+		announce(r.From, &op, rows[op.ID], out)
 	}
-	for i, p := range parts {
-		switch f, failed := answers[i].(*wire.Failed); {
-		case failed && (p.awaited() || p.bundle == nil):
-			_ = s.failWith(p, f, out)
-		case p.awaited():
-			out.SendTo(p.From, service, answers[i])
-		}
+	if r.Context != 0 {
+		out.SendTo(r.From, service, written)
 	}
-}
-
-// refusalOf returns the answer to one State about a refused group. If the row at fault belongs to another State, this one has to
-// send its rows again.
-func (r *request) refusalOf(res *wire.DBResult, rows map[do.ID]wire.DBRow) *wire.Failed {
-	f := &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}
-	if len(rows) != 1 || takesNone(res.Code) && res.Class == wire.AnyClass {
-		return f // no row is at fault
-	}
-	for i := range r.op.Parts {
-		if _, ok := rows[r.op.Parts[i].ID]; ok {
-			f.DO = r.op.Parts[i].ID
-			return f
-		}
-	}
-	return &wire.Failed{Code: wire.CodeConflict}
 }

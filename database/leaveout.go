@@ -92,37 +92,3 @@ func (op *Op) without(numbers []fields.Number) Op {
 	left.Unset = slices.DeleteFunc(slices.Clone(op.Unset), func(n fields.Number) bool { return slices.Contains(numbers, n) })
 	return left
 }
-
-// leaveOvertaken leaves out of a group the copies whose rows have these values already, or newer ones: see Op.Copy.
-func (w *Work) leaveOvertaken(ctx context.Context, b Backend, i int) error {
-	group := &w.Ops[i]
-	var copies []int
-	for n := range group.Parts {
-		if set := &group.Parts[n]; set.Copy && set.Stamp != 0 {
-			copies = append(copies, n)
-		}
-	}
-	for some := range slices.Chunk(copies, MaxBatch) {
-		gets := make([]Op, len(some))
-		for k, n := range some {
-			gets[k] = Op{Kind: OpGet, ID: group.Parts[n].ID, Class: group.Parts[n].Class}
-		}
-		rows, err := b.Do(ctx, w.Schema, gets)
-		if err != nil {
-			return err
-		}
-		group.Parts = slices.Clone(group.Parts) // the State has them, too
-		for k, row := range rows {
-			set := &group.Parts[some[k]]
-			if row.Err != nil || row.Version < set.Stamp { // the write meets the same error
-				continue
-			}
-			if w.overtaken == nil {
-				w.overtaken = map[int][]wire.DBLost{}
-			}
-			w.overtaken[i] = append(w.overtaken[i], wire.DBLost{DO: set.ID, Fields: set.changes()})
-			*set = set.without(set.changes())
-		}
-	}
-	return nil
-}

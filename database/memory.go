@@ -269,7 +269,7 @@ func (b *Memory) set(class *do.Class, row *memoryRow, op *Op, r *Result) error {
 	if err := b.write(class, op.ID, row, values, op.Unset, r); err != nil {
 		return err
 	}
-	row.version = max(row.version+1, op.Stamp)
+	row.version++
 	r.Version = row.version
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/wire"
 )
 
 // queue has the requests that are not in a batch yet, in order of arrival. Requests about the same object are run in that order
@@ -12,23 +11,16 @@ import (
 type queue struct {
 	waiting []*request
 	busy    map[do.ID]struct{} // objects that a running batch is about
-	parts   int                // how many of the waiting requests are parts of bundles
 }
 
 // batch is what the backend does in one transaction.
 type batch struct {
 	requests []*request // one for each operation
-	dropped  []*request // taken, and answered without the backend
 	size     int        // rows, at least
 	again    []*request // those that go back to the queue when the batch ends
 }
 
-func (q *queue) add(r *request) {
-	q.waiting = append(q.waiting, r)
-	if r.bundle != nil {
-		q.parts++
-	}
-}
+func (q *queue) add(r *request) { q.waiting = append(q.waiting, r) }
 
 // objects yields the objects for which a request has to wait its turn. A find has none, and the objects of a transaction are
 // frozen.
@@ -53,46 +45,27 @@ func (q *queue) runs(r *request) bool {
 	return false
 }
 
-// take takes a batch of about size rows. Parts of bundles stay where they are if writes is false.
-func (q *queue) take(size int, writes bool, now int64) *batch {
-	if writes && q.parts > 0 {
-		q.findJoints()
-	}
+// take takes a batch of about size rows.
+func (q *queue) take(size int) *batch {
 	b := &batch{}
-	blocked := map[do.ID]*joint{} // objects with a request that stays in the queue, and the joint that it is of
+	blocked := map[do.ID]bool{} // objects whose later requests have to wait
 	taken := map[*request]struct{}{}
 	n := 0
 	for ; n < len(q.waiting) && b.size < size; n++ {
 		r := q.waiting[n]
-		joint := q.jointOf(r, writes)
 		free := !q.runs(r)
 		for id := range r.objects {
-			j, stays := blocked[id]
-			free = free && (!stays || j != nil && j == joint)
+			free = free && !blocked[id]
 		}
-		var all []*request
-		switch j := joint; {
-		case r.bundle == nil && j == nil && free:
-			all = []*request{r}
-			b.requests = append(b.requests, r)
-		case j != nil && writes:
-			j.stuck = j.stuck || !free
-			if r == j.parts[len(j.parts)-1] && !j.stuck && !j.awaits(now) {
-				all = j.parts
-				b.requests = append(b.requests, &request{Asker: wire.Asker{Of: r.Of}, at: all[0].at, parts: all})
-			}
-		}
-		for _, r := range all {
-			taken[r] = struct{}{}
+		if free {
+			b.requests, taken[r] = append(b.requests, r), struct{}{}
 			b.size += max(1, len(r.op.Parts))
-		}
-		if len(all) > 0 && !r.mayComeBack() && r.all == nil {
-			continue // else it may be done again, after the others of the batch: see leaveOut
-		}
-		for id := range r.objects { // what follows has to wait
-			if _, ok := blocked[id]; !ok {
-				blocked[id] = joint
+			if !r.mayComeBack() && r.all == nil {
+				continue // else it may be done again, after the others of the batch: see leaveOut
 			}
+		}
+		for id := range r.objects {
+			blocked[id] = true
 		}
 	}
 	q.remove(n, taken)
@@ -106,9 +79,6 @@ func (q *queue) remove(n int, taken map[*request]struct{}) {
 		return ok
 	})
 	for r := range taken {
-		if r.bundle != nil {
-			q.parts--
-		}
 		for id := range r.objects {
 			q.busy[id] = struct{}{}
 		}
@@ -121,15 +91,12 @@ func (q *queue) remove(n int, taken map[*request]struct{}) {
 
 // end ends a batch. What goes back to the queue comes before everything that is there.
 func (q *queue) end(b *batch) {
-	for _, r := range append(b.dropped, b.requests...) {
+	for _, r := range b.requests {
 		for id := range r.objects {
 			delete(q.busy, id)
 		}
 	}
-	waiting := q.waiting
-	q.waiting = nil
-	for _, r := range b.again {
-		q.add(r)
+	if len(b.again) > 0 {
+		q.waiting = append(b.again, q.waiting...)
 	}
-	q.waiting = append(q.waiting, waiting...)
 }

@@ -18,13 +18,7 @@ type request struct {
 	asks       bool        // op only asks for the class of the object
 	understood bool        // op was made of set with the class known
 
-	all     *wire.DBWriteAll // of a group of writes
-	bundle  *bundle          // of which all is one State's part
-	joint   *joint           // of such a part, as of the last batch
-	with    *request         // the refused write that had these parts together, and so has moved values between them
-	round   uint64           // of a part: the last round of a roll call that began before it came
-	heldFor wire.Code        // why its sender was told that the part waits
-	parts   []*request       // the parts that this request, which nobody sent, writes together
+	all *wire.DBWriteAll // of a group of writes
 
 	tx      *transaction // that op is to commit
 	doubted bool         // an earlier attempt may have committed tx

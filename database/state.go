@@ -22,10 +22,8 @@ type State struct {
 	version uint32
 	schema  *do.Schema // nil if there is none yet
 
-	queue   queue
-	bundles bundles
-	roll    rollCall
-	txs     transactions
+	queue queue
+	txs   transactions
 
 	// What the backend works on.
 	works       uint32 // the last number given
@@ -79,12 +77,10 @@ func New(cfg Config) (*State, error) {
 	}
 	s := &State{
 		cfg: cfg, batches: make(map[uint32]*batch),
-		queue:   queue{busy: make(map[do.ID]struct{})},
-		bundles: bundles{known: make(map[bundleKey]*bundle)},
-		txs:     transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
+		queue: queue{busy: make(map[do.ID]struct{})},
+		txs:   transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
 	}
 	s.txs.state = s
-	s.roll = rollCall{state: s, first: cfg.Cluster, holds: cfg.Cluster, met: make(map[do.Channel]bool)}
 	return s, nil
 }
 
@@ -101,9 +97,6 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.DBCreate:
 		return s.create(&m, b, out)
 	case *wire.DBGet:
-		if s.roll.holdsBack(&m) {
-			return nil
-		}
 		return s.get(&m, b, out)
 	case *wire.DBSet:
 		return s.set(&m, b, out)
@@ -130,18 +123,10 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.Thawed:
 		s.txs.thawed(b, out)
 
-	// From States, about bundles.
-	case *wire.AskBundle:
-		s.roll.askedAbout(m.From, b)
-	case *wire.PartsSent:
-		s.roll.answered(b, out)
-
 	// Time, and outcomes of work.
 	case *wire.Tick:
 		s.now = max(s.now, b.Unix)
 		s.txs.expire(out)
-		s.bundles.forget(s.now)
-		s.roll.tick(out)
 		s.makeWork(out)
 	case *wire.DBWorked:
 		return s.worked(b, out)
@@ -149,9 +134,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.schemaIs(b, out)
 
 	// From the director.
-	case *wire.LinkLost:
-		s.roll.linkLost(b)
-	case *wire.ChannelsAdded:
+	case *wire.LinkLost, *wire.ChannelsAdded:
 
 	default:
 		return s.unexpected(&m, out)
@@ -169,7 +152,7 @@ func (s *State) Work() []Work {
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+len(s.batches)+len(s.offers)+len(s.txs.running)+len(s.roll.loads) == 0
+	return len(s.queue.waiting)+len(s.batches)+len(s.offers)+len(s.txs.running) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

@@ -32,8 +32,6 @@ type Work struct {
 	Forgive bool       // write: set aside what the new schema cannot keep
 
 	away bool // read: the database was away, so it must also answer a write
-
-	overtaken map[int][]wire.DBLost // by operation: what was left out of a group, because the row is newer; without a code
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -133,12 +131,6 @@ func (w *Work) refusalOf(ctx context.Context, b Backend, why error) wire.Code {
 // only the operation at fault fails.
 func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 	worked := &wire.DBWorked{Work: w.Number}
-	for i := range w.Ops {
-		if err := w.leaveOvertaken(ctx, b, i); err != nil {
-			worked.Code, worked.Text = wire.CodeAway, err.Error()
-			return worked
-		}
-	}
 	results, err := b.Do(ctx, w.Schema, w.Ops)
 	if err == nil && len(results) != len(w.Ops) {
 		err = fmt.Errorf("database: %d results for %d operations: %w", len(results), len(w.Ops), ErrUnavailable)
@@ -211,7 +203,7 @@ func (w *Work) result(ctx context.Context, b Backend, i int, r Result) wire.DBRe
 		r, lost = w.leaveOut(ctx, b, w.Ops[i], r)
 	}
 	out := resultOf(kind, &r)
-	out.Lost = append(lost, w.overtaken[i]...)
+	out.Lost = lost
 	return out
 }
 

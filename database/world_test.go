@@ -1,9 +1,7 @@
 package database
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -109,10 +107,6 @@ func newStage(t testing.TB) *stage {
 //	dblist Avatar limit=2 after=avatar1 from=ai1
 //	transact trade from=ai1, and below it: part avatar1 row=2 Gold=3 / if Gold=4 / empty Team
 //	together from=state1, and below it: set avatar1 row=2 epoch=1 Gold=3 / create avatar2 class=Avatar / delete avatar3
-//	  and: copy avatar2 stamp=65 Gold=4   what another State writes
-//	died from=state2   nothing more comes from it
-//	present   run, and all partitions answer the roll call, for so many rounds: present 1; without a number until it is over
-//	decided avatar2 stamp=1 from=state2 attempt=3   was that bundle of state1 decided?
 //	frozen trade avatar1 epoch=1 failed=NotDB / thawed trade avatar1   what States say
 //	outcome trade from=ai1
 //	wait 5s   time passes
@@ -160,8 +154,6 @@ func (s *stage) command(cmd *scenario.Command) error {
 		return nil
 	case "run":
 		return s.all()
-	case "present":
-		return s.present(cmd)
 	case "away":
 		s.mem.Fail(fmt.Errorf("%w: pulled the plug", ErrUnavailable))
 		return nil
@@ -204,20 +196,8 @@ func (s *stage) command(cmd *scenario.Command) error {
 	return s.step(m)
 }
 
-func (s *stage) present(cmd *scenario.Command) error {
-	rounds, err := strconv.Atoi(cmp.Or(cmd.Word(0), "10"))
-	err = errors.Join(err, s.all())
-	for roll := &s.state.roll; rounds > 0 && roll.rounds > 0; rounds-- {
-		for _, p := range slices.Clone(roll.absent) {
-			err = errors.Join(err, s.step(wire.Message{Body: &wire.PartsSent{Round: roll.round, Partition: p}}))
-		}
-		err = errors.Join(err, s.all())
-	}
-	return err
-}
-
 func (s *stage) start(cmd *scenario.Command) error {
-	cfg := Config{Partitions: 4, Manual: cmd.Has("manual"), Cluster: cmd.Has("cluster")}
+	cfg := Config{Partitions: 4, Manual: cmd.Has("manual")}
 	for name, v := range map[string]*int{"workers": &cfg.Workers, "batch": &cfg.Batch, "waiting": &cfg.Waiting} {
 		if text, ok := cmd.Get(name); ok {
 			*v, _ = strconv.Atoi(text)
@@ -272,10 +252,6 @@ func (s *stage) message(cmd *scenario.Command) (m wire.Message, err error) {
 		m.Body, err = s.transact(cmd, context, id)
 	case "together":
 		m.Body, err = s.together(cmd, context)
-	case "died":
-		m = wire.Message{From: do.Control(do.RoleDirector), Body: &wire.LinkLost{Dead: true, Alone: []do.Channel{m.From}}}
-	case "decided":
-		m.Body = &wire.AskBundle{Decides: do.ControlOf(do.RoleStateServer, s.world.ID("state1")), Context: uint32(s.number(cmd, "attempt", 1)), Row: id, Stamp: s.number(cmd, "stamp", 0)}
 	case "frozen":
 		b := &wire.Frozen{Tx: id, DO: s.world.ID(cmd.Word(1)), Epoch: uint32(s.number(cmd, "epoch", 0))}
 		if name, ok := cmd.Get("failed"); ok {
@@ -313,7 +289,7 @@ func (s *stage) number(cmd *scenario.Command, key string, otherwise uint64) uint
 }
 
 // reserved are the keys of commands that are no fields.
-var reserved = []string{"stamp", "from", "context", "class", "epoch", "row", "limit", "after", "by", "behind"}
+var reserved = []string{"from", "context", "class", "epoch", "row", "limit", "after", "by", "behind"}
 
 func (s *stage) create(cmd *scenario.Command, context uint32, id do.ID) (wire.Body, error) {
 	name, _ := cmd.Get("class")
@@ -405,15 +381,11 @@ func (s *stage) transact(cmd *scenario.Command, context uint32, id do.ID) (b *wi
 
 func (s *stage) together(cmd *scenario.Command, context uint32) (b *wire.DBWriteAll, err error) {
 	b = &wire.DBWriteAll{Context: context}
-	if n := s.number(cmd, "attempt", 0); n > 0 { // of a bundle that state1 decided
-		b.Decides, b.Attempt, b.Parts = do.ControlOf(do.RoleStateServer, s.world.ID("state1")), uint32(n), uint32(s.number(cmd, "parts", 2))
-	}
-	b.Unsure = cmd.Has("unsure")
 	for i := range cmd.Sub {
 		sub := &cmd.Sub[i]
 		w := wire.DBWrite{DO: s.world.ID(sub.Word(0)), Epoch: uint32(s.number(sub, "epoch", 0)), Row: s.number(sub, "row", 0)}
 		class := s.classOf(w.DO)
-		w.Class, w.Stamp = class.Number(), s.number(sub, "stamp", 0)
+		w.Class = class.Number()
 		for kind := wire.DBWriteSet; kind <= wire.DBWriteDelete; kind++ {
 			if kind.String() == sub.Name {
 				w.Kind = kind
@@ -421,11 +393,6 @@ func (s *stage) together(cmd *scenario.Command, context uint32) (b *wire.DBWrite
 		}
 		if w.Fields, err = s.world.Fields(class, sub, reserved...); err != nil {
 			return nil, err
-		}
-		if sub.Name == "copy" {
-			w.Kind = wire.DBWriteSet
-			b.Copies = append(b.Copies, w)
-			continue
 		}
 		b.Writes = append(b.Writes, w)
 	}
@@ -493,13 +460,6 @@ func (s *stage) step(m wire.Message) error {
 }
 
 func (s *stage) flush() {
-	s.out.Messages = slices.DeleteFunc(s.out.Messages, func(m wire.Message) bool {
-		b, asks := m.Body.(*wire.AskParts)
-		if asks && b.Partition == 0 {
-			s.lines.Line("roll call")
-		}
-		return asks
-	})
 	for _, m := range s.out.Messages {
 		s.lines.Add(m)
 	}

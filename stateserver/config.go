@@ -23,7 +23,7 @@ type Config struct {
 	Schema *do.Schema `json:"-"`
 	// NoDatabase is set if there is no database role. Then objects that are not in memory do not exist, and Activate fails.
 	NoDatabase bool
-	// Cluster is set if States can die apart from each other. Then they keep copies of what the others write of a common bundle.
+	// Deprecated: Cluster has no effect.
 	Cluster bool `json:",omitempty"`
 
 	// WriteInterval is the longest time for which changes of db fields are collected before they are written; default 10 ms.

@@ -44,7 +44,6 @@ func (s *State) depose(out *wire.Outbox) {
 			s.rows.refused(r, wire.CodeEpoch, "", out)
 		}
 	}
-	s.rows.unheard = nil
 	s.joints.depose(out)
 	for s.calls.deadlines.Len() > 0 {
 		s.calls.end(s.calls.deadlines.First(), wire.CodeUnknown, out)

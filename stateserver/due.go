@@ -10,7 +10,7 @@ func (s *State) Next() int64 {
 			next = max(t, 1)
 		}
 	}
-	if len(s.rows.dirty)+len(s.rows.unheard) > 0 {
+	if len(s.rows.dirty) > 0 {
 		at(s.rows.nextWrite)
 	}
 	if s.calls.deadlines.Len() > 0 {
@@ -55,7 +55,7 @@ func (s *State) Next() int64 {
 	}
 	if len(s.rows.sent) > 0 {
 		if r := s.rows.requests[s.rows.sent[0]]; r != nil {
-			at(max(r.at, r.repeat) + int64(s.cfg.AnswerTimeout))
+			at(r.at + int64(s.cfg.AnswerTimeout))
 		} else {
 			at(s.now)
 		}

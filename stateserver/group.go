@@ -10,9 +10,7 @@ import (
 // included, and so are the groups of those. After a crash, the database has either everything that a handler has set or nothing
 // of it, and nothing that was based on lost changes.
 type group struct {
-	members []*rowWriter   // each has something to write
-	turns   []uint64       // of the members, once the group is on its way
-	copies  []wire.DBWrite // of a part of a bundle: what other States write with it
+	members []*rowWriter // each has something to write
 }
 
 // maxGroup limits the rows of one group. Groups are not joined if the result would be larger.
@@ -54,32 +52,21 @@ func tieTwo(a, b *rowWriter) {
 // sendGroup writes the changes of the members, unless an earlier write of one of them is still under way.
 func (rs *rows) sendGroup(g *group, out *wire.Outbox) {
 	if !slices.ContainsFunc(g.members, func(w *rowWriter) bool { return w.request != 0 }) {
-		rs.postGroup(g, &dbRequest{group: g}, &wire.DBWriteAll{}, out)
+		rs.postGroup(g, out)
 	}
 }
 
 // postGroup sends all changes of the members that the database may not have yet.
-func (rs *rows) postGroup(g *group, r *dbRequest, all *wire.DBWriteAll, out *wire.Outbox) {
-	all.Context, all.Writes = rs.ask(r), make([]wire.DBWrite, len(g.members))
+func (rs *rows) postGroup(g *group, out *wire.Outbox) {
+	all := &wire.DBWriteAll{Context: rs.ask(&dbRequest{group: g}), Writes: make([]wire.DBWrite, len(g.members))}
 	for i, w := range g.members {
-		rs.superseded(w)
-		w.inFlight = overlay(w.inFlight, w.dirty)
-		w.dirty, w.group, w.flight = nil, nil, g
+		w.inFlight, w.dirty, w.group = w.dirty, nil, nil
 		w.turn++
 		w.request = all.Context
-		g.turns = append(g.turns, w.turn)
 		set := &all.Writes[i]
 		set.Kind, set.DO, set.Class, set.Epoch = wire.DBWriteSet, w.id, w.class, rs.cfg.Epoch
-		if r.part == nil { // else an earlier write may arrive before it
-			set.Row = w.row
-		}
+		set.Row = w.row
 		set.Fields, set.Delete = split(w.inFlight)
-		set.Stamp = rs.stampToSend(w, r.part != nil)
-	}
-	if r.part != nil && len(rs.unheard) > 0 {
-		r.unheard = true
-		rs.unheard = append(rs.unheard, r) // it has changes that belong to those
-		return
 	}
 	out.SendTo(database, rs.self, all)
 }
@@ -91,7 +78,6 @@ func (rs *rows) groupWritten(b *wire.DBWritten, out *wire.Outbox) error {
 		return nil
 	}
 	rs.backoff = 0
-	rs.copiesWritten(r.group.copies)
 	for i, w := range r.group.members {
 		rs.counters.Writes++
 		delete(rs.refusing, w.class)
@@ -101,13 +87,10 @@ func (rs *rows) groupWritten(b *wire.DBWritten, out *wire.Outbox) error {
 		if at := slices.IndexFunc(b.Lost, func(l wire.DBLost) bool { return l.DO == w.id }); at >= 0 {
 			lost = b.Lost[at]
 		}
-		switch {
-		case w.request == r.context && lost.Code != wire.CodeOK:
+		if lost.Code != wire.CodeOK {
 			rs.lose(w, lost.Code, lost.Text, out)
-		case w.request == r.context:
+		} else {
 			rs.landed(w, wire.CodeOK, "", out)
-		case lost.Code == wire.CodeOK: // else a later write has the values again, or others in their place
-			rs.endCommits(w, r.group.turns[i], wire.CodeOK, "", out)
 		}
 	}
 	if len(b.Lost) == 0 {
@@ -119,7 +102,7 @@ func (rs *rows) groupWritten(b *wire.DBWritten, out *wire.Outbox) error {
 // groupRefused handles the refusal of a group, of which nothing was written. If the database names one row as the cause, the
 // others are written without it, since its table may take no writes for long.
 func (rs *rows) groupRefused(r *dbRequest, code wire.Code, text string, out *wire.Outbox) {
-	members := slices.DeleteFunc(slices.Clone(r.group.members), func(w *rowWriter) bool { return w.request != r.context })
+	members := slices.Clone(r.group.members)
 	if code == wire.CodeEpoch || len(members) == 1 && !passes(code) {
 		for _, w := range members {
 			rs.lose(w, code, text, out)

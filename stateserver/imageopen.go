@@ -128,7 +128,6 @@ func (im *Images) others() map[do.ID][]wire.Message {
 	add := func(id do.ID, m wire.Message) { all[id] = append(all[id], m) }
 	im.openBundles(add)
 	im.openRoles(add)
-	im.state.rows.openParts(add)
 	return all
 }
 

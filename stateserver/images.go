@@ -195,9 +195,6 @@ func (o *object) facts() wire.ImageIs {
 // image is what is known of a row. What is on its way to the database may not arrive there.
 func (rs *rows) image(w *rowWriter) wire.RowImage {
 	r := wire.RowImage{Class: w.class, Row: w.row}
-	if rs.cfg.Cluster {
-		r.Stamp = w.presentStamp()
-	}
 	unwritten := overlay(w.inFlight, w.dirty)
 	if b := rs.state.waits.blockOf(w.id); b != nil && b.held != nil && !b.held.dropped && b.held.object.id == w.id && b.until != untilDrained {
 		// The database may have a unique value that is not accepted yet. A successor puts back what there was.

@@ -161,7 +161,6 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 		rs.all[id] = w
 	}
 	w.class, w.row, w.gone, w.dirty, w.since = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete), rs.now
-	w.stamp, w.changed = img.Stamp, false
 	return w
 }
 
@@ -192,13 +191,6 @@ func (im *Images) serve(out *wire.Outbox) {
 // goOn goes on with what was under way when the images were made.
 func (im *Images) goOn(out *wire.Outbox) {
 	s := im.state
-	for _, id := range sortedIDs(im.open) {
-		for _, m := range im.open[id] {
-			if b, ok := m.Body.(*wire.DBWriteAll); ok {
-				s.rows.goOnWithPart(b)
-			}
-		}
-	}
 	var unwritten []*rowWriter
 	for _, id := range sortedIDs(s.rows.all) {
 		if w := s.rows.all[id]; len(w.dirty) > 0 {

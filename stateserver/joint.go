@@ -21,9 +21,7 @@ type joints struct {
 
 	promises     map[promiseKey]*promise
 	openPromises []*promise // oldest first; some may be over
-	kept         recent[promiseKey, keptPromise]
-
-	rollCalls []rollCall
+	kept         recent[promiseKey, struct{}]
 }
 
 // joint is a bundle over objects of several States, of which this one decides: see wire.PrepareBundle.
@@ -31,15 +29,12 @@ type joint struct {
 	message wire.Message // the Bundle
 	context uint32       // of the present attempt
 	stage   jointStage
-	share   *share         // its objects here, until the bundle is decided
-	parts   uint32         // how many States set something in rows
-	copies  []wire.DBWrite // of what they write
-	sent    bool           // this State has sent a part with them
-	asked   []do.ID        // one object of each partition elsewhere
-	left    []do.ID        // those of asked whose State has not answered yet
-	calls   []*call        // answered by the bundle
-	about   *object        // the bundle's DO
-	writes  bool           // durable, and the part of this State is not in the database yet
+	share   *share  // its objects here, until the bundle is decided
+	asked   []do.ID // one object of each partition elsewhere
+	left    []do.ID // those of asked whose State has not answered yet
+	calls   []*call // answered by the bundle
+	about   *object // the bundle's DO
+	writes  bool    // durable, and the part of this State is not in the database yet
 	changed []wire.Applied
 	code    wire.Code // why a part of a durable bundle is in memory only
 	text    string
@@ -82,10 +77,6 @@ func (js *joints) prepare(j *joint, d *draft, out *wire.Outbox) {
 	j.left = slices.Clone(j.asked)
 	j.share = js.reserve(&j.message, promiseKey{s.self, j.context}, b, j.message.From, bundleObjects(b), d)
 	j.share.joint = j
-	j.parts, j.copies = 0, nil
-	if j.share.stores {
-		j.parts = 1
-	}
 	if js.ready(j.share, d, out) {
 		js.askOthers(j, out)
 	}
@@ -124,10 +115,6 @@ func (js *joints) prepared(b *wire.BundlePrepared, out *wire.Outbox) {
 	}
 	if !j.answered(b.DOs) {
 		return // a State that has moved promises again
-	}
-	if b.Stores {
-		j.parts++
-		j.copies = append(j.copies, b.Copies...)
 	}
 	mo := j.share.block.move
 	for n, step := range b.Moves {
@@ -256,25 +243,19 @@ func (js *joints) commit(j *joint, out *wire.Outbox) {
 	js.note(b.DO)
 	j.left = slices.Clone(j.asked)
 	j.calls = s.calls.take(b.Ops)
-	sh.copies = j.copies
-	writers := js.apply(sh, j.parts, out)
-	j.copies, j.sent = sh.copies, sh.stores && len(sh.copies) > 0
+	js.apply(sh, out)
 	out.Send(objectChannels(j.asked), s.self, decision(j, j.context, b.DO))
 	j.changed = s.changedBy(b, true)
 	js.noteBirths(b)
 	s.release(sh.block)
 	if b.Durable {
-		js.store(j, append(writers, j.about.row()), out)
+		js.store(j, out)
 	}
 }
 
 // decision has the other States do their steps, or let their objects go if j is nil.
 func decision(j *joint, context uint32, id do.ID) *wire.DecideBundle {
-	d := &wire.DecideBundle{Context: context, DO: id, Committed: j != nil}
-	if j != nil && j.parts > 1 {
-		d.Parts, d.Copies = j.parts, j.copies
-	}
-	return d
+	return &wire.DecideBundle{Context: context, DO: id, Committed: j != nil}
 }
 
 // birth is an object that a bundle has created in another State for an AI.
@@ -329,7 +310,7 @@ func (js *joints) othersApplied(b *wire.BundleApplied, out *wire.Outbox) {
 
 // decided takes over a bundle that other States have yet to apply.
 func (js *joints) decided(j *joint, to []do.Channel, b *wire.DecideBundle) {
-	j.context, j.parts, j.copies = b.Context, b.Parts, b.Copies
+	j.context = b.Context
 	for _, c := range to {
 		j.left = append(j.left, c.ID)
 	}
@@ -345,21 +326,17 @@ func (js *joints) goOn(j *joint, out *wire.Outbox) {
 		js.end(j, wire.CodeOK, "", out)
 		return
 	}
-	var writers []*rowWriter
-	for _, id := range bundleObjects(b) {
-		writers = append(writers, s.rows.all[id])
-	}
-	js.store(j, writers, out)
+	js.store(j, out)
 }
 
 // store ends the part of this State in a durable bundle when the database has it.
-func (js *joints) store(j *joint, writers []*rowWriter, out *wire.Outbox) {
+func (js *joints) store(j *joint, out *wire.Outbox) {
 	j.writes = true
 	end := func(code wire.Code, text string, out *wire.Outbox) {
 		j.writes = false
 		js.end(j, code, text, out)
 	}
-	js.state.rows.commit(&commit{end: end}, out, writers...)
+	js.state.rows.await(bundleObjects(j.bundle()), true, end, out)
 }
 
 // end answers when all is done. code is why a part of a durable bundle is in memory only.
@@ -429,7 +406,7 @@ func (js *joints) linkLost(b *wire.LinkLost, out *wire.Outbox) {
 		switch {
 		case j.stage == jointApplied && b.Dead:
 			code, text := wire.CodeOK, ""
-			if j.bundle().Durable && slices.ContainsFunc(j.left, b.Holds) && !j.sent {
+			if j.bundle().Durable && slices.ContainsFunc(j.left, b.Holds) {
 				code, text = wire.CodeUnknown, "a State has died, and the database may not have what it had to write"
 			}
 			j.left = slices.DeleteFunc(j.left, b.Holds)
@@ -460,7 +437,7 @@ func (js *joints) depose(out *wire.Outbox) {
 		}
 		_ = js.fail(requestOf(&j.message), code, "", out)
 	}
-	js.all, js.resting, js.openPromises, js.rollCalls = nil, nil, nil, nil
+	js.all, js.resting, js.openPromises = nil, nil, nil
 	clear(js.attempts)
 	clear(js.promises)
 }

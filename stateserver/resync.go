@@ -22,18 +22,6 @@ func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 	s.remotes.compare(b, out)
 }
 
-// databaseCame is called when a database role begins to serve. It gets what the one before may not have had.
-func (s *State) databaseCame(out *wire.Outbox) {
-	if len(s.rows.unheard) > 0 {
-		s.rows.backoff, s.rows.nextWrite = 0, s.now
-	}
-	for _, p := range s.joints.openPromises {
-		if p.asksDatabase() {
-			s.joints.askAbout(p, out)
-		}
-	}
-}
-
 // compare has parents and children compare what they know. The State of the children reports which children it has and which of
 // them the parent has acknowledged. The State of the parent asks which of the children in its list still exist. Both happen on both
 // sides, in any order.

@@ -26,12 +26,10 @@ type rows struct {
 	nextWrite int64
 	backoff   int64 // delay between attempts while the database is unavailable
 	requests  map[uint32]*dbRequest
-	sent      []uint32              // contexts of requests in the order of sending; answered ones may remain
-	unheard   []*dbRequest          // parts of bundles that no database role has: see partsAgain
-	copied    recent[do.ID, uint64] // the stamps of copies that are known to be written
-	commits   int                   // answers that wait for the database
-	refusing  map[uint32]refusing   // by class
-	nextIdle  int64                 // when to look for unused objects
+	sent      []uint32            // contexts of requests in the order of sending; answered ones may remain
+	commits   int                 // answers that wait for the database
+	refusing  map[uint32]refusing // by class
+	nextIdle  int64               // when to look for unused objects
 }
 
 // rowWriter writes the db fields of one object. It has at most one write under way, so that writes stay in order, and it
@@ -44,15 +42,12 @@ type rowWriter struct {
 	inFlight []fields.Pair // sent to the database and not acknowledged
 	request  uint32        // context of the last unanswered write, which includes all earlier ones; 0: none
 	group    *group        // rows that must be written together with dirty; nil: none
-	flight   *group        // the same for inFlight
 	since    int64         // time of the oldest change in dirty
 	queued   bool          // it is in rows.dirty
 	gone     bool          // the object has left memory
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 
 	turn    uint64 // counts the writes
-	stamp   uint64 // the last one that its values were given: see copies.go
-	changed bool   // since then
 	commits []turnCommit
 }
 
@@ -67,6 +62,7 @@ type commit struct {
 	part    *wire.BundleApplied // the answer to the State that decides about a bundle, instead of that to a request
 	decides do.Channel          // that State
 
+	patient bool // with end: it waits through attempts that fail, see await
 	// end is called instead of sending an answer, if it is set.
 	end func(code wire.Code, text string, out *wire.Outbox)
 }
@@ -78,7 +74,7 @@ type turnCommit struct {
 }
 
 // anyRow has the next write accept any version of the row.
-func (w *rowWriter) anyRow() { w.stamp, w.row = max(w.stamp, w.row), 0 }
+func (w *rowWriter) anyRow() { w.row = 0 }
 
 // pending reports whether the row still lacks changes.
 func (w *rowWriter) pending() bool { return len(w.dirty) > 0 || w.request != 0 }
@@ -87,15 +83,11 @@ func (w *rowWriter) pending() bool { return len(w.dirty) > 0 || w.request != 0 }
 type dbRequest struct {
 	at      int64
 	context uint32
-	writer  *rowWriter       // a write of one row
-	group   *group           // a write of several rows
-	part    *wire.DBWriteAll // this State's part of a write by several States, repeated until it is answered
-	unheard bool             // part is in rows.unheard
-	turn    uint64           // the writer's
-	repeat  int64            // when part was last sent again
-	fault   do.ID            // the object whose row caused the refusal of a group, if it is known
-	block   *block           // a load, a dormant set, a unique value, or a deletion
-	txHold  *txHold          // a question about the outcome of a transaction
+	writer  *rowWriter // a write of one row
+	group   *group     // a write of several rows
+	fault   do.ID      // the object whose row caused the refusal of a group, if it is known
+	block   *block     // a load, a dormant set, a unique value, or a deletion
+	txHold  *txHold    // a question about the outcome of a transaction
 }
 
 // ask registers a request to the database and returns its context.
@@ -110,9 +102,6 @@ func (rs *rows) ask(r *dbRequest) uint32 {
 // answered returns the request with a context and removes it. It returns nil if the request was already answered.
 func (rs *rows) answered(context uint32) *dbRequest {
 	r := rs.requests[context]
-	if r != nil && r.part != nil {
-		rs.note(r.group.members[0].id)
-	}
 	delete(rs.requests, context)
 	return r
 }
@@ -128,7 +117,7 @@ func (rs *rows) write(w *rowWriter, n fields.Number, v []byte) {
 	default:
 		w.dirty[i].Value = append(w.dirty[i].Value[:0], v...)
 	}
-	w.since, w.changed = cmp.Or(w.since, rs.now), true
+	w.since = cmp.Or(w.since, rs.now)
 	rs.note(w.id)
 	rs.enqueue(w)
 }
@@ -148,11 +137,10 @@ func (rs *rows) enqueue(w *rowWriter) {
 
 // writeDue writes the collected changes, oldest first, once per WriteInterval, or less often while the database is unavailable.
 func (rs *rows) writeDue(out *wire.Outbox) {
-	if len(rs.dirty)+len(rs.unheard) == 0 || rs.now < rs.nextWrite {
+	if len(rs.dirty) == 0 || rs.now < rs.nextWrite {
 		return
 	}
 	rs.nextWrite = rs.now + int64(rs.cfg.WriteInterval)
-	rs.partsAgain(out)
 	list := rs.dirty
 	rs.dirty = nil
 	for _, w := range list {
@@ -163,9 +151,6 @@ func (rs *rows) writeDue(out *wire.Outbox) {
 
 // send writes the collected changes, unless an earlier write is still under way.
 func (rs *rows) send(w *rowWriter, out *wire.Outbox) {
-	if w.group == nil && len(w.dirty) > 0 && rs.owesStamp(w) {
-		w.group = &group{members: []*rowWriter{w}} // a DBSet has none
-	}
 	if w.group != nil {
 		rs.sendGroup(w.group, out)
 		return
@@ -180,8 +165,7 @@ func (rs *rows) send(w *rowWriter, out *wire.Outbox) {
 
 // post sends what is in flight.
 func (rs *rows) post(w *rowWriter, out *wire.Outbox) {
-	rs.superseded(w)
-	w.request = rs.ask(&dbRequest{writer: w, turn: w.turn})
+	w.request = rs.ask(&dbRequest{writer: w})
 	set := &wire.DBSet{Context: w.request, DO: w.id, Epoch: rs.cfg.Epoch, Row: w.row}
 	set.Fields, set.Delete = split(w.inFlight)
 	out.SendTo(database, rs.self, set)
@@ -270,7 +254,7 @@ func (rs *rows) notCommitted(c *commit, code wire.Code, text string, out *wire.O
 
 // landed ends a write. CodeOK means that the database has it. With any other code it will never be written.
 func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outbox) {
-	w.inFlight, w.flight, w.request = nil, nil, 0
+	w.inFlight, w.request = nil, 0
 	rs.note(w.id)
 	rs.endCommits(w, w.turn, code, text, out)
 	w.since = 0
@@ -366,10 +350,6 @@ func (rs *rows) written(b *wire.Done, out *wire.Outbox) {
 	delete(rs.refusing, r.writer.class)
 	r.writer.row = b.Row
 	rs.note(r.writer.id)
-	if r.writer.request != r.context {
-		rs.endCommits(r.writer, r.turn, wire.CodeOK, "", out)
-		return
-	}
 	rs.landed(r.writer, wire.CodeOK, "", out)
 }
 
@@ -379,14 +359,6 @@ var ErrLost = errors.New("not written")
 
 // failed handles the refusal of a request to the database.
 func (rs *rows) failed(b *wire.Failed, out *wire.Outbox) error {
-	if r := rs.requests[b.Context]; r != nil && r.part != nil && b.Code == wire.CodeAway {
-		if !r.unheard {
-			rs.partsUnheard()
-		}
-		rs.backOff()
-		rs.partHeld(&wire.DBHeld{Context: b.Context, Code: b.Code, Text: b.Text}, out)
-		return nil
-	}
 	r := rs.answered(b.Context)
 	if r == nil {
 		return nil
@@ -423,9 +395,6 @@ func (rs *rows) refused(r *dbRequest, code wire.Code, text string, out *wire.Out
 		return
 	}
 	w := r.writer
-	if w.request != r.context {
-		return // a later write includes it
-	}
 	if !passes(code) {
 		delete(rs.refusing, w.class)
 		if len(w.inFlight) == 1 || !ofOneValue(code) {
@@ -505,6 +474,7 @@ func (rs *rows) notTaken(w *rowWriter, code wire.Code, text string, out *wire.Ou
 		rs.refusing[w.class] = refusing{code, text}
 		rs.state.txHolds.refuseDraining(w, code, text, out)
 	}
+	rs.endImpatient(w, code, text, out)
 	rs.refuseBehind(w, code, text, out)
 }
 
@@ -533,7 +503,7 @@ func (rs *rows) backOff() {
 // failed write wait for the next one.
 func (w *rowWriter) regather() {
 	w.dirty = overlay(w.inFlight, w.dirty)
-	w.inFlight, w.flight = nil, nil
+	w.inFlight = nil
 	w.request = 0
 	w.turn--
 	for i := range w.commits {
@@ -546,14 +516,8 @@ func (rs *rows) expire(out *wire.Outbox) {
 	for len(rs.sent) > 0 {
 		r := rs.requests[rs.sent[0]]
 		if r != nil {
-			if rs.now-max(r.at, r.repeat) < int64(rs.cfg.AnswerTimeout) {
+			if rs.now-r.at < int64(rs.cfg.AnswerTimeout) {
 				return
-			}
-			if r.part != nil && !rs.deposed {
-				r.repeat = rs.now
-				rs.sent = append(rs.sent[1:], rs.sent[0])
-				out.SendTo(database, rs.self, r.partLeft())
-				continue
 			}
 			delete(rs.requests, rs.sent[0])
 			rs.refused(r, wire.CodeTimeout, "no answer from the database", out)
@@ -562,15 +526,14 @@ func (rs *rows) expire(out *wire.Outbox) {
 	}
 }
 
-// linkLost ends the requests that a lost database role had: another one takes its place, and gets the parts of bundles again.
+// linkLost ends the requests that a lost database role had: another one takes its place.
 func (rs *rows) linkLost(out *wire.Outbox) {
 	for _, context := range slices.Clone(rs.sent) {
-		if r := rs.requests[context]; r != nil && r.part == nil {
+		if r := rs.requests[context]; r != nil {
 			delete(rs.requests, context)
 			rs.refused(r, wire.CodeLinkLost, "the link to the database role was lost", out)
 		}
 	}
-	rs.partsUnheard()
 }
 
 // lag returns the number of unfinished writes and the age of the oldest one in nanoseconds.
@@ -618,4 +581,18 @@ func (k *class) forRow(op *wire.Op) (pairs []fields.Pair) {
 // inDatabase returns the values of a set that belong in the row. Moleculars are split into their parts.
 func (k *class) inDatabase(set fields.Map) fields.Map {
 	return k.parts(set).Filter(func(n fields.Number) bool { return k.Field(n).Keywords.Has(fields.DB) })
+}
+
+// overlay is older values with newer ones over them. It may be the memory of newer.
+func overlay(older, newer []fields.Pair) []fields.Pair {
+	if len(older) == 0 {
+		return newer
+	}
+	all := slices.Clone(newer)
+	for _, p := range older {
+		if i, found := search(all, p.Number); !found {
+			all = slices.Insert(all, i, p)
+		}
+	}
+	return all
 }

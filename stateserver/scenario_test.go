@@ -131,11 +131,6 @@ func (s *stage) do(cmd *scenario.Command) error {
 		s.states[slices.Index(s.states, f.first)] = f.second
 		s.net.Give(wire.Message{Body: &wire.Tick{Unix: int64(s.now)}})
 		return nil
-	case "rollcall": // of the database role
-		n, err := strconv.Atoi(cmd.Word(0))
-		p := do.Partition(n)
-		s.net.Send(wire.Message{To: []do.Channel{do.PartitionChannel(p)}, From: database, Body: &wire.AskParts{Round: 1, Partition: p}})
-		return err
 	case "restart":
 		return s.restart(cmd.Has("killed"))
 	case "lastword":
@@ -170,7 +165,7 @@ func (s *stage) do(cmd *scenario.Command) error {
 // state starts a State: state state1 partitions=1,2 epoch=1 database show.
 func (s *stage) state(cmd *scenario.Command) error {
 	name := cmd.Word(0)
-	cfg := Config{Instance: s.world.ID(name), Epoch: 1, Schema: s.world.Schema, NoDatabase: !cmd.Has("database"), Cluster: cmd.Has("cluster")}
+	cfg := Config{Instance: s.world.ID(name), Epoch: 1, Schema: s.world.Schema, NoDatabase: !cmd.Has("database")}
 	if cmd.Has("noschema") {
 		cfg.Schema = nil
 	}
@@ -374,14 +369,6 @@ func (s *stage) db(cmd *scenario.Command) error {
 			return fmt.Errorf("the database was asked %v", asked.Body)
 		}
 	case "decided":
-		if b, ok := asked.Body.(*wire.AskBundle); ok {
-			heard := &wire.BundleHeard{Decides: b.Decides, Context: b.Context, Committed: cmd.Has("committed")}
-			if heard.Committed {
-				heard.Parts = 2
-			}
-			answer.Body = heard
-			break
-		}
 		b, ok := asked.Body.(*wire.DBOutcome)
 		if !ok {
 			return fmt.Errorf("the database was asked %v", asked.Body)
@@ -406,10 +393,6 @@ func (s *stage) db(cmd *scenario.Command) error {
 			}
 		}
 		answer.Body = f
-	case "held":
-		text, _ := cmd.Get("text")
-		answer.Body = &wire.DBHeld{Context: asked.Body.Facts().Context, Code: codeOf(cmd.Word(1)), Text: text}
-		s.asked = slices.Insert(s.asked, 0, asked) // its answer comes later
 	case "schema":
 		return s.answerSchema(cmd, asked, answer)
 	}

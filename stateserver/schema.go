@@ -65,9 +65,6 @@ func (ss *schemas) noClass() wire.Code {
 
 // schemaRecord handles a schema, requested or announced, and continues with the messages that waited for one.
 func (ss *schemas) schemaRecord(b *wire.SchemaRecord, out *wire.Outbox) error {
-	if b.Context == 0 {
-		ss.state.databaseCame(out)
-	}
 	err := ss.newSchema(b)
 	if b.Context != 0 && b.Context == ss.asked {
 		ss.asked = 0

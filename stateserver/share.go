@@ -15,8 +15,6 @@ type share struct {
 	lost       map[do.ID]*object // deleted meanwhile, with an AI or a parent
 	lostImages []wire.Image      // the same for a successor
 	key        promiseKey
-	stores     bool           // it sets something in rows
-	copies     []wire.DBWrite // of what the other States write, once that is known; when it is applied, of what all write
 
 	joint   *joint   // if this State decides
 	promise *promise // if another one does
@@ -32,16 +30,6 @@ type promise struct {
 	left  []do.ID      // objects of the others that have not answered yet
 	died  []do.Channel // AIs, since it was given
 	over  bool
-	row   *rowWriter // one in which it sets something: see wire.AskBundle
-}
-
-// asksDatabase reports whether no living State knows the decision.
-func (p *promise) asksDatabase() bool { return !p.over && p.alone && len(p.left) == 0 }
-
-// keptPromise is what others may ask about a promise that was kept: see wire.BundleHeard.
-type keptPromise struct {
-	parts  uint32
-	copies []wire.DBWrite
 }
 
 // promiseKey names an attempt. Contexts are unique for the State that decides.
@@ -58,7 +46,6 @@ func (js *joints) reserve(m *wire.Message, key promiseKey, b *wire.Bundle, write
 	if asked, ok := m.Body.(*wire.PrepareBundle); ok {
 		js.takeLost(sh, asked.Lost)
 	}
-	sh.stores = js.stores(sh, d.unique)
 	sh.block = &block{ids: ids, until: untilDecided, share: sh}
 	if d.unique != nil {
 		sh.block.held = &held{message: *m, object: d.unique, set: d.uniqueFields}
@@ -83,18 +70,6 @@ func (js *joints) reserve(m *wire.Message, key promiseKey, b *wire.Bundle, write
 	}
 	sh.block.move = mo
 	return sh
-}
-
-// stores reports whether there is something to write in the rows of this State when a bundle is done. What it sets of an object with a
-// unique value, if there is one, is in the database by then.
-func (js *joints) stores(sh *share, unique *object) bool {
-	return slices.ContainsFunc(sh.bundle.Ops, func(op wire.Op) bool {
-		if !setsFields(op) || !js.state.mine(op.DO) {
-			return false
-		}
-		o := js.objectOf(sh, op.DO)
-		return o != nil && o.row() != nil && (o != unique || op.Kind == wire.OpUnset) && len(o.class.forRow(&op)) > 0
-	})
 }
 
 // mustWalk reports whether the parents above the target of a move must be looked at, for an object of this State. An object that leaves
@@ -153,7 +128,7 @@ func (js *joints) shareRefused(sh *share, code wire.Code, text string, out *wire
 		return
 	}
 	_ = js.failWith(requestOf(&h.message), refusal, out)
-	js.keep(sh.promise, false, 0, out)
+	js.keep(sh.promise, false, out)
 }
 
 // giveBack ends a share of which nothing is done.
@@ -238,12 +213,7 @@ func (w *world) addressed(m *wire.Message) (ids []do.ID) {
 
 // promised sends a promise to the State that decides.
 func (js *joints) promised(p *promise, out *wire.Outbox) {
-	answer := &wire.BundlePrepared{Context: p.key.context, DOs: p.dos, Stores: p.share.stores}
-	if p.share.stores && js.cfg.Cluster {
-		if answer.Copies = js.willWrite(p.share); len(answer.Copies) > 0 {
-			p.row = js.objectOf(p.share, answer.Copies[0].DO).row()
-		}
-	}
+	answer := &wire.BundlePrepared{Context: p.key.context, DOs: p.dos}
 	if mo := p.share.block.move; mo != nil {
 		for _, mv := range mo.moves {
 			if mv.walk {
@@ -259,15 +229,14 @@ func (js *joints) decide(m *wire.Message, b *wire.DecideBundle, out *wire.Outbox
 	p := js.promises[promiseKey{m.From, b.Context}]
 	switch {
 	case p != nil && !p.alone:
-		p.share.copies = b.Copies
-		js.keep(p, b.Committed, b.Parts, out)
+		js.keep(p, b.Committed, out)
 	case p == nil && b.Committed:
 		out.SendTo(m.From, js.self, &wire.BundleApplied{Context: b.Context, DOs: js.state.addressed(m)})
 	}
 }
 
 // keep ends a promise: it applies the steps, or nothing. parts is the number of States that set something in rows.
-func (js *joints) keep(p *promise, committed bool, parts uint32, out *wire.Outbox) {
+func (js *joints) keep(p *promise, committed bool, out *wire.Outbox) {
 	s := js.state
 	delete(js.promises, p.key)
 	p.over = true
@@ -275,9 +244,9 @@ func (js *joints) keep(p *promise, committed bool, parts uint32, out *wire.Outbo
 		js.giveBack(p.share)
 		return
 	}
-	js.kept.add(p.key, keptPromise{parts, p.share.copies}, s.now)
+	js.kept.add(p.key, struct{}{}, s.now)
 	orphans := js.orphans(p)
-	writers := js.apply(p.share, parts, out)
+	writers := js.apply(p.share, out)
 	s.release(p.share.block)
 	for _, m := range orphans {
 		_ = s.Step(m, out)
@@ -307,7 +276,7 @@ func (js *joints) orphans(p *promise) (deletes []wire.Message) {
 
 // apply does the steps of this State in order, without the replies. For an object that was deleted after the promise, only what is set in
 // its row is written.
-func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*rowWriter) {
+func (js *joints) apply(sh *share, out *wire.Outbox) (writers []*rowWriter) {
 	s := js.state
 	var written *object
 	if h := sh.block.held; h != nil {
@@ -330,11 +299,7 @@ func (js *joints) apply(sh *share, parts uint32, out *wire.Outbox) (writers []*r
 			writers = append(writers, w)
 		}
 	}
-	if sh.stores && parts > 1 {
-		sh.copies = s.rows.sendPart(sh, parts, writers, out)
-	} else {
-		tie(writers)
-	}
+	tie(writers)
 	return writers
 }
 
@@ -371,13 +336,8 @@ func (js *joints) askAbout(p *promise, out *wire.Outbox) {
 	switch {
 	case !p.alone: // whoever has the object now
 		out.SendTo(do.ObjectChannel(ask.DO), js.self, ask)
-	case len(p.left) == 0 && !p.share.stores:
-		js.keep(p, false, 0, out)
-	case len(p.left) == 0: // the State that decided may have sent its part there
-		if w := p.row; w != nil {
-			ask.Row, ask.Stamp = w.id, max(w.stamp, w.row)
-		}
-		out.SendTo(database, js.self, ask)
+	case len(p.left) == 0:
+		js.keep(p, false, out)
 	default:
 		out.Send(objectChannels(p.left), js.self, ask)
 	}
@@ -397,9 +357,9 @@ func (js *joints) asked(m *wire.Message, b *wire.AskBundle, out *wire.Outbox) {
 	if p := js.promises[key]; p != nil && !p.alone {
 		js.goAlone(p, nil, out)
 	}
-	kept, committed := js.kept.get(key, s.now)
+	committed := js.kept.has(key, s.now)
 	out.SendTo(m.From, s.self, &wire.BundleHeard{
-		Decides: b.Decides, Context: b.Context, DOs: s.addressed(m), Committed: committed, Parts: kept.parts, Copies: kept.copies,
+		Decides: b.Decides, Context: b.Context, DOs: s.addressed(m), Committed: committed,
 	})
 }
 
@@ -413,14 +373,9 @@ func (js *joints) heard(b *wire.BundleHeard, out *wire.Outbox) {
 		js.goAlone(p, nil, out)
 		return
 	}
-	last := len(p.left) == 0 // the database is asked when no State has heard of the decision
 	p.left = slices.DeleteFunc(p.left, func(id do.ID) bool { return slices.Contains(b.DOs, id) })
-	switch {
-	case b.Committed || last && len(b.DOs) == 0:
-		p.share.copies = b.Copies
-		js.keep(p, b.Committed, b.Parts, out)
-	case len(p.left) == 0 && !last:
-		js.askAbout(p, out)
+	if b.Committed || len(p.left) == 0 {
+		js.keep(p, b.Committed, out)
 	}
 }
 

@@ -21,7 +21,7 @@ func (js *joints) shareLost(sh *share, o *object, out *wire.Outbox) {
 	}
 	img := wire.Image{Entry: wire.Entry{DO: o.id, Class: o.class.number}}
 	if w := o.row(); w != nil {
-		img.Row = []wire.RowImage{{Class: w.class, Row: w.row, Stamp: w.stamp}}
+		img.Row = []wire.RowImage{{Class: w.class, Row: w.row}}
 	}
 	sh.lostImages = append(sh.lostImages, img)
 	for _, id := range sh.promise.dos {
@@ -50,7 +50,7 @@ func (js *joints) takeLost(sh *share, images []wire.Image) {
 		}
 		w := js.state.rows.all[o.id]
 		if w == nil {
-			w = &rowWriter{id: o.id, class: img.Row[0].Class, row: img.Row[0].Row, stamp: img.Row[0].Stamp, gone: true}
+			w = &rowWriter{id: o.id, class: img.Row[0].Class, row: img.Row[0].Row, gone: true}
 		}
 		o.more().row = w
 		sh.lose(o)
@@ -86,15 +86,9 @@ func (js *joints) objectOf(sh *share, id do.ID) *object {
 
 // writeLost writes what a step sets in the row of an object that is gone.
 func (js *joints) writeLost(o *object, op *wire.Op) *rowWriter {
-	s := js.state
 	w := o.row()
 	if w == nil || op.Kind != wire.OpSet && op.Kind != wire.OpUnset {
 		return w
 	}
-	s.rows.all[o.id] = w
-	for _, p := range o.class.forRow(op) {
-		s.rows.write(w, p.Number, p.Value)
-	}
-	s.rows.retire(w)
-	return w
+	return js.state.rows.writeGone(o.id, w.class, o.class.forRow(op))
 }

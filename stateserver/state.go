@@ -128,9 +128,6 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	err := s.step(&m, out)
 	s.goOn(out)
 	s.fresh = nil
-	if len(s.joints.rollCalls) > 0 {
-		s.joints.answerRollCalls(out)
-	}
 	return err
 }
 
@@ -285,8 +282,6 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.joints.asked(m, b, out)
 	case *wire.BundleHeard:
 		s.joints.heard(b, out)
-	case *wire.AskParts:
-		s.joints.partsAsked(b, out)
 
 	// Transactions over several objects.
 	case *wire.Freeze:
@@ -303,8 +298,6 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.tick(b.Unix, out)
 	case *wire.SchemaRecord:
 		return s.schemaRecord(b, out)
-	case *wire.DBHeld:
-		s.rows.partHeld(b, out)
 	case *wire.DBObject, *wire.DBDecided, *wire.DBWritten, *wire.Done, *wire.Failed:
 		if slices.Contains(m.To, s.self) {
 			return s.answer(b, out)

@@ -39,10 +39,9 @@ func (m *PrepareBundle) code(c *coder) {
 type BundlePrepared struct {
 	Context uint32
 	DOs     []do.ID
-	Stores  bool      // it sets fields that are stored
-	Moves   []uint32  // steps that give an object another parent, whose ancestors have to be checked (rule 29)
-	Classes []uint32  // of the objects in Moves
-	Copies  []DBWrite // what the database will lack when it has done the steps: see DBWriteAll
+	Stores  bool     // it sets fields that are stored
+	Moves   []uint32 // steps that give an object another parent, whose ancestors have to be checked (rule 29)
+	Classes []uint32 // of the objects in Moves
 }
 
 func (*BundlePrepared) Type() Type       { return 5051 }
@@ -55,7 +54,6 @@ func (m *BundlePrepared) code(c *coder) {
 	c.bool("stores", &m.Stores)
 	list(c, "moves", &m.Moves, 1, plainStep)
 	list(c, "classes", &m.Classes, 1, plainStep)
-	list(c, "copies", &m.Copies, 7, nest[*DBWrite])
 }
 
 func plainStep(c *coder, v *uint32) { num(c, "step", v) }
@@ -68,8 +66,6 @@ type DecideBundle struct {
 	Context   uint32
 	DO        do.ID // of the bundle
 	Committed bool
-	Parts     uint32    // how many States set stored fields, if more than one: see DBWriteAll
-	Copies    []DBWrite // what they write
 }
 
 func (*DecideBundle) Type() Type       { return 5052 }
@@ -79,8 +75,6 @@ func (m *DecideBundle) Facts() Facts   { return Facts{Part, m.Context, m.DO, Nev
 func (m *DecideBundle) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("committed", &m.Committed)
-	num(c, "parts", &m.Parts)
-	list(c, "copies", &m.Copies, 7, nest[*DBWrite])
 }
 
 // BundleApplied says that a State has done its steps. For a durable bundle, it says that they are in the database.
@@ -114,9 +108,7 @@ func (m *BundleApplied) code(c *coder) {
 type AskBundle struct {
 	Decides do.Channel // the State that sent PrepareBundle
 	Context uint32
-	DO      do.ID  // of the bundle
-	Row     do.ID  // to the database role: one of the sender's in which the bundle sets something
-	Stamp   uint64 // of that row without the bundle. A copy with a higher one shows that the bundle was decided
+	DO      do.ID // of the bundle
 }
 
 func (*AskBundle) Type() Type       { return 5054 }
@@ -126,8 +118,6 @@ func (m *AskBundle) Facts() Facts   { return Facts{Part, m.Context, m.DO, Never}
 func (m *AskBundle) code(c *coder) {
 	c.channel("decides", &m.Decides)
 	c.about(&m.Context, &m.DO)
-	c.id("row", &m.Row)
-	num(c, "stamp", &m.Stamp)
 }
 
 // BundleHeard says whether a State was told that a bundle is to be done. If none was, it is not done.
@@ -138,8 +128,6 @@ type BundleHeard struct {
 	Context   uint32
 	DOs       []do.ID // as in BundlePrepared
 	Committed bool
-	Parts     uint32    // as in DecideBundle
-	Copies    []DBWrite // the same
 }
 
 func (*BundleHeard) Type() Type       { return 5055 }
@@ -151,6 +139,4 @@ func (m *BundleHeard) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "dos", &m.DOs, 1, plainID)
 	c.bool("committed", &m.Committed)
-	num(c, "parts", &m.Parts)
-	list(c, "copies", &m.Copies, 7, nest[*DBWrite])
 }

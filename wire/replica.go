@@ -112,7 +112,6 @@ type RowImage struct {
 	Row    uint64 // the row's version as last heard; 0: any
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
-	Stamp  uint64          // of its present values: see DBWrite
 }
 
 func (m *RowImage) code(c *coder) {
@@ -120,7 +119,4 @@ func (m *RowImage) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
-	if c.optional(m.Stamp == 0) {
-		num(c, "stamp", &m.Stamp)
-	}
 }

@@ -124,13 +124,13 @@ func (b *batch) runGroup(ctx context.Context, tx transaction, group []*job, done
 func bulkStatement(d dialect, group []*job) statement {
 	first := group[0].row
 	arrays := d.(bulker)
-	ids, expect, stamps := make([]any, len(group)), make([]int64, len(group)), make([]int64, len(group))
+	ids, expect := make([]any, len(group)), make([]int64, len(group))
 	for i, j := range group {
-		ids[i], expect[i], stamps[i] = d.id(j.op.ID), int64(j.op.Expect), int64(j.op.Stamp)
+		ids[i], expect[i] = d.id(j.op.ID), int64(j.op.Expect)
 	}
 	q := builder{d: d}
 	var set, from, names strings.Builder
-	fmt.Fprintf(&from, "%s::%s[], %s::bigint[], %s::bigint[]", q.param(ids), d.idDecl(), q.param(expect), q.param(stamps))
+	fmt.Fprintf(&from, "%s::%s[], %s::bigint[]", q.param(ids), d.idDecl(), q.param(expect))
 	for c, col := range first.columns {
 		values := make([]any, len(group))
 		for i, j := range group {
@@ -140,7 +140,7 @@ func bulkStatement(d dialect, group []*job) statement {
 		fmt.Fprintf(&from, ", %s::%s", q.param(values), arrays.arrayOf(col))
 		fmt.Fprintf(&names, ", c%d", c)
 	}
-	q.text("UPDATE %s t SET otpd_version = GREATEST(t.otpd_version + 1, v.stamp), otpd_updated = %s%s FROM unnest(%s) AS v(id, expect, stamp%s)",
+	q.text("UPDATE %s t SET otpd_version = t.otpd_version + 1, otpd_updated = %s%s FROM unnest(%s) AS v(id, expect%s)",
 		first.table.name, d.now(), set.String(), from.String(), names.String())
 	q.text(" WHERE t.otpd_id = v.id AND (v.expect = 0 OR t.otpd_version = v.expect) RETURNING t.otpd_id, t.otpd_version")
 	return q.statement()

@@ -168,11 +168,7 @@ func (j *job) set(d dialect, t *table) error {
 // setRow makes the statement of a set. If versioned is true, it finds the row only with the expected version.
 func (j *job) setRow(d dialect, t *table, versioned bool) error {
 	b := builder{d: d}
-	version := "otpd_version + 1"
-	if stamp := int64(j.op.Stamp); stamp != 0 {
-		version = fmt.Sprintf("CASE WHEN otpd_version < %s THEN %s ELSE %s END", b.param(stamp), b.param(stamp), version)
-	}
-	b.text("UPDATE %s SET otpd_version = %s, otpd_updated = %s", t.name, version, d.now())
+	b.text("UPDATE %s SET otpd_version = otpd_version + 1, otpd_updated = %s", t.name, d.now())
 	it := j.op.Fields.Iter()
 	for it.Next() {
 		col, err := t.column(it.Number())

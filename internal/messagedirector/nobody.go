@@ -7,7 +7,7 @@ import (
 
 // Nobody returns the answer to a request that no participant receives, if the sender would otherwise wait for its deadline:
 // requests to a session or to the sessions of an account, calls to the owner of an object, calls to an UberDOG, requests to the database
-// role while it moves, its roll call, and the question who has a role. An agent listens as long as the session lives, and a process as long
+// role while it moves, and the question who has a role. An agent listens as long as the session lives, and a process as long
 // as it serves. All other requests go to channels where somebody listens, or will again.
 func Nobody(m *wire.Message) (answer wire.Message, ok bool) {
 	if len(m.To) != 1 || m.From.IsZero() {
@@ -35,12 +35,6 @@ func Nobody(m *wire.Message) (answer wire.Message, ok bool) {
 			return answer, false
 		}
 		answer.Body = &wire.Failed{Context: b.Context, Of: b.Type(), Code: wire.CodeNoAI}
-	case do.KindObject:
-		b, ok := m.Body.(*wire.AskParts)
-		if !ok {
-			return answer, false
-		}
-		answer.Body = &wire.PartsSent{Round: b.Round, Partition: b.Partition}
 	case do.KindControl:
 		context := m.Body.Facts().Asked()
 		if context == 0 || m.To[0] != do.Control(do.RoleDatabase) {

@@ -133,10 +133,10 @@ func (c *coffers) pay(a *process) {
 	})
 }
 
-// fill makes a coffer in each partition.
+// fill makes the coffers, in two partitions of one State.
 func (c *coffers) fill(ctx context.Context, a *process) error {
 	for part := range do.Partition(partitions) {
-		id := a.w.newID(part+1, "coffer")
+		id := a.w.newID(2+part%2, "coffer")
 		x := made[cofferAI](a)
 		x.Gold = cofferGold
 		if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {

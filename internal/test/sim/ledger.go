@@ -51,21 +51,18 @@ func (l *ledger) arrived(to *participant, m wire.Message) {
 		asker = b.Caller
 	}
 	if context := m.Body.Facts().Asked(); context != 0 {
-		part, _ := m.Body.(*wire.DBWriteAll)
-		l.asked(to, asker, context, part != nil && part.Parts > 0)
+		l.asked(to, asker, context)
 	}
 }
 
-// asked notes the participant that must answer. A request that is repeated until it is answered has one answer.
-func (l *ledger) asked(to *participant, asker do.Channel, context uint32, again bool) {
+// asked notes the participant that must answer.
+func (l *ledger) asked(to *participant, asker do.Channel, context uint32) {
 	if l.owes == nil {
 		l.owes = map[question][]*participant{}
 	}
 	q := question{asker, context}
 	settled, repeated := l.open[q] == 0, slices.Contains(l.owes[q], to)
-	if !again || !repeated && settled {
-		l.book(asker, context, 1)
-	}
+	l.book(asker, context, 1)
 	if settled {
 		l.owes[q] = nil
 	}

@@ -77,7 +77,7 @@ func (sv *servers) build() error {
 // buildDatabase makes the database role, over a backend that outlives it.
 func (sv *servers) buildDatabase() error {
 	w := sv.w
-	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2, Cluster: true, FreezeTimeout: 2 * time.Second})
+	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2, FreezeTimeout: 2 * time.Second})
 	if err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (sv *servers) startShard(i int, far bool, epoch uint32, schema *do.Schema, 
 
 func newState(id do.ID, partitions []do.Partition, epoch uint32, schema *do.Schema) (*stateserver.State, error) {
 	return stateserver.New(stateserver.Config{
-		Instance: id, Partitions: partitions, Epoch: epoch, Schema: schema, Cluster: true,
+		Instance: id, Partitions: partitions, Epoch: epoch, Schema: schema,
 		AnswerTimeout: 2 * time.Second, CallTimeout: 2 * time.Second, LastWord: 2 * time.Second,
 	})
 }

@@ -77,7 +77,7 @@ func (h *hosting) databaseServer() *database.Server {
 }
 
 func (d *Daemon) startDatabase() error {
-	cfg := database.Config{Partitions: d.cfg.Partitions, Manual: d.cfg.manual(), Cluster: d.cfg.Cluster}
+	cfg := database.Config{Partitions: d.cfg.Partitions, Manual: d.cfg.manual()}
 	if d.cfg.DB != "" {
 		cfg.Workers = 4
 	}
@@ -114,7 +114,7 @@ func (d *Daemon) startStates(epoch uint32, all []do.Partition, left func([]do.Pa
 
 // newState makes a state server. world is what another one has left, or nil.
 func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.Replica, stored func() (*do.Schema, error)) (hosted, error) {
-	cfg := stateserver.Config{Instance: newID(), Partitions: partitions, Epoch: epoch, IdleUnload: d.cfg.IdleUnload, Cluster: d.cfg.Cluster}
+	cfg := stateserver.Config{Instance: newID(), Partitions: partitions, Epoch: epoch, IdleUnload: d.cfg.IdleUnload}
 	var err error
 	switch {
 	case world != nil && len(world.Schema) > 0: // the database may be away
