@@ -158,13 +158,18 @@ type Caller = repository.Caller
 //	Remove() error                                  // closes the interest
 type Interest = repository.Interest
 
-// Timer is returned by After and Every.
+// Timer is returned by After, Every and Tick. Its method For ties it to an object:
+//
+//	repo.After(time.Minute, loot.rot).For(&loot.Object)
+//
+// The timer then stops when the object leaves this process, before OnDisable or OnDelete. Its runs are handlers of the object, which they
+// need not find or name. They are left out while the object is being deleted, and while another AI has taken it from this one.
 type Timer = repository.Timer
 
 // CallerOf returns the caller of the handler with this context (rule 91).
 func CallerOf(ctx context.Context) Caller { return repository.CallerOf(ctx) }
 
-// Again reports whether the handler with this context is repeated, because somebody else had changed what it sets. Its
+// Again reports whether the handler with this context is repeated, because somebody else had changed or deleted what it sets. Its
 // changes of objects were undone. Other effects, on Go variables or other services, were not.
 func Again(ctx context.Context) bool { return repository.Again(ctx) }
 
@@ -249,6 +254,8 @@ func (r *Repository) report(err error) {
 		level = slog.LevelDebug
 	case errors.As(err, &h) && r.core != nil && r.core.Restores(): // it may have missed an object that Restore creates again
 		level = slog.LevelInfo
+	case errors.Is(err, repository.ErrLate), errors.As(err, &h) && h.Tick && errors.Is(err, wire.CodeConflict):
+		level = slog.LevelWarn
 	case !passes(err):
 	case errors.As(err, &h) && h.Handler == aicore.RestoreName: // Restore is repeated
 		level = slog.LevelDebug
@@ -256,7 +263,13 @@ func (r *Repository) report(err error) {
 		level = slog.LevelWarn
 	}
 	text := "ai: something failed that nobody waits for"
-	if errors.As(err, &h) {
+	switch {
+	case errors.Is(err, repository.ErrLate):
+		text = "ai: the game loop is too slow"
+	case !errors.As(err, &h):
+	case h.Tick:
+		text = "ai: a part of a tick failed; the rest is sent"
+	default:
 		text = "ai: a handler failed, and what it did is undone"
 	}
 	if errors.Is(err, do.ErrOverlooked) {
@@ -417,7 +430,8 @@ func (r *Repository) After(d time.Duration, fn func(ctx context.Context) error) 
 	return r.core.After(d, fn)
 }
 
-// Every runs fn as a handler each d. Missed runs are not repeated.
+// Every runs fn as a handler each d. Each run is atomic; for a game loop, use [Repository.Tick]. Missed runs are not repeated, and a run is
+// left out while the one before is still waiting for its turn. Runs overlap only if fn itself waits, for a call or in Sleep.
 func (r *Repository) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	return r.core.Every(d, fn)
 }

@@ -48,6 +48,13 @@ type Activity struct {
 	deadline int64 // of a handler that nobody waits for; 0: none
 	limit    atomic.Pointer[limit]
 
+	timer   *timerOfGame // that has started it; nil: none
+	busy    bool         // it counts in timer.busy
+	tick    *ticker      // the game loop whose tick it is; nil: it is no tick
+	atomics int          // calls of Atomic that have not returned
+	takes   int          // how often its ops were taken
+	spared  int          // runs that do not count towards maxRuns, because an object went
+
 	reusable bool // the game cannot have kept it
 	missed   bool // the value was set earlier, when this side was not told
 
@@ -195,6 +202,8 @@ func (c handlerContext) Value(key any) any {
 		return c.a.missed
 	case againKey:
 		return c.a.runs > 0
+	case stateKey:
+		return c.a.s
 	case callerKey:
 		return c.a.From
 	}
@@ -213,8 +222,17 @@ func (a *Activity) perform() {
 		a.number, a.used, a.usedSet = a.s.handlers, nil, nil
 		a.waited, a.failures, a.stale = false, 0, nil
 	}
+	if a.timer.orphaned() {
+		a.setBusy(false)
+		return
+	}
 	a.undoSuspects()
 	reply, err := a.invoke()
+	a.setBusy(false)
+	if a.tick != nil {
+		a.finishTick(err)
+		return
+	}
 	if a.stale != nil {
 		err = a.stale
 	}
@@ -290,7 +308,10 @@ func (a *Activity) ended(err error) {
 	if err != nil && a.runAgain(err) {
 		return
 	}
-	if err != nil {
+	if err != nil && !a.timer.orphaned() {
+		if a.spared > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
+			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
+		}
 		if a.refuse(err) {
 			err = fmt.Errorf("%w (%w)", err, ErrConcealed)
 		}
@@ -445,11 +466,15 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 func (a *Activity) take() []Op {
 	ops := a.ops
 	a.ops = nil
+	a.takes++
 	return ops
 }
 
 // SavePoint sends what the handler did so far, and waits until that is applied, since what follows may depend on it.
 func (a *Activity) SavePoint() error {
+	if a.tick != nil {
+		return fmt.Errorf("repository: wait: %w", errTickWaits)
+	}
 	if err := a.s.OnlyFields(); err != nil {
 		return fmt.Errorf("repository: wait: %w", err)
 	}
@@ -485,8 +510,11 @@ func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 }
 
 // undo reverts everything that was not sent.
-func (a *Activity) undo() {
-	for i := len(a.ops) - 1; i >= 0; i-- {
+func (a *Activity) undo() { a.undoAfter(0) }
+
+// undoAfter reverts everything that was not sent, except for the first n ops.
+func (a *Activity) undoAfter(n int) {
+	for i := len(a.ops) - 1; i >= n; i-- {
 		a.ops[i].undo()
 	}
 	for o := range a.involved() {
@@ -497,7 +525,7 @@ func (a *Activity) undo() {
 	if a.OwnerView != nil {
 		a.OwnerView.inst.Undo()
 	}
-	a.take()
+	a.ops = a.ops[:n]
 }
 
 // involved returns the objects that the handler used.

@@ -345,6 +345,7 @@ func (o *Object) End(l Life) {
 	o.Tell(ends[l], nil, nil, nil)
 	o.OwnerView.End(l)
 	o.UndoSuspect()
+	o.sendHeld()
 	o.RanAtEnd, o.Unconfirmed = o.Runs, o.Doubt != nil && o.Doubt.LinkLost
 	o.remove()
 	o.Doubt.end()
@@ -364,6 +365,7 @@ func (o *Object) End(l Life) {
 // remove takes an object out of the table without running handlers.
 func (o *Object) remove() {
 	o.setDeleting(false)
+	o.stopTimers()
 	o.Gone, o.Visible, o.Owned, o.Declared, o.Runs = true, false, false, false, false
 	if o.s.Objects[o.ID] == o {
 		delete(o.s.Objects, o.ID)

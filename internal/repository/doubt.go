@@ -83,7 +83,7 @@ func (s *State) HoldBack(r Runnable) bool {
 	if r.resume != nil {
 		a = r.resume.Run
 	}
-	if a == nil || a.AwaitsTransaction {
+	if a == nil || a.AwaitsTransaction || a.tick != nil {
 		return false
 	}
 	o := a.objectInDoubt()
@@ -132,6 +132,7 @@ func (d *doubt) Settle() {
 	o := d.o
 	o.Doubt = nil
 	o.s.Doubts--
+	o.checkHeld()
 	for _, r := range d.queue {
 		if a := r.start; a != nil && a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= o.s.now {
 			a.reject(&wire.Error{Code: wire.CodeTimeout})

@@ -15,6 +15,7 @@ type HandlerError struct {
 	Class   string // of the object whose handler it is; empty: there is none
 	DO      do.ID
 	Err     error
+	Tick    bool // it is a tick, of which the rest was not undone
 }
 
 // Error names the handler and its object.
@@ -54,10 +55,12 @@ func (a *Activity) handlerName() string {
 	case a.Field != nil:
 		return "On" + a.Field.Name
 	case a.What == taskName && a.Task != nil:
-		return runtime.FuncForPC(reflect.ValueOf(a.Task).Pointer()).Name()
+		return funcName(a.Task)
 	}
 	return a.What
 }
+
+func funcName(fn any) string { return runtime.FuncForPC(reflect.ValueOf(fn).Pointer()).Name() }
 
 // name names the handler and its object.
 func (a *Activity) name() string {

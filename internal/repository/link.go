@@ -55,6 +55,9 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	if !s.port.Bundles() {
 		return fmt.Errorf("repository: commit %s: %w: only AIs commit", o.ID, ErrDenied)
 	}
+	if a.tick != nil {
+		return fmt.Errorf("repository: commit %s: %w", o.ID, errTickWaits)
+	}
 	a.involve(o)
 	if err := a.gatherAll(); err != nil {
 		return err
@@ -156,6 +159,11 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 		return nil
 	}
 	if f.HasValue() {
+		if a := s.running(); a.inTick() {
+			if bad, err := o.checkTickSets(m, nil); err != nil {
+				return a.tick.refuseChanges(o, bad, err)
+			}
+		}
 		if err := o.checkDoubt(m, nil); err != nil {
 			return err
 		}

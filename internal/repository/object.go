@@ -46,18 +46,20 @@ type Object struct {
 	LatestOut    LatestOut
 	SetsOnStream int // a client's open sets on the stream; latest values follow them there
 
-	Alias            uint32          // by which the client's agent refers to it
-	Grants           []fields.Number // fields that a client may set beyond their keywords
-	RanAtEnd         bool            // this side was its AI when it went
-	RanBefore        bool            // this side was its AI, and has the values of that time
-	LastHandlerDone  bool            // OnDisable or OnDelete has ended
-	Unconfirmed      bool            // it went while its State had not answered after a lost link
-	RowVersion       uint32          // of its row, if it ended because it is only in the database any more
-	Gone             bool            // not in the table any more
-	Generated        bool            // OnGenerate has run, or is queued
-	Deferred         bool            // its OnGenerate waits for its turn
-	DeferredHandlers []*Activity     // wait for that
-	Doubt            *doubt          // nil: its present values are known, but for open writes
+	Alias            uint32              // by which the client's agent refers to it
+	Grants           []fields.Number     // fields that a client may set beyond their keywords
+	RanAtEnd         bool                // this side was its AI when it went
+	RanBefore        bool                // this side was its AI, and has the values of that time
+	LastHandlerDone  bool                // OnDisable or OnDelete has ended
+	Unconfirmed      bool                // it went while its State had not answered after a lost link
+	RowVersion       uint32              // of its row, if it ended because it is only in the database any more
+	Gone             bool                // not in the table any more
+	Generated        bool                // OnGenerate has run, or is queued
+	Deferred         bool                // its OnGenerate waits for its turn
+	DeferredHandlers []*Activity         // wait for that
+	held             *Write              // what ticks have changed and not sent yet; nil: nothing
+	timers           map[*Timer]struct{} // that end with it
+	Doubt            *doubt              // nil: its present values are known, but for open writes
 }
 
 // profile is what this side knows of an object besides its values: what it is, where it is, and why it is here.

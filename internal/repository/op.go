@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -43,6 +44,22 @@ type OldValue struct {
 	Value []byte // nil: unset
 }
 
+// begin notes that the op's fields, or its object's location, have one more open write.
+func (p *Op) begin() {
+	switch p.Kind {
+	case OpSet, OpUnset:
+		for _, x := range first(p.Old) {
+			p.Object.Pending.Begin(x.Field.Number, x.Value)
+		}
+	case OpMove:
+		if p.Object.moving.count == 0 {
+			p.Object.moving.confirmed = p.from
+		}
+		p.Object.moving.count++
+		p.Object.ReindexZone()
+	}
+}
+
 // undo reverts the op on this side.
 func (p *Op) undo() {
 	switch p.Kind {
@@ -67,25 +84,11 @@ func (o *Object) TakeChanges() ([]Op, error) {
 	if o.Instance == nil || o.Gone {
 		return nil, nil
 	}
-	o.s.Builder.Reset()
-	if err := o.Instance.Changed(&o.s.Builder); err != nil {
-		o.Instance.EachChanged(func(f *do.Field, _ []byte, bad error) {
-			if bad != nil {
-				o.Instance.UndoField(f.Number)
-			}
-		})
-		return nil, fmt.Errorf("repository: save: %w", err)
+	m, removed, bad, err := o.checkedChanges()
+	if a := o.s.running(); err != nil && a.inTick() {
+		err = a.tick.refuseChanges(o, bad, err)
 	}
-	removed := o.Instance.Removed(nil)
-	if o.s.Builder.Len() == 0 && len(removed) == 0 {
-		return nil, nil
-	}
-	m := o.s.Builder.Map()
-	if err := o.checkAllowed(m, removed); err != nil {
-		return nil, err
-	}
-	if err := o.checkDoubt(m, removed); err != nil {
-		o.Instance.Undo()
+	if err != nil || m.Len() == 0 && len(removed) == 0 {
 		return nil, err
 	}
 	var out []Op
@@ -109,6 +112,37 @@ func (o *Object) TakeChanges() ([]Op, error) {
 	}
 	o.Instance.MarkSaved()
 	return out, nil
+}
+
+// checkedChanges returns the fields that are set or unset since the last save. m is valid until the next use of State.Builder. bad is the
+// field that an error is about, if that is known.
+func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *do.Field, err error) {
+	o.s.Builder.Reset()
+	if err := o.Instance.Changed(&o.s.Builder); err != nil {
+		o.Instance.EachChanged(func(f *do.Field, _ []byte, refused error) {
+			if refused != nil {
+				bad = cmp.Or(bad, f)
+				o.Instance.UndoField(f.Number)
+			}
+		})
+		return nil, nil, bad, fmt.Errorf("repository: save: %w", err)
+	}
+	removed = o.Instance.Removed(nil)
+	if o.s.Builder.Len() == 0 && len(removed) == 0 {
+		return nil, nil, nil, nil
+	}
+	m = o.s.Builder.Map()
+	if err := o.checkAllowed(m, removed); err != nil {
+		return nil, nil, nil, err
+	}
+	if err := o.checkDoubt(m, removed); err != nil {
+		o.Instance.Undo()
+		return nil, nil, nil, err
+	}
+	if o.s.running().inTick() {
+		bad, err = o.checkTickSets(m, removed)
+	}
+	return m, removed, bad, err
 }
 
 // saveFields makes the values of a set the saved ones of the record, and returns the values before. The Go object has them

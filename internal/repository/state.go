@@ -66,6 +66,8 @@ type State struct {
 	InTransaction bool // the function of a transaction runs
 	strays        strays
 
+	TickCounts TickCounts
+
 	// What was sent.
 	Requests   requests
 	Writes     writes
@@ -105,6 +107,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
 	s.Objects = make(map[do.ID]*Object)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
+	s.Writes.held = make(objectSet)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
@@ -137,19 +140,6 @@ func (s *State) Next() int64 {
 	}
 	return next
 }
-
-// After runs fn as a handler once, d from now.
-func (s *State) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.Timers.After(d, func() { s.Spawn(&Activity{What: taskName, Task: fn}) })
-}
-
-// Every runs fn as a handler each d. Missed runs are not repeated.
-func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Timer {
-	return s.Timers.Add(s.now+int64(d), int64(max(d, time.Millisecond)), func() { s.Spawn(&Activity{What: taskName, Task: fn}) })
-}
-
-// StopTimer cancels a timer.
-func (s *State) StopTimer(t *Timer) { s.Timers.Stop(t) }
 
 // Do runs fn as a handler whose context is derived from parent, unless that has ended. done, if not nil, is called with the
 // handler's error at its end.

@@ -10,7 +10,9 @@ import (
 type Timer struct {
 	agenda.Entry // its time is unix nanoseconds of the repository's clock
 	every        int64
+	keepsPhase   bool // after a delay it fires at its former times again
 	fire         func()
+	game         *timerOfGame // nil: it is the repository's own
 }
 
 // Timers know the repository's time, and what is to happen later.
@@ -51,7 +53,11 @@ func (t *Timers) run() {
 		t.list.Remove(x)
 		if x.every > 0 {
 			next := t.list.At(x) + x.every
-			if next <= now {
+			switch {
+			case next > now:
+			case x.keepsPhase:
+				next = now + x.every - (now-next)%x.every
+			default:
 				next = now + x.every
 			}
 			t.list.Add(next, x)

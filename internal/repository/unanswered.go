@@ -84,9 +84,9 @@ const maxRuns = 3
 // errStale marks the error of a handler that used values which had changed, or may yet change.
 var errStale = errors.New("it was built on values that others are changing")
 
-// staleness marks the refusal of a write that was based on old values.
+// staleness marks the refusal of a write that was based on old values, or on an object that went meanwhile.
 func staleness(err error) error {
-	if errors.Is(err, wire.CodeConflict) {
+	if errors.Is(err, wire.CodeConflict) || errors.Is(err, wire.CodeNoObject) {
 		return fmt.Errorf("%w: %w", errStale, err)
 	}
 	return err
@@ -98,9 +98,13 @@ func (a *Activity) runAgain(err error) bool {
 	if !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
-	if a.runs++; a.runs >= maxRuns {
+	if a.spared < maxSpared && a.usedWhatWent() {
+		a.spared++
+	}
+	if a.runs++; a.runs-a.spared >= maxRuns {
 		return false
 	}
+	a.setBusy(true)
 	behind := a.objectInDoubt()
 	if l := a.limit.Swap(nil); l != nil {
 		l.stop()
@@ -112,6 +116,19 @@ func (a *Activity) runAgain(err error) bool {
 	}
 	behind.Doubt.queue = append(behind.Doubt.queue, Runnable{start: a})
 	return true
+}
+
+// maxSpared is how many more runs a handler gets because its objects went. The next run does not find these, so it gets further.
+const maxSpared = 16
+
+// usedWhatWent reports whether an object of the handler is gone, or about to go.
+func (a *Activity) usedWhatWent() bool {
+	for o := range a.involved() {
+		if o.Gone || o.isDeleting() {
+			return true
+		}
+	}
+	return false
 }
 
 // repeatable reports whether the handler could be undone and run again now.
@@ -145,7 +162,7 @@ func (o *Object) use() {
 	}
 	a := c.Run
 	a.involve(o)
-	if o.Doubt == nil || !o.Doubt.writes || o.s.InTransaction || a.co == nil || a.AwaitsTransaction || o.s.Scheduler.Closed.Load() || !a.unchanged() {
+	if a.tick != nil || o.Doubt == nil || !o.Doubt.writes || o.s.InTransaction || a.co == nil || a.AwaitsTransaction || o.s.Scheduler.Closed.Load() || !a.unchanged() {
 		return
 	}
 	_ = a.AwaitDoubts() // if the repository is closed, the next wait fails

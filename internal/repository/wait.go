@@ -97,7 +97,9 @@ func (d *scheduler) await(w *Waiter, deadline int64) (any, error) {
 	if cancelled(w.ctx) {
 		d.cancels = append(d.cancels, w)
 	}
+	a.setBusy(false)
 	ok := d.suspend(w.co)
+	a.setBusy(true)
 	d.timers.Stop(w.timer)
 	d.dropCancel(w)
 	if ok && !a.AwaitsTransaction && a.undecidedObject() != nil { // other handlers have written its objects meanwhile

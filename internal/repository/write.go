@@ -13,7 +13,8 @@ import (
 // writes sends the effects of handlers, and settles them by their answers.
 type writes struct {
 	s    *State
-	last uint64 // number of the last write
+	last uint64    // number of the last write
+	held objectSet // those with a held write
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -31,8 +32,10 @@ type Write struct {
 	Release  func() // called when it is settled
 	Settled  bool
 	Delivery Delivery
-	Slow     bool  // it was not answered when askAgain last looked
-	err      error // why it was refused
+	Slow     bool    // it was not answered when askAgain last looked
+	err      error   // why it was refused
+	tick     *ticker // the game loop that has made it; nil: none
+	sentAt   int64
 }
 
 // Lead returns the object whose State gets the write, or nil.
@@ -61,24 +64,19 @@ type Refusal struct {
 
 // send registers a write and hands it to the port.
 func (ws *writes) send(w *Write) *Write {
+	ws.sendHeldBefore(w)
+	for i := range w.Ops {
+		w.Ops[i].begin()
+	}
+	return ws.transmit(w)
+}
+
+// transmit is send for a write whose ops have begun.
+func (ws *writes) transmit(w *Write) *Write {
+	w.sentAt = ws.s.now
 	w.Context = ws.s.Requests.Add(w)
 	ws.last++
 	w.number = ws.last
-	for i := range w.Ops {
-		p := &w.Ops[i]
-		switch p.Kind {
-		case OpSet, OpUnset:
-			for _, x := range first(p.Old) {
-				p.Object.Pending.Begin(x.Field.Number, x.Value)
-			}
-		case OpMove:
-			if p.Object.moving.count == 0 {
-				p.Object.moving.confirmed = p.from
-			}
-			p.Object.moving.count++
-			p.Object.ReindexZone()
-		}
-	}
 	ws.track(w)
 	w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
 	ws.s.port.SendWrite(w)
@@ -201,6 +199,20 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 	if !r.lost {
 		ws.s.Requests.Remove(w.Context)
 	}
+	w.revert(r)
+	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
+		ws.EmitReply(nil, w.Call, errorReply(w.Call, r.Err), w.Owner)
+	}
+	if w.tick != nil {
+		w.tick.refused(w, r)
+	} else if w.Run == nil && !w.Waited {
+		ws.s.Report(fmt.Errorf("repository: %s: %w", w.describe(), r.Err))
+	}
+	ws.Settle(w, r.Err)
+}
+
+// revert takes back on this side what a write did that was not applied.
+func (w *Write) revert(r Refusal) {
 	for i := len(w.Ops) - 1; i >= 0; i-- {
 		p := &w.Ops[i]
 		if p.Object == nil || p.Object.Gone {
@@ -225,13 +237,6 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 			p.Object.setDeleting(false)
 		}
 	}
-	if w.Run == nil && w.Call != nil && w.Reply.Code == wire.CodeOK {
-		ws.EmitReply(nil, w.Call, errorReply(w.Call, r.Err), w.Owner)
-	}
-	if w.Run == nil && !w.Waited {
-		ws.s.Report(fmt.Errorf("repository: %s: %w", w.describe(), r.Err))
-	}
-	ws.Settle(w, r.Err)
 }
 
 // Settle tells everything that waits for a write about its end.
@@ -241,6 +246,9 @@ func (ws *writes) Settle(w *Write, err error) {
 		w.Release()
 	}
 	ws.untrack(w)
+	if len(ws.held) > 0 {
+		w.eachObject(func(o *Object, _ *Op) { o.checkHeld() })
+	}
 	ws.s.followUps.settled(w, err == nil)
 	run, done := w.Run, w.Done
 	w.Run, w.Done = nil, nil

@@ -447,6 +447,7 @@ func (a *AI) Close() {
 
 // saveAll saves changes made outside handlers. Handlers that wait have sent theirs.
 func (a *AI) saveAll() {
+	a.Writes.SendHeld()
 	for _, o := range a.Sorted() {
 		if !o.Runs || o.UberDOG {
 			continue

@@ -37,6 +37,7 @@ func (l *reloads) doubtLinks(b *wire.LinkLost) {
 
 // doubtLink puts an object in doubt until its State has said what it has.
 func (l *reloads) doubtLink(o *repository.Object) {
+	o.DropHeld()
 	d := o.RaiseDoubt()
 	if !d.LinkLost {
 		l.a.State.LinksLost++

@@ -1,0 +1,44 @@
+package ai
+
+import (
+	"context"
+	"time"
+
+	"github.com/otpd/otpd/internal/repository"
+)
+
+// ErrTick is wrapped by errors about what a tick cannot do: wait, or change what the database keeps outside of [Atomic].
+var ErrTick = repository.ErrTick
+
+// Tick runs fn as a game loop, once each period (at least 1 ms), until [Repository.Stop]. dt is the game time since the tick before. It
+// is period, or a multiple of it after a late tick: ticks that were missed are not made up for.
+//
+// A tick is no transaction. Each object's changes are sent by themselves, and an error that fn returns is logged and undoes nothing. A
+// tick cannot wait, and changes db fields that are not latest only inside [Atomic]. See "The game loop" in the package's doc.
+func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
+	return r.core.StartTicks(period, fn)
+}
+
+// Atomic runs fn at once, and what fn does happens as a whole or not at all. If fn returns an error or panics, or a value is refused, its
+// changes are undone and the tick or handler around it keeps its own. ctx is that of the tick or handler; otherwise the error is
+// ErrNoHandler.
+//
+// In a tick, fn may change db fields, and cannot wait. Its changes are sent when it returns. If the state server refuses them, because an
+// object went or somebody else was faster, all of them are undone, and fn does not run again. So let fn also remove its own cause, such
+// as the creature whose loot it pays: then a later tick finds the cause again. The error is [CodeConflict], and nothing is done, if fn
+// changes an object that is still waiting for the outcome of an earlier change. Each call compares all objects that the tick has found,
+// twice.
+//
+// In any other handler, fn's changes are sent with the rest of the handler, and a wait in fn sends what came before it, as anywhere.
+func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
+	return repository.Atomic(ctx, fn)
+}
+
+// Metrics counts the ticks of this process. It can be called on any goroutine.
+func (r *Repository) Metrics() []Metric {
+	counts := &r.core.TickCounts
+	return []Metric{
+		{Name: "otpd_ai_ticks_total", Help: "Ticks that have run.", Counter: true, Value: float64(counts.Ticks.Load())},
+		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that began a whole period or more after they were due.", Counter: true, Value: float64(counts.Late.Load())},
+	}
+}

@@ -1,0 +1,256 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// A tick is one run of a game loop. It is an Activity that never waits and is never undone or repeated. Its changes leave as one
+// write for each object, so that a refusal concerns that object alone. It may therefore not change what the database keeps, except
+// inside Atomic.
+
+var (
+	// ErrTick is wrapped by errors about what a tick cannot do.
+	ErrTick = errors.New("not possible in a tick")
+	// ErrLate is reported when the ticks of a game loop keep being late.
+	ErrLate = errors.New("ticks are late")
+)
+
+var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start what waits with repo.Do(func(ctx context.Context) error { ... })", ErrTick)
+
+const (
+	lateFor     = int64(3 * time.Second)  // lateness is reported when it has lasted so long
+	lateEnds    = int64(time.Second)      // it has ended when ticks were on time for so long
+	lateAgain   = int64(time.Minute)      // the least time between two reports of it
+	reportAgain = int64(10 * time.Second) // the least time between two reports of refusals in one class
+)
+
+// TickCounts counts the ticks of all game loops of a process. It can be read on any goroutine.
+type TickCounts struct {
+	Ticks atomic.Uint64
+	Late  atomic.Uint64 // ticks that began a whole period or more after they were due
+}
+
+// ticker is a game loop.
+type ticker struct {
+	s      *State
+	name   string
+	period int64
+	last   int64 // when the last tick was due, or the periods that it has made up for
+
+	lateSince, lateLast, lateReported int64 // 0: never
+
+	reported map[refusalKind]*refusals
+}
+
+// refusalKind groups errors, which a game loop tends to repeat in each tick and for each object.
+type refusalKind struct {
+	class *do.Class // nil: the error of the tick itself
+	field *do.Field // nil: not known
+}
+
+type refusals struct {
+	next   int64 // when the next one is reported
+	unsaid int
+}
+
+// StartTicks runs fn as a tick each period. dt is the game time since the tick before, a multiple of period.
+func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
+	t := &ticker{s: s, name: funcName(fn), period: int64(max(period, time.Millisecond)), last: s.now, reported: make(map[refusalKind]*refusals)}
+	task := func(ctx context.Context) error {
+		if dt := t.begin(); dt > 0 {
+			return fn(ctx, dt)
+		}
+		return nil
+	}
+	x := s.gameTimer(t.period, t.period, func() *Activity { return &Activity{What: t.name, Task: task, tick: t, sent: true} })
+	x.keepsPhase = true
+	return x
+}
+
+// begin counts a tick and returns its dt. That is 0 if the tick before began so late that it has covered this period, too.
+func (t *ticker) begin() time.Duration {
+	now := t.s.now
+	periods := (now - t.last) / t.period
+	t.last += periods * t.period
+	dt := time.Duration(periods * t.period)
+	switch {
+	case periods == 0:
+		return 0
+	case periods > 1:
+		t.late(dt)
+	case now-t.lateLast >= lateEnds:
+		t.lateSince = 0
+	}
+	t.s.TickCounts.Ticks.Add(1)
+	return dt
+}
+
+func (t *ticker) late(dt time.Duration) {
+	now := t.s.now
+	t.s.TickCounts.Late.Add(1)
+	if t.lateLast = now; t.lateSince == 0 {
+		t.lateSince = now
+	}
+	if now-t.lateSince < lateFor || t.lateReported != 0 && now-t.lateReported < lateAgain {
+		return
+	}
+	t.lateReported = now
+	t.s.Report(&HandlerError{Handler: t.name, Tick: true, Err: fmt.Errorf(
+		"%w since %s: the last one took the place of %d with a period of %s; do less in ticks and handlers, or choose a longer period",
+		ErrLate, time.Duration(now-t.lateSince).Round(time.Second), int64(dt)/t.period, time.Duration(t.period))})
+}
+
+// report reports an error about an object and a field, either of which may be nil, unless one of its kind was reported a moment ago.
+func (t *ticker) report(o *Object, f *do.Field, err error) {
+	e, kind := &HandlerError{Handler: t.name, Tick: true, Err: err}, refusalKind{field: f}
+	if o != nil {
+		e.Class, e.DO, kind.class = o.Class.Name(), o.ID, o.Class
+	}
+	r := t.reported[kind]
+	if r == nil {
+		r = new(refusals)
+		t.reported[kind] = r
+	}
+	if t.s.now < r.next {
+		r.unsaid++
+		return
+	}
+	if r.unsaid > 0 {
+		e.Err = fmt.Errorf("%w (and %d like it since the last report)", err, r.unsaid)
+	}
+	r.next, r.unsaid = t.s.now+reportAgain, 0
+	t.s.Report(e)
+}
+
+// refused reports that a State has refused a write of a tick. An object that went is no error, and a lost link is reported elsewhere.
+func (t *ticker) refused(w *Write, r Refusal) {
+	o := w.Lead()
+	var names []string
+	for i := range w.Ops {
+		if w.Ops[i].Object.ID == r.ID {
+			o = w.Ops[i].Object
+		}
+	}
+	if o.Gone || errors.Is(r.Err, wire.CodeNoObject) || errors.Is(r.Err, wire.CodeLinkLost) {
+		return
+	}
+	for i := range w.Ops {
+		if p := &w.Ops[i]; p.Object == o {
+			for _, x := range first(p.Old) {
+				names = append(names, x.Field.Name)
+			}
+		}
+	}
+	t.report(o, nil, fmt.Errorf("repository: %s {%s}: %w", w.describe(), strings.Join(names, ", "), r.Err))
+}
+
+// inTick reports whether the handler is a tick, and outside of Atomic. a may be nil.
+func (a *Activity) inTick() bool { return a != nil && a.tick != nil && a.atomics == 0 }
+
+// running returns the running handler, or nil.
+func (s *State) running() *Activity {
+	if c := s.Scheduler.current; c != nil {
+		return c.Run
+	}
+	return nil
+}
+
+// NotInTick returns the error for something that a tick may only do inside Atomic, such as "insert a row".
+func (s *State) NotInTick(what string) error {
+	if !s.running().inTick() {
+		return nil
+	}
+	return fmt.Errorf("%w: a tick is no transaction; %s inside ai.Atomic(ctx, func(ctx context.Context) error { ... })", ErrTick, what)
+}
+
+// checkTickSets refuses a tick's change of a field that the database keeps, unless only its latest value counts.
+func (o *Object) checkTickSets(m fields.Map, removed []fields.Number) (bad *do.Field, err error) {
+	check := func(f *do.Field, _ []byte) {
+		if f != nil && f.Keywords.Has(fields.DB) && !f.Keywords.Has(fields.Latest) {
+			bad = f
+		}
+	}
+	for it := m.Iter(); it.Next(); {
+		if f := o.Class.Field(it.Number()); f != nil && f.Kind == do.FieldMolecular {
+			_ = f.Split(it.Value(), check) // the Go object has encoded it
+		} else {
+			check(f, nil)
+		}
+	}
+	for _, n := range removed {
+		check(o.Class.Field(n), nil)
+	}
+	if bad == nil {
+		return nil, nil
+	}
+	return bad, fmt.Errorf("repository: save %s of %s: %w", bad, o.ID, o.s.NotInTick("change db fields"))
+}
+
+// reportedError is an error that a tick need not report again if it returns it.
+type reportedError struct{ error }
+
+func (e reportedError) Unwrap() error { return e.error }
+
+// refuseChanges undoes the unsaved changes of an object, of which a tick may not send one. It is reported here, since the game may
+// ignore the error that Save or Walk returns.
+func (t *ticker) refuseChanges(o *Object, f *do.Field, err error) error {
+	o.Instance.Undo()
+	t.report(o, f, err)
+	return reportedError{err}
+}
+
+// finishTick sends what a tick did, even if it has failed.
+func (a *Activity) finishTick(err error) {
+	if a.s.Scheduler.Closed.Load() {
+		return
+	}
+	a.sendTick()
+	if _, reported := errors.AsType[reportedError](err); err != nil && !reported {
+		a.tick.report(nil, nil, err)
+	}
+}
+
+// sendTick sends what the tick has done so far.
+func (a *Activity) sendTick() {
+	a.findStrays()
+	for o := range a.involved() {
+		ops, _ := o.TakeChanges() // a refusal is reported
+		a.ops = append(a.ops, ops...)
+	}
+	writes, messages := splitByObject(a.take())
+	for _, w := range writes {
+		w.Ops, w.tick = mergeSets(w.Ops, false), a.tick
+		a.s.Writes.sendOrHold(w)
+	}
+	if len(messages) > 0 {
+		a.s.Writes.Emit(messages, &Write{})
+	}
+}
+
+// splitByObject makes writes that concern one object each, and returns what goes to no State separately. Creations, moves, deletions
+// and events stay in their order. A set joins the last write of its object.
+func splitByObject(ops []Op) (writes []*Write, messages []Op) {
+	last := make(map[*Object]*Write, len(ops))
+	for i, p := range ops {
+		if p.Kind == OpSend || p.Object.UberDOG {
+			messages = append(messages, p)
+			continue
+		}
+		if w := last[p.Object]; w != nil && (p.Kind == OpSet || p.Kind == OpUnset || w == writes[len(writes)-1]) {
+			w.Ops = append(w.Ops, p)
+			continue
+		}
+		w := &Write{Ops: ops[i : i+1 : i+1]}
+		writes, last[p.Object] = append(writes, w), w
+	}
+	return writes, messages
+}
