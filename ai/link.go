@@ -207,7 +207,7 @@ func (l *link) leave(r *Repository, node *messagedirector.Node) {
 	}
 }
 
-// Metrics returns the numbers of the link to the cluster.
+// Metrics returns the numbers of the link to the cluster, and of ticks.
 func (r *Repository) Metrics() []Metric {
 	up := 0.0
 	if r.link.url == "" || r.link.up.Load() {
@@ -217,5 +217,7 @@ func (r *Repository) Metrics() []Metric {
 		{Name: "otpd_ai_connected", Help: "1 while this AI process takes part in the cluster.", Value: up},
 		{Name: "otpd_ai_rejoins_total", Help: "How often this AI process joined the cluster again.", Counter: true, Value: float64(r.link.joins.Load())},
 		{Name: "otpd_ai_join_failures_total", Help: "Attempts to join the cluster again that failed.", Counter: true, Value: float64(r.link.fails.Load())},
+		{Name: "otpd_ai_ticks_total", Help: "Ticks of game loops that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
+		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that began a whole period or more after they were due.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
 	}
 }

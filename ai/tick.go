@@ -33,12 +33,3 @@ func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt 
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	return repository.Atomic(ctx, fn)
 }
-
-// Metrics counts the ticks of this process. It can be called on any goroutine.
-func (r *Repository) Metrics() []Metric {
-	counts := &r.core.TickCounts
-	return []Metric{
-		{Name: "otpd_ai_ticks_total", Help: "Ticks that have run.", Counter: true, Value: float64(counts.Ticks.Load())},
-		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that began a whole period or more after they were due.", Counter: true, Value: float64(counts.Late.Load())},
-	}
-}
