@@ -49,7 +49,10 @@ type EjectError = clientcore.EjectError
 //	Remove() error                                  // closes the interest
 type Interest = repository.Interest
 
-// Timer is returned by After and Every.
+// Timer is returned by After and Every. Its method For ties it to an object: it then stops when the object leaves, and its runs are
+// handlers of the object.
+//
+//	repo.Every(time.Second, torch.flicker).For(&torch.Object)
 type Timer = repository.Timer
 
 // Dialer is for processes with many sessions, such as bots. Sessions with the same Dialer in their Config share UDP sockets
