@@ -23,7 +23,7 @@ var (
 	// ErrCondition says that Equals or Empty did not hold. Result.Fields has the present values of the compared fields (rules 146
 	// and 147).
 	ErrCondition = errors.New("condition does not hold")
-	// ErrEpoch says that the operation had another epoch than its partition, which has a new owner (rule 139).
+	// ErrEpoch says that the operation had a lower epoch than its partition, which has a new owner (rule 139).
 	ErrEpoch = errors.New("partition has another epoch")
 	// ErrClass says that the class is unknown, or has no db field, so that nothing of it can be stored (rule 141).
 	ErrClass = errors.New("class is not stored")
@@ -166,7 +166,8 @@ type Op struct {
 	// may be nil. If it is given and the object has another class, the result is ErrNotFound.
 	Class *do.Class
 	// Epoch is the epoch of the object's partition that RaiseEpoch returned to the writer; for create, set and delete. With 0 it
-	// is not checked: for writers that own no partition, such as UberDOGs and tools.
+	// is not checked: for writers that own no partition, such as UberDOGs and tools. An epoch above the stored one means that
+	// the database has gone back: the backend should store it, and accept the write.
 	Epoch uint32
 
 	Fields fields.Map      // create, set: values

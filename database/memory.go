@@ -153,8 +153,11 @@ func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
 		return b.outcome(op, r)
 	}
 	writes := op.Kind == OpCreate || op.Kind == OpSet || op.Kind == OpDelete
-	if p := op.ID.Partition(); writes && op.Epoch != 0 && b.epochs[p] != op.Epoch {
-		return fmt.Errorf("%w: partition %d has epoch %d, the writer %d", ErrEpoch, p, b.epochs[p], op.Epoch)
+	if p := op.ID.Partition(); writes && op.Epoch != 0 {
+		if b.epochs[p] > op.Epoch {
+			return fmt.Errorf("%w: partition %d has epoch %d, the writer %d", ErrEpoch, p, b.epochs[p], op.Epoch)
+		}
+		b.epochs[p], b.epoch = op.Epoch, max(b.epoch, op.Epoch) // a lower one has gone back, and is restored
 	}
 	class, err := b.classOf(s, op)
 	if err != nil {

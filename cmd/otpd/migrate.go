@@ -79,7 +79,7 @@ type migration struct {
 	schema  *do.Schema // the future schema, nil if neither the game nor the database has one
 }
 
-// open opens the database. A missing SQLite file is created only if makes is true.
+// open opens the database. Only if makes is true does it create a missing SQLite file, or convert an older format.
 func (p place) open(ctx context.Context, notices io.Writer, makes bool) (*migration, error) {
 	address := p.DB
 	if p.Data != "" {
@@ -100,7 +100,11 @@ func (p place) open(ctx context.Context, notices io.Writer, makes bool) (*migrat
 	}
 	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
 	defer cancel()
-	b, err := sqldb.Open(ctx, address)
+	open := sqldb.OpenAsIs
+	if makes {
+		open = sqldb.Open
+	}
+	b, err := open(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("migrate: %w", err)
 	}
@@ -325,10 +329,6 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 	}
 	if len(m.state.Destructive) > 0 {
 		return errLossy
-	}
-	// A role that may not do this can still run a single daemon.
-	if err := m.backend.MakeClusterTables(ctx); err != nil && !errors.Is(err, database.ErrDenied) {
-		return fmt.Errorf("migrate: %w", err)
 	}
 	if len(m.state.Additive) == 0 && !m.state.NewVersion {
 		return nil

@@ -250,7 +250,7 @@ func storedSchema(ctx context.Context, address string) (*do.Schema, error) {
 			return nil, fmt.Errorf("%w; a daemon that uses PostgreSQL has the schema there, so name the postgres:// URL", err)
 		}
 	}
-	backend, err := sqldb.Open(ctx, address)
+	backend, err := sqldb.OpenAsIs(ctx, address)
 	if err != nil {
 		return nil, err
 	}

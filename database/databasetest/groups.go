@@ -33,7 +33,7 @@ func (d *db) wrongParts() []wrongParts {
 		return database.Op{Kind: database.OpDelete, ID: id(n), Class: d.class("Avatar")}
 	}
 	late := set(2, "Gold", "0")
-	late.Epoch = 99
+	late.Epoch = d.oldEpoch(late.ID)
 	return []wrongParts{
 		{database.ErrUnique, id(2), []database.Op{set(1, "Gold", "0"), set(2, "Name", `"a"`, "Gold", "0"), set(3, "Gold", "1")}},
 		{database.ErrNotFound, id(9), []database.Op{set(1, "Gold", "0"), set(9, "Gold", "0")}},

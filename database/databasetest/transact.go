@@ -87,7 +87,7 @@ func (s *suite) doneOnce(t *testing.T) {
 	// A repeated transaction is reported as done even if it would not be possible any more. One that was aborted stays aborted.
 	late := func(name do.ID) database.Op {
 		op := d.pay(name, id(1), id(2), 10, 0, 4)
-		op.Parts[1].Epoch = 99
+		op.Parts[1].Epoch = d.oldEpoch(id(2))
 		return op
 	}
 	d.must(database.Op{Kind: database.OpOutcome, ID: tx(2)})

@@ -28,7 +28,8 @@ func (b *Backend) Authority(ctx context.Context, made func() (sealed string, err
 // authority returns what is stored, which is fresh if there was nothing.
 func (b *Backend) authority(ctx context.Context, fresh string) (sealed string, err error) {
 	err = b.change(ctx, func(tx transaction) error {
-		if err := b.prepareCluster(ctx, tx); err != nil {
+		rows, err := tx.query(ctx, statement{sql: tableExists("otpd_authority")})
+		if sealed = fresh; err != nil || len(rows) == 0 { // an older database that is only examined
 			return err
 		}
 		if fresh != "" { // of two daemons that get here together, the first wins
@@ -37,7 +38,7 @@ func (b *Backend) authority(ctx context.Context, fresh string) (sealed string, e
 				return err
 			}
 		}
-		rows, err := tx.query(ctx, statement{sql: "SELECT sealed FROM otpd_authority"})
+		rows, err = tx.query(ctx, statement{sql: "SELECT sealed FROM otpd_authority"})
 		if err != nil || len(rows) == 0 {
 			return err
 		}

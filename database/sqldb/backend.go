@@ -48,7 +48,8 @@ var _ database.Backend = (*Backend)(nil)
 //	postgres://user:password@host:port/name?sslmode=...   PostgreSQL, everything that pgx knows
 //	sqlite:path/to/file                                   SQLite; the file and its folder are made if need be
 //
-// and makes the tables of otpd if they do not exist. The caller calls Close at the end.
+// and makes the tables of otpd if they do not exist. It converts those of an older release, which then refuses the database, unless
+// that has a running cluster (ErrOlderDaemons). The caller calls Close at the end.
 func Open(ctx context.Context, address string) (*Backend, error) { return openFor(ctx, address, kept) }
 
 func openFor(ctx context.Context, address string, of use) (*Backend, error) {
@@ -64,8 +65,11 @@ func openFor(ctx context.Context, address string, of use) (*Backend, error) {
 
 // newBackend checks the format of the database, and makes the tables in a new one.
 func newBackend(ctx context.Context, d dialect, e engine, of use) (*Backend, error) {
-	b := &Backend{d: d, engine: of(e), tables: tables{d: d}}
-	if err := b.checkFormat(ctx); err != nil {
+	b := &Backend{d: d, engine: e, tables: tables{d: d}}
+	if of == examined {
+		b.engine = undoing{e}
+	}
+	if err := b.checkFormat(ctx, of == asIs); err != nil {
 		return nil, errors.Join(fmt.Errorf("database: open: %w", err), e.close())
 	}
 	return b, nil
@@ -124,7 +128,7 @@ var errStandby = errors.New("this server is a standby: use the address of the pr
 
 // standby adds to an error that the server only repeats what another one does, if that is so.
 func (b *Backend) standby(ctx context.Context, refused error) error {
-	if _, ok := b.d.(postgresDialect); !ok || !errors.Is(refused, database.ErrReadOnly) {
+	if !b.isPostgres() || !errors.Is(refused, database.ErrReadOnly) {
 		return refused
 	}
 	is := false

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
@@ -225,46 +224,15 @@ func (b *builder) list(params []any) {
 	}
 }
 
-// readEpochs returns the epochs of the partitions that are written to. In PostgreSQL it also keeps them from being raised until
-// the transaction ends, so that no write of an old owner is stored after RaiseEpoch has returned.
+// readEpochs returns the epochs of the partitions that are written to: see fenceEpochs.
 func (b *batch) readEpochs(ctx context.Context, tx transaction) (map[do.Partition]uint32, error) {
-	epochs := map[do.Partition]uint32{}
+	writers := epochs{}
 	b.each(func(op *database.Op) {
-		if isWrite(op) && op.Epoch != 0 {
-			epochs[op.ID.Partition()] = 0
+		if p := op.ID.Partition(); isWrite(op) && op.Epoch > writers[p] {
+			writers[p] = op.Epoch
 		}
 	})
-	if len(epochs) == 0 {
-		return epochs, nil
-	}
-	partitions := slices.Sorted(maps.Keys(epochs))
-	statements := b.d.fence(partitions, false)
-	for part := range slices.Chunk(partitions, maxIn) {
-		q := builder{d: b.d}
-		q.text("SELECT partition, epoch FROM otpd_partition WHERE partition IN (")
-		params := make([]any, len(part))
-		for i, p := range part {
-			params[i] = int64(p)
-		}
-		q.list(params)
-		q.text(")")
-		statements = append(statements, q.statement())
-	}
-	answers, err := exchange(ctx, tx, statements)
-	if err != nil {
-		return nil, err
-	}
-	for _, rows := range answers[len(b.d.fence(partitions, false)):] {
-		for _, r := range rows {
-			p, okP := asInt(r[0])
-			epoch, okEpoch := asInt(r[1])
-			if !okP || !okEpoch {
-				return nil, fmt.Errorf("%w: otpd_partition has %v", database.ErrValue, r)
-			}
-			epochs[do.Partition(p)] = uint32(epoch)
-		}
-	}
-	return epochs, nil
+	return fenceEpochs(ctx, tx, b.d, writers)
 }
 
 func checkEpoch(op *database.Op, epochs map[do.Partition]uint32) error {
@@ -272,7 +240,7 @@ func checkEpoch(op *database.Op, epochs map[do.Partition]uint32) error {
 		return nil
 	}
 	p := op.ID.Partition()
-	if epochs[p] != op.Epoch {
+	if epochs[p] > op.Epoch {
 		return fmt.Errorf("%w: partition %d has epoch %d, the writer %d", database.ErrEpoch, p, epochs[p], op.Epoch)
 	}
 	return nil

@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,7 +16,10 @@ type Daemon struct {
 	Name    string // for people
 	Route   string // host:port for the other daemons
 	Clients string // host:port for clients
+	Shards  int    // for Enter only: how many the world has; 0 means 1
 }
+
+func (d Daemon) String() string { return d.Name + " at " + d.Route }
 
 // Daemons is the place in the database where the daemons of a cluster meet. It also decides which of them keeps the registry of the
 // bus: it is a messagedirector.Arbiter. All times are those of the database server.
@@ -33,76 +37,57 @@ const daemonTable = `CREATE TABLE IF NOT EXISTS otpd_daemon (id uuid PRIMARY KEY
 	term bigint NOT NULL DEFAULT 0, held timestamp with time zone, seen timestamp with time zone NOT NULL, joined boolean NOT NULL DEFAULT false,
 	asked timestamp with time zone)`
 
-// clusterTables are the tables that only a cluster uses.
-var clusterTables = []struct{ name, create string }{{"otpd_daemon", daemonTable}, {"otpd_authority", authorityTable}}
-
-// MakeClusterTables makes the tables of a cluster in a PostgreSQL database that lacks them, so that daemons can run as a role that
-// may not create tables. A new database has them. Single daemons and older releases can still use the database.
-func (b *Backend) MakeClusterTables(ctx context.Context) error {
-	if err := b.change(ctx, func(tx transaction) error { return b.makeClusterTables(ctx, tx) }); err != nil {
-		return fmt.Errorf("database: tables of the cluster: %w", err)
+// insertMe adds this daemon's row unless it is there. A database that has gone back may lack it.
+func (ds *Daemons) insertMe() statement {
+	return statement{
+		"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp()) ON CONFLICT DO NOTHING",
+		[]any{ds.b.d.id(ds.me.ID), ds.me.Name, ds.me.Route, ds.me.Clients},
 	}
-	return nil
 }
 
-// makeClusterTables asks the catalog first: even DDL that has nothing to do needs privileges, and may take locks.
-func (b *Backend) makeClusterTables(ctx context.Context, tx transaction) error {
-	if _, ok := b.d.(postgresDialect); !ok {
-		return nil
+// exchangeAlone is exchange for one daemon at a time. The lock does not wait for readers. It is sent first, because preparing the
+// statements takes weaker locks, and two transactions that upgrade theirs would deadlock.
+func exchangeAlone(ctx context.Context, tx transaction, statements []statement) ([][]sqlRow, error) {
+	if _, err := tx.query(ctx, statement{sql: "LOCK TABLE otpd_daemon IN SHARE ROW EXCLUSIVE MODE"}); err != nil {
+		return nil, err
 	}
-	for _, t := range clusterTables {
-		rows, err := tx.query(ctx, statement{sql: tableExists(t.name)})
+	return exchange(ctx, tx, statements)
+}
+
+// ErrShards says that a daemon has another number of shards than the running ones.
+var ErrShards = errors.New("all daemons of a cluster need the same number of shards")
+
+// Enter adds a daemon to those of its cluster and returns the others that are alive. The first daemon sets the number of shards;
+// the others get ErrShards if they differ. For 5 s after a failover it returns ErrFailover: until then the rows do not tell who is
+// alive, and in a copy of the database they name the daemons of the original.
+//
+// Rows of daemons that ended a day ago are removed, except that with the highest term.
+func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []Daemon, err error) {
+	if !b.isPostgres() {
+		return nil, nil, fmt.Errorf("database: cluster: %w: only PostgreSQL can have several daemons", database.ErrAddress)
+	}
+	ds, shards := &Daemons{b: b, me: me}, max(me.Shards, 1)
+	err = b.decide(ctx, alive, func(tx transaction, _ uint32) error {
+		answers, err := exchangeAlone(ctx, tx, []statement{
+			{sql: "SELECT shards FROM otpd_cluster"},
+			{sql: "DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)"},
+			ds.insertMe(),
+		})
+		if err == nil {
+			others, err = ds.others(ctx, tx)
+		}
 		if err != nil {
 			return err
 		}
-		if len(rows) > 0 {
-			continue
+		switch stored, _ := asInt(answers[0][0][0]); {
+		case int(stored) == shards:
+		case len(others) > 0:
+			err = fmt.Errorf("%w: this one has %d, and %v have %d: to change it, stop all of them first", ErrShards, shards, others, stored)
+		default:
+			_, err = exchange(ctx, tx, []statement{{"UPDATE otpd_cluster SET shards = $1", []any{int64(shards)}}, {sql: "DELETE FROM otpd_shard"}})
 		}
-		if err := b.lockSchema(ctx, tx); err != nil {
-			return err
-		}
-		if _, err := tx.query(ctx, statement{sql: t.create}); err != nil {
-			return fmt.Errorf("create %s, which otpd migrate up can do as the owner of the tables: %w", t.name, err)
-		}
-	}
-	return nil
-}
-
-// prepareCluster makes a database that of a cluster. If it is one already, this waits for nobody.
-func (b *Backend) prepareCluster(ctx context.Context, tx transaction) error {
-	if err := b.makeClusterTables(ctx, tx); err != nil {
-		return err
-	}
-	_, err := tx.query(ctx, statement{sql: fmt.Sprintf("UPDATE otpd_meta SET format = %d WHERE format = %d", clusterFormat, format)})
-	return err
-}
-
-// Enter adds a daemon to those of its cluster and returns the others that are alive. Of two that enter at the same time, at least one
-// is told of the other. Rows of daemons that ended a day ago are removed, except that with the highest term.
-func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []Daemon, err error) {
-	if _, ok := b.d.(postgresDialect); !ok {
-		return nil, nil, fmt.Errorf("database: cluster: %w: only PostgreSQL can have several daemons", database.ErrAddress)
-	}
-	ds = &Daemons{b: b, me: me}
-	err = b.change(ctx, func(tx transaction) error {
-		if err := b.prepareCluster(ctx, tx); err != nil {
-			return err
-		}
-		_, err := exchange(ctx, tx, []statement{
-			{sql: "DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)"},
-			{
-				"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp())",
-				[]any{b.d.id(me.ID), me.Name, me.Route, me.Clients},
-			},
-		})
 		return err
 	})
-	if err == nil { // each daemon commits its row before it reads the others, so two cannot miss each other
-		err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
-			others, err = ds.living(ctx, tx)
-			return err
-		})
-	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("database: enter the cluster: %w", err)
 	}
@@ -111,15 +96,8 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 
 // Daemons returns the daemons of a cluster that are alive, none if the database has no cluster.
 func (b *Backend) Daemons(ctx context.Context) (found []Daemon, err error) {
-	if _, ok := b.d.(postgresDialect); !ok {
-		return nil, nil
-	}
 	err = b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: tableExists("otpd_daemon")})
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		found, err = (&Daemons{b: b}).living(ctx, tx)
+		found, err = b.living(ctx, tx)
 		return err
 	})
 	if err != nil {
@@ -128,8 +106,19 @@ func (b *Backend) Daemons(ctx context.Context) (found []Daemon, err error) {
 	return found, nil
 }
 
-// living reads all daemons but this one that are alive.
-func (ds *Daemons) living(ctx context.Context, tx transaction) ([]Daemon, error) {
+// living reads all daemons that are alive, in a database of any format.
+func (b *Backend) living(ctx context.Context, tx transaction) ([]Daemon, error) {
+	if !b.isPostgres() {
+		return nil, nil
+	}
+	if rows, err := tx.query(ctx, statement{sql: tableExists("otpd_daemon")}); err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	return (&Daemons{b: b}).others(ctx, tx)
+}
+
+// others reads all daemons but this one that are alive.
+func (ds *Daemons) others(ctx context.Context, tx transaction) ([]Daemon, error) {
 	rows, err := tx.query(ctx, statement{
 		fmt.Sprintf("SELECT id, name, route, clients FROM otpd_daemon WHERE id <> $1 AND seen > statement_timestamp() - interval '%d ms' ORDER BY id", alive.Milliseconds()),
 		[]any{ds.b.d.id(ds.me.ID)},
@@ -198,11 +187,14 @@ func daemonOf(row []any) (d Daemon, err error) {
 // Beat says that this daemon lives and has joined the others, which it returns.
 func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
 	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
-		_, err := tx.query(ctx, statement{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}})
+		_, err := exchange(ctx, tx, []statement{
+			{sql: noticeFailover}, ds.insertMe(),
+			{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}},
+		})
 		if err != nil {
 			return err
 		}
-		others, err = ds.living(ctx, tx)
+		others, err = ds.others(ctx, tx)
 		return err
 	})
 	if err != nil {
@@ -213,7 +205,8 @@ func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
 
 // Leave says that this daemon has ended, so that nobody waits for it.
 func (ds *Daemons) Leave(ctx context.Context) error {
-	return ds.one(ctx, "leave the cluster", "UPDATE otpd_daemon SET seen = '-infinity', held = NULL WHERE id = $1 RETURNING 1::bigint", new(int64))
+	_, err := ds.one(ctx, "leave the cluster", "UPDATE otpd_daemon SET seen = '-infinity', held = NULL WHERE id = $1")
+	return err
 }
 
 // askText says that this daemon hears nothing of the registry.
@@ -221,7 +214,7 @@ const askText = `UPDATE otpd_daemon SET asked = statement_timestamp() WHERE id =
 
 // claimText gives this daemon the next term unless another one has held the registry lately. If most daemons hear nothing of that one, it is
 // cut off from them, and does not count.
-const claimText = `UPDATE otpd_daemon SET term = (SELECT max(term) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
+const claimText = `UPDATE otpd_daemon SET term = (SELECT greatest(max(term), $2) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
 	WHERE id = $1 AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
 			WHERE id <> $1 AND term = (SELECT max(term) FROM otpd_daemon) AND held > statement_timestamp() - interval '%[1]d ms')
 		OR (SELECT 2 * count(*) FILTER (WHERE asked > statement_timestamp() - interval '%[1]d ms') > count(*) FROM otpd_daemon
@@ -235,60 +228,69 @@ const wonText = `WITH won AS (%s RETURNING term), heard AS (UPDATE otpd_daemon S
 const newText = ` AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND joined AND seen > statement_timestamp() - interval '%d ms')`
 
 // Claim gives this daemon the registry of the cluster, unless another one has held it within patience, and most daemons hear of that. A daemon
-// that is new gets it only if no other one is alive. Claim returns the new term, or 0.
-func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool) (uint64, error) {
+// that is new gets it only if no other one is alive. Claim returns the new term, or 0; for 3 s after a failover, ErrFailover.
+func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool) (term uint64, err error) {
 	text := fmt.Sprintf(claimText, patience.Milliseconds(), alive.Milliseconds())
-	var term int64
 	if isNew {
 		text += fmt.Sprintf(newText, alive.Milliseconds())
-	} else if err := ds.one(ctx, "ask for the registry", askText+" RETURNING 0::bigint", &term); err != nil {
+	} else if _, err := ds.one(ctx, "ask for the registry", askText); err != nil {
 		return 0, err
 	}
-	err := ds.one(ctx, "claim the registry", fmt.Sprintf(wonText, text), &term)
-	return uint64(term), err
+	err = ds.b.decide(ctx, lease, func(tx transaction, floor uint32) error {
+		term, err = ds.update(ctx, tx, fmt.Sprintf(wonText, text), int64(floor))
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("database: claim the registry: %w", err)
+	}
+	return term, nil
 }
 
-// Hold keeps the registry. It returns false if another daemon has a higher term.
+// Hold keeps the registry, and restores a term that the database has lost. It returns false if another daemon has a higher term.
 func (ds *Daemons) Hold(ctx context.Context, term uint64) (bool, error) {
-	var held int64
-	err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET held = statement_timestamp(), seen = statement_timestamp()
-		WHERE id = $1 AND term = (SELECT max(term) FROM otpd_daemon) RETURNING term`, &held)
-	return uint64(held) == term, err
+	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2, held = statement_timestamp(), seen = statement_timestamp()
+		WHERE id = $1 AND term <= $2 AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND term >= $2) RETURNING term`, int64(term))
+	return held == term, err
 }
 
 // Leads returns an error if another daemon has kept the registry since a term: who had it then gives no orders any more.
 func (ds *Daemons) Leads(ctx context.Context, term uint64) error {
-	err := ds.b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: "SELECT max(term) FROM otpd_daemon"})
-		if err != nil {
-			return err
-		}
-		if last, _ := asInt(rows[0][0]); uint64(last) != term {
-			return fmt.Errorf("the order of term %d comes too late: the daemon of term %d leads", term, last)
-		}
-		return nil
-	})
-	if err != nil {
+	if err := ds.b.engine.transact(ctx, reading, func(tx transaction) error { return leads(ctx, tx, term) }); err != nil {
 		return fmt.Errorf("database: who leads: %w", err)
 	}
 	return nil
 }
 
-// one runs a statement about this daemon's row, one daemon at a time, and reads the number that it returns. It stays 0 without a row.
-func (ds *Daemons) one(ctx context.Context, what, text string, number *int64) error {
-	err := ds.b.engine.transact(ctx, writing, func(tx transaction) error {
-		if _, err := tx.query(ctx, statement{sql: "LOCK TABLE otpd_daemon IN SHARE ROW EXCLUSIVE MODE"}); err != nil {
-			return err
-		}
-		rows, err := tx.query(ctx, statement{text, []any{ds.b.d.id(ds.me.ID)}})
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		*number, _ = asInt(rows[0][0])
-		return nil
-	})
+func leads(ctx context.Context, tx transaction, term uint64) error {
+	rows, err := tx.query(ctx, statement{sql: "SELECT max(term) FROM otpd_daemon"})
 	if err != nil {
-		return fmt.Errorf("database: %s: %w", what, err)
+		return err
+	}
+	if last, _ := asInt(rows[0][0]); uint64(last) > term {
+		return fmt.Errorf("the order of term %d comes too late: the daemon of term %d leads", term, last)
 	}
 	return nil
+}
+
+// one is update in a transaction of its own.
+func (ds *Daemons) one(ctx context.Context, what, text string, args ...any) (number uint64, err error) {
+	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
+		number, err = ds.update(ctx, tx, text, args...)
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("database: %s: %w", what, err)
+	}
+	return number, nil
+}
+
+// update runs a statement about this daemon's row, whose id is $1, one daemon at a time. It returns the number that the statement
+// returns, or 0.
+func (ds *Daemons) update(ctx context.Context, tx transaction, text string, args ...any) (uint64, error) {
+	answers, err := exchangeAlone(ctx, tx, []statement{ds.insertMe(), {text, append([]any{ds.b.d.id(ds.me.ID)}, args...)}})
+	if err != nil || len(answers[1]) == 0 {
+		return 0, err
+	}
+	number, _ := asInt(answers[1][0][0])
+	return uint64(number), nil
 }

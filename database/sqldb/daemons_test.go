@@ -135,20 +135,6 @@ func TestMostDaemonsDecideWhoKeepsTheRegistry(t *testing.T) {
 	require.Zero(t, claim(all[0]), "nobody else asks any more")
 }
 
-// The first release has format 3 and knows no clusters: it refuses what is newer. A single daemon of this one does not.
-func TestFirstReleaseLeavesAClusterAlone(t *testing.T) {
-	address := newPostgres(t)
-	b := opened(t, address)
-	_, _, err := b.Enter(t.Context(), Daemon{})
-	require.NoError(t, err)
-	raw(t, address, "ALTER TABLE otpd_meta ADD CHECK (format = 4)") // which fails if it is not
-	opened(t, address)
-	examined, ready, err := Examine(t.Context(), address)
-	require.NoError(t, err)
-	require.True(t, ready)
-	require.NoError(t, examined.Close())
-}
-
 func TestOneAuthorityIsStored(t *testing.T) {
 	b := opened(t, newPostgres(t))
 	for _, text := range []string{"first", "second"} {

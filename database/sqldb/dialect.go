@@ -45,7 +45,7 @@ type dialect interface {
 	// lockSchema and lockEpochs are statements that admit one transaction at a time. They are empty if there is only one writer
 	// at a time. lockSchema also limits how long the statements after it wait for a lock.
 	lockSchema() []statement
-	lockEpochs() string
+	lockEpochs() []statement
 	// listColumns is a query for table, column and type of all columns, listIndexes one for the names of all indexes.
 	listColumns() string
 	listIndexes() string
@@ -107,9 +107,9 @@ func (postgresDialect) lockSchema() []statement {
 	}
 }
 
-// The mode conflicts with itself but not with batches.
-func (postgresDialect) lockEpochs() string {
-	return "LOCK TABLE otpd_partition IN SHARE ROW EXCLUSIVE MODE"
+// Not a lock on the table: that would wait for vacuum, and for a batch that restores an epoch while it holds the fence.
+func (postgresDialect) lockEpochs() []statement {
+	return []statement{{sql: fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %d)::text", fenceLock, fences)}}
 }
 
 // ownSchema is the PostgreSQL schema of new tables.
@@ -206,7 +206,7 @@ func (sqliteDialect) ago(hours int) string {
 func (sqliteDialect) fence([]do.Partition, bool) []statement { return nil }
 
 func (sqliteDialect) lockSchema() []statement { return nil }
-func (sqliteDialect) lockEpochs() string      { return "" }
+func (sqliteDialect) lockEpochs() []statement { return nil }
 
 func (sqliteDialect) metaExists() string {
 	return "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = 'otpd_meta'"

@@ -6,21 +6,31 @@ import (
 	"fmt"
 )
 
-// use is what happens to the transactions of an engine.
-type use func(engine) engine
+// use is what a database is opened for.
+type use uint8
 
-func kept(e engine) engine { return e }
+const (
+	kept     use = iota
+	asIs         // an older format is not converted
+	examined     // all transactions are undone
+)
+
+// OpenAsIs is Open for tools that only read the cluster record, the schema and plans. It leaves the format of an older release as it
+// is, so that daemons of that release can still start.
+func OpenAsIs(ctx context.Context, address string) (*Backend, error) {
+	return openFor(ctx, address, asIs)
+}
 
 // Examine opens a database like Open, to find out whether that and later calls would be refused. All changes are undone. ready
-// reports whether the database has the tables of this release; otherwise it can only be closed.
+// reports whether the database has tables, which may be those of an older release; otherwise it can only be closed.
 func Examine(ctx context.Context, address string) (b *Backend, ready bool, err error) {
-	b, err = openFor(ctx, address, func(e engine) engine { return undoing{e} })
+	b, err = openFor(ctx, address, examined)
 	if err != nil {
 		return nil, false, err
 	}
 	err = b.engine.transact(ctx, reading, func(tx transaction) error {
 		got, err := b.readFormat(ctx, tx)
-		ready = got == format
+		ready = got != 0
 		return err
 	})
 	if err != nil {

@@ -86,17 +86,24 @@ func startInCluster(t *testing.T, b *Backend, n uint64) {
 	require.NoError(t, err)
 	_, err = ds.Beat(ctx)
 	require.NoError(t, err)
+	epoch, _ := claimShard(t, ds, o.Partitions...)
+	require.NoError(t, ds.Own(ctx, o.Partitions, epoch))
+	require.NoError(t, ds.SaveShard(ctx, o.Partitions, epoch, []byte("world")))
+	require.NoError(t, ds.Leave(ctx))
 	_, err = b.RaiseEpoch(ctx, o.Partitions)
 	require.NoError(t, err)
 }
+
+// likeBackup locks all tables as pg_dump does.
+const likeBackup = `DO $$ BEGIN EXECUTE (SELECT 'LOCK TABLE ' || string_agg(quote_ident(tablename), ', ') || ' IN ACCESS SHARE MODE'
+	FROM pg_tables WHERE schemaname = 'public'); END $$;`
 
 // A start or a check of the configuration waits neither for a backup nor for a migration.
 func TestStartTakesNoLockThatItDoesNotNeed(t *testing.T) {
 	tier.Integration(t)
 	address := newPostgres(t)
 	startInCluster(t, opened(t, address), 1)
-	holding(t, address, "LOCK TABLE otpd_meta, otpd_schema, otpd_partition, otpd_object, otpd_outcome, otpd_daemon, otpd_authority IN ACCESS SHARE MODE;"+
-		postgresDialect{}.lockSchema()[0].sql)
+	holding(t, address, likeBackup+postgresDialect{}.lockSchema()[0].sql)
 
 	impatient := address + "&lock_timeout=1" // any wait is an error
 	startInCluster(t, opened(t, impatient), 2)
@@ -126,27 +133,21 @@ func TestMigrationDoesNotWaitForABackup(t *testing.T) {
 	require.Equal(t, wire.CodeOK, is.Code, is.Reason)
 }
 
+// The owner converts the tables of an older release, and the role that could use those can use the new ones.
 func TestClusterRunsAsARoleThatOwnsNoTable(t *testing.T) {
 	tier.Integration(t)
-	for _, name := range []string{"new database", "database of an older release"} {
-		t.Run(name, func(t *testing.T) {
-			address := newPostgres(t)
-			owner := opened(t, address)
-			user := guarded(t, address, "")("right")
-			grant := "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO " + testpg.Guarded
-			raw(t, address, "REVOKE CREATE ON SCHEMA public FROM PUBLIC", grant)
-			if name != "new database" {
-				raw(t, address, "DROP TABLE otpd_daemon, otpd_authority")
-				_, _, err := opened(t, user).Enter(t.Context(), Daemon{})
-				require.ErrorIs(t, err, database.ErrDenied)
-				require.ErrorContains(t, err, "otpd migrate up")
-				require.NoError(t, owner.MakeClusterTables(t.Context()))
-				raw(t, address, grant)
-			}
-			startInCluster(t, opened(t, user), 1)
-			startInCluster(t, opened(t, user), 2)
-		})
-	}
+	address := newPostgres(t)
+	olderFormat(t, address, 3)
+	user := guarded(t, address, "")("right")
+	raw(t, address, "REVOKE CREATE ON SCHEMA public FROM PUBLIC", "CREATE TABLE unrelated (a integer)",
+		"GRANT SELECT, INSERT, UPDATE, DELETE ON otpd_meta, otpd_schema, otpd_partition, otpd_object, otpd_outcome TO "+testpg.Guarded)
+	_, err := Open(t.Context(), user)
+	require.ErrorIs(t, err, database.ErrDenied)
+	require.ErrorContains(t, err, "otpd migrate up")
+	opened(t, address)
+	startInCluster(t, opened(t, user), 1)
+	startInCluster(t, opened(t, user), 2)
+	raw(t, address, "DO $$ BEGIN ASSERT NOT has_table_privilege('"+testpg.Guarded+"', 'unrelated', 'SELECT'); END $$")
 }
 
 func TestMissingPrivilegesAreNamed(t *testing.T) {

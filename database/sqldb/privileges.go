@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 )
@@ -12,10 +13,10 @@ const lackingPrivileges = `SELECT relname::text, string_agg(p, ', ' ORDER BY n)
 	FROM pg_class c, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) WITH ORDINALITY AS needed (p, n)
 	WHERE relkind IN ('r', 'p') AND relnamespace = ` + ownSchema + ` AND NOT has_table_privilege(c.oid, p) GROUP BY relname ORDER BY relname`
 
-// MissingPrivileges returns what the role lacks on the tables of the stored schema's classes, and on those of otpd's own tables
-// that opening the database does not try. Each item has the form of a GRANT: INSERT, DELETE ON "Avatar". SQLite has no privileges.
+// MissingPrivileges returns what the role lacks on the tables of the stored schema's classes, and on otpd's own tables.
+// Each item has the form of a GRANT: INSERT, DELETE ON "Avatar". SQLite has no privileges.
 func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string, err error) {
-	if _, ok := b.d.(postgresDialect); !ok {
+	if !b.isPostgres() {
 		return nil, nil, nil
 	}
 	record, err := b.Schema(ctx)
@@ -40,7 +41,7 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 		name := fmt.Sprint(row[0])
 		grant := fmt.Sprintf("%s ON %s", row[1], quote(name))
 		switch {
-		case name == historyName, name == "otpd_object", name == "otpd_outcome":
+		case strings.HasPrefix(name, "otpd_"):
 			own = append(own, grant)
 		case schema != nil && schema.Class(name) != nil && b.tables.of(schema.Class(name)) != nil:
 			classes = append(classes, grant)

@@ -51,6 +51,8 @@ type Server struct {
 	fsync bool
 	watch *watchdog
 
+	primary *Server // of a replica
+
 	process *exec.Cmd     // nil while the server is not running
 	exited  chan struct{} // closed when process has ended
 	stopped bool
@@ -84,6 +86,9 @@ func (s *Server) prepare(ctx context.Context) (err error) {
 	}
 	if s.watch, err = startWatchdog(s.dir); err != nil {
 		return err
+	}
+	if s.primary != nil {
+		return s.copyPrimary(ctx)
 	}
 	initdb := s.command(exec.CommandContext(ctx, filepath.Join(s.bin, "initdb"),
 		"--pgdata", s.dataDir(), "--username", "postgres", "--auth", "trust", "--encoding", "UTF8", "--no-locale", "--no-sync"))

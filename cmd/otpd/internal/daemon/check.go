@@ -50,7 +50,7 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 	if err == nil {
 		err = checkDatabase(ctx, cfg, schema, func(notice string) { notices = append(notices, notice) })
 	}
-	if errors.Is(err, database.ErrUnavailable) {
+	if errors.Is(err, database.ErrUnavailable) || errors.Is(err, sqldb.ErrOlderDaemons) {
 		notices, err = append(notices, fmt.Sprintf("otpd run would wait, see db_wait: %v", err)), nil
 	}
 	if err != nil && !errors.Is(err, ErrConfig) {

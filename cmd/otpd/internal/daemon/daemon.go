@@ -342,13 +342,13 @@ func (d *Daemon) fail(part string, err error) {
 	}
 }
 
-// awaitDatabase is openDatabase for a database that may still be starting, or failing over.
+// awaitDatabase is openDatabase for a database that may still be starting, failing over, or in use by daemons of an older release.
 func (d *Daemon) awaitDatabase(ctx context.Context) (opening database.Opening, err error) {
 	const pause = 250 * time.Millisecond
 	for end, waits := time.Now().Add(d.cfg.DBWait), false; ; waits = true {
 		opening, err = d.openDatabase(ctx)
 		failsOver := errors.Is(err, database.ErrReadOnly) && strings.HasPrefix(d.cfg.DB, "postgres") // a file does not become writable by itself
-		if !errors.Is(err, database.ErrUnavailable) && !failsOver || !time.Now().Before(end) {
+		if !errors.Is(err, database.ErrUnavailable) && !errors.Is(err, sqldb.ErrOlderDaemons) && !failsOver || !time.Now().Before(end) {
 			return opening, err
 		}
 		if !waits {

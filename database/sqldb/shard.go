@@ -1,0 +1,162 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+)
+
+// The methods in this file name a shard by its partitions, in ascending order. The first is the shard's number.
+
+const (
+	// shardTable says which daemon has a shard. The shard's epoch is that of its partitions.
+	shardTable = `CREATE TABLE otpd_shard (shard integer PRIMARY KEY, owner uuid NOT NULL, standby uuid)`
+	// savedTable has what shards had in memory when nobody could take them. A snapshot is valid for the partitions that still have
+	// its epoch, so any takeover invalidates it.
+	savedTable = `CREATE TABLE otpd_saved (epoch bigint, part integer, data bytea NOT NULL, PRIMARY KEY (epoch, part))`
+	savedPart  = 1 << 20 // bytes in a row
+)
+
+// ShardRow is what the database knows about a shard. It is zero for one that was never claimed.
+type ShardRow struct {
+	Epoch uint32
+	Owner do.ID // the daemon that had it last, which may be dead
+}
+
+// Saved is a snapshot that SaveShard has stored.
+type Saved struct {
+	Partitions []do.Partition // those of the claim for which it is valid. It has others, too, if the number of shards has changed
+	Data       []byte
+}
+
+// Row reads the row of a shard.
+func (ds *Daemons) Row(ctx context.Context, partitions []do.Partition) (row ShardRow, err error) {
+	err = ds.b.engine.transact(ctx, reading, func(tx transaction) error {
+		stored, err := storedEpochs(ctx, tx, ds.b.d, nil, partitions)
+		if err == nil {
+			row, err = readShard(ctx, tx, partitions[0], stored)
+		}
+		return err
+	})
+	if err != nil {
+		return row, fmt.Errorf("database: read shard %d: %w", partitions[0], err)
+	}
+	return row, nil
+}
+
+func readShard(ctx context.Context, tx transaction, shard do.Partition, stored epochs) (ShardRow, error) {
+	row := ShardRow{Epoch: stored.highest()}
+	rows, err := tx.query(ctx, statement{"SELECT owner FROM otpd_shard WHERE shard = $1", []any{int64(shard)}})
+	if len(rows) > 0 {
+		owner, _ := asUUID(rows[0][0])
+		row.Owner = do.ID(owner)
+	}
+	return row, err
+}
+
+// ClaimShard makes this daemon the owner of a shard, with an epoch that was never given before. It returns what was saved of the shard,
+// which no later claim gets again. It changes nothing and returns database.ErrEpoch unless the row is the one seen, ErrFailover
+// for 3 s after a failover, and another error if term is not 0 and a later leader exists.
+func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, seen ShardRow, term uint64) (epoch uint32, saved []Saved, err error) {
+	err = ds.b.decide(ctx, lease, func(tx transaction, floor uint32) error {
+		var before epochs
+		if before, epoch, err = ds.b.raiseEpoch(ctx, tx, partitions, floor); err != nil {
+			return err
+		}
+		row, err := readShard(ctx, tx, partitions[0], before)
+		switch {
+		case err != nil:
+		case row != seen:
+			err = fmt.Errorf("%w: daemon %v has it with epoch %d", database.ErrEpoch, row.Owner, row.Epoch)
+		case term != 0:
+			err = leads(ctx, tx, term)
+		}
+		if err != nil {
+			return err
+		}
+		if saved, err = takeSaved(ctx, tx, before); err != nil {
+			return err
+		}
+		return ds.enterOwner(ctx, tx, partitions[0], epoch)
+	})
+	if err != nil {
+		return 0, nil, fmt.Errorf("database: claim shard %d: %w", partitions[0], err)
+	}
+	return epoch, saved, nil
+}
+
+// takeSaved reads the snapshots that were valid for the epochs before a takeover, and deletes those that are of no use any more.
+func takeSaved(ctx context.Context, tx transaction, before epochs) (saved []Saved, err error) {
+	valid := map[uint32][]do.Partition{}
+	for _, p := range before.partitions() {
+		valid[before[p]] = append(valid[before[p]], p)
+	}
+	for epoch, partitions := range valid {
+		rows, err := tx.query(ctx, statement{"SELECT data FROM otpd_saved WHERE epoch = $1 ORDER BY part", []any{int64(epoch)}})
+		if err != nil {
+			return nil, err
+		}
+		parts := make([][]byte, len(rows))
+		for i, row := range rows {
+			parts[i], _ = row[0].([]byte)
+		}
+		if len(parts) > 0 {
+			saved = append(saved, Saved{partitions, slices.Concat(parts...)})
+		}
+	}
+	_, err = tx.query(ctx, statement{sql: "DELETE FROM otpd_saved WHERE epoch NOT IN (SELECT epoch FROM otpd_partition)"})
+	return saved, err
+}
+
+// Own enters this daemon as the owner of a shard that it runs with an epoch: after a handover, and regularly, which restores a row that
+// has gone back. It returns database.ErrEpoch only if the shard has a higher epoch.
+func (ds *Daemons) Own(ctx context.Context, partitions []do.Partition, epoch uint32) error {
+	if err := ds.b.engine.transact(ctx, writing, func(tx transaction) error { return ds.own(ctx, tx, partitions, epoch) }); err != nil {
+		return fmt.Errorf("database: own shard %d: %w", partitions[0], err)
+	}
+	return nil
+}
+
+func (ds *Daemons) own(ctx context.Context, tx transaction, partitions []do.Partition, epoch uint32) error {
+	stored, err := fenceEpochs(ctx, tx, ds.b.d, sameEpoch(partitions, epoch))
+	if err == nil {
+		err = stored.atMost(epoch)
+	}
+	if err != nil {
+		return err
+	}
+	return ds.enterOwner(ctx, tx, partitions[0], epoch)
+}
+
+// ownerText enters an owner. What another daemon has saved of the same epoch is out of date then: the shard has gone on here.
+const ownerText = `WITH changed AS (INSERT INTO otpd_shard (shard, owner) VALUES ($1, $2)
+		ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner WHERE otpd_shard.owner <> excluded.owner RETURNING 1)
+	DELETE FROM otpd_saved WHERE epoch = $3 AND EXISTS (SELECT 1 FROM changed)`
+
+func (ds *Daemons) enterOwner(ctx context.Context, tx transaction, shard do.Partition, epoch uint32) error {
+	_, err := tx.query(ctx, statement{ownerText, []any{int64(shard), ds.b.d.id(ds.me.ID), int64(epoch)}})
+	return err
+}
+
+// SaveShard stores a snapshot of a shard that has stopped for good, for the next ClaimShard. It may be repeated. It returns
+// database.ErrEpoch if the shard has a higher epoch.
+func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, epoch uint32, data []byte) error {
+	err := ds.b.change(ctx, func(tx transaction) error {
+		if err := ds.own(ctx, tx, partitions, epoch); err != nil {
+			return err
+		}
+		statements := []statement{{"DELETE FROM otpd_saved WHERE epoch = $1", []any{int64(epoch)}}}
+		for part := range slices.Chunk(data, savedPart) {
+			statements = append(statements, statement{"INSERT INTO otpd_saved VALUES ($1, $2, $3)", []any{int64(epoch), int64(len(statements)), part}})
+		}
+		_, err := exchange(ctx, tx, statements)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("database: save shard %d: %w", partitions[0], err)
+	}
+	return nil
+}
