@@ -12,6 +12,7 @@ import (
 // is ready to use.
 type Remains struct {
 	images map[do.ID]*wire.Image
+	known  map[do.Partition]bool // a shard of a cluster is loaded without the others
 	epoch  uint32
 	open   bool // something was under way
 }
@@ -19,7 +20,10 @@ type Remains struct {
 // Add takes in a Replica, which must not change any more.
 func (r *Remains) Add(b *wire.Replica) {
 	if r.images == nil {
-		r.images = make(map[do.ID]*wire.Image, len(b.Images))
+		r.images, r.known = make(map[do.ID]*wire.Image, len(b.Images)), make(map[do.Partition]bool)
+	}
+	for _, p := range b.Partitions {
+		r.known[p] = true
 	}
 	r.epoch = b.Epoch
 	for _, id := range b.Gone {
@@ -69,7 +73,7 @@ func (r *Remains) end(gone []do.ID) {
 		}
 		parent := img.Entry.Location.Parent
 		below[parent] = append(below[parent], id)
-		if p := r.images[parent]; p == nil || p.Is&(wire.ImageAlive|wire.ImageAsleep) == 0 {
+		if p := r.images[parent]; r.known[parent.Partition()] && (p == nil || p.Is&(wire.ImageAlive|wire.ImageAsleep) == 0) {
 			gone = append(gone, id) // its State had not heard yet that it went with its parent
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -26,6 +27,8 @@ func (d Daemon) String() string { return d.Name + " at " + d.Route }
 type Daemons struct {
 	b  *Backend
 	me Daemon
+
+	inDoubt sync.Map // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
 }
 
 // alive is how long a daemon may be silent before the others take it for dead.
@@ -188,7 +191,8 @@ func daemonOf(row []any) (d Daemon, err error) {
 func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
 	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
 		_, err := exchange(ctx, tx, []statement{
-			{sql: noticeFailover}, ds.insertMe(),
+			{sql: noticeFailover},
+			ds.insertMe(),
 			{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}},
 		})
 		if err != nil {

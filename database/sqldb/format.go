@@ -105,7 +105,7 @@ func (b *Backend) convert(ctx context.Context, tx transaction) error {
 		return err
 	}
 	if len(older) > 0 {
-		return fmt.Errorf("%w (%v): stop all of them first; one that was killed counts for %v", ErrOlderDaemons, older, alive)
+		return fmt.Errorf("%w %v: stop all of them first; one that was killed counts for %v", ErrOlderDaemons, older, alive)
 	}
 	if err := b.makeTables(ctx, tx, nil); err != nil || !b.isPostgres() {
 		return err

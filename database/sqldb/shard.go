@@ -80,11 +80,17 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 		if saved, err = takeSaved(ctx, tx, before); err != nil {
 			return err
 		}
-		return ds.enterOwner(ctx, tx, partitions[0], epoch)
+		if earlier, ok := ds.inDoubt.Load(row); ok { // this daemon's last claim was committed, but the answer was lost
+			saved = earlier.([]Saved)
+		}
+		ds.inDoubt.Store(ShardRow{epoch, ds.me.ID}, saved)
+		return ds.enterOwner(ctx, tx, partitions[0])
 	})
 	if err != nil {
 		return 0, nil, fmt.Errorf("database: claim shard %d: %w", partitions[0], err)
 	}
+	ds.inDoubt.Delete(seen)
+	ds.inDoubt.Delete(ShardRow{epoch, ds.me.ID})
 	return epoch, saved, nil
 }
 
@@ -128,16 +134,14 @@ func (ds *Daemons) own(ctx context.Context, tx transaction, partitions []do.Part
 	if err != nil {
 		return err
 	}
-	return ds.enterOwner(ctx, tx, partitions[0], epoch)
+	return ds.enterOwner(ctx, tx, partitions[0])
 }
 
-// ownerText enters an owner. What another daemon has saved of the same epoch is out of date then: the shard has gone on here.
-const ownerText = `WITH changed AS (INSERT INTO otpd_shard (shard, owner) VALUES ($1, $2)
-		ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner WHERE otpd_shard.owner <> excluded.owner RETURNING 1)
-	DELETE FROM otpd_saved WHERE epoch = $3 AND EXISTS (SELECT 1 FROM changed)`
-
-func (ds *Daemons) enterOwner(ctx context.Context, tx transaction, shard do.Partition, epoch uint32) error {
-	_, err := tx.query(ctx, statement{ownerText, []any{int64(shard), ds.b.d.id(ds.me.ID), int64(epoch)}})
+func (ds *Daemons) enterOwner(ctx context.Context, tx transaction, shard do.Partition) error {
+	_, err := tx.query(ctx, statement{
+		"INSERT INTO otpd_shard (shard, owner) VALUES ($1, $2) ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner WHERE otpd_shard.owner <> excluded.owner",
+		[]any{int64(shard), ds.b.d.id(ds.me.ID)},
+	})
 	return err
 }
 

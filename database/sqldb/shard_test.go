@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"testing"
 
@@ -82,13 +83,12 @@ func TestSavedShardIsLoadedOnce(t *testing.T) {
 	b, ctx := opened(t, address), t.Context()
 	ds := entered(t, b, 1, 2)
 	even, odd := append(bytes.Repeat([]byte("e"), 2*savedPart), "nd"...), []byte("odd")
-	save := func(data []byte, partitions ...do.Partition) uint32 {
+	save := func(data []byte, partitions ...do.Partition) {
 		epoch, _ := claimShard(t, ds, partitions...)
 		for _, d := range [][]byte{[]byte("a first attempt"), data} {
 			require.NoError(t, ds.SaveShard(ctx, partitions, epoch, d))
 		}
 		require.NoError(t, ds.Own(ctx, partitions, epoch), "a late one changes nothing")
-		return epoch
 	}
 	loaded := func(partitions ...do.Partition) []Saved {
 		_, saved := claimShard(t, ds, partitions...)
@@ -109,9 +109,21 @@ func TestSavedShardIsLoadedOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, loaded(2), "a single daemon has run since")
 
-	epoch := save(odd, 2)
-	require.NoError(t, entered(t, b, 2, 2).Own(ctx, []do.Partition{2}, epoch))
-	require.Empty(t, loaded(2), "a handover that seemed to have failed has not")
+	save(odd, 2)
+	seen, connected := rowOf(t, ds, 2), b.engine
+	b.engine = unacknowledged{connected}
+	_, _, err = ds.ClaimShard(ctx, []do.Partition{2}, seen, 0)
+	require.ErrorIs(t, err, database.ErrUnavailable)
+	b.engine = connected
+	require.Equal(t, []Saved{{[]do.Partition{2}, odd}}, loaded(2), "the answer to the first claim was lost")
+	require.Empty(t, loaded(2))
+}
+
+// unacknowledged is an engine whose connection breaks after each commit.
+type unacknowledged struct{ engine }
+
+func (u unacknowledged) transact(ctx context.Context, mode mode, f func(transaction) error) error {
+	return errors.Join(u.engine.transact(ctx, mode, f), database.ErrUnavailable)
 }
 
 func TestShardsChangeOnlyWhileAllDaemonsAreDown(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,15 +51,7 @@ func (d *Daemon) alone(ctx context.Context) error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	return fmt.Errorf("db: the daemons of a cluster run on it (%s): join them with cluster: true, or end them first: %w", names(found), ErrConfig)
-}
-
-func names(daemons []sqldb.Daemon) string {
-	var all []string
-	for _, d := range daemons {
-		all = append(all, d.Name+" at "+d.Route)
-	}
-	return strings.Join(all, ", ")
+	return fmt.Errorf("db: the daemons of a cluster run on it %v: join them with cluster: true, or end them first: %w", found, ErrConfig)
 }
 
 // join enters the cluster, connects with its daemons, and waits until each partition has a host.
@@ -74,12 +65,11 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 		return err
 	}
 	c := &cluster{d: d, partitions: partitions, cert: cert, ended: make(chan struct{})}
-	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route}
+	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route, Shards: d.cfg.Shards}
 	if d.cfg.has(roleAgent) {
 		me.Clients = d.cfg.Listen
 	}
-	var others []sqldb.Daemon
-	c.daemons, others, err = d.backend.Enter(ctx, me)
+	others, err := c.enter(ctx, me)
 	if err != nil {
 		return err
 	}
@@ -108,6 +98,22 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 		d.serve(s, sctx, "cluster", run)
 	}
 	return c.complete(ctx)
+}
+
+// enter adds this daemon to those in the database, and returns the others. After a failover that takes some seconds.
+func (c *cluster) enter(ctx context.Context, me sqldb.Daemon) (others []sqldb.Daemon, err error) {
+	for first := true; ; first = false {
+		c.daemons, others, err = c.d.backend.Enter(ctx, me)
+		switch {
+		case errors.Is(err, sqldb.ErrShards):
+			return nil, fmt.Errorf("shards: %w: %w", err, ErrConfig)
+		case !errors.Is(err, sqldb.ErrFailover):
+			return others, err
+		case first:
+			c.d.log.Info("cluster: the database was restarted, has failed over or is a copy: waiting 5 s for running daemons to report")
+		}
+		time.Sleep(beatEvery / 10) // Enter notices the end of ctx
+	}
 }
 
 // routeAddress returns where the other daemons connect: the port behind that of the bus.

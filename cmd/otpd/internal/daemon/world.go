@@ -32,6 +32,12 @@ const (
 	worldAlways = "always"
 )
 
+// What the log says at the start.
+const (
+	beginsAnew = "the world begins anew, from the database"
+	goesOn     = "the world goes on: objects wait for the AI processes that ran them"
+)
+
 // world keeps the objects in memory for the next daemon, and has those of the one before.
 type world struct {
 	d      *Daemon
@@ -60,9 +66,9 @@ func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) e
 	return nil
 }
 
-func (w *world) kept() bool {
-	return w.d != nil && (w.d.cfg.World == worldEnd || w.d.cfg.World == worldAlways)
-}
+func (c *Config) keepsWorld() bool { return c.World == worldEnd || c.World == worldAlways }
+
+func (w *world) kept() bool { return w.d != nil && w.d.cfg.keepsWorld() }
 
 // journals reports whether changes are written as they happen. Without a boot id the next daemon could not trust such a file.
 func (w *world) journals() bool { return w.d.cfg.World == worldAlways && w.header.Boot != "" }
@@ -89,16 +95,15 @@ func (w *world) load(ctx context.Context) error {
 		}
 		w.left, err = remains.Asleep(schema, !c.Ended)
 	}
-	const anew = "the world begins anew, from the database"
 	switch aside := w.path + ".old"; {
 	case err != nil:
-		d.log.Warn(anew+": what was in memory before cannot be read", "file", aside, "err", err)
+		d.log.Warn(beginsAnew+": what was in memory before cannot be read", "file", aside, "err", err)
 		return os.Rename(w.path, aside)
 	case why != "":
-		d.log.Info(anew+": "+why, "file", aside)
+		d.log.Info(beginsAnew+": "+why, "file", aside)
 		return os.Rename(w.path, aside)
 	}
-	d.log.Info("the world goes on: objects wait for the AI processes that ran them", "objects", len(w.left.Images))
+	d.log.Info(goesOn, "objects", len(w.left.Images))
 	return nil
 }
 

@@ -87,18 +87,26 @@ func appendRecord(dst, record []byte) []byte {
 
 // Add appends images with one system call, so that they are kept when the process is killed afterwards. It returns their size.
 func (w *File) Add(r *wire.Replica) (size int, err error) {
-	var b []byte
+	b := appendReplica(nil, r)
+	_, err = w.f.Write(b)
+	return len(b), err
+}
+
+// Encode returns the bytes of a file that has one Replica, an empty header, and has ended in order.
+func Encode(r *wire.Replica) []byte {
+	return append(appendReplica(appendRecord(prefix(r.Epoch), []byte("{}")), r), make([]byte, frameSize)...)
+}
+
+func appendReplica(b []byte, r *wire.Replica) []byte {
 	for rest := *r; ; {
 		part := rest
 		n := min(len(rest.Images), chunk)
 		part.Images, rest.Images = rest.Images[:n], rest.Images[n:]
 		b = appendMessage(b, &part)
 		if rest.Gone = nil; len(rest.Images) == 0 {
-			break
+			return b
 		}
 	}
-	_, err = w.f.Write(b)
-	return len(b), err
 }
 
 func appendMessage(dst []byte, r *wire.Replica) []byte {
@@ -156,6 +164,11 @@ func Read(path string) (*Content, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Decode(b)
+}
+
+// Decode is Read for the bytes of a file.
+func Decode(b []byte) (*Content, error) {
 	if len(b) < prefixSize || !bytes.HasPrefix(b, []byte(magic)) {
 		return nil, ErrFormat
 	}

@@ -1,0 +1,60 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
+)
+
+// A cluster keeps its world files in the database, one for each shard: the next owner may run on any machine.
+
+// save stores what a State that has stopped had in memory, including rows that it could not write. It may be repeated, and returns
+// database.ErrEpoch if the shard was claimed since.
+func (c *cluster) save(ctx context.Context, last *wire.Replica) error {
+	if !c.d.cfg.keepsWorld() {
+		return nil
+	}
+	return c.daemons.SaveShard(ctx, last.Partitions, last.Epoch, worldfile.Encode(last))
+}
+
+// claim is sqldb.Daemons.ClaimShard. world has the objects that were saved, which wait for their AIs; nil: there are none.
+func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sqldb.ShardRow, term uint64) (epoch uint32, world *wire.Replica, err error) {
+	schema, err := c.d.storedSchema() // first: nothing may fail once the claim has taken what was saved
+	if err != nil {
+		return 0, nil, err
+	}
+	epoch, saved, err := c.daemons.ClaimShard(ctx, partitions, seen, term)
+	if err != nil || len(saved) == 0 || schema == nil || !c.d.cfg.keepsWorld() {
+		return epoch, nil, err
+	}
+	if world, err = load(saved, schema); err != nil {
+		c.d.log.Warn(beginsAnew+": what was in memory before cannot be read", "shard", partitions[0], "err", err)
+		return epoch, nil, nil
+	}
+	c.d.log.Info(goesOn, "shard", partitions[0], "objects", len(world.Images))
+	return epoch, world, nil
+}
+
+// load puts together what is valid of saved shards.
+func load(saved []sqldb.Saved, schema *do.Schema) (*wire.Replica, error) {
+	var remains stateserver.Remains
+	for _, s := range saved {
+		content, err := worldfile.Decode(s.Data)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range content.Replicas {
+			r.Partitions = s.Partitions
+			remains.Add(r)
+		}
+	}
+	world, err := remains.Asleep(schema, true) // sessions at other daemons may have outlived the shard
+	if err == nil {
+		world.Schema = schema.Text()
+	}
+	return world, err
+}
