@@ -19,6 +19,9 @@ type bundles struct {
 func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) error {
 	s := bs.state
 	r := requestOf(m)
+	if s.refusals.dooms(m.From, b.After, s.waits.lines) {
+		return s.fail(r, wire.CodeConflict, wire.EarlierRefused, out)
+	}
 	d, refusal := bs.check(b)
 	if d.unknown != wire.AnyClass {
 		return s.unknownClass(m, d.unknown, r, out)

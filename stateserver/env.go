@@ -14,6 +14,7 @@ type env struct {
 	now      int64 // the time of the last Tick
 	contexts uint32
 	counters Counters
+	refusals refusals
 	resting  map[do.Channel]*resting // AIs between two processes
 	awake    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
 	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
@@ -50,6 +51,10 @@ func (e *env) fail(r request, code wire.Code, text string, out *wire.Outbox) err
 // failWith is fail with an answer that says more. It may name another object than the one that was spoken to.
 func (e *env) failWith(r request, f *wire.Failed, out *wire.Outbox) error {
 	e.counters.Refused++
+	if r.From.Kind == do.KindAI && r.Context != 0 && !r.DO.IsZero() && isWrite(r.Of) {
+		e.refusals.add(refusedWrite{r.From, wire.Earlier{DO: r.DO, Context: r.Context}})
+		e.note(r.DO)
+	}
 	return r.Refuse(f, role, e.speaker(r.DO), out)
 }
 

@@ -128,6 +128,7 @@ func (im *Images) others() map[do.ID][]wire.Message {
 	add := func(id do.ID, m wire.Message) { all[id] = append(all[id], m) }
 	im.openBundles(add)
 	im.openRoles(add)
+	im.state.refusals.open(add)
 	return all
 }
 
@@ -240,6 +241,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 			s.joints.decided(s.joints.all[len(s.joints.all)-1], m.To, b)
 		}
 		out.Send(m.To, m.From, b)
+	case *wire.Failed:
+		s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: id, Context: b.Context}})
 	case *wire.AskLastWord:
 		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
 	case *wire.Call:

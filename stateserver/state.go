@@ -96,7 +96,7 @@ func (s *State) Start(out *wire.Outbox) {
 		ranges[i] = do.PartitionRange(do.KindObject, p)
 	}
 	out.SendTo(director, s.self, &wire.AddRanges{Ranges: ranges})
-	out.SendTo(director, s.self, &wire.AddChannels{Channels: []do.Channel{do.Control(do.RoleStateServer), s.self}})
+	out.SendTo(director, s.self, &wire.AddChannels{Channels: []do.Channel{do.Control(do.RoleStateServer), wire.ShardsChannel(), s.self}})
 	if s.schema == nil {
 		s.askSchema(out)
 	}
@@ -159,6 +159,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.setFields(m, b, out)
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
+	case *wire.AskShard:
+		out.SendTo(m.From, s.self, &wire.Shard{Protocol: wire.BusProtocol, Partitions: s.cfg.Partitions})
 	case *wire.GetField:
 		return s.queries.getField(m, b, out)
 	case *wire.GetFields:
@@ -351,6 +353,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.joints.retry(out)
 	s.txHolds.expire(out)
 	s.waits.expire()
+	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.sleepers.expire()
 	s.rows.unloadIdle(out)
 	s.rows.writeDue(out)

@@ -116,9 +116,21 @@ func (s *State) release(b *block) {
 // concerns returns the objects that m is about.
 func concerns(m *wire.Message) []do.ID {
 	if b, ok := m.Body.(*wire.Bundle); ok {
-		return bundleObjects(b)
+		return withEarlier(bundleObjects(b), b.After)
 	}
 	return []do.ID{m.Body.Facts().DO}
+}
+
+// withEarlier adds the objects of the writes that a bundle follows. They wait in those lines.
+func withEarlier(ids []do.ID, after []wire.Earlier) []do.ID {
+	if len(after) == 0 {
+		return ids
+	}
+	first, others := ids[0], ids[1:]
+	for _, e := range after {
+		others = append(others, e.DO)
+	}
+	return append([]do.ID{first}, slices.DeleteFunc(distinct(others), func(id do.ID) bool { return id == first })...)
 }
 
 // busy reports whether a new message for an object would have to wait.
@@ -143,6 +155,7 @@ func (w *waits) mustWait(m *wire.Message) bool {
 				return true
 			}
 		}
+		return slices.ContainsFunc(b.After, func(e wire.Earlier) bool { return w.busy(e.DO) })
 	}
 	return false
 }

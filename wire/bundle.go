@@ -71,13 +71,31 @@ func (k OpKind) String() string {
 // Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects
 // (rule 169). The State of DO decides. Objects of other States are held there until then. Failed names the object at fault.
 //
+// The bundle is handled after the writes in After, and is refused with EarlierRefused if one of them was. They and all of its own
+// objects must be in one State, which has answered AskShard.
+//
 //	AI, agent for a client → the object
 type Bundle struct {
 	Context uint32
 	DO      do.ID
 	Durable bool // Done follows when the database has what is stored of it; DO must be stored (Commit)
 	Ops     []Op
+	After   []Earlier
 }
+
+// Earlier names a write that the sender of a Bundle has sent before it, and has no answer to yet.
+type Earlier struct {
+	DO      do.ID  // the object to which it was sent
+	Context uint32 // 0: the bundle only keeps its place behind it, whatever becomes of it
+}
+
+func (m *Earlier) code(c *coder) {
+	c.id("do", &m.DO)
+	num(c, "context", &m.Context)
+}
+
+// EarlierRefused is the text of a CodeConflict for a Bundle that was built on a refused write.
+const EarlierRefused = "it was built on an earlier write that was refused"
 
 func (*Bundle) Type() Type       { return 5010 }
 func (m *Bundle) String() string { return text(m) }
@@ -87,6 +105,9 @@ func (m *Bundle) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("durable", &m.Durable)
 	list(c, "ops", &m.Ops, 7, nest[*Op])
+	if c.optional(len(m.After) == 0) {
+		list(c, "after", &m.After, 3, nest[*Earlier])
+	}
 }
 
 // Call asks an object's AI, its owner, or an UberDOG. The field says whether it is the AI or the owner (do.Field.OwnerAnswers). A

@@ -24,8 +24,14 @@ type Packet interface {
 // PacketType is a packet's number.
 type PacketType uint16
 
-// BusProtocol is the version of the packets. A release also understands the version of the release before.
-const BusProtocol = 1
+// The versions of what processes say to each other. A release also understands the versions of the release before.
+const (
+	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
+	// addition is sent only to a process that is known to understand it: see AskShard.
+	BusProtocol = 2
+	// DaemonProtocol is the version of the messages that only daemons exchange.
+	DaemonProtocol = 1
+)
 
 // packet returns the spec of a struct.
 func packet[T any, P interface {
@@ -79,6 +85,7 @@ type BusHello struct {
 	Name       string // for people: the process and its host
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds
+	Daemon     uint64 // a daemon's DaemonProtocol; 0: it is no daemon, or one from before that version
 }
 
 func (*BusHello) PacketType() PacketType { return 1 }
@@ -89,6 +96,9 @@ func (m *BusHello) code(c *coder) {
 	c.string("name", &m.Name)
 	c.bool("partitions", &m.Partitions)
 	c.int("clock", &m.Clock)
+	if c.optional(m.Daemon == 0) {
+		num(c, "daemon", &m.Daemon)
+	}
 	c.later()
 }
 

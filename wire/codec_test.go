@@ -63,6 +63,9 @@ func untraced(v any) any {
 
 func TestAMemberTooManyIsAnError(t *testing.T) {
 	each(t, func(t *rapid.T, s subject, v any) {
+		if hello, ok := v.(*BusHello); ok {
+			hello.Daemon |= 1 // else the member would be taken for this one
+		}
 		b := append(s.append(untraced(v)), 0xc0)
 		b[s.body(b)]++
 		got, err := s.decode(b)
@@ -107,7 +110,7 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 }
 
 // optional is how many members there are with the first that may be missing.
-var optional = map[string]int{"DBFind": 7, "DBList": 5, "DeleteChildren": 3, "DeleteRAM": 3, "ClientHello": 5, "ClientReturn": 4, "RowImage": 5}
+var optional = map[string]int{"BusHello": 6, "Bundle": 5, "DBFind": 7, "DBList": 5, "DeleteChildren": 3, "DeleteRAM": 3, "ClientHello": 5, "ClientReturn": 4, "RowImage": 5}
 
 // A member that was added later is not written if it is zero, so that older programs can read the rest. It may be missing.
 func TestOptionalMembers(t *testing.T) {

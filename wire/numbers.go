@@ -178,6 +178,8 @@ var messages = specs[Type, Body]{
 	of[AskBundle](),
 	of[BundleHeard](),
 	of[Replica](),
+	of[AskShard](),
+	of[Shard](),
 	of[DBFind](),
 	of[DBFound](),
 	of[DBChanged](),

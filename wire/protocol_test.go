@@ -309,7 +309,7 @@ func protocol(t *testing.T) string {
 			}
 		}
 	}
-	p.printf("# Packets between directors\n\n%s\n\n`BusProtocol` is %d.\n\n", p.heads["bus.go"], BusProtocol)
+	p.printf("# Packets between directors\n\n%s\n\n`BusProtocol` is %d, and `DaemonProtocol` is %d.\n\n", p.heads["bus.go"], BusProtocol, DaemonProtocol)
 	for _, k := range packets {
 		p.printf("### %d %s\n\n", k.number, k.name)
 		p.entry(k.name, k.empty())

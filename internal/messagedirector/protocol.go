@@ -10,19 +10,31 @@ import (
 // ErrProtocol says that a process and its cluster are of releases that do not understand each other.
 var ErrProtocol = errors.New("the releases do not fit")
 
-// speaks checks a node's version of the bus protocol. Each release also understands the version before its own.
-func speaks(name string, theirs, own uint64) error {
+// speaks checks a node's version of a protocol. Each release also understands the version before its own.
+func speaks(name, protocol string, theirs, own uint64) error {
 	if theirs+1 >= own && theirs <= own+1 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s speaks version %d of the bus protocol, this process version %d; build both from the same release, or from two that follow each other",
-		ErrProtocol, name, theirs, own)
+	return fmt.Errorf("%w: %s speaks version %d of the %s protocol, this process version %d; build both from the same release, or from two that follow each other",
+		ErrProtocol, name, theirs, protocol, own)
+}
+
+// daemonProtocol returns the node's version of the protocol among daemons, or 0 if it is no daemon.
+func (n *Node) daemonProtocol() uint64 {
+	if n.serves == nil {
+		return 0
+	}
+	return wire.DaemonProtocol
 }
 
 // greeted handles the first packet of a peer. If the two do not understand each other, the one that joined later ends. Called
 // under the director's mu.
 func (n *Node) greeted(p *peer, hello *wire.BusHello) {
-	if err := speaks(p.name, hello.Protocol, wire.BusProtocol); err != nil {
+	err := speaks(p.name, "bus", hello.Protocol, wire.BusProtocol)
+	if own := n.daemonProtocol(); err == nil && own != 0 && hello.Daemon != 0 { // the database refuses daemons without a version
+		err = speaks(p.name, "daemon", hello.Daemon, own)
+	}
+	if err != nil {
 		n.log.Error("node does not fit", "node", p.id, "name", p.name, "err", err)
 		if p.epoch < n.epoch {
 			n.end(fmt.Errorf("messagedirector: node %s: %w", n.id, err))

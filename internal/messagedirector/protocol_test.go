@@ -12,11 +12,11 @@ import (
 )
 
 func TestReleasesThatFollowEachOtherFit(t *testing.T) {
-	require.NoError(t, speaks("otpd", 3, 3))
-	require.NoError(t, speaks("otpd", 2, 3))
-	require.NoError(t, speaks("otpd", 4, 3))
-	require.ErrorIs(t, speaks("otpd", 1, 3), ErrProtocol)
-	require.EqualError(t, speaks("otpd", 5, 3), "the releases do not fit: otpd speaks version 5 of the bus protocol, "+
+	require.NoError(t, speaks("otpd", "bus", 3, 3))
+	require.NoError(t, speaks("otpd", "bus", 2, 3))
+	require.NoError(t, speaks("otpd", "bus", 4, 3))
+	require.ErrorIs(t, speaks("otpd", "bus", 1, 3), ErrProtocol)
+	require.EqualError(t, speaks("otpd", "bus", 5, 3), "the releases do not fit: otpd speaks version 5 of the bus protocol, "+
 		"this process version 3; build both from the same release, or from two that follow each other")
 }
 
@@ -32,6 +32,22 @@ func TestNodeOfAnotherProtocolEnds(t *testing.T) {
 	<-n2.Done()
 	require.ErrorIs(t, n2.Err(), ErrProtocol)
 	require.NoError(t, n1.Err())
+}
+
+// What daemons say among themselves may change without AI processes noticing.
+func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
+	daemon, ai, _, _ := pair(t)
+	hello := &wire.BusHello{Protocol: wire.BusProtocol, Daemon: wire.DaemonProtocol + 2}
+	ai.director.mu.Lock()
+	ai.greeted(ai.peers[0], hello)
+	ai.director.mu.Unlock()
+	require.NoError(t, ai.Err())
+
+	daemon.director.mu.Lock()
+	daemon.greeted(&peer{name: "older"}, hello)
+	daemon.director.mu.Unlock()
+	<-daemon.Done()
+	require.ErrorContains(t, daemon.Err(), "older speaks version 3 of the daemon protocol")
 }
 
 // A process of the first release looks for the registry in JetStream. Its error quotes what it is told.

@@ -2,7 +2,9 @@ package compat
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -17,8 +19,8 @@ import (
 	"github.com/otpd/otpd/internal/test/tier"
 )
 
-// AI processes and daemons of the latest release can be in one cluster with today's. So what they say keeps its meaning, and
-// BusProtocol tells them apart if there is more.
+// AI processes of the latest release join today's daemons. So what they send and receive only grows, and BusProtocol rises when it does.
+// What only daemons exchange may also change or go, and then DaemonProtocol rises.
 func TestBusProtocolRisesWithItsMessages(t *testing.T) {
 	tier.Integration(t)
 	require.NoError(t, fits(protocolOf(t, must(t, latest().source)), protocolOf(t, "../../..")))
@@ -31,44 +33,86 @@ func protocolOf(t *testing.T, src string) string {
 	return string(page)
 }
 
-// fits compares the bus protocol of two releases, by their docs/protocol.md, which is made from the code.
+// amongDaemons are the messages that never reach an AI process, not even by a channel that it shares or in a will. Those that are in
+// a world file must stay readable there (world_test.go).
+var amongDaemons = strings.Fields(`
+	LocationAck Probe Probed AskAIEntered ChildrenHere ChildrenKnown AskChildren Replica TakeSessions MoveSessions SendSessions
+	Freeze Frozen Thaw Thawed PrepareBundle BundlePrepared DecideBundle BundleApplied AskBundle BundleHeard
+	DBWriteAll DBWritten DBHeld DBWorked DBSchemaIs AskParts PartsSent`)
+
+func isAmongDaemons(heading string) bool {
+	_, name, _ := strings.Cut(heading, " ")
+	return slices.Contains(amongDaemons, name)
+}
+
+// The library of the latest release names none of those messages.
+func TestAIsKnowNothingOfWhatIsAmongDaemons(t *testing.T) {
+	tier.Integration(t)
+	named, files := regexp.MustCompile(`\bwire\.(`+strings.Join(amongDaemons, "|")+`)\b`), 0
+	for _, dir := range []string{"ai", "uberdog", "internal/repository"} {
+		require.NoError(t, filepath.WalkDir(filepath.Join(must(t, latest().source), dir), func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			require.Empty(t, string(named.Find(text)), path)
+			files++
+			return err
+		}))
+	}
+	require.Greater(t, files, 50)
+}
+
+// fits compares the protocols of two releases, by their docs/protocol.md, which is made from the code.
 func fits(old, now string) error {
-	was, is := busVersion(old), busVersion(now)
-	before, after := busLayouts(old), busLayouts(now)
-	var broken, added []string
+	before, after, ofAIs := busLayouts(old, true), busLayouts(now, true), busLayouts(old, false)
+	var broken, grown, internal []string
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		change := fmt.Sprintf("%s: was %s, is %s", name, before[name], cmp.Or(after[name], "gone"))
 		switch {
 		case after[name] == before[name]:
+		case ofAIs[name] == "":
+			internal = append(internal, change)
 		case strings.HasPrefix(after[name], strings.TrimSuffix(before[name], "]")+", "), before[name] == "[]" && after[name] != "":
-			added = append(added, change)
+			grown = append(grown, change)
 		default:
 			broken = append(broken, change)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if _, had := before[name]; !had {
-			added = append(added, name+": new")
+		switch _, had := before[name]; {
+		case !had && isAmongDaemons(name):
+			internal = append(internal, name+": new")
+		case !had:
+			grown = append(grown, name+": new")
 		}
 	}
-	switch {
-	case len(broken) > 0: // nothing translates between versions, so a higher BusProtocol does not help
-		return fmt.Errorf("processes of the release would be misunderstood: keep their messages and numbers, and add members only at the end, "+
+	if len(broken) > 0 { // nothing translates between versions, so a higher BusProtocol does not help
+		return fmt.Errorf("AI processes of the release would be misunderstood: keep their messages and numbers, and add members only at the end, "+
 			"as optional ones:\n%s", strings.Join(broken, "\n"))
+	}
+	return errors.Join(rises("BusProtocol", old, now, grown), rises("DaemonProtocol", old, now, internal))
+}
+
+// rises checks that a version is one more than in the release if there are changes, and never more than that.
+func rises(protocol, old, now string, changes []string) error {
+	switch was, is := versionOf(protocol, old), versionOf(protocol, now); {
 	case is < was || is > was+1:
-		return fmt.Errorf("BusProtocol (wire/bus.go) is %d, and was %d in the release: it rises by one at most", is, was)
-	case is == was && len(added) > 0:
-		return fmt.Errorf("daemons say more to each other than in the release: set BusProtocol (wire/bus.go) to %d, "+
-			"and see that both releases understand each other (FROM=%s make chaos):\n%s", was+1, latest(), strings.Join(added, "\n"))
+		return fmt.Errorf("%s (wire/bus.go) is %d, and was %d in the release: it rises by one at most", protocol, is, was)
+	case is == was && len(changes) > 0:
+		return fmt.Errorf("messages are not those of the release: set %s (wire/bus.go) to %d, and see that both releases understand "+
+			"each other (FROM=%s make chaos):\n%s", protocol, was+1, latest(), strings.Join(changes, "\n"))
 	}
 	return nil
 }
 
-var busVersionInPage = regexp.MustCompile("`BusProtocol` is (\\d+)")
+func versionInPage(protocol string) *regexp.Regexp {
+	return regexp.MustCompile("`" + protocol + "` is (\\d+)")
+}
 
-// busVersion is 0 for the first release, which had none.
-func busVersion(page string) int {
-	m := busVersionInPage.FindStringSubmatch(page)
+// versionOf is 0 for a release that had none.
+func versionOf(protocol, page string) int {
+	m := versionInPage(protocol).FindStringSubmatch(page)
 	if m == nil {
 		return 0
 	}
@@ -82,9 +126,10 @@ var (
 	wordOfLayout = regexp.MustCompile(`\b[A-Z]\w+`)
 )
 
-// busLayouts lists what is sent between daemons: messages, packets and the structs inside of them, each with its members, and numbers with
-// their meaning. What passes between an agent and its clients, or stays within a process, is left out.
-func busLayouts(page string) map[string]string {
+// busLayouts lists what is sent between processes: messages, packets and the structs inside of them, each with its members, and numbers with
+// their meaning. What passes between an agent and its clients, or stays within a process, is left out, and so is
+// what is among daemons, unless it is asked for.
+func busLayouts(page string, daemons bool) map[string]string {
 	all, parts := map[string]string{}, map[string]string{}
 	for _, chapter := range strings.Split(page, "\n# ") {
 		into := all
@@ -106,7 +151,7 @@ func busLayouts(page string) map[string]string {
 		for _, m := range layoutInPage.FindAllStringSubmatch(chapter, -1) {
 			if m[1] != "" {
 				name = m[1]
-			} else {
+			} else if daemons || !isAmongDaemons(name) {
 				into[name] = m[2]
 			}
 		}
@@ -125,20 +170,21 @@ func busLayouts(page string) map[string]string {
 // The comparison notices each kind of change, and none of what clients are told.
 func TestChangedBusMessageIsNoticed(t *testing.T) {
 	now := protocolOf(t, "../../..")
-	require.Greater(t, len(busLayouts(now)), 200)
+	require.Greater(t, len(busLayouts(now, true)), 200)
 	require.NoError(t, fits(now, now))
 	for _, c := range []struct {
 		was, is, noticed string
-		addition         bool // which a higher BusProtocol allows
+		allowedBy        string // the version that allows it by rising
 	}{
-		{"\n### 2044 GetLocation\n", "\n### 2045 GetLocation\n", "2044 GetLocation: was ", false},
-		{"ask bool, again bool", "again bool, ask bool", "7 BusBeat: was [source Source, ask bool, again bool", false},
-		{"seq uint64, taken uint64", "seq uint64, taken uint32", "Source: was ", false},
-		{"| 1 | NoObject |", "| 1 | NoSuchObject |", "1 | NoObject: was Codes, is gone", false},
-		{"ask bool, again bool]", "ask bool, again bool, more bool]", "7 BusBeat: was ", true},
-		{"\n### 2044 GetLocation\n", "\n### 9999 New\n\n    [do id]\n\n### 2044 GetLocation\n", "9999 New: new", true},
-		{"| 1 | NoObject |", "| 999 | New | new |\n| 1 | NoObject |", "999 | New: new", true},
-		{"### 5 ClientHeartbeat", "### 6 ClientHeartbeat", "", false},
+		{"\n### 2044 GetLocation\n", "\n### 2045 GetLocation\n", "2044 GetLocation: was ", ""},
+		{"ask bool, again bool", "again bool, ask bool", "7 BusBeat: was [source Source, ask bool, again bool", ""},
+		{"seq uint64, taken uint64", "seq uint64, taken uint32", "Source: was ", ""},
+		{"| 1 | NoObject |", "| 1 | NoSuchObject |", "1 | NoObject: was Codes, is gone", ""},
+		{"ask bool, again bool]", "ask bool, again bool, more bool]", "7 BusBeat: was ", "BusProtocol"},
+		{"\n### 2044 GetLocation\n", "\n### 9999 New\n\n    [do id]\n\n### 2044 GetLocation\n", "9999 New: new", "BusProtocol"},
+		{"| 1 | NoObject |", "| 999 | New | new |\n| 1 | NoObject |", "999 | New: new", "BusProtocol"},
+		{"\n### 5016 Probe\n", "\n### 9999 Probe\n", "5016 Probe: was ", "DaemonProtocol"},
+		{"### 5 ClientHeartbeat", "### 6 ClientHeartbeat", "", ""},
 	} {
 		require.Contains(t, now, c.was)
 		changed := strings.Replace(now, c.was, c.is, 1)
@@ -148,9 +194,10 @@ func TestChangedBusMessageIsNoticed(t *testing.T) {
 		}
 		require.ErrorContains(t, fits(now, changed), c.noticed, c.was)
 		risen := func(by int) string {
-			return busVersionInPage.ReplaceAllLiteralString(changed, fmt.Sprintf("`BusProtocol` is %d", busVersion(now)+by))
+			p := cmp.Or(c.allowedBy, "BusProtocol")
+			return versionInPage(p).ReplaceAllLiteralString(changed, fmt.Sprintf("`%s` is %d", p, versionOf(p, now)+by))
 		}
-		if !c.addition {
+		if c.allowedBy == "" {
 			require.ErrorContains(t, fits(now, risen(1)), c.noticed)
 			continue
 		}

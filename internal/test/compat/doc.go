@@ -6,7 +6,8 @@
 //     that was written against the released API and is built with today's packages (world_test.go). The program is package game.
 //   - An AI binary of the latest release joins today's daemon, which opens the world file of that release.
 //   - Recordings of a released daemon print.
-//   - Messages between processes are only extended, and BusProtocol rises when they are (bus_test.go).
+//   - The messages of AI processes are only extended, and BusProtocol rises when they are. DaemonProtocol rises when those among
+//     daemons change (bus_test.go).
 //   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
 //
 // It also checks that HEAD could be released: the README's commands fetch it as a module and make a game (install_test.go).
