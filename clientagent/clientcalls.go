@@ -3,6 +3,7 @@ package clientagent
 import (
 	"cmp"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -49,7 +50,7 @@ func (rq *requests) clientCall(t *session, f *wire.ClientCall) {
 		rq.reply(t, &wire.ClientReply{Call: f.Call, Code: wire.CodeOverload, Text: rq.tooManyRequests()})
 		return
 	}
-	deadline := rq.now + rq.callTime(f.Timeout)
+	deadline := rq.now + rq.callTime(to.class.Field(f.Field), f.Timeout)
 	context := t.ask(request{kind: requestCall, client: f.Call, alias: to.alias, to: to.channel(), deadline: deadline + callGrace})
 	t.calls.begin(f.Call)
 	rq.stats.Calls++
@@ -62,8 +63,8 @@ func (rq *requests) clientCall(t *session, f *wire.ClientCall) {
 const callGrace = int64(1e9)
 
 // callTime converts the timeout of a call from milliseconds to nanoseconds, and limits it.
-func (e *env) callTime(ms uint32) int64 {
-	longest := int64(e.cfg.CallTimeout)
+func (e *env) callTime(f *do.Field, ms uint32) int64 {
+	longest := int64(cmp.Or(f.Timeout, e.cfg.CallTimeout))
 	if d := int64(ms) * 1e6; d > 0 && d < longest {
 		return d
 	}

@@ -81,7 +81,7 @@ type Config struct {
 	// RequestTimeout is how long a set or move waits for its reply. After that the client is told that the outcome is
 	// unknown. Default 30 s.
 	RequestTimeout time.Duration
-	// CallTimeout is the longest timeout of a call, and the default one. Default 60 s.
+	// CallTimeout is the longest timeout of a call without timeout= in its tag, and the default one. Default 60 s.
 	CallTimeout time.Duration
 	// WriteStall is how long output may wait without progress before the session ends (rule 100). Default 90 s.
 	WriteStall time.Duration

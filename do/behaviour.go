@@ -2,6 +2,7 @@ package do
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -143,7 +144,7 @@ func (b *Behaviour) TakesContext(n fields.Number) bool {
 }
 
 // Handle calls the On method of a field, if there is one. arg is the old value of a state field as returned by Apply, the
-// argument of an event or the request of a call, and nil for a molecular field. reply is the answer to a call. The error is that
+// argument of an event or the request of a call, one input of an Input, and nil for a molecular field. reply is the answer to a call. The error is that
 // of the method. It wraps ErrNoField for a call without a method, and another error if arg is no value of the field.
 func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, arg []byte) (reply []byte, err error) {
 	i := b.plan.find(n)
@@ -214,7 +215,7 @@ func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte)
 	}
 	if h.arg != nil {
 		v := reflect.New(h.arg)
-		rest, err := m.codec.Decode(v.UnsafePointer(), arg)
+		rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), arg)
 		if err == nil && len(rest) > 0 {
 			err = fields.ErrTrailing
 		}

@@ -292,6 +292,9 @@ func (c *Class) numberFields() error {
 	if err := c.setMarks(); err != nil {
 		return err
 	}
+	if err := c.setInputs(); err != nil {
+		return err
+	}
 	return c.checkColumns()
 }
 
@@ -303,7 +306,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Slot: -1,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:

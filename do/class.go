@@ -3,6 +3,7 @@ package do
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/fields"
 )
@@ -44,7 +45,8 @@ type Field struct {
 	Reply    *fields.Type   // of a call
 	Parts    []*Field       // of a molecular, fields of the same class
 	Default  []byte         // the encoded default, nil if none is declared
-	Rate     float64        // most updates per second from one client, 0 for no limit
+	Rate     float64        // most updates per second from one client, 0 for no limit; of an input field, inputs per second
+	Timeout  time.Duration  // of a call, 0 if none is declared
 	Slot     int            // index in Class.Stored of its class, -1 if it is not stored
 
 	initial []byte
@@ -149,6 +151,8 @@ type Class struct {
 	marks   fields.Keyword // those of fields.Marks that its fields have
 	text    string
 	summary [32]byte
+
+	input, predicted *Field
 }
 
 // Name is the class's name.

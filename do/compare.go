@@ -40,7 +40,7 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 }
 
 // joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they differ in
-// more than limits: those of the type, of the reply, and the rate.
+// more than limits: those of the type, of the reply, the rate and the timeout.
 func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	f = *a
 	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || a.Keywords != b.Keywords || !slices.Equal(a.Parts, b.Parts) {
@@ -52,6 +52,10 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	if f.Reply, ok = looser(a.Reply, b.Reply); !ok {
 		return f, false
 	}
+	if a.Keywords.Has(fields.Input) && a.Rate != b.Rate { // it is the length of a step
+		return f, false
+	}
+	f.Timeout = max(a.Timeout, b.Timeout)
 	if f.Rate = max(a.Rate, b.Rate); min(a.Rate, b.Rate) == 0 {
 		f.Rate = 0 // no limit
 	}

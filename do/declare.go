@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
@@ -27,8 +28,9 @@ type FieldDecl struct {
 	Parts    []string     // of a molecular: fields declared before it, here or in an ancestor
 	Default  []byte       // encoded
 	Rate     float64
-	Gone     bool     // the field was removed, only its number is left
-	At       Position // for error messages
+	Timeout  time.Duration // of a call
+	Gone     bool          // the field was removed, only its number is left
+	At       Position      // for error messages
 }
 
 // Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.
@@ -114,8 +116,8 @@ func checkMolecular(f *FieldDecl) error {
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
 	case f.Keywords != 0:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own (rule 61)", ErrSchema)
-	case f.Default != nil || f.Rate != 0:
-		return fmt.Errorf("%w: a molecular has no default and no rate: its parts may", ErrSchema)
+	case f.Default != nil || f.Rate != 0 || f.Timeout != 0:
+		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
 	}
 	return nil
 }
@@ -153,6 +155,21 @@ func has(k fields.Keyword) func(*FieldDecl) bool {
 // keywordRules are the contradictions among the keywords of a field. The first violated one is reported. A db field need be
 // neither required nor ram: then its updates are sent and written to the database, but not kept in memory (rule 21).
 var keywordRules = []keywordRule{
+	{inEvent | inCall, has(fields.Input | fields.Predicted), "input and predicted are about state fields"},
+	{inState, func(f *FieldDecl) bool {
+		return f.Keywords.Has(fields.Input) && (f.Keywords != inputWords || f.Default != nil)
+	}, "an input field is ram, ownsend, airecv and latest, and has no other keyword and no default"},
+	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Input) && !isInputs(f.Type) }, "an input field is a do.Input of a struct"},
+	{inState, func(f *FieldDecl) bool {
+		return f.Keywords.Has(fields.Input) && !(f.Rate >= 1 && f.Rate <= maxInputRate)
+	}, "an input field needs its steps per second, from 1 to 128, as in rate=30"},
+	{inState, both(fields.Predicted, clients), "only AIs set a predicted field: clients send inputs"},
+	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !f.Keywords.Has(predictedWords) }, "predicted needs ownrecv and latest"},
+	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !isPredictable(f.Type) }, "predicted needs a struct with the member Input uint32, for the number of the last input that was used"},
+	{inState | inEvent, func(f *FieldDecl) bool { return f.Timeout != 0 }, "only calls have a timeout"},
+	{inCall, func(f *FieldDecl) bool {
+		return f.Timeout < 0 || f.Timeout > time.Hour || f.Timeout%time.Millisecond != 0
+	}, "timeout is whole milliseconds, and at most 1h"},
 	{inState, func(f *FieldDecl) bool { return !f.Keywords.Any(kept) }, "a state field is required, ram or db: without any it would be an event, which is declared as do.Event"},
 	{inEvent, has(kept), "an event is never stored: it cannot be required, ram or db"},
 	{inCall, has(kept), "a call is never stored: it cannot be required, ram or db"},

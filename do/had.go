@@ -12,7 +12,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Had returns a sum of the values that the fields of a set had before it. Molecular fields count as their parts. value returns
 // the value of a slot, nil if there is none. A writer sends the sum of the values that it knows, and the State compares it with
 // that of the present ones, so that no unknown value is overwritten. Latest fields do not count, because their newest value wins,
-// and neither do fields that are not kept in memory. The sum is 0 if no field counts.
+// and neither do fields that are not kept in memory. A predicted field counts, so that no input is used twice. The sum is 0 if no field counts.
 func (c *Class) Had(set fields.Map, value func(slot int) []byte) uint32 {
 	h := had{value: value}
 	for it := set.Iter(); it.Next(); {
@@ -41,7 +41,7 @@ type had struct {
 
 // add adds a field. One without a value counts as having its initial value, because either side may know it as that.
 func (h *had) add(f *Field) {
-	if !f.Stored() || f.Keywords.Has(fields.Latest) {
+	if !f.Stored() || f.Keywords&(fields.Latest|fields.Predicted) == fields.Latest {
 		return
 	}
 	v := h.value(f.Slot)

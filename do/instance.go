@@ -18,6 +18,7 @@ type Instance struct {
 	object  *Object
 	slots   []slot // by index in plan.members
 	scratch []byte
+	used    uint32 // the number of the last input that was used
 
 	id       ID
 	class    *Class
@@ -76,7 +77,7 @@ func (p *plan) bind(target any, base unsafe.Pointer) *Instance {
 	for i := range p.members {
 		m := &p.members[i]
 		switch at := unsafe.Add(base, m.offset); {
-		case m.field.Kind != FieldState:
+		case m.field.Kind != FieldState || m.input != nil:
 			*(*handle)(at) = handle{in: in, m: m}
 		case m.rt.Kind() == reflect.Map:
 			if v := reflect.NewAt(m.rt, at).Elem(); v.IsNil() {
@@ -146,6 +147,7 @@ func (in *Instance) pointer(i int) unsafe.Pointer {
 
 // encode encodes the Go value of member i. The result is valid until the next call.
 func (in *Instance) encode(i int) []byte {
+	in.restoreUsed(i)
 	in.scratch = in.plan.members[i].codec.Append(in.scratch[:0], in.pointer(i))
 	return in.scratch
 }
@@ -154,6 +156,7 @@ func (in *Instance) encode(i int) []byte {
 func (in *Instance) decode(i int, value []byte) {
 	// Initial and saved values have passed Check.
 	_, _ = in.plan.members[i].codec.Decode(in.pointer(i), value)
+	in.noteUsed(i)
 }
 
 // saved returns the last saved or received value of member i.
@@ -318,6 +321,7 @@ func (in *Instance) Apply(n fields.Number, value []byte) (old []byte, known bool
 	if err != nil {
 		return nil, true, fmt.Errorf("do: apply %s of %s: %w", m.field, in.id, err)
 	}
+	in.noteUsed(i)
 	return in.setSaved(i, value), true, nil
 }
 

@@ -88,6 +88,8 @@ func (b *Behaviour) handlerOf(verb string, method reflect.Method, m *member) (*h
 		return newHandler(method, m.arg, nil, true)
 	case verb != "On":
 		return nil, fmt.Errorf("%w: %s is no state field: Clean and Validate are about those", ErrSchema, m.field)
+	case m.input != nil:
+		return newHandler(method, inputTypeOf(m.rt), nil, false)
 	case m.field.Kind == FieldCall:
 		return newHandler(method, m.arg, m.res, true)
 	}

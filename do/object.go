@@ -234,7 +234,7 @@ func (e *Event[T]) SendTo(to Channel, arg T) error {
 type Call[Req, Res any] struct{ handle }
 
 // Call sends the request and waits for the answer: a result or an error. Within a handler, it is a save point: earlier changes
-// are sent before it.
+// are sent before it. It waits until the deadline of ctx, but no longer than the timeout= in the tag. Without either it waits 10 s.
 func (c *Call[Req, Res]) Call(ctx context.Context, req Req) (Res, error) {
 	var res Res
 	in, f, err := c.ready("call")

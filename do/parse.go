@@ -163,7 +163,9 @@ func (p *parser) state(d *FieldDecl) {
 // tail parses KEYWORDS ; and the comment on the same line, and completes d with them.
 func (p *parser) tail(d *FieldDecl, dc, value string) {
 	for p.Tok.Kind == lex.Word {
-		d.Keywords |= p.keyword("a keyword")
+		if !p.Timeout(&d.Timeout) {
+			d.Keywords |= p.keyword("a keyword")
+		}
 	}
 	p.Expect(";")
 	var n note

@@ -34,10 +34,12 @@ type member struct {
 	rt     reflect.Type
 	codec  *fields.Codec // of the value, argument or request
 	reply  *fields.Codec
-	arg    reflect.Type // the type for codec
-	res    reflect.Type // the type for reply
-	parts  []int        // of a molecular field: indexes in plan.members
-	zero   []byte       // encoding of the Go zero value of a state field
+	arg    reflect.Type  // the type for codec
+	res    reflect.Type  // the type for reply
+	parts  []int         // of a molecular field: indexes in plan.members
+	zero   []byte        // encoding of the Go zero value of a state field
+	input  *fields.Codec // of an Input: for one input
+	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
 }
 
 func (m *member) required() bool { return m.field.Keywords.Has(fields.Required) }
@@ -182,6 +184,9 @@ func (w *walker) compile() error {
 		}
 		if err == nil && f.Kind == FieldCall {
 			m.reply, err = fields.CodecOf(m.res, f.Reply.Bare())
+		}
+		if err == nil {
+			err = m.compileInputs()
 		}
 		if err != nil {
 			return fmt.Errorf("do: class %s: field %s: %w: %w", f.Class, f.Name, ErrSchema, err)

@@ -132,6 +132,7 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 //	OnHP      of a state field        func([ctx,] old int16) [error]
 //	OnSay     of an event             func([ctx,] text string) [error]
 //	OnBuy     of a call               func([ctx,] req BuyRequest) (Receipt, error)
+//	OnStick   of an Input             func([ctx,] in Stick) [error]: of AIs, once for each input
 //	OnWalk    of a molecular          func([ctx]) [error]
 //	CleanName, ValidateName           func(string) (string, error), func(string) error: of fields with review
 func (r *Registry) Behave(newBehaviour any) error {

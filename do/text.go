@@ -75,7 +75,12 @@ const dcWords = (kept | clients | fields.Hearers) &^ laterWords
 // which its programs skip like any comment: so clients and AI processes of that release still read the schema.
 const laterWords = ^(fields.Open<<1 - 1)
 
+// thirdWords are those of them that the second release does not know either. It refuses unknown words in /*! */, so they stand in
+// /*2 WORD */, like timeout="30s". Readers skip comments with a higher number than they know.
+const thirdWords = ^(fields.PartyID<<1 - 1)
+
 const (
+	thirdOpen  = "/*2"
 	laterOpen  = "/*!"
 	laterClose = "*/"
 )
@@ -123,8 +128,15 @@ func fieldText(b *strings.Builder, f *FieldDecl) {
 	if k := f.Keywords & dcWords; k != 0 {
 		b.WriteString(" " + k.String())
 	}
-	if k := f.Keywords & laterWords; k != 0 {
+	if k := f.Keywords & laterWords &^ thirdWords; k != 0 {
 		b.WriteString(" " + laterOpen + " " + k.String() + " " + laterClose)
+	}
+	third := strings.Fields((f.Keywords & thirdWords).String())
+	if f.Timeout != 0 {
+		third = append(third, "timeout="+strconv.Quote(f.Timeout.String()))
+	}
+	if len(third) > 0 {
+		b.WriteString(" " + thirdOpen + " " + strings.Join(third, " ") + " " + laterClose)
 	}
 	b.WriteByte(';')
 	if len(extra) > 0 {

@@ -132,7 +132,10 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	}
 	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type}
 	s, isSent := sentOf(f.Type)
-	d.Keywords, d.Rate = tag.Keywords, tag.Rate
+	d.Rate, d.Timeout = tag.Rate, tag.Timeout
+	if d.Keywords, err = addInputWords(tag.Keywords, f.Type); err != nil {
+		return d, err
+	}
 	if isSent {
 		d.Kind, m.arg, m.res = s.declared()
 	}
@@ -204,6 +207,8 @@ func checkMember(f reflect.StructField, tagged bool) error {
 		return fmt.Errorf("%w: %v is a pointer: a field is a value", ErrSchema, f.Type)
 	case !tagged && (isSent || f.Type == molecularType):
 		return fmt.Errorf(`%w: it has no do tag: write who may send it and who hears it, like do:"broadcast,ownsend", or do:"ai"`, ErrSchema)
+	case !tagged && inputTypeOf(f.Type) != nil:
+		return fmt.Errorf(`%w: it has no do tag: write its steps per second, like do:"rate=30"`, ErrSchema)
 	case !tagged:
 		return fmt.Errorf(`%w: it has no do tag: write where it lives, like do:"required,broadcast", or do:"-" to leave it out`, ErrSchema)
 	case method || f.Name == "Object":

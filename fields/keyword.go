@@ -82,6 +82,12 @@ const (
 
 	// PartyID: which party the object is in.
 	PartyID
+
+	// Input: the owner's numbered inputs, a do.Input. That type implies the keyword.
+	Input
+
+	// Predicted: the struct that inputs change, and that the owner's client predicts. See do.Input. It implies ownrecv and latest.
+	Predicted
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -89,7 +95,7 @@ const (
 const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 
 // keywordNames is in the order of the bits.
-const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid"
+const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted"
 
 var allKeywords = strings.Fields(keywordNames)
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Tag is the contents of a do:"..." tag. Words are separated by commas. A value with commas, spaces or quotes is written between
@@ -24,6 +25,7 @@ import (
 //	elem='...' key='...' a tag for the elements of an array, slice or map, and for the keys of a map
 //	default=             the value of a required field that nobody set, as Type.ParseText reads it
 //	rate=                how many updates per second one client may send
+//	timeout=             how long a call may take, such as 30s; the default is 10s
 //	of=X|Y|Z             the parts of a molecular field
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //
@@ -47,11 +49,12 @@ type Tag struct {
 	HasDefault bool
 	Rate       float64 // updates per second, 0 if not given
 	Of         []string
-	Redefines  bool // the field replaces one of an ancestor
+	Timeout    time.Duration // of a call, 0 if not given
+	Redefines  bool          // the field replaces one of an ancestor
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= of="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of="
 
 // ParseTag parses the text between the quotes of do:"...". Every error wraps ErrTag, names the word, and says what is allowed.
 // TypeOf checks whether the words fit the type.
@@ -195,6 +198,10 @@ func (t *Tag) setValue(word, value string, depth int) (err error) {
 		t.Default, t.HasDefault = value, true
 	case "rate":
 		t.Rate, err = tagPositive(word, value)
+	case "timeout":
+		if t.Timeout, err = time.ParseDuration(value); err != nil || t.Timeout <= 0 {
+			err = fmt.Errorf("%w: timeout=%s: allowed is a time above 0 with its unit, such as 30s", ErrTag, value)
+		}
 	case "of":
 		t.Of, err = tagList(word, value)
 	}
@@ -254,6 +261,8 @@ func (t *Tag) fieldWord() string {
 		return "default"
 	case t.Rate != 0:
 		return "rate"
+	case t.Timeout != 0:
+		return "timeout"
 	case t.Of != nil:
 		return "of"
 	case t.Redefines:

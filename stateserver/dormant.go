@@ -250,7 +250,7 @@ func (d *dormant) had(set fields.Map, sum uint32) bool {
 		return true
 	}
 	for n := range d.class.parts(set).Numbers() {
-		if f := d.class.Field(n); f.Stored() && !f.Keywords.Any(fields.DB|fields.Latest) {
+		if f := d.class.Field(n); f.Stored() && !f.Keywords.Has(fields.DB) && (!f.Keywords.Has(fields.Latest) || f.Keywords.Has(fields.Predicted)) {
 			return true
 		}
 	}

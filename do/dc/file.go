@@ -1,6 +1,8 @@
 package dc
 
 import (
+	"time"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
 )
@@ -85,6 +87,7 @@ type field struct {
 	params   []param // of a parameter field: one, with the field's name
 	parts    []*field
 	keywords []keyword
+	timeout  time.Duration
 	def      *value                  // of an atomic field as a whole, which Astron allows
 	note     *lex.Token[do.Position] // the structured comment
 	number   int                     // over all files (rule 152)

@@ -157,6 +157,9 @@ func (g *generator) member(c *do.Class, f *do.FieldDecl) string {
 func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []string, bad string) {
 	words = strings.Fields(f.Keywords.String())
 	name := c.Name() + f.Name
+	if f.Keywords.Has(fields.Input) {
+		return "do.Input[" + g.goType(f.Type.Members()[1].Type.Elem(), name) + "]", []string{"rate=" + strconv.FormatFloat(f.Rate, 'g', -1, 64)}, ""
+	}
 	switch f.Kind {
 	case do.FieldMolecular:
 		words = []string{"of=" + quoteWord(strings.Join(f.Parts, "|"))}
@@ -178,6 +181,9 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	words = append(words, constraints...)
 	if f.Rate != 0 {
 		words = append(words, "rate="+strconv.FormatFloat(f.Rate, 'g', -1, 64))
+	}
+	if f.Timeout != 0 {
+		words = append(words, "timeout="+f.Timeout.String())
 	}
 	if f.Default != nil {
 		words = append(words, "default="+quoteWord(f.Type.Text(f.Default)))

@@ -175,8 +175,11 @@ var historical = map[string]uint32{
 }
 
 // keywords parses the words after a field.
-func (p *parser) keywords() (out []keyword) {
+func (p *parser) keywords(f *field) (out []keyword) {
 	for p.Tok.Kind == lex.Word {
+		if p.Timeout(&f.timeout) {
+			continue
+		}
 		k := keyword{name: p.Tok.Text, at: p.Tok.At}
 		bit, old := historical[k.name]
 		declared := p.file.keywords[k.name]

@@ -90,7 +90,7 @@ func (p *parser) member(c *class) {
 	}
 	p.field(c, f)
 	if f.form != molecular {
-		f.keywords = p.keywords()
+		f.keywords = p.keywords(f)
 	}
 	if c.isStruct && len(f.keywords) > 0 {
 		p.FailAt(f.keywords[0].at, "a member of a struct has no keywords")

@@ -155,6 +155,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		}
 		d.Keywords |= one
 	}
+	d.Timeout = f.timeout
 	const stored = fields.Required | fields.RAM
 	if !d.Keywords.Any(stored | fields.DB) {
 		d.Kind = do.FieldEvent

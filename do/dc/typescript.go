@@ -30,19 +30,22 @@ type (
 		Fields  []tsField `json:"fields"`
 	}
 	tsField struct {
-		Number   fields.Number   `json:"n"`
-		Name     string          `json:"name"`
-		Kind     string          `json:"kind,omitempty"`
-		Type     *tsType         `json:"type,omitempty"`
-		Reply    *tsType         `json:"reply,omitempty"`
-		Parts    []fields.Number `json:"parts,omitempty"`
-		Zero     string          `json:"zero,omitempty"`
-		Send     string          `json:"send,omitempty"` // who may set or send it: "all" who see the object, or its "owner"
-		Latest   bool            `json:"latest,omitempty"`
-		Position bool            `json:"position,omitempty"`
-		Hidden   string          `json:"hidden,omitempty"` // from whom the value may be hidden: "others" than the owner, or "all"
-		Keywords string          `json:"keywords,omitempty"`
-		Line     string          `json:"line,omitempty"` // of the canonical text; only in the class that declares the field
+		Number    fields.Number   `json:"n"`
+		Name      string          `json:"name"`
+		Kind      string          `json:"kind,omitempty"`
+		Type      *tsType         `json:"type,omitempty"`
+		Reply     *tsType         `json:"reply,omitempty"`
+		Parts     []fields.Number `json:"parts,omitempty"`
+		Zero      string          `json:"zero,omitempty"`
+		Send      string          `json:"send,omitempty"` // who may set or send it: "all" who see the object, or its "owner"
+		Latest    bool            `json:"latest,omitempty"`
+		Position  bool            `json:"position,omitempty"`
+		Input     float64         `json:"input,omitempty"` // it has the owner's inputs, so many per second
+		Predicted bool            `json:"predicted,omitempty"`
+		Timeout   int64           `json:"timeout,omitempty"` // of a call, in milliseconds
+		Hidden    string          `json:"hidden,omitempty"`  // from whom the value may be hidden: "others" than the owner, or "all"
+		Keywords  string          `json:"keywords,omitempty"`
+		Line      string          `json:"line,omitempty"` // of the canonical text; only in the class that declares the field
 	}
 	tsType struct {
 		Is      string   `json:"is"`
@@ -138,6 +141,10 @@ func tsFieldOf(f *do.Field) tsField {
 	out := tsField{
 		Number: f.Number, Name: f.Name, Zero: hex.EncodeToString(f.Initial()),
 		Latest: f.Keywords.Has(fields.Latest), Position: f.Keywords.Has(fields.Position),
+		Predicted: f.Keywords.Has(fields.Predicted), Timeout: f.Timeout.Milliseconds(),
+	}
+	if f.Keywords.Has(fields.Input) {
+		out.Input = f.Rate
 	}
 	if f.Kind != do.FieldState {
 		out.Kind = f.Kind.String()

@@ -47,6 +47,7 @@ type Activity struct {
 
 	deadline int64 // of a handler that nobody waits for; 0: none
 	limit    atomic.Pointer[limit]
+	timeouts []timeout
 
 	timer   *timerOfGame // that has started it; nil: none
 	busy    bool         // it counts in timer.busy
@@ -198,6 +199,8 @@ func (c handlerContext) Err() error {
 
 func (c handlerContext) Value(key any) any {
 	switch key.(type) {
+	case activityKey:
+		return c.a
 	case missedKey:
 		return c.a.missed
 	case againKey:

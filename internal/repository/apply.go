@@ -58,7 +58,7 @@ func (o *Object) ApplyRemote(f *do.Field, value []byte, n news) {
 // Apply sets a field, or unsets it if value is nil, and runs its On handler.
 func (o *Object) Apply(f *do.Field, value []byte, n news) {
 	old := o.Values[f.Slot]
-	if n != Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
+	if !o.inputsChanged(f) && n != Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
 		before := old
 		if before == nil {
 			before = f.Initial()

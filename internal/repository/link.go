@@ -202,6 +202,9 @@ func (s *State) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte)
 		return nil, err
 	}
 	deadline := s.Deadline(ctx)
+	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.now+int64(f.Timeout)) {
+		deadline = s.now + int64(f.Timeout)
+	}
 	what := "call " + f.String() + " of " + o.ID.String()
 	reply, err := s.SendRequest(ctx, what, o.Channel(), deadline, func(context uint32) error {
 		return s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)

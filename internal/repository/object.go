@@ -41,6 +41,7 @@ type Object struct {
 	deleting     bool     // this side is deleting it
 	stray        strayEntry
 	zone         zoneEntry
+	inputs       *inputs       // nil: this side has never been its AI, or the class has none
 	usedBy       uint64        // number of the last handler that used it
 	Serials      latestSerials // of latest values
 	LatestOut    LatestOut

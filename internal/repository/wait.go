@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -52,9 +53,41 @@ func (s *State) Deadline(ctx context.Context) int64 {
 func (s *State) due(ctx context.Context) (at int64, ok bool) {
 	t, ok := ctx.Deadline()
 	if monotonic := t != t.Round(0); monotonic && s.Config.Now != nil {
-		return s.Config.Now() + int64(time.Until(t)), ok
+		at = s.Config.Now() + int64(time.Until(t))
+		if a, _ := ctx.Value(activityKey{}).(*Activity); a != nil && a.s == s {
+			at = a.bound(ctx, t, at)
+		}
+		return at, ok
 	}
 	return t.UnixNano(), ok
+}
+
+// activityKey finds the handler from whose context another is derived.
+type activityKey struct{}
+
+// timeout is the deadline of a context that a handler has derived, by the wall clock and by the repository's.
+type timeout struct {
+	wall time.Time
+	at   int64
+}
+
+// maxTimeouts is how many of them a handler remembers.
+const maxTimeouts = 8
+
+// bound corrects the deadline at of a context that the handler has derived, for a Host, whose clock is not the wall clock. There package
+// context takes any timeout for earlier than the handler's own deadline, and the wall clock hardly moves between two waits.
+func (a *Activity) bound(ctx context.Context, wall time.Time, at int64) int64 {
+	if i := slices.IndexFunc(a.timeouts, func(t timeout) bool { return t.wall == wall }); i >= 0 {
+		return a.timeouts[i].at
+	}
+	if own, ok := (handlerContext{a}).Deadline(); ok && own == own.Round(0) && own.UnixNano() < at {
+		// Only its name tells that a context has given up the deadline of its parent.
+		if !strings.Contains(fmt.Sprint(ctx), ".WithoutCancel") {
+			at = own.UnixNano()
+		}
+	}
+	a.timeouts = append(a.timeouts[max(0, len(a.timeouts)+1-maxTimeouts):], timeout{wall, at})
+	return at
 }
 
 // Handler returns the running handler, or ErrNoHandler.

@@ -39,3 +39,17 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 
 // ErrOffGrid is wrapped by errors about a position outside of the object's grid.
 var ErrOffGrid = errors.New("outside of the grid")
+
+// GridBelow returns the grid of an object that is here.
+func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
+	o := s.Objects[parent]
+	if o == nil {
+		return g, false
+	}
+	f := o.Class.Marked(fields.Grid)
+	if f == nil || o.Values[f.Slot] == nil {
+		return g, false
+	}
+	g, err := do.ParseGrid(o.Values[f.Slot])
+	return g, err == nil // a grid may have no size
+}

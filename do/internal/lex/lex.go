@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Kind is what a token is.
@@ -131,6 +132,21 @@ func (p *Parser[P]) Binding() (id, class string, anonymous bool) {
 	return words[1], words[2], len(words) == 4
 }
 
+// Timeout parses timeout="30s" among the keywords of a field, if that comes next.
+func (p *Parser[P]) Timeout(d *time.Duration) bool {
+	if !p.Is("timeout") || !strings.HasPrefix(p.rest, "=") {
+		return false
+	}
+	p.Advance()
+	p.Advance()
+	var err error
+	if *d, err = time.ParseDuration(p.Tok.Text); err != nil || p.Tok.Kind != String {
+		p.Fail(`want a time in quotes, such as "30s", not %s`, p.Tok)
+	}
+	p.Advance()
+	return true
+}
+
 func (p *Parser[P]) at() P {
 	return P(struct {
 		File      string
@@ -160,7 +176,7 @@ func (p *Parser[P]) space() error {
 		switch {
 		case strings.HasPrefix(p.rest, "//") && !strings.HasPrefix(p.rest, noteMark):
 			p.skip(p.lineEnd())
-		case strings.HasPrefix(p.rest, "/*!"): // keywords that other readers skip
+		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "): // keywords that other readers skip
 			p.skip(3)
 		case strings.HasPrefix(p.rest, "*/"):
 			p.skip(2)

@@ -122,6 +122,7 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 		o.Owner = a.channel
 	}
 	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
+	o.StartInputs()
 	for _, f := range class.Stored() {
 		if v, ok := m.Get(f.Number); ok {
 			o.Values[f.Slot] = bytes.Clone(v)

@@ -144,6 +144,9 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 		l.a.view.checkRelations(e)
 	}
 	o = l.a.takeEntry(e, fields.Runs, func(o *repository.Object) {
+		if !o.Runs {
+			o.StartInputs()
+		}
 		o.Runs = true
 		o.AI = l.a.channel
 	})

@@ -1,0 +1,215 @@
+package do
+
+import (
+	"fmt"
+	"iter"
+	"reflect"
+	"unsafe"
+
+	"github.com/otpd/otpd/fields"
+)
+
+// Input is a member with what the owner of an object presses: one T, a struct, for each step of the game. The object's AI uses each
+// input once, in order, and no faster than the rate in the tag. The field with the keyword predicted is what inputs change. The
+// owner's client computes it ahead of the server (client.Predict). See docs/prediction.md.
+//
+//	Stick do.Input[Stick] `do:"rate=30"`
+//	Body  Body            `do:"required,broadcast,position,predicted"`
+//
+// A class has at most one of each. The predicted field is a struct with a member Input uint32, in which the library keeps the number of
+// the last input that was used. The AI gets inputs by a handler, func([ctx,] in T) [error], or else by [Input.Take].
+//
+// On the wire it is a latest value with the members below. Games do not set them.
+type Input[T any] struct {
+	handle `do:"-"`
+
+	First  uint32 // the number of Inputs[0]; numbers wrap around
+	Inputs []T    `do:"max=128"` // those that the client has not seen used, oldest first
+}
+
+// maxInputRate is the highest rate of an Input, so that the inputs of a second fit into one value.
+const maxInputRate = 128
+
+// Take returns the inputs that are due, oldest first, and marks each as used. It is for a game loop in an AI whose behaviour has no
+// handler for the field. If the changes of the object are undone, Take returns the same inputs again. Only the object's AI gets any.
+//
+//	for in := range a.Stick.Take() {
+//		a.Body = Step(a.Body, in)
+//	}
+func (i *Input[T]) Take() iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for i.in != nil {
+			link, ok := i.in.link.(inputLink)
+			if !ok {
+				return
+			}
+			arg, ok := link.TakeInput(i.in.object)
+			if !ok {
+				return
+			}
+			var t T
+			_, _ = i.m.input.Decode(unsafe.Pointer(&t), arg) // the whole value was decoded when it came
+			if !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+// Object returns the object of which i is a member, or nil if that was not made by New.
+func (i *Input[T]) Object() *Object {
+	if i.in == nil {
+		return nil
+	}
+	return i.in.object
+}
+
+// inputLink is a Link that paces inputs.
+type inputLink interface {
+	// TakeInput marks the next input of an object as used and returns it, if it is due.
+	TakeInput(o *Object) (arg []byte, ok bool)
+}
+
+func (*Input[T]) inputType() reflect.Type { return reflect.TypeFor[T]() }
+
+// inputTypeOf returns the T of an Input[T], and nil for other types.
+func inputTypeOf(rt reflect.Type) reflect.Type {
+	if i, ok := reflect.New(rt).Interface().(interface{ inputType() reflect.Type }); ok && rt.PkgPath() == objectType.PkgPath() {
+		return i.inputType()
+	}
+	return nil
+}
+
+// The keywords that go with input and predicted. A Go tag need not have them.
+const (
+	inputWords     = fields.Input | fields.RAM | fields.OwnSend | fields.AIRecv | fields.Latest
+	predictedWords = fields.Predicted | fields.OwnRecv | fields.Latest
+)
+
+// usedMember is the member of a predicted field with the number of the last input that was used.
+const usedMember = "Input"
+
+// addInputWords completes the keywords in the tag of a member of type rt.
+func addInputWords(k fields.Keyword, rt reflect.Type) (fields.Keyword, error) {
+	switch {
+	case inputTypeOf(rt) != nil:
+		return k | inputWords, nil
+	case k.Has(fields.Input):
+		return k, fmt.Errorf("%w: input is for a member of the type do.Input", ErrSchema)
+	case k.Has(fields.Predicted):
+		return k | predictedWords, nil
+	}
+	return k, nil
+}
+
+// isInputs reports whether t is the type of an Input of a struct.
+func isInputs(t *fields.Type) bool {
+	m := t.Members()
+	if len(m) != 2 || m[0].Name != "First" || m[0].Type.String() != "uint32" || m[1].Name != "Inputs" || m[1].Type.Kind() != fields.KindSlice {
+		return false
+	}
+	least, most := m[1].Type.Lengths()
+	return least == 0 && most == maxInputRate && m[1].Type.Elem().Kind() == fields.KindStruct
+}
+
+// isPredictable reports whether t has usedMember.
+func isPredictable(t *fields.Type) bool {
+	for _, m := range t.Members() {
+		if m.Name == usedMember {
+			return m.Type.String() == "uint32"
+		}
+	}
+	return false
+}
+
+// Inputs returns the fields of the class with the keywords input and predicted. It has both, or neither.
+func (c *Class) Inputs() (input, predicted *Field) { return c.input, c.predicted }
+
+// setInputs finds these fields.
+func (c *Class) setInputs() error {
+	var last *Field
+	for _, f := range c.stored {
+		k := f.Keywords & (fields.Input | fields.Predicted)
+		to := &c.input
+		switch k {
+		case 0:
+			continue
+		case fields.Predicted:
+			to = &c.predicted
+		}
+		if *to != nil {
+			return &fieldError{c.ownAt(f.Name), f.Name, fmt.Errorf("%w: %s has another %s field, %s: put both into one struct", ErrSchema, c.name, k, (*to).Name)}
+		}
+		*to, last = f, f
+	}
+	if (c.input == nil) != (c.predicted == nil) {
+		return &fieldError{c.ownAt(last.Name), last.Name, fmt.Errorf("%w: a class with a do.Input needs a field with the keyword predicted, which the inputs change, and the other way round", ErrSchema)}
+	}
+	return nil
+}
+
+// compileInputs completes a member with the keyword input or predicted.
+func (m *member) compileInputs() (err error) {
+	switch k := m.field.Keywords; {
+	case k.Has(fields.Input):
+		m.input, err = fields.CodecOf(inputTypeOf(m.rt), m.field.Type.Members()[1].Type.Elem().Bare())
+	case k.Has(fields.Predicted):
+		used, _ := m.rt.FieldByName(usedMember)
+		m.used = m.offset + used.Offset
+	}
+	return err
+}
+
+// usedIn returns the place of the number of the last input in the Go value of member i, or nil if that is not predicted.
+func (in *Instance) usedIn(i int) *uint32 {
+	if at := in.plan.members[i].used; at != 0 {
+		return (*uint32)(unsafe.Add(in.base, at))
+	}
+	return nil
+}
+
+// noteUsed reads the number of the last input from a value that was just decoded.
+func (in *Instance) noteUsed(i int) {
+	if p := in.usedIn(i); p != nil {
+		in.used = *p
+	}
+}
+
+// restoreUsed writes it into the Go value, which the game may have replaced as a whole.
+func (in *Instance) restoreUsed(i int) {
+	if p := in.usedIn(i); p != nil {
+		*p = in.used
+	}
+}
+
+// NextInput returns the oldest input that was received and not used. If inputs before it are missing, they are skipped. arg is valid
+// until the next value of the field arrives.
+func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
+	f := in.plan.class.input
+	if f == nil {
+		return 0, nil, false
+	}
+	// Apply has checked the form.
+	_, b, _ := fields.ReadArrayHeader(in.saved(in.plan.find(f.Number)))
+	first, b, _ := fields.ReadUint(b)
+	n, b, _ := fields.ReadArrayHeader(b)
+	k := int(max(0, int32(in.used+1-uint32(first))))
+	if k >= n {
+		return 0, nil, false
+	}
+	for range k + 1 {
+		length, _ := fields.Skip(b)
+		arg, b = b[:length], b[length:]
+	}
+	return uint32(first) + uint32(k), arg, true
+}
+
+// UseInput marks the inputs up to a number as used. It also rounds the predicted field to what its type can hold, because that is the
+// value from which clients compute the next step.
+func (in *Instance) UseInput(number uint32) {
+	in.used = number
+	i := in.plan.find(in.plan.class.predicted.Number)
+	if v := in.encode(i); in.check(i, v) == nil {
+		in.decode(i, v)
+	}
+}

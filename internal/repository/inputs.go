@@ -1,0 +1,189 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// The inputs that an object's AI still has to use are those in its input field that come after the number in its predicted field. Both
+// are in the State, so another AI continues from there. The predicted field is set by compare-and-set (do.Class.Had), together with all
+// else that the input causes. So of two AIs that use the same input, one is refused, and so are the writes that follow a refused one.
+
+// InputBurst is for how long an unused rate is saved up, so that inputs which the network has held up can catch up.
+const InputBurst = 500 * time.Millisecond
+
+// inputs is what an AI knows of an object's inputs besides its fields.
+type inputs struct {
+	next int64  // the earliest time for the next input, as in the generic cell rate algorithm
+	paid uint32 // the last input that counted against the rate
+	owed int    // how many up to that one follow each other; they do not count again if they are undone
+
+	queued bool   // a handler is about to run
+	timer  *Timer // for the next one
+	failed bool   // the handler of input number skip has failed
+	skip   uint32
+}
+
+// maxOwed limits inputs.owed.
+const maxOwed = 128
+
+// StartInputs is called when this side becomes the object's AI. Nothing is saved up then, or a player would gain by each change of AI.
+func (o *Object) StartInputs() {
+	if period := o.inputPeriod(); period > 0 {
+		if o.inputs == nil {
+			o.inputs = new(inputs)
+		}
+		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.now-period), 0
+	}
+}
+
+// inputPeriod returns the nanoseconds between two inputs, or 0 if the class has none.
+func (o *Object) inputPeriod() int64 {
+	if f, _ := o.Class.Inputs(); f != nil {
+		return int64(1e9 / f.Rate)
+	}
+	return 0
+}
+
+// dueAt returns from when on an input may be used.
+func (x *inputs) dueAt(number uint32) int64 {
+	if x.paid-number < uint32(x.owed) {
+		return 0
+	}
+	return x.next
+}
+
+// takeInput marks the next input as used and returns it, if it is due.
+func (o *Object) takeInput() (number uint32, arg []byte, ok bool) {
+	x := o.inputs
+	if x == nil || !o.Runs {
+		return 0, nil, false
+	}
+	number, arg, ok = o.Instance.NextInput()
+	at := x.dueAt(number)
+	if !ok || at > o.s.now {
+		return 0, nil, false
+	}
+	if at != 0 {
+		if number != x.paid+1 {
+			x.owed = 0
+		}
+		x.next = max(x.next, o.s.now-int64(InputBurst)) + o.inputPeriod()
+		x.paid, x.owed = number, min(x.owed+1, maxOwed)
+	}
+	o.Instance.UseInput(number)
+	return number, arg, true
+}
+
+// TakeInput is behind do.Input.Take.
+func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
+	o, err := s.Record(x, "take an input of")
+	if err != nil {
+		return nil, false
+	}
+	if _, arg, ok = o.takeInput(); ok {
+		if a, err := s.Scheduler.Handler(); err == nil {
+			a.involve(o)
+		}
+	}
+	return arg, ok
+}
+
+// inputsChanged is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
+func (o *Object) inputsChanged(f *do.Field) bool {
+	if o.inputs != nil && f.Keywords.Any(fields.Input|fields.Predicted) {
+		o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+	}
+	return f.Keywords.Has(fields.Input)
+}
+
+// scheduleInput has the handler of the input field run when the next input is due.
+func (o *Object) scheduleInput() {
+	x := o.inputs
+	f, _ := o.Class.Inputs()
+	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil || !o.Behaviour.Handles(f.Number) {
+		return
+	}
+	number, _, ok := o.Instance.NextInput()
+	if !ok {
+		return
+	}
+	if at := x.dueAt(number); at > o.s.now {
+		o.scheduleInputAt(at)
+		return
+	}
+	x.queued = true
+	r := &inputRun{o: o}
+	r.a = Activity{What: "On" + f.Name, Object: o, Task: r.run, After: r.ended, From: Caller{Channel: o.Owner}}
+	o.runHandler(&r.a)
+}
+
+func (o *Object) scheduleInputAt(at int64) {
+	if x := o.inputs; x.timer == nil {
+		x.timer = o.s.Timers.Add(at, 0, func() {
+			x.timer = nil
+			o.scheduleInput()
+		})
+	}
+}
+
+// inputRun is one run of the handler of an input field. It takes whichever input is next when it starts.
+type inputRun struct {
+	a       Activity
+	o       *Object
+	started bool
+	took    bool
+	number  uint32
+}
+
+func (r *inputRun) run(ctx context.Context) error {
+	o, x := r.o, r.o.inputs
+	if !r.started {
+		r.started, x.queued = true, false
+	}
+	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+	var arg []byte
+	if r.number, arg, r.took = o.takeInput(); !r.took {
+		return nil
+	}
+	if x.failed && x.skip == r.number {
+		return nil // it counts as used, without an effect
+	}
+	f, predicted := o.Class.Inputs()
+	if _, err := o.Behaviour.Handle(ctx, o.Instance, f.Number, arg); err != nil {
+		return err
+	}
+	if !predicted.Keywords.Has(fields.Position) || o.Gone || o.isDeleting() {
+		return nil
+	}
+	return o.s.WalkOn(o.Instance.Object(), o.s.GridBelow)
+}
+
+// ended decides what becomes of an input whose handler was undone.
+func (r *inputRun) ended(err error) {
+	o, x := r.o, r.o.inputs
+	if !r.started {
+		x.queued = false
+	}
+	if err == nil || !o.Runs || errors.Is(err, ErrClosed) {
+		return
+	}
+	if !r.took || errors.Is(err, errStale) || errors.Is(err, wire.CodeLinkLost) {
+		o.scheduleInputAt(o.s.now + o.inputPeriod()) // the predicted field will say whether it counted
+		return
+	}
+	if !errors.Is(err, ErrOffGrid) { // the edge of the grid is a wall
+		o.s.Report(r.a.failed(err))
+	}
+	if x.failed && x.skip == r.number {
+		o.scheduleInputAt(o.s.now + o.inputPeriod()) // not even its number could be set
+		return
+	}
+	x.failed, x.skip = true, r.number
+	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+}
