@@ -72,7 +72,7 @@ func TestParseTagErrors(t *testing.T) {
 
 func TestKeyword(t *testing.T) {
 	require.Equal(t, "required ram db", (Required | RAM | DB).String())
-	require.Equal(t, keywordNames, Keyword(1<<22-1).String())
+	require.Equal(t, keywordNames, Keyword(1<<len(allKeywords)-1).String())
 	k, err := ParseKeyword(keywordNames)
 	require.NoError(t, err)
 	require.True(t, k.Has(Unique|Required))
