@@ -61,8 +61,10 @@ func (pm *permissions) checkField(t *session, to *target, n fields.Number, value
 	if err := f.Check(value); err != nil {
 		return fault(valueReason(err), "%s: %v", f, err)
 	}
-	// The AI paces inputs. After a stall of the network many values arrive at once, and the newest must not be refused.
-	if f.Rate > 0 && !f.Keywords.Has(fields.Input) && !pm.takeRate(t, to, f) {
+	if f.Keywords.Has(fields.Input) {
+		return verdict{} // the AI paces inputs; after a stall many values arrive at once, and the newest must not be refused
+	}
+	if f.Rate > 0 && !pm.takeRate(t, to, f) {
 		return excuse(wire.CodeRate, fmt.Sprintf("%s: more than %g a second", f, f.Rate))
 	}
 	return verdict{}

@@ -3,8 +3,8 @@ package otpdtest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -290,40 +290,55 @@ func TestNextOwnerStartsFromTheServersValue(t *testing.T) {
 // takerAI has no handler for its inputs.
 type takerAI struct{ Runner }
 
-func TestGameLoopTakesInputs(t *testing.T) {
-	t.Parallel()
+// newTakers returns an arena whose AI takes inputs in a function that start runs, and a player.
+func newTakers(t *testing.T, start func(a *arena, take func())) (*arena, *runner) {
 	classes, err := arenaClasses(func() *takerAI { return &takerAI{} })
 	require.NoError(t, err)
 	a := &arena{World: New(t, classes), t: t}
 	a.game = a.AI("game", buildArena)
-	ticks := 0
-	a.Expect("is undone")
-	a.game.Every(50*time.Millisecond, func(context.Context) error {
+	start(a, func() {
 		for _, r := range ai.FindAll[takerAI](a.game) {
 			for in := range r.Stick.Take() {
 				r.Body = Step(r.Body, in)
 			}
 			require.NoError(t, a.game.Walk(&r.Object))
 		}
-		if ticks++; ticks%5 == 0 {
-			return fmt.Errorf("tick %d is undone", ticks)
-		}
-		return nil
 	})
 	avatar := do.New[takerAI]()
-	p := a.joinAs("flippy", avatar, &avatar.Runner, badLink())
-	p.hold(Stick{X: 1}, 10*time.Second)
-	require.GreaterOrEqual(t, p.inputs, uint32(295), "inputs that are taken again do not count against the rate")
-	p.rest()
-	require.Zero(t, p.corrections)
-	require.Empty(t, collect(p.me.Stick.Take()), "a client takes none")
+	return a, a.joinAs("flippy", avatar, &avatar.Runner, badLink())
 }
 
-func collect(all func(func(Stick) bool)) (list []Stick) {
-	for in := range all {
-		list = append(list, in)
-	}
-	return list
+func TestTickTakesInputs(t *testing.T) {
+	t.Parallel()
+	a, p := newTakers(t, func(a *arena, take func()) {
+		a.game.Tick(50*time.Millisecond, func(context.Context, time.Duration) error { take(); return nil })
+	})
+	p.hold(Stick{X: 1}, 5*time.Second)
+	require.EqualValues(t, 150, p.inputs)
+	a.SetLink("game", Link{RoundTrip: 400 * time.Millisecond}) // ticks are merged
+	p.hold(Stick{Y: 1}, 5*time.Second)
+	p.rest()
+	require.Zero(t, p.corrections)
+	require.Empty(t, slices.Collect(p.me.Stick.Take()), "a client takes none")
+}
+
+func TestInputsOfAnUndoneHandlerAreTakenAgain(t *testing.T) {
+	t.Parallel()
+	runs := 0
+	_, p := newTakers(t, func(a *arena, take func()) {
+		a.Expect("undone")
+		a.game.Every(25*time.Millisecond, func(context.Context) error {
+			take()
+			if runs++; runs%2 == 0 {
+				return errors.New("undone")
+			}
+			return nil
+		})
+	})
+	p.hold(Stick{X: 1}, 10*time.Second)
+	require.EqualValues(t, 300, p.inputs, "they count against the rate only once")
+	p.rest()
+	require.Zero(t, p.corrections)
 }
 
 func TestShotHitsWhatTheShooterSaw(t *testing.T) {
