@@ -138,15 +138,26 @@ const (
 	OpTransact               // does all its Parts or none, once
 	OpOutcome                // returns the outcome of a transaction, and aborts it if it is unknown
 	OpGroup                  // does all its Parts or none
+	OpNumber                 // compares and sets the number of the last transaction; only for a Numberer
 )
 
 // writes reports whether the operation may change anything.
 func (k OpKind) writes() bool {
 	switch k {
-	case OpGet, OpFind, OpList:
+	case OpGet, OpFind, OpList, OpNumber:
 		return false
 	}
 	return true
+}
+
+// writes reports whether any of the operations may change anything.
+func writes(ops []Op) bool {
+	for i := range ops {
+		if ops[i].Kind.writes() {
+			return true
+		}
+	}
+	return false
 }
 
 func (k OpKind) String() string {
@@ -156,7 +167,7 @@ func (k OpKind) String() string {
 	return "unknown operation"
 }
 
-var opNames = [...]string{"get", "create", "set", "delete", "find", "list", "transact", "outcome", "group"}
+var opNames = [...]string{"get", "create", "set", "delete", "find", "list", "transact", "outcome", "group", "number"}
 
 // Op is one operation. Each kind ignores the members that do not name it.
 type Op struct {
@@ -198,6 +209,10 @@ type Op struct {
 	// transact, group: creates, sets and deletes of different objects, done in order, each with its own conditions. For a
 	// transaction, ID is its name: the outcome is kept for OutcomeLife, and repeating the transaction does not do it again.
 	Parts []Op
+
+	// number: see Numberer
+	Next    uint64
+	Patient bool
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value

@@ -3,6 +3,7 @@ package database
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -19,35 +20,28 @@ func (s *State) makeWork(out *wire.Outbox) {
 		return
 	}
 	s.probe()
-	for len(s.batches) < s.cfg.Workers && s.makeBatch() {
-	}
-}
-
-// makeBatch gives the backend a batch of requests. It returns false if there are none that can be done now.
-func (s *State) makeBatch() bool {
-	b := s.queue.take(s.cfg.Batch)
-	if len(b.requests) == 0 {
-		return false
-	}
-	w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
-	for _, r := range b.requests {
-		w.Ops = append(w.Ops, s.operation(r))
-	}
-	s.batches[w.Number] = b
-	s.work = append(s.work, w)
-	return true
-}
-
-// operation returns the operation of a request, with the classes of the present schema.
-func (s *State) operation(r *request) Op {
-	for i := range r.op.Parts {
-		if r.all != nil {
-			r.op.Parts[i].Class = s.schema.ByNumber(r.all.Writes[i].Class)
+	for len(s.batches) < s.cfg.Workers {
+		b := s.queue.take(s.cfg.Batch)
+		if len(b.requests) == 0 {
+			return
 		}
+		w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
+		for _, r := range b.requests {
+			if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
+				w.Ops = append(w.Ops, r.op)
+				w.Ops[len(w.Ops)-1].Class = s.schema.ByNumber(r.class)
+			}
+		}
+		b.ops = len(w.Ops)
+		s.batches[w.Number], s.work = b, append(s.work, w)
 	}
-	op := r.op
-	op.Class = s.schema.ByNumber(r.class)
-	return op
+}
+
+// wentBack handles what a work has found about the numbers.
+func (s *State) wentBack(found []wire.DBBack, out *wire.Outbox) {
+	if slices.ContainsFunc(found, func(b wire.DBBack) bool { return b.Repaired == 0 }) {
+		out.SendTo(do.Control(do.RoleStateServer), service, &wire.DBWentBack{})
+	}
 }
 
 // number returns the number of the next work.
@@ -88,7 +82,10 @@ func (s *State) giveUp(text string, out *wire.Outbox) {
 
 // worked answers the requests of a batch.
 func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
-	if b.Work != 0 && b.Work == s.refusal.probe {
+	switch b.Work {
+	case 0: // see Server.check
+		return nil
+	case s.refusal.probe:
 		s.probed(b, out)
 		return nil
 	}
@@ -98,18 +95,10 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 	}
 	delete(s.batches, b.Work)
 	code, text := b.Code, b.Text
-	if code == wire.CodeOK && len(b.Results) != len(done.requests) {
-		code, text = wire.CodeAway, fmt.Sprintf("%d results for %d operations", len(b.Results), len(done.requests))
+	if code == wire.CodeOK && len(b.Results) != done.ops {
+		code, text = wire.CodeAway, fmt.Sprintf("%d results for %d operations", len(b.Results), done.ops)
 	}
-	if code == wire.CodeOK {
-		s.counters.Batches++
-		s.counters.LastBatch = uint64(len(done.requests))
-		s.counters.Operations += uint64(len(done.requests))
-		s.heedRefusals(done, b.Results)
-		for i, r := range done.requests {
-			s.result(done, r, &b.Results[i], out)
-		}
-	} else {
+	if code != wire.CodeOK {
 		s.away = true
 		s.counters.Failures++
 		for _, r := range done.requests {
@@ -120,6 +109,18 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 				_ = s.fail(r, wire.CodeAway, text+"; "+wire.MaybeStored, out)
 			default:
 				_ = s.fail(r, wire.CodeAway, text, out)
+			}
+		}
+	} else {
+		s.counters.Batches++
+		s.counters.LastBatch = uint64(done.size)
+		s.counters.Operations += uint64(done.size)
+		s.heedRefusals(done, b.Results)
+		for r, results := range done.with(b.Results) {
+			if r.groups != nil {
+				s.wroteAll(r, results, out)
+			} else {
+				s.result(done, r, &results[0], out)
 			}
 		}
 	}
@@ -151,8 +152,6 @@ func (s *State) result(b *batch, r *request, res *wire.DBResult, out *wire.Outbo
 	switch {
 	case r.tx != nil:
 		s.txs.ran(r, res, out)
-	case r.all != nil:
-		s.wroteAll(r, res, out)
 	case res.Code != wire.CodeOK:
 		_ = s.failWith(r, &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}, out)
 	default:

@@ -6,51 +6,42 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// writeAll writes the rows of several objects, all or none.
+// writeAll takes the batch of a State. Each of its groups is an operation.
 func (s *State) writeAll(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox) error {
 	r, err := s.come(m, do.ID{}, out)
 	if err != nil {
 		return err
 	}
-	r.all = b
-	ops, refusal := s.understandAll(b)
-	if refusal != nil {
-		return s.failWith(r, refusal, out)
-	}
-	r.op = Op{Kind: OpGroup, Parts: ops}
-	s.queue.add(r)
-	return nil
-}
-
-// understandAll returns the operations of a group.
-func (s *State) understandAll(b *wire.DBWriteAll) ([]Op, *wire.Failed) {
-	ops := make([]Op, len(b.Writes))
+	r.op, r.all = Op{Kind: OpGroup, Parts: make([]Op, len(b.Writes))}, b
+	first := 0
 	for i := range b.Writes {
 		w := &b.Writes[i]
-		code, text := wire.CodeMalformed, "no id"
-		if !w.DO.IsZero() {
-			code, text = s.understandWrite(w, &ops[i])
+		if code, text := s.understandWrite(w, &r.op.Parts[i]); code != wire.CodeOK {
+			return s.failWith(r, &wire.Failed{DO: w.DO, Code: code, Text: text}, out)
 		}
-		if code != wire.CodeOK {
-			return nil, &wire.Failed{DO: w.DO, Code: code, Text: text}
+		if i+1 == len(b.Writes) || b.Writes[i+1].Group != w.Group {
+			r.groups, first = append(r.groups, Op{Kind: OpGroup, Parts: r.op.Parts[first : i+1]}), i+1
 		}
 	}
-	if err := CheckParts(&Op{Kind: OpGroup, Parts: ops}); err != nil {
-		return nil, &wire.Failed{Code: wire.CodeMalformed, Text: partsText(err)}
+	if err := CheckParts(&r.op); err != nil {
+		return s.fail(r, wire.CodeMalformed, partsText(err), out)
 	}
-	return ops, nil
+	s.queue.add(r)
+	return nil
 }
 
 // understandWrite sets the operation of one write of a group. The write names the class, so the database need not be asked.
 func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text string) {
 	class := s.schema.ByNumber(w.Class)
 	switch {
+	case w.DO.IsZero():
+		return wire.CodeMalformed, "no id"
 	case class == nil:
 		return wire.CodeNoClass, ""
 	case !stores(class):
 		return wire.CodeNoClass, class.Name() + " has no db field"
 	}
-	*op = Op{ID: w.DO, Epoch: w.Epoch, Expect: w.Row}
+	*op = Op{ID: w.DO, Class: class, Epoch: w.Epoch, Expect: w.Row}
 	if w.Kind == wire.DBWriteDelete {
 		op.Kind = OpDelete
 		return wire.CodeOK, ""
@@ -71,31 +62,41 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	return code, text
 }
 
-// wroteAll answers a group, and announces what changed.
-func (s *State) wroteAll(r *request, res *wire.DBResult, out *wire.Outbox) {
-	if res.Code != wire.CodeOK {
-		f := &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}
-		if len(res.Rows) == 1 && (!takesNone(res.Code) || res.Class != wire.AnyClass) {
-			f.DO = res.Rows[0].DO
+// wroteAll answers the batch of a State, and announces what changed.
+func (s *State) wroteAll(r *request, results []wire.DBResult, out *wire.Outbox) {
+	written := &wire.DBWritten{Context: r.Context, Rows: make([]uint64, 0, len(r.op.Parts))}
+	for i := range results {
+		res, parts := &results[i], r.groups[i].Parts
+		if res.Code != wire.CodeOK {
+			row, group := atFault(res), r.all.Writes[len(written.Rows)].Group
+			written.Refused = append(written.Refused, wire.DBRefusal{Group: group, DO: row.DO, Row: row.Row, Code: res.Code, Text: res.Text})
+			written.Rows = append(written.Rows, make([]uint64, len(parts))...)
+			s.counters.Refused++
+			continue
 		}
-		_ = s.failWith(r, f, out)
-		return
-	}
-	rows := make(map[do.ID]uint64, len(res.Rows))
-	for _, row := range res.Rows {
-		rows[row.DO] = row.Row
-	}
-	written := &wire.DBWritten{Context: r.Context, Lost: res.Lost}
-	for _, op := range r.op.Parts {
-		for _, l := range res.Lost {
-			if l.DO == op.ID {
-				op = op.without(l.Fields)
+		written.Lost = append(written.Lost, res.Lost...)
+		rows, lost := res.Rows, res.Lost // both in the order of the parts, and only for some of them
+		for _, op := range parts {
+			version := uint64(0)
+			if len(rows) > 0 && rows[0].DO == op.ID {
+				version, rows = rows[0].Row, rows[1:]
 			}
+			if len(lost) > 0 && lost[0].DO == op.ID {
+				op, lost = op.without(lost[0].Fields), lost[1:]
+			}
+			written.Rows = append(written.Rows, version)
+			announce(r.From, &op, version, out)
 		}
-		written.Rows = append(written.Rows, rows[op.ID])
-		announce(r.From, &op, rows[op.ID], out)
 	}
-	if r.Context != 0 {
+	if r.Context != 0 || written.Refused != nil {
 		out.SendTo(r.From, service, written)
 	}
+}
+
+// atFault returns the row because of which a group was refused. It is zero if the reason is the whole database.
+func atFault(res *wire.DBResult) wire.DBRow {
+	if len(res.Rows) != 1 || takesNone(res.Code) && res.Class == wire.AnyClass {
+		return wire.DBRow{}
+	}
+	return res.Rows[0]
 }

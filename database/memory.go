@@ -2,6 +2,7 @@ package database
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,15 @@ import (
 type Memory struct {
 	mu sync.Mutex
 	// Guarded by mu.
-	fail    error // of every call
-	refuse  error // of writes
-	check   func(f *do.Field, value []byte) error
+	fail   error // of every call
+	refuse error // of writes
+	check  func(f *do.Field, value []byte) error
+	memoryData
+}
+
+// memoryData is what is stored.
+type memoryData struct {
+	number  uint64 // of the last transaction: see Numberer
 	cluster Cluster
 	epochs  map[do.Partition]uint32
 	epoch   uint32 // the last one given
@@ -56,13 +63,13 @@ var _ Backend = (*Memory)(nil)
 
 // NewMemory returns an empty database.
 func NewMemory() *Memory {
-	return &Memory{
+	return &Memory{memoryData: memoryData{
 		epochs:   make(map[do.Partition]uint32),
 		tables:   make(map[string]memoryTable),
 		objects:  make(map[do.ID]*memoryRow),
 		unique:   make(map[memoryKey]do.ID),
 		outcomes: make(map[do.ID]bool),
-	}
+	}}
 }
 
 // Fail makes every call fail with err, usually ErrUnavailable, until Fail(nil).
@@ -124,23 +131,38 @@ func (b *Memory) beginWrite(ctx context.Context) error {
 
 // Do implements Backend.
 func (b *Memory) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
-	if len(ops) > MaxBatch {
-		return nil, fmt.Errorf("database: do: %w: %d operations in a batch, at most %d", ErrValue, len(ops), MaxBatch)
+	results := make([]Result, len(ops))
+	ops, number, err := CutNumber(ops)
+	if err != nil {
+		return nil, err
 	}
 	begin := b.begin
-	if slices.ContainsFunc(ops, func(op Op) bool { return op.Kind.writes() }) {
+	if writes(ops) || number != nil && number.Next != 0 {
 		begin = b.beginWrite
 	}
 	if err := begin(ctx); err != nil {
 		return nil, err
 	}
 	defer b.mu.Unlock()
-	results := make([]Result, len(ops))
+	if number == nil {
+		number = &Op{Expect: b.number}
+	}
+	if number.Expect != b.number {
+		return nil, &NumberError{b.number}
+	}
+	var before memoryData
+	if number.All {
+		before = b.clone()
+	}
 	for i := range ops {
 		if err := b.run(s, &ops[i], &results[i]); err != nil {
-			results[i].Err = fmt.Errorf("database: %s %s: %w", ops[i].Kind, ops[i].ID, err)
+			if results[i].Err = fmt.Errorf("database: %s %s: %w", ops[i].Kind, ops[i].ID, err); number.All {
+				b.memoryData = before
+				return nil, results[i].Err
+			}
 		}
 	}
+	b.number = cmp.Or(number.Next, b.number)
 	return results, nil
 }
 

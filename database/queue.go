@@ -1,9 +1,11 @@
 package database
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // queue has the requests that are not in a batch yet, in order of arrival. Requests about the same object are run in that order
@@ -15,9 +17,23 @@ type queue struct {
 
 // batch is what the backend does in one transaction.
 type batch struct {
-	requests []*request // one for each operation
+	requests []*request
+	ops      int        // a request has one, or one for each of its groups
 	size     int        // rows, at least
 	again    []*request // those that go back to the queue when the batch ends
+}
+
+// with yields each request with its results.
+func (b *batch) with(results []wire.DBResult) iter.Seq2[*request, []wire.DBResult] {
+	return func(yield func(*request, []wire.DBResult) bool) {
+		for _, r := range b.requests {
+			n := max(1, len(r.groups))
+			if !yield(r, results[:n]) {
+				return
+			}
+			results = results[n:]
+		}
+	}
 }
 
 func (q *queue) add(r *request) { q.waiting = append(q.waiting, r) }
@@ -53,19 +69,22 @@ func (q *queue) take(size int) *batch {
 	n := 0
 	for ; n < len(q.waiting) && b.size < size; n++ {
 		r := q.waiting[n]
-		free := !q.runs(r)
+		// The batches of States share a transaction only with each other: other requests wait for locks.
+		free := !q.runs(r) && (len(b.requests) == 0 || (r.all == nil) == (b.requests[0].all == nil))
 		for id := range r.objects {
 			free = free && !blocked[id]
 		}
 		if free {
 			b.requests, taken[r] = append(b.requests, r), struct{}{}
 			b.size += max(1, len(r.op.Parts))
-			if !r.mayComeBack() && r.all == nil {
+			if !r.mayComeBack() && r.groups == nil {
 				continue // else it may be done again, after the others of the batch: see leaveOut
 			}
 		}
 		for id := range r.objects {
-			blocked[id] = true
+			if n < len(q.waiting)-1 {
+				blocked[id] = true
+			}
 		}
 	}
 	q.remove(n, taken)

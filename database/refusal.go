@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -52,20 +53,22 @@ func (s *State) takesWrites() {
 // heedRefusals counts the errors in the results of a batch, and notes whether the database took its writes.
 func (s *State) heedRefusals(b *batch, results []wire.DBResult) {
 	wrote, refused := false, false
-	for i, r := range b.requests {
-		switch res := &results[i]; {
-		case res.Code == wire.CodeReadOnly && res.Class != wire.AnyClass:
-			s.counters.Refusals++
-			s.refusal.table, s.refusal.tableAt = res.Text, s.now
-		case res.Code == wire.CodeDBError:
-			s.counters.Errors++
-			s.counters.LastError = fmt.Sprintf("%s %s: %s", r.op.Kind, r.DO, res.Text)
-		case takesNone(res.Code):
-			refused = true
-			s.counters.Refusals++
-			s.refusesWrites(res.Code, res.Text)
-		case res.Code == wire.CodeOK && r.op.Kind.writes():
-			wrote = true
+	for r, results := range b.with(results) {
+		for i := range results {
+			switch res := &results[i]; {
+			case res.Code == wire.CodeReadOnly && res.Class != wire.AnyClass:
+				s.counters.Refusals++
+				s.refusal.table, s.refusal.tableAt = res.Text, s.now
+			case res.Code == wire.CodeDBError:
+				s.counters.Errors++
+				s.counters.LastError = fmt.Sprintf("%s %s: %s", r.op.Kind, cmp.Or(r.DO, atFault(res).DO), res.Text)
+			case takesNone(res.Code):
+				refused = true
+				s.counters.Refusals++
+				s.refusesWrites(res.Code, res.Text)
+			case res.Code == wire.CodeOK && r.op.Kind.writes():
+				wrote = true
+			}
 		}
 	}
 	if wrote && !refused {

@@ -18,7 +18,8 @@ type request struct {
 	asks       bool        // op only asks for the class of the object
 	understood bool        // op was made of set with the class known
 
-	all *wire.DBWriteAll // of a group of writes
+	all    *wire.DBWriteAll
+	groups []Op // of all: what the backend is asked in place of op, which has all their parts
 
 	tx      *transaction // that op is to commit
 	doubted bool         // an earlier attempt may have committed tx

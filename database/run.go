@@ -24,7 +24,7 @@ type ServerConfig struct {
 	// Replace is called once, if State.Replace is set and the world has to start over. It must not block.
 	Replace func(*Replacement)
 
-	CallTimeout time.Duration // for one work of the backend; default 4 s
+	CallTimeout time.Duration // for one work of the backend, or for each wire.ChunkRows rows of it; default 4 s
 	// SchemaTimeout is for a change of the schema, which may build an index over all rows of a table; default 10 min. All other
 	// work waits for it.
 	SchemaTimeout time.Duration
@@ -62,7 +62,8 @@ type Server struct {
 	// Owned by run.
 	state    *State
 	out      wire.Outbox
-	failures int // how many works in a row found the database away
+	failures int  // how many works in a row found the database away
+	checking bool // see check
 	wasAway  bool
 	refused  wire.Code // Counters.Refusing when it was last logged
 	errors   uint64    // Counters.Errors when they were last logged
@@ -93,8 +94,8 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 		return nil, err
 	}
 	s := &Server{cfg: cfg.withDefaults(), backend: b, part: d.Join("database"), state: state}
-	// Besides the batches, a reading of the schema record and a probe may be running.
-	room := state.cfg.Workers + 2
+	// Besides the batches, a reading of the schema record, a probe and a check may be running.
+	room := state.cfg.Workers + 3
 	s.jobs, s.outcomes = make(chan job, room), make(chan wire.Message, room)
 	s.counters.Store(&Counters{})
 	state.Start(&s.out)
@@ -132,7 +133,7 @@ func (s *Server) loop(ctx context.Context) error {
 	var batch []wire.Message
 	for {
 		s.turn()
-		if ending == nil && s.state.Idle() {
+		if ending == nil && s.state.Idle() && !s.checking {
 			return nil
 		}
 		wake := s.part.Inbox().Wake()
@@ -147,11 +148,13 @@ func (s *Server) loop(ctx context.Context) error {
 		case m := <-s.outcomes:
 			s.outcome(m)
 		case <-ticker.C:
+			s.check()
 			if r := s.cfg.Recorder; r != nil {
 				s.recorded(r.Flush())
 			}
 		case <-ending:
 			ending = nil
+			s.check()
 			timer := time.NewTimer(s.cfg.DrainTimeout)
 			defer timer.Stop()
 			late = timer.C
@@ -202,6 +205,14 @@ func (s *Server) turn() {
 	}
 }
 
+// check has the database's number compared, so that a failover is repaired even if nobody asks for anything.
+func (s *Server) check() {
+	if n, ok := s.backend.(Numberer); ok && n.CanGoBack() && !s.checking && !s.state.away && len(s.state.batches) == 0 {
+		s.checking = true
+		s.jobs <- job{work: Work{Kind: WorkBatch, numbering: s.state.numbering()}}
+	}
+}
+
 // tellErrors logs that some objects cannot be read or written: at once the first time, then every errorsEvery.
 func (s *Server) tellErrors(c *Counters) {
 	now := s.part.Director().Now()
@@ -231,6 +242,7 @@ func (s *Server) outcome(m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.DBSchemaIs:
 		code, text = b.Code, b.Reason
+		s.tellBack(b.Back)
 		if code == wire.CodeOK && text != "" {
 			s.cfg.Log.Warn("set aside: " + text)
 		}
@@ -239,6 +251,8 @@ func (s *Server) outcome(m wire.Message) {
 		}
 	case *wire.DBWorked:
 		code, text = b.Code, b.Text
+		s.tellBack(b.Back)
+		s.checking = s.checking && b.Work != 0
 	}
 	if code == wire.CodeAway { // turn logs when it begins and when it is over
 		s.cfg.Log.Debug("database: backend failed", "err", text)
@@ -248,6 +262,19 @@ func (s *Server) outcome(m wire.Message) {
 		s.failures++
 	} else {
 		s.failures = 0
+	}
+}
+
+// tellBack logs that the database has gone back.
+func (s *Server) tellBack(found []wire.DBBack) {
+	for _, b := range found {
+		to := time.Unix(0, int64(b.Number)).UTC()
+		if b.Repaired > 0 {
+			s.cfg.Log.Warn("database: has gone back, and missing transactions were written again", "to", to, "transactions", b.Repaired)
+			continue
+		}
+		s.cfg.Log.Error("database: has gone back further than can be repaired. All active objects are written again. Check the rows of "+
+			"the others, and rows that were created or deleted since: they may lack acknowledged changes, or half of one", "to", to)
 	}
 }
 
@@ -299,7 +326,7 @@ func (s *Server) call(ctx context.Context) {
 				timer.Stop()
 			}
 		}
-		timeout := s.cfg.CallTimeout
+		timeout := s.cfg.CallTimeout * time.Duration(j.work.chunks())
 		if j.work.Kind == WorkWriteSchema {
 			timeout = s.cfg.SchemaTimeout
 		}

@@ -240,10 +240,29 @@ func TestServerWaitsForASchemaThatCanBeRead(t *testing.T) {
 	})
 }
 
+// A failover is noticed although nobody asks for anything: within a second, and at the end.
+func TestServerRepairsWhileIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, ServerConfig{})
+		replica := c.mem.Snapshot()
+		c.run()
+		c.ask(c.create())
+		c.heard()
+		for _, wait := range []func(){func() { later(2 * time.Second) }, func() { require.NoError(t, c.end()) }} {
+			c.mem.Restore(replica)
+			wait()
+			require.Contains(t, c.mem.Snapshot().objects, avatarID)
+		}
+	})
+}
+
 // slow is a backend whose batches take a second, or as long as the caller has patience.
 type slow struct{ *Memory }
 
 func (b slow) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
+	if ops[0].Kind == OpNumber { // and nothing else
+		return b.Memory.Do(ctx, s, ops)
+	}
 	select {
 	case <-time.After(time.Second):
 	case <-ctx.Done():

@@ -28,6 +28,7 @@ type State struct {
 	// What the backend works on.
 	works       uint32 // the last number given
 	work        []Work // made and not taken yet
+	log         *txLog // for the workers
 	batches     map[uint32]*batch
 	reading     uint32       // number of the work that reads the schema record, or 0
 	late        bool         // the record was changed since that began: the result may be old
@@ -76,7 +77,7 @@ func New(cfg Config) (*State, error) {
 		return nil, err
 	}
 	s := &State{
-		cfg: cfg, batches: make(map[uint32]*batch),
+		cfg: cfg, log: new(txLog), batches: make(map[uint32]*batch),
 		queue: queue{busy: make(map[do.ID]struct{})},
 		txs:   transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
 	}
@@ -129,8 +130,10 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		s.txs.expire(out)
 		s.makeWork(out)
 	case *wire.DBWorked:
+		s.wentBack(b.Back, out)
 		return s.worked(b, out)
 	case *wire.DBSchemaIs:
+		s.wentBack(b.Back, out)
 		return s.schemaIs(b, out)
 
 	// From the director.
@@ -147,8 +150,13 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 func (s *State) Work() []Work {
 	w := s.work
 	s.work = nil
+	for i := range w {
+		w[i].numbering = s.numbering()
+	}
 	return w
 }
+
+func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema, uint64(s.version)} }
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {

@@ -247,6 +247,9 @@ func answered(m *wire.Message) (context uint32, a answer, ok bool) {
 	case *wire.DBObject:
 		return b.Context, answer{row: b.Row, fields: hexOf(b.Fields)}, true
 	case *wire.DBWritten:
+		if len(b.Refused) > 0 {
+			return b.Context, answer{code: b.Refused[0].Code}, true
+		}
 		return b.Context, answer{fields: fmt.Sprint(b.Rows)}, true
 	}
 	return 0, answer{}, false

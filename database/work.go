@@ -23,7 +23,7 @@ const (
 
 // Work is something that the backend has to do for a State.
 type Work struct {
-	Number  uint32 // identifies the outcome; never 0
+	Number  uint32 // identifies the outcome; never 0 in the work of a State
 	Kind    WorkKind
 	Schema  *do.Schema // batch: the classes that operations leave out; write: the new schema
 	Ops     []Op       // batch
@@ -31,7 +31,8 @@ type Work struct {
 	Manual  bool       // write: refuse changes of the tables
 	Forgive bool       // write: set aside what the new schema cannot keep
 
-	away bool // read: the database was away, so it must also answer a write
+	away      bool // read: the database was away, so it must also answer a write
+	numbering numbering
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -41,36 +42,53 @@ type Replacer interface {
 }
 
 // Run does the work with a backend and returns the outcome, which is an input for the State. Errors are part of the outcome.
-func (w *Work) Run(ctx context.Context, b Backend) wire.Message {
-	m := wire.Message{From: service}
+func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
+	b := &numbered{Backend: backend, numbering: w.numbering}
+	var is *wire.DBSchemaIs
 	switch w.Kind {
 	case WorkReadSchema:
-		m.Body = w.readSchema(ctx, b)
+		is = w.readSchema(ctx, b)
 	case WorkWriteSchema:
-		m.Body = w.writeSchema(ctx, b)
+		is = w.writeSchema(ctx, b)
 	case WorkProbe:
-		m.Body = w.probe(ctx, b)
+		return wire.Message{From: service, Body: w.probe(ctx, b)}
 	default:
-		m.Body = w.batch(ctx, b)
+		worked := w.batch(ctx, b)
+		worked.Back = b.back
+		return wire.Message{From: service, Body: worked}
 	}
-	return m
+	is.Back = b.back
+	return wire.Message{From: service, Body: is}
 }
 
-func (w *Work) readSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
+// chunks returns how many times the work may take as long as a small one.
+func (w *Work) chunks() int {
+	rows := 0
+	for i := range w.Ops {
+		rows += max(1, len(w.Ops[i].Parts))
+	}
+	return 1 + rows/wire.ChunkRows
+}
+
+func (w *Work) readSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 	// A locked SQLite file can still be read. A write that is refused is an answer: that database is back.
 	if w.away {
 		if err := b.Probe(ctx); errors.Is(err, ErrUnavailable) {
 			return &wire.DBSchemaIs{Work: w.Number, Code: wire.CodeAway, Reason: err.Error()}
 		}
 	}
-	record, err := b.Schema(ctx)
+	var record SchemaRecord
+	_, err := b.Do(ctx, nil, nil) // a database that has gone back may have an old record
+	if err == nil {
+		record, err = b.Schema(ctx)
+	}
 	if err != nil {
 		return &wire.DBSchemaIs{Work: w.Number, Code: wire.CodeAway, Reason: err.Error()}
 	}
 	return &wire.DBSchemaIs{Work: w.Number, Version: uint32(record.Version), Text: record.Text}
 }
 
-func (w *Work) writeSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
+func (w *Work) writeSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 	is := &wire.DBSchemaIs{Work: w.Number}
 	if w.Manual {
 		plan, err := b.Plan(ctx, w.Schema)
@@ -80,7 +98,7 @@ func (w *Work) writeSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
 		}
 	}
 	version, err := b.SetSchema(ctx, w.Expect, w.Schema)
-	if r, ok := b.(Replacer); ok && w.Forgive && errors.Is(err, ErrDestructive) {
+	if r, ok := b.Backend.(Replacer); ok && w.Forgive && errors.Is(err, ErrDestructive) {
 		var aside []string
 		if aside, err = r.Replace(ctx, w.Schema); err == nil {
 			version, is.Reason = w.Expect+1, strings.Join(aside, "; ")
@@ -88,6 +106,9 @@ func (w *Work) writeSchema(ctx context.Context, b Backend) *wire.DBSchemaIs {
 	}
 	switch {
 	case err == nil:
+		if b.schema, b.version = w.Schema, version; b.keeps() {
+			_, _ = b.inOrder(ctx, nil, nil, true, false) // a number, so that the loss of the change is noticed. The next batch has one, too
+		}
 		is.Version, is.Text = uint32(version), w.Schema.Text()
 		return is
 	case errors.Is(err, ErrSchemaVersion):

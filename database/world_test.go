@@ -76,16 +76,17 @@ func schemaOf(t testing.TB, decls []do.ClassDecl) *do.Schema {
 
 // stage is a State with a backend in memory, driven by a scenario.
 type stage struct {
-	t     testing.TB
-	world *scenario.World
-	lines scenario.Transcript
-	state *State
-	mem   *Memory
-	out   wire.Outbox
-	now   int64
-	work  map[uint32]Work         // taken, not run yet
-	done  map[uint32]wire.Message // its outcome has not come yet
-	order []uint32
+	t       testing.TB
+	world   *scenario.World
+	lines   scenario.Transcript
+	state   *State
+	mem     *Memory
+	replica *Memory
+	out     wire.Outbox
+	now     int64
+	work    map[uint32]Work         // taken, not run yet
+	done    map[uint32]wire.Message // its outcome has not come yet
+	order   []uint32
 }
 
 func newStage(t testing.TB) *stage {
@@ -117,6 +118,7 @@ func newStage(t testing.TB) *stage {
 //	refuse 3 ReadOnly class=Avatar text=why   the same, but each of its operations has that outcome
 //	run       begin and end until there is nothing to do
 //	refusing  what is told of a database that takes no writes
+//	replica / promote   a replica stops following, and later takes the place of the database
 //	readonly / full   from now on no write is taken, until back
 //	away / back / raise 1 (the epoch of a partition) / other grown (somebody else changes the schema record)
 //	send avatar1 getall  a message that is not for a database
@@ -160,6 +162,12 @@ func (s *stage) command(cmd *scenario.Command) error {
 	case "back":
 		s.mem.Fail(nil)
 		s.mem.Refuse(nil)
+		return nil
+	case "replica":
+		s.replica = s.mem.Snapshot()
+		return nil
+	case "promote":
+		s.mem.Restore(s.replica)
 		return nil
 	case "readonly":
 		s.mem.Refuse(fmt.Errorf("%w: it follows another", ErrReadOnly))
@@ -289,7 +297,7 @@ func (s *stage) number(cmd *scenario.Command, key string, otherwise uint64) uint
 }
 
 // reserved are the keys of commands that are no fields.
-var reserved = []string{"from", "context", "class", "epoch", "row", "limit", "after", "by", "behind"}
+var reserved = []string{"group", "from", "context", "class", "epoch", "row", "limit", "after", "by", "behind"}
 
 func (s *stage) create(cmd *scenario.Command, context uint32, id do.ID) (wire.Body, error) {
 	name, _ := cmd.Get("class")
@@ -386,6 +394,7 @@ func (s *stage) together(cmd *scenario.Command, context uint32) (b *wire.DBWrite
 		w := wire.DBWrite{DO: s.world.ID(sub.Word(0)), Epoch: uint32(s.number(sub, "epoch", 0)), Row: s.number(sub, "row", 0)}
 		class := s.classOf(w.DO)
 		w.Class = class.Number()
+		w.Group = s.number(sub, "group", 0)
 		for kind := wire.DBWriteSet; kind <= wire.DBWriteDelete; kind++ {
 			if kind.String() == sub.Name {
 				w.Kind = kind

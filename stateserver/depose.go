@@ -20,29 +20,8 @@ func (s *State) Deposed() bool { return s.deposed }
 // reviews in progress the answer is that the result is unknown. From now on Step refuses everything.
 func (s *State) depose(out *wire.Outbox) {
 	s.deposed = true
-	for len(s.rows.dirty)+len(s.rows.sent) > 0 {
-		list := s.rows.dirty
-		s.rows.dirty = nil
-		for _, w := range list {
-			if g := w.group; g != nil { // members that wait for a group in flight are on no list
-				for _, o := range g.members {
-					o.group = nil
-					s.rows.enqueue(o)
-				}
-			}
-			w.queued, w.dirty = false, nil
-			w.turn++
-			s.counters.Lost++
-			s.rows.landed(w, wire.CodeEpoch, "", out)
-		}
-		if len(s.rows.sent) == 0 {
-			continue
-		}
-		context := s.rows.sent[0]
-		s.rows.sent = s.rows.sent[1:]
-		if r := s.rows.answered(context); r != nil {
-			s.rows.refused(r, wire.CodeEpoch, "", out)
-		}
+	for s.rows.abandon(out); len(s.requests.sent) > 0; s.rows.abandon(out) {
+		s.requestRefused(s.requests.sent[0], wire.CodeEpoch, "", out)
 	}
 	s.joints.depose(out)
 	for s.calls.deadlines.Len() > 0 {

@@ -74,7 +74,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 	s.waits.blockFor(d.block, m)
 	if w := s.rows.all[r.DO]; w != nil {
 		d.block.until = untilDrained
-		s.rows.send(w, out)
+		s.rows.hurry(w)
 	} else {
 		d.fetch(out)
 	}
@@ -84,7 +84,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 func (d *dormant) fetch(out *wire.Outbox) {
 	s := d.state
 	d.block.until = untilLoaded
-	out.SendTo(database, s.self, &wire.DBGet{Context: s.rows.ask(&dbRequest{block: d.block}), DO: d.block.ids[0]})
+	out.SendTo(database, s.self, &wire.DBGet{Context: s.requests.ask(&dbRequest{block: d.block}), DO: d.block.ids[0]})
 }
 
 // loaded handles the answer to fetch.
@@ -225,7 +225,7 @@ func (d *dormant) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox) 
 		return d.refuse(r, wire.CodeConflict, "its row was written since", out)
 	}
 	d.write, d.block.until = w, untilWritten
-	w.Context, w.DO, w.Epoch, w.Row = s.rows.ask(&dbRequest{block: d.block}), r.DO, s.cfg.Epoch, d.row
+	w.Context, w.DO, w.Epoch, w.Row = s.requests.ask(&dbRequest{block: d.block}), r.DO, s.cfg.Epoch, d.row
 	out.SendTo(database, s.self, w)
 	return nil
 }
@@ -366,7 +366,7 @@ func (s *State) unload(m *wire.Message, b *wire.Unload, out *wire.Outbox) error 
 		return s.fail(r, wire.CodeNotDB, errNoRow.Error(), out)
 	}
 	s.remove(o, m.From, removal{tellParent: true, unloaded: true}, out)
-	s.rows.send(w, out)
+	s.rows.hurry(w)
 	s.rows.commit(&commit{request: r, version: o.version()}, out, w)
 	return nil
 }

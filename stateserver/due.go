@@ -10,8 +10,10 @@ func (s *State) Next() int64 {
 			next = max(t, 1)
 		}
 	}
-	if len(s.rows.dirty) > 0 {
-		at(s.rows.nextWrite)
+	for _, t := range [...]int64{s.rows.due(), s.requests.due()} {
+		if t != 0 {
+			at(t)
+		}
 	}
 	if s.calls.deadlines.Len() > 0 {
 		at(s.calls.deadlines.First().deadline)
@@ -43,7 +45,7 @@ func (s *State) Next() int64 {
 		at(s.askedAt + schemaRetry)
 	}
 	if s.cfg.IdleUnload > 0 && len(s.rows.all) > 0 {
-		at(s.rows.nextIdle)
+		at(s.nextIdle)
 	}
 	if words := &s.waits.words; words.Len() > 0 {
 		at(words.At(words.First()))
@@ -53,18 +55,11 @@ func (s *State) Next() int64 {
 			at(f.at + int64(s.cfg.AnswerTimeout))
 		}
 	}
-	if len(s.rows.sent) > 0 {
-		if r := s.rows.requests[s.rows.sent[0]]; r != nil {
-			at(r.at + int64(s.cfg.AnswerTimeout))
-		} else {
-			at(s.now)
-		}
-	}
 	return next
 }
 
 // Written reports whether nothing waits to be written, and no answer is awaited from the database.
-func (s *State) Written() bool { return len(s.rows.dirty)+len(s.rows.requests) == 0 }
+func (s *State) Written() bool { return s.rows.unsaved+len(s.requests.open) == 0 }
 
 // Idle reports whether nothing waits to be written, and no answer about writes is awaited from the database, an AI or another
 // State.

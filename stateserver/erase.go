@@ -28,7 +28,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 	s.waits.block(e.block)
 	if w := s.rows.all[b.DO]; w != nil && w.pending() {
 		e.block.until = untilDrained
-		s.rows.send(w, out)
+		s.rows.hurry(w)
 		return nil
 	}
 	e.ask(out)
@@ -38,7 +38,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 func (e *erasure) ask(out *wire.Outbox) {
 	s := e.state
 	e.block.until = untilWritten
-	out.SendTo(database, s.self, &wire.DBDelete{Context: s.rows.ask(&dbRequest{block: e.block}), DO: e.block.ids[0], Epoch: s.cfg.Epoch})
+	out.SendTo(database, s.self, &wire.DBDelete{Context: s.requests.ask(&dbRequest{block: e.block}), DO: e.block.ids[0], Epoch: s.cfg.Epoch})
 }
 
 // done is called when the row is gone. The object stays in memory, without a row; location, AI and owner are told (rule 136).

@@ -163,7 +163,7 @@ func (im *Images) fill(img *wire.Image, id do.ID, buf []byte) []byte {
 		img.Is |= wire.ImageExpects
 	}
 	if w := s.rows.all[id]; w != nil {
-		img.Row = []wire.RowImage{s.rows.image(w)}
+		img.Row = []wire.RowImage{im.row(w)}
 		for _, c := range w.commits {
 			if m := c.message(); m.Body != nil {
 				img.Open = append(img.Open, m)
@@ -192,11 +192,11 @@ func (o *object) facts() wire.ImageIs {
 	return is
 }
 
-// image is what is known of a row. What is on its way to the database may not arrive there.
-func (rs *rows) image(w *rowWriter) wire.RowImage {
+// row is what is known of a row. What is on its way to the database may not arrive there.
+func (im *Images) row(w *rowWriter) wire.RowImage {
 	r := wire.RowImage{Class: w.class, Row: w.row}
 	unwritten := overlay(w.inFlight, w.dirty)
-	if b := rs.state.waits.blockOf(w.id); b != nil && b.held != nil && !b.held.dropped && b.held.object.id == w.id && b.until != untilDrained {
+	if b := im.state.waits.blockOf(w.id); b != nil && b.held != nil && !b.held.dropped && b.held.object.id == w.id && b.until != untilDrained {
 		// The database may have a unique value that is not accepted yet. A successor puts back what there was.
 		unwritten = overlay(unwritten, b.held.before())
 	}

@@ -160,7 +160,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 		w = &rowWriter{id: id, used: rs.now}
 		rs.all[id] = w
 	}
-	w.class, w.row, w.gone, w.dirty, w.since = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete), rs.now
+	w.class, w.row, w.gone, w.dirty = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete)
 	return w
 }
 
@@ -194,7 +194,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 	var unwritten []*rowWriter
 	for _, id := range sortedIDs(s.rows.all) {
 		if w := s.rows.all[id]; len(w.dirty) > 0 {
-			s.rows.enqueue(w)
+			s.rows.enqueue(w, s.now)
 			unwritten = append(unwritten, w)
 		}
 	}

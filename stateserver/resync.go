@@ -12,7 +12,7 @@ import (
 func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 	s.moves.probeAgain(out)
 	if b.Ends(database) {
-		s.rows.linkLost(out)
+		s.databaseLost(out)
 	}
 	if len(b.Hosts) == 0 {
 		return

@@ -18,22 +18,22 @@ import (
 type disk struct {
 	row    uint64
 	fields fields.Map
-	asked  []*wire.DBSet
+	asked  []*wire.DBWriteAll
 }
 
 // do does the oldest write, if its row version is right, and returns the answer.
 func (d *disk) do() wire.Body {
-	set := d.asked[0]
+	context, set := d.asked[0].Context, d.asked[0].Writes[0]
 	d.asked = d.asked[1:]
 	if set.Row != 0 && set.Row != d.row {
-		return &wire.Failed{Context: set.Context, Code: wire.CodeConflict}
+		return &wire.DBWritten{Context: context, Rows: []uint64{0}, Refused: []wire.DBRefusal{{DO: set.DO, Row: d.row, Code: wire.CodeConflict}}}
 	}
 	d.row++
 	d.fields = fields.Merge(d.fields, set.Fields)
 	for _, n := range set.Delete {
 		d.fields = d.fields.Without(n)
 	}
-	return &wire.Done{Context: set.Context, Row: d.row}
+	return &wire.DBWritten{Context: context, Rows: []uint64{d.row}}
 }
 
 // TestWritesArrive sets fields of a stored object while the database fails in every way that it can. In the end it has the same
@@ -59,7 +59,7 @@ func TestWritesArrive(t *testing.T) {
 				switch b := m.Body.(type) {
 				case *wire.DBGet:
 					give(&wire.DBObject{Context: b.Context, DO: id, Class: avatar.Number(), Row: d.row, Fields: d.fields})
-				case *wire.DBSet:
+				case *wire.DBWriteAll:
 					d.asked = append(d.asked, b)
 				case *wire.Failed:
 					// Only a commit that had not begun, while the disk is known to take none.
@@ -180,9 +180,56 @@ func TestRefusedValueIsAnError(t *testing.T) {
 	_, err = step(&wire.SetFields{DO: id, Fields: fieldsOf(avatar.FieldByName("HP"), "7")})
 	require.NoError(t, err)
 	set, _ := step(&wire.Tick{Unix: int64(time.Second)})
-	_, err = step(&wire.Failed{Context: set.(*wire.DBSet).Context, DO: id, Code: wire.CodeConstraint, Text: "HP is odd"})
+	_, err = step(&wire.DBWritten{
+		Context: set.Facts().Context, Rows: []uint64{0}, Lost: []wire.DBLost{{DO: id, Code: wire.CodeConstraint, Text: "HP is odd"}},
+	})
 	require.ErrorIs(t, err, ErrLost)
 	require.ErrorContains(t, err, id.String())
 	require.ErrorContains(t, err, "HP is odd")
 	require.EqualValues(t, 1, s.Counters().Lost)
+}
+
+// While the database is away, payments cost no memory beyond their rows, and one attempt is in flight at most. The batch that gets
+// through has all rows, in groups of any size.
+func TestPaymentsWhileTheDatabaseIsAway(t *testing.T) {
+	const purses = 12_000
+	schema := readSchema(t, "testdata/world.dc")
+	avatar := schema.Class("Avatar")
+	s, err := New(Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema})
+	require.NoError(t, err)
+	var sent []wire.Body
+	step := func(body wire.Body) {
+		var out wire.Outbox
+		require.NoError(t, s.Step(wire.Message{To: []do.Channel{s.Channel()}, From: tester, Body: body}, &out))
+		for _, m := range out.Messages {
+			if m.To[0] == database {
+				sent = append(sent, m.Body)
+			}
+		}
+	}
+	purse := func(n int) do.ID { return do.NewID(1, 1, uint64(n)) }
+	for n := range purses {
+		step(&wire.Activate{DO: purse(n), Class: wire.AnyClass})
+		step(&wire.DBObject{Context: sent[n].Facts().Context, DO: purse(n), Class: avatar.Number(), Row: 1, Fields: fieldsOf(avatar.FieldByName("Name"), `"A"`)})
+	}
+	gold := fieldsOf(avatar.FieldByName("Gold"), "1")
+	for round := range int64(3) {
+		sent = nil
+		for n := 1; n < purses; n++ {
+			step(&wire.Bundle{DO: purse(n), Ops: []wire.Op{{Kind: wire.OpSet, DO: purse(n), Fields: gold}, {Kind: wire.OpSet, DO: purse(0), Fields: gold}}})
+			if n == purses/2 || n == purses-1 {
+				step(&wire.Tick{Unix: (round*purses + int64(n)) * int64(time.Millisecond)})
+			}
+		}
+		require.Len(t, sent, 1)
+		require.EqualValues(t, purses, s.Counters().Dirty)
+		require.LessOrEqual(t, len(s.rows.ready)+len(s.rows.stuck), 2*purses)
+		step(&wire.Failed{Context: sent[0].Facts().Context, Code: wire.CodeAway})
+	}
+	step(&wire.Tick{Unix: int64(time.Hour)})
+	batch := sent[1].(*wire.DBWriteAll)
+	require.Len(t, batch.Writes, purses)
+	require.Zero(t, batch.Writes[purses-1].Group)
+	step(&wire.DBWritten{Context: batch.Context, Rows: make([]uint64, purses)})
+	require.True(t, s.Written())
 }

@@ -231,6 +231,8 @@ func (s *Server) step(m wire.Message) {
 	}
 	if err := s.state.Step(m, &s.out); errors.Is(err, ErrLost) {
 		s.options.Log.Error("stateserver: a value is in memory only: correct the constraint, trigger or row for which the database refuses it", "err", err)
+	} else if errors.Is(err, errWentBack) {
+		s.options.Log.Error("stateserver: all active objects are written again. Check the rows of the others: they may lack acknowledged changes, or half of one", "err", err)
 	} else if err != nil {
 		s.options.Log.Debug("refused", "err", err, "channel", m.From)
 	}

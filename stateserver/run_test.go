@@ -80,8 +80,8 @@ func TestServer(t *testing.T) {
 	// A change is written by itself, soon after.
 	hp := schema.Class("Avatar").FieldByName("HP")
 	ai.send(do.ObjectChannel(id), &wire.SetFields{Context: 2, DO: id, Fields: fieldsOf(hp, "3"), Durable: true})
-	set := db.until(is[*wire.DBSet]).Body.(*wire.DBSet)
-	db.send(do.ControlOf(do.RoleStateServer, cfg.Instance), &wire.Done{Context: set.Context, Row: 5})
+	set := db.until(is[*wire.DBWriteAll]).Body.(*wire.DBWriteAll)
+	db.send(do.ControlOf(do.RoleStateServer, cfg.Instance), &wire.DBWritten{Context: set.Context, Rows: []uint64{5}})
 	require.Equal(t, uint64(5), ai.until(is[*wire.Done]).Body.(*wire.Done).Row)
 
 	// The end waits for what is dirty.
@@ -90,8 +90,8 @@ func TestServer(t *testing.T) {
 	var before []Scanned
 	require.NoError(t, server.Inspect(t.Context(), func(s *State) { s.Scan(func(o Scanned) { before = append(before, o) }) }))
 	cancel()
-	set = db.until(is[*wire.DBSet]).Body.(*wire.DBSet)
-	db.send(do.ControlOf(do.RoleStateServer, cfg.Instance), &wire.Done{Context: set.Context, Row: 6})
+	set = db.until(is[*wire.DBWriteAll]).Body.(*wire.DBWriteAll)
+	db.send(do.ControlOf(do.RoleStateServer, cfg.Instance), &wire.DBWritten{Context: set.Context, Rows: []uint64{6}})
 	require.NoError(t, <-ended)
 	require.ErrorIs(t, server.Inspect(t.Context(), func(*State) {}), ErrStopped)
 	require.Equal(t, uint64(1), server.Counters().Objects)
@@ -121,7 +121,7 @@ func TestRule139Deposed(t *testing.T) {
 	db.send(self, &wire.DBObject{Context: get.Context, DO: id, Class: 1, Row: 4, Fields: fieldsOf(avatar.FieldByName("Name"), `"Flippy"`)})
 	ai.until(is[*wire.Done])
 	ai.send(do.ObjectChannel(id), &wire.SetFields{Context: 2, DO: id, Fields: fieldsOf(avatar.FieldByName("HP"), "3"), Durable: true})
-	set := db.until(is[*wire.DBSet]).Body.(*wire.DBSet)
+	set := db.until(is[*wire.DBWriteAll]).Body.(*wire.DBWriteAll)
 	db.send(self, &wire.Failed{Context: set.Context, Of: set.Type(), DO: id, Code: wire.CodeEpoch})
 	require.Equal(t, wire.CodeEpoch, ai.until(is[*wire.Failed]).Body.(*wire.Failed).Code)
 	require.ErrorIs(t, <-ended, ErrDeposed)

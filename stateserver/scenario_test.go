@@ -323,8 +323,12 @@ func (s *stage) lastWord(cmd *scenario.Command) error {
 }
 
 // db answers the oldest question to the database: db object class=Avatar row=1 Name=Flippy / db done row=2 / db failed Away text=why /
-// db schema version=1 file=world.dc.
+// db refused DBError avatar1 has=3 row=2 / db schema version=1 file=world.dc. db wentback is no answer.
 func (s *stage) db(cmd *scenario.Command) error {
+	if cmd.Word(0) == "wentback" {
+		s.net.Send(wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, From: database, Body: &wire.DBWentBack{}})
+		return nil
+	}
 	if len(s.asked) == 0 {
 		return fmt.Errorf("the database was asked nothing")
 	}
@@ -368,6 +372,14 @@ func (s *stage) db(cmd *scenario.Command) error {
 		default:
 			return fmt.Errorf("the database was asked %v", asked.Body)
 		}
+	case "refused": // the group with one object; the others are written
+		b, id := asked.Body.(*wire.DBWriteAll), s.world.ID(cmd.Word(2))
+		at := slices.IndexFunc(b.Writes, func(w wire.DBWrite) bool { return w.DO == id })
+		has, _ := cmd.Get("has")
+		version, _ := strconv.ParseUint(has, 10, 64)
+		answer.Body = &wire.DBWritten{Context: b.Context, Rows: slices.Repeat([]uint64{n}, len(b.Writes)), Refused: []wire.DBRefusal{
+			{Group: b.Writes[at].Group, DO: id, Row: version, Code: codeOf(cmd.Word(1))},
+		}}
 	case "decided":
 		b, ok := asked.Body.(*wire.DBOutcome)
 		if !ok {

@@ -101,7 +101,7 @@ func (js *joints) ready(sh *share, d *draft, out *wire.Outbox) bool {
 	}
 	if w := d.unique.row(); w.pending() {
 		sh.block.until = untilDrained
-		js.state.rows.send(w, out)
+		js.state.rows.hurry(w)
 	} else {
 		js.state.uniques.ask(sh.block, out)
 	}

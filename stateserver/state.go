@@ -16,12 +16,15 @@ type State struct {
 
 	schemas
 	world
-	lives uint32 // incarnations given in this epoch
+	lives    uint32 // incarnations given in this epoch
+	nextIdle int64  // when to look for unused objects
 
 	moves    moves     // objects on their way below another parent
 	remotes  remotes   // parents and children in different States
 	waits    waits     // messages that cannot be handled yet
 	rows     rows      // what is written to the database
+	requests requests  // what else is asked of the database
+	rewrite  rewrite   // rows that the database may have lost
 	dormants dormants  // stored objects that are not in memory
 	sets     fieldSets // changes of fields
 	bundles  bundles   // changes of several objects
@@ -64,9 +67,9 @@ func New(cfg Config) (*State, error) {
 	s := &State{
 		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance), resting: make(map[do.Channel]*resting), awake: make(map[do.Channel]uint64)},
 	}
-	s.rows = rows{
-		env: &s.env, state: s, all: make(map[do.ID]*rowWriter), requests: make(map[uint32]*dbRequest), refusing: make(map[uint32]refusing),
-	}
+	s.rows = newRows(&s.env, s)
+	s.requests = requests{env: &s.env, open: make(map[uint32]*dbRequest)}
+	s.rewrite = rewrite{world: &s.world, rows: &s.rows, waits: &s.waits}
 	s.world = newWorld(&s.env)
 	s.schemas = schemas{env: &s.env, state: s}
 	s.moves = newMoves(s)
@@ -127,6 +130,10 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	}
 	err := s.step(&m, out)
 	s.goOn(out)
+	if len(s.rewrite.left) > 0 && !s.deposed {
+		s.rewrite.step()
+	}
+	s.rows.flush(out)
 	s.fresh = nil
 	return err
 }
@@ -134,7 +141,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 // step handles a message, or has it wait for its objects.
 func (s *State) step(m *wire.Message, out *wire.Outbox) error {
 	if s.cfg.IdleUnload > 0 {
-		s.rows.use(m)
+		s.use(m)
 	}
 	if len(s.sleepers.byAI) > 0 {
 		s.sleepers.hear(m, out)
@@ -300,6 +307,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.tick(b.Unix, out)
 	case *wire.SchemaRecord:
 		return s.schemaRecord(b, out)
+	case *wire.DBWentBack:
+		s.rewrite.begin()
 	case *wire.DBObject, *wire.DBDecided, *wire.DBWritten, *wire.Done, *wire.Failed:
 		if slices.Contains(m.To, s.self) {
 			return s.answer(b, out)
@@ -316,13 +325,13 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 	switch b := b.(type) {
 	case *wire.DBObject:
-		s.rows.loaded(b, out)
+		s.databaseLoaded(b, out)
 	case *wire.DBDecided:
 		s.txHolds.decided(b, out)
 	case *wire.DBWritten:
-		return s.rows.groupWritten(b, out)
+		return s.databaseWrote(b, out)
 	case *wire.Done:
-		s.rows.written(b, out)
+		s.databaseDone(b, out)
 	case *wire.Failed:
 		switch b.Of {
 		case wire.TypePrepareBundle:
@@ -330,7 +339,7 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 		case new(wire.TakeRole).Type():
 			s.roles.nobody(b.Context, out)
 		default:
-			return s.rows.failed(b, out)
+			return s.databaseRefused(b, out)
 		}
 	}
 	return nil
@@ -346,7 +355,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	}
 	s.roles.expire(out)
 	s.calls.expire(out)
-	s.rows.expire(out)
+	s.expireRequests(out)
 	s.moves.expire(out)
 	s.joints.expire(out)
 	s.joints.expirePromises(out)
@@ -355,8 +364,8 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.waits.expire()
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.sleepers.expire()
-	s.rows.unloadIdle(out)
-	s.rows.writeDue(out)
+	s.unloadIdle(out)
+	s.rows.tick(out)
 	if s.asked != 0 && s.now-s.askedAt >= schemaRetry {
 		s.askSchema(out)
 	}

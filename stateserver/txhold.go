@@ -73,7 +73,7 @@ func (hs *txHolds) drain(h *txHold, out *wire.Outbox) {
 		hs.refuseDraining(w, r.code, r.text, out)
 		return
 	}
-	rows.send(w, out)
+	rows.hurry(w)
 }
 
 // of is what holds an object, nil if nothing does.
@@ -206,12 +206,12 @@ func (hs *txHolds) askOutcome(h *txHold, out *wire.Outbox) {
 		return
 	}
 	h.asked = true
-	out.SendTo(database, hs.self, &wire.DBOutcome{Context: hs.state.rows.ask(&dbRequest{txHold: h}), Tx: h.tx})
+	out.SendTo(database, hs.self, &wire.DBOutcome{Context: hs.state.requests.ask(&dbRequest{txHold: h}), Tx: h.tx})
 }
 
 // decided handles the answer to askOutcome.
 func (hs *txHolds) decided(b *wire.DBDecided, out *wire.Outbox) {
-	r := hs.state.rows.answered(b.Context)
+	r := hs.state.requests.answered(b.Context)
 	if r == nil || r.txHold == nil || r.txHold.over || b.Committed && hs.askRow(r.txHold, out) {
 		return
 	}
@@ -226,7 +226,7 @@ func (hs *txHolds) askRow(h *txHold, out *wire.Outbox) bool {
 		return false
 	}
 	h.asked = true
-	out.SendTo(database, hs.self, &wire.DBGet{Context: hs.state.rows.ask(&dbRequest{txHold: h}), DO: h.id})
+	out.SendTo(database, hs.self, &wire.DBGet{Context: hs.state.requests.ask(&dbRequest{txHold: h}), DO: h.id})
 	return true
 }
 

@@ -31,7 +31,7 @@ func (us *uniques) hold(m *wire.Message, o *object, set fields.Map, out *wire.Ou
 	us.state.waits.block(p)
 	if w := o.row(); w.pending() {
 		p.until = untilDrained
-		us.state.rows.send(w, out)
+		us.state.rows.hurry(w)
 		return
 	}
 	us.ask(p, out)
@@ -45,7 +45,7 @@ func (us *uniques) ask(p *block, out *wire.Outbox) {
 	set := h.object.class.inDatabase(h.set)
 	w := h.object.row()
 	out.SendTo(database, us.self, &wire.DBSet{
-		Context: us.state.rows.ask(&dbRequest{block: p}), DO: h.object.id, Epoch: us.cfg.Epoch, Row: w.row, Fields: set,
+		Context: us.state.requests.ask(&dbRequest{block: p}), DO: h.object.id, Epoch: us.cfg.Epoch, Row: w.row, Fields: set,
 	})
 }
 
@@ -105,7 +105,7 @@ func (us *uniques) end(p *block, refusal *wire.Failed, out *wire.Outbox) {
 // write is repeated.
 func (us *uniques) refused(p *block, code wire.Code, text string, out *wire.Outbox) {
 	if w := p.held.object.row(); unanswered(code) && !p.held.unsure || code == wire.CodeConflict && w.row != 0 {
-		w.anyRow()
+		w.row = 0
 		p.held.unsure = p.held.unsure || unanswered(code)
 		us.ask(p, out)
 		return
@@ -134,7 +134,7 @@ func (us *uniques) refuse(p *block, code wire.Code, text string, out *wire.Outbo
 // takeBack writes the values in memory to the database again, over those of a refused message.
 func (us *uniques) takeBack(h *held) {
 	w := h.object.row()
-	w.anyRow()
+	w.row = 0
 	for _, p := range h.before() {
 		us.state.rows.write(w, p.Number, p.Value)
 	}

@@ -7,11 +7,14 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// Writes that one handler made in the rows of several objects.
+// The batches in which States write their rows.
 
-// DBWriteAll changes the rows of several objects, each named once, in one transaction of the database, in order, all or none.
-// Only values that the database never takes, because of a constraint for example, are left out. DBWritten answers it. Failed names
-// the object whose write was refused.
+// ChunkRows is the number of rows of a batch to which a time limit applies. A larger batch has that time for each chunk.
+const ChunkRows = 2000
+
+// DBWriteAll changes the rows of several objects, each named once, in one transaction of the database. If that fails, each group of
+// writes is done as a whole or not at all. Only values that the database never takes, because of a constraint for example, are left
+// out of a group. DBWritten answers it. Failed says that nothing was written, or with CodeAway that this is not known.
 //
 //	state server → control database
 type DBWriteAll struct {
@@ -37,6 +40,7 @@ type DBWrite struct {
 	Row    uint64          // DBWriteSet, DBWriteDelete: the version that the row must have, 0 for any
 	Fields fields.Map      // DBWriteSet, DBWriteCreate
 	Delete []fields.Number // DBWriteSet: fields to remove
+	Group  uint64          // writes that follow each other with the same number are a group
 }
 
 func (m *DBWrite) code(c *coder) {
@@ -47,6 +51,9 @@ func (m *DBWrite) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
+	if c.optional(m.Group == 0) {
+		num(c, "group", &m.Group)
+	}
 }
 
 // DBWriteKind is what a DBWrite does.
@@ -77,8 +84,9 @@ func (k DBWriteKind) String() string {
 //	database → asker
 type DBWritten struct {
 	Context uint32
-	Rows    []uint64 // the new versions of the rows, in the order of the writes; 0 where everything was left out
-	Lost    []DBLost // one for each row in which something was left out
+	Rows    []uint64    // the new versions of the rows, in the order of the writes; 0 where everything was left out
+	Lost    []DBLost    // one for each row in which something was left out
+	Refused []DBRefusal // the groups of which nothing was written, in order
 }
 
 func (*DBWritten) Type() Type       { return 5108 }
@@ -89,6 +97,26 @@ func (m *DBWritten) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "rows", &m.Rows, 1, plainRow)
 	list(c, "lost", &m.Lost, 5, nest[*DBLost])
+	if c.optional(len(m.Refused) == 0) {
+		list(c, "refused", &m.Refused, 6, nest[*DBRefusal])
+	}
+}
+
+// DBRefusal says why a group was not written.
+type DBRefusal struct {
+	Group uint64
+	DO    do.ID  // the object at fault, if there is one
+	Row   uint64 // with CodeConflict the version of its row
+	Code  Code
+	Text  string
+}
+
+func (m *DBRefusal) code(c *coder) {
+	num(c, "group", &m.Group)
+	c.id("do", &m.DO)
+	num(c, "row", &m.Row)
+	num(c, "code", &m.Code)
+	c.string("text", &m.Text)
 }
 
 // DBLost says why some or all changes of a row were left out.
@@ -105,3 +133,14 @@ func (m *DBLost) code(c *coder) {
 	num(c, "code", &m.Code)
 	c.string("text", &m.Text)
 }
+
+// DBWentBack says that the database has lost transactions, and that the database role cannot write them again. States write all
+// active objects.
+//
+//	database → control stateserver
+type DBWentBack struct{}
+
+func (*DBWentBack) Type() Type       { return 5146 }
+func (m *DBWentBack) String() string { return text(m) }
+func (*DBWentBack) Facts() Facts     { return Facts{} }
+func (*DBWentBack) code(*coder)      {}

@@ -16,6 +16,7 @@ type DBWorked struct {
 	Code    Code
 	Text    string
 	Results []DBResult
+	Back    []DBBack
 }
 
 func (*DBWorked) Type() Type       { return 5120 }
@@ -27,6 +28,24 @@ func (m *DBWorked) code(c *coder) {
 	num(c, "code", &m.Code)
 	c.string("text", &m.Text)
 	list(c, "results", &m.Results, 8, nest[*DBResult])
+	backs(c, &m.Back)
+}
+
+// DBBack says that a work found that the database has gone back.
+type DBBack struct {
+	Number   uint64 // of the last transaction that it had
+	Repaired uint32 // transactions that were written again; 0: the missing ones cannot be
+}
+
+func (m *DBBack) code(c *coder) {
+	num(c, "number", &m.Number)
+	num(c, "repaired", &m.Repaired)
+}
+
+func backs(c *coder, v *[]DBBack) {
+	if c.optional(len(*v) == 0) {
+		list(c, "back", v, 3, nest[*DBBack])
+	}
 }
 
 // DBResult is the outcome of one operation.
@@ -75,6 +94,7 @@ type DBSchemaIs struct {
 	Reason  string
 	Version uint32 // 0: there is none
 	Text    []byte
+	Back    []DBBack
 }
 
 func (*DBSchemaIs) Type() Type       { return 5121 }
@@ -87,4 +107,5 @@ func (m *DBSchemaIs) code(c *coder) {
 	c.string("reason", &m.Reason)
 	num(c, "version", &m.Version)
 	c.bytes("text", &m.Text)
+	backs(c, &m.Back)
 }

@@ -202,6 +202,7 @@ var messages = specs[Type, Body]{
 	of[GetSessionData](),
 	of[SessionData](),
 	of[TakeSessions](),
+	of[DBWentBack](),
 	of[ChannelsAdded](),
 	of[LinkLost](),
 	of[Done](),

@@ -100,17 +100,17 @@ func (s *suite) groupLeavesOut(t *testing.T) {
 		d.must(d.create(id(uint64(n+1)), "Avatar", "Name", name, "Gold", "10"))
 	}
 	var gone []database.Op
-	for n := range uint64(9) {
+	for n := range uint64(20) {
 		gone = append(gone, d.setOf(n+10, "Gold", "1"))
 	}
 	work := database.Work{Schema: d.schema, Ops: []database.Op{
-		together(gone...),
+		together(append(gone, d.setOf(3, "Gold", "10"))...),
 		together(d.setOf(1, "Gold", "7"), d.setOf(2, "Name", `"c"`, "Gold", "13"), d.setOf(9, "Gold", "1"), d.setOf(3, "Name", `"b"`)),
 	}}
 	got := work.Run(d.ctx, d).Body.(*wire.DBWorked).Results
 	require.Len(t, got, 2)
-	require.Equal(t, wire.CodeNoObject, got[0].Code, "the sender has to try each alone")
-	require.Empty(t, got[0].Rows)
+	require.Len(t, got[0].Lost, len(gone), "however many are wrong")
+	require.Equal(t, []wire.DBRow{{DO: id(3), Row: 2}}, got[0].Rows)
 	require.Equal(t, wire.CodeOK, got[1].Code, got[1].Text)
 	name, gold := d.class("Avatar").FieldByName("Name").Number, d.class("Avatar").FieldByName("Gold").Number
 	for i, want := range []wire.DBLost{

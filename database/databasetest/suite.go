@@ -62,6 +62,7 @@ func Run(t *testing.T, newAddress New, open Open) {
 		"TransactionOutcomeIsFinal":                (*suite).finalOutcome,
 		"TransactionsKeepTheSum":                   (*suite).keepTheSum,
 		"MalformedTransactionIsRefused":            (*suite).badTransactions,
+		"TransactionsAreNumbered":                  (*suite).numbers,
 		"GroupIsWrittenWhole":                      (*suite).groupWhole,
 		"GroupsShareABatch":                        (*suite).groupsShare,
 		"GroupLeavesOutWhatIsNeverTaken":           (*suite).groupLeavesOut,

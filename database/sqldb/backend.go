@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // engine is a connection to PostgreSQL or SQLite.
@@ -156,78 +157,103 @@ func (b *Backend) stopped(ctx context.Context, err error) error {
 	return nil
 }
 
-// Do implements database.Backend. PostgreSQL gets all operations up to the next condition at once. If one of them fails, the
-// whole transaction has failed, and they are run again in a new one, each within a savepoint. The same happens if the transaction
-// was given up too often because of others: then only the operations that still fail are affected.
+// Do implements database.Backend. Sets share statements, and PostgreSQL gets all other operations up to the next condition at
+// once. If one of them fails, they are run again in a new transaction, apart. The same happens if the transaction was given up too
+// often because of others: then only the operations that still fail are affected.
 func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]database.Result, error) {
 	if len(ops) == 0 {
 		return nil, nil
 	}
-	if len(ops) > database.MaxBatch {
-		return nil, fmt.Errorf("database: do: %w: %d operations in a batch, at most %d", database.ErrValue, len(ops), database.MaxBatch)
+	work := &batch{d: b.d, tables: &b.tables, schema: s}
+	var err error
+	if work.ops, work.number, err = database.CutNumber(ops); err != nil {
+		return nil, err
 	}
-	work := &batch{d: b.d, tables: &b.tables, schema: s, ops: ops}
 	mode := reading
-	if !readsOnly(ops) {
+	if !readsOnly(work.ops) || work.number != nil && work.number.Next != 0 {
 		mode = writing
 	}
-	err := b.engine.transact(ctx, mode, func(tx transaction) error { return work.runTogether(ctx, tx) })
+	committing := false
+	attempt := func(run func(context.Context, transaction) error) error {
+		return b.engine.transact(ctx, mode, func(tx transaction) error {
+			err := work.run(ctx, tx, run)
+			committing = err == nil
+			return err
+		})
+	}
+	err = attempt(work.runTogether)
 	for !work.last && work.results != nil && (errors.Is(err, errApart) || errors.Is(err, errAgain)) {
 		work.last = errors.Is(err, errAgain)
-		err = b.engine.transact(ctx, mode, func(tx transaction) error {
-			if err := work.prepare(ctx, tx); err != nil {
-				return err
-			}
-			return work.runEach(ctx, tx)
-		})
+		err = attempt(work.runApart)
 	}
 	if i := slices.IndexFunc(work.results, func(r database.Result) bool { return errors.Is(r.Err, errLimit) }); err == nil && i >= 0 {
 		err = b.stopped(ctx, work.results[i].Err)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("database: do %d operations: %w", len(ops), err)
+	if err == nil {
+		return work.results[:len(ops)], nil
 	}
-	return work.results, nil
+	if err = fmt.Errorf("database: do %d operations: %w", len(work.ops), err); committing && work.number != nil {
+		return work.results[:len(ops)], err
+	}
+	return nil, err
+}
+
+// run is one attempt.
+func (b *batch) run(ctx context.Context, tx transaction, run func(context.Context, transaction) error) error {
+	if err := b.prepare(ctx, tx); err != nil {
+		return err
+	}
+	if b.impatient() {
+		if _, err := tx.query(ctx, shortWait); err != nil {
+			return err
+		}
+	}
+	err := run(ctx, tx)
+	for i := 0; err == nil && b.number != nil && i < len(b.results); i++ {
+		if failed := b.results[i].Err; b.number.All || b.number.Patient && errors.Is(failed, database.ErrLocked) {
+			err = failed
+		}
+	}
+	return err
 }
 
 // runTogether runs the batch with as few exchanges with the server as possible.
 func (b *batch) runTogether(ctx context.Context, tx transaction) error {
-	if err := b.prepare(ctx, tx); err != nil {
-		return err
-	}
-	if _, ok := tx.(exchanger); !ok {
-		return b.runEach(ctx, tx)
-	}
-	jobs, err := spread(b.jobs)
+	return b.runJobs(ctx, tx, b.jobs)
+}
+
+// runJobs runs jobs without savepoints. After errApart the caller has to undo all of them.
+func (b *batch) runJobs(ctx context.Context, tx transaction, jobs []*job) error {
+	rest, err := b.runBulk(ctx, tx, spread(jobs))
 	if err != nil {
 		return err
 	}
-	if jobs, err = b.runBulk(ctx, tx, jobs); err != nil {
-		return err
-	}
-	for rest := jobs; len(rest) > 0; {
-		if rest[0].alone() {
-			if err := rest[0].runGuarded(ctx, tx); err != nil {
-				return err
-			}
-			rest = rest[1:]
-			continue
-		}
-		n := 0
-		for n < len(rest) && !rest[n].alone() {
-			n++
-		}
-		if err := sendTogether(ctx, tx, rest[:n]); err != nil {
+	for _, j := range rest {
+		if err := j.complete(b.d); err != nil {
 			return err
 		}
+	}
+	for len(rest) > 0 {
+		n := 0
+		for n < min(len(rest), wire.ChunkRows) && !rest[n].alone() {
+			n++
+		}
+		if n == 0 {
+			n, err = 1, rest[0].runGuarded(ctx, tx)
+		} else {
+			err = sendTogether(ctx, tx, rest[:n])
+		}
 		for _, j := range rest[:n] {
-			if err := j.explainMiss(ctx, tx); err != nil {
-				return err
+			if err == nil {
+				err = j.explainMiss(ctx, tx)
 			}
+		}
+		if err != nil {
+			return err
 		}
 		rest = rest[n:]
 	}
-	for _, j := range b.jobs {
+	for _, j := range jobs {
 		if j.parts != nil {
 			j.finishParts()
 		}
@@ -270,7 +296,7 @@ func (j *job) explainMiss(ctx context.Context, tx transaction) error {
 // runGuarded runs a job with a condition without a savepoint. A condition that does not hold is no error for the database.
 func (j *job) runGuarded(ctx context.Context, tx transaction) error {
 	err := j.run(ctx, tx)
-	if _, ok := errors.AsType[*refusedError](err); ok {
+	if _, ok := errors.AsType[*refusedError](err); ok || j.grouped && err != nil {
 		return errApart
 	}
 	return ignoreOutcome(j, err)

@@ -15,8 +15,6 @@ import (
 type transaction interface {
 	// query runs a statement and returns all its rows.
 	query(ctx context.Context, s statement) ([]sqlRow, error)
-	// undoesStatements reports whether the transaction goes on after a failed statement, whose effects are undone.
-	undoesStatements() bool
 	// savepoint starts a part of the transaction that undo can undo alone.
 	savepoint(ctx context.Context) error
 	release(ctx context.Context) error
@@ -55,6 +53,8 @@ type batch struct {
 	tables  *tables
 	schema  *do.Schema
 	ops     []database.Op
+	number  *database.Op  // the OpNumber that followed ops, or nil
+	named   map[do.ID]int // how many operations are about each object
 	results []database.Result
 	jobs    []*job // to be run, in the order of ops
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
@@ -88,8 +88,12 @@ func (b *batch) each(f func(op *database.Op)) {
 
 // prepare checks the epochs, finds the classes that operations leave out, and compiles the operations.
 func (b *batch) prepare(ctx context.Context, tx transaction) error {
-	b.results = make([]database.Result, len(b.ops))
 	b.jobs = b.jobs[:0]
+	if err := b.checkNumber(ctx, tx); err != nil {
+		return err
+	}
+	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, len(b.ops))
+	b.each(func(op *database.Op) { b.named[op.ID]++ })
 	epochs, err := b.readEpochs(ctx, tx)
 	if err != nil {
 		return ownTables(err)
@@ -266,37 +270,6 @@ func (j *job) outcome(err error) bool {
 		return true
 	}
 	return false
-}
-
-// runEach runs the jobs one by one, each within a savepoint if it needs one. PostgreSQL gives up the transaction after any failed
-// statement. SQLite needs a savepoint for jobs with several statements.
-func (b *batch) runEach(ctx context.Context, tx transaction) error {
-	for _, j := range b.jobs {
-		if err := j.runAlone(ctx, tx, b.last); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (j *job) runAlone(ctx context.Context, tx transaction, last bool) error {
-	if len(j.statements) == 1 && j.script == nil && tx.undoesStatements() { // of two statements only one changes anything
-		return ignoreOutcome(j, j.run(ctx, tx))
-	}
-	if err := tx.savepoint(ctx); err != nil {
-		return err
-	}
-	err := j.run(ctx, tx)
-	if err == nil {
-		return tx.release(ctx)
-	}
-	if last && errors.Is(err, errAgain) {
-		err = fmt.Errorf("%w: %w", database.ErrFailed, err)
-	}
-	if !j.outcome(err) {
-		return err
-	}
-	return tx.undo(ctx)
 }
 
 // ignoreOutcome returns err unless it is the result of the job.

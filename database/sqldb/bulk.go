@@ -9,36 +9,30 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
-// Most writes come from state servers: sets of the same few fields of many objects. In PostgreSQL those of a batch become one
-// statement, which costs a fifth of single ones.
+// Most writes come from state servers: sets of the same few fields of many objects. Those of a batch share statements.
 
-// bulker is a dialect that can change many rows in one statement.
-type bulker interface {
-	// arrayOf returns the type of an array of a column's values.
-	arrayOf(c *column) string
-}
-
-func (postgresDialect) arrayOf(c *column) string { return c.decl + "[]" }
-
-// bulkRow is a set of one object in such a statement.
+// bulkRow is a set that can share a statement.
 type bulkRow struct {
 	table   *table
 	columns []*column
 	params  []any // as columns
 }
 
-// bulkRowOf returns the row of a set, nil if it needs a statement of its own: if it removes values, or sets a unique field, an
-// array or JSON. Its values have been checked.
+// bulkRowOf returns the row of a set, nil if it needs a statement of its own: if it is wrong, has conditions besides the version,
+// removes values, or sets a unique field or an SQL array.
 func bulkRowOf(d dialect, t *table, op *database.Op) *bulkRow {
-	if _, ok := d.(bulker); !ok || len(op.Unset)+op.Equals.Len()+len(op.Empty) > 0 || op.Fields.Len() == 0 {
+	n := op.Fields.Len()
+	if t == nil || op.Kind != database.OpSet || len(op.Unset)+op.Equals.Len()+len(op.Empty) > 0 || n == 0 || n > maxBulkColumns {
 		return nil
 	}
-	r := &bulkRow{table: t}
-	for it := op.Fields.Iter(); it.Next(); {
-		col, err := t.column(it.Number())
-		if err != nil || col.shape != shapeScalar || col.field.Keywords.Has(fields.Unique) {
+	r := &bulkRow{table: t, columns: make([]*column, 0, n), params: make([]any, 0, n)}
+	it := op.Fields.Iter()
+	for it.Next() {
+		col := t.byNum[it.Number()]
+		if col == nil || col.shape == shapeList && !col.json || col.field.Keywords.Has(fields.Unique) || col.check(it.Value()) != nil {
 			return nil
 		}
 		v, err := col.param(d, it.Value())
@@ -47,101 +41,116 @@ func bulkRowOf(d dialect, t *table, op *database.Op) *bulkRow {
 		}
 		r.columns, r.params = append(r.columns, col), append(r.params, v)
 	}
+	if it.Err() != nil {
+		return nil
+	}
 	return r
 }
 
-// fits reports whether two sets have the same table and fields.
-func (r *bulkRow) fits(o *bulkRow) bool {
-	return r.table == o.table && slices.Equal(r.columns, o.columns)
-}
-
-// leastBulk is the least number of sets that are worth a common statement.
-const leastBulk = 4
+const (
+	// leastBulk is the least number of sets that are worth a common statement.
+	leastBulk = 4
+	// maxBulkColumns keeps a statement of SQLite below its limit of 32766 parameters.
+	maxBulkColumns = 500
+)
 
 // runBulk runs the sets that can share statements and returns the other jobs in order. Operations on an object that the batch
-// names more than once are not shared, so that they stay in order.
+// names more than once are not shared, so that they stay in order. Rows that were not in the expected state are left to single
+// statements, which find out why.
 func (b *batch) runBulk(ctx context.Context, tx transaction, jobs []*job) (rest []*job, err error) {
-	named := make(map[do.ID]int, len(b.ops))
-	b.each(func(op *database.Op) { named[op.ID]++ })
-	var groups [][]*job
+	var alike [][]*job // same table, same fields
+	waiting := make(map[do.ID]*job, len(jobs))
 	for _, j := range jobs {
-		if j.row == nil || named[j.op.ID] > 1 {
+		if j.row == nil || b.named[j.op.ID] > 1 {
 			continue
 		}
-		i := slices.IndexFunc(groups, func(g []*job) bool { return g[0].row.fits(j.row) })
+		i := slices.IndexFunc(alike, func(g []*job) bool { return slices.Equal(g[0].row.columns, j.row.columns) })
 		if i < 0 {
-			groups = append(groups, []*job{j})
-		} else {
-			groups[i] = append(groups[i], j)
+			i, alike = len(alike), append(alike, nil)
 		}
+		alike[i], waiting[j.op.ID] = append(alike[i], j), j
 	}
-	done := make(map[*job]bool)
-	for _, g := range groups {
-		if len(g) < leastBulk {
-			continue
-		}
-		if err := b.runGroup(ctx, tx, g, done); err != nil {
-			return nil, err
+	for _, sets := range alike {
+		for len(sets) >= leastBulk {
+			s, n := b.d.bulk(sets)
+			rows, err := tx.query(ctx, s)
+			if err != nil {
+				return nil, apart(err)
+			}
+			if sets = sets[n:]; !noteVersions(rows, waiting) {
+				return nil, fmt.Errorf("%w: an update returned %v", database.ErrValue, rows)
+			}
 		}
 	}
 	for _, j := range jobs {
-		if !done[j] {
+		if j.row == nil || j.result.Version == 0 {
 			rest = append(rest, j)
 		}
 	}
 	return rest, nil
 }
 
-// runGroup changes the rows of a group. Rows that were not in the expected state are left to single statements, which find out
-// why.
-func (b *batch) runGroup(ctx context.Context, tx transaction, group []*job, done map[*job]bool) error {
-	rows, err := tx.query(ctx, bulkStatement(b.d, group))
-	if err != nil {
-		return apart(err)
-	}
-	at := make(map[do.ID]*job, len(group))
-	for _, j := range group {
-		at[j.op.ID] = j
-	}
+// noteVersions gives the sets the versions that a shared statement returned.
+func noteVersions(rows []sqlRow, sets map[do.ID]*job) bool {
 	for _, row := range rows {
 		id, err := row.id()
-		if err != nil {
-			return err
+		if err != nil || sets[id] == nil {
+			return false
 		}
-		j := at[id]
-		if j == nil {
-			return fmt.Errorf("%w: an update returned %s", database.ErrValue, id)
+		if sets[id].result.Version, err = row.version(); err != nil {
+			return false
 		}
-		if j.result.Version, err = row.version(); err != nil {
-			return err
-		}
-		done[j] = true
 	}
-	return nil
+	return true
 }
 
-// bulkStatement has one array for each column, so that its text does not depend on the number of objects.
-func bulkStatement(d dialect, group []*job) statement {
-	first := group[0].row
-	arrays := d.(bulker)
-	ids, expect := make([]any, len(group)), make([]int64, len(group))
-	for i, j := range group {
-		ids[i], expect[i] = d.id(j.op.ID), int64(j.op.Expect)
+// bulk has one array for each column, so that the text does not depend on the number of rows.
+func (d postgresDialect) bulk(sets []*job) (statement, int) {
+	sets = sets[:min(len(sets), wire.ChunkRows)]
+	ids, expect := make([][16]byte, len(sets)), make([]int64, len(sets))
+	for i, j := range sets {
+		ids[i], expect[i] = j.op.ID, int64(j.op.Expect)
 	}
 	q := builder{d: d}
-	var set, from, names strings.Builder
-	fmt.Fprintf(&from, "%s::%s[], %s::bigint[]", q.param(ids), d.idDecl(), q.param(expect))
-	for c, col := range first.columns {
-		values := make([]any, len(group))
-		for i, j := range group {
+	from, names := fmt.Sprintf("%s::uuid[], %s::bigint[]", q.param(ids), q.param(expect)), "column1, column2"
+	for c, col := range sets[0].row.columns {
+		values := make([]any, len(sets))
+		for i, j := range sets {
 			values[i] = j.row.params[c]
 		}
-		fmt.Fprintf(&set, ", %s = v.c%d", col.name, c)
-		fmt.Fprintf(&from, ", %s::%s", q.param(values), arrays.arrayOf(col))
-		fmt.Fprintf(&names, ", c%d", c)
+		decl := col.decl
+		if col.json {
+			decl = "text"
+		}
+		from += fmt.Sprintf(", %s::%s[]", q.param(values), decl)
+		names += fmt.Sprintf(", column%d", c+3)
 	}
-	q.text("UPDATE %s t SET otpd_version = t.otpd_version + 1, otpd_updated = %s%s FROM unnest(%s) AS v(id, expect%s)",
-		first.table.name, d.now(), set.String(), from.String(), names.String())
-	q.text(" WHERE t.otpd_id = v.id AND (v.expect = 0 OR t.otpd_version = v.expect) RETURNING t.otpd_id, t.otpd_version")
-	return q.statement()
+	return statement{bulkUpdate(d, sets[0].row, "unnest("+from+") AS otpd_new("+names+")"), q.args}, len(sets)
+}
+
+// bulk takes 4, 16 or 64 rows, so that few statements have to be prepared.
+func (d sqliteDialect) bulk(sets []*job) (statement, int) {
+	n := 64
+	for n > len(sets) {
+		n /= 4
+	}
+	first := sets[0].row
+	args := make([]any, 0, n*(2+len(first.columns)))
+	for _, j := range sets[:n] {
+		args = append(append(args, d.id(j.op.ID), int64(j.op.Expect)), j.row.params...)
+	}
+	row := "(?, ?" + strings.Repeat(", ?", len(first.columns)) + ")"
+	return statement{bulkUpdate(d, first, "(VALUES "+row+strings.Repeat(", "+row, n-1)+") AS otpd_new"), args}, n
+}
+
+// bulkUpdate returns the text of a shared statement. The columns of from are the id, the expected version and the values.
+func bulkUpdate(d dialect, r *bulkRow, from string) string {
+	q := builder{d: d}
+	q.text("UPDATE %s SET otpd_version = otpd_version + 1, otpd_updated = %s", r.table.name, d.now())
+	for c, col := range r.columns {
+		q.text(", %s = "+col.write, col.name, fmt.Sprint("otpd_new.column", c+3))
+	}
+	q.text(" FROM %s WHERE otpd_id = otpd_new.column1 AND (otpd_new.column2 = 0 OR otpd_version = otpd_new.column2)", from)
+	q.text(" RETURNING otpd_id, otpd_version")
+	return q.sql.String()
 }

@@ -1,16 +1,14 @@
 package sqldb
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 )
 
-// A group of writes (database.OpGroup) is part of a batch, which is one transaction anyway. So in PostgreSQL its parts are sent
-// like single writes and share statements with others. Only if one of them fails, the batch is run again with each operation in a
-// savepoint of its own.
+// A group of writes (database.OpGroup) is part of a batch, which is one transaction anyway. So its parts are sent like single
+// writes, and share statements with others.
 
 // compileGroup appends the job of a group.
 func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs map[do.Partition]uint32, classes map[do.ID]string) error {
@@ -23,7 +21,13 @@ func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs ma
 		part := &op.Parts[i]
 		err := checkEpoch(part, epochs)
 		var j *job
-		if err == nil {
+		if err == nil && part.Class != nil {
+			if row := bulkRowOf(b.d, b.tables.of(part.Class), part); row != nil {
+				results[i].Class = part.Class
+				j = &job{op: part, result: &results[i], row: row} // most never need statements of their own: see complete
+			}
+		}
+		if err == nil && j == nil {
 			j, err = b.job(part, &results[i], classes)
 		}
 		if err != nil {
@@ -37,20 +41,26 @@ func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs ma
 			noteClass(classes, part.ID, results[i].Class)
 		}
 	}
-	g.script = g.runParts
 	b.jobs = append(b.jobs, g)
 	return nil
 }
 
-// runParts does the parts one by one. If one fails, the caller undoes those before it.
-func (j *job) runParts(ctx context.Context, tx transaction) error {
-	for _, p := range j.parts {
-		if err := p.run(ctx, tx); err != nil {
-			return blame(j.result, p.op, p.result, err)
-		}
+// complete makes the statements of a set that was expected to share one.
+func (j *job) complete(d dialect) error {
+	if j.row == nil || j.statements != nil {
+		return nil
 	}
-	j.finishParts()
-	return nil
+	return j.set(d, j.row.table)
+}
+
+// reset forgets the outcome of an attempt that was undone.
+func (j *job) reset() {
+	if j.result.Err, j.result.Committed, j.missed = nil, false, false; j.script == nil { // a script may have been refused in advance
+		*j.result = database.Result{Class: j.result.Class}
+	}
+	for _, p := range j.parts {
+		p.reset()
+	}
 }
 
 // finishParts sets the result of a group whose parts are done.
@@ -69,20 +79,13 @@ func blame(result *database.Result, part *database.Op, r *database.Result, err e
 	return fmt.Errorf("%s %s: %w", part.Kind, part.ID, err)
 }
 
-// spread replaces groups by their parts. It returns errApart if one of these cannot be sent together with others.
-func spread(jobs []*job) ([]*job, error) {
-	var all []*job
+// spread replaces groups by their parts.
+func spread(jobs []*job) (all []*job) {
 	for _, j := range jobs {
-		if j.parts == nil {
+		j.reset()
+		if all = append(all, j.parts...); j.parts == nil {
 			all = append(all, j)
-			continue
 		}
-		for _, p := range j.parts {
-			if p.alone() {
-				return nil, errApart
-			}
-		}
-		all = append(all, j.parts...)
 	}
-	return all, nil
+	return all
 }

@@ -315,7 +315,7 @@ func TestRule139RaiseEpochWaitsForABatchUnderWay(t *testing.T) {
 			defer cancel()
 			_, err := b.RaiseEpoch(ctx, []do.Partition{1})
 			require.ErrorIs(t, err, context.DeadlineExceeded)
-			return work.runEach(t.Context(), tx)
+			return work.runApart(t.Context(), tx)
 		}))
 		require.NoError(t, work.results[0].Err)
 		next, err := b.RaiseEpoch(t.Context(), []do.Partition{1})

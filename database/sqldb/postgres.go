@@ -167,11 +167,9 @@ func readPostgresRows(rows pgx.Rows) ([]sqlRow, error) {
 	return out, postgresError(rows.Err())
 }
 
-func (t *postgresTx) undoesStatements() bool { return false }
-
-// All savepoints can have the same name, because one is released or undone before the next starts.
+// All savepoints can have the same name, because a name means the innermost one.
 func (t *postgresTx) savepoint(ctx context.Context) error {
-	return t.exec(ctx, "SAVEPOINT otpd"+statementLimit(ctx, 3))
+	return t.exec(ctx, "SAVEPOINT otpd"+statementLimit(ctx, 6))
 }
 
 func (t *postgresTx) release(ctx context.Context) error { return t.exec(ctx, "RELEASE SAVEPOINT otpd") }

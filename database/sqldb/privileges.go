@@ -41,6 +41,8 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 		name := fmt.Sprint(row[0])
 		grant := fmt.Sprintf("%s ON %s", row[1], quote(name))
 		switch {
+		case name == "otpd_transaction": // no row can be read or written without it
+			classes = append(classes, grant)
 		case strings.HasPrefix(name, "otpd_"):
 			own = append(own, grant)
 		case schema != nil && schema.Class(name) != nil && b.tables.of(schema.Class(name)) != nil:

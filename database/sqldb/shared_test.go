@@ -118,7 +118,7 @@ func TestStoppedDaemonLetsGoOfItsPartitions(t *testing.T) {
 			op := s.set(8)
 			op.Epoch = epoch
 			work := &batch{d: s.b.d, tables: &s.b.tables, schema: s.schema, ops: []database.Op{op}}
-			if err := work.runTogether(context.Background(), tx); err != nil {
+			if err := work.run(context.Background(), tx, work.runTogether); err != nil {
 				return err
 			}
 			once.Do(func() { close(begun) })

@@ -245,7 +245,6 @@ func (t sqliteTx) exec(ctx context.Context, text string) error {
 	return sqliteError(err)
 }
 
-func (t sqliteTx) undoesStatements() bool              { return true }
 func (t sqliteTx) savepoint(ctx context.Context) error { return t.exec(ctx, "SAVEPOINT otpd") }
 func (t sqliteTx) release(ctx context.Context) error   { return t.exec(ctx, "RELEASE otpd") }
 

@@ -80,6 +80,7 @@ type Counters struct {
 	PrizesInConflict     int `count:"prizes refused in conflict,rare"` // whose handler was told that others were faster
 	SwapsInDoubt         int `count:"bundles refused in doubt"`        // those that were refused because a State had not said what it has
 	DatabaseAway         int `count:"failures of the database"`
+	DatabaseWentBack     int `count:"failovers to a replica that is behind"`
 	DatabaseRefuses      int `count:"times without writes"` // times in which it took no writes
 	RowsRefused          int `count:"values that the database never takes"`
 	Followed             int `count:"handles that follow"`               // handles that follow an object

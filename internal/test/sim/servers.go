@@ -24,9 +24,10 @@ type servers struct {
 	db         *databaseRole
 	backend    *witness // outlives the database role
 	refusing   bool     // the backend takes no writes
-	down       bool     // there are no servers
-	made       uint64   // States and agents
-	statesLost int64    // when a State died or came last
+	failover   failover
+	down       bool   // there are no servers
+	made       uint64 // States and agents
+	statesLost int64  // when a State died or came last
 }
 
 // shard is one State with its shell.
@@ -106,20 +107,32 @@ func (sv *servers) flushDatabase(d *databaseRole) {
 		w.after(w.delay()+w.within(8*ms), func() {
 			ctx := context.Background()
 			fails := !w.mild && w.rand.IntN(40) == 0
-			if fails {
+			if fails && w.rand.IntN(4) == 0 {
+				sv.backend.losesCommit = true
+			} else if fails {
 				w.count.DatabaseAway++
 				if w.rand.IntN(2) == 0 {
 					work.Run(ctx, sv.backend) // it was done, and its result is lost
 				}
 				sv.backend.Fail(database.ErrUnavailable)
 			}
+			if d.gone {
+				sv.failover = failover{}
+			}
 			if d.gone && w.rand.IntN(2) == 0 {
 				sv.backend.Fail(nil)
+				sv.backend.losesCommit = false
 				return
 			}
 			sv.refuseWrites()
+			if !fails && !sv.refusing && work.Kind == database.WorkBatch {
+				sv.failover.perhaps(sv, d)
+			}
 			m := work.Run(ctx, sv.backend)
 			sv.backend.Fail(nil)
+			sv.backend.losesCommit = false
+			worked, _ := m.Body.(*wire.DBWorked)
+			sv.failover.sure(d, !fails && !sv.refusing && work.Kind == database.WorkBatch && worked.Code == wire.CodeOK)
 			if d.gone {
 				return
 			}

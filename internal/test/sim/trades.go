@@ -52,7 +52,8 @@ const (
 // witness is the database backend. It checks the rows after each write.
 type witness struct {
 	*database.Memory
-	w *world
+	w           *world
+	losesCommit bool // the answer to the next commit is lost
 }
 
 // Do does the operations, and looks at the transactions among them.
@@ -72,6 +73,10 @@ func (b *witness) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		b.readDiaries(ctx, s)
 		b.readCoffers(ctx, s)
 		b.w.trades.audit(ctx, b.Memory, s)
+		if b.losesCommit {
+			b.losesCommit = false
+			return results, database.ErrUnavailable
+		}
 	}
 	return results, nil
 }

@@ -116,7 +116,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 
 // build makes the servers, then lets AIs and clients come.
 func (w *world) build() error {
-	w.backend = &witness{database.NewMemory(), w}
+	w.backend = &witness{Memory: database.NewMemory(), w: w}
 	w.backend.Constrain(w.constraint)
 	w.states, w.agents = make([]*shard, len(shardPartitions)), make([]*agent, agentCount)
 	if err := w.servers.build(); err != nil {

@@ -1,0 +1,153 @@
+package sqldb
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+)
+
+// counting is an engine that counts transactions and exchanges with the database. In SQLite each statement is one.
+type counting struct {
+	engine
+	transactions, exchanges int
+}
+
+type countedTx struct {
+	transaction
+	c *counting
+}
+
+func (c *counting) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
+	c.transactions++
+	return c.engine.transact(ctx, mode, func(tx transaction) error { return f(countedTx{tx, c}) })
+}
+
+func (t countedTx) query(ctx context.Context, s statement) ([]sqlRow, error) {
+	t.c.exchanges++
+	return t.transaction.query(ctx, s)
+}
+
+func (t countedTx) exchange(ctx context.Context, statements []statement) ([][]sqlRow, error) {
+	if _, ok := t.transaction.(exchanger); ok {
+		t.c.exchanges++
+	} else {
+		t.c.exchanges += len(statements)
+	}
+	return exchange(ctx, t.transaction, statements)
+}
+
+// purses are rows that are written as the database role writes the batch of a State.
+type purses struct {
+	*stored
+	count  *counting
+	ids    []do.ID
+	number uint64
+}
+
+func newPurses(t *testing.T, address string, n int) *purses {
+	p := &purses{stored: newStored(t, address, "int32")}
+	var creates []database.Op
+	for i := range n {
+		p.ids = append(p.ids, do.NewID(1, 9, uint64(i)))
+		creates = append(creates, database.Op{Kind: database.OpCreate, ID: p.ids[i], Class: p.schema.Class("Thing")})
+	}
+	done(t, p.b, p.schema, creates...)
+	p.count = &counting{engine: p.b.engine}
+	p.b.engine = p.count
+	return p
+}
+
+// write sets A of all rows, in groups of a size, and returns the errors of the groups that fail, by their index.
+func (p *purses) write(size int, expect uint64, value func(i int) int64) map[int]error {
+	var sets, ops []database.Op
+	for i, id := range p.ids {
+		sets = append(sets, database.Op{Kind: database.OpSet, ID: id, Class: p.schema.Class("Thing"), Expect: expect, Fields: p.values(value(i))})
+	}
+	for parts := range slices.Chunk(sets, size) {
+		ops = append(ops, database.Op{Kind: database.OpGroup, Parts: parts})
+	}
+	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
+	defer cancel()
+	p.count.transactions, p.count.exchanges = 0, 0
+	results, err := p.b.Do(ctx, p.schema, append(ops, database.Op{Kind: database.OpNumber, Expect: p.number, Next: p.number + 1}))
+	require.NoError(p.t, err)
+	p.number++
+	failed := map[int]error{}
+	for i := range ops {
+		if results[i].Err != nil {
+			failed[i] = results[i].Err
+		}
+	}
+	return failed
+}
+
+func (p *purses) version(i int) uint64 {
+	return done(p.t, p.b, p.schema, database.Op{Kind: database.OpGet, ID: p.ids[i]})[0].Version
+}
+
+func one(int) int64 { return 1 }
+
+func TestBatchIsOneTransactionOfFewStatements(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		p := newPurses(t, address, 2560)
+		for n, size := range []int{1, 2, 2560} {
+			require.Empty(t, p.write(size, uint64(n+1), one))
+			require.Equal(t, 1, p.count.transactions)
+			require.Equal(t, map[bool]int{true: 4, false: 40}[p.b.CanGoBack()], p.count.exchanges, "groups of %d", size)
+		}
+	})
+}
+
+// One wrong value among many rows is found by halving, whether it is in a small group or in the only one.
+func TestWrongValueFailsItsGroupAlone(t *testing.T) {
+	address := newPostgres(t)
+	p := newPurses(t, address, 1000)
+	raw(t, address, `ALTER TABLE "Thing" ADD CHECK ("A" <> 777)`)
+	for size, group := range map[int]int{2: 388, 1000: 0} {
+		failed := p.write(size, 0, func(i int) int64 { return int64(i) })
+		require.Len(t, failed, 1)
+		require.ErrorIs(t, failed[group], database.ErrValue)
+		require.ErrorContains(t, failed[group], p.ids[777].String())
+		require.Less(t, p.count.exchanges, 40)
+	}
+	require.Equal(t, []uint64{2, 1, 1, 2}, []uint64{p.version(775), p.version(776), p.version(777), p.version(778)})
+}
+
+// Locks of other programs are not waited for, and finding the groups behind them takes as few exchanges as one group would.
+func TestLockedRowsDelayNobodyElse(t *testing.T) {
+	address := newPostgres(t)
+	p := newPurses(t, address, 1000)
+	require.Empty(t, p.write(2, 1, func(i int) int64 { return int64(i) }))
+	conn, err := pgx.Connect(t.Context(), address)
+	require.NoError(t, err)
+	defer conn.Close(context.Background())
+	for _, c := range []struct {
+		lock   string
+		expect uint64
+		failed int
+		err    error
+	}{
+		{`SELECT FROM "Thing" WHERE "A" >= 600 AND "A" % 2 = 1 FOR UPDATE`, 2, 200, database.ErrFailed},
+		{`LOCK TABLE "Thing" IN SHARE MODE`, 0, 500, database.ErrLocked},
+		{`SELECT 1`, 2, 300, database.ErrVersion}, // the first 300 were written, and the others were not
+	} {
+		_, err = conn.Exec(t.Context(), "BEGIN; "+c.lock)
+		require.NoError(t, err)
+		failed := p.write(2, c.expect, one)
+		require.Len(t, failed, c.failed, c.lock)
+		for _, err := range failed {
+			require.ErrorIs(t, err, c.err)
+			require.NotContains(t, err.Error(), "statement timeout")
+		}
+		require.Less(t, p.count.exchanges, 15, c.lock)
+		_, err = conn.Exec(t.Context(), "ROLLBACK")
+		require.NoError(t, err)
+	}
+}

@@ -1,0 +1,114 @@
+package database
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// writer is the workers of one database role, which set the Team of one avatar.
+type writer struct {
+	*numbered
+	t *testing.T
+}
+
+func newWriter(t *testing.T, b Backend, now int64) writer {
+	return writer{&numbered{Backend: b, numbering: numbering{log: new(txLog), now: now, schema: schemaOf(t, tavern(t)), version: 1}}, t}
+}
+
+func withAvatar(t *testing.T) *Memory {
+	mem, schema := NewMemory(), schemaOf(t, tavern(t))
+	_, err := mem.SetSchema(t.Context(), 0, schema)
+	require.NoError(t, err)
+	_, err = mem.Do(t.Context(), schema, []Op{{Kind: OpCreate, ID: avatarID, Class: schema.Class("Avatar")}})
+	require.NoError(t, err)
+	return mem
+}
+
+func (w writer) set(team string) error {
+	value := fields.MapOf(fields.Pair{Number: w.schema.Class("Avatar").FieldByName("Team").Number, Value: fields.AppendString(nil, team)})
+	_, err := w.Do(w.t.Context(), w.schema, []Op{{Kind: OpSet, ID: avatarID, Fields: value}})
+	return err
+}
+
+func (w writer) has(team string, version uint64) {
+	w.t.Helper()
+	got, err := w.Do(w.t.Context(), w.schema, []Op{{Kind: OpGet, ID: avatarID, All: true}})
+	require.NoError(w.t, err)
+	require.Contains(w.t, string(got[0].Fields), team)
+	require.Equal(w.t, version, got[0].Version)
+}
+
+// unsure loses the answer to the next commit, which succeeds or not.
+type unsure struct {
+	*Memory
+	next, commits bool
+}
+
+func (b *unsure) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
+	before := b.Snapshot()
+	results, err := b.Memory.Do(ctx, s, ops)
+	if !b.next || err != nil {
+		return results, err
+	}
+	if b.next = false; !b.commits {
+		b.Restore(before)
+	}
+	return results, ErrUnavailable
+}
+
+func TestTransactionInDoubtIsRepairedOnlyIfItWasCommitted(t *testing.T) {
+	for commits, version := range map[bool]uint64{true: 3, false: 2} {
+		b := &unsure{Memory: withAvatar(t), next: true, commits: commits}
+		w, replica := newWriter(t, b, 100), b.Snapshot()
+		require.ErrorIs(t, w.set("red"), ErrUnavailable)
+		require.NoError(t, w.set("blue"))
+		b.Restore(replica)
+		w.has("blue", version)
+	}
+}
+
+// A role that was replaced does not write its old transactions over those of its successor, whichever clock is ahead.
+func TestReplacedRoleRepairsNothing(t *testing.T) {
+	for _, now := range []int64{50, 200} {
+		mem := withAvatar(t)
+		old, replica := newWriter(t, mem, 100), mem.Snapshot()
+		require.NoError(t, old.set("red"))
+		require.NoError(t, old.set("green"))
+		mem.Restore(replica)
+		require.NoError(t, newWriter(t, mem, now).set("blue"))
+		_, _ = old.Do(t.Context(), nil, nil)
+		old.has("blue", 2)
+	}
+}
+
+func TestKeptTransactionsAreBounded(t *testing.T) {
+	mem := withAvatar(t)
+	w, replica := newWriter(t, mem, 100), mem.Snapshot()
+	team := strings.Repeat("x", 1000)
+	for range logBytes/len(team) + 1 {
+		require.NoError(t, w.set(team))
+	}
+	require.InDelta(t, logBytes-2000, w.log.bytes, 2000)
+	mem.Restore(replica)
+	require.ErrorIs(t, w.set("red"), ErrUnavailable)
+	require.Equal(t, []wire.DBBack{{}}, w.back)
+	require.NoError(t, w.set("red"))
+}
+
+// A backend without the optional interface gets no OpNumber, and no more than MaxBatch operations at once.
+func TestBackendThatDoesNotNumber(t *testing.T) {
+	mem := withAvatar(t)
+	w := newWriter(t, struct{ Backend }{mem}, 100)
+	require.NoError(t, w.set("red"))
+	results, err := w.Do(t.Context(), w.schema, make([]Op, MaxBatch+1))
+	require.NoError(t, err)
+	require.Len(t, results, MaxBatch+1)
+	require.Zero(t, mem.number)
+}

@@ -1,0 +1,263 @@
+package stateserver
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// All dirty rows are written as one batch, in one transaction. One batch is in flight while the next one gathers, so each row has at
+// most two sets of values in memory, however long the database is away. docs/consistency.md has the steps.
+
+// group is a set of dirty rows that must be written together, because handlers have changed them together. If a batch fails, the
+// database role writes each group as a whole or not at all.
+type group struct {
+	members []*rowWriter // none if it was merged into another group
+	since   int64        // time of the oldest change
+}
+
+// batch is a DBWriteAll without an answer.
+type batch struct {
+	context  uint32
+	groups   []*group
+	rows     int
+	since    int64 // time of the oldest change
+	deadline int64
+}
+
+// retry is when to try again what has failed.
+type retry struct {
+	delay int64 // 0: nothing has failed
+	at    int64
+	refusing
+}
+
+// backOff doubles the delay before the next attempt, up to a second.
+func (rs *rows) backOff(r *retry) {
+	r.delay = min(max(2*r.delay, int64(rs.cfg.WriteInterval)), int64(time.Second))
+	r.at = rs.now + r.delay
+}
+
+// enqueue includes a row in the next batch.
+func (rs *rows) enqueue(w *rowWriter, since int64) {
+	if w.group == nil {
+		w.group = &group{members: []*rowWriter{w}}
+		if rs.ready = append(rs.ready, w.group); w.inFlight == nil {
+			rs.unsaved++
+		}
+	}
+	w.group.since, rs.readySince = earlier(w.group.since, since), earlier(rs.readySince, since)
+}
+
+// earlier returns the earlier of two times, of which the first may be 0 for none.
+func earlier(a, b int64) int64 { return min(cmp.Or(a, b), b) }
+
+// tie makes the collected changes of some writers one group.
+func tie(writers []*rowWriter) {
+	var into *group
+	for _, w := range writers {
+		if w == nil || w.group == nil || w.group == into {
+			continue
+		}
+		from := w.group
+		if into == nil || len(into.members) < len(from.members) {
+			into, from = from, into
+		}
+		if from != nil {
+			for _, w := range from.members {
+				w.group = into
+			}
+			into.members, into.since, from.members = append(into.members, from.members...), min(into.since, from.since), nil
+		}
+	}
+}
+
+// hurry has the changes of a row written without waiting for WriteInterval.
+func (rs *rows) hurry(w *rowWriter) { rs.urgent = rs.urgent || w.group != nil }
+
+// flush ends a Step. A batch never leaves in the middle of one, when a handler may be applied in part.
+func (rs *rows) flush(out *wire.Outbox) {
+	if rs.urgent && rs.flight == nil && rs.away.delay == 0 {
+		rs.send(out)
+	}
+}
+
+// due returns when tick has something to do, 0 if never.
+func (rs *rows) due() int64 {
+	switch {
+	case rs.flight != nil:
+		return rs.flight.deadline
+	case len(rs.ready) > 0:
+		return max(rs.nextWrite, rs.away.at, 1)
+	case len(rs.stuck) > 0:
+		return max(rs.nextWrite, rs.away.at, rs.apart.at, 1)
+	}
+	return 0
+}
+
+// tick gives up on an answer, or sends the next batch.
+func (rs *rows) tick(out *wire.Outbox) {
+	switch at := rs.due(); {
+	case at == 0 || rs.now < at:
+	case rs.flight != nil:
+		_ = rs.failed(&wire.Failed{Code: wire.CodeTimeout, Text: noAnswer}, out)
+	default:
+		rs.nextWrite = rs.now + int64(rs.cfg.WriteInterval)
+		rs.send(out)
+	}
+}
+
+// send sends the next batch. Groups with a stuck row stay behind until their time has come, so that they do not slow down the others.
+func (rs *rows) send(out *wire.Outbox) {
+	groups, retries := rs.ready, rs.now >= rs.apart.at
+	if rs.ready, rs.readySince, rs.urgent = nil, 0, false; retries && len(rs.stuck) > 0 {
+		groups, rs.stuck, rs.stuckSince = append(rs.stuck, groups...), nil, 0
+	}
+	b, all := &batch{}, &wire.DBWriteAll{Writes: make([]wire.DBWrite, 0, len(groups))}
+	for _, g := range groups {
+		switch {
+		case len(g.members) == 0:
+			continue
+		case !retries && slices.ContainsFunc(g.members, func(w *rowWriter) bool { return w.stuck }):
+			rs.stuck, rs.stuckSince = append(rs.stuck, g), earlier(rs.stuckSince, g.since)
+			continue
+		}
+		for _, w := range g.members {
+			w.inFlight, w.dirty, w.group, w.flying = w.dirty, nil, nil, len(w.commits)
+			set := wire.DBWrite{Kind: wire.DBWriteSet, DO: w.id, Class: w.class, Epoch: rs.cfg.Epoch, Row: w.row, Group: uint64(len(b.groups))}
+			set.Fields, set.Delete = split(w.inFlight)
+			all.Writes = append(all.Writes, set)
+		}
+		b.groups, b.since = append(b.groups, g), earlier(b.since, g.since)
+	}
+	if b.rows = len(all.Writes); b.rows > 0 {
+		b.context, b.deadline = rs.newContext(), rs.now+int64(rs.cfg.AnswerTimeout)*int64(1+b.rows/wire.ChunkRows)
+		rs.flight, all.Context = b, b.context
+		out.SendTo(database, rs.self, all)
+	}
+}
+
+// flies reports whether an answer is that to the batch in flight.
+func (rs *rows) flies(context uint32) bool { return rs.flight != nil && rs.flight.context == context }
+
+// ErrLost is wrapped by the error about a value that was accepted but that the database refuses for good, for example because of
+// a constraint that was added to the table. The value is only in memory.
+var ErrLost = errors.New("not written")
+
+func errLost(id do.ID, code wire.Code, text string) error {
+	return fmt.Errorf("%w: %w", ErrLost, &Refusal{Role: role, Of: wire.TypeDBSet, DO: id, Code: code, Text: text})
+}
+
+// written handles the answer to the batch. The error wraps ErrLost or errWentBack.
+func (rs *rows) written(b *wire.DBWritten, out *wire.Outbox) (err error) {
+	groups, versions, refused, stuck := rs.flight.groups, b.Rows, b.Refused, false
+	rs.flight, rs.away = nil, retry{}
+	lost := make(map[do.ID]wire.DBLost, len(b.Lost))
+	for _, l := range b.Lost {
+		lost[l.DO], err = l, cmp.Or(err, errLost(l.DO, l.Code, l.Text))
+	}
+	for i, g := range groups {
+		if len(refused) > 0 && refused[0].Group == uint64(i) {
+			r := &refused[0]
+			if w := rs.all[r.DO]; w != nil && r.Code == wire.CodeConflict && r.Row != 0 && r.Row < w.row {
+				err = fmt.Errorf("%w: the row of %v has version %d, and had %d", errWentBack, w.id, r.Row, w.row)
+			}
+			stuck = stuck || passes(r.Code) && r.Code != wire.CodeConflict
+			err, refused = cmp.Or(err, rs.refused(g, r, out)), refused[1:]
+		} else {
+			for n, w := range g.members {
+				w.row = versions[n]
+				rs.counters.Writes++
+				rs.landed(w, lost[w.id].Code, lost[w.id].Text, out)
+			}
+		}
+		versions = versions[len(g.members):]
+	}
+	if stuck {
+		rs.backOff(&rs.apart)
+	} else if len(rs.stuck) == 0 && rs.now >= rs.apart.at {
+		rs.apart = retry{}
+	}
+	return err
+}
+
+// failed handles a batch of which nothing was written, or whose outcome is unknown.
+func (rs *rows) failed(b *wire.Failed, out *wire.Outbox) (err error) {
+	groups := rs.flight.groups
+	if rs.flight = nil; passes(b.Code) && b.Code != wire.CodeConflict {
+		rs.backOff(&rs.away)
+		rs.away.refusing = refusing{b.Code, b.Text}
+	} else {
+		rs.away = retry{}
+	}
+	for _, g := range groups {
+		if b.DO.IsZero() || slices.ContainsFunc(g.members, func(w *rowWriter) bool { return w.id == b.DO }) {
+			err = cmp.Or(err, rs.refused(g, &wire.DBRefusal{DO: b.DO, Code: b.Code, Text: b.Text}, out))
+		} else {
+			rs.again(g)
+		}
+	}
+	return err
+}
+
+// refused handles a group that was not written. It is tried again unless the reason is permanent, and also if a row was changed by
+// somebody else: the State owns the object, so its values win (rule 138).
+func (rs *rows) refused(g *group, r *wire.DBRefusal, out *wire.Outbox) error {
+	if !passes(r.Code) {
+		for _, w := range g.members {
+			rs.landed(w, r.Code, r.Text, out)
+		}
+		rs.deposed = rs.deposed || r.Code == wire.CodeEpoch
+		return errLost(cmp.Or(r.DO, g.members[0].id), r.Code, r.Text)
+	}
+	rs.again(g)
+	for _, w := range g.members {
+		if r.Code == wire.CodeConflict {
+			w.row = 0
+			rs.hurry(w)
+			continue
+		}
+		if w.stuck = rs.away.delay == 0; takesNone(r.Code) && (r.DO.IsZero() || r.DO == w.id) {
+			rs.refusing[w.class] = refusing{r.Code, r.Text}
+		}
+		rs.delayed(w, r.Code, r.Text, out)
+	}
+	return nil
+}
+
+// again adds the values of a group that was not written to the next batch, except those that have changed since.
+func (rs *rows) again(g *group) {
+	for _, w := range g.members {
+		rs.enqueue(w, g.since)
+		w.dirty, w.inFlight, w.flying = overlay(w.inFlight, w.dirty), nil, 0
+		rs.note(w.id)
+	}
+	tie(g.members)
+}
+
+// abandon ends all writes, because the State is deposed.
+func (rs *rows) abandon(out *wire.Outbox) {
+	for rs.flight != nil || len(rs.ready)+len(rs.stuck) > 0 {
+		if rs.flight == nil {
+			rs.apart = retry{}
+			rs.send(new(wire.Outbox))
+		}
+		if rs.flight != nil {
+			_ = rs.failed(&wire.Failed{Code: wire.CodeEpoch}, out)
+		}
+	}
+}
+
+// lag returns the number of rows that lack changes, and the age of the oldest change in nanoseconds.
+func (rs *rows) lag() (n uint64, nanos int64) {
+	oldest := earlier(rs.readySince, earlier(rs.stuckSince, rs.now))
+	if rs.flight != nil {
+		oldest = earlier(rs.flight.since, oldest)
+	}
+	return uint64(rs.unsaved), rs.now - oldest
+}

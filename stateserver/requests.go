@@ -1,0 +1,198 @@
+package stateserver
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// database is the channel of the database role.
+var database = do.Control(do.RoleDatabase)
+
+// requests tracks what the State asks of the database besides batches, until it is answered.
+type requests struct {
+	*env
+
+	open map[uint32]*dbRequest
+	sent []uint32 // contexts in the order of sending; answered ones may remain
+}
+
+// dbRequest is an unanswered request to the database.
+type dbRequest struct {
+	at     int64
+	block  *block  // a load, a dormant set, a unique value, or a deletion
+	txHold *txHold // a question about the outcome of a transaction
+}
+
+// ask registers a request and returns its context.
+func (rq *requests) ask(r *dbRequest) uint32 {
+	context := rq.newContext()
+	r.at, rq.open[context], rq.sent = rq.now, r, append(rq.sent, context)
+	return context
+}
+
+// answered returns the request with a context and removes it. It returns nil if the request was already answered.
+func (rq *requests) answered(context uint32) *dbRequest {
+	r := rq.open[context]
+	delete(rq.open, context)
+	for len(rq.sent) > 0 && rq.open[rq.sent[0]] == nil {
+		rq.sent = rq.sent[1:]
+	}
+	return r
+}
+
+// due returns when the oldest request times out, 0 if there is none.
+func (rq *requests) due() int64 {
+	if len(rq.sent) == 0 {
+		return 0
+	}
+	return rq.open[rq.sent[0]].at + int64(rq.cfg.AnswerTimeout)
+}
+
+const noAnswer = "no answer from the database"
+
+// expireRequests ends requests without an answer, because the database or the link to it was lost.
+func (s *State) expireRequests(out *wire.Outbox) {
+	for at := s.requests.due(); at != 0 && at <= s.now; at = s.requests.due() {
+		s.requestRefused(s.requests.sent[0], wire.CodeTimeout, noAnswer, out)
+	}
+}
+
+// databaseLost ends the requests that a lost database role had: another one takes its place.
+func (s *State) databaseLost(out *wire.Outbox) {
+	const text = "the link to the database role was lost"
+	if s.rows.flight != nil {
+		_ = s.rows.failed(&wire.Failed{Code: wire.CodeLinkLost, Text: text}, out)
+	}
+	for _, context := range slices.Clone(s.requests.sent) {
+		s.requestRefused(context, wire.CodeLinkLost, text, out)
+	}
+}
+
+// databaseLoaded handles the answer to a DBGet.
+func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
+	switch r := s.requests.answered(b.Context); {
+	case r == nil:
+	case r.txHold != nil:
+		s.txHolds.loaded(r.txHold, b, out)
+	case r.block.until == untilLoaded:
+		s.rows.away = retry{}
+		r.block.dormant.loaded(b, out)
+	}
+}
+
+// databaseDone handles the answer to a DBSet or DBDelete.
+func (s *State) databaseDone(b *wire.Done, out *wire.Outbox) {
+	r := s.requests.answered(b.Context)
+	if r == nil || r.block == nil {
+		return
+	}
+	s.rows.away = retry{}
+	switch p := r.block; {
+	case p.erase != nil:
+		p.erase.done(out)
+	case p.dormant != nil:
+		p.dormant.written(b.Row, out)
+	case !p.held.dropped:
+		s.uniques.accepted(p, b.Row, out)
+	}
+}
+
+// databaseWrote handles the answer to a batch.
+func (s *State) databaseWrote(b *wire.DBWritten, out *wire.Outbox) error {
+	if !s.rows.flies(b.Context) || len(b.Rows) != s.rows.flight.rows {
+		return nil
+	}
+	err := s.rows.written(b, out)
+	if errors.Is(err, errWentBack) {
+		s.rewrite.begin()
+	}
+	return s.unlessDeposed(err, out)
+}
+
+// databaseRefused handles the refusal of a batch or a request.
+func (s *State) databaseRefused(b *wire.Failed, out *wire.Outbox) error {
+	if s.rows.flies(b.Context) {
+		return s.unlessDeposed(s.rows.failed(b, out), out)
+	}
+	s.deposed = b.Code == wire.CodeEpoch && s.requests.open[b.Context] != nil
+	s.requestRefused(b.Context, b.Code, b.Text, out)
+	return s.unlessDeposed(nil, out)
+}
+
+func (s *State) unlessDeposed(err error, out *wire.Outbox) error {
+	if !s.deposed {
+		return err
+	}
+	s.depose(out)
+	return nil
+}
+
+// requestRefused ends a request, unless it was answered.
+func (s *State) requestRefused(context uint32, code wire.Code, text string, out *wire.Outbox) {
+	switch r := s.requests.answered(context); {
+	case r == nil:
+	case r.txHold != nil:
+		s.txHolds.refused(r.txHold, code, out)
+	case r.block.erase != nil:
+		r.block.erase.refused(code, text, out)
+	case r.block.dormant != nil:
+		r.block.dormant.refused(code, text, out)
+	case !r.block.held.dropped:
+		s.uniques.refused(r.block, code, text, out)
+	}
+}
+
+// rowWritten implements rowWaiters.
+func (s *State) rowWritten(id do.ID, out *wire.Outbox) {
+	switch p := s.waits.blockOf(id); {
+	case p == nil:
+	case p.until == untilThawed:
+		if p.txHold.draining {
+			s.txHolds.reportFrozen(p.txHold, out)
+		}
+	case p.until != untilDrained:
+	case p.held != nil:
+		if p.held.object.id == id { // else it is another object of the bundle
+			s.uniques.ask(p, out)
+		}
+	case p.erase != nil:
+		p.erase.ask(out)
+	default:
+		p.dormant.fetch(out)
+	}
+}
+
+// rowDelayed implements rowWaiters. It refuses a unique value or a DeleteDisk. The database would refuse it as well, and waiting
+// would block the object until the database is available again.
+func (s *State) rowDelayed(id do.ID, code wire.Code, text string, out *wire.Outbox) {
+	if takesNone(code) {
+		s.txHolds.refuseDraining(s.rows.all[id], code, text, out)
+	}
+	switch p := s.waits.blockOf(id); {
+	case p == nil || p.until != untilDrained:
+	case p.held != nil:
+		if p.held.object.id == id {
+			s.uniques.refuse(p, code, text, out)
+		}
+	case p.erase != nil:
+		p.erase.fail(code, text, out)
+	}
+}
+
+// passes reports whether a request that was refused with this code may succeed later.
+func passes(code wire.Code) bool {
+	switch code {
+	case wire.CodeAway, wire.CodeDBError, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeLinkLost, wire.CodeConflict:
+		return true
+	}
+	return takesNone(code)
+}
+
+// unanswered reports whether the database may have done what ended with this code: the request, or the answer to it, was lost.
+func unanswered(code wire.Code) bool { return code == wire.CodeTimeout || code == wire.CodeLinkLost }
+
+// takesNone reports whether the database accepts no writes to the table at all.
+func takesNone(code wire.Code) bool { return code == wire.CodeReadOnly || code == wire.CodeDiskFull }
