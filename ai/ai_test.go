@@ -59,13 +59,17 @@ func newCluster(t *testing.T, record func(offered []byte) wire.Body) *cluster {
 			}
 			for _, m := range ms {
 				switch b := m.Body.(type) {
-				case *wire.SchemaSet:
-					answer := record(b.Text)
+				case *wire.SchemaSet, *wire.SchemaGet:
+					var text []byte
+					if set, ok := b.(*wire.SchemaSet); ok {
+						text = set.Text
+					}
+					answer := record(text)
 					switch r := answer.(type) {
 					case *wire.SchemaRecord:
-						r.Context = b.Context
+						r.Context = b.Facts().Context
 					case *wire.Failed:
-						r.Context = b.Context
+						r.Context = b.Facts().Context
 					}
 					p.Route([]wire.Message{{To: []do.Channel{m.From}, From: do.Control(do.RoleDatabase), Body: answer}})
 				case *wire.Create:

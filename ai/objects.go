@@ -199,7 +199,7 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	if err != nil {
 		return row, err
 	}
-	in.Attach(o.DO, nil, nil)
+	in.Attach(o.DO, r.Schema().Class(in.Object().Class().Name()), nil)
 	if c := r.Schema().ByNumber(o.Class); c == nil || !isA(c, in.Object().Class().Name()) {
 		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, in.Object().Class())
 	}
@@ -280,6 +280,7 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 	if err != nil {
 		return 0, err
 	}
+	in.SetClass(r.Schema().Class(in.Object().Class().Name()))
 	var build fields.MapBuilder
 	if err := in.Entry(&build); err != nil {
 		return 0, fmt.Errorf("ai: store %s: %w", id, err)

@@ -50,7 +50,8 @@
 //
 // When an object enters, it first gets its required fields, then OnGenerate runs, and then the other fields follow. An update applies all
 // its parts before it runs the On methods of their fields. On methods also run when a value has changed while it was not received;
-// [Missed] tells the two apart. When an object leaves the view, OnDisable runs, and when it is gone from the world, OnDelete: always
+// [Missed] tells the two apart. A method such as OnItemsEntry hears of single entries of a map or list: see [do.EntryChange].
+// When an object leaves the view, OnDisable runs, and when it is gone from the world, OnDelete: always
 // exactly one of them. An owned object may be out of view, and has an owner view if the game has a type for that (FindOwner). A
 // [Cacheable] behaviour keeps its Go object until the object comes back. [Deferrable] ones enter one by one. Related waits for several
 // objects.

@@ -31,6 +31,8 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 	switch {
 	case string(f.Schema) == string(ours[:]):
 		return true
+	case t.offered && f.Early && f.Reads&wire.ReadsLonger != 0:
+		return true // it has compared the schemas, and may play with one whose types have grown since
 	case t.offered && f.Early:
 		why, superseded := sc.cfg.Superseded.difference(f.Schema)
 		if superseded {

@@ -50,6 +50,8 @@
 //
 // # Output
 //
+// A changed map or list goes as a patch to the clients that have its last value: see patches.go.
+//
 // Most frames go to the stream of the connection, in order. Values of latest fields go into a feed for each place, where a
 // newer value replaces the older one. A flush copies the part of the feed that a session has not been sent, into a datagram
 // if the connection has them. A session that is behind has to wait for them, and its output does not grow. If a value

@@ -44,6 +44,10 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		fo.updateLatest(o, u, writer)
 		return
 	}
+	if p := o.patch(u.Fields); p.changed != 0 {
+		fo.deliverPatched(o, u, p, writer)
+		return
+	}
 	fo.deliver(o, u, writer)
 }
 
@@ -62,6 +66,7 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 			alias = wire.UberDOGAlias(id)
 		case k != nil && k.told:
 			alias, class = k.o.alias, k.o.class
+			k.bases &^= k.o.bases.of(set)
 		default:
 			continue
 		}

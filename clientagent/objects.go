@@ -42,6 +42,8 @@ type object struct {
 
 	rules *zoneRules // rules for the owner's positions; may be nil
 
+	bases patchBases
+
 	latest  []latestField
 	moved   uint64 // Step in which it came to its location
 	listed  uint32 // context of the last repair that listed it
@@ -106,7 +108,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		ob.joined(k.t, o.party)
 	}
 	if old != nil {
-		old.owned = false
+		old.owned, old.bases = false, 0
 		i := slices.Index(old.t.owned, o)
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)
 		ob.zones.noteMove(old)

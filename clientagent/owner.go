@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -63,6 +64,7 @@ const ownerFrame = 100
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
+	k.sentEntry(e, fields.Owns)
 	k.t.conn.send(&wire.ClientEnterOwner{
 		Alias: k.o.alias, DO: e.DO, Class: e.Class, Location: e.Location, Serial: e.Serial, Version: e.Version,
 		Fields: k.shown(e),

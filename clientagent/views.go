@@ -73,6 +73,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 		return
 	}
 	k.outdated = false
+	k.sentEntry(e, fields.Views)
 	switch {
 	case k.silent:
 		k.sendValues(e)
@@ -129,6 +130,9 @@ func (vs *views) removeViewer(k *knownObject) {
 	o.watchers[k.view], o.watchers[last] = o.watchers[last], nil
 	o.watchers = o.watchers[:last]
 	k.view, k.silent, k.unshown, k.outdated = -1, false, false, false
+	if !k.owned {
+		k.bases = 0 // it hears of no more changes
+	}
 	vs.zones.closeAuto(k)
 	switch {
 	case last == 0:

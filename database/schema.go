@@ -64,7 +64,7 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	case text != "" && s.cfg.Replace:
 		s.replacement = &Replacement{o.schema, text}
 	case text != "":
-		return s.fail(&o.request, wire.CodeSchema, text+whatToDo, out)
+		return s.fail(&o.request, wire.CodeSchema, text+whatToDo(s.schema, o.schema), out)
 	case merged == s.schema && s.version > 0:
 		s.tellSchema(&o.request, out)
 	case s.now < s.locked.until:
@@ -74,9 +74,6 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	}
 	return nil
 }
-
-// whatToDo follows the first difference in a refusal.
-const whatToDo = ". Leave that field as it was, and append another; or stop the daemon and run otpd migrate up --replace with the new schema"
 
 // Replacement is a schema that contradicts the cluster's, so that the world has to start over.
 type Replacement struct {
@@ -147,7 +144,7 @@ func (s *State) offerSchema(out *wire.Outbox) bool {
 			return true
 		}
 		if text != "" {
-			text += whatToDo
+			text += whatToDo(s.schema, o.schema)
 		}
 		s.endOffer(wire.CodeSchema, text, out)
 	}

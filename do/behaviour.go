@@ -40,6 +40,7 @@ type Behaviour struct {
 	make     func([]reflect.Value) []reflect.Value // nil: a zero struct
 	added    []layer                               // members that the class does not have
 	on       []*handler                            // by index in plan.members, nil if there is none
+	entries  map[fields.Number]entryHandler
 	clean    []*handler
 	validate []*handler
 	generate *handler
@@ -162,7 +163,9 @@ func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, a
 	if err != nil || !h.answers {
 		return nil, err
 	}
-	reply = m.reply.Append(nil, box(out[0]).UnsafePointer())
+	if reply = m.reply.Append(nil, box(out[0]).UnsafePointer()); in.longer {
+		reply = reshaped(in.declared(m).Reply, m.field.Reply, reply, nil)
+	}
 	if err := in.declared(m).Reply.Check(reply); err != nil {
 		return nil, fmt.Errorf("do: handle %s of %s: reply: %w", m.field, in.id, err)
 	}
@@ -176,7 +179,7 @@ func (b *Behaviour) Review(ctx context.Context, in *Instance, n fields.Number, v
 		return nil, fmt.Errorf("do: review %s of %s: %w", n, in.id, ErrNoField)
 	}
 	m := &b.plan.members[i]
-	if err := m.field.CheckForm(value); err != nil {
+	if err := in.declared(m).CheckForm(value); err != nil {
 		return nil, fmt.Errorf("do: review %s of %s: %w", m.field, in.id, err)
 	}
 	if h := b.clean[i]; h != nil {
@@ -184,7 +187,7 @@ func (b *Behaviour) Review(ctx context.Context, in *Instance, n fields.Number, v
 		if err != nil {
 			return nil, err
 		}
-		value = m.codec.Append(nil, box(out[0]).UnsafePointer())
+		value = in.widened(m, m.codec.Append(nil, box(out[0]).UnsafePointer()), value)
 		if err := in.declared(m).Type.Check(value); err != nil {
 			return nil, fmt.Errorf("do: review %s of %s: cleaned: %w", m.field, in.id, err)
 		}
@@ -208,21 +211,29 @@ func (h *handler) lifecycle(ctx context.Context, in *Instance) error {
 
 // call decodes the argument, calls the method and returns its error separately.
 func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte) ([]reflect.Value, error) {
+	if h.arg == nil {
+		return h.invoke(ctx, in, reflect.Value{})
+	}
+	v := reflect.New(h.arg)
+	rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), in.narrowed(m, arg))
+	if err == nil && len(rest) > 0 {
+		err = fields.ErrTrailing
+	}
+	if err != nil {
+		return nil, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
+	}
+	return h.invoke(ctx, in, v.Elem())
+}
+
+// invoke is call with a decoded argument.
+func (h *handler) invoke(ctx context.Context, in *Instance, arg reflect.Value) ([]reflect.Value, error) {
 	args := make([]reflect.Value, 1, 3)
 	args[0] = reflect.ValueOf(in.target)
 	if h.ctx {
 		args = append(args, reflect.ValueOf(ctx))
 	}
 	if h.arg != nil {
-		v := reflect.New(h.arg)
-		rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), arg)
-		if err == nil && len(rest) > 0 {
-			err = fields.ErrTrailing
-		}
-		if err != nil {
-			return nil, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
-		}
-		args = append(args, v.Elem())
+		args = append(args, arg)
 	}
 	out := h.fn.Call(args)
 	if h.fails {

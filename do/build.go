@@ -154,6 +154,7 @@ func (s *Schema) add(d *ClassDecl) error {
 	}
 	h.Sum(c.summary[:0])
 	s.marks |= c.marks
+	c.patchable = slices.ContainsFunc(c.stored, (*Field).Patchable)
 	s.classes = append(s.classes, c)
 	s.byName[c.name] = c
 	return nil

@@ -153,6 +153,7 @@ type Class struct {
 	summary [32]byte
 
 	input, predicted *Field
+	patchable        bool // one of its fields is
 }
 
 // Name is the class's name.

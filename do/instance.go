@@ -22,6 +22,7 @@ type Instance struct {
 
 	id       ID
 	class    *Class
+	longer   bool // class has longer types than the Go type. All encoded values have the shape of class
 	location Location
 	owner    Channel
 	version  Version
@@ -114,9 +115,7 @@ func (in *Instance) GoType() reflect.Type { return in.plan.rt }
 // of the Go type. With nil the class of the Go type is kept.
 func (in *Instance) Attach(id ID, c *Class, link Link) {
 	in.id, in.link = id, link
-	if c != nil {
-		in.class = c
-	}
+	in.SetClass(c)
 }
 
 // Detach removes the object from its repository. It keeps its id and values, and can only be read.
@@ -148,15 +147,27 @@ func (in *Instance) pointer(i int) unsafe.Pointer {
 // encode encodes the Go value of member i. The result is valid until the next call.
 func (in *Instance) encode(i int) []byte {
 	in.restoreUsed(i)
-	in.scratch = in.plan.members[i].codec.Append(in.scratch[:0], in.pointer(i))
+	m := &in.plan.members[i]
+	if in.scratch = m.codec.Append(in.scratch[:0], in.pointer(i)); in.longer {
+		in.scratch = in.widened(m, in.scratch, in.saved(i))
+	}
 	return in.scratch
 }
 
 // decode decodes a checked value into the Go value of member i.
 func (in *Instance) decode(i int, value []byte) {
 	// Initial and saved values have passed Check.
-	_, _ = in.plan.members[i].codec.Decode(in.pointer(i), value)
+	m := &in.plan.members[i]
+	_, _ = m.codec.Decode(in.pointer(i), in.narrowed(m, value))
 	in.noteUsed(i)
+}
+
+// initial returns the value of member i before it is set.
+func (in *Instance) initial(i int) []byte {
+	if in.longer {
+		return in.declared(&in.plan.members[i]).initial
+	}
+	return in.plan.members[i].field.initial
 }
 
 // saved returns the last saved or received value of member i.
@@ -164,7 +175,7 @@ func (in *Instance) saved(i int) []byte {
 	if s := in.slots[i].saved; len(s) > 0 {
 		return s
 	}
-	return in.plan.members[i].field.initial
+	return in.initial(i)
 }
 
 // setSaved copies value as the saved one and returns the one before, which is valid until the next call for the same member.
@@ -180,7 +191,7 @@ func (in *Instance) setSaved(i int, value []byte) (old []byte) {
 func (in *Instance) change(i int) (set, removed bool) {
 	s := &in.slots[i]
 	now := in.encode(i)
-	if s.unset && !s.touched && bytes.Equal(now, in.plan.members[i].field.initial) {
+	if m := &in.plan.members[i]; s.unset && !s.touched && bytes.Equal(in.narrowed(m, now), m.field.initial) {
 		return false, s.set || !bytes.Equal(now, in.saved(i))
 	}
 	return s.touched || !bytes.Equal(now, in.saved(i)), false
@@ -316,7 +327,7 @@ func (in *Instance) Apply(n fields.Number, value []byte) (old []byte, known bool
 		err = fields.ErrTrailing
 	}
 	if err == nil {
-		_, err = m.codec.Decode(in.pointer(i), value)
+		_, err = m.codec.Decode(in.pointer(i), in.narrowed(m, value))
 	}
 	if err != nil {
 		return nil, true, fmt.Errorf("do: apply %s of %s: %w", m.field, in.id, err)
@@ -331,8 +342,8 @@ func (in *Instance) Forget(n fields.Number) (old []byte, known bool) {
 	if i < 0 || in.plan.members[i].field.Kind != FieldState {
 		return nil, false
 	}
-	m, s := &in.plan.members[i], &in.slots[i]
-	in.decode(i, m.field.initial)
+	s := &in.slots[i]
+	in.decode(i, in.initial(i))
 	old = in.saved(i)
 	s.saved, s.spare = s.spare[:0], s.saved
 	s.set, s.touched, s.unset = false, false, false

@@ -58,6 +58,11 @@ func (b *Behaviour) match(method reflect.Method) error {
 		}
 	}
 	f := b.plan.class.byName[name]
+	if f == nil && verb == "On" {
+		if ok, err := b.matchEntries(method, name); ok {
+			return err
+		}
+	}
 	if f == nil {
 		return fmt.Errorf("%w: class %s has no field %s", ErrSchema, b.plan.class, name)
 	}

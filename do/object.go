@@ -146,7 +146,7 @@ func (o *Object) Unset(field any) error {
 	if m.required() && m.field.Default == nil {
 		return fmt.Errorf("do: unset %s of %s: %w: it is required and has no default", m.field, o.ID(), ErrNoField)
 	}
-	in.decode(i, m.field.initial)
+	in.decode(i, in.initial(i))
 	in.slots[i].touched, in.slots[i].unset = false, true
 	return nil
 }
@@ -202,7 +202,7 @@ func (h *handle) ready(verb string) (*Instance, *Field, error) {
 
 // encode encodes and checks an argument, so that the sender gets the error that receivers would have (rule 71).
 func (h *handle) encode(verb string, p unsafe.Pointer) ([]byte, error) {
-	arg := h.m.codec.Append(nil, p)
+	arg := h.in.widened(h.m, h.m.codec.Append(nil, p), nil)
 	if err := h.in.declared(h.m).Check(arg); err != nil {
 		return nil, fmt.Errorf("do: %s %s of %s: %w", verb, h.m.field, h.in.id, err)
 	}
@@ -248,6 +248,9 @@ func (c *Call[Req, Res]) Call(ctx context.Context, req Req) (Res, error) {
 	reply, err := in.link.Call(ctx, in.object, f, b)
 	if err != nil {
 		return res, err
+	}
+	if in.longer {
+		reply = reshaped(c.m.field.Reply, f.Reply, reply, nil)
 	}
 	if err := c.m.field.Reply.Bare().Check(reply); err != nil {
 		return res, fmt.Errorf("do: call %s of %s: reply: %w", f, in.id, err)

@@ -22,6 +22,10 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if s.refusals.dooms(m.From, b.After, s.waits.lines) {
 		return s.fail(r, wire.CodeConflict, wire.EarlierRefused, out)
 	}
+	b, refusal := s.wholeBundle(b)
+	if m.Body = b; refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	d, refusal := bs.check(b)
 	if d.unknown != wire.AnyClass {
 		return s.unknownClass(m, d.unknown, r, out)

@@ -186,7 +186,14 @@ func (d *dormant) activate(m *wire.Message, b *wire.Activate, r request, out *wi
 // set writes the db fields of a set. Other fields are dropped, and there is no Update (rule 126). A client cannot set a field
 // with review, because there is no AI to review it.
 func (d *dormant) set(b *wire.SetFields, r request, out *wire.Outbox) error {
-	c, code, text := d.state.sets.check(d.class, b.Fields)
+	set, refusal := d.whole(b.Fields)
+	switch {
+	case refusal != nil:
+		return d.refuse(r, refusal.Code, refusal.Text, out)
+	case set.Len() == 0 && b.Fields.Len() > 0:
+		return d.store(&wire.DBSet{}, b.Row, r, out)
+	}
+	c, code, text := d.state.sets.check(d.class, set)
 	if code == wire.CodeOK && c.any.Has(fields.Review) && r.From.Kind == do.KindSession {
 		code = wire.CodeNoAI
 	}
@@ -196,7 +203,7 @@ func (d *dormant) set(b *wire.SetFields, r request, out *wire.Outbox) error {
 	if code != wire.CodeOK {
 		return d.refuse(r, code, text, out)
 	}
-	return d.store(&wire.DBSet{Fields: d.class.inDatabase(b.Fields)}, b.Row, r, out)
+	return d.store(&wire.DBSet{Fields: d.class.inDatabase(set)}, b.Row, r, out)
 }
 
 // unset removes db fields from the row.

@@ -78,6 +78,10 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 	if o == nil {
 		return s.dormants.ask(m, requestOf(m), out)
 	}
+	b, refusal := o.wholeSet(m, b)
+	if refusal != nil {
+		return s.sets.refuseSet(m, b, o, refusal.Code, refusal.Text, out)
+	}
 	c, code, text := s.sets.check(o.class, b.Fields)
 	switch {
 	case code != wire.CodeOK:

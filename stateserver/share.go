@@ -169,6 +169,12 @@ func (js *joints) promise(m *wire.Message, b *wire.PrepareBundle, out *wire.Outb
 		}
 		ids = append(ids, id)
 	}
+	if whole, refusal := s.wholeBundle(&b.Bundle); refusal != nil {
+		return s.failWith(r, refusal, out)
+	} else if whole != &b.Bundle {
+		copied := *b
+		copied.Bundle, b, m.Body = *whole, &copied, &copied
+	}
 	d, refusal := s.bundles.check(withoutLost(b))
 	if d.unknown != wire.AnyClass && !s.cfg.NoDatabase {
 		s.askSchema(out)

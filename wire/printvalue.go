@@ -23,6 +23,10 @@ func appendValue(dst []byte, f *do.Field, name string, value []byte) []byte {
 		}
 	case f.Type != nil && f.Type.Check(value) == nil:
 		return f.Type.AppendText(dst, value)
+	case f.Type.IsPatch(value):
+		if out, ok := appendPatch(dst, value); ok {
+			return out
+		}
 	}
 	dst, _, ok := appendAny(dst, value, 0)
 	if !ok {
@@ -30,6 +34,14 @@ func appendValue(dst []byte, f *do.Field, name string, value []byte) []byte {
 		dst = hex.AppendEncode(dst, value)
 	}
 	return dst
+}
+
+// appendPatch appends the changes of a patch, without the checksum of its base: patch{"sword":2}.
+func appendPatch(dst, patch []byte) (out []byte, ok bool) {
+	body, _, _ := fields.ReadBin(patch)
+	_, body, _ = fields.ReadUint(body)
+	out, _, ok = appendAny(append(dst, "patch"...), body, 0)
+	return out, ok
 }
 
 // appendParts appends the value of a molecular: [X:1 Y:2].

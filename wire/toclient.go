@@ -110,7 +110,8 @@ func (m *ClientLeaveOwner) code(c *coder) {
 	enum(c, "reason", &m.Reason, LeaveMoved, LeaveDeleted)
 }
 
-// ClientUpdate brings one field. Changes also come as ClientUpdates, ClientLatest and ClientValues.
+// ClientUpdate brings one field. Changes also come as ClientUpdates, ClientLatest and ClientValues. If the client reads patches, a bin
+// in the place of a map or list is a patch of the field's last value on the stream, here and in ClientUpdates.
 type ClientUpdate struct {
 	Alias uint32
 	Field fields.Number

@@ -36,6 +36,8 @@ type place struct {
 	Data   string `placeholder:"DIR" env:"OTPD_DATA" help:"The SQLite database in a daemon's data directory."`
 	JSON   bool   `help:"Print JSON, for programs."`
 	Schema string `arg:"" optional:"" help:"The game's schema: a .dc file (several with commas), a data directory, a database's address, or a join URL."`
+
+	worldDir string // the daemon's data directory, if it is known, wherever the database is
 }
 
 // AfterApply chooses between the two places. A flag wins over a variable. Of two variables OTPD_DB wins, as it does in otpd run:
@@ -44,6 +46,7 @@ func (p *place) AfterApply(k *kong.Context) error {
 	given := func(name string) bool {
 		return slices.ContainsFunc(k.Path, func(e *kong.Path) bool { return e.Flag != nil && e.Flag.Name == name })
 	}
+	p.worldDir = p.Data
 	switch {
 	case given("db") && given("data"):
 		return errors.New("--db and --data can't be used together")
@@ -149,7 +152,10 @@ func (m *migration) read(ctx context.Context, offered *do.Schema) (err error) {
 		}
 		m.schema = have
 		if offered != nil {
-			if fit, why := do.Compare(have, offered); fit == do.Incompatible {
+			offered = do.Grow(offered, have)
+			if fit, why := do.Compare(have, offered); database.Grown(have, offered) != nil {
+				return fmt.Errorf("the database has shorter types: %s: %w", why, errGrow)
+			} else if fit == do.Incompatible {
 				return fmt.Errorf("the database has an incompatible schema: %s: %w", why, errReplace)
 			}
 			if m.schema, err = do.Merge(have, offered); err != nil {
@@ -311,6 +317,7 @@ func (m *migration) unbind(ctx context.Context, game *do.Schema, out io.Writer) 
 type migrateUpCmd struct {
 	place
 	Replace bool `help:"Take a schema that contradicts what the database has, too. Values that do not fit any more are set aside, and named. Stop the daemon first."`
+	Grow    bool `help:"Take a schema with longer structs or arrays, too. All values are kept, also those of the world file in the data directory. Stop the daemon first."`
 }
 
 // Run applies the plan.
@@ -318,6 +325,11 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 	ctx := context.Background()
 	if c.Replace {
 		return c.replace(ctx, out, notices)
+	}
+	if c.Grow {
+		if err := c.grow(ctx, out, notices); err != nil {
+			return fmt.Errorf("migrate: %w", err)
+		}
 	}
 	m, err := c.open(ctx, notices, true)
 	if err != nil {

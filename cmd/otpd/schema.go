@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
@@ -161,6 +162,9 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	_, err = do.Merge(older, newer)
 	if err != nil {
 		compat, err = do.Incompatible, fmt.Errorf("schema diff: %w", err)
+	}
+	if database.Grown(older, newer) != nil {
+		fmt.Fprintln(out, "types have grown: otpd migrate up --grow keeps all values, and programs with the old schema keep the rest")
 	}
 	if compat == do.Same {
 		fmt.Fprintln(out, "the schemas are the same")

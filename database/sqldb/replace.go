@@ -165,7 +165,7 @@ func (r *replacement) column(ctx context.Context, t *table, col, was *column, ty
 	return r.rewrite(ctx, t, col, rows, kept)
 }
 
-// convert converts a value of the column was to col: to the same value, or one with the same text.
+// convert converts a value of the column was to col: to the same value, a longer one, or one with the same text.
 func convert(col, was *column, v any) (encoded []byte, ok bool) {
 	encoded, err := was.encode(v)
 	if err != nil {
@@ -173,6 +173,10 @@ func convert(col, was *column, v any) (encoded []byte, ok bool) {
 	}
 	if col.check(encoded) == nil {
 		return encoded, true
+	}
+	if t := col.field.Type; was.field.Type.Grown(t).Bare().Equal(t.Bare()) {
+		encoded, err = t.Reshape(was.field.Type, encoded, nil)
+		return encoded, err == nil && col.check(encoded) == nil
 	}
 	encoded, err = col.field.Type.ParseText(was.field.Type.Text(encoded))
 	return encoded, err == nil && col.check(encoded) == nil

@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -65,5 +66,38 @@ func TestReplaceKeepsWhatFits(t *testing.T) {
 		plan, err := b.Plan(t.Context(), third)
 		require.NoError(t, err)
 		require.Zero(t, plan)
+	})
+}
+
+func TestValuesSurviveLongerTypes(t *testing.T) {
+	schemaOf := func(t *testing.T, types ...string) *do.Schema {
+		text := "dclass Avatar {\n"
+		for i, typ := range types {
+			text += fmt.Sprintf("  blob F%d ram db; //! type=%q\n", i, typ)
+		}
+		s, err := do.ParseSchema([]byte(text + "};\n"))
+		require.NoError(t, err)
+		return s
+	}
+	both(t, func(t *testing.T, address string) {
+		b := opened(t, address)
+		short := schemaOf(t, "[2]int16", "[1]{N int8}", "map {N int8}", "{X float32 as int8}")
+		_, err := b.SetSchema(t.Context(), 0, short)
+		require.NoError(t, err)
+		var m fields.MapBuilder
+		for i, v := range []string{"[1 2]", "[{N:3}]", `{"a":{N:4}}`, "{X:5}"} {
+			f := short.Class("Avatar").Fields()[i]
+			encoded, err := f.Type.ParseText(v)
+			require.NoError(t, err)
+			require.NoError(t, m.Add(f.Number, encoded))
+		}
+		id := do.NewID(1, 5, 1)
+		done(t, b, short, database.Op{Kind: database.OpCreate, ID: id, Class: short.Class("Avatar"), Fields: m.Map()})
+
+		long := database.Grown(short, schemaOf(t, "[3]int16", "[2]{N int8, Level int8(1..9)}", "map {N int8, Tags []string}", "{X float32 as int8, On bool}"))
+		aside, err := b.Replace(t.Context(), long)
+		require.NoError(t, err)
+		require.Empty(t, aside)
+		require.Equal(t, `F0=[1 2 0] F1=[{N:3 Level:1} {N:0 Level:1}] F2={"a":{N:4 Tags:[]}} F3={X:5 On:false}`, written(t, b, long, id))
 	})
 }

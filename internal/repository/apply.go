@@ -58,6 +58,9 @@ func (o *Object) ApplyRemote(f *do.Field, value []byte, n news) {
 // Apply sets a field, or unsets it if value is nil, and runs its On handler.
 func (o *Object) Apply(f *do.Field, value []byte, n news) {
 	old := o.Values[f.Slot]
+	if n != Snapshot && o.Behaviour != nil && o.Behaviour.HandlesEntries(f.Number) {
+		o.runHandler(o.entriesHandler(o.Behaviour, o.Instance, f, old, value, n))
+	}
 	if !o.inputsChanged(f) && n != Snapshot && o.Behaviour != nil && o.Behaviour.Handles(f.Number) {
 		before := old
 		if before == nil {

@@ -47,6 +47,8 @@ type Object struct {
 	LatestOut    LatestOut
 	SetsOnStream int // a client's open sets on the stream; latest values follow them there
 
+	Bases map[fields.Number][]byte // of a client's patches: the last large maps and lists that came on the stream
+
 	Alias            uint32              // by which the client's agent refers to it
 	Grants           []fields.Number     // fields that a client may set beyond their keywords
 	RanAtEnd         bool                // this side was its AI when it went

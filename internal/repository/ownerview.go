@@ -93,6 +93,11 @@ func (v *ownerView) apply(f *do.Field, value []byte, n news) {
 		s.Report(fmt.Errorf("repository: apply %s of the owner view of %s: %w", f.Name, v.o, err))
 		return
 	}
+	if n != Snapshot && v.behaviour.HandlesEntries(f.Number) {
+		a := v.o.entriesHandler(v.behaviour, v.inst, f, old, value, n)
+		a.OwnerView = v
+		s.Spawn(a)
+	}
 	if n != Snapshot && v.behaviour.Handles(f.Number) {
 		s.Spawn(&Activity{Object: v.o, OwnerView: v, Field: f, Arg: old, missed: n == missed})
 	}

@@ -28,3 +28,11 @@ func (s *State) UberDOGRecord(id do.ID, side do.Side) (*Object, error) {
 	}
 	return nil, fmt.Errorf("repository: uberdog %s: %w", id, ErrNoObject)
 }
+
+// SetClass gives the record of an UberDOG, which has no values, its class in a newer schema. A nil class changes nothing.
+func (o *Object) SetClass(c *do.Class) {
+	if c != nil && c != o.Class {
+		o.Class, o.Values = c, make([][]byte, len(c.Stored()))
+		o.Instance.SetClass(c)
+	}
+}

@@ -89,3 +89,5 @@ export declare class Writer {
 export declare const sizeOf: (as: string) => number;
 /** Reads a value of a type. */
 export declare function read(r: Reader, t: Type): any;
+/** Orders bytes. */
+export declare function order(a: Uint8Array, b: Uint8Array): number;

@@ -2,11 +2,11 @@
 import { ServerError, Smoother, connect } from "@otpd/client";
 
 // test/conform/json.ts
-function each(t, v, convert) {
-  if (t.is === "list") return v.map((x) => convert(t.of, x));
+function each(t, v, convert, trims = false) {
+  if (t.is === "list") return v.slice(0, t.kind === "array" && trims ? t.max : void 0).map((x) => convert(t.of, x));
   if (t.is !== "map" && t.is !== "struct") return v;
   const typeOf = (key) => t.is === "map" ? t.of : t.of[key];
-  return Object.fromEntries(Object.entries(v).map(([key, x]) => [key, convert(typeOf(key), x)]));
+  return Object.fromEntries(Object.entries(v).filter(([key]) => !trims || typeOf(key)).map(([key, x]) => [key, convert(typeOf(key), x)]));
 }
 function fromJSON(t, v) {
   switch (t.is) {
@@ -44,7 +44,7 @@ function toJSON(t, v) {
     case "id":
       return v || "none";
     default:
-      return each(t, v, toJSON);
+      return each(t, v, toJSON, true);
   }
 }
 
@@ -175,6 +175,12 @@ var Driver = class {
       for (const f of this.fields(type).filter((f2) => f2.line && (!f2.kind || f2.kind === "event"))) {
         world.on(type, { [f.name]: (o, v) => say({ saw: f.kind ?? "field", id: o.id, field: f.name, value: toJSON(f.type, v) }) });
       }
+    }
+    for (const f of this.fields("Chest").filter((f2) => f2.type.of)) {
+      const json = (v) => v === void 0 ? v : toJSON(f.type.of, v);
+      world.on("Chest", {
+        [`${f.name}Entry`]: (o, key, now, old) => say({ saw: "entry", id: o.id, field: f.name, key, value: json(now), old: json(old) })
+      });
     }
     world.on("Avatar", {
       Ask(o, value) {

@@ -39,6 +39,8 @@ export interface Entry {
         truth: any;
         heard?: boolean;
     }>;
+    /** By field number, the last large maps and lists that came on the stream. Patches apply to these. */
+    bases?: Map<number, Uint8Array>;
     sent: Sent[];
     /** Writes on the stream that are not settled. */
     streaming: number;

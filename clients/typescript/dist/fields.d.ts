@@ -12,9 +12,9 @@ export declare function encode(e: Entry, name: string, v: any, call?: boolean): 
 /** Whether the server's schema gives a field a keyword. */
 export declare function has(e: Entry, f: Field, keyword: string): boolean;
 export declare function place(r: Reader): Place;
-/** Reads fields, and tells each that is known. */
-export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void;
-export declare function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void): void;
+/** Reads fields, and tells each that is known. `bases`: they are of an entry or update, whose maps and lists are the bases of patches. */
+export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void, bases?: boolean): void;
+export declare function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void, bases?: boolean): void;
 export declare function zero(f: Field): any;
 /** Whether two values of a field are the same. */
 export declare function same(a: any, b: any): boolean;

@@ -38,6 +38,8 @@ export interface Field {
     /** From whom the value may be hidden: from others than the owner, or from all clients. */
     hidden?: 'others' | 'all';
     keywords?: string;
+    /** The server's type is longer than the game's, and has replaced it here. The library sets this. */
+    longer?: boolean;
     /** Its line in the schema's text. Only the class that declares the field has it. */
     line?: string;
 }
@@ -100,6 +102,10 @@ export type Handlers<O> = {
 } & IfStrict<O, FieldHandlers<O, Rights<O, 'fields'>, keyof Rights<O, 'fields'> & keyof Rights<O, 'hear'>>, FieldHandlers<O, O, Exclude<keyof O, keyof Thing>>>;
 /** Somebody else set a field, sent an event, or calls what only owners answer. */
 type FieldHandlers<O, Fields, Names extends keyof Fields> = {
-    [K in Names]?: Fields[K] extends (arg: infer A) => Promise<infer R> ? (o: O, arg: A) => void | R | Promise<R> : (o: O, now: Fields[K], old: Fields[K]) => void;
+    [K in Names]?: Fields[K] extends (arg: infer A) => Promise<infer R> ? (o: O, arg: A) => void | R | Promise<R> : (o: O, now: Fields[K], old: Fields[K], ...entry: 0 extends 1 & Fields[K] ? any[] : []) => void;
+} & {
+    [K in Names & string as [EntryOf<Fields[K]>] extends [never] ? never : `${K}Entry` extends keyof Fields ? never : `${K}Entry`]?: (o: O, ...change: EntryOf<Fields[K]>) => void;
 };
+/** An entry of a map or list was added (old is undefined), changed, or removed (now is undefined). */
+type EntryOf<T> = 0 extends 1 & T ? never : T extends readonly (infer V)[] ? [index: number, now: V | undefined, old: V | undefined] : T extends object ? (string extends keyof T ? [key: string, now: T[keyof T] | undefined, old: T[keyof T] | undefined] : never) : never;
 export {};

@@ -7,6 +7,7 @@ import { encode } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Line } from './line.js'
+import { filled } from './longer.js'
 import { abortable, type Requests } from './requests.js'
 import { bytesOf } from './values.js'
 import type { View } from './view.js'
@@ -46,7 +47,9 @@ export class Calls {
       const arg = read(r, f.type!)
       const handler = this.listeners.find(e, f.name)
       if (!handler) throw new Error(`The client has no handler for ${e.kind.name}.${f.name}.`)
-      const answer = bytesOf(e.kind.served.get(f.n)!.reply!, await handler[f.name](e.o, arg), `The answer to ${e.kind.name}.${f.name}`)
+      const result = await handler[f.name](e.o, arg)
+      const reply = e.kind.served.get(f.n)!.reply!
+      const answer = bytesOf(reply, f.longer ? filled(reply, result, undefined) : result, `The answer to ${e.kind.name}.${f.name}`)
       this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(answer)
     } catch (error) {
       const text = String((error as Error | null)?.message ?? error).slice(0, 1000)

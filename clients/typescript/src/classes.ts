@@ -1,6 +1,7 @@
 // The classes of the game, by the numbers that the server uses for them.
 
 import { difference } from './compare.js'
+import { grow } from './longer.js'
 import type { Class, Field, Schema, Thing } from './schema.js'
 
 /** A class with its fields indexed. */
@@ -35,11 +36,13 @@ export class Classes {
 
   /** Takes in the server's schema. Returns the first difference if it contradicts the schema that the client had so far. */
   adopt(server: Schema<unknown>): string | undefined {
-    const why = server === this.schema ? undefined : difference(server, this.schema)
+    // A page that follows the server has objects with the shorter types, and starts again.
+    const own = server === this.schema || this.follows ? this.schema : grow(this.schema, server)
+    const why = server === own ? undefined : difference(server, own)
     if (this.follows) this.schema = server
     else if (why) return why
     this.server = server
-    for (const c of this.schema.classes) this.update(c, !why)
+    for (const c of (this.follows ? server : own).classes) this.update(c, !why)
     for (const kind of this.known.values()) kind.served = new Map(server.classes.find(c => c.name === kind.name)?.fields.map(f => [f.n, f]))
     this.number(server.classes.map(c => c.name))
     return why
@@ -55,7 +58,7 @@ export class Classes {
     // Objects are found by their identity. Vue would wrap them in proxies, but leaves alone what has a tag of its own.
     const kind = this.named(c.name) ?? ({ make: { [Symbol.toStringTag]: 'Thing' } as object } as Kind)
     const { invoke } = this
-    const fields = c.fields.map(f => Object.assign((compatible && kind.number?.get(f.n)) || {}, f, { hidden: this.schema.strict && f.hidden }) as Field)
+    const fields = c.fields.map(f => Object.assign((compatible && kind.number?.get(f.n)) || {}, f, { hidden: this.schema.strict && f.hidden, longer: f.longer }) as Field)
     for (const f of fields) {
       if (f.kind === 'event' || f.kind === 'call') kind.make[f.name] = function (this: Thing, ...args: any[]) {
         return invoke(this, kind.named.get(f.name) ?? f, ...args) // the game may keep a method beyond a change

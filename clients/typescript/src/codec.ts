@@ -319,3 +319,9 @@ export function read(r: Reader, t: Type): any {
     }
   }
 }
+
+/** Orders bytes. */
+export function order(a: Uint8Array, b: Uint8Array): number {
+  const i = a.findIndex((x, i) => x !== b[i])
+  return i < 0 ? a.length - b.length : a[i]! - (b[i] ?? -1)
+}

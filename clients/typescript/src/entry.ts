@@ -40,6 +40,8 @@ export interface Entry {
   heard: Map<Field, number>
   /** Own writes in flight, and what the value is without them. `heard`: the server has sent that since its last answer. */
   pending: Map<Field | null, { count: number; truth: any; heard?: boolean }>
+  /** By field number, the last large maps and lists that came on the stream. Patches apply to these. */
+  bases?: Map<number, Uint8Array>
   sent: Sent[]
   /** Writes on the stream that are not settled. */
   streaming: number

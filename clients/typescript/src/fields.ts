@@ -1,8 +1,10 @@
 // The fields of an object as frames carry them.
 
 import { Reader, read, unhex } from './codec.js'
+import { hasEntries, whole } from './entries.js'
 import type { Entry, Place } from './entry.js'
 import { ServerError } from './errors.js'
+import { filled } from './longer.js'
 import type { Field } from './schema.js'
 import { bytesOf } from './values.js'
 
@@ -21,7 +23,7 @@ export function encode(e: Entry, name: string, v: any, call = false): Encoded {
   const served = e.kind.served.get(f.n)
   if (!served || e.unbound) throw new ServerError(`The server's schema has no ${full}.`, served ? 23 : 4)
   if (f.send !== 'all' && !(f.send && e.owned) && !e.granted?.includes(name)) throw new ServerError(`This client may not set or send ${full}.`, 11)
-  const b = bytesOf(served.type!, v, full)
+  const b = bytesOf(served.type!, f.longer ? filled(served.type!, v, f.kind ? undefined : e.o[name]) : v, full)
   return { f, v: read(new Reader(b), f.type), b } // as others see it
 }
 
@@ -36,13 +38,14 @@ export function place(r: Reader): Place {
   return { parent: r.id(), zone: r.int() }
 }
 
-/** Reads fields, and tells each that is known. */
-export function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void): void {
-  for (let n = r.nil() ? 0 : r.map(); n > 0; n--) field(e, r.int(), r, tell)
+/** Reads fields, and tells each that is known. `bases`: they are of an entry or update, whose maps and lists are the bases of patches. */
+export function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void, bases = false): void {
+  for (let n = r.nil() ? 0 : r.map(); n > 0; n--) field(e, r.int(), r, tell, bases)
 }
 
-export function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void): void {
+export function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void, bases = false): void {
   const f = e.kind.number.get(n)
+  if (bases && f && hasEntries(f)) r = new Reader(whole(e, f, r))
   if (f?.parts) {
     r.array()
     for (const part of f.parts) field(e, part, r, tell)
@@ -56,7 +59,7 @@ export function zero(f: Field): any {
 
 /** Whether two values of a field are the same. */
 export function same(a: any, b: any): boolean {
-  if (a === b || typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b
+  if (a === b || typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b || Object.is(a, b)
   if (a instanceof Date) return a.getTime() === b.getTime()
   const keys = Object.keys(a)
   return keys.length === Object.keys(b).length && keys.every(k => same(a[k], b[k]))

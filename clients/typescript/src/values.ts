@@ -1,7 +1,7 @@
 // Checks and writes values. The server ends a session for a value that its type does not allow, so these checks are the server's
 // (fields/check.go). They also refuse what JavaScript would quietly turn into another value.
 
-import { Reader, Writer, read, sizeOf, utf8, type Type } from './codec.js'
+import { Reader, Writer, order, read, sizeOf, utf8, type Type } from './codec.js'
 import { matches } from './pattern.js'
 
 /** The most bytes of values in one frame: the server reads frames of 64 KiB, of which the header takes up to 20. */
@@ -155,9 +155,3 @@ export const checked = (t: Type, v: any, name: string) => read(new Reader(bytesO
 /** Checks the parent and a zone of a location or an interest. */
 export const checkParent = (v: unknown): string => checked({ is: 'id' }, v, 'The parent') || refuse('The parent', v, 'be the id of an object')
 export const checkZone = (v: unknown): number => checked({ is: 'int', min: 0, max: 2 ** 32 - 1 }, v, 'A zone')
-
-/** Orders bytes. */
-function order(a: Uint8Array, b: Uint8Array): number {
-  const i = a.findIndex((x, i) => x !== b[i])
-  return i < 0 ? a.length - b.length : a[i]! - (b[i] ?? -1)
-}

@@ -2,6 +2,7 @@
 
 import type { Classes, Kind } from './classes.js'
 import type { Reader } from './codec.js'
+import { changes, hasEntries } from './entries.js'
 import { fresh, type Entry, type Place } from './entry.js'
 import { field, fields, has, place, same, zero } from './fields.js'
 import { F } from './frames.js'
@@ -125,17 +126,17 @@ export class View {
       }
       case F.Update: {
         const e = about()
-        return e && field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, true))
+        return e && field(e, r.int(), r, (f, v) => f.latest || this.heard(e, f, v, true), true)
       }
       case F.Updates: {
         const e = about()
-        return e && fields(e, r, (f, v) => f.latest || this.heard(e, f, v, true))
+        return e && fields(e, r, (f, v) => f.latest || this.heard(e, f, v, true), true)
       }
       case F.Values: {
         const e = about()
         if (!e) return
         e.serial = r.int()
-        return fields(e, r, (f, v) => this.heard(e, f, v, false))
+        return fields(e, r, (f, v) => this.heard(e, f, v, false), true)
       }
       case F.Latest: {
         const e = about()
@@ -204,7 +205,7 @@ export class View {
     e.o.owned = e.owned
     e.store?.changed()
     this.moved(e, at)
-    fields(e, r, (f, v) => this.heard(e, f, v, false))
+    fields(e, r, (f, v) => this.heard(e, f, v, false), true)
     if (owned) this.defaults(e)
     if (!e.entered) {
       e.entered = true
@@ -252,6 +253,10 @@ export class View {
     const old = e.o[f.name]
     e.o[f.name] = v
     if (e.store && !same(old, v)) e.store.changed()
+    const entry = `${f.name}Entry`
+    if (e.entered && hasEntries(f) && !e.kind.named.has(entry) && this.listeners.find(e, entry)) {
+      changes(f.type!, old ?? zero(f), v ?? zero(f), (...change) => this.listeners.tell(e, entry, ...change))
+    }
     if (e.entered && (always || !same(old, v))) this.listeners.tell(e, f.name, v, old)
   }
 }

@@ -18,6 +18,7 @@ export async function play(): Promise<void> {
   await me.Say('hello').catch(e => e instanceof ServerError && e.code === Code.Denied)
   void world.closed.then(e => e.reason === Reason.Schema)
   world.on('Hero', {
+    BagEntry: (_, index, now, old) => console.log(index + 1, now ?? old),
     enter(h) { if (h.owned) void world.set(h, { Pos: pos }) },
     Hit(h, damage) { console.log(h.Name, damage.toFixed()) },
     Gold(_, now) { console.log(now?.toString()) },

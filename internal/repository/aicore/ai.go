@@ -346,7 +346,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 		a.role.refused(b)
 	case schemaRequest:
 		if !a.schemas.joined && (b.Code == wire.CodeSchema || b.Code == wire.CodeDenied) {
-			a.fail(fmt.Errorf("repository: offer schema: %w", err))
+			a.schemas.refused(b.Code, fmt.Errorf("repository: offer schema: %w", err))
 		}
 	case *opening:
 		a.view.opened(r, err)

@@ -105,6 +105,7 @@ func (cs *creations) creatable(target any) (*do.Instance, *do.Behaviour, *do.Cla
 		return nil, nil, nil, fmt.Errorf("%s: %w", id, &wire.Error{Code: wire.CodeExists})
 	}
 	class := a.ClusterSchema.Class(b.Class().Name())
+	in.SetClass(class)
 	if class == nil {
 		return nil, nil, nil, fmt.Errorf("%s: %w", b.Class(), repository.ErrSchema)
 	}

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -20,6 +21,8 @@ type schemaSync struct {
 	asksFirst bool              // the next offer follows a look at the cluster's schema
 	outdated  bool              // an object has a class that is not known
 	timer     *repository.Timer // repeats the offer
+	longer    *do.Schema        // the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
+	refusal   error             // of the game's own schema
 }
 
 // offer sends the game's schema to the cluster, and repeats it each second until there is an answer, since the database may
@@ -32,11 +35,46 @@ func (y *schemaSync) offer() {
 	y.newRequest()
 	var m wire.Body = &wire.SchemaGet{Context: y.context}
 	if !y.asksFirst && !y.a.ac.Guest && y.a.Config.Registry != nil {
-		m = &wire.SchemaSet{Context: y.context, Text: y.a.Config.Registry.Schema().Text()}
+		m = &wire.SchemaSet{Context: y.context, Text: cmp.Or(y.longer, y.a.Config.Registry.Schema()).Text()}
 	}
 	y.a.send(do.Control(do.RoleDatabase), m)
 	y.a.Timers.Stop(y.timer)
 	y.timer = y.a.Timers.After(time.Second, y.offer)
+}
+
+// refused handles the refusal of an offer. The cluster may only have longer types than the game, whose rest this process keeps. So it
+// looks at the cluster's schema before it gives up.
+func (y *schemaSync) refused(code wire.Code, err error) {
+	if code != wire.CodeSchema || y.refusal != nil || y.longer != nil {
+		y.a.fail(err)
+		return
+	}
+	y.refusal, y.asksFirst = err, true
+	y.offer()
+}
+
+// fit compares the cluster's schema with the game's. adds reports whether the game's has something that the cluster's lacks.
+func (y *schemaSync) fit(cluster *do.Schema) (adds bool, err error) {
+	own := y.a.Config.Registry.Schema()
+	if y.longer = do.Grow(own, cluster); y.longer == own {
+		y.longer = nil
+	}
+	known := cmp.Or(y.longer, own)
+	if held := y.a.ClusterSchema; held != nil && do.Grow(held, cluster) != held {
+		known = held // this process has values of the shorter types, and has to start again
+	}
+	fit, why := do.Compare(cluster, known)
+	switch {
+	case y.refusal != nil && !y.joined && (fit == do.Incompatible || y.longer == nil):
+		return false, y.refusal
+	case fit == do.Incompatible:
+		return false, fmt.Errorf("repository: schema of the cluster: %w", &wire.Error{Code: wire.CodeSchema, Text: why})
+	}
+	both, err := do.Merge(cluster, known)
+	if err != nil && y.refusal != nil {
+		return false, y.refusal
+	}
+	return err == nil && both != cluster, nil
 }
 
 // schemaRequest is a request for the cluster's schema, or an offer of the game's.
@@ -79,20 +117,22 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 		return
 	}
 	s, err := do.ParseSchema(bytes.Clone(b.Text))
-	if err == nil && y.a.Config.Registry != nil {
-		own := y.a.Config.Registry.Schema()
-		if fit, why := do.Compare(s, own); fit == do.Incompatible {
-			err = &wire.Error{Code: wire.CodeSchema, Text: why}
-		} else if both, merged := do.Merge(s, own); y.asksFirst && !y.joined && !y.a.ac.Guest && merged == nil && both != s {
-			y.asksFirst = false
-			y.offer()
-			return
-		}
-	}
+	adds := false
 	if err != nil {
-		y.a.fail(fmt.Errorf("repository: schema of the cluster: %w", err))
+		err = fmt.Errorf("repository: schema of the cluster: %w", err)
+	} else if y.a.Config.Registry != nil {
+		adds, err = y.fit(s)
+	}
+	switch {
+	case err != nil:
+		y.a.fail(err)
+		return
+	case adds && y.asksFirst && !y.joined && !y.a.ac.Guest:
+		y.asksFirst = false
+		y.offer()
 		return
 	}
+	y.refusal = nil
 	grown := y.joined || y.outdated
 	y.a.ClusterSchema, y.version, y.a.partitions, y.a.ready, y.joined = s, b.Version, b.Partitions, true, true
 	if grown {

@@ -22,6 +22,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil}
+	var set map[*repository.Object]bool // the base of a patch is the value before the bundle
 	for i := range w.Ops {
 		p := &w.Ops[i]
 		step := wire.Op{DO: p.Object.ID}
@@ -38,6 +39,15 @@ func (a *AI) SendWrite(w *repository.Write) {
 		case repository.OpCreate:
 			step.Kind, step.Fields, step.Location = wire.OpCreate, p.Fields, p.To
 			step.Class, step.AI, step.Owner = p.Object.Class.Number(), p.Object.AI, p.Object.Owner
+		}
+		if p.Object.Class.Patchable() && step.Fields != nil && !set[p.Object] {
+			if p.Kind == repository.OpSet {
+				step.Fields = patched(p, step.Had)
+			}
+			if set == nil {
+				set = make(map[*repository.Object]bool)
+			}
+			set[p.Object] = p.Kind != repository.OpEvent || len(p.Old) > 0
 		}
 		b.Ops = append(b.Ops, step)
 	}
@@ -58,14 +68,25 @@ func had(p *repository.Op, set fields.Map) uint32 {
 			}
 		}
 	}
-	return p.Object.Class.Had(set, func(slot int) []byte {
-		for _, x := range p.Old {
-			if x.Field.Slot == slot {
-				return x.Value
-			}
+	return p.Object.Class.Had(set, func(slot int) []byte { return valueBefore(p, slot) })
+}
+
+// valueBefore returns the value that a slot had before an op, nil if it was unset.
+func valueBefore(p *repository.Op, slot int) []byte {
+	for _, x := range p.Old {
+		if x.Field.Slot == slot {
+			return x.Value
 		}
-		return p.Object.Values[slot]
-	})
+	}
+	return p.Object.Values[slot]
+}
+
+// patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace: had is not 0.
+func patched(p *repository.Op, had uint32) fields.Map {
+	if had == 0 {
+		return p.Fields
+	}
+	return p.Object.Class.Diff(p.Fields, func(f *do.Field) []byte { return valueBefore(p, f.Slot) })
 }
 
 // nothing returns a map with nil for each field.
@@ -87,7 +108,8 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 			return
 		}
 		// Latest values need no serial here, since messages stay in order.
-		a.send(to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: p.Fields, Durable: w.Commit != nil, Had: had(p, p.Fields)})
+		sum := had(p, p.Fields)
+		a.send(to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Durable: w.Commit != nil, Had: sum})
 	case repository.OpUnset:
 		a.send(to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
 	case repository.OpMove:

@@ -105,7 +105,7 @@ func (c *Client) hello(early bool) {
 		s = c.cluster
 	}
 	sum := s.Fingerprint()
-	reads := wire.ReadsAll
+	reads := wire.ReadsAll | wire.ReadsPatches
 	if c.cc.Returns {
 		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo
 	}

@@ -50,7 +50,7 @@ func (c *Client) parseFrame(b []byte, datagram bool) (int, error) {
 	case wire.FrameClientUpdate:
 		f, n, err := wire.ParseClientUpdate(b)
 		if err == nil {
-			c.receiveUpdate(f.Alias, f.Field, f.Value)
+			err = c.receiveUpdate(f.Alias, f.Field, f.Value)
 		}
 		return n, err
 	case wire.FrameClientLatest:
@@ -81,11 +81,13 @@ func (c *Client) parseFrame(b []byte, datagram bool) (int, error) {
 	return n, c.receiveFrame(f)
 }
 
-func (c *Client) receiveUpdate(alias uint32, n fields.Number, value []byte) {
-	if o := c.senderOf(alias); o != nil {
-		c.traffic.Updates++
-		c.receiveField(o, n, value)
+func (c *Client) receiveUpdate(alias uint32, n fields.Number, value []byte) error {
+	o := c.senderOf(alias)
+	if o == nil {
+		return nil
 	}
+	c.traffic.Updates++
+	return c.receiveField(o, n, value)
 }
 
 // senderOf returns the object that an update is about. An UberDOG may send before the game has asked for it.
@@ -99,11 +101,18 @@ func (c *Client) senderOf(alias uint32) *repository.Object {
 
 // receiveField applies one field of an update. It skips latest fields: they follow the update a second time with their
 // serial, which shows whether a datagram has brought a newer value.
-func (c *Client) receiveField(o *repository.Object, n fields.Number, value []byte) {
-	if f := o.Class.Field(n); f != nil && (f.Kind == do.FieldState || f.Kind == do.FieldMolecular) && f.Keywords.Has(fields.Latest) {
-		return
+func (c *Client) receiveField(o *repository.Object, n fields.Number, value []byte) (err error) {
+	f := o.Class.Field(n)
+	if f == nil || (f.Kind == do.FieldState || f.Kind == do.FieldMolecular) && f.Keywords.Has(fields.Latest) {
+		return nil
+	}
+	if f.Patchable() {
+		if value, err = wholeValue(o, f, value); err != nil {
+			return err
+		}
 	}
 	o.UpdateField(n, value, repository.Caller{})
+	return nil
 }
 
 // receiveLatest applies a latest value, unless the alias is unknown or the value is old.
@@ -174,12 +183,15 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		if o := c.senderOf(f.Alias); o != nil {
 			c.traffic.Updates++
 			for it := f.Fields.Iter(); it.Next(); {
-				c.receiveField(o, it.Number(), it.Value())
+				if err := c.receiveField(o, it.Number(), it.Value()); err != nil {
+					return err
+				}
 			}
 		}
 	case *wire.ClientValues:
 		if o := c.byAlias[f.Alias]; o != nil {
 			o.Serials.Reset(f.Serial, false)
+			keepBases(o, f.Fields)
 			o.ApplyEntry(repository.Entry{Fields: f.Fields, As: fields.Views, Again: true})
 		}
 	case *wire.ClientLocation:
@@ -269,6 +281,11 @@ func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
 	if c.ClusterSchema == nil {
 		return fmt.Errorf("%w: the agent did not say what its schema is", &wire.Error{Code: wire.CodeSchema})
 	}
+	for _, o := range c.Objects {
+		if o.UberDOG { // its record outlives the session, and its types may have grown since
+			o.SetClass(c.ClusterSchema.Class(o.Class.Name()))
+		}
+	}
 	c.session.id, c.ready, c.moveTo, c.returnTo = f.Session, true, "", ""
 	c.state = max(c.state, wire.StateAnonymous)
 	c.link.welcome(time.Duration(f.Heartbeat) * time.Millisecond)
@@ -288,7 +305,7 @@ func (c *Client) receiveSchema(f *wire.ClientSchema) error {
 	if err != nil {
 		return err
 	}
-	if fit, why := do.Compare(s, c.Config.Registry.Schema()); fit == do.Incompatible {
+	if fit, why := do.Compare(s, do.Grow(c.Config.Registry.Schema(), s)); fit == do.Incompatible {
 		return &wire.Error{Code: wire.CodeSchema, Text: why}
 	}
 	c.cluster = s
@@ -369,6 +386,7 @@ func (c *Client) entered(e repository.Entry, alias uint32, mark func(*repository
 		return err
 	}
 	o.Declared = told // also in its next life
+	keepBases(o, e.Fields)
 	if o.Owned {
 		o.Track()
 		c.EverOwned[o] = struct{}{}

@@ -189,15 +189,20 @@ next:
 	return fields.MapOf(pairs...), nil
 }
 
-// Value parses HP=15. HP:raw=0x0f sets any bytes, also invalid ones.
+// Value parses HP=15. HP:raw=0x0f sets any bytes, also invalid ones. Bag:patch=[OLD NEW] is the patch between two values.
 func (w *World) Value(c *do.Class, a Arg) (fields.Number, []byte, error) {
 	name, raw := strings.CutSuffix(a.Key, ":raw")
+	name, patch := strings.CutSuffix(name, ":patch")
 	n, err := w.Number(c, name)
 	if err != nil {
 		return 0, nil, err
 	}
 	if raw {
 		v, err := hex.DecodeString(strings.TrimPrefix(a.Value, "0x"))
+		return n, v, err
+	}
+	if patch {
+		v, err := patchOf(c.Field(n).Type, a.Value)
 		return n, v, err
 	}
 	v, err := encode(c.Field(n), a.Value)
@@ -256,4 +261,21 @@ func encodeParts(f *do.Field, text string) ([]byte, error) {
 		v = append(v, one...)
 	}
 	return v, nil
+}
+
+// patchOf returns the patch between the two values in a text such as [[1 2] [1 3]].
+func patchOf(t *fields.Type, text string) ([]byte, error) {
+	pair, err := fields.ParseType("[2]" + t.Bare().String())
+	if err != nil {
+		return nil, err
+	}
+	both, err := pair.ParseText(text)
+	if err != nil {
+		return nil, err
+	}
+	n, _ := fields.Skip(both[1:]) // after the header of the pair
+	if patch := t.Diff(both[1:1+n], both[1+n:]); patch != nil {
+		return patch, nil
+	}
+	return nil, fmt.Errorf("%s: the values are too short or too different for a patch", text)
 }

@@ -15,6 +15,9 @@ import (
 
 // actAI performs one random action of an AI.
 func (a *process) actAI() {
+	if !a.w.opts.Payments && a.w.chance(25) {
+		a.run(a.editEntries)
+	}
 	a.run(func() {
 		switch n := a.w.rand.IntN(100); {
 		case a.w.opts.Payments:
@@ -123,6 +126,7 @@ func (a *process) makeSomething() {
 	}
 	v := made[avatarAI](a)
 	v.Name, v.Gold = "npc", 5
+	a.w.editPack(&v.Avatar)
 	if a.w.chance(50) {
 		v.Mood = "fresh"
 	}
@@ -373,6 +377,7 @@ func (a *process) useDatabase() {
 	if len(w.stored) < 6 {
 		v := made[avatarAI](a)
 		v.Name, v.Gold = "stored", 7
+		w.editPack(&v.Avatar)
 		id := w.newID(0, "stored")
 		a.try("store", func(ctx context.Context) error {
 			_, err := a.ai.Stored(ctx, v, aicore.Place{ID: id})

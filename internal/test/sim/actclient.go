@@ -196,6 +196,9 @@ func (c *player) setSeen() {
 	case *avatarCL:
 		x.Mood = text
 		if c.w.chance(30) {
+			c.w.editPack(&x.Avatar)
+		}
+		if c.w.chance(30) {
 			x.Name = text
 		}
 		if c.w.chance(30) {
@@ -209,7 +212,7 @@ func (c *player) setSeen() {
 	if x, ok := c.seen(ownAvatar).(*avatarCL); ok && c.w.chance(50) {
 		x.HP = int16(c.w.rand.IntN(101))
 		if c.w.chance(30) {
-			x.Secret = text
+			x.Secret, x.Notes = text, c.w.editList(x.Notes)
 		}
 		if c.w.chance(30) {
 			x.Look++ // a latest field in a set that is not

@@ -256,6 +256,8 @@ func (a *process) login(ctx context.Context, session do.Channel, mode uint32) (d
 		v := made[avatarAI](a)
 		v.Name, v.Gold = "player", 10
 		v.join(1, "go")
+		a.w.editPack(&v.Avatar)
+		v.Notes, v.Loot = a.w.editList(nil), a.w.editList(nil)
 		a.create(v, aicore.Place{At: a.w.somewhere(), Owner: session}, "avatar")
 		id = v.ID()
 		if err := a.ai.Created(ctx, &v.Object); err != nil {

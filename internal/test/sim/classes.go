@@ -46,6 +46,9 @@ type Avatar struct {
 	Say    do.Event[string]        `do:"broadcast,clsend,airecv,max=40"`
 	Ask    do.Call[uint32, uint32] `do:"clsend"`
 	Dare   do.Call[uint32, uint32] `do:"ownrecv"`
+	Pack   map[string]uint16       `do:"required,db,broadcast,clsend,airecv"`
+	Notes  []string                `do:"ram,ownrecv,ownsend,airecv"`
+	Loot   []string                `do:"ram,party,airecv"`
 }
 
 // The vaults that an AI has in each partition.
@@ -179,6 +182,7 @@ func (x *avatarAI) OnAsk(ctx context.Context, q uint32) (uint32, error) {
 	case 0:
 		x.HP = int16(q % 101)
 		x.Mood = asked.sets(x.ID(), q)
+		x.p.w.editPack(&x.Avatar)
 	case 1:
 		x.HP, x.Mood = int16(q%101), "undone"
 		return 0, asked.refuses()

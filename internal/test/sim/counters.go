@@ -108,6 +108,8 @@ type Counters struct {
 	Erased               int `count:"rows erased"`                  // rows deleted for good
 	EventsHeard          int `count:"events heard"`
 	Tellings             int `count:"values seen in their order"` // values that a view went on to
+	PatchesWritten       int `count:"patches written by AIs"`
+	PatchesHeard         int `count:"patches sent to clients"`
 	Plans                int `count:"plans of others seen in a party"`
 	WaysRefused          int `count:"ways and positions refused"` // moves and positions of clients that grid or edges do not let through
 }

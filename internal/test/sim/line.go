@@ -129,7 +129,7 @@ func (l *line) read(b []byte) {
 	v.touched = v.touched[:0]
 	v.stream(l, b)
 	l.who.run(func() {
-		if err := l.who.client.Receive(b, false, l.w.now); err != nil && l.who.client.Err() == nil {
+		if err := l.who.client.Receive(b, false, l.w.now); errors.Is(err, fields.ErrOtherBase) || err != nil && l.who.client.Err() == nil {
 			l.w.problem("%s cannot read: %v", l.who.name, err)
 		}
 		l.look()

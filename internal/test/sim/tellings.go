@@ -101,7 +101,7 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 		t.one(slot{b.DO, placeSlot}, placeText(b.New))
 	case *wire.SetFields:
 		if a := t.w.actorOf(from); a != nil {
-			a.sight.writesAll(b.DO, b.Fields)
+			a.sight.writesAll(b.DO, t.whole(&a.sight, b.DO, b.Fields))
 		}
 	case *wire.SetLocation:
 		if a := t.w.actorOf(from); a != nil {
@@ -109,16 +109,16 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 		}
 	case *wire.Bundle:
 		if a := t.w.actorOf(from); a != nil {
-			a.sight.writesOps(b.Ops)
+			t.writesOps(&a.sight, b.Ops)
 		}
 	}
 }
 
-func (s *sight) writesOps(ops []wire.Op) {
+func (t *tellings) writesOps(s *sight, ops []wire.Op) {
 	for i := range ops {
 		switch p := &ops[i]; p.Kind {
 		case wire.OpSet:
-			s.writesAll(p.DO, p.Fields)
+			s.writesAll(p.DO, t.whole(s, p.DO, p.Fields))
 		case wire.OpMove:
 			s.writes(p.DO, placeSlot, placeText(p.Location))
 		}
@@ -190,7 +190,9 @@ func (a *actor) sees(id do.ID) {
 		}
 		if f.Keywords.Has(fields.Party) && a.player != nil {
 			a.sawValue(&v, f, int(p.Number), string(p.Value))
-			a.sawPlan(&v, f, p.Value)
+			if f.Name == "Plan" {
+				a.sawPlan(&v, f, p.Value)
+			}
 		}
 	}
 }

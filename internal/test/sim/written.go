@@ -95,9 +95,12 @@ func (v *written) frame(f wire.Frame) {
 		delete(v.seen, v.aliases[f.Alias])
 		v.left(v.aliases[f.Alias])
 	case *wire.ClientUpdate:
-		v.tells(f.Alias, fields.MapOf(fields.Pair{Number: f.Field, Value: f.Value}))
+		set := fields.MapOf(fields.Pair{Number: f.Field, Value: f.Value})
+		v.tells(f.Alias, set)
+		v.c.w.countPatches(set)
 	case *wire.ClientUpdates:
 		v.tells(f.Alias, f.Fields)
+		v.c.w.countPatches(f.Fields)
 	case *wire.ClientInterestOpened:
 		v.opened(f)
 	case *wire.ClientEnterOwner:

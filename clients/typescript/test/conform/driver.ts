@@ -1,6 +1,6 @@
 // The conformance driver (docs/client-suite.md). It uses the library as a game does, by its public API alone.
 
-import { ServerError, Smoother, connect, type Carrier, type Field, type Interest, type Schema, type Thing, type World } from '@otpd/client'
+import { ServerError, Smoother, connect, type Carrier, type Field, type Interest, type Schema, type Thing, type Type, type World } from '@otpd/client'
 import { fromJSON, toJSON, type Json } from './json.js'
 
 type Command = { n: number } & (
@@ -146,6 +146,12 @@ class Driver {
       for (const f of this.fields(type).filter(f => f.line && (!f.kind || f.kind === 'event'))) {
         world.on(type, { [f.name]: (o: Thing, v: unknown) => say({ saw: f.kind ?? 'field', id: o.id, field: f.name, value: toJSON(f.type!, v) }) })
       }
+    }
+    for (const f of this.fields('Chest').filter(f => f.type!.of)) {
+      const json = (v: unknown) => (v === undefined ? v : toJSON(f.type!.of as Type, v))
+      world.on('Chest', {
+        [`${f.name}Entry`]: (o: Thing, key: unknown, now: unknown, old: unknown) => say({ saw: 'entry', id: o.id, field: f.name, key, value: json(now), old: json(old) }),
+      })
     }
     world.on('Avatar', {
       Ask(o: Thing, value: unknown) {

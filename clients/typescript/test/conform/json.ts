@@ -4,12 +4,12 @@ import type { Type } from '@otpd/client'
 
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json }
 
-/** Converts each element of a list, a map or a struct. Other values stay as they are. */
-function each<From, To>(t: Type, v: From, convert: (t: Type, v: From) => To): From | To[] | Record<string, To> {
-  if (t.is === 'list') return (v as From[]).map(x => convert(t.of as Type, x))
+/** Converts each element of a list, a map or a struct. Other values stay as they are. What the server's longer types add is left out. */
+function each<From, To>(t: Type, v: From, convert: (t: Type, v: From) => To, trims = false): From | To[] | Record<string, To> {
+  if (t.is === 'list') return (v as From[]).slice(0, t.kind === 'array' && trims ? t.max : undefined).map(x => convert(t.of as Type, x))
   if (t.is !== 'map' && t.is !== 'struct') return v
   const typeOf = (key: string) => (t.is === 'map' ? (t.of as Type) : (t.of as Record<string, Type>)[key]!)
-  return Object.fromEntries(Object.entries(v as Record<string, From>).map(([key, x]) => [key, convert(typeOf(key), x)]))
+  return Object.fromEntries(Object.entries(v as Record<string, From>).filter(([key]) => !trims || typeOf(key)).map(([key, x]) => [key, convert(typeOf(key), x)]))
 }
 
 export function fromJSON(t: Type, v: Json): unknown {
@@ -36,6 +36,6 @@ export function toJSON(t: Type, v: unknown): Json {
     case 'time': return (v as Date).toISOString()
     case 'duration': return String(BigInt(Math.round((v as number) * 1e6)))
     case 'id': return (v as string) || 'none'
-    default: return each(t, v, toJSON) as Json
+    default: return each(t, v, toJSON, true) as Json
   }
 }

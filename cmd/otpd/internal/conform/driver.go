@@ -37,12 +37,13 @@ type reply struct {
 // report is any message from a driver.
 type report struct {
 	reply
-	N     int
-	Can   *[]string
-	Saw   string
-	ID    do.ID
-	Field string
-	Value json.RawMessage
+	N        int
+	Can      *[]string
+	Saw      string
+	Key, Old json.RawMessage // of an entry
+	ID       do.ID
+	Field    string
+	Value    json.RawMessage
 }
 
 // Driver is one connection of a driver. It plays one scenario.

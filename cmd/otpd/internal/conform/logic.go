@@ -167,7 +167,7 @@ func serverRegistry(schema string, l *logic) (*do.Registry, error) {
 	if before != nil {
 		err = r.Class(before)
 	}
-	return r, errors.Join(err, game.Register(r), r.Class(after),
+	return r, errors.Join(err, game.Register(r), r.Class(after), r.Class(crate(schema)),
 		r.Behave(func() *gateUD { return &gateUD{logic: l} }),
 		r.Behave(func() *boardUD { return &boardUD{logic: l} }),
 		r.Behave(func() *avatarAI { return &avatarAI{logic: l} }),
@@ -179,7 +179,7 @@ func serverRegistry(schema string, l *logic) (*do.Registry, error) {
 // variant returns the Lamp of a schema, and a class that comes before all others, if it has one.
 func variant(schema string) (first, lamp any, err error) {
 	switch schema {
-	case "":
+	case "", "longer":
 		return nil, game.Lamp{}, nil
 	case "newer": // all classes have other numbers; Lamp has a looser limit and a further field
 		type Comet struct {
@@ -215,5 +215,26 @@ func variant(schema string) (first, lamp any, err error) {
 		}
 		return nil, Lamp{}, nil
 	}
-	return nil, nil, fmt.Errorf("unknown schema %q: want newer, older, shifted or retyped", schema)
+	return nil, nil, fmt.Errorf("unknown schema %q: want newer, older, longer, shifted or retyped", schema)
+}
+
+// crate returns the Crate of a schema.
+func crate(schema string) any {
+	if schema != "longer" {
+		return game.Crate{}
+	}
+	type Stack struct {
+		Kind  string
+		Count int32
+		Wear  int32
+	}
+	type Crate struct {
+		do.Object
+		Top   Stack            `do:"ram,broadcast,clsend"`
+		Pile  []Stack          `do:"ram,broadcast,clsend"`
+		Rack  [3]Stack         `do:"required,broadcast,clsend"`
+		Named map[string]Stack `do:"ram,broadcast,clsend"`
+		Drop  do.Event[Stack]  `do:"broadcast,clsend"`
+	}
+	return Crate{}
 }

@@ -336,6 +336,8 @@ func (p *play) clientSaw(r report) {
 	}
 	f, _ := o.field(r.Field)
 	switch {
+	case r.Saw == "entry" && f != nil && f.Type.HasEntries():
+		p.client.add(o.name, entryChange(f, r))
 	case o.class != nil && !slices.Contains(reported, o.class.Name()):
 	case r.Field == "":
 		p.client.add(o.name, r.Saw)
@@ -344,6 +346,17 @@ func (p *play) clientSaw(r report) {
 	default:
 		p.client.add(o.name, o.entry(r.Field, r.Value))
 	}
+}
+
+// entryChange returns the journal's entry for a changed entry of a map or list: Field[KEY]:OLD>NEW, with none for a missing value.
+func entryChange(f *do.Field, r report) string {
+	text := func(v json.RawMessage) string {
+		if v == nil {
+			return "none"
+		}
+		return canonical(f.Type.Elem(), v)
+	}
+	return fmt.Sprintf("%s[%s]:%s>%s", f.Name, strings.Trim(string(r.Key), `"`), text(r.Old), text(r.Value))
 }
 
 // gameSaw takes a report from a handler of the game.

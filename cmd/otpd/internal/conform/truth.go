@@ -1,6 +1,7 @@
 package conform
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,16 @@ func (s *state) text(f *do.Field) string {
 		return v
 	}
 	return f.Type.Text(f.Initial())
+}
+
+// seenAs is text for an object of the state server and a field of the client's schema, whose type may be shorter.
+func (s *state) seenAs(f *do.Field) string {
+	if v, ok := s.stored.Get(f.Number); ok && s.class.Field(f.Number).Name == f.Name {
+		if short, err := f.Reshape(s.class.Field(f.Number), v, nil); err == nil {
+			return f.Type.Text(short)
+		}
+	}
+	return s.text(f)
 }
 
 // marked returns the encoded value of the field with a keyword such as grid, or nil.
@@ -179,7 +190,7 @@ func (p *play) same(name string, got, want *state) error {
 		if !f.Keywords.ShownTo(fields.Views) && (!want.owned || !f.Keywords.ShownTo(fields.Owns)) {
 			shown = &state{}
 		}
-		errs = append(errs, differs(name+"."+f.Name, got.text(f), shown.text(f)))
+		errs = append(errs, differs(name+"."+f.Name, got.text(f), shown.seenAs(f)))
 	}
 	return errors.Join(errs...)
 }
@@ -226,6 +237,7 @@ func (p *play) fits(o object, s *state, word string) error {
 	if err != nil {
 		return err
 	}
+	f = cmp.Or(s.class.FieldByName(name), f) // the server's type may be longer
 	want, err := value(text)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -65,7 +66,7 @@ func (d *Daemon) replaceSchema(ctx context.Context, schema *do.Schema) error {
 	if fit, _ := do.Compare(before, schema); fit != do.Incompatible {
 		return nil
 	}
-	aside, err := d.backend.Replace(ctx, schema)
+	aside, err := d.backend.Replace(ctx, cmp.Or(database.Grown(before, schema), schema))
 	for _, text := range aside {
 		d.log.Warn("set aside: " + text)
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -89,11 +88,7 @@ func (w *world) load(ctx context.Context) error {
 		why = w.unfit(c, schema)
 	}
 	if err == nil && why == "" {
-		var remains stateserver.Remains
-		for _, r := range c.Replicas {
-			remains.Add(r)
-		}
-		w.left, err = remains.Asleep(schema, !c.Ended)
+		w.left, err = asleep(c, schema)
 	}
 	switch aside := w.path + ".old"; {
 	case err != nil:
@@ -157,7 +152,7 @@ func changedClass(c *worldfile.Content, schema *do.Schema) string {
 	if err != nil {
 		return "its classes are of another release"
 	}
-	if fit, difference := do.Compare(before, schema); fit == do.Incompatible {
+	if fit, difference := do.Compare(do.Grow(before, schema), schema); fit == do.Incompatible {
 		return "a class has changed: " + difference
 	}
 	return ""

@@ -153,10 +153,11 @@ func GateID() do.ID { return do.WellKnown(1) }
 // BoardID is the id of the Board.
 func BoardID() do.ID { return do.WellKnown(3) }
 
-// Register registers the classes that all schemas have in common: all but Lamp.
+// Register registers the classes that all schemas have in common: all but Lamp and Crate.
 func Register(r *do.Registry) error {
 	return errors.Join(
 		r.Class(Land{}), r.Class(Street{}), r.Class(House{}), r.Class(Avatar{}), r.Class(Bell{}), r.Class(Gong{}), r.Class(Sample{}),
+		r.Class(Chest{}),
 		r.UberDOG(GateID(), Gate{}, true), r.UberDOG(BoardID(), Board{}, false),
 	)
 }
@@ -164,5 +165,5 @@ func Register(r *do.Registry) error {
 // Registry returns a new registry with the schema of clients.
 func Registry() (*do.Registry, error) {
 	r := do.NewRegistry()
-	return r, errors.Join(Register(r), r.Class(Lamp{}))
+	return r, errors.Join(Register(r), r.Class(Lamp{}), r.Class(Crate{}))
 }

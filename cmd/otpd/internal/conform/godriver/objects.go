@@ -70,6 +70,29 @@ type gong struct {
 
 func (g *gong) OnSize(int32) { g.changed("Size") }
 
+type chest struct {
+	game.Chest
+	d *driver
+}
+
+func (c *chest) bind(d *driver, _ any) { c.d = d }
+
+func (c *chest) OnItemsEntry(e do.EntryChange[string, int32]) { sawEntry(c, "Items", e) }
+func (c *chest) OnLogEntry(e do.EntryChange[int, string])     { sawEntry(c, "Log", e) }
+func (c *chest) OnSlotsEntry(e do.EntryChange[int, string])   { sawEntry(c, "Slots", e) }
+func (c *chest) OnNotesEntry(e do.EntryChange[string, int32]) { sawEntry(c, "Notes", e) }
+
+func sawEntry[K comparable, V any](c *chest, field string, e do.EntryChange[K, V]) {
+	m := message{"saw": "entry", "id": c.ID(), "field": field, "key": e.Key}
+	if !e.Added {
+		m["old"] = e.Old
+	}
+	if !e.Removed {
+		m["value"] = e.New
+	}
+	c.d.say(m)
+}
+
 type board struct {
 	game.Board
 	reporter
@@ -90,7 +113,7 @@ func behave[T any, P interface {
 
 func (d *driver) registry() (*do.Registry, error) {
 	r, err := game.Registry()
-	return r, errors.Join(err, behave[avatar](d, r), behave[bell](d, r), behave[gong](d, r), behave[board](d, r))
+	return r, errors.Join(err, behave[avatar](d, r), behave[bell](d, r), behave[gong](d, r), behave[board](d, r), behave[chest](d, r))
 }
 
 // objects returns all objects that the client has.
@@ -98,6 +121,7 @@ func objects(r *client.Repository) map[do.ID]any {
 	all := map[do.ID]any{}
 	for _, add := range []func(*client.Repository, map[do.ID]any){
 		collect[game.Land], collect[game.Street], collect[game.House], collect[game.Avatar], collect[game.Lamp], collect[game.Sample],
+		collect[game.Chest], collect[game.Crate],
 		collect[game.Bell], collect[game.Gong], // a gong is found as a bell first
 	} {
 		add(r, all)

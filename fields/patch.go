@@ -1,0 +1,206 @@
+package fields
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+)
+
+// A patch has the entries in which a map or list differs from an earlier value, its base. It is a msgpack bin, which no such value
+// is, so it can stand in the place of one. The bin contains two msgpack values: the CRC-32C of the base as an int, and then
+//
+//	for a map    a map with the keys that differ, ascending: the new value of each, or nil if it was removed
+//	for a list   an array of splices [index, count, [elements]]: at index, count elements are replaced by these. The splices are
+//	             applied in order, and none begins before the end of the elements of the one before
+
+// MinPatchBase is the least length in bytes of an encoded value that is the base of a patch. A receiver need not keep shorter ones.
+const MinPatchBase = 64
+
+// ErrOtherBase says that a patch was made for another value than the one that it is applied to.
+var ErrOtherBase = errors.New("patch of another value")
+
+// castagnoli is the polynomial for which processors have an instruction.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func checksum(base []byte) uint64 { return uint64(crc32.Checksum(base, castagnoli)) }
+
+// IsPatch reports whether b, which stands for a value of t, is a patch. t may be nil.
+func (t *Type) IsPatch(b []byte) bool {
+	return t.HasEntries() && len(b) > 0 && b[0] >= fmtBin8 && b[0] <= fmtBin32
+}
+
+// Diff returns the patch that turns base into value, byte for byte. Both must be values of t. It returns nil if t has no entries,
+// if base is shorter than MinPatchBase, or if the patch would have more than half of the value's length.
+func (t *Type) Diff(base, value []byte) []byte {
+	if !t.HasEntries() || len(base) < MinPatchBase {
+		return nil
+	}
+	if patch := t.diff(base, value); len(patch) <= len(value)/2 {
+		return patch
+	}
+	return nil
+}
+
+// diff is Diff regardless of lengths. It returns nil if the header of value is not the shortest, which Patch would write.
+func (t *Type) diff(base, value []byte) []byte {
+	readHeader, appendHeader := ReadArrayHeader, AppendArrayHeader
+	if t.kind == KindMap {
+		readHeader, appendHeader = ReadMapHeader, AppendMapHeader
+	}
+	if n, _, err := readHeader(value); err != nil || !bytes.HasPrefix(value, appendHeader(nil, n)) {
+		return nil
+	}
+	var body []byte
+	n := 0
+	if t.kind == KindMap {
+		for c := range t.EntryChanges(base, value) {
+			if body, n = append(append(body, c.Key...), c.New...), n+1; c.New == nil {
+				body = AppendNil(body)
+			}
+		}
+	} else {
+		for s := range splices(elements(base), elements(value), t.kind == KindArray) {
+			body = AppendUint(AppendUint(AppendArrayHeader(body, 3), uint64(s.index)), uint64(len(s.old)))
+			body, n = appendElements(body, s.new), n+1
+		}
+	}
+	head := appendHeader(AppendUint(nil, checksum(base)), n)
+	return append(append(AppendBinHeader(nil, len(head)+len(body)), head...), body...)
+}
+
+// appendElements appends an array of encoded elements.
+func appendElements(dst []byte, list [][]byte) []byte {
+	dst = AppendArrayHeader(dst, len(list))
+	for _, e := range list {
+		dst = append(dst, e...)
+	}
+	return dst
+}
+
+// Patch returns base, a value of t, with a patch applied. The result shares no memory with them, and has to be checked like any value
+// that was received. The error is ErrOtherBase, or says that the patch is malformed.
+func (t *Type) Patch(base, patch []byte) ([]byte, error) {
+	apply, appendHeader := patchList, AppendArrayHeader
+	if t.kind == KindMap {
+		apply, appendHeader = patchMap, AppendMapHeader
+	}
+	body, rest, err := ReadBin(patch)
+	if err == nil && len(rest) > 0 {
+		err = ErrTrailing
+	}
+	var sum uint64
+	if err == nil {
+		sum, body, err = ReadUint(body)
+	}
+	if err == nil && sum != checksum(base) {
+		err = ErrOtherBase
+	}
+	var out []byte
+	var n int
+	if err == nil {
+		out, n, err = apply(make([]byte, headerRoom, headerRoom+len(base)+len(body)), base, body)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("fields: patch: %w", err)
+	}
+	var room [headerRoom]byte
+	head := appendHeader(room[:0], n)
+	out = out[headerRoom-len(head):]
+	copy(out, head)
+	return out, nil
+}
+
+// patchMap appends the entries of the patched map, and returns their number.
+func patchMap(dst, base, body []byte) (out []byte, n int, err error) {
+	a, b := pairsOf(base), pairsOf(body)
+	for a.key != nil || b.key != nil {
+		order := a.compare(&b)
+		if order < 0 {
+			dst, n = append(append(dst, a.key...), a.value...), n+1
+			a.next()
+			continue
+		}
+		switch {
+		case !IsNil(b.value):
+			dst, n = append(append(dst, b.key...), b.value...), n+1
+		case order > 0:
+			return nil, 0, fmt.Errorf("remove the absent key %q: %w", b.name, ErrRange)
+		}
+		if order == 0 {
+			a.next()
+		}
+		last := b.name
+		if b.next(); b.key != nil && bytes.Compare(b.name, last) <= 0 {
+			return nil, 0, ErrOrder
+		}
+	}
+	if err = errors.Join(a.err, b.err); err == nil && len(b.rest) > 0 {
+		err = ErrTrailing
+	}
+	return dst, n, err
+}
+
+// patchList appends the elements of the patched list, and returns their number.
+func patchList(dst, base, body []byte) (out []byte, n int, err error) {
+	left, base, err := ReadArrayHeader(base)
+	if err != nil {
+		return nil, 0, err
+	}
+	count, body, err := ReadArrayHeader(body)
+	for ; count > 0 && err == nil; count-- {
+		var s encodedSplice
+		if s, body, err = readSplice(body); err != nil {
+			break
+		}
+		if s.index < uint64(n) || s.index > uint64(n+left) || s.count > uint64(n+left)-s.index {
+			return nil, 0, fmt.Errorf("splice of %d at %d: %w", s.count, s.index, ErrRange)
+		}
+		kept := int(s.index) - n
+		var before []byte
+		if before, base, err = cutValues(base, kept); err == nil {
+			_, base, err = cutValues(base, int(s.count))
+		}
+		dst = append(append(dst, before...), s.elements...)
+		n, left = n+kept+s.n, left-kept-int(s.count)
+	}
+	if err == nil && len(body) > 0 {
+		err = ErrTrailing
+	}
+	return append(dst, base...), n + left, err
+}
+
+// encodedSplice is a splice as a patch has it.
+type encodedSplice struct {
+	index, count uint64
+	n            int // of elements
+	elements     []byte
+}
+
+func readSplice(b []byte) (s encodedSplice, rest []byte, err error) {
+	members, rest, err := ReadArrayHeader(b)
+	if err == nil && members != 3 {
+		err = ErrType
+	}
+	if err == nil {
+		s.index, rest, err = ReadUint(rest)
+	}
+	if err == nil {
+		s.count, rest, err = ReadUint(rest)
+	}
+	if err == nil {
+		s.n, rest, err = ReadArrayHeader(rest)
+	}
+	if err == nil {
+		s.elements, rest, err = cutValues(rest, s.n)
+	}
+	return s, rest, err
+}
+
+// cutValues returns the first n values of b, and the rest.
+func cutValues(b []byte, n int) (values, rest []byte, err error) {
+	if rest, err = skipChildren(b, uint64(n)); err != nil {
+		return nil, nil, err
+	}
+	return b[:len(b)-len(rest)], rest, nil
+}
