@@ -215,7 +215,10 @@ func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte)
 		return h.invoke(ctx, in, reflect.Value{})
 	}
 	v := reflect.New(h.arg)
-	rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), in.narrowed(m, arg))
+	if m.input == nil { // NextInput has narrowed an input
+		arg = in.narrowed(m, arg)
+	}
+	rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), arg)
 	if err == nil && len(rest) > 0 {
 		err = fields.ErrTrailing
 	}

@@ -190,7 +190,8 @@ func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
 		return 0, nil, false
 	}
 	// Apply has checked the form.
-	_, b, _ := fields.ReadArrayHeader(in.saved(in.plan.find(f.Number)))
+	i := in.plan.find(f.Number)
+	_, b, _ := fields.ReadArrayHeader(in.narrowed(&in.plan.members[i], in.saved(i)))
 	first, b, _ := fields.ReadUint(b)
 	n, b, _ := fields.ReadArrayHeader(b)
 	k := int(max(0, int32(in.used+1-uint32(first))))
