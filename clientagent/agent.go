@@ -516,13 +516,17 @@ func (a *Agent) accept(ctx context.Context) {
 // shutdown ejects all sessions and waits until their clients have read the last frames, or had the time for it. So it does for clients whose
 // sessions have moved: they have to read where.
 func (a *Agent) shutdown() {
-	if len(a.peers) > 0 { // an Eject without a session is refused
-		a.step(wire.Message{To: []do.Channel{do.AllClients()}, Body: &wire.Eject{Reason: wire.ReasonShutdown, Text: "shutting down"}})
-		a.route()
-	}
+	a.ejectAll("shutting down")
 	a.state.Flush(a.deliver)
 	a.cutting.Wait()
 	a.publishNow()
+}
+
+func (a *Agent) ejectAll(text string) {
+	if len(a.peers) > 0 { // an Eject without a session is refused
+		a.step(wire.Message{To: []do.Channel{do.AllClients()}, Body: &wire.Eject{Reason: wire.ReasonShutdown, Text: text}})
+		a.route()
+	}
 }
 
 // publish makes the counters visible to other goroutines about four times a second.

@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -33,66 +34,61 @@ func (s *Server) settle() error {
 	}
 }
 
-// departTime is how long other nodes may take to hear that a server hands over.
-const departTime = 10 * time.Second
-
 // copyAtOnce is how many objects are copied while nobody is answered, before a server hands over.
 const copyAtOnce = 1000
 
-// HandOver ends the server, so that another one on a different node can go on with its objects. It calls send with what that one needs:
-// first, while this server still answers, all that it knows, then what has changed meanwhile. The last part is the one without More.
-// Messages that are sent to the objects after that wait for the other server. After an error the server goes on itself.
-func (s *Server) HandOver(ctx context.Context, send func(*wire.Replica) error) error {
-	parts, err := s.copyAhead(send)
-	ctx, cancel := context.WithTimeout(ctx, departTime)
-	defer cancel()
+// Copy returns a part of the snapshot for a server on another node, see Take, while this one still answers. Part 0 begins anew, and later
+// ones include what has changed since. enough says that nearly nothing is left, or that objects change faster than they can be copied. If
+// no Stop follows, call Images.Unfollow.
+func (s *Server) Copy(ctx context.Context, number uint32) (part *wire.Replica, enough bool, err error) {
+	if number == 0 {
+		var changes *changes
+		if err := s.Inspect(ctx, func(st *State) { st.Images().Follow(); changes = st.changed }); err != nil {
+			return nil, false, err
+		}
+		changes.order()
+		s.copies = uint32(2 * len(changes.known) / copyAtOnce)
+	}
+	err = s.Inspect(ctx, func(st *State) {
+		part = st.Images().Part(number, copyAtOnce)
+		part.More, enough = true, st.changed.left() < copyAtOnce || number >= s.copies
+	})
+	return part, enough, err
+}
+
+// Stop ends a server whose participant has departed, and returns the last part of its snapshot. Run returns ErrHandedOver.
+func (s *Server) Stop(number uint32) (last *wire.Replica, err error) {
+	stopped := s.Inspect(context.Background(), func(st *State) {
+		if err = s.settle(); err == nil {
+			st.Images().Unsaid(s.participant.TakeBack())
+			last = st.Images().Part(number, math.MaxInt)
+		}
+		s.handed = cmp.Or(err, ErrHandedOver)
+	})
+	return last, cmp.Or(stopped, err)
+}
+
+// HandOver ends the server and calls send with each part of its snapshot. After an error the server goes on, unless the last part failed.
+//
+// Deprecated: use Copy, the participant's Depart, and Stop.
+func (s *Server) HandOver(ctx context.Context, send func(*wire.Replica) error) (err error) {
+	var part *wire.Replica
+	var number uint32
+	for enough := false; !enough && err == nil; number++ {
+		if part, enough, err = s.Copy(ctx, number); err == nil {
+			err = send(part)
+		}
+	}
 	if err == nil {
 		_, err = s.participant.Depart(ctx)
+	}
+	if err == nil {
+		part, err = s.Stop(number)
 	}
 	if err != nil {
 		_ = s.Inspect(context.Background(), func(st *State) { st.Images().Unfollow() })
 		return err
 	}
-	var last *wire.Replica
-	err = s.Inspect(context.Background(), func(st *State) {
-		if s.handed = s.settle(); s.handed == nil {
-			st.Images().Unsaid(s.participant.TakeBack())
-			s.handed, last = ErrHandedOver, st.Images().Part(parts, math.MaxInt)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	// What this server has said must not arrive behind what the next one says. A node that does not answer is about to be declared dead.
-	_ = s.participant.Sync(ctx)
-	return send(last)
-}
-
-// copyAhead sends what the server knows until nearly nothing is left, and returns the number of parts. Objects that change faster than they
-// can be sent are left for the end.
-func (s *Server) copyAhead(send func(*wire.Replica) error) (parts uint32, err error) {
-	var changes *changes
-	err = s.Inspect(context.Background(), func(st *State) {
-		st.Images().Follow()
-		changes = st.changed
-	})
-	if err != nil {
-		return 0, err
-	}
-	changes.order()
-	for left, most := 1, 2*len(changes.known)/copyAtOnce+1; left > 0 && int(parts) < most; parts++ {
-		var part *wire.Replica
-		err := s.Inspect(context.Background(), func(st *State) {
-			part = st.Images().Part(parts, copyAtOnce)
-			left = changes.left() / copyAtOnce
-		})
-		if err != nil {
-			return parts, err
-		}
-		part.More = true
-		if err := send(part); err != nil {
-			return parts, err
-		}
-	}
-	return parts, nil
+	_ = s.participant.Sync(ctx) // a node that does not answer is about to be declared dead
+	return send(part)
 }

@@ -22,7 +22,7 @@ type Options struct {
 	Record func(wire.Message) error
 	// Now returns the time. If it is nil, the director's clock is used.
 	Now func() time.Time
-	// World has the objects of a daemon that has ended, see Remains, or the first of those of another server, see HandOver.
+	// World has the objects of a daemon that has ended, see Remains, or the first of those of another server, see Copy.
 	World *wire.Replica
 	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and Images.Changes.
 	Keep func(*Images)
@@ -43,8 +43,10 @@ type Server struct {
 	out    wire.Outbox
 	batch  []wire.Message
 	record func(wire.Message) error
-	handed error  // set by HandOver: Run ends with it
+	handed error  // set by Stop: Run ends with it
 	parts  uint32 // that were taken
+
+	copies uint32 // Owned by the caller of Copy: the last part that it may need
 
 	counters atomic.Pointer[Counters] // as of the last batch, for any goroutine
 	metrics  Metrics                  // the same, for programs that use the deprecated Metrics
@@ -105,13 +107,17 @@ func (s *Server) Last() *wire.Replica {
 	if s.state.Deposed() {
 		return nil
 	}
-	return s.state.Images().All()
+	all := s.state.Images().All()
+	if s.handed != nil && s.state.schema != nil { // so that it can start again without the database
+		all.Schema = s.state.schema.Text()
+	}
+	return all
 }
 
 // Counters returns the State's counters as of the last batch of messages. It can be called on any goroutine.
 func (s *Server) Counters() Counters { return *s.counters.Load() }
 
-// ErrHandedOver is what Run returns after HandOver: another server has the objects.
+// ErrHandedOver is what Run returns after Stop: another server has the objects.
 var ErrHandedOver = errors.New("handed over")
 
 // ErrStopped is returned by Inspect after the server has ended.

@@ -180,6 +180,7 @@ var messages = specs[Type, Body]{
 	of[Replica](),
 	of[AskShard](),
 	of[Shard](),
+	of[Order](),
 	of[DBFind](),
 	of[DBFound](),
 	of[DBChanged](),

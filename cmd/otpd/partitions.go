@@ -17,7 +17,7 @@ import (
 // partitionsCmd is `otpd partitions`.
 type partitionsCmd struct {
 	List partitionsListCmd `cmd:"" default:"withargs" help:"Show which daemon has which partition."`
-	Move partitionsMoveCmd `cmd:"" help:"Move a partition to another daemon, where it stays until one joins or ends."`
+	Move partitionsMoveCmd `cmd:"" help:"Move the shard of a partition to another daemon, where it stays until one joins or ends."`
 }
 
 type partitionsListCmd struct{ whichDaemon }
@@ -80,5 +80,8 @@ func (c *partitionsMoveCmd) Run() error {
 		return nil
 	}
 	fmt.Printf("partition %d has moved from %s to %s\n", c.Partition, moved.From, moved.To)
+	if len(moved.Partitions) > 1 {
+		fmt.Printf("it has moved with all of shard %d: partitions %s\n", moved.Shard, listed(moved.Partitions))
+	}
 	return nil
 }

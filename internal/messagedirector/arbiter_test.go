@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/authority"
@@ -103,7 +102,7 @@ func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut fu
 		all = append(all, n)
 	}
 	return all, func(n *Node) {
-		n.leadership.arbiter.(*wayTo).cut.Store(true)
+		n.arbiter.(*wayTo).cut.Store(true)
 		for _, each := range all {
 			options := each.serves.(reloadable).Options()
 			options.Cluster.Password = "of the others"
@@ -122,63 +121,18 @@ func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut fu
 // kill takes a daemon away from all others, as the death of its process does.
 func kill(n *Node) { n.serves.Shutdown() }
 
-// A daemon that has lost the registry to one that it does not hear is probably cut off. It does not have it back as soon as a busy machine
-// keeps the other one from saying that it lives.
-func TestBeatenDaemonIsPatient(t *testing.T) {
-	n := daemons(t, 1)[0]
-	arbiter := n.leadership.arbiter.(*wayTo)
-	arbiter.mu.Lock()
-	arbiter.term++ // another one claims it
-	arbiter.mu.Unlock()
-	require.Eventually(t, func() bool { return !n.leadership.held() }, 10*time.Second, time.Millisecond)
-	silentFor := func(d time.Duration) {
-		arbiter.mu.Lock()
-		arbiter.held = time.Now().Add(-d)
-		arbiter.mu.Unlock()
-		require.NoError(t, n.leadership.claim(t.Context(), []*record{}))
-	}
-	silentFor(2 * patienceHeld)
-	require.False(t, n.leadership.held())
-	silentFor(2 * patienceBeaten)
-	require.Eventually(t, n.leadership.held, 10*time.Second, time.Millisecond, "its keeper may have been faster")
-}
-
-// A daemon does not hear of the registry any more. If the arbiter does, it has lost its lease, and players wait in vain for what it says: it ends
-// without more patience. If the arbiter does not answer either, others may wait like this one.
-func TestDaemonThatOnlyTheLeaderMissesEnds(t *testing.T) {
-	tier.Integration(t)
-	all, _ := cuttable(t, longLease, 2)
-	n, arbiter := all[1], all[1].leadership.arbiter.(*wayTo)
-	arbiter.cut.Store(true)
-	arbiter.mu.Lock()
-	arbiter.held = time.Now().Add(time.Hour)
-	arbiter.mu.Unlock()
-	kill(all[0])
-	require.Eventually(t, func() bool { return n.registry.silent() > silence }, time.Minute, time.Millisecond)
-	k := newKeeper(n, &record{})
-	notRenewed := func() error {
-		k.takeOver(t.Context())
-		k.cut = n.config.Lease + patienceHeld
-		return k.notRenewed(nats.ErrTimeout)
-	}
-	require.NoError(t, notRenewed())
-	arbiter.cut.Store(false)
-	require.ErrorIs(t, notRenewed(), ErrCut)
-}
-
-// The daemon with the registry is cut off from the others and from the database. It ends, and does not believe that all others are dead: when
-// the link is back, it would take away what they have.
-func TestLeaderThatIsCutOffEnds(t *testing.T) {
+// The daemon with the registry is cut off from the others and from the database. It waits, and does not believe that all others are dead:
+// when the link is back, it would take away what they have.
+func TestLeaderThatIsCutOffWaits(t *testing.T) {
 	tier.Integration(t)
 	all, cut := cuttable(t, time.Second, 3)
-	registrar := all[0].leadership.registrar.Load()
-	require.NotNil(t, registrar)
+	require.NotZero(t, all[0].Leads())
 	cut(all[0])
-	<-all[0].Done()
-	require.ErrorIs(t, all[0].Err(), ErrCut)
-	for _, rec := range registrar.records {
-		require.Equal(t, stateAlive, rec.State)
-	}
+	require.Eventually(t, func() bool { return all[0].Down() > 4*time.Second }, time.Minute, 10*time.Millisecond)
+	require.True(t, all[0].Cut())
+	require.NoError(t, all[0].Err())
+	known, _ := all[0].Daemons()
+	require.Len(t, known, 3)
 }
 
 func TestDaemonsShareABus(t *testing.T) {
@@ -206,7 +160,7 @@ func TestDaemonsShareABus(t *testing.T) {
 func TestRegistrySurvivesItsDaemon(t *testing.T) {
 	tier.Integration(t)
 	all := daemons(t, 3)
-	require.True(t, all[0].leadership.held())
+	require.NotZero(t, all[0].Leads())
 	_, m := connect(t, all[0], "game")
 	q, p := m.director.Join("q"), all[1].director.Join("p")
 	hosting(all[0].director.Join("o"))
@@ -223,7 +177,7 @@ func TestRegistrySurvivesItsDaemon(t *testing.T) {
 	p.Route([]wire.Message{digest(7, zone20)})
 	require.Equal(t, []int{7}, numbers(next(t, q, 1)))
 	require.NoError(t, m.Err())
-	require.True(t, all[1].leadership.held() != all[2].leadership.held(), "one of them has it")
+	require.True(t, (all[1].Leads() == 0) != (all[2].Leads() == 0), "one of them has it")
 
 	_, late := connect(t, all[2], "late")
 	require.Greater(t, late.Epoch(), m.Epoch())
@@ -238,9 +192,9 @@ func TestProcessRemembersTheOtherDaemons(t *testing.T) {
 	_, m := connect(t, all[0], "game")
 	require.Eventually(t, func() bool { return strings.Contains(m.Elsewhere(m.URL()), all[1].to.hosts) }, time.Minute, time.Millisecond)
 	cut(all[0])
-	require.Eventually(t, func() bool { known, _ := m.Daemons(); return len(known) == 2 }, time.Minute, time.Millisecond, "it is told that the other one is dead")
+	require.Eventually(t, func() bool { known, _ := all[1].Daemons(); return len(known) == 1 }, time.Minute, time.Millisecond)
 	kill(all[0])
-	<-m.Done() // it is dead for the other one
+	m.Abandon()
 	again, err := m.director.Connect(t.Context(), m.Elsewhere(m.URL()), NodeConfig{Name: "game", Lease: time.Second, After: m.ID()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, again.Close(context.Background())) })

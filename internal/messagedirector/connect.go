@@ -46,7 +46,7 @@ func (d *Director) connect(ctx context.Context, url string, config NodeConfig, c
 		return nil, err
 	}
 	n.closing, n.serves, n.answer = closing, serves, more.Answer
-	n.leadership.node, n.leadership.arbiter = n, more.Arbiter
+	n.arbiter = more.Arbiter
 	var options []nats.Option
 	if serves != nil {
 		options = append(options, nats.InProcessServer(serves)) // which needs no TLS
@@ -86,7 +86,7 @@ func (d *Director) newNode(url string, config NodeConfig, id do.ID) (*Node, erro
 		director: d, config: config, url: url, to: to,
 		ended: make(chan struct{}), changed: make(chan struct{}), back: make(chan struct{}, 1),
 		estates: map[do.ID]map[uint64]postRemoves{}, gone: map[do.ID]bool{},
-		strangers: map[do.ID]struct{}{}, expelled: map[do.ID]struct{}{},
+		strangers: map[do.ID]struct{}{},
 	}, nil
 }
 
@@ -171,22 +171,4 @@ func (n *Node) options() []nats.Option {
 			n.log.Warn("bus", "err", err)
 		}),
 	}
-}
-
-// enter takes an epoch, adds the node to the registry and starts its goroutines.
-func (n *Node) enter(ctx context.Context) error {
-	n.registry = &registry{conn: n.leases, cluster: n.config.Cluster}
-	if err := n.registry.open(ctx, func() error { n.goElsewhere(); return n.leadership.claim(ctx, nil) }); err != nil {
-		return err
-	}
-	if !n.config.After.IsZero() {
-		if err := n.succeed(ctx, n.config.After); err != nil {
-			return err
-		}
-	}
-	var err error
-	if n.epoch, err = n.registry.nextEpoch(ctx); err != nil {
-		return err
-	}
-	return n.begin(ctx)
 }

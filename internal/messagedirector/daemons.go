@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -43,24 +44,23 @@ func (d *Director) info(id do.ID, name string, hosts []do.Range, is func(*Member
 	}
 }
 
-// Leads returns the term in which this node keeps the registry, 0 if another one does. The one that keeps it decides for the cluster.
-func (n *Node) Leads() (term uint64) {
-	if r := n.leadership.registrar.Load(); r != nil {
-		return r.term
-	}
-	return 0
+// info describes this node. Called under the director's mu.
+func (n *Node) info() DaemonInfo {
+	return n.director.info(n.id, n.config.Name, n.director.table.coveredBy(anyLocal), func(m *Member) bool { return !m.peer })
 }
 
-// Cut reports whether this node has heard nothing of the registry for a whole lease. It ends if that lasts.
-func (n *Node) Cut() bool { return n.Leads() == 0 && n.registry.silent() > n.config.Lease }
+// Leads returns the term in which this node decides for the cluster, 0 if it does not.
+func (n *Node) Leads() (term uint64) { return n.leads.Load() }
+
+// Cut reports whether this node has heard nothing of the registry for a whole lease.
+func (n *Node) Cut() bool { return time.Duration(n.silent.Load()) > n.config.Lease }
 
 // Daemons returns the living daemons, this one first. complete is false while one of them has not told yet what it hosts.
 func (n *Node) Daemons() (all []DaemonInfo, complete bool) {
 	d := n.director
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	own := d.table.coveredBy(anyLocal)
-	all = []DaemonInfo{d.info(n.id, n.config.Name, own, func(m *Member) bool { return !m.peer })}
+	all = []DaemonInfo{n.info()}
 	complete = n.listed && n.err == nil
 	for _, p := range n.peers {
 		if p.daemon {

@@ -10,54 +10,70 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/otpd/otpd/internal/registry"
 	"github.com/otpd/otpd/wire"
 )
 
 // ErrNode says that the director is a node of a cluster already.
 var ErrNode = errors.New("the director is a node already")
 
-// begin registers the node with its director and in the registry, and starts its goroutines.
-func (n *Node) begin(ctx context.Context) error {
-	d := n.director
-	d.mu.Lock()
-	taken := d.node != nil
-	if !taken {
-		d.node = n
+// enter adds the node to its director and to the registry, and starts its goroutines.
+func (n *Node) enter(ctx context.Context) error {
+	n.registry = &registrar{conn: n.leases, subject: "otp." + n.config.Cluster + ".registry"}
+	election, err := n.open(ctx)
+	if err == nil && election == 0 && !n.config.After.IsZero() {
+		err = n.succeed(ctx, n.config.After)
 	}
-	d.mu.Unlock()
-	if taken {
-		return fmt.Errorf("messagedirector: join: %w", ErrNode)
-	}
-	own := &record{Node: n.id, Name: n.config.Name, Epoch: n.epoch, State: stateAlive, Replaceable: n.config.Replaceable, Daemon: n.serves != nil}
-	if own.Daemon {
-		own.Bus = n.to.hosts
-	}
-	w, err := n.register(ctx, own)
 	if err != nil {
-		d.mu.Lock()
-		d.node = nil
-		d.mu.Unlock()
 		return err
 	}
-	go n.live(newKeeper(n, own), w)
+	d := n.director
+	n.locked(func() {
+		if err = ErrNode; d.node == nil {
+			d.node, err = n, nil
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("messagedirector: join: %w", err)
+	}
+	k, err := n.register(ctx, election)
+	if err != nil {
+		n.locked(func() { d.node = nil })
+		return fmt.Errorf("messagedirector: join: %w", err)
+	}
+	go n.live(k)
 	return nil
 }
 
-// register starts to receive packets and enters the registry. From then on other nodes send packets.
-func (n *Node) register(ctx context.Context, own *record) (*watcher, error) {
-	if err := errors.Join(n.listen(), n.answers(), n.conn.FlushWithContext(ctx)); err != nil {
-		return nil, fmt.Errorf("messagedirector: join: %w", err)
+// register takes an epoch, starts to receive packets and enters the registry. From then on other nodes send packets.
+func (n *Node) register(ctx context.Context, election uint64) (*keeper, error) {
+	cfg := registry.Config{Lease: n.config.Lease, Arbiter: n.arbiter != nil, Election: election, Own: registry.Record{
+		Node: n.id, Name: n.config.Name, State: registry.Alive, Replaceable: n.config.Replaceable, Daemon: n.serves != nil,
+	}}
+	if n.serves != nil {
+		cfg.Own.Bus = n.to.hosts
 	}
-	w, err := n.registry.watch(n.life)
-	if err != nil {
+	k, err := newKeeper(n)
+	if err = errors.Join(err, n.listen(), n.answers(), n.conn.FlushWithContext(ctx)); err != nil {
 		return nil, err
 	}
-	return w, n.registry.swap(ctx, own)
+	if election == 0 {
+		a, err := n.registry.send(ctx, registry.Request{Op: registry.OpEpoch})
+		if cfg.Own.Epoch = a.Epoch; err == nil {
+			err = n.registry.swap(ctx, &cfg.Own)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	k.core = registry.NewKeeper(cfg)
+	n.locked(func() { n.epoch = k.core.Own().Epoch })
+	return k, nil
 }
 
 // live renews the node's lease until the node ends, and then ends everything else.
-func (n *Node) live(k *keeper, w *watcher) {
-	cause := k.run(n.life, w)
+func (n *Node) live(k *keeper) {
+	cause := k.run(n.life)
 	n.cancel()
 
 	d := n.director
@@ -82,7 +98,7 @@ func (n *Node) live(k *keeper, w *watcher) {
 	n.work.Wait()
 	_ = n.inbound.Unsubscribe() // an error only means that it has ended already
 	if left {
-		n.sign(k.own)
+		n.sign(k.core)
 	}
 	n.hangUp()
 	<-n.deaf
@@ -91,18 +107,23 @@ func (n *Node) live(k *keeper, w *watcher) {
 }
 
 // sign records in the registry that this node said goodbye. Without that its lease runs out, and another node runs its will.
-func (n *Node) sign(own *record) {
+func (n *Node) sign(k *registry.Keeper) {
 	if !n.leases.IsConnected() {
 		return // its lease will run out
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), n.config.Lease)
 	defer cancel()
-	left := *own
-	left.State = stateLeft
+	if k.Keeps() != 0 {
+		n.registry.publish(n.registry.subject+changes, k.Leave())
+		_ = n.leases.FlushWithContext(ctx) // else its lease runs out
+		return
+	}
+	left := k.Own()
+	left.State = registry.Left
 	err := n.registry.swap(ctx, &left)
 	if errors.Is(err, errLost) { // to an interrupted renewal of this node, or to a node that declared it dead
-		var now *record
-		if now, err = n.registry.get(ctx, n.id); now != nil && now.State == stateAlive {
+		var now *registry.Record
+		if now, err = n.registry.get(ctx, n.id); now != nil && now.State == registry.Alive {
 			left.Revision = now.Revision
 			err = n.registry.swap(ctx, &left)
 		}

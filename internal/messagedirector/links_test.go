@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
@@ -97,7 +98,7 @@ func declareDead(t *testing.T, n, victim *Node, by do.ID) {
 	require.Eventually(t, func() bool {
 		rec, err := n.registry.get(context.Background(), victim.id)
 		require.NoError(t, err)
-		rec.State, rec.By = stateDead, by
+		rec.State, rec.By = registry.Dead, by
 		return n.registry.swap(context.Background(), rec) == nil
 	}, time.Minute, time.Millisecond)
 }
@@ -144,7 +145,7 @@ func TestLateNewsOfANodeThatLeftIsIgnored(t *testing.T) {
 	require.NoError(t, n2.Close(context.Background()))
 	until(t, p1, linkLost(n2, true))
 	n1.director.mu.Lock()
-	n1.meet(&record{Node: n2.id, Epoch: n2.epoch, State: stateAlive})
+	n1.meet(&registry.Record{Node: n2.id, Epoch: n2.epoch, State: registry.Alive})
 	n1.director.mu.Unlock()
 	require.Empty(t, n1.director.Stats().Peers)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
@@ -257,7 +258,7 @@ func TestWhoSeveralDoNotAnswerEndsItself(t *testing.T) {
 	require.NoError(t, n.Err())
 	rec, err := n.registry.get(t.Context(), n.id)
 	require.NoError(t, err)
-	require.Equal(t, stateAlive, rec.State)
+	require.Equal(t, registry.Alive, rec.State)
 }
 
 // A node that is too far behind is dead in its epoch, and joins as a new node.

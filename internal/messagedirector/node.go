@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -12,12 +13,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 	"github.com/otpd/otpd/wire"
 )
 
 // ErrEpochDead ends a node that its peers have declared dead, and all its participants: its will has been run and
 // nobody takes anything from it any more. The process must connect again, as a new node.
-var ErrEpochDead = errors.New("the other nodes take it for dead: it was cut off from them, or stood still")
+var ErrEpochDead = registry.ErrDead
 
 // ErrClosed ends a node that said goodbye.
 var ErrClosed = errors.New("the node is closed")
@@ -31,7 +33,8 @@ type Node struct {
 	leases   *nats.Conn // to the registry: renewals do not wait behind packets
 	serves   Server     // the NATS server in this process; nil: there is none
 	answer   func([]byte) []byte
-	registry *registry
+	registry *registrar
+	arbiter  Arbiter // nil: no other daemon can keep the registry
 	url      string
 	to       address  // what url says
 	closing  []func() // called after the connection is closed, last first
@@ -42,10 +45,12 @@ type Node struct {
 	down atomic.Int64  // when the lease could not be renewed any more, nanoseconds after the director's start; 0: it can
 	back chan struct{} // receives when the registry is connected again; capacity 1
 
-	leadership leadership
-	elsewhere  elsewhere
+	leads  atomic.Uint64 // see Leads
+	silent atomic.Int64  // for how long nothing was heard of the registry
 
-	work   sync.WaitGroup // the peers' writers, and hold
+	elsewhere elsewhere
+
+	work   sync.WaitGroup // the peers' writers, and the keeper's requests
 	life   context.Context
 	cancel context.CancelFunc // ends life
 	ended  chan struct{}      // closed when the node has ended
@@ -60,7 +65,6 @@ type Node struct {
 	left      bool                             // all peers have acknowledged the goodbye
 	gone      map[do.ID]bool                   // nodes that died or said goodbye (true); they are never met again
 	strangers map[do.ID]struct{}               // nodes that sent packets and are not in the registry yet
-	expelled  map[do.ID]struct{}               // nodes that are too far behind, to be declared dead
 	estates   map[do.ID]map[uint64]postRemoves // wills of dead nodes that have not been run
 	vacant    []do.Partition                   // that dead nodes hosted, and nobody has taken over
 	refused   uint64                           // packets from nodes that are no peers
@@ -239,7 +243,7 @@ func (n *Node) forget(p *Participant) {
 
 // meet makes a living node a peer and introduces this node to it, unless it was a peer before and is gone.
 // Called under the director's mu.
-func (n *Node) meet(rec *record) {
+func (n *Node) meet(rec *registry.Record) {
 	if _, gone := n.gone[rec.Node]; gone || n.err != nil {
 		return
 	}
@@ -291,6 +295,50 @@ func (n *Node) part(p *peer, why string) {
 	n.log.Info("node gone", "node", p.id, "name", p.name, "epoch", p.epoch, "reason", why)
 }
 
+// named returns the peer of a node in any epoch. Called under the director's mu.
+func (n *Node) named(node do.ID) *peer {
+	i := slices.IndexFunc(n.peers, func(p *peer) bool { return p.id == node })
+	if i < 0 {
+		return nil
+	}
+	return n.peers[i]
+}
+
+// bury removes a dead peer and keeps its will until the registry says that it has been run. Called under the director's mu.
+func (n *Node) bury(p *peer, why string) {
+	n.part(p, why)
+	n.loseEntrusted()
+	if p.synced {
+		n.estates[p.id] = p.wills
+	}
+}
+
+// execute runs the will of a dead node: the post-removes of its participants, in the order in which they joined.
+func (n *Node) execute(node do.ID) {
+	d := n.director
+	d.mu.Lock()
+	wills, ok := n.estates[node]
+	var messages []wire.Message
+	for _, id := range slices.Sorted(maps.Keys(wills)) {
+		posts := wills[id]
+		messages = append(messages, posts.all()...)
+	}
+	d.mu.Unlock()
+	if !ok {
+		n.log.Error("it is not known what had to be done at the end of a dead process: delete its objects if they are still there", "node", node)
+	}
+	sent := d.route(nil, messages)
+	d.gone.merge(&sent.count)
+	n.log.Info("will run", "node", node, "messages", len(messages))
+}
+
+// locked calls f under the director's mu.
+func (n *Node) locked(f func()) {
+	n.director.mu.Lock()
+	defer n.director.mu.Unlock()
+	f()
+}
+
 // end ends this node. Called under the director's mu.
 func (n *Node) end(cause error) {
 	n.err = cmp.Or(n.err, cause)
@@ -307,10 +355,44 @@ func (n *Node) overflowed(m *Member) {
 	}
 }
 
+// bound expels the peers with the longest queues until all queues together are within PeersLimit. Called under the director's mu.
+func (n *Node) bound() {
+	for {
+		var most *peer
+		sum, least := 0, 0
+		for _, p := range n.peers {
+			size := p.stats().Queue.Bytes
+			if sum += size; size > least {
+				most, least = p, size
+			}
+		}
+		if most == nil || sum <= n.director.config.PeersLimit {
+			return
+		}
+		n.expel(most, "more waits for all nodes than may be kept")
+	}
+}
+
+// tellCredit tells other nodes which of their senders have to wait and which may continue.
+func (n *Node) tellCredit() {
+	hold, free := n.director.gate.news()
+	if len(hold)+len(free) == 0 {
+		return
+	}
+	n.director.mu.Lock()
+	defer n.director.mu.Unlock()
+	for _, p := range n.peers {
+		there := func(c do.Channel) bool { return !slices.Contains(n.director.table.exact.lookup(c), p.member) }
+		b := &wire.BusCredit{Hold: slices.DeleteFunc(slices.Clone(hold), there), Free: slices.DeleteFunc(slices.Clone(free), there)}
+		if len(b.Hold)+len(b.Free) > 0 {
+			p.queue(b)
+		}
+	}
+}
+
 // expel ends a peer that is too far behind. Messages to it are lost, so its epoch has to end: the keeper declares it dead, and it
 // joins again as a new node. Called under the director's mu.
 func (n *Node) expel(p *peer, why string) {
-	n.expelled[p.id] = struct{}{}
 	n.expels++
 	n.log.Error("node is too far behind", "node", p.id, "name", p.name, "reason", why)
 	n.bury(p, why)

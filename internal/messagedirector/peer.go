@@ -36,7 +36,6 @@ type peer struct {
 	holds       holds                  // senders that are held here because of it
 	answered    uint64                 // the last BusSync that it has answered
 	past        []*Member              // state servers for which it keeps what is said to all
-	mute        int                    // ticks in a row without an acknowledgement although packets wait for one
 	had         uint64                 // the last packet that it had acknowledged at the last tick
 
 	pieces []byte // Owned by the reader: of a packet that comes in parts
@@ -95,16 +94,13 @@ func (p *peer) hears(packet wire.Packet, size int, now time.Duration) (next bool
 	return next
 }
 
-// count counts ticks in which the peer has acknowledged nothing although packets wait for that. Paused ticks do not count: the
-// peer may be dead, or this process was stopped.
-func (p *peer) count(paused bool) {
+// stalled reports whether packets wait for the peer, and it has acknowledged none since the last call. Called under the director's mu.
+func (p *peer) stalled() bool {
 	p.mu.Lock()
-	acked, waits := p.line.acked, p.line.acked < p.line.last()
-	p.mu.Unlock()
-	if p.mute++; paused || !waits || acked != p.had {
-		p.mute = 0
-	}
-	p.had = acked
+	defer p.mu.Unlock()
+	had := p.had
+	p.had = p.line.acked
+	return p.had == had && had < p.line.last()
 }
 
 // taken returns the number of the last packet that the peer has acknowledged.

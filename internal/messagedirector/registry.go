@@ -6,113 +6,101 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 )
 
-// The states of a node's record.
-const (
-	stateAlive = "alive" // renewed by the node itself
-	stateLeft  = "left"  // it said goodbye after routing its post-removes
-	stateDead  = "dead"  // declared dead by By, which runs its will and then sets Done
-)
-
-// record is what the registry knows of a node.
-type record struct {
-	Node  do.ID  `json:"node"`
-	Name  string `json:"name"`
-	Epoch uint64 `json:"epoch"`
-	State string `json:"state"`
-	Beat  uint64 `json:"beat"` // counts renewals
-	By    do.ID  `json:"by"`   // of a dead node: the node that runs its will
-	Done  bool   `json:"done"` // of a dead node: its will has been run
-
-	Replaceable bool `json:"replaceable,omitempty"` // see NodeConfig
-	Daemon      bool `json:"daemon,omitempty"`      // it serves a bus, by which other nodes may be connected
-
-	Bus string `json:"bus,omitempty"` // host:port of that
-
-	Revision uint64 `json:"revision"` // for the next compare-and-set; 0: there is no record
-
-	term uint64 // of the registrar from whom this node heard of it
+// Arbiter decides which daemon of a cluster keeps the registry. It is asked when a cluster begins, and when the one that has the
+// registry does not answer any more.
+type Arbiter interface {
+	// Claim gives the registry to this daemon, with a term that is higher than all before. The term is 0 if another one has held the
+	// registry within patience, unless most daemons have asked for it since. A daemon that is new knows no node, so it only gets the registry if no other daemon is alive.
+	Claim(ctx context.Context, patience time.Duration, isNew bool) (term uint64, err error)
+	// Hold keeps the registry. It returns false if another node has it.
+	Hold(ctx context.Context, term uint64) (bool, error)
 }
 
 // errLost says that a compare-and-set found another revision.
 var errLost = errors.New("compare-and-set lost")
 
-// registry is a node's access to the registrar of its cluster.
-type registry struct {
+// registrar is a node's connection to the registrar of its cluster.
+type registrar struct {
 	conn    *nats.Conn
-	cluster string
-	term    atomic.Uint64 // the highest that was heard of
-	heardAt atomic.Int64  // when something was heard, unix nanoseconds
+	subject string // of requests
 }
 
-// request asks the registrar.
-func (r *registry) request(ctx context.Context, op registryOp, rec *record) (*registryAnswer, error) {
-	return r.send(ctx, registryRequest{Op: op, Record: rec})
+// Added to the subject of requests, these are the subjects of registry.Change and registry.Vote.
+const (
+	changes = ".changes"
+	votes   = ".votes"
+)
+
+// Processes of the first release look for the registry in JetStream, at firstRelease. They quote older in an error and end.
+const (
+	firstRelease = "$JS.API.>"
+	older        = "this process is older than the otpd of its cluster: build it from the same release"
+)
+
+// refuseFirst tells a process of the first release that it is too old, by an error of the kind that it expects.
+func refuseFirst(m *nats.Msg) {
+	_ = m.Respond([]byte(`{"error":{"code":400,"err_code":10023,"description":"` + older + `"}}`)) // an error means that it did not ask
 }
 
-func (r *registry) send(ctx context.Context, q registryRequest) (*registryAnswer, error) {
-	q.Term = r.term.Load()
+// publish sends what may be lost.
+func (r *registrar) publish(subject string, v any) {
+	if b, err := json.Marshal(v); err == nil {
+		_ = r.conn.Publish(subject, b)
+	}
+}
+
+func (r *registrar) send(ctx context.Context, q registry.Request) (a registry.Answer, err error) {
 	b, err := json.Marshal(&q)
 	if err != nil {
-		return nil, err
+		return a, err
 	}
-	m, err := r.conn.RequestWithContext(ctx, registrySubject(r.cluster), b)
+	m, err := r.conn.RequestWithContext(ctx, r.subject, b)
+	if err == nil {
+		err = json.Unmarshal(m.Data, &a)
+	}
 	if err != nil {
-		return nil, err
-	}
-	a := &registryAnswer{}
-	if err := json.Unmarshal(m.Data, a); err != nil {
-		return nil, err
-	}
-	r.heard(a.Term)
-	if a.Lost {
-		return nil, errLost
+		return a, fmt.Errorf("messagedirector: registry: %s: %w", q.Op, err)
 	}
 	return a, nil
 }
 
-// heard notes that there is a registrar with this term.
-func (r *registry) heard(term uint64) {
-	r.heardAt.Store(time.Now().UnixNano())
-	for {
-		old := r.term.Load()
-		if old >= term || r.term.CompareAndSwap(old, term) {
-			return
+// open waits until there is a registry, or until this daemon has won the election to begin one.
+func (n *Node) open(ctx context.Context) (election uint64, err error) {
+	for wait := time.Millisecond; ; wait = min(2*wait, reconnectWait) {
+		if err := n.registry.probe(ctx); err == nil || errors.Is(err, ErrProtocol) {
+			return 0, err
+		}
+		n.goElsewhere()
+		switch {
+		case n.arbiter != nil:
+			limited, cancel := context.WithTimeout(ctx, registry.ArbiterTime)
+			election, err = n.arbiter.Claim(limited, registry.Patience, true)
+			cancel()
+		case n.serves != nil:
+			election = uint64(time.Now().UnixMicro()) // higher than that of the daemon before
+		}
+		if election != 0 {
+			return election, nil
+		}
+		if late := pause(ctx, wait); late != nil {
+			return 0, errors.Join(late, err)
 		}
 	}
 }
 
-// silent returns for how long nothing was heard of the registry.
-func (r *registry) silent() time.Duration { return time.Since(time.Unix(0, r.heardAt.Load())) }
-
-// open waits until there is a registry. claim is called while nobody keeps it. Only a cluster of the first release has it in JetStream.
-func (r *registry) open(ctx context.Context, claim func() error) error {
-	for wait := time.Millisecond; ; wait = min(2*wait, reconnectWait) { // who claims it has it at once
-		err := r.probe(ctx)
-		if err == nil || errors.Is(err, ErrProtocol) {
-			return err
-		}
-		if err := claim(); err != nil {
-			return err
-		}
-		if err := pause(ctx, wait); err != nil {
-			return err
-		}
-	}
-}
-
-// probe returns an error if nobody answers for the registry.
-func (r *registry) probe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, silence)
+// probe returns an error if nobody answers for the registry. Only a cluster of the first release has it in JetStream.
+func (r *registrar) probe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, registry.Silence)
 	defer cancel()
-	_, err := r.request(ctx, opList, &record{}) // no node has this id
+	_, err := r.get(ctx, do.ID{})
 	if errors.Is(err, nats.ErrNoResponders) {
 		m, err := r.conn.RequestWithContext(ctx, "$JS.API.INFO", nil)
 		if err == nil && !bytes.Contains(m.Data, []byte(older)) {
@@ -122,44 +110,24 @@ func (r *registry) probe(ctx context.Context) error {
 	return err
 }
 
-// nextEpoch returns an epoch that no node had before.
-func (r *registry) nextEpoch(ctx context.Context) (uint64, error) {
-	a, err := r.request(ctx, opEpoch, nil)
-	if err != nil {
-		return 0, fmt.Errorf("messagedirector: next epoch: %w", err)
-	}
-	return a.Epoch, nil
-}
-
 // swap replaces the record if it still has rec's revision, else it returns errLost.
-func (r *registry) swap(ctx context.Context, rec *record) error { return r.write(ctx, rec, false) }
-
-// write is swap with registryRequest.Certain.
-func (r *registry) write(ctx context.Context, rec *record, certain bool) error {
-	a, err := r.send(ctx, registryRequest{Op: opSwap, Record: rec, Certain: certain})
+func (r *registrar) swap(ctx context.Context, rec *registry.Record) error {
+	a, err := r.send(ctx, registry.Request{Op: registry.OpSwap, Record: rec})
 	if err != nil {
-		return fmt.Errorf("messagedirector: write node %s: %w", rec.Node, err)
+		return err
 	}
-	rec.Revision = a.Records[0].Revision
+	if len(a.Records) == 0 {
+		return fmt.Errorf("messagedirector: write node %s: %w", rec.Node, errLost)
+	}
+	*rec = a.Records[0]
 	return nil
 }
 
 // get returns a node's record, nil if there is none.
-func (r *registry) get(ctx context.Context, node do.ID) (*record, error) {
-	a, err := r.request(ctx, opList, &record{Node: node})
-	if err != nil {
-		return nil, fmt.Errorf("messagedirector: read node %s: %w", node, err)
+func (r *registrar) get(ctx context.Context, node do.ID) (*registry.Record, error) {
+	a, err := r.send(ctx, registry.Request{Op: registry.OpList, Record: &registry.Record{Node: node}})
+	if err != nil || len(a.Records) == 0 {
+		return nil, err
 	}
-	if len(a.Records) == 0 {
-		return nil, nil
-	}
-	return a.Records[0], nil
-}
-
-// remove deletes the record if it still has rec's revision.
-func (r *registry) remove(ctx context.Context, rec *record) error {
-	if _, err := r.request(ctx, opRemove, rec); err != nil && !errors.Is(err, errLost) {
-		return fmt.Errorf("messagedirector: forget node %s: %w", rec.Node, err)
-	}
-	return nil
+	return &a.Records[0], nil
 }

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 )
 
 // ErrCut ends a node, with all its participants, that could not renew its lease for too long or that several other nodes did not
 // answer. The process must connect again as a new node: see NodeConfig.After.
-var ErrCut = errors.New("cut off from the bus")
+var ErrCut = registry.ErrCut
 
 // willTime is how long messages of a will may be on their way.
 const willTime = time.Second
@@ -56,10 +57,10 @@ func (n *Node) succeed(ctx context.Context, before do.ID) error {
 		switch {
 		case err != nil:
 			return err
-		case rec == nil || rec.State == stateLeft:
+		case rec == nil || rec.State == registry.Left:
 			return nil
-		case rec.State == stateAlive:
-			rec.State = stateLeft
+		case rec.State == registry.Alive:
+			rec.State = registry.Left
 			if err = n.registry.swap(ctx, rec); err == nil {
 				return nil
 			}

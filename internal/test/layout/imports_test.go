@@ -25,7 +25,7 @@ internal/repository/aicore : internal/repository wire do fields     # the AI's p
 internal/repository/clientcore : internal/repository wire do fields # the client's pure core
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
-internal/messagedirector : wire do fields               # routes by channel: knows no game and no role
+internal/messagedirector : internal/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import

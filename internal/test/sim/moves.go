@@ -4,24 +4,34 @@ import (
 	"context"
 	"errors"
 	"math"
+	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/placement"
 	"github.com/otpd/otpd/wire"
 )
 
-// move hands the partitions of a State over to another node, in the steps of package messagedirector's transit.go: the old host leaves,
-// handles what was sent before, and ends; what it has said arrives; another State goes on with its images. Some of these were sent before
-// the old host leaves.
+// move hands the shard of a State over to another node. Two placement cores take the steps, and move is the shell of both: it carries
+// out their work with real States, on the simulated network.
 type move struct {
 	w       *world
 	place   int
 	old     *shard
-	transit *transit
-	daemons int             // that had died when it began
-	sent    []*wire.Replica // as it arrives on the other node
-	left    *wire.Replica   // all that the old host knew at its end
-	epoch   uint32          // of the next host
+	daemons int // that had died when it began
+
+	giver, taker *placement.Core
+	view         placement.View
+	ahead        uint32          // parts that are copied while the old State runs
+	stopped      bool            // the old State has
+	sent         []*wire.Replica // as it arrives on the other node
 }
+
+// The daemons of a move.
+var (
+	giverID  = do.WellKnown(9001)
+	takerID  = do.WellKnown(9002)
+	leaderID = do.WellKnown(9003)
+)
 
 // settleTime is how long a State that moves waits for the database.
 const settleTime = 200 * ms
@@ -50,31 +60,102 @@ func (w *world) moveState(i int) {
 		w.count.MovedBesides++
 	}
 	w.record("moves", s.name, "", wire.Message{})
-	s.state.Images().Follow()
-	m := &move{w: w, place: i, old: s, daemons: w.count.DaemonsDied}
-	m.copyAhead(w.rand.IntN(5))
+	m := &move{
+		w: w, place: i, old: s, daemons: w.count.DaemonsDied, ahead: 1 + w.rand.Uint32N(4),
+		giver: placement.New(placement.Config{Self: giverID, Shards: 1}), taker: placement.New(placement.Config{Self: takerID, Shards: 1}),
+		view: placement.View{Daemons: []placement.Daemon{{ID: giverID}, {ID: takerID}}},
+	}
+	for _, kind := range []wire.OrderKind{wire.OrderClaim, wire.OrderGive} {
+		m.step(m.giver, placement.Message{Peer: leaderID, Body: &wire.Order{Kind: kind, Daemon: takerID}})
+	}
 }
 
-// copyAhead sends some parts before the old host leaves.
-func (m *move) copyAhead(parts int) {
-	w := m.w
-	if parts > 0 {
-		m.send(1+w.rand.IntN(50), true)
-		later := w.now + w.delay()
-		m.when(func() bool { return w.now >= later }, func() { m.copyAhead(parts - 1) })
-		return
+func (m *move) step(core *placement.Core, in placement.Input) {
+	for _, o := range core.Step(time.Duration(m.w.now), m.view, in) {
+		switch o := o.(type) {
+		case placement.Work:
+			m.work(core, o)
+		case placement.Message:
+			m.send(o)
+		}
 	}
-	m.transit = w.net.depart(m.old.participant, m.old.state.Channel())
-	m.when(func() bool { return w.net.departed(m.transit) }, func() {
+}
+
+func (m *move) send(o placement.Message) {
+	got, err := wire.DecodeMessage(wire.AppendMessage(nil, &wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, Body: o.Body}))
+	switch {
+	case err != nil:
+		m.w.problem("what is sent of %s does not decode: %v", m.old.name, err)
+	case o.Peer == takerID:
+		m.after(m.w.delay(), func() { m.step(m.taker, placement.Message{Peer: giverID, Body: got.Body}) })
+	case o.Peer == giverID:
+		m.after(m.w.delay(), func() { m.step(m.giver, placement.Message{Peer: takerID, Body: got.Body}) })
+	}
+}
+
+func (m *move) work(core *placement.Core, work placement.Work) {
+	w, old, d := m.w, m.old, placement.Done{Work: work}
+	done := func() { m.step(core, d) }
+	switch images := old.state.Images(); work.Op {
+	case placement.Sync:
+		m.when(func() bool { return !m.stopped || w.net.arrived(old.participant) <= w.now }, done)
+		return
+	case placement.Copy:
+		if work.Number == 0 {
+			images.Follow()
+		}
+		d.Part = images.Part(work.Number, 1+w.rand.IntN(50))
+		d.Part.More, d.Enough = true, work.Number+1 >= m.ahead
+	case placement.Depart:
+		t := w.net.depart(old.participant, old.state.Channel())
+		m.when(func() bool { return w.net.departed(t) }, done)
+		return
+	case placement.Stop:
 		limit := w.now + settleTime
-		m.when(func() bool { return m.old.state.Written() || w.now > limit }, m.end)
-	})
+		m.when(func() bool { return old.state.Written() || w.now > limit }, func() {
+			images.Unsaid(w.net.takeBack(old.participant))
+			d.Part, m.stopped = images.Part(work.Number, math.MaxInt), true
+			w.net.retire(old.participant)
+			done()
+		})
+		return
+	case placement.Take:
+		if m.sent = append(m.sent, work.Part); !work.Part.More {
+			m.takeLast(&d, done)
+			return
+		}
+	case placement.Restart:
+		m.host(images.All())
+	}
+	done()
+}
+
+// takeLast has the taker start, be slow, or fail.
+func (m *move) takeLast(d *placement.Done, done func()) {
+	w := m.w
+	m.checkImages()
+	start := func() { m.host(m.sent...); done() }
+	switch n := w.rand.IntN(20); {
+	case n < 2:
+		w.count.TakersFailed++
+		d.Err = errors.New("it cannot host the shard")
+		m.after(w.within(400*ms), done)
+	case n < 5:
+		w.count.TakersSlow++
+		m.after(w.within(400*ms), start)
+	default:
+		start()
+	}
+}
+
+func (m *move) after(d int64, next func()) {
+	m.w.after(d, func() { m.when(func() bool { return true }, next) })
 }
 
 // when calls next once something is true, unless the old host has died before.
 func (m *move) when(is func() bool, next func()) {
 	m.w.when(func() bool {
-		dead := m.left == nil && m.old.gone
+		dead := !m.stopped && m.old.gone
 		if dead && m.daemons == m.w.count.DaemonsDied {
 			m.w.count.GiversDied++
 		}
@@ -93,49 +174,10 @@ func (w *world) when(goesOn, is func() bool, next func()) {
 	}
 }
 
-// end ends the old host.
-func (m *move) end() {
-	w := m.w
-	m.old.state.Images().Unsaid(w.net.takeBack(m.old.participant))
-	m.left = m.old.state.Images().All()
-	m.epoch = m.left.Epoch
-	m.send(math.MaxInt, false)
-	m.checkImages()
-	w.net.retire(m.old.participant)
-	m.when(func() bool { return w.net.arrived(m.old.participant) <= w.now }, func() {
-		switch n := w.rand.IntN(20); {
-		case n < 2: // the other node dies, or cannot host it
-			w.count.TakersFailed++
-			w.after(w.within(400*ms), m.beginAgain)
-		case n < 5:
-			w.count.TakersSlow++
-			w.after(w.within(400*ms), m.host)
-		default:
-			w.after(w.delay(), m.host)
-		}
-	})
-}
-
-// beginAgain has the old node go on. The database refuses what the other one may still write.
-func (m *move) beginAgain() {
-	if m.daemons != m.w.count.DaemonsDied {
-		return
-	}
-	m.w.takeWrites()
-	epoch, err := m.w.backend.RaiseEpoch(context.Background(), m.left.Partitions)
-	if err != nil {
-		m.w.problem("epoch: %v", err)
-	}
-	m.epoch, m.sent = epoch, nil
-	m.old.state.Images().Follow()
-	m.send(math.MaxInt, false)
-	m.host()
-}
-
 // checkImages compares a State that only took in the images with the old one.
 func (m *move) checkImages() {
 	w := m.w
-	twin, err := newState(do.WellKnown(9998), shardPartitions[m.place], m.left.Epoch, m.old.schema)
+	twin, err := newState(do.WellKnown(9998), shardPartitions[m.place], m.sent[0].Epoch, m.old.schema)
 	if err == nil {
 		var out wire.Outbox
 		for _, part := range m.sent {
@@ -145,18 +187,6 @@ func (m *move) checkImages() {
 	if err != nil || digestOf(twin) != digestOf(m.old.state) {
 		w.problem("the images of %s are not what it has: %v", m.old.name, err)
 	}
-}
-
-// send sends the next part of what the old host knows.
-func (m *move) send(most int, more bool) {
-	part := m.old.state.Images().Part(uint32(len(m.sent)), most)
-	part.More = more
-	got, err := wire.DecodeMessage(wire.AppendMessage(nil, &wire.Message{To: []do.Channel{do.Control(do.RoleStateServer)}, Body: part}))
-	if err != nil {
-		m.w.problem("the images of %s do not decode: %v", m.old.name, err)
-		return
-	}
-	m.sent = append(m.sent, got.Body.(*wire.Replica))
 }
 
 // schema is what the next host reads in the database.
@@ -173,14 +203,12 @@ func (m *move) schema() *do.Schema {
 }
 
 // host has another State go on.
-func (m *move) host() {
-	if m.daemons != m.w.count.DaemonsDied {
-		return
+func (m *move) host(parts ...*wire.Replica) {
+	left := m.old.state.Images().All()
+	for i := range left.Images {
+		m.w.ledger.again(&left.Images[i])
 	}
-	for i := range m.left.Images {
-		m.w.ledger.again(&m.left.Images[i])
-	}
-	if _, err := m.w.startShard(m.place, m.w.chance(70), m.epoch, m.schema(), m.left.Instance, m.sent); err != nil {
+	if _, err := m.w.startShard(m.place, m.w.chance(70), left.Epoch, m.schema(), left.Instance, parts); err != nil {
 		m.w.problem("%s has not moved: %v", m.old.name, err)
 	}
 	if m.w.count.Moved%4 == 3 {

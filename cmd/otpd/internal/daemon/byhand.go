@@ -8,19 +8,21 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/internal/placement"
 )
 
 // Moved says what a move by hand has done.
 type Moved struct {
 	From string `json:"from"` // the daemon that had the partition; empty: it was there already
 	To   string `json:"to"`
+
+	Shard      int            `json:"shard"`      // of the partition
+	Partitions []do.Partition `json:"partitions"` // all of the shard, which move together
 }
 
-// MovePartition moves a partition to the daemon with a name or bus address. Errors are sentences for people.
+// MovePartition moves the shard of a partition to the daemon with a name or bus address. Errors are sentences for people.
 func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (Moved, error) {
 	c := d.cluster
 	if c == nil {
@@ -34,7 +36,8 @@ func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (
 	if err != nil {
 		return Moved{}, err
 	}
-	m := Moved{To: target.title()}
+	m := Moved{To: target.title(), Shard: p.Shard(d.cfg.Shards)}
+	m.Partitions = c.placer.shards[m.Shard]
 	from := slices.IndexFunc(s.Daemons, func(d DaemonStatus) bool {
 		return slices.ContainsFunc(d.Hosts, func(h Hosts) bool { return slices.Contains(h.Partitions, p) })
 	})
@@ -50,13 +53,16 @@ func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (
 	}
 	leads := slices.IndexFunc(s.Daemons, func(d DaemonStatus) bool { return slices.Contains(d.Roles, RoleLeader) })
 	if leads < 0 {
-		return m, errNoLeader
+		return m, placement.ErrNoLeader
 	}
-	return m, c.ask(ctx, s.Daemons[leads].ID, order{Lead: true, Give: []do.Partition{p}, To: target.ID})
+	ctx, cancel := context.WithTimeout(ctx, hostTime)
+	defer cancel()
+	var done result
+	if err = d.node.Ask(ctx, s.Daemons[leads].ID, order{Move: &placement.Move{Shard: m.Shard, To: target.ID}}, &done); done.Error != "" {
+		err = errors.New(done.Error)
+	}
+	return m, err
 }
-
-// errNoLeader passes by itself.
-var errNoLeader = errors.New("no daemon leads at this moment: try again in some seconds")
 
 // title names a daemon for people.
 func (s *DaemonStatus) title() string { return strings.TrimSpace(s.Name + " " + s.Bus) }
@@ -84,43 +90,6 @@ func (s *Status) find(name string) (*DaemonStatus, error) {
 		return found[0], nil
 	}
 	return nil, fmt.Errorf("%d daemons have the name %s: use the address that otpd status shows under BUS", len(found), name)
-}
-
-// moveByHand has a partition moved once all daemons have their shares. The leader leaves it there then, until a daemon joins or ends.
-func (c *cluster) moveByHand(p do.Partition, to do.ID) error {
-	ctx, cancel := context.WithTimeout(c.d.hosting.stateCtx, orderTime)
-	defer cancel()
-	look := time.NewTicker(leadEvery)
-	defer look.Stop()
-	for {
-		moved, err := c.moveNow(ctx, p, to)
-		if moved || err != nil {
-			return err
-		}
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return errors.New("the daemons are still getting their shares: try again when that is done")
-		}
-	}
-}
-
-// moveNow does nothing while other partitions have to move.
-func (c *cluster) moveNow(ctx context.Context, p do.Partition, to do.ID) (moved bool, err error) {
-	c.deciding.Lock()
-	defer c.deciding.Unlock()
-	daemons, complete := c.d.node.Daemons()
-	takers := takersOf(daemons)
-	switch {
-	case c.d.node.Leads() == 0:
-		return false, errNoLeader
-	case !slices.ContainsFunc(takers, func(d messagedirector.DaemonInfo) bool { return d.ID == to }):
-		return false, errors.New("this daemon takes no partitions: it is about to end, or lacks the role state")
-	case !complete || len(c.vacant(daemons)) > 0 || !c.leader.hasBalanced(takers):
-		return false, nil
-	}
-	from := slices.IndexFunc(daemons, func(d messagedirector.DaemonInfo) bool { return slices.Contains(d.Hosts, p) })
-	return true, c.ask(ctx, daemons[from].ID, order{Give: []do.Partition{p}, To: to})
 }
 
 // serveMove is /partitions on the admin port: PUT with partition=N and to=DAEMON moves one.

@@ -11,32 +11,25 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/placement"
 	"github.com/otpd/otpd/messagedirector"
 )
 
-// cluster is this daemon's part in a cluster of several. The daemons meet in the database. One of them leads: it says who hosts which
-// partition. Each shard has a state server of its own, and moves as a whole.
+// cluster is this daemon's part in a cluster of several, which meet in the database.
 type cluster struct {
 	d          *Daemon
 	daemons    *sqldb.Daemons
 	partitions []do.Partition   // of the cluster
 	cert       *tls.Certificate // of this daemon, for the bus
-	host       *messagedirector.Participant
-	ended      chan struct{} // closed when host takes nothing any more
-	moves      sync.Mutex    // held while a partition moves away, and for host.Route
+	placer     *placer
+	joined     atomic.Bool // placer is set
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
-	leaves       atomic.Bool   // the daemon ends
-	refused      sync.Map      // partitions that the daemon did not host to which this one gave them
-
-	deciding sync.Mutex // held while the leader looks and gives orders
-	leader   leader     // Guarded by deciding.
 }
 
 const (
@@ -64,7 +57,7 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 	if err != nil {
 		return err
 	}
-	c := &cluster{d: d, partitions: partitions, cert: cert, ended: make(chan struct{})}
+	c := &cluster{d: d, partitions: partitions, cert: cert}
 	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route, Shards: d.cfg.Shards}
 	if d.cfg.has(roleAgent) {
 		me.Clients = d.cfg.Listen
@@ -91,10 +84,10 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 	if _, err := c.daemons.Beat(ctx); err != nil { // from now on it knows the other processes, and no new daemon leads
 		return err
 	}
-	d.cluster = c
-	c.host = d.director.Join("cluster")
-	s, sctx := d.begin()
-	for _, run := range []func(context.Context) error{c.beat, c.lead, c.take} {
+	d.cluster, c.placer = c, newPlacer(c)
+	c.joined.Store(true)
+	for _, run := range []func(context.Context) error{c.beat, c.placer.run} { // the daemon beats until its shards are gone
+		s, sctx := d.begin()
 		d.serve(s, sctx, "cluster", run)
 	}
 	return c.complete(ctx)
@@ -146,11 +139,11 @@ func routeAddress(bus string) (addr string, port int, err error) {
 func (c *cluster) complete(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, hostTime)
 	defer cancel()
-	look := time.NewTicker(leadEvery / 4)
+	look := time.NewTicker(placement.TickEvery / 2)
 	defer look.Stop()
 	for {
 		daemons, complete := c.d.node.Daemons()
-		if complete && len(c.vacant(daemons)) == 0 && slices.ContainsFunc(daemons, hasDatabase) {
+		if complete && len(c.vacant(daemons)) == 0 && slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool { return d.Database }) {
 			return nil
 		}
 		select {
@@ -184,7 +177,13 @@ func (c *cluster) beat(ctx context.Context) error {
 			c.d.log.Warn("cluster: while the database is away, no daemon can join, and none takes over from one that dies", "err", err)
 		}
 	}
-	for {
+	for lacked := ""; ; {
+		daemons, complete := c.d.node.Daemons()
+		if role := c.lacks(daemons); complete && role != lacked && c.d.node.Leads() != 0 {
+			if lacked = role; role != "" {
+				c.d.log.Warn("cluster: the world waits for a daemon with this role", "role", role)
+			}
+		}
 		select {
 		case <-tick.C:
 			tell(ctx, func(ctx context.Context) error { _, err := c.daemons.Beat(ctx); return err })
@@ -195,18 +194,11 @@ func (c *cluster) beat(ctx context.Context) error {
 	}
 }
 
-// order is what one daemon asks of another.
+// order is what one daemon asks of another for an operator, or to join.
 type order struct {
-	Host     []do.Partition `json:"host,omitempty"`     // take these over, which nobody hosts
-	Database bool           `json:"database,omitempty"` // take the database role over
-	Term     uint64         `json:"term,omitempty"`     // in which the sender of the two above leads: one that was cut off may not know the present leader
-	Give     []do.Partition `json:"give,omitempty"`     // hand these over
-	To       do.ID          `json:"to"`                 // to this daemon
-	Back     []do.Partition `json:"back,omitempty"`     // these, which you gave, are not hosted here
-	Taken    bool           `json:"taken,omitempty"`    // answer when you have taken in what was sent of a partition
-	Lead     bool           `json:"lead,omitempty"`     // you lead: have whoever hosts these give them
-	Status   bool           `json:"status,omitempty"`   // say how you are
-	Newcomer *newcomer      `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
+	Move     *placement.Move `json:"move,omitempty"`     // you lead: move a shard
+	Status   bool            `json:"status,omitempty"`   // say how you are
+	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
 }
 
 // result is the answer to an order.
@@ -215,86 +207,27 @@ type result struct {
 	Status *DaemonStatus `json:"status,omitempty"`
 }
 
-// ask gives an order to a daemon, which may be this one, and waits until it is carried out.
-func (c *cluster) ask(ctx context.Context, to do.ID, o order) error {
-	ctx, cancel := context.WithTimeout(ctx, orderTime)
-	defer cancel()
-	var done result
-	if err := c.d.node.Ask(ctx, to, o, &done); err != nil {
-		return err
-	}
-	if done.Error != "" {
-		return errors.New(done.Error)
-	}
-	return nil
-}
-
 // answer carries out an order.
 func (c *cluster) answer(request []byte) []byte {
 	var o order
-	err := json.Unmarshal(request, &o)
-	if err == nil && o.Database {
-		err = c.leads(o.Term)
-	}
-	if err == nil && o.Database && c.d.hosting.databaseServer() == nil {
-		err = c.d.startDatabase()
-	}
-	if err == nil && len(o.Host) > 0 {
-		err = c.takeOver(o.Host, o.Term)
-	}
-	for _, p := range o.Give {
-		switch {
-		case err != nil:
-		case o.Lead:
-			err = c.moveByHand(p, o.To)
-		default:
-			err = c.give(p, o.To)
-		}
-	}
-	if err == nil && o.Newcomer != nil {
-		err = c.accept(c.d.hosting.stateCtx, o.Newcomer)
-	}
-	if err == nil && o.Taken {
-		err = c.caughtUp()
-	}
-	for _, p := range o.Back {
-		c.refused.Store(p, true)
-	}
 	var done result
+	err := json.Unmarshal(request, &o)
+	switch {
+	case err != nil:
+	case o.Status:
+		done.Status = new(c.d.own())
+	case o.Newcomer != nil:
+		err = c.accept(c.d.hosting.stateCtx, o.Newcomer)
+	case o.Move != nil && c.joined.Load():
+		err = c.placer.move(o.Move)
+	default:
+		err = placement.ErrNoLeader
+	}
 	if err != nil {
 		done.Error = err.Error()
 	}
-	if o.Status {
-		s := c.d.own()
-		done.Status = &s
-	}
 	b, _ := json.Marshal(done) // cannot fail
 	return b
-}
-
-// errEnds says that a daemon does not take what it was sent.
-var errEnds = errors.New("the daemon ends")
-
-// caughtUp waits until the daemon has taken in what it was sent of partitions.
-func (c *cluster) caughtUp() error {
-	for {
-		select {
-		case <-c.ended:
-			return errEnds
-		default:
-		}
-		if c.host.Inbox().Stats().Bytes == 0 {
-			return nil
-		}
-		time.Sleep(time.Millisecond / 10)
-	}
-}
-
-// leads returns an error if the daemon that led in a term does not lead any more.
-func (c *cluster) leads(term uint64) error {
-	ctx, cancel := context.WithTimeout(c.d.hosting.stateCtx, orderTime)
-	defer cancel()
-	return c.daemons.Leads(ctx, term)
 }
 
 // hostname names this machine for people.

@@ -24,7 +24,7 @@ type Config struct {
 	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: host:port where players reach this daemon, if that is not the host of bus with the port of listen; behind a reverse proxy its URL, such as https://example.com/game/one/. Other daemons send players there."`
 	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Directory for the SQLite database, the bus and the join URL."`
 	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
-	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"For how long the start waits for a database that is not up yet, or a PostgreSQL that is read-only; 0: not at all."`
+	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"For how long the start waits for a database that is not up yet, or a PostgreSQL that is read-only; 0: not at all. A daemon of a cluster that ends waits as long, and at least 5s, if it can neither hand over nor save."`
 	Migrate    string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"Who makes the tables, columns and indexes that the game's schema needs: auto, the daemon; manual, otpd migrate up; empty: manual; with dev, the daemon, which then accepts any change of a class."`
 	Cert       string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Needed unless dev, cluster or proxies is set."`
 	Key        string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`

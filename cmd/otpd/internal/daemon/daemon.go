@@ -204,6 +204,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return d.keep(ctx, look.C)
 	})
 	d.serve(s, sctx, "load", d.load.Run)
+	if d.cluster != nil {
+		d.serve(s, sctx, "cluster", d.turnAway)
+	}
 	d.up.Store(true)
 	go d.watch()
 	return d, nil
@@ -282,12 +285,16 @@ func (d *Daemon) stop(reason error) error {
 	if d.admin != nil {
 		errs = append(errs, d.admin.stop())
 	}
-	if d.cluster != nil && reason == nil {
-		d.cluster.leave()
+	orderly := d.cluster != nil && reason == nil
+	if orderly {
+		d.cluster.placer.orderly.Store(true)
 	}
 	for i := len(d.stages) - 1; i >= 0; i-- {
 		d.stages[i].cancel()
 		d.stages[i].wg.Wait()
+	}
+	if orderly && d.cluster.placer.err != nil {
+		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}
 	d.world.save()
 	if d.node != nil {

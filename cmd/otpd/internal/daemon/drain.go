@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // Drain says how a daemon ends without throwing its players out.
@@ -90,6 +92,49 @@ func (d *Daemon) endEmpty(s *draining) {
 		case <-look.C:
 		case <-d.ended:
 			return
+		}
+	}
+}
+
+// cutLooks is for how many looks in a row a daemon is cut off, on top of its lease, before its players are sent away.
+const cutLooks = int(messagedirector.DefaultLease / lookLeft)
+
+// turnAway sends players away while this daemon is cut off from the others. It waits with its memory, and they can play elsewhere.
+func (d *Daemon) turnAway(ctx context.Context) error {
+	look := time.NewTicker(lookLeft)
+	defer look.Stop()
+	for looks := 0; ; {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+			return nil
+		}
+		was := looks >= cutLooks
+		if looks++; !d.node.Cut() {
+			looks = 0
+		}
+		if is := looks >= cutLooks; is != was {
+			d.cutOff(is)
+		}
+	}
+}
+
+func (d *Daemon) cutOff(is bool) {
+	d.drainOrder.Lock()
+	defer d.drainOrder.Unlock()
+	var until time.Time
+	if is {
+		until = d.director.Now()
+		d.log.Error("this daemon is cut off from the others: it sends its players away and waits. Check the network and the database")
+	} else {
+		d.log.Info("this daemon is not cut off any more")
+	}
+	for _, a := range d.agents {
+		if d.draining.Load() == nil {
+			a.Drain(until, "")
+		}
+		if is {
+			a.EjectAll("this server is cut off from the others")
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -19,8 +20,9 @@ type hosting struct {
 
 	mu sync.Mutex
 	// Guarded by mu.
-	servers []hosted
-	db      *database.Server // nil: it is in another process
+	servers  []hosted
+	db       *database.Server // nil: it is in another process
+	cancelDB context.CancelFunc
 }
 
 // hosted is a state server and what it has.
@@ -29,6 +31,9 @@ type hosted struct {
 	name       string
 	partitions []do.Partition
 	epoch      uint32
+
+	participant *messagedirector.Participant
+	cancel      context.CancelFunc // has it write its rows and end, once it runs
 }
 
 // prepare makes the stages, so that the roles end behind the agents, whenever they are started.
@@ -64,6 +69,7 @@ func (h *hosting) hostOf(p do.Partition) *hosted {
 
 // remove forgets a state server that has ended.
 func (h *hosting) remove(old *hosted) {
+	old.cancel()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.servers = slices.DeleteFunc(h.servers, func(s hosted) bool { return s.Server == old.Server })
@@ -91,11 +97,21 @@ func (d *Daemon) startDatabase() error {
 		return err
 	}
 	h := &d.hosting
+	ctx, cancel := context.WithCancel(h.databaseCtx)
 	h.mu.Lock()
-	h.db = db
+	h.db, h.cancelDB = db, cancel
 	h.mu.Unlock()
-	d.serve(h.database, h.databaseCtx, "database", db.Run)
+	d.serve(h.database, ctx, "database", db.Run)
 	return nil
+}
+
+// stopDatabase ends the database role, so that another daemon can have it.
+func (h *hosting) stopDatabase() {
+	h.mu.Lock()
+	h.cancelDB()
+	h.db = nil
+	h.mu.Unlock()
+	h.database.wg.Wait()
 }
 
 // startStates starts a state server for each shard of the partitions. left returns what another one has left of them, or nil.
@@ -133,7 +149,8 @@ func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.R
 	if err != nil {
 		return hosted{}, err
 	}
-	h.Server, err = stateserver.NewServer(cfg, d.director.Join(h.name), stateserver.Options{
+	h.participant = d.director.Join(h.name)
+	h.Server, err = stateserver.NewServer(cfg, h.participant, stateserver.Options{
 		Log: d.log.With("role", h.name), Record: rec.inputErr(), World: world, Keep: d.world.journal.keeper(),
 	})
 	return h, err
@@ -142,8 +159,10 @@ func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.R
 // runStates runs state servers that have all that they need.
 func (d *Daemon) runStates(fresh ...hosted) error {
 	h := &d.hosting
-	for _, server := range fresh {
-		d.serve(h.states, h.stateCtx, server.name, server.Run)
+	for i, server := range fresh {
+		ctx, cancel := context.WithCancel(h.stateCtx)
+		fresh[i].cancel = cancel
+		d.serve(h.states, ctx, server.name, server.Run)
 	}
 	h.add(fresh...)
 	// A server answers once it has subscribed its partitions. Messages to it before that would be lost.

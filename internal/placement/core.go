@@ -1,0 +1,272 @@
+package placement
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// Config says what a daemon can do.
+type Config struct {
+	Self     do.ID
+	Shards   int           // of the cluster
+	State    bool          // it can run shards
+	Database bool          // it can have the database role
+	EndTime  time.Duration // for how long it tries to hand over or save each shard when it ends
+}
+
+// Core is one daemon's part in the placement. Times are readings of a monotonic clock. It has one owner.
+type Core struct {
+	cfg    Config
+	now    time.Duration
+	view   View
+	out    []Output
+	shards []shard
+	offer  Offer
+
+	database      bool // the role runs here
+	databaseOrder asker
+	databaseBusy  bool // it starts or stops
+
+	leader leader
+	end    ending
+}
+
+// phase is what a daemon does with a shard.
+type phase uint8
+
+const (
+	absent   phase = iota
+	claiming       // from the database
+	taking         // from another daemon
+	running
+	giving
+	saving
+	saved
+)
+
+type shard struct {
+	number int
+	phase  phase
+	epoch  uint32        // while it is here
+	busy   bool          // a Work other than Own is open
+	since  time.Duration // when the last one began
+	order  asker         // waits for the end of the phase
+	handover
+
+	owning         bool          // Own is open
+	ownAt, ownedTo time.Duration // when the next is due, and until when the last shows that the database is there
+}
+
+// asker is the leader that waits for the answer to an order.
+type asker struct {
+	id   do.ID // zero: nobody waits
+	term uint64
+}
+
+const (
+	// TickEvery is how often Tick is due.
+	TickEvery = 50 * time.Millisecond
+	// ownEvery is how often the row of a shard is checked.
+	ownEvery = time.Second
+	// retryAfter is the pause before the database is asked again.
+	retryAfter = 250 * time.Millisecond
+)
+
+// The reasons for which an order is refused.
+var (
+	errEnds    = errors.New("the daemon ends")
+	errBusy    = errors.New("the shard is in use, or on the move")
+	errNotHere = errors.New("the shard is not here")
+)
+
+// New returns the core of a daemon that has nothing yet.
+func New(cfg Config) *Core {
+	c := &Core{cfg: cfg, shards: make([]shard, cfg.Shards)}
+	for i := range c.shards {
+		c.shards[i].number = i
+	}
+	return c
+}
+
+// Tick does what is due, or follows from a change of the view.
+func (c *Core) Tick(now time.Duration, view View) []Output { return c.Step(now, view, nil) }
+
+// Step handles an input. The view must not be older than it.
+func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
+	if c.end.over {
+		return nil
+	}
+	c.now, c.view = now, view
+	switch in := in.(type) {
+	case Message:
+		c.receive(in.Peer, in.Body)
+	case Done:
+		c.done(in)
+	case *Move:
+		in.until = now + moveWait
+		c.leader.moves = append(c.leader.moves, in)
+	case End:
+		c.end.begin(now, c.cfg.EndTime)
+	}
+	for i := range c.shards {
+		c.own(&c.shards[i])
+		c.watch(&c.shards[i])
+	}
+	if o := (Offer{Shards: c.cfg.State && !c.end.begun, Database: c.takesDatabase()}); o != c.offer {
+		c.offer = o
+		c.emit(o)
+	}
+	if c.database && slices.ContainsFunc(view.Daemons, func(d Daemon) bool { return d.Database && d.ID.Compare(c.cfg.Self) < 0 }) {
+		c.stopDatabase() // two leaders have each chosen one
+	}
+	c.lead()
+	c.leave()
+	out, c.out = c.out, nil
+	return out
+}
+
+func (c *Core) emit(o Output) { c.out = append(c.out, o) }
+
+func (c *Core) send(to do.ID, body wire.Body) {
+	if to == c.cfg.Self {
+		c.receive(to, body)
+	} else {
+		c.emit(Message{to, body})
+	}
+}
+
+func (c *Core) work(s *shard, w Work) {
+	w.Shard, s.busy, s.since = s.number, true, c.now
+	c.emit(w)
+}
+
+// answer ends an order, if there is one.
+func (c *Core) answer(a *asker, err error) {
+	to := *a
+	if *a = (asker{}); !to.id.IsZero() {
+		c.send(to.id, &wire.Order{Kind: wire.OrderDone, Term: to.term, Error: text(err)})
+	}
+}
+
+func text(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (c *Core) receive(from do.ID, body wire.Body) {
+	switch b := body.(type) {
+	case *wire.Replica:
+		if len(b.Partitions) > 0 {
+			c.take(&c.shards[b.Partitions[0].Shard(len(c.shards))], from, b)
+		}
+	case *wire.Order:
+		if int(b.Shard) < len(c.shards) {
+			c.obey(&c.shards[b.Shard], asker{from, b.Term}, b)
+		}
+	}
+}
+
+func (c *Core) obey(s *shard, from asker, o *wire.Order) {
+	switch o.Kind {
+	case wire.OrderClaim:
+		switch {
+		case c.end.begun:
+			c.answer(&from, errEnds)
+		case s.phase != absent || s.busy || !slices.Contains(c.view.Vacant(len(c.shards)), s.number):
+			c.answer(&from, errBusy)
+		default:
+			s.phase, s.order = claiming, from
+			c.work(s, Work{Op: Claim, Row: Row{o.Epoch, o.Daemon}, Term: o.Term})
+		}
+	case wire.OrderDatabase:
+		switch {
+		case c.database && !c.databaseBusy:
+			c.answer(&from, nil)
+		case c.databaseBusy || !c.takesDatabase():
+			c.answer(&from, errEnds)
+		default:
+			c.databaseBusy, c.databaseOrder = true, from
+			c.emit(Work{Op: StartDatabase, Term: o.Term})
+		}
+	case wire.OrderGive:
+		if s.phase != running {
+			c.answer(&from, errNotHere)
+			return
+		}
+		s.order = from
+		c.give(s, o.Daemon)
+	case wire.OrderDone:
+		c.obeyed(from, o.Error)
+	case wire.OrderTaken:
+		c.taken(s, from.id, o.Error)
+	case wire.OrderAbort:
+		if s.phase == taking && s.peer == from.id && !s.busy {
+			c.drop(s)
+		}
+	}
+}
+
+func (c *Core) done(d Done) {
+	s := &c.shards[d.Shard]
+	switch d.Op {
+	case Read:
+		c.read(d)
+		return
+	case StartDatabase, StopDatabase:
+		c.database, c.databaseBusy = d.Op == StartDatabase && d.Err == nil, false
+		c.answer(&c.databaseOrder, d.Err)
+		return
+	case Own:
+		c.owned(s, d)
+		return
+	}
+	switch s.busy = false; s.phase {
+	case claiming:
+		if s.phase = absent; d.Err == nil {
+			s.phase, s.epoch, s.ownAt = running, d.Row.Epoch, c.now+ownEvery
+		}
+		c.answer(&s.order, d.Err)
+	case taking:
+		c.tookPart(s, d)
+	case giving:
+		c.gave(s, d)
+	case saving:
+		c.save(s, d)
+	}
+}
+
+// own keeps this daemon in the row of a shard that it runs. That restores a row that has gone back, and tells a daemon that is cut off
+// from the others when it has been replaced.
+func (c *Core) own(s *shard) {
+	if s.epoch != 0 && (s.phase == running || s.phase == taking) && !s.owning && c.now >= s.ownAt {
+		s.owning, s.ownAt = true, c.now+ownEvery
+		c.emit(Work{Op: Own, Shard: s.number, Row: Row{Epoch: s.epoch}})
+	}
+}
+
+func (c *Core) owned(s *shard, d Done) {
+	switch s.owning = false; {
+	case d.Row.Epoch != s.epoch || s.last != nil:
+	case d.Deposed:
+		c.exit(fmt.Errorf("another daemon has shard %d now: %w", s.number, d.Err))
+	case d.Err == nil:
+		s.ownedTo = c.now + retryAfter
+	}
+}
+
+// takesDatabase reports whether this daemon would take the database role. One that ends needs it until its rows are written.
+func (c *Core) takesDatabase() bool { return c.cfg.Database && (!c.end.begun || len(c.left()) > 0) }
+
+func (c *Core) stopDatabase() {
+	if !c.databaseBusy {
+		c.databaseBusy = true
+		c.emit(Work{Op: StopDatabase})
+	}
+}

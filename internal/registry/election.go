@@ -1,0 +1,149 @@
+package registry
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// Silence is how long a daemon may hear nothing of the registrar before it claims the registry.
+	Silence = time.Second
+	// Patience is how long the leader may be silent towards the arbiter.
+	Patience = 1500 * time.Millisecond
+	// ArbiterTime is how long the arbiter may take for a Verdict.
+	ArbiterTime = time.Second
+
+	// patienceBeaten is Patience for a daemon that has lost the registry to one that it does not hear. A busy machine must not let it
+	// have that back, and declare all others dead.
+	patienceBeaten = 4 * Patience
+	holdEvery      = Patience / 3
+	claimEvery     = Silence / 4
+	voteTime       = 2 * ArbiterTime
+)
+
+// election is what a daemon knows of the arbiter.
+type election struct {
+	arbiter  bool
+	question Output        // that is open
+	posed    time.Duration // when the last one was
+	held     time.Duration // when the last one was posed that confirmed this daemon
+	back     time.Duration // no daemon is declared dead before: one lease after this one was last cut off, as from the arbiter
+	lost     uint64        // the last election after which another daemon replaced this one
+	refused  time.Duration // since when the arbiter knows of a leader that this daemon does not hear; 0: it does not
+}
+
+// Leads returns the election that this daemon has won, 0 if it does not lead.
+func (k *Keeper) Leads() (election uint64) {
+	if isDeputy(k.keeps) {
+		return 0
+	}
+	return electionOf(k.keeps)
+}
+
+// confirmed reports whether this daemon leads, and the arbiter has said so lately.
+func (k *Keeper) confirmed() bool { return k.Leads() != 0 && (!k.arbiter || k.now-k.held < Patience) }
+
+// margin returns by how many the living daemons of which something is true outnumber the others.
+func (k *Keeper) margin(is func(*node) bool) (margin int) {
+	for _, n := range k.nodes {
+		switch {
+		case !n.Daemon || n.State != Alive || k.view.Links[n.Node].Left:
+		case is(n):
+			margin++
+		default:
+			margin--
+		}
+	}
+	return margin
+}
+
+// quorum reports whether something is true of most daemons. Half of them are enough for a daemon that has a shard to serve.
+func (k *Keeper) quorum(is func(*node) bool) bool {
+	margin := k.margin(is)
+	return margin > 0 || margin == 0 && k.view.Hosts
+}
+
+func (k *Keeper) votes(n *node) bool { return k.now < n.voted }
+
+func (k *Keeper) count(v Vote) {
+	switch n := k.find(v.Node); {
+	case n != nil && n.State != Alive:
+	case v.Against == k.own.Node:
+		k.emit(End{ErrDead})
+	case n != nil && v.Against.IsZero():
+		n.voted = k.now + voteTime
+	}
+}
+
+// elect decides whether this daemon is the registrar, and asks the arbiter.
+func (k *Keeper) elect() {
+	if !k.arbiter || !k.listed { // a registrar has to know all nodes
+		return
+	}
+	silent := k.keeps == 0 && k.Silent() >= Silence
+	olderVoter := func(n *node) bool { return n.State == Alive && k.votes(n) && n.Epoch < k.own.Epoch }
+	switch deputy := (k.term + 1) | 1; {
+	case k.keeps != 0 && k.now >= k.grace && !k.confirmed() && !k.quorum(k.renews):
+		k.keeps = 0 // so that processes look for another daemon
+	case !silent:
+		k.refused = 0
+	case k.votes(k.own) && k.quorum(k.votes) && !slices.ContainsFunc(k.nodes, olderVoter) && electionOf(afterDeputy(deputy)) == electionOf(k.term):
+		k.keep(deputy)
+	case k.refused != 0 && k.now-k.refused >= k.lease && !k.view.Hosts:
+		k.emit(End{fmt.Errorf("another daemon leads, and does not answer: %w", ErrCut)})
+	}
+	switch since := k.now - k.posed; {
+	case k.question != nil:
+		return
+	case k.Leads() != 0 && since >= holdEvery:
+		k.question = Hold{k.Leads()}
+	case k.Leads() != 0 || since < claimEvery || !silent && !isDeputy(k.term):
+		return
+	case k.lost != 0 && k.lost >= electionOf(k.term):
+		k.question = Claim{patienceBeaten}
+	default:
+		k.question = Claim{Patience}
+	}
+	k.posed = k.now
+	k.emit(k.question)
+}
+
+func (k *Keeper) verdict(v Verdict) {
+	hold, holds := k.question.(Hold)
+	k.question = nil
+	switch {
+	case v.Err != nil:
+		k.back, k.refused = k.now+k.lease, 0
+		if k.keeps == 0 && k.Silent() >= Silence {
+			k.own.voted = k.now + voteTime
+			k.emit(Vote{Node: k.own.Node})
+		}
+	case v.Election == 0:
+		k.keeps, k.lost = 0, max(k.lost, hold.Election)
+		if k.refused == 0 {
+			k.refused = k.now
+		}
+	case holds:
+		k.held = k.posed
+	case v.Election >= electionOf(k.term): // else the arbiter has gone back, or this answer is late
+		if k.held = k.posed; k.Silent() > k.lease*5/6 { // it may be dead for a majority, which needs time to take the registry back
+			k.back = k.now + k.lease
+		}
+		k.keep(max(v.Election<<deputyBits, afterDeputy(k.term)))
+	}
+}
+
+// yield ends this node's term as the registrar because there is another one, and reports whether it has. A leader that the arbiter
+// confirms outbids a deputy instead.
+func (k *Keeper) yield(term uint64) bool {
+	if next := afterDeputy(term); k.confirmed() && isDeputy(term) && electionOf(next) == k.Leads() {
+		k.keep(next)
+		return false
+	}
+	if electionOf(term) > electionOf(k.keeps) {
+		k.lost = electionOf(k.keeps)
+	}
+	k.keeps = 0
+	return true
+}

@@ -1,0 +1,144 @@
+package registry
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// cutOff is the number of leases after which a process that cannot reach the others gives up.
+	cutOff = 3
+	// linkTime is how long a replaceable process may have no connection: twice what it takes to make a new one.
+	linkTime = 200 * time.Millisecond
+	// routeTime is the same for the connection between two daemons, and so for all processes behind the other one.
+	routeTime = 1200 * time.Millisecond
+	// deadTime is how long the registry remembers a dead daemon, which may only be cut off.
+	deadTime = time.Hour
+)
+
+// renew renews this node's lease when that is due.
+func (k *Keeper) renew() {
+	if k.own.busy || k.now-k.asked < k.lease/6 {
+		return
+	}
+	k.own.busy, k.asked = true, k.now
+	rec := k.own.Record
+	rec.Beat, rec.Hosts = rec.Beat+1, k.view.Hosts
+	k.ask(Request{Op: OpSwap, Record: &rec})
+}
+
+// tried notes the result of a renewal.
+func (k *Keeper) tried(done bool, err error) {
+	switch {
+	case done:
+		k.renewed, k.failing, k.failed = k.asked, false, 0
+	case err == nil: // an earlier renewal has succeeded although its answer was lost, or this node is dead
+		k.stale = true
+		k.list()
+		return
+	default:
+		k.failing = true
+	}
+	k.emit(Renewed{err})
+}
+
+// judge declares nodes dead, and ends a process that is cut off.
+func (k *Keeper) judge() {
+	unheard, linkLimit := k.observe()
+	switch {
+	case k.own.Daemon:
+	case k.failed >= cutOff*k.lease:
+		k.emit(End{fmt.Errorf("lease not renewed: %w", ErrCut)})
+	case unheard >= cutOff*k.lease:
+		k.emit(End{fmt.Errorf("no answer from several others: %w", ErrCut)})
+	}
+	renews := k.now-k.renewed <= k.lease/2
+	for _, n := range slices.Clone(k.nodes) {
+		if !renews || unheard >= k.lease && k.keeps == 0 { // this node is probably the one that is cut off
+			n.seen = k.now
+		}
+		if n == k.own || n.busy || !renews {
+			continue
+		}
+		link, unlinked := k.view.Links[n.Node], k.now-n.linked
+		switch {
+		case n.State == Alive && link.Dropped:
+			k.declare(n, true)
+		case k.keeps != 0 && unlinked > linkLimit: // so that its successor need not wait for the end of a lease
+			k.declare(n, true)
+		case n.Daemon && unlinked > 2*routeTime && k.outranks(n): // both reach the registrar, but nothing passes between them
+			k.declare(n, true)
+		case k.now-n.seen >= k.lease:
+			k.expired(n, link)
+		}
+	}
+}
+
+// observe takes in the view. It returns for how long at least two living nodes have acknowledged nothing, since a single one proves
+// nothing, and for how long a node may have no connection.
+func (k *Keeper) observe() (unheard, linkLimit time.Duration) {
+	var longest time.Duration
+	linkLimit = linkTime
+	for _, n := range k.nodes {
+		link := k.view.Links[n.Node]
+		if link.Connected || n == k.own || n.State != Alive || !k.own.Daemon || !n.Daemon && !n.Replaceable {
+			n.linked = k.now
+		} else if n.Daemon {
+			linkLimit = routeTime
+		}
+		if !link.Stalled || k.now-n.seen > k.lease/2 { // it may be dead
+			n.acked = k.now
+		}
+		unheard, longest = max(unheard, min(longest, k.now-n.acked)), max(longest, k.now-n.acked)
+	}
+	return unheard, linkLimit
+}
+
+// outranks reports whether this daemon stays if only one of the two can: the one with a shard, or else the one that joined first.
+func (k *Keeper) outranks(n *node) bool {
+	if k.own.Hosts != n.Hosts {
+		return k.own.Hosts
+	}
+	return k.own.Epoch < n.Epoch
+}
+
+// expired handles a node whose record has not changed for a lease.
+func (k *Keeper) expired(n *node, link Link) {
+	by := k.find(n.By)
+	switch {
+	case n.State == Left || n.Done:
+		k.cleanUp(n, link)
+	case n.State == Dead && by != nil && by != k.own && by.State == Alive: // that one is running the will
+	case link.Will || !k.view.Synced || k.now-n.seen >= 3*k.lease: // a node that knows the whole will has two leases to be first
+		k.declare(n, false)
+	}
+}
+
+// declare declares a node dead, or takes over from a winner that died. Exactly one node wins (rule 11).
+func (k *Keeper) declare(n *node, certain bool) {
+	rec := n.Record
+	rec.State, rec.By, rec.Done = Dead, k.own.Node, false
+	n.busy = true
+	k.ask(Request{Op: OpSwap, Record: &rec, Certain: certain})
+}
+
+// execute has the will of a node run that this one has declared dead.
+func (k *Keeper) execute(n *node, rec Record) {
+	k.emit(RunWill{rec})
+	rec.Done, n.busy = true, true
+	k.ask(Request{Op: OpSwap, Record: &rec})
+}
+
+// cleanUp drops a node whose goodbye was lost, and removes its record ten leases after its end.
+func (k *Keeper) cleanUp(n *node, link Link) {
+	rec := n.Record
+	switch {
+	case k.now-n.changed >= 10*k.lease && (!n.Daemon || n.State == Left || k.now-n.changed >= deadTime):
+		n.busy = true
+		k.ask(Request{Op: OpRemove, Record: &rec})
+	case link.Peer:
+		rec.State, rec.Done = Dead, true
+		k.emit(Seen{rec})
+	}
+}

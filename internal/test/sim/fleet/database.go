@@ -1,0 +1,86 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/internal/placement"
+)
+
+// database decides as package sqldb does.
+type database struct {
+	away    period
+	daemons []*daemonRow
+	term    uint64 // the highest
+	leader  *daemonRow
+	shards  []row
+	epoch   uint32 // the last one given
+}
+
+// daemonRow has the times until which a daemon counts as alive, and at which it has held and asked for the registry; 0: never.
+type daemonRow struct{ alive, held, asked time.Duration }
+
+type row struct {
+	placement.Row
+	saved *memory
+}
+
+func (db *database) reached(p *process) bool { return !db.missed(p, p.f.now) }
+
+// missed reports whether a process could not reach the database at some time since then.
+func (db *database) missed(p *process, since time.Duration) bool {
+	return db.away.touches(since, p.f.now) || p.machine.noDB.touches(since, p.f.now)
+}
+
+// query runs a transaction. The process may stand still before and after it.
+func (p *process) query(limit time.Duration, transaction func(), done func(error)) {
+	fail := func() { p.later([]time.Duration{ms, limit}[p.f.rand.IntN(2)], func() { done(errAway) }) }
+	p.later(p.f.delay(), func() {
+		if !p.f.db.reached(p) {
+			fail()
+			return
+		}
+		transaction()
+		p.later(p.f.delay(), func() { done(nil) })
+	})
+}
+
+func (p *process) beat() {
+	p.row.alive = p.f.now + 5*second
+	p.every(second, func() {
+		if p.f.db.reached(p) && !p.exited {
+			p.row.alive = p.f.now + 5*second
+		}
+	})
+}
+
+func (db *database) leave(p *process) {
+	if db.reached(p) {
+		p.row = daemonRow{}
+	}
+}
+
+func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64 {
+	now := p.f.now
+	lately := func(t time.Duration) bool { return t != 0 && now-t < patience }
+	p.row.asked = now
+	living := slices.DeleteFunc(slices.Clone(db.daemons), func(r *daemonRow) bool { return r.alive <= now })
+	asked := slices.DeleteFunc(slices.Clone(living), func(r *daemonRow) bool { return !lately(r.asked) })
+	if isNew && len(living) > 0 || db.leader != nil && db.leader != &p.row && lately(db.leader.held) && 2*len(asked) <= len(living) {
+		return 0
+	}
+	for _, r := range db.daemons {
+		r.asked = 0
+	}
+	db.term, db.leader, p.row.held = db.term+1, &p.row, now
+	p.f.counts.Elections++
+	return db.term
+}
+
+func (db *database) hold(p *process, term uint64) uint64 {
+	if term != db.term {
+		return 0
+	}
+	p.row.held = p.f.now
+	return term
+}

@@ -1,0 +1,185 @@
+package fleet
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/placement"
+)
+
+const (
+	ms     = time.Millisecond
+	second = time.Second
+
+	lease    = 3 * second
+	endTime  = 8 * second
+	playTime = 60 * second
+	restTime = 40 * second // without troubles, before the end is judged
+)
+
+// Counts say what runs have met.
+type Counts struct {
+	Handovers, HandoversWithoutDatabase, Restarts, Saved, Loaded, Unsaved int
+	Elections, Deputies, DeclaredDead, Takeovers, Deposed                 int
+}
+
+// fleet is one simulated cluster.
+type fleet struct {
+	now    time.Duration
+	events agenda.List[*event]
+	rand   *rand.Rand
+	rough  bool // links are cut and daemons stand still while the database is there, too
+
+	machines []*machine
+	ais      []*process
+	all      []*process // that ever ran
+	db       database
+	shards   []truth
+
+	troubled time.Duration // until when the last cut or stop lasts
+	thin     time.Duration // until when half of the daemons or more were dead
+	counts   *Counts
+	trace    []string
+	problem  string
+}
+
+type event struct {
+	agenda.Entry
+	do func()
+}
+
+// machine is where one daemon after the other runs.
+type machine struct {
+	index  int
+	state  bool // its daemons have this role
+	daemon *process
+	// The last cuts between it and each other machine, and the database.
+	cuts []period
+	noDB period
+}
+
+type period struct{ from, to time.Duration }
+
+// touches reports whether the period has lasted at some time between two others.
+func (p period) touches(from, to time.Duration) bool { return p.from <= to && from < p.to }
+
+// Run simulates one cluster, and adds what it has met to counts. The error has the end of the trace.
+func Run(seed uint64, counts *Counts) error {
+	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts}
+	f.rough, f.shards = f.chance(50), make([]truth, 1+f.rand.IntN(2)*f.rand.IntN(5))
+	f.db.shards = make([]row, len(f.shards))
+	for i, n := 0, 2+f.rand.IntN(4); i < n; i++ {
+		f.machines = append(f.machines, &machine{index: i, state: i < 2 || f.chance(80), cuts: make([]period, n)})
+		f.boot(f.machines[i], f.within(second))
+	}
+	f.ais = make([]*process, 2)
+	for i := range f.ais {
+		f.startAI(i)
+	}
+	f.after(3*second, f.disturb)
+	for f.problem == "" && f.now < playTime+restTime {
+		e := f.events.First()
+		f.events.Remove(e)
+		f.now = time.Duration(f.events.At(e))
+		e.do()
+	}
+	if f.judgeEnd(); f.problem == "" {
+		return nil
+	}
+	return fmt.Errorf("%s\nfleet: seed %d: %s", strings.Join(f.trace[max(0, len(f.trace)-80):], "\n"), seed, f.problem)
+}
+
+func (f *fleet) after(d time.Duration, do func()) { f.events.Add(int64(f.now+d), &event{do: do}) }
+
+func (f *fleet) within(d time.Duration) time.Duration { return time.Duration(f.rand.Int64N(int64(d))) }
+
+func (f *fleet) chance(percent int) bool { return f.rand.IntN(100) < percent }
+
+// delay is that of a message, or of a piece of work.
+func (f *fleet) delay() time.Duration {
+	if f.chance(95) {
+		return f.within(3 * ms)
+	}
+	return f.within(150 * ms)
+}
+
+func (f *fleet) note(format string, args ...any) {
+	f.trace = append(f.trace, fmt.Sprintf("%8.3f ", f.now.Seconds())+fmt.Sprintf(format, args...))
+}
+
+// daemons returns those that run.
+func (f *fleet) daemons() (all []*process) {
+	for _, m := range f.machines {
+		if m.daemon != nil {
+			all = append(all, m.daemon)
+		}
+	}
+	return all
+}
+
+func (f *fleet) find(id do.ID) *process {
+	return f.all[slices.IndexFunc(f.all, func(p *process) bool { return p.id == id })]
+}
+
+// disturb causes one trouble after the other.
+func (f *fleet) disturb() {
+	if f.now > playTime {
+		return
+	}
+	f.after(f.within([]time.Duration{200 * ms, 3 * second, 12 * second}[f.rand.IntN(3)]), f.disturb)
+	all := f.daemons()
+	if len(all) == 0 {
+		return
+	}
+	p, lasts := all[f.rand.IntN(len(all))], period{f.now, f.now + f.within(10*second)}
+	if i := slices.IndexFunc(all, func(p *process) bool { return p.keeper.Keeps() != 0 }); i >= 0 && f.chance(30) {
+		p = all[i]
+	}
+	may := f.rough || f.db.away.to > lasts.to && f.db.away.from <= f.now
+	switch n := f.rand.IntN(20); {
+	case n < 3 && f.db.away.to < f.now:
+		f.db.away = period{f.now, f.now + f.within(20*second)}
+		f.note("the database is away until %v", f.db.away.to)
+	case n < 7:
+		p.end()
+	case n < 8:
+		for _, p := range all {
+			f.after(f.within(300*ms), p.end)
+		}
+	case n < 11 && (f.rough || len(p.holds()) == 0):
+		f.note("%s is killed", p.name)
+		p.die()
+	case n < 13:
+		m := &placement.Move{Shard: f.rand.IntN(len(f.shards)), To: all[f.rand.IntN(len(all))].id}
+		p.later(0, func() { p.place(m) })
+	case n < 16 && may && p.stop.to < f.now:
+		f.note("%s stands still until %v", p.name, lasts.to)
+		p.stop, f.troubled = lasts, max(f.troubled, lasts.to)
+	case n < 20 && may:
+		f.cut(p.machine, lasts)
+	}
+}
+
+// cut cuts a machine off from one other or from all, and perhaps from the database.
+func (f *fleet) cut(m *machine, lasts period) {
+	f.troubled = max(f.troubled, lasts.to)
+	others := f.machines
+	if i := f.rand.IntN(len(others)); f.chance(30) {
+		others = others[i : i+1]
+	}
+	for _, o := range others {
+		if o != m && m.cuts[o.index].to < f.now {
+			f.note("machines %d and %d are cut until %v", m.index, o.index, lasts.to)
+			m.cuts[o.index], o.cuts[m.index] = lasts, lasts
+		}
+	}
+	if f.chance(50) && m.noDB.to < f.now {
+		f.note("machine %d is cut from the database until %v", m.index, lasts.to)
+		m.noDB = lasts
+	}
+}

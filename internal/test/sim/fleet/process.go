@@ -1,0 +1,237 @@
+package fleet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/registry"
+)
+
+// process is a daemon or an AI process. This file is the shell of its keeper.
+type process struct {
+	f       *fleet
+	id      do.ID
+	name    string
+	machine *machine // of the daemon itself, or of the one with which an AI process is connected
+	born    time.Duration
+	gone    bool
+	stop    period // the last time that it stood still
+	keeper  *registry.Keeper
+	term    uint64        // in which it kept the registry when last looked at
+	moved   time.Duration // when an AI process last went to another daemon
+
+	declared bool // dead, by some registrar
+
+	bus
+	*placer // nil: it is an AI process
+}
+
+var errAway = errors.New("no answer")
+
+// later runs f in the process, once that runs.
+func (p *process) later(d time.Duration, f func()) {
+	p.f.after(d, func() {
+		switch {
+		case p.gone:
+		case p.stands():
+			p.later(p.stop.to-p.f.now, f)
+		default:
+			f()
+		}
+	})
+}
+
+func (p *process) stands() bool { return p.stop.touches(p.f.now, p.f.now) }
+
+func (p *process) clock() time.Duration { return p.f.now - p.born }
+
+func (f *fleet) newProcess(kind string, m *machine) *process {
+	n := len(f.all) + 1
+	return &process{f: f, id: do.WellKnown(uint64(n)), name: fmt.Sprintf("%s%d@%d", kind, n, m.index), machine: m, born: f.now}
+}
+
+// boot starts a daemon after a while. It needs the database, and a registry or nobody else.
+func (f *fleet) boot(m *machine, after time.Duration) {
+	f.after(after, func() {
+		p := f.newProcess("daemon", m)
+		p.placer = newPlacer(p)
+		if !f.db.reached(p) || !p.join() {
+			f.boot(m, 300*ms)
+			return
+		}
+		m.daemon = p
+		f.db.daemons = append(f.db.daemons, &p.row)
+		p.beat()
+		p.every(placement.TickEvery, p.tick)
+	})
+}
+
+func (f *fleet) startAI(i int) {
+	f.after(second, func() {
+		p := f.newProcess("ai", f.machines[f.rand.IntN(len(f.machines))])
+		if f.ais[i] = p; p.machine.daemon == nil || !p.join() {
+			f.startAI(i)
+		}
+	})
+}
+
+// join enters the registry, or begins one.
+func (p *process) join() bool {
+	f, daemon := p.f, p.placer != nil
+	cfg := registry.Config{Lease: lease, Arbiter: daemon, Own: registry.Record{Node: p.id, Name: p.name, State: registry.Alive, Daemon: daemon}}
+	all := f.daemons()
+	if daemon && slices.ContainsFunc(all, func(o *process) bool { return !p.reaches(o) || o.stands() }) {
+		return false
+	}
+	if i := slices.IndexFunc(all, func(o *process) bool { return o.keeper.Keeps() != 0 && p.reaches(o) && !o.stands() }); i >= 0 {
+		f.all = append(f.all, p)
+		cfg.Own.Epoch = all[i].serve(registry.Request{Op: registry.OpEpoch}).Epoch
+		cfg.Own = all[i].serve(registry.Request{Op: registry.OpSwap, Record: &cfg.Own}).Records[0]
+	} else if !daemon {
+		return false
+	} else if cfg.Election = f.db.claim(p, registry.Patience, true); cfg.Election == 0 {
+		return false
+	} else {
+		f.all = append(f.all, p)
+	}
+	f.note("%s starts", p.name)
+	p.keeper = registry.NewKeeper(cfg)
+	p.every(p.keeper.Every(), func() { p.keep(p.keeper.Tick(p.clock(), p.links())) })
+	return true
+}
+
+func (p *process) every(d time.Duration, f func()) {
+	var again func()
+	again = func() { f(); p.later(d, again) }
+	p.later(0, again)
+}
+
+// reaches reports whether the bus carries something from one process to another now. It waits in the socket of one that stands still.
+func (p *process) reaches(o *process) bool {
+	for _, end := range []*process{p, o} {
+		if via := end.machine.daemon; end.placer == nil && (via == nil || via.stands()) {
+			return false
+		}
+	}
+	return !o.gone && !p.machine.cuts[o.machine.index].touches(p.f.now, p.f.now)
+}
+
+func (p *process) step(in registry.Input) { p.keep(p.keeper.Step(p.clock(), in)) }
+
+func (p *process) serve(q registry.Request) *registry.Answer {
+	a, out := p.keeper.Serve(p.clock(), q)
+	p.keep(out)
+	return a
+}
+
+// keep carries out what the keeper has decided.
+func (p *process) keep(outputs []registry.Output) {
+	f := p.f
+	if term := p.keeper.Keeps(); term != p.term {
+		f.note("%s keeps the registry in term %x", p.name, term)
+		if p.term = term; term != 0 && p.keeper.Leads() == 0 {
+			f.counts.Deputies++
+		}
+	}
+	for _, o := range outputs {
+		switch o := o.(type) {
+		case registry.Request:
+			p.request(o)
+		case registry.Change:
+			f.judgeChange(p, o)
+			p.publish(o)
+		case registry.Vote:
+			p.publish(o)
+		case registry.Claim:
+			p.askArbiter(func() uint64 { return f.db.claim(p, o.Patience, false) })
+		case registry.Hold:
+			p.askArbiter(func() uint64 { return f.db.hold(p, o.Election) })
+		case registry.Seen:
+			p.seen(o.Record)
+		case registry.Forget:
+			p.seen(registry.Record{Node: o.Node, State: registry.Dead})
+		case registry.Listed:
+			p.listed = true
+		case registry.Renewed:
+			if o.Err != nil && p.placer == nil && f.now-p.moved > lease/2 {
+				p.goElsewhere()
+			}
+		case registry.End:
+			f.note("%s ends: %v", p.name, o.Err)
+			f.judgeExit(p, o.Err)
+			p.die()
+			return
+		}
+	}
+}
+
+func (p *process) goElsewhere() {
+	all := slices.DeleteFunc(p.f.daemons(), func(d *process) bool { return d.stands() })
+	if len(all) > 0 {
+		p.machine, p.moved = all[p.f.rand.IntN(len(all))].machine, p.f.now
+	}
+}
+
+// publish loses a message now and then. Each receiver gets the rest in order.
+func (p *process) publish(in registry.Input) {
+	for _, o := range slices.Concat(p.f.daemons(), p.f.ais) {
+		if o != nil && o.keeper != nil && o != p && p.reaches(o) && !p.f.chance(1) {
+			o.later(ms, func() { o.step(in) })
+		}
+	}
+}
+
+// request sends a request to all registrars. The first answer counts.
+func (p *process) request(q registry.Request) {
+	open, limit := true, ms
+	end := func(r registry.Result) {
+		if r.Request = q; open {
+			open = false
+			p.step(r)
+		}
+	}
+	for _, o := range p.f.daemons() {
+		if o.keeper.Keeps() == 0 || !p.connected(o) {
+			continue
+		}
+		if limit = lease / 3; p.reaches(o) {
+			o.later(p.f.delay(), func() {
+				if a := o.serve(q); a != nil && o.reaches(p) {
+					p.later(p.f.delay(), func() { end(registry.Result{Answer: *a}) })
+				}
+			})
+		}
+	}
+	p.later(limit, func() { end(registry.Result{Err: errAway}) })
+}
+
+func (p *process) askArbiter(ask func() uint64) {
+	var v registry.Verdict
+	p.query(registry.ArbiterTime, func() { v.Election = ask() }, func(err error) {
+		if err != nil {
+			v = registry.Verdict{Err: err}
+		}
+		p.step(v)
+	})
+}
+
+// die ends a process without a goodbye. Another one takes its place.
+func (p *process) die() {
+	if p.gone {
+		return
+	}
+	f := p.f
+	p.gone = true
+	if p.placer == nil {
+		f.startAI(slices.Index(f.ais, p))
+		return
+	}
+	f.lose(p)
+	p.machine.daemon = nil
+	f.noteThinning()
+	f.boot(p.machine, f.within(8*second))
+}

@@ -1,0 +1,41 @@
+package wire
+
+import "github.com/otpd/otpd/do"
+
+// Order is what daemons say to each other to place shards and the database role.
+//
+//	daemon → daemon
+type Order struct {
+	Kind   OrderKind // 1 claim a shard, 2 take the database role, 3 give a shard, 4 one of these is done, 5 a Replica is taken in, 6 no more will come
+	Shard  uint32
+	Term   uint64 // of the leader
+	Epoch  uint32 // of a claim: in the shard's row
+	Daemon do.ID  // of a claim: the owner in that row. Else the daemon that gets the shard
+	Error  string // of an answer: why it has failed
+}
+
+// OrderKind says what an Order means.
+type OrderKind uint8
+
+// The kinds of orders.
+const (
+	OrderClaim    OrderKind = 1
+	OrderDatabase OrderKind = 2
+	OrderGive     OrderKind = 3
+	OrderDone     OrderKind = 4
+	OrderTaken    OrderKind = 5
+	OrderAbort    OrderKind = 6
+)
+
+func (*Order) Type() Type       { return 5063 }
+func (m *Order) String() string { return text(m) }
+func (*Order) Facts() Facts     { return Facts{} }
+
+func (m *Order) code(c *coder) {
+	num(c, "kind", &m.Kind)
+	num(c, "shard", &m.Shard)
+	num(c, "term", &m.Term)
+	num(c, "epoch", &m.Epoch)
+	c.id("daemon", &m.Daemon)
+	c.string("error", &m.Error)
+}
