@@ -2,7 +2,9 @@ package wire
 
 import "github.com/otpd/otpd/do"
 
-// Order is what daemons say to each other to place shards and the database role.
+// Daemons place shards and the database role by orders. Each order gets an answer, unless its receiver dies.
+
+// Order is an order of the leader, an answer to one, or a step of a handover.
 //
 //	daemon → daemon
 type Order struct {

@@ -151,7 +151,7 @@ func (n *Node) askArbiter(ctx context.Context, question registry.Output) (v regi
 	}
 	switch q := question.(type) {
 	case registry.Claim:
-		v.Election, v.Err = n.arbiter.Claim(ctx, q.Patience, false)
+		v.Election, v.Err = n.arbiter.Claim(ctx, q.Patience, q.New)
 	case registry.Hold:
 		var held bool
 		if held, v.Err = n.arbiter.Hold(ctx, q.Election); held {

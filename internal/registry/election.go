@@ -78,7 +78,7 @@ func (k *Keeper) count(v Vote) {
 
 // elect decides whether this daemon is the registrar, and asks the arbiter.
 func (k *Keeper) elect() {
-	if !k.arbiter || !k.listed { // a registrar has to know all nodes
+	if !k.arbiter {
 		return
 	}
 	silent := k.keeps == 0 && k.Silent() >= Silence
@@ -101,9 +101,9 @@ func (k *Keeper) elect() {
 	case k.Leads() != 0 || since < claimEvery || !silent && !isDeputy(k.term):
 		return
 	case k.lost != 0 && k.lost >= electionOf(k.term):
-		k.question = Claim{patienceBeaten}
+		k.question = Claim{Patience: patienceBeaten}
 	default:
-		k.question = Claim{Patience}
+		k.question = Claim{Patience, !k.listed}
 	}
 	k.posed = k.now
 	k.emit(k.question)
@@ -115,7 +115,7 @@ func (k *Keeper) verdict(v Verdict) {
 	switch {
 	case v.Err != nil:
 		k.back, k.refused = k.now+k.lease, 0
-		if k.keeps == 0 && k.Silent() >= Silence {
+		if k.keeps == 0 && k.Silent() >= Silence && k.listed {
 			k.own.voted = k.now + voteTime
 			k.emit(Vote{Node: k.own.Node})
 		}

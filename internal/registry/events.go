@@ -54,7 +54,10 @@ type Output any
 
 type (
 	// Claim asks the arbiter for the registry. It is refused if another daemon has held that within Patience, unless most have asked since.
-	Claim struct{ Patience time.Duration }
+	Claim struct {
+		Patience time.Duration
+		New      bool // this daemon knows no other node yet, so it is refused if another daemon is alive
+	}
 	// Hold tells the arbiter that the winner of an election lives.
 	Hold struct{ Election uint64 }
 	// Seen reports the present record of another node.

@@ -27,7 +27,7 @@ type rig struct {
 
 // newLeader returns the first daemon of a cluster.
 func newLeader(t *testing.T) *rig {
-	own := Record{Node: do.WellKnown(1), State: Alive, Daemon: true}
+	own := Record{Node: do.WellKnown(9), State: Alive, Daemon: true}
 	r := &rig{t: t, k: NewKeeper(Config{Own: own, Lease: lease, Arbiter: true, Election: 1}), verdict: Verdict{Election: 1}}
 	r.view.Links = map[do.ID]Link{}
 	return r
@@ -179,7 +179,7 @@ func TestBeatenDaemonIsPatient(t *testing.T) {
 	r.verdict, r.view.Hosts = Verdict{}, true
 	r.run(10 * lease)
 	require.Zero(t, r.k.Keeps())
-	require.Equal(t, Claim{patienceBeaten}, all[Claim](r.out)[0])
+	require.Equal(t, Claim{Patience: patienceBeaten}, all[Claim](r.out)[0])
 	require.Empty(t, all[End](r.out))
 	r.view.Hosts = false
 	r.run(0)

@@ -66,14 +66,16 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 	p.row.asked = now
 	living := slices.DeleteFunc(slices.Clone(db.daemons), func(r *daemonRow) bool { return r.alive <= now })
 	asked := slices.DeleteFunc(slices.Clone(living), func(r *daemonRow) bool { return !lately(r.asked) })
-	if isNew && len(living) > 0 || db.leader != nil && db.leader != &p.row && lately(db.leader.held) && 2*len(asked) <= len(living) {
+	if isNew && slices.ContainsFunc(living, func(r *daemonRow) bool { return r != &p.row }) || db.leader != nil && db.leader != &p.row && lately(db.leader.held) && 2*len(asked) <= len(living) {
 		return 0
 	}
 	for _, r := range db.daemons {
 		r.asked = 0
 	}
 	db.term, db.leader, p.row.held = db.term+1, &p.row, now
-	p.f.counts.Elections++
+	if p.f.counts.Elections++; isNew { // the new registry knows no AI process
+		p.f.thin = max(p.f.thin, now)
+	}
 	return db.term
 }
 

@@ -18,7 +18,7 @@ func TestSeeds(t *testing.T) {
 	var counts Counts
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		if err := Run(s, &counts); err != nil {
-			t.Fatalf("%v\ngo test ./internal/test/sim/fleet -seed %d -seeds 1", err, s)
+			t.Errorf("%v\ngo test ./internal/test/sim/fleet -seed %d -seeds 1", err, s)
 		}
 	}
 	t.Logf("%+v", counts)

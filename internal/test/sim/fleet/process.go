@@ -147,7 +147,7 @@ func (p *process) keep(outputs []registry.Output) {
 		case registry.Vote:
 			p.publish(o)
 		case registry.Claim:
-			p.askArbiter(func() uint64 { return f.db.claim(p, o.Patience, false) })
+			p.askArbiter(func() uint64 { return f.db.claim(p, o.Patience, o.New) })
 		case registry.Hold:
 			p.askArbiter(func() uint64 { return f.db.hold(p, o.Election) })
 		case registry.Seen:
