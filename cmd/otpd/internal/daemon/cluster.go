@@ -33,9 +33,10 @@ type cluster struct {
 }
 
 const (
-	beatEvery = time.Second
-	orderTime = 10 * time.Second // for one order
-	hostTime  = 30 * time.Second // until each partition has a host at the start
+	beatEvery  = time.Second
+	reportTime = 5 * beatEvery / 2 // in which a running daemon beats once the database is back
+	orderTime  = 10 * time.Second  // for one order
+	hostTime   = 30 * time.Second  // until each partition has a host at the start
 )
 
 // alone returns an error if the daemons of a cluster run on the database: a single daemon would take it away from them.
@@ -63,6 +64,9 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 		me.Clients = d.cfg.Listen
 	}
 	others, err := c.enter(ctx, me)
+	if err == nil && len(others) == 0 && c.awaitSilent(ctx) {
+		others, err = c.enter(ctx, me)
+	}
 	if err != nil {
 		return err
 	}
@@ -107,6 +111,19 @@ func (c *cluster) enter(ctx context.Context, me sqldb.Daemon) (others []sqldb.Da
 		}
 		time.Sleep(beatEvery / 10) // Enter notices the end of ctx
 	}
+}
+
+// awaitSilent gives daemons that have not left in order the time to report, and says whether there are any. After an outage of the
+// database all look dead, and this one would begin a new world beside theirs.
+func (c *cluster) awaitSilent(ctx context.Context) bool {
+	if seen, err := c.daemons.Seen(ctx); err == nil && !slices.ContainsFunc(seen, func(s sqldb.Seen) bool { return s.Joined }) {
+		return false
+	}
+	select {
+	case <-time.After(reportTime):
+	case <-ctx.Done():
+	}
+	return true
 }
 
 // routeAddress returns where the other daemons connect: the port behind that of the bus.
@@ -170,13 +187,6 @@ func (c *cluster) vacant(daemons []messagedirector.DaemonInfo) []do.Partition {
 func (c *cluster) beat(ctx context.Context) error {
 	tick := time.NewTicker(beatEvery)
 	defer tick.Stop()
-	tell := func(ctx context.Context, what func(context.Context) error) {
-		ctx, cancel := context.WithTimeout(ctx, beatEvery)
-		defer cancel()
-		if err := what(ctx); err != nil && ctx.Err() == nil {
-			c.d.log.Warn("cluster: while the database is away, no daemon can join, and none takes over from one that dies", "err", err)
-		}
-	}
 	for lacked := ""; ; {
 		daemons, complete := c.d.node.Daemons()
 		if role := c.lacks(daemons); complete && role != lacked && c.d.node.Leads() != 0 {
@@ -186,11 +196,18 @@ func (c *cluster) beat(ctx context.Context) error {
 		}
 		select {
 		case <-tick.C:
-			tell(ctx, func(ctx context.Context) error { _, err := c.daemons.Beat(ctx); return err })
+			c.tell(ctx, func(ctx context.Context) error { _, err := c.daemons.Beat(ctx); return err })
 		case <-ctx.Done():
-			tell(context.WithoutCancel(ctx), c.daemons.Leave)
 			return nil
 		}
+	}
+}
+
+func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(ctx, beatEvery)
+	defer cancel()
+	if err := what(ctx); err != nil && ctx.Err() == nil {
+		c.d.log.Warn("cluster: while the database is away, no daemon can join, and none takes over from one that dies", "err", err)
 	}
 }
 

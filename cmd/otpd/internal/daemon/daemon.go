@@ -302,6 +302,9 @@ func (d *Daemon) stop(reason error) error {
 		errs = append(errs, d.node.Close(ctx))
 		cancel()
 	}
+	if d.cluster != nil { // not before: as long as it is on the bus, it may claim the registry
+		d.cluster.tell(context.Background(), d.cluster.daemons.Leave)
+	}
 	if d.backend != nil {
 		errs = append(errs, d.backend.Close())
 	}

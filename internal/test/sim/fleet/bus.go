@@ -201,7 +201,6 @@ func (p *process) sync(limit time.Duration, done func(error)) {
 
 // goodbye leaves the cluster in order.
 func (p *process) goodbye() {
-	p.f.db.leave(p)
 	peers := p.daemonPeers()
 	for _, q := range peers {
 		p.post(q, func(from *peer) { from.left = true })
@@ -217,6 +216,7 @@ func (p *process) goodbye() {
 		} else if left.State = registry.Left; heard {
 			p.request(registry.Request{Op: registry.OpSwap, Record: &left})
 		}
+		p.f.db.leave(p)
 		p.die()
 	})
 }

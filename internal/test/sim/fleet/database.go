@@ -54,6 +54,15 @@ func (p *process) beat() {
 	})
 }
 
+// allSilent reports whether no daemon counts as alive, and some have not left.
+func (db *database) allSilent(now time.Duration) bool {
+	var last time.Duration
+	for _, r := range db.daemons {
+		last = max(last, r.alive)
+	}
+	return last != 0 && last <= now
+}
+
 func (db *database) leave(p *process) {
 	if db.reached(p) {
 		p.row = daemonRow{}
@@ -73,8 +82,8 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 		r.asked = 0
 	}
 	db.term, db.leader, p.row.held = db.term+1, &p.row, now
-	if p.f.counts.Elections++; isNew { // the new registry knows no AI process
-		p.f.thin = max(p.f.thin, now)
+	if p.f.counts.Elections++; isNew {
+		p.f.judgeFounding(p)
 	}
 	return db.term
 }

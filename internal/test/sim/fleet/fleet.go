@@ -16,10 +16,11 @@ const (
 	ms     = time.Millisecond
 	second = time.Second
 
-	lease    = 3 * second
-	endTime  = 8 * second
-	playTime = 60 * second
-	restTime = 40 * second // without troubles, before the end is judged
+	lease      = 3 * second
+	reportTime = 2500 * ms
+	endTime    = 8 * second
+	playTime   = 60 * second
+	restTime   = 40 * second // without troubles, before the end is judged
 )
 
 // Counts say what runs have met.
@@ -75,7 +76,7 @@ func Run(seed uint64, counts *Counts) error {
 	f.db.shards = make([]row, len(f.shards))
 	for i, n := 0, 2+f.rand.IntN(4); i < n; i++ {
 		f.machines = append(f.machines, &machine{index: i, state: i < 2 || f.chance(80), cuts: make([]period, n)})
-		f.boot(f.machines[i], f.within(second))
+		f.boot(f.machines[i], f.within(second), false)
 	}
 	f.ais = make([]*process, 2)
 	for i := range f.ais {

@@ -103,6 +103,17 @@ func (f *fleet) judgeChange(registrar *process, c registry.Change) {
 	}
 }
 
+// judgeFounding: a daemon only begins a new registry beside another that has not been able to report. It knows no AI process.
+func (f *fleet) judgeFounding(p *process) {
+	f.thin = max(f.thin, f.now)
+	for _, o := range f.daemons() {
+		if since := f.now - reportTime; o != p && !o.exited && !o.stop.touches(since, f.now) && !f.db.missed(o, since) {
+			f.fail("%s begins a new registry beside %s", p.name, o.name)
+		}
+		o.declared = o.declared || o != p
+	}
+}
+
 // judgeExit: a daemon ends only if it was told to, or has been replaced, or has nothing and is cut off. One that was told to loses a
 // shard only if neither the database nor another daemon can take it. An AI process goes on as long as the daemons hear each other.
 func (f *fleet) judgeExit(p *process, err error) {
@@ -118,9 +129,9 @@ func (f *fleet) judgeExit(p *process, err error) {
 		has, replaced = has || f.current(n, s) && s.peer == nil, replaced || s != nil && !f.current(n, s)
 	}
 	switch {
-	case p.exited || p.declared:
 	case replaced:
 		f.counts.Deposed++
+	case p.exited || p.declared:
 	case errors.Is(err, placement.ErrUnsaved):
 		f.counts.Unsaved++
 		taker := slices.ContainsFunc(f.daemons(), func(o *process) bool { return o.offer.Shards && o.born < p.told })
@@ -130,7 +141,7 @@ func (f *fleet) judgeExit(p *process, err error) {
 		}
 	case has:
 		f.fail("%s ends with a shard that nobody else has: %v", p.name, err)
-	case err != nil && calm:
+	case err != nil && calm && p.born+2*second < f.now: // the next registrar may not have heard that it has joined
 		f.fail("%s ends although the daemons hear each other: %v", p.name, err)
 	}
 }

@@ -54,13 +54,17 @@ func (f *fleet) newProcess(kind string, m *machine) *process {
 	return &process{f: f, id: do.WellKnown(uint64(n)), name: fmt.Sprintf("%s%d@%d", kind, n, m.index), machine: m, born: f.now}
 }
 
-// boot starts a daemon after a while. It needs the database, and a registry or nobody else.
-func (f *fleet) boot(m *machine, after time.Duration) {
+// boot starts a daemon after a while. It needs the database, and a registry or nobody else. If all others are silent it waits for them once.
+func (f *fleet) boot(m *machine, after time.Duration, waited bool) {
 	f.after(after, func() {
 		p := f.newProcess("daemon", m)
 		p.placer = newPlacer(p)
-		if !f.db.reached(p) || !p.join() {
-			f.boot(m, 300*ms)
+		switch {
+		case f.db.reached(p) && !waited && f.db.allSilent(f.now):
+			f.boot(m, reportTime, true)
+			return
+		case !f.db.reached(p) || !p.join():
+			f.boot(m, 300*ms, false)
 			return
 		}
 		m.daemon = p
@@ -233,5 +237,5 @@ func (p *process) die() {
 	f.lose(p)
 	p.machine.daemon = nil
 	f.noteThinning()
-	f.boot(p.machine, f.within(8*second))
+	f.boot(p.machine, f.within(8*second), false)
 }
