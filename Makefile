@@ -45,12 +45,13 @@ crash:
 	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestCrash|TestDatabaseAway' -count=1 -v -timeout 60m -args -crash.rounds=$(ROUNDS) -crash.away=$(AWAY)
 
 # CHAOS is how many daemons of a cluster are killed, stopped or ended, one after the other; SEED is which; FROM is the commit from which
-# a cluster is updated, none: another build of this one.
+# a cluster is updated, none: another build of this one. SHARDS is from 1 to 9.
 CHAOS ?= 300
+SHARDS ?= 1
 FROM ?=
 chaos:
 	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons' -count=1 -v -timeout 25h \
-		-args -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
+		-args -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -chaos.shards=$(SHARDS) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
 
 # FOR is how long the networks of some players fail again and again; SEED is what happens when.
 FOR ?= 1h

@@ -71,10 +71,11 @@
 // takes over. A dead epoch is refused everywhere. The dead node finds out with its next renewal: its participants fail with
 // [ErrEpochDead], and the process must connect again, as a new node.
 //
-// A missing acknowledgement does not prove that a node is dead. A node ends itself ([ErrCut]) if it cannot renew its lease for
+// A missing acknowledgement does not prove that a node is dead. A process ends itself ([ErrCut]) if it cannot renew its lease for
 // three leases, or if several living nodes acknowledge nothing for as long. Meanwhile it declares nobody dead. A process
 // whose daemon is cut off connects with another one before that.
 //
-// The node with the registry loses it to another one if most daemons hear nothing of it. It ends itself if it reaches none of several other
-// daemons, nor the arbiter. Of two other daemons that reach the registry but not each other, the one that joined later has to go.
+// The node with the registry loses it to another one if most daemons hear nothing of it. While the [Arbiter] is away no daemon is
+// declared dead, and the oldest daemon of a majority keeps the registry if nobody else does. A daemon that is cut off waits. Of two
+// daemons that reach the registry but not each other, one without a shard has to go, or else the one that joined later.
 package messagedirector

@@ -24,6 +24,7 @@ import (
 
 var (
 	chaosRounds = flag.Int("chaos.rounds", 3, "how often TestClusterInChaos takes a daemon away")
+	chaosShards = flag.Int("chaos.shards", 1, "of the clusters in TestClusterInChaos and TestClusterWithCutLinks")
 	chaosSeed   = flag.Uint64("chaos.seed", 1, "which daemon, and how")
 )
 
@@ -34,7 +35,10 @@ func TestClusterInChaos(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	db := testpg.URL(t)
-	all := []*server{serveWith(t, db), serveWith(t, db), serveWith(t, db)}
+	var all []*server
+	for range 3 {
+		all = append(all, serve(t, t.TempDir(), inChaos(db)...))
+	}
 	n := &inn{t: t, server: all[0]}
 	n.host()
 	var addrs []string
@@ -51,6 +55,9 @@ func TestClusterInChaos(t *testing.T) {
 	dice := rand.New(rand.NewPCG(*chaosSeed, 0))
 	for round := range *chaosRounds {
 		i := dice.IntN(len(all))
+		for hits := round%2 == 0; hits && all[i].metric("otpd_partitions") == 0; { // every other round surely hits a shard
+			i = dice.IntN(len(all))
+		}
 		s := all[i]
 		how := []string{"killed", "stopped", "ended"}[round%3]
 		t.Logf("round %d: daemon %d is %s", round+1, i+1, how)
@@ -78,11 +85,26 @@ func TestClusterInChaos(t *testing.T) {
 		b.goesOn()
 		rest()
 		b.audit(how)
-		all[i] = serve(t, s.data, clustered(db, "--listen="+s.addr)...)
-		for _, s := range all {
-			s.until(func() bool { return s.metric("otpd_partitions") > 0 }, "it has its share")
-		}
+		all[i] = serve(t, s.data, inChaos(db, "--listen="+s.addr)...)
+		shared(all)
 	}
+}
+
+func inChaos(db string, more ...string) []string {
+	return clustered(db, append(more, fmt.Sprint("--shards=", *chaosShards))...)
+}
+
+// shared waits until all shards have a host, and as many daemons as possible have one.
+func shared(all []*server) {
+	all[0].t.Helper()
+	all[0].until(func() bool {
+		hosts, partitions := 0, 0.0
+		for _, s := range all {
+			n := s.metric("otpd_partitions")
+			hosts, partitions = hosts+min(int(n), 1), partitions+n
+		}
+		return partitions == 9 && hosts == min(len(all), *chaosShards)
+	}, "the daemons have their shares")
 }
 
 // hero is a player who logs in again whenever that is necessary.

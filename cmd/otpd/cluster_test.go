@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -149,33 +148,6 @@ func TestPartitionsMoveWithoutSchema(t *testing.T) {
 	run("ALTER TABLE elsewhere RENAME TO otpd_schema")
 	start(t, nil, hello(t), "ring", all[1].pin, all[1].addr, "Duke").says("rung 2 times")
 	require.NotContains(t, game.errs.String(), "joined the cluster again")
-}
-
-// While the database is away, a daemon ends as always: the others take what it had in memory.
-func TestDaemonEndsWithoutItsDatabase(t *testing.T) {
-	tier.Integration(t)
-	t.Parallel()
-	for name, away := range map[string]func(*testpg.Server) error{"gone": (*testpg.Server).Kill, "hangs": (*testpg.Server).Hang} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			endWithout(t, away)
-		})
-	}
-}
-
-func endWithout(t *testing.T, away func(*testpg.Server) error) {
-	pg, err := testpg.Start(t.Context())
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = pg.Kill(); require.NoError(t, pg.Stop()) }) // it may be killed already
-	all := []*server{serveWith(t, pg.URL()), serveWith(t, pg.URL())}
-	start(t, nil, hello(t), "ai", all[0].join)
-	stand(all, all[1], "Flippy")
-	all[0].until(func() bool { return all[0].metric("otpd_partitions_given_total") >= 4 }, "the second daemon has its share")
-	require.NoError(t, away(pg))
-	all[1].signal(syscall.SIGTERM) // without the one that leads, the other could not go on for long
-	require.Zero(t, all[1].wait())
-	stand(all[:1], all[0], "Duke")
-	all[0].signal(syscall.SIGTERM).succeeds()
 }
 
 // A daemon that does not reach the others says so at once, and not only when it gives up.

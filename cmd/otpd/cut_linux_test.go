@@ -126,9 +126,7 @@ func (w *splitWorld) cut(name string, links [][2]int, long string) {
 			w.all[i] = w.serve(i, s.data, w.db).ready()
 		}
 	}
-	for _, s := range w.all {
-		s.until(func() bool { return s.metric("otpd_partitions") > 0 }, "it has its share")
-	}
+	shared(w.all)
 	w.goOn(say)
 	stop()
 	w.bank.audit(name)
@@ -156,15 +154,6 @@ func (w *splitWorld) decided() bool {
 		}
 	}
 	return true
-}
-
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
 }
 
 // knows reports whether a daemon takes the one at an address for ready.

@@ -40,7 +40,7 @@ func inOwnNetwork(t *testing.T) bool {
 	}
 	args := []string{"-test.run=^" + t.Name() + "$", "-test.v=" + strconv.FormatBool(testing.Verbose()), "-test.timeout=0"}
 	for i, a := range os.Args {
-		if strings.HasPrefix(a, "-cut.") {
+		if strings.HasPrefix(a, "-cut.") || strings.HasPrefix(a, "-chaos.") {
 			args = append(args, os.Args[i])
 		}
 	}
@@ -112,7 +112,7 @@ func (m *machines) serve(i int, data, db string) *server {
 	at := machine(i)
 	command := m.on(i, append([]string{
 		otpd(m.t), "run", "--dev", "--data=" + data, "--listen=" + at + ":7198", "--bus=" + at + ":7199", "--admin=" + at + ":7190",
-	}, clustered(db)...)...)
+	}, inChaos(db)...)...)
 	for _, left := range leftBehind(m.t, data) {
 		require.NoError(m.t, os.Remove(left))
 	}

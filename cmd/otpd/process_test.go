@@ -98,6 +98,15 @@ func (p *process) signal(s syscall.Signal) *process {
 	return p
 }
 
+func (p *process) ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // kill kills the process like kill -9. It may have ended before.
 func (p *process) kill() {
 	_ = p.cmd.Process.Kill()
