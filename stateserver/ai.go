@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -27,6 +28,43 @@ func (s *State) setAI(m *wire.Message, b *wire.SetAI, out *wire.Outbox) error {
 	}
 	s.done(r, o, out)
 	return nil
+}
+
+// claimObject gives an object to an AI, if it is still where that AI has seen it arrive.
+func (s *State) claimObject(m *wire.Message, b *wire.ClaimObject, out *wire.Outbox) error {
+	r := requestOf(m)
+	o := s.objects[b.DO]
+	switch {
+	case b.AI.IsZero():
+		return s.fail(r, wire.CodeMalformed, "no AI", out)
+	case o == nil:
+		return s.fail(r, wire.CodeNoObject, "", out)
+	case o.location() != b.At:
+		return s.fail(r, wire.CodeConflict, "it has moved on", out)
+	}
+	o.explicit = true
+	s.note(o.id)
+	s.waits.deadAIs.drop(b.AI.ID)
+	s.changeAI(o, b.AI, m.From, out)
+	s.done(r, o, out)
+	return nil
+}
+
+// passEvents sends events that a former AI has returned to the present one.
+func (s *State) passEvents(b *wire.PassEvents, out *wire.Outbox) {
+	o := s.objects[b.DO]
+	if o == nil || o.ai.IsZero() {
+		return
+	}
+	_, code, _ := s.sets.check(o.class, b.Fields)
+	isValue := func(n fields.Number) bool { return o.class.Field(n).HasValue() }
+	if code != wire.CodeOK || b.Fields.Filter(isValue).Len() > 0 {
+		s.counters.Refused++
+		return
+	}
+	for _, ai := range s.keepEvents(o, b.Fields, []do.Channel{o.ai}, b.Caller, out) {
+		out.SendTo(ai, b.Caller, &wire.SendFields{DO: o.id, Fields: b.Fields})
+	}
 }
 
 // inherit gives an object the AI of its parent. If the parent is in another State, the object keeps its AI until the answer comes

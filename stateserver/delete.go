@@ -231,6 +231,8 @@ func givesAI(b wire.Body, ai do.Channel) bool {
 		return b.AI == ai
 	case *wire.Activate:
 		return b.AI == ai
+	case *wire.ClaimObject:
+		return b.AI == ai
 	case *wire.SetAI:
 		return b.AI == ai && !b.Inherit
 	case *wire.Bundle:

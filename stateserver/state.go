@@ -229,6 +229,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	// AI and owner.
 	case *wire.SetAI:
 		return s.setAI(m, b, out)
+	case *wire.ClaimObject:
+		return s.claimObject(m, b, out)
+	case *wire.PassEvents:
+		s.passEvents(b, out)
 	case *wire.GetAI:
 		return s.queries.getAI(m, b, out)
 	case *wire.GetAIResp:

@@ -23,6 +23,7 @@ const (
 	TypeDBSet           Type = 3021
 	TypeDBDelete        Type = 3032
 	TypeAskEntries      Type = 5006
+	TypeClaimObject     Type = 5071
 	TypeSendFields      Type = 5027
 	TypePrepareBundle   Type = 5050
 	TypeDBFind          Type = 5100
@@ -181,6 +182,8 @@ var messages = specs[Type, Body]{
 	of[AskShard](),
 	of[Shard](),
 	of[Order](),
+	of[PassEvents](),
+	of[ClaimObject](),
 	of[DBFind](),
 	of[DBFound](),
 	of[DBChanged](),

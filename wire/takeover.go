@@ -2,6 +2,7 @@ package wire
 
 import (
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 // How an AI that was given an object finds out that everything below it has entered, too (rule 48).
@@ -45,4 +46,45 @@ func (m *AskAIEntered) code(c *coder) {
 	c.id("root", &m.Root)
 	c.channel("ai", &m.AI)
 	list(c, "dos", &m.DOs, 1, plainID)
+}
+
+// PassEvents returns events that an AI could not handle, because the object has got another AI meanwhile. The State sends them to the
+// present AI as SendFields from the caller. Without an AI, or without the object, they are dropped.
+//
+//	former AI → the object
+type PassEvents struct {
+	DO     do.ID
+	Caller do.Channel // who sent the events
+	Fields fields.Map
+}
+
+func (*PassEvents) Type() Type       { return 5070 }
+func (m *PassEvents) String() string { return text(m) }
+func (m *PassEvents) Facts() Facts   { return Facts{DO: m.DO, Waits: WhileBusy} }
+
+func (m *PassEvents) code(c *coder) {
+	c.id("do", &m.DO)
+	c.channel("caller", &m.Caller)
+	c.fields("fields", &m.Fields)
+}
+
+// ClaimObject gives an object an explicit AI, as SetAI does, but only if the object is at a location. Otherwise it is
+// refused with CodeConflict. So the claim of a zone's AI cannot follow the object into the next zone.
+//
+//	AI → the object
+type ClaimObject struct {
+	Context uint32
+	DO      do.ID
+	AI      do.Channel
+	At      do.Location
+}
+
+func (*ClaimObject) Type() Type       { return TypeClaimObject }
+func (m *ClaimObject) String() string { return text(m) }
+func (m *ClaimObject) Facts() Facts   { return Facts{Request, m.Context, m.DO, WhileBusy} }
+
+func (m *ClaimObject) code(c *coder) {
+	c.about(&m.Context, &m.DO)
+	c.channel("ai", &m.AI)
+	c.location("at", &m.At)
 }

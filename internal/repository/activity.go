@@ -57,6 +57,7 @@ type Activity struct {
 	spared  int          // runs that do not count towards maxRuns, because an object went
 
 	reusable bool // the game cannot have kept it
+	forAI    bool // it handles an event that this side was sent as the object's AI
 	missed   bool // the value was set earlier, when this side was not told
 
 	AwaitsTransaction bool            // it waits for its own transaction, which is why its objects are in doubt
@@ -225,7 +226,7 @@ func (a *Activity) perform() {
 		a.number, a.used, a.usedSet = a.s.handlers, nil, nil
 		a.waited, a.failures, a.stale = false, 0, nil
 	}
-	if a.timer.orphaned() {
+	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
 		return
 	}
@@ -308,7 +309,7 @@ func (a *Activity) finish(reply []byte, err error) {
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
 // handler again if that had used old values.
 func (a *Activity) ended(err error) {
-	if err != nil && a.runAgain(err) {
+	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() || err != nil && a.runAgain(err) {
 		return
 	}
 	if err != nil && !a.timer.orphaned() {

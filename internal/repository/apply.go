@@ -135,7 +135,7 @@ func (o *Object) Event(f *do.Field, arg []byte, from Caller) {
 		return
 	}
 	if seen {
-		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(arg), From: from})
+		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(arg), From: from, forAI: o.Runs && f.Keywords.Has(fields.AIRecv)})
 	}
 	if owned {
 		o.s.Spawn(&Activity{Object: o, OwnerView: o.OwnerView, Field: f, Arg: bytes.Clone(arg), From: from})

@@ -160,7 +160,7 @@ func (d *doubt) end() {
 			o.s.Scheduler.Enqueue(r)
 		case a.Call != nil || a.Refused != nil:
 			a.reject(&wire.Error{Code: wire.CodeGone})
-		default:
+		case !a.passOn():
 			a.recycle()
 		}
 	}

@@ -39,14 +39,20 @@ func (x index[K]) remove(key K, o *Object) {
 func ofType[T any](byType index[reflect.Type]) []*Object {
 	var list []*Object
 	for _, set := range byType {
-		for o := range set {
-			if _, ok := do.As[T](o.Instance.Target()); !ok {
-				break // the others of the set have the same type
-			}
-			list = append(list, o)
+		if isA[T](set) {
+			list = slices.AppendSeq(list, maps.Keys(set))
 		}
 	}
 	return sortByID(list)
+}
+
+// isA reports whether do.As returns the Go objects of a set, which all have the same type, as a *T.
+func isA[T any](set objectSet) bool {
+	for o := range set {
+		_, ok := do.As[T](o.Instance.Target())
+		return ok
+	}
+	return false
 }
 
 // zoneEntry is the key of an object in State.byZone.
@@ -55,9 +61,10 @@ type zoneEntry struct {
 	listed bool
 }
 
-// ReindexZone is called when an AI's object may have become visible, or may have another confirmed location. An object that
+// ReindexZone is called when an AI's object may have become visible, or may have another location. An object that
 // has left the view may stay listed.
 func (o *Object) ReindexZone() {
+	o.reindexPlace()
 	now := zoneEntry{}
 	if o.Visible && o.s.port.Bundles() {
 		now = zoneEntry{o.ConfirmedLocation(), true}

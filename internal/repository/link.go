@@ -85,29 +85,32 @@ func (s *State) Delete(x *do.Object) error {
 }
 
 // setDeleting notes whether this side is deleting the object.
-func (o *Object) setDeleting(doomed bool) {
-	if o.deleting == doomed {
+func (o *Object) setDeleting(deleting bool) { o.s.countDeletion(&o.deleting, deleting) }
+
+// countDeletion sets a flag of an object that counts in State.deletions.
+func (s *State) countDeletion(flag *bool, set bool) {
+	if *flag == set {
 		return
 	}
-	if o.deleting = doomed; doomed {
-		o.s.deletions++
+	if *flag = set; set {
+		s.deletions++
 	} else {
-		o.s.deletions--
+		s.deletions--
 	}
 }
 
-// isDeleting reports whether this side is deleting the object or one above it.
+// isDeleting reports whether this side is deleting the object or one above it, or one above it was deleted.
 func (o *Object) isDeleting() bool {
 	if o.s.deletions == 0 {
 		return false
 	}
 	for range len(o.s.Objects) {
-		if o == nil || o.deleting {
+		if o == nil || o.deleting || o.doomed {
 			break
 		}
 		o = o.s.Objects[o.At.Parent]
 	}
-	return o != nil && o.deleting
+	return o != nil && (o.deleting || o.doomed)
 }
 
 // Move moves an object. Its changes leave with the move as one bundle (rule 169).
@@ -184,6 +187,7 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 // directSender is the port of an AI.
 type directSender interface {
 	SendTo(o *Object, m fields.Map, to do.Channel)
+	PassEvents(o *Object, m fields.Map, caller do.Channel)
 }
 
 // direct returns the function that sends an event to one channel instead of the normal audience. Only AIs can do that.

@@ -39,6 +39,8 @@ type Object struct {
 	moving       moving
 	Unanswered   []*Write // the open writes that concern it, in order, each once for each of its ops
 	deleting     bool     // this side is deleting it
+	doomed       bool     // its parent was deleted: see HideBelow
+	place        placeEntry
 	stray        strayEntry
 	zone         zoneEntry
 	inputs       *inputs       // nil: this side has never been its AI, or the class has none
@@ -225,6 +227,7 @@ func (o *Object) UpdateTarget() {
 
 // Store sets a stored field, or unsets it if value is nil, in the record and in the Go object.
 func (o *Object) Store(f *do.Field, value []byte) {
+	o.valueChanged(f)
 	old := o.Values[f.Slot]
 	if value == nil {
 		o.Values[f.Slot] = nil

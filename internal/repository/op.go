@@ -102,6 +102,7 @@ func (o *Object) TakeChanges() ([]Op, error) {
 		for _, n := range removed {
 			if f := o.Class.Field(n); f != nil && f.Slot >= 0 {
 				p.Old = append(p.Old, OldValue{f, bytes.Clone(o.Values[f.Slot])})
+				o.valueChanged(f)
 				o.Values[f.Slot] = nil
 				if f.Default != nil {
 					o.Values[f.Slot] = bytes.Clone(f.Default)
@@ -150,6 +151,7 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 func (o *Object) saveFields(m fields.Map) []OldValue {
 	var old []OldValue
 	put := func(f *do.Field, value []byte) {
+		o.valueChanged(f)
 		old = append(old, OldValue{f, bytes.Clone(o.Values[f.Slot])})
 		o.Values[f.Slot] = append(o.Values[f.Slot][:0], value...)
 	}

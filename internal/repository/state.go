@@ -53,7 +53,9 @@ type State struct {
 	// Indexes of objects.
 	byType    index[reflect.Type] // those with a Go object
 	byZone    index[do.Location]  // those that an AI sees, by their confirmed location
-	EverOwned objectSet           // those that a client owns or has owned
+	places    places
+	near      near
+	EverOwned objectSet // those that a client owns or has owned
 
 	// Handlers.
 	Scheduler     scheduler
@@ -62,7 +64,7 @@ type State struct {
 	Arrivals      map[do.ID]*Waitlist
 	Doubts        int  // objects in doubt
 	LinksLost     int  // of these, objects whose link was lost
-	deletions     int  // objects that this side is deleting
+	deletions     int  // objects that this side is deleting, or whose parent was deleted
 	InTransaction bool // the function of a transaction runs
 	strays        strays
 
@@ -108,6 +110,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Objects = make(map[do.ID]*Object)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.Writes.held = make(objectSet)
+	s.places = make(places)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
@@ -230,9 +233,12 @@ func (s *State) Find(id do.ID) any {
 func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.Sorted(), want) }
 
 // FindAll returns the Go objects that do.As returns as a *T, in the order of their ids. Objects of other types cost nothing.
-func FindAll[T any](s *State) []*T {
+func FindAll[T any](s *State) []*T { return useAs[T](ofType[T](s.byType)) }
+
+// useAs is useAll for objects that do.As returns as a *T.
+func useAs[T any](list []*Object) []*T {
 	var all []*T
-	for _, x := range useAll(ofType[T](s.byType), func(any) bool { return true }) {
+	for _, x := range useAll(list, func(any) bool { return true }) {
 		t, _ := do.As[T](x)
 		all = append(all, t)
 	}
@@ -263,6 +269,12 @@ func (s *State) Quiet() bool {
 		}
 	}
 	return len(s.Scheduler.Waiting) == 0 && s.Doubts == 0
+}
+
+// Runs reports whether this side is the AI of an object.
+func (s *State) Runs(id do.ID) bool {
+	o := s.Objects[id]
+	return o != nil && o.Runs
 }
 
 // Owns reports whether this side owns an object.

@@ -140,7 +140,7 @@ func (t *ticker) refused(w *Write, r Refusal) {
 			o = w.Ops[i].Object
 		}
 	}
-	if o.Gone || errors.Is(r.Err, wire.CodeNoObject) || errors.Is(r.Err, wire.CodeLinkLost) {
+	if o.Gone || went(r.Err) || errors.Is(r.Err, wire.CodeLinkLost) {
 		return
 	}
 	for i := range w.Ops {

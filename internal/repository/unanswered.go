@@ -86,11 +86,14 @@ var errStale = errors.New("it was built on values that others are changing")
 
 // staleness marks the refusal of a write that was based on old values, or on an object that went meanwhile.
 func staleness(err error) error {
-	if errors.Is(err, wire.CodeConflict) || errors.Is(err, wire.CodeNoObject) {
+	if errors.Is(err, wire.CodeConflict) || went(err) {
 		return fmt.Errorf("%w: %w", errStale, err)
 	}
 	return err
 }
+
+// went reports whether a write was refused because one of its objects is gone.
+func went(err error) bool { return errors.Is(err, wire.CodeNoObject) || errors.Is(err, wire.CodeGone) }
 
 // runAgain repeats a handler that failed because of old values, unless something that it did has left. It first waits for
 // objects in doubt. If another AI runs the object now, the call is that AI's to answer.

@@ -312,6 +312,7 @@ func (a *AI) applied(w *repository.Write, b *wire.Done) {
 	}
 	for i := range w.Ops {
 		if w.Ops[i].Kind == repository.OpDelete {
+			a.HideBelow(w.Ops[i].Object.ID)
 			w.Ops[i].Object.End(repository.Delete)
 		}
 	}
@@ -326,7 +327,7 @@ func (v *zoneView) movedBy(w *repository.Write) {
 		if w.Ops[i].Kind != repository.OpMove {
 			continue
 		}
-		if o := v.a.Objects[w.Ops[i].Object.ID]; o != nil && o.Visible && v.a.view.watched[o.ConfirmedLocation()] == nil {
+		if o := v.a.Objects[w.Ops[i].Object.ID]; o != nil && o.Visible && !v.sees(o.ConfirmedLocation()) {
 			o.Visible = false
 			o.EndIfUnreferenced()
 		}
@@ -334,6 +335,10 @@ func (v *zoneView) movedBy(w *repository.Write) {
 }
 
 func (a *AI) receiveFailed(b *wire.Failed) {
+	if b.Of == wire.TypeClaimObject {
+		a.view.claimed(b.DO)
+		return
+	}
 	err := repository.RequestError(b.Code, b.Text)
 	if err == nil {
 		err = &wire.Error{Code: wire.CodeUnknown, Text: b.Text}

@@ -29,7 +29,7 @@ func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *repositor
 		return nil
 	}
 	a.transactions.entered(o)
-	if o.Visible && a.view.watched[o.ConfirmedLocation()] == nil {
+	if o.Visible && !a.view.sees(o.ConfirmedLocation()) {
 		o.Visible = false // it has moved out of view unnoticed
 		o.EndIfUnreferenced()
 	}
@@ -40,6 +40,7 @@ func (a *AI) receiveEnterAI(e *wire.Entry) {
 	if o := a.reloads.brought(e); o != nil {
 		a.mistakes.reportOverlooked(o)
 	}
+	a.view.claimed(e.DO)
 }
 
 func (a *AI) receiveEnterOwner(e *wire.Entry) {
@@ -86,7 +87,10 @@ func (a *AI) receiveOwnerAway(b *wire.OwnerAway) {
 func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {
 	a.view.closeBelow(b.DO)
 	o := a.Objects[b.DO]
-	if o == nil || !b.Version.IsZero() && b.Version.Inc < o.Version.Inc {
+	if o != nil && !b.Version.IsZero() && b.Version.Inc < o.Version.Inc {
+		return
+	}
+	if a.HideBelow(b.DO); o == nil {
 		return
 	}
 	if from.Kind == do.KindObject && (o.Runs || o.Owned) {

@@ -18,7 +18,8 @@ const openingTimeout = 3 * time.Second
 // Watch is an interest of an AI.
 type Watch struct {
 	repository.BaseInterest
-	a *AI
+	a     *AI
+	takes bool // it takes what is in its zones, and shows nothing: see TakeZones
 }
 
 var _ repository.Interest = (*Watch)(nil)
@@ -37,7 +38,25 @@ type zoneView struct {
 // watched is a location that this AI is subscribed to.
 type watched struct {
 	users   int      // interests that cover it
+	takers  int      // those of them that take what is there
+	taken   bool     // what was there has been claimed, so that only arrivals are
 	opening *opening // nil: complete
+}
+
+// count adds n to the interests of one kind, and returns how many of that kind there are then.
+func (x *watched) count(takes bool, n int) int {
+	if x.users += n; takes {
+		x.takers += n
+		x.taken = x.taken && x.takers > 0
+		return x.takers
+	}
+	return x.users - x.takers
+}
+
+// sees reports whether the objects at a location are visible.
+func (v *zoneView) sees(at do.Location) bool {
+	x := v.watched[at]
+	return x != nil && x.users > x.takers
 }
 
 // opening is a request to a parent for the objects in some of its zones.
@@ -49,15 +68,20 @@ type opening struct {
 	last    bool // the list is complete
 	listed  map[do.ID]bool
 	here    map[do.ID]bool // accounted for, whether listed yet or not
+	claims  map[do.ID]bool // of objects in taken zones, without an answer
 	timer   *repository.Timer
 }
 
 // AddInterest opens an interest.
 func (a *AI) AddInterest(parent do.ID, zones ...do.Zone) (*Watch, error) {
+	return a.watch(parent, zones, false)
+}
+
+func (a *AI) watch(parent do.ID, zones []do.Zone, takes bool) (*Watch, error) {
 	if a.failure != nil {
 		return nil, a.failure
 	}
-	w := &Watch{BaseInterest: repository.BaseInterest{State: &a.State}, a: a}
+	w := &Watch{BaseInterest: repository.BaseInterest{State: &a.State}, a: a, takes: takes}
 	a.view.watches = append(a.view.watches, w)
 	w.cover(parent, zones)
 	return w, nil
@@ -71,22 +95,24 @@ func (w *Watch) cover(parent do.ID, zones []do.Zone) {
 	var fresh []do.Zone
 	for _, z := range w.Zones {
 		at := do.Location{Parent: parent, Zone: z}
-		if x := w.a.view.watched[at]; x != nil {
-			x.users++
-			continue
+		x := w.a.view.watched[at]
+		if x == nil {
+			x = new(watched)
+			w.a.view.watched[at] = x
+			w.a.view.watchedBelow[parent]++
 		}
-		w.a.view.watched[at] = &watched{users: 1}
-		w.a.view.watchedBelow[parent]++
-		fresh = append(fresh, z)
+		if x.count(w.takes, 1) == 1 {
+			fresh = append(fresh, z)
+		}
 	}
-	w.a.view.uncover(oldParent, old)
+	w.a.view.uncover(oldParent, old, w.takes)
 	w.a.view.open(parent, fresh, false)
 	w.a.view.checkWatches()
 	w.a.Scheduler.Drain()
 }
 
 // uncover removes an interest from zones. It closes zones without any, whose objects leave the view (rule 117).
-func (v *zoneView) uncover(parent do.ID, zones []do.Zone) {
+func (v *zoneView) uncover(parent do.ID, zones []do.Zone, takes bool) {
 	var channels []do.Channel
 	closed := make(map[do.Location]bool)
 	for _, z := range zones {
@@ -95,21 +121,22 @@ func (v *zoneView) uncover(parent do.ID, zones []do.Zone) {
 		if x == nil {
 			continue
 		}
-		if x.users--; x.users > 0 {
+		if x.count(takes, -1) == 0 && !takes {
+			closed[at] = true
+		}
+		if x.users > 0 {
 			continue
 		}
 		delete(v.watched, at)
-		closed[at] = true
 		channels = append(channels, do.At(at))
 		if v.watchedBelow[parent]--; v.watchedBelow[parent] == 0 {
 			delete(v.watchedBelow, parent)
 			channels = append(channels, do.Children(parent))
 		}
 	}
-	if len(channels) == 0 {
-		return
+	if len(channels) > 0 {
+		v.a.control(&wire.RemoveChannels{Channels: channels})
 	}
-	v.a.control(&wire.RemoveChannels{Channels: channels})
 	for _, o := range v.a.VisibleIn(closed) {
 		o.Visible = false
 		o.EndIfUnreferenced()
@@ -121,7 +148,7 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 	if len(zones) == 0 {
 		return
 	}
-	p := &opening{parent: parent, zones: zones, listed: make(map[do.ID]bool), here: make(map[do.ID]bool)}
+	p := &opening{parent: parent, zones: zones, listed: make(map[do.ID]bool), here: make(map[do.ID]bool), claims: make(map[do.ID]bool)}
 	p.context = v.a.Requests.Add(p)
 	v.openings = append(v.openings, p)
 	channels := make([]do.Channel, 0, len(zones)+1)
@@ -206,7 +233,10 @@ func (v *zoneView) receiveEntries(b *wire.ZoneEntries) {
 func (v *zoneView) see(e *wire.Entry, unseen bool) {
 	v.account(e.DO)
 	v.a.view.checkRelations(e)
-	if v.watched[e.Location] != nil && !unseen {
+	if !unseen {
+		v.claim(e, false)
+	}
+	if v.sees(e.Location) && !unseen {
 		v.a.takeEntry(e, fields.Views, func(o *repository.Object) { o.Visible = true })
 		return
 	}
@@ -268,7 +298,7 @@ func (v *zoneView) checkOpenings() {
 }
 
 func (p *opening) complete() bool {
-	if !p.last {
+	if !p.last || len(p.claims) > 0 {
 		return false
 	}
 	for id := range p.listed {
@@ -286,7 +316,7 @@ func (v *zoneView) opened(p *opening, err error) {
 	for _, z := range p.zones {
 		at := do.Location{Parent: p.parent, Zone: z}
 		if x := v.watched[at]; x != nil && x.opening == p {
-			x.opening = nil
+			x.opening, x.taken = nil, x.takers > 0 && p.complete()
 			covered[at] = true
 		}
 	}
@@ -340,7 +370,7 @@ func (v *zoneView) closeWatches(which func(*Watch) bool, err error) {
 	v.watches = left
 	for _, w := range closing {
 		w.IsClosed = true
-		v.uncover(w.Parent, w.Zones)
+		v.uncover(w.Parent, w.Zones, w.takes)
 		w.Complete(err)
 	}
 }
@@ -357,6 +387,7 @@ func (v *zoneView) reopen() {
 		if x.opening != nil {
 			v.forgetOpening(x.opening)
 		}
+		x.taken = false // arrivals and claims may be lost
 		zones[at.Parent] = append(zones[at.Parent], at.Zone)
 	}
 	parents := slices.SortedFunc(maps.Keys(zones), do.ID.Compare)
@@ -368,8 +399,9 @@ func (v *zoneView) reopen() {
 
 // receiveEnter handles an object that came to a watched location (rule 32).
 func (v *zoneView) receiveEnter(e *wire.Entry) {
+	v.claim(e, true)
 	o := v.a.Objects[e.DO]
-	if v.watched[e.Location] == nil || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
+	if !v.sees(e.Location) || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
 		return
 	}
 	v.see(e, false)
@@ -391,7 +423,7 @@ func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
 		o.Tell(repository.Moved, nil, nil, nil)
 	}
 	o.UpdateTarget()
-	if o.Visible && v.watched[b.New] == nil {
+	if o.Visible && !v.sees(b.New) {
 		o.Visible = false
 		o.EndIfUnreferenced()
 	}

@@ -185,7 +185,7 @@ func (l *reloads) received(r *reload, b *wire.GetAllResp) {
 		return
 	}
 	l.a.view.checkRelations(&b.Entry)
-	l.a.takeEntry(&b.Entry, fields.Runs, func(o *repository.Object) { o.Visible = o.Visible && l.a.view.watched[b.Entry.Location] != nil })
+	l.a.takeEntry(&b.Entry, fields.Runs, func(o *repository.Object) { o.Visible = o.Visible && l.a.view.sees(b.Entry.Location) })
 	if told {
 		o.Doubt.Told()
 	}

@@ -14,3 +14,8 @@ func (a *AI) Walk(x *do.Object) error {
 	}
 	return a.WalkOn(x, a.GridBelow)
 }
+
+// Near is repository.Near with the grids that this AI knows.
+func Near[T any](a *AI, x *do.Object, radius float64) []*T {
+	return repository.Near[T](&a.State, x, radius, a.gridOf)
+}

@@ -148,3 +148,8 @@ func (a *AI) Delivery(to do.Channel) repository.Delivery {
 	}
 	return repository.Sent
 }
+
+// PassEvents gives events back to the object's State, for its present AI.
+func (a *AI) PassEvents(o *repository.Object, m fields.Map, caller do.Channel) {
+	a.send(o.Channel(), &wire.PassEvents{DO: o.ID, Caller: caller, Fields: m})
+}

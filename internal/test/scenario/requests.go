@@ -74,6 +74,7 @@ var requests = map[string]wire.Body{
 	"get": &wire.GetField{}, "getfields": &wire.GetFields{}, "getall": &wire.GetAll{}, "getclass": &wire.GetClass{},
 	"move": &wire.SetLocation{}, "where": &wire.GetLocation{},
 	"setai": &wire.SetAI{}, "getai": &wire.GetAI{}, "setowner": &wire.SetOwner{}, "getowner": &wire.GetOwner{}, "askheld": &wire.AskHeld{},
+	"claim": &wire.ClaimObject{}, "passevents": &wire.PassEvents{},
 	"takerole": &wire.TakeRole{}, "leaverole": &wire.LeaveRole{}, "restai": &wire.RestAI{}, "wakeai": &wire.WakeAI{},
 	"serveuberdog": &wire.ServeUberDOG{}, "unserved": &wire.Unserved{}, "call": &wire.Call{},
 	"query": &wire.GetZonesObjects{}, "ask": &wire.AskEntries{}, "children": &wire.GetChildren{},

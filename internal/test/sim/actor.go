@@ -43,6 +43,8 @@ type process struct {
 	openings openInterests
 	hoard    *hoard
 	coffers  *coffers
+	passed   map[string]int // what avatars said, as often as other AIs have passed it on to this one
+	taken    *aicore.Watch
 	borrowed bool  // it has the diary of another place, or tries to
 	rejoined int64 // when it came back last
 	keeps    bool  // it is a keeper
@@ -191,6 +193,7 @@ func (a *process) settle() {
 	a.vaults = map[do.Partition][]do.ID{}
 	a.begin()
 	a.later(25*ms, a.alive, a.actAI)
+	a.startTicks()
 }
 
 // found creates a root unless it exists.

@@ -55,6 +55,9 @@ func (a *process) hears(m wire.Message) {
 	if b, ok := m.Body.(*wire.CallReply); ok {
 		a.w.keepers.replies(a, b)
 	}
+	if b, ok := m.Body.(*wire.SendFields); ok {
+		a.isPassed(b)
+	}
 	busy := lost != nil && len(lost.Hosts) > 0 && a.w.playing && a.w.chance(50)
 	a.run(func() {
 		for i := 0; busy && i < 3; i++ {

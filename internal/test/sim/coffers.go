@@ -20,6 +20,7 @@ import (
 type Coffer struct {
 	do.Object
 	Gold  int64  `do:"required,db,broadcast"`
+	Dust  uint32 `do:"required,broadcast,airecv"`
 	Seal  string `do:"db,unique,max=16"`
 	Label string `do:"db,max=16"`
 }

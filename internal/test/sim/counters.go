@@ -75,6 +75,11 @@ type Counters struct {
 	Activated            int `count:"activated objects"`        // objects of the database that came to life
 	Unique               int `count:"unique values set"`        // sets of unique values that were accepted
 	SwapsDone            int `count:"bundles over two objects"` // bundles over two objects
+	Ticks                int `count:"ticks"`
+	TicksPaid            int `count:"payments in ticks"` // that Atomic has sent
+	TicksForged          int `count:"ticks that tried to make gold"`
+	EventsPassed         int `count:"events passed on to the next AI,rare"`
+	ZonesTaken           int `count:"zones taken"`
 	PrizesWon            int `count:"prizes won"`
 	CoffersPaid          int `count:"payments between rows"`           // handlers that set rows of several partitions
 	PrizesInConflict     int `count:"prizes refused in conflict,rare"` // whose handler was told that others were faster

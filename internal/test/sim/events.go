@@ -22,12 +22,28 @@ func (a *actor) hearsSay(id do.ID, said string) {
 	switch {
 	case i < 0:
 		a.w.problem("%s hears %s say %q, which it did not", a.name, a.w.nameOf(id), said)
+	case a.process != nil && a.process.passed[a.w.tellings.list[x][i]] > 0:
+		a.process.passed[a.w.tellings.list[x][i]]--
 	case i < a.sight.at[x]:
 		a.w.problem("%s hears %s say %q again, or after what it said later", a.name, a.w.nameOf(id), said)
 	default:
 		a.sight.at[x] = i + 1
 		a.w.count.EventsHeard++
 	}
+}
+
+// isPassed notes an event that an avatar's former AI has passed on. It may come after later ones, and the AI may have heard it as a
+// viewer before.
+func (a *process) isPassed(b *wire.SendFields) {
+	said, ok := b.Fields.Get(a.w.say().Number)
+	if !ok || isUberDOG(b.DO) {
+		return
+	}
+	if a.passed == nil {
+		a.passed = map[string]int{}
+	}
+	a.passed[string(said)]++
+	a.w.count.EventsPassed++
 }
 
 func (x *avatarCL) OnSay(_ context.Context, said string) error {

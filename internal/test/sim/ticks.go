@@ -1,0 +1,98 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/otpd/otpd/internal/repository"
+)
+
+// Half of the AIs have a game loop, which works on the same objects as their handlers. It pays between coffers inside Atomic, and tries
+// to make gold outside of it. The rows of the coffers are added up after each write, and all views must agree in the end.
+
+// startTicks may start the AI's game loop.
+func (a *process) startTicks() {
+	if a.w.chance(50) {
+		return
+	}
+	var loop *repository.Timer
+	loop = a.ai.StartTicks(time.Duration(20*ms+a.w.within(100*ms)), func(ctx context.Context, _ time.Duration) error {
+		if !a.w.playing {
+			a.ai.StopTimer(loop)
+			return nil
+		}
+		a.w.count.Ticks++
+		a.tickCoffers(ctx)
+		return a.tickAvatar()
+	})
+}
+
+func (a *process) tickCoffers(ctx context.Context) {
+	w := a.w
+	if a.coffers == nil || !a.coffers.made {
+		return
+	}
+	var here []*cofferAI
+	for _, id := range a.coffers.ids {
+		if c, ok := a.ai.Find(id).(*cofferAI); ok {
+			here = append(here, c)
+		}
+	}
+	if len(here) == 0 {
+		return
+	}
+	for range w.rand.IntN(4) {
+		from, to, amount := pick(w, here), pick(w, here), 1+w.rand.Int64N(9)
+		from.Dust++
+		if w.chance(15) {
+			w.count.TicksForged++
+			to.Gold += amount
+			continue
+		}
+		fails := w.chance(20)
+		err := repository.Atomic(ctx, func(context.Context) error {
+			if to.Gold += amount; fails {
+				return errors.Join(to.Save(), errNo)
+			}
+			from.Gold -= amount
+			to.Dust++
+			return nil
+		})
+		if a.attempt("pay in a tick", err); err == nil {
+			w.count.TicksPaid++
+		}
+	}
+}
+
+// tickAvatar does to an avatar or a place what a handler might.
+func (a *process) tickAvatar() error {
+	switch n := a.w.rand.IntN(100); {
+	case n < 30:
+		if x := a.oneOfMine(); x != nil {
+			a.change(x)
+		}
+	case n < 38:
+		a.moveSomething()
+	case n < 39:
+		a.removeSomething()
+	case n < 41:
+		a.makeSomething()
+	case n < 43:
+		return a.takeZone()
+	case n < 45:
+		return errNo
+	}
+	return nil
+}
+
+// takeZone takes a zone instead of the one before. Other AIs may have taken it, too.
+func (a *process) takeZone() (err error) {
+	at := a.w.somewhere()
+	a.w.count.ZonesTaken++
+	if a.taken != nil && !a.taken.Closed() {
+		return a.taken.Alter(at.Parent, at.Zone)
+	}
+	a.taken, err = a.ai.TakeZones(at.Parent, at.Zone)
+	return err
+}
