@@ -20,6 +20,43 @@
 // method answers, or an object below a parent that does not exist. A handler that blocks the loop for seconds is logged with its stack.
 // Without dev mode, each of these is one warning. Tests with package otpdtest always use dev mode.
 //
+// # The game loop
+//
+// [Repository.Tick] runs a function at a fixed rate, to move creatures and players. [In] and [Near] find the objects for it. Unlike every
+// other handler, a tick is no transaction:
+//
+//		repo.Tick(50*time.Millisecond, func(ctx context.Context, dt time.Duration) error {
+//			for _, rat := range ai.In[Rat](repo, street) {
+//				rat.Pos.X += rat.Speed * dt.Seconds()
+//			}
+//			return nil
+//		})
+//
+//	  - Each object's changes are sent by themselves. An object that went meanwhile is skipped. If a value is refused, that object's changes
+//	    are undone, and the log has class, id and field, at most once in 10 s for each field. The rest of the tick counts, also if it returns
+//	    an error or panics. A tick never runs again.
+//	  - A tick cannot make gold. It changes db fields that are not latest only inside [Atomic], which is all or nothing. That is where loot
+//	    and rewards go. Anywhere else in a tick such a change is refused with [ErrTick].
+//	  - A tick cannot wait. It starts what has to wait with [Repository.Do].
+//	  - No backlog grows. Missed ticks are not made up for: the next one has a larger dt. If a state server has not answered a tick for
+//	    250 ms, later changes of that object are held and merged, so that a newer value replaces one that was not sent yet. So are changes of
+//	    an object that waits for the outcome of a transaction. Events and moves keep their order, and are not dropped. While the cluster is
+//	    away, a tick's changes of fields are undone.
+//	  - A tick that begins a whole period late is counted in [Repository.Metrics]. If that goes on for 3 s, the log has a warning, at most
+//	    once a minute.
+//
+// A tick finds or names what it changes, like any handler. A [Timer] can be tied to an object, so that it ends with that: a creature's
+// respawn, or the game loop of one dungeon.
+//
+// # Several AIs
+//
+// Each object has one AI. [Repository.TakeZones] makes a process the AI of everything that is in a zone or comes there, and
+// [Repository.TakeOver] of one object. A process also has the objects that it only owns or watches; [Repository.Runs] tells them apart.
+//
+// Calls and events are not lost when an object changes its AI. If the former AI has not handled one yet, or its handler's changes come too
+// late, it is passed on, and the handler runs in the next AI. It can then come after later ones, and [Again] is false there. What the
+// handler did to Go variables of the former process is not undone.
+//
 // # When the cluster is away
 //
 // A process that is cut off, or whose daemon died, does not end. It joins again, at any of its addresses, after pauses that grow to 5 s.
@@ -38,15 +75,17 @@
 // # Handlers are atomic
 //
 // What a handler does between two waits happens as a whole or not at all: everything that it sets, creates, moves and deletes, the
-// messages that it sends, and the answer to its caller. This holds for On methods, tasks and timers, for any number of objects, and
-// wherever these are. The answer follows the effects.
+// messages that it sends, and the answer to its caller. This holds for On methods, tasks, After and Every, for any number of objects,
+// and wherever these are. The answer follows the effects.
 //
 //   - A wait (a call, a question, Await, Commit, Sleep) first sends what came before it, and begins when that is done. Other handlers run
 //     meanwhile. An error undoes what came since the last wait. If a wait's own changes are refused, it returns that error.
 //   - The library finds changes by comparing. At the end of a handler it compares the handler's own object, and those that it found
 //     ([Find], [FindAll]), made or named ([Repository.Change]). An object that a handler has kept in a Go variable must be named
 //     before the handler sets its fields: see "Changes of objects that were not named".
-//   - An object that a handler deletes is gone for this process at once: Find returns nil.
+//   - An object that a handler deletes is gone for this process at once, with all below it: Find returns nil. So is what is below an
+//     object that somebody else has deleted. If a handler's changes are refused because one of its objects went meanwhile, as with a
+//     logout, it runs again, unless it has waited or the object was its own.
 //   - A process has the present values of the objects that it runs: it is told everything that others set, except latest fields. If
 //     somebody else sets a field at the same moment as a handler, nothing of the handler is done, and it runs again with the new values.
 //     It runs at most three times, and only if it has not waited yet. Otherwise its caller gets [CodeConflict]. Changes of other Go

@@ -18,16 +18,14 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-type Wolf struct {
-	Sheep
-	Hunger int64 `do:"required"`
-}
+// Lamb is another Go type of the same class.
+type Lamb struct{ Sheep }
 
 // newMeadow returns an AI with a meadow whose zones 20 to 23 are a grid.
 func newMeadow(tb testing.TB) *aiTest {
 	x := newAITest(tb, func(c *repository.Config) {
 		c.Registry = do.NewRegistry()
-		require.NoError(tb, errors.Join(c.Registry.Class(Meadow{}), c.Registry.Class(Sheep{}), c.Registry.Class(Wolf{}), c.Registry.Class(coretest.Avatar{})))
+		require.NoError(tb, errors.Join(c.Registry.Class(Meadow{}), c.Registry.Class(Sheep{}), c.Registry.Behave(func() *Lamb { return new(Lamb) }), c.Registry.Class(coretest.Avatar{})))
 	})
 	meadow := do.New[Meadow]()
 	meadow.Ground = do.Grid{Start: 20, Cols: 2, Rows: 2, Cell: 100}
@@ -50,7 +48,7 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 	for step := range 3000 {
 		all := repository.FindAll[Sheep](&x.a.State)
 		if len(all) < 40 {
-			w, s := do.New[Wolf](), do.New[Sheep]()
+			w, s := do.New[Lamb](), do.New[Sheep]()
 			w.Pos, s.Pos = spot(), spot()
 			require.NoError(t, errors.Join(x.a.Create(w, Place{At: somewhere()}), x.a.Create(s, Place{At: somewhere()})))
 			x.accept(x.bodies()...)
@@ -90,7 +88,8 @@ func TestInAndNearAgreeWithASearch(t *testing.T) {
 		at := centre.Location()
 		require.Equal(t, keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent }), repository.In[Sheep](&x.a.State, at.Parent, nil))
 		require.Equal(t, keep(func(s *Sheep) bool { return s.Location() == at }), repository.In[Sheep](&x.a.State, at.Parent, []do.Zone{at.Zone, 7, at.Zone}))
-		require.Len(t, repository.In[Wolf](&x.a.State, at.Parent, nil), len(keep(func(s *Sheep) bool { return s.Location().Parent == at.Parent && s.Class().Name() == "Wolf" })))
+		lambs := slices.DeleteFunc(repository.FindAll[Lamb](&x.a.State), func(l *Lamb) bool { return l.Location().Parent != at.Parent })
+		require.ElementsMatch(t, lambs, repository.In[Lamb](&x.a.State, at.Parent, nil))
 
 		onGrid := func(l do.Location) bool { return l.Parent == coretest.Street && l.Zone >= 20 }
 		square := func(s *Sheep) float64 {

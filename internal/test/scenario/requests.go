@@ -145,6 +145,8 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 			b.Serial = uint16(n)
 		}
 		b.Fields, b.Had, err = w.values(cmd, b.DO, "from", "context", "latest", "row", "had")
+	case *wire.PassEvents:
+		b.Fields, _, err = w.values(cmd, b.DO, "from", "caller")
 	case *wire.DeleteFields:
 		b.Fields, b.Had, err = w.numbers(cmd, b.DO)
 	case *wire.GetFields:
