@@ -35,10 +35,10 @@ func (s *State) claimObject(m *wire.Message, b *wire.ClaimObject, out *wire.Outb
 	r := requestOf(m)
 	o := s.objects[b.DO]
 	switch {
-	case b.AI.IsZero():
-		return s.fail(r, wire.CodeMalformed, "no AI", out)
 	case o == nil:
 		return s.fail(r, wire.CodeNoObject, "", out)
+	case b.AI.IsZero():
+		return s.fail(r, wire.CodeMalformed, "no AI", out)
 	case o.location() != b.At:
 		return s.fail(r, wire.CodeConflict, "it has moved on", out)
 	}

@@ -32,6 +32,8 @@ func requestsTo(id do.ID, context uint32) (list []wire.Body) {
 			b.Caller, b.Args = testerAI, fields.AppendNil(nil)
 		case *wire.Create:
 			b.Class = 99
+		case *wire.ClaimObject:
+			b.AI = testerAI
 		}
 		list = append(list, b)
 	}

@@ -17,5 +17,5 @@ func (a *AI) Walk(x *do.Object) error {
 
 // Near is repository.Near with the grids that this AI knows.
 func Near[T any](a *AI, x *do.Object, radius float64) []*T {
-	return repository.Near[T](&a.State, x, radius, a.gridOf)
+	return repository.Near[T](&a.State, x, radius, a.GridBelow)
 }
