@@ -86,9 +86,9 @@ func (a *process) tickAvatar() error {
 	return nil
 }
 
-// takeZone takes a zone instead of the one before. Other AIs may have taken it, too.
+// takeZone takes a zone instead of the one before. Other AIs may have taken it, too. It is at sea, where nothing comes that must keep its AI.
 func (a *process) takeZone() (err error) {
-	at := a.w.somewhere()
+	at := a.w.atSea()
 	a.w.count.ZonesTaken++
 	if a.taken != nil && !a.taken.Closed() {
 		return a.taken.Alter(at.Parent, at.Zone)
