@@ -50,16 +50,42 @@ func New[V, T any](field *do.Input[T], step func(V, T) V) (*State[V, T], error) 
 	if rt := reflect.TypeFor[V](); f.Type != rt {
 		return nil, fmt.Errorf("%w: %s is a %v, and the step is about a %v", do.ErrSchema, s.predicted, f.Type, rt)
 	}
-	var err error
-	if s.values, err = fields.CodecOf(f.Type, s.predicted.Type.Bare()); err != nil {
+	own, err := do.Bind(reflect.New(do.InstanceOf(o).GoType()).Interface())
+	if err != nil {
 		return nil, err
 	}
-	if s.inputs, err = fields.CodecOf(reflect.TypeFor[T](), s.inputType().Bare()); err != nil {
+	input, predicted := own.Object().Class().Inputs()
+	if s.values, err = codecOf(f.Type, predicted.Type, s.predicted.Type, &s.truth); err != nil {
+		return nil, err
+	}
+	if s.inputs, err = codecOf(reflect.TypeFor[T](), input.Type.Members()[1].Type.Elem(), s.inputType(), new([]byte)); err != nil {
 		return nil, err
 	}
 	s.truth = bytes.Clone(s.served())
 	s.before, s.value, s.last = s.truth, s.truth, s.usedIn(s.truth)
 	return s, nil
+}
+
+// codecOf returns a codec between a Go type, whose type is own, and values of the server's type. If that is longer, the rest of an
+// encoded value is that of *rest.
+func codecOf(rt reflect.Type, own, server *fields.Type, rest *[]byte) (*fields.Codec, error) {
+	c, err := fields.CodecOf(rt, own.Bare())
+	if err != nil || own.Bare().Equal(server.Bare()) {
+		return c, err
+	}
+	return &fields.Codec{
+		Append: func(dst []byte, p unsafe.Pointer) []byte {
+			value, _ := server.Reshape(own, c.Append(nil, p), *rest) // an invalid value stays empty, and fails its check
+			return append(dst, value...)
+		},
+		Decode: func(p unsafe.Pointer, b []byte) ([]byte, error) {
+			value, err := own.Reshape(server, b, nil)
+			if err != nil {
+				return nil, err
+			}
+			return c.Decode(p, value)
+		},
+	}, nil
 }
 
 func (s *State[V, T]) inputType() *fields.Type { return s.input.Type.Members()[1].Type.Elem() }

@@ -3,11 +3,14 @@ package aicore
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
 )
@@ -255,6 +258,25 @@ func TestRejoinAsksForTheSchemaFirst(t *testing.T) {
 			require.ErrorIs(t, x.a.Err(), wire.CodeSchema)
 		})
 	}
+}
+
+// A process that has values of the shorter types cannot go on after a migration has made these longer.
+func TestRejoinEndsIfTypesHaveGrown(t *testing.T) {
+	x := newAITest(t)
+	own := x.a.ClusterSchema
+	decls := slices.Clone(own.Class("Avatar").Own())
+	i := slices.IndexFunc(decls, func(f do.FieldDecl) bool { return f.Type != nil && f.Type.Kind() == fields.KindStruct })
+	var err error
+	decls[i].Type, err = fields.ParseType(strings.TrimSuffix(decls[i].Type.String(), "}") + ", More bool}")
+	require.NoError(t, err)
+	longer, err := do.NewSchema([]do.ClassDecl{{Name: "Avatar", Fields: decls}}, nil)
+	require.NoError(t, err)
+
+	x.a.Away(x.now)
+	x.a.Rejoin(x.now)
+	x.step(&wire.SchemaRecord{Context: body[*wire.SchemaGet](x, x.sent()).Context, Version: 5, Text: do.Grow(own, longer).Text()})
+	require.ErrorIs(t, x.a.Err(), wire.CodeSchema)
+	require.ErrorContains(t, x.a.Err(), "More")
 }
 
 // What an AI heard of objects before it knew the schema is of the cluster that was there then.
