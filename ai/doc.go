@@ -100,9 +100,6 @@
 //
 //   - A unique value is written before the rest, with what the handler sets of the same object, because the database may refuse it.
 //   - A value that the database never accepts, because of a constraint on the table for example, is left out.
-//   - One transaction holds at most 10,000 rows, divided evenly among the state servers that take part. That includes the rows of earlier
-//     handlers that share an object with this one and are not written yet. The rest follows in other transactions, and a crash can come
-//     between them.
 //   - In a cluster, the daemon with the database role dies while unwritten changes of more than 32 rows build on each other, such as many
 //     payments into one till. The till can then keep money that no purse has paid. Use Commit for payments. See docs/cluster.md.
 //

@@ -14,7 +14,8 @@ type Config struct {
 	Partitions uint16 `json:"partitions"`
 	// Batch is the most operations in one transaction of the backend; default 100.
 	Batch int `json:"batch"`
-	// Workers is the most batches that run at once; default 1. Batches about the same object always run one after the other.
+	// Workers is the most batches that run at once; default 1. Batches about the same object always run one after the other, and
+	// so do the writing transactions of a database that can go back: see Numberer.
 	Workers int `json:"workers"`
 	// Waiting is the most requests that may wait, and the most transactions that may run. Further ones are refused with
 	// CodeOverload. Default 65536.

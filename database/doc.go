@@ -3,10 +3,10 @@
 // [State] is its core. Requests (wire.DBCreate, DBGet, DBSet, DBDelete, DBFind, DBWriteAll, SchemaGet, SchemaSet) come on the
 // channel of the service, and each has exactly one answer (rule 143). Without a context only questions and failures are answered.
 // Requests about one object are done in order of arrival (rule 149); those about many objects share a batch. wire.DBWriteAll
-// writes the rows of several objects, all or none. A change is announced on the object's record channel before it is acknowledged
-// (rules 145, 148). While the database is away, requests are refused and their senders try again. While it takes no writes,
-// because it is read-only or its disk is full, reads are still served. The schema record only grows: a new schema is merged into
-// it, written by compare-and-set, and announced.
+// is the batch of a State, whose groups of rows are each written as a whole or not at all.
+// A change is announced on the object's record channel before it is acknowledged (rules 145, 148). While the database is away,
+// requests are refused and their senders try again. While it takes no writes, because it is read-only or its disk is full, reads are
+// still served. The schema record only grows: a new schema is merged into it, written by compare-and-set, and announced.
 //
 // The core does no I/O. It returns [Work], which [Work.Run] does with a Backend. The outcome (wire.DBWorked, wire.DBSchemaIs)
 // comes back as a message. [Server] is the shell: a participant of a director, with goroutines that run the work. Before that, a
@@ -15,6 +15,9 @@
 // A [Backend] runs batches of operations ([Op]), each batch in one transaction, and gives each operation its own result.
 // PostgreSQL and SQLite are in package sqldb. [Memory] is for simulations. Every backend passes the suite in package
 // databasetest.
+//
+// If the backend is a [Numberer], every writing transaction has a number, and those of the last minute are kept. A database that has
+// gone back, because a replica that was behind was promoted, gets them again before anything is served (txlog.go).
 //
 // A stored object is a row: its DoID, its class, a version that grows by one with each write, and a typed column for each db
 // field. A field that was never set, or was removed, is absent (NULL), which differs from any value (rule 142). Values are

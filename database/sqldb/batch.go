@@ -89,11 +89,11 @@ func (b *batch) each(f func(op *database.Op)) {
 // prepare checks the epochs, finds the classes that operations leave out, and compiles the operations.
 func (b *batch) prepare(ctx context.Context, tx transaction) error {
 	b.jobs = b.jobs[:0]
+	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, len(b.ops))
+	b.each(func(op *database.Op) { b.named[op.ID]++ })
 	if err := b.checkNumber(ctx, tx); err != nil {
 		return err
 	}
-	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, len(b.ops))
-	b.each(func(op *database.Op) { b.named[op.ID]++ })
 	epochs, err := b.readEpochs(ctx, tx)
 	if err != nil {
 		return ownTables(err)

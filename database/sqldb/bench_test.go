@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +51,37 @@ func benchmarkObjects(b *testing.B, address string) (*Backend, *do.Schema, *do.C
 		done(b, backend, s, database.Op{Kind: database.OpCreate, ID: do.NewID(1, 0, n), Class: s.Class("Avatar")})
 	}
 	return backend, s, s.Class("Avatar")
+}
+
+// BenchmarkBatch writes the batch of a State, in groups of two rows. One operation is one batch.
+func BenchmarkBatch(b *testing.B) {
+	for _, rows := range []int{64, 2560, 200_000} {
+		for _, kind := range []string{"sqlite", "postgres"} {
+			b.Run(fmt.Sprintf("%s/rows=%d", kind, rows), func(b *testing.B) {
+				address := "sqlite:" + filepath.Join(b.TempDir(), "otpd.db")
+				if kind == "postgres" {
+					address = testpg.URL(b)
+				}
+				backend, s, class := benchmarkObjects(b, address)
+				defer backend.Close()
+				var creates, sets, groups []database.Op
+				for n := range uint64(rows) {
+					creates = append(creates, database.Op{Kind: database.OpCreate, ID: do.NewID(1, 1, n), Class: class})
+					value := fields.MapOf(fields.Pair{Number: class.FieldByName("Gold").Number, Value: fields.AppendInt(nil, int64(n))})
+					sets = append(sets, database.Op{Kind: database.OpSet, ID: do.NewID(1, 1, n), Class: class, Fields: value})
+				}
+				for some := range slices.Chunk(creates, 1000) {
+					done(b, backend, s, some...)
+				}
+				for parts := range slices.Chunk(sets, 2) {
+					groups = append(groups, database.Op{Kind: database.OpGroup, Parts: parts})
+				}
+				for n := uint64(0); b.Loop(); n++ {
+					results, err := backend.Do(b.Context(), s, append(groups, database.Op{Kind: database.OpNumber, Expect: n, Next: n + 1}))
+					require.NoError(b, err)
+					require.NoError(b, results[0].Err)
+				}
+			})
+		}
+	}
 }

@@ -3,8 +3,11 @@ package sqldb
 import (
 	"context"
 	"math/rand/v2"
+	"strconv"
+	"time"
 
 	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/wire"
 )
 
 // otpd_transaction has the numbers of the last writing transactions, each with that of its predecessor: see database.OpNumber.
@@ -36,6 +39,9 @@ func (b *batch) checkNumber(ctx context.Context, tx transaction) error {
 			statements = append(statements, statement{"DELETE FROM otpd_transaction WHERE previous < $1", []any{expect}})
 		}
 	}
+	if rows := len(b.named); rows > wire.ChunkRows {
+		statements = append(statements, chunkLimits(ctx, rows))
+	}
 	answers, err := exchange(ctx, tx, statements)
 	if err == nil && next != 0 {
 		if len(answers[0]) == 0 { // another transaction was first
@@ -51,4 +57,18 @@ func (b *batch) checkNumber(ctx context.Context, tx transaction) error {
 		return &database.NumberError{Found: uint64(found)}
 	}
 	return nil
+}
+
+// chunkLimits sets the time limits of a large batch. Its deadline is for all chunks, and a statement has only one. The server also
+// has to wait longer while the batch is compiled.
+func chunkLimits(ctx context.Context, rows int) statement {
+	chunks, each := time.Duration(1+rows/wire.ChunkRows), time.Duration(0)
+	if deadline, ok := ctx.Deadline(); ok {
+		each = max(time.Until(deadline)/chunks/2, time.Millisecond)
+	}
+	ms := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
+	return statement{
+		"SELECT set_config('statement_timeout', $1, true), set_config('idle_in_transaction_session_timeout', $2, true)",
+		[]any{ms(each), ms(idleLimit + chunks*idleLimit/25)},
+	}
 }
