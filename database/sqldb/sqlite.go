@@ -42,7 +42,8 @@ func openSQLite(ctx context.Context, path string, of use) (*Backend, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return nil, fmt.Errorf("database: open: %w: %w", database.ErrDenied, err)
 	}
-	writer, err := sql.Open("sqlite", sqliteDSN(path, ""))
+	// A statement that changes many rows saves their pages, to be able to undo itself. In a temporary file that doubles its cost.
+	writer, err := sql.Open("sqlite", sqliteDSN(path, "_pragma=temp_store(MEMORY)"))
 	if err != nil {
 		return nil, fmt.Errorf("database: open %s: %w", path, sqliteError(err))
 	}
