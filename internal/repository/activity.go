@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,7 @@ type Activity struct {
 	Object    *Object
 	OwnerView *ownerView // it is a handler of o's owner view
 	used      []*Object  // objects that it found, named or made
+	builtOn   []*Object  // further objects whose writes it follows: see BuildOn
 	ops       []Op
 	sent      bool      // something that it did has left: it cannot run again
 	runs      int       // number of runs before, which used values that had changed
@@ -49,13 +51,15 @@ type Activity struct {
 	limit    atomic.Pointer[limit]
 	timeouts []timeout
 
-	timer   *timerOfGame // that has started it; nil: none
-	busy    bool         // it counts in timer.busy
-	tick    *ticker      // the game loop whose tick it is; nil: it is no tick
-	atomics int          // calls of Atomic that have not returned
-	takes   int          // how often its ops were taken
-	spared  int          // runs that do not count towards maxRuns, because an object went
+	timer     *timerOfGame // that has started it; nil: none
+	busy      bool         // it counts in timer.busy
+	tick      *ticker      // the game loop whose tick it is; nil: it is no tick
+	atomics   int          // calls of Atomic that have not returned
+	takes     int          // how often its ops were taken
+	blameless int          // runs that do not count either, because they built on a write that was refused
+	spared    int          // runs that do not count towards maxRuns, because an object went
 
+	replied  bool // its caller has been sent its error
 	reusable bool // the game cannot have kept it
 	forAI    bool // it handles an event that this side was sent as the object's AI
 	missed   bool // the value was set earlier, when this side was not told
@@ -223,13 +227,14 @@ func (a *Activity) perform() {
 	if a.runs > 0 { // it will use the same objects
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
-		a.number, a.used, a.usedSet = a.s.handlers, nil, nil
+		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
 		a.waited, a.failures, a.stale = false, 0, nil
 	}
 	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
 		return
 	}
+	a.awaitDoomed()
 	a.undoSuspects()
 	reply, err := a.invoke()
 	a.setBusy(false)
@@ -291,8 +296,8 @@ func (a *Activity) finish(reply []byte, err error) {
 	if err == nil && a.After != nil {
 		err = a.commitLast()
 	}
-	if err == nil && a.undecidedObject() != nil && (len(a.ops) > 0 || a.Call != nil || a.After != nil) {
-		err = fmt.Errorf("repository: it used %s: %w: %w", a.undecidedObject(), errStale, &wire.Error{Code: wire.CodeConflict})
+	if err == nil {
+		err = a.checkQueue()
 	}
 	if a.deadline != 0 && a.s.LastWriter != nil {
 		a.s.LastWriter.End(a.Object)
@@ -300,10 +305,73 @@ func (a *Activity) finish(reply []byte, err error) {
 	if err != nil {
 		a.undo()
 		a.undoStrays()
-		a.ended(err)
+		a.fail(err)
 		return
 	}
 	a.send(reply)
+}
+
+// checkQueue refuses changes while too many writes are queued.
+func (a *Activity) checkQueue() error {
+	if len(a.ops) > 0 && a.s.Writes.queued >= maxQueued {
+		return errTooManyQueued
+	}
+	return nil
+}
+
+// newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to do builds on
+// nothing: an error would only deny what it has done.
+func (a *Activity) newWrite(does bool) *Write {
+	w := &Write{}
+	if w.repeats = a.repeatable(); w.repeats || does {
+		w.by = a
+	}
+	return w
+}
+
+// answersByState reports whether the handler's reply goes through its object's State.
+func (a *Activity) answersByState() bool {
+	return a.Call != nil && a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG
+}
+
+// fail ends a handler with an error. If it may have drawn that from a write that is then refused, it runs again instead.
+func (a *Activity) fail(err error) {
+	w := a.newWrite(false)
+	if !w.repeats || a.Refused != nil && a.After == nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
+		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
+		a.ended(err)
+		return
+	}
+	if a.answersByState() {
+		reply, _ := PublicReply(a.Call, err)
+		w.Call, w.Reply, w.Owner = a.Call, &reply, a.Object
+	}
+	whenSettled(a.s.Writes.Emit(nil, w), func(refused error) {
+		if !builtOnRefused(refused) || !a.runAgain(staleness(refused)) {
+			a.replied = w.Reply != nil && refused == nil
+			a.ended(err)
+		}
+	})
+}
+
+// awaitDoomed lets the last handler of an object wait for the writes that changed it together with others. They are likely to be
+// refused, and the handler could not run again if it built on them.
+func (a *Activity) awaitDoomed() {
+	if a.deadline == 0 || a.Object == nil || !a.Object.Gone || !a.s.port.Bundles() {
+		return
+	}
+	var doomed []earlier
+	for _, x := range slices.Compact(slices.Clone(a.Object.Unanswered)) {
+		if x.by != nil && !x.has(OpDelete) && slices.ContainsFunc(x.Ops, func(p Op) bool { return p.Object != a.Object }) {
+			doomed = append(doomed, earlier{Write: x})
+		}
+	}
+	w := &Write{}
+	if a.s.Writes.follow(w, doomed); w.Queued() {
+		wait := &Waiter{what: a.name(), ctx: handlerContext{a}}
+		whenSettled([]*Write{a.s.Writes.post(w)}, func(error) { a.s.Scheduler.wake(wait, nil, nil) })
+		_, _ = a.s.Scheduler.await(wait, a.s.now+int64(LastTime)/5) // it runs in any case
+	}
 }
 
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
@@ -377,22 +445,24 @@ func (a *Activity) gather(o *Object) error {
 // their writes are settled.
 func (a *Activity) send(reply []byte) {
 	ops := a.take()
-	if a.Call == nil && (len(ops) == 0 || !a.s.port.Bundles()) {
+	if a.Call == nil && (len(ops) == 0 && a.After == nil || !a.s.port.Bundles()) {
 		if len(ops) > 0 {
 			a.s.Writes.Emit(ops, nil)
 		}
 		a.ended(nil)
 		return
 	}
+	w := a.newWrite(len(ops) > 0)
 	var answer wire.CallReply
 	if a.Call != nil {
 		answer = wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Result: reply}
-		if a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG {
-			a.s.Writes.Emit(ops, &Write{Run: a, Call: a.Call, Reply: &answer, Owner: a.Object})
+		if a.answersByState() {
+			w.Run, w.Call, w.Reply, w.Owner = a, a.Call, &answer, a.Object
+			a.s.Writes.Emit(ops, w)
 			return
 		}
 	}
-	whenSettled(a.s.Writes.Emit(ops, &Write{}), func(err error) {
+	whenSettled(a.s.Writes.Emit(ops, w), func(err error) {
 		if err == nil && a.Call != nil {
 			a.s.port.AnswerCall(a.Call, answer)
 		}
@@ -436,7 +506,9 @@ func (a *Activity) refuse(err error) (concealed bool) {
 		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
 			reply, concealed = PublicReply(a.Call, err)
 		}
-		a.s.Writes.EmitReply(nil, a.Call, reply, a.Object)
+		if !a.replied {
+			a.s.Writes.EmitReply(nil, a.Call, reply, a.Object)
+		}
 	case a.Refused != nil:
 		a.Refused(err)
 	}
@@ -475,7 +547,10 @@ func (a *Activity) take() []Op {
 }
 
 // SavePoint sends what the handler did so far, and waits until that is applied, since what follows may depend on it.
-func (a *Activity) SavePoint() error {
+func (a *Activity) SavePoint() error { return a.savePoint(false, do.Channel{}) }
+
+// savePoint is SavePoint. Before a request to a channel it also waits for the writes that the request must not overtake.
+func (a *Activity) savePoint(request bool, to do.Channel) error {
 	if a.tick != nil {
 		return fmt.Errorf("repository: wait: %w", errTickWaits)
 	}
@@ -485,18 +560,25 @@ func (a *Activity) SavePoint() error {
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
-	if o := a.undecidedObject(); o != nil && len(a.ops) > 0 {
-		return fmt.Errorf("repository: it used %s: %w: %w", o, errStale, &wire.Error{Code: wire.CodeConflict})
+	if err := a.checkQueue(); err != nil {
+		return err
 	}
 	ops := a.take()
 	switch {
-	case len(ops) == 0:
+	case len(ops) == 0 && !request:
 		return nil
 	case !a.s.port.Bundles(): // a client does not wait for the answers to its sets
 		a.s.Writes.Emit(ops, nil)
 		return nil
 	}
-	return a.sendAndWait(ops, &Write{}, &Waiter{what: a.name(), ctx: handlerContext{a}})
+	w := a.newWrite(true)
+	if to.Kind == do.KindObject {
+		w.about = a.s.Objects[to.ID]
+	}
+	if len(ops) == 0 && len(a.s.Writes.predecessorsOf(w)) == 0 {
+		return nil
+	}
+	return a.sendAndWait(ops, w, &Waiter{what: a.name(), ctx: handlerContext{a}})
 }
 
 // sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the handler

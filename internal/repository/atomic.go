@@ -33,7 +33,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	if err := a.allOrNothing(func() error { return fn(ctx) }, a.checkDecided); err != nil {
 		return err
 	}
-	s.Writes.Emit(a.take(), &Write{tick: a.tick})
+	s.Writes.Emit(a.take(), &Write{tick: a.tick, order: order{by: a}})
 	return nil
 }
 

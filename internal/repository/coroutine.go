@@ -14,6 +14,7 @@ type coroutine struct {
 	yield func(struct{}) bool
 	Run   *Activity // nil: idle
 	gid   uint64    // its goroutine, in dev mode
+	again bool      // its handler has failed, and runs again at once
 	dead  bool      // stopped: waiting fails at once
 }
 
@@ -120,7 +121,10 @@ func (d *scheduler) take() *coroutine {
 			d.running.Store(c.gid)
 		}
 		for {
-			c.Run.perform()
+			for c.again = true; c.again; {
+				c.again = false
+				c.Run.perform()
+			}
 			c.Run = nil
 			if c.dead || !yield(struct{}{}) {
 				return

@@ -62,8 +62,12 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	if err := a.gatherAll(); err != nil {
 		return err
 	}
-	w := &Waiter{what: "commit " + o.String(), ctx: ctx}
-	return a.sendAndWait(a.take(), &Write{Commit: o}, w)
+	if err := a.checkQueue(); err != nil {
+		return err
+	}
+	w := a.newWrite(true)
+	w.Commit = o
+	return a.sendAndWait(a.take(), w, &Waiter{what: "commit " + o.String(), ctx: ctx})
 }
 
 // Delete deletes an object. Find does not return it any more, unless the deletion is refused.

@@ -37,9 +37,10 @@ type Object struct {
 	Values       [][]byte      // values by slot of the class, as this side has saved them; nil: unset
 	Pending      pendingFields // fields with open writes
 	moving       moving
-	Unanswered   []*Write // the open writes that concern it, in order, each once for each of its ops
-	deleting     bool     // this side is deleting it
-	doomed       bool     // its parent was deleted: see HideBelow
+	Unanswered   []*Write    // the open writes that concern it, in order, each once for each of its ops
+	open         *openWrites // others that concern it; nil: there never were any
+	deleting     bool        // this side is deleting it
+	doomed       bool        // its parent was deleted: see HideBelow
 	place        placeEntry
 	stray        strayEntry
 	zone         zoneEntry

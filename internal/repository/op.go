@@ -214,12 +214,17 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 			w.Ops = append(w.Ops, p)
 		}
 	}
-	if w.Ops = mergeSets(w.Ops, false); len(w.Ops) == 0 && w.Commit == nil && w.Reply == nil {
+	if w.Ops, w.sends = mergeSets(w.Ops, false), len(sends) > 0; w.Lead() != nil {
+		ws.s.followUps.add(w, sends)
+		return []*Write{ws.send(w)}
+	}
+	// Nothing is for a State. The write stands for the wait for those that it follows.
+	if ws.follow(w, ws.predecessorsOf(w)); !w.Queued() {
 		ws.s.followUps.add(nil, sends)
 		return nil
 	}
 	ws.s.followUps.add(w, sends)
-	return []*Write{ws.send(w)}
+	return []*Write{ws.post(w)}
 }
 
 // emitSingly sends each op as a write of its own, except that a move takes an adjacent set of the same object along (rule

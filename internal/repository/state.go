@@ -73,6 +73,7 @@ type State struct {
 	// What was sent.
 	Requests   requests
 	Writes     writes
+	Shards     Shards // an AI's
 	followUps  followUps
 	LastWriter lastWriter // nil on clients
 
@@ -219,12 +220,10 @@ func (s *State) ClassOf(n uint32) (*do.Class, error) {
 // Find returns the Go object of id, or nil if it is not here, not generated yet, or has none.
 func (s *State) Find(id do.ID) any {
 	o := s.Objects[id]
-	if o == nil || o.Instance == nil || o.Deferred || o.isDeleting() {
+	if o == nil || o.Instance == nil || o.Deferred || o.hidden() {
 		return nil
 	}
-	if o.use(); o.Gone { // it has ended while use waited
-		return nil
-	}
+	o.use()
 	return o.Instance.Target()
 }
 
@@ -248,12 +247,11 @@ func useAs[T any](list []*Object) []*T {
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
 func useAll(list []*Object, want func(target any) bool) (out []any) {
 	for _, o := range list {
-		if o.Gone || o.Instance == nil || o.UberDOG || o.Deferred || o.isDeleting() || !want(o.Instance.Target()) {
+		if o.Gone || o.Instance == nil || o.UberDOG || o.Deferred || !want(o.Instance.Target()) || o.hidden() {
 			continue
 		}
-		if o.use(); !o.Gone {
-			out = append(out, o.Instance.Target())
-		}
+		o.use()
+		out = append(out, o.Instance.Target())
 	}
 	return out
 }

@@ -8,37 +8,25 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// What a handler of an AI did is visible here at once, although its State may yet refuse it, because somebody else was faster, say.
-// Within one partition the next handler runs all the same: its writes follow on the same way, and are refused, too, if they set the same
-// fields. Handlers of objects of several partitions, and of an object that is being deleted, wait for the answer.
-
-// Spreads reports whether the write concerns objects of several partitions.
-func (w *Write) Spreads() bool {
-	lead := w.Lead()
-	for i := range w.Ops {
-		if w.Ops[i].Object.ID.Partition() != lead.ID.Partition() {
-			return true
-		}
-	}
-	return false
-}
+// Handlers do not wait for the answers to each other's writes (order.go), with two exceptions. Those of an object that is being deleted
+// wait to see whether it stays. And so do those of an object with writes that build on a refused one without naming it, as a tick's do:
+// else each new write would build on a doomed one.
 
 // eachObject calls fn for the object of each op, and for the object that the write is addressed to.
 func (w *Write) eachObject(fn func(o *Object, p *Op)) {
 	for i := range w.Ops {
 		fn(w.Ops[i].Object, &w.Ops[i])
 	}
-	if w.Owner != nil {
+	if w.Owner != nil && !w.probes {
 		fn(w.Owner, nil)
 	}
 }
 
-// track notes that the objects of a write have an open write, and lets their handlers wait for the answer where they must.
+// track notes that the objects of a write have an open write.
 func (ws *writes) track(w *Write) {
-	spreads := ws.s.port.Bundles() && w.Spreads()
 	w.eachObject(func(o *Object, p *Op) {
 		o.Unanswered = append(o.Unanswered, w)
-		if spreads || p != nil && p.Kind == OpDelete {
+		if p != nil && p.Kind == OpDelete {
 			o.awaitWrites(w.number - 1)
 		}
 	})
@@ -62,18 +50,21 @@ func (o *Object) hasUnanswered(after uint64) bool {
 	return n > 0 && o.Unanswered[n-1].number > after
 }
 
-// untrack lets handlers continue that waited for a write. If the write was refused, they also wait for later writes, which
-// were based on it. An earlier write may be a commit, which can take as long as the database is away.
+// untrack forgets a write that is settled. If it was refused, handlers wait for the later writes that do not fail with it. An earlier
+// write may be a commit, which can take as long as the database is away.
 func (ws *writes) untrack(w *Write) {
+	for _, list := range w.listed {
+		*list = without(*list, w)
+	}
 	w.eachObject(func(o *Object, _ *Op) {
-		i := slices.Index(o.Unanswered, w)
-		o.Unanswered = slices.Delete(o.Unanswered, i, i+1)
-		if w.err != nil && ws.s.port.Bundles() && o.hasUnanswered(w.number) {
+		o.Unanswered = without(o.Unanswered, w)
+		if w.err != nil && !w.doomed && ws.s.port.Bundles() && slices.ContainsFunc(o.Unanswered, func(x *Write) bool {
+			return x.number > w.number && !x.doomed && len(x.Ops) > 0 && (x.by == nil || w.by == nil || !ws.s.Shards.Known(o.ID))
+		}) {
 			o.awaitWrites(w.number)
 		}
 		if d := o.Doubt; d != nil && d.writes && !o.hasUnanswered(d.after) {
 			d.writes = false
-			d.Settle()
 		}
 	})
 }
@@ -101,10 +92,13 @@ func (a *Activity) runAgain(err error) bool {
 	if !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
-	if a.spared < maxSpared && a.usedWhatWent() {
+	switch {
+	case builtOnRefused(err):
+		a.blameless++
+	case a.spared < maxSpared && a.usedWhatWent():
 		a.spared++
 	}
-	if a.runs++; a.runs-a.spared >= maxRuns {
+	if a.runs++; a.runs-a.spared-a.blameless >= maxRuns {
 		return false
 	}
 	a.setBusy(true)
@@ -113,11 +107,19 @@ func (a *Activity) runAgain(err error) bool {
 		l.stop()
 	}
 	a.ops, a.co = nil, nil
-	if behind == nil {
+	switch c := a.s.Scheduler.current; {
+	case behind != nil: // ahead of the handlers that came later, and have not run yet
+		queue := behind.Doubt.queue
+		i := slices.IndexFunc(queue, func(r Runnable) bool { return r.start != nil && r.start.runs == 0 && r.start.number > a.number })
+		if i < 0 {
+			i = len(queue)
+		}
+		behind.Doubt.queue = slices.Insert(queue, i, Runnable{start: a})
+	case c != nil && c.Run == a: // later handlers that failed with it may be ready already
+		c.again = true
+	default:
 		a.s.Spawn(a)
-		return true
 	}
-	behind.Doubt.queue = append(behind.Doubt.queue, Runnable{start: a})
 	return true
 }
 
@@ -142,34 +144,27 @@ func (a *Activity) repeatable() bool {
 	return a.s.port.Bundles() && !a.sent && !a.s.Scheduler.Closed.Load() && (a.parent == nil || a.parent.Err() == nil)
 }
 
-// undecidedObject returns an object that the handler uses and whose writes by other handlers have no answer yet.
-func (a *Activity) undecidedObject() *Object {
-	if a.s.Doubts == 0 {
-		return nil
-	}
-	for o := range a.involved() {
-		if o.Doubt != nil && o.Doubt.writes && !o.Gone {
-			return o
-		}
-	}
-	return nil
-}
-
-// use adds the object to those of the running handler, whose changes leave together. If another handler's write of it is
-// open and this handler has changed nothing yet, it waits for the answer.
+// use adds the object to those of the running handler, whose changes leave together.
 func (o *Object) use() {
 	o.checkNamed(true)
-	c := o.s.Scheduler.current
-	if c == nil || c.Run == nil || o.UberDOG {
-		return
+	if a := o.s.running(); a != nil && !o.UberDOG {
+		a.involve(o)
 	}
-	a := c.Run
-	a.involve(o)
-	if a.tick != nil || o.Doubt == nil || !o.Doubt.writes || o.s.InTransaction || a.co == nil || a.AwaitsTransaction || o.s.Scheduler.Closed.Load() || !a.unchanged() {
-		return
-	}
-	_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 }
+
+// hidden reports whether this side is deleting the object. A running handler then builds on that deletion.
+func (o *Object) hidden() bool {
+	if !o.isDeleting() {
+		return false
+	}
+	if a := o.s.running(); a != nil {
+		a.BuildOn(o)
+	}
+	return true
+}
+
+// BuildOn makes the handler's writes and requests follow the writes of an object that it does not change.
+func (a *Activity) BuildOn(o *Object) { a.builtOn = append(a.builtOn, o) }
 
 // involve adds an object to those that are compared when the handler ends.
 func (a *Activity) involve(o *Object) {
@@ -198,17 +193,4 @@ func (a *Activity) uses(o *Object) bool {
 	}
 	_, ok := a.usedSet[o]
 	return ok
-}
-
-// unchanged reports whether the handler has changed nothing since it began or last waited.
-func (a *Activity) unchanged() bool {
-	if len(a.ops) > 0 {
-		return false
-	}
-	for o := range a.involved() {
-		if o.changedField() != nil {
-			return false
-		}
-	}
-	return true
 }

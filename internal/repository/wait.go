@@ -135,9 +135,6 @@ func (d *scheduler) await(w *Waiter, deadline int64) (any, error) {
 	a.setBusy(true)
 	d.timers.Stop(w.timer)
 	d.dropCancel(w)
-	if ok && !a.AwaitsTransaction && a.undecidedObject() != nil { // other handlers have written its objects meanwhile
-		ok = a.AwaitDoubts() == nil
-	}
 	if !ok {
 		return nil, w.interrupted(ErrClosed)
 	}
@@ -173,13 +170,14 @@ func (d *scheduler) dropCancel(w *Waiter) {
 	}
 }
 
-// SendRequest sends a request by ask, and waits for the answer. What the handler did before is sent first.
+// SendRequest sends a request by ask, and waits for the answer. What the handler did before is applied first, and so is
+// what it has built on.
 func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) error) (any, error) {
 	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
 	}
-	if err := a.SavePoint(); err != nil {
+	if err := a.savePoint(true, to); err != nil {
 		return nil, err
 	}
 	a.sent = true

@@ -15,6 +15,10 @@ type writes struct {
 	s    *State
 	last uint64    // number of the last write
 	held objectSet // those with a held write
+
+	queued  int       // writes that wait for earlier ones
+	walks   uint64    // see upwards
+	scratch []earlier // see predecessorsOf
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -36,6 +40,7 @@ type Write struct {
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
 	sentAt   int64
+	order
 }
 
 // Lead returns the object whose State gets the write, or nil.
@@ -73,13 +78,30 @@ func (ws *writes) send(w *Write) *Write {
 
 // transmit is send for a write whose ops have begun.
 func (ws *writes) transmit(w *Write) *Write {
+	if ws.s.port.Bundles() && !w.Lead().UberDOG {
+		ws.follow(w, ws.predecessorsOf(w))
+	}
+	return ws.post(w)
+}
+
+// post is transmit for a write that has its place behind earlier ones.
+func (ws *writes) post(w *Write) *Write {
 	w.sentAt = ws.s.now
 	w.Context = ws.s.Requests.Add(w)
 	ws.last++
 	w.number = ws.last
 	ws.track(w)
-	w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
-	ws.s.port.SendWrite(w)
+	if ws.s.port.Bundles() {
+		ws.enlist(w)
+	}
+	if !w.Queued() {
+		w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
+	} else if ws.queued, w.Delivery = ws.queued+1, Queued; w.by != nil {
+		w.by.setBusy(true)
+	}
+	if w.Lead() != nil {
+		ws.s.port.SendWrite(w)
+	}
 	return w
 }
 
@@ -194,8 +216,19 @@ func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 }
 
 // Refuse settles a write that was not applied. Fields without other open writes get the value that the refusal has, or the
-// confirmed one.
+// confirmed one. The writes that depend on it are refused, too. No handler runs before all of them are undone.
 func (ws *writes) Refuse(w *Write, r Refusal) {
+	d := &ws.s.Scheduler
+	defer func(was bool) { d.draining = was }(d.draining)
+	d.draining = true
+	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
+	ws.refuse(w, r)
+	for _, x := range dependents {
+		ws.refuse(x, Refusal{Err: errEarlier, lost: !x.Queued()}) // the answer to one that was sent will still come
+	}
+}
+
+func (ws *writes) refuse(w *Write, r Refusal) {
 	if !r.lost {
 		ws.s.Requests.Remove(w.Context)
 	}
@@ -245,6 +278,7 @@ func (ws *writes) Settle(w *Write, err error) {
 	if w.Release != nil {
 		w.Release()
 	}
+	ws.dequeue(w)
 	ws.untrack(w)
 	if len(ws.held) > 0 {
 		w.eachObject(func(o *Object, _ *Op) { o.checkHeld() })
@@ -258,6 +292,9 @@ func (ws *writes) Settle(w *Write, err error) {
 	if run != nil {
 		run.ended(staleness(err))
 	}
+	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() }) // only now, so that the handler is ahead of them if it runs again
+	ws.release(w)
+	w.followers, w.listed, w.Send = nil, nil, nil
 }
 
 // Size returns the number of bytes of its values.

@@ -105,8 +105,12 @@ func (a *AI) leaveOrders() {
 func (a *AI) enterCluster(channels []do.Channel) {
 	a.control(&wire.AddChannels{Channels: channels})
 	a.leaveOrders()
+	a.askShards()
 	a.schemas.offer()
 }
+
+// askShards asks the States which partitions they have.
+func (a *AI) askShards() { a.send(wire.ShardsChannel(), &wire.AskShard{Protocol: wire.BusProtocol}) }
 
 // Ready reports whether the cluster's schema is known, so that objects can be made, and the AI has those of its role.
 func (a *AI) Ready() bool { return a.ready && (a.role.loaded || !a.role.wanted()) }
@@ -181,6 +185,13 @@ func (a *AI) Step(m wire.Message, now int64) {
 
 // dispatch handles a message, or keeps it until it can be understood and is in order.
 func (a *AI) dispatch(m wire.Message) {
+	if b, ok := m.Body.(*wire.Shard); ok {
+		a.Shards.Learn(b)
+		return
+	}
+	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {
+		a.askShards()
+	}
 	if (!a.ready || a.role.waitsForBegin()) && a.failure == nil && !beforeSchema(m.Body) {
 		a.earlyMessages = append(a.earlyMessages, m)
 		return
@@ -465,4 +476,5 @@ func (a *AI) saveAll() {
 		}
 		a.Writes.Emit(ops, &repository.Write{})
 	}
+	a.Writes.SendQueued()
 }

@@ -261,7 +261,7 @@ func TestRefusedBundle(t *testing.T) {
 	require.Empty(t, x.sent(), "that is the end of it")
 }
 
-// A handler need not know of partitions. Handlers of what it changed wait until it is decided.
+// A handler need not know of partitions. Later changes of its objects wait until it is decided.
 func TestChangeInAnotherPartition(t *testing.T) {
 	x := newAITest(t)
 	a := x.made("Flippy", Place{Partition: 1})
@@ -279,10 +279,8 @@ func TestChangeInAnotherPartition(t *testing.T) {
 	x.from(do.Session(do.NewID(1, 2, 3)), &wire.Update{DO: b.ID(), Version: do.Version{Inc: 1, N: 3}, Fields: coretest.Values(t, x.class, "Say", "hello")})
 	require.Empty(t, x.sent())
 	x.accept(paid)
-	out := x.sent()
-	require.Len(t, out, 2)
-	require.IsType(t, &wire.SetFields{}, out[0].Body, "who waited first")
-	require.Len(t, out[1].Body.(*wire.Bundle).Ops, 3)
+	require.Len(t, x.accept(x.one()).(*wire.Bundle).Ops, 3)
+	require.IsType(t, &wire.SetFields{}, x.one(), "in the order of the handlers")
 	require.EqualValues(t, -2, a.Gold)
 	require.ErrorIs(t, x.a.Change(&a.Object), repository.ErrNoHandler)
 	require.Empty(t, x.Errs)

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -56,7 +57,9 @@ func (x *aiTest) tick(ns int64) {
 	x.a.Tick(x.now)
 }
 
-func (x *aiTest) sent() []wire.Message { return x.a.TakeOutput() }
+func (x *aiTest) sent() []wire.Message {
+	return slices.DeleteFunc(x.a.TakeOutput(), func(m wire.Message) bool { return m.To[0] == wire.ShardsChannel() })
+}
 
 // one gives the only message that was sent.
 func (x *aiTest) one() wire.Body {

@@ -29,6 +29,8 @@ func (a *AI) ownerChanged(b *wire.LinkLost) {
 	if len(b.Hosts) == 0 {
 		return
 	}
+	a.Shards.Forget(b)
+	a.askShards()
 	if b.Holds(a.role.ai.ID) {
 		a.role.claim()
 	}

@@ -161,6 +161,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 			return fmt.Errorf("repository: transact: %w: %s is there twice", repository.ErrTransaction, x.ID())
 		}
 		if o := ts.a.Objects[x.ID()]; o != nil && o.Instance == in {
+			h.BuildOn(o)
 			if err := ts.a.Save(x); err != nil {
 				return err
 			}

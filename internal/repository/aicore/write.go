@@ -17,11 +17,11 @@ func (a *AI) SendWrite(w *repository.Write) {
 		a.Writes.Refuse(w, repository.Refusal{Err: a.failure})
 		return
 	}
-	if w.Reply == nil && len(w.Ops) == 1 && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
+	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
 		a.writeOne(w, &w.Ops[0])
 		return
 	}
-	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil}
+	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil, After: w.After}
 	var set map[*repository.Object]bool // the base of a patch is the value before the bundle
 	for i := range w.Ops {
 		p := &w.Ops[i]
@@ -42,7 +42,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		}
 		if p.Object.Class.Patchable() && step.Fields != nil && !set[p.Object] {
 			if p.Kind == repository.OpSet {
-				step.Fields = patched(p, step.Had)
+				step.Fields = a.patched(p, step.Had)
 			}
 			if set == nil {
 				set = make(map[*repository.Object]bool)
@@ -54,8 +54,17 @@ func (a *AI) SendWrite(w *repository.Write) {
 	if w.Reply != nil {
 		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller})
 	}
-	a.send(do.ObjectChannel(b.DO), b)
+	a.post(w, do.ObjectChannel(b.DO), b)
 	a.creations.sent(w)
+}
+
+// post sends the message of a write, now or when the writes that it waits for allow it.
+func (a *AI) post(w *repository.Write, to do.Channel, b wire.Body) {
+	if !w.Queued() {
+		a.send(to, b)
+		return
+	}
+	w.Send = func() { a.send(to, b) }
 }
 
 // had sums up what a set replaces, so that the State refuses it if somebody else was faster. Of an object that another AI
@@ -82,8 +91,8 @@ func valueBefore(p *repository.Op, slot int) []byte {
 }
 
 // patched returns the fields of a set with patches for its large maps and lists, if this side knows what they replace: had is not 0.
-func patched(p *repository.Op, had uint32) fields.Map {
-	if had == 0 {
+func (a *AI) patched(p *repository.Op, had uint32) fields.Map {
+	if had == 0 || !a.Shards.Known(p.Object.ID) {
 		return p.Fields
 	}
 	return p.Object.Class.Diff(p.Fields, func(f *do.Field) []byte { return valueBefore(p, f.Slot) })
@@ -104,20 +113,20 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 	switch p.Kind {
 	case repository.OpSet, repository.OpEvent:
 		if p.Object.UberDOG {
-			a.send(to, &wire.SendFields{Context: w.Context, DO: p.Object.ID, Fields: p.Fields})
+			a.post(w, to, &wire.SendFields{Context: w.Context, DO: p.Object.ID, Fields: p.Fields})
 			return
 		}
 		// Latest values need no serial here, since messages stay in order.
 		sum := had(p, p.Fields)
-		a.send(to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: patched(p, sum), Durable: w.Commit != nil, Had: sum})
+		a.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Durable: w.Commit != nil, Had: sum})
 	case repository.OpUnset:
-		a.send(to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
+		a.post(w, to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})
 	case repository.OpMove:
-		a.send(to, &wire.SetLocation{Context: w.Context, DO: p.Object.ID, Location: p.To})
+		a.post(w, to, &wire.SetLocation{Context: w.Context, DO: p.Object.ID, Location: p.To})
 	case repository.OpDelete:
-		a.send(to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID})
+		a.post(w, to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID})
 	case repository.OpCreate:
-		a.send(to, &wire.Create{Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI, Owner: p.Object.Owner, Fields: p.Fields})
+		a.post(w, to, &wire.Create{Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI, Owner: p.Object.Owner, Fields: p.Fields})
 		a.creations.sent(w)
 	}
 }

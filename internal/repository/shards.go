@@ -1,0 +1,60 @@
+package repository
+
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// Shards is what an AI knows about which partitions share a State. A State of the first bus protocol tells nothing, and each of its
+// partitions counts as a shard of its own.
+type Shards struct {
+	partitions []partitionInfo // by number
+}
+
+type partitionInfo struct {
+	shard do.Partition // the first partition of its State, if known
+	known bool
+	asked bool // since its State was last heard of
+}
+
+func (s *Shards) at(p do.Partition) *partitionInfo {
+	if missing := int(p) + 1 - len(s.partitions); missing > 0 {
+		s.partitions = append(s.partitions, make([]partitionInfo, missing)...)
+	}
+	return &s.partitions[p]
+}
+
+// Known reports whether the State of an object has answered AskShard, and so understands version 2 of the bus protocol.
+func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
+
+// of returns a partition that stands for the shard of an object.
+func (s *Shards) of(id do.ID) do.Partition {
+	if p := s.at(id.Partition()); p.known {
+		return p.shard
+	}
+	return id.Partition()
+}
+
+// Learn takes the answer of a State.
+func (s *Shards) Learn(b *wire.Shard) {
+	for _, p := range b.Partitions {
+		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}
+	}
+}
+
+// Heard notes a message from the State of an object, and reports whether that State has to be asked. It may have started after the last
+// question.
+func (s *Shards) Heard(id do.ID) (ask bool) {
+	p := s.at(id.Partition())
+	ask, p.asked = !p.known && !p.asked, true
+	return ask
+}
+
+// Forget forgets the partitions that have another host, which may belong to a world with other shards.
+func (s *Shards) Forget(b *wire.LinkLost) {
+	for p := range s.partitions {
+		if b.Holds(do.NewID(do.Partition(p), 0, 0)) {
+			s.partitions[p] = partitionInfo{}
+		}
+	}
+}
