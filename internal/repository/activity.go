@@ -337,7 +337,8 @@ func (a *Activity) answersByState() bool {
 // fail ends a handler with an error. If it may have drawn that from a write that is then refused, it runs again instead.
 func (a *Activity) fail(err error) {
 	w := a.newWrite(false)
-	if !w.repeats || a.Refused != nil && a.After == nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
+	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
+	if !w.repeats || internal || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
 		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
 		a.ended(err)
 		return

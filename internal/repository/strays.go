@@ -202,7 +202,7 @@ func (o *Object) checkNamed(found bool) {
 	}
 	a, err := o.s.Scheduler.Handler()
 	switch {
-	case err == nil && !a.waited && a.repeatable() && a.runs+1 < maxRuns:
+	case err == nil && !a.waited && a.repeatable() && a.runs-a.blameless+1 < maxRuns:
 		if o.UndoSuspect() {
 			a.stale = fmt.Errorf("repository: it used %s: %w: %w", o, errStale, &wire.Error{Code: wire.CodeConflict})
 		}

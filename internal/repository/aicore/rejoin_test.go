@@ -42,9 +42,9 @@ func TestRejoin(t *testing.T) {
 	x.sent()
 	w, _ := x.open(20)
 	a, b := x.made("Flippy", Place{}), x.made("Goofy", Place{})
+	asked := x.do(func(ctx context.Context) error { return x.a.SetOwner(ctx, a.ID(), do.Channel{}) })
 	a.HP = 4
 	require.NoError(t, a.Save())
-	asked := x.do(func(ctx context.Context) error { return x.a.SetOwner(ctx, a.ID(), do.Channel{}) })
 	x.sent()
 	x.Heard()
 
