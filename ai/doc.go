@@ -93,8 +93,8 @@
 //   - What a handler sets in the database is written as a whole, too, within the limits below. Commit waits until it is on disk. Without
 //     Commit, a crash loses the changes that were not written yet, although their callers have had an answer.
 //
-// Changes of objects in one partition cost one message. For objects in several partitions the state servers agree first, and the
-// objects' handlers wait for that. [Repository.Transact] is for stored objects that other AIs run, or none.
+// Changes of objects in one shard cost one message, and by default the world is one shard. For objects in several shards the state
+// servers agree first. [Repository.Transact] is for stored objects that other AIs run, or none.
 //
 // A handler's changes can reach the database in part in these cases:
 //
@@ -102,6 +102,27 @@
 //   - A value that the database never accepts, because of a constraint on the table for example, is left out.
 //   - In a cluster, the daemon with the database role dies while unwritten changes of more than 32 rows build on each other, such as many
 //     payments into one till. The till can then keep money that no purse has paid. Use Commit for payments. See docs/cluster.md.
+//
+// # Handlers keep their order
+//
+// A handler sees at once what earlier handlers of its process did, and does not wait until the state server has accepted that. With any
+// number of shards:
+//
+//   - No handler builds on one that was refused. If the changes of an object that a handler has found or named are refused, the handler is
+//     undone, too, even if it has only read the object or has returned an error. It runs again, and that is not one of its three runs.
+//     Its messages, calls and answer leave only when what it has used is accepted.
+//   - No handler overtakes an earlier one that concerns it. Its changes follow those of earlier handlers that used the same object, and
+//     those above or below an object that either of them moves or deletes. The process must have the objects in between. Other handlers
+//     may pass, so one slow object does not stall the process.
+//   - No handler starves. It follows only handlers that ran before it, so one that reads many busy objects ends after one run.
+//
+// Within a shard, the changes of dependent handlers are sent one right after the other. Between shards each waits for the answer to the
+// one before, so an object that trades with other shards takes one such change per round trip. When 16,384 changes wait, further
+// handlers that change something fail with wire.CodeOverload.
+//
+// A handler that cannot run again, because it has sent something before a wait, gets [CodeConflict] if it changes something on the
+// basis of a refused change. If it only answers, its answer stands. Nothing depends on the values that a tick sets outside of [Atomic].
+// With a daemon of the previous release, handlers within one partition are only refused for the fields that they overwrite.
 //
 // # Changes of objects that were not named
 //

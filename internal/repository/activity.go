@@ -338,7 +338,7 @@ func (a *Activity) answersByState() bool {
 func (a *Activity) fail(err error) {
 	w := a.newWrite(false)
 	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
-	if !w.repeats || internal || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
+	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
 		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
 		a.ended(err)
 		return

@@ -164,6 +164,15 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 		return w.call(b, cmd)
 	case *wire.Bundle:
 		for i := range cmd.Sub {
+			if sub := &cmd.Sub[i]; sub.Name == "after" {
+				text, _ := sub.Get("context")
+				context, err := strconv.ParseUint(text, 10, 32)
+				if err != nil {
+					return err
+				}
+				b.After = append(b.After, wire.Earlier{DO: w.ID(sub.Word(0)), Context: uint32(context)})
+				continue
+			}
 			op, err := w.op(&cmd.Sub[i], b.DO)
 			if err != nil {
 				return err

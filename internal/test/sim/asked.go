@@ -53,12 +53,15 @@ func (l *asks) isAsked(b *wire.Call) {
 	}
 }
 
-// handles notes that a call's handler runs. It may run again when its values were old, three times in all; never when there was an
+// mostRuns is far more than three runs and those that follow the refusals of other handlers.
+const mostRuns = 30
+
+// handles notes that a call's handler runs. It may run again when its values were old, but not without end; never when there was an
 // answer.
 func (l *asks) handles(who *actor, q uint32) *ask {
 	x := l.ask(q)
 	x.handled++
-	if x.runs++; x.runs > 3 || x.answered {
+	if x.runs++; x.runs > mostRuns || x.answered {
 		l.w.problem("%s handles call %d for the %d. time", who.name, q, x.runs)
 	}
 	x.fails, x.mood = false, ""

@@ -1,0 +1,106 @@
+package aicore
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/coretest"
+	"github.com/otpd/otpd/wire"
+)
+
+// twoShards is an AI that knows that the partitions 1 and 2 share a State, and that 3 is in another one, with an object in each.
+func twoShards(t *testing.T) (x *aiTest, purse, door, far *coretest.AvatarAI) {
+	x = newAITest(t)
+	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{1, 2}}, &wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{3}})
+	return x, x.made("Purse", Place{Partition: 1}), x.made("Door", Place{Partition: 2}), x.made("Far", Place{Partition: 3})
+}
+
+func (x *aiTest) find(a *coretest.AvatarAI) *coretest.AvatarAI {
+	return x.a.Find(a.ID()).(*coretest.AvatarAI)
+}
+
+func (x *aiTest) refuseWith(code wire.Code, b wire.Body) {
+	x.step(&wire.Failed{Context: b.Facts().Context, Of: b.Type(), DO: b.Facts().DO, Code: code})
+}
+
+// A handler that has only read a key does not open the door if the key is refused, however often that happens.
+func TestHandlerRunsAgainIfWhatItReadIsRefused(t *testing.T) {
+	x, purse, door, _ := twoShards(t)
+	granted := x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
+	runs := 0
+	opened := x.do(func(context.Context) error {
+		if runs++; x.find(purse).Gold > 0 {
+			x.find(door).HP = 1
+		}
+		return nil
+	})
+	for range 3 {
+		out := x.sent()
+		require.Len(t, out, 2, "neither waits, and they keep their order")
+		grant := out[0].Body
+		require.Equal(t, []wire.Earlier{{DO: purse.ID(), Context: grant.Facts().Context}}, out[1].Body.(*wire.Bundle).After)
+		x.refuseWith(wire.CodeConflict, grant)
+		x.refuseWith(wire.CodeConflict, out[1].Body)
+	}
+	require.ErrorIs(t, *granted, wire.CodeConflict)
+	require.NoError(t, *opened)
+	require.Equal(t, 4, runs)
+	require.EqualValues(t, 100, door.HP)
+	require.Empty(t, x.sent())
+	require.True(t, x.a.Quiet())
+}
+
+func TestErrorThatWasDrawnFromARefusedWriteIsNotTold(t *testing.T) {
+	x, purse, _, _ := twoShards(t)
+	x.do(func(context.Context) error { x.find(purse).Gold = -1; return nil })
+	result := x.do(func(context.Context) error {
+		if x.find(purse).Gold < 0 {
+			return errors.New("too poor")
+		}
+		return nil
+	})
+	require.ErrorIs(t, *result, coretest.ErrPending)
+	x.refuseWith(wire.CodeDenied, x.one())
+	require.NoError(t, *result)
+}
+
+// The second handler changes what the first has only read. It stays behind that one, in another shard too. A third one passes.
+func TestChangeDoesNotOvertakeAReader(t *testing.T) {
+	x, purse, door, far := twoShards(t)
+	x.do(func(context.Context) error { x.find(door).Gold = x.find(far).Gold + 1; return nil })
+	first := x.one()
+	x.do(func(context.Context) error { x.find(far).Gold = 7; return nil })
+	require.Empty(t, x.sent())
+	x.do(func(context.Context) error { x.find(purse).Gold = 7; return nil })
+	require.Equal(t, purse.ID(), x.one().Facts().DO)
+	x.accept(first)
+	require.Equal(t, far.ID(), x.one().Facts().DO)
+}
+
+// The answer to a commit waits for the database. Whoever builds on it in another shard only asks whether it was applied.
+func TestCommitHoldsNobodyBackInAnotherShard(t *testing.T) {
+	x, purse, _, far := twoShards(t)
+	x.do(func(ctx context.Context) error { x.find(purse).Gold = 1; return purse.Commit(ctx) })
+	commit := x.one()
+	result := x.do(func(context.Context) error { x.find(far).Gold = x.find(purse).Gold; return nil })
+	probe := x.one().(*wire.Bundle)
+	require.Empty(t, probe.Ops)
+	require.Equal(t, []wire.Earlier{{DO: purse.ID(), Context: commit.Facts().Context}}, probe.After)
+	x.accept(probe)
+	x.accept(x.one())
+	require.NoError(t, *result)
+}
+
+// A State of the first protocol does not answer AskShard, and could not decode a bundle that names others.
+func TestStateThatHasNotAnsweredIsSentNothingNew(t *testing.T) {
+	x := newAITest(t)
+	a, b := x.made("A", Place{Partition: 1}), x.made("B", Place{Partition: 1})
+	for range 2 {
+		x.do(func(context.Context) error { x.find(a).Gold++; x.find(b).Gold--; return nil })
+		require.Empty(t, x.one().(*wire.Bundle).After)
+	}
+}
