@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/internal/test/testcluster"
 )
 
-// Pouch holds gold in memory.
-type Pouch struct {
+// Wad holds gold in memory.
+type Wad struct {
 	do.Object
 	Gold int64 `do:"required,broadcast"`
 }
@@ -23,23 +23,23 @@ type Pouch struct {
 func BenchmarkReadAmongPayments(b *testing.B) {
 	c := testcluster.New(b)
 	registry := do.NewRegistry()
-	require.NoError(b, registry.Class(Pouch{}))
+	require.NoError(b, registry.Class(Wad{}))
 	r, err := ai.Connect(b.Context(), ai.Config{Director: c.Director, Registry: registry, Name: "bank", Log: c.Log})
 	require.NoError(b, err)
 	c.Run(r.Run)
-	all := make([]*Pouch, 250)
+	all := make([]*Wad, 250)
 	require.NoError(b, r.DoWait(b.Context(), func(context.Context) error {
 		for i := range all {
-			all[i] = do.New[Pouch]()
-			if err := r.Create(all[i], ai.Place{}); err != nil {
+			all[i] = do.New[Wad]()
+			if err := r.CreateAs(all[i], ai.Place{}); err != nil {
 				return err
 			}
 		}
 		return nil
 	}))
 	pay := func(context.Context) error {
-		ai.Find[Pouch](r, all[rand.IntN(len(all))].ID()).Gold--
-		ai.Find[Pouch](r, all[rand.IntN(len(all))].ID()).Gold++
+		ai.Find[Wad](r, all[rand.IntN(len(all))].ID()).Gold--
+		ai.Find[Wad](r, all[rand.IntN(len(all))].ID()).Gold++
 		return nil
 	}
 	var slowest time.Duration
@@ -52,7 +52,7 @@ func BenchmarkReadAmongPayments(b *testing.B) {
 		}
 		began, sum := time.Now(), int64(0)
 		require.NoError(b, r.DoWait(b.Context(), func(context.Context) error {
-			for _, p := range ai.FindAll[Pouch](r) {
+			for _, p := range ai.FindAll[Wad](r) {
 				sum += p.Gold
 			}
 			return nil

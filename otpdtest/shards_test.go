@@ -33,7 +33,7 @@ func newStashWorld(t *testing.T, stashes int, options ...Option) *stashWorld {
 	w.game = w.AI("game", func(ctx context.Context, r *ai.Repository) error {
 		for i := range stashes {
 			w.all = append(w.all, do.New[Stash]())
-			if err := r.Create(w.all[i], ai.Place{Partition: do.Partition(1 + i%4)}); err != nil {
+			if err := r.CreateAs(w.all[i], ai.Place{Partition: do.Partition(1 + i%4)}); err != nil {
 				return err
 			}
 		}
@@ -131,6 +131,7 @@ func TestReaderDoesNotStarve(t *testing.T) {
 			}
 			w.Advance(time.Second / 1400)
 		}
+		w.Advance(time.Second)
 		require.Equal(t, []int{7, 7}, []int{reads, runs})
 	})
 }
