@@ -10,7 +10,7 @@ import "github.com/otpd/otpd/fields"
 // It reports whether it has.
 func (a *Activity) passOn() bool {
 	o := a.Object
-	if !a.forAI || a.sent || o.Runs || o.RanAtEnd || a.s.Scheduler.Closed.Load() {
+	if !a.forAI || a.sent || o.Runs || o.RanAtEnd || !a.s.Shards.Known(o.ID) || a.s.Scheduler.Closed.Load() {
 		return false
 	}
 	a.s.port.(directSender).PassEvents(o, fields.MapOf(fields.Pair{Number: a.Field.Number, Value: a.Arg}), a.From.Channel)
