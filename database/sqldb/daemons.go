@@ -217,11 +217,11 @@ func (ds *Daemons) Leave(ctx context.Context) error {
 const askText = `UPDATE otpd_daemon SET asked = statement_timestamp() WHERE id = $1`
 
 // claimText gives this daemon the next term unless another one has held the registry lately. If most daemons hear nothing of that one, it is
-// cut off from them, and does not count.
+// cut off from them, and does not count. Daemons ask four times a second. An older question must not help a leader that has just lost.
 const claimText = `UPDATE otpd_daemon SET term = (SELECT greatest(max(term), $2) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
 	WHERE id = $1 AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
 			WHERE id <> $1 AND term = (SELECT max(term) FROM otpd_daemon) AND held > statement_timestamp() - interval '%[1]d ms')
-		OR (SELECT 2 * count(*) FILTER (WHERE asked > statement_timestamp() - interval '%[1]d ms') > count(*) FROM otpd_daemon
+		OR (SELECT 2 * count(*) FILTER (WHERE asked > statement_timestamp() - interval '750 ms') > count(*) FROM otpd_daemon
 			WHERE joined AND seen > statement_timestamp() - interval '%[2]d ms'))`
 
 // wonText begins the count of who hears nothing anew if a claim succeeds.

@@ -41,6 +41,9 @@ func (k *Keeper) Leads() (election uint64) {
 	return electionOf(k.keeps)
 }
 
+// beaten reports whether another daemon has taken the registry from this one, which has not heard it since.
+func (k *Keeper) beaten() bool { return k.lost != 0 && k.lost >= electionOf(k.term) }
+
 // confirmed reports whether this daemon leads, and the arbiter has said so lately.
 func (k *Keeper) confirmed() bool { return k.Leads() != 0 && (!k.arbiter || k.now-k.held < Patience) }
 
@@ -100,7 +103,7 @@ func (k *Keeper) elect() {
 		k.question = Hold{k.Leads()}
 	case k.Leads() != 0 || since < claimEvery || !silent && !isDeputy(k.term):
 		return
-	case k.lost != 0 && k.lost >= electionOf(k.term):
+	case k.beaten():
 		k.question = Claim{Patience: patienceBeaten}
 	default:
 		k.question = Claim{Patience, !k.listed}
@@ -127,7 +130,7 @@ func (k *Keeper) verdict(v Verdict) {
 	case holds:
 		k.held = k.posed
 	case v.Election >= electionOf(k.term): // else the arbiter has gone back, or this answer is late
-		if k.held = k.posed; k.Silent() > k.lease*5/6 { // it may be dead for a majority, which needs time to take the registry back
+		if k.held = k.posed; k.Silent() > k.lease*5/6 || k.beaten() { // it may be dead for a majority, which needs time to take the registry back
 			k.back = k.now + k.lease
 		}
 		k.keep(max(v.Election<<deputyBits, afterDeputy(k.term)))

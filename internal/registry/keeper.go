@@ -188,7 +188,7 @@ func (k *Keeper) hear(p Position) bool {
 		}
 	case p.Term < k.term:
 		return false
-	case n != nil && n.State == Dead:
+	case n != nil && n.State == Dead && k.own.Daemon: // any other process may have come from the wrong side of a cut
 		k.emit(Vote{k.own.Node, p.Registrar})
 		return false
 	case k.keeps != 0 && !k.yield(p.Term):

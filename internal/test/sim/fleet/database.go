@@ -20,6 +20,8 @@ type database struct {
 // daemonRow has the times until which a daemon counts as alive, and at which it has held and asked for the registry; 0: never.
 type daemonRow struct{ alive, held, asked time.Duration }
 
+const askTime = 750 * ms
+
 type row struct {
 	placement.Row
 	saved *memory
@@ -74,7 +76,7 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 	lately := func(t time.Duration) bool { return t != 0 && now-t < patience }
 	p.row.asked = now
 	living := slices.DeleteFunc(slices.Clone(db.daemons), func(r *daemonRow) bool { return r.alive <= now })
-	asked := slices.DeleteFunc(slices.Clone(living), func(r *daemonRow) bool { return !lately(r.asked) })
+	asked := slices.DeleteFunc(slices.Clone(living), func(r *daemonRow) bool { return r.asked == 0 || now-r.asked >= askTime })
 	if isNew && slices.ContainsFunc(living, func(r *daemonRow) bool { return r != &p.row }) || db.leader != nil && db.leader != &p.row && lately(db.leader.held) && 2*len(asked) <= len(living) {
 		return 0
 	}

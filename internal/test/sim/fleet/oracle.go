@@ -84,6 +84,19 @@ func (p *process) disturbed(since time.Duration) bool {
 	return p.stop.touches(since, now) || slices.ContainsFunc(p.machine.cuts, func(x period) bool { return x.touches(since, now) })
 }
 
+// inMajority reports whether a daemon has been one of a majority for a while, in which all reach each other and the database.
+func (p *process) inMajority() bool {
+	f, count := p.f, 0
+	for _, o := range f.daemons() {
+		since := f.now - 3*lease
+		cut := p.machine.cuts[o.machine.index].touches(since, f.now)
+		if !cut && !o.stop.touches(since, f.now) && !f.db.missed(o, since) && o.born < since && o.told == 0 && !o.declared || o == p {
+			count++
+		}
+	}
+	return 2*count > len(f.machines) && !p.stop.touches(f.now-3*lease, f.now) && !f.db.missed(p, f.now-3*lease)
+}
+
 // judgeChange: a living daemon is only declared dead if others have not reached it, and if the database lets them take over.
 func (f *fleet) judgeChange(registrar *process, c registry.Change) {
 	p := f.find(c.Record.Node)
@@ -98,6 +111,8 @@ func (f *fleet) judgeChange(registrar *process, c registry.Change) {
 	switch since := f.now - registry.Patience - second; {
 	case !p.disturbed(f.now - 2*lease):
 		f.fail("%s is declared dead, although the others reach it", p.name)
+	case p.inMajority() && !slices.ContainsFunc(f.daemons(), func(o *process) bool { return o != registrar && registrar.reaches(o) }):
+		f.fail("%s is declared dead by a daemon that is cut off from all others", p.name)
 	case f.db.away.touches(since, since) && f.db.away.touches(f.now, f.now):
 		f.fail("%s is declared dead while the database is away", p.name)
 	}
