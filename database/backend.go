@@ -69,7 +69,7 @@ const (
 	MaxPage = 1000
 	// MaxBatch is the most operations of one Do.
 	MaxBatch = 10000
-	// MaxParts is the most objects of one transaction.
+	// Deprecated: a transaction has no limit of objects.
 	MaxParts = 64
 	// OutcomeLife is how long at least the outcome of a transaction is kept.
 	OutcomeLife = 24 * time.Hour

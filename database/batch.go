@@ -51,8 +51,8 @@ func (s *State) number() uint32 {
 	return s.works
 }
 
-// giveUp answers the waiting requests, because the database is away: the senders try again. Transactions that may be
-// committed already stay. What waits for a running batch is answered when that ends.
+// giveUp answers the waiting requests, because the database is away: the senders try again.
+// What waits for a running batch is answered when that ends.
 func (s *State) giveUp(text string, out *wire.Outbox) {
 	s.reason = text
 	waiting := s.queue.waiting
@@ -61,10 +61,6 @@ func (s *State) giveUp(text string, out *wire.Outbox) {
 		switch {
 		case s.queue.runs(r):
 			s.queue.add(r)
-		case r.doubted:
-			s.txs.doubt(r)
-		case r.tx != nil:
-			s.txs.refuse(r.tx, &wire.Failed{DO: r.tx.id, Code: wire.CodeAway, Text: text}, out)
 		default:
 			_ = s.fail(r, wire.CodeAway, text, out)
 		}
@@ -77,7 +73,6 @@ func (s *State) giveUp(text string, out *wire.Outbox) {
 		_ = s.fail(&o.request, wire.CodeAway, text, out)
 	}
 	s.offers = s.offers[:writing]
-	s.txs.giveUp(text, out)
 }
 
 // worked answers the requests of a batch.
@@ -103,8 +98,8 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 		s.counters.Failures++
 		for _, r := range done.requests {
 			switch {
-			case r.tx != nil:
-				s.txs.doubt(r)
+			case r.commit != nil:
+				s.committed(r, &wire.DBResult{Code: wire.CodeAway, Text: text}, out)
 			case r.op.Kind.writes() && !r.asks:
 				_ = s.fail(r, wire.CodeAway, text+"; "+wire.MaybeStored, out)
 			default:
@@ -150,8 +145,8 @@ func (s *State) result(b *batch, r *request, res *wire.DBResult, out *wire.Outbo
 		res = &wire.DBResult{Code: code, Text: text}
 	}
 	switch {
-	case r.tx != nil:
-		s.txs.ran(r, res, out)
+	case r.commit != nil:
+		s.committed(r, res, out)
 	case res.Code != wire.CodeOK:
 		_ = s.failWith(r, &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}, out)
 	default:
@@ -173,7 +168,7 @@ func (s *State) answer(r *request, res *wire.DBResult, out *wire.Outbox) {
 		out.SendTo(r.From, service, found)
 		return
 	case wire.TypeDBOutcome:
-		tellOutcome(r, res.Row != 0, out)
+		out.SendTo(r.From, service, &wire.DBDecided{Context: r.Context, Tx: r.DO, Committed: res.Row != 0})
 		return
 	case wire.TypeDBSet, wire.TypeDBDelete:
 		announce(r.From, &r.op, res.Row, out)

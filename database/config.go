@@ -17,7 +17,7 @@ type Config struct {
 	// Workers is the most batches that run at once; default 1. Batches about the same object always run one after the other, and
 	// so do the writing transactions of a database that can go back: see Numberer.
 	Workers int `json:"workers"`
-	// Waiting is the most requests that may wait, and the most transactions that may run. Further ones are refused with
+	// Waiting is the most requests that may wait. Further ones are refused with
 	// CodeOverload. Default 65536.
 	Waiting int `json:"waiting"`
 	// Manual refuses a schema that needs changes of the tables. A person makes them (otpd migrate up).
@@ -27,7 +27,7 @@ type Config struct {
 	Replace bool `json:"replace,omitempty"`
 	// Deprecated: Cluster has no effect.
 	Cluster bool `json:"cluster,omitempty"`
-	// FreezeTimeout is how long a transaction waits for the States of its objects; default 5 s.
+	// Deprecated: FreezeTimeout has no effect. A State coordinates a transaction, within its AnswerTimeout.
 	FreezeTimeout time.Duration `json:"freezeTimeout"`
 }
 
@@ -37,6 +37,7 @@ const (
 	DefaultWorkers = 1
 	DefaultWaiting = 1 << 16
 
+	// Deprecated: Config.FreezeTimeout has no effect.
 	DefaultFreezeTimeout = 5 * time.Second
 )
 
@@ -58,10 +59,6 @@ func (c Config) withDefaults() (Config, error) {
 		if *d.value < 1 || *d.value > d.most {
 			return c, fmt.Errorf("database: %s is %d, want 1 to %d: %w", d.name, *d.value, d.most, ErrConfig)
 		}
-	}
-	c.FreezeTimeout = cmp.Or(c.FreezeTimeout, DefaultFreezeTimeout)
-	if c.FreezeTimeout < 0 {
-		return c, fmt.Errorf("database: freezeTimeout is %s: %w", c.FreezeTimeout, ErrConfig)
 	}
 	if c.Partitions == 0 {
 		return c, fmt.Errorf("database: no partitions: %w", ErrConfig)

@@ -14,9 +14,6 @@ func CheckParts(op *Op) error {
 		if op.ID.IsZero() {
 			return fmt.Errorf("%w: a transaction without id", ErrValue)
 		}
-		if n > MaxParts {
-			return fmt.Errorf("%w: a transaction of %d objects, want 1 to %d", ErrValue, n, MaxParts)
-		}
 	}
 	if n == 0 {
 		return fmt.Errorf("%w: %s of no objects", ErrValue, what)

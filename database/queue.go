@@ -39,7 +39,7 @@ func (b *batch) with(results []wire.DBResult) iter.Seq2[*request, []wire.DBResul
 func (q *queue) add(r *request) { q.waiting = append(q.waiting, r) }
 
 // objects yields the objects for which a request has to wait its turn. A find has none, and the objects of a transaction are
-// frozen.
+// held by their States.
 func (r *request) objects(yield func(do.ID) bool) {
 	if !r.DO.IsZero() && !yield(r.DO) || r.op.Kind != OpGroup {
 		return

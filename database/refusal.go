@@ -42,13 +42,8 @@ func (s *State) refusesWrites(code wire.Code, text string) {
 	s.refusal.code, s.refusal.text = code, text
 }
 
-// takesWrites notes that the database takes writes, and repeats the transactions whose outcome is unknown.
-func (s *State) takesWrites() {
-	if s.refusal.code != wire.CodeOK {
-		s.refusal.code, s.refusal.text = wire.CodeOK, ""
-		s.txs.runAgain(0)
-	}
-}
+// takesWrites notes that the database takes writes.
+func (s *State) takesWrites() { s.refusal.code, s.refusal.text = wire.CodeOK, "" }
 
 // heedRefusals counts the errors in the results of a batch, and notes whether the database took its writes.
 func (s *State) heedRefusals(b *batch, results []wire.DBResult) {

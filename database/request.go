@@ -21,9 +21,7 @@ type request struct {
 	all    *wire.DBWriteAll
 	groups []Op // of all: what the backend is asked in place of op, which has all their parts
 
-	tx      *transaction // that op is to commit
-	doubted bool         // an earlier attempt may have committed tx
-	about   do.ID        // the transaction whose outcome is asked for
+	commit *wire.DBCommit // of a transaction
 }
 
 // mayComeBack reports whether the backend may have to be asked a second time, because the class of the object was not known.

@@ -23,7 +23,6 @@ type State struct {
 	schema  *do.Schema // nil if there is none yet
 
 	queue queue
-	txs   transactions
 
 	// What the backend works on.
 	works       uint32 // the last number given
@@ -79,9 +78,7 @@ func New(cfg Config) (*State, error) {
 	s := &State{
 		cfg: cfg, log: new(txLog), batches: make(map[uint32]*batch),
 		queue: queue{busy: make(map[do.ID]struct{})},
-		txs:   transactions{running: make(map[do.ID]*transaction), lanes: make(map[do.ID][]*transaction)},
 	}
-	s.txs.state = s
 	return s, nil
 }
 
@@ -110,24 +107,19 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.DBList:
 		return s.list(&m, b, out)
 	case *wire.DBTransact:
-		return s.txs.transact(&m, b, out)
+		return s.transact(&m, b, out)
+	case *wire.DBCommit:
+		return s.commit(&m, b, out)
 	case *wire.DBOutcome:
-		return s.txs.outcome(&m, b, out)
+		return s.outcome(&m, b, out)
 	case *wire.SchemaGet:
 		return s.schemaGet(&m, out)
 	case *wire.SchemaSet:
 		return s.schemaSet(&m, b, out)
 
-	// From States, about the objects of transactions.
-	case *wire.Frozen:
-		s.txs.frozen(b, out)
-	case *wire.Thawed:
-		s.txs.thawed(b, out)
-
 	// Time, and outcomes of work.
 	case *wire.Tick:
 		s.now = max(s.now, b.Unix)
-		s.txs.expire(out)
 		s.makeWork(out)
 	case *wire.DBWorked:
 		s.wentBack(b.Back, out)
@@ -160,7 +152,7 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+len(s.batches)+len(s.offers)+len(s.txs.running) == 0
+	return len(s.queue.waiting)+len(s.batches)+len(s.offers) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

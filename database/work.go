@@ -285,7 +285,7 @@ func detail(err error) string {
 
 // codeOf returns the code for the error of one operation. After an unknown error the sender tries again. It does so, too, if the
 // tables do not fit the schema (ErrSchema), because somebody who changed them by hand may repair them. Only transactions are
-// refused then, so that their objects do not stay frozen.
+// refused then, so that their objects do not stay held.
 func codeOf(kind OpKind, err error) wire.Code {
 	for _, known := range outcomes {
 		if errors.Is(err, known.err) {

@@ -108,7 +108,7 @@ func newStage(t testing.TB) *stage {
 //	dblist Avatar limit=2 after=avatar1 from=ai1
 //	transact trade from=ai1, and below it: part avatar1 row=2 Gold=3 / if Gold=4 / empty Team
 //	together from=state1, and below it: set avatar1 row=2 epoch=1 Gold=3 / create avatar2 class=Avatar / delete avatar3
-//	frozen trade avatar1 epoch=1 failed=NotDB / thawed trade avatar1   what States say
+//	commit trade from=state1 epoch=1, with the same below it, or with what together has
 //	outcome trade from=ai1
 //	wait 5s   time passes
 //	schemaget from=ai1 / offer grown from=ai1 / offer raw=garbage from=ai1
@@ -260,14 +260,8 @@ func (s *stage) message(cmd *scenario.Command) (m wire.Message, err error) {
 		m.Body, err = s.transact(cmd, context, id)
 	case "together":
 		m.Body, err = s.together(cmd, context)
-	case "frozen":
-		b := &wire.Frozen{Tx: id, DO: s.world.ID(cmd.Word(1)), Epoch: uint32(s.number(cmd, "epoch", 0))}
-		if name, ok := cmd.Get("failed"); ok {
-			b.Code = codeNamed(name)
-		}
-		m.Body = b
-	case "thawed":
-		m.Body = &wire.Thawed{Tx: id, DO: s.world.ID(cmd.Word(1))}
+	case "commit":
+		m.Body, err = s.commit(cmd, context, id)
 	case "outcome":
 		m.Body = &wire.DBOutcome{Context: context, Tx: id}
 	case "schemaget":
@@ -384,6 +378,23 @@ func (s *stage) transact(cmd *scenario.Command, context uint32, id do.ID) (b *wi
 			return nil, err
 		}
 	}
+	return b, nil
+}
+
+func (s *stage) commit(cmd *scenario.Command, context uint32, tx do.ID) (wire.Body, error) {
+	writer, err := s.world.Channel("ai1")
+	require.NoError(s.t, err)
+	b := &wire.DBCommit{Context: context, Tx: tx, Writer: writer}
+	if len(cmd.Sub) > 0 && cmd.Sub[0].Name == "set" {
+		all, err := s.together(cmd, context)
+		require.NoError(s.t, err)
+		b.Writes = all.Writes
+		return b, nil
+	}
+	asked, err := s.transact(cmd, context, tx)
+	require.NoError(s.t, err)
+	b.Parts = asked.Parts
+	b.Epochs = slices.Repeat([]uint32{uint32(s.number(cmd, "epoch", 0))}, len(b.Parts))
 	return b, nil
 }
 

@@ -22,6 +22,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if s.refusals.dooms(m.From, b.After, s.waits.lines) {
 		return s.fail(r, wire.CodeConflict, wire.EarlierRefused, out)
 	}
+	asked := *m // participants apply the patches when they hold the objects
 	b, refusal := s.wholeBundle(b)
 	if m.Body = b; refusal != nil {
 		return s.failWith(r, refusal, out)
@@ -34,8 +35,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 		refusal = refused(wire.CodeDenied, "a field with review is set by itself")
 	}
 	if refusal == nil && d.elsewhere {
-		s.joints.begin(m, &d, out)
-		return nil
+		return s.coordinator.begin(&asked, out)
 	}
 	if refusal == nil && d.unique != nil {
 		if refusal, _, _ = s.moves.checkHere(d.moves); refusal == nil {
@@ -117,7 +117,7 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		return o.row()
 	case wire.OpUnset:
 		set, c, _, _ := unsetting(o.class, op.Fields.Numbers())
-		s.sets.unset(o, set, c, from, out)
+		s.sets.unset(o, set, c, from, true, out)
 		return o.row()
 	case wire.OpMove:
 		s.move(o, op.Location, onward, from, out)

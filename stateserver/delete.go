@@ -177,7 +177,8 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 		s.waits.deadAIs.add(b.AI.ID, struct{}{}, s.now)
 		s.sleepers.dropAll(b.AI)
 		s.refuseCreations(b.AI, out)
-		s.joints.deleteCreated(b.AI, out)
+		s.coordinator.aiGone(b.AI, out)
+		s.participant.aiGone(b.AI)
 	}
 	for _, o := range found {
 		// It may have been deleted with an ancestor.
@@ -198,11 +199,6 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 // refuseCreations refuses waiting messages that would give an object to an AI that is gone. The object would be created after the
 // order to delete those of this AI.
 func (s *State) refuseCreations(ai do.Channel, out *wire.Outbox) {
-	for _, j := range slices.Clone(s.joints.resting) {
-		if givesAI(j.message.Body, ai) {
-			s.joints.refuse(j, &wire.Failed{Code: wire.CodeGone}, out)
-		}
-	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.waits.lines), do.ID.Compare) {
 		p := s.waits.blockOf(id)
 		s.waits.removeIf(id, func(m *wire.Message) bool { // first, or the end of the block would let them through
@@ -212,11 +208,7 @@ func (s *State) refuseCreations(ai do.Channel, out *wire.Outbox) {
 			_ = s.fail(requestOf(m), wire.CodeGone, "", out)
 			return true
 		})
-		if p != nil && p.share != nil {
-			if j := p.share.joint; j != nil && j.share == p.share && givesAI(p.share.bundle, ai) {
-				s.joints.refuse(j, &wire.Failed{Code: wire.CodeGone}, out)
-			}
-		} else if p != nil && p.move != nil && givesAI(p.move.message.Body, ai) {
+		if p != nil && p.move != nil && givesAI(p.move.message.Body, ai) {
 			s.moves.decided(p.move, &wire.Failed{Code: wire.CodeGone}, out)
 		} else if p != nil && p.held != nil && givesAI(p.held.message.Body, ai) {
 			p.held.late = true

@@ -23,7 +23,7 @@ func (s *State) depose(out *wire.Outbox) {
 	for s.rows.abandon(out); len(s.requests.sent) > 0; s.rows.abandon(out) {
 		s.requestRefused(s.requests.sent[0], wire.CodeEpoch, "", out)
 	}
-	s.joints.depose(out)
+	s.coordinator.depose(out)
 	for s.calls.deadlines.Len() > 0 {
 		s.calls.end(s.calls.deadlines.First(), wire.CodeUnknown, out)
 	}
@@ -34,7 +34,7 @@ func (s *State) depose(out *wire.Outbox) {
 	}
 	s.refuseParked(out)
 	s.moves.order, s.moves.pending, s.forSchema, s.moves.resumed = nil, nil, nil, nil
-	s.txHolds, s.waits = txHolds{}, waits{}
+	s.participant, s.post.local, s.waits = participant{}, nil, waits{}
 	s.asked = 0
 }
 

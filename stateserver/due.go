@@ -1,7 +1,5 @@
 package stateserver
 
-import "slices"
-
 // Next returns when the State needs its next Tick, in Unix nanoseconds. It is 0 if nothing is due.
 func (s *State) Next() int64 {
 	next := int64(0)
@@ -30,16 +28,11 @@ func (s *State) Next() int64 {
 	if len(s.moves.order) > 0 {
 		at(s.moves.order[0].until)
 	}
-	if i := slices.IndexFunc(s.joints.all, func(j *joint) bool { return j.stage != jointOver }); i >= 0 {
-		at(s.joints.all[i].until)
+	if due := &s.coordinator.due; due.Len() > 0 {
+		at(due.At(due.First()))
 	}
-	if i := slices.IndexFunc(s.joints.openPromises, func(p *promise) bool { return !p.over }); i >= 0 {
-		at(s.joints.openPromises[i].until)
-	}
-	for _, j := range s.joints.resting {
-		if j.stage == jointRests {
-			at(j.due)
-		}
+	if due := &s.participant.due; due.Len() > 0 {
+		at(due.At(due.First()))
 	}
 	if s.asked != 0 {
 		at(s.askedAt + schemaRetry)
@@ -50,11 +43,6 @@ func (s *State) Next() int64 {
 	if words := &s.waits.words; words.Len() > 0 {
 		at(words.At(words.First()))
 	}
-	for _, f := range s.txHolds.all { // they are not sorted: a hold whose question was not answered waits again
-		if !f.asked {
-			at(f.at + int64(s.cfg.AnswerTimeout))
-		}
-	}
 	return next
 }
 
@@ -64,5 +52,5 @@ func (s *State) Written() bool { return s.rows.unsaved+len(s.requests.open) == 0
 // Idle reports whether nothing waits to be written, and no answer about writes is awaited from the database, an AI or another
 // State.
 func (s *State) Idle() bool {
-	return s.Written() && len(s.txHolds.all)+s.waits.words.Len()+len(s.joints.attempts)+len(s.joints.promises) == 0
+	return s.Written() && s.waits.words.Len()+len(s.coordinator.open)+len(s.participant.open) == 0
 }

@@ -296,7 +296,7 @@ func (s *State) deleteFields(m *wire.Message, b *wire.DeleteFields, out *wire.Ou
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
 	}
-	s.sets.unset(o, set, c, m.From, out)
+	s.sets.unset(o, set, c, m.From, true, out)
 	if b.Durable {
 		s.rows.commit(&commit{request: r, version: o.version()}, out, o.row())
 		return nil
@@ -326,18 +326,22 @@ func unsetting(class *class, numbers iter.Seq[fields.Number]) (set fields.Map, c
 	return fields.MapOf(pairs...), c, wire.CodeOK, ""
 }
 
-// unset applies the result of unsetting and sends the Update.
-func (fs *fieldSets) unset(o *object, set fields.Map, c checked, writer do.Channel, out *wire.Outbox) {
+// unset applies the result of unsetting and sends the Update. write is as in apply.
+func (fs *fieldSets) unset(o *object, set fields.Map, c checked, writer do.Channel, write bool, out *wire.Outbox) {
+	w := o.row()
+	if !write {
+		w = nil
+	}
 	for it := set.Iter(); it.Next(); {
 		f := o.class.Field(it.Number())
 		if !fields.IsNil(it.Value()) {
-			fs.store(o, o.row(), f, it.Value())
+			fs.store(o, w, f, it.Value())
 			continue
 		}
 		if f.Slot >= 0 {
 			o.unset(f.Slot)
 		}
-		if w := o.row(); w != nil && f.Keywords.Has(fields.DB) {
+		if w != nil && f.Keywords.Has(fields.DB) {
 			fs.rows.write(w, f.Number, nil)
 		}
 	}

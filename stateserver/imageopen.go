@@ -72,14 +72,9 @@ func (b *block) message(id do.ID) (m wire.Message) {
 	m.To = []do.Channel{do.ObjectChannel(id)}
 	switch {
 	case b == nil:
-	case b.share != nil && b.share.promise != nil && slices.Contains(b.share.promise.dos, id):
-		sh := b.share
-		m.To = objectChannels(sh.promise.dos)
-		m.From, m.Body = sh.key.decides, &wire.PrepareBundle{Context: sh.key.context, Writer: sh.writer, Bundle: *sh.bundle, Lost: sh.lostImages}
-	case b.share != nil || b.ids[0] != id:
-	case b.txHold != nil:
-		h := b.txHold
-		m.From, m.Body = database, &wire.Freeze{Tx: h.tx, Attempt: h.attempt, DO: h.id, By: h.by, Fields: h.fields}
+	case b.part != nil && b.part.at == id:
+		return b.part.image()
+	case b.part != nil || b.ids[0] != id:
 	case b.held != nil && !b.held.dropped:
 		return b.held.message
 	case b.erase != nil:
@@ -93,9 +88,7 @@ func (b *block) message(id do.ID) (m wire.Message) {
 // message is the answer that waits for the database. It is in the images of all objects that it waits for.
 func (c *commit) message() (m wire.Message) {
 	switch {
-	case c.end != nil || c.failed: // the first is in the image of a bundle
-	case c.part != nil:
-		m.To, m.Body = []do.Channel{c.decides}, c.part
+	case c.end != nil || c.failed: // the first is in the image of a participant
 	case c.Context != 0:
 		m.To = []do.Channel{c.From}
 		m.Body = &wire.Done{Context: c.Context, Of: c.Of, DO: c.DO, Version: c.version, Others: c.others}
@@ -113,7 +106,7 @@ type waitingAnswer struct {
 
 func (list *waitingAnswers) add(c *commit, w *rowWriter) {
 	i := slices.IndexFunc(*list, func(a waitingAnswer) bool {
-		return a.commit.From == c.From && a.commit.Context == c.Context && a.commit.decides == c.decides
+		return a.commit.From == c.From && a.commit.Context == c.Context
 	})
 	if i < 0 {
 		i = len(*list)
@@ -126,56 +119,11 @@ func (list *waitingAnswers) add(c *commit, w *rowWriter) {
 func (im *Images) others() map[do.ID][]wire.Message {
 	all := make(map[do.ID][]wire.Message)
 	add := func(id do.ID, m wire.Message) { all[id] = append(all[id], m) }
-	im.openBundles(add)
+	im.state.coordinator.images(add)
+	im.state.participant.images(add)
 	im.openRoles(add)
 	im.state.refusals.open(add)
 	return all
-}
-
-// openBundles adds the bundles that this State decides, by their objects. The other States have to be told what was decided, or that
-// the attempt is over and another one begins. Whoever asked for a bundle that is decided still waits for the answer. What it created for an
-// AI elsewhere has to go when that AI dies.
-func (im *Images) openBundles(add func(do.ID, wire.Message)) {
-	self := im.state.self
-	for _, b := range im.state.joints.births {
-		add(b.id, wire.Message{To: []do.Channel{self}, From: self, Body: &wire.DeleteAIObjects{AI: b.ai}})
-	}
-	for _, j := range im.state.joints.all {
-		id := j.bundle().DO
-		switch j.stage {
-		case jointOver:
-		case jointRests:
-			add(id, j.message)
-		case jointPrepares, jointWalks:
-			add(id, wire.Message{To: objectChannels(j.asked), From: self, Body: decision(nil, j.context, id)})
-			add(id, j.message)
-		case jointApplied:
-			for _, c := range j.calls {
-				if c != nil {
-					add(c.object.id, c.message())
-				}
-			}
-			add(id, wire.Message{To: []do.Channel{self}, From: j.message.From, Body: j.answers()})
-			if len(j.left) > 0 { // else only the database has not answered
-				add(id, wire.Message{To: objectChannels(j.left), From: self, Body: decision(j, j.context, id)})
-			}
-		}
-	}
-}
-
-// answers is the bundle without the replies that nobody waits for.
-func (j *joint) answers() *wire.Bundle {
-	b := *j.bundle()
-	calls := j.calls
-	b.Ops = slices.DeleteFunc(slices.Clone(b.Ops), func(op wire.Op) bool {
-		if op.Kind != wire.OpReply {
-			return false
-		}
-		gone := calls[0] == nil
-		calls = calls[1:]
-		return gone
-	})
-	return &b
 }
 
 // goOnWithOpen goes on with what is in Image.Open. What holds objects comes first.
@@ -183,21 +131,23 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 	open, turns := im.open, im.turns
 	im.open, im.turns = nil, nil
 	var later []waiting
-	joints := &im.state.joints
-	others := len(joints.all)
+	var coordinated []*wire.OpenTransaction
 	for _, id := range sortedIDs(open) {
 		for i, m := range open[id] {
-			if !slices.Contains(m.To, do.ObjectChannel(id)) {
+			prepare, _ := m.Body.(*wire.Prepare)
+			t, _ := m.Body.(*wire.OpenTransaction)
+			_, children := m.Body.(*wire.ChildrenHere)
+			switch {
+			case t != nil:
+				coordinated = append(coordinated, t)
+			case !slices.Contains(m.To, do.ObjectChannel(id)):
 				im.goOnWith(id, &m, out)
-				continue
-			}
-			switch m.Body.(type) {
-			case *wire.PrepareBundle:
-				if m.To[0] == do.ObjectChannel(id) { // it is in the images of all its objects, and has one answer
-					_ = im.state.Step(m, out)
+			case prepare != nil && prepare.Held:
+				if p := im.state.participant.resume(&m); p.Recorded { // it may not have voted yet
+					im.state.participant.flush(p, out)
 				}
-			case *wire.Freeze, *wire.ChildrenHere:
-				_ = im.state.Step(m, out)
+			case children:
+				im.state.remotes.childrenReported(&m, m.Body.(*wire.ChildrenHere), out)
 			default:
 				w := waiting{Message: m}
 				if at := slices.IndexFunc(turns[id], func(t wire.Turn) bool { return int(t.Message) == i }); at >= 0 {
@@ -212,9 +162,10 @@ func (im *Images) goOnWithOpen(out *wire.Outbox) {
 		im.state.rows.commit(&a.commit, out, a.writers...)
 	}
 	im.answers = nil
-	for _, j := range slices.Clone(joints.all[others:]) {
-		joints.goOn(j, out)
+	for _, t := range coordinated {
+		im.state.coordinator.resume(t, out)
 	}
+	im.state.goOn(out)
 	slices.SortStableFunc(later, func(a, b waiting) int { return cmp.Compare(a.turn, b.turn) })
 	for i := range later {
 		_ = im.state.Step(later[i].Message, out)
@@ -228,19 +179,10 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.Done:
 		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
-	case *wire.BundleApplied:
-		im.answers.add(&commit{request: request{Context: b.Context}, part: b, decides: m.To[0]}, s.rows.all[id])
 	case *wire.RestAI, *wire.WakeAI, *wire.SendFields, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
 		s.goOnWithRole(m)
 	case *wire.DeleteAIObjects:
-		s.joints.births = append(s.joints.births, birth{b.AI, id, s.now})
-	case *wire.Bundle:
-		s.joints.all = append(s.joints.all, &joint{message: *m, stage: jointApplied, until: s.now + int64(s.cfg.AnswerTimeout)})
-	case *wire.DecideBundle:
-		if b.Committed { // the Bundle was just before
-			s.joints.decided(s.joints.all[len(s.joints.all)-1], m.To, b)
-		}
-		out.Send(m.To, m.From, b)
+		s.coordinator.births.all = append(s.coordinator.births.all, birth{b.AI, id, s.now})
 	case *wire.Failed:
 		s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: id, Context: b.Context}})
 	case *wire.AskLastWord:

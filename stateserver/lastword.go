@@ -87,19 +87,14 @@ func (w *waits) wordBefore(m *wire.Message) (word *lastWord, own bool) {
 	if l == nil || l.word == nil {
 		return nil, false
 	}
-	return l.word, l.word.ai == rowAskedBy(m)
+	// An Activate begins a new life, which even the former AI has to wait for.
+	return l.word, l.word.ai == m.From && m.Body.Type() != wire.TypeActivate
 }
 
-// rowAskedBy returns the channel on whose behalf a message uses the row of an object. It is zero for an Activate, because that
-// begins a new life, which even the former AI has to wait for.
-func rowAskedBy(m *wire.Message) do.Channel {
-	switch b := m.Body.(type) {
-	case *wire.Activate:
-		return do.Channel{}
-	case *wire.Freeze:
-		return b.By
-	}
-	return m.From
+// awaitsWord reports whether a writer has to wait for the last word of another AI before it uses the row of an object.
+func (w *waits) awaitsWord(id do.ID, writer do.Channel) bool {
+	l := w.lines[id]
+	return l != nil && l.word != nil && l.word.ai != writer && w.world.objects[id] == nil
 }
 
 // beginWord makes messages for a deleted object wait for the last word of its AI, if that is awaited.

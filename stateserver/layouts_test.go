@@ -45,6 +45,9 @@ func inBothLayouts(t *testing.T) func(scenario.Command) (string, error) {
 		}
 		elsewhere, wrong := there.run(cmd)
 		text, err := here.run(cmd)
+		if there.ends = here.awaitsDatabase() || there.awaitsDatabase(); there.ends {
+			return text, err
+		}
 		if cmd.Name == "dump" && !here.world.Printer.Versions {
 			require.Equal(t, text, elsewhere, "line %d, where objects are in other States", cmd.Line)
 		}
@@ -66,6 +69,14 @@ func (l *layout) decides(cmd *scenario.Command) bool {
 		return l.begun
 	}
 	return false
+}
+
+// awaitsDatabase reports whether the database has to decide about a bundle. That is the one difference that several States make.
+func (s *stage) awaitsDatabase() bool {
+	return slices.ContainsFunc(s.sent, func(m wire.Message) bool {
+		b, ok := m.Body.(*wire.Prepare)
+		return ok && b.Held
+	})
 }
 
 func (l *layout) run(cmd scenario.Command) (string, error) {
@@ -159,6 +170,11 @@ func (s *stage) askedAbout(m *wire.Message) (names []string) {
 	case *wire.DBWriteAll:
 		for _, w := range b.Writes {
 			names = append(names, name[w.DO])
+		}
+		return names
+	case *wire.DBCommit:
+		for _, id := range rowsOf(b) {
+			names = append(names, name[id])
 		}
 		return names
 	case *wire.DBOutcome:

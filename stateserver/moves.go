@@ -59,7 +59,7 @@ type pendingMove struct {
 	again   bool               // the chain may have changed: repeat the walks
 	lead    do.ID              // rank: the lower DoID goes first
 	held    bool               // the moves belong to a bundle over several States and cannot change until that is decided
-	of      promiseKey         // that bundle
+	of      attempt            // that bundle
 	until   int64
 	decided bool
 	waiting []*wire.Probe // walks of other moves that wait for the decision
@@ -221,7 +221,7 @@ func (ms *moves) decided(p *pendingMove, refusal *wire.Failed, out *wire.Outbox)
 	ms.walked = parentsAIs(p.moves)
 	defer func() { ms.walked = nil }()
 	if p.held {
-		s.joints.walked(b.share.joint, refusal, out)
+		s.coordinator.walked(p.of.context, refusal, out)
 		return
 	}
 	ms.settle(p)
@@ -282,4 +282,54 @@ func (ms *moves) settle(p *pendingMove) {
 func (ms *moves) resume(p *pendingMove) {
 	ms.resumed = append(ms.resumed, p.waiting...)
 	p.waiting = nil
+}
+
+// release ends the moves of a block, if it has any.
+func (ms *moves) release(b *block) {
+	if p := b.move; p != nil {
+		ms.settle(p)
+		ms.resume(p)
+	}
+}
+
+// hold makes the moves of a prepared bundle pending until its block ends, and marks those that need a walk. Walks that come by an object
+// that the bundle moves wait, since what the vote says about the move must stay true.
+func (ms *moves) hold(b *block, d *draft, of attempt) {
+	if len(d.moves) == 0 {
+		return
+	}
+	b.move = &pendingMove{block: b, moves: d.moves, held: true, of: of}
+	seen := make(map[do.ID]bool)
+	for i, mv := range d.moves {
+		d.moves[i].walk = ms.mustWalk(d, mv, seen)
+	}
+	for _, mv := range d.moves {
+		if ms.state.mine(mv.id) {
+			ms.pending[mv.id] = b.move
+		}
+		if !mv.parent.IsZero() && ms.state.mine(mv.parent) {
+			ms.expect(mv.parent, arrival{id: mv.id, class: mv.class, by: of.coordinator}) // maybe no walk says so
+		}
+	}
+}
+
+// mustWalk reports whether the parents above the target of a move must be looked at, for an object of this State. An object that leaves
+// the world needs no walk. One with nothing below it closes no cycle, but a parent in another State has to know that a child comes: one
+// walk for each such parent does, and seen has those that have one.
+func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
+	if mv.parent.IsZero() || !ms.state.mine(mv.id) {
+		return false
+	}
+	until := len(d.ops)
+	if len(d.moves) > longPlan { // a later move below the object has a walk of its own, if it can close a cycle
+		until = mv.step + 1
+	}
+	if !ms.leaf(mv.id) || d.putsBelow(mv.id, until) {
+		return true
+	}
+	if ms.state.mine(mv.parent) || seen[mv.parent] && !ms.anyChoosy() {
+		return false
+	}
+	seen[mv.parent] = true
+	return true
 }

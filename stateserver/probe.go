@@ -133,7 +133,7 @@ func (ms *moves) walk(p *wire.Probe, out *wire.Outbox) *wire.Probed {
 // isOf reports whether a walk belongs to this move.
 func (p *pendingMove) isOf(probe *wire.Probe) bool {
 	if p.held {
-		return p.of == promiseKey{probe.Asker, probe.Attempt}
+		return p.of == attempt{probe.Asker, probe.Attempt}
 	}
 	return p.lead == probe.Lead
 }
@@ -198,12 +198,6 @@ func (ms *moves) probeAgain(out *wire.Outbox) {
 		if !p.decided {
 			p.next = 0
 			ms.advance(p, out)
-		}
-	}
-	for _, j := range slices.Clone(ms.state.joints.all) {
-		if j.stage == jointWalks {
-			j.share.block.move.next = 0
-			ms.advance(j.share.block.move, out)
 		}
 	}
 }

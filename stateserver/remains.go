@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -11,8 +12,12 @@ import (
 // Remains are what is left of a world whose States have all ended: their Replicas, in the order in which they were made. The zero value
 // is ready to use.
 type Remains struct {
+	// Outcome reads the outcome record of a transaction in the database, and aborts the transaction if there is none. It is needed only for
+	// a world of several States that ended during a commit. If it is nil, only the rows have the changes of such a transaction.
+	Outcome func(tx do.ID) (committed bool, err error)
+
+	states map[do.Partition][]do.Partition // all partitions of the State that had one; a shard of a cluster is loaded without the others
 	images map[do.ID]*wire.Image
-	known  map[do.Partition]bool // a shard of a cluster is loaded without the others
 	epoch  uint32
 	open   bool // something was under way
 }
@@ -20,10 +25,10 @@ type Remains struct {
 // Add takes in a Replica, which must not change any more.
 func (r *Remains) Add(b *wire.Replica) {
 	if r.images == nil {
-		r.images, r.known = make(map[do.ID]*wire.Image, len(b.Images)), make(map[do.Partition]bool)
+		r.images, r.states = make(map[do.ID]*wire.Image, len(b.Images)), make(map[do.Partition][]do.Partition)
 	}
 	for _, p := range b.Partitions {
-		r.known[p] = true
+		r.states[p] = b.Partitions
 	}
 	r.epoch = b.Epoch
 	for _, id := range b.Gone {
@@ -43,7 +48,7 @@ func (r *Remains) Add(b *wire.Replica) {
 // Asleep returns the images for the States of a new world: see wire.ImageAsleep. If the old one was killed, its sessions had no time to
 // take their objects with them: these are left out, and what is below them.
 func (r *Remains) Asleep(schema *do.Schema, killed bool) (*wire.Replica, error) {
-	if err := r.finishBundles(schema); err != nil {
+	if err := r.finishCommits(schema); err != nil {
 		return nil, err
 	}
 	var gone []do.ID
@@ -73,7 +78,7 @@ func (r *Remains) end(gone []do.ID) {
 		}
 		parent := img.Entry.Location.Parent
 		below[parent] = append(below[parent], id)
-		if p := r.images[parent]; r.known[parent.Partition()] && (p == nil || p.Is&(wire.ImageAlive|wire.ImageAsleep) == 0) {
+		if p := r.images[parent]; r.states[parent.Partition()] != nil && (p == nil || p.Is&(wire.ImageAlive|wire.ImageAsleep) == 0) {
 			gone = append(gone, id) // its State had not heard yet that it went with its parent
 		}
 	}
@@ -112,65 +117,66 @@ func asleep(img *wire.Image, schema *do.Schema) wire.Image {
 	return a
 }
 
-// finishBundles does what States had promised each other and were told to do, but had not done yet.
-func (r *Remains) finishBundles(schema *do.Schema) error {
+// finishCommits does the prepared parts of transactions that were committed.
+func (r *Remains) finishCommits(schema *do.Schema) error {
 	if !r.open {
 		return nil
 	}
-	decided := make(map[promiseKey]bool)
-	var promised []do.ID
-	for id, img := range r.images {
-		for _, m := range img.Open {
+	committed := make(map[attempt]bool)
+	var prepared []wire.Message
+	for _, id := range sortedIDs(r.images) {
+		for _, m := range r.images[id].Open {
 			switch b := m.Body.(type) {
-			case *wire.DecideBundle:
-				decided[promiseKey{m.From, b.Context}] = b.Committed
-			case *wire.PrepareBundle:
-				promised = append(promised, id)
+			case *wire.OpenTransaction:
+				committed[attempt{m.From, b.Prepare.Context}] = b.Committed
+			case *wire.Decision:
+				committed[attempt{m.From, b.Context}] = b.Committed
+			case *wire.Prepare:
+				// The previous release has neither Held nor Tx, and repeats the message for each of its recipients.
+				if (b.Held || b.Tx.IsZero()) && m.To[0].ID == id && len(b.Bundle.Ops) > 0 {
+					prepared = append(prepared, m)
+				}
 			}
 		}
 	}
-	slices.SortFunc(promised, do.ID.Compare)
-	for _, id := range slices.Compact(promised) {
-		for _, m := range r.images[id].Open {
-			if b, ok := m.Body.(*wire.PrepareBundle); ok && decided[promiseKey{m.From, b.Context}] {
-				if err := r.finish(b, id.Partition(), schema); err != nil {
-					return err
-				}
-			}
+	for _, m := range prepared {
+		b := m.Body.(*wire.Prepare)
+		commit, err := committed[attempt{m.From, b.Context}], error(nil)
+		if !commit && b.Recorded && r.Outcome != nil {
+			commit, err = r.Outcome(b.Tx)
+		}
+		if commit && err == nil {
+			err = r.finish(&m, schema)
+		}
+		if err != nil {
+			return fmt.Errorf("stateserver: finish transaction %s: %w", b.Tx, err)
 		}
 	}
 	return nil
 }
 
-// finish does the steps of a bundle in one partition, on a State that has nothing else.
-func (r *Remains) finish(b *wire.PrepareBundle, partition do.Partition, schema *do.Schema) error {
-	s, err := New(Config{Instance: do.WellKnown(1), Partitions: []do.Partition{partition}, Epoch: r.epoch, Schema: schema})
+// finish commits a prepared part, on a State that has nothing else.
+func (r *Remains) finish(m *wire.Message, schema *do.Schema) error {
+	partitions := r.states[m.To[0].ID.Partition()]
+	s, err := New(Config{Instance: do.WellKnown(1), Partitions: partitions, Epoch: r.epoch, Schema: schema})
 	if err != nil {
 		return err
 	}
-	var out wire.Outbox
 	before := &wire.Replica{}
-	for _, id := range bundleObjects(&b.Bundle) {
-		if img := r.images[id]; img != nil && s.mine(id) {
+	for _, id := range slices.DeleteFunc(objectsOf(m.Body.(*wire.Prepare)), func(id do.ID) bool { return !s.mine(id) }) {
+		if img := r.images[id]; img != nil {
 			closed := *img
 			closed.Open = nil
 			before.Images = append(before.Images, closed)
 		}
-		if s.mine(id) {
-			delete(r.images, id)
-		}
+		delete(r.images, id)
 	}
+	var out wire.Outbox
 	if err := s.Step(wire.Message{Body: before}, &out); err != nil {
 		return err
 	}
-	for i := range b.Bundle.Ops {
-		op := &b.Bundle.Ops[i]
-		if o := s.objects[op.DO]; op.Kind != wire.OpReply && s.mine(op.DO) && (o != nil || op.Kind == wire.OpCreate) {
-			s.bundles.doStep(op, o, false, b.Writer, nil, &out)
-		}
-	}
-	after := s.images.All()
-	after.Partitions, after.Epoch = []do.Partition{partition}, r.epoch
-	r.Add(after)
+	p := s.participant.resume(m)
+	s.participant.commit(p, nil, &out)
+	r.Add(s.images.replica(p.ids))
 	return nil
 }

@@ -21,9 +21,8 @@ type requests struct {
 
 // dbRequest is an unanswered request to the database.
 type dbRequest struct {
-	at     int64
-	block  *block  // a load, a dormant set, a unique value, or a deletion
-	txHold *txHold // a question about the outcome of a transaction
+	at    int64
+	block *block // a load, a dormant set, a unique value, or a deletion
 }
 
 // ask registers a request and returns its context.
@@ -75,8 +74,6 @@ func (s *State) databaseLost(out *wire.Outbox) {
 func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
 	switch r := s.requests.answered(b.Context); {
 	case r == nil:
-	case r.txHold != nil:
-		s.txHolds.loaded(r.txHold, b, out)
 	case r.block.until == untilLoaded:
 		s.rows.away = retry{}
 		r.block.dormant.loaded(b, out)
@@ -86,7 +83,7 @@ func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
 // databaseDone handles the answer to a DBSet or DBDelete.
 func (s *State) databaseDone(b *wire.Done, out *wire.Outbox) {
 	r := s.requests.answered(b.Context)
-	if r == nil || r.block == nil {
+	if r == nil {
 		return
 	}
 	s.rows.away = retry{}
@@ -134,8 +131,6 @@ func (s *State) unlessDeposed(err error, out *wire.Outbox) error {
 func (s *State) requestRefused(context uint32, code wire.Code, text string, out *wire.Outbox) {
 	switch r := s.requests.answered(context); {
 	case r == nil:
-	case r.txHold != nil:
-		s.txHolds.refused(r.txHold, code, out)
 	case r.block.erase != nil:
 		r.block.erase.refused(code, text, out)
 	case r.block.dormant != nil:
@@ -149,10 +144,6 @@ func (s *State) requestRefused(context uint32, code wire.Code, text string, out 
 func (s *State) rowWritten(id do.ID, out *wire.Outbox) {
 	switch p := s.waits.blockOf(id); {
 	case p == nil:
-	case p.until == untilThawed:
-		if p.txHold.draining {
-			s.txHolds.reportFrozen(p.txHold, out)
-		}
 	case p.until != untilDrained:
 	case p.held != nil:
 		if p.held.object.id == id { // else it is another object of the bundle
@@ -168,9 +159,6 @@ func (s *State) rowWritten(id do.ID, out *wire.Outbox) {
 // rowDelayed implements rowWaiters. It refuses a unique value or a DeleteDisk. The database would refuse it as well, and waiting
 // would block the object until the database is available again.
 func (s *State) rowDelayed(id do.ID, code wire.Code, text string, out *wire.Outbox) {
-	if takesNone(code) {
-		s.txHolds.refuseDraining(s.rows.all[id], code, text, out)
-	}
 	switch p := s.waits.blockOf(id); {
 	case p == nil || p.until != untilDrained:
 	case p.held != nil:

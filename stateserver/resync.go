@@ -14,11 +14,11 @@ func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 	if b.Ends(database) {
 		s.databaseLost(out)
 	}
+	s.coordinator.linkLost(b, out)
+	s.participant.linkLost(b, out)
 	if len(b.Hosts) == 0 {
 		return
 	}
-	s.joints.linkLost(b, out)
-	s.joints.promisesLost(b, out)
 	s.remotes.compare(b, out)
 }
 

@@ -117,9 +117,6 @@ type commit struct {
 	left    int            // writers that are not done yet
 	failed  bool           // a refusal was already sent
 
-	part    *wire.BundleApplied // the answer to the State that decides about a bundle, instead of that to a request
-	decides do.Channel          // that State
-
 	// end is called instead of sending an answer, if it is set.
 	end     func(code wire.Code, text string, out *wire.Outbox)
 	patient bool // end is not called for an attempt that fails
@@ -150,6 +147,12 @@ func (rs *rows) await(ids []do.ID, patient bool, done func(code wire.Code, text 
 	writers := make([]*rowWriter, len(ids))
 	for i, id := range ids {
 		writers[i] = rs.all[id]
+		if w := writers[i]; !patient && w != nil && w.pending() {
+			if code, text := rs.mayWrite(w.class); code != wire.CodeOK {
+				done(code, text, out)
+				return
+			}
+		}
 	}
 	rs.commit(&commit{end: done, patient: patient}, out, writers...)
 }
@@ -161,9 +164,6 @@ func (rs *rows) answer(c *commit, row uint64, code wire.Code, text string, out *
 	switch {
 	case c.end != nil:
 		c.end(code, text, out)
-	case c.part != nil:
-		c.part.Code, c.part.Text = code, text
-		out.SendTo(c.decides, rs.self, c.part)
 	case c.failed:
 		_ = rs.fail(c.request, code, text, out)
 	default:

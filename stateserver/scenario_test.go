@@ -35,6 +35,7 @@ type stage struct {
 	asked  []wire.Message              // of the database, unanswered
 	words  map[do.ID]*wire.AskLastWord // of AIs, unanswered
 	whoHas wire.Message                // the newest question who has a role
+	parts  []string                    // the parts that coordinate has named; the index + 1 is the context
 	sent   []wire.Message              // by the States, since the last command
 }
 
@@ -42,6 +43,7 @@ func newStage(t *testing.T) *stage {
 	s := &stage{t: t, world: scenario.NewWorld(readSchema(t, "testdata/world.dc")), net: &scenario.Net{}, all: make(map[string]*follower), words: map[do.ID]*wire.AskLastWord{}}
 	s.out.Printer = s.world.Printer
 	s.net.Print = func(m wire.Message) {
+		s.nameTransaction(m.Body)
 		s.out.Add(m)
 		s.sent = append(s.sent, m)
 		switch b := m.Body.(type) {
@@ -49,8 +51,6 @@ func newStage(t *testing.T) *stage {
 			s.words[b.DO] = b
 		case *wire.TakeRole:
 			s.whoHas = m
-		case *wire.Frozen, *wire.Thawed: // what the database said is answered so, and it does not answer again
-			return
 		}
 		if slices.Contains(m.To, do.Control(do.RoleDatabase)) {
 			s.asked = append(s.asked, m)
@@ -146,8 +146,10 @@ func (s *stage) do(cmd *scenario.Command) error {
 		return s.db(cmd)
 	case "schema":
 		return s.schema(cmd)
-	case "freeze", "thaw":
-		return s.transaction(cmd)
+	case "prepare", "decide":
+		return s.coordinate(cmd)
+	case "transact":
+		return s.transact(cmd)
 	}
 	if s.net.Command(cmd) {
 		return nil
@@ -271,18 +273,23 @@ func (s *stage) tick(cmd *scenario.Command) error {
 	return nil
 }
 
-// transaction is what the database role says: freeze avatar1 tx=trade by=ai1 Gold=3 / thaw avatar1 tx=trade committed row=7.
-func (s *stage) transaction(cmd *scenario.Command) error {
+// coordinate is what a coordinator in a State that is not there says about one object of a DBTransact:
+// prepare avatar1 tx=trade by=ai1 Gold=3 / decide avatar1 tx=trade committed row=7.
+func (s *stage) coordinate(cmd *scenario.Command) error {
 	id := s.world.ID(cmd.Word(0))
-	name, _ := cmd.Get("tx")
-	tx := s.world.ID(name)
-	m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: do.Control(do.RoleDatabase)}
-	number, _ := cmd.Get("attempt")
-	attempt, _ := strconv.ParseUint(number, 10, 64)
-	if cmd.Name == "thaw" {
-		row, _ := cmd.Get("row")
-		n, _ := strconv.ParseUint(row, 10, 64)
-		m.Body = &wire.Thaw{Tx: tx, DO: id, Committed: cmd.Has("committed"), Row: n, Again: cmd.Has("again"), Attempt: attempt}
+	tx, _ := cmd.Get("tx")
+	if !slices.Contains(s.parts, tx+" "+cmd.Word(0)) {
+		s.parts = append(s.parts, tx+" "+cmd.Word(0))
+	}
+	context := uint32(slices.Index(s.parts, tx+" "+cmd.Word(0)) + 1)
+	m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: do.ControlOf(do.RoleStateServer, s.world.ID("state9"))}
+	if cmd.Name == "decide" {
+		b := &wire.Decision{Context: context, DO: id, Committed: cmd.Has("committed")}
+		if row, ok := cmd.Get("row"); ok {
+			n, _ := strconv.ParseUint(row, 10, 64)
+			b.Rows = []wire.DBRow{{DO: id, Row: n}}
+		}
+		m.Body = b
 		s.net.Send(m)
 		return nil
 	}
@@ -291,15 +298,34 @@ func (s *stage) transaction(cmd *scenario.Command) error {
 	if err != nil {
 		return err
 	}
-	b := &wire.Freeze{Tx: tx, DO: id, By: from, Attempt: attempt}
-	if c, unknown := s.world.ClassOf(id); unknown == nil {
-		if b.Fields, err = s.world.Fields(c, cmd, "tx", "by", "attempt"); err != nil {
+	part, err := s.part(cmd)
+	m.Body = &wire.Prepare{Context: context, Writer: from, Bundle: wire.Bundle{DO: id}, Parts: []wire.DBPart{part}, Tx: s.world.ID(tx), Recorded: true}
+	s.net.Send(m)
+	return err
+}
+
+func (s *stage) part(cmd *scenario.Command) (part wire.DBPart, err error) {
+	part.DO = s.world.ID(cmd.Word(0))
+	if c, unknown := s.world.ClassOf(part.DO); unknown == nil {
+		part.Fields, err = s.world.Fields(c, cmd, "tx", "by")
+	}
+	return part, err
+}
+
+// transact is what the database role passes on: transact trade from=ai1, and below it: part avatar1 Gold=3.
+func (s *stage) transact(cmd *scenario.Command) error {
+	b := &wire.DBTransact{Context: 1, Tx: s.world.ID(cmd.Word(0))}
+	for i := range cmd.Sub {
+		part, err := s.part(&cmd.Sub[i])
+		if err != nil {
 			return err
 		}
+		b.Parts = append(b.Parts, part)
 	}
-	m.Body = b
-	s.net.Send(m)
-	return nil
+	by, _ := cmd.Get("from")
+	from, err := s.world.Channel(by)
+	s.net.Send(wire.Message{To: []do.Channel{do.ObjectChannel(b.Parts[0].DO)}, From: from, Body: b})
+	return err
 }
 
 // lastWord is what an AI says that was asked for it: lastword avatar1 from=ai1, or of an earlier life.
@@ -362,6 +388,12 @@ func (s *stage) db(cmd *scenario.Command) error {
 			answer.Body = &wire.Done{Context: b.Context, Of: b.Type(), DO: b.DO, Row: n}
 		case *wire.DBDelete:
 			answer.Body = &wire.Done{Context: b.Context, Of: b.Type(), DO: b.DO, Row: n}
+		case *wire.DBCommit:
+			committed := &wire.DBCommitted{Context: b.Context}
+			for _, id := range rowsOf(b) {
+				committed.Rows = append(committed.Rows, wire.DBRow{DO: id, Row: n})
+			}
+			answer.Body = committed
 		case *wire.DBWriteAll:
 			written := &wire.DBWritten{Context: b.Context, Rows: slices.Repeat([]uint64{n}, len(b.Writes))}
 			if of, ok := cmd.Get("lost"); ok {
@@ -398,8 +430,8 @@ func (s *stage) db(cmd *scenario.Command) error {
 			f.Context, f.DO = b.Context, b.DO
 		case *wire.DBOutcome:
 			f.Context, f.DO = b.Context, b.Tx
-		case *wire.DBWriteAll:
-			f.Context = b.Context
+		case *wire.DBWriteAll, *wire.DBCommit:
+			f.Context = b.Facts().Context
 			if of, ok := cmd.Get("of"); ok {
 				f.DO = s.world.ID(of)
 			}
@@ -481,4 +513,22 @@ func fieldsOf(f *do.Field, text string) fields.Map {
 		panic(err)
 	}
 	return fields.MapOf(fields.Pair{Number: f.Number, Value: v})
+}
+
+// nameTransaction gives the outcome records of bundles short names.
+func (s *stage) nameTransaction(b wire.Body) {
+	if p, ok := b.(*wire.Prepare); ok && !p.Tx.IsZero() && s.world.Printer.Names[p.Tx] == "" {
+		s.world.Printer.Names[p.Tx] = fmt.Sprint("tx", p.Context)
+	}
+}
+
+// rowsOf returns the objects whose rows a transaction writes.
+func rowsOf(b *wire.DBCommit) (ids []do.ID) {
+	for _, w := range b.Writes {
+		ids = append(ids, w.DO)
+	}
+	for _, p := range b.Parts {
+		ids = append(ids, p.DO)
+	}
+	return ids
 }

@@ -31,11 +31,13 @@ type State struct {
 	uniques  uniques   // those with a value that the database has to accept first
 	queries  queries   // questions about objects and zones
 	calls    calls     // questions to AIs and owners
-	txHolds  txHolds   // objects that transactions hold
-	joints   joints    // bundles over several States
 	roles    roles     // which process each role has
 	images   Images    // let another State go on where this one ends
 	sleepers sleepers  // objects that wait for their AIs
+
+	coordinator coordinator // of transactions
+	participant participant // in transactions
+	post        loopback    // between the two
 }
 
 // Counters count what happened since New, and what there is.
@@ -81,8 +83,15 @@ func New(cfg Config) (*State, error) {
 	s.queries = queries{world: &s.world, dormants: &s.dormants}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
 	s.roles = roles{state: s, all: make(map[do.Channel]*roleState), uberdogs: make(map[do.ID]*uberdog)}
-	s.txHolds = txHolds{env: &s.env, state: s}
-	s.joints = joints{env: &s.env, state: s, attempts: make(map[uint32]*joint), promises: make(map[promiseKey]*promise)}
+	s.post = loopback{world: &s.world}
+	s.participant = participant{
+		env: &s.env, world: &s.world, post: &s.post, waits: &s.waits, schemas: &s.schemas, bundles: &s.bundles, sets: &s.sets, moves: &s.moves, rows: &s.rows,
+		whole: s.wholeBundle, open: make(map[attempt]*part), questions: make(map[uint32]*part), writing: make(map[attempt]wire.Message),
+	}
+	s.coordinator = coordinator{
+		env: &s.env, world: &s.world, post: &s.post, participant: &s.participant, moves: &s.moves, calls: &s.calls, births: births{env: &s.env, post: &s.post},
+		open: make(map[uint32]*transaction), ranks: make(map[do.Partition]do.Partition),
+	}
 	s.images = Images{state: s}
 	s.sleepers = sleepers{state: s}
 	s.waits = waits{env: &s.env, world: &s.world, lines: make(map[do.ID]*line)}
@@ -282,25 +291,25 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.Call:
 		return s.calls.forward(m, b, out)
 
-	// Bundles over several States.
-	case *wire.PrepareBundle:
-		return s.joints.promise(m, b, out)
-	case *wire.BundlePrepared:
-		s.joints.prepared(b, out)
-	case *wire.DecideBundle:
-		s.joints.decide(m, b, out)
-	case *wire.BundleApplied:
-		s.joints.othersApplied(b, out)
-	case *wire.AskBundle:
-		s.joints.asked(m, b, out)
-	case *wire.BundleHeard:
-		s.joints.heard(b, out)
-
-	// Transactions over several objects.
-	case *wire.Freeze:
-		s.txHolds.freeze(b, out)
-	case *wire.Thaw:
-		s.txHolds.thaw(b, out)
+	// The two-phase commit.
+	case *wire.DBTransact:
+		return s.coordinator.begin(m, out)
+	case *wire.Prepare:
+		s.participant.prepare(m, false, out)
+	case *wire.Vote:
+		s.coordinator.voted(m, b, out)
+	case *wire.Decision:
+		s.participant.decided(m, b, out)
+	case *wire.DecisionDone:
+		s.coordinator.applied(m, b, out)
+	case *wire.AskDecision:
+		if b.Coordinator == s.self {
+			s.coordinator.asked(m, b, out)
+		} else {
+			s.participant.asked(m, b, out)
+		}
+	case *wire.DecisionHeard:
+		s.participant.heard(b, out)
 
 	// What another State knew.
 	case *wire.Replica:
@@ -313,7 +322,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.schemaRecord(b, out)
 	case *wire.DBWentBack:
 		s.rewrite.begin()
-	case *wire.DBObject, *wire.DBDecided, *wire.DBWritten, *wire.Done, *wire.Failed:
+	case *wire.DBObject, *wire.DBDecided, *wire.DBCommitted, *wire.DBWritten, *wire.Done, *wire.Failed:
 		if slices.Contains(m.To, s.self) {
 			return s.answer(b, out)
 		}
@@ -324,22 +333,21 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	return nil
 }
 
-// answer handles an answer to the State's own channel: from the database, or from another State about a bundle. Answers to an object,
+// answer handles an answer to the State's own channel: mostly from the database. Answers to an object,
 // to a child's question for its parent's AI, say, have contexts of their own.
 func (s *State) answer(b wire.Body, out *wire.Outbox) error {
+	if s.coordinator.databaseAnswered(b, out) || s.participant.databaseAnswered(b, out) {
+		return nil
+	}
 	switch b := b.(type) {
 	case *wire.DBObject:
 		s.databaseLoaded(b, out)
-	case *wire.DBDecided:
-		s.txHolds.decided(b, out)
 	case *wire.DBWritten:
 		return s.databaseWrote(b, out)
 	case *wire.Done:
 		s.databaseDone(b, out)
 	case *wire.Failed:
 		switch b.Of {
-		case wire.TypePrepareBundle:
-			s.joints.othersRefused(b, out)
 		case new(wire.TakeRole).Type():
 			s.roles.nobody(b.Context, out)
 		default:
@@ -361,10 +369,8 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.calls.expire(out)
 	s.expireRequests(out)
 	s.moves.expire(out)
-	s.joints.expire(out)
-	s.joints.expirePromises(out)
-	s.joints.retry(out)
-	s.txHolds.expire(out)
+	s.coordinator.expire(out)
+	s.participant.expire(out)
 	s.waits.expire()
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.sleepers.expire()

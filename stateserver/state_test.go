@@ -175,9 +175,10 @@ func TestParkedGoesOn(t *testing.T) {
 	place := schema.Class("Place")
 	title := fieldsOf(place.FieldByName("Title"), `"x"`)
 	one, other, tx := do.NewID(1, 1, 1), do.NewID(1, 1, 2), do.NewID(1, 1, 3)
-	for _, id := range []do.ID{one, other} {
+	for i, id := range []do.ID{one, other} {
 		step(t, s, &wire.Create{DO: id, Class: place.Number(), Fields: title})
-		step(t, s, &wire.Freeze{DO: id, Tx: tx})
+		prepare := &wire.Prepare{Context: uint32(i + 1), Tx: tx, Bundle: wire.Bundle{DO: id}}
+		require.NoError(t, s.Step(wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: tester, Body: prepare}, new(wire.Outbox)))
 	}
 	require.Empty(t, step(t, s, &wire.Bundle{Context: 1, DO: one, Ops: []wire.Op{
 		{Kind: wire.OpSet, DO: one, Fields: title}, {Kind: wire.OpSet, DO: other, Fields: title},
@@ -185,11 +186,11 @@ func TestParkedGoesOn(t *testing.T) {
 	require.Empty(t, step(t, s, &wire.SetFields{Context: 2, DO: one, Fields: title}))
 	require.Empty(t, step(t, s, &wire.SetFields{Context: 3, DO: other, Fields: title}))
 
-	require.Len(t, step(t, s, &wire.Thaw{DO: one, Tx: tx}), 1)
+	require.Empty(t, step(t, s, &wire.Decision{Context: 1}))
 	failed := step(t, s, &wire.SetFields{Context: 4, DO: other, Fields: title})[0].Body.(*wire.Failed)
 	require.Equal(t, wire.CodeOverload, failed.Code)
 	var done []uint32
-	for _, m := range step(t, s, &wire.Thaw{DO: other, Tx: tx}) {
+	for _, m := range step(t, s, &wire.Decision{Context: 2}) {
 		if b, ok := m.Body.(*wire.Done); ok {
 			done = append(done, b.Context)
 		}

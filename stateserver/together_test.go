@@ -123,9 +123,7 @@ func (p *pairs) take(from int, out *wire.Outbox) {
 		case *wire.Done:
 			p.answers[b.Context] = append(p.answers[b.Context], b)
 		case *wire.Failed:
-			if b.Of != wire.TypePrepareBundle { // which is between States
-				p.answers[b.Context] = append(p.answers[b.Context], b)
-			}
+			p.answers[b.Context] = append(p.answers[b.Context], b)
 		case *wire.Probe:
 			p.probes++
 		}

@@ -54,10 +54,6 @@ func (us *uniques) accepted(p *block, row uint64, out *wire.Outbox) {
 	h, m := p.held, &p.held.message
 	h.object.row().row = row
 	us.note(h.object.id)
-	if p.share != nil {
-		us.state.joints.shareReady(p.share, out)
-		return
-	}
 	switch b := m.Body.(type) {
 	case *wire.SetFields:
 		c, _, _ := us.state.sets.check(h.object.class, h.set)
@@ -118,10 +114,6 @@ func (us *uniques) refused(p *block, code wire.Code, text string, out *wire.Outb
 
 // refuse refuses a held message and releases its objects.
 func (us *uniques) refuse(p *block, code wire.Code, text string, out *wire.Outbox) {
-	if p.share != nil {
-		us.state.joints.shareRefused(p.share, code, text, out)
-		return
-	}
 	m := &p.held.message
 	if b, ok := m.Body.(*wire.SetFields); ok {
 		_ = us.state.sets.refuseSet(m, b, p.held.object, code, text, out)
@@ -153,10 +145,6 @@ func (h *held) before() (pairs []fields.Pair) {
 // objectGone is called when an object is deleted while it is blocked. A message that was held for it is refused.
 func (us *uniques) objectGone(o *object, out *wire.Outbox) {
 	p := us.state.waits.blockOf(o.id)
-	if p != nil && p.share != nil {
-		us.state.joints.shareLost(p.share, o, out)
-		return
-	}
 	if p == nil || p.held == nil || p.held.object != o || p.held.dropped {
 		return
 	}

@@ -135,10 +135,8 @@ func (c *crowd) hear(out *wire.Outbox) {
 			c.databaseDoes(b)
 		case *wire.SchemaGet:
 			c.schemas = append(c.schemas, b)
-		case *wire.Frozen:
-			c.frozen(b)
-		case *wire.Thawed:
-			c.thawed(b)
+		case *wire.Vote:
+			c.voted(b)
 		case *wire.Probe:
 			if b.Asker != elsewhere {
 				c.probes = append(c.probes, b)
@@ -521,4 +519,12 @@ func (o *plain) ended() {
 			require.Equal(t, o.value(o.stored, f), o.value(r.fields, f), "%v: %s in the database", o.id, name)
 		}
 	}
+}
+
+// rowAskedBy returns the channel on whose behalf a message uses the row of an object. It is zero for an Activate, which begins a new life.
+func rowAskedBy(m *wire.Message) do.Channel {
+	if m.Body.Type() == wire.TypeActivate {
+		return do.Channel{}
+	}
+	return m.From
 }

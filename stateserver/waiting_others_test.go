@@ -19,14 +19,10 @@ type trade struct {
 	id      do.ID
 	tag     int64
 	of      []do.ID
-	attempt uint64
-	asked   map[do.ID]int       // orders to freeze that may be answered
-	frozen  map[do.ID]wire.Code // what was answered
-	thaws   []do.ID             // which objects are to be told the end
+	vote    *wire.Vote
 	decided bool
 	done    bool // committed
-	told    map[do.ID]bool
-	thawed  map[do.ID]int // answers to Thaw that are awaited
+	told    bool // the decision was sent, or lost
 }
 
 // rootSchema has the first class of the schema only.
@@ -100,71 +96,59 @@ func (c *crowd) lastWord() {
 	c.step(wire.Message{To: []do.Channel{do.ObjectChannel(w.DO)}, From: ai, Body: &wire.LastWord{DO: w.DO, Version: w.Version}})
 }
 
-// beginTrade asks for one or two objects to be held still.
+// beginTrade has the State prepare a DBTransact over one or two objects. The context of its attempt is its tag.
 func (c *crowd) beginTrade(o *plain) {
-	tr := &trade{
-		id: do.NewID(9, 1, uint64(c.tag)), tag: c.tag, of: []do.ID{o.id}, frozen: make(map[do.ID]wire.Code), asked: make(map[do.ID]int), thawed: make(map[do.ID]int), told: make(map[do.ID]bool),
-	}
+	tr := &trade{id: do.NewID(9, 1, uint64(c.tag)), tag: c.tag, of: []do.ID{o.id}}
 	if other := rapid.SampledFrom(c.objects).Draw(c.t, "with"); other != o {
 		tr.of = append(tr.of, other.id)
 	}
 	c.trades = append(c.trades, tr)
-	c.freeze(tr)
-}
-
-// freeze is one attempt at it.
-func (c *crowd) freeze(tr *trade) {
-	tr.attempt++
+	b := &wire.Prepare{Context: uint32(tr.tag), Writer: askers[1], Bundle: wire.Bundle{DO: o.id}, Tx: tr.id, Recorded: true}
 	for _, id := range tr.of {
-		p := c.plain(id)
-		tr.asked[id]++
-		b := &wire.Freeze{Tx: tr.id, DO: id, By: askers[1], Attempt: tr.attempt}
-		if p.class == "Avatar" {
-			b.Fields = fieldsOf(p.field("Gold"), strconv.FormatInt(tr.tag, 10))
+		part := wire.DBPart{DO: id}
+		if p := c.plain(id); p.class == "Avatar" {
+			part.Fields = fieldsOf(p.field("Gold"), strconv.FormatInt(tr.tag, 10))
 		}
-		c.step(wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: database, Body: b})
+		b.Parts = append(b.Parts, part)
 	}
+	c.step(wire.Message{To: []do.Channel{do.ObjectChannel(o.id)}, From: elsewhere, Body: b})
 }
 
-// tradeGoesOn decides about a transaction, or tells one of its objects what was decided.
+// tradeGoesOn decides about a transaction, or tells the State what was decided.
 func (c *crowd) tradeGoesOn() {
 	if len(c.trades) == 0 {
 		return
 	}
-	i := rapid.IntRange(0, len(c.trades)-1).Draw(c.t, "trade")
-	tr := c.trades[i]
+	tr := rapid.SampledFrom(c.trades).Draw(c.t, "trade")
 	if !tr.decided {
-		if c.chance(4, "again") {
-			c.freeze(tr) // the coordinator died, and this is the next one
-		} else {
-			c.decide(tr)
+		c.decide(tr)
+		return
+	}
+	if tr.told {
+		return
+	}
+	if tr.told = true; c.chance(5, "lost") && tr.vote != nil {
+		return // the State asks what became of it
+	}
+	b := &wire.Decision{Context: uint32(tr.tag), DO: tr.of[0], Committed: tr.done}
+	known := !c.chance(3, "versions unknown")
+	for _, id := range tr.of {
+		if p := c.plain(id); p.still == tr {
+			p.still = nil
 		}
-		return
+		if r := c.rows[id]; r != nil && tr.done && known {
+			b.Rows = append(b.Rows, wire.DBRow{DO: id, Row: r.version})
+		}
 	}
-	if len(tr.thaws) == 0 {
-		return
-	}
-	id := rapid.SampledFrom(tr.thaws).Draw(c.t, "thaw")
-	tr.thaws = slices.DeleteFunc(tr.thaws, func(o do.ID) bool { return o == id })
-	if c.chance(5, "lost") && tr.frozen[id] == wire.CodeOK && len(tr.frozen) == len(tr.of) {
-		return // its State asks what became of it
-	}
-	c.plain(id).still = nil
-	b := &wire.Thaw{Tx: tr.id, DO: id, Committed: tr.done, Again: tr.done && c.chance(3, "long ago"), Attempt: tr.attempt}
-	if r := c.rows[id]; r != nil && tr.done {
-		b.Row = r.version
-	}
-	tr.thawed[id]++
-	tr.told[id] = true
-	c.step(wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: database, Body: b})
+	c.step(wire.Message{To: []do.Channel{do.ObjectChannel(tr.of[0])}, From: elsewhere, Body: b})
 }
 
 // decide commits a transaction that may be, or gives it up.
 func (c *crowd) decide(tr *trade) {
-	tr.decided, tr.thaws = true, slices.Clone(tr.of)
-	may := len(tr.frozen) == len(tr.of)
+	tr.decided = true
+	may := tr.vote != nil && len(tr.vote.Refusal) == 0
 	for _, id := range tr.of {
-		may = may && tr.frozen[id] == wire.CodeOK && c.rows[id] != nil
+		may = may && c.rows[id] != nil
 	}
 	if !may || rapid.IntRange(0, 3).Draw(c.t, "abort") == 0 {
 		return
@@ -254,12 +238,7 @@ func (c *crowd) databaseDoes(b wire.Body) {
 			return
 		}
 		i := slices.IndexFunc(c.trades, func(tr *trade) bool { return tr.id == b.Tx })
-		if tr := c.trades[i]; !tr.decided {
-			if c.undecided {
-				return
-			}
-			tr.decided, tr.thaws = true, slices.Clone(tr.of)
-		}
+		c.trades[i].decided = true
 		c.answer(b.Tx, &wire.DBDecided{Context: b.Context, Tx: b.Tx, Committed: c.trades[i].done})
 	}
 }
@@ -353,26 +332,16 @@ func (c *crowd) databaseAnswers() {
 	c.step(wire.Message{To: []do.Channel{c.state.self}, From: database, Body: b})
 }
 
-// frozen is a State's answer to Freeze: from now on nothing happens to the object.
-func (c *crowd) frozen(b *wire.Frozen) {
-	i := slices.IndexFunc(c.trades, func(tr *trade) bool { return tr.id == b.Tx })
-	tr := c.trades[i]
-	require.False(c.t, tr.told[b.DO], "%v after the end", b)
-	tr.asked[b.DO]--
-	require.GreaterOrEqual(c.t, tr.asked[b.DO], 0, "answers to Freeze of %v", b.DO)
-	tr.frozen[b.DO] = b.Code
-	if b.Code == wire.CodeOK && !(tr.decided && !slices.Contains(tr.thaws, b.DO)) {
-		c.plain(b.DO).still = tr
-	}
-}
-
-func (c *crowd) thawed(b *wire.Thawed) {
-	i := slices.IndexFunc(c.trades, func(tr *trade) bool { return tr.id == b.Tx })
-	tr := c.trades[i]
-	tr.thawed[b.DO]--
-	require.GreaterOrEqual(c.t, tr.thawed[b.DO], 0, "%v was not asked for", b)
-	if _, ok := tr.frozen[b.DO]; !ok { // the order to freeze waited, and is forgotten
-		tr.frozen[b.DO] = wire.CodeGone
+// voted is the State's answer to Prepare: if it is prepared, nothing happens to the objects from now on.
+func (c *crowd) voted(b *wire.Vote) {
+	tr := c.trades[slices.IndexFunc(c.trades, func(tr *trade) bool { return uint32(tr.tag) == b.Context })]
+	require.Nil(c.t, tr.vote, "%v is a second vote", b)
+	require.False(c.t, tr.told, "%v after the decision", b)
+	tr.vote = b
+	for _, id := range tr.of {
+		if len(b.Refusal) == 0 {
+			c.plain(id).still = tr
+		}
 	}
 }
 

@@ -64,10 +64,9 @@ type crowd struct {
 	tag    int64 // the last value that was set anywhere: each set has its own
 	calm   bool  // nothing fails any more
 	// The coordinators of transactions say nothing of those that are not decided.
-	undecided bool
-	objects   []*plain
-	root      do.ID   // a parent that is always there
-	far       []do.ID // parents in other States
+	objects []*plain
+	root    do.ID   // a parent that is always there
+	far     []do.ID // parents in other States
 
 	asks    map[uint32]*errand
 	context uint32
@@ -414,17 +413,7 @@ func (c *crowd) someAI() do.Channel { return rapid.SampledFrom(askers[:2]).Draw(
 
 // settle answers all that is asked until nothing is, and looks at what is left.
 func (c *crowd) settle() {
-	c.calm, c.undecided = true, true
-	for range 8 {
-		_ = c.answerAll()
-		c.tick(7 * time.Second)
-	}
-	for _, tr := range c.trades {
-		if !tr.decided { // no transaction waits for one that waits for it
-			require.Len(c.t, tr.frozen, len(tr.of), "answers to Freeze, without the end of any transaction")
-		}
-	}
-	c.undecided = false
+	c.calm = true
 	quiet := 0
 	for rounds := 0; quiet < 4; rounds++ {
 		require.Less(c.t, rounds, 300, "it goes on for ever")
@@ -433,7 +422,7 @@ func (c *crowd) settle() {
 			quiet = 0
 		}
 		for i := 0; i < len(c.trades); i++ {
-			for tr := c.trades[i]; !tr.decided || len(tr.thaws) > 0; c.tradeGoesOn() {
+			for tr := c.trades[i]; !tr.told; c.tradeGoesOn() {
 				quiet = 0
 			}
 		}
@@ -464,18 +453,12 @@ func (c *crowd) ended() {
 	for _, a := range c.asks {
 		require.True(t, a.said, "no answer to %v", a)
 	}
-	for _, tr := range c.trades {
-		require.Len(t, tr.frozen, len(tr.of), "answers to Freeze")
-		for id, n := range tr.thawed {
-			require.Zero(t, n, "a Thaw of %v was not answered", id)
-		}
-	}
 	require.Empty(t, c.visits)
 	require.Empty(t, s.waits.lines)
 	require.Empty(t, s.moves.pending)
 	require.Empty(t, s.moves.order)
 	require.Empty(t, s.forSchema)
-	require.Empty(t, s.txHolds.all)
+	require.Empty(t, s.participant.open)
 	require.Empty(t, s.requests.open)
 	require.Zero(t, s.rows.unsaved)
 	require.Zero(t, s.waits.words.Len())

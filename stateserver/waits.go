@@ -58,8 +58,7 @@ type block struct {
 	held    *held        // a set or bundle with a unique value
 	move    *pendingMove // untilWalked
 	erase   *erasure
-	txHold  *txHold // untilThawed
-	share   *share  // of a bundle over several States
+	part    *part // untilDecided
 }
 
 // blockEnd is the event that ends a block, or its current stage.
@@ -71,8 +70,7 @@ const (
 	untilSchema                  // a schema with the class
 	untilWritten                 // the answer to DBSet or DBDelete
 	untilWalked                  // the answer to Probe
-	untilThawed                  // the end of a transaction
-	untilDecided                 // the decision about a bundle over several States
+	untilDecided                 // the decision about a transaction
 )
 
 // wait makes m wait for its objects, or refuses it.
@@ -87,10 +85,14 @@ func (s *State) wait(m *wire.Message, forWord bool, out *wire.Outbox) error {
 	return s.fail(requestOf(m), code, text, out)
 }
 
-// goOn handles the messages that do not have to wait any more, in order of arrival. Then it continues the walks that waited for a
+// goOn handles the messages that the State has sent to itself, and those that do not have to wait any more, in order of arrival. Then it continues the walks that waited for a
 // move. Errors were already answered and counted.
 func (s *State) goOn(out *wire.Outbox) {
 	for {
+		if len(s.post.local) > 0 {
+			_ = s.dispatch(s.post.next(), out)
+			continue
+		}
 		if w := s.waits.next(); w != nil {
 			_ = s.dispatch(&w.Message, out)
 			continue
@@ -106,10 +108,7 @@ func (s *State) goOn(out *wire.Outbox) {
 
 // release ends a block. goOn handles the waiting messages at the end of the Step.
 func (s *State) release(b *block) {
-	if mo := b.move; mo != nil {
-		s.moves.settle(mo)
-		s.moves.resume(mo)
-	}
+	s.moves.release(b)
 	s.waits.unblock(b)
 }
 
@@ -161,24 +160,20 @@ func (w *waits) mustWait(m *wire.Message) bool {
 }
 
 // add puts m at the end of the lines of its objects, or returns the reason for refusing it. A second Activate is refused (rule
-// 131). So is any message if the line is full, except for orders of transactions.
+// 131). So is any message if the line is full.
 func (w *waits) add(m *wire.Message, forWord bool) (code wire.Code, text string) {
 	ids := concerns(m)
-	_, freeze := m.Body.(*wire.Freeze)
 	for _, id := range ids {
 		l := w.lines[id]
 		switch {
 		case l == nil:
 		case !forWord && m.Body.Type() == wire.TypeActivate && l.activates():
 			return wire.CodeActive, "loading"
-		case len(l.queue) >= w.cfg.MaxParked && !freeze:
+		case len(l.queue) >= w.cfg.MaxParked:
 			return wire.CodeOverload, fmt.Sprintf("too many messages wait for the object: the limit is %d", w.cfg.MaxParked)
 		}
 	}
 	w.queue(m, ids, forWord)
-	if freeze {
-		w.look(ids[0]) // it may pass the others: see nextIn
-	}
 	return wire.CodeOK, ""
 }
 
@@ -288,7 +283,7 @@ func (w *waits) next() *waiting {
 		if l == nil {
 			continue
 		}
-		if m := w.nextIn(l); m != nil {
+		if m := l.first(); m != nil && w.isFirst(m, nil) {
 			w.remove(m)
 			return m
 		}
@@ -296,27 +291,8 @@ func (w *waits) next() *waiting {
 	return nil
 }
 
-// nextIn returns the message of a line that can be handled now, or nil. Orders of transactions pass the messages that wait for
-// other objects. They are refused at once if another transaction holds the object, so transactions never wait for each other.
-func (w *waits) nextIn(l *line) *waiting {
-	if l.block != nil && l.block.until != untilThawed {
-		return nil
-	}
-	if first := l.first(); l.block == nil && first != nil && w.isFirst(first, nil) {
-		return first
-	}
-	i := slices.IndexFunc(l.queue, func(m *waiting) bool {
-		_, freeze := m.Body.(*wire.Freeze)
-		return freeze && !m.forWord
-	})
-	if i < 0 {
-		return nil
-	}
-	return l.queue[i]
-}
-
 // nextOf returns the next message that b can serve from the row that it has loaded. It returns nil if the object is alive or has
-// another block, if the message also waits for another object, or if it is an order of a transaction, which may change the row.
+// another block, if the message also waits for another object, or if it is part of a transaction, which may change the row.
 func (w *waits) nextOf(b *block) *waiting {
 	id := b.ids[0]
 	if w.blockOf(id) != b || w.world.objects[id] != nil {
@@ -326,7 +302,7 @@ func (w *waits) nextOf(b *block) *waiting {
 	if first == nil || !w.isFirst(first, b) {
 		return nil
 	}
-	if _, freeze := first.Body.(*wire.Freeze); freeze {
+	if _, prepare := first.Body.(*wire.Prepare); prepare {
 		return nil
 	}
 	return first

@@ -69,7 +69,7 @@ func (k OpKind) String() string {
 }
 
 // Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects
-// (rule 169). The State of DO decides. Objects of other States are held there until then. Failed names the object at fault.
+// (rule 169). If it has objects of other States, the State of DO coordinates a two-phase commit. Failed names the object at fault.
 //
 // The bundle is handled after the writes in After, and is refused with EarlierRefused if one of them was. They and all of its own
 // objects must be in one State, which has answered AskShard.

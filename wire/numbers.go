@@ -25,7 +25,7 @@ const (
 	TypeAskEntries      Type = 5006
 	TypeClaimObject     Type = 5071
 	TypeSendFields      Type = 5027
-	TypePrepareBundle   Type = 5050
+	TypeDBCommit        Type = 5057
 	TypeDBFind          Type = 5100
 	TypeDBTransact      Type = 5103
 	TypeDBOutcome       Type = 5104
@@ -168,16 +168,15 @@ var messages = specs[Type, Body]{
 	of[StateDone](),
 	of[ServeUberDOG](),
 	of[Unserved](),
-	of[Freeze](),
-	of[Frozen](),
-	of[Thaw](),
-	of[Thawed](),
-	of[PrepareBundle](),
-	of[BundlePrepared](),
-	of[DecideBundle](),
-	of[BundleApplied](),
-	of[AskBundle](),
-	of[BundleHeard](),
+	of[Prepare](),
+	of[Decision](),
+	of[DecisionDone](),
+	of[AskDecision](),
+	of[DecisionHeard](),
+	of[Vote](),
+	of[DBCommit](),
+	of[DBCommitted](),
+	of[OpenTransaction](),
 	of[Replica](),
 	of[AskShard](),
 	of[Shard](),

@@ -204,15 +204,9 @@ func (s *suite) badTransactions(t *testing.T) {
 	d := s.openWith(t, avatar(t))
 	d.must(d.create(id(1), "Avatar", "Gold", "10"))
 	set := database.Op{Kind: database.OpSet, ID: id(1), Fields: d.values("Avatar", "Gold", "1")}
-	many := make([]database.Op, database.MaxParts+1)
-	for i := range many {
-		many[i] = set
-		many[i].ID = id(uint64(i + 1))
-	}
 	for _, op := range []database.Op{
 		{Kind: database.OpTransact, Parts: []database.Op{set}},
 		{Kind: database.OpTransact, ID: tx(1)},
-		{Kind: database.OpTransact, ID: tx(1), Parts: many},
 		{Kind: database.OpTransact, ID: tx(1), Parts: []database.Op{set, {Kind: database.OpList, Class: d.class("Avatar")}}},
 		{Kind: database.OpTransact, ID: tx(1), Parts: []database.Op{{Kind: database.OpTransact, ID: tx(2), Parts: []database.Op{set}}}},
 		{Kind: database.OpTransact, ID: tx(1), Parts: []database.Op{set, set}},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -53,51 +52,48 @@ func (a *process) toldTaken(text string, err error) {
 
 // coffers are those of one AI.
 type coffers struct {
-	ids  []do.ID
-	made bool
-	busy bool // they are being made, or brought back after the death of a State
+	ids    []do.ID
+	stored map[do.ID]bool
+	busy   map[do.ID]bool // being made, or brought back after the death of a State
 }
 
 // payFromCoffer pays from one coffer to another, and at times to a third.
 func (a *process) payFromCoffer() {
-	if c := a.coffers; c == nil || !c.made && !c.busy {
-		a.coffers = &coffers{}
+	if a.coffers == nil {
+		a.coffers = &coffers{stored: map[do.ID]bool{}, busy: map[do.ID]bool{}}
+		a.w.coffers = append(a.w.coffers, a.coffers)
 	}
 	c := a.coffers
-	if !c.busy && (!c.made || slices.ContainsFunc(c.ids, func(id do.ID) bool { return a.ai.Find(id) == nil })) {
-		c.busy = true
-		a.try("coffers", func(ctx context.Context) error {
-			defer func() { c.busy = false }()
-			if c.made {
-				return c.wake(ctx, a)
-			}
-			return c.fill(ctx, a)
-		})
-	}
+	c.fill(a)
 	for range 3 {
-		if c.made {
-			c.pay(a)
-		}
+		c.pay(a)
+	}
+	if a.w.chance(5) {
+		c.tax(a)
 	}
 }
 
-// wake loads the coffers that are gone. Their rows must have what the others were paid from them.
-func (c *coffers) wake(ctx context.Context, a *process) error {
-	for _, id := range c.ids {
-		if a.ai.Find(id) != nil {
-			continue
+// tax takes gold from all coffers in one handler.
+func (c *coffers) tax(a *process) {
+	a.try("tax", func(context.Context) error {
+		till, _ := a.ai.Find(c.ids[0]).(*cofferAI)
+		for _, id := range c.ids {
+			if x, _ := a.ai.Find(id).(*cofferAI); x != nil && till != nil {
+				x.Gold--
+				till.Gold++
+			}
 		}
-		if _, err := a.ai.Activate(ctx, id, aicore.Place{}, nil); err != nil {
-			return err
-		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // pay pays from one of the coffers to two others, or from one to another while a third gets a new seal.
 func (c *coffers) pay(a *process) {
 	w := a.w
 	from, to, third := pick(w, c.ids), pick(w, c.ids), pick(w, c.ids)
+	if w.opts.Payments && w.chance(50) {
+		to = c.ids[0] // a till, so that the payments of many rows build on each other
+	}
 	amount := 1 + w.rand.Int64N(9)
 	seal := ""
 	if from != to && from != third && w.chance(20) {
@@ -134,23 +130,35 @@ func (c *coffers) pay(a *process) {
 	})
 }
 
-// fill makes the coffers, in two partitions of one State.
-func (c *coffers) fill(ctx context.Context, a *process) error {
-	for part := range do.Partition(partitions) {
-		id := a.w.newID(2+part%2, "coffer")
-		x := made[cofferAI](a)
-		x.Gold = cofferGold
-		if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
-			return err
-		}
-		if _, err := a.ai.Activate(ctx, id, aicore.Place{}, nil); err != nil {
-			return err
-		}
-		c.ids = append(c.ids, id)
+// fill makes a coffer in each partition, or ten in a world of payments. They are made side by side, or a crash would always come first.
+func (c *coffers) fill(a *process) {
+	n := do.Partition(partitions)
+	if a.w.opts.Payments {
+		n *= 10
 	}
-	c.made = true
-	a.w.coffers = append(a.w.coffers, c)
-	return nil
+	for i := do.Partition(len(c.ids)); i < n; i++ {
+		c.ids = append(c.ids, a.w.newID(i%partitions+1, "coffer"))
+	}
+	for _, id := range c.ids {
+		if c.busy[id] || a.ai.Find(id) != nil {
+			continue
+		}
+		c.busy[id] = true
+		a.try("coffer", func(ctx context.Context) error {
+			defer delete(c.busy, id)
+			if !c.stored[id] {
+				x := made[cofferAI](a)
+				x.Gold = cofferGold
+				if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
+					return err
+				}
+				c.stored[id] = true
+			}
+			// The row of one that was lost must have what the others were paid from it.
+			_, err := a.ai.Activate(ctx, id, aicore.Place{}, nil)
+			return err
+		})
+	}
 }
 
 // readCoffers adds up the rows after something was written.
@@ -158,6 +166,10 @@ func (b *witness) readCoffers(ctx context.Context, s *do.Schema) {
 	for _, c := range b.w.coffers {
 		sum := int64(0)
 		for _, id := range c.ids {
+			if !c.stored[id] { // nobody has paid with it
+				sum += cofferGold
+				continue
+			}
 			got, err := b.Memory.Do(ctx, s, []database.Op{{Kind: database.OpGet, ID: id, All: true}})
 			if err != nil || got[0].Err != nil {
 				b.w.problem("%s has no row: %v %v", b.w.nameOf(id), err, got)

@@ -81,6 +81,8 @@ type Counters struct {
 	EventsPassed         int `count:"events passed on to the next AI,rare"`
 	ZonesTaken           int `count:"zones taken"`
 	PrizesWon            int `count:"prizes won"`
+	BundlesRecorded      int `count:"bundles decided by the database"`
+	CommitsCrashed       int `count:"deaths during a two-phase commit"`
 	CoffersPaid          int `count:"payments between rows"`           // handlers that set rows of several partitions
 	PrizesInConflict     int `count:"prizes refused in conflict,rare"` // whose handler was told that others were faster
 	SwapsInDoubt         int `count:"bundles refused in doubt"`        // those that were refused because a State had not said what it has

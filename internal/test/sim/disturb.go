@@ -90,6 +90,38 @@ func (w *world) perhapsCrash(t *trade) {
 	})
 }
 
+// crashInCommit now and then kills the sender of a step of a two-phase commit, another State, the database role, or several of them. A
+// death without delay falls between this step and the next.
+func (w *world) crashInCommit(from *participant, m wire.Message) {
+	switch m.Body.(type) {
+	case *wire.Prepare, *wire.Vote, *wire.DBCommit, *wire.DBCommitted, *wire.Decision, *wire.DecisionDone, *wire.AskDecision, *wire.DBDecided:
+	default:
+		return
+	}
+	odds := 3000
+	if w.opts.Payments {
+		odds = 150
+	}
+	if w.opts.Calm || !w.playing || w.rand.IntN(odds) > 0 {
+		return
+	}
+	w.count.CommitsCrashed++
+	w.after(w.within(2*ms)*w.rand.Int64N(2), func() {
+		sender := slices.IndexFunc(w.states, func(s *shard) bool { return s.participant == from })
+		switch n := w.rand.IntN(5); {
+		case w.down:
+		case n < 2 && sender >= 0:
+			w.killState(sender)
+		case n < 3:
+			w.killDatabase()
+		case n < 4:
+			w.killState(w.rand.IntN(len(w.states)))
+		default:
+			w.killMachine()
+		}
+	})
+}
+
 // jump sets the clock of one participant forward or back.
 func (w *world) jump() {
 	w.count.ClockJumps++

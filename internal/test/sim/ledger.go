@@ -71,15 +71,6 @@ func (l *ledger) asked(to *participant, asker do.Channel, context uint32) {
 	}
 }
 
-// again notes what a State promises a second time, after it has moved.
-func (l *ledger) again(img *wire.Image) {
-	for _, m := range img.Open {
-		if b, ok := m.Body.(*wire.PrepareBundle); ok && m.To[0] == do.ObjectChannel(img.Entry.DO) {
-			l.book(m.From, b.Context, 1)
-		}
-	}
-}
-
 // responsible reports whether a participant is where a request of this kind is answered.
 func (w *world) responsible(to *participant, m wire.Message) bool {
 	switch m.Body.(type) {
@@ -98,6 +89,11 @@ func (l *ledger) sent(m wire.Message) { l.answers(m, -1) }
 func (l *ledger) answers(m wire.Message, n int) {
 	takeRole := new(wire.TakeRole).Type()
 	switch b := m.Body.(type) {
+	case *wire.DBTransact: // the database role passes it on, and owes no answer
+		if m.To[0].Kind == do.KindObject {
+			l.book(m.From, b.Context, n)
+		}
+		return
 	case *wire.StateDone: // from each State
 		l.book(m.To[0], b.Context, n)
 		return
@@ -177,6 +173,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 	w.tellings.observe(from, m)
 	w.departed.observe(w.now, m)
 	w.trades.observe(m)
+	w.crashInCommit(from, m)
 	w.observePost(m)
 	w.doors.observe(from, m)
 	w.tool.toldTool(from, m)

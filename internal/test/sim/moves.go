@@ -205,9 +205,6 @@ func (m *move) schema() *do.Schema {
 // host has another State go on.
 func (m *move) host(parts ...*wire.Replica) {
 	left := m.old.state.Images().All()
-	for i := range left.Images {
-		m.w.ledger.again(&left.Images[i])
-	}
 	if _, err := m.w.startShard(m.place, m.w.chance(70), left.Epoch, m.schema(), left.Instance, parts); err != nil {
 		m.w.problem("%s has not moved: %v", m.old.name, err)
 	}

@@ -78,7 +78,7 @@ func (sv *servers) build() error {
 // buildDatabase makes the database role, over a backend that outlives it.
 func (sv *servers) buildDatabase() error {
 	w := sv.w
-	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2, FreezeTimeout: 2 * time.Second})
+	state, err := database.New(database.Config{Partitions: partitions, Batch: 8, Workers: 2})
 	if err != nil {
 		return err
 	}

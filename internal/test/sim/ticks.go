@@ -30,7 +30,7 @@ func (a *process) startTicks() {
 
 func (a *process) tickCoffers(ctx context.Context) {
 	w := a.w
-	if a.coffers == nil || !a.coffers.made {
+	if a.coffers == nil || len(a.coffers.stored) == 0 {
 		return
 	}
 	var here []*cofferAI

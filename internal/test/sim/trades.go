@@ -85,8 +85,8 @@ func (b *witness) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 func (l *trades) commit(tx do.ID) {
 	t := l.byTx[tx]
 	switch {
-	case t == nil:
-		l.w.problem("transaction %s was done, and nobody asked for it", tx)
+	case t == nil: // of a bundle
+		l.w.count.BundlesRecorded++
 	case t.refused:
 		l.w.problem("trade %d was done, after somebody was told that it never is", t.number)
 	case t.committed == 0:
@@ -165,15 +165,9 @@ func readPurse(class *do.Class, m fields.Map) (p Purse) {
 func (l *trades) observe(m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.DBTransact:
-		l.ask(m, b)
-	case *wire.Freeze:
-		l.passes(b.Tx)
-	case *wire.Frozen:
-		l.passes(b.Tx)
-	case *wire.Thaw:
-		l.passes(b.Tx)
-	case *wire.Thawed:
-		l.passes(b.Tx)
+		if m.To[0].Kind != do.KindObject { // else the database role passes it on
+			l.ask(m, b)
+		}
 	case *wire.Done:
 		if t := l.answered(m, b.Context); t != nil && t.committed == 0 {
 			l.w.problem("who asked for trade %d was told that it is done, and it is not", t.number)
@@ -222,13 +216,6 @@ func (l *trades) ask(m wire.Message, b *wire.DBTransact) {
 	t.asked++
 	l.questions[question{m.From, b.Context}] = t
 	l.w.perhapsCrash(t)
-}
-
-// passes records a step of a transaction, at which a participant may die.
-func (l *trades) passes(tx do.ID) {
-	if t := l.byTx[tx]; t != nil {
-		l.w.perhapsCrash(t)
-	}
 }
 
 // answered returns the transaction that an answer of the database belongs to, or nil.

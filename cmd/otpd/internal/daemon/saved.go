@@ -31,7 +31,7 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 	if err != nil || len(saved) == 0 || schema == nil || !c.d.cfg.keepsWorld() {
 		return epoch, nil, err
 	}
-	if world, err = load(saved, schema); err != nil {
+	if world, err = load(c.d.remains(ctx, schema), saved, schema); err != nil {
 		c.d.log.Warn(beginsAnew+": what was in memory before cannot be read", "shard", partitions[0], "err", err)
 		return epoch, nil, nil
 	}
@@ -40,8 +40,7 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 }
 
 // load puts together what is valid of saved shards.
-func load(saved []sqldb.Saved, schema *do.Schema) (*wire.Replica, error) {
-	var remains stateserver.Remains
+func load(remains *stateserver.Remains, saved []sqldb.Saved, schema *do.Schema) (*wire.Replica, error) {
 	for _, s := range saved {
 		content, err := worldfile.Decode(s.Data)
 		if err != nil {

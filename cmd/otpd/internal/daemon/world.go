@@ -14,6 +14,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -88,7 +89,7 @@ func (w *world) load(ctx context.Context) error {
 		why = w.unfit(c, schema)
 	}
 	if err == nil && why == "" {
-		w.left, err = asleep(c, schema)
+		w.left, err = asleep(d.remains(ctx, schema), c, schema)
 	}
 	switch aside := w.path + ".old"; {
 	case err != nil:
@@ -233,4 +234,15 @@ func (w *world) write() error {
 	}
 	w.journal.end()
 	return f.Replace(w.path)
+}
+
+// remains returns empty Remains, which read the outcome records of open transactions in the database.
+func (d *Daemon) remains(ctx context.Context, schema *do.Schema) *stateserver.Remains {
+	return &stateserver.Remains{Outcome: func(tx do.ID) (bool, error) {
+		results, err := d.backend.Do(ctx, schema, []database.Op{{Kind: database.OpOutcome, ID: tx}})
+		if err != nil {
+			return false, err
+		}
+		return results[0].Committed, results[0].Err
+	}}
 }

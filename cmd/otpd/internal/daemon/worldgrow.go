@@ -28,7 +28,7 @@ func KeepWorld(data string, cluster do.ID, epoch uint32) (kept bool, err error) 
 }
 
 // asleep returns the objects of a file for the States of a new world. Their values have the types of schema, which may have grown.
-func asleep(c *worldfile.Content, schema *do.Schema) (*wire.Replica, error) {
+func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schema) (*wire.Replica, error) {
 	before, written := schema, schema
 	if c.Schema != "" {
 		var err error
@@ -42,7 +42,6 @@ func asleep(c *worldfile.Content, schema *do.Schema) (*wire.Replica, error) {
 		}
 		written = before
 	}
-	var remains stateserver.Remains
 	for _, r := range c.Replicas {
 		remains.Add(r)
 	}

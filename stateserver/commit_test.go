@@ -160,9 +160,8 @@ func (m *market) judge() {
 		require.Empty(t, s.waits.lines, "State %d", i+1)
 		require.Empty(t, s.moves.pending, "State %d", i+1)
 		require.Empty(t, s.moves.asked, "State %d", i+1)
-		require.Empty(t, s.joints.attempts, "State %d", i+1)
-		require.Empty(t, s.joints.promises, "State %d", i+1)
-		require.Empty(t, s.joints.resting, "State %d", i+1)
+		require.Empty(t, s.coordinator.open, "State %d", i+1)
+		require.Empty(t, s.participant.open, "State %d", i+1)
 	}
 	require.Equal(t, int64(allGold*len(m.purses)), gold+int64(gemPrice*gems), "gold and gems")
 }

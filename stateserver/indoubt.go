@@ -1,0 +1,157 @@
+package stateserver
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// A participant is in doubt from its vote until it knows the decision. If the outcome record is the decision, it asks the database.
+// Otherwise it asks the coordinator, or the other participants if that is dead. The two ways never disagree: the coordinator submits a
+// transaction to the database only after all participants have voted on a Prepare with Recorded, and one that asks the others never does.
+
+// expire gives up the parts that could not get their objects, and asks for decisions that are overdue.
+func (ps *participant) expire(out *wire.Outbox) {
+	for ps.due.Due(ps.now) {
+		if p := ps.due.First(); p.Held {
+			ps.askDecision(p, out)
+		} else {
+			ps.refuse(p, refused(wire.CodeNotReady, "its objects are in use"), out)
+		}
+	}
+}
+
+// linkLost asks for the decisions that may be lost. The news of a death can come when another State has taken over and coordinates
+// transactions already, so a dead coordinator is told by its own channel.
+func (ps *participant) linkLost(b *wire.LinkLost, out *wire.Outbox) {
+	for _, p := range ps.due.All() {
+		switch {
+		case b.Dead && (p.orphaned || b.Ends(p.key.coordinator)):
+			ps.orphan(p, b.Holds, out)
+		case p.Held && b.Holds(p.Bundle.DO), p.question != 0 && b.Ends(database):
+			ps.askDecision(p, out)
+		}
+	}
+}
+
+// orphan finds the decision of a dead coordinator. A Decision that comes late is ignored, so that what this State tells the other
+// participants stays true. Those for whose objects dead returns true are not asked.
+func (ps *participant) orphan(p *part, dead func(do.ID) bool, out *wire.Outbox) {
+	if !p.Held {
+		ps.release(p)
+		return
+	}
+	if !p.orphaned {
+		p.orphaned, p.unheard = true, onePerPartition(objectsOf(&p.Prepare))[1:] // the first is the coordinator's
+	}
+	p.unheard = slices.DeleteFunc(p.unheard, func(id do.ID) bool { return ps.world.mine(id) || dead != nil && dead(id) })
+	ps.askDecision(p, out)
+}
+
+func (ps *participant) askDecision(p *part, out *wire.Outbox) {
+	ps.waitFor(p, int64(ps.cfg.AnswerTimeout))
+	ask := &wire.AskDecision{Coordinator: p.key.coordinator, Context: p.Context, DO: p.Bundle.DO}
+	switch {
+	case p.Recorded:
+		out.SendTo(database, ps.self, &wire.DBOutcome{Context: ps.newQuestion(p), Tx: p.Tx})
+	case !p.orphaned: // whichever State has the object now
+		ps.post.send(ask, out, do.ObjectChannel(ask.DO))
+	case len(p.unheard) == 0:
+		ps.release(p)
+	default:
+		for _, id := range p.unheard {
+			ps.post.send(ask, out, do.ObjectChannel(id))
+		}
+	}
+}
+
+func (ps *participant) newQuestion(p *part) uint32 {
+	delete(ps.questions, p.question)
+	p.question = ps.newContext()
+	ps.questions[p.question] = p
+	return p.question
+}
+
+// asked tells another participant whether this State has committed a transaction whose coordinator is dead.
+func (ps *participant) asked(m *wire.Message, b *wire.AskDecision, out *wire.Outbox) {
+	key := attempt{b.Coordinator, b.Context}
+	if p := ps.open[key]; p != nil && !p.orphaned {
+		ps.orphan(p, nil, out)
+	}
+	heard := &wire.DecisionHeard{Coordinator: b.Coordinator, Context: b.Context, DOs: ps.world.addressed(m), Committed: ps.committed.has(key, ps.now)}
+	ps.post.send(heard, out, m.From)
+}
+
+// heard handles the answer of another State than the coordinator.
+func (ps *participant) heard(b *wire.DecisionHeard, out *wire.Outbox) {
+	switch p := ps.open[attempt{b.Coordinator, b.Context}]; {
+	case p == nil || !p.Held || p.Recorded:
+	case b.Committed:
+		ps.commit(p, nil, out)
+	case !p.orphaned: // another State has the coordinator's objects
+		ps.orphan(p, nil, out)
+	default:
+		if p.unheard = slices.DeleteFunc(p.unheard, func(id do.ID) bool { return slices.Contains(b.DOs, id) }); len(p.unheard) == 0 {
+			ps.release(p)
+		}
+	}
+}
+
+// databaseAnswered handles an answer to DBOutcome or DBGet. It returns false if no part waits for it.
+func (ps *participant) databaseAnswered(b wire.Body, out *wire.Outbox) bool {
+	p := ps.questions[b.Facts().Context]
+	if p == nil {
+		return false
+	}
+	delete(ps.questions, p.question)
+	switch b := b.(type) {
+	case *wire.DBDecided:
+		if b.Committed {
+			ps.reload(p, out)
+		} else {
+			ps.release(p)
+		}
+	case *wire.DBObject:
+		ps.reloaded(p, b.Fields, out)
+	case *wire.Failed:
+		if b.Code == wire.CodeNoObject {
+			ps.reloaded(p, nil, out)
+		} else {
+			ps.waitFor(p, askAgain)
+		}
+	}
+	return true
+}
+
+// reload commits a part of which only the outcome is known. A DBTransact that was sent again may have been committed long ago, and others
+// may have changed its objects since. So these get what their rows have.
+func (ps *participant) reload(p *part, out *wire.Outbox) {
+	for ; p.reloaded < len(p.Parts); p.reloaded++ {
+		part := &p.Parts[p.reloaded]
+		if o := ps.world.objects[part.DO]; o != nil && o.row() != nil && part.Fields.Len() > 0 {
+			out.SendTo(database, ps.self, &wire.DBGet{Context: ps.newQuestion(p), DO: part.DO})
+			return
+		}
+	}
+	ps.post.send(ps.commit(p, nil, out), out, p.key.coordinator)
+}
+
+// reloaded replaces what a DBTransact sets of an object by what its row has and the object has not.
+func (ps *participant) reloaded(p *part, row fields.Map, out *wire.Outbox) {
+	part := &p.Parts[p.reloaded]
+	if o := ps.world.objects[part.DO]; o != nil {
+		var differ []fields.Pair
+		for n := range part.Fields.Numbers() {
+			if v, ok := row.Get(n); ok && !bytes.Equal(v, o.value(o.class.Field(n).Slot)) {
+				differ = append(differ, fields.Pair{Number: n, Value: v})
+			}
+		}
+		part.Fields = fields.MapOf(differ...)
+		ps.note(p.at)
+	}
+	p.reloaded++
+	ps.reload(p, out)
+}

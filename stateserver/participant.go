@@ -1,0 +1,457 @@
+package stateserver
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/wire"
+)
+
+// participant checks this State's parts of transactions, holds their objects, and does what is decided. docs/consistency.md has the steps.
+// indoubt.go has how it finds a decision that does not come.
+//
+// Every message for a held object waits, not only those about the fields of the transaction, because events and moves may depend on them.
+// The object can still be deleted with its AI or a parent. The vote holds all the same: of its steps, what is set in its row is written.
+type participant struct {
+	*env
+	world   *world
+	post    *loopback
+	waits   *waits
+	schemas *schemas
+	bundles *bundles
+	sets    *fieldSets
+	moves   *moves
+	rows    *rows
+	whole   func(*wire.Bundle) (*wire.Bundle, *wire.Failed) // applies patches
+
+	open      map[attempt]*part
+	due       agenda.List[*part]
+	questions map[uint32]*part          // by the context of the question to the database
+	writing   map[attempt]wire.Message  // decisions whose answers wait for rows
+	committed recent[attempt, struct{}] // what other participants may ask about
+}
+
+// attempt names an attempt at a transaction.
+type attempt struct {
+	coordinator do.Channel
+	context     uint32
+}
+
+// part is what a transaction has to do in this State.
+type part struct {
+	agenda.Entry
+	wire.Prepare // Parts has those of this State; Held: it is prepared
+	key          attempt
+	at           do.ID   // the object to which the coordinator sends
+	ids          []do.ID // its objects here
+	block        *block  // nil while it waits for them
+	objects      []*object
+	died         []do.Channel // AIs, since it was prepared
+
+	orphaned bool    // the coordinator is dead, and is not listened to any more
+	unheard  []do.ID // with orphaned: an object of each partition that has not said what it has heard
+	question uint32  // the context of the last question to the database
+	reloaded int     // how many of Parts have what their rows have
+}
+
+// prepare handles Prepare when it arrives, and again when it has waited for its objects. With first it passes the messages that wait.
+func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
+	b, at := m.Body.(*wire.Prepare), ps.world.addressed(m)
+	p := ps.open[attempt{m.From, b.Context}]
+	switch {
+	case len(at) == 0:
+		return
+	case b.Held && (p == nil || !p.Held || p.orphaned): // the State that was prepared has died
+		ps.post.send(ps.vote(b, &wire.Failed{Code: wire.CodeGone, DO: at[0]}), out, m.From)
+		return
+	case b.Held:
+		p.Recorded = true
+		ps.flush(p, out)
+		return
+	case p == nil:
+		p = ps.add(m, at[0])
+	case p.Held:
+		return
+	default:
+		first = true
+	}
+	word := slices.IndexFunc(p.ids, func(id do.ID) bool { return len(p.Parts) > 0 && ps.waits.awaitsWord(id, p.Writer) })
+	busy := slices.ContainsFunc(p.ids, func(id do.ID) bool { return ps.waits.blockOf(id) != nil || !first && ps.waits.busy(id) })
+	switch {
+	case word < 0 && !busy:
+		ps.hold(p, out)
+	case uint32(slices.Min(ps.cfg.Partitions)) < p.After: // the coordinator did not know the rank, and learns it from the vote
+		ps.refuse(p, refused(wire.CodeNotReady, "its objects are in use"), out)
+	case word >= 0:
+		ps.waits.queue(m, p.ids[word:word+1], true)
+	default:
+		ps.waits.queue(m, p.ids, false)
+	}
+}
+
+// add makes the record of a Prepare.
+func (ps *participant) add(m *wire.Message, at do.ID) *part {
+	b := m.Body.(*wire.Prepare)
+	p := &part{Prepare: *b, key: attempt{m.From, b.Context}, at: at}
+	p.ids = slices.DeleteFunc(objectsOf(b), func(id do.ID) bool { return !ps.world.mine(id) })
+	p.Parts = slices.DeleteFunc(slices.Clone(b.Parts), func(part wire.DBPart) bool { return !ps.world.mine(part.DO) })
+	ps.open[p.key] = p
+	ps.waitFor(p, int64(ps.cfg.AnswerTimeout))
+	return p
+}
+
+// waitFor sets when a part has waited too long.
+func (ps *participant) waitFor(p *part, nanos int64) {
+	ps.due.Remove(p)
+	ps.due.Add(ps.now+nanos, p)
+}
+
+// hold checks a part whose objects are free, holds them, and votes.
+func (ps *participant) hold(p *part, out *wire.Outbox) {
+	b, refusal := ps.whole(&p.Bundle)
+	if refusal != nil {
+		ps.refuse(p, refusal, out)
+		return
+	}
+	p.Bundle = *b
+	d, refusal := ps.bundles.check(b)
+	if d.unknown != wire.AnyClass && !ps.cfg.NoDatabase {
+		ps.schemas.askSchema(out)
+		refusal.Code = wire.CodeNotReady
+	}
+	for i := 0; i < len(p.Parts) && refusal == nil; i++ {
+		refusal = ps.checkPart(&p.Parts[i])
+	}
+	if refusal != nil {
+		ps.refuse(p, refusal, out)
+		return
+	}
+	p.Held, p.Writes = true, ps.writes(p.Bundle.Ops)
+	ps.block(p, &d)
+	if p.Recorded {
+		ps.flush(p, out)
+		return
+	}
+	v := ps.vote(&p.Prepare, nil)
+	v.Stores, v.Unique = len(p.Writes) > 0, d.unique != nil
+	for i := 0; i < len(p.Writes) && v.Unwritable == wire.CodeOK; i++ {
+		if code, text := ps.rows.mayWrite(p.Writes[i].Class); text != wire.NoDatabaseRole { // a role that moves is soon back
+			v.Unwritable = code
+		}
+	}
+	for _, mv := range d.moves {
+		if mv.walk {
+			v.Moves, v.Classes = append(v.Moves, uint32(mv.step)), append(v.Classes, mv.class)
+		}
+	}
+	ps.post.send(v, out, p.key.coordinator)
+}
+
+// block makes messages for the objects of a part wait, and walks that come by an object that it moves.
+func (ps *participant) block(p *part, d *draft) {
+	p.block = &block{ids: p.ids, until: untilDecided, part: p}
+	ps.waits.block(p.block)
+	ps.moves.hold(p.block, d, p.key)
+	ps.waitFor(p, int64(ps.cfg.AnswerTimeout))
+	for _, id := range p.ids {
+		if o := ps.world.objects[id]; o != nil {
+			p.objects = append(p.objects, o)
+		}
+	}
+}
+
+// checkPart checks what a DBTransact sets of an object. The database compares the expected values, and checks an object that is not in
+// memory.
+func (ps *participant) checkPart(part *wire.DBPart) *wire.Failed {
+	refusal := func(code wire.Code, text string) *wire.Failed {
+		return &wire.Failed{DO: part.DO, Code: code, Text: text}
+	}
+	o := ps.world.objects[part.DO]
+	switch {
+	case ps.cfg.NoDatabase:
+		return refusal(wire.CodeNotDB, "there is no database")
+	case o == nil || part.Fields.Len() == 0:
+		return nil
+	case o.row() == nil:
+		return refusal(wire.CodeNotDB, "")
+	}
+	c, code, text := ps.sets.check(o.class, part.Fields)
+	if code != wire.CodeOK {
+		return refusal(code, text)
+	}
+	for i := range c.found {
+		if f := c.found[i].field; f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
+			return refusal(wire.CodeNoField, f.Name+" is no db field")
+		}
+	}
+	return nil
+}
+
+// writes returns what the steps of a bundle set in the rows of this State.
+func (ps *participant) writes(ops []wire.Op) (writes []wire.DBWrite) {
+	sets, deleted := map[do.ID][]fields.Pair{}, map[do.ID]bool{}
+	for i := range ops {
+		op := &ops[i]
+		if op.Kind == wire.OpDelete || op.Kind == wire.OpCreate { // an object that the bundle creates has no row
+			deleted[op.DO] = true
+		}
+		o := ps.world.objects[op.DO]
+		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset || o == nil || o.row() == nil || deleted[op.DO] {
+			continue
+		}
+		if pairs := o.class.forRow(op); len(pairs) > 0 {
+			if sets[op.DO] == nil {
+				writes = append(writes, wire.DBWrite{Kind: wire.DBWriteSet, DO: op.DO, Class: o.class.number})
+			}
+			sets[op.DO] = overlay(sets[op.DO], pairs)
+		}
+	}
+	for i := range writes {
+		writes[i].Fields, writes[i].Delete = split(sets[writes[i].DO])
+	}
+	return writes
+}
+
+// flush writes what the rows of a part lack, and then votes. A transaction of the database must not have changes without those that they
+// build on.
+func (ps *participant) flush(p *part, out *wire.Outbox) {
+	ps.note(p.at)
+	ps.waitFor(p, int64(ps.cfg.AnswerTimeout))
+	ps.rows.await(p.ids, false, func(code wire.Code, text string, out *wire.Outbox) {
+		switch {
+		case ps.open[p.key] != p:
+		case code != wire.CodeOK && code != wire.CodeEpoch && !passes(code): // a value that will never be written is no reason to refuse
+			ps.flush(p, out)
+		case code == wire.CodeLinkLost || code == wire.CodeConflict: // these would say something else about the transaction
+			ps.refuse(p, refused(wire.CodeNotReady, text), out)
+		case code != wire.CodeOK:
+			ps.refuse(p, refused(code, text), out)
+		default:
+			v := ps.vote(&p.Prepare, nil)
+			v.Writes = slices.Clone(p.Writes)
+			for i := range v.Writes {
+				v.Writes[i].Epoch = ps.cfg.Epoch
+			}
+			ps.post.send(v, out, p.key.coordinator)
+		}
+	}, out)
+}
+
+func (ps *participant) vote(b *wire.Prepare, refusal *wire.Failed) *wire.Vote {
+	v := &wire.Vote{Context: b.Context, Partitions: ps.cfg.Partitions, Recorded: b.Recorded}
+	if refusal != nil {
+		v.Refusal = []wire.Failed{*refusal}
+	} else if b.Recorded {
+		v.Epoch = ps.cfg.Epoch
+	}
+	return v
+}
+
+// refuse votes against a transaction.
+func (ps *participant) refuse(p *part, why *wire.Failed, out *wire.Outbox) {
+	ps.release(p)
+	ps.post.send(ps.vote(&p.Prepare, why), out, p.key.coordinator)
+}
+
+// release forgets a part. What waits for its objects is handled at the end of the Step.
+func (ps *participant) release(p *part) {
+	delete(ps.open, p.key)
+	delete(ps.questions, p.question)
+	ps.due.Remove(p)
+	if p.block != nil {
+		ps.moves.release(p.block)
+		ps.waits.unblock(p.block)
+		return
+	}
+	for _, id := range p.ids {
+		ps.waits.removeIf(id, func(m *wire.Message) bool {
+			b, ok := m.Body.(*wire.Prepare)
+			return ok && p.key == attempt{m.From, b.Context}
+		})
+	}
+}
+
+// plan returns the moves of a prepared bundle, or nil.
+func (ps *participant) plan(key attempt) *pendingMove {
+	if p := ps.open[key]; p != nil && p.block != nil {
+		return p.block.move
+	}
+	return nil
+}
+
+// intact reports whether a part is prepared, and none of its objects has been deleted since.
+func (ps *participant) intact(key attempt) bool {
+	p := ps.open[key]
+	return p != nil && !slices.ContainsFunc(p.objects, func(o *object) bool { return ps.world.objects[o.id] != o })
+}
+
+// decided handles a Decision. One that is repeated is answered again.
+func (ps *participant) decided(m *wire.Message, b *wire.Decision, out *wire.Outbox) {
+	key := attempt{m.From, b.Context}
+	switch p := ps.open[key]; {
+	case p == nil && b.Committed:
+		ps.answer(m, &wire.DecisionDone{Context: b.Context, DOs: ps.world.addressed(m)}, out)
+	case p == nil || p.orphaned:
+	case !b.Committed:
+		ps.release(p)
+	case !p.Held:
+	case len(b.Rows) == 0 && len(p.Parts) > 0:
+		ps.reload(p, out)
+	default:
+		ps.answer(m, ps.commit(p, b.Rows, out), out)
+	}
+}
+
+// answer answers a decision to commit, after the rows that it names are written.
+func (ps *participant) answer(m *wire.Message, done *wire.DecisionDone, out *wire.Outbox) {
+	key, await := attempt{m.From, done.Context}, m.Body.(*wire.Decision).Await
+	if _, repeated := ps.writing[key]; repeated || len(done.DOs) == 0 {
+		return
+	}
+	first := *done
+	first.More = len(await) > 0
+	if !first.More || len(first.Changed) > 0 {
+		ps.post.send(&first, out, key.coordinator)
+	}
+	if !first.More {
+		return
+	}
+	ps.writing[key] = wire.Message{To: []do.Channel{do.ObjectChannel(done.DOs[0])}, From: m.From, Body: m.Body}
+	ps.note(done.DOs[0])
+	ps.rows.await(await, true, func(code wire.Code, text string, out *wire.Outbox) {
+		delete(ps.writing, key)
+		ps.note(done.DOs[0])
+		ps.post.send(&wire.DecisionDone{Context: done.Context, DOs: done.DOs, Code: code, Text: text}, out, key.coordinator)
+	}, out)
+}
+
+// commit does a part and releases its objects. rows has the versions of the rows that the database has written, as far as they are known.
+func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wire.DecisionDone {
+	if p.Recorded {
+		for i := range p.Writes {
+			ps.rows.wrote(p.Writes[i].DO, 0)
+		}
+		for i := range p.Parts {
+			ps.rows.wrote(p.Parts[i].DO, 0)
+		}
+		for _, row := range rows {
+			ps.rows.wrote(row.DO, row.Row)
+		}
+	} else {
+		ps.committed.add(p.key, struct{}{}, ps.now)
+	}
+	for i := range p.Parts {
+		ps.applyPart(&p.Parts[i], p.Writer, out)
+	}
+	ps.deleteOrphans(p, out)
+	ps.applySteps(p, out)
+	ps.release(p)
+	return &wire.DecisionDone{Context: p.Context, DOs: []do.ID{p.at}, Changed: ps.world.changedBy(&p.Bundle, true)}
+}
+
+// applySteps does the steps of a bundle that concern this State, in order, without the replies.
+func (ps *participant) applySteps(p *part, out *wire.Outbox) {
+	var writers []*rowWriter
+	for _, w := range p.Writes {
+		if ps.world.objects[w.DO] == nil && !p.Recorded {
+			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
+		}
+	}
+	if plan := p.block.move; plan != nil {
+		ps.moves.walked = parentsAIs(plan.moves)
+		defer func() { ps.moves.walked = nil }()
+	}
+	ops := p.Bundle.Ops
+	passes := passing(ops)
+	for i := range ops {
+		op := &ops[i]
+		o := ps.world.objects[op.DO]
+		switch {
+		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate:
+		case p.Recorded && op.Kind == wire.OpUnset:
+			set, c, _, _ := unsetting(o.class, op.Fields.Numbers())
+			ps.sets.unset(o, set, c, p.Writer, false, out)
+		case p.Recorded:
+			ps.bundles.doStep(op, o, passes != nil && passes[i], p.Writer, o, out)
+		default:
+			writers = append(writers, ps.bundles.doStep(op, o, passes != nil && passes[i], p.Writer, nil, out))
+		}
+	}
+	tie(writers)
+}
+
+// applyPart sets in memory what a DBTransact has set in a row. Its writer is told, too: the answer may come before the object enters there.
+func (ps *participant) applyPart(part *wire.DBPart, writer do.Channel, out *wire.Outbox) {
+	o := ps.world.objects[part.DO]
+	if o == nil || o.row() == nil || part.Fields.Len() == 0 {
+		return
+	}
+	c, code, _ := ps.sets.check(o.class, part.Fields)
+	if code != wire.CodeOK {
+		return
+	}
+	for i := range c.found {
+		ps.sets.store(o, nil, c.found[i].field, c.found[i].value)
+	}
+	ps.counters.Updates++
+	if writer == o.ai {
+		c.to |= fields.Runs
+	}
+	ps.sets.announce(o, part.Fields, c, writer, do.Channel{}, out)
+}
+
+// aiGone notes an AI for which no prepared bundle may leave objects.
+func (ps *participant) aiGone(ai do.Channel) {
+	for _, p := range ps.open {
+		p.died = append(p.died, ai)
+	}
+}
+
+// deleteOrphans has what a bundle creates for AIs that have died deleted at the end of the Step. The coordinator sees to that, too, unless
+// it dies first: see births.
+func (ps *participant) deleteOrphans(p *part, out *wire.Outbox) {
+	for i := range p.Bundle.Ops {
+		op := &p.Bundle.Ops[i]
+		if op.Kind == wire.OpCreate && ps.world.mine(op.DO) &&
+			(slices.Contains(p.died, op.AI) || p.orphaned && ps.waits.deadAIs.has(op.AI.ID, ps.now)) {
+			ps.post.send(&wire.DeleteAIObjects{AI: op.AI}, out, do.ObjectChannel(op.DO))
+		}
+	}
+}
+
+// image is a prepared part as a successor needs it.
+func (p *part) image() wire.Message {
+	b := p.Prepare
+	b.Parts = slices.Clone(b.Parts)
+	return wire.Message{To: []do.Channel{do.ObjectChannel(p.at)}, From: p.key.coordinator, Body: &b}
+}
+
+// images adds the decisions whose answers wait for rows to the images of their objects.
+func (ps *participant) images(add func(do.ID, wire.Message)) {
+	byName := func(a, b attempt) int {
+		return cmp.Or(a.coordinator.ID.Compare(b.coordinator.ID), cmp.Compare(a.context, b.context))
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(ps.writing), byName) {
+		add(ps.writing[key].To[0].ID, ps.writing[key])
+	}
+}
+
+// resume holds the objects of a part that the State before has prepared.
+func (ps *participant) resume(m *wire.Message) *part {
+	p := ps.add(m, m.To[0].ID)
+	// The check only plans the moves again. It skips replies, so the steps of objects that are gone become replies.
+	left, created := wire.Bundle{DO: p.Bundle.DO, Ops: slices.Clone(p.Bundle.Ops)}, map[do.ID]bool{}
+	for i := range left.Ops {
+		op := &left.Ops[i]
+		if created[op.DO] = created[op.DO] || op.Kind == wire.OpCreate; ps.world.mine(op.DO) && ps.world.objects[op.DO] == nil && !created[op.DO] {
+			op.Kind = wire.OpReply
+		}
+	}
+	d, _ := ps.bundles.check(&left)
+	ps.block(p, &d)
+	return p
+}
