@@ -22,7 +22,7 @@ func Fits(ctx context.Context, b Backend, offered *do.Schema, manual bool) error
 	}
 	merged, text := merge(have, offered)
 	if text != "" {
-		return fmt.Errorf("%w: %s%s", ErrSchema, text, whatToDo)
+		return fmt.Errorf("%w: %s%s", ErrSchema, text, whatToDo(have, offered))
 	}
 	if merged == have {
 		return nil
