@@ -7,3 +7,8 @@ import _ "embed"
 //
 //go:embed dist/otpd.js
 var Client []byte
+
+// Predict is the module for client-side prediction, which only games with inputs load.
+//
+//go:embed dist/otpd-predict.js
+var Predict []byte

@@ -337,7 +337,7 @@ func tsArgument(f *do.Field) string {
 
 // tsWithOptions adds the options of a call to its parameter, which may be empty.
 func tsWithOptions(arg string) string {
-	return strings.TrimPrefix(arg+", options?: { signal?: AbortSignal }", ", ")
+	return strings.TrimPrefix(arg+", options?: { signal?: AbortSignal; timeout?: number }", ", ")
 }
 
 // tsText is a type as TypeScript writes it.

@@ -1,5 +1,6 @@
 // test/conform/driver.ts
 import { ServerError, Smoother, connect } from "@otpd/client";
+import { predict } from "@otpd/client/predict";
 
 // test/conform/json.ts
 function each(t, v, convert, trims = false) {
@@ -77,6 +78,7 @@ var Driver = class {
   say;
   connected;
   interests = /* @__PURE__ */ new Map();
+  predicted;
   failLogin = false;
   calls = new AbortController();
   client = new AbortController();
@@ -129,11 +131,20 @@ var Driver = class {
       case "call": {
         const o = this.find(c.id);
         const f = this.field(o, c.field);
-        return toJSON(f.reply, await o[c.field](fromJSON(f.type, c.value), { signal: this.calls.signal }));
+        return toJSON(f.reply, await o[c.field](fromJSON(f.type, c.value), { signal: this.calls.signal, timeout: c.timeout }));
       }
       case "cancel":
         this.calls.abort();
         return void (this.calls = new AbortController());
+      case "predict": {
+        const kart = this.find(c.id);
+        const predictor = predict(this.world, kart, "Ride", (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), { corrected: () => this.predicted.corrections++ });
+        return void (this.predicted = { kart, predictor, corrections: 0 });
+      }
+      case "input":
+        return c.inputs.forEach((pedal) => this.predicted.predictor.input(pedal));
+      case "predicted":
+        return { X: this.predicted.predictor.value.X, used: this.predicted.kart.Ride.Input, corrections: this.predicted.corrections };
       case "smooth": {
         const smoother = new Smoother((a, b, f) => a + (b - a) * f);
         c.samples.forEach(([at, v], i) => i ? smoother.add(at, v) : smoother.set(at, v));

@@ -35,4 +35,9 @@ export interface Options<G extends Game = Game> {
 export interface CallOptions {
     /** Stops waiting: the promise rejects with the signal's reason. A call that was sent already is carried out all the same. */
     signal?: AbortSignal;
+    /**
+     * Of a call: how many milliseconds the game has for its answer. The default is the `timeout=` in the call's tag, which is also the most.
+     * Without such a tag the default is 10 s, and the most is the server's, 60 s.
+     */
+    timeout?: number;
 }

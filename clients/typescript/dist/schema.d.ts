@@ -35,6 +35,11 @@ export interface Field {
     send?: 'all' | 'owner';
     latest?: boolean;
     position?: boolean;
+    /** It has the owner's inputs: so many per second. */
+    input?: number;
+    predicted?: boolean;
+    /** Of a call, in milliseconds. */
+    timeout?: number;
     /** From whom the value may be hidden: from others than the owner, or from all clients. */
     hidden?: 'others' | 'all';
     keywords?: string;

@@ -19,6 +19,7 @@ import { Requests, abortable } from './requests.js'
 import type { Allowed, Field, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
 import type { Store } from './stores.js'
 import type { Clock } from './time.js'
+import { checked } from './values.js'
 import { View } from './view.js'
 import { Writes } from './writes.js'
 
@@ -183,6 +184,16 @@ export class Session<G extends Game = Game> {
     return o as Allowed<O, K>
   }
 
+  /** @internal For the module predict. */
+  fieldsOf(o: Thing): Field[] {
+    return this.view.of(o).kind.fields
+  }
+
+  /** @internal The same: a value as the server will read it. */
+  round(o: Thing, f: Field, v: unknown): any {
+    return checked(f.type!, v, `${o.type}.${f.name}`)
+  }
+
   /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */
   close(): void {
     this.life.close()
@@ -205,12 +216,12 @@ export class Session<G extends Game = Game> {
   private invoke(o: Thing, f: Field, arg: any, options?: CallOptions): Promise<any> {
     if (f.kind !== 'call') return this.put(o, o, { [f.name]: arg })
     const e = this.view.of(o)
-    if (arg?.signal instanceof AbortSignal) [arg, options] = [undefined, arg] // a call without an argument
+    if (!options && f.type!.is === 'struct' && !Object.keys(f.type!.of!).length) [arg, options] = [undefined, arg] // a call without an argument
     const signal = options?.signal
-    if (e.ref >= 0) return this.calls.call(e, f.name, arg, signal)
+    if (e.ref >= 0) return this.calls.call(e, f.name, arg, options)
     const send = async () => {
       const { v } = encode(e, f.name, arg, true) // the game may change arg while the call waits
-      return this.gate.pass(o, this.inThisSchema(() => this.calls.call(e, f.name, v, signal)), { call: `${o.type}.${f.name}`, signal, timeout: callTimeout })
+      return this.gate.pass(o, this.inThisSchema(() => this.calls.call(e, f.name, v, options)), { call: `${o.type}.${f.name}`, signal, timeout: callTimeout })
     }
     return send()
   }

@@ -8,12 +8,12 @@ export interface Avatar extends Thing {
   Gold: bigint
   Pos: { X: number; Y: number; At: bigint }
   Say(arg: string): Promise<void>
-  Buy(arg: { Item: string }, options?: { signal?: AbortSignal }): Promise<{ Paid: bigint }>
-  Duel(arg: { From: string }, options?: { signal?: AbortSignal }): Promise<{ Accepted: boolean }>
+  Buy(arg: { Item: string }, options?: { signal?: AbortSignal; timeout?: number }): Promise<{ Paid: bigint }>
+  Duel(arg: { From: string }, options?: { signal?: AbortSignal; timeout?: number }): Promise<{ Accepted: boolean }>
 }
 
 export interface Gate extends Thing {
-  Enter(arg: { Name: string }, options?: { signal?: AbortSignal }): Promise<{ Avatar: string }>
+  Enter(arg: { Name: string }, options?: { signal?: AbortSignal; timeout?: number }): Promise<{ Avatar: string }>
 }
 
 export interface Game {

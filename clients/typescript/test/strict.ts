@@ -36,8 +36,8 @@ interface HeroFields {
   Poke(): Promise<void>
   Hit(arg: number): Promise<void>
   Input(arg: number): Promise<void>
-  Buy(arg: HeroBuyRequest, options?: { signal?: AbortSignal }): Promise<HeroBuyReply>
-  Duel(arg: HeroDuelRequest, options?: { signal?: AbortSignal }): Promise<void>
+  Buy(arg: HeroBuyRequest, options?: { signal?: AbortSignal; timeout?: number }): Promise<HeroBuyReply>
+  Duel(arg: HeroDuelRequest, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
 }
 
 export interface OwnHero extends Thing {
@@ -52,7 +52,7 @@ export interface OwnHero extends Thing {
   Say(arg: string): Promise<void>
   Poke(): Promise<void>
   Input(arg: number): Promise<void>
-  Buy(arg: HeroBuyRequest, options?: { signal?: AbortSignal }): Promise<HeroBuyReply>
+  Buy(arg: HeroBuyRequest, options?: { signal?: AbortSignal; timeout?: number }): Promise<HeroBuyReply>
   readonly '~rights'?: { fields: HeroFields; set: { Pos: true; Mood: true; Team: true }; hear: { Name: true; Gold: true; Bag: true; Pos: true; Mood: true; Team: true; Say: true; Poke: true; Hit: true; Duel: true } }
 }
 
@@ -81,11 +81,11 @@ export interface Date_ extends Thing {
 }
 
 interface GateFields {
-  Enter(arg: string, options?: { signal?: AbortSignal }): Promise<string>
+  Enter(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<string>
 }
 
 export interface Gate extends Thing {
-  Enter(arg: string, options?: { signal?: AbortSignal }): Promise<string>
+  Enter(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<string>
   readonly '~rights'?: { fields: GateFields; set: {  }; hear: {  } }
 }
 

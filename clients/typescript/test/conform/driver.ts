@@ -1,6 +1,7 @@
 // The conformance driver (docs/client-suite.md). It uses the library as a game does, by its public API alone.
 
 import { ServerError, Smoother, connect, type Carrier, type Field, type Interest, type Schema, type Thing, type Type, type World } from '@otpd/client'
+import { predict, type Predictor } from '@otpd/client/predict'
 import { fromJSON, toJSON, type Json } from './json.js'
 
 type Command = { n: number } & (
@@ -11,13 +12,19 @@ type Command = { n: number } & (
   | { do: 'close'; interest: string }
   | { do: 'set'; id: string; values: Record<string, Json> }
   | { do: 'move'; id: string; parent: string; zone: number; values: Record<string, Json> | null }
-  | { do: 'send' | 'call'; id: string; field: string; value: Json }
+  | { do: 'send' | 'call'; id: string; field: string; value: Json; timeout?: number }
+  | { do: 'predict' | 'predicted'; id: string }
+  | { do: 'input'; id: string; inputs: Pedal[] }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
 )
 
 /** An object with its fields, events and calls. */
 type Some = Thing & Record<string, any>
+
+type Pedal = { X: number }
+type Ride = { X: number; Y: number; At: Date; Input: number }
+type Kart = Thing & { Pedal: { First: number; Inputs: Pedal[] }; Ride: Ride }
 
 export interface Setup {
   carrier: Carrier
@@ -49,6 +56,7 @@ function describe(error: unknown): object {
 class Driver {
   private connected?: World
   private interests = new Map<string, Interest>()
+  private predicted?: { kart: Kart; predictor: Predictor<Ride, Pedal>; corrections: number }
   private failLogin = false
   private calls = new AbortController()
   private client = new AbortController()
@@ -98,11 +106,18 @@ class Driver {
       case 'call': {
         const o = this.find(c.id)
         const f = this.field(o, c.field)
-        return toJSON(f.reply!, await o[c.field](fromJSON(f.type!, c.value), { signal: this.calls.signal }))
+        return toJSON(f.reply!, await o[c.field](fromJSON(f.type!, c.value), { signal: this.calls.signal, timeout: c.timeout }))
       }
       case 'cancel':
         this.calls.abort()
         return void (this.calls = new AbortController())
+      case 'predict': {
+        const kart = this.find(c.id) as Kart
+        const predictor = predict(this.world, kart, 'Ride', (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), { corrected: () => this.predicted!.corrections++ })
+        return void (this.predicted = { kart, predictor, corrections: 0 })
+      }
+      case 'input': return c.inputs.forEach(pedal => this.predicted!.predictor.input(pedal))
+      case 'predicted': return { X: this.predicted!.predictor.value.X, used: this.predicted!.kart.Ride.Input, corrections: this.predicted!.corrections }
       case 'smooth': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
         c.samples.forEach(([at, v], i) => (i ? smoother.add(at, v) : smoother.set(at, v)))

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
@@ -157,6 +159,25 @@ func (g *gongAI) OnEcho(ctx context.Context, text string) (string, error) {
 	return text, g.logic.called(ctx, &g.Object, "Echo", text)
 }
 
+type kartAI struct {
+	game.Kart
+	logic *logic
+}
+
+// wall is where karts stop. Clients do not know it.
+const wall = 30
+
+func (k *kartAI) OnPedal(p game.Pedal) {
+	k.logic.saw(k.ID(), "Drove", p.X)
+	k.Ride = game.Drive(k.Ride, p)
+	k.Ride.X, k.Ride.At = min(k.Ride.X, wall), k.logic.repo.Now().Truncate(time.Millisecond) // as exact as a Date of JavaScript
+}
+
+func (k *kartAI) OnPatience(ctx context.Context, _ bool) (int32, error) {
+	deadline, _ := ctx.Deadline()
+	return int32(math.Ceil((time.Until(deadline) - time.Second).Minutes())), nil
+}
+
 // serverRegistry returns the game with one of the schemas of the server. Clients always have the same one.
 func serverRegistry(schema string, l *logic) (*do.Registry, error) {
 	before, after, err := variant(schema)
@@ -172,6 +193,7 @@ func serverRegistry(schema string, l *logic) (*do.Registry, error) {
 		r.Behave(func() *boardUD { return &boardUD{logic: l} }),
 		r.Behave(func() *avatarAI { return &avatarAI{logic: l} }),
 		r.Behave(func() *bellAI { return &bellAI{logic: l} }),
+		r.Behave(func() *kartAI { return &kartAI{logic: l} }),
 		r.Behave(func() *gongAI { return &gongAI{logic: l} }),
 	)
 }

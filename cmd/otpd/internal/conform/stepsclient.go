@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 )
@@ -113,13 +114,18 @@ func (p *play) write(ctx context.Context, m message, name string, words []string
 	return p.send(ctx, m, request{})
 }
 
-// withField makes a step of the form OBJECT Field [VALUE].
+// withField makes a step of the form OBJECT Field [VALUE [TIMEOUT]].
 func withField(command string) func(*play, context.Context, []string) (request, error) {
 	return func(p *play, ctx context.Context, args []string) (request, error) {
 		o, f, err := p.member(args[0], args[1])
 		m := message{"do": command, "id": o.id, "field": args[1]}
 		if err == nil && len(args) > 2 {
 			m["value"], err = value(args[2])
+		}
+		if err == nil && len(args) > 3 {
+			var timeout time.Duration
+			timeout, err = time.ParseDuration(args[3])
+			m["timeout"] = timeout.Milliseconds()
 		}
 		if err != nil {
 			return request{}, err

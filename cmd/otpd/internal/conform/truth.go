@@ -186,6 +186,9 @@ func (p *play) same(name string, got, want *state) error {
 		differs(name+".owned", strconv.FormatBool(got.owned), strconv.FormatBool(want.owned)),
 	}
 	for _, f := range got.class.Stored() {
+		if f.Keywords.Has(fields.Input) {
+			continue // the client has what it sent last
+		}
 		shown := want
 		if !f.Keywords.ShownTo(fields.Views) && (!want.owned || !f.Keywords.ShownTo(fields.Owns)) {
 			shown = &state{}

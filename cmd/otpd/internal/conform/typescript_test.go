@@ -20,7 +20,7 @@ const dist = "../../../../clients/typescript/dist"
 
 const driverPage = `<!doctype html>
 <link rel="icon" href="data:,">
-<script type="importmap">{"imports": {"@otpd/client": "/otpd.js"}}</script>
+<script type="importmap">{"imports": {"@otpd/client": "/otpd.js", "@otpd/client/predict": "/otpd-predict.js"}}</script>
 <script type="module" src="/conform.js"></script>`
 
 // tabs is how many scenarios a browser plays at once.

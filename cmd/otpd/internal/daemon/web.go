@@ -26,7 +26,7 @@ type ClientInfo struct {
 }
 
 // Pages serves browsers what they need to connect: /client.json, /schema.json, which has the game's classes, and /otpd.js, the
-// client. Pages of any site may read them.
+// client, with /otpd-predict.js. Pages of any site may read them.
 func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.ServeMux {
 	mux := http.NewServeMux()
 	serve := func(path string, page http.HandlerFunc) {
@@ -50,8 +50,10 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 		}
 		file.ServeHTTP(w, r)
 	})
-	library := sync.OnceValue(func() *pageFile { return newPageFile("text/javascript", typescript.Client) })
-	serve("/otpd.js", func(w http.ResponseWriter, r *http.Request) { library().ServeHTTP(w, r) })
+	for path, text := range map[string][]byte{"/otpd.js": typescript.Client, "/otpd-predict.js": typescript.Predict} {
+		module := sync.OnceValue(func() *pageFile { return newPageFile("text/javascript", text) })
+		serve(path, func(w http.ResponseWriter, r *http.Request) { module().ServeHTTP(w, r) })
+	}
 	return mux
 }
 

@@ -63,6 +63,32 @@ type Gong struct {
 	Size int32 `do:"required,broadcast"`
 }
 
+// Pedal is one input of a Kart.
+type Pedal struct {
+	X int8 `do:"min=-100,max=100"`
+}
+
+// Ride is what the inputs change.
+type Ride struct {
+	X, Y  float32
+	At    time.Time // when the game made the last step
+	Input uint32
+}
+
+// Kart is steered by inputs.
+type Kart struct {
+	do.Object
+	Pedal    do.Input[Pedal]      `do:"rate=30"`
+	Ride     Ride                 `do:"required,broadcast,position,predicted"`
+	Patience do.Call[bool, int32] `do:"ownsend,timeout=10m"` // returns the minutes until its deadline, rounded up
+}
+
+// Drive is the step of a Kart, as drivers predict it.
+func Drive(r Ride, p Pedal) Ride {
+	r.X = float32(float64(r.X) + float64(p.X)/10)
+	return r
+}
+
 // Lamp is the class that differs between the schemas of the server.
 type Lamp struct {
 	do.Object
@@ -157,7 +183,7 @@ func BoardID() do.ID { return do.WellKnown(3) }
 func Register(r *do.Registry) error {
 	return errors.Join(
 		r.Class(Land{}), r.Class(Street{}), r.Class(House{}), r.Class(Avatar{}), r.Class(Bell{}), r.Class(Gong{}), r.Class(Sample{}),
-		r.Class(Chest{}),
+		r.Class(Chest{}), r.Class(Kart{}),
 		r.UberDOG(GateID(), Gate{}, true), r.UberDOG(BoardID(), Board{}, false),
 	)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,7 +50,12 @@ func Set(x any, values map[string]json.RawMessage) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		field.Set(v)
+		if in, ok := p.(*do.Input[Pedal]); ok { // it stays a member of its object
+			given := v.Interface().(do.Input[Pedal])
+			in.First, in.Inputs = given.First, given.Inputs
+		} else {
+			field.Set(v)
+		}
 		if Object(x).ID().IsZero() {
 			continue // it is about to be created
 		}
@@ -139,7 +145,9 @@ func toJSON(v reflect.Value) any {
 	case reflect.Struct:
 		m := map[string]any{}
 		for f, e := range v.Fields() {
-			m[f.Name] = toJSON(e)
+			if f.IsExported() {
+				m[f.Name] = toJSON(e)
+			}
 		}
 		return m
 	}
@@ -187,9 +195,9 @@ func fromObject(v reflect.Value, x map[string]any) error {
 			}
 			v.SetMapIndex(reflect.ValueOf(key), elem)
 		}
-	case v.Kind() == reflect.Struct && v.NumField() == len(x):
-		for f, e := range v.Fields() {
-			if err := fromJSON(e, x[f.Name]); err != nil {
+	case v.Kind() == reflect.Struct && len(exported(v)) == len(x):
+		for _, f := range exported(v) {
+			if err := fromJSON(v.FieldByIndex(f.Index), x[f.Name]); err != nil {
 				return fmt.Errorf("%s: %w", f.Name, err)
 			}
 		}
@@ -197,6 +205,11 @@ func fromObject(v reflect.Value, x map[string]any) error {
 		return fmt.Errorf("%s cannot hold an object of %d members", v.Type(), len(x))
 	}
 	return nil
+}
+
+// exported returns the members of a struct that travel. A do.Input has others.
+func exported(v reflect.Value) []reflect.StructField {
+	return slices.DeleteFunc(slices.Collect(v.Type().Fields()), func(f reflect.StructField) bool { return !f.IsExported() })
 }
 
 func fromText(v reflect.Value, text string) (err error) {

@@ -55,6 +55,8 @@ type command struct {
 	Field      string
 	Value      json.RawMessage
 	Values     map[string]json.RawMessage
+	Timeout    int64 // milliseconds
+	Inputs     []game.Pedal
 
 	Samples [][2]float64
 	At      []float64
@@ -76,6 +78,7 @@ type driver struct {
 	// Owned by the client's loop.
 	interests map[string]client.Interest
 	calls     []context.CancelFunc
+	predictor *predictor
 	unsent    error // why the library has not sent the last set
 }
 
@@ -241,6 +244,8 @@ func (d *driver) act(r *client.Repository, c command) (any, error) {
 	switch c.Do {
 	case "view":
 		return view(r), nil
+	case "predict", "input", "predicted":
+		return d.predict(r, c)
 	case "disconnect":
 		r.Goodbye()
 		return nil, nil
@@ -284,6 +289,10 @@ func (d *driver) request(ctx context.Context, r *client.Repository, c command) (
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		d.calls = append(d.calls, cancel)
+		if c.Timeout > 0 {
+			ctx, cancel = context.WithTimeout(ctx, time.Duration(c.Timeout)*time.Millisecond)
+			defer cancel()
+		}
 		return game.Call(ctx, x, c.Field, c.Value)
 	case c.Do == "open":
 		interest, err = r.AddInterest(c.Parent, c.Zones...)

@@ -1,0 +1,87 @@
+import type { Game, Thing } from './schema.js';
+import type { Session } from './world.js';
+/** The type of one input of an object. */
+export type InputOf<O> = {
+    [K in keyof O]-?: NonNullable<O[K]> extends {
+        First: number;
+        Inputs: ReadonlyArray<infer T>;
+    } ? T : never;
+}[keyof O];
+/** The names of the fields that can be predicted. */
+type Predictable<O> = {
+    [K in keyof O & string]-?: NonNullable<O[K]> extends {
+        Input: number;
+    } ? K : never;
+}[keyof O & string];
+export interface PredictOptions<V> {
+    /** The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`. */
+    between?(a: V, b: V, f: number): V;
+    /** How many milliseconds `shown` takes to follow a correction. The default is 100. */
+    ease?: number;
+    /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
+    corrected?(from: V, to: V): void;
+}
+/**
+ * Returns a predictor for the predicted field of an object that this client owns. `step` returns the value after one input, as the server
+ * computes it; members that it leaves out stay. It runs several times for each input, so it must have no other effect. Make one predictor
+ * for an object, and a new one for the new object after a new session.
+ */
+export declare function predict<G extends Game, O extends Thing, K extends Predictable<O>>(world: Session<G>, o: O, field: K, step: (value: NonNullable<O[K]>, input: InputOf<O>) => Partial<NonNullable<O[K]>>, options?: PredictOptions<NonNullable<O[K]>>): Predictor<NonNullable<O[K]>, InputOf<O>>;
+/**
+ * Sends inputs and applies them at once. When the server's value arrives, it applies the later inputs to that again. The object's own
+ * field always has the server's value. In each frame:
+ *
+ *     for (let n = p.due(); n > 0; n--) p.input(stick())
+ *     draw(p.shown)
+ */
+export declare class Predictor<V, T> {
+    private world;
+    private o;
+    private step;
+    private options;
+    private stick;
+    private body;
+    /** The server's value as of the last `reconcile`. */
+    private truth;
+    /** The predicted value before the last input, if that is unconfirmed, and after it. */
+    private ends;
+    /** The number of the last input, and the inputs up to it that `truth` does not include. */
+    private last;
+    private unused;
+    /** Steps that are due as of `at`. The fraction is how far `shown` is into the last one. */
+    private credit;
+    private at;
+    private sent;
+    /** `ends` as they would be without the corrections that are being eased, and when the last of these came. */
+    private wrong;
+    private correctedAt;
+    private warned;
+    /**
+     * How many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves, it can
+     * send no input, and then the next one is due at once. It is 0 while the inputs of a second are unconfirmed, and when the object has left
+     * or is not owned.
+     */
+    due(): number;
+    /**
+     * Sends an input and applies it. It throws, and changes nothing, if the input is outside of its limits, if the object has left or is not
+     * owned, or if the inputs of a whole second are unconfirmed.
+     */
+    input(input: T): void;
+    /** The predicted value: the server's, after all inputs that the server has not used yet. */
+    get value(): V;
+    /** The value to draw. It moves evenly between steps, and follows corrections within `ease`. */
+    get shown(): V;
+    private get room();
+    /** The number of steps between the last `due` and now. */
+    private stepsUntil;
+    private send;
+    /** Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there. */
+    private apply;
+    /** How much of the last correction is shown, from 0 to 1. */
+    private eased;
+    /** The two ends of the last step as they are shown. */
+    private blend;
+    /** Takes in the server's newest value, and returns the time. */
+    private reconcile;
+}
+export {};

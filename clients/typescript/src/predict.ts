@@ -1,0 +1,197 @@
+// Client-side prediction with server reconciliation. See docs/prediction.md.
+//
+// This is a module of its own, which only games with inputs load. It imports nothing but types, so a page can have it at any address.
+
+import type { Field, Game, Thing } from './schema.js'
+import type { Session } from './world.js'
+
+/** The type of one input of an object. */
+export type InputOf<O> = { [K in keyof O]-?: NonNullable<O[K]> extends { First: number; Inputs: ReadonlyArray<infer T> } ? T : never }[keyof O]
+
+/** The names of the fields that can be predicted. */
+type Predictable<O> = { [K in keyof O & string]-?: NonNullable<O[K]> extends { Input: number } ? K : never }[keyof O & string]
+
+export interface PredictOptions<V> {
+  /** The value at f, from 0 to 1, on the way from a to b, as for a Smoother. Without it `shown` is `value`. */
+  between?(a: V, b: V, f: number): V
+  /** How many milliseconds `shown` takes to follow a correction. The default is 100. */
+  ease?: number
+  /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
+  corrected?(from: V, to: V): void
+}
+
+/** The most time that `due` makes up for. */
+const longestFrame = 250
+/**
+ * How much longer than a round trip inputs may stay unconfirmed. Beyond that they wait in the game's server, which is no faster than the
+ * rate, so the client slows down to catchUpPace until they are gone.
+ */
+const slack = 200
+const catchUpPace = 0.9
+/** After how long unconfirmed inputs are sent again without a new one. The last set may have been refused. */
+const resendAfter = 1000
+
+/**
+ * Returns a predictor for the predicted field of an object that this client owns. `step` returns the value after one input, as the server
+ * computes it; members that it leaves out stay. It runs several times for each input, so it must have no other effect. Make one predictor
+ * for an object, and a new one for the new object after a new session.
+ */
+export function predict<G extends Game, O extends Thing, K extends Predictable<O>>(
+  world: Session<G>, o: O, field: K, step: (value: NonNullable<O[K]>, input: InputOf<O>) => Partial<NonNullable<O[K]>>,
+  options: PredictOptions<NonNullable<O[K]>> = {},
+): Predictor<NonNullable<O[K]>, InputOf<O>> {
+  return new Predictor(world as Session<any>, o, field, step, options)
+}
+
+/**
+ * Sends inputs and applies them at once. When the server's value arrives, it applies the later inputs to that again. The object's own
+ * field always has the server's value. In each frame:
+ *
+ *     for (let n = p.due(); n > 0; n--) p.input(stick())
+ *     draw(p.shown)
+ */
+export class Predictor<V, T> {
+  private stick: Field
+  private body: Field
+  /** The server's value as of the last `reconcile`. */
+  private truth: any
+  /** The predicted value before the last input, if that is unconfirmed, and after it. */
+  private ends: [V, V]
+  /** The number of the last input, and the inputs up to it that `truth` does not include. */
+  private last: number
+  private unused: T[] = []
+  /** Steps that are due as of `at`. The fraction is how far `shown` is into the last one. */
+  private credit = 1
+  private at = performance.now()
+  private sent = 0
+  /** `ends` as they would be without the corrections that are being eased, and when the last of these came. */
+  private wrong: [V, V]
+  private correctedAt = -Infinity
+  private warned = false
+
+  /** @internal */
+  constructor(private world: Session<any>, private o: any, field: string, private step: (value: V, input: T) => Partial<V>, private options: PredictOptions<V>) {
+    const fields = world.fieldsOf(o)
+    const body = fields.find(f => f.predicted && f.name === field)
+    if (!body) throw new TypeError(`${o.type} has no predicted field ${field}.`)
+    this.body = body
+    this.stick = fields.find(f => f.input)!
+    this.truth = o[field]
+    this.last = this.truth.Input
+    this.ends = this.wrong = [this.truth, this.truth]
+  }
+
+  /**
+   * How many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves, it can
+   * send no input, and then the next one is due at once. It is 0 while the inputs of a second are unconfirmed, and when the object has left
+   * or is not owned.
+   */
+  due(): number {
+    const now = this.reconcile()
+    this.credit = this.credit >= 1 ? 1 : this.credit + this.stepsUntil(now)
+    this.at = now
+    if (!this.o.here || !this.o.owned) return 0
+    if (this.unused.length && now - this.sent >= resendAfter) this.send(this.unused, this.last, now)
+    return Math.min(Math.floor(this.credit + 1e-6), this.room)
+  }
+
+  /**
+   * Sends an input and applies it. It throws, and changes nothing, if the input is outside of its limits, if the object has left or is not
+   * owned, or if the inputs of a whole second are unconfirmed.
+   */
+  input(input: T): void {
+    const now = this.reconcile()
+    if (this.room <= 0) throw new RangeError('Too many inputs are unconfirmed. Send no more than due() allows.')
+    const rounded: T = this.world.round(this.o, this.stick, { First: 0, Inputs: [input] }).Inputs[0]
+    const value = this.apply(this.ends[1], rounded)
+    this.send([...this.unused, rounded], (this.last + 1) >>> 0, now)
+    this.ends = [this.ends[1], value]
+    if (this.eased(now) < 1) this.wrong = [this.wrong[1], this.apply(this.wrong[1], rounded)]
+    this.credit = Math.max(0, this.credit - 1)
+  }
+
+  /** The predicted value: the server's, after all inputs that the server has not used yet. */
+  get value(): V {
+    this.reconcile()
+    return this.ends[1]
+  }
+
+  /** The value to draw. It moves evenly between steps, and follows corrections within `ease`. */
+  get shown(): V {
+    const now = this.reconcile()
+    const [a, b] = this.blend(now)
+    const f = this.credit + this.stepsUntil(now)
+    return f < 1 && this.options.between ? this.options.between(a, b, f) : b
+  }
+
+  private get room(): number {
+    return Math.ceil(this.stick.input!) - this.unused.length
+  }
+
+  /** The number of steps between the last `due` and now. */
+  private stepsUntil(now: number): number {
+    const rate = this.stick.input! / 1000
+    const waiting = this.unused.length - 1 > ((this.world.roundTrip ?? Infinity) + slack) * rate
+    return Math.min(now - this.at, longestFrame) * rate * (waiting ? catchUpPace : 1)
+  }
+
+  private send(unused: T[], last: number, now: number): void {
+    void this.world.set(this.o, { [this.stick.name]: { First: (last - unused.length + 1) >>> 0, Inputs: unused } })
+    this.unused = unused
+    this.last = last
+    this.sent = now
+  }
+
+  /** Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there. */
+  private apply(value: V, input: T): V {
+    const next = { ...value, ...this.step(structuredClone(value), structuredClone(input)) }
+    try {
+      return this.world.round(this.o, this.body, next)
+    } catch (error) {
+      if (!this.warned) console.warn('otpd: A predicted step was dropped:', (error as Error).message)
+      this.warned = true
+      return value
+    }
+  }
+
+  /** How much of the last correction is shown, from 0 to 1. */
+  private eased(now: number): number {
+    const { ease = 100, between } = this.options
+    return between && ease > 0 ? Math.min(1, (now - this.correctedAt) / ease) : 1
+  }
+
+  /** The two ends of the last step as they are shown. */
+  private blend(now: number): [V, V] {
+    const f = this.eased(now)
+    return f < 1 ? (this.ends.map((v, i) => this.options.between!(this.wrong[i]!, v, f)) as [V, V]) : this.ends
+  }
+
+  /** Takes in the server's newest value, and returns the time. */
+  private reconcile(): number {
+    const now = performance.now()
+    const truth = this.o[this.body.name]
+    if (truth === this.truth || !truth || !this.o.here || !this.o.owned) return now
+    this.truth = truth
+    const ahead = (this.last - truth.Input) | 0
+    if (ahead < 0) this.last = truth.Input // the inputs of an earlier session or owner
+    this.unused = this.unused.slice(Math.max(0, this.unused.length - ahead))
+    const ends = this.unused.reduce<[V, V]>(([, v], input) => [v, this.apply(v, input)], [truth, truth])
+    const [from, to]: any[] = [this.ends[1], ends[1]]
+    if (Object.keys(to).every(k => k === 'Input' || to[k] instanceof Date || same(from[k], to[k]))) {
+      this.ends = [this.ends[0], to]
+      return now
+    }
+    this.wrong = this.blend(now)
+    this.correctedAt = now
+    this.ends = ends
+    this.options.corrected?.(from, to)
+    return now
+  }
+}
+
+/** Whether two members are the same. NaN equals itself. */
+function same(a: any, b: any): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object') return a === b || Object.is(a, b)
+  if (a instanceof Date) return +a === +b
+  return Object.keys(a).length === Object.keys(b).length && Object.keys(a).every(k => same(a[k], b[k]))
+}
