@@ -38,6 +38,7 @@
 //     error, gone, or outcome unknown. One side answers it. With ownrecv that is the object's owner, and AIs may call
 //     it; else it is the object's AI, and AIs may call it, and clients by clsend and ownsend. A call of an UberDOG is
 //     answered by the process that serves it.
+//   - Input ([Input]): what the owner presses during one step of the game. The AI uses each once, in order, and sets the predicted field.
 //   - Molecular: a name for several fields that are set together (rules 60 to 62).
 //   - Gone: what a removed field leaves in its place, so that no number moves.
 //
@@ -51,6 +52,8 @@
 //
 // Words with a value (min=, max=, pattern=, default=, rate=, ...) are constraints: see [fields.Tag]. The client agent checks them before a
 // set enters the cluster, and the state server checks them again.
+//
+// A call may take 10 s. Give one that waits for a player more, as in do:"ownsend,timeout=60s". Its handler has the same deadline.
 //
 // # Parties
 //

@@ -50,7 +50,6 @@ type RunnerAI struct {
 	Runner
 	repo *ai.Repository
 	past ai.History[Body]
-	rule func(r *RunnerAI, in Stick) error // what a test adds to the game
 }
 
 func (r *RunnerAI) OnStick(in Stick) error {
@@ -60,7 +59,7 @@ func (r *RunnerAI) OnStick(in Stick) error {
 	if in.Fire {
 		r.fire(in.Seen)
 	}
-	return r.rule(r, in)
+	return nil
 }
 
 func (r *RunnerAI) fire(seen time.Time) {

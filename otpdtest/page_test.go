@@ -159,13 +159,21 @@ func TestWhatGoesWrong(t *testing.T) {
 
 func TestTestingPage(t *testing.T) { pageShows(t, "../docs/testing-games.md", "page_test.go") }
 
-// pageShows checks that the Go code of a page is in a file, so that it compiles and runs.
-func pageShows(t *testing.T, path, file string) {
+func TestPredictionPage(t *testing.T) {
+	pageShows(t, "../docs/prediction.md", "arena_test.go", "prediction_test.go")
+}
+
+// pageShows checks that the Go code of a page is in some files, so that it compiles and runs.
+func pageShows(t *testing.T, path string, files ...string) {
 	t.Helper()
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	source, err := os.ReadFile(file)
-	require.NoError(t, err)
+	var source []byte
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		source = append(source, text...)
+	}
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	require.NotEmpty(t, blocks)
 	for _, b := range blocks {

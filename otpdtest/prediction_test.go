@@ -26,19 +26,29 @@ type arena struct {
 	*World
 	t    *testing.T
 	game *ai.Repository
-	rule func(r *RunnerAI, in Stick) error
+	rule func(in Stick) error
+}
+
+// ruledAI adds the rule of a test to the game.
+type ruledAI struct {
+	RunnerAI
+	a *arena
+}
+
+func (r *ruledAI) OnStick(in Stick) error {
+	return errors.Join(r.RunnerAI.OnStick(in), r.a.rule(in))
 }
 
 func newArena(t *testing.T, options ...Option) *arena {
-	a := &arena{t: t, rule: func(*RunnerAI, Stick) error { return nil }}
+	a := &arena{t: t, rule: func(Stick) error { return nil }}
 	a.World = New(t, a.classes(&a.game), options...)
 	a.game = a.AI("game", buildArena)
 	return a
 }
 
 func (a *arena) classes(repo **ai.Repository) *do.Registry {
-	r, err := arenaClasses(func() *RunnerAI {
-		return &RunnerAI{repo: *repo, past: ai.History[Body]{Between: between}, rule: func(r *RunnerAI, in Stick) error { return a.rule(r, in) }}
+	r, err := arenaClasses(func() *ruledAI {
+		return &ruledAI{RunnerAI: RunnerAI{repo: *repo, past: ai.History[Body]{Between: between}}, a: a}
 	})
 	require.NoError(a.t, err)
 	return r
@@ -55,7 +65,7 @@ type runner struct {
 
 // join connects a player with a new avatar.
 func (a *arena) join(name string, x, y float32, l Link) *runner {
-	avatar := do.New[RunnerAI]()
+	avatar := do.New[ruledAI]()
 	avatar.Body = Body{X: x, Y: y}
 	return a.joinAs(name, avatar, &avatar.Runner, l)
 }
@@ -121,7 +131,7 @@ func TestPredictedWalkAnswersAtOnceAndIsNeverCorrected(t *testing.T) {
 		a := newArena(t, Seed(seed))
 		a.SetLink("game", Link{RoundTrip: 10 * time.Millisecond})
 		var used, given []time.Time // an input's Seen serves as its name
-		a.rule = func(_ *RunnerAI, in Stick) error { used = append(used, in.Seen.UTC()); return nil }
+		a.rule = func(in Stick) error { used = append(used, in.Seen.UTC()); return nil }
 		p := a.join("flippy", 0, 0, badLink())
 		zones := map[do.Zone]bool{}
 		for i := range 600 {
@@ -177,7 +187,7 @@ func TestClientThatSendsTooFastIsNotFaster(t *testing.T) {
 	} {
 		a := newArena(t)
 		steps := 0
-		a.rule = func(*RunnerAI, Stick) error { steps++; return nil }
+		a.rule = func(Stick) error { steps++; return nil }
 		p := a.join("cheat", -90, 0, Link{})
 		for range 600 {
 			p.me.Stick.First, p.me.Stick.Inputs = first(p.me.Body.Input), make([]Stick, 128)
@@ -237,7 +247,7 @@ func TestFailedInputCountsAsUsed(t *testing.T) {
 	t.Parallel()
 	a := newArena(t)
 	failures := 0
-	a.rule = func(_ *RunnerAI, in Stick) error {
+	a.rule = func(in Stick) error {
 		if in.Fire {
 			failures++
 			return errors.New("it jams")

@@ -1,6 +1,7 @@
 // Compiled and never run: with `otpd schema ts --strict`, only what the server allows compiles.
 
 import { connect, ServerError } from '@otpd/client'
+import { predict } from '@otpd/client/predict'
 import { Code, Reason, schema, type Hero, type HeroBuyReply, type HeroPos, type OwnHero, type Stack } from './strict.js'
 
 export async function play(): Promise<void> {
@@ -75,4 +76,17 @@ export async function untyped(): Promise<void> {
   const me = await world.own('Hero')
   world.on('Hero', { enter(h) { console.log(h.Name) } })
   await world.set(world.allow(me, 'Gold'), { Gold: me.Gold + 1 })
+}
+
+export async function run(): Promise<number> {
+  const world = await connect('https://play.example.com:7198', schema)
+  const me = await world.own('Runner')
+  const p = predict(world, me, 'Body', (b, stick) => ({ X: b.X + stick.X }), { between: (a, b, f) => ({ ...b, X: a.X + (b.X - a.X) * f }) })
+  for (let n = p.due(); n > 0; n--) p.input({ X: 1 })
+  // @ts-expect-error: no such input
+  p.input({ Y: 1 })
+  // @ts-expect-error: it is not predicted
+  predict(world, me, 'Stick', b => b)
+  await (await world.own('Hero')).Buy({ Item: 'beer' }, { timeout: 2000 })
+  return p.shown.X
 }

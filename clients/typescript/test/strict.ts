@@ -71,6 +71,42 @@ export interface OtherHero extends Thing {
 
 export type Hero = OwnHero | OtherHero
 
+export interface RunnerStickInputsItem {
+  readonly X: number
+}
+
+export interface RunnerStick {
+  readonly First: number
+  readonly Inputs: ReadonlyArray<RunnerStickInputsItem>
+}
+
+export interface RunnerBody {
+  readonly X: number
+  readonly At: Date
+  readonly Input: number
+}
+
+interface RunnerFields {
+  readonly Stick: RunnerStick | undefined
+  readonly Body: RunnerBody
+}
+
+export interface OwnRunner extends Thing {
+  readonly owned: true
+  readonly Stick: RunnerStick | undefined
+  readonly Body: RunnerBody
+  readonly '~rights'?: { fields: RunnerFields; set: { Stick: true }; hear: { Stick: true; Body: true } }
+}
+
+export interface OtherRunner extends Thing {
+  readonly owned: false
+  readonly Stick: RunnerStick | undefined
+  readonly Body: RunnerBody
+  readonly '~rights'?: { fields: RunnerFields; set: {  }; hear: { Stick: true; Body: true } }
+}
+
+export type Runner = OwnRunner | OtherRunner
+
 interface Date_Fields {
   readonly At: Date
 }
@@ -92,6 +128,7 @@ export interface Gate extends Thing {
 export interface Game {
   classes: {
     Hero: Hero
+    Runner: Runner
     Date: Date_
     Gate: Gate
   }
@@ -100,7 +137,7 @@ export interface Game {
   }
 }
 
-export const schema = {"hash":"3c4b799585fbd553c0365464ebc9d9b140ac264f61eaf9826335c05797650162","classes":[{"name":"Hero","is":["Hero"],"fields":[{"n":0,"name":"Name","type":{"is":"string","max":24},"zero":"a0","keywords":"required db broadcast","line":"string(0-24) Name required db broadcast;"},{"n":1,"name":"Gold","type":{"is":"bigint","kind":"int64","lo":"-9223372036854775808","hi":"9223372036854775807"},"zero":"64","hidden":"others","keywords":"required db ownrecv","line":"int64 Gold = 100 required db ownrecv;"},{"n":2,"name":"Secret","type":{"is":"int","min":-2147483648,"max":2147483647,"kind":"int32"},"zero":"00","hidden":"all","keywords":"required","line":"int32 Secret required;"},{"n":3,"name":"Bag","type":{"is":"list","of":{"is":"struct","of":{"Item":{"is":"string"},"Count":{"is":"int","min":0,"max":255,"kind":"uint8"}}},"kind":"slice"},"zero":"90","hidden":"others","keywords":"required db ownrecv","line":"blob Bag required db ownrecv; //! type=\"[]{Item string, Count uint8}\""},{"n":4,"name":"Pos","type":{"is":"struct","of":{"X":{"is":"float32"},"Y":{"is":"float32"}}},"zero":"92ca00000000ca00000000","send":"owner","latest":true,"position":true,"keywords":"ram broadcast ownsend latest position","line":"blob Pos ram broadcast ownsend; //! latest position type=\"{X float32, Y float32}\""},{"n":5,"name":"Mood","type":{"is":"string","one":["calm","angry"]},"zero":"a463616c6d","send":"owner","keywords":"ram broadcast ownsend","line":"string Mood ram broadcast ownsend; //! type=\"string(oneof \\\"calm\\\"|\\\"angry\\\")\""},{"n":6,"name":"Team","type":{"is":"int","min":0,"max":255,"one":[1,2],"kind":"uint8"},"zero":"01","send":"all","keywords":"ram broadcast clsend","line":"uint8 Team ram broadcast clsend; //! type=\"uint8(oneof 1|2)\""},{"n":7,"name":"Say","kind":"event","type":{"is":"string","min":1,"max":200},"send":"owner","keywords":"broadcast ownsend","line":"Say(string(1-200)) broadcast ownsend;"},{"n":8,"name":"Poke","kind":"event","type":{"is":"struct","of":{}},"send":"all","keywords":"broadcast clsend","line":"Poke() broadcast clsend;"},{"n":9,"name":"Hit","kind":"event","type":{"is":"int","min":-32768,"max":32767,"kind":"int16"},"keywords":"broadcast","line":"Hit(int16) broadcast;"},{"n":10,"name":"Input","kind":"event","type":{"is":"int","min":-128,"max":127,"kind":"int8"},"send":"owner","keywords":"ownsend airecv","line":"Input(int8) ownsend airecv;"},{"n":11,"name":"Buy","kind":"call","type":{"is":"struct","of":{"Item":{"is":"string"}}},"reply":{"is":"struct","of":{"Paid":{"is":"bigint","kind":"int64","lo":"-9223372036854775808","hi":"9223372036854775807"}}},"send":"owner","keywords":"ownsend","line":"Buy(blob) ownsend; //! type=\"{Item string}\" reply=\"{Paid int64}\""},{"n":12,"name":"Duel","kind":"call","type":{"is":"struct","of":{"From":{"is":"id"}}},"reply":{"is":"struct","of":{}},"keywords":"ownrecv","line":"Duel(blob) ownrecv; //! type=\"{From id}\" reply=\"{}\""}]},{"name":"Date","is":["Date"],"fields":[{"n":0,"name":"At","type":{"is":"time"},"zero":"00","keywords":"required broadcast","line":"int64 At required broadcast; //! type=\"time\""}]},{"name":"Gate","is":["Gate"],"fields":[{"n":0,"name":"Enter","kind":"call","type":{"is":"string"},"reply":{"is":"id"},"send":"all","keywords":"clsend","line":"Enter(string) clsend; //! reply=\"id\""}]}],"uberdogs":{"#4670":"Gate"},"anonymous":["#4670"],"strict":true} as Schema<Game>
+export const schema = {"hash":"8bdb03beaf26fd661639d22359fa9ec6ef4562294dfb0aeaca4c7f2a2e68a5ec","classes":[{"name":"Hero","is":["Hero"],"fields":[{"n":0,"name":"Name","type":{"is":"string","max":24},"zero":"a0","keywords":"required db broadcast","line":"string(0-24) Name required db broadcast;"},{"n":1,"name":"Gold","type":{"is":"bigint","kind":"int64","lo":"-9223372036854775808","hi":"9223372036854775807"},"zero":"64","hidden":"others","keywords":"required db ownrecv","line":"int64 Gold = 100 required db ownrecv;"},{"n":2,"name":"Secret","type":{"is":"int","min":-2147483648,"max":2147483647,"kind":"int32"},"zero":"00","hidden":"all","keywords":"required","line":"int32 Secret required;"},{"n":3,"name":"Bag","type":{"is":"list","of":{"is":"struct","of":{"Item":{"is":"string"},"Count":{"is":"int","min":0,"max":255,"kind":"uint8"}}},"kind":"slice"},"zero":"90","hidden":"others","keywords":"required db ownrecv","line":"blob Bag required db ownrecv; //! type=\"[]{Item string, Count uint8}\""},{"n":4,"name":"Pos","type":{"is":"struct","of":{"X":{"is":"float32"},"Y":{"is":"float32"}}},"zero":"92ca00000000ca00000000","send":"owner","latest":true,"position":true,"keywords":"ram broadcast ownsend latest position","line":"blob Pos ram broadcast ownsend; //! latest position type=\"{X float32, Y float32}\""},{"n":5,"name":"Mood","type":{"is":"string","one":["calm","angry"]},"zero":"a463616c6d","send":"owner","keywords":"ram broadcast ownsend","line":"string Mood ram broadcast ownsend; //! type=\"string(oneof \\\"calm\\\"|\\\"angry\\\")\""},{"n":6,"name":"Team","type":{"is":"int","min":0,"max":255,"one":[1,2],"kind":"uint8"},"zero":"01","send":"all","keywords":"ram broadcast clsend","line":"uint8 Team ram broadcast clsend; //! type=\"uint8(oneof 1|2)\""},{"n":7,"name":"Say","kind":"event","type":{"is":"string","min":1,"max":200},"send":"owner","keywords":"broadcast ownsend","line":"Say(string(1-200)) broadcast ownsend;"},{"n":8,"name":"Poke","kind":"event","type":{"is":"struct","of":{}},"send":"all","keywords":"broadcast clsend","line":"Poke() broadcast clsend;"},{"n":9,"name":"Hit","kind":"event","type":{"is":"int","min":-32768,"max":32767,"kind":"int16"},"keywords":"broadcast","line":"Hit(int16) broadcast;"},{"n":10,"name":"Input","kind":"event","type":{"is":"int","min":-128,"max":127,"kind":"int8"},"send":"owner","keywords":"ownsend airecv","line":"Input(int8) ownsend airecv;"},{"n":11,"name":"Buy","kind":"call","type":{"is":"struct","of":{"Item":{"is":"string"}}},"reply":{"is":"struct","of":{"Paid":{"is":"bigint","kind":"int64","lo":"-9223372036854775808","hi":"9223372036854775807"}}},"send":"owner","keywords":"ownsend","line":"Buy(blob) ownsend; //! type=\"{Item string}\" reply=\"{Paid int64}\""},{"n":12,"name":"Duel","kind":"call","type":{"is":"struct","of":{"From":{"is":"id"}}},"reply":{"is":"struct","of":{}},"keywords":"ownrecv","line":"Duel(blob) ownrecv; //! type=\"{From id}\" reply=\"{}\""}]},{"name":"Runner","is":["Runner"],"fields":[{"n":0,"name":"Stick","type":{"is":"struct","of":{"First":{"is":"int","min":0,"max":4294967295,"kind":"uint32"},"Inputs":{"is":"list","max":128,"of":{"is":"struct","of":{"X":{"is":"int","min":-128,"max":127,"kind":"int8"}}},"kind":"slice"}}},"zero":"920090","send":"owner","latest":true,"input":30,"hidden":"all","keywords":"ram ownsend airecv latest input","line":"blob Stick ram ownsend airecv /*2 input */; //! latest rate=30 type=\"{First uint32, Inputs [](max 128) {X int8}}\""},{"n":1,"name":"Body","type":{"is":"struct","of":{"X":{"is":"float32"},"At":{"is":"time"},"Input":{"is":"int","min":0,"max":4294967295,"kind":"uint32"}}},"zero":"93ca000000000000","latest":true,"predicted":true,"keywords":"required broadcast ownrecv latest predicted","line":"blob Body required broadcast ownrecv /*2 predicted */; //! latest type=\"{X float32, At time, Input uint32}\""}]},{"name":"Date","is":["Date"],"fields":[{"n":0,"name":"At","type":{"is":"time"},"zero":"00","keywords":"required broadcast","line":"int64 At required broadcast; //! type=\"time\""}]},{"name":"Gate","is":["Gate"],"fields":[{"n":0,"name":"Enter","kind":"call","type":{"is":"string"},"reply":{"is":"id"},"send":"all","keywords":"clsend","line":"Enter(string) clsend; //! reply=\"id\""}]}],"uberdogs":{"#4670":"Gate"},"anonymous":["#4670"],"strict":true} as Schema<Game>
 
 /** Why a request failed: the code of a ServerError. */
 export const Code = {

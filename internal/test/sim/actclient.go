@@ -21,6 +21,9 @@ func (c *player) actClient() {
 			c.enter()
 			return
 		}
+		if c.w.chance(15) {
+			c.steer()
+		}
 		switch n := c.w.rand.IntN(1000); {
 		case n < 70 || len(c.follows) == 0 && n < 300:
 			c.follow()

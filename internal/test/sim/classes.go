@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/predict"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/uberdog/sessions"
 )
@@ -49,6 +50,9 @@ type Avatar struct {
 	Pack   map[string]uint16       `do:"required,db,broadcast,clsend,airecv"`
 	Notes  []string                `do:"ram,ownrecv,ownsend,airecv"`
 	Loot   []string                `do:"ram,party,airecv"`
+	Stick  do.Input[Stick]         `do:"rate=30"`
+	Body   Body                    `do:"required,broadcast,predicted"`
+	Shots  uint32                  `do:"required,ownrecv"`
 }
 
 // The vaults that an AI has in each partition.
@@ -258,6 +262,7 @@ func (x *gateUD) OnLogin(ctx context.Context, mode uint32) (do.ID, error) {
 type avatarCL struct {
 	Avatar
 	life
+	predictor *predict.State[Body, Stick]
 }
 
 type vaultCL struct {

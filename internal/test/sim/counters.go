@@ -80,6 +80,8 @@ type Counters struct {
 	TicksForged          int `count:"ticks that tried to make gold"`
 	EventsPassed         int `count:"events passed on to the next AI,rare"`
 	ZonesTaken           int `count:"zones taken"`
+	Inputs               int `count:"inputs used"`
+	Corrections          int `count:"predictions corrected"`
 	PrizesWon            int `count:"prizes won"`
 	BundlesRecorded      int `count:"bundles decided by the database"`
 	CommitsCrashed       int `count:"deaths during a two-phase commit"`

@@ -90,6 +90,7 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 	}
 	switch b := m.Body.(type) {
 	case *wire.Update:
+		t.w.observeInputs(b)
 		t.all(b.DO, b.Fields)
 	case *wire.SendFields:
 		t.all(b.DO, b.Fields)

@@ -68,6 +68,7 @@ func (w *world) judge() {
 	t.judgePosts()
 	t.judgeDeparted()
 	t.judgeTills()
+	t.judgeInputs()
 	for _, a := range w.processes() {
 		if a != nil && a.ai.Ready() {
 			t.judgeAI(a)

@@ -53,6 +53,7 @@ type world struct {
 	watch    situations
 	told     chronicle
 	tellings tellings
+	strides  strides
 	trades   trades
 	asks     asks
 	departed departed
@@ -92,7 +93,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}, ended: map[do.Channel]*participant{}}
 	w.told = chronicle{w: w, lands: map[do.ID][]landSince{}, stays: map[do.ID][]stay{}, died: map[do.ID]int64{}, moved: map[do.ID]do.Version{}}
 	w.tellings = tellings{w: w, class: map[do.ID]*do.Class{}, list: map[slot][]string{}, owned: map[do.Channel]map[do.ID]bool{}}
-	w.departed = newDeparted()
+	w.departed, w.strides = newDeparted(), strides{}
 	w.diaries = diaries{w: w, stocked: map[do.ID]bool{}}
 	w.erasing = map[do.ID]bool{}
 	w.trades = trades{w: w, byTx: map[do.ID]*trade{}, byNumber: map[uint64]*trade{}, questions: map[question]*trade{}}

@@ -60,7 +60,11 @@ func (p *play) predicts(ctx context.Context, args []string) error {
 			if !ok {
 				return fmt.Errorf("predicted: the answer has no %s", name)
 			}
-			if err := differs(name, strconv.FormatFloat(n, 'f', -1, 32), want); err != nil {
+			bits := 64
+			if name == "X" {
+				bits = 32
+			}
+			if err := differs(name, strconv.FormatFloat(n, 'f', -1, bits), want); err != nil {
 				return err
 			}
 		}

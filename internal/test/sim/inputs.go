@@ -1,0 +1,171 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/predict"
+	"github.com/otpd/otpd/wire"
+)
+
+// Players steer their avatars by inputs, while these change their owners, AIs and States. Each input counts once, in order, and together
+// with all that it causes.
+
+// Stick is an input.
+type Stick struct {
+	Act  uint8
+	Salt uint32
+}
+
+// What the handler of an input does besides its step.
+const (
+	stickOnly  = iota
+	stickFires // sets Shots, which is no latest field
+	stickFails
+	stickActs
+)
+
+// Body is what inputs change.
+type Body struct {
+	Path  uint32 // depends on all inputs and their order
+	Fired uint32
+	Input uint32
+}
+
+// stride is the step of AIs and clients. Clients do not know that an input fails.
+func stride(b Body, in Stick) Body {
+	b.Path = b.Path*31 + in.Salt
+	if in.Act == stickFires {
+		b.Fired++
+	}
+	return b
+}
+
+func (x *avatarAI) OnStick(in Stick) error {
+	x.Body = stride(x.Body, in)
+	switch in.Act {
+	case stickFires:
+		x.Shots++
+	case stickFails:
+		return errNo
+	}
+	return nil
+}
+
+// steer gives some inputs to an own avatar.
+func (c *player) steer() {
+	x, ok := c.seen(ownAvatar).(*avatarCL)
+	if !ok {
+		return
+	}
+	if x.predictor == nil {
+		var err error
+		if x.predictor, err = predict.New(&x.Stick, stride); err != nil {
+			c.w.problem("%s: predict: %v", c.name, err)
+			return
+		}
+	}
+	for range 1 + c.w.rand.IntN(5) {
+		if _, corrected := x.predictor.Reconcile(); corrected {
+			c.w.count.Corrections++
+		}
+		c.attempt("input", x.predictor.Add(Stick{Act: uint8(c.w.rand.IntN(2*stickActs-1) % stickActs), Salt: c.w.rand.Uint32()}))
+	}
+	c.w.handOverSoon(x.ID())
+}
+
+// handOverSoon sometimes gives an object another AI while its inputs are under way.
+func (w *world) handOverSoon(id do.ID) {
+	if !w.chance(25) {
+		return
+	}
+	w.after(w.within(100*ms), func() {
+		if a := pick(w, w.ais); w.playing && a != nil && a.ai.Ready() {
+			a.run(func() {
+				a.try("take over", func(ctx context.Context) error { return a.ai.SetAI(ctx, id, a.ai.Channel()) })
+			})
+		}
+	})
+}
+
+// strides has the inputs that the State of each object has published, by life.
+type strides map[strideKey][]published
+
+type published struct {
+	version do.Version
+	input   uint32
+}
+
+type strideKey struct {
+	id  do.ID
+	inc do.Incarnation
+}
+
+// observeInputs checks an update that a State sends.
+func (w *world) observeInputs(u *wire.Update) {
+	class := w.tellings.class[u.DO]
+	if class == nil {
+		return
+	}
+	_, f := class.Inputs()
+	if f == nil {
+		return
+	}
+	value, ok := u.Fields.Get(f.Number)
+	if !ok {
+		return
+	}
+	key := strideKey{u.DO, u.Version.Inc}
+	now := published{u.Version, parseBody(value).Input}
+	if slices.Contains(w.strides[key], now) {
+		return // for another receiver
+	}
+	for _, other := range w.strides[key] {
+		if now.version.Compare(other.version) != cmp.Compare(now.input, other.input) {
+			w.problem("%s has used input %d at %s, and input %d at %s", w.nameOf(u.DO), other.input, other.version, now.input, now.version)
+		}
+	}
+	w.strides[key] = append(w.strides[key], now)
+	w.count.Inputs++
+}
+
+func parseBody(value []byte) (b Body) {
+	_, value, _ = fields.ReadArrayHeader(value)
+	for _, to := range []*uint32{&b.Path, &b.Fired, &b.Input} {
+		var n uint64
+		n, value, _ = fields.ReadUint(value)
+		*to = uint32(n)
+	}
+	return b
+}
+
+// judgeInputs checks that each shot has counted with its step, and that no input waits at an AI that is alive.
+func (t truth) judgeInputs() {
+	for _, id := range t.ids {
+		o := t.objects[id]
+		input, predicted := o.Class.Inputs()
+		if input == nil {
+			continue
+		}
+		body := parseBody(valueOf(o.Fields, predicted))
+		if shots, _, _ := fields.ReadUint(valueOf(o.Fields, o.Class.FieldByName("Shots"))); uint32(shots) != body.Fired {
+			t.w.problem("%s has fired %d times, and has %d shots", t.w.nameOf(id), body.Fired, shots)
+		}
+		window := valueOf(o.Fields, input)
+		if window == nil || bytes.Equal(window, input.Initial()) {
+			continue
+		}
+		_, window, _ = fields.ReadArrayHeader(window)
+		first, window, _ := fields.ReadUint(window)
+		n, _, _ := fields.ReadArrayHeader(window)
+		for _, a := range t.w.ais {
+			if last := uint32(first) + uint32(n) - 1; a != nil && a.ai.Ready() && a.ai.Channel() == o.AI && last > body.Input {
+				t.w.problem("%s has used the inputs of %s up to %d, of %d", a.name, t.w.nameOf(id), body.Input, last)
+			}
+		}
+	}
+}
