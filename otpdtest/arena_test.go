@@ -24,6 +24,7 @@ type Body struct {
 	X, Y  float32   `do:"as=int32,scale=100"`
 	At    time.Time // for the smoothers of other players
 	Input uint32    // the number of the last input: otpd sets it
+	Stun  uint8     // steps for which it cannot move
 }
 
 type Runner struct {
@@ -36,6 +37,10 @@ type Runner struct {
 
 // Step is one thirtieth of a second, at 5 m/s.
 func Step(b Body, in Stick) Body {
+	if b.Stun > 0 {
+		b.Stun--
+		return b
+	}
 	b.X += float32(in.X) * 5 / 30
 	b.Y += float32(in.Y) * 5 / 30
 	return b

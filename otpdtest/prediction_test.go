@@ -297,6 +297,39 @@ func TestNextOwnerStartsFromTheServersValue(t *testing.T) {
 	require.ErrorIs(t, err, do.ErrDetached)
 }
 
+func TestClientWithShorterStructsPredicts(t *testing.T) {
+	t.Parallel()
+	a := newArena(t)
+	id := a.join("first", 0, 0, Link{}).me.ID()
+
+	type Stick struct {
+		X, Y int8 `do:"min=-1,max=1"`
+	}
+	type Body struct {
+		X, Y  float32 `do:"as=int32,scale=100"`
+		At    time.Time
+		Input uint32
+	}
+	type Runner struct {
+		do.Object
+		Stick do.Input[Stick] `do:"rate=30"`
+		Body  Body            `do:"required,broadcast,position,predicted"`
+	}
+	classes := do.NewRegistry()
+	require.NoError(t, classes.Class(Runner{}))
+	c, err := client.Dial(a.Context("old"), "", client.Config{Registry: classes})
+	require.NoError(t, err)
+	a.Do(c, func(ctx context.Context) error { return a.LetIn(ctx, c) })
+	a.Do(a.game, func(ctx context.Context) error { return a.game.SetOwner(ctx, id, c.Session().Channel()) })
+	me := client.Find[Runner](c, id)
+	p, err := client.Predict(c, &me.Stick, func(b Body, in Stick) Body { b.X += float32(in.X) * 5 / 30; return b })
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(p.Input(Stick{X: 1}), p.Input(Stick{X: 1})))
+	require.InDelta(t, 0.34, p.Value().X, 0.001)
+	a.Advance(time.Second)
+	require.InDelta(t, 0.34, me.Body.X, 0.001)
+}
+
 // takerAI has no handler for its inputs.
 type takerAI struct{ Runner }
 

@@ -24,7 +24,7 @@ var ErrAhead = errors.New("too many inputs are not confirmed")
 type State[V, T any] struct {
 	field     *do.Input[T]
 	step      func(V, T) V
-	input     *do.Field
+	input     *do.Field // as the Go type declares it, like predicted; the server's may have more members
 	predicted *do.Field
 	values    *fields.Codec
 	inputs    *fields.Codec
@@ -43,22 +43,23 @@ func New[V, T any](field *do.Input[T], step func(V, T) V) (*State[V, T], error) 
 		return nil, do.ErrDetached
 	}
 	s := &State[V, T]{field: field, step: step}
-	if s.input, s.predicted = o.Class().Inputs(); s.input == nil {
+	if input, _ := o.Class().Inputs(); input == nil {
 		return nil, fmt.Errorf("%w: the server's %s has no inputs", do.ErrNoField, o.Class())
 	}
-	f, _ := do.InstanceOf(o).GoType().FieldByName(s.predicted.Name)
-	if rt := reflect.TypeFor[V](); f.Type != rt {
-		return nil, fmt.Errorf("%w: %s is a %v, and the step is about a %v", do.ErrSchema, s.predicted, f.Type, rt)
-	}
-	own, err := do.Bind(reflect.New(do.InstanceOf(o).GoType()).Interface())
+	goType := do.InstanceOf(o).GoType()
+	own, err := do.Bind(reflect.New(goType).Interface())
 	if err != nil {
 		return nil, err
 	}
-	input, predicted := own.Object().Class().Inputs()
-	if s.values, err = codecOf(f.Type, predicted.Type, s.predicted.Type, &s.truth); err != nil {
+	s.input, s.predicted = own.Object().Class().Inputs()
+	f, _ := goType.FieldByName(s.predicted.Name)
+	if rt := reflect.TypeFor[V](); f.Type != rt {
+		return nil, fmt.Errorf("%w: %s is a %v, and the step is about a %v", do.ErrSchema, s.predicted, f.Type, rt)
+	}
+	if s.values, err = fields.CodecOf(f.Type, s.predicted.Type.Bare()); err != nil {
 		return nil, err
 	}
-	if s.inputs, err = codecOf(reflect.TypeFor[T](), input.Type.Members()[1].Type.Elem(), s.inputType(), new([]byte)); err != nil {
+	if s.inputs, err = fields.CodecOf(reflect.TypeFor[T](), s.inputType().Bare()); err != nil {
 		return nil, err
 	}
 	s.truth = bytes.Clone(s.served())
@@ -66,34 +67,15 @@ func New[V, T any](field *do.Input[T], step func(V, T) V) (*State[V, T], error) 
 	return s, nil
 }
 
-// codecOf returns a codec between a Go type, whose type is own, and values of the server's type. If that is longer, the rest of an
-// encoded value is that of *rest.
-func codecOf(rt reflect.Type, own, server *fields.Type, rest *[]byte) (*fields.Codec, error) {
-	c, err := fields.CodecOf(rt, own.Bare())
-	if err != nil || own.Bare().Equal(server.Bare()) {
-		return c, err
-	}
-	return &fields.Codec{
-		Append: func(dst []byte, p unsafe.Pointer) []byte {
-			value, _ := server.Reshape(own, c.Append(nil, p), *rest) // an invalid value stays empty, and fails its check
-			return append(dst, value...)
-		},
-		Decode: func(p unsafe.Pointer, b []byte) ([]byte, error) {
-			value, err := own.Reshape(server, b, nil)
-			if err != nil {
-				return nil, err
-			}
-			return c.Decode(p, value)
-		},
-	}, nil
-}
-
 func (s *State[V, T]) inputType() *fields.Type { return s.input.Type.Members()[1].Type.Elem() }
 
 // served returns the server's newest value.
 func (s *State[V, T]) served() []byte {
-	if b, ok := do.InstanceOf(s.field.Object()).Saved(s.predicted.Number); ok {
-		return b
+	o := s.field.Object()
+	if b, ok := do.InstanceOf(o).Saved(s.predicted.Number); ok {
+		if b, err := s.predicted.Reshape(o.Class().Field(s.predicted.Number), b, nil); err == nil {
+			return b
+		}
 	}
 	return s.predicted.Initial()
 }

@@ -1,6 +1,6 @@
 var mt=[17,18,24],f=class extends Error{constructor(t,s,n=0){super(t||(s?`The server refused the request with code ${s}.`:n?`The server ended the session with r\
 eason ${n}.`:"The connection to the server is lost."));this.code=s;this.reason=n}code;reason;name="ServerError";get unknown(){return mt.includes(this.code)}};function ee(i){
-return i instanceof f&&[15,16,17,18,19,21,23,24,28,29,30,33].includes(i.code)}var te=i=>Array.from(i,e=>e.toString(16).padStart(2,"0")).join(""),k=i=>Uint8Array.from(i.match(/../g)??[],e=>parseInt(e,16)),R=new TextEncoder,gt=new TextDecoder(
+return i instanceof f&&[15,16,17,18,19,21,23,24,28,29,30,33].includes(i.code)}var te=i=>Array.from(i,e=>e.toString(16).padStart(2,"0")).join(""),T=i=>Uint8Array.from(i.match(/../g)??[],e=>parseInt(e,16)),R=new TextEncoder,gt=new TextDecoder(
 "utf-8",{fatal:!0,ignoreBOM:!0}),w=class{constructor(e){this.b=e;this.view=new DataView(e.buffer,e.byteOffset,e.byteLength)}b;at=0;view;fail(e){throw new TypeError(
 `byte ${this.at-1}: no ${e}`)}uint(e){let t=this.at;return this.at+=e,e===1?this.view.getUint8(t):e===2?this.view.getUint16(t):this.view.getUint32(t)}int(){let e=this.
 uint(1);if(e<128)return e;if(e>=224)return e-256;if(e>=204&&e<=206)return this.uint(1<<e-204);if(e>=208&&e<=210){let t=32-(8<<e-208);return this.uint(1<<e-208)<<
@@ -44,13 +44,13 @@ a?t[r+h]:void 0];x(c,l)||s(r+Math.min(h,a),l,c)}}function*Pe(i,e,t,s){let[n,r,o,
 0,0);r++)n++},l=()=>{for(let d=1;d<Math.max(o-n,a-r);d++){if(h(d,d))return[d,d];if(!t&&h(d,0))return[d,0];if(!t&&h(0,d))return[0,d]}return[o-n,a-r]};for(c();n<o&&
 r<a&&s(i[o-1],e[a-1]);a--)o--;for(;n<o||r<a;c()){let[d,u]=l();yield[n,r,d,u],n+=d,r+=u}}var Ke=new WeakMap;function Be({program:i,pattern:e},t){if(!i)return new RegExp(`^(?:${e})$`,"u").test(t);let s=Ke.get(i)??i.tests.map(r=>new RegExp(r,"uy"));Ke.
 set(i,s);let n=new Set([0]);for(let r=0;n.size;r+=t.codePointAt(r)>65535?2:1){let o=new Set;for(let a of n){if(a<0)continue;let[h,...c]=i.steps[a],l=s[h];if(l.lastIndex=
-r,l.test(t))for(let d of c)(l.lastIndex>r?o:n).add(d)}if(r===t.length)return n.has(-1);n=o}return!1}var He=65516,D=i=>Object.prototype.toString.call(i).slice(8,-1),Je=i=>D(i).endsWith("Array");function S(i,e,t){let s=typeof e=="string"?JSON.stringify(e.length>
+r,l.test(t))for(let d of c)(l.lastIndex>r?o:n).add(d)}if(r===t.length)return n.has(-1);n=o}return!1}var He=65516,D=i=>Object.prototype.toString.call(i).slice(8,-1),Je=i=>D(i).endsWith("Array");function E(i,e,t){let s=typeof e=="string"?JSON.stringify(e.length>
 40?e.slice(0,40)+"...":e):D(e)==="Date"?e.toJSON()??e:Object(e)===e?`this ${D(e)}`:String(e);throw new RangeError(`${i} cannot be ${s}: it must ${t}.`)}var Re=(i,e)=>D(
-i)==="Object"?i:S(e,i,"be a plain object");function M(i,e){if(e>He)throw new RangeError(`${i} cannot be sent: it takes ${e} bytes, and the limit is ${He}.`)}var I=i=>i.
+i)==="Object"?i:E(e,i,"be a plain object");function M(i,e){if(e>He)throw new RangeError(`${i} cannot be sent: it takes ${e} bytes, and the limit is ${He}.`)}var I=i=>i.
 lo?[BigInt(i.lo),BigInt(i.hi)]:i.is==="bigint"||i.is==="duration"?[i.min??-(2n**63n),i.max??2n**64n-1n]:[i.min,i.max],F=i=>i.ints?.map(BigInt)??i.one,G=(i,e,t)=>(e===
 void 0||i>=e)&&(t===void 0||i<=t),N=(i,e)=>i===void 0?e===void 0?"":` up to ${e}`:e===void 0?` from ${i} up`:` from ${i} to ${e}`;function Ze(i,e,t){let{mod:s}=i,
 n=i.scale,r=i.as[0]==="u",o=2**(8*se(i.as)-(r?0:1)),a=d=>Math.sign(d)*Math.round(Math.abs(d*n)),h=a(i.min??(r||s?0:-o/n)),c=i.max===void 0?(s?a(s):o)-1:a(i.max),
-l=typeof e!="number"?NaN:s?a(e%s+(e%s<0?s:0))%a(s):a(e);return G(l,h,c)?l:S(t,e,`be a number${N(h/n,c/n)}`)}function j(i,e,t,s="The value"){let n=c=>S(s,t,c),[r,
+l=typeof e!="number"?NaN:s?a(e%s+(e%s<0?s:0))%a(s):a(e);return G(l,h,c)?l:E(t,e,`be a number${N(h/n,c/n)}`)}function S(i,e,t,s="The value"){let n=c=>E(s,t,c),[r,
 o]=I(e),a=(c,l)=>G(c,r,o)?c:n(`have a length${N(r,o)}${l}, not ${c}`),h=F(e);switch(h&&!h.some(c=>c==t)&&n(`be one of ${h.join(", ")}`),e.is){case"bool":typeof t!=
 "boolean"&&n("be true or false"),i.bool(t);break;case"int":case"bigint":(typeof t=="bigint"||Number.isInteger(t))&&G(t,r,o)||n(`be a whole number${N(r,o)}`),typeof t==
 "number"&&!Number.isSafeInteger(t)&&n("be a bigint, because a number this large is not exact"),i.int(t);break;case"float32":case"float64":{let c=e.is==="float32"?
@@ -61,41 +61,41 @@ isInteger(c)&&c>=0&&c<256))&&n("be a Uint8Array"),a(t.length," bytes"),i.bytes(t
  from 1677-09-22 to 2262-04-11"),i.int(BigInt(+t)*1000000n);break;case"duration":{let c=Number.isFinite(t)?BigInt(Math.trunc(t))*1000000n+BigInt(Math.round(t%1*
 1e6)):NaN;G(c,r,o)||n(`be a number of milliseconds${N(Number(r)/1e6,Number(o)/1e6)}`),i.int(c);break}case"id":(typeof t!="string"||!(/^#\d+$/.test(t)?BigInt(t.slice(
 1))<2n**64n:/^(([\da-f]-?){32})?$/i.test(t)))&&n("be an id: a UUID, or # and a number"),i.id(t||"#0");break;case"packed":i.int(Ze(e,t,s));break;case"list":Je(t)||
-n("be an array"),i.array(a(t.length,""));for(let c=0;c<t.length;c++)j(i,e.of,t[c],`${s}[${c}]`);break;case"map":{let c=Object.keys(Re(t,s)).map(l=>[l,R.encode(l)]).
-sort(([,l],[,d])=>ne(l,d));i.map(a(c.length," entries"));for(let[l]of c)j(i,e.key??{is:"string"},l,`A key of ${s}`),j(i,e.of,t[l],`${s}[${JSON.stringify(l)}]`);
+n("be an array"),i.array(a(t.length,""));for(let c=0;c<t.length;c++)S(i,e.of,t[c],`${s}[${c}]`);break;case"map":{let c=Object.keys(Re(t,s)).map(l=>[l,R.encode(l)]).
+sort(([,l],[,d])=>ne(l,d));i.map(a(c.length," entries"));for(let[l]of c)S(i,e.key??{is:"string"},l,`A key of ${s}`),S(i,e.of,t[l],`${s}[${JSON.stringify(l)}]`);
 break}case"struct":{let c=Object.entries(e.of);c.length&&Object(t)!==t&&n(`be an object with ${Object.keys(e.of).join(", ")}`);let l=[];e.row||i.array(c.length);
-for(let[d,u]of c)if(!e.row)j(i,u,t[d],`${s}.${d}`);else for(let y=0,b=Ze(u,t[d],`${s}.${d}`);y<se(u.as);y++,b>>=8)l.push(b);e.row&&i.bytes(Uint8Array.from(l))}}}
-function z(i,e,t){let s=new g;return j(s,i,e,t),M(t,s.length),s.take()}var L=(i,e,t)=>v(new w(z(i,e,t)),i),ie=i=>L({is:"id"},i,"The parent")||S("The parent",i,"\
+for(let[d,u]of c)if(!e.row)S(i,u,t[d],`${s}.${d}`);else for(let y=0,b=Ze(u,t[d],`${s}.${d}`);y<se(u.as);y++,b>>=8)l.push(b);e.row&&i.bytes(Uint8Array.from(l))}}}
+function z(i,e,t){let s=new g;return S(s,i,e,t),M(t,s.length),s.take()}var L=(i,e,t)=>v(new w(z(i,e,t)),i),ie=i=>L({is:"id"},i,"The parent")||E("The parent",i,"\
 be the id of an object"),oe=i=>L({is:"int",min:0,max:2**32-1},i,"A zone");var Ue=i=>Object.entries(i.of);function Xe(i,e){let t=i.classes.map(s=>{let n=e.classes.find(r=>r.name===s.name);return{...s,fields:s.fields.map(r=>bt(r,n?.fields.
 find(o=>o.n===r.n)))}});return{...i,classes:t}}function bt(i,e){let[t,s]=[ae(i.type,e?.type),ae(i.reply,e?.reply)];return x(t,i.type)&&x(s,i.reply)?i:{...i,type:t,
 reply:s,zero:e.zero,longer:!0}}function ae(i,e){if(!i?.of||i.is!==e?.is)return i;if(i.is!=="struct"){let n=ae(i.of,e.of);return i.kind==="array"&&e.kind==="arra\
 y"&&e.max>(i.max??0)?{...e,of:n}:{...i,of:n}}let[t,s]=[Ue(i),Ue(e)];return t.some(([n],r)=>n!==s[r]?.[0])?i:{...s.length>t.length?e:i,of:Object.fromEntries(s.map(
-([n,r],o)=>[n,ae(t[o]?.[1],r)??r]))}}var Me=(i,e)=>x(i,e)||!!e&&!!i&&typeof i=="object"&&!(i instanceof Date)&&Object.keys(i).every(t=>Me(i[t],e[t]));function E(i,e,t){
-if(e===void 0)return t??Ye(i);if(!i.of||Object(e)!==e)return e;let s=i.of;if(i.is==="struct")return Object.fromEntries(Ue(i).map(([h,c])=>[h,E(c,e[h],t?.[h])]));
-if(i.is==="map")return Object.fromEntries(Object.entries(e).map(([h,c])=>[h,E(s,c,t&&Object.hasOwn(t,h)?t[h]:void 0)]));let n=Array.from(e),r=i.kind==="array",o=t??
-[],a=wt(r?o.slice(0,n.length):o,n,r);return Array.from({length:r?Math.max(i.max,n.length):n.length},(h,c)=>E(s,n[c],o[a[c]??c]))}function wt(i,e,t){let s=[],n=new Set,
+([n,r],o)=>[n,ae(t[o]?.[1],r)??r]))}}var Me=(i,e)=>x(i,e)||!!e&&!!i&&typeof i=="object"&&!(i instanceof Date)&&Object.keys(i).every(t=>Me(i[t],e[t]));function k(i,e,t){
+if(e===void 0)return t??Ye(i);if(!i.of||Object(e)!==e)return e;let s=i.of;if(i.is==="struct")return Object.fromEntries(Ue(i).map(([h,c])=>[h,k(c,e[h],t?.[h])]));
+if(i.is==="map")return Object.fromEntries(Object.entries(e).map(([h,c])=>[h,k(s,c,t&&Object.hasOwn(t,h)?t[h]:void 0)]));let n=Array.from(e),r=i.kind==="array",o=t??
+[],a=wt(r?o.slice(0,n.length):o,n,r);return Array.from({length:r?Math.max(i.max,n.length):n.length},(h,c)=>k(s,n[c],o[a[c]??c]))}function wt(i,e,t){let s=[],n=new Set,
 r=new Map,o=0,a=h=>{for(;s.length<h;)s.push(s.length+o)};for(let[h,c,l,d]of Pe(i,e,t,(u,y)=>Me(y,u))){a(c+d);for(let u=0;u<l;u++)n.add(h+u);for(let u=0;u<d;u++)
 r.set(c+u,u<l?h+u:-1);o=h+l-c-d}a(e.length);for(let h of r.keys())n.delete(s[h]=[...n].find(c=>Me(e[h],i[c]))??-1);for(let[h,c]of r)s[h]<0&&n.has(c)&&(s[h]=c);return s}
 function Ye(i){let[e=0,t=0]=I(i),s=Number(e),n=o=>F(i)?.find(a=>a==o)??F(i)?.[0]??o,r=n(e>0?e:t<0?t:0);switch(i.is){case"bool":return!1;case"id":return"";case"s\
 tring":return n("\0".repeat(s));case"bytes":return new Uint8Array(s);case"time":return new Date(0);case"duration":return Number(r)/1e6;case"list":return Array.from(
-{length:s},()=>Ye(i.of));case"map":case"struct":return E(i,{},void 0);default:return r}}function C(i,e,t,s=!1){let n=i.kind.named.get(e);if(!n?.type||s!==(n.kind==="call"))throw new TypeError(`${i.kind.name} has no ${s?"call":"field"} ${e}.`);let r=`${i.
+{length:s},()=>Ye(i.of));case"map":case"struct":return k(i,{},void 0);default:return r}}function C(i,e,t,s=!1){let n=i.kind.named.get(e);if(!n?.type||s!==(n.kind==="call"))throw new TypeError(`${i.kind.name} has no ${s?"call":"field"} ${e}.`);let r=`${i.
 kind.name}.${e}`,o=i.kind.served.get(n.n);if(!o||i.unbound)throw new f(`The server's schema has no ${r}.`,o?23:4);if(n.send!=="all"&&!(n.send&&i.owned)&&!i.granted?.
-includes(e))throw new f(`This client may not set or send ${r}.`,11);let a=z(o.type,n.longer?E(o.type,t,n.kind?void 0:i.o[e]):t,r);return{f:n,v:v(new w(a),n.type),
+includes(e))throw new f(`This client may not set or send ${r}.`,11);let a=z(o.type,n.longer?k(o.type,t,n.kind?void 0:i.o[e]):t,r);return{f:n,v:v(new w(a),n.type),
 b:a}}function he(i,e,t){return!!i.kind.served.get(e.n)?.keywords?.split(/\W+/).includes(t)}function U(i){return i.nil()?{parent:"",zone:0}:(i.array(),{parent:i.
 id(),zone:i.int()})}function $(i,e,t,s=!1){for(let n=e.nil()?0:e.map();n>0;n--)V(i,e.int(),e,t,s)}function V(i,e,t,s,n=!1){let r=i.kind.number.get(e);if(n&&r&&re(
 r)&&(t=new w(ze(i,r,t))),r?.parts){t.array();for(let o of r.parts)V(i,o,t,s)}else r?s(r,t.nil()?W(r):v(t,r.type)):t.value()}function W(i){return i.zero&&v(new w(
-k(i.zero)),i.type)}function x(i,e){if(i===e||typeof i!="object"||typeof e!="object"||!i||!e)return i===e||Object.is(i,e);if(i instanceof Date)return i.getTime()===
-e.getTime();let t=Object.keys(i);return t.length===Object.keys(e).length&&t.every(s=>x(i[s],e[s]))}function T(i,e){return i?new Promise((t,s)=>{let n=()=>s(i.reason);i.aborted&&n(),i.addEventListener("abort",n),e.then(t,s).finally(()=>i.removeEventListener("a\
+T(i.zero)),i.type)}function x(i,e){if(i===e||typeof i!="object"||typeof e!="object"||!i||!e)return i===e||Object.is(i,e);if(i instanceof Date)return i.getTime()===
+e.getTime();let t=Object.keys(i);return t.length===Object.keys(e).length&&t.every(s=>x(i[s],e[s]))}function j(i,e){return i?new Promise((t,s)=>{let n=()=>s(i.reason);i.aborted&&n(),i.addEventListener("abort",n),e.then(t,s).finally(()=>i.removeEventListener("a\
 bort",n))}):e}function O(i){return new Promise(e=>setTimeout(e,i))}var Ie=2**31,ce=class{context=0;over;waiting=new Map;get idle(){return!this.waiting.size}ask(e,t=!0,s=0){
 let n=s+(this.context=this.context%(Ie-1)+1);return this.waiting.set(n,{done:e,lasts:t}),this.over&&queueMicrotask(()=>this.answer(n,this.over)),n}answer(e,t,s){
 let n=this.waiting.get(e);this.waiting.delete(e),n?.done(t,s)}done(e,t=0){return new Promise((s,n)=>e(this.ask(r=>r?n(r):s(),!1,t)))}lose(e){let t=new f(`The se\
 ssion ended before the answer came, so the outcome is unknown: ${e.message}`,18,e.reason);for(let[s,{lasts:n}]of Array.from(this.waiting))this.answer(s,n?t:e)}};var de=1e4,le=class{constructor(e,t,s,n){this.line=e;this.requests=t;this.view=s;this.listeners=n}line;requests;view;listeners;async call(e,t,s,{signal:n,timeout:r}={}){
-n?.throwIfAborted();let{f:o,b:a}=C(e,t,s,!0),h=e.kind.served.get(o.n).timeout;r!==void 0&&!(r>0)&&S("The timeout",r,"be above 0");let c=Math.ceil(Math.min(r??h??
-de,h??36e5));return T(n,new Promise((l,d)=>{let u=this.requests.ask((p,m)=>{clearTimeout(b),p?d(p):l(v(m,o.reply))}),y=()=>this.requests.answer(u,new f("No answ\
+n?.throwIfAborted();let{f:o,b:a}=C(e,t,s,!0),h=e.kind.served.get(o.n).timeout;r!==void 0&&!(r>0)&&E("The timeout",r,"be above 0");let c=Math.ceil(Math.min(r??h??
+de,h??36e5));return j(n,new Promise((l,d)=>{let u=this.requests.ask((p,m)=>{clearTimeout(b),p?d(p):l(v(m,o.reply))}),y=()=>this.requests.answer(u,new f("No answ\
 er came, so the outcome is unknown.",18)),b=setTimeout(()=>b=setTimeout(y,this.line.resumesWithin),c);this.line.frame(11,5).int(u).int(e.ref).int(o.n).int(c).raw(
 a)}))}async called(e){let t=e.int(),s=this.view.aliases.get(e.int()),n=s?.kind.number.get(e.int());e.int();try{if(!s||!n)throw new Error("The client does not kn\
 ow the object.");let r=v(e,n.type),o=this.listeners.find(s,n.name);if(!o)throw new Error(`The client has no handler for ${s.kind.name}.${n.name}.`);let a=await o[n.
-name](s.o,r),h=s.kind.served.get(n.n).reply,c=z(h,n.longer?E(h,a,void 0):a,`The answer to ${s.kind.name}.${n.name}`);this.line.frame(18,4).int(t).int(0).string(
+name](s.o,r),h=s.kind.served.get(n.n).reply,c=z(h,n.longer?k(h,a,void 0):a,`The answer to ${s.kind.name}.${n.name}`);this.line.frame(18,4).int(t).int(0).string(
 "").raw(c)}catch(r){let o=String(r?.message??r).slice(0,1e3);this.line.frame(18,4).int(t).int(22).string(o).nil()}}};function Le(i,e){let t=!!e.anonymous,s=(n,r,o)=>`${n} ${r} on the server and ${o} in this client`;for(let n of i.classes){let r=e.classes.find(h=>h.name===n.name);
 if(!r)continue;let[o,a]=[n,r].map(h=>`[${(t?h.parents:h.is.slice(0,-1))??""}]`);if(o!==a)return s(`class ${n.name} has the parents`,o,a);for(let h of n.fields){
 let c=h.line&&r.fields.find(l=>l.n===h.n);if(c&&!vt(h,c,t))return s(`class ${n.name}: field ${h.n>>4&960|h.n&63} is`,h.line,c.line??c.name)}}for(let[n,r]of Object.
@@ -103,7 +103,7 @@ entries(i.uberdogs)){let o=e.uberdogs[n];if(o&&r!==o)return s(`uberdog ${n} is a
 uberdog ${n} is anonymous in only one of the schemas`}}function vt(i,e,t){return i.line===e.line?!0:["name","kind","parts","zero","send","latest","position","in\
 put"].every(s=>`${i[s]}`==`${e[s]}`)&&(!t||i.keywords===e.keywords)&&["type","reply"].every(s=>!i[s]||Fe(i[s],e[s],t)||Fe(e[s],i[s],t))}function Fe(i,e,t){let s=l=>`${[
 t?l.kind??l.is:l.is.replace("big",""),l.as,l.scale,l.mod,l.is==="struct"&&Object.keys(l.of)]}`,n=l=>l.is==="struct"?Object.values(l.of):l.of?[l.of,l.key??{is:"s\
-tring"}]:[];if(s(i)!==s(e)||!n(i).every((l,d)=>Fe(l,n(e)[d],t)))return!1;if(!t)return!0;let r=F(e);try{r?.forEach(l=>j(new g,i,l))}catch{return!1}let[o=-1/0,a=1/0]=I(
+tring"}]:[];if(s(i)!==s(e)||!n(i).every((l,d)=>Fe(l,n(e)[d],t)))return!1;if(!t)return!0;let r=F(e);try{r?.forEach(l=>S(new g,i,l))}catch{return!1}let[o=-1/0,a=1/0]=I(
 i),[h=-1/0,c=1/0]=I(e);return!!r||!i.one&&(!i.source||i.source===e.source)&&o<=h&&c<=a}var ue=class{constructor(e,t,s){this.schema=e;this.follows=t;this.invoke=s;this.adopt(this.server=e)}schema;follows;invoke;kinds=[];server;known=new Map;named(e){
 return this.known.get(e)}adopt(e){let t=e===this.schema||this.follows?this.schema:Xe(this.schema,e),s=e===t?void 0:Le(e,t);if(this.follows)this.schema=e;else if(s)
 return s;this.server=e;for(let n of(this.follows?e:t).classes)this.update(n,!s);for(let n of this.known.values())n.served=new Map(e.classes.find(r=>r.name===n.name)?.
@@ -114,7 +114,7 @@ s,e,{fields:r,number:new Map(r.map(o=>[o.n,o])),named:new Map(r.map(o=>[o.name,o
 this.established=!1,this.closed=!0}open(){this.closed=!1;for(let e of this.held)e()}async login(e){let t=this.current={keys:new Set};this.runs.add(t);try{let s;
 try{this.inside=!0,s=e(t)}finally{this.inside=!1}await s}finally{this.runs.delete(t),this.current===t&&(this.current=void 0)}}runOf(e){return this.inside||this.
 current?.keys.has(e)?this.current:void 0}pass(e,t,{call:s,signal:n,timeout:r}={}){let o=s&&this.current&&!this.established&&(this.runOf(e)||this.logins.has(s));
-if(o&&this.logins.add(s),!this.closed||o||this.runOf(e))return t();for(let h of this.runs)if(h.lost&&h.keys.has(e))return Promise.reject(h.lost);let a;return T(
+if(o&&this.logins.add(s),!this.closed||o||this.runOf(e))return t();for(let h of this.runs)if(h.lost&&h.keys.has(e))return Promise.reject(h.lost);let a;return j(
 n,new Promise((h,c)=>{let l=r&&setTimeout(()=>c(new f("The request was not sent, because the player is not logged in again yet.",16)),r);a=()=>{clearTimeout(l),
 this.held.delete(d)};let d=()=>{a();try{h(t())}catch(u){c(u)}};this.held.add(d)})).finally(()=>a())}};var pe=class{grounds=new Map;hear(e){let t=e.id();this.grounds.delete(t),!e.nil()&&(e.array(),this.grounds.set(t,{Start:e.int(),Cols:e.int(),Rows:e.int(),Cell:e.
 float(),Hysteresis:(e.int(),e.float())}))}clear(){this.grounds.clear()}step(e,t){let s=t&&this.grounds.get(e.o.parent),n=e.o.zone-(s?.Start??0);if(!s||n<0||n>=s.
@@ -186,7 +186,7 @@ names:r.kinds.map(d=>d?.name),logins:[...s.logins],interests:c,owned:l})}else e|
 void 0,this.loggedIn=!1,this.account="",t.close(e),s.clear(),n.lose(e),r.clear()}};var Z=3e3,at=15e3;function Ge(i,e){if(!("WebTransport"in globalThis))return["websocket"];if(e)return[e];let t=globalThis.navigator?.userAgent??"";return t.includes(
 "AppleWebKit")&&!/Chrom(e|ium)\//.test(t)||new URL(i).pathname!=="/"?["websocket"]:["webtransport","websocket"]}async function ht(i,e,t,s=Z){let{protocol:n,host:r,
 hostname:o,pathname:a}=new URL(i),h=n==="http:",c=h&&a==="/"?await H(i,"client.json"):{addr:r};return(c.url||c.addr===o)&&(c.addr=r),e==="webtransport"?It(i,c,t,
-s):Lt(i,`${h?"ws":"wss"}://${c.addr}${a}`,t,s)}async function It(i,e,t,s){let n=e.pin&&{serverCertificateHashes:[{algorithm:"sha-256",value:k(e.pin)}]},r=new WebTransport(
+s):Lt(i,`${h?"ws":"wss"}://${c.addr}${a}`,t,s)}async function It(i,e,t,s){let n=e.pin&&{serverCertificateHashes:[{algorithm:"sha-256",value:T(e.pin)}]},r=new WebTransport(
 `https://${e.addr}/`,n||{});r.closed.catch(()=>{});let o,a=await new Promise((p,m)=>{o=setTimeout(m,s),r.ready.then(()=>r.createBidirectionalStream()).then(p,m)}).
 catch(p=>{throw r.close(),new Error(`The server at ${i} does not answer by WebTransport.`,{cause:p})}).finally(()=>clearTimeout(o)),h=a.writable.getWriter(),{datagrams:c}=r,
 l=(c.createWritable?.()??c.writable).getWriter(),d=!0,u=(p,m)=>{d&&t.closed(p,m),d=!1},y=async(p,m)=>{let P=p.getReader();for(let Q;!(Q=await P.read()).done;)m(
@@ -243,8 +243,8 @@ t.bigint())/1e6,Number(t.bigint())/1e6];return this.clock.sample(n,r,o,performan
 leaving),this.timers[2]=this.search.found(this.link),this.beat(),this.tick(5),this.flush(),this.ends.connected(!0)}async dial(e,t,s){let n,r=o=>{n&&n===this.link&&
 !this.over&&o()};return n=await ht(e,t,{stream:o=>r(()=>this.hear(()=>this.stream(o))),datagram:o=>r(()=>this.hear(()=>{for(let a=0,h;a<o.length&&(h=q(o,a))>0;a=
 h)this.take(o.subarray(a,h))})),closed:(o,a)=>r(()=>this.lost(o,a))},s),n}use(e){this.link?.sendDatagram&&!this.answered&&this.search.mute(),this.hangUp(!0),this.
-link=e,this.answered=!1,this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let n=new g().array(this.anew?6:4).int(7).id(t).bytes(k(s)).int(this.received);
-e.send((this.anew?n.bool(!0).bytes(k(this.anew)):n).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){this.drop(!!e),this.link=void 0,
+link=e,this.answered=!1,this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let n=new g().array(this.anew?6:4).int(7).id(t).bytes(T(s)).int(this.received);
+e.send((this.anew?n.bool(!0).bytes(T(this.anew)):n).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){this.drop(!!e),this.link=void 0,
 this.trial&&!e?this.trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new f(t,0,e)):this.search.run()}hangUp(e=!1){let{link:t}=this;this.link=void 0,t?.
 close(),this.drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=!1,this.owed=0,this.rest=new Uint8Array,
 this.open&&(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.ends.ended(new f("",0)),this.resumesWithin)}expect(){
@@ -281,7 +281,7 @@ r?Object.assign(r,{truth:s,heard:!0}):this.show(e,t,s,n)}show(e,t,s,n){let r=e.o
 e.entered&&re(t)&&!e.kind.named.has(o)&&this.listeners.find(e,o)&&Ve(t.type,r??W(t),s??W(t),(...a)=>this.listeners.tell(e,o,...a)),e.entered&&(n||!x(r,s))&&this.
 listeners.tell(e,t.name,s,r)}};var Ae=class{constructor(e,t,s,n,r){this.line=e;this.requests=t;this.view=s;this.grids=n;this.latest=r}line;requests;view;grids;latest;put(e,t,s){let n=this.view.
 of(e),r=Object.entries(Re(t,"The argument with the values")).map(([a,h])=>C(n,a,h)).sort((a,h)=>a.f.n-h.f.n);if(s=s?{parent:ie(s.parent),zone:oe(s.zone)}:this.grids.
-step(n,r.find(a=>a.f.position)?.v),s?.parent===e.id&&S("The parent",e.id,"be another object than the one that moves"),s&&!n.owned)throw new f(`This client may n\
+step(n,r.find(a=>a.f.position)?.v),s?.parent===e.id&&E("The parent",e.id,"be another object than the one that moves"),s&&!n.owned)throw new f(`This client may n\
 ot move a ${e.type} that it does not own.`,11);if(M(r.map(a=>`${e.type}.${a.f.name}`).join(" with "),r.reduce((a,h)=>a+3+h.b.length,s?21:-3)),!s&&r.every(a=>a.f.
 latest))return this.latest.set(n,r),Promise.resolve();for(let a of n.sent)!a.streamed&&!a.past&&this.latest.stream(n,a);for(let a of r)a.f.kind||K(n,a.f,a.v);s&&
 K(n,null,s),n.streaming++;let o=new Promise((a,h)=>{let c=this.requests.ask((d,u)=>{n.streaming--;let y=r.filter(m=>!(n.pending.get(m.f)?.heard&&he(n,m.f,"revie\
@@ -298,26 +298,26 @@ return this.line.carrier}get roundTrip(){return this.clock.roundTrip}get clock()
 let s=this.classes.named(e)?.named;for(let o in t)s&&(s.has(o)||/^(enter|leave|move)$/.test(o))||console.warn(`otpd: ${e} has no field ${o}.`);let n=this.listeners.
 add(e,t),r=t.enter;for(let o of this.view.all(e))o.here&&A(()=>r?.call(t,o));return n}all(e){return this.view.all(e)}watch(e){return this.view.watch(e)}find(e){
 return this.view.objects.get(e)?.o}async own(e,{signal:t}={}){for(;;){t?.throwIfAborted();let s=this.view.all(e).find(n=>n.owned);if(s)return s;if(this.requests.
-over)throw this.requests.over;await T(t,this.view.changed())}}async open(e,...t){return this.interests.open(this,e,t)}async follow(e,t=0){return this.interests.
+over)throw this.requests.over;await j(t,this.view.changed())}}async open(e,...t){return this.interests.open(this,e,t)}async follow(e,t=0){return this.interests.
 follow(this,e,t)}set(e,t){return this.put(this,e,t)}move(e,t,s,n={}){return this.writes.put(e,n,{parent:t,zone:s})}allow(e,...t){return this.view.of(e).granted=
-t,e}fieldsOf(e){return this.view.of(e).kind.fields}round(e,t,s){return L(t.type,s,`${e.type}.${t.name}`)}close(){this.life.close()}login(e,t){let s=new Map(this.
-uberdogs.map(r=>[r,t?r:this.view.copy(r)])),n=t?this:new Proxy(this,{get(r,o,a){let h=Reflect.get(r,o,a);return s.get(h)??h}});return e.keys=new Set([n,...s.values()]),
-this.options.login?.(n)}invoke(e,t,s,n){if(t.kind!=="call")return this.put(e,e,{[t.name]:s});let r=this.view.of(e);!n&&t.type.is==="struct"&&!Object.keys(t.type.
-of).length&&([s,n]=[void 0,s]);let o=n?.signal;return r.ref>=0?this.calls.call(r,t.name,s,n):(async()=>{let{v:h}=C(r,t.name,s,!0);return this.gate.pass(e,this.inThisSchema(
-()=>this.calls.call(r,t.name,h,n)),{call:`${e.type}.${t.name}`,signal:o,timeout:de})})()}put(e,t,s){if(this.view.of(t).ref>=0)return this.writes.put(t,s);let n=this.
-gate.pass(e,this.inThisSchema(()=>this.writes.put(t,s)),{timeout:de});return n.catch(()=>{}),n}inThisSchema(e){let{outdated:t}=this;return()=>t===this.outdated?
-e():Promise.reject(this.outdated)}hello(e){let{schema:t,server:s}=this.classes;!e&&s!==t&&t.anonymous&&this.adopt(t);let n=e||t.anonymous?k(t.hash):new Uint8Array(
-32),r=new g().array(7).int(1).string(this.options.version??"").bytes(n);this.line.greet(r.string(this.options.meta??"").bool(e).bool(!1).int(506|(this.options.draining?
-4:0)))}adopt(e){let t=this.classes.adopt(e);this.uberdogs=this.view.adopt();for(let s of[...this.uberdogs].reverse())this[s.type]=s;return t?(this.outdated=new f(
-`The request was not sent, because the server's schema has changed: ${t}`,20),this.life.ended(new f(`The server's schema is incompatible with the client's: ${t}`,
-0,this.classes.follows?126:125)),!1):!0}hear(e,t){let s=()=>this.view.aliases.get(t.int());switch(e){case 2:return void this.life.welcomed();case 15:{let n=new TextDecoder().
-decode(t.bytes());if(n[0]!=="{")this.classes.number([...n.matchAll(/^dclass (\w+)/gm)].map(r=>r[1]));else if(!this.adopt(JSON.parse(n)))return;return this.line.
-open?void 0:this.hello(!0)}case 14:return this.life.state(t.int(),t.id());case 23:{let n=t.int()/1e6,r=t.string();return this.line.search.drains(n?r:""),A(()=>this.
-options.draining?.(n?new Date(n):void 0,r))}case 113:{let n=t.int();return t.value(),this.requests.answer(n,null,t)}case 114:{let n=s();return n&&this.latest.done(
-n,t.int(),t.int())}case 13:{let n=t.int(),r=s(),o=t.int(),a=t.int(),h=new f(t.string(),a);return n?this.requests.answer(n,h,t):r&&this.latest.refused(r,o,h,t)}case 12:case 204:{
-let n=t.int();e===204&&t.int();let r=t.int(),o=t.string();return this.requests.answer(n,r?new f(o,r):null,t)}case 17:return void this.calls.called(t);case 21:return this.
-grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var zt=3e3;async function Vt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
+t,e}fieldsOf(e){return this.view.of(e).kind.fields}round(e,t,s){return L(t.type,t.longer?k(t.type,s,void 0):s,`${e.type}.${t.name}`)}close(){this.life.close()}login(e,t){
+let s=new Map(this.uberdogs.map(r=>[r,t?r:this.view.copy(r)])),n=t?this:new Proxy(this,{get(r,o,a){let h=Reflect.get(r,o,a);return s.get(h)??h}});return e.keys=
+new Set([n,...s.values()]),this.options.login?.(n)}invoke(e,t,s,n){if(t.kind!=="call")return this.put(e,e,{[t.name]:s});let r=this.view.of(e);!n&&t.type.is==="s\
+truct"&&!Object.keys(t.type.of).length&&([s,n]=[void 0,s]);let o=n?.signal;return r.ref>=0?this.calls.call(r,t.name,s,n):(async()=>{let{v:h}=C(r,t.name,s,!0);return this.
+gate.pass(e,this.inThisSchema(()=>this.calls.call(r,t.name,h,n)),{call:`${e.type}.${t.name}`,signal:o,timeout:de})})()}put(e,t,s){if(this.view.of(t).ref>=0)return this.
+writes.put(t,s);let n=this.gate.pass(e,this.inThisSchema(()=>this.writes.put(t,s)),{timeout:de});return n.catch(()=>{}),n}inThisSchema(e){let{outdated:t}=this;return()=>t===
+this.outdated?e():Promise.reject(this.outdated)}hello(e){let{schema:t,server:s}=this.classes;!e&&s!==t&&t.anonymous&&this.adopt(t);let n=e||t.anonymous?T(t.hash):
+new Uint8Array(32),r=new g().array(7).int(1).string(this.options.version??"").bytes(n);this.line.greet(r.string(this.options.meta??"").bool(e).bool(!1).int(506|
+(this.options.draining?4:0)))}adopt(e){let t=this.classes.adopt(e);this.uberdogs=this.view.adopt();for(let s of[...this.uberdogs].reverse())this[s.type]=s;return t?
+(this.outdated=new f(`The request was not sent, because the server's schema has changed: ${t}`,20),this.life.ended(new f(`The server's schema is incompatible wi\
+th the client's: ${t}`,0,this.classes.follows?126:125)),!1):!0}hear(e,t){let s=()=>this.view.aliases.get(t.int());switch(e){case 2:return void this.life.welcomed();case 15:{
+let n=new TextDecoder().decode(t.bytes());if(n[0]!=="{")this.classes.number([...n.matchAll(/^dclass (\w+)/gm)].map(r=>r[1]));else if(!this.adopt(JSON.parse(n)))
+return;return this.line.open?void 0:this.hello(!0)}case 14:return this.life.state(t.int(),t.id());case 23:{let n=t.int()/1e6,r=t.string();return this.line.search.
+drains(n?r:""),A(()=>this.options.draining?.(n?new Date(n):void 0,r))}case 113:{let n=t.int();return t.value(),this.requests.answer(n,null,t)}case 114:{let n=s();
+return n&&this.latest.done(n,t.int(),t.int())}case 13:{let n=t.int(),r=s(),o=t.int(),a=t.int(),h=new f(t.string(),a);return n?this.requests.answer(n,h,t):r&&this.
+latest.refused(r,o,h,t)}case 12:case 204:{let n=t.int();e===204&&t.int();let r=t.int(),o=t.string();return this.requests.answer(n,r?new f(o,r):null,t)}case 17:return void this.
+calls.called(t);case 21:return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var zt=3e3;async function Vt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
 let s=st(i);!t.carrier&&s.every(a=>/^wss?:\/\//i.test(a))&&(t={...t,carrier:"websocket"});let n=s.map(We),{signal:r}=t,o;for(let a=50;;a*=2){let h=[...o?.successor?
-[o.successor]:[],...ke(n)];try{let c=e??await T(r,pt(h));return r?.throwIfAborted(),o=new _(h,c,t,!e),await o.start(),r?.throwIfAborted(),o}catch(c){if(r?.throwIfAborted(),
-!(c instanceof f&&Se.includes(c.reason))||a>zt)throw c}await T(r,O(a))}}async function pt([i,...e]){try{return await H(i,"schema.json")}catch(t){if(e.length)return pt(
-e);throw t.status===503?new f(`The server at ${i} has no schema yet.`,0,126):t}}export{X as Clock,w as Reader,f as ServerError,_ as Session,Ne as Smoother,g as Writer,Vt as connect,Le as difference,v as read,j as write};
+[o.successor]:[],...ke(n)];try{let c=e??await j(r,pt(h));return r?.throwIfAborted(),o=new _(h,c,t,!e),await o.start(),r?.throwIfAborted(),o}catch(c){if(r?.throwIfAborted(),
+!(c instanceof f&&Se.includes(c.reason))||a>zt)throw c}await j(r,O(a))}}async function pt([i,...e]){try{return await H(i,"schema.json")}catch(t){if(e.length)return pt(
+e);throw t.status===503?new f(`The server at ${i} has no schema yet.`,0,126):t}}export{X as Clock,w as Reader,f as ServerError,_ as Session,Ne as Smoother,g as Writer,Vt as connect,Le as difference,v as read,S as write};

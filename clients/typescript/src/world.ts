@@ -14,6 +14,7 @@ import { Latest } from './latest.js'
 import { Life } from './life.js'
 import { Line } from './line.js'
 import type { Carrier } from './link.js'
+import { filled } from './longer.js'
 import type { CallOptions, Options } from './options.js'
 import { Requests, abortable } from './requests.js'
 import type { Allowed, Field, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
@@ -191,7 +192,7 @@ export class Session<G extends Game = Game> {
 
   /** @internal The same: a value as the server will read it. */
   round(o: Thing, f: Field, v: unknown): any {
-    return checked(f.type!, v, `${o.type}.${f.name}`)
+    return checked(f.type!, f.longer ? filled(f.type!, v, undefined) : v, `${o.type}.${f.name}`)
   }
 
   /** Ends the session, and starts no other. All objects leave, and what waits for an answer fails. */
