@@ -59,6 +59,12 @@ func (l *link) address() (string, error) {
 	return strings.TrimSpace(string(b)), nil
 }
 
+// firstURL is that of the daemon that wrote a join file. Those behind it change as other daemons come and go.
+func firstURL(list string) string {
+	first, _, _ := strings.Cut(list, ",")
+	return first
+}
+
 // open joins for the first time, and waits for a daemon that is not up yet.
 func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error) {
 	l.url, l.replaceable = cfg.URL, cfg.Role != ""
@@ -116,7 +122,7 @@ func (l *link) watch(r *Repository) {
 			}
 			down := node.Down()
 			l.up.Store(down == 0)
-			if address, err := l.address(); down > 0 && err == nil && address != at {
+			if address, err := l.address(); down > 0 && err == nil && firstURL(address) != firstURL(at) {
 				r.log.Info("ai: the cluster is somewhere else now", "no connection for", down.Round(time.Millisecond))
 				node.Abandon()
 				return

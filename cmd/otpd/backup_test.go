@@ -17,6 +17,15 @@ import (
 	"github.com/otpd/otpd/internal/testpg"
 )
 
+// pgProgram runs one of PostgreSQL's programs.
+func pgProgram(t *testing.T, program string, args ...string) {
+	t.Helper()
+	path, err := testpg.Program(program)
+	require.NoError(t, err)
+	out, err := exec.Command(path, args...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
 // The procedure for backups in docs/operations.md: pg_dump under load, pg_restore into an empty database, and a daemon that
 // continues from there.
 func TestBackupAndRestoreOfPostgreSQL(t *testing.T) {
@@ -25,20 +34,13 @@ func TestBackupAndRestoreOfPostgreSQL(t *testing.T) {
 	stop := b.load()
 	b.progress(3)
 	dump := filepath.Join(t.TempDir(), "otpd.dump")
-	run := func(program string, args ...string) {
-		t.Helper()
-		path, err := testpg.Program(program)
-		require.NoError(t, err)
-		out, err := exec.Command(path, args...).CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	}
-	run("pg_dump", "--format=custom", "--file="+dump, b.url)
+	pgProgram(t, "pg_dump", "--format=custom", "--file="+dump, b.url)
 	b.progress(1) // commits after the dump are not in it
 	stop()
 
 	url, err := b.pg.NewDatabase(t.Context(), "restored")
 	require.NoError(t, err)
-	run("pg_restore", "--no-owner", "--exit-on-error", "--dbname="+url, dump)
+	pgProgram(t, "pg_restore", "--no-owner", "--exit-on-error", "--dbname="+url, dump)
 	restored := &bank{t: t, pg: b.pg, url: url, data: t.TempDir(), random: rand.New(rand.NewPCG(3, 3)), ids: b.ids}
 	restored.asked = b.trades + b.asked // any of them may have been done before the dump
 	restored.audit("as it was restored")

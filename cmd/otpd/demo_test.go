@@ -203,7 +203,7 @@ func TestDemoWithSeveralDaemons(t *testing.T) {
 	require.NotZero(t, s.Trades)
 	require.Empty(t, p.family(), "processes are left")
 	for _, name := range []string{"a", "b", "c"} {
-		require.Empty(t, leftBehind(t, filepath.Join(data, name)))
+		require.Equal(t, []string{filepath.Join(data, name, "join.url")}, leftBehind(t, filepath.Join(data, name)))
 	}
 }
 

@@ -51,6 +51,7 @@ func (s *server) ready() *server {
 	s.t.Helper()
 	s.addr = s.file(s.data, daemon.ReadyFile) // written last
 	s.pin, s.join, s.admin = s.file(s.data, daemon.PinFile), s.file(s.data, daemon.JoinFile), s.file(s.data, daemon.AdminFile)
+	s.join, _, _ = strings.Cut(s.join, ",") // by way of this daemon
 	return s
 }
 

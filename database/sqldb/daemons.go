@@ -138,6 +138,19 @@ func (ds *Daemons) others(ctx context.Context, tx transaction) ([]Daemon, error)
 	return found, nil
 }
 
+// Entered reports whether a daemon has entered in this database, and not in a copy.
+func (ds *Daemons) Entered(ctx context.Context, id do.ID) (found bool, err error) {
+	err = ds.b.engine.transact(ctx, reading, func(tx transaction) error {
+		rows, err := tx.query(ctx, statement{"SELECT 1 FROM otpd_daemon WHERE id = $1", []any{ds.b.d.id(id)}})
+		found = len(rows) > 0
+		return err
+	})
+	if err != nil {
+		return false, fmt.Errorf("database: daemons of the cluster: %w", err)
+	}
+	return found, nil
+}
+
 // Seen is a daemon of the cluster, whether it is alive or not.
 type Seen struct {
 	Daemon

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
@@ -49,7 +50,7 @@ func (d *Daemon) alone(ctx context.Context) error {
 }
 
 // join enters the cluster, connects with its daemons, and waits until each partition has a host.
-func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
+func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	route, port, err := routeAddress(d.cfg.busAddress())
 	if err != nil {
 		return err
@@ -58,7 +59,7 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 	if err != nil {
 		return err
 	}
-	c := &cluster{d: d, partitions: partitions, cert: cert}
+	c := &cluster{d: d, partitions: opening.Partitions, cert: cert}
 	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route, Shards: d.cfg.Shards}
 	if d.cfg.has(roleAgent) {
 		me.Clients = d.cfg.Listen
@@ -66,6 +67,9 @@ func (d *Daemon) join(ctx context.Context, partitions []do.Partition) error {
 	others, err := c.enter(ctx, me)
 	if err == nil && len(others) == 0 && c.awaitSilent(ctx) {
 		others, err = c.enter(ctx, me)
+	}
+	if err == nil {
+		err = c.adoptWorldFile(ctx, opening.Cluster.ID)
 	}
 	if err != nil {
 		return err

@@ -170,7 +170,11 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		}
 		d.cert.Store(cert)
 	}
-	if err := clearFiles(cfg.Data); err != nil {
+	stale := []string{JoinFile}
+	if cfg.Cluster {
+		stale = nil
+	}
+	if err := clearFiles(cfg.Data, stale...); err != nil {
 		return d, err
 	}
 	// The process that has one of the addresses may be a daemon on the same database, which ends when this one takes that over.
@@ -198,6 +202,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return d, err
 	}
 	s, sctx := d.begin()
+	if cfg.Cluster {
+		d.serve(s, sctx, JoinFile, d.followDaemons)
+	}
 	d.serve(s, sctx, "settings", func(ctx context.Context) error {
 		look := time.NewTicker(lookEvery)
 		defer look.Stop()
@@ -232,7 +239,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 		if err := d.fits(ctx, schema); err != nil {
 			return err
 		}
-		if err := d.join(ctx, opening.Partitions); err != nil {
+		if err := d.join(ctx, opening); err != nil {
 			return err
 		}
 		return d.offerConfigured(ctx, schema)

@@ -1,19 +1,22 @@
 package daemon
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/internal/link"
 )
 
 // Files in the data directory while the daemon runs, for programs of the same user. Only the owner can read them. ReadyFile is
-// written last.
+// written last. In a cluster JoinFile stays, because it also leads to the other daemons.
 const (
 	JoinFile     = "join.url"    // the join URL for AI processes
 	PinFile      = "client.pin"  // SHA-256 of the client link's certificate, in hex
@@ -60,15 +63,15 @@ func Prepare(data string, more func() error) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	if err := clearFiles(data); err != nil || more == nil {
+	if err := clearFiles(data, JoinFile); err != nil || more == nil {
 		return err
 	}
 	return more()
 }
 
 // clearFiles removes the files of a killed daemon, so that nobody takes them for those of this one.
-func clearFiles(data string) error {
-	for _, name := range []string{ReadyFile, JoinFile, PinFile, AdminFile, AdminKeyFile} {
+func clearFiles(data string, more ...string) error {
+	for _, name := range append([]string{ReadyFile, PinFile, AdminFile, AdminKeyFile}, more...) {
 		for _, path := range []string{name, name + ".new"} {
 			if err := os.Remove(filepath.Join(data, path)); err != nil && !errors.Is(err, os.ErrNotExist) {
 				return fmt.Errorf("data directory: %w", err)
@@ -82,7 +85,11 @@ func clearFiles(data string) error {
 func (d *Daemon) writeFiles() error {
 	type file struct{ name, text string }
 	files := []file{{PinFile, d.pinText()}}
-	if d.node != nil {
+	if d.cluster != nil {
+		if err := d.listDaemons(); err != nil {
+			return err
+		}
+	} else if d.node != nil {
 		files = append(files, file{JoinFile, d.node.URL()})
 	}
 	if d.admin != nil {
@@ -100,6 +107,36 @@ func (d *Daemon) writeFiles() error {
 		}
 	}
 	return nil
+}
+
+// listDaemons has JoinFile name all living daemons, this one first. It leaves a file alone that has them and more, so that a rolling
+// restart does not change it: an AI of an older release that finds another text while it reconnects joins anew.
+func (d *Daemon) listDaemons() error {
+	all := strings.Split(d.node.Elsewhere(d.node.URL()), ",")
+	text, _ := os.ReadFile(filepath.Join(d.cfg.Data, JoinFile)) // one that cannot be read is replaced
+	listed := strings.Split(strings.TrimSpace(string(text)), ",")
+	if listed[0] == all[0] && !slices.ContainsFunc(all, func(u string) bool { return !slices.Contains(listed, u) }) {
+		return nil
+	}
+	return d.writeFile(JoinFile, strings.Join(all, ","))
+}
+
+// followDaemons keeps JoinFile up to date.
+func (d *Daemon) followDaemons(ctx context.Context) error {
+	look := time.NewTicker(beatEvery)
+	defer look.Stop()
+	for failed := false; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-look.C:
+		}
+		err := d.listDaemons()
+		if err != nil && !failed {
+			d.log.Warn("join.url does not list all daemons", "err", err)
+		}
+		failed = err != nil
+	}
 }
 
 func (d *Daemon) pinText() string {

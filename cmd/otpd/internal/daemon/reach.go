@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/authority"
 )
 
 // newcomer is what a daemon that joins tells the others, who say whether they can live with it.
 type newcomer struct {
+	ID    do.ID     `json:"id"`    // of the row that it has added to its database
 	Route string    `json:"route"` // where they may have to connect with it
 	Pin   []byte    `json:"pin"`   // of its certificate
 	Clock time.Time `json:"clock"`
@@ -29,7 +31,7 @@ const (
 
 // introduce tells the others that this daemon joins. The error names those who cannot live with it.
 func (c *cluster) introduce(ctx context.Context, route string) error {
-	ctx, cancel := context.WithTimeout(ctx, reachTime+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*reachTime+time.Second)
 	defer cancel()
 	daemons, _ := c.d.node.Daemons()
 	errs := make([]error, len(daemons))
@@ -37,7 +39,7 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 	for i, d := range daemons {
 		asked.Go(func() {
 			var done result
-			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: &newcomer{route, pinOf(c.cert), c.d.director.Now()}}, &done)
+			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: &newcomer{c.d.node.ID(), route, pinOf(c.cert), c.d.director.Now()}}, &done)
 			if err == nil && done.Error != "" { // with an error it has ended meanwhile
 				errs[i] = fmt.Errorf("cluster: daemon %s refuses this one: %s", d.Name, done.Error)
 			}
@@ -49,6 +51,19 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 
 // accept returns why this daemon cannot live with another one.
 func (c *cluster) accept(ctx context.Context, n *newcomer) error {
+	if err := c.reaches(ctx, n); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachTime)
+	defer cancel()
+	if entered, err := c.daemons.Entered(ctx, n.ID); err != nil || entered {
+		return err
+	}
+	return errors.New("they use different databases, of which one is a copy of the other: give all daemons the same db")
+}
+
+// reaches checks the clock and the address of another daemon.
+func (c *cluster) reaches(ctx context.Context, n *newcomer) error {
 	if ahead := n.Clock.Sub(c.d.director.Now()); ahead.Abs() > clocksMost {
 		return fmt.Errorf("their clocks are %v apart: set them, best by NTP", ahead.Abs().Round(time.Second))
 	}

@@ -51,14 +51,14 @@ func TestDaemonsSayWithWhomTheyCanLive(t *testing.T) {
 	director, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
 	c := &cluster{cert: certs[0], d: &Daemon{director: director}}
-	n := newcomer{theirs, pinOf(certs[1]), time.Now()}
-	require.NoError(t, c.accept(t.Context(), &n))
+	n := newcomer{Route: theirs, Pin: pinOf(certs[1]), Clock: time.Now()}
+	require.NoError(t, c.reaches(t.Context(), &n))
 	n.Pin = pinOf(certs[2])
-	require.ErrorContains(t, c.accept(t.Context(), &n), "it does not reach it at "+theirs+": another daemon answers there")
+	require.ErrorContains(t, c.reaches(t.Context(), &n), "it does not reach it at "+theirs+": another daemon answers there")
 	n.Route = nobody
-	require.ErrorContains(t, c.accept(t.Context(), &n), "connection refused")
+	require.ErrorContains(t, c.reaches(t.Context(), &n), "connection refused")
 	n.Clock = n.Clock.Add(-time.Hour)
-	require.ErrorContains(t, c.accept(t.Context(), &n), "their clocks are 1h0m0s apart")
+	require.ErrorContains(t, c.reaches(t.Context(), &n), "their clocks are 1h0m0s apart")
 
 	require.NoError(t, c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}}))
 	err = c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}, {Name: "beta", Route: nobody}, {Name: "gamma", Route: mine}})

@@ -2,8 +2,13 @@ package daemon
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/stateserver"
@@ -19,6 +24,33 @@ func (c *cluster) save(ctx context.Context, last *wire.Replica) error {
 		return nil
 	}
 	return c.daemons.SaveShard(ctx, last.Partitions, last.Epoch, worldfile.Encode(last))
+}
+
+// adoptWorldFile saves the file of a single daemon in the database, if that daemon was the last to use it and has ended in order. So a
+// world keeps its objects when it grows into a cluster.
+func (c *cluster) adoptWorldFile(ctx context.Context, id do.ID) error {
+	path := filepath.Join(c.d.cfg.Data, worldFile)
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) || !c.d.cfg.keepsWorld() {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	row, err := c.daemons.Row(ctx, c.partitions)
+	if err != nil {
+		return err
+	}
+	err = database.ErrEpoch
+	if content, bad := worldfile.Decode(data); bad == nil && content.Ended && content.Cluster == id && content.Epoch == row.Epoch {
+		err = c.daemons.SaveShard(ctx, c.partitions, row.Epoch, data)
+	}
+	if errors.Is(err, database.ErrEpoch) {
+		c.d.log.Info("the world file is not used: it is not from the orderly end of the last daemon on this database", "file", path+".old")
+	} else if err != nil {
+		return err
+	}
+	return os.Rename(path, path+".old")
 }
 
 // claim is sqldb.Daemons.ClaimShard. world has the objects that were saved, which wait for their AIs; nil: there are none.

@@ -1,0 +1,58 @@
+package compat
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/testpg"
+)
+
+// The step of the CHANGELOG: stop all daemons of a released cluster, and start today's. The two never run on one database.
+func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	old, now := must(t, latest().built), must(t, checkout)
+	db := "--db=" + testpg.URL(t)
+	args := []string{"--cluster", db, "--bus-token=secret", "--migrate=auto"}
+	refusal := func(s side, more ...string) string {
+		_, err := run(".", s.program("otpd"), append(append([]string{
+			"run", "--dev", "--data=" + t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
+		}, args...), more...)...)
+		require.Error(t, err)
+		return err.Error()
+	}
+	before := open(t, old, t.TempDir(), args)
+	require.Contains(t, before.play(old, "flippy"), "paid 3 has 17\n")
+	rows := before.rows(old)
+
+	require.Contains(t, refusal(now, "--db-wait=0"), "daemons of an older release are running")
+	_, err := run(".", now.program("otpd"), "migrate", "up", db)
+	require.ErrorContains(t, err, "daemons of an older release are running")
+	_, err = run(".", now.program("otpd"), "migrate", "status", db)
+	require.NoError(t, err)
+	late := &world{t: t}
+	late.serve(old, t.TempDir(), args) // the database is as it was
+	late.daemon.end()
+	before.close()
+
+	first, second := &world{t: t}, &world{t: t}
+	first.serve(now, t.TempDir(), args)
+	second.serve(now, t.TempDir(), args)
+	require.Contains(t, refusal(old), "database has a newer format: 5, and this release knows up to 4: use a newer otpd")
+
+	// A released AI binary starts with the join.url of a daemon that is down.
+	first.daemon.until("both daemons in join.url", func() bool {
+		text, err := os.ReadFile(strings.TrimPrefix(first.join, "file:"))
+		return err == nil && strings.Contains(string(text), ",")
+	})
+	first.daemon.end()
+	second.game = start(t, old.program("game"), "ai", first.join)
+	second.game.says("the world stands\n")
+	require.Equal(t, rows, second.rows(now))
+	require.Contains(t, second.play(old, "flippy"), "paid 3 has 13\n")
+	second.close()
+}
