@@ -116,6 +116,23 @@ func withoutValue(err error) error {
 	return err
 }
 
+// read runs a transaction that only reads. what is for its error.
+func read[T any](ctx context.Context, b *Backend, what string, f func(tx transaction) (T, error)) (result T, err error) {
+	err = b.engine.transact(ctx, reading, func(tx transaction) error {
+		result, err = f(tx)
+		return err
+	})
+	if err != nil {
+		return *new(T), fmt.Errorf("database: %s: %w", what, err)
+	}
+	return result, nil
+}
+
+// readRows is read for one statement.
+func (b *Backend) readRows(ctx context.Context, what, text string, args ...any) ([]sqlRow, error) {
+	return read(ctx, b, what, func(tx transaction) ([]sqlRow, error) { return tx.query(ctx, statement{text, args}) })
+}
+
 // change runs a transaction that changes the tables or the epochs.
 func (b *Backend) change(ctx context.Context, f func(tx transaction) error) error {
 	err := b.engine.transact(ctx, changing, f)
@@ -132,15 +149,7 @@ func (b *Backend) standby(ctx context.Context, refused error) error {
 	if !b.isPostgres() || !errors.Is(refused, database.ErrReadOnly) {
 		return refused
 	}
-	is := false
-	err := b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: "SELECT pg_is_in_recovery()"})
-		if err == nil {
-			is, _ = rows[0][0].(bool)
-		}
-		return err
-	})
-	if err != nil || !is {
+	if rows, _ := b.readRows(ctx, "standby", "SELECT 1 WHERE pg_is_in_recovery()"); len(rows) == 0 {
 		return refused
 	}
 	return fmt.Errorf("%w: %w", errStandby, refused)

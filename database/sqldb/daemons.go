@@ -99,14 +99,7 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 
 // Daemons returns the daemons of a cluster that are alive, none if the database has no cluster.
 func (b *Backend) Daemons(ctx context.Context) (found []Daemon, err error) {
-	err = b.engine.transact(ctx, reading, func(tx transaction) error {
-		found, err = b.living(ctx, tx)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("database: daemons of the cluster: %w", err)
-	}
-	return found, nil
+	return read(ctx, b, "daemons of the cluster", func(tx transaction) ([]Daemon, error) { return b.living(ctx, tx) })
 }
 
 // living reads all daemons that are alive, in a database of any format.
@@ -121,34 +114,21 @@ func (b *Backend) living(ctx context.Context, tx transaction) ([]Daemon, error) 
 }
 
 // others reads all daemons but this one that are alive.
-func (ds *Daemons) others(ctx context.Context, tx transaction) ([]Daemon, error) {
+func (ds *Daemons) others(ctx context.Context, tx transaction) (found []Daemon, err error) {
 	rows, err := tx.query(ctx, statement{
 		fmt.Sprintf("SELECT id, name, route, clients FROM otpd_daemon WHERE id <> $1 AND seen > statement_timestamp() - interval '%d ms' ORDER BY id", alive.Milliseconds()),
 		[]any{ds.b.d.id(ds.me.ID)},
 	})
-	if err != nil {
-		return nil, err
+	for _, row := range rows {
+		found = append(found, daemonOf(row))
 	}
-	found := make([]Daemon, len(rows))
-	for i, row := range rows {
-		if found[i], err = daemonOf(row); err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
+	return found, err
 }
 
 // Entered reports whether a daemon has entered in this database, and not in a copy.
-func (ds *Daemons) Entered(ctx context.Context, id do.ID) (found bool, err error) {
-	err = ds.b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{"SELECT 1 FROM otpd_daemon WHERE id = $1", []any{ds.b.d.id(id)}})
-		found = len(rows) > 0
-		return err
-	})
-	if err != nil {
-		return false, fmt.Errorf("database: daemons of the cluster: %w", err)
-	}
-	return found, nil
+func (ds *Daemons) Entered(ctx context.Context, id do.ID) (bool, error) {
+	rows, err := ds.b.readRows(ctx, "daemons of the cluster", "SELECT 1 FROM otpd_daemon WHERE id = $1", ds.b.d.id(id))
+	return len(rows) > 0, err
 }
 
 // Seen is a daemon of the cluster, whether it is alive or not.
@@ -167,37 +147,23 @@ const seenText = `SELECT id, name, route, clients, joined, (extract(epoch FROM s
 
 // Seen returns the daemons that are there, or were and have not left in order.
 func (ds *Daemons) Seen(ctx context.Context) (all []Seen, err error) {
-	err = ds.b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: fmt.Sprintf(seenText, alive.Milliseconds())})
-		for _, row := range rows {
-			s := Seen{}
-			if s.Daemon, err = daemonOf(row); err != nil {
-				return err
-			}
-			s.Joined, _ = row[4].(bool)
-			silent, _ := asInt(row[5])
-			s.Silent = time.Duration(silent) * time.Millisecond
-			all = append(all, s)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("database: daemons of the cluster: %w", err)
+	rows, err := ds.b.readRows(ctx, "daemons of the cluster", fmt.Sprintf(seenText, alive.Milliseconds()))
+	for _, row := range rows {
+		joined, _ := row[4].(bool)
+		silent, _ := asInt(row[5])
+		all = append(all, Seen{daemonOf(row), joined, time.Duration(silent) * time.Millisecond})
 	}
-	return all, nil
+	return all, err
 }
 
 // daemonOf reads the columns id, name, route and clients.
-func daemonOf(row []any) (d Daemon, err error) {
-	id, ok := asUUID(row[0])
-	if !ok {
-		return d, fmt.Errorf("%w: otpd_daemon has %v", database.ErrValue, row)
-	}
+func daemonOf(row sqlRow) (d Daemon) {
+	id, _ := asUUID(row[0])
 	d.ID = do.ID(id)
 	d.Name, _ = row[1].(string)
 	d.Route, _ = row[2].(string)
 	d.Clients, _ = row[3].(string)
-	return d, nil
+	return d
 }
 
 // Beat says that this daemon lives and has joined the others, which it returns.

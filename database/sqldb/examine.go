@@ -3,7 +3,6 @@ package sqldb
 import (
 	"context"
 	"errors"
-	"fmt"
 )
 
 // use is what a database is opened for.
@@ -28,15 +27,11 @@ func Examine(ctx context.Context, address string) (b *Backend, ready bool, err e
 	if err != nil {
 		return nil, false, err
 	}
-	err = b.engine.transact(ctx, reading, func(tx transaction) error {
-		got, err := b.readFormat(ctx, tx)
-		ready = got != 0
-		return err
-	})
+	got, err := read(ctx, b, "open", func(tx transaction) (int, error) { return b.readFormat(ctx, tx) })
 	if err != nil {
-		return nil, false, errors.Join(fmt.Errorf("database: open: %w", err), b.Close())
+		return nil, false, errors.Join(err, b.Close())
 	}
-	return b, ready, nil
+	return b, got != 0, nil
 }
 
 // undoing is an engine that undoes its transactions.

@@ -47,19 +47,11 @@ func (b *Backend) Cluster(ctx context.Context, want database.Cluster) (database.
 
 // ReadCluster reads the cluster record. made is false if there is none yet.
 func (b *Backend) ReadCluster(ctx context.Context) (c database.Cluster, made bool, err error) {
-	err = b.engine.transact(ctx, reading, func(tx transaction) error {
-		rows, err := tx.query(ctx, statement{sql: "SELECT cluster, partitions, created FROM otpd_meta WHERE cluster IS NOT NULL"})
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		made = true
+	rows, err := b.readRows(ctx, "cluster record", "SELECT cluster, partitions, created FROM otpd_meta WHERE cluster IS NOT NULL")
+	if len(rows) > 0 {
 		c, err = readCluster(rows)
-		return err
-	})
-	if err != nil {
-		return c, false, fmt.Errorf("database: cluster record: %w", err)
 	}
-	return c, made, nil
+	return c, len(rows) > 0 && err == nil, err
 }
 
 func readCluster(rows []sqlRow) (database.Cluster, error) {
@@ -76,15 +68,7 @@ func readCluster(rows []sqlRow) (database.Cluster, error) {
 
 // Schema implements database.Backend.
 func (b *Backend) Schema(ctx context.Context) (database.SchemaRecord, error) {
-	var record database.SchemaRecord
-	err := b.engine.transact(ctx, reading, func(tx transaction) (err error) {
-		record, err = b.readSchema(ctx, tx)
-		return err
-	})
-	if err != nil {
-		return database.SchemaRecord{}, fmt.Errorf("database: schema record: %w", err)
-	}
-	return record, nil
+	return read(ctx, b, "schema record", func(tx transaction) (database.SchemaRecord, error) { return b.readSchema(ctx, tx) })
 }
 
 func (b *Backend) readSchema(ctx context.Context, tx transaction) (database.SchemaRecord, error) {

@@ -37,15 +37,7 @@ func (b *Backend) readCatalog(ctx context.Context, tx transaction) (*catalog, er
 
 // Plan implements database.Backend.
 func (b *Backend) Plan(ctx context.Context, s *do.Schema) (database.Plan, error) {
-	var plan database.Plan
-	err := b.engine.transact(ctx, reading, func(tx transaction) (err error) {
-		plan, err = b.plan(ctx, tx, s)
-		return err
-	})
-	if err != nil {
-		return database.Plan{}, fmt.Errorf("database: plan: %w", err)
-	}
-	return plan, nil
+	return read(ctx, b, "plan", func(tx transaction) (database.Plan, error) { return b.plan(ctx, tx, s) })
 }
 
 func (b *Backend) plan(ctx context.Context, tx transaction, s *do.Schema) (database.Plan, error) {

@@ -29,14 +29,7 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 			return nil, nil, fmt.Errorf("database: schema record %d: %w", record.Version, err)
 		}
 	}
-	var rows []sqlRow
-	err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
-		rows, err = tx.query(ctx, statement{sql: lackingPrivileges})
-		return err
-	})
-	if err != nil {
-		return nil, nil, fmt.Errorf("database: read privileges: %w", err)
-	}
+	rows, err := b.readRows(ctx, "read privileges", lackingPrivileges)
 	for _, row := range rows {
 		name := fmt.Sprint(row[0])
 		grant := fmt.Sprintf("%s ON %s", row[1], quote(name))
@@ -49,5 +42,5 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 			classes = append(classes, grant)
 		}
 	}
-	return classes, own, nil
+	return classes, own, err
 }

@@ -33,18 +33,14 @@ type Saved struct {
 }
 
 // Row reads the row of a shard.
-func (ds *Daemons) Row(ctx context.Context, partitions []do.Partition) (row ShardRow, err error) {
-	err = ds.b.engine.transact(ctx, reading, func(tx transaction) error {
+func (ds *Daemons) Row(ctx context.Context, partitions []do.Partition) (ShardRow, error) {
+	return read(ctx, ds.b, fmt.Sprint("read shard ", partitions[0]), func(tx transaction) (ShardRow, error) {
 		stored, err := storedEpochs(ctx, tx, ds.b.d, nil, partitions)
-		if err == nil {
-			row, err = readShard(ctx, tx, partitions[0], stored)
+		if err != nil {
+			return ShardRow{}, err
 		}
-		return err
+		return readShard(ctx, tx, partitions[0], stored)
 	})
-	if err != nil {
-		return row, fmt.Errorf("database: read shard %d: %w", partitions[0], err)
-	}
-	return row, nil
 }
 
 func readShard(ctx context.Context, tx transaction, shard do.Partition, stored epochs) (ShardRow, error) {
