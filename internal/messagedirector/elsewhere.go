@@ -28,7 +28,9 @@ func (n *Node) learn(hosts []string) {
 	if slices.Equal(hosts, e.hosts) {
 		return
 	}
-	e.hosts = hosts
+	if e.hosts = hosts; n.serves != nil { // a daemon stays with its own server
+		return
+	}
 	servers := strings.Split(alsoAt(n.to.servers, hosts), ",")
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	for _, c := range []*nats.Conn{n.leases, n.conn} {

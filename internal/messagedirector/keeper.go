@@ -208,10 +208,10 @@ func (k *keeper) seen(rec registry.Record) {
 	if rec.State == registry.Alive && rec.Bus != "" {
 		k.buses[rec.Node] = rec.Bus
 	}
-	switch {
-	case n.serves != nil && rec.State == registry.Alive && (rec.Daemon || rec.Replaceable):
+	if n.serves != nil && rec.State == registry.Alive && (rec.Daemon || rec.Replaceable) {
 		k.linked[rec.Node] = true
-	case n.serves == nil && rec.Daemon && len(k.buses) > 1: // a daemon that knows of no others may be cut off from them
+	}
+	if rec.Daemon && len(k.buses) > 1 { // a daemon that knows of no others may be cut off from them
 		n.learn(slices.Sorted(maps.Values(k.buses)))
 	}
 	n.director.mu.Lock()
