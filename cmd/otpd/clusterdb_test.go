@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -138,21 +139,33 @@ func TestWorldOutlivesItsShards(t *testing.T) {
 	}
 }
 
-func TestLargeWorldOutlivesItsCluster(t *testing.T) {
+// The AI keeps its objects while the daemons go one after the other, each with a part of them.
+func TestManyObjectsOutliveTheirCluster(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	s := newSite(t, testpg.URL(t), 2).start(2)
-	game := run(t, s.all[0], ai.Place{}, largeWorld)
-	for _, shards := range []int{3, 1} {
-		s.all[0].until(func() bool { return objectsAt(s.all) == largeWorld+1 }, "all objects")
-		s.stop(true)
-		s.start(shards)
+	for _, count := range []int{1000, largeWorld} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			s := newSite(t, testpg.URL(t), 3).start(3)
+			game := run(t, s.all[0], ai.Place{}, count)
+			objects := func() map[*Clock]bool {
+				s.all[0].until(func() bool { return objectsAt(s.all) == count+1 }, "all objects")
+				all := map[*Clock]bool{}
+				require.NoError(t, game.DoWait(t.Context(), func(context.Context) error {
+					for _, o := range ai.FindAll[Clock](game.Repository) {
+						all[o] = true
+					}
+					return nil
+				}))
+				return all
+			}
+			before := objects()
+			for _, shards := range []int{4, 1} {
+				s.stop(true)
+				s.start(shards)
+				require.True(t, maps.Equal(before, objects()), "the AI has other objects than before")
+			}
+		})
 	}
-	s.all[0].until(func() bool { return objectsAt(s.all) == largeWorld+1 }, "all objects")
-	require.NoError(t, game.DoWait(t.Context(), func(context.Context) error {
-		require.Len(t, ai.FindAll[Clock](game.Repository), largeWorld+1)
-		return nil
-	}))
 }
 
 // The replica that is promoted knows only a daemon that has died since, as the leader and as the owner of the world.

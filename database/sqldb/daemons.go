@@ -231,7 +231,9 @@ func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool
 
 // Hold keeps the registry, and restores a term that the database has lost. It returns false if another daemon has a higher term.
 func (ds *Daemons) Hold(ctx context.Context, term uint64) (bool, error) {
-	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2, held = statement_timestamp(), seen = statement_timestamp()
+	// A leader holds until its bus is closed, which is after Leave: that must not bring its row back to life.
+	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2,
+			held = CASE WHEN isfinite(seen) THEN statement_timestamp() END, seen = CASE WHEN isfinite(seen) THEN statement_timestamp() ELSE seen END
 		WHERE id = $1 AND term <= $2 AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND term >= $2) RETURNING term`, int64(term))
 	return held == term, err
 }

@@ -129,14 +129,18 @@ func (u unacknowledged) transact(ctx context.Context, mode mode, f func(transact
 func TestShardsChangeOnlyWhileAllDaemonsAreDown(t *testing.T) {
 	b := opened(t, newPostgres(t))
 	first, second := entered(t, b, 1, 4), entered(t, b, 2, 4)
+	term, err := first.Claim(t.Context(), 0, true)
+	require.NoError(t, err)
 	for _, ds := range []*Daemons{first, second} {
 		_, _, err := b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 3)})
 		require.ErrorIs(t, err, ErrShards)
 		require.ErrorContains(t, err, "this one has 1")
 		require.NoError(t, ds.Leave(t.Context()))
 	}
+	_, err = first.Hold(t.Context(), term) // its bus is still open
+	require.NoError(t, err)
 	entered(t, b, 3, 1)
-	_, _, err := b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 4), Shards: 4})
+	_, _, err = b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 4), Shards: 4})
 	require.ErrorIs(t, err, ErrShards)
 }
 

@@ -101,17 +101,20 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	return c.complete(ctx)
 }
 
-// enter adds this daemon to those in the database, and returns the others. After a failover that takes some seconds.
+// killedTime is a little longer than a killed daemon counts as alive in the database.
+const killedTime = 6 * time.Second
+
+// enter adds this daemon to those in the database, and returns the others. It waits while the database cannot tell who is alive.
 func (c *cluster) enter(ctx context.Context, me sqldb.Daemon) (others []sqldb.Daemon, err error) {
-	for first := true; ; first = false {
+	for first, began := true, time.Now(); ; first = false {
 		c.daemons, others, err = c.d.backend.Enter(ctx, me)
-		switch {
-		case errors.Is(err, sqldb.ErrShards):
+		switch differs := errors.Is(err, sqldb.ErrShards); {
+		case differs && time.Since(began) > killedTime:
 			return nil, fmt.Errorf("shards: %w: %w", err, ErrConfig)
-		case !errors.Is(err, sqldb.ErrFailover):
+		case !differs && !errors.Is(err, sqldb.ErrFailover):
 			return others, err
 		case first:
-			c.d.log.Info("cluster: the database was restarted, has failed over or is a copy: waiting 5 s for running daemons to report")
+			c.d.log.Info("cluster: waiting 5 s to see which daemons are running", "reason", err)
 		}
 		time.Sleep(beatEvery / 10) // Enter notices the end of ctx
 	}
