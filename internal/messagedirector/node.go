@@ -290,7 +290,7 @@ func (n *Node) part(p *peer, why string) {
 	n.director.gate.release(&p.holds)
 	p.member.inbox.fail(ErrLeft)
 	close(p.stop)
-	n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: true, Hosts: rangesOf(p.hosted), Alone: slices.DeleteFunc(p.services, served)})
+	n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: !p.saved, Hosts: rangesOf(p.hosted), Alone: slices.DeleteFunc(p.services, served)})
 	n.settle()
 	n.log.Info("node gone", "node", p.id, "name", p.name, "epoch", p.epoch, "reason", why)
 }
