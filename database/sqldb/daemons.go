@@ -166,12 +166,14 @@ func daemonOf(row sqlRow) (d Daemon) {
 	return d
 }
 
-// Beat says that this daemon lives and has joined the others, which it returns.
+// Beat says that this daemon lives and has joined the others, which it returns. It restores its row and the number of shards, if the
+// database has lost them.
 func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
 	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
 		_, err := exchange(ctx, tx, []statement{
 			{sql: noticeFailover},
 			ds.insertMe(),
+			{"UPDATE otpd_cluster SET shards = $1 WHERE shards <> $1", []any{int64(max(ds.me.Shards, 1))}},
 			{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}},
 		})
 		if err != nil {
@@ -231,9 +233,7 @@ func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool
 
 // Hold keeps the registry, and restores a term that the database has lost. It returns false if another daemon has a higher term.
 func (ds *Daemons) Hold(ctx context.Context, term uint64) (bool, error) {
-	// A leader holds until its bus is closed, which is after Leave: that must not bring its row back to life.
-	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2,
-			held = CASE WHEN isfinite(seen) THEN statement_timestamp() END, seen = CASE WHEN isfinite(seen) THEN statement_timestamp() ELSE seen END
+	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2, held = statement_timestamp(), seen = statement_timestamp()
 		WHERE id = $1 AND term <= $2 AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND term >= $2) RETURNING term`, int64(term))
 	return held == term, err
 }

@@ -32,28 +32,11 @@ func (e epochs) highest() (epoch uint32) {
 	return epoch
 }
 
-// atMost returns database.ErrEpoch if a partition has a higher epoch.
-func (e epochs) atMost(epoch uint32) error {
-	if last := e.highest(); last > epoch {
-		return fmt.Errorf("%w: taken over with epoch %d, after epoch %d", database.ErrEpoch, last, epoch)
-	}
-	return nil
-}
-
 // RaiseEpoch implements database.Backend.
-func (b *Backend) RaiseEpoch(ctx context.Context, partitions []do.Partition) (uint32, error) {
-	return b.RaiseEpochFrom(ctx, partitions, math.MaxUint32)
-}
-
-// RaiseEpochFrom is RaiseEpoch as a compare-and-set: if one of the partitions has an epoch above known, it changes nothing and returns
-// database.ErrEpoch. So a daemon that was paused cannot take partitions from one that took them over in the meantime.
-func (b *Backend) RaiseEpochFrom(ctx context.Context, partitions []do.Partition, known uint32) (epoch uint32, err error) {
+func (b *Backend) RaiseEpoch(ctx context.Context, partitions []do.Partition) (epoch uint32, err error) {
 	err = b.change(ctx, func(tx transaction) error {
-		var before epochs
-		if before, epoch, err = b.raiseEpoch(ctx, tx, partitions, 0); err != nil {
-			return err
-		}
-		return before.atMost(known)
+		_, epoch, err = b.raiseEpoch(ctx, tx, partitions, 0)
+		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("database: raise epoch: %w", err)
@@ -74,18 +57,6 @@ func (b *Backend) raiseEpoch(ctx context.Context, tx transaction, partitions []d
 	}
 	next = max(last, floor) + 1
 	return before, next, writeEpochs(ctx, tx, b.d, sameEpoch(partitions, next))
-}
-
-// LastEpoch returns the highest epoch of all partitions, or 0 if none was ever taken over.
-func (b *Backend) LastEpoch(ctx context.Context) (epoch uint32, err error) {
-	err = b.engine.transact(ctx, reading, func(tx transaction) (err error) {
-		epoch, err = lastEpoch(ctx, tx)
-		return err
-	})
-	if err != nil {
-		return 0, fmt.Errorf("database: read epoch: %w", err)
-	}
-	return epoch, nil
 }
 
 func lastEpoch(ctx context.Context, tx transaction) (uint32, error) {

@@ -124,11 +124,11 @@ func (ds *Daemons) Own(ctx context.Context, partitions []do.Partition, epoch uin
 
 func (ds *Daemons) own(ctx context.Context, tx transaction, partitions []do.Partition, epoch uint32) error {
 	stored, err := fenceEpochs(ctx, tx, ds.b.d, sameEpoch(partitions, epoch))
-	if err == nil {
-		err = stored.atMost(epoch)
-	}
 	if err != nil {
 		return err
+	}
+	if last := stored.highest(); last > epoch {
+		return fmt.Errorf("%w: taken over with epoch %d, after epoch %d", database.ErrEpoch, last, epoch)
 	}
 	return ds.enterOwner(ctx, tx, partitions[0])
 }

@@ -127,9 +127,11 @@ func (u unacknowledged) transact(ctx context.Context, mode mode, f func(transact
 }
 
 func TestShardsChangeOnlyWhileAllDaemonsAreDown(t *testing.T) {
-	b := opened(t, newPostgres(t))
+	address := newPostgres(t)
+	b := opened(t, address)
 	first, second := entered(t, b, 1, 4), entered(t, b, 2, 4)
-	term, err := first.Claim(t.Context(), 0, true)
+	raw(t, address, "UPDATE otpd_cluster SET shards = 1") // as on a replica that is behind
+	_, err := first.Beat(t.Context())
 	require.NoError(t, err)
 	for _, ds := range []*Daemons{first, second} {
 		_, _, err := b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 3)})
@@ -137,8 +139,6 @@ func TestShardsChangeOnlyWhileAllDaemonsAreDown(t *testing.T) {
 		require.ErrorContains(t, err, "this one has 1")
 		require.NoError(t, ds.Leave(t.Context()))
 	}
-	_, err = first.Hold(t.Context(), term) // its bus is still open
-	require.NoError(t, err)
 	entered(t, b, 3, 1)
 	_, _, err = b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 4), Shards: 4})
 	require.ErrorIs(t, err, ErrShards)

@@ -17,10 +17,11 @@ import (
 
 // newcomer is what a daemon that joins tells the others, who say whether they can live with it.
 type newcomer struct {
-	ID    do.ID     `json:"id"`    // of the row that it has added to its database
-	Route string    `json:"route"` // where they may have to connect with it
-	Pin   []byte    `json:"pin"`   // of its certificate
-	Clock time.Time `json:"clock"`
+	ID     do.ID     `json:"id"`    // of the row that it has added to its database
+	Route  string    `json:"route"` // where they may have to connect with it
+	Pin    []byte    `json:"pin"`   // of its certificate
+	Clock  time.Time `json:"clock"`
+	Shards int       `json:"shards"`
 }
 
 const (
@@ -39,7 +40,7 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 	for i, d := range daemons {
 		asked.Go(func() {
 			var done result
-			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: &newcomer{c.d.node.ID(), route, pinOf(c.cert), c.d.director.Now()}}, &done)
+			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: &newcomer{c.d.node.ID(), route, pinOf(c.cert), c.d.director.Now(), c.d.cfg.Shards}}, &done)
 			if err == nil && done.Error != "" { // with an error it has ended meanwhile
 				errs[i] = fmt.Errorf("cluster: daemon %s refuses this one: %s", d.Name, done.Error)
 			}
@@ -51,6 +52,9 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 
 // accept returns why this daemon cannot live with another one.
 func (c *cluster) accept(ctx context.Context, n *newcomer) error {
+	if n.Shards != c.d.cfg.Shards { // it has taken the running daemons for dead, after an outage of the database
+		return sqldb.ErrShards
+	}
 	if err := c.reaches(ctx, n); err != nil {
 		return err
 	}
