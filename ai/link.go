@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,10 +60,9 @@ func (l *link) address() (string, error) {
 	return strings.TrimSpace(string(b)), nil
 }
 
-// firstURL is that of the daemon that wrote a join file. Those behind it change as other daemons come and go.
-func firstURL(list string) string {
-	first, _, _ := strings.Cut(list, ",")
-	return first
+// overlap reports whether two lists of join URLs have one in common. A cluster's list changes as its daemons come and go.
+func overlap(a, b string) bool {
+	return slices.ContainsFunc(strings.Split(a, ","), func(url string) bool { return slices.Contains(strings.Split(b, ","), url) })
 }
 
 // open joins for the first time, and waits for a daemon that is not up yet.
@@ -122,7 +122,7 @@ func (l *link) watch(r *Repository) {
 			}
 			down := node.Down()
 			l.up.Store(down == 0)
-			if address, err := l.address(); down > 0 && err == nil && firstURL(address) != firstURL(at) {
+			if address, err := l.address(); down > 0 && err == nil && !overlap(address, node.Elsewhere(at)) {
 				r.log.Info("ai: the cluster is somewhere else now", "no connection for", down.Round(time.Millisecond))
 				node.Abandon()
 				return

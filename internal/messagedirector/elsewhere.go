@@ -20,6 +20,13 @@ type elsewhere struct {
 	moved time.Time // when the process last went to another one
 }
 
+// known reports whether the bus has had several daemons.
+func (e *elsewhere) known() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.hosts) > 1
+}
+
 // learn notes where the daemons are.
 func (n *Node) learn(hosts []string) {
 	e := &n.elsewhere

@@ -30,7 +30,7 @@ type peer struct {
 	synced      bool                   // all its subscriptions and its will have come
 	hosts       bool                   // it hosts partitions
 	hosted      []do.Partition         // that it hosts or has hosted
-	saved       bool                   // it was a daemon that ended in order: an AI keeps its objects until the next host says what it has
+	saved       bool                   // it was one of several daemons, and ended in order: an AI keeps its objects until the next host says what it has
 	services    []do.Channel           // its roles and UberDOGs, past ones too
 	replaceable bool                   // see NodeConfig
 	wills       map[uint64]postRemoves // by participant: what to route if it dies

@@ -124,7 +124,7 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 		if p.replaceable { // it has answered what it was asked, or left it to the next process
 			p.services = nil
 		}
-		p.saved = p.daemon && n.serves == nil && len(p.hosted) > 0
+		p.saved = p.daemon && n.serves == nil && len(p.hosted) > 0 && n.elsewhere.known()
 		n.part(p, "goodbye: "+q.Reason)
 		n.gone[p.id] = true
 		n.estates[p.id] = nil // it has run its will itself
