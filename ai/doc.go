@@ -94,14 +94,14 @@
 //     Commit, a crash loses the changes that were not written yet, although their callers have had an answer.
 //
 // Changes of objects in one shard cost one message, and by default the world is one shard. For objects in several shards the state
-// servers agree first. [Repository.Transact] is for stored objects that other AIs run, or none.
+// servers agree first. If the handler changes rows in several shards, it also waits for the database, even without Commit, and its objects
+// wait with it. It fails with wire.CodeAway while the database is away, and fails as a whole if the database refuses one of its values.
+// [Repository.Transact] is for stored objects that other AIs run, or none.
 //
-// A handler's changes can reach the database in part in these cases:
+// Other handlers' changes can reach the database in part in these cases:
 //
 //   - A unique value is written before the rest, with what the handler sets of the same object, because the database may refuse it.
 //   - A value that the database never accepts, because of a constraint on the table for example, is left out.
-//   - In a cluster, the daemon with the database role dies while unwritten changes of more than 32 rows build on each other, such as many
-//     payments into one till. The till can then keep money that no purse has paid. Use Commit for payments. See docs/cluster.md.
 //
 // # Handlers keep their order
 //

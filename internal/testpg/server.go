@@ -227,6 +227,18 @@ func (s *Server) Hang() error {
 	return nil
 }
 
+// Resume lets a server go on after Hang.
+func (s *Server) Resume() error {
+	if s.process == nil {
+		return fmt.Errorf("testpg: resume: %w", ErrStopped)
+	}
+	for _, pid := range childrenOf(s.process.Process.Pid) {
+		_ = syscall.Kill(pid, syscall.SIGCONT) // it fails only if the process has ended
+	}
+	s.signal(syscall.SIGCONT)
+	return nil
+}
+
 // signal sends a signal to the server's main process.
 func (s *Server) signal(sig syscall.Signal) {
 	_ = s.process.Process.Signal(sig) // it fails only if the process has ended, which exited reports
