@@ -53,6 +53,7 @@ func TestClusterInChaos(t *testing.T) {
 	b.connect()
 	b.found()
 	dice := rand.New(rand.NewPCG(*chaosSeed, 0))
+	began := time.Now()
 	for round := range *chaosRounds {
 		i := dice.IntN(len(all))
 		for hits := round%2 == 0; hits && all[i].metric("otpd_partitions") == 0; { // every other round surely hits a shard
@@ -60,7 +61,7 @@ func TestClusterInChaos(t *testing.T) {
 		}
 		s := all[i]
 		how := []string{"killed", "stopped", "ended"}[round%3]
-		t.Logf("round %d: daemon %d is %s", round+1, i+1, how)
+		t.Logf("%.0f s: round %d: daemon %d is %s", time.Since(began).Seconds(), round+1, i+1, how)
 		rest := b.load()
 		b.progress(3)
 		switch how {

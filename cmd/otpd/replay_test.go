@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -45,7 +46,7 @@ func TestClusterReplaysWhatItSent(t *testing.T) {
 	fieldName := regexp.MustCompile(`([{ ])[\w.]+:\b`) // a core that has not seen the object prints a number for it
 	requests := func(prefix string) (all []string) {
 		for _, m := range regexp.MustCompile(`(?m)^`+prefix+`(control stateserver\S* .*-> control database: DB.*)$`).FindAllStringSubmatch(text, -1) {
-			all = append(all, fieldName.ReplaceAllString(m[1], "$1"))
+			all = append(all, strings.ReplaceAll(fieldName.ReplaceAllString(m[1], "$1"), " class=0 ", " Hero "))
 		}
 		return all
 	}
