@@ -261,14 +261,66 @@ func (w *Write) revert(r Refusal) {
 				})
 			}
 			p.Object.endWrites(p)
+			for _, x := range first(p.Old) {
+				p.Object.uncoverValue(w, x.Field)
+			}
 		case OpMove:
 			if r.Located {
 				p.Object.moving.confirmed = r.At
 			}
 			p.Object.endMove()
+			if x, q := p.Object.uncovered(w, func(q *Op) bool { return q.Kind == OpMove }); x != nil && p.Object.moving.count > 0 {
+				p.Object.At = q.To
+				p.Object.UpdateTarget()
+			}
 		case OpDelete:
 			p.Object.setDeleting(false)
 		}
+	}
+}
+
+// uncovered returns the last open op of a kind on an AI's object, if it is earlier than the refused write w, and so counts again.
+func (o *Object) uncovered(w *Write, is func(*Op) bool) (*Write, *Op) {
+	if !o.s.port.Bundles() || o.held != nil {
+		return nil, nil
+	}
+	for _, x := range slices.Backward(o.Unanswered) {
+		for i := len(x.Ops) - 1; i >= 0 && x != w; i-- {
+			if p := &x.Ops[i]; p.Object == o && is(p) {
+				if x.number > w.number && w.number != 0 {
+					return nil, nil
+				}
+				return x, p
+			}
+		}
+	}
+	return nil, nil
+}
+
+// uncoverValue takes the value of a refused write out of a field that has earlier open writes, so that no handler builds on it.
+func (o *Object) uncoverValue(w *Write, f *do.Field) {
+	pd := o.Pending.Field(f.Number)
+	if pd == nil {
+		return
+	}
+	x, p := o.uncovered(w, func(p *Op) bool {
+		return slices.ContainsFunc(p.Old, func(old OldValue) bool { return old.Field == f })
+	})
+	if x == nil {
+		return
+	}
+	value := f.Default
+	if x.number < pd.lastOwn { // a commit, which is answered after later writes
+		value = pd.Confirmed
+	} else {
+		o.EachValue(p.Fields, func(g *do.Field, v []byte) {
+			if g == f {
+				value = v
+			}
+		})
+	}
+	if !Equal(value, o.Values[f.Slot]) {
+		o.Apply(f, value, Live)
 	}
 }
 

@@ -54,6 +54,15 @@ func TestHandlerRunsAgainIfWhatItReadIsRefused(t *testing.T) {
 	require.True(t, x.a.Quiet())
 }
 
+func TestRefusedValueGoesWhileAnEarlierWriteIsOpen(t *testing.T) {
+	x, purse, _, _ := twoShards(t)
+	x.do(func(ctx context.Context) error { x.find(purse).Gold = 1; return purse.Commit(ctx) })
+	x.one()
+	x.do(func(context.Context) error { x.find(purse).Gold = 2; return nil })
+	x.refuseWith(wire.CodeDenied, x.one())
+	require.EqualValues(t, 1, purse.Gold)
+}
+
 func TestErrorThatWasDrawnFromARefusedWriteIsNotTold(t *testing.T) {
 	x, purse, _, _ := twoShards(t)
 	x.do(func(context.Context) error { x.find(purse).Gold = -1; return nil })

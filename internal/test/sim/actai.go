@@ -28,6 +28,8 @@ func (a *process) actAI() {
 			a.removeSomething()
 		case n < 15:
 			a.moveInCircles()
+		case n < 17:
+			a.runRelay()
 		case n < 29:
 			a.moveSomething()
 		case n < 33:

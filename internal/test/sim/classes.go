@@ -274,7 +274,7 @@ type vaultCL struct {
 func (w *world) registry() (*do.Registry, error) {
 	r := do.NewRegistry()
 	if err := errors.Join(
-		r.Class(Place{}), r.Class(Avatar{}), r.Class(Vault{}), r.Class(Purse{}), r.Class(Post{}), r.Class(Diary{}), r.Class(Bag{}), r.Class(Prize{}), r.Class(Coffer{}), r.Class(Till{}),
+		r.Class(Place{}), r.Class(Avatar{}), r.Class(Vault{}), r.Class(Purse{}), r.Class(Post{}), r.Class(Diary{}), r.Class(Bag{}), r.Class(Prize{}), r.Class(Coffer{}), r.Class(Till{}), r.Class(Marker{}),
 		r.UberDOG(gateID, Gate{}, true), r.BehaveAs(do.SideUberDOG, func() *gateUD { return &gateUD{p: w.running} }),
 		behave[placeHere](w, r, do.SideAI), behave[placeHere](w, r, do.SideClient),
 		behave[avatarAI](w, r, do.SideAI), behave[avatarCL](w, r, do.SideClient),
@@ -284,7 +284,7 @@ func (w *world) registry() (*do.Registry, error) {
 		behave[prizeAI](w, r, do.SideAI), behave[prizeCL](w, r, do.SideClient),
 		behave[postAI](w, r, do.SideAI), behave[postCL](w, r, do.SideClient),
 		behave[diaryAI](w, r, do.SideAI), behave[diaryCL](w, r, do.SideClient),
-		behave[cofferAI](w, r, do.SideAI), behave[tillAI](w, r, do.SideAI),
+		behave[cofferAI](w, r, do.SideAI), behave[tillAI](w, r, do.SideAI), behave[markerAI](w, r, do.SideAI),
 	); err != nil {
 		return nil, fmt.Errorf("sim: register the game: %w", err)
 	}

@@ -17,6 +17,8 @@ type Counters struct {
 	AIChangesInFlight    int `count:"AI changes in flight"`           // the same of AIs
 	CyclesTried          int `count:"cycles tried across partitions"` // moves that would make an object its own ancestor, over several partitions
 	ChildrenFirst        int `count:"children before their parents"`  // children that were made before their parent
+	Relays               int `count:"sequences of handlers"`          // whose order was judged
+	RanAgain             int `count:"handlers that ran again"`        // among them
 	WildSets             int `count:"sets of random fields"`          // sets of fields that were drawn at random
 	Declared             int `count:"declared objects"`               // objects that were declared to a client
 	Granted              int `count:"granted fields"`                 // fields that were granted to a client

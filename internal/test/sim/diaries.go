@@ -123,7 +123,7 @@ func (d *diaries) noteUnwritten(s *shard) {
 		if b := d.w.ais[place]; b != nil {
 			said = max(said, b.lastWord)
 		}
-		if slices.Contains(shardPartitions[s.place], id.Partition()) && said > d.pages[place] {
+		if slices.Contains(d.w.shards[s.place], id.Partition()) && said > d.pages[place] {
 			d.unwritten[place] = d.w.now
 		}
 	}

@@ -23,7 +23,7 @@ func (w *world) disturb() {
 		if a := w.ais[w.rand.IntN(len(w.ais))]; a != nil && !a.part.gone {
 			w.net.cut(a.part, w.net.all, w.within(400*ms))
 		}
-	case n < 6:
+	case n < 6 && len(w.states) > 1:
 		i := w.rand.IntN(len(w.states))
 		j := (i + 1 + w.rand.IntN(len(w.states)-1)) % len(w.states)
 		if a, b := w.states[i], w.states[j]; !a.gone && !b.gone {
@@ -78,7 +78,7 @@ func (w *world) perhapsCrash(t *trade) {
 			}
 		case 1:
 			id := pick(w, t.parts)
-			for i, parts := range shardPartitions {
+			for i, parts := range w.shards {
 				if slices.Contains(parts, id.Partition()) {
 					w.count.TradesInDoubt += w.trades.open()
 					w.killState(i)

@@ -1,4 +1,4 @@
-// Package sim runs a whole cluster in one goroutine, from a seed: several state servers, two agents, the database role,
+// Package sim runs a whole cluster in one goroutine, from a seed: one or several state servers, two agents, the database role,
 // three AIs and a dozen clients, all of them the real cores, between which a simulated network delays and reorders.
 //
 // # What happens

@@ -177,7 +177,7 @@ func (w *world) when(goesOn, is func() bool, next func()) {
 // checkImages compares a State that only took in the images with the old one.
 func (m *move) checkImages() {
 	w := m.w
-	twin, err := newState(do.WellKnown(9998), shardPartitions[m.place], m.sent[0].Epoch, m.old.schema)
+	twin, err := newState(do.WellKnown(9998), w.shards[m.place], m.sent[0].Epoch, m.old.schema)
 	if err == nil {
 		var out wire.Outbox
 		for _, part := range m.sent {

@@ -41,7 +41,7 @@ func (w *tool) toldTool(from *participant, m wire.Message) {
 func (w *world) answersTo(id do.ID, question wire.Body) (answers []wire.Body) {
 	asker := do.ControlOf(do.RoleClientAgent, do.WellKnown(9999))
 	for _, s := range w.states {
-		if !slices.Contains(shardPartitions[s.place], id.Partition()) {
+		if !slices.Contains(w.shards[s.place], id.Partition()) {
 			continue
 		}
 		var out wire.Outbox

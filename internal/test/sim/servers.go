@@ -18,6 +18,8 @@ import (
 // servers are the roles of the cluster. Each may die, and another one takes its place.
 type servers struct {
 	w          *world
+	shards     [][]do.Partition // of each State
+	single     bool             // one daemon has all servers: nothing moves, and no State dies alone
 	states     []*shard
 	agents     []*agent
 	everyAgent []*agent // those that died, too
@@ -49,8 +51,15 @@ type databaseRole struct {
 	out   wire.Outbox
 }
 
-// shardPartitions says which State has which partitions.
-var shardPartitions = [][]do.Partition{{0, 1}, {2, 3}, {4}}
+// drawShards says which State has which partitions. Every other world is that of a single daemon with its default, one shard. The others
+// are clusters, most of them with three shards.
+func (sv *servers) drawShards(seed uint64, shards int) {
+	if shards == 0 {
+		sv.single = seed%2 == 0
+		shards = [...]int{1, 3, 1, 3, 1, 2, 1, 3, 1, 1}[seed%10]
+	}
+	sv.shards = [][][]do.Partition{{{0, 1, 2, 3, 4}}, {{0, 1, 4}, {2, 3}}, {{0, 1}, {2, 3}, {4}}}[min(shards, 3)-1]
+}
 
 // build makes all servers, and lets the tool come.
 func (sv *servers) build() error {
@@ -169,7 +178,7 @@ func (sv *servers) newID() do.ID {
 }
 
 func (sv *servers) buildShard(i int) error {
-	parts := shardPartitions[i]
+	parts := sv.shards[i]
 	sv.takeWrites() // a State starts only on a database that takes writes
 	epoch, err := sv.backend.RaiseEpoch(context.Background(), parts)
 	if err != nil {
@@ -187,7 +196,7 @@ func (sv *servers) startShard(i int, far bool, epoch uint32, schema *do.Schema, 
 	if !old.IsZero() {
 		id = old
 	}
-	state, err := newState(id, shardPartitions[i], epoch, schema)
+	state, err := newState(id, sv.shards[i], epoch, schema)
 	if err != nil {
 		return nil, err
 	}
@@ -318,7 +327,10 @@ func (sv *servers) replaceAgent(i int) {
 // killState kills a State and all objects of its partitions, and starts another one after a while. Only one State is missing at
 // a time.
 func (sv *servers) killState(i int) {
-	if !sv.lacksState() {
+	switch {
+	case sv.single:
+		sv.killDaemon()
+	case !sv.lacksState():
 		sv.loseState(i)
 	}
 }
@@ -331,6 +343,10 @@ func (sv *servers) lacksState() bool {
 func (sv *servers) killMachine() {
 	w := sv.w
 	if sv.lacksState() {
+		return
+	}
+	if len(sv.states) == 1 && w.chance(50) {
+		sv.killState(0)
 		return
 	}
 	for _, i := range w.rand.Perm(len(sv.states))[:w.rand.IntN(len(sv.states))] {
@@ -347,7 +363,7 @@ func (sv *servers) loseState(i int) {
 	w.diaries.noteUnwritten(s)
 	w.net.kill(s.participant)
 	for _, id := range slices.Concat(w.ids, w.posts) {
-		if slices.Contains(shardPartitions[i], id.Partition()) {
+		if slices.Contains(sv.shards[i], id.Partition()) {
 			w.told.gone(id)
 			delete(w.watch.present, id)
 		}

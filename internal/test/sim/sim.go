@@ -20,6 +20,8 @@ type Options struct {
 	Calm bool
 	// Rough is how many times as often as else links are cut and processes end; default 1.
 	Rough int
+	// Shards is the number of States, 1 to 3, in a cluster; 0: the seed decides, and every other one is a single daemon.
+	Shards int
 	// Payments is a world without clients, in which AIs only pay, and whole machines die.
 	Payments bool
 }
@@ -34,6 +36,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	})
 	set.BoolVar(&o.Calm, "calm", false, "lose and end nothing")
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
+	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
 

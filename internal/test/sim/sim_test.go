@@ -57,11 +57,24 @@ func TestMoves(t *testing.T) {
 		if s == 0 {
 			s = 60 // children of which a parent that has moved has not heard
 		}
-		r, err := Run(s, Options{})
+		r, err := Run(s, Options{Shards: 3})
 		require.NoError(t, err)
 		moved += r.Counters.Moved
 	}
 	require.Greater(t, moved, 25)
+}
+
+// TestOrderOfHandlers simulates worlds in which some handlers of a sequence are refused: see relay.
+func TestOrderOfHandlers(t *testing.T) {
+	tier.Integration(t)
+	var sum Counters
+	for s := range uint64(12) {
+		r, err := Run(s+1, Options{Calm: true})
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -calm -seed %d", s+1)
+		sum.Add(r.Counters)
+	}
+	require.Greater(t, sum.Relays, 12)
+	require.Greater(t, sum.RanAgain, 12)
 }
 
 // TestPayments simulates worlds in which whole machines die while gold is paid: rule 169.

@@ -109,6 +109,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.policy = pick(w, []clientagent.InterestPolicy{
 		clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestVisible, clientagent.InterestPermitted,
 	})
+	w.drawShards(seed, opts.Shards)
 	if err := w.build(); err != nil {
 		return nil, fmt.Errorf("sim: build the cluster: %w", err)
 	}
@@ -119,7 +120,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 func (w *world) build() error {
 	w.backend = &witness{Memory: database.NewMemory(), w: w}
 	w.backend.Constrain(w.constraint)
-	w.states, w.agents = make([]*shard, len(shardPartitions)), make([]*agent, agentCount)
+	w.states, w.agents = make([]*shard, len(w.shards)), make([]*agent, agentCount)
 	if err := w.servers.build(); err != nil {
 		return err
 	}
@@ -140,7 +141,9 @@ func (w *world) build() error {
 	}
 	w.every(25*ms, w.servers.tick)
 	w.every(25*ms, w.tickRepositories)
-	w.every(500*ms, w.moveSome)
+	if !w.single {
+		w.every(500*ms, w.moveSome)
+	}
 	if !w.opts.Calm {
 		w.every(450*ms/int64(w.opts.Rough), w.disturb)
 		w.every(150*ms/int64(w.opts.Rough), w.breakLine)
