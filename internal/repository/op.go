@@ -32,10 +32,42 @@ type Op struct {
 	Fields  fields.Map      // OpSet, OpEvent, OpCreate
 	Numbers []fields.Number // OpUnset
 	Old     []OldValue      // OpSet, OpUnset: the values before, of stored fields
+	rowOnly []rowValue      // OpSet: the same of fields that only the row has
 	To      do.Location     // OpMove, OpCreate
 	from    do.Location
 	Send    func()     // OpSend: sends it
 	Channel do.Channel // OpSend: where to
+}
+
+// rowValue is a change of a field that is only in the database. Only the Go object has it here.
+type rowValue struct {
+	number        fields.Number
+	before, after []byte // nil: unset
+}
+
+// rowValues returns the changes of such fields in a set that is not marked as saved yet.
+func (o *Object) rowValues(m fields.Map) (list []rowValue) {
+	for it := m.Iter(); it.Next(); {
+		if f := o.Class.Field(it.Number()); f != nil && f.Kind == do.FieldState && f.Slot < 0 {
+			before, _ := o.Instance.Saved(f.Number)
+			list = append(list, rowValue{f.Number, bytes.Clone(before), it.Value()})
+		}
+	}
+	return list
+}
+
+// undoRowValues takes these changes back, unless there are later ones. Else a handler that runs again would change nothing.
+func (p *Op) undoRowValues() {
+	for _, v := range slices.Backward(p.rowOnly) {
+		in := p.Object.Instance
+		switch now, _ := in.Saved(v.number); {
+		case p.Object.Gone || !Equal(now, v.after):
+		case v.before == nil:
+			in.Forget(v.number)
+		default:
+			_, _, _ = in.Apply(v.number, v.before) // it had that value
+		}
+	}
 }
 
 // OldValue is the value of a field before an op.
@@ -67,6 +99,7 @@ func (p *Op) undo() {
 		for i := len(p.Old) - 1; i >= 0; i-- {
 			p.Object.Store(p.Old[i].Field, p.Old[i].Value)
 		}
+		p.undoRowValues()
 	case OpMove:
 		p.Object.At = p.from
 		p.Object.UpdateTarget()
@@ -94,7 +127,7 @@ func (o *Object) TakeChanges() ([]Op, error) {
 	var out []Op
 	if m.Len() > 0 {
 		p := Op{Kind: OpSet, Object: o, Fields: slices.Clone(m)}
-		p.Old = o.saveFields(p.Fields)
+		p.Old, p.rowOnly = o.saveFields(p.Fields), o.rowValues(p.Fields)
 		out = append(out, p)
 	}
 	if len(removed) > 0 {
@@ -281,7 +314,7 @@ func mergeSets(ops []Op, single bool) []Op {
 		}
 		joined := out[j]
 		joined.Fields = fields.Merge(joined.Fields, p.Fields)
-		joined.Old = append(joined.Old, p.Old...)
+		joined.Old, joined.rowOnly = append(joined.Old, p.Old...), append(joined.rowOnly, p.rowOnly...)
 		if single && pairs(ops[i:]) {
 			out[j] = Op{Kind: opNone}
 			last[p.Object] = len(out)

@@ -222,9 +222,21 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 	defer func(was bool) { d.draining = was }(d.draining)
 	d.draining = true
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
+	for _, x := range slices.Backward(dependents) {
+		x.undoRowValues()
+	}
+	if !r.lost {
+		w.undoRowValues()
+	}
 	ws.refuse(w, r)
 	for _, x := range dependents {
 		ws.refuse(x, Refusal{Err: errEarlier, lost: !x.Queued()}) // the answer to one that was sent will still come
+	}
+}
+
+func (w *Write) undoRowValues() {
+	for i := range slices.Backward(w.Ops) {
+		w.Ops[i].undoRowValues()
 	}
 }
 
@@ -281,7 +293,7 @@ func (w *Write) revert(r Refusal) {
 
 // uncovered returns the last open op of a kind on an AI's object, if it is earlier than the refused write w, and so counts again.
 func (o *Object) uncovered(w *Write, is func(*Op) bool) (*Write, *Op) {
-	if !o.s.port.Bundles() || o.held != nil {
+	if !o.s.port.Bundles() || o.held != nil && slices.ContainsFunc(o.held.Ops, func(p Op) bool { return is(&p) }) {
 		return nil, nil
 	}
 	for _, x := range slices.Backward(o.Unanswered) {
