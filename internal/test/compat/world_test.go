@@ -58,6 +58,27 @@ func onEachDatabase(t *testing.T, test func(t *testing.T, args ...string)) {
 	t.Run("PostgreSQL", func(t *testing.T) { t.Parallel(); test(t, "--db="+testpg.URL(t)) })
 }
 
+// allObjects are the street, its two chests and the lanes.
+const allObjects = 3 + 16
+
+// The world file that the four States of the latest release wrote opens whole in one, and each file with any other number of shards.
+func TestWorldFileOpensWithAnyNumberOfShards(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	old, now, data := must(t, latest().built), must(t, checkout), t.TempDir()
+	w := open(t, old, data, nil)
+	want := w.objects()
+	require.Len(t, want, allObjects)
+	for _, shards := range []string{"1", "3", "17", "2"} {
+		w.daemon.end()
+		w.serve(now, data, []string{"--shards=" + shards})
+		w.daemon.until("all objects", func() bool { return len(w.objects()) >= allObjects })
+		require.ElementsMatch(t, want, w.objects(), "%s shards", shards)
+	}
+	require.Equal(t, 1, strings.Count(w.game.said(), "a new street\n"))
+	w.close()
+}
+
 // An operator replaces the daemon alone. The AI binary of the latest release keeps running, joins today's daemon, and gets its objects
 // back from the world file that the released daemon wrote.
 func TestReleasedAIOutlivesItsDaemon(t *testing.T) {
@@ -73,7 +94,7 @@ func TestReleasedAIOutlivesItsDaemon(t *testing.T) {
 		require.NoError(t, w.daemon.Process.Signal(stop))
 		require.Equal(t, stop == syscall.SIGKILL, w.daemon.Wait() != nil)
 		w.serve(now, data, args)
-		w.daemon.until("the street and its chests", func() bool { return len(w.objects()) >= 3 })
+		w.daemon.until("the street and its chests", func() bool { return len(w.objects()) >= allObjects })
 		require.Contains(t, w.play(old, "flippy"), "paid 3 has 13\n")
 		require.Equal(t, first, w.play(now, "pete"))
 		require.Equal(t, 1, strings.Count(w.game.said(), "a new street\n"), "the street is in no database, so it came from the file")

@@ -189,6 +189,9 @@ func (w *world) build(ctx context.Context) error {
 		if err := errors.Join(w.repo.CreateAs(s, ai.Place{ID: streetID()}), w.repo.Await(ctx, &s.Object)); err != nil {
 			return err
 		}
+		if err := w.buildLanes(ctx); err != nil {
+			return err
+		}
 	}
 	rows, err := ai.Query[Chest](ctx, w.repo, "Medium", int32(7), 0)
 	if err != nil {
@@ -207,6 +210,20 @@ func (w *world) build(ctx context.Context) error {
 		if c.Label != r.Object.Label {
 			return fmt.Errorf("%s is called %q, its row %q", r.ID, c.Label, r.Object.Label)
 		}
+	}
+	return nil
+}
+
+// buildLanes makes a chain of objects through all partitions. They are only in memory, and no player sees them.
+func (w *world) buildLanes(ctx context.Context) error {
+	var at do.Location
+	for p := range do.Partition(16) {
+		lane := do.New[Street]()
+		lane.Ground = ground()
+		if err := errors.Join(w.repo.CreateAs(lane, ai.Place{At: at, Partition: p + 1}), w.repo.Await(ctx, &lane.Object)); err != nil {
+			return err
+		}
+		at = do.Location{Parent: lane.ID(), Zone: 101}
 	}
 	return nil
 }
