@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"slices"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
@@ -74,8 +76,26 @@ func (m *Image) code(c *coder) {
 	c.channel("writer", &m.Writer)
 	list(c, "written", &m.Written, 1, nest[*WrittenField])
 	list(c, "row", &m.Row, 1, nest[*RowImage])
-	list(c, "open", &m.Open, 1, plainMessage)
+	list(c, "open", &m.Open, 1, openMessage)
+	if c.mode == decoding {
+		m.Open = slices.DeleteFunc(m.Open, func(m Message) bool { return m.Body == nil })
+	}
 	list(c, "turns", &m.Turns, 2, nest[*Turn])
+}
+
+// typeFreeze was the message by which a transaction held an object. World files of earlier releases have it.
+const typeFreeze = 5040
+
+// openMessage is plainMessage, but skips a Freeze: an object that comes back from a file gets its db fields from its row anyway.
+func openMessage(c *coder, v *Message) {
+	if c.mode == decoding && c.err == nil {
+		_, rest, _ := fields.ReadArrayHeader(c.buf) // plainMessage reports errors
+		if number, _, _ := fields.ReadUint(rest); number == typeFreeze {
+			c.value("message", new([]byte))
+			return
+		}
+	}
+	plainMessage(c, v)
 }
 
 // ImageIs says what is true of an Image.
