@@ -358,7 +358,7 @@ func (ws *writes) dequeue(w *Write) {
 // SendQueued sends the queued writes that depend on nothing, since there will be no more answers.
 func (ws *writes) SendQueued() {
 	for _, w := range RequestsOf[*Write](&ws.s.Requests) {
-		if w.Queued() && w.by == nil && !w.probes {
+		if w.Queued() && w.by == nil && !w.probes && w.Lead() != nil {
 			ws.dequeue(w)
 			w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
 			w.Send()
