@@ -132,6 +132,9 @@ type RowImage struct {
 	Row    uint64 // the row's version as last heard; 0: any
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
+
+	// Deprecated: Stamp is always 0, and is not sent.
+	Stamp uint64
 }
 
 func (m *RowImage) code(c *coder) {

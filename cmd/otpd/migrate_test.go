@@ -13,10 +13,10 @@ func TestMigrateChoosesItsDatabase(t *testing.T) {
 		args  []string
 		want  place
 	}{
-		{"", nil, place{Data: "/data"}},
-		{"", []string{"--db=postgres://flag"}, place{DB: "postgres://flag"}},
-		{"postgres://env", nil, place{DB: "postgres://env"}},
-		{"postgres://env", []string{"--data=/flag"}, place{Data: "/flag"}},
+		{"", nil, place{Data: "/data", worldDir: "/data"}},
+		{"", []string{"--db=postgres://flag"}, place{DB: "postgres://flag", worldDir: "/data"}},
+		{"postgres://env", nil, place{DB: "postgres://env", worldDir: "/data"}},
+		{"postgres://env", []string{"--data=/flag"}, place{Data: "/flag", worldDir: "/flag"}},
 	} {
 		t.Setenv("OTPD_DATA", "/data")
 		t.Setenv("OTPD_DB", c.envDB)

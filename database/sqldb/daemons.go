@@ -28,7 +28,7 @@ type Daemons struct {
 	b  *Backend
 	me Daemon
 
-	inDoubt sync.Map // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
+	inDoubt *sync.Map // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
 }
 
 // alive is how long a daemon may be silent before the others take it for dead.
@@ -69,7 +69,7 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 	if !b.isPostgres() {
 		return nil, nil, fmt.Errorf("database: cluster: %w: only PostgreSQL can have several daemons", database.ErrAddress)
 	}
-	ds, shards := &Daemons{b: b, me: me}, max(me.Shards, 1)
+	ds, shards := &Daemons{b: b, me: me, inDoubt: new(sync.Map)}, max(me.Shards, 1)
 	err = b.decide(ctx, alive, func(tx transaction, _ uint32) error {
 		answers, err := exchangeAlone(ctx, tx, []statement{
 			{sql: "SELECT shards FROM otpd_cluster"},

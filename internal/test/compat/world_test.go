@@ -141,7 +141,10 @@ func TestReleasedRecordingsPrint(t *testing.T) {
 			require.True(t, regexp.MustCompile(line).MatchString(text), line)
 		}
 		if r == latest() {
-			require.Empty(t, regexp.MustCompile(`(?m)^! skipped: .*`).FindString(text), "today's daemon has to understand all that it says")
+			for _, skipped := range regexp.MustCompile(`(?m)^! skipped: .*`).FindAllString(text, -1) {
+				// Freeze, Thaw and their answers only ever passed between the roles of daemons.
+				require.Regexp(t, `release: \[504[0-3] `, skipped, "today's daemon has to understand all that AIs and clients say")
+			}
 		}
 	})
 }
