@@ -211,7 +211,8 @@ func (k *keeper) seen(rec registry.Record) {
 	if n.serves != nil && rec.State == registry.Alive && (rec.Daemon || rec.Replaceable) {
 		k.linked[rec.Node] = true
 	}
-	if rec.Daemon && len(k.buses) > 1 { // a daemon that knows of no others may be cut off from them
+	// A process whose daemon knows of no others keeps its list: that one may be cut off from them. A daemon is not among its own buses.
+	if rec.Daemon && (len(k.buses) > 1 || n.serves != nil) {
 		n.learn(slices.Sorted(maps.Values(k.buses)))
 	}
 	n.director.mu.Lock()
