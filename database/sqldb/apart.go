@@ -19,8 +19,18 @@ func (b *batch) runApart(ctx context.Context, tx transaction) error {
 			return err
 		}
 	}
+	run := b.runAlone
+	if _, ok := b.d.(postgresDialect); ok {
+		rows, err := tx.query(ctx, statement{sql: "SELECT 1 FROM pg_trigger WHERE tginitdeferred LIMIT 1"})
+		if err != nil {
+			return ownTables(err)
+		}
+		if b.defers = len(rows) > 0; b.defers {
+			run = b.runDeferring
+		}
+	}
 	return b.bisect(ctx, tx, b.jobs, func(j *job) error {
-		err := inSavepoint(ctx, tx, func() error { return b.runAlone(ctx, tx, j) })
+		err := inSavepoint(ctx, tx, func() error { return run(ctx, tx, j) })
 		if b.last && errors.Is(err, errAgain) {
 			err = fmt.Errorf("%w: %w", database.ErrFailed, err)
 		}
@@ -62,6 +72,43 @@ func (b *batch) runAlone(ctx context.Context, tx transaction, j *job) error {
 	})
 	if err == nil {
 		j.finishParts()
+	}
+	return err
+}
+
+var (
+	checkNow   = statement{sql: "SET CONSTRAINTS ALL IMMEDIATE"}
+	checkLater = statement{sql: "SET CONSTRAINTS ALL DEFERRED"}
+)
+
+// checkDeferred returns errApart if a deferred constraint would refuse the commit. The constraints stay deferred.
+func (b *batch) checkDeferred(ctx context.Context, tx transaction) error {
+	if !b.defers {
+		return nil
+	}
+	if err := tx.savepoint(ctx); err != nil {
+		return err
+	}
+	_, err := tx.query(ctx, checkNow)
+	if undoErr := tx.undo(ctx); undoErr != nil {
+		return undoErr
+	}
+	return apart(err)
+}
+
+// runDeferring is runAlone for a database with deferred constraints. A job may break them halfway, as in a swap of unique values. Only
+// if it fails as a whole are they checked after each statement, to find the row at fault.
+func (b *batch) runDeferring(ctx context.Context, tx transaction, j *job) error {
+	err := inSavepoint(ctx, tx, func() error { return b.runJobs(ctx, tx, []*job{j}) })
+	if !errors.Is(err, errApart) {
+		return err
+	}
+	j.reset()
+	if _, err = tx.query(ctx, checkNow); err == nil {
+		err = b.runAlone(ctx, tx, j)
+	}
+	if err == nil {
+		_, err = tx.query(ctx, checkLater)
 	}
 	return err
 }

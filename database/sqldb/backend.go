@@ -191,6 +191,9 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		})
 	}
 	err = attempt(work.runTogether)
+	if committing && b.isPostgres() { // a deferred constraint refuses the commit, and names no row
+		err = apart(err)
+	}
 	for !work.last && work.results != nil && (errors.Is(err, errApart) || errors.Is(err, errAgain)) {
 		work.last = errors.Is(err, errAgain)
 		err = attempt(work.runApart)
@@ -267,7 +270,7 @@ func (b *batch) runJobs(ctx context.Context, tx transaction, jobs []*job) error 
 			j.finishParts()
 		}
 	}
-	return nil
+	return b.checkDeferred(ctx, tx)
 }
 
 // sendTogether runs jobs in one exchange with the server. If one fails, it returns errApart, and the transaction has to be rolled back.

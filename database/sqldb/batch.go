@@ -57,6 +57,7 @@ type batch struct {
 	named   map[do.ID]int // how many operations are about each object
 	results []database.Result
 	jobs    []*job // to be run, in the order of ops
+	defers  bool   // it runs apart, and the database has constraints that are only checked at the commit
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
 }
 
@@ -338,6 +339,9 @@ func (j *job) explain(err error) error {
 			j.result.Field = f.Number
 			return &refusedError{fmt.Errorf("%w: %s", database.ErrUnique, f)}
 		}
+	}
+	if j.op.Kind == database.OpSet { // an index that somebody has added
+		return &refusedError{fmt.Errorf("%w: %s", database.ErrValue, violation.Error())}
 	}
 	return &refusedError{database.ErrExists}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -28,7 +29,8 @@ type Daemons struct {
 	b  *Backend
 	me Daemon
 
-	inDoubt *sync.Map // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
+	inDoubt *sync.Map     // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
+	parts   atomic.Uint64 // see Progress
 }
 
 // alive is how long a daemon may be silent before the others take it for dead.

@@ -34,6 +34,7 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "otpd"
 	}
+	config.ConnConfig.OnNotice = noteUnreplicated
 	seekPrimary(&config.ConnConfig.Config, url)
 	heedPooler(config, url)
 	pool, err := pgxpool.NewWithConfig(ctx, config)
@@ -88,21 +89,50 @@ func (p *postgres) close() error {
 
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
 	err := attempts(ctx, func() (err error) {
-		tx, err := p.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+		conn, err := p.pool.Acquire(ctx)
 		if err != nil {
 			return postgresError(err)
 		}
-		// Also if f panics, so that the connection is released.
+		defer conn.Release()
+		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+		if err != nil {
+			return postgresError(err)
+		}
+		// Also if f panics, so that the connection can be used again.
 		defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
 		if err := f(&postgresTx{tx}); err != nil {
 			return err
 		}
-		return postgresError(tx.Commit(ctx))
+		return commit(ctx, tx)
 	})
 	if errors.Is(err, database.ErrReadOnly) {
 		p.reconnect()
 	}
 	return err
+}
+
+// errUnreplicated ends a commit whose wait for a synchronous replica was canceled, as by pg_cancel_backend. PostgreSQL only warns and
+// reports success, although a failover would lose the transaction.
+var errUnreplicated = fmt.Errorf("%w: the wait for a synchronous replica was canceled", database.ErrUnavailable)
+
+// unreplicated is the key of that warning in the data of its connection.
+const unreplicated = "otpd.unreplicated"
+
+func noteUnreplicated(conn *pgconn.PgConn, n *pgconn.Notice) {
+	if n.Routine == "SyncRepWaitForLSN" && n.Code == "01000" { // the text depends on the server's language
+		conn.CustomData()[unreplicated] = true
+	}
+}
+
+// commit commits the transaction of a connection that is not released before it returns.
+func commit(ctx context.Context, tx pgx.Tx) error {
+	data := tx.Conn().PgConn().CustomData()
+	delete(data, unreplicated)
+	err := tx.Commit(ctx)
+	if err == nil && data[unreplicated] != nil {
+		return errUnreplicated
+	}
+	return postgresError(err)
 }
 
 // idleLimit is how long a transaction may be idle between two statements before the server ends it. Otherwise a daemon that was

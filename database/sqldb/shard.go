@@ -73,7 +73,7 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 		if err != nil {
 			return err
 		}
-		if saved, err = takeSaved(ctx, tx, before); err != nil {
+		if saved, err = ds.takeSaved(ctx, tx, before); err != nil {
 			return err
 		}
 		if earlier, ok := ds.inDoubt.Load(row); ok { // this daemon's last claim was committed, but the answer was lost
@@ -91,27 +91,48 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 }
 
 // takeSaved reads the snapshots that were valid for the epochs before a takeover, and deletes those that are of no use any more.
-func takeSaved(ctx context.Context, tx transaction, before epochs) (saved []Saved, err error) {
+func (ds *Daemons) takeSaved(ctx context.Context, tx transaction, before epochs) (saved []Saved, err error) {
 	valid := map[uint32][]do.Partition{}
 	for _, p := range before.partitions() {
 		valid[before[p]] = append(valid[before[p]], p)
 	}
 	for epoch, partitions := range valid {
-		rows, err := tx.query(ctx, statement{"SELECT data FROM otpd_saved WHERE epoch = $1 ORDER BY part", []any{int64(epoch)}})
+		data, err := ds.readSaved(ctx, tx, epoch)
 		if err != nil {
 			return nil, err
 		}
-		parts := make([][]byte, len(rows))
-		for i, row := range rows {
-			parts[i], _ = row[0].([]byte)
-		}
-		if len(parts) > 0 {
-			saved = append(saved, Saved{partitions, slices.Concat(parts...)})
+		if len(data) > 0 {
+			saved = append(saved, Saved{partitions, data})
 		}
 	}
 	_, err = tx.query(ctx, statement{sql: "DELETE FROM otpd_saved WHERE epoch NOT IN (SELECT epoch FROM otpd_partition)"})
 	return saved, err
 }
+
+// readSaved reads a snapshot one part at a time, so that no statement and no pause takes longer for a large one.
+func (ds *Daemons) readSaved(ctx context.Context, tx transaction, epoch uint32) ([]byte, error) {
+	parts, err := tx.query(ctx, statement{"SELECT part FROM otpd_saved WHERE epoch = $1 ORDER BY part", []any{int64(epoch)}})
+	if err != nil {
+		return nil, err
+	}
+	data := make([]byte, 0, len(parts)*savedPart)
+	for _, part := range parts {
+		rows, err := tx.query(ctx, statement{"SELECT data FROM otpd_saved WHERE epoch = $1 AND part = $2", []any{int64(epoch), part[0]}})
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			more, _ := row[0].([]byte)
+			data = append(data, more...)
+		}
+		ds.parts.Add(1)
+	}
+	return data, nil
+}
+
+// Progress returns how many parts of snapshots, of up to 1 MiB each, ClaimShard and SaveShard have read or written so far. It tells a
+// large snapshot from a database that hangs.
+func (ds *Daemons) Progress() uint64 { return ds.parts.Load() }
 
 // Own enters this daemon as the owner of a shard that it runs with an epoch: after a handover, and regularly, which restores a row that
 // has gone back. It returns database.ErrEpoch only if the shard has a higher epoch.
@@ -148,12 +169,16 @@ func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, epo
 		if err := ds.own(ctx, tx, partitions, epoch); err != nil {
 			return err
 		}
-		statements := []statement{{"DELETE FROM otpd_saved WHERE epoch = $1", []any{int64(epoch)}}}
-		for part := range slices.Chunk(data, savedPart) {
-			statements = append(statements, statement{"INSERT INTO otpd_saved VALUES ($1, $2, $3)", []any{int64(epoch), int64(len(statements)), part}})
+		if _, err := tx.query(ctx, statement{"DELETE FROM otpd_saved WHERE epoch = $1", []any{int64(epoch)}}); err != nil {
+			return err
 		}
-		_, err := exchange(ctx, tx, statements)
-		return err
+		for n, part := range slices.Collect(slices.Chunk(data, savedPart)) {
+			if _, err := tx.query(ctx, statement{"INSERT INTO otpd_saved VALUES ($1, $2, $3)", []any{int64(epoch), int64(n + 1), part}}); err != nil {
+				return err
+			}
+			ds.parts.Add(1)
+		}
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("database: save shard %d: %w", partitions[0], err)

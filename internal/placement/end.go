@@ -75,6 +75,9 @@ func (c *Core) leave() {
 	}
 	if c.now >= e.until {
 		if !slices.ContainsFunc(c.shards, func(s shard) bool {
+			if s.phase == saving { // a large snapshot takes long, and the work fails by itself if it stalls
+				return s.busy
+			}
 			return s.phase != running && c.now-s.since < stepTime && (s.busy || s.phase == giving)
 		}) {
 			c.exit(fmt.Errorf("the objects of shards %v are lost: %w", left, ErrUnsaved))

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -161,7 +162,7 @@ func routeAddress(bus string) (addr string, port int, err error) {
 
 // complete waits until each partition has a host, and somebody the database role.
 func (c *cluster) complete(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, hostTime)
+	waiting, cancel := c.untilStalled(ctx, hostTime)
 	defer cancel()
 	look := time.NewTicker(placement.TickEvery / 2)
 	defer look.Stop()
@@ -174,11 +175,12 @@ func (c *cluster) complete(ctx context.Context) error {
 		case <-look.C:
 		case err := <-c.d.failed:
 			return err
-		case <-ctx.Done():
+		case <-waiting.Done():
+			why := cmp.Or(ctx.Err(), context.DeadlineExceeded)
 			if role := c.lacks(daemons); role != "" {
-				return fmt.Errorf("cluster: no daemon has the role %s: start one: %w", role, ctx.Err())
+				return fmt.Errorf("cluster: no daemon has the role %s: start one: %w", role, why)
 			}
-			return fmt.Errorf("cluster: nobody hosts the partitions %v: %w", c.vacant(daemons), ctx.Err())
+			return fmt.Errorf("cluster: nobody hosts the partitions %v: %w", c.vacant(daemons), why)
 		}
 	}
 }

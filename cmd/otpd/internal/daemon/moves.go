@@ -24,12 +24,15 @@ var (
 
 // do carries out one operation of the placement.
 func (p *placer) do(ctx context.Context, w placement.Work) placement.Done {
-	limit := orderTime
-	if w.Op == placement.Read || w.Op == placement.Own {
-		limit = rowTime
+	if w.Op != placement.Claim && w.Op != placement.Save { // these take as long as their snapshot needs
+		limit := orderTime
+		if w.Op == placement.Read || w.Op == placement.Own {
+			limit = rowTime
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	c, d, partitions := p.c, p.c.d, p.shards[w.Shard]
 	r, server := placement.Done{Work: w}, d.hosting.hostOf(partitions[0])
 	switch w.Op {

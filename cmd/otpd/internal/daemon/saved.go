@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/database"
@@ -23,7 +24,32 @@ func (c *cluster) save(ctx context.Context, last *wire.Replica) error {
 	if !c.d.cfg.keepsWorld() {
 		return nil
 	}
-	return c.daemons.SaveShard(ctx, last.Partitions, last.Epoch, worldfile.Encode(last))
+	data := worldfile.Encode(last)
+	ctx, cancel := c.untilStalled(ctx, orderTime)
+	defer cancel()
+	return c.daemons.SaveShard(ctx, last.Partitions, last.Epoch, data)
+}
+
+// untilStalled returns a context that ends when no part of a snapshot was read or written for limit. With a fixed deadline, a large
+// world would fail in every attempt.
+func (c *cluster) untilStalled(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		look := time.NewTicker(limit / 50)
+		defer look.Stop()
+		for parts, since := c.daemons.Progress(), time.Now(); time.Since(since) < limit; {
+			select {
+			case <-look.C:
+			case <-ctx.Done():
+				return
+			}
+			if n := c.daemons.Progress(); n != parts {
+				parts, since = n, time.Now()
+			}
+		}
+		cancel()
+	}()
+	return ctx, cancel
 }
 
 // adoptWorldFile saves the file of a single daemon in the database, if that daemon was the last to use it and has ended in order. So a
@@ -59,11 +85,18 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 	if err != nil {
 		return 0, nil, err
 	}
-	epoch, saved, err := c.daemons.ClaimShard(ctx, partitions, seen, term)
+	reading, cancel := c.untilStalled(ctx, orderTime)
+	defer cancel()
+	epoch, saved, err := c.daemons.ClaimShard(reading, partitions, seen, term)
 	if err != nil || len(saved) == 0 || schema == nil || !c.d.cfg.keepsWorld() {
 		return epoch, nil, err
 	}
-	if world, err = load(c.d.remains(ctx, schema), saved, schema); err != nil {
+	remains := &stateserver.Remains{Outcome: func(tx do.ID) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, orderTime) // however long the snapshot takes to decode
+		defer cancel()
+		return c.d.remains(ctx, schema).Outcome(tx)
+	}}
+	if world, err = load(remains, saved, schema); err != nil {
 		c.d.log.Warn(beginsAnew+": what was in memory before cannot be read", "shard", partitions[0], "err", err)
 		return epoch, nil, nil
 	}
