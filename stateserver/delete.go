@@ -91,7 +91,12 @@ func (s *State) deleteChildren(m *wire.Message, b *wire.DeleteChildren, out *wir
 		if f == nil {
 			return nil
 		}
+		awaited := s.participant.awaitedBelow(b.Parent)
 		for _, c := range f.children() {
+			if held, ok := awaited[c.id]; ok && !b.Unloaded {
+				s.participant.deleteAfter(held, c, m.From)
+				continue
+			}
 			s.remove(c, m.From, removal{tellParent: !c.entered, unloaded: b.Unloaded}, out)
 		}
 		return nil

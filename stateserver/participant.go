@@ -16,6 +16,7 @@ import (
 //
 // Every message for a held object waits, not only those about the fields of the transaction, because events and moves may depend on them.
 // The object can still be deleted with its AI or a parent. The vote holds all the same: of its steps, what is set in its row is written.
+// overtaking.go has the exception.
 type participant struct {
 	*env
 	world   *world

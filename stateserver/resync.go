@@ -180,8 +180,13 @@ func (rm *remotes) childrenKnown(m *wire.Message, b *wire.ChildrenKnown, out *wi
 		l := &b.Listed[i]
 		rm.listed(m, &wire.LocationAck{DO: l.DO, Version: l.Version, Location: do.Location{Parent: b.Parent, Zone: l.Zone}, AI: b.AI}, out)
 	}
+	awaited := rm.state.participant.awaitedBelow(b.Parent)
 	for _, l := range b.Deleted {
 		if o := rm.objects[l.DO]; o != nil && o.stillAt(b.Parent, l) {
+			if held, ok := awaited[o.id]; ok {
+				rm.state.participant.deleteAfter(held, o, m.From)
+				continue
+			}
 			// The parent may have been created again and have listed the child then.
 			rm.state.remove(o, m.From, removal{tellParent: true}, out)
 		}
@@ -190,5 +195,8 @@ func (rm *remotes) childrenKnown(m *wire.Message, b *wire.ChildrenKnown, out *wi
 
 // stillAt reports whether an object has not moved since it reported its location.
 func (o *object) stillAt(parent do.ID, l wire.Listed) bool {
+	if l.Version.N == anyVersion {
+		return o.location().Parent == parent && o.inc == l.Version.Inc
+	}
 	return o.location() == do.Location{Parent: parent, Zone: l.Zone} && o.inc == l.Version.Inc && o.arrived <= l.Version.N
 }
