@@ -30,6 +30,7 @@ type cluster struct {
 	cert       *tls.Certificate // of this daemon, for the bus
 	placer     *placer
 	joined     atomic.Bool // placer is set
+	unheard    atomic.Bool // the log has said that the database is away
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
 }
@@ -212,10 +213,14 @@ func (c *cluster) beat(ctx context.Context) error {
 	}
 }
 
+// tell writes this daemon's row. The log has the beginning and the end of an outage.
 func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(ctx, beatEvery)
 	defer cancel()
-	if err := what(ctx); err != nil && ctx.Err() == nil {
+	switch err := what(ctx); {
+	case err == nil && c.unheard.Swap(false):
+		c.d.log.Info("cluster: the database is back")
+	case err != nil && ctx.Err() == nil && !c.unheard.Swap(true):
 		c.d.log.Warn("cluster: while the database is away, no daemon can join, and none takes over from one that dies", "err", err)
 	}
 }

@@ -2,12 +2,14 @@ package daemon
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/do"
 )
 
 // publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
@@ -66,25 +68,42 @@ func (d *Daemon) hasSessions() bool {
 func (c *cluster) moveSessions(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, orderTime)
 	defer cancel()
-	others := c.otherAgents(ctx)
+	members := func() int { daemons, _ := c.d.node.Daemons(); return len(daemons) }
+	return spreadSessions(ctx, c.d.log, c.d.agents, c.otherAgents, members)
+}
+
+// sessionMover is what spreadSessions needs of an agent.
+type sessionMover interface {
+	Stats() clientagent.Stats
+	Move(ctx context.Context, to do.ID, addr string, most int) (int, error)
+}
+
+// spreadSessions moves the sessions of some agents to those that find returns. It asks again when the number of daemons has changed:
+// they may all be ending, and sessions that are sent to one that has gone stand still for seconds, and then end.
+func spreadSessions[A sessionMover](ctx context.Context, log *slog.Logger, agents []A, find func(context.Context) []Agent, daemons func() int) string {
+	known, others := daemons(), find(ctx)
 	if len(others) == 0 {
 		return ""
 	}
-	for _, a := range c.d.agents {
+	for _, a := range agents {
 		share := a.Stats().Sessions/len(others) + 1
-		for moved := 0; ; {
+		for {
+			if now := daemons(); now != known {
+				if known, others = now, find(ctx); len(others) == 0 {
+					return ""
+				}
+			}
 			to := least(others)
 			n, err := a.Move(ctx, to.ID, to.Address, share)
 			if err != nil {
-				c.d.log.Error("cluster: sessions have not moved", "to", to.Address, "err", err)
+				log.Error("cluster: sessions have not moved", "to", to.Address, "err", err)
 				return to.Address
 			}
 			if n == 0 {
 				break
 			}
 			to.Sessions += n
-			moved += n
-			c.d.log.Info("sessions have moved", "to", to.Address, "sessions", n)
+			log.Info("sessions have moved", "to", to.Address, "sessions", n)
 		}
 	}
 	return least(others).Address

@@ -1,0 +1,56 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/do"
+)
+
+func TestOutageIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	c := &cluster{d: &Daemon{log: slog.New(slog.NewTextHandler(&log, nil))}}
+	away := errors.New("away")
+	for _, err := range []error{nil, away, away, away, nil, nil, away} {
+		c.tell(t.Context(), func(context.Context) error { return err })
+	}
+	if strings.Count(log.String(), "is away") != 2 || strings.Count(log.String(), "is back") != 1 {
+		t.Errorf("two outages, of which one has ended:\n%s", &log)
+	}
+}
+
+// leavingAgent moves one session at a time.
+type leavingAgent struct {
+	sessions int
+	moved    func(addr string)
+}
+
+func (a *leavingAgent) Stats() clientagent.Stats { return clientagent.Stats{} }
+
+func (a *leavingAgent) Move(_ context.Context, _ do.ID, addr string, _ int) (int, error) {
+	if a.sessions == 0 {
+		return 0, nil
+	}
+	a.sessions--
+	a.moved(addr)
+	return 1, nil
+}
+
+func TestNoSessionsGoToADaemonThatHasEnded(t *testing.T) {
+	others := []Agent{{Address: "beta"}, {Address: "gamma", Sessions: 9}}
+	var got []string
+	a := &leavingAgent{sessions: 4, moved: func(addr string) { // each of the others ends after it has got one
+		got = append(got, addr)
+		others = slices.DeleteFunc(others, func(o Agent) bool { return o.Address == addr })
+	}}
+	to := spreadSessions(t.Context(), slog.New(slog.DiscardHandler), []*leavingAgent{a},
+		func(context.Context) []Agent { return slices.Clone(others) }, func() int { return len(others) + 1 })
+	if !slices.Equal(got, []string{"beta", "gamma"}) || to != "" {
+		t.Errorf("sessions went to %v, and other players are sent to %q", got, to)
+	}
+}
