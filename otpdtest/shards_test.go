@@ -2,6 +2,7 @@ package otpdtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -133,5 +134,27 @@ func TestReaderDoesNotStarve(t *testing.T) {
 		}
 		w.Advance(time.Second)
 		require.Equal(t, []int{7, 7}, []int{reads, runs})
+	})
+}
+
+// One handler does both, and the first object that it changes is in yet another shard.
+func TestPlayerIsNotDeletedWithTheDungeonThatHeLeaves(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		for seed := range uint64(24) {
+			w := newStashWorld(t, 5, shards, Seed(seed))
+			street, dungeon, room, player := w.all[0], w.all[1], w.all[2], w.all[3]
+			in := func(parent *Stash) do.Location { return do.Location{Parent: parent.ID(), Zone: 1} }
+			w.Do(w.game, func(context.Context) error { return room.Move(in(dungeon)) })
+			w.Do(w.game, func(context.Context) error { return player.Move(in(w.all[1+seed%2])) })
+			w.Do(w.game, func(context.Context) error {
+				return errors.Join(w.all[4].Move(in(street)), player.Move(in(street)), dungeon.Delete())
+			})
+			w.Do(w.game, func(ctx context.Context) error {
+				require.Nil(t, ai.Find[Stash](w.game, room.ID()))
+				at, err := w.game.LocationOf(ctx, player.ID())
+				require.Equal(t, in(street), at, "seed %d", seed)
+				return err
+			})
+		}
 	})
 }
