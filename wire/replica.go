@@ -132,9 +132,7 @@ type RowImage struct {
 	Row    uint64 // the row's version as last heard; 0: any
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
-
-	// Deprecated: Stamp is always 0, and is not sent.
-	Stamp uint64
+	Stamp  uint64          // Deprecated: always 0
 }
 
 func (m *RowImage) code(c *coder) {
@@ -142,4 +140,7 @@ func (m *RowImage) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
+	if c.optional(m.Stamp == 0) {
+		num(c, "stamp", &m.Stamp)
+	}
 }
