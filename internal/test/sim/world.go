@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/clientcore"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/uberdog/sessions"
 	"github.com/otpd/otpd/wire"
@@ -224,12 +225,18 @@ func (w *world) calm() {
 	}
 }
 
-// asking reports whether a client waits for an answer.
+// asking reports whether a client waits for an answer. In a new session it asks again and again for interests whose parent is missing.
 func (w *world) asking() bool {
-	return slices.ContainsFunc(w.clients, func(c *player) bool { return c.client != nil && !c.client.Quiet() })
+	opening := func(h *clientcore.Handle) bool {
+		done, _ := h.Done()
+		return !done && !h.Closed()
+	}
+	return slices.ContainsFunc(w.clients, func(c *player) bool {
+		return c.client != nil && (!c.client.Quiet() || slices.ContainsFunc(c.client.Handles(), opening))
+	})
 }
 
-// writing reports whether the database has something to write. It waits for the parts of States that are gone, for one after the other.
+// writing reports whether the database has something to write.
 func (w *world) writing() bool { return !w.servers.db.state.Idle() }
 
 // processes returns the AIs and the keepers; one that died is nil.
