@@ -53,8 +53,9 @@ func newCashier(t testing.TB, join string, partitions []do.Partition) *cashier {
 }
 
 // pay pays one gold, after it has loaded the coffers that are not in memory. It returns how often the payer has paid.
-func (c *cashier) pay(ctx context.Context, from, to int, commit bool) (count int64, err error) {
-	err = c.r.DoWait(ctx, func(ctx context.Context) error {
+func (c *cashier) pay(ctx context.Context, from, to int, commit bool) (int64, error) {
+	var count int64 // only read after a success: if ctx ends first, the handler may still run
+	err := c.r.DoWait(ctx, func(ctx context.Context) error {
 		for _, id := range []do.ID{c.ids[from], c.ids[to]} {
 			if ai.Find[Coffer](c.r, id) == nil {
 				if _, err := c.r.Activate(ctx, id, ai.Place{}); err != nil {

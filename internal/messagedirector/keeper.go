@@ -28,6 +28,9 @@ type keeper struct {
 	buses    map[do.ID]string     // host:port of the living daemons
 	linked   map[do.ID]bool       // nodes whose connections a daemon watches
 	failing  bool                 // the last renewal has failed
+
+	connection context.Context // of the requests that were sent since the last reconnect
+	abandon    context.CancelFunc
 }
 
 // newKeeper begins to receive the changes of the registry.
@@ -48,6 +51,8 @@ func (k *keeper) run(ctx context.Context) error {
 	defer tick.Stop()
 	defer k.node.leads.Store(0)
 	k.start = time.Now()
+	k.connection, k.abandon = context.WithCancel(k.node.life)
+	defer func() { k.abandon() }()
 	err := k.carryOut(k.core.Tick(0, k.view()))
 	for err == nil {
 		select {
@@ -60,6 +65,8 @@ func (k *keeper) run(ctx context.Context) error {
 		case in := <-k.inputs:
 			err = k.step(in)
 		case <-k.node.back:
+			k.abandon() // no answer comes to what was sent on the old connection, and an open renewal delays the next
+			k.connection, k.abandon = context.WithCancel(k.node.life)
 			err = k.step(registry.Reconnected{})
 		case <-ctx.Done():
 			return ctx.Err()
@@ -103,12 +110,12 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 	for _, o := range outputs {
 		switch o := o.(type) {
 		case registry.Request:
-			k.await(n.config.Lease/3, func(ctx context.Context) registry.Input {
+			k.await(k.connection, n.config.Lease/3, func(ctx context.Context) registry.Input {
 				a, err := n.registry.send(ctx, o)
 				return registry.Result{Request: o, Answer: a, Err: err}
 			})
 		case registry.Claim, registry.Hold:
-			k.await(registry.ArbiterTime, func(ctx context.Context) registry.Input { return n.askArbiter(ctx, o) })
+			k.await(n.life, registry.ArbiterTime, func(ctx context.Context) registry.Input { return n.askArbiter(ctx, o) })
 		case registry.Change:
 			n.registry.publish(n.registry.subject+changes, o)
 		case registry.Vote:
@@ -133,10 +140,10 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 }
 
 // await gives the core the result of a call that may take some time.
-func (k *keeper) await(limit time.Duration, call func(context.Context) registry.Input) {
+func (k *keeper) await(within context.Context, limit time.Duration, call func(context.Context) registry.Input) {
 	n := k.node
 	n.work.Go(func() {
-		ctx, cancel := context.WithTimeout(n.life, limit)
+		ctx, cancel := context.WithTimeout(within, limit)
 		defer cancel()
 		select {
 		case k.inputs <- call(ctx):
@@ -189,6 +196,9 @@ func (k *keeper) serve() {
 
 func (k *keeper) renewed(err error) {
 	n := k.node
+	if errors.Is(err, context.Canceled) {
+		return // it was sent on the old connection, and says nothing about the new one
+	}
 	if err != nil && !k.failing && n.leases.IsConnected() { // else the loss of the connection is reported elsewhere
 		n.log.Warn("lease not renewed", "err", err)
 	}

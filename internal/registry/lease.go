@@ -41,6 +41,9 @@ func (k *Keeper) tried(done bool, err error) {
 		k.failing = true
 	}
 	k.emit(Renewed{err})
+	if err != nil {
+		k.renew() // if it is due: after a reconnect the lease may not last until the next tick
+	}
 }
 
 // judge declares nodes dead, and ends a process that is cut off.
