@@ -45,7 +45,7 @@ func BenchmarkReadAmongPayments(b *testing.B) {
 	var slowest time.Duration
 	for b.Loop() {
 		b.StopTimer()
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // paces the payments
 		b.StartTimer()
 		for range 14 { // those of 10 ms at once, so that all are unanswered
 			require.NoError(b, r.Do(pay))

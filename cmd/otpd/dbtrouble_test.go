@@ -80,7 +80,7 @@ func TestCommitWaitsForTheSynchronousReplica(t *testing.T) {
 	var wg sync.WaitGroup
 	defer func() { stop(); wg.Wait() }()
 	wg.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) { // a refused payment returns at once
 			if count, err := c.pay(ctx, 0, 1, true); err == nil {
 				acked.Store(count)
 			}

@@ -164,7 +164,7 @@ func TestDatabaseRoleEndsLast(t *testing.T) {
 	for _, s := range all {
 		s.signal(syscall.SIGTERM)
 	}
-	time.Sleep(time.Second / 2)
+	time.Sleep(time.Second / 2) // time for the database role to end too early
 	require.False(t, writer.ended())
 	all[1].signal(syscall.SIGCONT)
 	for _, s := range all {
