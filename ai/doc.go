@@ -70,7 +70,7 @@
 // By default, a process's objects are deleted when it exits. With [Config].Role they stay, with their values, for the next
 // process of that role, which may have newer code. Connect returns when this process has the role and all of its objects. So the game
 // finds what is there, and creates the rest. A second process of a role waits in Connect, and takes over when the first one ends.
-// Meanwhile calls and events wait. If no process comes within Config.Grace, the objects are deleted. See docs/updates.md.
+// Meanwhile calls and events wait. If no process comes within Config.Grace, the objects are deleted. See docs/games/updates.md.
 //
 // # Handlers are atomic
 //

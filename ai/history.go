@@ -10,7 +10,7 @@ const MaxRewind = 500 * time.Millisecond
 
 // History remembers the recent values of a moving object, for lag compensation: a shot is judged by where its target was on the shooter's
 // screen. Add each value with the timestamp that clients give to their smoother. At then interpolates as a smoother does. See
-// docs/prediction.md.
+// docs/games/prediction.md.
 //
 // The zero value is ready to use. A History is in the memory of one process: after a change of AI it begins again.
 type History[V any] struct {

@@ -174,7 +174,7 @@ type Row[T any] struct {
 }
 
 // CreateStored creates a row with obj's db fields. The object is not active: Activate brings it into the world. Its partition is
-// that of p's parent, or a random one. See docs/storage.md.
+// that of p's parent, or a random one. See docs/games/storage.md.
 func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID, error) {
 	return r.core.Stored(ctx, obj, p)
 }

@@ -20,7 +20,7 @@ var ErrAhead = predict.ErrAhead
 //	}
 //	draw(p.Shown())
 //
-// Like objects, it is used only on the repository's loop. See docs/prediction.md.
+// Like objects, it is used only on the repository's loop. See docs/games/prediction.md.
 type Predictor[V, T any] struct {
 	// Between is the value at f, 0 to 1, on the way from a to b, as for a [Smoother]. Without it Shown is Value.
 	Between func(a, b V, f float64) V

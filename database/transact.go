@@ -9,7 +9,7 @@ import (
 )
 
 // The database role keeps nothing about a transaction. A State coordinates it, and the outcome record in the database is its decision:
-// see docs/consistency.md.
+// see docs/development/consistency.md.
 
 // transact passes a transaction on to the State of its first object, which answers it.
 func (s *State) transact(m *wire.Message, b *wire.DBTransact, out *wire.Outbox) error {

@@ -16,7 +16,7 @@ import (
 
 // A database goes back when an asynchronous replica is promoted: it lacks the last transactions, although they were acknowledged.
 // So every writing transaction gets a number, and every transaction checks that the database has the last one. The check is part
-// of the transaction, because a connection pool reconnects without notice. docs/consistency.md has the steps.
+// of the transaction, because a connection pool reconnects without notice. docs/development/consistency.md has the steps.
 //
 // A number is the time in Unix nanoseconds, raised where that would not be higher than the one before. So two database roles do
 // not give the same number, and a role can tell its own transactions from those of another one.

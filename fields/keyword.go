@@ -17,7 +17,7 @@ const (
 	// RAM: the value is kept in memory once it is set.
 	RAM
 
-	// DB: the value is kept in the database, if the object has a row there: see docs/storage.md. A field that is db alone is not in
+	// DB: the value is kept in the database, if the object has a row there: see docs/games/storage.md. A field that is db alone is not in
 	// memory: Activate does not load it, so its Go field has the zero value until it is set, and adding to it would lose what the row
 	// has (rules 21, 129). Use that only for values that are read from the row or by SQL. Add required or ram to have the value in
 	// memory, too.

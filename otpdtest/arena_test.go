@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// The game of docs/prediction.md.
+// The game of docs/games/prediction.md.
 
 // Stick is what the player presses during one step.
 type Stick struct {

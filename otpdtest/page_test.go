@@ -19,7 +19,7 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-// docs/testing-games.md shows this code.
+// docs/games/testing-games.md shows this code.
 
 // Hall is the root of the world.
 type Hall struct{ do.Object }
@@ -157,10 +157,10 @@ func TestWhatGoesWrong(t *testing.T) {
 	require.Contains(t, w.Saw("flippy"), "Lamp is deleted\n")
 }
 
-func TestTestingPage(t *testing.T) { pageShows(t, "../docs/testing-games.md", "page_test.go") }
+func TestTestingPage(t *testing.T) { pageShows(t, "../docs/games/testing-games.md", "page_test.go") }
 
 func TestPredictionPage(t *testing.T) {
-	pageShows(t, "../docs/prediction.md", "arena_test.go", "prediction_test.go")
+	pageShows(t, "../docs/games/prediction.md", "arena_test.go", "prediction_test.go")
 }
 
 // pageShows checks that the Go code of a page is in some files, so that it compiles and runs.

@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/otpdtest"
 )
 
-// docs/storage.md shows this code.
+// docs/games/storage.md shows this code.
 
 // Garden is the root of the world.
 type Garden struct{ do.Object }
@@ -128,4 +128,4 @@ func TestFlowersSurviveTheDaemon(t *testing.T) {
 	require.EqualValues(t, 7, client.FindAll[Flower](duke)[0].Height)
 }
 
-func TestStoragePage(t *testing.T) { pageShows(t, "../docs/storage.md", "storage_test.go") }
+func TestStoragePage(t *testing.T) { pageShows(t, "../docs/games/storage.md", "storage_test.go") }

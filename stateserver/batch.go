@@ -12,7 +12,7 @@ import (
 )
 
 // All dirty rows are written as one batch, in one transaction. One batch is in flight while the next one gathers, so each row has at
-// most two sets of values in memory, however long the database is away. docs/consistency.md has the steps.
+// most two sets of values in memory, however long the database is away. docs/development/consistency.md has the steps.
 
 // group is a set of dirty rows that must be written together, because handlers have changed them together. If a batch fails, the
 // database role writes each group as a whole or not at all.

@@ -14,7 +14,7 @@ import (
 )
 
 // coordinator leads the two-phase commits of this State: those of bundles with objects in other States, and of DBTransact.
-// docs/consistency.md has the steps. coordinatorlost.go has what it does when messages do not come.
+// docs/development/consistency.md has the steps. coordinatorlost.go has what it does when messages do not come.
 type coordinator struct {
 	*env
 	world       *world

@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// participant checks this State's parts of transactions, holds their objects, and does what is decided. docs/consistency.md has the steps.
+// participant checks this State's parts of transactions, holds their objects, and does what is decided. docs/development/consistency.md has the steps.
 // indoubt.go has how it finds a decision that does not come.
 //
 // Every message for a held object waits, not only those about the fields of the transaction, because events and moves may depend on them.

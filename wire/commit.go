@@ -4,7 +4,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// The two-phase commit of a Bundle over several States, and of a DBTransact. docs/consistency.md has its steps. An attempt is named by
+// The two-phase commit of a Bundle over several States, and of a DBTransact. docs/development/consistency.md has its steps. An attempt is named by
 // the channel of its coordinator and by Context.
 
 // Prepare asks a participant to check its part of a transaction and to hold its objects until the decision. Vote answers it.

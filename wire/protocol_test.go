@@ -20,18 +20,18 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-var update = flag.Bool("update", false, "write docs/protocol.md")
+var update = flag.Bool("update", false, "write docs/games/protocol.md")
 
-// docs/protocol.md is made from the code: the tables of numbers, the code methods and the comments of the structs.
+// docs/games/protocol.md is made from the code: the tables of numbers, the code methods and the comments of the structs.
 func TestProtocolDoc(t *testing.T) {
-	const path = "../docs/protocol.md"
+	const path = "../docs/games/protocol.md"
 	want := protocol(t)
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 	}
 	got, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.True(t, string(got) == want, "docs/protocol.md is not what the code says: go test ./wire -run TestProtocolDoc -update")
+	require.True(t, string(got) == want, "docs/games/protocol.md is not what the code says: go test ./wire -run TestProtocolDoc -update")
 }
 
 // source is what the package's files say of a struct.
@@ -248,7 +248,7 @@ This page is made from package wire by ` + "`go test ./wire -run TestProtocolDoc
     [context uint32, do id]                     its members in order, each with its type
 
 A request with a context has exactly one answer, which carries the same context: the message that the entry names,
-[Done](#5300-done) or [Failed](#5301-failed). "Rule 31" and the like are the rules of [conformance.md](conformance.md).
+[Done](#5300-done) or [Failed](#5301-failed). "Rule 31" and the like are the rules of [conformance.md](../development/conformance.md).
 
 ## Encoding
 

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -255,7 +255,7 @@ func TestBrowsersChat(t *testing.T) {
 	}, warnings)
 }
 
-// docs/writing-a-client.md is sufficient to write a client in another language.
+// docs/games/writing-a-client.md is sufficient to write a client in another language.
 func TestPythonWalksTheStreet(t *testing.T) {
 	s := newStreet(t, "--bots=0")
 	var all []do.Zone

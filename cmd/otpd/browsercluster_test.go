@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/testpg"
 )

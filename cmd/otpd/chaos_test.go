@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/conform"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // conformCmd is `otpd conform`.

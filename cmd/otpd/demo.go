@@ -11,8 +11,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // demoCmd is `otpd demo`.

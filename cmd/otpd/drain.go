@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // drainCmd is `otpd drain`.

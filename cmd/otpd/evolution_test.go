@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // Closing the terminal of a daemon ends it in order. Otherwise it would continue without anybody who can see or stop it.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )

@@ -10,18 +10,18 @@ import (
 )
 
 var (
-	// typedLine is what docs/writing-a-client.md shows of a client in JSON: what it sends, or gets.
+	// typedLine is what docs/games/writing-a-client.md shows of a client in JSON: what it sends, or gets.
 	typedLine = regexp.MustCompile(`(?m)^    ([<>]) (\{.*)$`)
 	// differs are ids and times.
 	differs = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|[0-9]{19}`)
 )
 
-// What docs/writing-a-client.md shows can be typed into any WebSocket.
+// What docs/games/writing-a-client.md shows can be typed into any WebSocket.
 func TestChatByHand(t *testing.T) {
 	s := serve(t, t.TempDir())
 	start(t, nil, built.build(t, "github.com/otpd/otpd/examples/chat", ""), s.join)
 	require.Eventually(t, func() bool { return len(s.truth()) > 1 }, patience, patience/1000) // the house and the room
-	doc, err := os.ReadFile("../../docs/writing-a-client.md")
+	doc, err := os.ReadFile("../../docs/games/writing-a-client.md")
 	require.NoError(t, err)
 	c, _, err := websocket.Dial(t.Context(), "ws://"+s.addr+"/json", nil)
 	require.NoError(t, err)

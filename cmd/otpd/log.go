@@ -11,7 +11,7 @@ import (
 
 	"github.com/lmittmann/tint"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // logHandler returns the handler for a log format. Any message or attribute may contain what a client wrote, so none of them can

@@ -15,9 +15,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/collector"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/collector"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // cli is the command line. Each command's Run is in the file with its name.

@@ -15,11 +15,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // migrateCmd is `otpd migrate`. It works on the schema of the game merged with that of the database, because the schema of a

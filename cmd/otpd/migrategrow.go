@@ -7,10 +7,10 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // errGrow explains --grow.

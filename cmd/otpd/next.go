@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // next prints what a developer needs after a start, to be copied: how a game joins and how a player connects.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"text/tabwriter"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // partitionsCmd is `otpd partitions`.

@@ -26,16 +26,16 @@ import (
 	"github.com/otpd/otpd/internal/testpg"
 )
 
-// proxyPage returns the block of docs/proxy.md in that language.
+// proxyPage returns the block of docs/operations/proxy.md in that language.
 func proxyPage(t *testing.T, language string) string {
-	doc, err := os.ReadFile("../../docs/proxy.md")
+	doc, err := os.ReadFile("../../docs/operations/proxy.md")
 	require.NoError(t, err)
 	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(doc)
 	require.NotNil(t, block)
 	return string(block[1])
 }
 
-// nginx runs the configuration of docs/proxy.md. Only addresses and paths are replaced.
+// nginx runs the configuration of docs/operations/proxy.md. Only addresses and paths are replaced.
 type nginx struct {
 	t    *testing.T
 	port *net.TCPListener // nginx inherits it, so the URL is known before the daemons start
@@ -115,7 +115,7 @@ func (n *nginx) hero(path string) *hero {
 	return newHero(n.t, n.url+path, &inn{t: n.t, server: &server{process: &process{t: n.t}, pin: hex.EncodeToString(pin[:])}}, "remy")
 }
 
-// The configuration of docs/proxy.md works, with a daemon that has neither dev nor a certificate.
+// The configuration of docs/operations/proxy.md works, with a daemon that has neither dev nor a certificate.
 func TestBehindNginx(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()

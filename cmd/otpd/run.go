@@ -9,8 +9,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // runCmd is `otpd run`.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // whichDaemon are the flags of commands that talk to a daemon on this machine.

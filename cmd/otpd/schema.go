@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/wire"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/testpg"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // statusCmd is `otpd status`.

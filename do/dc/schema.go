@@ -18,7 +18,7 @@ type Notice struct {
 func (n Notice) String() string { return n.At.String() + n.Text }
 
 // Schema returns the schema of the files, and notices about what was left out or expressed differently, in the order of the
-// files. docs/schema.md has the mapping. Errors wrap do.ErrSchema and start with the position.
+// files. docs/games/schema.md has the mapping. Errors wrap do.ErrSchema and start with the position.
 func (f *File) Schema() (*do.Schema, []Notice, error) {
 	m := newMapper()
 	var decls []do.ClassDecl

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A client in Python, with nothing but the standard library: it logs in to the street of examples/tavern, prints whom it
-sees, and walks from one end to the other. docs/writing-a-client.md explains each step.
+sees, and walks from one end to the other. docs/games/writing-a-client.md explains each step.
 
     go run ./cmd/otpd demo                                # prints: world up in 145ms: clients [127.0.0.1:44152]
     python3 examples/python/street.py 127.0.0.1:44152 monty

@@ -3,5 +3,5 @@
 //
 // The leader gives one order at a time (lead.go). Every daemon carries out orders, hands shards over and takes them (handover.go), and ends
 // without losing any (end.go). Orders and snapshots travel on the bus, where a link is lossless or dead: each gets its answer, or its
-// receiver disappears from the [View]. So nothing is repeated and nothing times out. docs/consistency.md has the steps.
+// receiver disappears from the [View]. So nothing is repeated and nothing times out. docs/development/consistency.md has the steps.
 package placement

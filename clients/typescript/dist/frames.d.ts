@@ -1,4 +1,4 @@
-/** The numbers of frames, as docs/protocol.md has them. */
+/** The numbers of frames, as docs/games/protocol.md has them. */
 export declare const enum F {
     Hello = 1,
     Welcome = 2,

@@ -1,4 +1,4 @@
-/** The numbers of frames, as docs/protocol.md has them. */
+/** The numbers of frames, as docs/games/protocol.md has them. */
 export const enum F {
   Hello = 1, Welcome = 2, Disconnect = 3, Eject = 4, Heartbeat = 5, Acknowledged = 6, Return = 7, Returned = 8, Token = 9, Move = 10,
   Call = 11, Reply = 12, Refused = 13, State = 14, Schema = 15, Called = 17, Answer = 18, Declare = 19, Undeclare = 20, Ground = 21, Draining = 23,

@@ -1,4 +1,4 @@
-// Client-side prediction with server reconciliation. See docs/prediction.md.
+// Client-side prediction with server reconciliation. See docs/games/prediction.md.
 //
 // This is a module of its own, which only games with inputs load. It imports nothing but types, so a page can have it at any address.
 

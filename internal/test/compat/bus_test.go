@@ -28,7 +28,7 @@ func TestBusProtocolRisesWithItsMessages(t *testing.T) {
 
 func protocolOf(t *testing.T, src string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(src, "docs/protocol.md"))
+	page, err := os.ReadFile(firstOf(t, src, "docs/games/protocol.md", "docs/protocol.md"))
 	require.NoError(t, err)
 	return string(page)
 }

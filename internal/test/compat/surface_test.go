@@ -87,10 +87,22 @@ func hasConfiguration(t *testing.T, r *release) {
 
 var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"`)
 
+// firstOf returns the first of the paths that a source tree has: files move between releases.
+func firstOf(t *testing.T, src string, paths ...string) string {
+	t.Helper()
+	for _, path := range paths {
+		if _, err := os.Stat(filepath.Join(src, path)); err == nil {
+			return filepath.Join(src, path)
+		}
+	}
+	require.Failf(t, "not found", "%s has none of %v", src, paths)
+	return ""
+}
+
 // paths lists the pages that the daemon of a source tree serves, on either port.
 func paths(t *testing.T, src string) (all []string) {
 	t.Helper()
-	require.NoError(t, filepath.WalkDir(filepath.Join(src, "cmd/otpd/internal/daemon"), func(path string, d fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(firstOf(t, src, "internal/daemon", "cmd/otpd/internal/daemon"), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

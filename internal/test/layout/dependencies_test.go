@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// docs/dependencies.md says of each direct dependency what it is for, and names no other.
+// docs/development/dependencies.md says of each direct dependency what it is for, and names no other.
 func TestEveryDependencyHasItsLine(t *testing.T) {
 	mod, err := os.ReadFile("../../../go.mod")
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../../docs/dependencies.md")
+	page, err := os.ReadFile("../../../docs/development/dependencies.md")
 	require.NoError(t, err)
 	wanted := map[string]bool{}
 	for line := range strings.SplitSeq(string(mod), "\n") {

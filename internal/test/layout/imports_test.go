@@ -46,19 +46,20 @@ internal/test/coretest : internal/repository do fields  # the game that the test
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
+internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
-cmd/...             : *                                 # the only place where roles are wired together
+cmd/...             : *                                 # the commands
 `
 
 // externalMap says which packages may import a module from outside: what is not named here is free.
 const externalMap = `
 github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
-github.com/nats-io        : messagedirector internal/messagedirector cmd/... internal/test/sim/... # one carrier between processes
-github.com/quic-go        : internal/link/... clientagent/... client/... cmd/... internal/test/sim/... # the client link only
-github.com/jackc/pgx      : database/... internal/testpg cmd/...                       # SQL stays behind database.Backend
-modernc.org/sqlite        : database/... cmd/...                                       # SQL stays behind database.Backend
-github.com/alecthomas/kong : cmd/...                                                   # flags are the command's
-github.com/prometheus     : cmd/... internal/metrics/...                               # cores count in plain integers
+github.com/nats-io        : messagedirector internal/messagedirector internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
+github.com/quic-go        : internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
+github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
+modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
+github.com/alecthomas/kong : internal/daemon/... cmd/...                                                   # flags are the command's
+github.com/prometheus     : internal/daemon/... cmd/... internal/metrics/...                               # cores count in plain integers
 `
 
 // allowedOutside lists, for the packages at the bottom, all that they may import from outside the standard library.

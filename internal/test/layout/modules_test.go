@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The modules that games link, by what they import. Adding one makes every game larger: say why in docs/dependencies.md.
+// The modules that games link, by what they import. Adding one makes every game larger: say why in docs/development/dependencies.md.
 var (
 	busModules = []string{
 		"github.com/google/uuid", "github.com/klauspost/compress", "github.com/nats-io/nats.go", "github.com/nats-io/nkeys",

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // Commands are the commands below `otpd bench`. The fields of each are its flags.

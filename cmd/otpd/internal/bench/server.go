@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // serverFlags say how a server is built.

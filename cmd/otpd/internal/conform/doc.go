@@ -1,4 +1,4 @@
-// Package conform is the conformance suite for client libraries, behind `otpd conform`. docs/client-suite.md describes the
+// Package conform is the conformance suite for client libraries, behind `otpd conform`. docs/games/client-suite.md describes the
 // driver protocol and the scenario language.
 //
 // A driver is a thin program around a client library. Each WebSocket that it opens to the [Suite] is one [Driver], which plays one

@@ -13,8 +13,8 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/uberdog"
 )
 

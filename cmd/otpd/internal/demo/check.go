@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/repository"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // serverName names the daemons of a cluster: a, b, c. It is also the name of their data directories.

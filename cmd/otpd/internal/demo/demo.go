@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/client"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 )
 

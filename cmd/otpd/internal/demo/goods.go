@@ -3,10 +3,10 @@ package demo
 import (
 	"fmt"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // goods are what avatars have together: what is traded among them stays.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 func TestGoodsAreCounted(t *testing.T) {

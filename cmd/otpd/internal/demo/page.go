@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/examples/browser"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // page shows the world in browsers of this machine.

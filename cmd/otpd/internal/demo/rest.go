@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // finding is what one look at the world at rest found.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/examples/tavern"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // Summary is the JSON object at the end of a run. Percentiles and rates leave the login phase out.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon"
 )
 
 // update replaces one daemon after the other, as an update does, until ctx ends. The returned function waits for the last one.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
 	"github.com/otpd/otpd/examples/tavern"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )

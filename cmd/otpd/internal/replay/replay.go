@@ -18,10 +18,10 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/clientagent"
-	"github.com/otpd/otpd/cmd/otpd/internal/daemon"
-	"github.com/otpd/otpd/cmd/otpd/internal/printable"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

@@ -19,11 +19,11 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/clientagent"
-	"github.com/otpd/otpd/cmd/otpd/internal/cpu"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"

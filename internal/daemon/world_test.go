@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 )
 
 // otpd migrate up --replace raises the epoch, as a daemon does that is killed later.

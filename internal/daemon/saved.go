@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 )
 
 // While the disk is full there is no file, for half of the world is worse than none. Then it is written anew.

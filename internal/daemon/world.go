@@ -11,9 +11,9 @@ import (
 	"sort"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

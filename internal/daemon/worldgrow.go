@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/worldfile"
+	"github.com/otpd/otpd/internal/daemon/worldfile"
 	"github.com/otpd/otpd/stateserver"
 )
 
