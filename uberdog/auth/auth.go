@@ -2,6 +2,7 @@ package auth
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -82,11 +83,24 @@ type Auth struct {
 	// Revoke ends tokens of the session's account.
 	Revoke do.Call[Revocation, Identity] `do:"clsend,rate=5"`
 
-	// SignUp makes an account and logs in.
+	// SignUp makes an account and logs in. In a guest's session it gives the guest's account a name and a password.
 	SignUp do.Call[Login, Identity] `do:"clsend,rate=5"`
 	// SignIn logs in. By default an account has one session: a login ends the older one, with reason 100.
 	SignIn do.Call[Login, Identity] `do:"clsend,rate=5"`
+
+	// Guest logs in without a name or a password. With a valid token it logs in to that token's account, and with any other
+	// secret, such as "", it makes a new guest account. The client keeps the token of the answer for its next login.
+	Guest do.Call[Resumption, GuestLogin] `do:"clsend,rate=5"`
 }
+
+// GuestLogin is the answer of Guest.
+type GuestLogin struct {
+	Identity Identity
+	Token    Token
+}
+
+// GuestPrefix begins the name of every guest, as in guest#k3x9qa. No name that a player chooses can have it.
+const GuestPrefix = "guest#"
 
 // Login is the argument of SignUp and SignIn.
 type Login struct {
@@ -117,6 +131,9 @@ type Identity struct {
 // Has reports whether the account has a role.
 func (i Identity) Has(role string) bool { return slices.Contains(i.Roles, role) }
 
+// IsGuest reports whether the account was made by Guest, and has not signed up yet.
+func (i Identity) IsGuest() bool { return strings.HasPrefix(i.Name, GuestPrefix) }
+
 // Place is a login's place in the queue.
 type Place struct {
 	Ahead uint32        // logins that are served first
@@ -134,7 +151,7 @@ type Token struct {
 	Expires time.Time
 }
 
-// Resumption is the argument of Resume.
+// Resumption is the argument of Resume and Guest.
 type Resumption struct {
 	Secret string `do:"max=128"`
 }

@@ -403,3 +403,34 @@ func TestStormOfLoginsOverQUIC(t *testing.T) {
 		}
 	}
 }
+
+func TestGuestBecomesAnAccount(t *testing.T) {
+	c := newCluster(t, accounts.Config{Guests: true})
+	asGuest := func(p *player, secret string) auth.GuestLogin {
+		login, err := call(p, func(a *auth.Auth) *do.Call[auth.Resumption, auth.GuestLogin] { return &a.Guest }, auth.Resumption{Secret: secret})
+		require.NoError(t, err)
+		require.Equal(t, wire.StateEstablished, p.state())
+		return login
+	}
+	_, err := c.player().register("duke")
+	require.NoError(t, err)
+	first := asGuest(c.player(), "")
+	require.Regexp(t, `^guest#\w{6}$`, first.Identity.Name)
+	require.True(t, first.Identity.IsGuest())
+	require.NotEqual(t, first.Identity.Account, asGuest(c.player(), "no token").Identity.Account)
+
+	p := c.player()
+	require.Equal(t, first.Identity, asGuest(p, first.Token.Secret).Identity)
+	_, err = p.register("duke")
+	require.ErrorIs(t, err, client.CodeUnique)
+	who, err := p.register("Flippy")
+	require.NoError(t, err)
+	require.Equal(t, auth.Identity{Account: first.Identity.Account, Name: "flippy", Roles: who.Roles, Created: first.Identity.Created}, who)
+	_, err = p.register("another")
+	require.ErrorIs(t, err, client.CodeDenied, "only a guest signs up while logged in")
+
+	same, err := c.player().login("flippy", secret)
+	require.NoError(t, err)
+	require.Equal(t, who, same)
+	require.Equal(t, who, asGuest(c.player(), first.Token.Secret).Identity)
+}

@@ -23,6 +23,11 @@
 // day. That costs one query and no hash. The account keeps only SHA-256 sums. A token ends when it expires, when the password
 // changes, by Revoke, or when the account has eight newer ones.
 //
+// # Guests
+//
+// With Config.Guests, the call Guest makes an account that has only a token. Each login renews that token. SignUp in the guest's
+// session gives the same account a name and a password.
+//
 // # One session per account
 //
 // Config.Sessions decides what happens when an account logs in that has a session already: the old session ends with reason

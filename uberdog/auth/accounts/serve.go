@@ -42,6 +42,9 @@ type Config struct {
 
 	TokenLife time.Duration // how long a token is valid; 0: 30 days; below 0: no tokens
 
+	// Guests lets players log in without a name or a password, by the call Guest. It needs tokens.
+	Guests bool
+
 	// Authenticator checks tickets. nil: logins by ticket are refused.
 	Authenticator     Authenticator
 	AuthenticatorTime time.Duration // time limit for a ticket; 0: 5 s
@@ -87,6 +90,7 @@ func (c Config) validate() error {
 		{"AuthenticatorTime", c.AuthenticatorTime > 0, c.AuthenticatorTime},
 		{"ObjectsTime", c.ObjectsTime > 0, c.ObjectsTime},
 		{"Sessions, with Objects,", c.Objects == nil || c.Sessions != AllowMany, c.Sessions},
+		{"TokenLife, with Guests,", !c.Guests || c.TokenLife > 0, c.TokenLife},
 		{"Sessions", c.Sessions <= AllowMany, uint8(c.Sessions)},
 	} {
 		if !v.ok {

@@ -100,6 +100,10 @@ func refused(code wire.Code, text string) error { return &wire.Error{Code: code,
 
 func wrongPassword() error { return refused(wire.CodeDenied, "the name or the password is wrong") }
 
+func nameTaken() error {
+	return refused(wire.CodeUnique, "the name is taken, or looks like one that is")
+}
+
 // loginAttempt is a login that has begun.
 type loginAttempt struct {
 	session do.Channel
@@ -159,33 +163,45 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 	if s.cfg.NoPasswords {
 		return auth.Identity{}, refused(wire.CodeDenied, "accounts are not made here")
 	}
+	if a, err := s.callersAccount(ctx); err == nil && a.identity().IsGuest() {
+		return s.signUpGuest(ctx, a, c)
+	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
 		return auth.Identity{}, err
 	}
 	defer end()
-	name, err := spelled(c.Name)
+	a, err := s.newAccount(ctx, from.session, c)
 	if err != nil {
 		return auth.Identity{}, err
+	}
+	if err := s.store.create(ctx, a); err != nil {
+		if errors.Is(err, wire.CodeUnique) {
+			return auth.Identity{}, nameTaken()
+		}
+		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", a.displayName(), err)
+	}
+	s.counts.registered.Add(1)
+	return s.admit(ctx, a, from)
+}
+
+// newAccount checks a name and hashes a password. It stores nothing.
+func (s *service) newAccount(ctx context.Context, session do.Channel, c auth.Credentials) (*account, error) {
+	name, err := spelled(c.Name)
+	if err != nil {
+		return nil, err
 	}
 	a := &account{name: keyOf(name), created: s.stamp()}
 	if a.name != name {
 		a.label = name
 	}
 	if err := s.tryName(a.name); err != nil {
-		return auth.Identity{}, err
+		return nil, err
 	}
-	if err := s.hash(ctx, from.session, c.Password, &a.hash); err != nil {
-		return auth.Identity{}, err
+	if err := s.hash(ctx, session, c.Password, &a.hash); err != nil {
+		return nil, err
 	}
-	if err := s.store.create(ctx, a); err != nil {
-		if errors.Is(err, wire.CodeUnique) {
-			return auth.Identity{}, refused(wire.CodeUnique, "the name is taken, or looks like one that is")
-		}
-		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", name, err)
-	}
-	s.counts.registered.Add(1)
-	return s.admit(ctx, a, from)
+	return a, nil
 }
 
 // stamp returns the time in the precision of the database.

@@ -33,6 +33,11 @@ func (s *service) OnToken(ctx context.Context, r auth.TokenRequest) (auth.Token,
 	if err != nil {
 		return auth.Token{}, err
 	}
+	return s.issueToken(ctx, a, r.Device)
+}
+
+// issueToken adds a token to an account.
+func (s *service) issueToken(ctx context.Context, a *account, device string) (auth.Token, error) {
 	secret, err := s.hasher.bytes(tokenSecret)
 	if err != nil {
 		return auth.Token{}, err
@@ -44,7 +49,7 @@ func (s *service) OnToken(ctx context.Context, r auth.TokenRequest) (auth.Token,
 		if over := len(a.tokens) - maxTokens + 1; over > 0 {
 			a.tokens = slices.Delete(a.tokens, 0, over)
 		}
-		a.tokens = append(a.tokens, auth.StoredToken{Sum: sum[:], Expires: expires, Device: r.Device})
+		a.tokens = append(a.tokens, auth.StoredToken{Sum: sum[:], Expires: expires, Device: device})
 		return nil
 	})
 	if err != nil {
@@ -76,9 +81,8 @@ func (s *service) dropExpired(a *account) {
 
 // OnResume logs a session in by a token.
 func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identity, error) {
-	raw, err := base64.RawURLEncoding.Strict().DecodeString(r.Secret)
-	wellFormed := err == nil && len(raw) == len(do.ID{})+tokenSecret
-	if a, err := s.callersAccount(ctx); err == nil && wellFormed && a.id == do.ID(raw[:len(do.ID{})]) {
+	token := parseToken(r.Secret)
+	if a, err := s.callersAccount(ctx); err == nil && a.id == token.account {
 		return a.identity(), nil // the client's Login failed at a later step, and runs again
 	}
 	from, end, err := s.beginLogin(ctx)
@@ -86,30 +90,57 @@ func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identit
 		return auth.Identity{}, err
 	}
 	defer end()
-	if !wellFormed {
-		s.counts.denied.Add(1)
-		return auth.Identity{}, wrongToken()
+	a, err := s.accountOfToken(ctx, token)
+	if err != nil {
+		return auth.Identity{}, err
 	}
-	id := do.ID(raw[:len(do.ID{})])
-	a, err := s.store.byID(ctx, id)
-	switch {
-	case errors.Is(err, wire.CodeNoObject), errors.Is(err, wire.CodeNoClass):
-		s.counts.denied.Add(1)
-		return auth.Identity{}, wrongToken()
-	case err != nil:
-		return auth.Identity{}, fmt.Errorf("accounts: resume %s: %w", id, err)
-	}
-	s.dropExpired(a)
-	sum := sha256.Sum256(raw[len(id):])
-	good := 0
-	for _, t := range a.tokens {
-		good |= subtle.ConstantTimeCompare(t.Sum, sum[:])
-	}
-	if good == 0 {
+	if a == nil {
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongToken()
 	}
 	s.addresses.giveBack(from.network)
 	s.counts.resumed.Add(1)
 	return s.admit(ctx, a, from)
+}
+
+// presentedToken is a token as a client has sent it. It is zero if that was malformed.
+type presentedToken struct {
+	account do.ID
+	sum     [sha256.Size]byte
+}
+
+func parseToken(secret string) presentedToken {
+	raw, err := base64.RawURLEncoding.Strict().DecodeString(secret)
+	if err != nil || len(raw) != len(do.ID{})+tokenSecret {
+		return presentedToken{}
+	}
+	return presentedToken{do.ID(raw), sha256.Sum256(raw[len(do.ID{}):])}
+}
+
+// findToken returns the account's entry for a token, or nil if it is not valid.
+func (s *service) findToken(a *account, token presentedToken) *auth.StoredToken {
+	s.dropExpired(a)
+	for i, t := range a.tokens {
+		if subtle.ConstantTimeCompare(t.Sum, token.sum[:]) == 1 {
+			return &a.tokens[i]
+		}
+	}
+	return nil
+}
+
+// accountOfToken returns the account that a token logs in to, or nil if it is not valid.
+func (s *service) accountOfToken(ctx context.Context, token presentedToken) (*account, error) {
+	if token.account.IsZero() {
+		return nil, nil
+	}
+	a, err := s.store.byID(ctx, token.account)
+	switch {
+	case errors.Is(err, wire.CodeNoObject), errors.Is(err, wire.CodeNoClass):
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("accounts: resume %s: %w", token.account, err)
+	case s.findToken(a, token) == nil:
+		return nil, nil
+	}
+	return a, nil
 }
