@@ -148,6 +148,15 @@ func (b *Behaviour) TakesContext(n fields.Number) bool {
 // argument of an event or the request of a call, one input of an Input, and nil for a molecular field. reply is the answer to a call. The error is that
 // of the method. It wraps ErrNoField for a call without a method, and another error if arg is no value of the field.
 func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, arg []byte) (reply []byte, err error) {
+	return b.HandleThrough(ctx, in, n, arg, nil)
+}
+
+// Around runs in the place of an On method, which it may call. Argument and reply have the method's Go types, and are nil if it has none.
+type Around func(ctx context.Context, arg any, method func(ctx context.Context, arg any) (reply any, err error)) (reply any, err error)
+
+// HandleThrough is Handle with a function around the method, unless that is nil. An argument or a reply of another type than the method's
+// is an error.
+func (b *Behaviour) HandleThrough(ctx context.Context, in *Instance, n fields.Number, arg []byte, around Around) (reply []byte, err error) {
 	i := b.plan.find(n)
 	if i < 0 {
 		return nil, fmt.Errorf("do: handle %s of %s: %w", n, in.id, ErrNoField)
@@ -159,7 +168,12 @@ func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, a
 		}
 		return nil, nil
 	}
-	out, err := h.call(ctx, in, m, arg)
+	var out []reflect.Value
+	if around == nil {
+		out, err = h.call(ctx, in, m, arg)
+	} else {
+		out, err = h.callThrough(ctx, in, m, arg, around)
+	}
 	if err != nil || !h.answers {
 		return nil, err
 	}
@@ -211,8 +225,49 @@ func (h *handler) lifecycle(ctx context.Context, in *Instance) error {
 
 // call decodes the argument, calls the method and returns its error separately.
 func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte) ([]reflect.Value, error) {
+	v, err := h.decode(in, m, arg)
+	if err != nil {
+		return nil, err
+	}
+	return h.invoke(ctx, in, v)
+}
+
+// callThrough is call with a function around the method. Of the results it returns only the reply.
+func (h *handler) callThrough(ctx context.Context, in *Instance, m *member, arg []byte, around Around) ([]reflect.Value, error) {
+	v, err := h.decode(in, m, arg)
+	if err != nil {
+		return nil, err
+	}
+	var given any
+	if h.arg != nil {
+		given = v.Interface()
+	}
+	wrong := func(what string, is any, want reflect.Type) error {
+		return fmt.Errorf("do: handle %s of %s: middleware: the %s has type %T, want %s", m.field, in.id, what, is, want)
+	}
+	reply, err := around(ctx, given, func(ctx context.Context, arg any) (any, error) {
+		if h.arg != nil && reflect.TypeOf(arg) != h.arg {
+			return nil, wrong("argument", arg, h.arg)
+		}
+		out, err := h.invoke(ctx, in, reflect.ValueOf(arg))
+		if err != nil || !h.answers {
+			return nil, err
+		}
+		return out[0].Interface(), nil
+	})
+	if err != nil || !h.answers {
+		return nil, err
+	}
+	if want := h.fn.Type().Out(0); reflect.TypeOf(reply) != want {
+		return nil, wrong("reply", reply, want)
+	}
+	return []reflect.Value{reflect.ValueOf(reply)}, nil
+}
+
+// decode returns the method's argument, or the zero Value if it has none.
+func (h *handler) decode(in *Instance, m *member, arg []byte) (reflect.Value, error) {
 	if h.arg == nil {
-		return h.invoke(ctx, in, reflect.Value{})
+		return reflect.Value{}, nil
 	}
 	v := reflect.New(h.arg)
 	if m.input == nil { // NextInput has narrowed an input
@@ -223,9 +278,9 @@ func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte)
 		err = fields.ErrTrailing
 	}
 	if err != nil {
-		return nil, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
+		return v, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
 	}
-	return h.invoke(ctx, in, v.Elem())
+	return v.Elem(), nil
 }
 
 // invoke is call with a decoded argument.
