@@ -209,6 +209,11 @@ func (s *State) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte)
 	if err != nil {
 		return nil, err
 	}
+	return s.CallObject(ctx, o, f, arg)
+}
+
+// CallObject is Call for a record, which need not be in the table.
+func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []byte) ([]byte, error) {
 	deadline := s.Deadline(ctx)
 	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.now+int64(f.Timeout)) {
 		deadline = s.now + int64(f.Timeout)

@@ -190,6 +190,36 @@ func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, dea
 	return s.Scheduler.await(w, deadline)
 }
 
+// SendRequests is SendRequest for several sessions or processes, which are asked at once. It returns the error of each request.
+func (s *State) SendRequests(ctx context.Context, what string, to []do.Channel, ask func(to do.Channel, context uint32)) ([]error, error) {
+	a, err := s.Scheduler.Handler()
+	if err != nil {
+		return nil, fmt.Errorf("repository: %s: %w", what, err)
+	}
+	if err := a.savePoint(true, do.Channel{}); err != nil {
+		return nil, err
+	}
+	a.sent = true
+	waiters, contexts := make([]Waiter, len(to)), make([]uint32, len(to))
+	for i, c := range to {
+		waiters[i] = Waiter{what: what, To: c, ctx: ctx, delivery: s.port.Delivery(c)}
+		contexts[i] = s.Requests.Add(&waiters[i])
+		ask(c, contexts[i])
+	}
+	errs, deadline := make([]error, len(to)), s.Deadline(ctx)
+	var failed error // of a wait that has ended without an answer; the others would end in the same way
+	for i := range waiters {
+		if errs[i] = failed; failed == nil {
+			_, errs[i] = s.Scheduler.await(&waiters[i], deadline)
+		}
+		if errors.Is(errs[i], ErrUnanswered) {
+			failed = errs[i]
+		}
+		s.Requests.Remove(contexts[i])
+	}
+	return errs, nil
+}
+
 // Waitlist is a list of handlers that wait for the same thing.
 type Waitlist []*Waiter
 

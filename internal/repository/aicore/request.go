@@ -48,15 +48,42 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 	return b, nil
 }
 
+// Offline returns the accounts that have no session. All are asked at once.
+func (a *AI) Offline(ctx context.Context, accounts []do.ID) (offline []do.ID, err error) {
+	if a.failure != nil {
+		return nil, a.failure
+	}
+	to := make([]do.Channel, len(accounts))
+	for i, id := range accounts {
+		to[i] = do.Account(id)
+	}
+	errs, err := a.SendRequests(ctx, "who is offline", to, func(to do.Channel, c uint32) {
+		a.send(to, &wire.GetNetworkAddress{Context: c})
+	})
+	for i, refused := range errs {
+		if errors.Is(refused, wire.CodeGone) {
+			offline = append(offline, accounts[i])
+		} else if refused != nil {
+			return nil, fmt.Errorf("repository: is %s online: %w", to[i], refused)
+		}
+	}
+	return offline, err
+}
+
 // Send sends a message without waiting. Within a handler it leaves when the handler returns nil.
 func (a *AI) Send(to do.Channel, b wire.Body) error {
+	return a.sendLater(to, func() { a.send(to, b) })
+}
+
+// sendLater calls send when the running handler's changes are applied, or at once if there is no handler.
+func (a *AI) sendLater(to do.Channel, send func()) error {
 	if err := a.CheckLoop("send to", to.ID); err != nil {
 		return err
 	}
 	if err := a.OnlyFields(); err != nil {
 		return fmt.Errorf("repository: send to %s: %w", to, err)
 	}
-	a.AddOps(nil, repository.Op{Kind: repository.OpSend, Channel: to, Send: func() { a.send(to, b) }})
+	a.AddOps(nil, repository.Op{Kind: repository.OpSend, Channel: to, Send: send})
 	return nil
 }
 

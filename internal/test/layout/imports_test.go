@@ -33,10 +33,11 @@ database/databasetest : database internal/testpg do fields wire                 
 database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector wire do fields            # joins the cluster's bus; no server role
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
+ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
-examples/...        : do ai ai/jobs client clients/typescript uberdog/...  # a game needs only what games import
+examples/...        : do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 otpdtest            : ai client database internal/cluster internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency

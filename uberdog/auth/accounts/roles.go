@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -24,6 +25,18 @@ func Of(ctx context.Context, r *ai.Repository, account do.ID) (auth.Identity, er
 	}
 	return a.identity(), nil
 }
+
+// Named is [Of] for a name, as a player would type it at the login. If no account has it, the error has the code NoObject.
+func Named(ctx context.Context, r *ai.Repository, name string) (auth.Identity, error) {
+	a, err := findByName(ctx, (&accountRows{r: r}).byName, name)
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	return a.identity(), nil
+}
+
+// maxKey is the most bytes that auth.Account.Name can have.
+const maxKey = 24
 
 // operator is a caller that may change other accounts: a process of the cluster, or a session whose account has a role.
 type operator struct {
@@ -48,11 +61,18 @@ func (s *service) requireRole(ctx context.Context, roles ...string) (operator, e
 
 // accountByName finds an account by its name or its key.
 func (s *service) accountByName(ctx context.Context, name string) (*account, error) {
+	return findByName(ctx, s.store.byName, name)
+}
+
+func findByName(ctx context.Context, byKey func(context.Context, string) (*account, error), name string) (*account, error) {
 	key := strings.ToLower(name)
 	if written, err := spelled(name); err == nil {
 		key = keyOf(written)
 	}
-	a, err := s.store.byName(ctx, key)
+	if len(key) > maxKey || !utf8.ValidString(key) || strings.ContainsRune(key, 0) { // the column cannot have it
+		return nil, refused(wire.CodeNoObject, "no account of that name")
+	}
+	a, err := byKey(ctx, key)
 	switch {
 	case errors.Is(err, wire.CodeNoObject):
 		return nil, refused(wire.CodeNoObject, "no account of that name")
