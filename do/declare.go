@@ -182,6 +182,9 @@ var keywordRules = []keywordRule{
 	{inEvent | inCall, func(f *FieldDecl) bool { return f.Default != nil }, "only state fields have a default"},
 	{inState | inEvent | inCall, both(fields.AI, clients), "ai means that only the AI may set it, clsend and ownsend mean that clients may"},
 	{inState, without(fields.Index|fields.Unique, fields.DB), "index and unique need db"},
+	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+		return f.Keywords.Has(fields.NoCase) && (!f.Keywords.Has(fields.Unique) || f.Type.Kind() != fields.KindString)
+	}, "nocase needs unique and a string"},
 	{inState, without(fields.ClRecv, fields.Required|fields.RAM), "clrecv needs required or ram: other fields are in no entry"},
 	{inState, without(fields.Latest, fields.Required|fields.RAM), "latest needs required or ram: the newest value is the one in memory"},
 	{inState, without(fields.Latest, fields.Broadcast|fields.OwnRecv|fields.AIRecv|fields.Party|clients), "latest is about how updates travel, and nobody sends or hears this field"},

@@ -88,6 +88,10 @@ const (
 
 	// Predicted: the struct that inputs change, and that the owner's client predicts. See do.Input. It implies ownrecv and latest.
 	Predicted
+
+	// NoCase: a unique string is unique, found and ordered regardless of case, in all scripts of Unicode: "Aria" and "ARIA" are one name,
+	// and so are "Straße" and "STRASSE". The value keeps its spelling.
+	NoCase
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -95,7 +99,7 @@ const (
 const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 
 // keywordNames is in the order of the bits.
-const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted"
+const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase"
 
 var allKeywords = strings.Fields(keywordNames)
 

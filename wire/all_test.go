@@ -187,6 +187,8 @@ func fill(t *rapid.T, v reflect.Value, depth int) {
 		*p = LeaveReason(rapid.Uint8Range(uint8(LeaveMoved), uint8(LeaveDeleted)).Draw(t, "reason"))
 	case *OpKind:
 		*p = OpKind(rapid.Uint8Range(uint8(OpSet), uint8(OpReply)).Draw(t, "op"))
+	case *Comparison:
+		*p = Comparison(rapid.Uint8Range(uint8(Equal), uint8(GreaterOrEqual)).Draw(t, "comparison"))
 	case *DBWriteKind:
 		*p = DBWriteKind(rapid.Uint8Range(uint8(DBWriteSet), uint8(DBWriteDelete)).Draw(t, "write"))
 	case *Message:

@@ -74,6 +74,9 @@ func (k OpKind) String() string {
 // The bundle is handled after the writes in After, and is refused with EarlierRefused if one of them was. They and all of its own
 // objects must be in one State, which has answered AskShard.
 //
+// A bundle with Rows is a two-phase commit that the database decides, even within one State. The objects of these rows must not be in
+// memory. A row to delete that is gone, or has another version, is a CodeConflict. No bundle may name one with Rows in its After.
+//
 //	AI, agent for a client → the object
 type Bundle struct {
 	Context uint32
@@ -81,6 +84,7 @@ type Bundle struct {
 	Durable bool // Done follows when the database has what is stored of it; DO must be stored (Commit)
 	Ops     []Op
 	After   []Earlier
+	Rows    []DBWrite // rows to create or delete, each once; a deletion with Row may have AnyClass
 }
 
 // Earlier names a write that the sender of a Bundle has sent before it, and has no answer to yet.
@@ -105,8 +109,11 @@ func (m *Bundle) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("durable", &m.Durable)
 	list(c, "ops", &m.Ops, 7, nest[*Op])
-	if c.optional(len(m.After) == 0) {
+	if c.optional(len(m.After)+len(m.Rows) == 0) {
 		list(c, "after", &m.After, 3, nest[*Earlier])
+	}
+	if c.optional(len(m.Rows) == 0) {
+		list(c, "rows", &m.Rows, 7, nest[*DBWrite])
 	}
 }
 

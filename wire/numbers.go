@@ -26,6 +26,7 @@ const (
 	TypeClaimObject     Type = 5071
 	TypeSendFields      Type = 5027
 	TypeDBCommit        Type = 5057
+	TypeDBSelect        Type = 5090
 	TypeDBFind          Type = 5100
 	TypeDBTransact      Type = 5103
 	TypeDBOutcome       Type = 5104
@@ -183,6 +184,8 @@ var messages = specs[Type, Body]{
 	of[Order](),
 	of[PassEvents](),
 	of[ClaimObject](),
+	of[DBSelect](),
+	of[DBCounted](),
 	of[DBFind](),
 	of[DBFound](),
 	of[DBChanged](),

@@ -159,7 +159,7 @@ func (w *printing) plain(name string, value any) {
 		if v != 0 {
 			w.word(v.String())
 		}
-	case SessionState, LeaveReason, OpKind:
+	case SessionState, LeaveReason, OpKind, Comparison:
 		w.word(fmt.Sprint(v))
 	case Ref:
 		w.ref(v)

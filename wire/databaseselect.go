@@ -1,0 +1,89 @@
+package wire
+
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+// Queries with conditions.
+
+// DBSelect asks for a page of the objects of a class that meet all conditions, as DBList does. DBFound answers it. With Count, or
+// with an object to rank, DBCounted answers it, and After and Limit are ignored.
+//
+//	AI, UberDOG → control database
+type DBSelect struct {
+	Context uint32
+	Class   uint32
+	Where   []DBCondition
+	Order   []DBOrder // at most one
+	After   do.ID
+	Limit   uint32 // 0: 100
+	Count   bool   // how many objects meet the conditions
+	Rank    do.ID  // the place of this object among them, from 1; CodeNoObject if it has none
+}
+
+func (*DBSelect) Type() Type       { return TypeDBSelect }
+func (m *DBSelect) String() string { return text(m) }
+func (m *DBSelect) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
+
+func (m *DBSelect) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.class(&m.Class)
+	list(c, "where", &m.Where, 4, nest[*DBCondition])
+	list(c, "order", &m.Order, 4, nest[*DBOrder])
+	c.id("after", &m.After)
+	num(c, "limit", &m.Limit)
+	c.bool("count", &m.Count)
+	c.id("rank", &m.Rank)
+}
+
+// DBCondition compares an index or unique field with a value, which need not be within the field's limits. An object without a value
+// meets no condition.
+type DBCondition struct {
+	Field fields.Number
+	Is    Comparison
+	Value []byte
+}
+
+func (m *DBCondition) code(c *coder) {
+	c.field(&m.Field)
+	enum(c, "is", &m.Is, Equal, GreaterOrEqual)
+	c.value("value", &m.Value)
+}
+
+// Comparison says how the value of a field relates to that of a condition.
+type Comparison uint8
+
+// The comparisons.
+const (
+	Equal          Comparison = 1
+	Less           Comparison = 2
+	LessOrEqual    Comparison = 3
+	Greater        Comparison = 4
+	GreaterOrEqual Comparison = 5
+)
+
+// String is the operator of SQL: "=", "<", "<=", ">" or ">=". It is empty for any other number.
+func (c Comparison) String() string {
+	if c > GreaterOrEqual {
+		return ""
+	}
+	return [...]string{"", "=", "<", "<=", ">", ">="}[c]
+}
+
+// DBCounted answers a DBSelect that counts or ranks.
+//
+//	database → asker
+type DBCounted struct {
+	Context uint32
+	Count   uint64
+}
+
+func (*DBCounted) Type() Type       { return 5091 }
+func (m *DBCounted) String() string { return text(m) }
+func (m *DBCounted) Facts() Facts   { return Facts{Kind: Answer, Context: m.Context} }
+
+func (m *DBCounted) code(c *coder) {
+	num(c, "context", &m.Context)
+	num(c, "count", &m.Count)
+}
