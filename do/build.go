@@ -138,6 +138,13 @@ func (s *Schema) add(d *ClassDecl) error {
 	if err := c.linearise(); err != nil {
 		return err
 	}
+	if err := d.Traits.check(); err != nil {
+		return err
+	}
+	c.ownTraits = d.Traits
+	for _, a := range c.linear {
+		c.traits = a.ownTraits.with(c.traits)
+	}
 	if err := c.checkOwn(); err != nil {
 		return err
 	}
@@ -154,6 +161,7 @@ func (s *Schema) add(d *ClassDecl) error {
 	}
 	h.Sum(c.summary[:0])
 	s.marks |= c.marks
+	s.traits = s.traits.with(c.traits)
 	c.patchable = slices.ContainsFunc(c.stored, (*Field).Patchable)
 	s.classes = append(s.classes, c)
 	s.byName[c.name] = c

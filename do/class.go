@@ -148,9 +148,11 @@ type Class struct {
 	fields  []*Field
 	stored  []*Field
 	byName  map[string]*Field
-	marks   fields.Keyword // those of fields.Marks that its fields have
+	marks   fields.Keyword // see Marks
 	text    string
 	summary [32]byte
+
+	traits, ownTraits Traits
 
 	input, predicted *Field
 	patchable        bool // one of its fields is
@@ -220,7 +222,7 @@ func (c *Class) Marked(k fields.Keyword) *Field {
 	return nil
 }
 
-// Marks returns which of fields.Marks fields of the class have.
+// Marks returns which of fields.Marks and fields.Watch the fields of the class have.
 func (c *Class) Marks() fields.Keyword { return c.marks }
 
 func (c *Class) String() string { return c.name }

@@ -130,7 +130,7 @@ func Merge(cluster, offered *Schema) (*Schema, error) {
 
 // decl returns the declaration of a class.
 func (c *Class) decl() ClassDecl {
-	return ClassDecl{Name: c.name, Parents: mapped(c.parents, (*Class).Name), Fields: slices.Clone(c.own)}
+	return ClassDecl{Name: c.name, Parents: mapped(c.parents, (*Class).Name), Fields: slices.Clone(c.own), Traits: c.ownTraits}
 }
 
 // mergeUberDOGs returns the bindings of the first schema, and those that only the second has.

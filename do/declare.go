@@ -15,6 +15,7 @@ type ClassDecl struct {
 	Name    string
 	Parents []string // declared before it, in the order for C3
 	Fields  []FieldDecl
+	Traits  Traits
 	At      Position // for error messages
 }
 
@@ -201,6 +202,19 @@ var keywordRules = []keywordRule{
 	{inState, both(fields.Party, fields.Latest), "latest values are sent to everybody who sees the object: not with party"},
 	{inState, without(fields.Party, fields.Required|fields.RAM), "party needs required or ram: who joins the party is shown the value"},
 	{inState, both(fields.PartyID, clients), "AIs say who is in a party: partyid cannot be clsend or ownsend"},
+	{inEvent | inCall, has(fields.Watch), "watch is about the value of a state field"},
+	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Watch) && !namesObjects(f.Type) }, "watch needs the type do.ID or []do.ID"},
+	{inState, without(fields.Watch, fields.OwnRecv), "watch needs ownrecv: it is about the owner's client"},
+	{inState, without(fields.Watch, inMemory), "watch needs required or ram: agents read it"},
+	{inState, both(fields.Watch, fields.Latest), "watch cannot be latest: each of its values counts"},
+	{inState, func(f *FieldDecl) bool {
+		return both(fields.Watch, clients)(f) && !f.Keywords.Has(fields.Review)
+	}, "watch with clsend or ownsend would let a client watch any object: add review, or let the AI set it"},
+}
+
+// namesObjects reports whether t is an id or a slice of ids.
+func namesObjects(t *fields.Type) bool {
+	return t.Kind() == fields.KindID || t.Kind() == fields.KindSlice && t.Elem().Kind() == fields.KindID
 }
 
 // indexable reports whether a database can hold a value of kind k in an ordinary indexed column.
@@ -221,6 +235,7 @@ func (c *Class) ownAt(name string) Position {
 // setMarks finds the keywords of fields.Marks. Each may be used once, and other keywords may need one of them.
 func (c *Class) setMarks() error {
 	for _, f := range c.fields {
+		c.marks |= f.Keywords & fields.Watch
 		k := f.Keywords & fields.Marks
 		if f.Kind != FieldState || k == 0 {
 			continue

@@ -56,6 +56,9 @@ func (d *differences) class(a, b *Class) {
 	if pa, pb := mapped(a.parents, (*Class).Name), mapped(b.parents, (*Class).Name); !slices.Equal(pa, pb) {
 		d.wrong("class %s has the parents %q in the old schema and %q in the new", a, pa, pb)
 	}
+	if a.ownTraits != b.ownTraits {
+		d.wrong("class %s has the traits %q in the old schema and %q in the new", a, a.ownTraits, b.ownTraits)
+	}
 	n := min(len(a.own), len(b.own))
 	for i := range n {
 		x, y := fieldLine(&a.own[i]), fieldLine(&b.own[i])

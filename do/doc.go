@@ -53,6 +53,8 @@
 // Words with a value (min=, max=, pattern=, default=, rate=, ...) are constraints: see [fields.Tag]. The client agent checks them before a
 // set enters the cluster, and the state server checks them again.
 //
+// The tag of the embedded Object is about the whole class: see [Traits] for aimove, private and autodelete.
+//
 // A call may take 10 s. Give one that waits for a player more, as in do:"ownsend,timeout=60s". Its handler has the same deadline.
 //
 // # Parties
@@ -65,7 +67,7 @@
 //
 // An object is in the party whose number it has, and whoever owns an object is in that object's party. So an AI forms a party by
 // giving some avatars the same number. From then on each player hears of the party fields of all objects in the party that it sees,
-// and is shown their present values. For a member in another zone, add an interest there.
+// and is shown their present values. To show members in other zones, name them in a field with the keyword watch.
 //
 // A player who leaves the party hears of no further changes. The values that its client has are not taken back. The owner of an object
 // counts as a member even if the object is in no party, and AIs that watch the zone see party fields like any other.

@@ -93,13 +93,14 @@ func (p *parser) uberdog() {
 	p.Advance()
 }
 
-// class parses the rest of dclass NAME [: PARENT, ...] { field ... };
+// class parses the rest of dclass NAME [: PARENT, ...] [TRAITS] { field ... };
 func (p *parser) class() {
 	d := ClassDecl{At: p.Tok.At}
 	d.Name = p.word("the name of a class")
 	if p.Accept(":") {
 		d.Parents = p.list("the name of a parent")
 	}
+	d.Traits = Traits(p.Traits())
 	p.Expect("{")
 	for p.Before("}") {
 		d.Fields = append(d.Fields, p.field())

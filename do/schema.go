@@ -13,6 +13,7 @@ type Schema struct {
 	uberdogs []Binding
 	fields   int // over all classes, inherited ones included
 	marks    fields.Keyword
+	traits   Traits
 	text     []byte
 	summary  [32]byte
 }
@@ -50,7 +51,7 @@ func (s *Schema) ByNumber(n uint32) *Class {
 // UberDOGs returns the bindings, ascending by id. The caller must not change the slice.
 func (s *Schema) UberDOGs() []Binding { return s.uberdogs }
 
-// Marks returns which of fields.Marks any of the classes has.
+// Marks returns which of fields.Marks and fields.Watch any of the classes has.
 func (s *Schema) Marks() fields.Keyword { return s.marks }
 
 // Text returns the canonical text of the schema, which ParseSchema parses. The caller must not change it.

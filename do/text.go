@@ -51,7 +51,7 @@ func classText(c *Class) string {
 		}
 		b.WriteString(p.name)
 	}
-	b.WriteString(" {\n")
+	b.WriteString(c.ownTraits.text() + " {\n")
 	for i := range c.own {
 		b.WriteString("  ")
 		fieldText(&b, &c.own[i])

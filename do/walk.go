@@ -88,6 +88,13 @@ func (w *walker) objects(rt reflect.Type, base uintptr) {
 // embedded reads an embedded struct: Object, or a parent.
 func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fail func(string, ...any) error) error {
 	tag, tagged := f.Tag.Lookup("do")
+	if tagged && f.Type == objectType {
+		var err error
+		if d.Traits, err = parseTraits(tag); err != nil {
+			return fail("the tag of do.Object: %v", err)
+		}
+		tagged = false
+	}
 	switch {
 	case tagged && (tag != "shared" || len(d.Parents) == 0):
 		return fail("%s is embedded and has the tag do:%q: only a parent behind another has one, which is shared", f.Name, tag)

@@ -92,6 +92,10 @@ const (
 	// NoCase: a unique string is unique, found and ordered regardless of case, in all scripts of Unicode: "Aria" and "ARIA" are one name,
 	// and so are "Straße" and "STRASSE". The value keeps its spelling.
 	NoCase
+
+	// Watch: the client that owns the object sees the objects that this do.ID or []do.ID names, wherever they are: the members of its
+	// party, or its friends. It needs ownrecv. See docs/games/access.md.
+	Watch
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -99,7 +103,7 @@ const (
 const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 
 // keywordNames is in the order of the bits.
-const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase"
+const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase watch"
 
 var allKeywords = strings.Fields(keywordNames)
 

@@ -21,6 +21,7 @@ type Op struct {
 	Class    uint32      // OpCreate
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
+	Within   bool        // OpMove: refused unless the object has the parent of Location already
 }
 
 func (m *Op) code(c *coder) {
@@ -34,6 +35,9 @@ func (m *Op) code(c *coder) {
 	num(c, "class", &m.Class)
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
+	if c.optional(!m.Within) {
+		c.bool("within", &m.Within)
+	}
 }
 
 // OpKind is what an Op does.

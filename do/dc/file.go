@@ -43,6 +43,7 @@ type class struct {
 	isStruct    bool
 	choice      *switchDecl // of a switch
 	parents     []*class
+	traits      do.Traits
 	constructor *field
 	fields      []*field
 	number      int // index in File.classes; -1 for a struct (rule 152)

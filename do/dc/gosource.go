@@ -102,7 +102,9 @@ func (g *generator) class(c *do.Class) {
 func (g *generator) embedded(c *do.Class) string {
 	var b strings.Builder
 	parents := c.Parents()
-	if len(parents) != 1 || len(c.Own()) == 0 {
+	if traits := c.OwnTraits().String(); traits != "" {
+		b.WriteString("do.Object " + goTag([]string{traits}) + "\n")
+	} else if len(parents) != 1 || len(c.Own()) == 0 {
 		b.WriteString("do.Object\n")
 	}
 	for i, p := range parents {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
 )
@@ -19,6 +20,9 @@ func (p *parser) class(listed bool) *class {
 	}
 	if p.Accept(":") {
 		p.parents(c)
+	}
+	if !c.isStruct {
+		c.traits = do.Traits(p.Traits())
 	}
 	p.enter()
 	defer p.leave()

@@ -98,7 +98,7 @@ func memberName(f *field) string {
 }
 
 func (m *mapper) class(c *class) (do.ClassDecl, error) {
-	d := do.ClassDecl{Name: exported(c.name), At: c.at}
+	d := do.ClassDecl{Name: exported(c.name), Traits: c.traits, At: c.at}
 	for _, p := range c.parents {
 		d.Parents = append(d.Parents, exported(p.name))
 	}

@@ -133,8 +133,33 @@ func (p *Parser[P]) Binding() (id, class string, anonymous bool) {
 }
 
 // Timeout parses timeout="30s" among the keywords of a field, if that comes next.
-func (p *Parser[P]) Timeout(d *time.Duration) bool {
-	if !p.Is("timeout") || !strings.HasPrefix(p.rest, "=") {
+func (p *Parser[P]) Timeout(d *time.Duration) bool { return p.duration("timeout", d) }
+
+// Traits has the members of do.Traits.
+type Traits struct {
+	AIMove     bool
+	Private    bool
+	AutoDelete time.Duration
+}
+
+// Traits parses the words between the head of a class and its fields.
+func (p *Parser[P]) Traits() (t Traits) {
+	for p.Err == nil {
+		switch {
+		case p.Accept("aimove"):
+			t.AIMove = true
+		case p.Accept("private"):
+			t.Private = true
+		case !p.duration("autodelete", &t.AutoDelete):
+			return t
+		}
+	}
+	return t
+}
+
+// duration parses WORD="30s", if that comes next.
+func (p *Parser[P]) duration(word string, d *time.Duration) bool {
+	if !p.Is(word) || !strings.HasPrefix(p.rest, "=") {
 		return false
 	}
 	p.Advance()

@@ -1,0 +1,94 @@
+package do
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Traits are the words in the tag of a class's embedded Object. Subclasses inherit them, and servers enforce them. See
+// docs/games/access.md.
+//
+//	type Dungeon struct {
+//		do.Object `do:"private,autodelete=5s"`
+//	}
+type Traits struct {
+	// AIMove (aimove): only AIs move the object. An owner that may set its position can still cross the cells of the grid that it is on.
+	AIMove bool
+
+	// Private (private): a client sees and enters the zones below the object only while it owns an object there, or if the game has
+	// permitted or opened them. Objects that are further down are not covered.
+	Private bool
+
+	// AutoDelete (autodelete=), from 1s to 1h: the state server deletes the object and everything below it when clients have owned none
+	// of these for that long. Rows stay in the database. Zero: never.
+	AutoDelete time.Duration
+}
+
+// String returns the traits as they are written in a tag.
+func (t Traits) String() string { return strings.Join(t.words(time.Duration.String), ",") }
+
+// text returns the traits as they are written in a schema, behind the head of a class.
+func (t Traits) text() string {
+	if t == (Traits{}) {
+		return ""
+	}
+	words := t.words(func(d time.Duration) string { return strconv.Quote(d.String()) })
+	return " " + thirdOpen + " " + strings.Join(words, " ") + " " + laterClose
+}
+
+func (t Traits) words(format func(time.Duration) string) (words []string) {
+	if t.AIMove {
+		words = append(words, "aimove")
+	}
+	if t.Private {
+		words = append(words, "private")
+	}
+	if t.AutoDelete != 0 {
+		words = append(words, "autodelete="+format(t.AutoDelete))
+	}
+	return words
+}
+
+// with adds the traits of o. If both have AutoDelete, that of t counts.
+func (t Traits) with(o Traits) Traits {
+	return Traits{AIMove: t.AIMove || o.AIMove, Private: t.Private || o.Private, AutoDelete: cmp.Or(t.AutoDelete, o.AutoDelete)}
+}
+
+func (t Traits) check() error {
+	if t.AutoDelete != 0 && (t.AutoDelete < time.Second || t.AutoDelete > time.Hour) {
+		return fmt.Errorf("%w: autodelete=%s: allowed is 1s to 1h", ErrSchema, t.AutoDelete)
+	}
+	return nil
+}
+
+// parseTraits parses the tag of an embedded Object.
+func parseTraits(tag string) (t Traits, err error) {
+	for word := range strings.SplitSeq(tag, ",") {
+		word = strings.TrimSpace(word)
+		switch name, value, _ := strings.Cut(word, "="); {
+		case word == "aimove":
+			t.AIMove = true
+		case word == "private":
+			t.Private = true
+		case name == "autodelete":
+			if t.AutoDelete, err = time.ParseDuration(value); err != nil || t.AutoDelete == 0 {
+				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
+			}
+		default:
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private and autodelete=", word)
+		}
+	}
+	return t, nil
+}
+
+// Traits returns the traits of the class, including inherited ones.
+func (c *Class) Traits() Traits { return c.traits }
+
+// OwnTraits returns the traits that the class declares itself.
+func (c *Class) OwnTraits() Traits { return c.ownTraits }
+
+// Traits returns the traits that any of the classes has.
+func (s *Schema) Traits() Traits { return s.traits }
