@@ -2,6 +2,7 @@ package dc
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -26,6 +27,9 @@ func randomSchema(classes int, pick func(n int) int) (*do.Schema, error) {
 		d := do.ClassDecl{Name: fmt.Sprintf("Class%d", i)}
 		if i > 0 && pick(3) == 0 {
 			d.Parents = []string{fmt.Sprintf("Class%d", pick(i))}
+		}
+		if pick(3) == 0 {
+			d.Traits = do.Traits{AIMove: pick(2) == 0, Private: pick(2) == 0, AutoDelete: time.Duration(pick(3)) * 45 * time.Second}
 		}
 		for range pick(8) {
 			total++
