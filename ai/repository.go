@@ -78,6 +78,8 @@ type Config struct {
 	// can create them again. Before it runs, the lost objects have had OnDelete, or OnDisable if the database has them, and the
 	// others have their present values. If it fails, it is repeated after a pause. nil: lost objects stay lost.
 	Restore func(ctx context.Context, r *Repository) error
+	// RestoreAtStart also runs Restore when the process begins, so that one function builds the world and repairs it.
+	RestoreAtStart bool
 }
 
 func (c *Config) validate(host repository.Host) error {
@@ -239,6 +241,13 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		return nil, fmt.Errorf("ai: connect: %s: %w", why, ctx.Err())
 	}
 	r.loop.Post(r.core.Begin)
+	if cfg.RestoreAtStart {
+		r.loop.Post(func() {
+			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start
+				r.core.Restore()
+			}
+		})
+	}
 	return r, nil
 }
 

@@ -2,7 +2,7 @@
 # Usage: scripts/need.sh
 #
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
-# PostgreSQL (initdb, postgres) and PgBouncer, nginx, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
+# PostgreSQL (initdb, postgres) and PgBouncer, nginx, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/testpg starts its own, in a temporary directory.
 set -euo pipefail
@@ -94,6 +94,8 @@ if ! command -v nginx >/dev/null && ! [ -x /usr/sbin/nginx ]; then
 	fi
 fi
 echo "nginx: $(command -v nginx || echo /usr/sbin/nginx)"
+command -v pebble >/dev/null || install Pebble pebble
+echo "Pebble: $(command -v pebble)"
 # The names that internal/test/browser looks for, too.
 have_chromium() {
 	command -v "${OTPD_CHROMIUM:-chromium}" || command -v chromium-browser || command -v google-chrome

@@ -3,15 +3,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -44,18 +41,13 @@ func main() { os.Exit(execute(os.Args[1:])) }
 // execute runs one command line and returns the exit status: 0, 1 for a failure, 2 for a wrong command line or configuration.
 func execute(args []string) int {
 	args = habits(args)
-	forgetEmpty()
 	c, k, err := parse(args)
 	if err != nil {
 		printError(err)
 		return 2
 	}
 	defer collector.Start()()
-	again := rereader(func() (daemon.Config, error) {
-		c, _, err := parse(args)
-		return c.Run.Config, err
-	})
-	if err := k.Run(again, c.sources); err != nil {
+	if err := k.Run(c.sources); err != nil {
 		printError(err)
 		return exitStatus(err)
 	}
@@ -76,35 +68,15 @@ func parse(args []string) (*cli, *kong.Context, error) {
 		kong.BindTo(os.Stdout, (*io.Writer)(nil)),
 		kong.BindTo(os.Stderr, (*noticeWriter)(nil)),
 	}
-	options = append(options, daemon.CommandLine()...)
-	path, given := configFile(args)
-	path, err := daemon.ExpandHome(path)
-	if err != nil {
-		return c, nil, fmt.Errorf("config: %w", err)
-	}
-	var file *daemon.File
-	if path != "" {
-		file, err = daemon.ReadFile(path)
-		if err != nil && (given || !os.IsNotExist(err)) {
-			return c, nil, err
-		}
-		if err == nil {
-			options = append(options, kong.Resolvers(file))
-		}
-	}
-	parser, err := kong.New(c, options...)
-	if err != nil {
-		return c, nil, err
-	}
-	k, err := parser.Parse(args)
-	c.Run.ConfigFile = path
-	if err == nil {
-		c.sources, err = daemon.Finish(k, file)
-	} else if failed, ok := errors.AsType[*kong.ParseError](err); ok && errors.Is(err, daemon.ErrConfig) {
-		sources, _ := daemon.Finish(failed.Context, file) // the first error is the one to report
-		err = sources.Locate(err)
-	}
-	return c, k, err
+	parsed, err := daemon.Parse(c, args, readsConfig(args), options...)
+	c.Run.ConfigFile, c.sources = parsed.File, parsed.Sources
+	return c, parsed.Context, err
+}
+
+// readsConfig reports whether the command of a command line reads the configuration file.
+func readsConfig(args []string) bool {
+	return len(args) > 0 && (slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) ||
+		args[0] == "config" && (slices.Contains(args, "check") || slices.Contains(args, "show")))
 }
 
 // noticeWriter is where a command says what is not a part of its result.
@@ -119,47 +91,6 @@ func habits(args []string) []string {
 		return append(slices.Clone(args[1:]), "--help")
 	}
 	return args
-}
-
-// forgetEmpty unsets empty environment variables, which Docker Compose and others pass for variables that are not set.
-func forgetEmpty() {
-	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); value == "" && strings.HasPrefix(name, "OTPD_") {
-			_ = os.Unsetenv(name) // it fails only for an empty name
-		}
-	}
-}
-
-// configFile returns the file of -c or --config, else the first existing file of the usual places. It is needed before the
-// command line is parsed, because its values are defaults of flags. Not all commands read one.
-func configFile(args []string) (path string, given bool) {
-	if len(args) == 0 || !slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) &&
-		(args[0] != "config" || !slices.Contains(args, "check") && !slices.Contains(args, "show")) {
-		return "", false
-	}
-	for i, a := range args {
-		switch {
-		case (a == "-c" || a == "--config") && i+1 < len(args):
-			return args[i+1], true
-		case strings.HasPrefix(a, "--config="):
-			return strings.TrimPrefix(a, "--config="), true
-		case strings.HasPrefix(a, "-c") && !strings.HasPrefix(a, "--") && len(a) > 2:
-			return strings.TrimPrefix(a[2:], "="), true
-		}
-	}
-	if p := os.Getenv("OTPD_CONFIG"); p != "" {
-		return p, true
-	}
-	places := []string{"otpd.yaml"}
-	if dir, err := os.UserConfigDir(); err == nil {
-		places = append(places, filepath.Join(dir, "otpd", "otpd.yaml"))
-	}
-	for _, p := range append(places, "/etc/otpd/otpd.yaml") {
-		if _, err := os.Stat(p); err == nil {
-			return p, false
-		}
-	}
-	return "", false
 }
 
 type versionCmd struct{}

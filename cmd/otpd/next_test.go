@@ -46,9 +46,3 @@ func TestDocsShowTheClientsPort(t *testing.T) {
 	require.NotEmpty(t, shown)
 	require.Equal(t, port, string(shown[1]))
 }
-
-func TestAddressesNearby(t *testing.T) {
-	for addr, want := range map[string]string{"[::]:7198": "127.0.0.1:7198", "0.0.0.0:7198": "127.0.0.1:7198", "192.0.2.1:7198": "192.0.2.1:7198", "[::1]:1": "[::1]:1"} {
-		require.Equal(t, want, near(addr))
-	}
-}

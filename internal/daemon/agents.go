@@ -102,7 +102,7 @@ func (d *Daemon) wayTo(address string, r *http.Request) string {
 		address = net.JoinHostPort(u.Hostname(), strconv.Itoa(int(at.Port())))
 	}
 	switch {
-	case d.cfg.Cert != "":
+	case d.cfg.trusted():
 		return "https://" + address + "/"
 	case d.cfg.Proxies != "":
 		return "//" + address + "/" // the proxy may have TLS

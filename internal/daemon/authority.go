@@ -12,7 +12,7 @@ import (
 )
 
 // issues reports whether clients see certificates that the cluster's own authority has issued. Without clients, cert is not read.
-func (c *Config) issues() bool { return c.Cluster && (c.Cert == "" || !c.has(roleAgent)) }
+func (c *Config) issues() bool { return c.Cluster && (!c.trusted() || !c.has(roleAgent)) }
 
 // openAuthority reads the cluster's authority from the database, where the first daemon puts it. Only those with the cluster's bus_token
 // can open it, so that one database does not get two clusters.

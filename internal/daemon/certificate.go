@@ -125,7 +125,7 @@ func (c *certified) same(o *certified) bool {
 
 // serving returns the TLS configuration of the agents, with the present certificate for each new client.
 func (d *Daemon) serving() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: d.challenge, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return &d.cert.Load().Certificate, nil
 	}}
 }
@@ -139,6 +139,8 @@ func (d *Daemon) renewed(cfg Config) (*certified, error) {
 		return nil, nil
 	case cfg.issues():
 		return d.issue(cfg)
+	case d.acme != nil: // see followACME
+		return nil, nil
 	case cfg.Cert == "" && time.Until(now.until) > 2*lookEvery:
 		return nil, nil
 	}

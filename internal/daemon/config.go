@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,8 +27,11 @@ type Config struct {
 	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"For how long the start waits for a database that is not up yet, or a PostgreSQL that is read-only; 0: not at all. A daemon of a cluster that ends waits as long, and at least 5s, if it can neither hand over nor save."`
 	Migrate    string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"Who makes the tables, columns and indexes that the game's schema needs: auto, the daemon; manual, otpd migrate up; empty: manual; with dev, the daemon, which then accepts any change of a class."`
-	Cert       string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Needed unless dev, cluster or proxies is set."`
+	Cert       string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Needed unless domain, dev, cluster or proxies is set."`
 	Key        string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
+	Domain     string        `yaml:"domain" env:"OTPD_DOMAIN" help:"The server's DNS name, such as play.example.com. The daemon gets and renews a certificate for it by ACME, which accepts the CA's terms of service. TCP port 443 of that name must lead to listen."`
+	ACMEURL    string        `name:"acme-url" yaml:"acme_url" default:"https://acme-v02.api.letsencrypt.org/directory" env:"OTPD_ACME_URL" help:"With domain: the directory URL of the certificate authority."`
+	ACMEEmail  string        `name:"acme-email" yaml:"acme_email" env:"OTPD_ACME_EMAIL" help:"With domain: where the certificate authority may write to you; empty: nowhere."`
 	Dev        bool          `yaml:"dev" env:"OTPD_DEV" help:"Development: make a self-signed certificate at start."`
 	Origins    string        `yaml:"origins" env:"OTPD_ORIGINS" list:"" help:"Sites whose pages may connect besides those of the daemon's own host, several with commas: https://play.example.com, or https://*.example.com. With a self-signed certificate those of this machine may, and no others without this."`
 	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" list:"" help:"Trusted reverse proxies and load balancers in front of the TCP port of listen: addresses or networks such as 10.0.0.0/8, several with commas. They need no TLS, and must name each client by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
@@ -100,6 +104,9 @@ func (c *Config) Validate() error {
 	if key, err := c.checkEdge(); err != nil {
 		return bad(key, "%w", err)
 	}
+	if key, err := c.checkACME(); err != nil {
+		return bad(key, "%w", err)
+	}
 	if err := c.checkRoles(); err != nil {
 		return bad("roles", "%w", err)
 	}
@@ -124,8 +131,8 @@ func (c *Config) Validate() error {
 		return bad("agents", "each listens on the next port, up to %d", c.lastPort())
 	case (c.Cert == "") != (c.Key == ""):
 		return bad("cert", "cert and key go together")
-	case c.Cert == "" && !c.Dev && !c.Cluster && len(words(c.Proxies)) == 0:
-		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one")
+	case !c.trusted() && !c.Dev && !c.Cluster && len(words(c.Proxies)) == 0:
+		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one, or domain for one from Let's Encrypt")
 	case c.Cluster && c.DB == "":
 		return bad("cluster", "several daemons meet in a PostgreSQL: set db to its postgres:// URL")
 	case c.Cluster && c.BusToken == "":
@@ -148,6 +155,14 @@ func (c *Config) Validate() error {
 		return bad("db", "want a postgres:// URL, or nothing for SQLite")
 	}
 	return c.checkPorts()
+}
+
+// OnlyLocal reports whether the settings can only be meant for development: nothing says how another machine could use this daemon.
+func (c *Config) OnlyLocal() bool {
+	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(words(c.Listen), func(addr string) bool {
+		host, _, _ := net.SplitHostPort(addr)
+		return host != "localhost" && !net.ParseIP(host).IsLoopback()
+	})
 }
 
 // manual reports whether only otpd migrate may change tables.

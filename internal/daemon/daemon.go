@@ -18,6 +18,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/crypto/acme/autocert"
+
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
@@ -39,6 +42,8 @@ type Daemon struct {
 	backend    *sqldb.Backend
 	hosting    hosting
 	world      world
+	game       Hosted
+	acme       *autocert.Manager    // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
 	authority  *authority.Authority // of the cluster, or nil
 	agents     []*clientagent.Agent
@@ -56,6 +61,8 @@ type Daemon struct {
 
 	cert    atomic.Pointer[certified] // the present certificate
 	changes chan change               // requests for the goroutine of keep
+
+	gameMetrics atomic.Pointer[ai.Measured] // nil: no game serves in this process
 
 	adminKey   string // allows to drain by the admin port
 	drainOrder sync.Mutex
@@ -129,8 +136,9 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Daemon, error) {
 	return start(ctx, cfg, log, origin{})
 }
 
-// origin is what a restarted daemon inherits.
+// origin is what a daemon gets besides its settings, from its program or from the daemon before it.
 type origin struct {
+	game   Hosted
 	cert   *certified // the old certificate, which clients know
 	schema *do.Schema // replaces the schema of the database
 }
@@ -140,6 +148,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return nil, err
 	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: crand.Text(), failed: make(chan error, 64), ended: make(chan struct{})}
+	d.game, d.acme = from.game, newACME(cfg)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.stop(nil))
@@ -163,7 +172,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if d.unlock, err = lock(cfg.Data); err != nil {
 		return d, fmt.Errorf("data directory: %w", err)
 	}
-	if cfg.Cert == "" && !cfg.issues() {
+	if !cfg.trusted() && !cfg.issues() {
 		cert, err := sameAsBefore(cfg.Data, d.cert.Load())
 		if err != nil {
 			return d, err
@@ -190,6 +199,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.startRoles(ctx, schema, from); err != nil {
 		return d, err
 	}
+	if err := d.startGame(ctx); err != nil {
+		return d, err
+	}
 	if err := d.startAgents(); err != nil {
 		return d, err
 	}
@@ -210,6 +222,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		defer look.Stop()
 		return d.keep(ctx, look.C)
 	})
+	if d.acme != nil && len(d.agents) > 0 {
+		d.serve(s, sctx, "domain", d.followACME)
+	}
 	d.serve(s, sctx, "load", d.load.Run)
 	if d.cluster != nil {
 		d.serve(s, sctx, "cluster", d.turnAway)

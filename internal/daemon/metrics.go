@@ -55,6 +55,18 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(name, help string, v float64, labels prometheus.Labels) {
 		ch <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, v)
 	}
+	if game := m.d.gameMetrics.Load(); game != nil {
+		for _, g := range (*game).Metrics() {
+			labels, kind := prometheus.Labels{}, prometheus.GaugeValue
+			for i := 0; i+1 < len(g.Labels); i += 2 {
+				labels[g.Labels[i]] = g.Labels[i+1]
+			}
+			if g.Counter {
+				kind = prometheus.CounterValue
+			}
+			ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(g.Name, g.Help, nil, labels), kind, g.Value)
+		}
+	}
 	one := map[bool]float64{true: 1}
 	count("routed_total", "Messages sent by participants and peers.", stats.Director.Routed, nil)
 	count("routed_copies_total", "Copies put into inboxes and into queues to peers.", stats.Director.Delivered, nil)

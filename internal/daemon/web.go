@@ -59,7 +59,7 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 
 // web is how browsers are let in at the agent that listens on a port.
 func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
-	plain := d.cfg.Cert == ""
+	plain := !d.cfg.trusted()
 	info := func(r *http.Request) ClientInfo {
 		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL()}
 		if plain {
@@ -77,6 +77,9 @@ func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *lin
 	pages := Pages(info, schema)
 	pages.HandleFunc("GET /agent", d.serveAgent)
 	pages.HandleFunc("GET /agents", d.serveAgents)
+	if d.game.Page != nil {
+		pages.Handle("/", d.game.Page)
+	}
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &link.WebConfig{

@@ -90,6 +90,12 @@ func (a *AI) Restores() bool {
 	return a.ac.Restore != nil && !a.role.waitsForBegin() && (a.restorer.need || a.restorer.doubts || a.restorer.runs)
 }
 
+// Restore has AIConfig.Restore run, though nothing was lost.
+func (a *AI) Restore() {
+	a.restorer.need = true
+	a.restorer.begin(a)
+}
+
 // The pauses between two runs of Restore of which the first failed.
 const (
 	mendFirst = int64(200 * time.Millisecond)

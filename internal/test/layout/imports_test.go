@@ -37,7 +37,7 @@ ai/groups           : ai do                             # groups of accounts, as
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
-examples/...        : do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+examples/...        : server do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 otpdtest            : ai client database internal/cluster internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
@@ -47,6 +47,7 @@ internal/test/coretest : internal/repository do fields  # the game that the test
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
+server              : internal/daemon/... ai messagedirector do # a game's main, and the daemon in its process
 internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
 cmd/...             : *                                 # the commands
@@ -59,7 +60,7 @@ github.com/nats-io        : messagedirector internal/messagedirector internal/da
 github.com/quic-go        : internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
-github.com/alecthomas/kong : internal/daemon/... cmd/...                                                   # flags are the command's
+github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's
 github.com/prometheus     : internal/daemon/... cmd/... internal/metrics/...                               # cores count in plain integers
 `
 

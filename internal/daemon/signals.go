@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"context"
@@ -12,17 +12,17 @@ import (
 // process (timeout, npm, an IDE) often passes the signal on.
 const sameSignal = time.Second
 
-// untilSignal returns a context that ends with SIGINT or SIGTERM. A second signal, a moment later, ends the process at once. The
+// UntilSignal returns a context that ends with SIGINT or SIGTERM. A second signal, a moment later, ends the process at once. The
 // signals stay caught until the process ends, so that it is not killed during an orderly exit.
-func untilSignal() context.Context {
+func UntilSignal() context.Context {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) })
 	return ctx
 }
 
-// untilTerminated returns two contexts for a daemon. One ends with SIGINT or SIGTERM. The other ends when the daemon is to wait for
+// UntilTerminated returns two contexts for a daemon. One ends with SIGINT or SIGTERM. The other ends when the daemon is to wait for
 // nobody: with SIGINT, or with a second signal, a moment after SIGTERM. The next one ends the process at once.
-func untilTerminated() (told, hurried context.Context) {
+func UntilTerminated() (told, hurried context.Context) {
 	told, tell := context.WithCancel(context.Background())
 	hurried, hurry := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 1)

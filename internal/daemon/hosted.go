@@ -1,0 +1,52 @@
+package daemon
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/messagedirector"
+)
+
+// Hosted is what a daemon has of a game in its own process. Every part is optional.
+type Hosted struct {
+	// Page answers, at the port for clients, all paths that are not the daemon's.
+	Page http.Handler
+	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
+	Schema *do.Schema
+	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
+	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
+}
+
+// StartWith is Start for a daemon with a game in its process.
+func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (*Daemon, error) {
+	return start(ctx, cfg, log, origin{game: game, schema: game.Schema})
+}
+
+// startGame runs the game between States and agents: it is there when the first player comes, and still hears the last one leave.
+func (d *Daemon) startGame(ctx context.Context) error {
+	if d.game.Run == nil {
+		return nil
+	}
+	ready := make(chan struct{})
+	s, running := d.begin()
+	d.serve(s, running, "game", func(ctx context.Context) error {
+		return d.game.Run(ctx, d.director, func(m ai.Measured) {
+			d.gameMetrics.Store(&m)
+			close(ready)
+		})
+	})
+	if d.cluster != nil { // another daemon may have the game's role, for as long as it lives
+		return nil
+	}
+	select {
+	case <-ready:
+		return nil
+	case err := <-d.failed:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,19 @@
+// Package server is the main function of a game. The same program is a whole server, or joins a daemon that runs elsewhere:
+//
+//	func main() {
+//		server.Main(server.Game{Name: "chat", Classes: classes, Start: start, Restore: furnish, Page: page})
+//	}
+//
+//	go run .                                     # a whole server: open http://127.0.0.1:7198
+//	go run . --join file:otpd-data/join.url      # only the game, beside otpd run
+//
+// A whole server is the daemon of otpd run with the game in its process. It has the same flags, environment variables, otpd.yaml, signals
+// and admin port, and can be one of a cluster. Messages between game and daemon are not encoded and cross no socket. The price: a new
+// version of the game restarts the daemon, so players reconnect. With --join they stay connected.
+//
+// If a game's server listens on loopback, uses SQLite and has no certificate, it runs in dev mode without being told.
+//
+// In a cluster, one daemon at a time runs the game. The others serve players and wait for its role.
+//
+// This package links the NATS server and both database drivers. A program that only ever joins is half the size with ai.Connect.
+package server

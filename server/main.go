@@ -1,0 +1,185 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/collector"
+	"github.com/otpd/otpd/internal/daemon/printable"
+)
+
+// Main runs the game as the command line says, and exits: with 0 after SIGINT or SIGTERM, 1 after a failure, and 2 for a wrong command
+// line or configuration. --help lists the flags.
+func Main(game Game) {
+	collector.Start()
+	err := Run(game, os.Args[1:]...)
+	if err == nil {
+		os.Exit(0)
+	}
+	fmt.Fprintf(os.Stderr, "%s: %s\n", cmp.Or(game.Name, "otpd"), printable.Lines(err.Error()))
+	if errors.Is(err, ErrConfig) {
+		os.Exit(2)
+	}
+	os.Exit(1)
+}
+
+// Run is Main with the given arguments, and returns instead of exiting. It handles the signals of the process, and sets slog's default
+// logger. A whole server ends at once on SIGINT, lets its players leave first on SIGTERM, and reads its configuration again on SIGHUP.
+func Run(game Game, args ...string) error {
+	o, err := parse(game, args)
+	if err != nil {
+		return err
+	}
+	if o.PrintSchema {
+		r, err := game.registry()
+		if err == nil {
+			_, err = os.Stdout.Write(r.Schema().Text())
+		}
+		return err
+	}
+	p := &process{game: game, options: o, log: o.logger()}
+	if !game.isZero() {
+		slog.SetDefault(p.log)
+	}
+	if o.Join != "" {
+		return p.join(daemon.UntilSignal())
+	}
+	return p.serve()
+}
+
+// process is a program that Run runs.
+type process struct {
+	game    Game
+	options *options
+	log     *slog.Logger
+}
+
+// join runs only the game.
+func (p *process) join(ctx context.Context) error {
+	registry, err := p.game.registry()
+	if err != nil {
+		return err
+	}
+	var metrics net.Listener
+	if p.options.Metrics != "" {
+		if metrics, err = net.Listen("tcp", p.options.Metrics); err != nil {
+			return fmt.Errorf("metrics: %w", err)
+		}
+		defer metrics.Close()
+	}
+	cfg := ai.Config{Registry: registry, URL: p.options.Join, Log: p.log, Dev: p.options.Settings.Dev}
+	return p.game.run(ctx, cfg, func(m ai.Measured) {
+		if metrics != nil {
+			page := http.Server{Handler: ai.MetricsHandler(m), ReadHeaderTimeout: 5 * time.Second}
+			go func() { _ = page.Serve(metrics) }() // until the listener is closed
+		}
+		p.log.Info("ready", "game", p.game.Name)
+	})
+}
+
+// serve runs a whole server.
+func (p *process) serve() error {
+	ctx, hurried := daemon.UntilTerminated()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // registered before the start, so that a SIGHUP during it does not end the process
+	d, err := start(ctx, p.game, p.options, p.log)
+	if err != nil && ctx.Err() != nil {
+		p.log.Info("stopped before it was ready", "err", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	p.announce(d)
+	for {
+		err := p.await(ctx, hurried, d, hangups)
+		var over daemon.StartOver
+		if ctx.Err() != nil || !errors.As(err, &over) {
+			return err
+		}
+		if d, err = d.Again(ctx, over); err != nil {
+			return err
+		}
+		p.log.Info("ready again")
+	}
+}
+
+func (p *process) announce(d *daemon.Daemon) {
+	cfg := p.options.config()
+	for _, warning := range cfg.Warnings() {
+		p.log.Warn(warning)
+	}
+	for _, a := range d.Addrs() {
+		p.log.Info("clients connect by QUIC", "addr", a.String())
+	}
+	p.log.Info("ready", "config", p.options.ConfigFile, "data", cfg.Data, "admin", d.AdminAddr(), "bus", d.BusAddr())
+	switch {
+	case !cfg.Dev || len(d.Addrs()) == 0:
+	case p.game.isZero():
+		fmt.Print(next(d, cfg.Data))
+	case p.game.Page != nil && cfg.Cert == "" && cfg.Domain == "":
+		fmt.Printf("\n%s runs in dev mode. Play at http://%s\n\n", p.game.Name, near(d.Addrs()[0].String()))
+	}
+}
+
+// await waits for the end of d, after a signal or because its terminal was closed. Other hangups reload the configuration.
+func (p *process) await(ctx, hurried context.Context, d *daemon.Daemon, hangups <-chan os.Signal) error {
+	ended := make(chan error, 1)
+	go func() { ended <- d.Wait() }()
+	told := ctx.Done()
+	for {
+		select {
+		case <-hangups:
+			if !terminalIsGone(os.Stderr) {
+				p.reload(hurried, d)
+				continue
+			}
+		case <-told:
+			told = nil
+			if hurried.Err() == nil {
+				cfg := p.options.config()
+				o := cfg.Draining()
+				o.Told = true
+				d.Drain(o)
+			}
+			continue
+		case <-hurried.Done():
+		case err := <-ended:
+			return err
+		}
+		return d.Stop()
+	}
+}
+
+// reload applies the settings that can change while the daemon runs.
+func (p *process) reload(ctx context.Context, d *daemon.Daemon) {
+	game := p.game
+	game.Flags = nil // they were set at the start
+	o, err := parse(game, p.options.args)
+	if err == nil {
+		err = d.Reload(ctx, o.config())
+	}
+	if err != nil {
+		p.log.Error("SIGHUP: nothing has changed: correct the configuration, and send it again", "err", err)
+		return
+	}
+	p.log.Info("SIGHUP: the configuration was read again")
+	p.options.setLevel(o.Settings.LogLevel)
+}
+
+// terminalIsGone reports whether f was a terminal that has been closed, which also sends a SIGHUP.
+func terminalIsGone(f *os.File) bool {
+	_, err := f.Write(nil)
+	return errors.Is(err, syscall.EIO)
+}
