@@ -71,7 +71,7 @@ type Agent struct {
 
 	stats   atomic.Pointer[Stats]
 	schema  atomic.Pointer[do.Schema] // the State's, nil before it has one
-	perAddr atomic.Int64              // see SetPerAddress
+	perAddr link.PerAddress
 	latency Histogram
 	wg      sync.WaitGroup
 	cutting sync.WaitGroup // see cut
@@ -80,7 +80,6 @@ type Agent struct {
 	state   *State
 	out     wire.Outbox
 	peers   map[do.ID]*peer
-	byHost  map[string]int
 	batch   []wire.Message
 	ticked  time.Time
 	flushed time.Time
@@ -112,7 +111,7 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 	a := &Agent{
 		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state,
 		opened: make(chan *peer), input: make(chan timed, inputQueue), orders: make(chan func()), ended: make(chan struct{}), closed: make(chan error, 1),
-		peers: map[do.ID]*peer{}, byHost: map[string]int{}, pace: newPace(cfg.FlushMost),
+		peers: map[do.ID]*peer{}, pace: newPace(cfg.FlushMost),
 	}
 	a.stats.Store(&Stats{})
 	a.SetPerAddress(cfg.PerAddress)
@@ -120,7 +119,7 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 }
 
 // SetPerAddress changes AgentConfig.PerAddress for new connections. It is safe for concurrent use.
-func (a *Agent) SetPerAddress(n int) { a.perAddr.Store(int64(n)) }
+func (a *Agent) SetPerAddress(n int) { a.perAddr.SetLimit(n) }
 
 // Stats returns a recent copy of the State's counters. It is safe for concurrent use.
 func (a *Agent) Stats() Stats { return *a.stats.Load() }
@@ -441,9 +440,7 @@ func (a *Agent) deliver(o *Out) {
 	if o.Close {
 		a.cut(p, o)
 		delete(a.peers, o.Session)
-		if a.byHost[p.host]--; a.byHost[p.host] <= 0 {
-			delete(a.byHost, p.host)
-		}
+		a.perAddr.Release(p.host)
 		if o.GoesOn {
 			a.log.Info("session without a connection", "session", o.Of)
 		} else {
@@ -472,12 +469,11 @@ func (a *Agent) cut(p *peer, o *Out) {
 
 // open starts a session for a new connection.
 func (a *Agent) open(p *peer) {
-	if most := int(a.perAddr.Load()); most > 0 && a.byHost[p.host] >= most {
+	var fits bool
+	if p.host, fits = a.perAddr.Admit(p.conn); !fits {
 		p.closed()
-		_ = p.conn.Close(wire.ReasonFull, fmt.Sprintf("too many connections from this address: the limit is %d", most))
 		return
 	}
-	a.byHost[p.host]++
 	a.peers[p.id] = p
 	a.log.Debug("session opened", "session", p.id, "remote", p.conn.RemoteAddr())
 	token := make([]byte, wire.TokenSize)

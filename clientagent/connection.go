@@ -61,7 +61,7 @@ type carrier struct {
 	lossy         bool // it has datagrams, or one before had: the newest of the latest values may have been lost
 }
 
-func (c *carrier) byTCP() bool { return c.kind == "websocket" }
+func (c *carrier) byTCP() bool { return link.OverTCP(c.kind) }
 
 // open starts a connection on a carrier that the shell has accepted.
 func (c *connection) open(b *wire.SessionOpened) {

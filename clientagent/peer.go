@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
-	"net/netip"
 	"runtime"
 	"slices"
 	"sync"
@@ -30,7 +28,7 @@ type peer struct {
 
 	a      *Agent
 	id     do.ID
-	host   string
+	host   string          // as link.PerAddress counts it
 	ended  context.Context // done when the connection is closed
 	closed context.CancelFunc
 	reads  chan struct{} // closed when the reader of the stream has ended
@@ -39,9 +37,9 @@ type peer struct {
 }
 
 func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {
-	p := &peer{a: a, id: id, conn: conn, host: hostOf(conn.RemoteAddr()), reads: make(chan struct{})}
+	p := &peer{a: a, id: id, conn: conn, reads: make(chan struct{})}
 	// QUIC only takes the bytes over. A write to TCP does all the work, which other cores should do if there are some.
-	p.direct = link.Carrier(conn) != "websocket" || runtime.GOMAXPROCS(0) <= 2
+	p.direct = !link.OverTCP(link.Carrier(conn)) || runtime.GOMAXPROCS(0) <= 2
 	p.ended, p.closed = context.WithCancel(context.Background())
 	p.w.wake = make(chan struct{}, 1)
 	return p
@@ -53,21 +51,6 @@ func (p *peer) session() do.ID {
 		return *id
 	}
 	return p.id
-}
-
-// hostOf returns what counts as one address. A host with IPv6 usually has a /64 network and could use another address
-// each time (RFC 6177).
-func hostOf(addr net.Addr) string {
-	at, err := netip.ParseAddrPort(addr.String())
-	if err != nil {
-		return addr.String() // no internet address
-	}
-	ip := at.Addr().Unmap()
-	if ip.Is4() {
-		return ip.String()
-	}
-	network, _ := ip.WithZone("").Prefix(64)
-	return network.String()
 }
 
 // read passes the frames of the stream to the agent. It pauses while a receiver of the session's messages is

@@ -43,9 +43,13 @@ type Conn interface {
 	LocalAddr() net.Addr
 }
 
-// Carrier names what carries a connection: "quic", "webtransport", "websocket", or "" for others.
+// Carrier names what carries a connection: "quic", "webtransport", "websocket", "tcp", "tls", or "" for others.
 func Carrier(c Conn) string {
-	switch c.(type) {
+	switch c := c.(type) {
+	case *bareConn:
+		return c.carrier()
+	case *lineConn:
+		return c.carrier()
 	case *quicConn:
 		return "quic"
 	case *webTransportConn:
@@ -54,6 +58,11 @@ func Carrier(c Conn) string {
 		return "websocket"
 	}
 	return ""
+}
+
+// OverTCP reports whether a carrier runs over TCP.
+func OverTCP(carrier string) bool {
+	return carrier == "websocket" || carrier == "tcp" || carrier == "tls"
 }
 
 // Listener accepts the connections of clients.

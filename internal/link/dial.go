@@ -22,6 +22,7 @@ type DialConfig struct {
 	TLS         *tls.Config   // nil: the system's roots. ALPN and, if empty, ServerName are set. See Pinned for development
 	IdleTimeout time.Duration // as in ListenConfig; the shorter one of both ends applies
 	NoDatagrams bool          // for networks that drop or corrupt them, and for tests
+	Protocol    string        // as in ListenConfig
 	Tickets     *Tickets      // of the client's earlier connections to that agent; nil: there are none, and none are kept
 }
 
@@ -73,7 +74,7 @@ func (d *Dialer) dial(ctx context.Context, addr string, cfg DialConfig) (Conn, e
 	if cfg.TLS != nil {
 		tlsConf = cfg.TLS.Clone()
 	}
-	tlsConf.NextProtos = []string{ALPN}
+	tlsConf.NextProtos = []string{cmp.Or(cfg.Protocol, ALPN)}
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
@@ -103,6 +104,9 @@ func (d *Dialer) dial(ctx context.Context, addr string, cfg DialConfig) (Conn, e
 		return nil, err
 	}
 	stream, err := conn.OpenStreamSync(ctx)
+	if err == nil && tlsConf.NextProtos[0] != ALPN {
+		announce(conn)
+	}
 	if err != nil {
 		_ = conn.CloseWithError(quic.ApplicationErrorCode(wire.Reason(0)), "")
 		free()
@@ -110,6 +114,14 @@ func (d *Dialer) dial(ctx context.Context, addr string, cfg DialConfig) (Conn, e
 	}
 	context.AfterFunc(conn.Context(), free)
 	return newConn(conn, stream, free), nil
+}
+
+// announce lets the server know of the first stream before it has any bytes, so that the server can speak first. The end of a second stream
+// opens all before it (RFC 9000, 3.2).
+func announce(conn *quic.Conn) {
+	if second, err := conn.OpenStream(); err == nil {
+		_ = second.Close()
+	}
 }
 
 // resolve is net.ResolveUDPAddr, which also prefers IPv4, with a context.

@@ -11,6 +11,10 @@
 //   - WebSocket ([DialWebSocket]), in TCP, is for browsers and networks without UDP. It has no datagrams. Its binary messages are
 //     pieces of the stream; a close code is 4000 and the reason. At [JSONPath] clients send and get text with JSON instead.
 //
+// A Listener has one or more [Endpoint]s. Those with tcp:// or tls:// carry a bare stream, which for an agent has JSON lines.
+//
+// The public package link gives the same listeners and connections to other servers, by [Stream].
+//
 // [DialAny] takes QUIC, or WebSocket where UDP does not get through.
 //
 // WebSockets also pass through proxies: a reverse proxy in front of the agent ([WebConfig], [ParseURL]), and the one that HTTPS_PROXY names

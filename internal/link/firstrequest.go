@@ -19,24 +19,9 @@ import (
 // firstRequests are buffers for first requests. Longer ones are left to the HTTP server.
 var firstRequests = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 2<<10) }}
 
-// acceptAgain is when to look again if the system has no room for another connection.
-const acceptAgain = 10 * time.Millisecond
-
 // accept meets clients until the port is closed.
 func (s *webSockets) accept() {
-	defer s.l.dropTCP()
-	for {
-		c, err := s.tcp.Accept()
-		switch {
-		case err == nil:
-			s.l.gate.admit()
-			s.meeting.Go(func() { s.meet(c) })
-		case errors.Is(err, net.ErrClosed):
-			return
-		default:
-			time.Sleep(acceptAgain)
-		}
-	}
+	s.tcp.each(func(c *tcpConn) { s.meeting.Go(func() { s.meet(c) }) })
 }
 
 // meet serves a client that asks for a WebSocket, and gives others to the HTTP server.

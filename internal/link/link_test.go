@@ -278,7 +278,7 @@ func TestAcceptEndsWithTheSocket(t *testing.T) {
 	require.NoError(t, err)
 	l, err := Listen(ListenConfig{Addr: "127.0.0.1:0", TLS: Serving(cert)})
 	require.NoError(t, err)
-	require.NoError(t, l.(*listener).udp.Close())
+	require.NoError(t, l.(*listener).quics[0].udp.Close())
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	_, err = l.Accept(ctx)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -27,8 +28,14 @@ const ResetKeyLen = len(quic.StatelessResetKey{})
 
 // ListenConfig says how to serve the client link.
 type ListenConfig struct {
-	Addr string      // host:port for UDP; port 0 takes a free one
-	TLS  *tls.Config // with at least one certificate; ALPN is set
+	Addr    string      // one or more endpoints, with commas: see Endpoint
+	Sockets Sockets     // what Bind has returned, in place of Addr. They are the listener's, also if Listen fails
+	TLS     *tls.Config // with at least one certificate, unless all endpoints are tcp://; ALPN is set
+	// Protocol is the name in the handshake of QUIC. Default ALPN. With another one the streams need not have frames, and the server
+	// may speak first.
+	Protocol string
+	// Control sets options of each socket before it is bound, as in net.ListenConfig.
+	Control func(network, address string, c syscall.RawConn) error
 	// ResetKey, of ResetKeyLen bytes, lets clients notice at once that the process has died, if a new process has the same
 	// address and key, and the client sends more than a keep-alive (RFC 9000, 10.3). If it is empty, they notice after
 	// IdleTimeout.
@@ -47,14 +54,21 @@ type ListenConfig struct {
 	Unproven int
 	// Places limit the handshakes that run at the same time. nil: the listener has its own.
 	Places Places
-	// Web lets browsers in, too. nil: QUIC only.
+	// Web lets browsers in, too, and has the settings of all TCP ports. nil: QUIC only.
 	Web *WebConfig
 }
 
 func (c *ListenConfig) validate() error {
-	if c.TLS == nil || len(c.TLS.Certificates) == 0 && c.TLS.GetCertificate == nil && c.TLS.GetConfigForClient == nil {
-		return ErrNoCertificate
+	certified := c.TLS != nil && (len(c.TLS.Certificates) > 0 || c.TLS.GetCertificate != nil || c.TLS.GetConfigForClient != nil)
+	for _, b := range c.Sockets {
+		switch {
+		case b.Scheme != "tcp" && !certified:
+			return ErrNoCertificate
+		case b.Scheme != "" && c.Web == nil:
+			return errors.New("no settings for TCP")
+		}
 	}
+	c.Protocol = cmp.Or(c.Protocol, ALPN)
 	if n := len(c.ResetKey); n != 0 && n != ResetKeyLen {
 		return fmt.Errorf("reset key of %d bytes, want %d", n, ResetKeyLen)
 	}
@@ -71,78 +85,64 @@ func (c *ListenConfig) validate() error {
 // default of 4 bytes, two of 10,000 connections often had the same id, and a client was lost.
 const connectionID = 8
 
-// Listen serves the client link over QUIC, and to browsers if cfg says so.
-func Listen(cfg ListenConfig) (Listener, error) {
+// Listen serves the client link at all endpoints: over QUIC, and to browsers if cfg says so. The listener's Addr is that of the first.
+func Listen(cfg ListenConfig) (_ Listener, err error) {
+	if cfg.Sockets == nil {
+		if cfg.Sockets, err = cfg.Bind(); err != nil {
+			return nil, err
+		}
+	}
 	if err := cfg.validate(); err != nil {
-		return nil, fmt.Errorf("link: listen on %q: %w", cfg.Addr, err)
+		return nil, errors.Join(fmt.Errorf("link: listen on %q: %w", cfg.Addr, err), cfg.Sockets.Close())
 	}
-	udp, tcp, err := cfg.sockets()
-	if err != nil {
-		return nil, fmt.Errorf("link: listen on %q: %w", cfg.Addr, err)
-	}
-	packets := gather(udp)
-	l := &listener{
-		cfg: cfg,
-		udp: packets,
-		tr: &quic.Transport{
-			Conn: packets, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID,
-		},
-		ready: make(chan Conn),
-		gate:  newGate(cfg.Places),
-		conns: map[*quic.Conn]*arrival{},
-	}
+	l := &listener{cfg: cfg, ready: make(chan Conn), gate: newGate(cfg.Places), conns: map[*quic.Conn]*arrival{}}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	if len(cfg.ResetKey) > 0 {
-		key := quic.StatelessResetKey(cfg.ResetKey)
-		l.tr.StatelessResetKey = &key
-	}
-	conf := quicConfig(cfg.IdleTimeout)
-	conf.MaxIncomingStreams = 1
-	tlsConf := cfg.TLS.Clone()
-	tlsConf.NextProtos = []string{ALPN}
 	if cfg.Web != nil {
-		l.webTransport(tlsConf, conf)
+		l.h3 = l.webTransport()
 	}
-	if l.ln, err = l.tr.Listen(tlsConf, l.gate.gated(conf)); err != nil {
-		l.gate.players.Close()
-		l.cancel()
-		return nil, errors.Join(fmt.Errorf("link: listen on %q: %w", cfg.Addr, err), l.tr.Close(), udp.Close(), closeTCP(tcp))
-	}
-	l.wg.Go(l.run)
-	if tcp != nil {
-		l.web = newWebSockets(l, tcp)
+	for _, b := range cfg.Sockets {
+		if b.Scheme != "" {
+			l.serveBare(b)
+			continue
+		}
+		if err := l.serveQUIC(b.udp); err != nil {
+			return nil, errors.Join(fmt.Errorf("link: listen on %q: %w", b.Endpoint, err), l.Close())
+		}
+		if b.tcp != nil {
+			l.webs = append(l.webs, newWebSockets(l, b.tcp))
+		}
 	}
 	return l, nil
 }
 
-// portTries is how many free ports are tried until one is free in UDP and TCP.
-const portTries = 20
+// quicPort is a UDP socket that is served.
+type quicPort struct {
+	udp net.PacketConn
+	tr  *quic.Transport
+	ln  *quic.Listener
+}
 
-// sockets opens the UDP socket and, for WebSockets, the same port number in TCP, if nobody has that.
-func (c *ListenConfig) sockets() (udp *net.UDPConn, tcp *net.TCPListener, err error) {
-	addr, err := net.ResolveUDPAddr("udp", c.Addr)
-	if err != nil {
-		return nil, nil, err
+func (l *listener) serveQUIC(udp *net.UDPConn) (err error) {
+	cfg := &l.cfg
+	p := quicPort{udp: gather(udp)}
+	p.tr = &quic.Transport{Conn: p.udp, VerifySourceAddress: proving(cfg.Unproven), ConnectionIDLength: connectionID}
+	if len(cfg.ResetKey) > 0 {
+		key := quic.StatelessResetKey(cfg.ResetKey)
+		p.tr.StatelessResetKey = &key
 	}
-	for try := 1; ; try++ {
-		if udp, err = net.ListenUDP("udp", addr); err != nil || c.Web == nil || c.Web.NoWebSocket {
-			return udp, nil, err
-		}
-		at := udp.LocalAddr().(*net.UDPAddr)
-		tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: addr.IP, Port: at.Port, Zone: addr.Zone})
-		if err == nil {
-			return udp, tcp, nil
-		}
-		if addr.Port == 0 && try < portTries {
-			_ = udp.Close()
-			continue
-		}
-		if c.Web.Taken != nil {
-			c.Web.Taken(err)
-			return udp, nil, nil
-		}
-		return nil, nil, errors.Join(err, udp.Close())
+	conf := quicConfig(cfg.IdleTimeout)
+	conf.MaxIncomingStreams = 1
+	tlsConf := cfg.TLS.Clone()
+	tlsConf.NextProtos = []string{cfg.Protocol}
+	if cfg.Web != nil {
+		allowWebTransport(tlsConf, conf)
 	}
+	if p.ln, err = p.tr.Listen(tlsConf, l.gate.gated(conf)); err != nil {
+		return errors.Join(err, p.tr.Close(), p.udp.Close())
+	}
+	l.quics = append(l.quics, p)
+	l.wg.Go(func() { l.run(p.ln) })
+	return nil
 }
 
 // proving tells of each handshake that begins whether its client has to show first that it is where it says: so many in a
@@ -167,9 +167,7 @@ func proving(unproven int) func(net.Addr) bool {
 type listener struct {
 	// Set before run, then read-only.
 	cfg    ListenConfig
-	udp    net.PacketConn
-	tr     *quic.Transport
-	ln     *quic.Listener
+	quics  []quicPort
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -177,7 +175,7 @@ type listener struct {
 	ready chan Conn
 	gate  *gate
 	h3    *webtransport.Server // nil without browsers
-	web   *webSockets          // nil without
+	webs  []*webSockets
 
 	mu sync.Mutex
 	// Guarded by mu.
@@ -186,9 +184,9 @@ type listener struct {
 }
 
 // run accepts connections.
-func (l *listener) run() {
+func (l *listener) run(ln *quic.Listener) {
 	for {
-		conn, err := l.ln.Accept(l.ctx)
+		conn, err := ln.Accept(l.ctx)
 		if err != nil {
 			l.cancel() // the socket may have failed: Accept returns that
 			return
@@ -198,7 +196,7 @@ func (l *listener) run() {
 			continue
 		}
 		l.keep(a)
-		if conn.ConnectionState().TLS.NegotiatedProtocol == ALPN {
+		if conn.ConnectionState().TLS.NegotiatedProtocol == l.cfg.Protocol {
 			l.wg.Go(func() { l.open(a) })
 		} else {
 			l.wg.Go(func() { l.openWeb(a) })
@@ -247,22 +245,28 @@ func (l *listener) Accept(ctx context.Context) (Conn, error) {
 	}
 }
 
-func (l *listener) Addr() net.Addr { return l.udp.LocalAddr() }
+func (l *listener) Addr() net.Addr { return l.cfg.Sockets[0].addr() }
 
 // Close closes connections before the transport, which sends no close frames of its own.
 func (l *listener) Close() error {
 	l.cancel()
-	err := l.ln.Close()
+	var errs []error
+	for _, p := range l.quics {
+		errs = append(errs, p.ln.Close())
+	}
 	l.mu.Lock()
 	open := slices.Collect(maps.Keys(l.conns))
 	l.mu.Unlock()
 	for _, c := range open {
 		_ = c.CloseWithError(quic.ApplicationErrorCode(wire.ReasonShutdown), "shutting down")
 	}
-	if l.web != nil {
-		err = errors.Join(err, l.web.close())
+	for _, web := range l.webs {
+		errs = append(errs, web.close())
 	}
 	l.wg.Wait()
 	l.gate.players.Close()
-	return errors.Join(err, l.tr.Close(), l.udp.Close())
+	for _, p := range l.quics {
+		errs = append(errs, p.tr.Close(), p.udp.Close())
+	}
+	return errors.Join(append(errs, l.cfg.Sockets.Close())...)
 }

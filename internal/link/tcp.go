@@ -1,6 +1,7 @@
 package link
 
 import (
+	"errors"
 	"net"
 	"time"
 
@@ -29,6 +30,26 @@ func (t *tcpArrivals) Accept() (*tcpConn, error) {
 		conn.arrival = &arrival{drop: func(wire.Reason, string) { _ = conn.hangUp() }}
 		if t.l.arrive(conn.arrival) {
 			return conn, nil
+		}
+	}
+}
+
+// acceptAgain is when to look again if the system has no room for another connection.
+const acceptAgain = 10 * time.Millisecond
+
+// each calls meet for each connection, until the port is closed.
+func (t *tcpArrivals) each(meet func(*tcpConn)) {
+	defer t.l.dropTCP()
+	for {
+		c, err := t.Accept()
+		switch {
+		case err == nil:
+			t.l.gate.admit()
+			meet(c)
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			time.Sleep(acceptAgain)
 		}
 	}
 }

@@ -2,6 +2,12 @@
 
 package link
 
-import "net"
+import (
+	"net"
+	"syscall"
+	"time"
+)
 
 func keepLittle(*net.TCPConn) {}
+
+func limitUnacknowledged(syscall.Conn, time.Duration) {}

@@ -61,15 +61,23 @@ func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 			return context.WithValue(ctx, connKey{}, belowOf(c))
 		},
 	}
-	s.conf = l.cfg.TLS.Clone()
-	s.conf.MinVersion, s.conf.CipherSuites = tls.VersionTLS12, suitesOfTLS12
+	s.conf = l.tcpTLS()
 	s.conf.NextProtos = []string{"http/1.1"}
-	s.conf.DynamicRecordSizingDisabled = true // each record is a system call
-	l.gate.halved(s.conf)
 	l.wg.Go(func() { _ = s.http.Serve(&s.others) })
 	s.tcp = &tcpArrivals{TCPListener: tcp, l: l}
 	s.meeting.Go(s.accept)
 	return s
+}
+
+// tcpTLS returns the TLS configuration of a TCP port.
+func (l *listener) tcpTLS() *tls.Config {
+	conf := l.cfg.TLS.Clone()
+	if l.cfg.Protocol == ALPN { // other servers have chosen their own
+		conf.MinVersion, conf.CipherSuites = tls.VersionTLS12, suitesOfTLS12
+	}
+	conf.DynamicRecordSizingDisabled = true // each record is a system call
+	l.gate.halved(conf)
+	return conf
 }
 
 // ServeHTTP implements http.Handler.
@@ -192,9 +200,14 @@ func (s *webSockets) upgrade(conn net.Conn, early []byte, r *http.Request, below
 	}
 	s.l.hasOpened(below.arrival)
 	if below.pathOf(r) == JSONPath && s.l.cfg.Web.Schema != nil {
-		s.l.give(below.arrival, newJSONConn(c, r, s.l.cfg.Web))
+		if err := checkTag(r.URL.Query()); err != nil {
+			_ = c.Close(wire.ReasonBadType, err.Error())
+			return
+		}
+		s.l.give(below.arrival, newJSONConn(c, r.URL.Query(), s.l.cfg.Web))
 		return
 	}
+	c.in.messages = s.l.cfg.Protocol != ALPN // other protocols may be text
 	s.l.give(below.arrival, c)
 }
 
@@ -229,12 +242,4 @@ func (s *webSockets) close() error {
 	s.mu.Unlock()
 	s.open.Wait()
 	return err
-}
-
-// closeTCP closes a listener that may be nil.
-func closeTCP(l *net.TCPListener) error {
-	if l == nil {
-		return nil
-	}
-	return l.Close()
 }

@@ -9,11 +9,13 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	mrand "math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -219,6 +221,9 @@ func closedByPeer(p []byte) *ClosedError {
 
 func (c *webSocketConn) Write(p []byte) (int, error) {
 	if err := c.frame(wsBinary, p); err != nil {
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			_ = c.below.Close() // a part of the frame may have left, so the peer would take the next frame for its rest
+		}
 		if closed := c.closed.Load(); closed != nil {
 			err = closed
 		}
@@ -315,23 +320,25 @@ func (c *webSocketConn) Close(reason wire.Reason, text string) error {
 
 // close says once that the connection ends, and gives the peer a moment to read it and to close the connection itself.
 func (c *webSocketConn) close(why *ClosedError, code uint16) {
-	if !c.closed.CompareAndSwap(nil, why) {
-		return
+	if c.closed.CompareAndSwap(nil, why) {
+		go c.goodbye(why, code, time.Now().Add(lastWords))
 	}
+}
+
+// goodbye sends the close frame, and waits for the peer until the deadline.
+func (c *webSocketConn) goodbye(why *ClosedError, code uint16, deadline time.Time) {
 	text := why.Text
 	if len(text) > wsControlMax-2 { // a browser takes no half characters
 		text = strings.ToValidUTF8(text[:wsControlMax-2], "")
 	}
-	go func() {
-		_ = c.below.SetDeadline(time.Now().Add(lastWords)) // for a Write that is stuck, too
-		if err := c.frame(wsClose, append(binary.BigEndian.AppendUint16(nil, code), text...)); err == nil && !why.Remote {
-			_, _ = io.Copy(io.Discard, c.below)
-		}
-		_ = c.below.Close()
-		if c.ended != nil {
-			c.ended()
-		}
-	}()
+	_ = c.below.SetDeadline(deadline) // for a Write that is stuck, too
+	if err := c.frame(wsClose, append(binary.BigEndian.AppendUint16(nil, code), text...)); err == nil && !why.Remote {
+		_, _ = io.Copy(io.Discard, c.below)
+	}
+	_ = c.below.Close()
+	if c.ended != nil {
+		c.ended()
+	}
 }
 
 func (c *webSocketConn) RemoteAddr() net.Addr { return c.below.RemoteAddr() }

@@ -17,13 +17,17 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// webTransport prepares the listener for browsers. The protocol in the handshake tells them apart; the limits, which come before it,
+// allowWebTransport prepares a UDP port for browsers. The protocol in the handshake tells them apart; the limits, which come before it,
 // hold for all: HTTP/3 needs one stream more of each client, and three that go one way.
-func (l *listener) webTransport(tlsConf *tls.Config, conf *quic.Config) {
+func allowWebTransport(tlsConf *tls.Config, conf *quic.Config) {
 	tlsConf.NextProtos = append(tlsConf.NextProtos, http3.NextProtoH3)
 	conf.MaxIncomingStreams, conf.MaxIncomingUniStreams = 2, 3
 	conf.EnableStreamResetPartialDelivery = true
-	l.h3 = &webtransport.Server{
+}
+
+// webTransport returns the server for the connections of browsers.
+func (l *listener) webTransport() *webtransport.Server {
+	return &webtransport.Server{
 		H3: &http3.Server{Handler: http.HandlerFunc(l.upgrade), ConnContext: func(ctx context.Context, conn *quic.Conn) context.Context {
 			l.mu.Lock()
 			defer l.mu.Unlock()

@@ -33,7 +33,7 @@ type Sessions struct {
 // Client is what a client says of itself, and where it comes from.
 type Client struct {
 	Address string // host:port, as the agent sees it
-	Carrier string // quic, webtransport or websocket
+	Carrier string // quic, webtransport or websocket; tcp or tls for JSON lines
 	Version string // of the game
 	Meta    string // free text, such as platform and build
 }

@@ -25,6 +25,7 @@ internal/repository/aicore : internal/repository wire do fields     # the AI's p
 internal/repository/clientcore : internal/repository wire do fields # the client's pure core
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
+link                : internal/link wire                # the same listeners and connections, for servers of one's own
 internal/messagedirector : internal/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
@@ -37,7 +38,7 @@ ai/groups           : ai do                             # groups of accounts, as
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/typescript  :                                   # carries a file
-examples/...        : server do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+examples/...        : link server do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
 otpdtest            : ai client database internal/cluster internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
