@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -298,6 +299,7 @@ func TestPendingConnectionsAreBounded(t *testing.T) {
 	s.serve(echo)
 	echoes(t, first)
 	echoes(t, second)
+	require.NoError(t, errors.Join(first.Close(), second.Close()))
 }
 
 func TestProxyNamesItsClient(t *testing.T) {
