@@ -2,7 +2,7 @@
 
 export GOFLAGS ?= -buildvcs=false
 
-.PHONY: build test test-all install lint fuzz sim bench bench-check performance crash chaos networks mutants
+.PHONY: build test test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants
 
 # A program carries its commit where git can tell it: otpd version and otpd bench show it.
 STAMP := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
@@ -21,6 +21,10 @@ test-all:
 
 install:
 	go install -buildvcs=$(STAMP) ./cmd/otpd
+
+# release builds static programs for Linux, macOS and Windows, the npm package and their checksums, into bin/release.
+release:
+	@bash scripts/release.sh
 
 lint:
 	@bash scripts/test.sh build vet staticcheck format tidy bench

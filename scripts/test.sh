@@ -37,10 +37,18 @@ stage_tools() {
 
 stage_build() { go build ./...; }
 
-# Other systems have files of their own, which nothing else here compiles.
+# A release, for one processor of each system. Other systems have files of their own, which nothing else here compiles.
 stage_systems() {
-	GOOS=windows go build -o /dev/null ./cmd/otpd
-	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/otpd
+	out=$(mktemp -d)
+	trap 'rm -rf "$out"' EXIT
+	local native
+	native=$(go env GOOS)/$(go env GOARCH)
+	VERSION=test TARGETS="$native windows/amd64 darwin/arm64" bash scripts/release.sh "$out"
+	cd "$out"
+	sha256sum --check SHA256SUMS
+	"./otpd-test-${native/\//-}" version
+	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
+	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
 }
 
 stage_vet() { go vet ./...; }

@@ -25,6 +25,10 @@ type cli struct {
 	Status     statusCmd     `cmd:"" help:"Show how the daemons of a cluster are, or a single one."`
 	Partitions partitionsCmd `cmd:"" help:"Show which daemon has which partition, and move one."`
 	Drain      drainCmd      `cmd:"" help:"End a daemon when its players have left."`
+	Repl       replCmd       `cmd:"" help:"Play in a running world by typed commands or a script, as a player or as an AI."`
+	Bots       botsCmd       `cmd:"" help:"Run a script as many players."`
+	Completion completionCmd `cmd:"" help:"Print the script for shell completion: bash, zsh or fish."`
+	Complete   completeCmd   `cmd:"" hidden:"" help:"List the words that can follow; for the scripts of completion."`
 	Replay     replayCmd     `cmd:"" help:"Run recorded inputs again and show the messages."`
 	Bench      benchCmd      `cmd:"" help:"Measure whole paths."`
 	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`

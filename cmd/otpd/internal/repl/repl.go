@@ -1,0 +1,230 @@
+package repl
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/term"
+
+	"github.com/otpd/otpd/internal/daemon/printable"
+)
+
+// Config configures Run.
+type Config struct {
+	Server        // where a player connects
+	Join   string // instead: the join URL for an AI, or file: and its path
+	Script string // path; "": commands come from In
+	In     io.Reader
+	Out    io.Writer
+}
+
+// Run runs one session. With a script, or if In is no terminal, it returns the first failure.
+func Run(ctx context.Context, cfg Config) (err error) {
+	var sc *script
+	if cfg.Script != "" {
+		if sc, err = readScript(cfg.Script); err != nil {
+			return err
+		}
+	}
+	var c carrier
+	var classes *schema
+	if cfg.Join != "" {
+		c, classes, err = join(ctx, cfg.Join)
+	} else if classes, err = cfg.schema(ctx); err == nil {
+		c, err = cfg.dial(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	out := &output{w: cfg.Out}
+	s := newSession(c, classes, out.print)
+	defer s.close()
+	switch in, isFile := cfg.In.(*os.File); {
+	case sc != nil:
+		err = sc.run(ctx, sc.steps, func(st *step) error {
+			err := s.do(ctx, st)
+			if err != nil && st.try {
+				out.print("error: " + err.Error())
+			}
+			return err
+		})
+	case isFile && term.IsTerminal(int(in.Fd())):
+		err = s.interact(ctx, in, out)
+	default:
+		err = s.lines(ctx, cfg.In)
+	}
+	if errors.Is(err, errQuit) || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return nil
+	}
+	return err
+}
+
+// output prints lines for any goroutine. What players wrote cannot control the terminal.
+type output struct {
+	mu sync.Mutex
+	w  io.Writer // Guarded by mu.
+}
+
+func (o *output) print(line string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	fmt.Fprintln(o.w, strings.ReplaceAll(printable.JSON(line), "\n", `\n`))
+}
+
+func (o *output) redirect(w io.Writer) (before io.Writer) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	before, o.w = o.w, w
+	return before
+}
+
+// lines runs the commands of a pipe as they come.
+func (s *session) lines(ctx context.Context, in io.Reader) error {
+	lines := bufio.NewReader(in)
+	for n := 1; ; n++ {
+		line, ended := awaitLine(ctx, func() (string, error) { return lines.ReadString('\n') })
+		st, err := parseStep(strings.TrimPrefix(line, "\ufeff"))
+		if err == nil && st.verb != "" {
+			if err = s.do(ctx, &st); err != nil && st.try && !errors.Is(err, errEnded) {
+				s.print("error: " + err.Error())
+				err = nil
+			}
+		}
+		switch {
+		case err != nil:
+			return fmt.Errorf("line %d: %w", n, err)
+		case errors.Is(ended, io.EOF):
+			return nil
+		case ended != nil:
+			return ended
+		}
+	}
+}
+
+// awaitLine reads a line until ctx ends. The process ends then, and with it the read.
+func awaitLine(ctx context.Context, read func() (string, error)) (string, error) {
+	var line string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		line, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return line, err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// interact runs commands from a terminal, with history and completion.
+func (s *session) interact(ctx context.Context, in *os.File, out *output) error {
+	fd := int(in.Fd())
+	screen := out.redirect(io.Discard)
+	defer out.redirect(screen)
+	t := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{in, screen}, "> ")
+	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
+		if key != '\t' {
+			return "", 0, false
+		}
+		head, choices := s.complete(line[:pos])
+		if len(choices) > 1 && head == line[:pos] {
+			go s.print(strings.Join(choices, "  ")) // the terminal is locked during this call
+		}
+		return head + line[pos:], len(head), true
+	}
+	out.redirect(t)
+	s.print("Connected. help lists the commands, classes the game's classes. Ctrl+D ends the session.")
+	for {
+		if width, height, err := term.GetSize(fd); err == nil && width > 0 {
+			_ = t.SetSize(width, height) // it only redraws
+		}
+		cooked, err := term.MakeRaw(fd) // only while it reads, so that Ctrl+C ends a command that waits
+		if err != nil {
+			return err
+		}
+		line, err := awaitLine(ctx, t.ReadLine)
+		if err := term.Restore(fd, cooked); err != nil {
+			return err
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil && !errors.Is(err, term.ErrPasteIndicator) {
+			return err
+		}
+		st, err := parseStep(line)
+		if err == nil && st.verb != "" {
+			err = s.do(ctx, &st)
+		}
+		if errors.Is(err, errQuit) || errors.Is(err, errEnded) || ctx.Err() != nil {
+			return err
+		} else if err != nil {
+			s.print("error: " + err.Error())
+		}
+	}
+}
+
+// complete extends the last word of a line as far as all choices agree.
+func (s *session) complete(line string) (string, []string) {
+	at := strings.LastIndexByte(line, ' ') + 1
+	words, word := strings.Fields(strings.TrimPrefix(line[:at], "try ")), line[at:]
+	choices := slices.DeleteFunc(s.choices(words, word), func(c string) bool { return !strings.HasPrefix(c, word) })
+	slices.Sort(choices)
+	if choices = slices.Compact(choices); len(choices) == 0 {
+		return line, nil
+	}
+	common := choices[0]
+	for !strings.HasPrefix(choices[len(choices)-1], common) {
+		common = common[:len(common)-1]
+	}
+	if len(choices) == 1 && !strings.HasSuffix(common, ".") {
+		common += " "
+	}
+	return line[:at] + common, choices
+}
+
+// choices returns what can follow some words.
+func (s *session) choices(before []string, word string) (all []string) {
+	if len(before) == 0 {
+		return slices.Collect(maps.Keys(commands()))
+	}
+	usage := commands()[before[0]].usage
+	if len(before) > 1 || usage == "" || usage == "DURATION" {
+		return nil
+	}
+	if strings.Contains(usage, "CLASS") {
+		return s.schema.classNames()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if name, _, ok := strings.Cut(word, "."); ok {
+		if o, err := s.object(name); err == nil {
+			for _, f := range o.class.fieldNames(before[0]) {
+				all = append(all, name+"."+f)
+			}
+		}
+		return all
+	}
+	all = slices.AppendSeq(slices.Collect(maps.Keys(s.names)), maps.Values(s.schema.UberDOGs))
+	for _, o := range s.objects {
+		if all = append(all, o.class.Name); word != "" {
+			all = append(all, o.id)
+		}
+	}
+	for i := 0; strings.HasPrefix(usage, "OBJECT.") && i < len(all); i++ {
+		all[i] += "."
+	}
+	return all
+}

@@ -1,0 +1,287 @@
+package repl
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/wire"
+)
+
+type (
+	Stick struct {
+		X int8 `do:"min=-1,max=1"`
+	}
+	Body struct {
+		X     int32
+		Input uint32
+	}
+	Yard struct {
+		do.Object
+		Sign   string `do:"ram,broadcast"`
+		Secret int64  `do:"ram"`
+	}
+	Runner struct {
+		do.Object
+		Name  string                `do:"required,broadcast"`
+		Mood  string                `do:"ram,broadcast,ownsend,max=8"`
+		Gold  int64                 `do:"required,ownrecv,default=10,min=0"`
+		Say   do.Event[string]      `do:"broadcast,ownsend"`
+		Pay   do.Call[int64, int64] `do:"ownsend"`
+		Stick do.Input[Stick]       `do:"rate=50"`
+		Body  Body                  `do:"required,broadcast,predicted"`
+	}
+	Entered struct {
+		ID    do.ID
+		Names []string
+	}
+	Gate struct {
+		do.Object
+		Enter do.Call[string, Entered] `do:"clsend"`
+	}
+	RunnerAI struct{ Runner }
+	GateUD   struct {
+		Gate
+		repo    *ai.Repository
+		entered atomic.Int32
+		limited bool
+	}
+)
+
+func (r *RunnerAI) OnStick(in Stick) { r.Body.X += int32(in.X) }
+
+func (r *RunnerAI) OnPay(_ context.Context, n int64) (int64, error) {
+	if n > r.Gold {
+		return 0, wire.CodeDenied.Err("too poor")
+	}
+	r.Gold -= n
+	return r.Gold, nil
+}
+
+func (g *GateUD) OnEnter(ctx context.Context, name string) (Entered, error) {
+	if name == "bot3" && !g.limited {
+		g.limited = true
+		return Entered{}, wire.CodeRate.Err("too many logins")
+	}
+	who, r := ai.CallerOf(ctx).Channel, do.New[RunnerAI]()
+	r.Name = name
+	if err := g.repo.Session(who).Establish(ctx); err != nil {
+		return Entered{}, err
+	}
+	if err := g.repo.CreateWait(ctx, r, ai.Place{At: do.Location{Parent: do.WellKnown(2), Zone: 1}, Owner: who}); err != nil {
+		return Entered{}, err
+	}
+	g.entered.Add(1)
+	return Entered{r.ID(), []string{name}}, g.repo.Session(who).AddObject(ctx, r.ID())
+}
+
+type world struct {
+	*server.Server
+	t    *testing.T
+	gate *GateUD
+}
+
+func newWorld(t *testing.T, flags ...string) *world {
+	t.Parallel()
+	w, built := &world{t: t, gate: &GateUD{}}, make(chan struct{})
+	var err error
+	w.Server, err = server.Start(t.Context(), server.Game{
+		Name: "yard",
+		Classes: func(r *do.Registry) error {
+			return errors.Join(r.Class(Yard{}), r.Class(Runner{}), r.UberDOG(do.WellKnown(1), Gate{}, true),
+				r.Behave(func() *RunnerAI { return &RunnerAI{} }), r.Behave(func() *GateUD { return w.gate }))
+		},
+		Start: func(repo *ai.Repository) error {
+			w.gate.repo = repo
+			return uberdog.Serve(repo, do.WellKnown(1), w.gate)
+		},
+		Restore: func(ctx context.Context, repo *ai.Repository) error {
+			defer close(built)
+			yard, statue := do.New[Yard](), do.New[RunnerAI]()
+			yard.Secret, statue.Name = 42, "statue \x1b[2J\u202e$result"
+			if err := repo.CreateWait(ctx, yard, ai.Place{ID: do.WellKnown(2)}); err != nil {
+				return err
+			}
+			return repo.CreateWait(ctx, statue, ai.Place{ID: do.WellKnown(3), At: do.Location{Parent: yard.ID(), Zone: 1}})
+		},
+	}, append(flags, "--data", t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=", "--log-level=error")...)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, w.Stop()) })
+	<-built
+	return w
+}
+
+func (w *world) server() Server { return Server{Addr: w.Addr(), TLS: client.Pinned(w.Pin())} }
+
+func (w *world) file(text string) string {
+	path := filepath.Join(w.t.TempDir(), "s.otpd")
+	require.NoError(w.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (w *world) run(cfg Config, text string) (string, error) {
+	var out strings.Builder
+	cfg.Server, cfg.Script, cfg.Out = w.server(), w.file(text), &out
+	err := Run(w.t.Context(), cfg)
+	return out.String(), err
+}
+
+const login = "call Gate.Enter \"ann\"\nown Runner as me\n"
+
+func TestPlayer(t *testing.T) {
+	w := newWorld(t)
+	out, err := w.run(Config{}, "\ufeff# as Notepad saves it\r\ntimeout 1m\r\n"+login+`
+		expect me.Name $result.Names.0
+		open #2 1
+		find Runner as other
+		get other.Name
+		send me.Say $other.Name
+		set me.Mood "calm$n"
+		expect me.Mood "calm1"
+		repeat 3
+			call me.Pay $int(2,2)
+		end
+		expect me.Gold 4.0
+		try call me.Pay 5
+		watch me
+		input me.Stick {"X": 1} 100ms
+		input me.Stick {"X": -1} 40ms
+		expect me.Body {"X": 3, "Input": 7}
+		watch off
+		move me #2 5
+		list Runner
+		close
+		classes Runner
+		quit
+		get nothing`)
+	require.NoError(t, err, out)
+	for _, want := range []string{
+		`"statue \u001b[2J\u202e$result"`, "8\n6\n4\nerror: too poor (code 11)\n", `me.Body {"X":3,"Input":7}`,
+		"Runner #3 at #2/1 as other\n", "at #2/5 as me (yours)\n", "call  Pay int -> int", `set   Body {"X":int,"Input":int}`,
+	} {
+		require.Contains(t, strings.ReplaceAll(out, "bigint", "int"), want)
+	}
+}
+
+func TestAI(t *testing.T) {
+	for _, shards := range []string{"1", "3"} {
+		t.Run(shards, func(t *testing.T) {
+			w := newWorld(t, "--shards", shards)
+			out, err := w.run(Config{Join: "file:" + w.file(w.JoinURL())}, `timeout 1m
+				get #2.Secret
+				set #2.Secret 43
+				expect #2.Secret 43
+				open #2
+				find Runner as statue
+				watch
+				call statue.Pay 3
+				expect statue.Gold 7
+				try set statue.Gold -1
+				try get #77
+				try follow statue
+				move statue #2 9
+				get statue`)
+			require.NoError(t, err, out)
+			for _, want := range []string{"42\n", "7\n", "error: Gold: ", "only a player", "Runner #3 at #2/9 as statue\n", "  Gold 7\n"} {
+				require.Contains(t, strings.ReplaceAll(out, "Runner.Gold", "Gold"), want)
+			}
+			require.Equal(t, 3, strings.Count(out, "error: "), out)
+		})
+	}
+}
+
+func TestMistakesNameTheirLine(t *testing.T) {
+	w := newWorld(t)
+	for text, want := range map[string]string{
+		"sleep 1h\njump":                       `s.otpd:2: unknown command "jump"`,
+		"repeat\nsleep 1s":                     "s.otpd:1: repeat without end",
+		"repeat 0":                             "want a count",
+		"repeat\nend":                          "nothing to repeat",
+		"end":                                  "end without repeat",
+		"set":                                  "usage: set OBJECT.FIELD VALUE",
+		"sleep 5":                              `"5" is not a duration`,
+		"call Gate.Entr":                       `Gate has no field "Entr": it has Enter`,
+		"call Gate.Enter “ann”":                "straight double quotes",
+		"own Runer as me":                      "the game has Yard, Runner, Gate",
+		"timeout 10ms\nown Runner as me":       "s.otpd:2: own: after 10ms: you own no Runner",
+		"call Gate.Enter $int(3,1)":            "the lower one first",
+		"open #2 1":                            "the session has ended",
+		login + "set me.Pay 1":                 "use call for Runner.Pay",
+		login + `set me.Mood "far too long"`:   "s.otpd:3: set: ",
+		login + `input me.Stick {"X":5} 1s`:    "s.otpd:3: input: ",
+		login + "try set me.Gold 1\nsleep 1m":  "the session has ended",
+		login + "timeout 0s\nexpect me.Gold 3": "me.Gold is 10, not 3",
+	} {
+		_, err := w.run(Config{}, text)
+		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestCommandsFromAPipe(t *testing.T) {
+	w := newWorld(t)
+	var out strings.Builder
+	err := Run(t.Context(), Config{Server: w.server(), In: strings.NewReader(login + "get me.Gold\ncall me.Pay 11"), Out: &out})
+	require.EqualError(t, err, "line 4: too poor (code 11)")
+	require.Contains(t, out.String(), "\n10\n")
+}
+
+func TestCompletion(t *testing.T) {
+	w := newWorld(t)
+	classes, err := w.server().schema(t.Context())
+	require.NoError(t, err)
+	c, err := w.server().dial(t.Context())
+	require.NoError(t, err)
+	s := newSession(c, classes, func(string) {})
+	defer s.close()
+	require.NoError(t, s.lines(t.Context(), strings.NewReader(login)))
+	for line, want := range map[string]string{
+		"ca": "call ", "cl": "cl", "call G": "call Gate.", "call Gate.": "call Gate.Enter ", "try call m": "try call me.",
+		"send me.": "send me.Say ", "input me.": "input me.Stick ", "set me.M": "set me.Mood ", "find Y": "find Yard ", "sleep m": "sleep m",
+	} {
+		got, _ := s.complete(line)
+		require.Equal(t, want, got)
+	}
+}
+
+func TestBots(t *testing.T) {
+	w := newWorld(t)
+	var out strings.Builder
+	cfg := BotsConfig{Addr: w.Addr(), TLS: w.server().TLS, Count: 12, Rate: 1000, Out: &out}
+	cfg.Script = w.file("timeout 1m\ncall Gate.Enter \"bot$n\"\nown Runner as me\nexpect me.Name \"bot$n\"\ncall me.Pay $n\n")
+	require.EqualError(t, Bots(t.Context(), cfg), "2 of 12 bots failed")
+	require.EqualValues(t, 12, w.gate.entered.Load(), "the one that was limited has tried again")
+	require.Equal(t, 1, strings.Count(out.String(), "s.otpd:5: call: too poor"), out.String())
+	require.Regexp(t, `\n5 +12 +2 +[\d.]+ +[\d.]+ +call me.Pay\n`, out.String())
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cfg.Count, cfg.Again, cfg.Script = 1, true, w.file(login+"call me.Pay 11")
+	done := make(chan error)
+	go func() { done <- Bots(ctx, cfg) }()
+	require.Eventually(t, func() bool { return w.gate.entered.Load() >= 14 }, time.Minute, 10*time.Millisecond)
+	cancel()
+	require.NoError(t, <-done)
+}
+
+func FuzzScript(f *testing.F) {
+	f.Add("repeat 2\n try set me.X $rand(1,2) $int(-1,1) $result.0 $me.X $$\nend\n# c")
+	f.Fuzz(func(t *testing.T, text string) {
+		s := &session{schema: &schema{}, result: []byte(`[{"A":1}]`), names: map[string]string{"me": "#5"}}
+		_, _ = s.expand(text)
+		_, _ = s.complete(text)
+		if _, err := parseScript("f", text); err != nil {
+			require.Regexp(t, `^f:\d+: `, err.Error())
+		}
+	})
+}

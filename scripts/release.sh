@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Usage: scripts/release.sh [FOLDER]
+#
+# Builds what a release consists of, into FOLDER (by default bin/release): a static program for each system, the npm package, and SHA256SUMS.
+# VERSION names the files; by default it is what git describe says. TARGETS picks systems, such as "linux/amd64".
+set -euo pipefail
+out=${1:-$(dirname "${BASH_SOURCE[0]}")/../bin/release}
+if [ -n "$(ls -A "$out" 2>/dev/null)" ]; then
+	echo "release.sh: $out is not empty: remove it, or name another folder" >&2
+	exit 1
+fi
+mkdir -p "$out"
+out=$(cd "$out" && pwd)
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+: "${VERSION:=$(git describe --tags --always --dirty)}"
+: "${TARGETS:=linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64}"
+
+for target in $TARGETS; do
+	name=otpd-$VERSION-${target/\//-}
+	[ "${target%/*}" = windows ] && name+=.exe
+	echo "$name"
+	CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} go build -trimpath -buildvcs=auto -ldflags='-s -w' -o "$out/$name" ./cmd/otpd
+done
+cp LICENSE "$out"
+(cd clients/typescript && npm pack --silent --ignore-scripts --pack-destination "$out")
+
+cd "$out"
+files=(*)
+if command -v sha256sum >/dev/null; then sha256sum "${files[@]}"; else shasum -a 256 "${files[@]}"; fi >SHA256SUMS
+echo "the release is in $out"
