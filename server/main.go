@@ -120,8 +120,12 @@ func (p *process) announce(d *daemon.Daemon) {
 	for _, warning := range cfg.Warnings() {
 		p.log.Warn(warning)
 	}
-	for _, a := range d.Addrs() {
-		p.log.Info("clients connect by QUIC", "addr", a.String())
+	for _, e := range d.Endpoints() {
+		if e.Scheme == "" {
+			p.log.Info("clients connect by QUIC", "addr", e.String())
+		} else {
+			p.log.Info("clients connect with JSON lines", "addr", e.String())
+		}
 	}
 	p.log.Info("ready", "config", p.options.ConfigFile, "data", cfg.Data, "admin", d.AdminAddr(), "bus", d.BusAddr())
 	switch {

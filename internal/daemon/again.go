@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link"
 )
 
 // StartOver is the error of a daemon in dev mode that has ended because a game joined with classes that contradict the cluster's:
@@ -31,7 +32,7 @@ func (d *Daemon) startOver(r *database.Replacement) {
 // join again, and players can come back.
 func (d *Daemon) Again(ctx context.Context, over StartOver) (*Daemon, error) {
 	cfg := d.given
-	cfg.Listen = d.Addrs()[0].String()
+	cfg.Listen = link.JoinEndpoints(d.sockets[0].Endpoints())
 	if cfg.Bus != "" {
 		u, err := url.Parse(d.JoinURL())
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -60,8 +59,10 @@ func (d *Daemon) ownCertificate(before *certified) (err error) {
 // hosts are the names of a certificate that the daemon makes itself.
 func hosts(cfg Config) []string {
 	all := []string{"localhost", "127.0.0.1", "::1"}
-	if host, _, err := net.SplitHostPort(cfg.Listen); err == nil && host != "" {
-		all = append(all, host)
+	for _, e := range cfg.endpoints(0) {
+		if e.Host != "" {
+			all = append(all, e.Host)
+		}
 	}
 	return all
 }

@@ -8,22 +8,27 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link"
 )
 
 // Check finds everything that Start would refuse, and changes nothing. What may be intended, or may have changed when the daemon
-// starts, is returned as notices. Errors wrap ErrConfig.
+// starts, is returned as notices. Errors wrap ErrConfig. With the setting user, the process becomes that user, to see what the daemon would.
 func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	notices = cfg.Warnings()
+	if cfg.User != "" {
+		if err := checkUser(cfg); err != nil {
+			return notices, err
+		}
+	}
 	var schema *do.Schema
 	if cfg.Schema != "" {
 		read, _, said, err := ReadSchema(cfg.Schema)
@@ -57,6 +62,19 @@ func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 		err = fmt.Errorf("%w: %w", err, ErrConfig)
 	}
 	return notices, err
+}
+
+// checkUser checks the ports of listen with the privileges that the process has, and then drops these.
+func checkUser(cfg Config) error {
+	user := cfg.User
+	cfg.User, cfg.Bus, cfg.Admin = "", "", ""
+	if err := checkAddresses(cfg); err != nil {
+		return fmt.Errorf("%w: %w", err, ErrConfig)
+	}
+	if err := link.DropPrivileges(user); err != nil {
+		return &settingError{"user", err}
+	}
+	return nil
 }
 
 // checkFiles checks the directories, and the files that must be in the data directory if it exists.
@@ -97,7 +115,12 @@ func checkAddresses(cfg Config) error {
 	unlock, err := lock(cfg.Data)
 	switch {
 	case errors.Is(err, errInUse):
-		for _, a := range []*string{&cfg.Listen, &cfg.Bus, &cfg.Admin} {
+		all := cfg.endpoints(0)
+		for i := range all {
+			all[i].Port = 0
+		}
+		cfg.Listen = link.JoinEndpoints(all)
+		for _, a := range []*string{&cfg.Bus, &cfg.Admin} {
 			if host, _, err := net.SplitHostPort(*a); err == nil {
 				*a = net.JoinHostPort(host, "0")
 			}
@@ -111,7 +134,7 @@ func checkAddresses(cfg Config) error {
 	return free(cfg)
 }
 
-// free returns an error if this process cannot listen on an address.
+// free returns an error if this process cannot listen on an address. With the setting user, those of listen were tried before.
 func free(cfg Config) (err error) {
 	var taken []io.Closer
 	defer func() {
@@ -119,20 +142,12 @@ func free(cfg Config) (err error) {
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	host, port, err := net.SplitHostPort(cfg.Listen)
-	if err != nil {
-		return fmt.Errorf("listen: %w", err)
-	}
-	for i := range cfg.agents() {
-		next := port
-		if base, err := strconv.Atoi(port); err == nil && base != 0 {
-			next = strconv.Itoa(base + i)
-		}
-		c, err := net.ListenPacket("udp", net.JoinHostPort(host, next))
+	for i := 0; i < cfg.agents() && cfg.User == ""; i++ {
+		sockets, err := (&link.ListenConfig{Addr: link.JoinEndpoints(cfg.endpoints(i))}).Bind()
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)
 		}
-		taken = append(taken, c)
+		taken = append(taken, sockets)
 	}
 	for _, a := range []struct{ key, addr string }{{"bus", cfg.busAddress()}, {"admin", cfg.Admin}} {
 		if a.addr == "" {

@@ -64,7 +64,7 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	c := &cluster{d: d, partitions: opening.Partitions, cert: cert}
 	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route, Shards: d.cfg.Shards}
 	if d.cfg.has(roleAgent) {
-		me.Clients = d.cfg.Listen
+		me.Clients = d.cfg.endpoints(0)[0].String()
 	}
 	others, err := c.enter(ctx, me)
 	if err == nil && len(others) == 0 && c.awaitSilent(ctx) {

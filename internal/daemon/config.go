@@ -21,7 +21,8 @@ import (
 // Settings with the tag live can change while the daemon runs: see Reload. The tag list marks values that are separated by commas,
 // path marks names of files, and secret says what Show hides.
 type Config struct {
-	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" help:"Address where game clients connect: in UDP by QUIC and WebTransport, in TCP by WebSocket; :PORT is that port on all addresses."`
+	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" list:"" help:"Address where game clients connect: in UDP by QUIC and WebTransport, in TCP by WebSocket; :PORT is that port on all addresses. More can follow, with commas; tcp://HOST:PORT and tls://HOST:PORT take JSON, one message on each line."`
+	User       string        `yaml:"user" env:"OTPD_USER" help:"Start as root, bind the ports of listen, and do everything else as this user: a name, a number or UID:GID. Empty: the user stays."`
 	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: host:port where players reach this daemon, if that is not the host of bus with the port of listen; behind a reverse proxy its URL, such as https://example.com/game/one/. Other daemons send players there."`
 	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Directory for the SQLite database, the bus and the join URL."`
 	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
@@ -84,8 +85,11 @@ func (c *Config) Validate() error {
 	bad := func(key, format string, args ...any) error {
 		return &settingError{key, fmt.Errorf(format, args...)}
 	}
-	for _, a := range []struct{ key, addr string }{{"listen", c.Listen}, {"bus", c.Bus}, {"admin", c.Admin}, {"public", c.Public}} {
-		if a.addr == "" && a.key != "listen" || a.key == "public" && link.IsURL(a.addr) {
+	if err := c.checkListen(); err != nil {
+		return bad("listen", "%w", err)
+	}
+	for _, a := range []struct{ key, addr string }{{"bus", c.Bus}, {"admin", c.Admin}, {"public", c.Public}} {
+		if a.addr == "" || a.key == "public" && link.IsURL(a.addr) {
 			continue
 		}
 		_, port, err := net.SplitHostPort(a.addr)
@@ -159,9 +163,8 @@ func (c *Config) Validate() error {
 
 // OnlyLocal reports whether the settings can only be meant for development: nothing says how another machine could use this daemon.
 func (c *Config) OnlyLocal() bool {
-	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(words(c.Listen), func(addr string) bool {
-		host, _, _ := net.SplitHostPort(addr)
-		return host != "localhost" && !net.ParseIP(host).IsLoopback()
+	return !c.trusted() && !c.Cluster && c.DB == "" && c.Proxies == "" && !slices.ContainsFunc(c.endpoints(0), func(e link.Endpoint) bool {
+		return e.Host != "localhost" && !net.ParseIP(e.Host).IsLoopback()
 	})
 }
 
@@ -184,16 +187,6 @@ func (c *Config) busAddress() string {
 		return net.JoinHostPort("127.0.0.1", port) // see messagedirector.BusConfig
 	}
 	return c.Bus
-}
-
-// lastPort returns the port of the last agent. The address has been checked.
-func (c *Config) lastPort() int {
-	_, port, _ := net.SplitHostPort(c.Listen)
-	base, _ := strconv.Atoi(port)
-	if base == 0 {
-		return 0
-	}
-	return base + c.Agents - 1
 }
 
 // Default returns the configuration file with every key at its default and its documentation, as `otpd config default` prints it.

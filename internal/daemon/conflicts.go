@@ -44,7 +44,7 @@ func (c *Config) requiredPorts() []tcpPort {
 
 // checkPorts refuses required ports that cannot all be bound.
 func (c *Config) checkPorts() error {
-	ports := c.requiredPorts()
+	ports := append(c.requiredPorts(), c.listenPorts()...)
 	for i, p := range ports {
 		if p.port > 65535 {
 			return &settingError{p.key, fmt.Errorf("%s would need port %d: choose a lower one", p.what, p.port)}
@@ -62,7 +62,7 @@ func (c *Config) checkPorts() error {
 // not errors.
 func (c *Config) Warnings() (warnings []string) {
 	for i := range c.agents() {
-		agent := portOf("listen", "", c.Listen, i)
+		agent := portOf("listen", "", c.endpoints(i)[0].HostPort(), 0)
 		for _, p := range c.requiredPorts() {
 			if agent.collides(p) {
 				warnings = append(warnings, fmt.Sprintf("agents: agent %d of %d has no WebSocket, because TCP port %d is used by %s: move listen or %s",

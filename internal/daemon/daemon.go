@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,6 +46,7 @@ type Daemon struct {
 	cluster    *cluster             // nil: there is one daemon
 	authority  *authority.Authority // of the cluster, or nil
 	agents     []*clientagent.Agent
+	sockets    []link.Sockets        // of each agent
 	node       *messagedirector.Node // nil without a bus
 	admin      *admin                // nil without one
 	records    recordings
@@ -155,6 +155,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 			d = nil
 		}
 	}()
+	if err := d.becomeUser(); err != nil {
+		return d, err
+	}
 	var schema *do.Schema
 	if cfg.Schema != "" {
 		if schema, err = d.readSchema(cfg.Schema); err != nil {
@@ -330,7 +333,7 @@ func (d *Daemon) stop(reason error) error {
 	if d.backend != nil {
 		errs = append(errs, d.backend.Close())
 	}
-	errs = append(errs, d.records.close())
+	errs = append(errs, d.records.close(), d.unbind())
 	for _, path := range d.written {
 		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 			errs = append(errs, err)
@@ -438,28 +441,20 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 
 func (d *Daemon) startAgents() error {
 	s, ctx := d.begin()
-	host, port, err := net.SplitHostPort(d.cfg.Listen)
-	if err != nil {
-		return fmt.Errorf("listen: %w", err)
-	}
-	base, err := strconv.Atoi(port)
-	if err != nil {
-		return fmt.Errorf("listen: port %q: %w", port, ErrConfig)
+	if d.sockets == nil {
+		if err := d.bind(); err != nil {
+			return err
+		}
 	}
 	reset, err := resetKey(d.cfg.Data)
 	if err != nil {
 		return err
 	}
 	places := link.NewPlaces()
-	for i := range d.cfg.agents() {
-		next := base
-		if base != 0 {
-			next = base + i
-		}
-		at := strconv.Itoa(next)
+	for i, sockets := range d.sockets {
 		var served atomic.Pointer[clientagent.Agent]
 		l, err := link.Listen(link.ListenConfig{
-			Addr: net.JoinHostPort(host, at), TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(at, &served),
+			Sockets: sockets, TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(&served),
 		})
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)

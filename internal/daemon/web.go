@@ -57,8 +57,8 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 	return mux
 }
 
-// web is how browsers are let in at the agent that listens on a port.
-func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
+// web is how browsers are let in at an agent.
+func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
 	plain := !d.cfg.trusted()
 	info := func(r *http.Request) ClientInfo {
 		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL()}
@@ -92,11 +92,6 @@ func (d *Daemon) web(port string, agent *atomic.Pointer[clientagent.Agent]) *lin
 		Pages:      pages,
 		Schema:     schema,
 		Heartbeat:  d.cfg.Heartbeat,
-		// The admin port, which has its own, starts later.
-		NoWebSocket: port != "0" && strings.HasSuffix(d.cfg.Admin, ":"+port),
-		Taken: func(err error) {
-			d.log.Warn("no WebSockets here: browsers need UDP for this agent", "err", err)
-		},
 	}
 }
 

@@ -62,7 +62,7 @@ func (p *barePort) meet(below *tcpConn) {
 		<-bare.gone
 	})
 	peer := below.RemoteAddr()
-	if web.Schema != nil && p.conf == nil && !below.proxied && !fromHere(peer) && !within(web.PlainFrom, addressOf(peer)) {
+	if web.Schema != nil && p.conf == nil && !below.proxied && !web.servesPlainLines(peer) {
 		p.mistakes.warn(below, logPlain, "err", "JSON lines without TLS")
 		_ = c.Close(wire.ReasonOrigin, fmt.Sprintf("to serve %s without TLS, add it to proxies or plain_from", addressOf(peer)))
 		return

@@ -67,6 +67,11 @@ func (c *WebConfig) allows(origin, host string) bool {
 	return slices.ContainsFunc(c.Origins, func(pattern string) bool { return matchOrigin(pattern, u) })
 }
 
+// servesPlainLines reports whether a peer may send JSON lines without TLS.
+func (c *WebConfig) servesPlainLines(peer net.Addr) bool {
+	return fromHere(peer) || within(c.PlainFrom, addressOf(peer))
+}
+
 // hostname is a Host header without its port, in lower case.
 func hostname(host string) string {
 	u := url.URL{Host: strings.ToLower(host)}
