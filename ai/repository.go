@@ -127,6 +127,7 @@ type Repository struct {
 
 	// Owned by the loop.
 	batch     []wire.Message
+	onStop    []func(context.Context) error
 	member    repository.Member  // nil: cut off
 	activated map[*do.Class]bool // classes that warnRowOnly has reported
 	rowless   map[*do.Class]bool // classes that noteRowless has looked at
@@ -349,22 +350,24 @@ func (r *Repository) flush() {
 }
 
 // Run drives the repository on this goroutine until ctx ends, or until it cannot continue, which is an error: the cluster's
-// schema does not fit any more, say. After a lost link it joins again. At its end it saves changed objects and leaves the
-// cluster, which deletes the objects that this process runs unless Config.Keep is set.
+// schema does not fit any more, say. After a lost link it joins again. At its end it runs the functions of OnStop, saves
+// changed objects and leaves the cluster, which deletes the objects that this process runs unless Config.Keep is set.
 func (r *Repository) Run(ctx context.Context) error {
 	var err error
 	finish := func() {
-		err = r.core.Err()
+		err = cmp.Or(r.core.Err(), err)
 		r.Close()
 	}
 	if r.host != nil {
 		r.host.Run(ctx, r.ended, func() {
+			err = r.stop()
 			r.leaveRole(context.Background())
 			finish()
 		})
 		return err
 	}
 	r.loop.Run(ctx)
+	err = r.stop()
 	limited, cancel := context.WithTimeout(context.Background(), lastCalls)
 	defer cancel()
 	r.leaveRole(limited)

@@ -270,7 +270,7 @@ func (a *Activity) invoke() (reply []byte, err error) {
 	if a.OwnerView != nil {
 		return a.OwnerView.behaviour.Handle(ctx, a.OwnerView.inst, a.Field.Number, a.Arg)
 	}
-	return a.Object.Behaviour.Handle(ctx, a.Object.Instance, a.Field.Number, a.Arg)
+	return a.Object.Behaviour.HandleThrough(ctx, a.Object.Instance, a.Field.Number, a.Arg, a.around())
 }
 
 // panicked makes an error of a recovered panic.

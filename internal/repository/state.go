@@ -59,6 +59,7 @@ type State struct {
 
 	// Handlers.
 	Scheduler     scheduler
+	middleware    Middleware  // nil: there is none
 	Spare         []*Activity // to be used again
 	handlers      uint64      // number of handlers that began
 	Arrivals      map[do.ID]*Waitlist

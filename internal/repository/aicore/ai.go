@@ -252,9 +252,11 @@ func (a *AI) handle(m wire.Message) {
 	case *wire.AIEntered:
 		a.takeovers.entered(b)
 	case *wire.Call:
-		a.receiveCall(b)
+		if !a.routeCall(m, b) {
+			a.receiveCall(b)
+		}
 	case *wire.CallReply:
-		a.Answer(b.Context, bytes.Clone(b.Result), repository.CallError(b.Code, b.Text))
+		a.receiveReply(m, b)
 	case *wire.Unserved:
 		a.handle(b.Message)
 	case *wire.TakeRole:

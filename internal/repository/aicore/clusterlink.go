@@ -9,7 +9,8 @@ import (
 // clusterLink is an AI's end of its connection to the cluster: the channels that it serves, and what is to be sent.
 type clusterLink struct {
 	channel  do.Channel                   // the AI's own
-	uberdogs map[do.ID]*repository.Object // that it serves
+	uberdogs map[do.ID]*repository.Object // that it serves, also by the ids of its names
+	routes   map[do.ID]*route             // by UberDOG
 	out      wire.Outbox
 	local    []wire.Message // to channels that this repository serves itself (rule 2)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -32,13 +33,19 @@ func (a *AI) Serve(id do.ID, target any) error {
 	o := a.NewObject(id, class)
 	o.UberDOG = true
 	o.Attach(in, b)
-	a.Objects[id], a.uberdogs[id] = o, o
-	a.control(&wire.AddChannels{Channels: []do.Channel{do.UberDOG(id)}})
-	a.role.serve(id)
+	a.Objects[id] = o
+	a.listen(id, o)
 	a.mistakes.reportOverlooked(o)
 	o.Generate()
 	a.Scheduler.Drain()
 	return nil
+}
+
+// listen subscribes to what is sent to an UberDOG at an id.
+func (a *AI) listen(id do.ID, o *repository.Object) {
+	a.uberdogs[id] = o
+	a.control(&wire.AddChannels{Channels: []do.Channel{do.UberDOG(id)}})
+	a.role.serve(id)
 }
 
 // UberDOG returns the Go object of an UberDOG: the one that is served here, or one to send and call through.
