@@ -1,7 +1,7 @@
 // Package typescript has the client of browsers, compiled, so that a program can serve it to its pages.
 package typescript
 
-import _ "embed"
+import "embed"
 
 // Client is the JavaScript module that src is compiled to.
 //
@@ -12,3 +12,8 @@ var Client []byte
 //
 //go:embed dist/otpd-predict.js
 var Predict []byte
+
+// Package has the files of the npm package @otpd/client: package.json, LICENSE, and the modules and their types in dist.
+//
+//go:embed package.json LICENSE dist/otpd*.js dist/*.d.ts
+var Package embed.FS

@@ -19,6 +19,8 @@ import (
 
 // cli is the command line. Each command's Run is in the file with its name.
 type cli struct {
+	New        newCmd        `cmd:"" help:"Create a game from a template."`
+	Dev        devCmd        `cmd:"" help:"Run the game in this folder, and reload it when a file is saved."`
 	Run        runCmd        `cmd:"" help:"Start the daemon with all server roles."`
 	Demo       demoCmd       `cmd:"" help:"Show a living world: every role, an AI and bots over real QUIC, in one process."`
 	DemoAI     demoAICmd     `cmd:"" name:"demo-ai" hidden:"" help:"The demo's AI as a process of its own; for demo --split."`

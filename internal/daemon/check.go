@@ -114,7 +114,7 @@ func canWrite(dir string) error {
 func checkAddresses(cfg Config) error {
 	unlock, err := lock(cfg.Data)
 	switch {
-	case errors.Is(err, errInUse):
+	case errors.Is(err, ErrLocked):
 		all := cfg.endpoints(0)
 		for i := range all {
 			all[i].Port = 0

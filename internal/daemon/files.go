@@ -49,8 +49,11 @@ func resetKey(data string) ([]byte, error) {
 	return key, nil
 }
 
-// errInUse says that a directory is locked by a running daemon.
-var errInUse = errors.New("is in use by another otpd")
+// ErrLocked says that a directory is locked by another process.
+var ErrLocked = errors.New("is in use by another otpd")
+
+// Lock locks a directory as a daemon locks its data directory, until unlock or the end of the process.
+func Lock(dir string) (unlock func() error, err error) { return lock(dir) }
 
 // Prepare creates the data directory, removes the files of a killed daemon, and calls more if that is given. No other daemon can
 // use the directory meanwhile. If one is using it, Prepare does nothing and returns an error.

@@ -18,7 +18,7 @@ func lock(dir string) (unlock func() error, err error) {
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			err = fmt.Errorf("%s %w", dir, errInUse)
+			err = fmt.Errorf("%s %w", dir, ErrLocked)
 		}
 		return nil, errors.Join(err, f.Close())
 	}

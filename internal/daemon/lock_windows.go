@@ -23,7 +23,7 @@ func lock(dir string) (unlock func() error, err error) {
 	file, err := syscall.CreateFile(path, syscall.GENERIC_READ|syscall.GENERIC_WRITE, 0, nil, syscall.OPEN_ALWAYS,
 		syscall.FILE_ATTRIBUTE_NORMAL|fileFlagDeleteOnClose, 0)
 	if errors.Is(err, errSharingViolation) {
-		return nil, fmt.Errorf("%s %w", dir, errInUse)
+		return nil, fmt.Errorf("%s %w", dir, ErrLocked)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", dir, err)

@@ -51,6 +51,7 @@ internal/test/compat/roles : ai clientagent database/... messagedirector statese
 server              : internal/daemon/... ai messagedirector do # a game's main, and the daemon in its process
 internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
+cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import
 cmd/...             : *                                 # the commands
 `
 

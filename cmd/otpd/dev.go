@@ -1,0 +1,64 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/dev"
+	"github.com/otpd/otpd/do"
+)
+
+// devCmd is `otpd dev`.
+type devCmd struct {
+	Port    uint16        `default:"7198" help:"Port on 127.0.0.1 for the page and for players; 0: a free one."`
+	Latency time.Duration `help:"Round-trip time to add for players, such as 100ms; at most 2s."`
+	Loss    percentage    `placeholder:"N%" help:"Packets to lose in each direction, such as 2%."`
+	Bots    int           `help:"Number of bots that run the script bots.otpd."`
+	Package string        `default:"." help:"The game's main package, such as ./cmd/server."`
+	Args    []string      `arg:"" optional:"" help:"Flags for the game, after --."`
+}
+
+// percentage is a fraction from 0 to 1 that is written with a percent sign. Without the sign, 0.5 could mean two things.
+type percentage float64
+
+func (p *percentage) UnmarshalText(text []byte) error {
+	number, signed := strings.CutSuffix(string(text), "%")
+	value, err := strconv.ParseFloat(number, 64)
+	if err != nil || !signed && value != 0 || !(value >= 0 && value <= 100) {
+		return fmt.Errorf("%q is not a percentage from 0%% to 100%%, such as 2%%", text)
+	}
+	*p = percentage(value / 100)
+	return nil
+}
+
+// Validate is called by kong.
+func (c devCmd) Validate() error {
+	switch {
+	case c.Latency < 0 || c.Latency > 2*time.Second:
+		return fmt.Errorf("--latency: %v is not between 0 and 2s", c.Latency)
+	case c.Bots < 0:
+		return errors.New("--bots must not be negative")
+	}
+	return nil
+}
+
+// Run runs the game until a signal comes. Further signals are ignored, so that no child process is left behind.
+func (c devCmd) Run() error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	err := dev.Run(ctx, dev.Config{
+		Package: c.Package, Args: c.Args, Port: c.Port, Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
+		TypeScript: func(s *do.Schema) ([]byte, error) { return schemaTSCmd{Strict: true}.module(s, nil) },
+	})
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	return nil
+}

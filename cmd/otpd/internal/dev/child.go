@@ -1,0 +1,104 @@
+package dev
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// command prepares a process that Ctrl+C in the terminal does not reach, so that otpd dev can stop its parts in order. It is interrupted
+// when ctx ends, and killed if that does not help.
+func command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.SysProcAttr = ownGroup()
+	cmd.Cancel = func() error { return interrupt(cmd.Process) }
+	cmd.WaitDelay = 2 * time.Second
+	return cmd
+}
+
+// keptOutput is how many of a child's last bytes are kept for the page.
+const keptOutput = 8 << 10
+
+// child is a process that runs until it is stopped.
+type child struct {
+	cmd   *exec.Cmd
+	out   io.Writer
+	ready chan struct{} // closed when it has written a line with readyText
+	done  chan struct{}
+
+	// Owned by Write, and readable once done is closed.
+	readyText string // empty once it was seen
+	partial   []byte // of a line
+	tail      []byte
+	err       error
+}
+
+// startChild starts a process and copies its output to out. A failure to start is reported like an exit.
+func startChild(cmd *exec.Cmd, out io.Writer, readyText string) *child {
+	c := &child{cmd: cmd, out: out, readyText: readyText, ready: make(chan struct{}), done: make(chan struct{})}
+	cmd.Stdout, cmd.Stderr = c, c
+	if c.err = cmd.Start(); c.err != nil {
+		close(c.done)
+		return c
+	}
+	go func() {
+		c.err = cmd.Wait()
+		c.pass(c.partial)
+		close(c.done)
+	}()
+	return c
+}
+
+// Write passes whole lines on, except for the one that says that the process is ready.
+func (c *child) Write(p []byte) (int, error) {
+	c.partial = append(c.partial, p...)
+	for {
+		end := bytes.IndexByte(c.partial, '\n') + 1
+		if end == 0 && len(c.partial) < keptOutput {
+			return len(p), nil
+		}
+		if end == 0 {
+			end = len(c.partial)
+		}
+		if line := c.partial[:end]; c.readyText != "" && bytes.Contains(line, []byte(c.readyText)) {
+			c.readyText = ""
+			close(c.ready)
+		} else {
+			c.pass(line)
+		}
+		c.partial = c.partial[end:]
+	}
+}
+
+func (c *child) pass(line []byte) {
+	_, _ = c.out.Write(line) // a closed terminal must not end the game
+	c.tail = append(c.tail, line...)
+	c.tail = c.tail[max(0, len(c.tail)-keptOutput):]
+}
+
+// output returns the last output of a process that is done.
+func (c *child) output() string { return strings.TrimSpace(string(c.tail)) }
+
+// status says how a process that is done has ended.
+func (c *child) status() string {
+	if c.err == nil {
+		return "exit status 0"
+	}
+	return c.err.Error()
+}
+
+// stop interrupts the process, kills it after the timeout, and returns when it has ended.
+func (c *child) stop(timeout time.Duration) {
+	select {
+	case <-c.done:
+		return
+	default:
+	}
+	_ = interrupt(c.cmd.Process) // it may have just ended
+	late := time.AfterFunc(timeout, func() { _ = c.cmd.Process.Kill() })
+	defer late.Stop()
+	<-c.done
+}

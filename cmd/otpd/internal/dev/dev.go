@@ -1,0 +1,150 @@
+package dev
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/logging"
+)
+
+// Names in the game's folder.
+const (
+	dataDir    = "otpd-data"
+	buildDir   = "otpd-data/dev"
+	pageDir    = "page"
+	typesDir   = "gen"
+	configFile = "otpd.yaml"
+	botsFile   = "bots.otpd"
+)
+
+// Config has the options of otpd dev.
+type Config struct {
+	Package string   // the game's main package, as go build takes it
+	Args    []string // for the game
+	Port    uint16   // on loopback, for players and the page; 0: a free one
+	Latency time.Duration
+	Loss    float64 // 0 to 1, in each direction
+	Bots    int
+
+	TypeScript func(*do.Schema) ([]byte, error) // generates the page's types
+	Out        io.Writer                        // must be safe for concurrent use
+}
+
+// Run runs the game of the current folder until ctx ends. When it returns, all processes that it has started have ended.
+func Run(ctx context.Context, cfg Config) (err error) {
+	if err := checkFolder(cfg); err != nil {
+		return err
+	}
+	settings, err := readSettings()
+	if err != nil {
+		return err
+	}
+	unlock, err := claimFolder()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
+
+	front, err := listen(cfg.Port)
+	if err != nil {
+		return fmt.Errorf("port %d is not available: stop the program that uses it, or choose another one with --port: %w", cfg.Port, err)
+	}
+	defer front.close()
+	lags := cfg.Latency > 0 || cfg.Loss > 0
+	if !lags {
+		front.close() // the daemon takes the port itself
+		settings.Listen = front.addr
+	}
+	s := &session{Config: cfg, url: "http://" + front.addr, page: newPage(), gameLogLevel: "info"}
+	level := slog.LevelWarn
+	if settings.LogLevel == "debug" {
+		level, s.gameLogLevel = slog.LevelDebug, "debug"
+	}
+	if s.watcher, err = newWatcher("."); err != nil {
+		return err
+	}
+	defer s.watcher.close()
+	if s.daemon, err = daemon.StartWith(ctx, settings, logging.New(level, "text"), daemon.Hosted{Page: s.page}); err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
+		return err
+	}
+	if lags {
+		front.relay(s.daemon.Addrs()[0].String(), badLink{cfg.Latency, cfg.Loss})
+		s.say("Players have a round trip of %v, and lose %.3g%% of their packets.", cfg.Latency, 100*cfg.Loss)
+	}
+	return s.run(ctx)
+}
+
+func checkFolder(cfg Config) error {
+	if _, err := exec.LookPath("go"); err != nil {
+		return scaffold.ErrNoGo
+	}
+	if !exists("go.mod") {
+		return errors.New("this folder has no go.mod: change to your game's folder, or create a game with otpd new")
+	}
+	if cfg.Bots > 0 && !exists(botsFile) {
+		return fmt.Errorf("--bots needs a script for them in the file %s", botsFile)
+	}
+	return nil
+}
+
+// claimFolder keeps a second otpd dev out, and provides an empty folder for builds until unlock is called.
+func claimFolder() (unlock func() error, err error) {
+	if err := os.MkdirAll(buildDir, 0o700); err != nil {
+		return nil, err
+	}
+	release, err := daemon.Lock(buildDir)
+	if errors.Is(err, daemon.ErrLocked) {
+		return nil, errors.New("another otpd dev is running in this folder: use that one, or stop it first")
+	}
+	if err != nil {
+		return nil, err
+	}
+	removeBuilds()
+	return func() error { removeBuilds(); return release() }, nil
+}
+
+// readSettings returns the game's otpd.yaml without the settings of its deployment. Above all, otpd dev must never open the production
+// database: it would change the tables.
+func readSettings() (daemon.Config, error) {
+	type unvalidated daemon.Config
+	var options struct {
+		Config   string
+		Settings unvalidated `embed:""`
+	}
+	var args []string
+	if exists(configFile) {
+		args = []string{"--config", configFile}
+	}
+	parsed, err := daemon.Parse(&options, args, args != nil)
+	if err != nil {
+		return daemon.Config{}, err
+	}
+	c := daemon.Config(options.Settings)
+	c.Dev, c.Data, c.DB, c.Migrate, c.Schema, c.World = true, dataDir, "", "", "", "never"
+	c.Listen, c.Bus, c.Admin, c.Agents = loopback(0), loopback(0), "", 1
+	c.Cert, c.Key, c.Domain, c.Public, c.Proxies, c.DrainTo, c.PerAddress = "", "", "", "", "", "", 0
+	c.Cluster, c.Roles, c.BusToken = false, "", ""
+	return c, parsed.Sources.Locate(c.Validate())
+}
+
+func loopback(port uint16) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))) }
+
+func exists(path string) bool {
+	_, err := os.Stat(filepath.FromSlash(path))
+	return err == nil
+}

@@ -1,0 +1,218 @@
+package dev
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/otpd/otpd/internal/daemon"
+)
+
+// How long a game may take to exit before it is killed.
+const (
+	replaceTimeout = time.Second // players wait meanwhile
+	exitTimeout    = 5 * time.Second
+)
+
+// session is one run of otpd dev.
+type session struct {
+	// Set before run, then read-only.
+	Config
+	url          string
+	gameLogLevel string
+	page         *page
+	watcher      *watcher
+
+	// Owned by loop.
+	daemon   *daemon.Daemon
+	builds   int
+	building bool
+	stale    bool // the source has changed since the last build began
+
+	game     *child // nil: none is running
+	current  *build // of game
+	live     bool   // game has joined
+	fallback *build // the last build that worked in this world; nil: none
+	newWorld bool   // pages and bots start afresh when the game is live
+
+	viteStarted bool
+	stopBots    context.CancelFunc // nil: there are none
+	background  sync.WaitGroup     // the compiler, Vite and bots
+}
+
+func (s *session) say(format string, args ...any) { fmt.Fprintf(s.Out, format+"\n", args...) }
+
+// report shows a problem in the terminal and on the page.
+func (s *session) report(source, text string) {
+	s.page.setProblem(source, text)
+	s.say("\n%s\n", text)
+}
+
+// run ends the daemon last, so that it stores the game's last changes.
+func (s *session) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	err := s.loop(ctx)
+	cancel()
+	s.background.Wait()
+	if s.game != nil {
+		s.game.stop(exitTimeout)
+	}
+	if stopped := s.daemon.Stop(); err == nil && !errors.As(stopped, new(daemon.StartOver)) {
+		err = stopped
+	}
+	return err
+}
+
+func (s *session) loop(ctx context.Context) error {
+	s.stale, s.newWorld = true, true
+	s.say("Compiling the game for %s. The first time can take a minute or two.", s.url)
+	built, daemonEnded := make(chan *build, 1), ended(s.daemon)
+	for {
+		if s.stale && !s.building {
+			s.stale, s.building = false, true
+			s.builds++
+			number := s.builds
+			s.background.Go(func() { built <- compile(ctx, s.Package, number) })
+		}
+		var joined, exited <-chan struct{}
+		if s.game != nil {
+			if exited = s.game.done; !s.live {
+				joined = s.game.ready
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case c := <-s.watcher.changes:
+			s.changed(ctx, c)
+		case b := <-built:
+			if s.building = false; ctx.Err() == nil {
+				s.compiled(b)
+			}
+		case <-joined:
+			s.joined(ctx)
+		case <-exited:
+			s.exited()
+		case err := <-daemonEnded:
+			if err := s.startOver(ctx, err); err != nil {
+				return err
+			}
+			daemonEnded = ended(s.daemon)
+		}
+	}
+}
+
+func ended(d *daemon.Daemon) <-chan error {
+	c := make(chan error, 1)
+	go func() { c <- d.Wait() }()
+	return c
+}
+
+func (s *session) changed(ctx context.Context, c change) {
+	s.stale = s.stale || c&changedSource != 0
+	if c&changedPage != 0 {
+		s.page.reload()
+	}
+	if c&changedConfig != 0 {
+		s.say("%s has changed: restart otpd dev to apply it.", configFile)
+	}
+	if c&changedBots != 0 && s.live {
+		s.restartBots(ctx)
+	}
+}
+
+func (s *session) compiled(b *build) {
+	s.watcher.setEmbedded(b.embedded)
+	if b.err != nil {
+		text := b.err.Error()
+		if s.game != nil {
+			text += "\n\nThe previous version keeps running."
+		}
+		s.report(fromGame, text)
+		return
+	}
+	s.page.setProblem(fromGame, "")
+	if s.game != nil {
+		// The state servers hold the role's objects, calls and events until the next process joins.
+		s.game.stop(replaceTimeout)
+		if s.live {
+			s.fallback = s.current
+		}
+	}
+	removeBuilds(b, s.fallback)
+	s.start(b)
+}
+
+func (s *session) start(b *build) {
+	join := "file:" + filepath.Join(dataDir, daemon.JoinFile)
+	args := append([]string{"--join", join, "--dev", "--log-format=text", "--log-level=" + s.gameLogLevel}, s.Args...)
+	s.game, s.current, s.live = startChild(command(context.Background(), b.program, args...), s.Out, " INF ready game="), b, false
+}
+
+func (s *session) joined(ctx context.Context) {
+	s.live = true
+	b := s.current
+	if b == s.fallback {
+		return
+	}
+	s.say("The new code is live: %v to compile, %v to start.", b.took.Round(time.Millisecond), time.Since(b.finished).Round(time.Millisecond))
+	if err := writeTypes(b.schema, s.TypeScript); err != nil {
+		s.report(fromGame, "The page's types could not be written: "+err.Error())
+	}
+	if !s.viteStarted && usesVite() {
+		s.viteStarted = true
+		s.page.setFiles(nil)
+		s.background.Go(func() {
+			if err := runVite(ctx, s.page, s.Out); ctx.Err() == nil {
+				s.report(fromVite, err.Error()+"\n\nFix that, and restart otpd dev.")
+			}
+		})
+	}
+	if s.newWorld {
+		s.newWorld = false
+		s.page.setLive(true)
+		s.restartBots(ctx)
+		s.say("\n    Play at %s\n", s.url)
+	}
+}
+
+// exited handles a game that has ended by itself. Its output is in the terminal already.
+func (s *session) exited() {
+	output, text := s.game.output(), fmt.Sprintf("The game has exited (%v).", s.game.status())
+	if s.current == s.fallback {
+		s.fallback = nil
+	}
+	s.game, s.live = nil, false
+	if s.fallback != nil {
+		text += " The previous version is running again."
+		s.start(s.fallback)
+	} else {
+		text += " It starts again when you save a Go file."
+		s.newWorld = true
+		s.page.setLive(false)
+	}
+	s.page.setProblem(fromGame, text+"\n\n"+output)
+	s.say("\n%s\n", text)
+}
+
+// startOver restarts a daemon that has ended because the game's classes contradict the stored ones. Any other reason is returned.
+func (s *session) startOver(ctx context.Context, reason error) error {
+	over, ok := errors.AsType[daemon.StartOver](reason)
+	if !ok {
+		return fmt.Errorf("the daemon has stopped: %w", reason)
+	}
+	s.say("The world starts over, and keeps the stored values that still fit: %s", over.Difference)
+	if s.live { // another program has brought the classes, so this one is outdated
+		s.game.stop(replaceTimeout)
+	}
+	s.fallback, s.newWorld = nil, true
+	s.page.setLive(false)
+	next, err := s.daemon.Again(context.WithoutCancel(ctx), over)
+	if err == nil {
+		s.daemon = next
+	}
+	return err
+}

@@ -1,0 +1,9 @@
+// Package scaffold writes a new game from a template, for otpd new.
+//
+// A template is a folder in templates. Its files are copied over those of templates/_common, and "mygame" in them becomes the game's name.
+// Its Go files are a package of this module, so they are compiled, linted and tested here. The file template.yaml is not copied:
+//
+//	about: one line for the list of templates
+//	base: world                # optional: start from the files of another template,
+//	without: [page/main.js]    # except for these files and folders
+package scaffold

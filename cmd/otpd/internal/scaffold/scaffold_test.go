@@ -1,0 +1,85 @@
+package scaffold
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/mod/modfile"
+)
+
+func TestTemplatesAreCompleteAndShort(t *testing.T) {
+	require.Subset(t, Names(), []string{"world", "turns", "vite"})
+	for _, name := range Names() {
+		files, err := templateFiles(name)
+		require.NoError(t, err)
+		for _, file := range []string{"main.go", "game_test.go", "bots.otpd", "otpd.yaml", "Dockerfile", "README.md", "AGENTS.md", ".gitignore"} {
+			require.Contains(t, files, file, name)
+		}
+		require.NotContains(t, files, manifestFile)
+		require.Contains(t, List(), name)
+		lines := 0
+		for file, text := range files {
+			if slices.Contains([]string{".go", ".js", ".ts", ".html"}, path.Ext(file)) {
+				lines += len(bytes.FieldsFunc(text, func(r rune) bool { return r == '\n' }))
+			}
+		}
+		require.LessOrEqual(t, lines, 300, "%s: lines of code that are not empty", name)
+	}
+}
+
+func TestGamesNeedTheGoOfOtpd(t *testing.T) {
+	from, err := findSource("")
+	require.NoError(t, err)
+	text, err := os.ReadFile(filepath.Join(from.dir, "go.mod"))
+	require.NoError(t, err)
+	require.Contains(t, string(text), "\ngo "+goVersion+"\n")
+}
+
+func TestCheckoutMayHaveASpaceInItsPath(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "my code")
+	_, err := write(dir, map[string][]byte{"go.mod": []byte("module " + otpdModule), "go.sum": nil})
+	require.NoError(t, err)
+	from, err := findSource(dir)
+	require.NoError(t, err)
+	text, _, err := from.moduleFiles("fun")
+	require.NoError(t, err)
+	mod, err := modfile.Parse("go.mod", text, nil)
+	require.NoError(t, err)
+	require.Equal(t, dir, mod.Replace[0].New.Path)
+}
+
+func TestRefusalsLeaveNothingBehind(t *testing.T) {
+	from, err := findSource("")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	_, err = write(".", map[string][]byte{
+		"full/notes.txt": []byte("mine"), "file": nil, "hollow/go.mod": []byte("module " + otpdModule), "hollow/go.sum": nil,
+	})
+	require.NoError(t, err)
+	t.Setenv("GOPROXY", "off")
+	refuses := func(ctx context.Context, cfg Config, why string) {
+		t.Helper()
+		_, err := New(ctx, cfg)
+		require.ErrorContains(t, err, why)
+		left, err := filepath.Glob("*")
+		require.NoError(t, err)
+		require.Equal(t, []string{"file", "full", "hollow"}, left)
+	}
+	for name, why := range map[string]string{
+		"": "the name is empty", "my game": "cannot be the name of a Go module", "spiel/größe": "cannot be the name", "_x": "cannot be the name",
+		"math": "reserved in Go", "all": "reserved in Go", "full": "not empty (it contains notes.txt)", "file": "not a directory",
+	} {
+		refuses(t.Context(), Config{Name: name, Template: "world", Checkout: from.dir}, why)
+	}
+	refuses(t.Context(), Config{Name: "fun", Template: "chess"}, "turns  chess for two players")
+	refuses(t.Context(), Config{Name: "fun", Template: "world", Checkout: "full"}, "not a checkout")
+	refuses(t.Context(), Config{Name: "a/b/fun", Template: "world", Checkout: "hollow"}, "nothing was created")
+	t.Setenv("PATH", "")
+	refuses(t.Context(), Config{Name: "fun", Template: "world"}, "install Go")
+}

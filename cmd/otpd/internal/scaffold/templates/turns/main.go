@@ -1,0 +1,56 @@
+// This is the server of mygame. Run it with otpd dev.
+package main
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+//go:embed page
+var files embed.FS
+
+func main() { server.Main(new(game).server()) }
+
+// game is what handlers share. The repository has all objects of this process.
+type game struct{ repo *ai.Repository }
+
+func (g *game) server() server.Game {
+	page, _ := fs.Sub(files, "page") // fails only for a malformed name
+	return server.Game{Name: "mygame", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore}
+}
+
+func (g *game) classes(r *do.Registry) error {
+	return errors.Join(
+		auth.Register(r), accounts.Register(r),
+		r.Class(Club{}), r.Class(Table{}),
+		r.Behave(func() *PlayerAI { return &PlayerAI{game: g} }),
+	)
+}
+
+func (g *game) start(repo *ai.Repository) error {
+	g.repo = repo
+	repo.Every(100*time.Millisecond, g.referee)
+	_, err := accounts.Serve(repo, accounts.Config{Guests: true, Objects: g.login})
+	return err
+}
+
+// login says what a player has in the world: a Player, which is stored at the first login.
+func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
+	place := ai.Place{At: hall}
+	rows, err := ai.Query[Player](ctx, g.repo, "Account", who.Account, 1)
+	if len(rows) > 0 {
+		place.ID = rows[0].ID
+	} else if err == nil {
+		place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account, Name: who.Name}, place)
+	}
+	return []ai.Place{place}, err
+}

@@ -1,0 +1,48 @@
+import { connect } from '/otpd.js'
+
+const $ = selector => document.querySelector(selector)
+const show = text => ($('#status').textContent = text)
+onunhandledrejection = e => show(e.reason.message)
+
+/** @type {import('/otpd.js').World<import('../gen/game').Game>} */
+const world = window.world = await connect(location.origin, null, {
+  async login(world) {
+    const key = 'mygame' + location.search
+    localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
+    await world.follow(await world.own('Player'))
+  },
+})
+world.closed.then(e => show(e.message))
+
+let me, chosen, from
+const table = () => world.find(chosen) ?? world.all('Table')[0]
+world.on('Player', { enter: p => p.owned && (me = p, draw()), Wins: draw })
+world.on('Table', { enter: draw, leave: draw, Seats: draw, Board: draw, Result: draw })
+$('#play').onclick = async () => (chosen = await me.Play({}), draw())
+$('select').onchange = e => (chosen = e.target.value, draw())
+
+async function click(square) {
+  const move = table().Legal.find(m => m === from + square || m === from + square + 'q')
+  from = move ? undefined : square
+  draw()
+  if (move) await me.Push(move)
+}
+
+function draw() {
+  const t = table()
+  show(`${me?.Name}, ${me?.Wins} wins`)
+  $('select').replaceChildren(...world.all('Table').map(o => new Option(o.Seats.map(s => s.Name || '…').join(' – '), o.id, false, o === t)))
+  const squares = [...t?.Board.split(' ')[0].replace(/\d|\//g, n => ' '.repeat(+n || 0)) ?? []].map((piece, i) => {
+    const id = 'abcdefgh'[i % 8] + (8 - (i >> 3)), marked = id === from || t.Legal.some(m => m.startsWith(from + id))
+    const style = `background: ${marked ? '#cdd26a' : (i + (i >> 3)) % 2 ? '#b58863' : '#f0d9b5'}`
+    return Object.assign(document.createElement('button'), { id, style, textContent: ' ♔♕♖♗♘♙♚♛♜♝♞♟'[' KQRBNPkqrbnp'.indexOf(piece)], onclick: () => click(id) })
+  })
+  $('#board').replaceChildren(...(t?.Seats[1].Player === me?.id ? squares.reverse() : squares))
+}
+
+// The server sends the clocks only with each move. world.now() is the server's time.
+setInterval(() => {
+  const t = table(), used = side => (t.Legal.length && t.Moves.length % 2 === side ? world.now() - t.Since : 0)
+  const clock = (s, side) => `${s.Name || 'Waiting for a player'} ${new Date(Math.max(0, s.Left - used(side))).toISOString().slice(14, 19)}`
+  $('#clocks').textContent = t ? t.Result || t.Seats.map(clock).join(' – ') : ''
+}, 100)

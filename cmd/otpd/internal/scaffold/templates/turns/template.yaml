@@ -1,0 +1,1 @@
+about: chess for two players, with spectators and a clock

@@ -1,0 +1,23 @@
+# docker build -t mygame .
+# docker run -p 443:443 -p 443:443/udp -v mygame:/data mygame --domain play.example.com
+#
+# If go.mod replaces otpd by a folder on your machine, run `go mod vendor` first.
+FROM node:22 AS web
+WORKDIR /src
+COPY . .
+RUN npm install && npm run build
+
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY . .
+COPY --from=web /src/page page
+RUN CGO_ENABLED=0 go build -o /server .
+
+FROM alpine:3.22
+RUN adduser -D game && install -d -o game /data
+COPY --from=build /server /usr/local/bin/server
+COPY otpd.yaml /etc/otpd/otpd.yaml
+USER game
+VOLUME /data
+ENV OTPD_DATA=/data OTPD_LISTEN=:443 OTPD_MIGRATE=auto
+ENTRYPOINT ["server"]

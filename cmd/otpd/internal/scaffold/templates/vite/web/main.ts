@@ -1,0 +1,64 @@
+import { connect, Smoother } from '@otpd/client'
+import { predict, type Predictor } from '@otpd/client/predict'
+import { schema, type AvatarBody as Body } from '../gen/game'
+
+type Point = { X: number; Y: number }
+
+const speed = 6, edge = 20 // as in game.go
+const clamp = (v: number) => Math.max(-edge, Math.min(edge, v))
+const step = (b: Body, stick: Point) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
+const between = (a: Body, b: Body, f: number) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
+const show = (text: string) => (document.querySelector('#status')!.textContent = text)
+onunhandledrejection = e => show(e.reason.message)
+
+const world = await connect(location.origin, schema, {
+  async login(world) {
+    const key = 'mygame' + location.search
+    localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
+    await world.follow(await world.own('Avatar'))
+  },
+  connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
+})
+Object.assign(window, { world }) // for the browser's console
+world.closed.then(e => show(e.message))
+show('Collect the coins!')
+
+// The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
+let mine: Predictor<Body, Point> | undefined
+const others = new WeakMap<object, Smoother<Body>>()
+world.on('Avatar', {
+  enter(a) {
+    if (a.owned) mine = predict(world, a, 'Body', step, { between })
+    others.set(a, new Smoother(between))
+    others.get(a)!.set(world.now(), a.Body)
+  },
+  Body: (a, body) => others.get(a)!.add(+body.At, body),
+})
+
+const keys = new Set<string>(), held = (...codes: string[]) => +codes.some(code => keys.has(code))
+onkeydown = e => void (e.target instanceof HTMLInputElement || keys.add(e.code))
+onkeyup = e => void keys.delete(e.code)
+onblur = () => keys.clear()
+const form = document.forms[0]
+form.onsubmit = async e => {
+  e.preventDefault()
+  await world.Auth.SignUp({ Name: form.user.value, Password: form.password.value })
+  show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+}
+
+const pen = document.querySelector('canvas')!.getContext('2d')!
+function dot({ X, Y }: Point, radius: number, colour: string, label = '') {
+  Object.assign(pen, { fillStyle: colour, textAlign: 'center', font: '13px system-ui' }).beginPath()
+  pen.arc(300 + X * 14, 300 + Y * 14, radius, 0, 2 * Math.PI)
+  pen.fill()
+  pen.fillText(label, 300 + X * 14, 286 + Y * 14)
+}
+
+requestAnimationFrame(function frame() {
+  const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW')
+  for (let n = mine?.due() ?? 0; n > 0 && (X || Y); n--) mine!.input({ X, Y })
+  pen.clearRect(0, 0, 600, 600)
+  for (const coin of world.all('Coin')) dot(coin.Pos, 5, 'gold')
+  for (const a of world.all('Avatar')) dot(a.owned ? mine!.shown : others.get(a)!.at(world.now())!, 9, a.owned ? 'white' : 'skyblue', `${a.Name}: ${a.Score}`)
+  requestAnimationFrame(frame)
+})

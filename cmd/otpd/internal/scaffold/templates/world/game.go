@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+const (
+	speed = 6  // metres per second, as in the page
+	edge  = 20 // metres from the centre, as in the page
+	coins = 40
+)
+
+var (
+	worldID = do.WellKnown(1)
+	ground  = do.Grid{Start: 1, Cols: 3, Rows: 3, Cell: 16, Radius: 1, Hysteresis: 1} // players see the cells around their own
+)
+
+// World is the parent of everything else.
+type World struct {
+	do.Object `do:"private"`
+	Ground    do.Grid `do:"required,broadcast,grid"`
+}
+
+// Coin lies around until an avatar walks over it.
+type Coin struct {
+	do.Object
+	Pos struct{ X, Y float32 } `do:"required,broadcast,position"`
+}
+
+// Avatar is a player. Fields with db are stored, and those with broadcast are sent to all who see it.
+type Avatar struct {
+	do.Object `do:"aimove"`
+	Account   do.ID                     `do:"required,db,unique"`
+	Name      string                    `do:"required,db,broadcast,max=100"`
+	Score     int32                     `do:"required,db,broadcast"`
+	Body      Body                      `do:"required,broadcast,position,predicted"`
+	Stick     do.Input[Stick]           `do:"rate=30"`
+	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
+}
+
+// Stick is what the player presses. Clients send inputs, never positions, so they cannot teleport or speed.
+type Stick struct {
+	X, Y int8 `do:"min=-1,max=1"`
+}
+
+// Body is what inputs change.
+type Body struct {
+	X, Y  float32   `do:"as=int32,scale=100"`
+	At    time.Time // lets other players draw it smoothly
+	Input uint32    // set by otpd
+}
+
+// AvatarAI has the server's handlers for an Avatar. What a handler changes is sent when it returns, all or nothing.
+type AvatarAI struct {
+	Avatar
+	game *game
+}
+
+// OnStick runs for each input, 30 times a second. The page predicts the same step.
+func (a *AvatarAI) OnStick(in Stick) error {
+	a.Body.X = max(-edge, min(edge, a.Body.X+float32(in.X)*speed/30))
+	a.Body.Y = max(-edge, min(edge, a.Body.Y+float32(in.Y)*speed/30))
+	a.Body.At = a.game.repo.Now()
+	if near := ai.Near[Coin](a.game.repo, &a.Object, 1); len(near) > 0 {
+		a.Score++
+		return near[0].Delete()
+	}
+	return nil
+}
+
+// OnRename takes the name of the account, after a guest has signed up.
+func (a *AvatarAI) OnRename(ctx context.Context, _ struct{}) (string, error) {
+	who, err := accounts.Of(ctx, a.game.repo, a.Account)
+	a.Name = who.Name
+	return a.Name, err
+}
+
+// restore creates the world, unless it is there: objects outlive this process.
+func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
+	if ai.Find[World](repo, worldID) != nil {
+		return nil
+	}
+	return repo.CreateWait(ctx, &World{Ground: ground}, ai.Place{ID: worldID})
+}
+
+// scatter replaces the coins that were collected.
+func (g *game) scatter(context.Context) error {
+	for n := len(ai.FindAll[Coin](g.repo)); n < coins && g.repo.Runs(worldID); n++ {
+		if err := g.dropCoin((2*rand.Float32()-1)*edge, (2*rand.Float32()-1)*edge); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *game) dropCoin(x, y float32) error {
+	coin := new(Coin)
+	coin.Pos.X, coin.Pos.Y = x, y
+	return g.repo.Create(coin, cellAt(x, y))
+}
+
+func cellAt(x, y float32) do.Location {
+	zone, _ := ground.ZoneAt(float64(x), float64(y)) // the grid reaches beyond the edge
+	return do.Location{Parent: worldID, Zone: zone}
+}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/uberdog/auth"
+)
+
+func TestCoinsAreCollectedAndKept(t *testing.T) {
+	g, classes, token := new(game), do.NewRegistry(), ""
+	require.NoError(t, g.classes(classes))
+	w := otpdtest.New(t, classes)
+	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
+	join := func(name string) (*client.Repository, *Avatar) {
+		c := w.Client(name)
+		door, err := client.UberDOG[auth.Auth](c, auth.ID())
+		require.NoError(t, err)
+		guest, err := otpdtest.Call(c, &door.Guest, auth.Resumption{Secret: token})
+		require.NoError(t, err)
+		token = guest.Token.Secret
+		me := client.FindAll[Avatar](c)[0]
+		_, err = c.Follow(&me.Object, 0)
+		require.NoError(t, err)
+		return c, me
+	}
+
+	c, me := join("today")
+	w.Do(g.repo, func(context.Context) error { return g.dropCoin(2, 0) })
+	stick, err := client.Predict(c, &me.Stick, func(b Body, _ Stick) Body { return b })
+	require.NoError(t, err)
+	for range 15 {
+		require.NoError(t, stick.Input(Stick{X: 1}))
+		w.Advance(time.Second / 30)
+	}
+	require.InDelta(t, speed*0.5, me.Body.X, 0.1)
+	require.Positive(t, me.Score)
+
+	_, again := join("tomorrow")
+	require.Equal(t, me.Score, again.Score)
+}

@@ -1,0 +1,1 @@
+about: players walk around and collect coins, with client-side prediction

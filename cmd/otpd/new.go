@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
+	"github.com/otpd/otpd/internal/daemon"
+)
+
+// newCmd is `otpd new`.
+type newCmd struct {
+	Name     string `arg:"" help:"The game's folder, such as mygame, or a module path, such as github.com/ann/mygame."`
+	Template string `short:"t" default:"world" help:"The game to start from."`
+	Otpd     string `placeholder:"DIR" help:"Build the game with the checkout of otpd in this folder. Default: the source of this program."`
+}
+
+// Help lists the templates.
+func (newCmd) Help() string { return "Templates:\n\n" + scaffold.List() }
+
+// Run writes the game.
+func (c newCmd) Run(out io.Writer, notices noticeWriter) error {
+	dir, err := scaffold.New(daemon.UntilSignal(), scaffold.Config{Name: c.Name, Template: c.Template, Checkout: c.Otpd, Progress: notices})
+	if err != nil {
+		return fmt.Errorf("new: %w", err)
+	}
+	if strings.ContainsAny(dir, " &()';") {
+		dir = `"` + dir + `"`
+	}
+	_, err = fmt.Fprintf(out, "Created %s from the template %s. To play it:\n\n    cd %[1]s\n    otpd dev\n", dir, c.Template)
+	return err
+}
