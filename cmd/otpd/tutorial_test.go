@@ -122,15 +122,20 @@ func TestTutorial(t *testing.T) {
 	first.Until("!window.me && " + ownAvatar + ".Say && onkeypress && " + overlay + ".hidden")
 	first.Eval("window.prompt = () => 'hello', onkeypress({ key: 't', target: {} })", nil)
 	second.Until(peerAvatar + ".Bubble === 'hello'")
-	first.Eval("(f => { f.user.value = 'Flippy'; f.password.value = 'correct horse'; f.requestSubmit() })(document.forms[0])", nil)
+	const submit = "(f => { f.user.value = 'Flippy'; f.password.value = 'correct horse'; f.elements[%d].click() })(document.forms[0])"
+	first.Eval(fmt.Sprintf(submit, 2), nil) // signs up
 	second.Until(peerAvatar + ".Name === 'flippy'")
+	second.Until(ownAvatar + " && onkeypress")
+	second.Eval(fmt.Sprintf(submit, 3), nil) // signs in
+	second.Until(ownAvatar + ".Name === 'flippy' && " + ownAvatar + ".Score >= 20")
 
 	p.follow(steps[5])
 	far := open("")
-	far.Until("world.roundTrip >= 100 && world.all('Avatar').filter(a => a.Body.Input > 0).length >= 0")
+	far.Until("world.roundTrip >= 100 && world.all('Avatar').filter(a => a.Body.Input > 0).length >= 20")
 
 	p.follow(steps[6])
 	require.Equal(t, 10, collectCoin(open("")))
+	require.NotContains(t, p.dev.out.String(), "dev mode")
 	require.NotContains(t, p.dev.get(p.url), "otpd-dev")
 	p.interrupt()
 }

@@ -16,8 +16,8 @@ import (
 
 var installInReadme = regexp.MustCompile("(?s)```\n(go install " + module + "/cmd/otpd@latest[^`]*go mod init [^`]*)```")
 
-// The README's commands install otpd and make a game in an empty folder, and the game can be played. They get the last commit, not
-// the working tree.
+// The README's commands install otpd and make a game in an empty folder, and the game can be played. So does otpd new. They get the
+// last commit, not the working tree.
 //
 // They run with the user's module cache. The build cache knows packages by their directory, so with any other module cache all
 // dependencies would be compiled a second time.
@@ -44,6 +44,15 @@ func TestGameIsMadeFromTheModule(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(mod), module+" "+version)
 	require.NotContains(t, string(mod), "replace")
+
+	_, err = runWith(env, home, installed.program("otpd"), "new", "generated")
+	require.NoError(t, err)
+	mod, err = os.ReadFile(filepath.Join(home, "generated/go.mod"))
+	require.NoError(t, err)
+	require.Contains(t, string(mod), module+" "+version)
+	require.NotContains(t, string(mod), "replace")
+	_, err = runWith(env, filepath.Join(home, "generated"), "go", "test")
+	require.NoError(t, err)
 
 	w := &world{t: t}
 	w.serve(installed, t.TempDir(), nil)

@@ -9,11 +9,11 @@ const clamp = (v: number) => Math.max(-edge, Math.min(edge, v))
 const step = (b: Body, stick: Point) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const between = (a: Body, b: Body, f: number) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const show = (text: string) => (document.querySelector('#status')!.textContent = text)
+const key = 'mygame' + location.search // under which this player's token is kept
 onunhandledrejection = e => show(e.reason.message)
 
 const world = await connect(location.origin, schema, {
   async login(world) {
-    const key = 'mygame' + location.search
     localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
     await world.follow(await world.own('Avatar'))
   },
@@ -42,8 +42,16 @@ onblur = () => keys.clear()
 const form = document.forms[0]
 form.onsubmit = async e => {
   e.preventDefault()
-  await world.Auth.SignUp({ Name: form.user.value, Password: form.password.value })
-  show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+  const login = { Name: form.user.value, Password: form.password.value }
+  if (e.submitter?.id === 'up') { // the guest becomes an account, and keeps everything
+    await world.Auth.SignUp(login)
+    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+  }
+  const other = await connect(location.origin, schema) // a session never changes its account
+  await other.Auth.SignIn(login)
+  localStorage[key] = (await other.Auth.Token({ Device: 'browser' })).Secret
+  world.close()
+  location.reload()
 }
 
 const pen = document.querySelector('canvas')!.getContext('2d')!

@@ -6,12 +6,12 @@ const clamp = v => Math.max(-edge, Math.min(edge, v))
 const step = (b, stick) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const between = (a, b, f) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const show = text => (document.querySelector('#status').textContent = text)
+const key = 'mygame' + location.search // under which this player's token is kept
 onunhandledrejection = e => show(e.reason.message)
 
 /** @type {import('/otpd.js').World<import('../gen/game').Game>} */
 const world = window.world = await connect(location.origin, null, {
   async login(world) {
-    const key = 'mygame' + location.search
     localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
     await world.follow(await world.own('Avatar'))
   },
@@ -38,8 +38,16 @@ onkeyup = e => void keys.delete(e.code)
 onblur = () => keys.clear()
 document.forms[0].onsubmit = async e => {
   e.preventDefault()
-  await world.Auth.SignUp({ Name: e.target.user.value, Password: e.target.password.value })
-  show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+  const login = { Name: e.target.user.value, Password: e.target.password.value }
+  if (e.submitter?.id === 'up') { // the guest becomes an account, and keeps everything
+    await world.Auth.SignUp(login)
+    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+  }
+  const other = await connect(location.origin) // a session never changes its account
+  await other.Auth.SignIn(login)
+  localStorage[key] = (await other.Auth.Token({ Device: 'browser' })).Secret
+  world.close()
+  location.reload()
 }
 
 const pen = document.querySelector('canvas').getContext('2d')
