@@ -41,10 +41,12 @@ func (vs *views) sweepMoving() {
 	vs.moving = append(vs.moving[:0], vs.moving[n:]...)
 }
 
-// hide removes an object from all views.
+// hide removes an object from all views that depend on its location.
 func (vs *views) hide(o *object) {
 	for _, k := range slices.Clone(o.viewers) {
-		vs.leave(k, wire.LeaveMoved)
+		if !k.watched {
+			vs.leave(k, wire.LeaveMoved)
+		}
 	}
 }
 

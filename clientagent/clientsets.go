@@ -166,7 +166,8 @@ func (rq *requests) clientMove(t *session, f *wire.ClientMove) {
 		rq.refuseFrame(t, &to, f.Context, v, f.Fields)
 		return
 	}
-	body := &wire.Bundle{DO: to.id, Ops: []wire.Op{{Kind: wire.OpMove, DO: to.id, Location: f.Location}}}
+	_, within := rq.permissions.checkTraits(t, &to, f.Location)
+	body := &wire.Bundle{DO: to.id, Ops: []wire.Op{{Kind: wire.OpMove, DO: to.id, Location: f.Location, Within: within}}}
 	if f.Fields.Len() > 0 {
 		body.Ops = append(body.Ops, wire.Op{Kind: wire.OpSet, DO: to.id, Fields: f.Fields})
 	}

@@ -16,6 +16,9 @@ func (s *State) setState(t *session, state wire.SessionState) {
 	}
 	lowered := state < t.state
 	t.state = state
+	if t.watchList != nil {
+		s.objects.relist(t)
+	}
 	if lowered {
 		t.lowered = s.now + int64(s.cfg.History)
 		s.interests.closeInterests(t)

@@ -42,6 +42,9 @@
 // they may open and where they may move (permitted.go). The session's input waits while they are unknown. Auto zones open and close with the objects that a
 // session sees (rule 163). All this is settled at the end of a Step, when no loop over viewers is running.
 //
+// Private parents and objects that only AIs move are in private.go. A session also sees the objects that watch fields of its own objects
+// name, wherever they are: see watch.go.
+//
 // # Calls
 //
 // A client's call gets exactly one reply. If nobody else answers, the agent does so a second after the deadline. A call with

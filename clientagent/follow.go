@@ -93,8 +93,11 @@ func (in *interests) follow(op *operation, number uint16, id do.ID, outer int) {
 
 // unfollow makes an interest stop following its object, if it does.
 func (in *interests) unfollow(h *handle) {
-	in.zones.releaseAny(h.rules)
-	h.rules = nil
+	if h.rules != nil {
+		delete(h.rules.followers, h)
+		in.zones.release(h.rules)
+		h.rules = nil
+	}
 	if h.follow == nil {
 		return
 	}
@@ -161,12 +164,17 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 		sure = sure && r.sure()
 		return r
 	}
-	// Unless the view is granted as a whole, each zone needs a permission.
-	see := func(r *zoneRules, l do.Location, certain, granted bool) {
+	// Unless the view is granted as a whole, each zone needs a permission. Below a private parent it has to be one that the game has placed
+	// the object for.
+	see := func(r *zoneRules, l do.Location, certain, granted, placed bool) {
 		from := len(locs)
 		locs = r.sees(locs, l)
 		if !granted && in.limits(h) {
 			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return !t.isPermitted(r, x) })
+			locs = locs[:from+len(rest)]
+		}
+		if !(granted && placed) && in.schema.mayBePrivate(r) {
+			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return !t.admitted(r, x.Zone) })
 			locs = locs[:from+len(rest)]
 		}
 		if !certain || !r.sure() {
@@ -176,13 +184,14 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 	}
 	if l := o.location; !l.IsZero() {
 		here := use(l.Parent)
-		see(here, l, true, true)
+		see(here, l, true, true, true)
 		for _, e := range here.edges {
 			if e.See && e.From == l.Zone {
-				see(use(e.To.Parent), e.To, here.sure(), here.grants())
+				see(use(e.To.Parent), e.To, here.sure(), here.grants(), false)
 			}
 		}
 		certain, granted := true, true
+		placed := o.class != nil && o.class.Traits().AIMove || here.class != nil && here.class.Traits().Private
 		for range f.outer {
 			if here.at.IsZero() {
 				break
@@ -191,7 +200,7 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 			above := use(here.at.Parent)
 			granted = granted && looksOut(here, l, above, here.at)
 			l, here = here.at, above
-			see(here, l, certain, granted)
+			see(here, l, certain, granted, placed)
 		}
 	}
 	for _, r := range old {
@@ -220,12 +229,12 @@ func (in *interests) sendGrid(t *session, f *follower, parent do.ID) {
 
 // noteMove notes that an object moved or lost its owner. Interests that follow it are checked at the end of the Step.
 func (zs *zones) noteMove(k *knownObject) {
-	if k.t.follows {
+	if k.t.follows || zs.schema.private {
 		zs.movedObjects = append(zs.movedObjects, movedObject{k.t, k.o.id})
 	}
 }
 
-// movedObject is an object that moved, and a session that may follow it.
+// movedObject is an object that moved, and a session that may follow it. With private parents, all interests of the session are checked.
 type movedObject struct {
 	t  *session
 	id do.ID
@@ -237,8 +246,8 @@ func (in *interests) settleFollows() bool {
 	for i := 0; i < len(in.zones.movedObjects); i++ {
 		x := in.zones.movedObjects[i]
 		for _, h := range slices.Clone(x.t.handles) {
-			if h.follow != nil && h.follow.id == x.id && !x.t.ended {
-				in.checkFollow(x.t, h)
+			if in.schema.private || h.follow != nil && h.follow.id == x.id {
+				in.checkAgain(x.t, h)
 			}
 		}
 	}
@@ -248,11 +257,20 @@ func (in *interests) settleFollows() bool {
 		return false
 	}
 	for _, x := range in.zones.affectedFollows() {
-		if x.h.follow != nil && !x.t.ended {
-			in.checkFollow(x.t, x.h)
-		}
+		in.checkAgain(x.t, x.h)
 	}
 	return true
+}
+
+// checkAgain adapts an interest to changed rules, locations or permissions.
+func (in *interests) checkAgain(t *session, h *handle) {
+	switch {
+	case t.ended:
+	case h.follow != nil:
+		in.checkFollow(t, h)
+	default:
+		in.checkPrivate(t, h)
+	}
 }
 
 // following is an interest that follows an object, and its session.
@@ -308,7 +326,8 @@ func (in *interests) sweepFollows(t *session) {
 // settleAreas updates interests and waiting input at the end of a Step. It cannot be done earlier, because loops over
 // viewers may be running. One update may cause another.
 func (s *State) settleAreas() {
-	for len(s.zones.movedObjects)+len(s.zones.autoChanges)+len(s.zones.changed) > 0 {
+	for len(s.zones.movedObjects)+len(s.zones.autoChanges)+len(s.zones.changed)+len(s.objects.relisted) > 0 {
+		s.watching.settle()
 		if s.interests.settleFollows() {
 			s.waiting.resume()
 		}

@@ -39,9 +39,9 @@ func (t *session) permit(b *wire.PermitInterest) {
 	}
 }
 
-// mayOpen reports whether the client may open zones below a parent (rule 95). If it could do so until a moment ago, it
+// policyAllows is the part of mayOpen that Config.Interests decides (rule 95). If the client could open the zones until a moment ago, it
 // is refused but not punished (rule 105). If hold is true, the parent has to be asked first.
-func (pm *permissions) mayOpen(t *session, parent do.ID, zones []do.Zone) (v verdict, hold bool) {
+func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (v verdict, hold bool) {
 	switch {
 	case t.state < wire.StateEstablished:
 		return excuse(wire.CodeDenied, "the session was lowered"), false

@@ -17,7 +17,7 @@ type handle struct {
 	zones  []do.Zone // ascending
 	op     *operation
 	follow *follower  // nil if the interest does not follow an object
-	rules  *zoneRules // rules that permit the interest, where clients need a permission
+	rules  *zoneRules // rules that permit the interest, where clients need a permission or the parent may be private
 }
 
 // serverHandles is the first handle number that only the cluster uses (rule 162).
@@ -57,6 +57,7 @@ type interests struct {
 	views       *views
 	openings    *openings
 	permissions *permissions
+	watching    *watching
 }
 
 // clientAddInterest opens or changes an interest of a client, if the client may do so (rule 95).
@@ -157,6 +158,7 @@ func (in *interests) addInterest(op *operation, number uint16, parent do.ID, zon
 		h.rules = in.zones.use(parent)
 	}
 	h.parent, h.zones = parent, slices.Compact(slices.Sorted(slices.Values(zones)))
+	in.guardPrivate(t, h)
 	wanted := h.locations()
 	op.h, h.op = h, op
 	op.waits = 1 // keeps the operation open until all that it waits for is known

@@ -19,6 +19,7 @@ type knownObject struct {
 	silent     bool  // in view, but the client was only told that it owns the object (rule 103)
 	owned      bool
 	declared   bool
+	watched    bool        // in view wherever it is, and in o.watchedBy
 	bases      baseSet     // those of o.bases that the client has
 	marks      uint64      // latest fields of o that are in t.latest, by index
 	streamed   uint64      // those of them that must go to the stream, because they are repeats

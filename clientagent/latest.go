@@ -71,10 +71,18 @@ func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
 // datagram.
 func (fo *fanout) broadcastLatest(o *object, i int, writer *session) (lost bool) {
 	p := o.place
-	if p == nil {
-		return false
+	here := len(o.viewers)
+	for _, k := range o.watchedBy {
+		if p == nil || k.t.watches[p.loc] == nil {
+			if here--; k.t != writer {
+				lost = k.mark(i) || lost
+			}
+		}
 	}
-	if len(o.viewers) == len(p.watches) { // all sessions that watch the place see the object
+	if p == nil {
+		return lost
+	}
+	if here == len(p.watches) { // all sessions that watch the place see the object
 		fo.output.feedLatest(p, o, i, writer)
 		return fo.output.datagrams > 0
 	}

@@ -27,7 +27,7 @@ func (s *State) linkLost(b *wire.LinkLost) {
 		delete(s.objects.gaps, o.asked)
 		o.asked = 0
 	}
-	for _, r := range s.zones.list {
+	for _, r := range s.zones.all() {
 		switch {
 		case b.Dead && b.Holds(r.parent):
 			s.zones.unask(r)
@@ -36,6 +36,7 @@ func (s *State) linkLost(b *wire.LinkLost) {
 			s.zones.ask(r)
 		}
 	}
+	s.watching.askAll(true)
 	s.openings.reopen(func(*place) bool { return true })
 	s.askHeld()
 }

@@ -25,6 +25,9 @@ func (pm *permissions) checkMove(t *session, to *target, f *wire.ClientMove) ver
 	if v := pm.checkSet(t, to, f.Fields); !v.ok() {
 		return v
 	}
+	if v, _ := pm.checkTraits(t, to, f.Location); !v.ok() {
+		return v
+	}
 	if v := pm.checkRoute(to, f.Location, f.Fields); !v.ok() {
 		return v
 	}

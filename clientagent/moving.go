@@ -344,6 +344,7 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 			s.interests.addInterest(op, x.Handle, x.Parent, x.Zones)
 		}
 	}
+	s.watching.expect(t)
 	t.arriving = true
 	s.loaded = append(s.loaded, t) // there may be no interests
 }
@@ -351,7 +352,7 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 // arrived takes from the client what it does not see any more, when the view of a session that has moved is complete.
 func (m *moving) arrived(t *session) {
 	s := m.state
-	if !t.arriving || t.ended || slices.ContainsFunc(t.handles, func(h *handle) bool { return h.op != nil }) {
+	if !t.arriving || t.ended || t.watchList.loading() || slices.ContainsFunc(t.handles, func(h *handle) bool { return h.op != nil }) {
 		return
 	}
 	t.arriving = false

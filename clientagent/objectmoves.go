@@ -14,7 +14,7 @@ func (vs *views) relocate(o *object, to do.Location, mover *session) {
 	var losing []*knownObject
 	vs.enc.location = wire.AppendFrame(vs.enc.location[:0], &wire.ClientLocation{Alias: o.alias, Location: to})
 	for _, k := range o.viewers {
-		covered := k.t.covers(to)
+		covered := k.watched || k.t.covers(to)
 		switch {
 		case !covered && slices.Contains(k.t.objects, o.id) && !k.owned:
 			k.t.eject(wire.ReasonSessionObject, "a session object left its view")

@@ -17,6 +17,8 @@ type objects struct {
 	byID    map[do.ID]*object
 	aliases aliases
 	gaps    map[uint32]*object // objects whose entry was asked for after a loss, by context
+
+	relisted []*session // sessions whose watch lists have changed in this Step
 }
 
 // object is an object that at least one session knows.
@@ -32,13 +34,14 @@ type object struct {
 	viewers []*knownObject // sessions that see it
 	// watchers are the sessions of viewers, with the same indexes. Updates go to every session, and there are too many
 	// knownObjects to keep them in the processor's cache.
-	watchers []*session
-	spare    *knownObject // memory for the first viewer; nil once it was used, since others may still refer to it
-	owner    *knownObject // set if a session of this agent owns it
-	party    uint64       // value of its partyid field; 0: none
-	place    *place       // where its viewers see it; nil without viewers
-	at       int32        // index in place.objects
-	knownBy  int32        // number of sessions that know it
+	watchers  []*session
+	watchedBy []*knownObject // viewers that have it on their watch lists
+	spare     *knownObject   // memory for the first viewer; nil once it was used, since others may still refer to it
+	owner     *knownObject   // set if a session of this agent owns it
+	party     uint64         // value of its partyid field; 0: none
+	place     *place         // where its viewers see it; nil without viewers
+	at        int32          // index in place.objects
+	knownBy   int32          // number of sessions that know it
 
 	rules *zoneRules // rules for the owner's positions; may be nil
 
@@ -109,6 +112,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	}
 	if old != nil {
 		old.owned, old.bases = false, 0
+		ob.clearWatched(old.t, o)
 		i := slices.Index(old.t.owned, o)
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)
 		ob.zones.noteMove(old)
@@ -132,6 +136,7 @@ func (ob *objects) learnSet(o *object, u *wire.Update) {
 		}
 	}
 	ob.setParty(o, u.Fields)
+	ob.setWatched(o, u.Fields)
 	if o.class.Marks().Has(fields.Auto) {
 		for _, k := range o.viewers {
 			ob.zones.setAuto(k, u.Fields)

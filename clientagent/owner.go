@@ -64,6 +64,8 @@ const ownerFrame = 100
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
+	vs.objects.clearWatched(k.t, k.o)
+	vs.objects.setWatched(k.o, e.Fields)
 	k.sentEntry(e, fields.Owns)
 	k.t.conn.send(&wire.ClientEnterOwner{
 		Alias: k.o.alias, DO: e.DO, Class: e.Class, Location: e.Location, Serial: e.Serial, Version: e.Version,

@@ -36,6 +36,7 @@ func (in *interests) showAgain(t *session) {
 	locs := slices.SortedFunc(maps.Keys(t.watches), do.Location.Compare)
 	op := &operation{t: t, anew: true}
 	in.cover(op, locs, locs)
+	in.watching.reload(t, op)
 	for _, o := range t.owned {
 		in.views.askOwner(o)
 	}

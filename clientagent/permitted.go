@@ -78,6 +78,10 @@ func (in *interests) limits(h *handle) bool {
 
 // notePermissions schedules the interests of a session that may depend on its permissions for the end of the Step.
 func (in *interests) notePermissions(t *session) {
+	if in.schema.private {
+		in.zones.movedObjects = append(in.zones.movedObjects, movedObject{t: t})
+		return
+	}
 	for _, h := range t.handles {
 		if h.follow != nil && in.limits(h) {
 			in.zones.movedObjects = append(in.zones.movedObjects, movedObject{t, h.follow.id})

@@ -98,9 +98,10 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	}
 	var silent []do.Channel
 	for _, w := range watches {
+		t.keepWatchedValues(w.place)
 		w.told = len(w.place.feed.values) // the session gets no more values
 		for _, o := range slices.Clone(w.place.objects) {
-			if k := t.known.get(o.alias); k != nil && k.view >= 0 {
+			if k := t.known.get(o.alias); k != nil && k.view >= 0 && !k.watched {
 				ld.views.leave(k, reason)
 			}
 		}
@@ -110,13 +111,25 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	return true
 }
 
+// keepWatchedValues saves the latest values of watched objects that the feed of a closing place still owes the session.
+func (t *session) keepWatchedValues(p *place) {
+	if t.watchList == nil {
+		return
+	}
+	for _, o := range p.objects {
+		if k := t.known.get(o.alias); k != nil && k.watched && k.owedByFeed() {
+			o.leaveFeed()
+		}
+	}
+}
+
 // showsSessionObject reports whether the session sees one of its session objects at these places. Objects that it owns
 // do not count.
 func (ld *openings) showsSessionObject(t *session, watches []*placeWatch) bool {
 	for _, w := range watches {
 		for _, o := range w.place.objects {
 			k := t.known.get(o.alias)
-			if k != nil && k.view >= 0 && !k.owned && slices.Contains(t.objects, o.id) {
+			if k != nil && k.view >= 0 && !k.owned && !k.watched && slices.Contains(t.objects, o.id) {
 				return true
 			}
 		}
@@ -139,6 +152,9 @@ func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) [
 	}
 	if last > 0 {
 		return silent
+	}
+	for len(p.objects) > 0 { // watched ones
+		p.objects[0].unplace()
 	}
 	delete(ld.views.places, p.loc)
 	if p.refresh != nil {

@@ -16,6 +16,7 @@ func (s *State) zoneEntries(b *wire.ZoneEntries) {
 		s.views.answeredGap(o, b)
 	} else if r := s.zones.asks[b.Context]; r != nil {
 		s.zones.answered(r, b.Entries)
+		s.watching.answered(r.parent, b)
 	} else {
 		s.openings.entries(b)
 	}

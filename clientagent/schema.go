@@ -2,7 +2,6 @@ package clientagent
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -17,7 +16,8 @@ type schemas struct {
 	json     []byte // current for clients that read JSON; nil until one needs it
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
-	zoned    bool  // a class has a grid, edges, or zones to open
+	zoned    bool  // a class has a grid, edges, or zones to open, or is private
+	private  bool  // a class is private
 }
 
 // binding is an UberDOG of the schema.
@@ -57,17 +57,22 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	for _, b := range schema.UberDOGs() {
 		s.schema.uberdogs[b.ID] = binding{class: schema.Class(b.Class), anonymous: b.Anonymous}
 	}
-	s.schema.zoned = slices.ContainsFunc(schema.Classes(), func(c *do.Class) bool { return c.Marks().Any(fields.Grid | fields.Edges | fields.Open) })
+	s.schema.private = schema.Traits().Private
+	s.schema.zoned = s.schema.private || schema.Marks().Any(fields.Grid|fields.Edges|fields.Open)
 	for _, o := range s.objects.sorted() {
-		if o.class == nil {
-			s.views.askOwner(o) // it was sent no updates
+		if o.class == nil || schema.ByNumber(o.number).Marks().Has(fields.Watch) {
+			s.views.askOwner(o) // it was sent no updates, or none of a new watch field
 		}
 		if o.class = schema.ByNumber(o.number); s.schema.zoned {
 			s.zones.keepRules(o)
 		}
 	}
 	s.openings.reopen(func(p *place) bool { return p.withheld })
+	s.watching.askAll(false)
 	for _, t := range s.sessions.order {
+		for _, h := range t.handles {
+			s.interests.guardPrivate(t, h)
+		}
 		if first && t.hooked { // it came from another agent before the schema
 			t.mirrorPostRemoves()
 		}

@@ -60,6 +60,8 @@ type session struct {
 	permits map[do.ID]permission // by parent
 	waiting waitingInput
 
+	watchList *watchList // nil if it never owned an object with watch fields
+
 	questions []question // ascending by time
 	postponed []*opening // openings that wait until other questions are answered
 

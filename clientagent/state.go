@@ -23,6 +23,7 @@ type State struct {
 	objects     objects
 	views       views
 	openings    openings
+	watching    watching
 	permissions permissions
 	interests   interests
 	fanout      fanout
@@ -61,10 +62,11 @@ func New(cfg Config) (*State, error) {
 		env: e, objects: &s.objects, views: &s.views, zones: &s.zones,
 		waiting: map[uint32][]*place{}, byContext: map[uint32]*opening{}, questions: map[uint32]*session{},
 	}
+	s.watching = watching{env: e, zones: &s.zones, objects: &s.objects, views: &s.views, byID: map[do.ID]*watchedObject{}}
 	s.permissions = permissions{env: e, schema: &s.schema, zones: &s.zones, objects: &s.objects}
 	s.interests = interests{
 		env: e, schema: &s.schema, sessions: &s.sessions, zones: &s.zones, objects: &s.objects, views: &s.views,
-		openings: &s.openings, permissions: &s.permissions,
+		openings: &s.openings, permissions: &s.permissions, watching: &s.watching,
 	}
 	s.fanout = fanout{env: e, output: &s.output, schema: &s.schema, sessions: &s.sessions, zones: &s.zones, objects: &s.objects}
 	s.requests = requests{env: e, sessions: &s.sessions, zones: &s.zones, objects: &s.objects, permissions: &s.permissions}
@@ -244,6 +246,7 @@ func (s *State) settle() {
 	}
 	clear(s.closing)
 	s.closing = s.closing[:0]
+	s.watching.settle() // of the sessions that have ended
 }
 
 // sweepEvery is the time between two checks of deadlines, in nanoseconds.

@@ -36,6 +36,7 @@ func (s *State) sweepSessions(left int) {
 		t := s.sessions.order[s.swept]
 		s.swept++
 		s.interests.sweepFollows(t)
+		s.watching.sweep(t)
 		s.sweepSession(t)
 	}
 }

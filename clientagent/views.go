@@ -48,6 +48,9 @@ func (vs *views) mayShow(e *wire.Entry) bool {
 func (vs *views) addViewer(t *session, o *object, e *wire.Entry, loaded bool) {
 	k := vs.objects.know(t, o)
 	if k.view >= 0 {
+		if o.place == nil { // it is watched, and its location was not covered so far
+			vs.placeObject(o)
+		}
 		if k.outdated {
 			vs.present(k, e, loaded)
 			vs.zones.setAuto(k, e.Fields) // auto zones do not open while the session is paused
@@ -130,6 +133,9 @@ func (vs *views) removeViewer(k *knownObject) {
 	o.watchers[k.view], o.watchers[last] = o.watchers[last], nil
 	o.watchers = o.watchers[:last]
 	k.view, k.silent, k.unshown, k.outdated = -1, false, false, false
+	if k.watched {
+		k.unwatch()
+	}
 	if !k.owned {
 		k.bases = 0 // it hears of no more changes
 	}

@@ -14,7 +14,7 @@ import (
 // each move, it would always be late for a moving ship, and show clients places that the ship has left.
 type zoneRules struct {
 	parent do.ID
-	users  int    // interests, owned objects, and sessions with waiting input
+	users  int    // interests, owned and watched objects, and sessions with waiting input
 	known  bool   // the parent's State has answered; a parent that does not exist has no rules
 	failed bool   // the parent's State did not answer in time
 	asked  uint32 // context of the open question; 0 if there is none
@@ -29,7 +29,7 @@ type zoneRules struct {
 	edges []do.Edge
 	open  []do.Zone
 
-	followers map[*handle]*session // interests that depend on the rules because they follow an object
+	followers map[*handle]*session // interests that depend on the rules because they follow an object, or the parent may be private
 }
 
 // sure reports whether the rules are known and no newer ones were asked for.

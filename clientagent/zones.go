@@ -3,6 +3,7 @@ package clientagent
 import (
 	"bytes"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -16,7 +17,9 @@ type zones struct {
 	*env
 	schema      *schemas
 	byParent    map[do.ID]*zoneRules
-	list        []*zoneRules          // ascending by time
+	list        []*zoneRules          // ascending by time; see all
+	released    int                   // rules in list that have no users any more
+	sweepAt     int64                 // no question times out before
 	subscribing map[uint32]*zoneRules // by context of the subscription
 	asks        map[uint32]*zoneRules // by context of the question
 	narrowed    map[do.ID]int64       // parents that may have closed zones to clients, and until when opening them is excused
@@ -40,7 +43,7 @@ func (zs *zones) use(parent do.ID) *zoneRules {
 		c := zs.context()
 		zs.subscribing[c] = r
 		zs.control(&wire.AddChannels{Context: c, Channels: []do.Channel{do.Children(parent)}})
-		r.until = zs.now + int64(zs.cfg.OpeningTimeout)
+		zs.setTimeout(r)
 	}
 	r.users++
 	return r
@@ -62,8 +65,21 @@ func (zs *zones) release(r *zoneRules) {
 	}
 	delete(zs.byParent, r.parent)
 	delete(zs.asks, r.asked)
-	zs.list = slices.DeleteFunc(zs.list, func(o *zoneRules) bool { return o == r })
+	if zs.released++; 2*zs.released > len(zs.list) { // not each time: with watch lists there are many
+		zs.all()
+	}
 	zs.unlisten(do.Children(r.parent))
+}
+
+// all returns the rules that are in use.
+func (zs *zones) all() []*zoneRules {
+	zs.list, zs.released = slices.DeleteFunc(zs.list, func(r *zoneRules) bool { return r.users == 0 }), 0
+	return zs.list
+}
+
+func (zs *zones) setTimeout(r *zoneRules) {
+	r.until = zs.now + int64(zs.cfg.OpeningTimeout)
+	zs.sweepAt = min(zs.sweepAt, r.until)
 }
 
 // releaseAny is release for rules that may be nil.
@@ -79,7 +95,7 @@ func (zs *zones) ask(r *zoneRules) {
 	zs.unask(r)
 	r.asked = zs.context()
 	zs.asks[r.asked] = r
-	r.until = zs.now + int64(zs.cfg.OpeningTimeout)
+	zs.setTimeout(r)
 	zs.out.SendTo(do.ObjectChannel(r.parent), zs.self, &wire.AskEntries{
 		Context: r.asked, Asker: zs.self, DOs: []do.ID{r.parent}, Watch: true,
 	})
@@ -225,8 +241,16 @@ func (zs *zones) moved(id do.ID, v do.Version, at do.Location) {
 // sweep gives up on parents whose State does not answer, and asks again. This also finds lost questions.
 func (zs *zones) sweep() {
 	maps.DeleteFunc(zs.narrowed, func(_ do.ID, until int64) bool { return until <= zs.now })
-	for _, r := range zs.list {
-		if zs.now < r.until || r.known && r.asked == 0 {
+	if zs.now < zs.sweepAt {
+		return
+	}
+	zs.sweepAt = math.MaxInt64
+	for _, r := range zs.all() {
+		if r.sure() {
+			continue
+		}
+		if zs.now < r.until {
+			zs.sweepAt = min(zs.sweepAt, r.until)
 			continue
 		}
 		if !r.known && !r.failed {

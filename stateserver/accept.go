@@ -13,8 +13,17 @@ import (
 // choosy are the keywords of fields by which a parent refuses some objects. Where no class has one, nobody has to be asked.
 const choosy = fields.Limit
 
+// closed refuses all objects for a parent that autodelete is about to delete, or has just deleted.
+func (ms *moves) closed(parent do.ID) (code wire.Code, text string) {
+	if ms.state.closures.has(parent, ms.state.now) {
+		return wire.CodeGone, "autodelete has deleted the parent"
+	}
+	return wire.CodeOK, ""
+}
+
 // accepts decides whether a parent takes the objects that come to it, from this State or another one. leave has the children that the same
-// bundle takes away. Each reason to refuse an object has its place here: mayCome and the Probes of other States ask nothing else.
+// bundle takes away. Each reason to refuse an object has its place here: mayCome and the Probes of other States ask nothing but this
+// and closed.
 func (ms *moves) accepts(parent *object, come []arrival, leave []do.ID) (code wire.Code, text string) {
 	return ms.hasRoom(parent, come, leave)
 }

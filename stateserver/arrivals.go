@@ -11,7 +11,8 @@ import (
 // arrivals are the children that a parent of this State may get from another State, or by a pending move.
 type arrivals struct {
 	until  int64     // until then the parent counts as having a child
-	coming []arrival // those on their way, if the parent is choosy
+	coming []arrival // those on their way, if the parent is choosy, or as far as autodelete has to know
+	others int64     // until then children may be on their way that are not in coming
 }
 
 // arrival is an object on its way below a parent of this State.
@@ -25,7 +26,10 @@ type arrival struct {
 // expectFor is how long a parent counts as having a child after an arrival was announced. It is longer than any move waits.
 const expectFor = int64(time.Minute)
 
-// expect notes that a parent may get children. Which ones it has to know only if it is choosy.
+// fewArrivals is how many arrivals are listed for a parent that is not choosy. Each takes time in proportion to their number.
+const fewArrivals = 64
+
+// expect notes that a parent may get children. Which ones it has to know only if it is choosy, or may be deleted by autodelete.
 func (ms *moves) expect(parent do.ID, come ...arrival) {
 	now := ms.state.now
 	if now >= ms.nextPrune {
@@ -39,14 +43,21 @@ func (ms *moves) expect(parent do.ID, come ...arrival) {
 	}
 	e := ms.expected[parent]
 	e.until = now + expectFor
-	if ms.choosy(parent) != nil {
-		for _, a := range come {
-			a.until = e.until
-			e.coming = append(e.without(a.id, now), a)
-		}
+	if len(come) == 0 || ms.choosy(parent) == nil && (!ms.anyAutoDelete() || len(e.coming) >= fewArrivals) {
+		e.others, come = e.until, nil
+	}
+	for _, a := range come {
+		a.until = e.until
+		e.coming = append(e.without(a.id, now), a)
 	}
 	ms.expected[parent] = e
 	ms.state.note(parent)
+}
+
+// awaitsChild reports whether a child may be on its way to a parent.
+func (ms *moves) awaitsChild(parent do.ID) bool {
+	e, now := ms.expected[parent], ms.state.now
+	return e.others > now || slices.ContainsFunc(e.coming, func(a arrival) bool { return a.until > now })
 }
 
 // without returns those on their way but one.
@@ -65,7 +76,11 @@ func (ms *moves) arrived(parent, id do.ID) {
 
 // anyChoosy reports whether parents may refuse objects.
 func (ms *moves) anyChoosy() bool {
-	return ms.state.schema != nil && ms.state.schema.Marks().Any(choosy)
+	return ms.state.schema != nil && ms.state.schema.Marks().Any(choosy) || ms.anyAutoDelete()
+}
+
+func (ms *moves) anyAutoDelete() bool {
+	return ms.state.schema != nil && ms.state.schema.Traits().AutoDelete != 0
 }
 
 // choosy returns a parent of this State if it may refuse objects, else nil.
@@ -79,7 +94,15 @@ func (ms *moves) choosy(parent do.ID) *object {
 // accepted asks the parents here about the objects of this State that a plan brings below them, as it is when all of it is done. Objects
 // and parents in other States meet by Probes.
 func (ms *moves) accepted(plan []planned) *wire.Failed {
-	if !ms.anyChoosy() || !slices.ContainsFunc(plan, func(mv planned) bool { return ms.choosy(mv.parent) != nil }) {
+	if !ms.anyChoosy() {
+		return nil
+	}
+	for _, mv := range plan {
+		if code, text := ms.closed(mv.parent); code != wire.CodeOK && ms.state.mine(mv.id) {
+			return mv.refused(code, text)
+		}
+	}
+	if !slices.ContainsFunc(plan, func(mv planned) bool { return ms.choosy(mv.parent) != nil }) {
 		return nil
 	}
 	last := make(map[do.ID]int, len(plan)) // the last move of each object
@@ -113,6 +136,9 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 
 // announce has a parent of this State expect an object, unless it refuses it. before has the moves before this one in its bundle.
 func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (code wire.Code, text string) {
+	if code, text = ms.closed(parent); code != wire.CodeOK {
+		return code, text
+	}
 	if o := ms.choosy(parent); o != nil {
 		var leave []do.ID
 		later := make(map[do.ID]bool, len(before))

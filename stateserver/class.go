@@ -26,6 +26,8 @@ type class struct {
 	number uint32
 	stored []storedField    // by slot
 	seen   [audiences][]int // the slots that an audience may see, in the order of field numbers
+
+	watchable bool // some class of the schema has a field with the keyword watch
 }
 
 // storedField is a stored field with what is needed for each object and entry.
@@ -94,6 +96,7 @@ func (ss *schemas) learn(schema *do.Schema) {
 	ss.classes = make([]*class, len(schema.Classes()))
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)
+		ss.classes[i].watchable = schema.Marks().Has(fields.Watch)
 	}
 	for _, o := range ss.state.objects {
 		// Nothing here reaches the outbox, so the order of the map does not matter.

@@ -112,6 +112,8 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 	}
 	s.objects[o.id] = o
 	s.note(o.id)
+	s.closures.reborn(o.id)
+	s.autoDeletes.added(o)
 	s.remotes.ownParentCreated(o.id)
 	s.waits.deadAIs.drop(ai.ID)
 	if !at.IsZero() {
@@ -166,7 +168,11 @@ func (s *State) wakeChildren(o *object, from do.Channel, out *wire.Outbox) {
 func (s *State) enter(o *object, out *wire.Outbox) {
 	o.entered = true
 	s.published(o)
-	out.Send(o.place.to, o.channel(), &wire.EnterLocation{Entry: o.entry(viewers)})
+	to := o.place.to
+	if o.hasWatchers() {
+		to = s.audience(to[0], do.Children(o.id))
+	}
+	out.Send(to, o.channel(), &wire.EnterLocation{Entry: o.entry(viewers)})
 }
 
 // changing returns the message that the object moves.

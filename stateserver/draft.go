@@ -170,6 +170,9 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	switch op.Kind {
 	case wire.OpMove:
 		if d.parentAfter(op.DO, d.lastMove(op.DO)) != op.Location.Parent {
+			if op.Within {
+				return refused(wire.CodeDenied, "it has been moved elsewhere")
+			}
 			d.plan(op.DO, op.Location.Parent, k.number, step)
 		}
 	case wire.OpDelete:

@@ -34,6 +34,9 @@ func (s *State) Next() int64 {
 	if due := &s.participant.due; due.Len() > 0 {
 		at(due.At(due.First()))
 	}
+	if due := &s.autoDeletes.due; due.Len() > 0 && s.images.serves && !s.images.partial {
+		at(due.At(due.First()))
+	}
 	if s.asked != 0 {
 		at(s.askedAt + schemaRetry)
 	}

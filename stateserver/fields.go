@@ -198,6 +198,9 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 
 // recipients returns the channels of those relations to the object. knows is left out if it is the AI or the owner.
 func (fs *fieldSets) recipients(o *object, to fields.Relation, knows do.Channel) []do.Channel {
+	if to.Any(fields.Views) && o.hasWatchers() {
+		to |= fields.Enters
+	}
 	ai := to.Any(fields.Runs) && o.ai != knows && !o.ai.IsZero()
 	owner := to.Any(fields.Owns) && o.owner() != knows && !o.owner().IsZero()
 	if !ai && !owner && !to.Any(fields.Enters) {

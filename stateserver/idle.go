@@ -43,8 +43,15 @@ func (s *State) unloadIdle(out *wire.Outbox) {
 	}
 	slices.SortFunc(idle, func(a, b *object) int { return a.id.Compare(b.id) })
 	for _, o := range idle {
-		w := o.row()
-		s.remove(o, o.channel(), removal{tellParent: true, unloaded: true}, out)
+		s.removeUnused(o, out)
+	}
+}
+
+// removeUnused removes an object by the State's own decision. One with a row is unloaded.
+func (s *State) removeUnused(o *object, out *wire.Outbox) {
+	w := o.row()
+	s.remove(o, o.channel(), removal{tellParent: true, unloaded: w != nil}, out)
+	if w != nil {
 		s.rows.hurry(w)
 	}
 }

@@ -104,6 +104,7 @@ func (im *Images) takeOne(img *wire.Image) error {
 		im.place(o, do.Location{}, false)
 	}
 	o.takeImage(k, img)
+	s.autoDeletes.added(o)
 	if w != nil || o.extra != nil {
 		o.more().row = w
 	}

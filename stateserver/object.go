@@ -24,7 +24,7 @@ type object struct {
 	serial  uint16 // counts updates of latest fields
 
 	explicit bool // the AI was set, not inherited (rule 41)
-	watched  bool // moves are also sent to the children's channel, because a State asked for it
+	watched  bool // moves are also sent to the children's channel, because an agent asked for it: see also hasWatchers
 	entered  bool // EnterLocation was sent for its location, and it is in its parent's list
 }
 
@@ -75,6 +75,10 @@ func (o *object) location() do.Location {
 	}
 	return o.place.loc
 }
+
+// hasWatchers reports whether clients may see the object without an interest in its location, because a field with the keyword watch
+// names it. Their agents listen on the channel of its children.
+func (o *object) hasWatchers() bool { return o.watched && o.class.watchable }
 
 // channel is the channel of the object. It receives requests on it and sends its messages from it.
 func (o *object) channel() do.Channel { return do.ObjectChannel(o.id) }

@@ -22,6 +22,9 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 	if o == nil {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
+	if b.Owner.Kind == do.KindSession && s.closures.has(o.id, s.now) {
+		return s.fail(r, wire.CodeGone, "autodelete is deleting it", out)
+	}
 	if old := o.owner(); old != b.Owner {
 		o.setOwner(b.Owner)
 		s.told(o)

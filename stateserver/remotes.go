@@ -128,10 +128,18 @@ func (rm *remotes) awaitsNoMore(parent, child do.ID) {
 
 // ownParentCreated is called when a parent is created. The children that waited for it are asked to enter.
 func (rm *remotes) ownParentCreated(parent do.ID) {
-	if rm.awaited[parent] != nil {
-		delete(rm.awaited, parent)
-		rm.state.moves.expect(parent)
+	children := rm.awaited[parent]
+	if children == nil {
+		return
 	}
+	delete(rm.awaited, parent)
+	var come []arrival
+	if len(children) <= fewArrivals {
+		for _, id := range sortedIDs(children) {
+			come = append(come, arrival{id: id, class: wire.AnyClass})
+		}
+	}
+	rm.state.moves.expect(parent, come...)
 }
 
 // askAwaiting asks, after messages were lost, which of the children in those partitions still wait for a parent here. The

@@ -19,6 +19,7 @@ func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 	if len(b.Hosts) == 0 {
 		return
 	}
+	s.autoDeletes.linkLost(out)
 	s.remotes.compare(b, out)
 }
 

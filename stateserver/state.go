@@ -35,6 +35,9 @@ type State struct {
 	images   Images    // let another State go on where this one ends
 	sleepers sleepers  // objects that wait for their AIs
 
+	autoDeletes autoDeletes // objects that go when their last player has left
+	closures    closures    // objects that are about to go with these
+
 	coordinator coordinator // of transactions
 	participant participant // in transactions
 	post        loopback    // between the two
@@ -95,6 +98,9 @@ func New(cfg Config) (*State, error) {
 	s.images = Images{state: s}
 	s.sleepers = sleepers{state: s}
 	s.waits = waits{env: &s.env, world: &s.world, lines: make(map[do.ID]*line)}
+	s.autoDeletes = autoDeletes{
+		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
+	}
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
 	}
@@ -210,6 +216,12 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.deleteZones(m, b, out)
 	case *wire.DeleteAIObjects:
 		return s.deleteAIObjects(m, b, out)
+	case *wire.FindPlayers:
+		s.autoDeletes.find(m, b, out)
+	case *wire.PlayersFound:
+		s.autoDeletes.answered(b, out)
+	case *wire.KeepOpen:
+		s.closures.keepOpen(b.Root)
 
 	// Place.
 	case *wire.SetLocation:
@@ -375,6 +387,9 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
 	s.sleepers.expire()
 	s.unloadIdle(out)
+	if s.images.serves {
+		s.autoDeletes.tick(out)
+	}
 	s.rows.tick(out)
 	if s.asked != 0 && s.now-s.askedAt >= schemaRetry {
 		s.askSchema(out)

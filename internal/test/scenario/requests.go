@@ -346,7 +346,7 @@ func (w *World) op(cmd *Command, bundle do.ID) (op wire.Op, err error) {
 	case "delete":
 		op.Kind = wire.OpDelete
 	case "move":
-		op.Kind = wire.OpMove
+		op.Kind, op.Within = wire.OpMove, cmd.Has("within")
 		to, _ := cmd.Get("to")
 		op.Location, err = w.Location(to)
 	case "reply":

@@ -1,0 +1,213 @@
+package clientagent
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// watching shows sessions the objects on their watch lists, wherever these are.
+//
+// The agent follows such an object as it follows a parent (see zoneRules): it subscribes to the channel of the object's children, and
+// then asks for its entry. From then on the State also sends there what viewers hear, and the object's next life announces itself there.
+// The session is an ordinary viewer, except that its view does not end when the object is at a location that it does not cover.
+type watching struct {
+	*env
+	zones   *zones
+	objects *objects
+	views   *views
+	byID    map[do.ID]*watchedObject
+}
+
+// watchedObject is an id on at least one watch list. The object need not exist.
+type watchedObject struct {
+	rules    *zoneRules
+	sessions []*session
+}
+
+// settle applies the watch lists that have changed in this Step.
+func (ws *watching) settle() {
+	for i := 0; i < len(ws.objects.relisted); i++ {
+		t := ws.objects.relisted[i]
+		l := t.watchList
+		l.changed = false
+		var wanted []do.ID
+		if !t.ended && t.state == wire.StateEstablished {
+			wanted = l.wanted()
+		}
+		for _, id := range l.sorted() {
+			if _, stays := slices.BinarySearchFunc(wanted, id, do.ID.Compare); !stays {
+				ws.remove(t, id)
+			}
+		}
+		for _, id := range wanted {
+			if _, has := l.ids[id]; !has {
+				ws.add(t, id)
+			}
+		}
+		ws.checkLoaded(t)
+	}
+	clear(ws.objects.relisted)
+	ws.objects.relisted = ws.objects.relisted[:0]
+}
+
+func (ws *watching) add(t *session, id do.ID) {
+	w := ws.byID[id]
+	if w == nil {
+		w = &watchedObject{rules: ws.zones.use(id)}
+		ws.byID[id] = w
+	}
+	w.sessions = append(w.sessions, t)
+	ws.load(t, id)
+}
+
+// load asks for the entry of a watched object.
+func (ws *watching) load(t *session, id do.ID) {
+	l := t.watchList
+	if !l.ids[id] {
+		l.ids[id] = true
+		l.missing++
+	}
+	l.until = ws.now + int64(ws.cfg.OpeningTimeout)
+	ws.zones.askAfter(ws.byID[id].rules)
+}
+
+func (ws *watching) remove(t *session, id do.ID) {
+	if t.watchList.ids[id] {
+		t.watchList.missing--
+	}
+	delete(t.watchList.ids, id)
+	if k := ws.objects.known(t, id); k != nil && k.watched {
+		k.unwatch()
+		if o := k.o; !o.entered || !t.covers(o.location) {
+			ws.views.leave(k, wire.LeaveInterest)
+		} else if o.place == nil {
+			ws.views.placeObject(o)
+		}
+	}
+	w := ws.byID[id]
+	if w.sessions = slices.DeleteFunc(w.sessions, func(other *session) bool { return other == t }); len(w.sessions) == 0 {
+		delete(ws.byID, id)
+		ws.zones.release(w.rules)
+	}
+}
+
+// unwatch makes a view depend on the session's interests again.
+func (k *knownObject) unwatch() {
+	k.watched = false
+	k.o.watchedBy = slices.DeleteFunc(k.o.watchedBy, func(other *knownObject) bool { return other == k })
+}
+
+// answered handles the reply to a question for an object, if the object is watched.
+func (ws *watching) answered(id do.ID, b *wire.ZoneEntries) {
+	w := ws.byID[id]
+	if w == nil {
+		return
+	}
+	if i := slices.IndexFunc(b.Entries, func(e wire.Entry) bool { return e.DO == id }); i >= 0 {
+		ws.show(w, &b.Entries[i], !slices.Contains(b.Unseen, id))
+	} else if o := ws.objects.byID[id]; o != nil && len(o.watchedBy) > 0 {
+		ws.views.remove(o) // its deletion was lost
+	}
+	for _, t := range w.sessions {
+		if l := t.watchList; l.ids[id] {
+			l.ids[id] = false
+			l.missing--
+			ws.checkLoaded(t)
+		}
+	}
+}
+
+// show shows an entry to the sessions that watch the object and lack its values. entered is false if it waits for its parent.
+func (ws *watching) show(w *watchedObject, e *wire.Entry, entered bool) {
+	switch o := ws.objects.byID[e.DO]; {
+	case o == nil:
+	case e.Version.Inc < o.version.Inc:
+		return
+	case o.otherLife(e.Version), len(o.viewers) > 0 && (e.Version.N > o.version.N || e.Location != o.location):
+		ws.views.refreshObject(o, e, entered) // messages were lost
+	}
+	if !ws.views.mayShow(e) {
+		return // it is asked for again with the next schema
+	}
+	o := ws.objects.get(e.DO, e.Class)
+	if len(o.viewers) == 0 {
+		ws.zones.setLocation(o, e.Location)
+		o.moved, o.entered = ws.seq, entered
+	}
+	ws.objects.learn(o, e)
+	for _, t := range w.sessions {
+		ws.views.addViewer(t, o, e, false)
+		if k := t.known.get(o.alias); !k.watched {
+			k.watched = true
+			o.watchedBy = append(o.watchedBy, k)
+		}
+	}
+}
+
+// checkLoaded lets those go on who have waited for the watched objects of a session.
+func (ws *watching) checkLoaded(t *session) {
+	l := t.watchList
+	if l.loading() || t.ended {
+		return
+	}
+	if op := l.op; op != nil {
+		l.op = nil
+		if op.waits--; op.waits == 0 {
+			op.finish(0, "")
+		}
+	}
+	if t.arriving {
+		ws.loaded = append(ws.loaded, t)
+	}
+}
+
+// reload asks for all objects that a session watches. op waits for them.
+func (ws *watching) reload(t *session, op *operation) {
+	l := t.watchList
+	if l == nil || len(l.ids) == 0 {
+		return
+	}
+	for _, id := range l.sorted() {
+		ws.load(t, id)
+	}
+	l.op = op
+	op.waits++
+}
+
+// expect has a session that came from another agent wait for the watch fields of its objects, so that its client keeps what it watches.
+func (ws *watching) expect(t *session) {
+	for _, o := range t.owned {
+		if o.watchesOthers() {
+			l := ws.objects.relist(t)
+			l.unread, l.until = append(l.unread, o.id), ws.now+int64(ws.cfg.OpeningTimeout)
+		}
+	}
+}
+
+// sweep stops waiting for States that do not answer. Late entries are still shown.
+func (ws *watching) sweep(t *session) {
+	l := t.watchList
+	if !l.loading() || ws.now < l.until {
+		return
+	}
+	for id := range l.ids {
+		l.ids[id] = false
+	}
+	l.missing, l.unread = 0, nil
+	ws.checkLoaded(t)
+}
+
+// askAll asks for all watched objects, after a change of the schema or a loss of messages. After a loss, clients get all values again.
+func (ws *watching) askAll(lost bool) {
+	for _, id := range slices.SortedFunc(maps.Keys(ws.byID), do.ID.Compare) {
+		if o := ws.objects.byID[id]; o != nil && lost {
+			for _, k := range o.watchedBy {
+				k.outdated = true
+			}
+		}
+		ws.zones.askAfter(ws.byID[id].rules)
+	}
+}

@@ -1,0 +1,248 @@
+package stateserver
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/wire"
+)
+
+// autoDeletes deletes objects with do.Traits.AutoDelete, called roots here, when no player is left below them. A player is an object
+// that a session owns.
+//
+// The State of a root searches its subtree at intervals, with FindPlayers for the parts in other States. So moves cost nothing extra,
+// and a successor has nothing to take over. When the searches have found nobody for long enough, a last one closes each object that it
+// visits: see closures. It counts a child that is on its way as a player. So each move of a player into the subtree is either found or
+// refused, and only then is the root deleted.
+type autoDeletes struct {
+	*world
+	waits    *waits
+	moves    *moves
+	closures *closures
+	remove   func(o *object, out *wire.Outbox)
+
+	roots map[do.ID]*root
+	due   agenda.List[*root] // by the time of the next search, or the timeout of the present one
+}
+
+// root is an object with AutoDelete. It may have gone since it was last due.
+type root struct {
+	agenda.Entry
+	id         do.ID
+	empty      bool // no search has found a player since emptySince
+	emptySince int64
+	search     *playerSearch // nil between searches
+}
+
+// playerSearch is one walk over the subtree of a root.
+type playerSearch struct {
+	context    uint32
+	closes     bool
+	unanswered int
+	asked      []do.ID // an object of each partition that was asked
+}
+
+const (
+	longestInterval = 5 * time.Second  // between two searches
+	searchTimeout   = 10 * time.Second // well below closedFor
+)
+
+// added notes an object that was created, activated or taken over.
+func (ad *autoDeletes) added(o *object) {
+	if o.class.Traits().AutoDelete == 0 {
+		return
+	}
+	if old := ad.roots[o.id]; old != nil {
+		ad.due.Remove(old)
+	}
+	r := &root{id: o.id}
+	ad.roots[o.id] = r
+	ad.due.Add(ad.now+interval(o), r)
+}
+
+func interval(o *object) int64 { return int64(min(o.class.Traits().AutoDelete/4, longestInterval)) }
+
+// tick starts the searches that are due, and gives up those that take too long.
+func (ad *autoDeletes) tick(out *wire.Outbox) {
+	ad.closures.prune(ad.now)
+	for ad.due.Due(ad.now) {
+		r := ad.due.First()
+		o := ad.objects[r.id]
+		if o == nil || r.search != nil {
+			ad.end(r, true, out)
+			continue
+		}
+		ad.due.Remove(r)
+		ad.due.Add(ad.now+int64(searchTimeout), r)
+		closes := r.empty && ad.now-r.emptySince >= int64(o.class.Traits().AutoDelete)
+		r.search = &playerSearch{context: ad.newContext(), closes: closes}
+		ad.advance(r, ad.visit(&wire.FindPlayers{Root: r.id, DOs: []do.ID{r.id}, Close: closes}), out)
+	}
+}
+
+// find answers the search of another State.
+func (ad *autoDeletes) find(m *wire.Message, b *wire.FindPlayers, out *wire.Outbox) {
+	out.SendTo(m.From, ad.self, ad.visit(b))
+}
+
+// visit searches some objects and what is below them in this State.
+func (ad *autoDeletes) visit(b *wire.FindPlayers) *wire.PlayersFound {
+	answer := &wire.PlayersFound{Context: b.Context, Root: b.Root}
+	var visited []do.ID
+	var walk func(o *object) (found bool)
+	walk = func(o *object) bool {
+		if o.owner().Kind == do.KindSession || b.Close && ad.moves.awaitsChild(o.id) {
+			return true
+		}
+		if b.Close {
+			visited = append(visited, o.id)
+		}
+		f := ad.families[o.id]
+		return f != nil && slices.ContainsFunc(f.places, func(p *place) bool {
+			for _, c := range p.away {
+				answer.Elsewhere = append(answer.Elsewhere, c.id)
+			}
+			return slices.ContainsFunc(p.members, walk)
+		})
+	}
+	for _, id := range b.DOs {
+		if o := ad.objects[id]; o != nil && walk(o) {
+			answer.Found, answer.Elsewhere = true, nil
+			return answer
+		}
+	}
+	slices.SortFunc(answer.Elsewhere, do.ID.Compare)
+	ad.closures.close(b.Root, visited, ad.now)
+	return answer
+}
+
+// answered handles the answer of another State. Those to earlier searches are ignored.
+func (ad *autoDeletes) answered(b *wire.PlayersFound, out *wire.Outbox) {
+	if r := ad.roots[b.Root]; r != nil && r.search != nil && r.search.context == b.Context {
+		r.search.unanswered--
+		ad.advance(r, b, out)
+	}
+}
+
+// advance continues a search with a result.
+func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) {
+	sr := r.search
+	var here []do.ID // below an object of another State
+	for part := range byPartition(slices.Clone(b.Elsewhere)) {
+		if ad.mine(part[0]) {
+			here = append(here, part...)
+			continue
+		}
+		sr.unanswered++
+		if !slices.ContainsFunc(sr.asked, func(id do.ID) bool { return id.Partition() == part[0].Partition() }) {
+			sr.asked = append(sr.asked, part[0])
+		}
+		out.SendTo(do.ObjectChannel(part[0]), ad.self, &wire.FindPlayers{Context: sr.context, Root: r.id, DOs: part, Close: sr.closes})
+	}
+	switch {
+	case len(here) > 0:
+		ad.advance(r, ad.visit(&wire.FindPlayers{Root: r.id, DOs: here, Close: sr.closes}), out)
+	case b.Found || sr.unanswered == 0:
+		ad.end(r, b.Found, out)
+	}
+}
+
+// end ends the search of a root, if there is one, and deletes the root or schedules the next search.
+func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
+	sr, o := r.search, ad.objects[r.id]
+	r.search = nil
+	ad.due.Remove(r)
+	switch {
+	case sr == nil || !sr.closes:
+	case o != nil && !found && !ad.waits.busy(r.id):
+		ad.remove(o, out)
+		if o = nil; r.id.IsWellKnown() { // it may be created again at once, in one bundle with its children
+			ad.closures.reborn(r.id)
+		}
+	default:
+		ad.closures.keepOpen(r.id)
+		for _, id := range sr.asked {
+			out.SendTo(do.ObjectChannel(id), ad.self, &wire.KeepOpen{Root: r.id})
+		}
+	}
+	if o == nil {
+		delete(ad.roots, r.id)
+		return
+	}
+	if !r.empty {
+		r.emptySince = ad.now
+	}
+	r.empty = !found
+	next := ad.now + interval(o)
+	if last := r.emptySince + int64(o.class.Traits().AutoDelete); r.empty && last > ad.now {
+		next = min(next, last)
+	}
+	ad.due.Add(next, r)
+}
+
+// linkLost gives up all searches. Their messages may be lost, and a new owner does not know what the old one had closed.
+func (ad *autoDeletes) linkLost(out *wire.Outbox) {
+	for _, r := range ad.due.All() {
+		if r.search != nil {
+			ad.end(r, true, out)
+		}
+	}
+}
+
+// closures are the objects that take no children, and no session as owner, because an ancestor is about to be deleted. They stay closed
+// after the deletion, so that a late move is refused instead of leaving its object below a parent that is gone.
+type closures struct {
+	byRoot    map[do.ID]*closure
+	byObject  map[do.ID][]*closure // roots can be nested
+	nextPrune int64
+}
+
+type closure struct{ until int64 }
+
+// closedFor is how long a closure lasts without KeepOpen.
+const closedFor = int64(time.Minute)
+
+func (cs *closures) close(root do.ID, ids []do.ID, now int64) {
+	if len(ids) == 0 {
+		return
+	}
+	if cs.byRoot == nil {
+		cs.byRoot, cs.byObject = make(map[do.ID]*closure), make(map[do.ID][]*closure)
+	}
+	c := cs.byRoot[root]
+	if c == nil || c.until <= now {
+		c = &closure{}
+		cs.byRoot[root] = c
+	}
+	c.until = now + closedFor
+	for _, id := range ids {
+		others := slices.DeleteFunc(cs.byObject[id], func(o *closure) bool { return o == c || o.until <= now })
+		cs.byObject[id] = append(others, c)
+	}
+}
+
+func (cs *closures) has(id do.ID, now int64) bool {
+	return slices.ContainsFunc(cs.byObject[id], func(c *closure) bool { return c.until > now })
+}
+
+func (cs *closures) keepOpen(root do.ID) {
+	if c := cs.byRoot[root]; c != nil {
+		c.until = 0
+	}
+}
+
+// reborn opens an id for its next life.
+func (cs *closures) reborn(id do.ID) { delete(cs.byObject, id) }
+
+// prune frees the memory of closures that have ended.
+func (cs *closures) prune(now int64) {
+	if len(cs.byRoot) == 0 || now < cs.nextPrune {
+		return
+	}
+	cs.nextPrune = now + closedFor
+	maps.DeleteFunc(cs.byObject, func(id do.ID, _ []*closure) bool { return !cs.has(id, now) })
+	maps.DeleteFunc(cs.byRoot, func(_ do.ID, c *closure) bool { return c.until <= now })
+}
