@@ -295,28 +295,28 @@ this.view,this.grids,this.latest),this.calls=new le(this.line,this.requests,this
 this.life=new je(e,s,{line:r,gate:o,requests:a,classes:h,view:c,grids:l,interests:d},(u,y)=>this.login(u,y)),this.closed=this.life.closed,this.adopt(t)}options;closed;line;life;classes;view;interests;latest;writes;calls;requests=new ce;listeners=new me;grids=new pe;gate=new fe;uberdogs=[];outdated;start(){
 return this.life.start()}get successor(){return this.line.search.successor}get[Symbol.toStringTag](){return"World"}get account(){return this.life.account}get carrier(){
 return this.line.carrier}get roundTrip(){return this.clock.roundTrip}get clock(){return this.line.clock}now(){return this.clock.time(performance.now())}on(e,t){
-let s=this.classes.named(e)?.named;for(let o in t)s&&(s.has(o)||/^(enter|leave|move)$/.test(o))||console.warn(`otpd: ${e} has no field ${o}.`);let n=this.listeners.
-add(e,t),r=t.enter;for(let o of this.view.all(e))o.here&&A(()=>r?.call(t,o));return n}all(e){return this.view.all(e)}watch(e){return this.view.watch(e)}find(e){
-return this.view.objects.get(e)?.o}async own(e,{signal:t}={}){for(;;){t?.throwIfAborted();let s=this.view.all(e).find(n=>n.owned);if(s)return s;if(this.requests.
-over)throw this.requests.over;await j(t,this.view.changed())}}async open(e,...t){return this.interests.open(this,e,t)}async follow(e,t=0){return this.interests.
-follow(this,e,t)}set(e,t){return this.put(this,e,t)}move(e,t,s,n={}){return this.writes.put(e,n,{parent:t,zone:s})}allow(e,...t){return this.view.of(e).granted=
-t,e}fieldsOf(e){return this.view.of(e).kind.fields}round(e,t,s){return L(t.type,t.longer?k(t.type,s,void 0):s,`${e.type}.${t.name}`)}close(){this.life.close()}login(e,t){
-let s=new Map(this.uberdogs.map(r=>[r,t?r:this.view.copy(r)])),n=t?this:new Proxy(this,{get(r,o,a){let h=Reflect.get(r,o,a);return s.get(h)??h}});return e.keys=
-new Set([n,...s.values()]),this.options.login?.(n)}invoke(e,t,s,n){if(t.kind!=="call")return this.put(e,e,{[t.name]:s});let r=this.view.of(e);!n&&t.type.is==="s\
-truct"&&!Object.keys(t.type.of).length&&([s,n]=[void 0,s]);let o=n?.signal;return r.ref>=0?this.calls.call(r,t.name,s,n):(async()=>{let{v:h}=C(r,t.name,s,!0);return this.
-gate.pass(e,this.inThisSchema(()=>this.calls.call(r,t.name,h,n)),{call:`${e.type}.${t.name}`,signal:o,timeout:de})})()}put(e,t,s){if(this.view.of(t).ref>=0)return this.
-writes.put(t,s);let n=this.gate.pass(e,this.inThisSchema(()=>this.writes.put(t,s)),{timeout:de});return n.catch(()=>{}),n}inThisSchema(e){let{outdated:t}=this;return()=>t===
-this.outdated?e():Promise.reject(this.outdated)}hello(e){let{schema:t,server:s}=this.classes;!e&&s!==t&&t.anonymous&&this.adopt(t);let n=e||t.anonymous?T(t.hash):
-new Uint8Array(32),r=new g().array(7).int(1).string(this.options.version??"").bytes(n);this.line.greet(r.string(this.options.meta??"").bool(e).bool(!1).int(506|
-(this.options.draining?4:0)))}adopt(e){let t=this.classes.adopt(e);this.uberdogs=this.view.adopt();for(let s of[...this.uberdogs].reverse())this[s.type]=s;return t?
-(this.outdated=new f(`The request was not sent, because the server's schema has changed: ${t}`,20),this.life.ended(new f(`The server's schema is incompatible wi\
-th the client's: ${t}`,0,this.classes.follows?126:125)),!1):!0}hear(e,t){let s=()=>this.view.aliases.get(t.int());switch(e){case 2:return void this.life.welcomed();case 15:{
-let n=new TextDecoder().decode(t.bytes());if(n[0]!=="{")this.classes.number([...n.matchAll(/^dclass (\w+)/gm)].map(r=>r[1]));else if(!this.adopt(JSON.parse(n)))
-return;return this.line.open?void 0:this.hello(!0)}case 14:return this.life.state(t.int(),t.id());case 23:{let n=t.int()/1e6,r=t.string();return this.line.search.
-drains(n?r:""),A(()=>this.options.draining?.(n?new Date(n):void 0,r))}case 113:{let n=t.int();return t.value(),this.requests.answer(n,null,t)}case 114:{let n=s();
-return n&&this.latest.done(n,t.int(),t.int())}case 13:{let n=t.int(),r=s(),o=t.int(),a=t.int(),h=new f(t.string(),a);return n?this.requests.answer(n,h,t):r&&this.
-latest.refused(r,o,h,t)}case 12:case 204:{let n=t.int();e===204&&t.int();let r=t.int(),o=t.string();return this.requests.answer(n,r?new f(o,r):null,t)}case 17:return void this.
-calls.called(t);case 21:return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var zt=3e3;async function Vt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
+let s=this.classes.named(e)?.named;for(let o in t)s&&(s.has(o)||s.has(o.replace(/Entry$/,""))||/^(enter|leave|move)$/.test(o))||console.warn(`otpd: ${e} has no \
+field ${o}.`);let n=this.listeners.add(e,t),r=t.enter;for(let o of this.view.all(e))o.here&&A(()=>r?.call(t,o));return n}all(e){return this.view.all(e)}watch(e){
+return this.view.watch(e)}find(e){return this.view.objects.get(e)?.o}async own(e,{signal:t}={}){for(;;){t?.throwIfAborted();let s=this.view.all(e).find(n=>n.owned);
+if(s)return s;if(this.requests.over)throw this.requests.over;await j(t,this.view.changed())}}async open(e,...t){return this.interests.open(this,e,t)}async follow(e,t=0){
+return this.interests.follow(this,e,t)}set(e,t){return this.put(this,e,t)}move(e,t,s,n={}){return this.writes.put(e,n,{parent:t,zone:s})}allow(e,...t){return this.
+view.of(e).granted=t,e}fieldsOf(e){return this.view.of(e).kind.fields}round(e,t,s){return L(t.type,t.longer?k(t.type,s,void 0):s,`${e.type}.${t.name}`)}close(){
+this.life.close()}login(e,t){let s=new Map(this.uberdogs.map(r=>[r,t?r:this.view.copy(r)])),n=t?this:new Proxy(this,{get(r,o,a){let h=Reflect.get(r,o,a);return s.
+get(h)??h}});return e.keys=new Set([n,...s.values()]),this.options.login?.(n)}invoke(e,t,s,n){if(t.kind!=="call")return this.put(e,e,{[t.name]:s});let r=this.view.
+of(e);!n&&t.type.is==="struct"&&!Object.keys(t.type.of).length&&([s,n]=[void 0,s]);let o=n?.signal;return r.ref>=0?this.calls.call(r,t.name,s,n):(async()=>{let{
+v:h}=C(r,t.name,s,!0);return this.gate.pass(e,this.inThisSchema(()=>this.calls.call(r,t.name,h,n)),{call:`${e.type}.${t.name}`,signal:o,timeout:de})})()}put(e,t,s){
+if(this.view.of(t).ref>=0)return this.writes.put(t,s);let n=this.gate.pass(e,this.inThisSchema(()=>this.writes.put(t,s)),{timeout:de});return n.catch(()=>{}),n}inThisSchema(e){
+let{outdated:t}=this;return()=>t===this.outdated?e():Promise.reject(this.outdated)}hello(e){let{schema:t,server:s}=this.classes;!e&&s!==t&&t.anonymous&&this.adopt(
+t);let n=e||t.anonymous?T(t.hash):new Uint8Array(32),r=new g().array(7).int(1).string(this.options.version??"").bytes(n);this.line.greet(r.string(this.options.meta??
+"").bool(e).bool(!1).int(506|(this.options.draining?4:0)))}adopt(e){let t=this.classes.adopt(e);this.uberdogs=this.view.adopt();for(let s of[...this.uberdogs].reverse())
+this[s.type]=s;return t?(this.outdated=new f(`The request was not sent, because the server's schema has changed: ${t}`,20),this.life.ended(new f(`The server's s\
+chema is incompatible with the client's: ${t}`,0,this.classes.follows?126:125)),!1):!0}hear(e,t){let s=()=>this.view.aliases.get(t.int());switch(e){case 2:return void this.
+life.welcomed();case 15:{let n=new TextDecoder().decode(t.bytes());if(n[0]!=="{")this.classes.number([...n.matchAll(/^dclass (\w+)/gm)].map(r=>r[1]));else if(!this.
+adopt(JSON.parse(n)))return;return this.line.open?void 0:this.hello(!0)}case 14:return this.life.state(t.int(),t.id());case 23:{let n=t.int()/1e6,r=t.string();return this.
+line.search.drains(n?r:""),A(()=>this.options.draining?.(n?new Date(n):void 0,r))}case 113:{let n=t.int();return t.value(),this.requests.answer(n,null,t)}case 114:{
+let n=s();return n&&this.latest.done(n,t.int(),t.int())}case 13:{let n=t.int(),r=s(),o=t.int(),a=t.int(),h=new f(t.string(),a);return n?this.requests.answer(n,h,
+t):r&&this.latest.refused(r,o,h,t)}case 12:case 204:{let n=t.int();e===204&&t.int();let r=t.int(),o=t.string();return this.requests.answer(n,r?new f(o,r):null,t)}case 17:
+return void this.calls.called(t);case 21:return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var zt=3e3;async function Vt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
 let s=st(i);!t.carrier&&s.every(a=>/^wss?:\/\//i.test(a))&&(t={...t,carrier:"websocket"});let n=s.map(We),{signal:r}=t,o;for(let a=50;;a*=2){let h=[...o?.successor?
 [o.successor]:[],...ke(n)];try{let c=e??await j(r,pt(h));return r?.throwIfAborted(),o=new _(h,c,t,!e),await o.start(),r?.throwIfAborted(),o}catch(c){if(r?.throwIfAborted(),
 !(c instanceof f&&Se.includes(c.reason))||a>zt)throw c}await j(r,O(a))}}async function pt([i,...e]){try{return await H(i,"schema.json")}catch(t){if(e.length)return pt(

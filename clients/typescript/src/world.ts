@@ -115,7 +115,7 @@ export class Session<G extends Game = Game> {
   on<K extends string & (keyof G['classes'] | keyof G['uberdogs'])>(type: K, handlers: Handlers<(G['classes'] & G['uberdogs'])[K]>): () => void {
     const fields = this.classes.named(type)?.named
     for (const name in handlers)
-      if (!(fields && (fields.has(name) || /^(enter|leave|move)$/.test(name)))) console.warn(`otpd: ${type} has no field ${name}.`)
+      if (!(fields && (fields.has(name) || fields.has(name.replace(/Entry$/, '')) || /^(enter|leave|move)$/.test(name)))) console.warn(`otpd: ${type} has no field ${name}.`)
     const off = this.listeners.add(type, handlers)
     const enter = (handlers as any).enter
     for (const o of this.view.all(type)) if (o.here) run(() => enter?.call(handlers, o))
