@@ -16,12 +16,12 @@ func (s *State) setState(t *session, state wire.SessionState) {
 	}
 	lowered := state < t.state
 	t.state = state
-	if t.watchList != nil {
-		s.objects.relist(t)
-	}
 	if lowered {
 		t.lowered = s.now + int64(s.cfg.History)
 		s.interests.closeInterests(t)
+	}
+	if t.watchList != nil {
+		s.objects.relist(t)
 	}
 	t.conn.send(&wire.ClientState{State: t.state, Account: t.account})
 }

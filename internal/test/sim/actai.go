@@ -20,6 +20,8 @@ func (a *process) actAI() {
 	}
 	a.run(func() {
 		switch n := a.w.rand.IntN(100); {
+		case a.w.opts.Dungeons:
+			a.runDungeons()
 		case a.w.opts.Payments:
 			a.payFromCoffer()
 		case n < 8:

@@ -21,6 +21,10 @@ func (c *player) actClient() {
 			c.enter()
 			return
 		}
+		if c.w.opts.Dungeons {
+			c.tryDungeons()
+			return
+		}
 		if c.w.chance(15) {
 			c.steer()
 		}

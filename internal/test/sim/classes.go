@@ -288,6 +288,11 @@ func (w *world) registry() (*do.Registry, error) {
 	); err != nil {
 		return nil, fmt.Errorf("sim: register the game: %w", err)
 	}
+	if w.opts.Dungeons { // a private class changes how agents treat parents that do not exist
+		if err := errors.Join(behave[dungeonHere](w, r, do.SideAI), behave[dungeonHere](w, r, do.SideClient)); err != nil {
+			return nil, fmt.Errorf("sim: register dungeons: %w", err)
+		}
+	}
 	if w.doors.open {
 		return r, nil
 	}

@@ -84,6 +84,9 @@ type Counters struct {
 	ZonesTaken           int `count:"zones taken"`
 	Inputs               int `count:"inputs used"`
 	Corrections          int `count:"predictions corrected"`
+	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`
+	DungeonsMissed       int `count:"moves too late for a dungeon,rare"`
+	DungeonsSeen         int `count:"objects seen in dungeons,rare"`
 	PrizesWon            int `count:"prizes won"`
 	BundlesRecorded      int `count:"bundles decided by the database"`
 	CommitsCrashed       int `count:"deaths during a two-phase commit"`

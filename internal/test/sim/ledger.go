@@ -175,6 +175,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 	w.trades.observe(m)
 	w.crashInCommit(from, m)
 	w.observePost(m)
+	w.observeDungeons(m)
 	w.doors.observe(from, m)
 	w.tool.toldTool(from, m)
 	switch b := m.Body.(type) {

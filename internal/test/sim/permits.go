@@ -182,7 +182,7 @@ func (v *written) judgeOpened(a *added) {
 func (v *written) judgeDenied(a *added) {
 	w := v.c.w
 	w.count.InterestsDenied++
-	if v.surely(a) {
+	if v.surely(a) && w.dungeonOf(a.parent) == nil {
 		w.problem("%s may open zones %v below %s, and was refused", v.c.who.name, a.zones, w.nameOf(a.parent))
 	}
 }

@@ -89,3 +89,18 @@ func TestPayments(t *testing.T) {
 	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds/2*50)
 	require.GreaterOrEqual(t, sum.StatesDied, *seeds/2)
 }
+
+// TestDungeons simulates worlds with private parents that go when their last player has left. Every other one has no failures.
+func TestDungeons(t *testing.T) {
+	tier.Integration(t)
+	var sum Counters
+	for s := *seed; s < *seed+uint64(*seeds/2); s++ {
+		r, err := Run(s, Options{Dungeons: true, Calm: s%2 == 0, Shards: 3, Steps: 5000})
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -dungeons -calm=%t -shards 3 -steps 5000 -seed %d", s%2 == 0, s)
+		sum.Add(r.Counters)
+	}
+	t.Logf("%d deleted, %d moves too late, %d objects seen", sum.DungeonsDeleted, sum.DungeonsMissed, sum.DungeonsSeen)
+	require.Greater(t, sum.DungeonsDeleted, *seeds)
+	require.NotZero(t, sum.DungeonsMissed)
+	require.NotZero(t, sum.DungeonsSeen)
+}

@@ -69,6 +69,7 @@ func (w *world) judge() {
 	t.judgeDeparted()
 	t.judgeTills()
 	t.judgeInputs()
+	t.judgeDungeons()
 	for _, a := range w.processes() {
 		if a != nil && a.ai.Ready() {
 			t.judgeAI(a)

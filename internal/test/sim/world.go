@@ -17,6 +17,8 @@ import (
 
 // world is one simulated cluster.
 type world struct {
+	dungeons []*dungeon // see Options.Dungeons
+
 	calendar
 	dice
 	trace
@@ -110,6 +112,9 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.policy = pick(w, []clientagent.InterestPolicy{
 		clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestVisible, clientagent.InterestPermitted,
 	})
+	if opts.Dungeons {
+		w.policy = clientagent.InterestAny
+	}
 	w.drawShards(seed, opts.Shards)
 	if err := w.build(); err != nil {
 		return nil, fmt.Errorf("sim: build the cluster: %w", err)

@@ -84,6 +84,7 @@ func (v *written) frame(f wire.Frame) {
 			v.owned[f.DO] = true
 		} else {
 			v.entered(f)
+			v.judgePrivate(f)
 		}
 	case *wire.ClientAliases:
 		v.aliases = renamed(v.aliases, f)

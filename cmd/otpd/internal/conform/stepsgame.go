@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -24,11 +25,26 @@ func (p *play) gameCreate(ctx context.Context, args []string) error {
 	if c.at, err = p.location(args[2]); err != nil {
 		return err
 	}
-	if c.values, err = assignments(args[3:]); err != nil {
+	if c.values, err = assignments(p.withIDs(args[3:])); err != nil {
 		return err
 	}
 	p.world.created = append(p.world.created, c)
 	return p.world.repo.DoWait(ctx, func(ctx context.Context) error { return p.world.create(ctx, c) })
+}
+
+var reference = regexp.MustCompile(`@\w+`)
+
+// withIDs replaces @NAME in values by the id of that object.
+func (p *play) withIDs(args []string) (all []string) {
+	for _, arg := range args {
+		all = append(all, reference.ReplaceAllStringFunc(arg, func(name string) string {
+			if o, err := p.named(name[1:]); err == nil {
+				return strconv.Quote(o.id.String())
+			}
+			return name
+		}))
+	}
+	return all
 }
 
 // withObject makes a step that runs as a handler of the AI, with the object that its first argument names.

@@ -144,6 +144,23 @@ func (p *play) covered(truth map[do.ID]*state) map[do.Location]bool {
 	return covered
 }
 
+// watched returns the objects that the watch lists of the client's objects name.
+func watched(truth map[do.ID]*state) map[do.ID]bool {
+	all := map[do.ID]bool{}
+	for _, s := range truth {
+		if !s.owned {
+			continue
+		}
+		n, rest, _ := fields.ReadArrayHeader(s.marked(fields.Watch))
+		for range n {
+			var id []byte
+			id, rest, _ = fields.ReadBin(rest)
+			all[do.ID(id)] = true
+		}
+	}
+	return all
+}
+
 // compare returns the differences between the client's view and what it must see.
 func (p *play) compare(ctx context.Context) error {
 	view, err := p.view(ctx)
@@ -155,10 +172,10 @@ func (p *play) compare(ctx context.Context) error {
 		return err
 	}
 	var wrong []string
-	covered := p.covered(truth)
+	covered, watched := p.covered(truth), watched(truth)
 	for id, want := range truth {
 		o, got := p.identify(id), view[id]
-		if !p.playing || p.ended || o.class == nil || !covered[want.at] && !want.owned {
+		if !p.playing || p.ended || o.class == nil || !covered[want.at] && !want.owned && !watched[id] {
 			continue
 		}
 		delete(view, id)

@@ -89,6 +89,17 @@ func Drive(r Ride, p Pedal) Ride {
 	return r
 }
 
+// Dungeon is a private parent.
+type Dungeon struct {
+	do.Object `do:"private"`
+}
+
+// Hero is moved by the game alone, and has its owner watch other objects.
+type Hero struct {
+	do.Object `do:"aimove"`
+	Friends   []do.ID `do:"required,ownrecv,watch"`
+}
+
 // Lamp is the class that differs between the schemas of the server.
 type Lamp struct {
 	do.Object
@@ -183,7 +194,7 @@ func BoardID() do.ID { return do.WellKnown(3) }
 func Register(r *do.Registry) error {
 	return errors.Join(
 		r.Class(Land{}), r.Class(Street{}), r.Class(House{}), r.Class(Avatar{}), r.Class(Bell{}), r.Class(Gong{}), r.Class(Sample{}),
-		r.Class(Chest{}), r.Class(Kart{}),
+		r.Class(Chest{}), r.Class(Kart{}), r.Class(Dungeon{}), r.Class(Hero{}),
 		r.UberDOG(GateID(), Gate{}, true), r.UberDOG(BoardID(), Board{}, false),
 	)
 }
