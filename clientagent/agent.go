@@ -85,9 +85,10 @@ type Agent struct {
 	flushed time.Time
 	owes    bool // there was output when it was last to be flushed
 	pace    pace
-	slot    int // slot of the last flush
-	turn    int // how often all slots were flushed
-	counted int // ticks since the counters were published
+	ticking bool // the last flush was for a tick, and so does not count for the pace
+	slot    int  // slot of the last flush
+	turn    int  // how often all slots were flushed
+	counted int  // ticks since the counters were published
 }
 
 // timed is an input and the time at which it came.
@@ -314,6 +315,7 @@ func (a *Agent) takeInbox() error {
 	if _, err := a.part.Inbox().Take(&a.batch); err != nil {
 		return err
 	}
+	owed := a.state.Owed()
 	for _, m := range a.batch {
 		if a.cfg.Lose == nil || !a.cfg.Lose(m) {
 			a.step(m)
@@ -325,6 +327,11 @@ func (a *Agent) takeInbox() error {
 		}
 	}
 	a.part.Inbox().Worked()
+	if a.state.Ticked() {
+		a.pace.exempt += a.state.Owed() - owed
+		a.route()
+		a.flushPart(&wire.Flush{Slots: 1, Ticked: true})
+	}
 	a.schema.Store(a.state.schema.current)
 	return nil
 }
@@ -383,6 +390,7 @@ func (a *Agent) flushPart(f *wire.Flush) {
 	if a.cfg.Record != nil {
 		a.cfg.Record(wire.Message{Body: f})
 	}
+	a.ticking = f.Ticked
 	a.state.FlushPart(f, a.deliver)
 	if f.Slots == 1 { // otherwise the next tick is about as near
 		a.drained(drainedSoon)
@@ -427,7 +435,9 @@ func (a *Agent) deliver(o *Out) {
 		p.returned.Store(&id)
 		a.log.Info("client came back", "session", id, "remote", p.conn.RemoteAddr())
 	}
-	p.flushed = a.pace.flushing(p.flushed)
+	if !a.ticking {
+		p.flushed = a.pace.flushing(p.flushed)
+	}
 	// A recording must contain everything that the State is told about backlogs, so nothing is written directly then.
 	if o.Written = a.cfg.Record == nil && p.direct && p.w.direct(p.conn, o); o.Written {
 		return

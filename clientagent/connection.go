@@ -27,7 +27,7 @@ type connection struct {
 	paused    bool    // the client does not read: see pause.go
 	pending   int     // bytes that were flushed and are not known to be written
 	allowed   int     // bytes of pending and out.Stream that do not count as backlog
-	acks      int     // bytes of out.Stream that acknowledge latest values
+	acks      int     // bytes of out.Stream that acknowledge latest values, or wait for a tick
 	sent      uint64  // frames appended to the stream since the session began
 	output    *output // gathers what is to be flushed
 	out       Out     // begins with Stream
@@ -44,6 +44,10 @@ type connection struct {
 	progress int64  // when pending last decreased or was 0
 	frames   bucket // limits the rate of frames from the client
 	bytes    bucket // limits the rate of bytes from the client
+
+	ticked   uint64 // the flush that the last tick in its view has asked for: see ticks
+	lastTick int64  // when it was last flushed for a tick
+	nextTick int64  // until when acknowledgements wait for the next one
 
 	received     uint64 // frames received on the stream since the session began
 	acknowledged uint64 // how many of them were acknowledged
@@ -115,12 +119,21 @@ func (c *connection) done(context uint32, b *wire.Done) {
 	c.extend(wire.AppendClientDone(c.out.Stream, context, b.Version, b.Now))
 }
 
+// doneSet is done for a set, for which no game waits.
+func (c *connection) doneSet(context uint32, b *wire.Done) {
+	if stream := wire.AppendClientDone(c.out.Stream, context, b.Version, b.Now); !c.ackWithTick(stream) {
+		c.extend(stream)
+	}
+}
+
 // doneLatest acknowledges a latest value of the client. Each value is acknowledged, in the order in which the object's
 // State answered. An acknowledgement that overtook a later one would reset the client to an older value.
 func (c *connection) doneLatest(alias uint32, b *wire.Done) {
 	before := len(c.out.Stream)
-	c.extend(wire.AppendClientLatestDone(c.out.Stream, alias, b.Serial, b.Now))
-	c.acks += len(c.out.Stream) - before
+	if stream := wire.AppendClientLatestDone(c.out.Stream, alias, b.Serial, b.Now); !c.ackWithTick(stream) {
+		c.extend(stream)
+		c.acks += len(c.out.Stream) - before
+	}
 }
 
 // prompt reports whether the stream has more than acknowledgements of latest values, which wait like those.
@@ -128,7 +141,7 @@ func (c *connection) prompt() bool { return len(c.out.Stream) > c.acks }
 
 // sendAcks has acknowledgements flushed that no other output has taken along.
 func (c *connection) sendAcks() {
-	if c.acks > 0 && !c.dirty {
+	if c.acks > 0 && !c.dirty && c.output.now >= c.nextTick {
 		c.acks = 0
 		c.markDirty()
 	}

@@ -1,6 +1,10 @@
 package clientagent
 
-import "github.com/otpd/otpd/internal/serials"
+import (
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/wire"
+)
 
 // feed has the latest values of the objects at a place, in the order in which they came. It is shared by all sessions
 // that watch the place. Each placeWatch knows how much of the feed its session was sent, and a flush copies the rest. A
@@ -25,6 +29,12 @@ type feedValue struct {
 	end    uint32   // end of its frame
 	index  uint8    // index of the field in o.latest
 	over   bool     // replaced by a newer value, or the object left
+
+	// What its frame has before the value.
+	alias  uint32
+	field  fields.Number
+	serial uint16
+	head   uint8 // bytes
 }
 
 // start returns the offset of the i-th value's frame.
@@ -52,7 +62,9 @@ func (q *output) feedLatest(p *place, o *object, i int, writer *session) {
 		q.trimFeed(p)
 	}
 	f.frames = append(f.frames, lf.frame...)
-	f.values = append(f.values, feedValue{o: o, writer: writer, end: uint32(len(f.frames)), index: uint8(i)})
+	f.values = append(f.values, feedValue{
+		o: o, writer: writer, end: uint32(len(f.frames)), index: uint8(i), alias: o.alias, field: lf.number, serial: lf.serial, head: lf.head,
+	})
 	lf.inFeed = len(f.values)
 	if writer != nil {
 		if w := writer.watches[p.loc]; w != nil {
@@ -121,6 +133,7 @@ func (k *knownObject) feedOwes(lf *latestField) bool {
 // trimFeed removes values that are over, and those that every session was sent.
 func (q *output) trimFeed(p *place) {
 	f := &p.feed
+	q.batch.forget()
 	told := len(f.values)
 	for _, w := range p.watches {
 		told = min(told, w.told)
@@ -168,6 +181,7 @@ type owedWatch struct {
 // flushFeeds sends the values in the feeds to the sessions of one part. Sessions that are behind have to wait, and will
 // get the values that are newest then.
 func (q *output) flushFeeds(part *part) {
+	defer q.batch.forget()
 	keep := q.owing[:0]
 	for _, x := range q.owing {
 		w := x.watch
@@ -219,6 +233,15 @@ func (q *output) tell(w *placeWatch) {
 	f, t, n := &w.place.feed, w.session, len(w.place.feed.values)
 	i := w.told
 	w.told = n
+	if t.reads&wire.ReadsLatestBatch != 0 && n-i > 1 {
+		var without *session
+		if w.wrote > i {
+			without = t
+		}
+		frames, count, values := q.batch.encode(f, i, without)
+		q.sendFed(t, frames, count, values)
+		return
+	}
 	if i >= f.clean && w.wrote <= i {
 		q.appendFed(t, f, i, n)
 		return
@@ -235,12 +258,18 @@ func (q *output) tell(w *placeWatch) {
 	}
 }
 
-// appendFed sends the values from first up to last, which is excluded. They go into the datagram if all of them fit,
-// and else to the stream.
+// appendFed sends the values from first up to last, which is excluded.
 func (q *output) appendFed(t *session, f *feed, first, last int) {
-	q.stats.Deliveries += uint64(last - first)
-	frames := f.frames[f.start(first):f.values[last-1].end]
-	t.conn.sendLatest(frames, last-first, true)
+	q.sendFed(t, f.frames[f.start(first):f.values[last-1].end], last-first, last-first)
+}
+
+// sendFed sends n frames with so many values. They go into the datagram if all of them fit, and else to the stream.
+func (q *output) sendFed(t *session, frames []byte, n, values int) {
+	if n == 0 {
+		return
+	}
+	q.stats.Deliveries += uint64(values)
+	t.conn.sendLatest(frames, n, true)
 	if !t.conn.dirty {
 		t.conn.dirty = true
 		q.dirty = append(q.dirty, t)

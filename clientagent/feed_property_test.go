@@ -104,7 +104,7 @@ func newLatestPlay(t *rapid.T, schema *do.Schema) *latestPlay {
 		w := &watcher{id: do.NewID(0, 5, uint64(i+1)), grams: i%2 == 0, sees: map[uint32]*watched{}, owns: map[uint32]bool{}}
 		p.watchers = append(p.watchers, w)
 		p.input(2, &wire.SessionOpened{Session: w.id, Datagrams: w.grams})
-		p.say(w, &wire.ClientHello{Schema: sum[:], Enters: i > 1})
+		p.say(w, &wire.ClientHello{Schema: sum[:], Enters: i > 1, Reads: rapid.SampledFrom([]wire.Reads{0, wire.ReadsLatestBatch}).Draw(t, "reads")})
 		var out wire.Outbox
 		_ = p.agent.Step(wire.Message{To: []do.Channel{do.Session(w.id)}, Body: &wire.SetState{State: wire.StateEstablished}}, &out)
 		if i < 3 { // most objects exist from the beginning
@@ -280,6 +280,10 @@ func (p *latestPlay) hear(w *watcher, f wire.Frame, heard map[fieldOf]bool) {
 		delete(w.owns, f.Alias)
 	case *wire.ClientLatest:
 		p.hears(w, f, heard)
+	case *wire.ClientLatestBatch:
+		for r := f.Reader(); r.Next(); {
+			p.hears(w, &r.Latest, heard)
+		}
 	}
 }
 

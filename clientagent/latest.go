@@ -11,6 +11,7 @@ import (
 type latestField struct {
 	number fields.Number
 	serial uint16
+	head   uint8    // bytes of frame before the value
 	at     int64    // when it came
 	frame  []byte   // encoded ClientLatest, the same for all sessions
 	writer *session // already has the value; may be nil
@@ -138,6 +139,7 @@ func (o *object) setLatest(n fields.Number, serial uint16, value []byte) (index 
 	lf := &o.latest[i]
 	lf.serial, lf.over, lf.whole = serial, false, false
 	lf.frame = wire.AppendClientLatest(lf.frame[:0], o.alias, serial, n, value)
+	lf.head = uint8(len(lf.frame) - len(value))
 	for j := range o.latest {
 		o.latest[j].serial = serials.Follow(o.latest[j].serial, serial)
 	}

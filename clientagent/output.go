@@ -47,6 +47,9 @@ type output struct {
 	owing     []owedWatch // watches that a flush has passed over
 	feedLeast int         // a feed with fewer values is not trimmed
 	moved     []int       // buffer of trimFeed
+	batch     latestBatch
+
+	ticks ticks
 }
 
 // Backlog is the output of a session that may not be written yet.
@@ -81,12 +84,16 @@ func (s *State) Dirty() bool {
 // part is the part of the sessions that a flush is for.
 type part struct {
 	slot, slots, turn, turns uint32
-	now, gathered            int64 // the time, and for how long output is gathered, in nanoseconds
+	now, gathered            int64  // the time, and for how long output is gathered, in nanoseconds
+	ticked                   uint64 // instead: the sessions with this connection.ticked; 0: no
 }
 
 func (q *output) partOf(f *wire.Flush) part {
+	if f.Ticked {
+		return part{slots: 1, turns: 1, now: q.now, ticked: q.ticks.flush()}
+	}
 	slots := max(uint32(f.Slots), 1)
-	return part{uint32(f.Slot), slots, uint32(f.Turn), max(uint32(f.Turns), 1), q.now, int64(slots) * int64(flushSlot)}
+	return part{uint32(f.Slot), slots, uint32(f.Turn), max(uint32(f.Turns), 1), q.now, int64(slots) * int64(flushSlot), 0}
 }
 
 // ackSoon is how soon after its client was heard a session is flushed, in nanoseconds, if output is gathered for longer. After 25 ms, QUIC
@@ -96,6 +103,9 @@ const ackSoon = int64(20e6)
 // has reports whether the session is in the part. While output is gathered for long, a session also gets it with an acknowledgement that its
 // client must be sent anyway, and then skips its slot if that comes soon after.
 func (p *part) has(t *session) bool {
+	if p.ticked != 0 {
+		return t.conn.ticked == p.ticked
+	}
 	c, own := &t.conn, uint32(t.number)%p.slots == p.slot
 	if p.bySlot(c.byTCP()) {
 		return own
@@ -167,7 +177,9 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 			t.conn.acknowledge(0)
 		}
 		if len(t.conn.out.Stream)+len(t.conn.resent)+len(t.conn.out.Ends) > 0 || t.conn.out.Close {
-			t.conn.flush(deliver)
+			if t.conn.flush(deliver); part.ticked != 0 {
+				t.conn.expectTick()
+			}
 		}
 		if t.conn.dirty = len(t.latest) > 0; t.conn.dirty {
 			keep = append(keep, t)

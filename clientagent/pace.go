@@ -50,6 +50,7 @@ type pace struct {
 	gather time.Duration // interval that limits the number of packets
 	began  time.Time     // beginning of the current window
 	frames uint64        // frames before the window
+	exempt uint64        // frames of ticks since then, which are never gathered
 	rate   float64       // frames per second
 	window uint64        // number of the window; stored in each session that was flushed in it
 	active int           // sessions that were flushed in the window
@@ -75,13 +76,13 @@ func (p *pace) measure(now time.Time, frames uint64, late bool) {
 	if passed > 2*time.Second {
 		p.rate = 0 // the agent was idle, or has just started
 	}
-	if change := float64(frames-p.frames)/passed.Seconds() - p.rate; change > 0 || !late {
+	if change := float64(frames-min(p.frames+p.exempt, frames))/passed.Seconds() - p.rate; change > 0 || !late {
 		p.rate += change / 2
 	}
 	if gather := p.gatherFor(p.active, p.rate); gather > p.gather || !late {
 		p.gather = gather
 	}
-	p.began, p.frames, p.last, p.active = now, frames, p.active, 0
+	p.began, p.frames, p.exempt, p.last, p.active = now, frames, 0, p.active, 0
 	p.window++
 }
 

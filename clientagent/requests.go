@@ -99,6 +99,8 @@ func (rq *requests) answeredDone(m *wire.Message, b *wire.Done) {
 	}
 	if q, ok := rq.answered(t, b.Context); !ok {
 		rq.doneLate(t, b)
+	} else if q.client != 0 && q.kind == requestSet {
+		t.conn.doneSet(q.client, b)
 	} else if q.client != 0 {
 		t.conn.done(q.client, b)
 	}

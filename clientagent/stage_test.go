@@ -151,7 +151,7 @@ func (s *stage) flush() {
 	if s.agent == nil {
 		return
 	}
-	s.agent.Flush(func(o *Out) {
+	deliver := func(o *Out) {
 		c := s.clientOf(o.Session)
 		if c.deaf {
 			return
@@ -171,7 +171,12 @@ func (s *stage) flush() {
 				c.id = c.before
 			}
 		}
-	})
+	}
+	if s.agent.Ticked() {
+		s.agent.FlushPart(&wire.Flush{Ticked: true}, deliver)
+		s.out.Line("so far at once")
+	}
+	s.agent.Flush(deliver)
 	for _, b := range s.agent.Backlogged() {
 		if c := s.clientOf(b.Session); !c.deaf && !c.mute {
 			s.give(&wire.SessionDrained{Session: b.Session})

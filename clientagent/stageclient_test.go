@@ -136,6 +136,9 @@ func (s *stage) hello(c *testClient, cmd *scenario.Command) error {
 	if cmd.Has("patches") {
 		h.Reads |= wire.ReadsAll | wire.ReadsPatches
 	}
+	if cmd.Has("batches") {
+		h.Reads |= wire.ReadsLatestBatch
+	}
 	if cmd.Has("drains") {
 		h.Reads |= wire.ReadsDraining
 	}

@@ -131,6 +131,10 @@ func (s *State) step(m *wire.Message) error {
 	// About objects that sessions see or own.
 	case *wire.Update:
 		s.fanout.update(m, b)
+	case *wire.TickEnd:
+		for _, at := range b.Locations {
+			s.output.ticks.end(s.views.places[at])
+		}
 	case *wire.SendFields:
 		s.fanout.directed(m, b.DO, b.Fields)
 	case *wire.EnterLocation:
@@ -259,6 +263,7 @@ func (s *State) tick(unix int64) {
 	}
 	s.now = unix
 	s.fanout.repeatLatest()
+	s.output.ticks.releaseAcks(unix)
 	if unix < s.sweepAt {
 		s.sweepSessions(int(int64(sweepShare(len(s.sessions.order))) * (s.sweepAt - unix) / sweepEvery))
 		return

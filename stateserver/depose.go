@@ -54,6 +54,12 @@ func (s *State) refuseAll(m *wire.Message, out *wire.Outbox) error {
 	if b, ok := m.Body.(*wire.Call); ok {
 		return s.calls.refuse(b, wire.CodeEpoch, "", out)
 	}
+	if b, ok := m.Body.(*wire.SetEach); ok {
+		for i := range b.Sets {
+			alone := b.Sets[i].Alone(m.From)
+			_ = s.refuseAll(&alone, out)
+		}
+	}
 	if r := requestOf(m); r.Context != 0 {
 		return s.fail(r, wire.CodeEpoch, "", out)
 	}

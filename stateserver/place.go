@@ -17,6 +17,7 @@ type place struct {
 	members []*object // of this State
 	away    []*child  // children in other States, if the parent is here
 	index   int       // in family.places
+	ticked  bool      // in the TickEnd that is being made
 	sorted  bool      // members are in the order of rule 109
 	aligned bool      // away is sorted, too
 }

@@ -179,6 +179,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	// Fields.
 	case *wire.SetFields:
 		return s.setFields(m, b, out)
+	case *wire.SetEach:
+		return s.setEach(m, b, out)
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:

@@ -40,6 +40,7 @@ const (
 	FrameClientPong           FrameType = 116
 	FrameClientEnters         FrameType = 117
 	FrameClientValues         FrameType = 118
+	FrameClientLatestBatch    FrameType = 119
 	FrameClientUpdate         FrameType = 120
 	FrameClientSet            FrameType = 121
 	FrameClientLeave          FrameType = 132
@@ -104,6 +105,7 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientPong](fromAgent),
 	frame[ClientEnters](fromAgent),
 	frame[ClientValues](fromAgent),
+	frame[ClientLatestBatch](fromAgent),
 	frame[ClientUpdate](fromAgent),
 	frame[ClientSet](fromClient),
 	frame[ClientLeave](fromAgent),

@@ -22,10 +22,11 @@ func (m *Tick) code(c *coder)  { c.int("unix", &m.Unix) }
 //
 //	the shell of an agent → its core
 type Flush struct {
-	Slot  uint16 // which part of the sessions
-	Slots uint16 // of how many
-	Turn  uint16 // which part of these gets latest values even if nothing else is due; none if it is Turns
-	Turns uint16 // of how many
+	Slot   uint16 // which part of the sessions
+	Slots  uint16 // of how many
+	Turn   uint16 // which part of these gets latest values even if nothing else is due; none if it is Turns
+	Turns  uint16 // of how many
+	Ticked bool   // instead of all that: the sessions for which a TickEnd has come; the member may be missing
 }
 
 func (*Flush) Type() Type       { return TypeFlush }
@@ -37,6 +38,9 @@ func (m *Flush) code(c *coder) {
 	num(c, "slots", &m.Slots)
 	num(c, "turn", &m.Turn)
 	num(c, "turns", &m.Turns)
+	if c.optional(!m.Ticked) {
+		c.bool("ticked", &m.Ticked)
+	}
 }
 
 // SessionOpened tells an agent's core of a new connection.

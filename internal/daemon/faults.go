@@ -159,7 +159,7 @@ type lossyConn struct {
 
 // SendDatagram implements link.Conn. Answers to pings are never lost.
 func (c lossyConn) SendDatagram(b []byte) error {
-	if t, err := wire.PeekFrame(b); err != nil || t != wire.FrameClientLatest {
+	if t, err := wire.PeekFrame(b); err != nil || t != wire.FrameClientLatest && t != wire.FrameClientLatestBatch {
 		return c.Conn.SendDatagram(b)
 	}
 	n := c.f.datagrams.Add(1)

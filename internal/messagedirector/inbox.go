@@ -151,7 +151,9 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 	in.bytes += weight
 	overflow := in.bytes+in.taken > in.high && in.rise(m, from)
 	in.mu.Unlock()
-	if first {
+	if first && clock.later {
+		clock.unrung = append(clock.unrung, in)
+	} else if first {
 		in.ring()
 	}
 	return overflow
@@ -276,8 +278,21 @@ func (in *Inbox) Stats() InboxStats {
 	return s
 }
 
-// clock reads the time at most once for each routed batch.
-type clock struct{ at int64 }
+// clock reads the time at most once for each routed batch, and can wake the receivers at its end.
+type clock struct {
+	at     int64
+	later  bool     // receivers are woken by ring, so that they take the batch as a whole
+	unrung []*Inbox // that wait for it
+}
+
+// ring wakes the receivers of the batch.
+func (c *clock) ring() {
+	for _, in := range c.unrung {
+		in.ring()
+	}
+	clear(c.unrung)
+	c.unrung = c.unrung[:0]
+}
 
 // now returns nanoseconds after start, never 0.
 func (c *clock) now(start time.Time) int64 {

@@ -54,9 +54,12 @@ func (p *Participant) routeAll(messages []wire.Message) {
 		p.director.gone.refused.Add(uint64(len(messages)))
 		return
 	}
+	p.clock.later = true
+	defer p.clock.ring()
 	for i := range messages {
 		m := &messages[i]
 		if toDirector(m) {
+			p.clock.ring() // it may have to wait for a lock
 			p.director.control(p, m)
 			continue
 		}

@@ -18,6 +18,8 @@ func weight(s *wire.Scale, m *wire.Message) int {
 		return baseWeight + len(b.Fields)
 	case *wire.Done:
 		return baseWeight + len(b.Others)*appliedWeight
+	case *wire.DoneEach:
+		return baseWeight + len(b.Sets)*appliedWeight
 	}
 	return baseWeight + s.Weigh(m.Body)
 }

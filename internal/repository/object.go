@@ -173,10 +173,15 @@ func (p *pendingFields) Begin(n fields.Number, old []byte) {
 		x.Count++
 		return
 	}
-	*p = append(*p, Pending{Number: n, Count: 1, Confirmed: bytes.Clone(old)})
+	*p = slices.Grow(*p, 1)[:len(*p)+1]
+	x := &(*p)[len(*p)-1]
+	if old != nil {
+		old = append(x.Confirmed[:0], old...) // End has left its memory there
+	}
+	*x = Pending{Number: n, Count: 1, Confirmed: old}
 }
 
-// End takes one open write of a field back. After the last of them it returns the confirmed value.
+// End takes one open write of a field back. After the last of them it returns the confirmed value, which is valid until the next Begin.
 func (p *pendingFields) End(n fields.Number) (confirmed []byte, last bool) {
 	x := p.Field(n)
 	if x == nil {
@@ -187,8 +192,14 @@ func (p *pendingFields) End(n fields.Number) (confirmed []byte, last bool) {
 	}
 	confirmed = x.Confirmed
 	*p = slices.DeleteFunc(*p, func(x Pending) bool { return x.Number == n })
+	if cap(confirmed) <= reuseMost {
+		(*p)[:len(*p)+1][len(*p)].Confirmed = confirmed
+	}
 	return confirmed, true
 }
+
+// reuseMost is the size of the largest value whose memory is kept for the next write.
+const reuseMost = 256
 
 // Accept reports whether a serial of a latest field is newer than what was heard, and remembers it.
 func (l *latestSerials) Accept(n fields.Number, serial uint16) bool {

@@ -113,7 +113,10 @@ func (p *Op) undo() {
 // TakeChanges makes ops of what changed on the object since its last save, and marks that as saved. If a value is refused,
 // nothing is taken. The refused field gets its saved value again, so that it does not block later saves; the others stay
 // changed.
-func (o *Object) TakeChanges() ([]Op, error) {
+func (o *Object) TakeChanges() ([]Op, error) { return o.takeChanges(nil) }
+
+// takeChanges is TakeChanges with the memory of ops that nothing refers to any more.
+func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 	if o.Instance == nil || o.Gone {
 		return nil, nil
 	}
@@ -124,11 +127,12 @@ func (o *Object) TakeChanges() ([]Op, error) {
 	if err != nil || m.Len() == 0 && len(removed) == 0 {
 		return nil, err
 	}
-	var out []Op
+	out := spare[:0]
 	if m.Len() > 0 {
-		p := Op{Kind: OpSet, Object: o, Fields: slices.Clone(m)}
-		p.Old, p.rowOnly = o.saveFields(p.Fields), o.rowValues(p.Fields)
-		out = append(out, p)
+		out = slices.Grow(out, 1)[:1]
+		p := &out[0]
+		*p = Op{Kind: OpSet, Object: o, Fields: append(p.Fields[:0], m...), Old: p.Old}
+		p.Old, p.rowOnly = o.saveFields(p.Fields, p.Old), o.rowValues(p.Fields)
 	}
 	if len(removed) > 0 {
 		p := Op{Kind: OpUnset, Object: o, Numbers: removed}
@@ -180,13 +184,14 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 }
 
 // saveFields makes the values of a set the saved ones of the record, and returns the values before. The Go object has them
-// already.
-func (o *Object) saveFields(m fields.Map) []OldValue {
-	var old []OldValue
+// already. The memory of spare is used again.
+func (o *Object) saveFields(m fields.Map, spare []OldValue) []OldValue {
+	old := spare[:0]
 	put := func(f *do.Field, value []byte) {
 		o.valueChanged(f)
-		old = append(old, OldValue{f, bytes.Clone(o.Values[f.Slot])})
-		o.Values[f.Slot] = append(o.Values[f.Slot][:0], value...)
+		old = slices.Grow(old, 1)[:len(old)+1]
+		x := &old[len(old)-1]
+		x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
 	}
 	for it := m.Iter(); it.Next(); {
 		f := o.Class.Field(it.Number())

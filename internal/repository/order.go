@@ -252,14 +252,14 @@ func without(list []*Write, w *Write) []*Write {
 // sameShard reports whether one State has all objects of both writes.
 func (ws *writes) sameShard(w, x *Write) bool {
 	a, b := w.Lead(), x.Lead()
-	return a != nil && b != nil && !w.spreads && !x.spreads && ws.s.Shards.of(a.ID) == ws.s.Shards.of(b.ID)
+	return a != nil && b != nil && !w.spreads && !x.spreads && ws.s.Shards.Of(a.ID) == ws.s.Shards.Of(b.ID)
 }
 
 // follow makes a new write follow earlier ones.
 func (ws *writes) follow(w *Write, list []earlier) {
 	lead, inDoubt := w.Lead(), false
 	w.eachObject(func(o *Object, _ *Op) {
-		w.spreads = w.spreads || ws.s.Shards.of(o.ID) != ws.s.Shards.of(lead.ID)
+		w.spreads = w.spreads || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
 		inDoubt = inDoubt || o.Doubt != nil && o.Doubt.writes // they build on a refused write, and do not name it
 	})
 	var commits []earlier

@@ -27,8 +27,8 @@ func (s *Shards) at(p do.Partition) *partitionInfo {
 // Known reports whether the State of an object has answered AskShard, and so understands version 2 of the bus protocol.
 func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
 
-// of returns a partition that stands for the shard of an object.
-func (s *Shards) of(id do.ID) do.Partition {
+// Of returns a partition that stands for the shard of an object.
+func (s *Shards) Of(id do.ID) do.Partition {
 	if p := s.at(id.Partition()); p.known {
 		return p.shard
 	}

@@ -222,24 +222,63 @@ func (a *Activity) finishTick(err error) {
 // sendTick sends what the tick has done so far.
 func (a *Activity) sendTick() {
 	a.findStrays()
+	ws := &a.s.Writes
+	writes, last, messages := splitByObject(a.take())
 	for o := range a.involved() {
-		ops, _ := o.TakeChanges() // a refusal is reported
-		a.ops = append(a.ops, ops...)
+		if w := last[o]; w != nil {
+			ops, _ := o.TakeChanges() // a refusal is reported
+			w.Ops = append(w.Ops, ops...)
+		} else if w := ws.tickSet(o); w != nil {
+			writes = append(writes, w)
+		}
 	}
-	writes, messages := splitByObject(a.take())
 	for _, w := range writes {
+		if w.Lead().UberDOG {
+			messages = append(messages, w.Ops...)
+			continue
+		}
 		w.Ops, w.tick = mergeSets(w.Ops, false), a.tick
-		a.s.Writes.sendOrHold(w)
+		ws.sendOrHold(w)
 	}
 	if len(messages) > 0 {
-		a.s.Writes.Emit(messages, &Write{})
+		ws.Emit(messages, &Write{})
 	}
+}
+
+// tickSet returns a write with the changes of an object, or nil if it has none. A game loop makes one for each moving object in each
+// tick, so these are used again.
+func (ws *writes) tickSet(o *Object) *Write {
+	if len(ws.spare) == 0 {
+		ws.spare = append(ws.spare, &Write{spare: true})
+	}
+	w := ws.spare[len(ws.spare)-1]
+	ops, _ := o.takeChanges(w.Ops) // a refusal is reported
+	if len(ops) == 0 {
+		return nil
+	}
+	w.Ops, ws.spare[len(ws.spare)-1], ws.spare = ops, nil, ws.spare[:len(ws.spare)-1]
+	return w
+}
+
+// Recycle keeps an acknowledged write for the next tick if nothing else refers to it. Only queued and dependent writes are among the
+// followers of others, and one that was copied and has no handler is neither.
+func (ws *writes) Recycle(w *Write) {
+	if !w.spare || !w.Copied || len(ws.spare) >= len(ws.s.Objects) {
+		return
+	}
+	p := &w.Ops[0]
+	if len(p.Fields) > reuseMost {
+		return
+	}
+	p.Object = nil
+	*w = Write{Ops: w.Ops, spare: true, order: order{listed: w.listed}}
+	ws.spare = append(ws.spare, w)
 }
 
 // splitByObject makes writes that concern one object each, and returns what goes to no State separately. Creations, moves, deletions
 // and events stay in their order. A set joins the last write of its object.
-func splitByObject(ops []Op) (writes []*Write, messages []Op) {
-	last := make(map[*Object]*Write, len(ops))
+func splitByObject(ops []Op) (writes []*Write, last map[*Object]*Write, messages []Op) {
+	last = make(map[*Object]*Write, len(ops))
 	for i, p := range ops {
 		if p.Kind == OpSend || p.Object.UberDOG {
 			messages = append(messages, p)
@@ -252,5 +291,5 @@ func splitByObject(ops []Op) (writes []*Write, messages []Op) {
 		w := &Write{Ops: ops[i : i+1 : i+1]}
 		writes, last[p.Object] = append(writes, w), w
 	}
-	return writes, messages
+	return writes, last, messages
 }

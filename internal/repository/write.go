@@ -19,6 +19,7 @@ type writes struct {
 	queued  int       // writes that wait for earlier ones
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
+	spare   []*Write  // see tickSet
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -39,6 +40,8 @@ type Write struct {
 	Slow     bool    // it was not answered when askAgain last looked
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
+	Copied   bool    // the port has sent a copy of its values, and keeps nothing of it
+	spare    bool    // it comes from writes.spare
 	sentAt   int64
 	order
 }
@@ -55,6 +58,9 @@ func (w *Write) Lead() *Object {
 	}
 	return nil
 }
+
+// OfTick reports whether a tick has made the write.
+func (w *Write) OfTick() bool { return w.tick != nil }
 
 // Refusal is an error with the present values, as far as the answer has them.
 type Refusal struct {
@@ -107,6 +113,9 @@ func (ws *writes) post(w *Write) *Write {
 
 // first leaves out the later of several values of one field, since an op counts once for each field.
 func first(old []OldValue) []OldValue {
+	if len(old) < 2 {
+		return old
+	}
 	out := old[:0:0]
 next:
 	for _, x := range old {
@@ -358,7 +367,8 @@ func (ws *writes) Settle(w *Write, err error) {
 	}
 	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() }) // only now, so that the handler is ahead of them if it runs again
 	ws.release(w)
-	w.followers, w.listed, w.Send = nil, nil, nil
+	clear(w.listed)
+	w.followers, w.listed, w.Send = nil, w.listed[:0], nil
 }
 
 // Size returns the number of bytes of its values.

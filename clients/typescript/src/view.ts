@@ -143,6 +143,16 @@ export class View {
         const serial = r.int()
         return e && field(e, r.int(), r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
       }
+      case F.LatestBatch: {
+        const n = r.int()
+        const values = new Reader(r.bytes())
+        for (let alias = 0, serial = 0; values.at < values.b.length;) {
+          const e = this.aliases.get((alias = (alias + values.int()) >>> 0))
+          serial = (serial + values.int()) & 0xffff
+          if (e) field(e, n, values, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
+          else values.value()
+        }
+      }
     }
   }
 

@@ -212,6 +212,8 @@ func (a *AI) handle(m wire.Message) {
 		a.schemas.receive(b)
 	case *wire.Done:
 		a.receiveDone(b)
+	case *wire.DoneEach:
+		a.receiveDoneEach(b)
 	case *wire.Failed:
 		a.receiveFailed(b)
 	case *wire.Update:
@@ -285,7 +287,7 @@ func (a *AI) handle(m wire.Message) {
 // to wait, since they are not repeated.
 func beforeSchema(b wire.Body) bool {
 	switch b.(type) {
-	case *wire.Tick, *wire.SchemaRecord, *wire.Done, *wire.Failed, *wire.ChannelsAdded, *wire.StateDone:
+	case *wire.Tick, *wire.SchemaRecord, *wire.Done, *wire.DoneEach, *wire.Failed, *wire.ChannelsAdded, *wire.StateDone:
 		return true
 	}
 	return false

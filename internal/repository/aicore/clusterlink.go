@@ -12,6 +12,7 @@ type clusterLink struct {
 	uberdogs map[do.ID]*repository.Object // that it serves, also by the ids of its names
 	routes   map[do.ID]*route             // by UberDOG
 	out      wire.Outbox
+	ticks    tickSets
 	local    []wire.Message // to channels that this repository serves itself (rule 2)
 }
 
@@ -22,6 +23,7 @@ func (l *clusterLink) Channel() do.Channel { return l.channel }
 func (l *clusterLink) TakeOutput() []wire.Message {
 	out := l.out.Messages
 	l.out.Messages = nil
+	l.ticks.close()
 	return out
 }
 
@@ -35,6 +37,7 @@ func (l *clusterLink) send(to do.Channel, b wire.Body) {
 			return
 		}
 	}
+	l.ticks.close()
 	l.out.SendTo(to, l.channel, b)
 }
 

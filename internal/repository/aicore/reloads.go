@@ -301,12 +301,20 @@ func (p *transactionPart) Changes(c *do.Class, n fields.Number) bool {
 // withdraw removes own writes from the output that were not sent yet when their link was lost. They were based on others
 // that are lost, and must not arrive alone.
 func (l *reloads) withdraw(lost func(*repository.Write) bool) {
-	l.a.out.Messages = slices.DeleteFunc(l.a.out.Messages, func(m wire.Message) bool {
-		w, ok := l.a.Requests.Open[m.Body.Facts().Asked()].(*repository.Write)
-		withdrawn := ok && m.From == l.a.channel && lost(w)
+	withdraw := func(context uint32) bool {
+		w, ok := l.a.Requests.Open[context].(*repository.Write)
+		withdrawn := ok && lost(w)
 		if withdrawn {
 			w.Delivery = repository.NotSent
 		}
 		return withdrawn
+	}
+	l.a.ticks.close()
+	l.a.out.Messages = slices.DeleteFunc(l.a.out.Messages, func(m wire.Message) bool {
+		if b, ok := m.Body.(*wire.SetEach); ok {
+			b.Sets = slices.DeleteFunc(b.Sets, func(set wire.Set) bool { return withdraw(set.Context) })
+			return len(b.Sets) == 0
+		}
+		return m.From == l.a.channel && withdraw(m.Body.Facts().Asked())
 	})
 }

@@ -3,12 +3,14 @@ package aicore
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/test/coretest"
 	"github.com/otpd/otpd/wire"
@@ -413,4 +415,95 @@ func TestTimersEndWithTheirObject(t *testing.T) {
 	x.pass(5)
 	require.Equal(t, 2, runs)
 	require.Zero(t, x.a.NextTimer())
+}
+
+// acceptEach answers all sets of a tick.
+func (x *aiTest) acceptEach(b wire.Body) {
+	done := &wire.DoneEach{}
+	for _, set := range b.(*wire.SetEach).Sets {
+		v := x.a.Objects[set.DO].Version
+		v.N++
+		done.Sets = append(done.Sets, wire.SetDone{Context: set.Context, Version: v})
+	}
+	x.step(done)
+}
+
+func TestTickIsOneMessageForEachState(t *testing.T) {
+	x, purse, door, far := twoShards(t)
+	var kept []*wire.SetEach
+	for hp := range int16(3) {
+		x.once(func(context.Context) error {
+			purse.HP, door.HP, far.HP = hp, hp+10, hp+20
+			return nil
+		})
+		sent := x.bodies()
+		require.Len(t, sent, 2)
+		for _, b := range sent {
+			kept = append(kept, b.(*wire.SetEach))
+			x.acceptEach(b)
+		}
+		require.True(t, x.a.Quiet())
+	}
+	got := map[do.ID][]fields.Map{}
+	for _, b := range kept {
+		for _, set := range b.Sets {
+			got[set.DO] = append(got[set.DO], set.Fields)
+		}
+	}
+	for i, a := range []*coretest.AvatarAI{purse, door, far} {
+		for hp, values := range got[a.ID()] {
+			require.Equal(t, coretest.Values(t, x.class, "HP", hp+10*i), values, "later ticks do not change what was sent")
+		}
+		require.Len(t, got[a.ID()], 3)
+	}
+}
+
+func TestOneSetOfATickIsRefusedAlone(t *testing.T) {
+	x, purse, door, _ := twoShards(t)
+	for hp := range int16(2) { // the second tick uses the memory of the first
+		x.once(func(context.Context) error { purse.HP, door.HP = hp+1, hp+1; return nil })
+		b := x.one().(*wire.SetEach)
+		if hp == 1 {
+			i := slices.IndexFunc(b.Sets, func(set wire.Set) bool { return set.DO == door.ID() })
+			x.refuse(b.Sets[i].Alone(do.Channel{}).Body, wire.CodeConflict)
+			b = &wire.SetEach{Sets: []wire.Set{b.Sets[1-i]}}
+		}
+		x.acceptEach(b)
+	}
+	require.Equal(t, []int16{2, 1}, []int16{purse.HP, door.HP})
+	require.ErrorContains(t, x.reported(), door.ID().String())
+}
+
+func TestSetsOfATickDoNotOvertakeItsMoves(t *testing.T) {
+	x, purse, door, _ := twoShards(t)
+	x.once(func(context.Context) error {
+		purse.HP = 1
+		err := errors.Join(purse.Save(), door.Move(do.Location{Parent: purse.ID(), Zone: 1}))
+		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+			a.Look++
+		}
+		return err
+	})
+	var types []string
+	for _, b := range x.bodies() {
+		types = append(types, b.Type().String())
+	}
+	require.Equal(t, []string{"SetEach", "Bundle", "SetEach"}, types)
+}
+
+func TestTickAllocatesNothingForEachObject(t *testing.T) {
+	x, all := crowded(t, 1000)
+	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{1}})
+	x.a.StartTicks(period, func(context.Context, time.Duration) error {
+		for _, a := range repository.FindAll[coretest.AvatarAI](&x.a.State) {
+			a.Look++
+		}
+		return nil
+	})
+	tick := func() {
+		x.tick(int64(period))
+		x.acceptEach(x.one())
+	}
+	tick()
+	require.Less(t, testing.AllocsPerRun(5, tick), float64(len(all))/5)
 }

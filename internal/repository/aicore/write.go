@@ -118,6 +118,11 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 		}
 		// Latest values need no serial here, since messages stay in order.
 		sum := had(p, p.Fields)
+		if w.OfTick() && !w.Queued() && a.Shards.Known(p.Object.ID) {
+			a.sendInTick(a.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Had: sum})
+			w.Copied = true
+			return
+		}
 		a.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Durable: w.Commit != nil, Had: sum})
 	case repository.OpUnset:
 		a.post(w, to, &wire.DeleteFields{Context: w.Context, DO: p.Object.ID, Fields: p.Numbers, Durable: w.Commit != nil, Had: had(p, nothing(p.Numbers))})

@@ -105,7 +105,7 @@ func (c *Client) hello(early bool) {
 		s = c.cluster
 	}
 	sum := s.Fingerprint()
-	reads := wire.ReadsAll | wire.ReadsPatches
+	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch
 	if c.cc.Returns {
 		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo
 	}

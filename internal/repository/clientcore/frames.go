@@ -59,6 +59,12 @@ func (c *Client) parseFrame(b []byte, datagram bool) (int, error) {
 			c.receiveLatest(&f)
 		}
 		return n, err
+	case wire.FrameClientLatestBatch:
+		f, n, err := wire.ParseClientLatestBatch(b)
+		if err == nil {
+			err = c.receiveLatestBatch(&f)
+		}
+		return n, err
 	case wire.FrameClientEnters:
 		if datagram {
 			break
@@ -122,6 +128,16 @@ func (c *Client) receiveLatest(f *wire.ClientLatest) {
 		return
 	}
 	c.traffic.Updates++
+}
+
+// receiveLatestBatch handles values one by one. What handlers do about one is done before the next.
+func (c *Client) receiveLatestBatch(f *wire.ClientLatestBatch) error {
+	r := f.Reader()
+	for c.failure == nil && r.Next() {
+		c.receiveLatest(&r.Latest)
+		c.Scheduler.Drain()
+	}
+	return r.Err()
 }
 
 // updateLatest applies a latest value if it is newer than the present one. The parts of a molecular are compared one by one,

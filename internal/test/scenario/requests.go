@@ -31,6 +31,7 @@ import (
 //	count street zones=20,21 / childcount street / activezones street / getclass avatar1
 //	query street zones=20,21 / ask street zones=20 dos=avatar1 asker=agent1 / children street
 //	call avatar1 Buy {Item:"hat"} caller=client1 deadline=500ms
+//	seteach avatar1, and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1
 func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
@@ -70,7 +71,7 @@ var requests = map[string]wire.Body{
 	"generate": &wire.Create{}, "activate": &wire.Activate{}, "activated": &wire.GetActivated{}, "unload": &wire.Unload{},
 	"delete": &wire.DeleteRAM{}, "deletedisk": &wire.DeleteDisk{}, "deletechildren": &wire.DeleteChildren{},
 	"deletezones": &wire.DeleteZones{}, "deleteai": &wire.DeleteAIObjects{},
-	"set": &wire.SetFields{}, "unset": &wire.DeleteFields{}, "bundle": &wire.Bundle{},
+	"set": &wire.SetFields{}, "unset": &wire.DeleteFields{}, "bundle": &wire.Bundle{}, "seteach": &wire.SetEach{},
 	"get": &wire.GetField{}, "getfields": &wire.GetFields{}, "getall": &wire.GetAll{}, "getclass": &wire.GetClass{},
 	"move": &wire.SetLocation{}, "where": &wire.GetLocation{},
 	"setai": &wire.SetAI{}, "getai": &wire.GetAI{}, "setowner": &wire.SetOwner{}, "getowner": &wire.GetOwner{}, "askheld": &wire.AskHeld{},
@@ -162,6 +163,14 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 		return w.unserved(b, cmd)
 	case *wire.Call:
 		return w.call(b, cmd)
+	case *wire.SetEach:
+		for i := range cmd.Sub {
+			op, err := w.op(&cmd.Sub[i], do.ID{})
+			if err != nil {
+				return err
+			}
+			b.Sets = append(b.Sets, wire.Set{Context: uint32(i + 1), DO: op.DO, Fields: op.Fields, Had: op.Had})
+		}
 	case *wire.Bundle:
 		for i := range cmd.Sub {
 			if sub := &cmd.Sub[i]; sub.Name == "after" {

@@ -51,6 +51,9 @@ func (a *agent) astray(since int64) bool {
 // step passes a message to the agent and sends the results.
 func (a *agent) step(m wire.Message) {
 	_ = a.state.Step(m, &a.out) // refusals are answers
+	if u, ok := m.Body.(*wire.Update); ok && u.Latest && m.From.Kind == do.KindAI {
+		return // it may be part of a tick; if not, it leaves with the next flush
+	}
 	a.flush()
 }
 
@@ -70,11 +73,15 @@ func (a *agent) tick() {
 func (a *agent) flush() {
 	a.w.net.route(a.participant, a.out.Messages)
 	a.out.Reset()
-	a.state.Flush(func(o *clientagent.Out) {
+	write := func(o *clientagent.Out) {
 		if l := a.lines[o.Session]; l != nil {
 			l.write(o)
 		}
-	})
+	}
+	if a.state.Ticked() {
+		a.state.FlushPart(&wire.Flush{Ticked: true}, write)
+	}
+	a.state.Flush(write)
 }
 
 // begin starts a session when a client has said hello.

@@ -78,6 +78,8 @@ type Counters struct {
 	Unique               int `count:"unique values set"`        // sets of unique values that were accepted
 	SwapsDone            int `count:"bundles over two objects"` // bundles over two objects
 	Ticks                int `count:"ticks"`
+	TickSets             int `count:"sets in a SetEach"`
+	LatestBatches        int `count:"batches of latest values"`
 	TicksPaid            int `count:"payments in ticks"` // that Atomic has sent
 	TicksForged          int `count:"ticks that tried to make gold"`
 	EventsPassed         int `count:"events passed on to the next AI,rare"`

@@ -43,6 +43,9 @@ func (l *ledger) book(asker do.Channel, context uint32, n int) {
 // arrived notes a request that reached the role that its channel names.
 func (l *ledger) arrived(to *participant, m wire.Message) {
 	l.w.observeArrived(to, m)
+	for _, set := range setsOf(m) {
+		l.arrived(to, set)
+	}
 	if to.member == nil || !l.w.responsible(to, m) {
 		return
 	}
@@ -97,6 +100,10 @@ func (l *ledger) answers(m wire.Message, n int) {
 	case *wire.StateDone: // from each State
 		l.book(m.To[0], b.Context, n)
 		return
+	case *wire.DoneEach:
+		for _, set := range b.Sets {
+			l.book(m.To[0], set.Context, n)
+		}
 	case *wire.Done:
 		if b.Of == takeRole {
 			return
@@ -168,6 +175,10 @@ func (s *situations) covers(l do.Location) bool {
 // observeSent passes every message that is sent to the oracles.
 func (w *world) observeSent(from *participant, m wire.Message) {
 	s := &w.watch
+	for _, set := range setsOf(m) {
+		w.count.TickSets++
+		w.observeSent(from, set)
+	}
 	w.watch.observeMove(from, m)
 	w.told.observe(m)
 	w.tellings.observe(from, m)

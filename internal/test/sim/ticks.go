@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
 )
 
 // Half of the AIs have a game loop, which works on the same objects as their handlers. It pays between coffers inside Atomic, and tries
@@ -24,6 +25,7 @@ func (a *process) startTicks() {
 		}
 		a.w.count.Ticks++
 		a.tickCoffers(ctx)
+		a.tickLooks()
 		return a.tickAvatar()
 	})
 }
@@ -63,6 +65,41 @@ func (a *process) tickCoffers(ctx context.Context) {
 			w.count.TicksPaid++
 		}
 	}
+}
+
+// tickLooks now and then changes a latest field of most avatars, as a game loop moves all that it runs.
+func (a *process) tickLooks() {
+	if !a.w.chance(25) {
+		return
+	}
+	for _, x := range a.mine() {
+		if v, ok := x.(*avatarAI); ok && a.w.chance(80) {
+			v.Look++
+		}
+	}
+}
+
+// setsOf returns the messages that a SetEach stands for, so that the oracles need not know it.
+func setsOf(m wire.Message) (sets []wire.Message) {
+	if b, ok := m.Body.(*wire.SetEach); ok {
+		for i := range b.Sets {
+			sets = append(sets, b.Sets[i].Alone(m.From))
+		}
+	}
+	return sets
+}
+
+// latestOf returns the latest values in a frame.
+func latestOf(f wire.Frame) (values []wire.ClientLatest) {
+	switch f := f.(type) {
+	case *wire.ClientLatest:
+		values = append(values, *f)
+	case *wire.ClientLatestBatch:
+		for r := f.Reader(); r.Next(); {
+			values = append(values, r.Latest)
+		}
+	}
+	return values
 }
 
 // tickAvatar does to an avatar or a place what a handler might.

@@ -172,8 +172,10 @@ func (v *view) datagram(b []byte) {
 		if err != nil {
 			return
 		}
-		if x, ok := f.(*wire.ClientLatest); ok && v.aliases[x.Alias] != nil {
-			v.touched = append(v.touched, v.aliases[x.Alias].id)
+		for _, x := range latestOf(f) {
+			if a := v.aliases[x.Alias]; a != nil {
+				v.touched = append(v.touched, a.id)
+			}
 		}
 		b = b[n:]
 	}
@@ -328,6 +330,11 @@ func (v *view) frame(f wire.Frame) {
 		v.known(f.Alias, "values")
 	case *wire.ClientLatest:
 		v.known(f.Alias, "latest")
+	case *wire.ClientLatestBatch:
+		v.c.w.count.LatestBatches++
+		for _, x := range latestOf(f) {
+			v.known(x.Alias, "latest")
+		}
 	case *wire.ClientLocation:
 		v.known(f.Alias, "location")
 	case *wire.ClientDone:

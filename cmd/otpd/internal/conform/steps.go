@@ -39,6 +39,7 @@ var verbs = map[string]verb{
 	"game create":  {args: 3, do: (*play).gameCreate},
 	"game set":     {args: 2, do: withObject(gameSet)},
 	"game unset":   {args: 2, do: withObject(gameUnset)},
+	"game tick":    {args: 4, do: (*play).gameTick},
 	"game count":   {args: 4, do: (*play).gameCount},
 	"game move":    {args: 2, do: withObject(gameMove)},
 	"game send":    {args: 3, do: withObject(gameSend)},

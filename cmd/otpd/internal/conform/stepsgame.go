@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
@@ -90,6 +91,43 @@ func (p *play) gameCount(ctx context.Context, args []string) error {
 		err = withObject(gameSet)(p, ctx, []string{args[0], fmt.Sprintf("%s=%d", args[1], n)})
 	}
 	return err
+}
+
+// gameTick is Field FROM TO OBJECT...: each tick of a game loop sets the next number in the first object, one more in the second, and so on.
+func (p *play) gameTick(ctx context.Context, args []string) error {
+	n, err1 := strconv.Atoi(args[1])
+	to, err2 := strconv.Atoi(args[2])
+	err := errors.Join(err1, err2)
+	var ids []do.ID
+	for _, name := range args[3:] {
+		o, unknown := p.named(name)
+		ids, err = append(ids, o.id), errors.Join(err, unknown)
+	}
+	if err != nil {
+		return err
+	}
+	repo, ended := p.world.repo, make(chan error, 1)
+	var loop *ai.Timer
+	tick := func(ctx context.Context, _ time.Duration) (err error) {
+		for i, id := range ids {
+			x := p.world.objects[id]
+			err = errors.Join(err, repo.Change(game.Object(x)), gameSet(ctx, p, x, []string{fmt.Sprintf("%s=%d", args[0], n+i)}))
+		}
+		if n++; n > to || err != nil {
+			repo.Stop(loop)
+			ended <- err
+		}
+		return nil
+	}
+	if err := repo.Do(func(context.Context) error { loop = repo.Tick(5*time.Millisecond, tick); return nil }); err != nil {
+		return err
+	}
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 func gameMove(ctx context.Context, p *play, x any, args []string) error {

@@ -1,0 +1,96 @@
+package wire
+
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+// How a tick of a game loop travels: as one message to its State, which has one answer and lets agents flush at once.
+
+// SetEach has the sets of a tick. Each is handled as a SetFields with its own context, in order, so one may be refused or wait while the
+// others are applied. Those that are applied at once share a DoneEach. All objects must be in one State, which has answered AskShard.
+//
+//	AI → the first object
+type SetEach struct {
+	Sets []Set
+}
+
+func (*SetEach) Type() Type       { return 5113 }
+func (m *SetEach) String() string { return text(m) }
+func (*SetEach) Facts() Facts     { return Facts{} }
+func (m *SetEach) code(c *coder)  { list(c, "sets", &m.Sets, 5, nest[*Set]) }
+
+// Set is one object's part of a SetEach.
+type Set struct {
+	Context uint32
+	DO      do.ID
+	Fields  fields.Map
+	Had     uint32 // as in SetFields
+}
+
+func (m *Set) code(c *coder) {
+	c.about(&m.Context, &m.DO)
+	c.fields("fields", &m.Fields)
+	num(c, "had", &m.Had)
+}
+
+func (m *Set) print(w *printing) {
+	w.member("do", m.DO)
+	w.fields("fields", m.Fields)
+	w.plain("context", uint64(m.Context))
+}
+
+// Alone returns the SetFields that the set stands for.
+func (m *Set) Alone(from do.Channel) Message {
+	return Message{
+		To: []do.Channel{do.ObjectChannel(m.DO)}, From: from,
+		Body: &SetFields{Context: m.Context, DO: m.DO, Fields: m.Fields, Had: m.Had},
+	}
+}
+
+// DoneEach is the Done of several sets of a SetEach.
+//
+//	state server → AI
+type DoneEach struct {
+	Sets []SetDone
+}
+
+func (*DoneEach) Type() Type       { return 5114 }
+func (m *DoneEach) String() string { return text(m) }
+func (*DoneEach) Facts() Facts     { return Facts{} }
+func (m *DoneEach) code(c *coder)  { list(c, "sets", &m.Sets, 4, nest[*SetDone]) }
+
+// SetDone is one set's part of a DoneEach.
+type SetDone struct {
+	Context uint32
+	Version do.Version
+	Now     uint16 // as in Done
+}
+
+func (m *SetDone) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.version(&m.Version)
+	num(c, "now", &m.Now)
+}
+
+func (m *SetDone) print(w *printing) {
+	w.plain("context", uint64(m.Context))
+	w.member("version", m.Version)
+	w.member("now", m.Now)
+}
+
+// TickEnd follows the updates of a SetEach. The tick has gathered them already, so agents write to the sessions that watch these
+// locations at once.
+//
+//	state server → all agents
+type TickEnd struct {
+	Locations []do.Location
+}
+
+func (*TickEnd) Type() Type       { return 5115 }
+func (m *TickEnd) String() string { return text(m) }
+func (*TickEnd) Facts() Facts     { return Facts{} }
+
+func (m *TickEnd) code(c *coder) {
+	list(c, "locations", &m.Locations, 1, func(c *coder, v *do.Location) { c.location("location", v) })
+}
