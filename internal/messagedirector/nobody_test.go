@@ -116,7 +116,9 @@ func TestNothingArrivesAfterAnUberDOGWasGivenUp(t *testing.T) {
 	wg.Go(func() {
 		sender.Route([]wire.Message{{To: []do.Channel{dog}, From: asker, Body: &wire.SendFields{DO: id}}})
 	})
-	next(t, first, 1)
+	for first.inbox.Stats().Depth == 0 { // it is not woken before the end of the sender's batch
+		runtime.Gosched()
+	}
 	wg.Go(func() {
 		leaving.Route([]wire.Message{
 			control(&wire.RemoveChannels{Channels: []do.Channel{dog}}), control(&wire.AddChannels{Context: 1, Channels: []do.Channel{session}}),

@@ -32,6 +32,7 @@ export declare const enum F {
     Ping = 115,
     Pong = 116,
     Values = 118,
+    LatestBatch = 119,
     Update = 120,
     Set = 121,
     Leave = 132,

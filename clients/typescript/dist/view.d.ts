@@ -1,5 +1,5 @@
 import type { Classes } from './classes.js';
-import type { Reader } from './codec.js';
+import { Reader } from './codec.js';
 import { type Entry, type Place } from './entry.js';
 import { F } from './frames.js';
 import type { Listeners } from './handlers.js';

@@ -1,7 +1,7 @@
 // The objects that the session sees or owns, kept up to date by the server's frames.
 
 import type { Classes, Kind } from './classes.js'
-import type { Reader } from './codec.js'
+import { Reader } from './codec.js'
 import { changes, hasEntries } from './entries.js'
 import { fresh, type Entry, type Place } from './entry.js'
 import { field, fields, has, place, same, zero } from './fields.js'

@@ -26,6 +26,8 @@ internal/repository/clientcore : internal/repository wire do fields # the client
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
 link                : internal/link wire                # the same listeners and connections, for servers of one's own
+internal/leanlink   : internal/link wire                # a QUIC client for load generators
+bench/...           : *                                 # the comparison with Colyseus
 internal/messagedirector : internal/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
@@ -59,7 +61,7 @@ cmd/...             : *                                 # the commands
 const externalMap = `
 github.com/nats-io/nats-server : messagedirector                                       # whoever imports it links the whole server
 github.com/nats-io        : messagedirector internal/messagedirector internal/daemon/... cmd/... internal/test/sim/... # one carrier between processes
-github.com/quic-go        : internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
+github.com/quic-go        : internal/leanlink internal/link/... clientagent/... client/... internal/daemon/... cmd/... internal/test/sim/... # the client link only
 github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
 github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's

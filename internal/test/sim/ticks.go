@@ -67,14 +67,14 @@ func (a *process) tickCoffers(ctx context.Context) {
 	}
 }
 
-// tickLooks now and then changes a latest field of most avatars, as a game loop moves all that it runs.
+// tickLooks now and then changes a latest field of most avatars that are here, as a game loop moves all that it runs.
 func (a *process) tickLooks() {
-	if !a.w.chance(25) {
+	if !a.w.chance(40) {
 		return
 	}
-	for _, x := range a.mine() {
-		if v, ok := x.(*avatarAI); ok && a.w.chance(80) {
-			v.Look++
+	for _, x := range repository.FindAll[Avatar](&a.ai.State) {
+		if a.w.chance(80) {
+			x.Look++
 		}
 	}
 }
@@ -90,11 +90,12 @@ func setsOf(m wire.Message) (sets []wire.Message) {
 }
 
 // latestOf returns the latest values in a frame.
-func latestOf(f wire.Frame) (values []wire.ClientLatest) {
+func (w *world) latestOf(f wire.Frame) (values []wire.ClientLatest) {
 	switch f := f.(type) {
 	case *wire.ClientLatest:
 		values = append(values, *f)
 	case *wire.ClientLatestBatch:
+		w.count.LatestBatches++
 		for r := f.Reader(); r.Next(); {
 			values = append(values, r.Latest)
 		}

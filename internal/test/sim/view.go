@@ -172,7 +172,7 @@ func (v *view) datagram(b []byte) {
 		if err != nil {
 			return
 		}
-		for _, x := range latestOf(f) {
+		for _, x := range v.c.w.latestOf(f) {
 			if a := v.aliases[x.Alias]; a != nil {
 				v.touched = append(v.touched, a.id)
 			}
@@ -331,8 +331,7 @@ func (v *view) frame(f wire.Frame) {
 	case *wire.ClientLatest:
 		v.known(f.Alias, "latest")
 	case *wire.ClientLatestBatch:
-		v.c.w.count.LatestBatches++
-		for _, x := range latestOf(f) {
+		for _, x := range v.c.w.latestOf(f) {
 			v.known(x.Alias, "latest")
 		}
 	case *wire.ClientLocation:

@@ -179,8 +179,8 @@ func (b *bot) frames(p []byte, now time.Duration, h *histogram) (used int, err e
 		if first = at; b.load.cfg.Latest {
 			first = b.replaced(frame, at)
 		}
-		for ; first <= at; first += b.load.period {
-			count++
+		count++
+		for ; first <= at; first += b.load.period { // values that it has replaced count with their age, but are no deliveries
 			if first >= from && first < to {
 				measured++
 				h.add(now - first)

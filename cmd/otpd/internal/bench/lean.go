@@ -3,7 +3,7 @@ package bench
 import (
 	"net"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/bench/leanlink"
+	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
 )
 

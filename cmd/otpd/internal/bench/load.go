@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/cmd/otpd/internal/bench/leanlink"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
 )
 
