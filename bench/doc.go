@@ -1,0 +1,14 @@
+// Command bench measures otpd beside Colyseus with a game running, and writes the tables and the drawing of docs/performance.md.
+//
+//	go run ./bench -list                          # the rows
+//	go run ./bench -rows 'tick.*-1000$' -for 5s -runs 1
+//	go run ./bench -page docs/performance.md      # all rows, as make performance does
+//
+// It needs Linux on x86-64 with two cores that nothing else uses, npm for Colyseus and Bun, and PostgreSQL's programs for transfers. It runs
+// in the root of a checkout. The servers have core 0 and the generator has core 1. Everything stays on loopback.
+//
+//	world/     the classes
+//	game/      otpd's side
+//	colyseus/  the same game for Colyseus
+//	load/      the generator
+package main

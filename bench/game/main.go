@@ -1,0 +1,131 @@
+// Command game is otpd's side of the benchmark, as a newcomer would write it: one root, a zone for each group, and one Tick. It is a whole
+// server, or joins a daemon with --join. It prints READY when the world is there.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"math"
+	"net/http"
+	_ "net/http/pprof"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/bench/world"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog"
+)
+
+func main() {
+	g, flags := &gate{}, flag.NewFlagSet("game", flag.ContinueOnError)
+	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "tick, move or transfers")
+	flags.IntVar(&g.groups, "groups", 1, "groups of players")
+	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
+	flags.IntVar(&g.entries, "entries", 0, "entries in the map of each avatar, of which one changes each second")
+	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
+	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
+}
+
+type gate struct {
+	world.Gate
+	workload                   world.Workload
+	groups, creatures, entries int
+	pprof                      string
+
+	repo     *ai.Repository
+	playing  bool // nothing moves before the first input, so that all can come in however many they are; the same in Colyseus
+	accounts []do.ID
+}
+
+type avatar struct {
+	world.Avatar
+	gate   *gate
+	steer  world.State
+	inputs int32
+}
+
+func (a *avatar) OnSteer(s world.State) {
+	a.steer, a.gate.playing = s, true
+	if a.inputs++; a.inputs%10 == 0 && len(a.Items) > 0 {
+		a.Items[a.inputs/10%int32(len(a.Items))]++
+	}
+}
+
+type creature struct {
+	world.Creature
+	angle float64
+}
+
+func (g *gate) classes(r *do.Registry) error {
+	return errors.Join(world.Classes(r), r.Behave(func() *avatar { return &avatar{gate: g} }),
+		r.Behave(func() *creature { return &creature{} }), r.Behave(func() *gate { return &gate{} }))
+}
+
+func (g *gate) start(repo *ai.Repository) error {
+	if g.pprof != "" {
+		go func() { log.Print(http.ListenAndServe(g.pprof, nil)) }()
+	}
+	if g.repo = repo; g.workload == world.Tick {
+		repo.Tick(time.Second/world.TickRate, g.tick)
+	}
+	return uberdog.Serve(repo, do.WellKnown(world.GateNumber), g)
+}
+
+func (g *gate) restore(ctx context.Context, repo *ai.Repository) error {
+	if err := repo.CreateWait(ctx, do.New[world.World](), ai.Place{ID: world.ID()}); err != nil {
+		return err
+	}
+	if g.workload == world.Transfers {
+		return g.openAccounts()
+	}
+	for i := 0; i < g.groups*g.creatures && g.workload == world.Tick; i++ {
+		c := do.New[creature]()
+		c.angle = float64(i)
+		if err := repo.CreateWait(ctx, c, ai.Place{At: zone(uint32(1 + i/g.creatures))}); err != nil {
+			return err
+		}
+	}
+	fmt.Println("READY")
+	return nil
+}
+
+func zone(n uint32) do.Location { return do.Location{Parent: world.ID(), Zone: do.Zone(n)} }
+
+func (g *gate) tick(_ context.Context, dt time.Duration) error {
+	if !g.playing {
+		return nil
+	}
+	s := float32(dt.Seconds())
+	for _, a := range ai.FindAll[avatar](g.repo) {
+		a.At = world.State{X: a.At.X + a.steer.X*s, Y: a.At.Y + a.steer.Y*s, Ack: a.steer.Ack}
+	}
+	for _, c := range ai.FindAll[creature](g.repo) {
+		c.angle += dt.Seconds()
+		c.At = world.State{X: float32(10 * math.Cos(c.angle)), Y: float32(10 * math.Sin(c.angle))}
+	}
+	return nil
+}
+
+func (g *gate) OnEnter(ctx context.Context, group uint32) (bool, error) {
+	s := g.repo.Session(ai.CallerOf(ctx).Channel)
+	if err := s.Establish(ctx); err != nil || g.workload == world.Transfers {
+		return true, err
+	}
+	var body interface{ ID() do.ID } = do.New[world.Walker]()
+	if g.workload == world.Tick {
+		a := do.New[avatar]()
+		a.gate, a.steer = g, world.State{X: 1, Y: 1}
+		for i := range g.entries {
+			a.Items[int32(i)] = 1
+		}
+		body = a
+	}
+	if err := g.repo.CreateWait(ctx, body, ai.Place{At: zone(group), Owner: s.Channel()}); err != nil {
+		return false, err
+	}
+	return true, s.AddObject(ctx, body.ID())
+}

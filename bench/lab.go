@@ -1,0 +1,272 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/bench/load"
+	"github.com/otpd/otpd/bench/world"
+	"github.com/otpd/otpd/internal/testpg"
+)
+
+const (
+	serverCore    = 0
+	generatorCore = 1
+	startTime     = 2 * time.Minute
+)
+
+// lab has the programs, and runs a fresh server for each measurement.
+type lab struct {
+	*options
+	trust *tls.Config
+}
+
+func (l *lab) path(names ...string) string {
+	return filepath.Join(append([]string{l.work}, names...)...)
+}
+
+// newLab builds and installs what the rows need. Then it moves this process to its core.
+func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
+	l = &lab{options: o}
+	if o.work, err = filepath.Abs(o.work); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.MkdirAll(l.path("colyseus"), 0o755), l.certify()); err != nil {
+		return nil, err
+	}
+	if !o.built {
+		if err := l.build(ctx, rows); err != nil {
+			return nil, err
+		}
+	}
+	threads, err := os.ReadDir("/proc/self/task")
+	for _, t := range threads {
+		id, _ := strconv.Atoi(t.Name())
+		err = errors.Join(err, pin(id, generatorCore))
+	}
+	runtime.GOMAXPROCS(1)
+	return l, err
+}
+
+func (l *lab) build(ctx context.Context, rows []row) error {
+	run := func(dir string, args ...string) error {
+		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("%v: %w\n%s", args, err, out)
+		}
+		return nil
+	}
+	if err := run("", "go", "build", "-o", l.work, "./bench/game", "./cmd/otpd"); err != nil {
+		return fmt.Errorf("in the root of a checkout: %w", err)
+	}
+	if !slices.ContainsFunc(rows, func(r row) bool { return r.system == colyseus }) {
+		return nil
+	}
+	if err := run("bench/colyseus", "cp", "package.json", "server.mjs", l.path("colyseus")); err != nil {
+		return err
+	}
+	return run(l.path("colyseus"), "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts")
+}
+
+// certify writes a self-signed certificate, which the generator trusts.
+func (l *lab) certify() error {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 1, 0)}
+	cert, err1 := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	secret, err2 := x509.MarshalPKCS8PrivateKey(key)
+	cert = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	l.trust = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	l.trust.RootCAs.AppendCertsFromPEM(cert)
+	return errors.Join(err1, err2, os.WriteFile(l.path("cert.pem"), cert, 0o600),
+		os.WriteFile(l.path("key.pem"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600))
+}
+
+// pin binds a thread to a core; 0 is the calling one.
+func pin(thread, core int) error {
+	var set unix.CPUSet
+	set.Set(core)
+	if err := unix.SchedSetaffinity(thread, &set); err != nil {
+		return fmt.Errorf("use core %d: %w", core, err)
+	}
+	return nil
+}
+
+// onServerCore calls start on a thread of the servers' core. Processes that it starts stay there.
+func onServerCore(start func() error) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	if err := pin(0, serverCore); err != nil {
+		return err
+	}
+	return errors.Join(start(), pin(0, generatorCore))
+}
+
+// trial is the server of one run.
+type trial struct {
+	*lab
+	row
+	dir      string
+	running  []*exec.Cmd
+	database *testpg.Server
+	profiles map[string]string // addresses by the name of the process
+}
+
+// measure runs one row once.
+func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error) {
+	t := &trial{lab: l, row: r, profiles: map[string]string{}}
+	if t.dir, err = os.MkdirTemp(l.work, "run"); err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, t.stop()) }()
+	ports, err := freePorts(4)
+	if err != nil {
+		return result, err
+	}
+	if r.system == colyseus {
+		err = t.start(ctx, "colyseus", "READY", l.path("colyseus/node_modules/@oven/bun-linux-x64/bin/bun"), "--no-install",
+			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures))
+	} else {
+		err = t.startOTPD(ctx, ports)
+	}
+	if err != nil {
+		return result, err
+	}
+	var profiling sync.WaitGroup
+	defer profiling.Wait()
+	cfg := load.Config{
+		Protocol: r.system.protocol, Workload: r.workload, Players: r.players, Creatures: r.creatures, Hot: r.hot,
+		Port: ports[0], TLS: l.trust, Warm: l.warm, For: l.time,
+		Measuring: func() {
+			for name, addr := range t.profiles {
+				if l.profile {
+					profiling.Go(func() { t.takeProfile(name, addr) })
+				}
+			}
+		},
+	}
+	for _, cmd := range t.running {
+		cfg.Processes = append(cfg.Processes, cmd.Process.Pid)
+	}
+	return load.Run(ctx, cfg)
+}
+
+func freePorts(n int) (ports []int, err error) {
+	for range n {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+	}
+	return ports, nil
+}
+
+func (t *trial) startOTPD(ctx context.Context, ports []int) error {
+	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
+	daemon := []string{
+		"--data", t.dir, "--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--listen", at(0), "--bus", at(1), "--admin", at(2),
+	}
+	game := []string{
+		t.path("game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / world.GroupSize),
+		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries),
+	}
+	switch t.workload {
+	case world.Move:
+		daemon = append(daemon, "--flush-most", "50ms") // as long as Colyseus gathers
+	case world.Transfers:
+		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
+			return err
+		}
+		daemon = append(daemon, "--db", t.database.URL())
+	}
+	if t.profiles["daemon"] = at(2); !t.system.apart {
+		return t.start(ctx, "game", "READY", append(game, daemon...)...)
+	}
+	if err := t.start(ctx, "daemon", "", append([]string{t.path("otpd"), "run"}, daemon...)...); err != nil {
+		return err
+	}
+	t.profiles["game"] = at(3)
+	return t.start(ctx, "game", "READY", append(game, "--join", "file:"+filepath.Join(t.dir, "join.url"), "--pprof", at(3))...)
+}
+
+// start starts a process, and waits until its log has a word.
+func (t *trial) start(ctx context.Context, name, ready string, args ...string) error {
+	log, err := os.Create(t.path(name + ".log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = t.dir, log, log
+	cmd.Env = []string{"NODE_ENV=production", "DO_NOT_TRACK=1", "BUN_ENABLE_CRASH_REPORTING=0"} // and no settings of the user
+	if err := onServerCore(cmd.Start); err != nil {
+		return err
+	}
+	t.running = append(t.running, cmd)
+	for end := time.Now().Add(startTime); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		if text, _ := os.ReadFile(log.Name()); bytes.Contains(text, []byte(ready)) {
+			return nil
+		}
+		if exited(cmd) || time.Now().After(end) {
+			return fmt.Errorf("%s did not start: see %s", name, log.Name())
+		}
+	}
+	return ctx.Err()
+}
+
+// exited reports whether a process has ended, and leaves its status to Wait.
+func exited(cmd *exec.Cmd) bool {
+	var info unix.Siginfo
+	return unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil && info.Signo != 0
+}
+
+func (t *trial) stop() (err error) {
+	for _, cmd := range t.running {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	}
+	if t.database != nil {
+		err = t.database.Stop()
+	}
+	return errors.Join(err, os.RemoveAll(t.dir))
+}
+
+func (t *trial) takeProfile(process, addr string) {
+	var b []byte
+	answer, err := http.Get(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", addr, t.time.Seconds()))
+	if err == nil {
+		defer answer.Body.Close()
+		b, err = io.ReadAll(answer.Body)
+	}
+	if err = errors.Join(err, os.WriteFile(t.path(t.name()+"-"+process+".pprof"), b, 0o644)); err != nil {
+		fmt.Println("no profile:", err)
+	}
+}

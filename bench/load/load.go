@@ -1,0 +1,299 @@
+//go:build linux
+
+// Package load plays against otpd or Colyseus on loopback, with one timetable and one way of counting.
+//
+// One loop polls all TCP connections every half millisecond, so that no server pays for waking the generator. Latency is from the time at
+// which a position or input was meant to be sent until a player has read it. A value that a newer one has replaced counts with its age
+// when that came, but is no delivery. One that never came counts as endless.
+package load
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/otpd/otpd/bench/world"
+	"github.com/otpd/otpd/fields"
+)
+
+// Protocol is how players talk to the server.
+type Protocol int
+
+// The protocols. All have TLS.
+const (
+	WebSocket Protocol = iota // otpd
+	QUIC                      // otpd
+	Colyseus                  // by WebSocket
+)
+
+// Config describes one run.
+type Config struct {
+	Protocol  Protocol
+	Workload  world.Workload
+	Players   int  // a multiple of world.GroupSize; for transfers, connections
+	Creatures int  // in each group
+	Hot       bool // transfers: one account is a side of each
+
+	Port      int
+	TLS       *tls.Config
+	Processes []int // of the server, whose CPU time and memory count
+
+	Warm, For time.Duration
+	Measuring func() // called when the measured time begins; must not block
+}
+
+// Result is what one run has measured.
+type Result struct {
+	Rate           float64 // deliveries, or transfers, in a second
+	Came           float64 // of the deliveries that should have, from 0 to 1
+	Cores          float64 // that the server has kept busy
+	Memory         float64 // resident, in MB
+	Bytes          float64 // for a delivery, inside TLS
+	P50, P99, P999 float64 // milliseconds; +Inf if so many never came
+	Generator      float64 // cores that the generator has kept busy
+	Others         float64 // the same for all other processes
+}
+
+const (
+	sendEvery = 100 * time.Millisecond
+	pollEvery = 500 * time.Microsecond
+	beatEvery = 2 * time.Second
+	joinTime  = time.Minute
+	joinMost  = 32 // players who come in at the same time
+)
+
+// run is the state of one run.
+type run struct {
+	Config
+	zero      time.Time
+	metronome *os.File
+	quic      quicNet
+	rooms     sync.Map // ids of Colyseus, by group
+
+	mu sync.Mutex
+	// Guarded by mu.
+	tcp               poller
+	players           []*player
+	inside, beats     int
+	begin, from, to   time.Duration // of the timetable, and of the measured time
+	latency           histogram
+	deliveries, exact int // exact: those of the measured time that were not replaced
+	bytes             int
+	scratch           []byte
+	err               error
+}
+
+type player struct {
+	i     int
+	phase time.Duration
+	in    bool
+	send  func(world.State)
+	beat  func()               // nil: its real client sends no heartbeats
+	last  [world.GroupSize]int // the newest number seen of each in the group
+
+	session *session // nil for Colyseus
+}
+
+// Run plays one run. The server must be fresh.
+func Run(ctx context.Context, cfg Config) (Result, error) {
+	r := &run{Config: cfg, zero: time.Now(), from: math.MaxInt64, to: math.MaxInt64}
+	defer r.close()
+	if err := r.open(); err != nil {
+		return Result{}, err
+	}
+	byPhase := make([]*player, cfg.Players)
+	for i, at := range rand.New(rand.NewPCG(1, 2)).Perm(cfg.Players) {
+		byPhase[at] = &player{i: i, phase: sendEvery * time.Duration(at) / time.Duration(cfg.Players)}
+		r.players = append(r.players, byPhase[at])
+	}
+	if err := r.joinAll(ctx); err != nil {
+		return Result{}, err
+	}
+	r.mu.Lock()
+	r.begin = r.now() + 200*time.Millisecond
+	r.from, r.to = r.begin+cfg.Warm, r.begin+cfg.Warm+cfg.For
+	r.mu.Unlock()
+	if cfg.Workload == world.Transfers {
+		return r.transfer(ctx)
+	}
+	return r.play(ctx, byPhase)
+}
+
+func (r *run) open() error {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	if err != nil {
+		return err
+	}
+	r.metronome = os.NewFile(uintptr(fd), "metronome")
+	every := unix.NsecToTimespec(int64(pollEvery))
+	return errors.Join(unix.TimerfdSettime(fd, 0, &unix.ItimerSpec{Interval: every, Value: every}, nil), r.tcp.open(), r.openQUIC())
+}
+
+func (r *run) close() {
+	_ = r.metronome.Close()
+	r.quic.close()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tcp.close()
+}
+
+func (r *run) now() time.Duration { return time.Since(r.zero) }
+
+func (r *run) address() string { return fmt.Sprint("127.0.0.1:", r.Port) }
+
+// fail ends the run. The caller holds mu.
+func (r *run) fail(format string, args ...any) {
+	if r.err == nil {
+		r.err = fmt.Errorf(format, args...)
+	}
+}
+
+// until reads what has come and calls step, every pollEvery, until that returns true or it is end.
+func (r *run) until(ctx context.Context, end time.Duration, step func() bool) (done bool, err error) {
+	var b [8]byte
+	for !done && err == nil && r.now() < end {
+		_, _ = r.metronome.Read(b[:])
+		r.mu.Lock()
+		r.poll()
+		r.beat()
+		done, err = step(), errors.Join(r.err, ctx.Err())
+		r.mu.Unlock()
+		r.quic.flush()
+	}
+	return done, err
+}
+
+// beat lets each player say every beatEvery that it is there.
+func (r *run) beat() {
+	for ; time.Duration(r.beats)*beatEvery/time.Duration(len(r.players)) < r.now(); r.beats++ {
+		if p := r.players[r.beats%len(r.players)]; p.in && p.beat != nil {
+			p.beat()
+		}
+	}
+}
+
+// joinAll lets the first of each group come in, and then the others.
+func (r *run) joinAll(ctx context.Context) error {
+	join := r.joinOTPD
+	if r.Protocol == Colyseus {
+		join = r.joinColyseus
+	}
+	var order []*player
+	for seat := range world.GroupSize {
+		for i := seat; i < len(r.players); i += world.GroupSize {
+			order = append(order, r.players[i])
+		}
+	}
+	next := 0
+	done, err := r.until(ctx, r.now()+joinTime, func() bool {
+		for ; next < len(order) && next-r.inside < joinMost; next++ {
+			p := order[next]
+			if first := r.players[p.i-p.i%world.GroupSize]; first != p && !first.in {
+				break
+			}
+			go func() {
+				if err := join(ctx, p); err != nil {
+					r.mu.Lock()
+					defer r.mu.Unlock()
+					r.fail("join: %w", err)
+				}
+			}()
+		}
+		return r.inside == len(r.players)
+	})
+	if err == nil && !done {
+		err = fmt.Errorf("not all players came in within %v", joinTime)
+	}
+	return err
+}
+
+func (r *run) entered(p *player) {
+	if !p.in {
+		p.in = true
+		r.inside++
+	}
+}
+
+// due returns when a player's n-th value is meant to be sent.
+func (r *run) due(p *player, n int) time.Duration {
+	return r.begin + p.phase + time.Duration(n-1)*sendEvery
+}
+
+// saw counts that p has read one new state of one thing.
+func (r *run) saw(p *player, ack uint32, at time.Duration) {
+	who, n := int(ack>>16)-1, int(ack&0xffff)
+	if who == p.i && r.Workload == world.Move {
+		return // an echo
+	}
+	if r.deliveries++; who < 0 {
+		return
+	}
+	if who/world.GroupSize != p.i/world.GroupSize {
+		r.fail("player %d saw player %d", p.i, who)
+		return
+	}
+	last := &p.last[who%world.GroupSize]
+	for ; *last < n; *last++ {
+		if due := r.due(r.players[who], *last+1); due >= r.from && due < r.to {
+			if r.latency.add(at - due); *last+1 == n {
+				r.exact++
+			}
+		}
+	}
+}
+
+// play sends positions or inputs by the timetable. Players go on while the last measured values are under way.
+func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
+	viewers := world.GroupSize
+	if r.Workload == world.Move {
+		viewers--
+	}
+	var a, b usage
+	sent, expected := 0, 0
+	_, err := r.until(ctx, r.to+time.Second, func() bool {
+		now := r.now()
+		if a.at == 0 && now >= r.from {
+			r.Measuring()
+			a = r.usage()
+		}
+		if b.at == 0 && now >= r.to {
+			b = r.usage()
+		}
+		for ; ; sent++ {
+			p, n := byPhase[sent%r.Players], sent/r.Players+1
+			due := r.due(p, n)
+			if due > now {
+				break
+			}
+			if due >= r.from && due < r.to {
+				expected += viewers
+			}
+			sin, cos := math.Sincos(float64(n+p.i)*0.1 + 0.05)
+			p.send(world.State{X: float32(3 * cos), Y: float32(3 * sin), Ack: uint32(p.i+1)<<16 | uint32(n)})
+		}
+		return b.at != 0 && r.latency.n >= expected
+	})
+	if err == nil && b.at == 0 {
+		err = errors.New("the generator was held up")
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	result := r.result(a, b, expected)
+	if result.Came = float64(r.exact) / float64(expected); r.Workload == world.Tick {
+		result.Came = result.Rate / float64(r.Players*(world.GroupSize+r.Creatures)*world.TickRate)
+	}
+	return result, err
+}
+
+// appendState appends a state as MessagePack.
+func appendState(b []byte, s world.State) []byte {
+	return fields.AppendUint(fields.AppendFloat32(fields.AppendFloat32(fields.AppendArrayHeader(b, 3), s.X), s.Y), uint64(s.Ack))
+}

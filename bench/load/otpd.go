@@ -1,0 +1,217 @@
+//go:build linux
+
+package load
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/otpd/otpd/bench/world"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/leanlink"
+	"github.com/otpd/otpd/wire"
+)
+
+var schema = sync.OnceValue(func() *do.Schema {
+	r := do.NewRegistry()
+	if err := world.Classes(r); err != nil {
+		panic(err)
+	}
+	return r.Schema()
+})
+
+func field(class, name string) fields.Number { return schema().Class(class).FieldByName(name).Number }
+
+// quicNet has the UDP sockets of a run by QUIC, and is zero otherwise.
+type quicNet struct {
+	net    *leanlink.Net
+	server *net.UDPAddr
+}
+
+func (r *run) openQUIC() (err error) {
+	if r.Protocol == QUIC {
+		r.quic.server = &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: r.Port}
+		r.quic.net, err = leanlink.New(1+r.Players/256, r.quic.server)
+	}
+	return err
+}
+
+func (q *quicNet) flush() {
+	if q.net != nil {
+		q.net.Flush()
+	}
+}
+
+func (q *quicNet) close() {
+	if q.net != nil {
+		_ = q.net.Close()
+	}
+}
+
+// session is a client that keeps no objects. As the libraries do, it asks for a token to return with, so that the agent keeps what it has
+// sent. It sends heartbeats and pings, and by QUIC its positions and pings travel in datagrams.
+type session struct {
+	r                *run
+	p                *player
+	stream, datagram func([]byte)
+	rest             []byte
+	frames           uint64 // received on the stream
+	own              uint32 // alias
+	open             bool   // its interest
+	replied          func(*wire.ClientReply, time.Duration)
+}
+
+// enterCall is the id of each session's first call.
+const enterCall = 1
+
+func (r *run) joinOTPD(ctx context.Context, p *player) error {
+	s := &session{r: r, p: p}
+	if r.Protocol == WebSocket {
+		return r.dial("/", func(c *webSocket) {
+			c.take, s.stream, s.datagram = s.takeStream, c.write, c.write
+			s.start()
+		})
+	}
+	c, err := r.quic.net.Dial(ctx, r.quic.server, r.TLS, func(b []byte, datagram bool) {
+		at := r.now()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.bytes += len(b); datagram {
+			s.takeFrames(b, at)
+		} else {
+			s.takeStream(b, at)
+		}
+	}, func(err error) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.fail("%w", err)
+	})
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s.stream, s.datagram = func(b []byte) { _, _ = c.Write(b) }, func(b []byte) { _ = c.SendDatagram(b) }
+	s.start()
+	return nil
+}
+
+func (s *session) say(by func([]byte), f wire.Frame) {
+	s.r.scratch = wire.AppendFrame(s.r.scratch[:0], f)
+	by(s.r.scratch)
+}
+
+func call(id uint32, field fields.Number, args []byte) *wire.ClientCall {
+	return &wire.ClientCall{Call: id, Ref: wire.UberDOGRef(world.GateNumber), Field: field, Timeout: 30_000, Args: args}
+}
+
+func (s *session) start() {
+	steer, beats := field("Avatar", "Steer"), s.p.i
+	latest, set := wire.ClientSetLatest{Field: field("Walker", "At")}, wire.ClientSet{}
+	s.p.session = s
+	s.p.send = func(state world.State) {
+		if s.r.Workload == world.Move {
+			latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, appendState(latest.Value[:0], state)
+			s.say(s.datagram, &latest)
+			return
+		}
+		set.Ref, set.Context = wire.AliasRef(s.own), set.Context+1
+		set.Fields = appendState(fields.AppendUint(fields.AppendMapHeader(set.Fields[:0], 1), uint64(steer)), state)
+		s.say(s.stream, &set)
+	}
+	s.p.beat = func() {
+		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.frames})
+		if beats++; beats%5%2 == 1 { // twice in ten seconds
+			s.say(s.datagram, &wire.ClientPing{T1: int64(s.r.now())})
+		}
+	}
+	sum := schema().Fingerprint()
+	s.say(s.stream, &wire.ClientHello{Schema: sum[:], Enters: true, Reads: wire.ReadsAll | wire.ReadsToken | wire.ReadsPatches | wire.ReadsLatestBatch})
+}
+
+func (s *session) takeStream(b []byte, at time.Duration) {
+	if len(s.rest) > 0 {
+		s.rest = append(s.rest, b...)
+		b = s.rest
+	}
+	b, n := s.takeFrames(b, at)
+	s.rest, s.frames = append(s.rest[:0], b...), s.frames+n
+}
+
+// takeFrames handles the whole frames at the front of b, and counts them.
+func (s *session) takeFrames(b []byte, at time.Duration) (rest []byte, n uint64) {
+	for ; len(b) > 0; n++ {
+		size, err := s.takeFrame(b, at)
+		if err != nil {
+			if !errors.Is(err, fields.ErrShort) {
+				s.r.fail("%w", err)
+			}
+			break
+		}
+		b = b[size:]
+	}
+	return b, n
+}
+
+func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
+	switch kind, _ := wire.PeekFrame(b); kind {
+	case wire.FrameClientLatest:
+		f, n, err := wire.ParseClientLatest(b)
+		if err == nil {
+			s.saw(f.Value, at)
+		}
+		return n, err
+	case wire.FrameClientLatestBatch:
+		f, n, err := wire.ParseClientLatestBatch(b)
+		for values := f.Reader(); err == nil && values.Next(); {
+			s.saw(values.Latest.Value, at)
+		}
+		return n, err
+	}
+	f, n, err := wire.NextFrame(b)
+	if err == nil {
+		s.other(f, at)
+	}
+	return n, err
+}
+
+func (s *session) saw(state []byte, at time.Duration) {
+	const beforeAck = 11 // an array of three, and two floats
+	ack, _, err := fields.ReadUint(state[min(beforeAck, len(state)):])
+	if err != nil {
+		s.r.fail("state %x: %w", state, err)
+	}
+	s.r.saw(s.p, uint32(ack), at)
+}
+
+func (s *session) other(f wire.Frame, at time.Duration) {
+	zone := do.Zone(1 + s.p.i/world.GroupSize)
+	switch f := f.(type) {
+	case *wire.ClientWelcome:
+		s.say(s.stream, call(enterCall, field("Gate", "Enter"), fields.AppendUint(nil, uint64(zone))))
+	case *wire.ClientReply:
+		switch {
+		case f.Code != wire.CodeOK:
+			s.r.fail("%v", f)
+		case f.Call != enterCall:
+			s.replied(f, at)
+		case s.r.Workload == world.Transfers:
+			s.r.entered(s.p)
+		default:
+			s.say(s.stream, &wire.ClientAddInterest{Context: 1, Handle: 1, Parent: world.ID(), Zones: []do.Zone{zone}})
+		}
+	case *wire.ClientInterestDone:
+		s.open = true
+	case *wire.ClientEnterOwner:
+		s.own = f.Alias
+	case *wire.ClientEject, *wire.ClientSchema, *wire.ClientRefused:
+		s.r.fail("%v", f)
+	}
+	if s.open && s.own != 0 {
+		s.r.entered(s.p)
+	}
+}
