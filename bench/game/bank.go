@@ -14,7 +14,7 @@ import (
 const opening = 1_000_000_000
 
 // openAccounts stores and activates all accounts, many at a time.
-func (g *gate) openAccounts() (err error) {
+func (g *gateAI) openAccounts() (err error) {
 	const atOnce = 200
 	for range atOnce {
 		err = errors.Join(err, g.repo.Do(func(ctx context.Context) error {
@@ -38,7 +38,7 @@ func (g *gate) openAccounts() (err error) {
 	return err
 }
 
-func (g *gate) OnTransfer(ctx context.Context, o world.Order) (bool, error) {
+func (g *gateAI) OnTransfer(ctx context.Context, o world.Order) (bool, error) {
 	if n := uint32(len(g.accounts)); o.From >= n || o.To >= n || o.From == o.To || o.Amount <= 0 {
 		return false, errors.New("no such transfer")
 	}
@@ -51,7 +51,7 @@ func (g *gate) OnTransfer(ctx context.Context, o world.Order) (bool, error) {
 	return true, from.Commit(ctx)
 }
 
-func (g *gate) OnAudit(ctx context.Context, _ bool) (bool, error) {
+func (g *gateAI) OnAudit(ctx context.Context, _ bool) (bool, error) {
 	sum := int64(0)
 	for row, err := range ai.List[world.Account](ctx, g.repo) {
 		if err != nil || ai.Find[world.Account](g.repo, row.ID).Balance != row.Object.Balance {

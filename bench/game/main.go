@@ -21,7 +21,7 @@ import (
 )
 
 func main() {
-	g, flags := &gate{}, flag.NewFlagSet("game", flag.ContinueOnError)
+	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
 	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "tick, move or transfers")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
@@ -30,7 +30,7 @@ func main() {
 	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
 }
 
-type gate struct {
+type gateAI struct {
 	world.Gate
 	workload                   world.Workload
 	groups, creatures, entries int
@@ -41,31 +41,33 @@ type gate struct {
 	accounts []do.ID
 }
 
-type avatar struct {
+type avatarAI struct {
 	world.Avatar
-	gate   *gate
+	gate   *gateAI
 	steer  world.State
-	inputs int32
+	inputs int
 }
 
-func (a *avatar) OnSteer(s world.State) {
+func (a *avatarAI) OnSteer(s world.State) {
 	a.steer, a.gate.playing = s, true
 	if a.inputs++; a.inputs%10 == 0 && len(a.Items) > 0 {
-		a.Items[a.inputs/10%int32(len(a.Items))]++
+		a.Items[item(a.inputs/10%len(a.Items))]++
 	}
 }
 
-type creature struct {
+func item(n int) string { return fmt.Sprint("item", n) }
+
+type creatureAI struct {
 	world.Creature
 	angle float64
 }
 
-func (g *gate) classes(r *do.Registry) error {
-	return errors.Join(world.Classes(r), r.Behave(func() *avatar { return &avatar{gate: g} }),
-		r.Behave(func() *creature { return &creature{} }), r.Behave(func() *gate { return &gate{} }))
+func (g *gateAI) classes(r *do.Registry) error {
+	return errors.Join(world.Classes(r), r.Behave(func() *avatarAI { return &avatarAI{gate: g} }),
+		r.Behave(func() *creatureAI { return &creatureAI{} }), r.Behave(func() *gateAI { return &gateAI{} }))
 }
 
-func (g *gate) start(repo *ai.Repository) error {
+func (g *gateAI) start(repo *ai.Repository) error {
 	if g.pprof != "" {
 		go func() { log.Print(http.ListenAndServe(g.pprof, nil)) }()
 	}
@@ -75,7 +77,7 @@ func (g *gate) start(repo *ai.Repository) error {
 	return uberdog.Serve(repo, do.WellKnown(world.GateNumber), g)
 }
 
-func (g *gate) restore(ctx context.Context, repo *ai.Repository) error {
+func (g *gateAI) restore(ctx context.Context, repo *ai.Repository) error {
 	if err := repo.CreateWait(ctx, do.New[world.World](), ai.Place{ID: world.ID()}); err != nil {
 		return err
 	}
@@ -83,7 +85,7 @@ func (g *gate) restore(ctx context.Context, repo *ai.Repository) error {
 		return g.openAccounts()
 	}
 	for i := 0; i < g.groups*g.creatures && g.workload == world.Tick; i++ {
-		c := do.New[creature]()
+		c := do.New[creatureAI]()
 		c.angle = float64(i)
 		if err := repo.CreateWait(ctx, c, ai.Place{At: zone(uint32(1 + i/g.creatures))}); err != nil {
 			return err
@@ -95,32 +97,32 @@ func (g *gate) restore(ctx context.Context, repo *ai.Repository) error {
 
 func zone(n uint32) do.Location { return do.Location{Parent: world.ID(), Zone: do.Zone(n)} }
 
-func (g *gate) tick(_ context.Context, dt time.Duration) error {
+func (g *gateAI) tick(_ context.Context, dt time.Duration) error {
 	if !g.playing {
 		return nil
 	}
 	s := float32(dt.Seconds())
-	for _, a := range ai.FindAll[avatar](g.repo) {
+	for _, a := range ai.FindAll[avatarAI](g.repo) {
 		a.At = world.State{X: a.At.X + a.steer.X*s, Y: a.At.Y + a.steer.Y*s, Ack: a.steer.Ack}
 	}
-	for _, c := range ai.FindAll[creature](g.repo) {
+	for _, c := range ai.FindAll[creatureAI](g.repo) {
 		c.angle += dt.Seconds()
 		c.At = world.State{X: float32(10 * math.Cos(c.angle)), Y: float32(10 * math.Sin(c.angle))}
 	}
 	return nil
 }
 
-func (g *gate) OnEnter(ctx context.Context, group uint32) (bool, error) {
+func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
 	s := g.repo.Session(ai.CallerOf(ctx).Channel)
 	if err := s.Establish(ctx); err != nil || g.workload == world.Transfers {
 		return true, err
 	}
 	var body interface{ ID() do.ID } = do.New[world.Walker]()
 	if g.workload == world.Tick {
-		a := do.New[avatar]()
+		a := do.New[avatarAI]()
 		a.gate, a.steer = g, world.State{X: 1, Y: 1}
 		for i := range g.entries {
-			a.Items[int32(i)] = 1
+			a.Items[item(i)] = 1
 		}
 		body = a
 	}

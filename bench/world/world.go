@@ -47,9 +47,9 @@ type Walker struct {
 // Avatar is moved by the game. In Steer, X and Y are a velocity.
 type Avatar struct {
 	do.Object
-	At    State           `do:"ram,broadcast,latest"`
-	Steer do.Event[State] `do:"ownsend,airecv"`
-	Items map[int32]int32 `do:"ram,ownrecv"`
+	At    State            `do:"ram,broadcast,latest"`
+	Steer do.Event[State]  `do:"ownsend,airecv"`
+	Items map[string]int32 `do:"ram,ownrecv"`
 }
 
 // Creature is moved by the game.
