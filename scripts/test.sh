@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # The tests mostly wait for processes and timers, so the linters run beside them, at the lowest priority.
 linters=(format tidy typescript vet staticcheck)
 # What does not fit into the 12 minutes of make test.
-long=(race systems deploy sim fuzz)
+long=(panda3d race systems deploy sim fuzz)
 
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
 : "${FUZZTIME:=20000x}"
@@ -84,6 +84,14 @@ stage_typescript() {
 		return 1
 	fi
 	rm -rf "$out"
+}
+
+# The example for Panda3D, and Panda3D's own reader of .dc files.
+stage_panda3d() {
+	local python
+	python=$(bash scripts/panda3d.sh)
+	(cd examples/panda3d && "$python" -m ruff check --no-cache . && "$python" -m ruff format --no-cache --diff . && "$python" -m mypy --cache-dir=/dev/null .)
+	OTPD_TEST_ALL=1 go_test -count=1 -run Panda3D ./cmd/otpd
 }
 
 # The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. Not part of make test: it measures.

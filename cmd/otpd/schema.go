@@ -32,10 +32,11 @@ type schemaCmd struct {
 
 // schemaExportCmd is `otpd schema export`.
 type schemaExportCmd struct {
-	Schema string `arg:"" optional:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
-	DB     string `xor:"from" placeholder:"URL" help:"The database at a postgres:// URL."`
-	Data   string `xor:"from" placeholder:"DIR" help:"The SQLite database in a daemon's data directory."`
-	Join   string `xor:"from" placeholder:"URL" help:"The running cluster with this join URL."`
+	Schema  string `arg:"" optional:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
+	DB      string `xor:"from" placeholder:"URL" help:"The database at a postgres:// URL."`
+	Data    string `xor:"from" placeholder:"DIR" help:"The SQLite database in a daemon's data directory."`
+	Join    string `xor:"from" placeholder:"URL" help:"The running cluster with this join URL."`
+	Panda3D bool   `name:"panda3d" help:"Write what Panda3D's own reader accepts. otpd reads it as the same schema."`
 }
 
 // Run prints the text.
@@ -51,7 +52,13 @@ func (c schemaExportCmd) Run(out io.Writer, notices noticeWriter) error {
 	if err != nil {
 		return fmt.Errorf("schema export: %w", err)
 	}
-	_, err = out.Write(s.Text())
+	text := s.Text()
+	if c.Panda3D {
+		if text, err = dc.PandaText(s); err != nil {
+			return fmt.Errorf("schema export: %w", err)
+		}
+	}
+	_, err = out.Write(text)
 	return err
 }
 

@@ -11,7 +11,7 @@
 //   - [GoSource], the Go declarations of a schema.
 //
 // The result of [do.Schema.Text] is also a .dc file. What .dc cannot express is in structured comments (//! and a space). Read
-// understands these and returns the same schema.
+// understands these and returns the same schema. [PandaText] is that text as Panda3D's own reader takes it.
 //
 // # What is read
 //

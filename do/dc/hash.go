@@ -188,6 +188,9 @@ func (h *hasher) typ(t *typ) {
 	case h.astron && t.base > baseBlob && t.base != baseChar:
 		h.refuse(t.at, "Astron has no %s", baseWords[t.base])
 	}
+	if !h.astron && t.base != baseFloat64 && !pandaHolds(t) {
+		h.refuse(t.at, "Panda3D cannot hold this range: otpd schema export --panda3d writes a file without it")
+	}
 	if h.astron && len(t.ranges) > 1 {
 		h.refuse(t.at, "Astron has one range for a type, not %d", len(t.ranges))
 	}

@@ -93,6 +93,9 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	if d.page, err = showPage(d.world); err != nil {
 		return Summary{}, errors.Join(err, d.world.stop())
 	}
+	if w, ok := d.world.(*local); ok {
+		d.say("JSON lines: %s (for nc, and examples/panda3d)", w.daemon.Endpoints()[1].HostPort())
+	}
 	d.say("walk there yourself: %s", d.page.url)
 	if w, ok := d.world.(*split); ok && opts.Cluster > 0 {
 		d.say("%s", w.toTry())
@@ -154,6 +157,7 @@ func (d *demo) startWorld(ctx context.Context) (err error) {
 	}
 	cfg := d.config()
 	cfg.Bus = "" // nobody joins
+	cfg.Listen += ",tcp://127.0.0.1:0"
 	d.world, err = startLocal(ctx, cfg, d.opts.Log)
 	return err
 }
