@@ -106,6 +106,7 @@ command -v npm >/dev/null || install Node.js nodejs npm
 echo "Node.js: $(node --version)"
 command -v python3 >/dev/null || install Python python3
 python3 --version
+command -v make >/dev/null || install make make
 command -v ip >/dev/null || install iproute2 iproute2
 echo "iproute2: $(command -v ip)"
 command -v systemd-analyze >/dev/null || install systemd-analyze systemd
