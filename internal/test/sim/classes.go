@@ -289,7 +289,10 @@ func (w *world) registry() (*do.Registry, error) {
 		return nil, fmt.Errorf("sim: register the game: %w", err)
 	}
 	if w.opts.Dungeons { // a private class changes how agents treat parents that do not exist
-		if err := errors.Join(behave[dungeonHere](w, r, do.SideAI), behave[dungeonHere](w, r, do.SideClient)); err != nil {
+		if err := errors.Join(
+			behave[dungeonHere](w, r, do.SideAI), behave[dungeonHere](w, r, do.SideClient),
+			behave[circleHere](w, r, do.SideAI), behave[circleHere](w, r, do.SideClient),
+		); err != nil {
 			return nil, fmt.Errorf("sim: register dungeons: %w", err)
 		}
 	}

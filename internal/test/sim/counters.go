@@ -89,6 +89,7 @@ type Counters struct {
 	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`
 	DungeonsMissed       int `count:"moves too late for a dungeon,rare"`
 	DungeonsSeen         int `count:"objects seen in dungeons,rare"`
+	FriendsSeen          int `count:"watched objects seen,rare"`
 	PrizesWon            int `count:"prizes won"`
 	BundlesRecorded      int `count:"bundles decided by the database"`
 	CommitsCrashed       int `count:"deaths during a two-phase commit"`

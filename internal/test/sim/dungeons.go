@@ -46,6 +46,9 @@ func (a *process) runDungeons() {
 	if v == nil {
 		return
 	}
+	if w.chance(30) {
+		a.changeFriends(v)
+	}
 	if w.chance(25) {
 		a.makeDungeon()
 	}
@@ -84,6 +87,9 @@ func (c *player) tryDungeons() {
 		at.Parent = here
 	}
 	switch {
+	case w.chance(30):
+		c.setLatest()
+		c.talk()
 	case len(c.handles) >= 3:
 		if h := c.handles[0]; !h.Closed() {
 			c.attempt("close interest", h.Remove())
@@ -91,7 +97,7 @@ func (c *player) tryDungeons() {
 		c.handles = c.handles[1:]
 	case w.chance(40):
 		c.attempt("walk", x.Move(at))
-	case w.chance(20):
+	case w.chance(40):
 		if h, err := c.client.Follow(&x.Object, 0); err == nil {
 			c.handles, c.follows[h] = append(c.handles, h), followed{id: x.ID()}
 		}
@@ -151,7 +157,7 @@ func (t truth) judgeDungeons() {
 			inside := func(id do.ID) bool {
 				return t.objects[id].Owner == do.Session(c.conn.session) && t.where(id).Parent == t.where(v.ID).Parent
 			}
-			if v.Visible && w.dungeonOf(t.where(v.ID).Parent) != nil && !slices.ContainsFunc(t.ids, inside) {
+			if v.Visible && !t.watches(do.Session(c.conn.session), v.ID) && w.dungeonOf(t.where(v.ID).Parent) != nil && !slices.ContainsFunc(t.ids, inside) {
 				w.problem("%s still sees %s in a dungeon that it has left", c.name, w.nameOf(v.ID))
 			}
 		}

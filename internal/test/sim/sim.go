@@ -24,7 +24,7 @@ type Options struct {
 	Shards int
 	// Payments is a world without clients, in which AIs only pay, and whole machines die.
 	Payments bool
-	// Dungeons is a world in which players only enter and leave private parents with autodelete.
+	// Dungeons is a world in which players enter and leave private parents with autodelete, and watch single objects.
 	Dungeons bool
 }
 
@@ -38,7 +38,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	})
 	set.BoolVar(&o.Calm, "calm", false, "lose and end nothing")
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
-	set.BoolVar(&o.Dungeons, "dungeons", false, "only private parents that go by autodelete")
+	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }

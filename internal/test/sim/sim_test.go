@@ -99,8 +99,9 @@ func TestDungeons(t *testing.T) {
 		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -dungeons -calm=%t -shards 3 -steps 5000 -seed %d", s%2 == 0, s)
 		sum.Add(r.Counters)
 	}
-	t.Logf("%d deleted, %d moves too late, %d objects seen", sum.DungeonsDeleted, sum.DungeonsMissed, sum.DungeonsSeen)
+	t.Logf("%d deleted, %d moves too late, %d objects seen, %d watched", sum.DungeonsDeleted, sum.DungeonsMissed, sum.DungeonsSeen, sum.FriendsSeen)
 	require.Greater(t, sum.DungeonsDeleted, *seeds)
 	require.NotZero(t, sum.DungeonsMissed)
 	require.NotZero(t, sum.DungeonsSeen)
+	require.NotZero(t, sum.FriendsSeen)
 }

@@ -347,7 +347,7 @@ func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, 
 			continue // its class was added to the schema after the client connected
 		}
 		_, parented := t.objects[o.Location.Parent]
-		want := repository.ObjectView{Visible: covered[o.Location] && parented, Owned: o.Owner == me, AI: runs(o)}
+		want := repository.ObjectView{Visible: covered[o.Location] && parented || t.watches(me, id), Owned: o.Owner == me, AI: runs(o)}
 		v, ok := have[id]
 		if v.Owned && t.w.tied[tie{me, id}] {
 			// Rules 103, 120: its owner is not told that it enters or leaves an interest, but hears of it all the same.

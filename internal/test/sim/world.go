@@ -17,7 +17,8 @@ import (
 
 // world is one simulated cluster.
 type world struct {
-	dungeons []*dungeon // see Options.Dungeons
+	dungeons   []*dungeon   // see Options.Dungeons
+	befriended map[tie]bool // the objects that each session was ever meant to watch
 
 	calendar
 	dice
@@ -113,7 +114,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 		clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestVisible, clientagent.InterestPermitted,
 	})
 	if opts.Dungeons {
-		w.policy = clientagent.InterestAny
+		w.policy, w.befriended = clientagent.InterestAny, map[tie]bool{}
 	}
 	w.drawShards(seed, opts.Shards)
 	if err := w.build(); err != nil {

@@ -82,6 +82,8 @@ func (v *written) frame(f wire.Frame) {
 		}
 		if f.Owned {
 			v.owned[f.DO] = true
+		} else if v.c.w.befriended[tie{do.Session(v.c.session), f.DO}] {
+			v.c.w.count.FriendsSeen++
 		} else {
 			v.entered(f)
 			v.judgePrivate(f)
