@@ -29,8 +29,9 @@ func (a *process) changeFriends(v *avatarAI) {
 	}
 	c.Friends = nil
 	for range w.rand.IntN(4) {
-		id := w.someone()
-		c.Friends, w.befriended[tie{session, id}] = append(c.Friends, id), true
+		if id := w.someone(); !w.places[id] && !id.IsWellKnown() { // the oracles know auto zones only of what is seen at a location
+			c.Friends, w.befriended[tie{session, id}] = append(c.Friends, id), true
+		}
 	}
 	if isNew {
 		a.create(c, aicore.Place{ID: w.newID(0, "circle"), Owner: session}, "circle")
