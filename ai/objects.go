@@ -174,7 +174,8 @@ type Row[T any] struct {
 }
 
 // CreateStored creates a row with obj's db fields. The object is not active: Activate brings it into the world. Its partition is
-// that of p's parent, or a random one. See docs/games/storage.md.
+// that of p's parent, or a random one. It is a save point, so the row is no part of the handler's transaction: [Insert] makes one
+// that is. See docs/games/storage.md.
 func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID, error) {
 	return r.core.Stored(ctx, obj, p)
 }
@@ -182,6 +183,9 @@ func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID,
 // Load reads a row as it is in the database, whether the object is active or not. Changes that a State or an AI has not
 // written yet are missing. Store and Transact compare, and so notice that.
 func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
+	if err := r.core.AwaitRows(ctx, "load "+id.String(), repository.Reading{ID: id}); err != nil {
+		return Row[T]{}, err
+	}
 	b, err := r.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: id} })
 	if err != nil {
 		return Row[T]{}, err
@@ -249,7 +253,7 @@ func findOf[T any](r *Repository, field string, value any, limit int) (*wire.DBF
 	if f == nil {
 		return nil, fmt.Errorf("ai: query %s.%s: %w", class, field, do.ErrNoField)
 	}
-	enc, err := encode(f, value)
+	enc, err := encode(f.Type, value)
 	if err != nil {
 		return nil, fmt.Errorf("ai: query %s: %w", f, err)
 	}
@@ -257,19 +261,19 @@ func findOf[T any](r *Repository, field string, value any, limit int) (*wire.DBF
 }
 
 // encode encodes and checks a value of a field.
-func encode(f *do.Field, value any) ([]byte, error) {
+func encode(t *fields.Type, value any) ([]byte, error) {
 	v := reflect.ValueOf(value)
 	if !v.IsValid() {
 		return nil, errors.New("no value")
 	}
-	c, err := fields.CodecOf(v.Type(), f.Type)
+	c, err := fields.CodecOf(v.Type(), t)
 	if err != nil {
 		return nil, err
 	}
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
 	b := c.Append(nil, p.UnsafePointer())
-	return b, f.Type.Check(b)
+	return b, t.Check(b)
 }
 
 // Store writes the db fields of a Go object outside any repository to its row. The object must not be active. If row is

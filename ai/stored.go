@@ -113,7 +113,7 @@ func classOf[T any](r *Repository) (*do.Class, error) {
 
 // found asks the database for rows.
 func found[T any](ctx context.Context, r *Repository, ask func(context uint32) wire.Body) ([]Row[T], error) {
-	b, err := r.Request(ctx, do.Control(do.RoleDatabase), ask)
+	b, err := askRows[T](ctx, r, ask)
 	if err != nil {
 		return nil, err
 	}

@@ -69,6 +69,8 @@ const (
 	MaxPage = 1000
 	// MaxBatch is the most operations of one Do.
 	MaxBatch = 10000
+	// MaxConditions is the most conditions of a query.
+	MaxConditions = 32
 	// Deprecated: a transaction has no limit of objects.
 	MaxParts = 64
 	// OutcomeLife is how long at least the outcome of a transaction is kept.
@@ -139,12 +141,15 @@ const (
 	OpOutcome                // returns the outcome of a transaction, and aborts it if it is unknown
 	OpGroup                  // does all its Parts or none
 	OpNumber                 // compares and sets the number of the last transaction; only for a Numberer
+	OpSelect                 // lists the objects of a class that meet some conditions; like the next two, only for a Querier
+	OpCount                  // counts them
+	OpRank                   // counts those up to the object ID in an Order, itself included; ErrNotFound if it is not among them
 )
 
 // writes reports whether the operation may change anything.
 func (k OpKind) writes() bool {
 	switch k {
-	case OpGet, OpFind, OpList, OpNumber:
+	case OpGet, OpFind, OpList, OpNumber, OpSelect, OpCount, OpRank:
 		return false
 	}
 	return true
@@ -167,13 +172,13 @@ func (k OpKind) String() string {
 	return "unknown operation"
 }
 
-var opNames = [...]string{"get", "create", "set", "delete", "find", "list", "transact", "outcome", "group", "number"}
+var opNames = [...]string{"get", "create", "set", "delete", "find", "list", "transact", "outcome", "group", "number", "select", "count", "rank"}
 
 // Op is one operation. Each kind ignores the members that do not name it.
 type Op struct {
 	Kind OpKind
 	ID   do.ID
-	// Class is required for create, find and list, which are about exactly this class and not about its heirs. For other kinds it
+	// Class is required for create and all queries, which are about exactly this class and not about its heirs. For other kinds it
 	// may be nil. If it is given and the object has another class, the result is ErrNotFound.
 	Class *do.Class
 	// Epoch is the epoch of the object's partition that RaiseEpoch returned to the writer; for create, set and delete. With 0 it
@@ -213,11 +218,14 @@ type Op struct {
 	// number: see Numberer
 	Next    uint64
 	Patient bool
+
+	// select, count, rank: all must hold. A select is a list in everything else. A rank ignores Order.Value.
+	Where []Condition
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value
 // are left out. False comes before true, and NaN after all numbers. Texts are ordered by their bytes, unless PostgreSQL has
-// another collation.
+// another collation. Those of a nocase field are ordered by the bytes of their keys: see Fold.
 type Order struct {
 	Field fields.Number
 	Desc  bool
@@ -244,6 +252,8 @@ type Result struct {
 	Rows []Row
 	// Committed says that the transaction was done, now or before.
 	Committed bool
+	// Count is the result of a count or rank.
+	Count uint64
 }
 
 // Row is one object of a find or list.

@@ -156,11 +156,15 @@ func (s *State) result(b *batch, r *request, res *wire.DBResult, out *wire.Outbo
 
 // answer sends the result of a request to its sender, and the changes to the subscribers of the object's record.
 func (s *State) answer(r *request, res *wire.DBResult, out *wire.Outbox) {
+	if r.op.Kind == OpCount || r.op.Kind == OpRank {
+		out.SendTo(r.From, service, &wire.DBCounted{Context: r.Context, Count: res.Row})
+		return
+	}
 	switch r.Of {
 	case wire.TypeDBGet:
 		out.SendTo(r.From, service, &wire.DBObject{Context: r.Context, DO: r.DO, Class: res.Class, Row: res.Row, Fields: res.Fields})
 		return
-	case wire.TypeDBFind, wire.TypeDBList:
+	case wire.TypeDBFind, wire.TypeDBList, wire.TypeDBSelect:
 		found := &wire.DBFound{Context: r.Context}
 		for _, row := range res.Rows {
 			found.Objects = append(found.Objects, wire.DBObject{DO: row.DO, Class: r.class, Row: row.Row, Fields: row.Fields})

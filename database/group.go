@@ -36,6 +36,7 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	switch {
 	case w.DO.IsZero():
 		return wire.CodeMalformed, "no id"
+	case w.Kind == wire.DBWriteDelete && w.Class == wire.AnyClass && w.Row != 0:
 	case class == nil:
 		return wire.CodeNoClass, ""
 	case !stores(class):

@@ -52,8 +52,8 @@ type memoryTable map[string]memoryColumn
 
 // memoryColumn is the column of a field.
 type memoryColumn struct {
-	decl          string
-	index, unique bool
+	decl                  string
+	index, unique, nocase bool
 }
 
 // memoryKey is a value of a unique field.
@@ -199,6 +199,8 @@ func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
 		return b.find(class, op, r)
 	case OpList:
 		return b.page(class, op, r, func(*memoryRow) bool { return true })
+	case OpSelect, OpCount, OpRank:
+		return b.query(class, op, r)
 	}
 	row := b.objects[op.ID]
 	if row == nil || row.class != class.Name() {
@@ -336,7 +338,7 @@ func (b *Memory) write(class *do.Class, id do.ID, row *memoryRow, values fields.
 	table := b.tables[class.Name()]
 	for it := values.Iter(); it.Next(); {
 		f := class.Field(it.Number())
-		if other, taken := b.unique[memoryKey{row.class, f.Name, string(it.Value())}]; taken && other != id && table[f.Name].unique {
+		if other, taken := b.unique[memoryKey{row.class, f.Name, string(table[f.Name].key(it.Value()))}]; taken && other != id && table[f.Name].unique {
 			r.Field = f.Number
 			return fmt.Errorf("%w: %s", ErrUnique, f)
 		}
@@ -360,12 +362,12 @@ func (b *Memory) write(class *do.Class, id do.ID, row *memoryRow, values fields.
 
 // put changes one value of a row, or removes it if value is nil.
 func (b *Memory) put(row *memoryRow, id do.ID, name string, value []byte) {
-	if b.tables[row.class][name].unique {
+	if col := b.tables[row.class][name]; col.unique {
 		if old := row.values[name]; old != nil {
-			delete(b.unique, memoryKey{row.class, name, string(old)})
+			delete(b.unique, memoryKey{row.class, name, string(col.key(old))})
 		}
 		if value != nil {
-			b.unique[memoryKey{row.class, name, string(value)}] = id
+			b.unique[memoryKey{row.class, name, string(col.key(value))}] = id
 		}
 	}
 	if value == nil {
@@ -388,18 +390,16 @@ func (b *Memory) remove(row *memoryRow, op *Op, r *Result) error {
 }
 
 func (b *Memory) find(class *do.Class, op *Op, r *Result) error {
-	f, err := storedField(class, op.Field)
+	f, err := indexedField(class, op.Field)
 	if err != nil {
 		return err
-	}
-	if !f.Keywords.Any(fields.Index | fields.Unique) {
-		return fmt.Errorf("%w: %s", ErrNotIndexed, f)
 	}
 	value, err := Normal(f, op.Value)
 	if err != nil {
 		return err
 	}
-	return b.page(class, op, r, func(row *memoryRow) bool { return bytes.Equal(row.values[f.Name], value) })
+	key := keyOf(f, value)
+	return b.page(class, op, r, func(row *memoryRow) bool { return bytes.Equal(keyOf(f, row.values[f.Name]), key) })
 }
 
 // page lists the rows of a class for which fits is true, in order.
@@ -413,6 +413,7 @@ func (b *Memory) page(class *do.Class, op *Op, r *Result, fits func(*memoryRow) 
 		if after.value, err = Normal(class.Field(o.Field), o.Value); err != nil {
 			return err
 		}
+		after.value = keyOf(order.field, after.value)
 	}
 	var places []memoryPlace
 	for id, row := range b.objects {

@@ -3,7 +3,6 @@ package database
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"math"
 
 	"github.com/otpd/otpd/do"
@@ -27,14 +26,8 @@ func memoryOrder(class *do.Class, o *Order) (ordering, error) {
 	if o == nil {
 		return ordering{}, nil
 	}
-	f, err := storedField(class, o.Field)
-	switch {
-	case err != nil:
-		return ordering{}, err
-	case !f.Keywords.Any(fields.Index | fields.Unique):
-		return ordering{}, fmt.Errorf("%w: %s", ErrNotIndexed, f)
-	}
-	return ordering{f, o.Desc}, nil
+	f, err := indexedField(class, o.Field)
+	return ordering{f, o.Desc}, err
 }
 
 // place returns the place of a row. A row without a value has none.
@@ -42,7 +35,7 @@ func (o ordering) place(id do.ID, row *memoryRow) (p memoryPlace, ok bool) {
 	if o.field == nil {
 		return memoryPlace{id: id}, true
 	}
-	value := row.values[o.field.Name]
+	value := keyOf(o.field, row.values[o.field.Name])
 	return memoryPlace{value, id}, value != nil
 }
 

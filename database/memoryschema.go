@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/otpd/otpd/do"
@@ -37,6 +38,9 @@ func (b *Memory) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (ui
 		return 0, fmt.Errorf("database: set schema: %w: %d, expected %d", ErrSchemaVersion, b.record.Version, expect)
 	}
 	plan, err := b.plan(s)
+	if err == nil {
+		err = b.checkSpellings(s)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("database: set schema: %w", err)
 	}
@@ -62,7 +66,7 @@ func columnOf(f *do.Field) memoryColumn {
 		}
 	}
 	unique := f.Keywords.Has(fields.Unique)
-	return memoryColumn{decl: decl, unique: unique, index: f.Keywords.Has(fields.Index) && !unique}
+	return memoryColumn{decl: decl, unique: unique, index: f.Keywords.Has(fields.Index) && !unique, nocase: f.Keywords.Has(fields.NoCase)}
 }
 
 // plan returns the changes that a schema needs.
@@ -98,11 +102,11 @@ func (b *Memory) planTable(class *do.Class, plan *Plan) {
 			add(&plan.Destructive, "ALTER TABLE %q ALTER COLUMN %q TYPE %s", class.Name(), f.Name, want.decl)
 		}
 		switch {
-		case have.unique && !want.unique:
+		case have.unique && !want.unique, have.nocase && !want.nocase:
 			add(&plan.Destructive, "DROP INDEX %q", class.Name()+"_"+f.Name)
 		case !have.unique && want.unique && b.repeated(class, f):
 			add(&plan.Destructive, "UPDATE %q SET %q = NULL", class.Name(), f.Name)
-		case want.unique && !have.unique, want.index && !have.index:
+		case want.unique && !have.unique, want.index && !have.index, want.nocase && !have.nocase:
 			add(&plan.Additive, "CREATE INDEX %q", class.Name()+"_"+f.Name)
 		}
 	}
@@ -138,12 +142,13 @@ func (b *Memory) migrate(class *do.Class) {
 		want, had := columnOf(f), table[f.Name]
 		want.index = want.index || had.index
 		table[f.Name] = want
-		if !want.unique || had.unique {
+		if !want.unique || had.unique && had.nocase == want.nocase {
 			continue
 		}
+		maps.DeleteFunc(b.unique, func(k memoryKey, _ do.ID) bool { return k.class == class.Name() && k.field == f.Name })
 		for id, row := range b.objects {
 			if value, present := row.values[f.Name]; present && row.class == class.Name() {
-				b.unique[memoryKey{row.class, f.Name, string(value)}] = id
+				b.unique[memoryKey{row.class, f.Name, string(want.key(value))}] = id
 			}
 		}
 	}

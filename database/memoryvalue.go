@@ -46,8 +46,11 @@ func normalAll(class *do.Class, m fields.Map) (fields.Map, error) {
 
 // Normal returns the form that a value has after it was stored and read again: see the package documentation. Conditions are compared in
 // this form.
-func Normal(f *do.Field, value []byte) ([]byte, error) {
-	err := f.Check(value)
+func Normal(f *do.Field, value []byte) ([]byte, error) { return normal(f, f.Check, value) }
+
+// normal is Normal with another check of the value.
+func normal(f *do.Field, check func([]byte) error, value []byte) ([]byte, error) {
+	err := check(value)
 	if err == nil {
 		var out []byte
 		if out, _, err = appendNormal(nil, f.Type, f.Type.AppendCanonical(nil, value)); err == nil {

@@ -160,12 +160,9 @@ func (s *State) find(m *wire.Message, b *wire.DBFind, out *wire.Outbox) error {
 	if class == nil {
 		return s.fail(r, wire.CodeNoClass, "", out)
 	}
-	f := class.Field(b.Field)
-	switch {
-	case f == nil:
-		return s.fail(r, wire.CodeNoField, b.Field.String(), out)
-	case !f.Keywords.Has(fields.DB) || !f.Keywords.Any(fields.Index|fields.Unique):
-		return s.fail(r, wire.CodeNoField, f.Name+": "+ErrNotIndexed.Error(), out)
+	f, code, text := indexed(class, b.Field)
+	if code != wire.CodeOK {
+		return s.fail(r, code, text, out)
 	}
 	if err := f.Check(b.Value); err != nil {
 		return s.fail(r, wire.ValueCode(err), f.Name+": "+err.Error(), out)
@@ -189,12 +186,9 @@ func orderOf(class *do.Class, list []wire.DBOrder) (o *Order, code wire.Code, te
 		return nil, wire.CodeMalformed, "more than one order"
 	}
 	b := &list[0]
-	f := class.Field(b.Field)
-	switch {
-	case f == nil:
-		return nil, wire.CodeNoField, b.Field.String()
-	case !f.Keywords.Has(fields.DB) || !f.Keywords.Any(fields.Index|fields.Unique):
-		return nil, wire.CodeNoField, f.Name + ": " + ErrNotIndexed.Error()
+	f, code, text := indexed(class, b.Field)
+	if code != wire.CodeOK {
+		return nil, code, text
 	}
 	if b.Value != nil {
 		if err := f.Check(b.Value); err != nil {

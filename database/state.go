@@ -106,6 +106,8 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.find(&m, b, out)
 	case *wire.DBList:
 		return s.list(&m, b, out)
+	case *wire.DBSelect:
+		return s.query(&m, b, out)
 	case *wire.DBTransact:
 		return s.transact(&m, b, out)
 	case *wire.DBCommit:

@@ -1,9 +1,11 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/do"
@@ -90,6 +92,10 @@ func (w *Work) readSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 
 func (w *Work) writeSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 	is := &wire.DBSchemaIs{Work: w.Number}
+	if f := noCaseField(w.Schema); f != nil && !canQuery(b) {
+		is.Code, is.Reason = wire.CodeSchema, fmt.Sprintf("%s is nocase: %s", f, detail(errNoQuerier))
+		return is
+	}
 	if w.Manual {
 		plan, err := b.Plan(ctx, w.Schema)
 		if why := plan.first(); err == nil && why != "" {
@@ -152,7 +158,7 @@ func (w *Work) refusalOf(ctx context.Context, b Backend, why error) wire.Code {
 // only the operation at fault fails.
 func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 	worked := &wire.DBWorked{Work: w.Number}
-	results, err := b.Do(ctx, w.Schema, w.Ops)
+	results, err := w.do(ctx, b, w.Ops)
 	if err == nil && len(results) != len(w.Ops) {
 		err = fmt.Errorf("database: %d results for %d operations: %w", len(results), len(w.Ops), ErrUnavailable)
 	}
@@ -171,6 +177,14 @@ func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 		}
 	}
 	return worked
+}
+
+// do runs operations, unless the backend does not know one of them.
+func (w *Work) do(ctx context.Context, b Backend, ops []Op) ([]Result, error) {
+	if !canQuery(b) && slices.ContainsFunc(ops, Op.isQuery) {
+		return nil, errNoQuerier
+	}
+	return b.Do(ctx, w.Schema, ops)
 }
 
 // maxAlone is how many writes of a batch are tried one by one on a full disk: some, such as deletions, may succeed.
@@ -207,7 +221,7 @@ func (w *Work) alone(ctx context.Context, b Backend, i int) wire.DBResult {
 
 // only runs one operation.
 func (w *Work) only(ctx context.Context, b Backend, op Op) Result {
-	results, err := b.Do(ctx, w.Schema, []Op{op})
+	results, err := w.do(ctx, b, []Op{op})
 	if err == nil && len(results) != 1 {
 		err = ErrUnavailable
 	}
@@ -230,7 +244,7 @@ func (w *Work) result(ctx context.Context, b Backend, i int, r Result) wire.DBRe
 
 // resultOf returns a result as a message has it.
 func resultOf(kind OpKind, r *Result) wire.DBResult {
-	out := wire.DBResult{Class: wire.AnyClass, Row: r.Version, Field: r.Field, Fields: r.Fields}
+	out := wire.DBResult{Class: wire.AnyClass, Row: cmp.Or(r.Version, r.Count), Field: r.Field, Fields: r.Fields}
 	if r.Class != nil {
 		out.Class = r.Class.Number()
 	}

@@ -192,3 +192,18 @@ func BenchmarkSet(b *testing.B) {
 		}
 	}
 }
+
+// A backend from before the queries would ignore conditions and case.
+func TestBackendThatIsNoQuerier(t *testing.T) {
+	b := struct{ Backend }{NewMemory()}
+	s, err := do.ParseSchema([]byte("dclass A { string Name db /*2 nocase */; //! unique\n};"))
+	require.NoError(t, err)
+	is := (&Work{Kind: WorkWriteSchema, Schema: s}).Run(t.Context(), b).Body.(*wire.DBSchemaIs)
+	require.Equal(t, "A.Name is nocase: the backend is no database.Querier", is.Reason)
+
+	_, err = b.SetSchema(t.Context(), 0, s)
+	require.NoError(t, err)
+	work := &Work{Schema: s, Ops: []Op{{Kind: OpCount, Class: s.Class("A")}, {Kind: OpList, Class: s.Class("A")}}}
+	results := work.Run(t.Context(), b).Body.(*wire.DBWorked).Results
+	require.Equal(t, []wire.Code{wire.CodeDBError, wire.CodeOK}, []wire.Code{results[0].Code, results[1].Code})
+}

@@ -256,6 +256,8 @@ func (s *stage) message(cmd *scenario.Command) (m wire.Message, err error) {
 		}
 		b.Order, err = s.orderOf(cmd, cmd.Word(0))
 		m.Body = b
+	case "dbselect":
+		m.Body, err = s.query(cmd, context)
 	case "transact":
 		m.Body, err = s.transact(cmd, context, id)
 	case "together":
@@ -597,4 +599,24 @@ func (s *stage) all() error {
 			return nil
 		}
 	}
+}
+
+// query parses dbselect Avatar count rank=avatar1 by=Team, and below it: where Name ge B.
+func (s *stage) query(cmd *scenario.Command, context uint32) (b *wire.DBSelect, err error) {
+	rank, _ := cmd.Get("rank")
+	b = &wire.DBSelect{Context: context, Class: 99, Count: cmd.Has("count"), Rank: s.world.ID(rank)}
+	class, err := s.world.Class(cmd.Word(0))
+	if err != nil {
+		return b, nil
+	}
+	b.Class = class.Number()
+	for _, sub := range cmd.Sub {
+		c := wire.DBCondition{Is: wire.Comparison(slices.Index([]string{"", "eq", "lt", "le", "gt", "ge"}, sub.Word(1)))}
+		if c.Field, c.Value, err = s.world.Value(class, scenario.Arg{Key: sub.Word(0), Value: sub.Word(2)}); err != nil {
+			return nil, err
+		}
+		b.Where = append(b.Where, c)
+	}
+	b.Order, err = s.orderOf(cmd, cmd.Word(0))
+	return b, err
 }

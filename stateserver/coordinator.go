@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// coordinator leads the two-phase commits of this State: those of bundles with objects in other States, and of DBTransact.
+// coordinator leads the two-phase commits of this State: those of bundles with rows or with objects in other States, and of DBTransact.
 // docs/development/consistency.md has the steps. coordinatorlost.go has what it does when messages do not come.
 type coordinator struct {
 	*env
@@ -192,7 +192,7 @@ func (c *coordinator) voted(m *wire.Message, v *wire.Vote, out *wire.Outbox) {
 
 // needsRecord reports whether the database has to decide about a bundle, as far as the votes tell, and why it cannot now.
 func (t *transaction) needsRecord() (needed bool, unwritable wire.Code) {
-	stores := 0
+	stores, needed := 0, len(t.Prepare.Bundle.Rows) > 0
 	for _, v := range t.votes {
 		if v.Stores {
 			stores++
@@ -264,6 +264,9 @@ func (c *coordinator) walked(context uint32, refusal *wire.Failed, out *wire.Out
 	}
 }
 
+// writeOrder lets a row take the unique value that another one gives up in the same transaction.
+var writeOrder = [...]int{wire.DBWriteDelete: 0, wire.DBWriteSet: 1, wire.DBWriteCreate: 2}
+
 // submit sends the rows to the database. From now on only the outcome record tells what is decided.
 func (c *coordinator) submit(t *transaction, out *wire.Outbox) {
 	p := &t.Prepare
@@ -271,6 +274,7 @@ func (c *coordinator) submit(t *transaction, out *wire.Outbox) {
 	for _, v := range t.votes {
 		b.Writes = append(b.Writes, v.Writes...)
 	}
+	slices.SortStableFunc(b.Writes, func(x, y wire.DBWrite) int { return writeOrder[x.Kind] - writeOrder[y.Kind] })
 	for _, part := range p.Parts {
 		i := slices.IndexFunc(t.votes, func(v *wire.Vote) bool { return slices.Contains(v.Partitions, part.DO.Partition()) })
 		b.Epochs = append(b.Epochs, t.votes[i].Epoch)
@@ -303,6 +307,9 @@ func (c *coordinator) databaseAnswered(b wire.Body, out *wire.Outbox) bool {
 			c.enter(t, committing, c.now+askAgain)
 		case f.Code == wire.CodeUnknown:
 			c.askOutcome(t, out)
+		case (f.Code == wire.CodeNoObject || f.Code == wire.CodeConflict) &&
+			slices.ContainsFunc(t.Prepare.Bundle.Rows, func(row wire.DBWrite) bool { return row.DO == f.DO }):
+			c.refuse(t, &wire.Failed{DO: f.DO, Code: wire.CodeConflict, Text: "a row that the handler removes was changed or removed since it was read"}, out)
 		default:
 			c.failed(t, &f, f.Code == wire.CodeEpoch, out) // a participant has moved or died since its vote
 		}

@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 
@@ -50,7 +51,7 @@ func (bs *bundles) check(b *wire.Bundle) (d draft, refusal *wire.Failed) {
 			return d, d.atStep(f, &b.Ops[i], i)
 		}
 	}
-	if refusal = s.moves.accepted(d.moves); refusal != nil {
+	if refusal = cmp.Or(s.moves.accepted(d.moves), s.checkRows(b)); refusal != nil {
 		return d, refusal
 	}
 	if d.unique == nil {
@@ -62,6 +63,21 @@ func (bs *bundles) check(b *wire.Bundle) (d draft, refusal *wire.Failed) {
 		}
 	}
 	return d, nil
+}
+
+// checkRows checks the rows that a bundle creates or deletes, as far as this State can. The database checks values and versions.
+func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
+	for i := range b.Rows {
+		switch row := &b.Rows[i]; {
+		case row.DO.IsZero() || row.Kind == wire.DBWriteSet:
+			return refused(wire.CodeMalformed, "a row is neither created nor deleted")
+		case w.cfg.NoDatabase:
+			return refused(wire.CodeNotDB, "there is no database")
+		case w.objects[row.DO] != nil:
+			return &wire.Failed{DO: row.DO, Code: wire.CodeActive, Text: "the object of a row that the handler inserts or removes is in memory"}
+		}
+	}
+	return nil
 }
 
 // mayCommitAll is mayCommit for all that a bundle sets. The object that it is about must have a row; others may.
@@ -352,6 +368,18 @@ func bundleObjects(b *wire.Bundle) []do.ID {
 	for i, before := range stepsBefore(nil, b.Ops) {
 		if op := &b.Ops[i]; before < 0 && op.Kind != wire.OpReply && op.DO != b.DO {
 			ids = append(ids, op.DO)
+		}
+	}
+	if len(b.Rows) == 0 {
+		return ids
+	}
+	named := make(map[do.ID]bool, len(ids)+len(b.Rows))
+	for _, id := range ids {
+		named[id] = true
+	}
+	for i := range b.Rows {
+		if id := b.Rows[i].DO; !named[id] {
+			ids, named[id] = append(ids, id), true
 		}
 	}
 	return ids

@@ -80,7 +80,7 @@ func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
 	default:
 		first = true
 	}
-	word := slices.IndexFunc(p.ids, func(id do.ID) bool { return len(p.Parts) > 0 && ps.waits.awaitsWord(id, p.Writer) })
+	word := slices.IndexFunc(p.ids, func(id do.ID) bool { return ps.waits.awaitsWord(id, p.Writer) && p.usesRow(id) })
 	busy := slices.ContainsFunc(p.ids, func(id do.ID) bool { return ps.waits.blockOf(id) != nil || !first && ps.waits.busy(id) })
 	switch {
 	case word < 0 && !busy:
@@ -92,6 +92,11 @@ func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
 	default:
 		ps.waits.queue(m, p.ids, false)
 	}
+}
+
+// usesRow reports whether the transaction is about the row of one of its objects, which then need not be in memory.
+func (p *part) usesRow(id do.ID) bool {
+	return len(p.Parts) > 0 || slices.ContainsFunc(p.Bundle.Rows, func(row wire.DBWrite) bool { return row.DO == id })
 }
 
 // add makes the record of a Prepare.
@@ -132,6 +137,11 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 		return
 	}
 	p.Held, p.Writes = true, ps.writes(p.Bundle.Ops)
+	for _, row := range p.Bundle.Rows {
+		if ps.world.mine(row.DO) {
+			p.Writes = append(p.Writes, row)
+		}
+	}
 	ps.block(p, &d)
 	if p.Recorded {
 		ps.flush(p, out)

@@ -154,7 +154,8 @@ func (w *waits) mustWait(m *wire.Message) bool {
 				return true
 			}
 		}
-		return slices.ContainsFunc(b.After, func(e wire.Earlier) bool { return w.busy(e.DO) })
+		return slices.ContainsFunc(b.After, func(e wire.Earlier) bool { return w.busy(e.DO) }) ||
+			slices.ContainsFunc(b.Rows, func(row wire.DBWrite) bool { return w.busy(row.DO) })
 	}
 	return false
 }

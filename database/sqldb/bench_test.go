@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -83,5 +84,37 @@ func BenchmarkBatch(b *testing.B) {
 				}
 			})
 		}
+	}
+}
+
+// BenchmarkRank ranks the last of 20,000 rows, which is the worst case. One operation is one query.
+func BenchmarkRank(b *testing.B) {
+	for kind, address := range map[string]string{"sqlite": "sqlite:" + filepath.Join(b.TempDir(), "otpd.db"), "postgres": testpg.URL(b)} {
+		s := declared(b, "Hero", "Score db,index int64")
+		backend, err := Open(b.Context(), address)
+		require.NoError(b, err)
+		_, err = backend.SetSchema(b.Context(), 0, s)
+		require.NoError(b, err)
+		const rows = 20000
+		class, score := s.Class("Hero"), s.Class("Hero").FieldByName("Score").Number
+		var creates []database.Op
+		for n := range uint64(rows) {
+			value := fields.MapOf(fields.Pair{Number: score, Value: fields.AppendInt(nil, int64(n*7919%rows))})
+			creates = append(creates, database.Op{Kind: database.OpCreate, ID: do.NewID(1, 0, n), Class: class, Fields: value})
+		}
+		for some := range slices.Chunk(creates, 1000) {
+			done(b, backend, s, some...)
+		}
+		b.Run(kind, func(b *testing.B) {
+			least := time.Hour // the mean says little on a busy machine
+			for b.Loop() {
+				began := time.Now()
+				r := done(b, backend, s, database.Op{Kind: database.OpRank, ID: creates[0].ID, Class: class, Order: &database.Order{Field: score, Desc: true}})
+				least = min(least, time.Since(began))
+				require.EqualValues(b, rows, r[0].Count)
+			}
+			b.ReportMetric(float64(least), "least-ns/op")
+		})
+		require.NoError(b, backend.Close())
 	}
 }

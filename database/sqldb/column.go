@@ -36,6 +36,7 @@ func shapeOf(t *fields.Type) shape {
 type column struct {
 	field *do.Field
 	name  string // quoted
+	key   string // the quoted column by which rows are found and ordered: name, or see nocase.go
 	shape shape
 	// What surrounds the column in a select list, and its parameter in a statement. %s is the column or the placeholder.
 	read, write string
@@ -49,6 +50,9 @@ func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`
 
 func newColumn(d dialect, f *do.Field) column {
 	c := column{field: f, name: quote(f.Name), shape: shapeOf(f.Type), read: "%s", write: "%s"}
+	if c.key = c.name; c.nocase() {
+		c.key = quote(keyName(f.Name))
+	}
 	d.shapeColumn(&c)
 	return c
 }

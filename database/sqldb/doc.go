@@ -10,6 +10,9 @@
 //	otpd_updated  when it was last written
 //	"Name" ...    the fields; NULL = absent
 //
+// A nocase field has a second column, such as "otpd_nocase_Name", with database.Fold of its value. Rows are found and kept unique by that
+// key. Another program that writes the field sets the key, too, or sets it to NULL: the next migration then writes it.
+//
 // The columns' types:
 //
 //	field                      PostgreSQL         SQLite

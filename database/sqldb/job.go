@@ -90,6 +90,8 @@ func newJob(d dialect, t *table, op *database.Op, result *database.Result) (*job
 		err = j.find(d, t)
 	case database.OpList:
 		err = j.page(d, t, "", t.wanted(op))
+	case database.OpSelect, database.OpCount, database.OpRank:
+		err = j.query(d, t)
 	default:
 		err = fmt.Errorf("%w: kind %d", database.ErrField, op.Kind)
 	}
@@ -128,11 +130,11 @@ func (j *job) create(d dialect, t *table) error {
 		if err != nil {
 			return err
 		}
-		value, err := row.value(col, it.Value())
+		columns, params, err := row.assigned(col, it.Value())
 		if err != nil {
 			return err
 		}
-		names, values = append(names, col.name), append(values, value)
+		names, values = append(names, columns...), append(values, params...)
 	}
 	if err := it.Err(); err != nil {
 		return fmt.Errorf("%w: %w", database.ErrValue, err)
@@ -175,11 +177,13 @@ func (j *job) setRow(d dialect, t *table, versioned bool) error {
 		if err != nil {
 			return err
 		}
-		value, err := b.value(col, it.Value())
+		columns, params, err := b.assigned(col, it.Value())
 		if err != nil {
 			return err
 		}
-		b.text(", %s = %s", col.name, value)
+		for i := range columns {
+			b.text(", %s = %s", columns[i], params[i])
+		}
 	}
 	if err := it.Err(); err != nil {
 		return fmt.Errorf("%w: %w", database.ErrValue, err)
@@ -191,7 +195,9 @@ func (j *job) setRow(d dialect, t *table, versioned bool) error {
 			return err
 		}
 		if _, given := j.op.Fields.Get(n); !given && !unset[n] {
-			b.text(", %s = NULL", col.name)
+			if b.text(", %s = NULL", col.name); col.nocase() {
+				b.text(", %s = NULL", col.key)
+			}
 		}
 		unset[n] = true
 	}
@@ -332,19 +338,19 @@ func (j *job) remove(d dialect, t *table) {
 }
 
 func (j *job) find(d dialect, t *table) error {
-	col, err := t.column(j.op.Field)
+	col, err := t.indexed(j.op.Field)
+	if err == nil {
+		err = col.check(j.op.Value)
+	}
 	if err != nil {
 		return err
-	}
-	if !col.field.Keywords.Any(fields.Index | fields.Unique) {
-		return fmt.Errorf("%w: %s", database.ErrNotIndexed, col.field)
 	}
 	b := builder{d: d}
-	value, err := b.value(col, j.op.Value)
+	value, err := b.sought(col, j.op.Value)
 	if err != nil {
 		return err
 	}
-	return j.page(d, t, col.name+" = "+value, t.wanted(j.op), b.args...)
+	return j.page(d, t, col.key+" = "+value, t.wanted(j.op), b.args...)
 }
 
 func readRow(row *database.Row, r sqlRow, cols []*column) (err error) {

@@ -132,6 +132,10 @@ func (b *Backend) migrate(ctx context.Context, tx transaction, s *do.Schema) err
 	if len(plan.Destructive) > 0 {
 		return destructiveError(plan.Destructive)
 	}
+	keyless, err := b.findKeyless(ctx, tx, s)
+	if err != nil {
+		return err
+	}
 	for _, text := range plan.Additive {
 		_, err := tx.query(ctx, statement{sql: text})
 		if _, ok := errors.AsType[*uniqueError](err); ok {
@@ -139,6 +143,11 @@ func (b *Backend) migrate(ctx context.Context, tx transaction, s *do.Schema) err
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", text, err)
+		}
+	}
+	for _, k := range keyless {
+		if err := k.write(ctx, tx, b.d); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/database"
-	"github.com/otpd/otpd/fields"
 )
 
 // pageQuery writes the statement for one page of a find or list. Rows with equal values are in ascending order of their ids, in
@@ -15,7 +14,7 @@ type pageQuery struct {
 	builder
 	list      string // the select list
 	table     string
-	condition string // of a find; empty for a list
+	condition string // of a find or select; empty for a list
 	limit     int
 }
 
@@ -78,7 +77,7 @@ func pageFromTheTop(ctx context.Context, tx transaction, t *table, op *database.
 		}
 		q = query()
 		limit := q.limit
-		q.list += fmt.Sprintf(", %s AS otpd_value, %s AS otpd_match", t.byNum[op.Order.Field].name, q.condition)
+		q.list += fmt.Sprintf(", %s AS otpd_value, %s AS otpd_match", t.byNum[op.Order.Field].key, q.condition)
 		q.condition, q.limit = "", window
 		q.text("SELECT * FROM (")
 		if err := q.write(t, op); err != nil {
@@ -102,27 +101,24 @@ func (q *pageQuery) write(t *table, op *database.Op) error {
 		q.text("%s", q.rows("otpd_id > "+q.param(q.d.id(op.After)), "otpd_id"))
 		return nil
 	}
-	col, err := t.column(o.Field)
+	col, err := t.indexed(o.Field)
 	if err != nil {
 		return err
 	}
-	if !col.field.Keywords.Any(fields.Index | fields.Unique) {
-		return fmt.Errorf("%w: %s", database.ErrNotIndexed, col.field)
-	}
 	var value, id string // of the last row of the previous page; empty for the first page
 	if o.Value != nil {
-		if value, err = q.value(col, o.Value); err != nil {
+		if value, err = q.sought(col, o.Value); err != nil {
 			return err
 		}
 		id = q.param(q.d.id(op.After))
 	}
 	switch {
 	case !o.Desc:
-		q.ascending(col.name, value, id)
+		q.ascending(col.key, value, id)
 	case t.unique(col), q.sortsAllMatches():
-		q.descending(col.name, value, id)
+		q.descending(col.key, value, id)
 	default:
-		q.descendingAmongEquals(col.name, value, id)
+		q.descendingAmongEquals(col.key, value, id)
 	}
 	return nil
 }

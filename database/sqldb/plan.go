@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -84,7 +85,10 @@ func (t *table) create(d dialect) string {
 	fmt.Fprintf(&b, "CREATE TABLE %s (otpd_id %s PRIMARY KEY NOT NULL, otpd_version bigint NOT NULL, otpd_created %s NOT NULL, otpd_updated %s NOT NULL",
 		t.name, d.idDecl(), d.timeDecl(), d.timeDecl())
 	for i := range t.columns {
-		fmt.Fprintf(&b, ", %s", declare(&t.columns[i]))
+		col := &t.columns[i]
+		if fmt.Fprintf(&b, ", %s", declare(col)); col.nocase() {
+			fmt.Fprintf(&b, ", %s", declareKey(d, col))
+		}
 	}
 	b.WriteString(")")
 	return b.String()
@@ -99,9 +103,9 @@ func declare(col *column) string {
 // lists by that.
 func (t *table) createIndex(ix index) string {
 	if ix.unique {
-		return fmt.Sprintf("CREATE UNIQUE INDEX %s ON %s (%s)", quote(ix.name), t.name, ix.column.name)
+		return fmt.Sprintf("CREATE UNIQUE INDEX %s ON %s (%s)", quote(ix.name), t.name, ix.on)
 	}
-	return fmt.Sprintf("CREATE INDEX %s ON %s (%s, otpd_id)", quote(ix.name), t.name, ix.column.name)
+	return fmt.Sprintf("CREATE INDEX %s ON %s (%s, otpd_id)", quote(ix.name), t.name, ix.on)
 }
 
 // planColumns adds missing columns, and reports those with another type as destructive changes.
@@ -115,21 +119,21 @@ func (t *table) planColumns(d dialect, have map[string]string, plan *database.Pl
 		case !strings.EqualFold(typ, col.decl):
 			plan.Destructive = append(plan.Destructive, d.alterType(t, col, typ)...)
 		}
+		if _, exists := have[keyName(col.field.Name)]; col.nocase() && !exists {
+			plan.Additive = append(plan.Additive, fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s", t.name, declareKey(d, col)))
+		}
 	}
 }
 
-// planUnique reports the unique index of a field that is not unique any more, because it would refuse values. An index that is
+// planUnique reports the unique index of a field that is not unique or not nocase any more, because it would refuse values. An index that is
 // not unique may stay.
 func (t *table) planUnique(have *catalog, plan *database.Plan) {
 	for i := range t.columns {
 		f := t.columns[i].field
-		name := indexName(t.class.Name(), f.Name, true)
-		wanted := false
-		for _, ix := range t.indexes {
-			wanted = wanted || ix.name == name
-		}
-		if !wanted && have.indexes[name] {
-			plan.Destructive = append(plan.Destructive, "DROP INDEX "+quote(name))
+		for _, name := range []string{indexName(t.class.Name(), f.Name, true), keyIndexName(t.class.Name(), f.Name)} {
+			if have.indexes[name] && !slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.name == name }) {
+				plan.Destructive = append(plan.Destructive, "DROP INDEX "+quote(name))
+			}
 		}
 	}
 }

@@ -12,7 +12,8 @@ import (
 
 // Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values
 // that still fit their field stay in it. If some do not, the whole old column is kept under another name. aside lists these
-// columns, and those that belong to no field or class any more. Nothing is deleted. No daemon may use the database meanwhile.
+// columns, and those that belong to no field or class any more. Nothing is deleted. Only duplicates in a field that becomes
+// nocase make it fail. No daemon may use the database meanwhile.
 func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, err error) {
 	err = b.change(ctx, func(tx transaction) error {
 		aside = nil
@@ -133,7 +134,8 @@ func (t *table) unique(col *column) bool {
 
 // column gives a column the present type of its field. was is the column as it was written, typ its type in the database.
 func (r *replacement) column(ctx context.Context, t *table, col, was *column, typ string) error {
-	unique := t.unique(col) && !r.have.indexes[indexName(t.class.Name(), col.field.Name, true)]
+	// Duplicates of a nocase field are not set aside: these are names, and migrate lists them for a person.
+	unique := t.unique(col) && !col.nocase() && !r.have.indexes[indexName(t.class.Name(), col.field.Name, true)]
 	same := strings.EqualFold(typ, col.decl) && was.field.Type.Bare().Equal(col.field.Type.Bare())
 	if same && was != col && col.field.Type.Includes(was.field.Type) && !unique {
 		return nil
@@ -190,8 +192,8 @@ func (r *replacement) rewrite(ctx context.Context, t *table, col *column, rows [
 		name = col.field.Name[:min(len(col.field.Name), maxIdentifier-len(suffix))] + suffix
 	}
 	columns[name] = "taken"
-	for _, unique := range []bool{true, false} {
-		index := indexName(t.class.Name(), col.field.Name, unique)
+	class, field := t.class.Name(), col.field.Name
+	for _, index := range []string{indexName(class, field, true), indexName(class, field, false), keyIndexName(class, field)} {
 		if err := r.run(ctx, "DROP INDEX IF EXISTS "+quote(index)); err != nil {
 			return err
 		}

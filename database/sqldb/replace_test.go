@@ -101,3 +101,43 @@ func TestValuesSurviveLongerTypes(t *testing.T) {
 		require.Equal(t, `F0=[1 2 0] F1=[{N:3 Level:1} {N:0 Level:1}] F2={"a":{N:4 Tags:[]}} F3={X:5 On:false}`, written(t, b, long, id))
 	})
 }
+
+// Names are not set aside. Keys from an earlier time, and rows that another program wrote without one, do no harm.
+func TestReplaceMakesNamesNoCase(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		b, plain, nocase := opened(t, address), declared(t, "Hero", "Name db string"), declared(t, "Hero", "Name db,unique,nocase string")
+		replace := func(s *do.Schema) {
+			aside, err := b.Replace(t.Context(), s)
+			require.NoError(t, err)
+			require.Empty(t, aside)
+			plan, err := b.Plan(t.Context(), s)
+			require.NoError(t, err)
+			require.Zero(t, plan)
+		}
+		class, name := nocase.Class("Hero"), nocase.Class("Hero").FieldByName("Name").Number
+		named := func(text string) []database.Row {
+			return done(t, b, nocase, database.Op{Kind: database.OpFind, Class: class, Field: name, Value: fields.AppendString(nil, text)})[0].Rows
+		}
+		replace(plain)
+		for n := range uint64(2) {
+			value := fields.MapOf(fields.Pair{Number: name, Value: fields.AppendString(nil, "Åsa")})
+			done(t, b, plain, database.Op{Kind: database.OpCreate, ID: do.NewID(1, 5, n), Class: plain.Class("Hero"), Fields: value})
+		}
+		_, err := b.Replace(t.Context(), nocase)
+		require.ErrorContains(t, err, "1 of its 2 values are duplicates")
+		require.Equal(t, `Name="Åsa"`, written(t, b, plain, do.NewID(1, 5, 1)))
+
+		done(t, b, plain, database.Op{Kind: database.OpSet, ID: do.NewID(1, 5, 1), Fields: fields.MapOf(fields.Pair{Number: name, Value: fields.AppendString(nil, "Bo")})})
+		replace(nocase)
+		require.Equal(t, do.NewID(1, 5, 0), named("åSA")[0].ID)
+
+		replace(plain)
+		raw(t, address, `UPDATE "Hero" SET "Name" = CASE "Name" WHEN 'Bo' THEN 'Åsa' ELSE 'Bo' END`)
+		replace(nocase)
+		require.Equal(t, do.NewID(1, 5, 1), named("åSA")[0].ID)
+
+		raw(t, address, `UPDATE "Hero" SET "Name" = 'Cy', "otpd_nocase_Name" = NULL WHERE "Name" = 'Bo'`)
+		replace(nocase)
+		require.Len(t, named("CY"), 1)
+	})
+}

@@ -24,6 +24,7 @@ type index struct {
 	name   string // not quoted
 	column *column
 	unique bool
+	on     string // quoted: the column, or that of its keys
 }
 
 // newTable returns the table of c, nil if it has no db field (rule 140).
@@ -42,7 +43,10 @@ func newTable(d dialect, c *do.Class) *table {
 		t.byNum[col.field.Number] = col
 		if col.field.Keywords.Any(fields.Index | fields.Unique) {
 			unique := col.field.Keywords.Has(fields.Unique)
-			t.indexes = append(t.indexes, index{indexName(c.Name(), col.field.Name, unique), col, unique})
+			t.indexes = append(t.indexes, index{indexName(c.Name(), col.field.Name, unique), col, unique, col.name})
+		}
+		if col.nocase() {
+			t.indexes = append(t.indexes, index{keyIndexName(c.Name(), col.field.Name), col, true, col.key})
 		}
 	}
 	return t
@@ -51,18 +55,26 @@ func newTable(d dialect, c *do.Class) *table {
 // maxIdentifier is the longest identifier of PostgreSQL, in bytes. It truncates longer ones.
 const maxIdentifier = 63
 
-// indexName returns otpd_unique_Class_Field or otpd_index_Class_Field. If that is too long, or ambiguous because the class has a
-// _ in its name, it ends with a hash: the names of all indexes share one namespace.
+// indexName returns otpd_unique_Class_Field or otpd_index_Class_Field.
 func indexName(class, field string, unique bool) string {
-	name := "otpd_index_" + class + "_" + field
 	if unique {
-		name = "otpd_unique_" + class + "_" + field
+		return nameFor("otpd_unique_", class, field)
 	}
-	if len(name) > maxIdentifier || strings.Contains(class, "_") {
-		sum := sha256.Sum256([]byte(class + "." + field))
-		name = fmt.Sprintf("%s_%x", name[:min(len(name), maxIdentifier-9)], sum[:4])
+	return nameFor("otpd_index_", class, field)
+}
+
+// nameFor returns the name of an index. The names of all indexes share one namespace, and are ambiguous if the class has a _ in its name.
+func nameFor(prefix, class, field string) string {
+	return shortName(prefix+class+"_"+field, class+"."+field, strings.Contains(class, "_"))
+}
+
+// shortName ends a name with a hash of what it stands for, if it is too long or ambiguous.
+func shortName(name, of string, ambiguous bool) string {
+	if len(name) <= maxIdentifier && !ambiguous {
+		return name
 	}
-	return name
+	sum := sha256.Sum256([]byte(of))
+	return fmt.Sprintf("%s_%x", name[:min(len(name), maxIdentifier-9)], sum[:4])
 }
 
 // column returns the db field with the number.

@@ -29,9 +29,10 @@ type Activity struct {
 	used      []*Object  // objects that it found, named or made
 	builtOn   []*Object  // further objects whose writes it follows: see BuildOn
 	ops       []Op
-	sent      bool      // something that it did has left: it cannot run again
-	runs      int       // number of runs before, which used values that had changed
-	Call      *Incoming // the call that it answers
+	rows      map[do.ID]int // where in ops a row is inserted or removed, unless that op was sent or undone
+	sent      bool          // something that it did has left: it cannot run again
+	runs      int           // number of runs before, which used values that had changed
+	Call      *Incoming     // the call that it answers
 	From      Caller
 
 	usedSet  objectSet // the same as used, once it has waited: see uses

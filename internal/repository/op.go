@@ -21,6 +21,8 @@ const (
 	OpMove                 // another location
 	OpDelete               // a deletion
 	OpCreate               // a creation
+	OpInsert               // a new row: see rows.go
+	OpRemove               // the removal of a row
 	opNone                 // joined with another op
 	OpSend                 // a message to another channel, sent when the other ops are applied
 )
@@ -28,8 +30,10 @@ const (
 // Op is one effect of a handler that has not been sent yet. It owns all its bytes.
 type Op struct {
 	Kind    opKind
+	Class   uint32 // OpInsert, OpRemove: the class that the handler named
 	Object  *Object
-	Fields  fields.Map      // OpSet, OpEvent, OpCreate
+	Fields  fields.Map      // OpSet, OpEvent, OpCreate, OpInsert
+	Row     uint64          // OpRemove: the version of the row; 0: any
 	Numbers []fields.Number // OpUnset
 	Old     []OldValue      // OpSet, OpUnset: the values before, of stored fields
 	rowOnly []rowValue      // OpSet: the same of fields that only the row has

@@ -37,9 +37,10 @@ type order struct {
 	repeats bool      // that handler can run again
 	sends   bool      // messages to others follow it
 	about   *Object   // a request about this object follows it; nil: none
+	reads   *Reading  // a request about these rows follows it; nil: none
 	probes  bool      // it only asks a State whether earlier writes were applied
 
-	spreads   bool           // it changes objects of several shards
+	spreads   bool           // it takes a two-phase commit: it changes objects of several shards, or inserts or removes rows
 	After     []wire.Earlier // the writes that it names
 	waits     int            // for how many earlier writes it is queued
 	Send      func()         // sends it, if it is queued
@@ -70,7 +71,7 @@ const maxQueued = 16 << 10
 // Queued reports whether the write has to wait for earlier ones. The port then sets Send, and does not send it.
 func (w *Write) Queued() bool { return w.waits > 0 }
 
-// Spreads reports whether the write changes objects of several shards.
+// Spreads reports whether the write takes a two-phase commit.
 func (w *Write) Spreads() bool { return w.spreads }
 
 func (o *Object) openWrites() *openWrites {
@@ -203,6 +204,12 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 		ps.writers(w.about, false)
 		ps.below(w.about)
 	}
+	if w.reads != nil {
+		ps.rowWrites(ws.rows, w.reads)
+	}
+	if !ws.s.Shards.answered && (w.reads != nil && w.reads.New || w.HasRows()) {
+		ps.list = append(ps.list, earlier{Write: ws.handshake()})
+	}
 	if a := w.by; a != nil && a.tick == nil {
 		for o := range a.involved() {
 			ps.writers(o, false)
@@ -258,8 +265,8 @@ func (ws *writes) sameShard(w, x *Write) bool {
 // follow makes a new write follow earlier ones.
 func (ws *writes) follow(w *Write, list []earlier) {
 	lead, inDoubt := w.Lead(), false
-	w.eachObject(func(o *Object, _ *Op) {
-		w.spreads = w.spreads || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
+	w.eachObject(func(o *Object, p *Op) {
+		w.spreads = w.spreads || p != nil && p.isRow() || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
 		inDoubt = inDoubt || o.Doubt != nil && o.Doubt.writes // they build on a refused write, and do not name it
 	})
 	var commits []earlier

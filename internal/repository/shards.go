@@ -8,7 +8,9 @@ import (
 // Shards is what an AI knows about which partitions share a State. A State of the first bus protocol tells nothing, and each of its
 // partitions counts as a shard of its own.
 type Shards struct {
+	Ask        func()          // sends AskShard
 	partitions []partitionInfo // by number
+	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
 }
 
 type partitionInfo struct {
@@ -35,8 +37,9 @@ func (s *Shards) Of(id do.ID) do.Partition {
 	return id.Partition()
 }
 
-// Learn takes the answer of a State.
-func (s *Shards) Learn(b *wire.Shard) {
+// learn takes the answer of a State.
+func (s *Shards) learn(b *wire.Shard) {
+	s.answered = true
 	for _, p := range b.Partitions {
 		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}
 	}

@@ -111,7 +111,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
 	s.Objects = make(map[do.ID]*Object)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
-	s.Writes.held = make(objectSet)
+	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
 	s.places = make(places)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)

@@ -29,6 +29,9 @@ func (ws *writes) track(w *Write) {
 		if p != nil && p.Kind == OpDelete {
 			o.awaitWrites(w.number - 1)
 		}
+		if p != nil && p.isRow() {
+			ws.rows[o.ID] = o
+		}
 	})
 }
 
@@ -57,7 +60,9 @@ func (ws *writes) untrack(w *Write) {
 		*list = without(*list, w)
 	}
 	w.eachObject(func(o *Object, _ *Op) {
-		o.Unanswered = without(o.Unanswered, w)
+		if o.Unanswered = without(o.Unanswered, w); len(o.Unanswered) == 0 && ws.rows[o.ID] == o {
+			delete(ws.rows, o.ID)
+		}
 		if w.err != nil && !w.doomed && ws.s.port.Bundles() && slices.ContainsFunc(o.Unanswered, func(x *Write) bool {
 			return x.number > w.number && !x.doomed && len(x.Ops) > 0 && (x.by == nil || w.by == nil || !ws.s.Shards.Known(o.ID))
 		}) {

@@ -16,6 +16,9 @@ type writes struct {
 	last uint64    // number of the last write
 	held objectSet // those with a held write
 
+	rows     map[do.ID]*Object // those that unanswered writes insert or remove
+	greeting *Write            // see handshake; nil: nothing waits for it
+
 	queued  int       // writes that wait for earlier ones
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
@@ -385,6 +388,10 @@ func (w *Write) describe() string {
 		return "reply"
 	case w.Ops[0].Kind == OpCreate:
 		return "create " + w.Ops[0].Object.String()
+	case w.Ops[0].Kind == OpInsert:
+		return "insert " + w.Ops[0].Object.String()
+	case w.Ops[0].Kind == OpRemove:
+		return "remove " + w.Ops[0].Object.String()
 	}
 	return "set " + w.Ops[0].Object.String()
 }

@@ -61,7 +61,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	}
 	a := &AI{ac: ac, clusterLink: clusterLink{channel: do.AI(ac.Instance), uberdogs: make(map[do.ID]*repository.Object)}}
 	a.Setup(cfg, a)
-	a.Scheduler.HoldBack = a.HoldBack
+	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a, a.mistakes.a = a, a, a, a, a
 	a.takeovers = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}
 	a.view = zoneView{
@@ -186,7 +186,7 @@ func (a *AI) Step(m wire.Message, now int64) {
 // dispatch handles a message, or keeps it until it can be understood and is in order.
 func (a *AI) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
-		a.Shards.Learn(b)
+		a.LearnShard(b)
 		return
 	}
 	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {

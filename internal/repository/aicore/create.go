@@ -225,7 +225,7 @@ func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error 
 // Stored creates the row of an object that is not active, and waits.
 func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, error) {
 	a := cs.a
-	in, _, class, err := cs.creatable(target)
+	class, m, err := cs.rowOf(target)
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: create stored: %w", err)
 	}
@@ -235,15 +235,6 @@ func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, er
 			return do.ID{}, err
 		}
 	}
-	a.Builder.Reset()
-	if err := in.Entry(&a.Builder); err != nil {
-		return do.ID{}, fmt.Errorf("repository: create stored: %w", err)
-	}
-	m := a.Builder.Map().Filter(func(n fields.Number) bool {
-		f := class.Field(n)
-		return f != nil && f.Keywords.Has(fields.DB)
-	})
-	m = slices.Clone(m)
 	return id, a.ask(ctx, "create stored "+id.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		return &wire.DBCreate{Context: c, DO: id, Class: class.Number(), Fields: m}
 	})

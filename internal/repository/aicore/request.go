@@ -118,6 +118,9 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if owner.IsZero() && !p.NoAI {
 		owner = a.channel
 	}
+	if err := a.AwaitRows(ctx, "activate "+id.String(), repository.Reading{ID: id}); err != nil {
+		return nil, err
+	}
 	if err := a.SavePoint("activate " + id.String()); err != nil { // the earlier life may end while that waits
 		return nil, err
 	}

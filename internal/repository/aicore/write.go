@@ -17,7 +17,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		a.Writes.Refuse(w, repository.Refusal{Err: a.failure})
 		return
 	}
-	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
+	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && !w.HasRows() && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
 		a.writeOne(w, &w.Ops[0])
 		return
 	}
@@ -27,6 +27,9 @@ func (a *AI) SendWrite(w *repository.Write) {
 		p := &w.Ops[i]
 		step := wire.Op{DO: p.Object.ID}
 		switch p.Kind {
+		case repository.OpInsert, repository.OpRemove:
+			b.Rows = append(b.Rows, rowWrite(p))
+			continue
 		case repository.OpSet, repository.OpEvent:
 			step.Kind, step.Fields, step.Had = wire.OpSet, p.Fields, had(p, p.Fields)
 		case repository.OpUnset:

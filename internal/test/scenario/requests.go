@@ -33,7 +33,8 @@ import (
 //	call avatar1 Buy {Item:"hat"} caller=client1 deadline=500ms
 //	seteach avatar1, and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
-//	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1
+//	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
+//	  insert letter1 class=Letter Gold=5 / remove letter1 row=1
 func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 	kind := requests[cmd.Name]
 	if kind == nil {
@@ -180,6 +181,14 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 					return err
 				}
 				b.After = append(b.After, wire.Earlier{DO: w.ID(sub.Word(0)), Context: uint32(context)})
+				continue
+			}
+			if sub := &cmd.Sub[i]; sub.Name == "insert" || sub.Name == "remove" {
+				row, err := w.row(sub)
+				if err != nil {
+					return err
+				}
+				b.Rows = append(b.Rows, row)
 				continue
 			}
 			op, err := w.op(&cmd.Sub[i], b.DO)
@@ -334,6 +343,18 @@ func (w *World) call(b *wire.Call, cmd *Command) error {
 	}
 	b.Args, err = encodeType(f.Type, cmd.Word(2))
 	return err
+}
+
+// row is a row that a bundle inserts or removes.
+func (w *World) row(cmd *Command) (wire.DBWrite, error) {
+	b := &wire.Create{DO: w.ID(cmd.Word(0))}
+	if cmd.Name == "insert" {
+		err := w.birth(b, cmd)
+		return wire.DBWrite{Kind: wire.DBWriteCreate, DO: b.DO, Class: b.Class, Fields: b.Fields}, err
+	}
+	text, _ := cmd.Get("row")
+	version, err := strconv.ParseUint(text, 10, 64)
+	return wire.DBWrite{Kind: wire.DBWriteDelete, DO: b.DO, Class: wire.AnyClass, Row: version}, err
 }
 
 // op is a step of a bundle.

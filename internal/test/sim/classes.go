@@ -274,7 +274,7 @@ type vaultCL struct {
 func (w *world) registry() (*do.Registry, error) {
 	r := do.NewRegistry()
 	if err := errors.Join(
-		r.Class(Place{}), r.Class(Avatar{}), r.Class(Vault{}), r.Class(Purse{}), r.Class(Post{}), r.Class(Diary{}), r.Class(Bag{}), r.Class(Prize{}), r.Class(Coffer{}), r.Class(Till{}), r.Class(Marker{}),
+		r.Class(Place{}), r.Class(Avatar{}), r.Class(Vault{}), r.Class(Purse{}), r.Class(Post{}), r.Class(Diary{}), r.Class(Bag{}), r.Class(Prize{}), r.Class(Coffer{}), r.Class(Till{}), r.Class(Marker{}), r.Class(Letter{}),
 		r.UberDOG(gateID, Gate{}, true), r.BehaveAs(do.SideUberDOG, func() *gateUD { return &gateUD{p: w.running} }),
 		behave[placeHere](w, r, do.SideAI), behave[placeHere](w, r, do.SideClient),
 		behave[avatarAI](w, r, do.SideAI), behave[avatarCL](w, r, do.SideClient),

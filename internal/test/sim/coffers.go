@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Coffer is stored, and handlers change it without regard to the database. After each write, the rows of an AI's coffers have all of
+// Coffer is stored, and handlers change it without regard to the database. After each write, the rows of an AI's coffers and letters have all of
 // the gold: the effects of one handler are written as a whole, in whatever partitions they lie, and whoever dies.
 type Coffer struct {
 	do.Object
@@ -55,12 +55,14 @@ type coffers struct {
 	ids    []do.ID
 	stored map[do.ID]bool
 	busy   map[do.ID]bool // being made, or brought back after the death of a State
+	known  []letter       // that were sent, for ticks to take
+	taken  map[do.ID]bool // letters whose taker was told so
 }
 
 // payFromCoffer pays from one coffer to another, and at times to a third.
 func (a *process) payFromCoffer() {
 	if a.coffers == nil {
-		a.coffers = &coffers{stored: map[do.ID]bool{}, busy: map[do.ID]bool{}}
+		a.coffers = &coffers{stored: map[do.ID]bool{}, busy: map[do.ID]bool{}, taken: map[do.ID]bool{}}
 		a.w.coffers = append(a.w.coffers, a.coffers)
 	}
 	c := a.coffers
@@ -70,6 +72,9 @@ func (a *process) payFromCoffer() {
 	}
 	if a.w.chance(5) {
 		c.tax(a)
+	}
+	if a.w.chance(40) {
+		c.mail(a)
 	}
 }
 
@@ -164,7 +169,7 @@ func (c *coffers) fill(a *process) {
 // readCoffers adds up the rows after something was written.
 func (b *witness) readCoffers(ctx context.Context, s *do.Schema) {
 	for _, c := range b.w.coffers {
-		sum := int64(0)
+		sum := b.goldInLetters(ctx, s, c)
 		for _, id := range c.ids {
 			if !c.stored[id] { // nobody has paid with it
 				sum += cofferGold

@@ -93,7 +93,10 @@ type Counters struct {
 	PrizesWon            int `count:"prizes won"`
 	BundlesRecorded      int `count:"bundles decided by the database"`
 	CommitsCrashed       int `count:"deaths during a two-phase commit"`
-	CoffersPaid          int `count:"payments between rows"`           // handlers that set rows of several partitions
+	CoffersPaid          int `count:"payments between rows"` // handlers that set rows of several partitions
+	LettersSent          int `count:"letters sent"`
+	LettersTaken         int `count:"letters taken"`
+	LettersInConflict    int `count:"letters that others took first"`
 	PrizesInConflict     int `count:"prizes refused in conflict,rare"` // whose handler was told that others were faster
 	SwapsInDoubt         int `count:"bundles refused in doubt"`        // those that were refused because a State had not said what it has
 	DatabaseAway         int `count:"failures of the database"`

@@ -44,6 +44,9 @@ func (a *process) tickCoffers(ctx context.Context) {
 	if len(here) == 0 {
 		return
 	}
+	if w.chance(10) {
+		a.coffers.tickLetters(ctx, a, pick(w, here))
+	}
 	for range w.rand.IntN(4) {
 		from, to, amount := pick(w, here), pick(w, here), 1+w.rand.Int64N(9)
 		from.Dust++

@@ -1,0 +1,148 @@
+package ai
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// Condition limits a query to some rows. [Where] makes one.
+type Condition struct {
+	field, is string
+	value     any
+}
+
+// Where compares an index or unique field with a value. is is "=", "<", "<=", ">" or ">=". Two conditions on one field make a range:
+//
+//	ai.Where("Level", ">=", 10), ai.Where("Level", "<", 20)
+//
+// The value has the field's type, or is an int if that is a number. It need not be within the field's limits. A row without a value of
+// the field meets no condition. The query returns the error if something is wrong.
+func Where(field, is string, value any) Condition { return Condition{field, is, value} }
+
+// Select returns a page of the rows of exactly T's class that meet all conditions, active or not. The zero Order is by id. last is the last
+// row of the previous page, as it was returned, or nil. limit 0 is 100, and the most is 1000. A row that does not change between two
+// requests is on exactly one page.
+//
+// Select, [Count] and [Rank] wait, and read the database. They find what earlier handlers of this process have inserted and removed. Values
+// of active objects are written up to 10 ms after they were set, or when Commit is called.
+func Select[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int, where ...Condition) ([]Row[T], error) {
+	q, err := selectOf(r, o, last, where)
+	if err != nil {
+		return nil, err
+	}
+	q.Limit = uint32(min(max(0, limit), 1<<20))
+	return found[T](ctx, r, func(c uint32) wire.Body {
+		q.Context = c
+		return q
+	})
+}
+
+// Count returns the number of rows of exactly T's class that meet all conditions.
+func Count[T any](ctx context.Context, r *Repository, where ...Condition) (int, error) {
+	q, err := selectOf[T](r, Order{}, nil, where)
+	if err != nil {
+		return 0, err
+	}
+	q.Count = true
+	return counted[T](ctx, r, q)
+}
+
+// Rank returns the place of a row among those that [Select] returns with the same order and conditions, counted from 1. So rows with equal
+// values have different ranks, by id. The error is [CodeNoObject] if the row is not among them.
+func Rank[T any](ctx context.Context, r *Repository, o Order, id do.ID, where ...Condition) (int, error) {
+	q, err := selectOf[T](r, o, nil, where)
+	switch {
+	case err != nil:
+		return 0, err
+	case o.By == "":
+		return 0, fmt.Errorf("ai: rank: %w: Order.By is empty", do.ErrNoField)
+	case id.IsZero():
+		return 0, fmt.Errorf("ai: rank: %w", &wire.Error{Code: wire.CodeNoObject})
+	}
+	q.Rank = id
+	return counted[T](ctx, r, q)
+}
+
+func counted[T any](ctx context.Context, r *Repository, q *wire.DBSelect) (int, error) {
+	b, err := askRows[T](ctx, r, func(c uint32) wire.Body {
+		q.Context = c
+		return q
+	})
+	if err != nil {
+		return 0, err
+	}
+	n, ok := b.(*wire.DBCounted)
+	if !ok {
+		return 0, fmt.Errorf("ai: count: unexpected %s", b.Type())
+	}
+	return int(n.Count), nil
+}
+
+// askRows asks the database about the rows of T's class, after those that earlier handlers insert or remove.
+func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32) wire.Body) (wire.Body, error) {
+	class, err := classOf[T](r)
+	if err != nil {
+		return nil, fmt.Errorf("ai: query: %w", err)
+	}
+	reading := repository.Reading{Class: class, New: ask(0).Type() == wire.TypeDBSelect}
+	if err := r.core.AwaitRows(ctx, "query "+class.Name(), reading); err != nil {
+		return nil, err
+	}
+	return r.Request(ctx, do.Control(do.RoleDatabase), ask)
+}
+
+func selectOf[T any](r *Repository, o Order, last *Row[T], where []Condition) (*wire.DBSelect, error) {
+	class, err := classOf[T](r)
+	if err != nil {
+		return nil, fmt.Errorf("ai: query: %w", err)
+	}
+	q := &wire.DBSelect{Class: class.Number()}
+	for _, c := range where {
+		encoded, err := c.encode(class)
+		if err != nil {
+			return nil, fmt.Errorf("ai: query where %s.%s %s %v: %w", class, c.field, c.is, c.value, err)
+		}
+		q.Where = append(q.Where, encoded)
+	}
+	switch {
+	case o != Order{}:
+		q.Order, q.After, err = orderOf(r, o, last)
+	case last != nil:
+		q.After = last.ID
+	}
+	return q, err
+}
+
+func (c Condition) encode(class *do.Class) (b wire.DBCondition, err error) {
+	f := class.FieldByName(c.field)
+	if f == nil || f.Kind != do.FieldState {
+		return b, do.ErrNoField
+	}
+	for is := wire.Equal; is <= wire.GreaterOrEqual; is++ {
+		if is.String() == c.is {
+			b.Field, b.Is = f.Number, is
+			b.Value, err = encodeSought(f.Type.Bare(), c.value)
+			return b, err
+		}
+	}
+	return b, errors.New(`the comparison must be "=", "<", "<=", ">" or ">="`)
+}
+
+// encodeSought encodes the value of a condition. An int or a float64 may be a constant, which has no type of its own.
+func encodeSought(t *fields.Type, value any) ([]byte, error) {
+	switch reflect.TypeOf(value) {
+	case reflect.TypeFor[int](), reflect.TypeFor[float64]():
+		if b, err := t.ParseText(fmt.Sprint(value)); err == nil && t.Kind() != fields.KindString {
+			return b, nil
+		}
+		return nil, fmt.Errorf("%w: the field is a %s", fields.ErrRange, t)
+	}
+	return encode(t, value)
+}

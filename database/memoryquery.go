@@ -1,0 +1,140 @@
+package database
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// CanQuery implements Querier.
+func (*Memory) CanQuery() bool { return true }
+
+// query selects, counts or ranks.
+func (b *Memory) query(class *do.Class, op *Op, r *Result) error {
+	fits, err := memoryConditions(class, op.Where)
+	if err != nil {
+		return err
+	}
+	if op.Kind == OpSelect {
+		return b.page(class, op, r, fits)
+	}
+	counts := func(do.ID, *memoryRow) bool { return true }
+	if op.Kind == OpRank {
+		if counts, err = b.notAfter(class, op, fits); err != nil {
+			return err
+		}
+	}
+	for id, row := range b.objects {
+		if row.class == class.Name() && fits(row) && counts(id, row) {
+			r.Count++
+		}
+	}
+	return nil
+}
+
+// notAfter returns a test for the row of a rank, and those before it.
+func (b *Memory) notAfter(class *do.Class, op *Op, fits func(*memoryRow) bool) (func(do.ID, *memoryRow) bool, error) {
+	if op.Order == nil {
+		return nil, fmt.Errorf("%w: a rank needs an order", ErrField)
+	}
+	order, err := memoryOrder(class, op.Order)
+	if err != nil {
+		return nil, err
+	}
+	row := b.objects[op.ID]
+	if row == nil || row.class != class.Name() || !fits(row) {
+		return nil, ErrNotFound
+	}
+	own, ok := order.place(op.ID, row)
+	if !ok {
+		return nil, ErrNotFound
+	}
+	return func(id do.ID, row *memoryRow) bool {
+		p, ok := order.place(id, row)
+		return ok && order.compare(p, own) <= 0
+	}, nil
+}
+
+// memoryConditions returns a test for the rows that meet all conditions.
+func memoryConditions(class *do.Class, where []Condition) (func(*memoryRow) bool, error) {
+	where = slices.Clone(where)
+	for i, c := range where {
+		f, err := indexedField(class, c.Field)
+		if err != nil {
+			return nil, err
+		}
+		if c.Is.String() == "" {
+			return nil, fmt.Errorf("%w: comparison %d", ErrValue, c.Is)
+		}
+		value, err := normal(f, f.Type.Bare().Check, c.Value)
+		if err != nil {
+			return nil, err
+		}
+		where[i].Value = keyOf(f, value)
+	}
+	return func(row *memoryRow) bool {
+		return !slices.ContainsFunc(where, func(c Condition) bool {
+			f := class.Field(c.Field)
+			value := row.values[f.Name]
+			return value == nil || !holds(c.Is, compareValues(f.Type, keyOf(f, value), c.Value))
+		})
+	}, nil
+}
+
+// holds reports whether a comparison is true of two values that compare as c.
+func holds(is wire.Comparison, c int) bool {
+	switch {
+	case c < 0:
+		return is == wire.Less || is == wire.LessOrEqual
+	case c > 0:
+		return is == wire.Greater || is == wire.GreaterOrEqual
+	}
+	return is != wire.Less && is != wire.Greater
+}
+
+// indexedField returns the index or unique field of a class with the number.
+func indexedField(class *do.Class, n fields.Number) (*do.Field, error) {
+	f, err := storedField(class, n)
+	if err == nil && !f.Keywords.Any(fields.Index|fields.Unique) {
+		return nil, fmt.Errorf("%w: %s", ErrNotIndexed, f)
+	}
+	return f, err
+}
+
+// keyOf returns what a value in normal form is compared by.
+func keyOf(f *do.Field, value []byte) []byte {
+	return memoryColumn{nocase: f.Keywords.Has(fields.NoCase)}.key(value)
+}
+
+func (c memoryColumn) key(value []byte) []byte {
+	if !c.nocase || value == nil {
+		return value
+	}
+	text, _, _ := fields.ReadString(value) // it was checked
+	return fields.AppendString(nil, Fold(string(text)))
+}
+
+// checkSpellings refuses a schema that makes a field with duplicates nocase.
+func (b *Memory) checkSpellings(s *do.Schema) error {
+	for _, class := range s.Classes() {
+		for _, f := range class.Fields() {
+			if had := b.tables[class.Name()][f.Name]; !f.Keywords.Has(fields.NoCase) || had.nocase || had.decl != columnOf(f).decl {
+				continue
+			}
+			var all []Spelling
+			for id, row := range b.objects {
+				if text, _, err := fields.ReadString(row.values[f.Name]); row.class == class.Name() && err == nil {
+					all = append(all, Spelling{id, string(text)})
+				}
+			}
+			slices.SortFunc(all, func(a, b Spelling) int { return a.ID.Compare(b.ID) })
+			if err := CheckSpellings(f, all); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

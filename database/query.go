@@ -1,0 +1,91 @@
+package database
+
+import (
+	"fmt"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// Querier is a Backend whose Do knows [OpSelect], [OpCount] and [OpRank], and which compares nocase fields by [Fold]. It is optional.
+// With another backend the database role refuses such queries, and schemas with such fields.
+type Querier interface {
+	// CanQuery reports whether it does. A backend that wraps another one can ask that.
+	CanQuery() bool
+}
+
+// Condition compares an index or unique field with a value, in the order that [Order] describes. The value need not be within the
+// field's limits. A row without a value meets no condition.
+type Condition struct {
+	Field fields.Number
+	Is    wire.Comparison
+	Value []byte
+}
+
+// isQuery reports whether the operation needs a Querier.
+func (op Op) isQuery() bool { return op.Kind == OpSelect || op.Kind == OpCount || op.Kind == OpRank }
+
+var errNoQuerier = fmt.Errorf("%w: the backend is no database.Querier", ErrFailed)
+
+// canQuery reports whether a backend is a Querier.
+func canQuery(b Backend) bool {
+	if n, ok := b.(*numbered); ok {
+		b = n.Backend
+	}
+	q, ok := b.(Querier)
+	return ok && q.CanQuery()
+}
+
+// query selects, counts or ranks the objects of exactly one class that meet some conditions.
+func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error {
+	r, err := s.come(m, do.ID{}, out)
+	if err != nil {
+		return err
+	}
+	class := s.schema.ByNumber(b.Class)
+	switch {
+	case class == nil:
+		return s.fail(r, wire.CodeNoClass, "", out)
+	case !stores(class):
+		return s.fail(r, wire.CodeNoClass, class.Name()+" has no db field", out)
+	case len(b.Where) > MaxConditions:
+		return s.fail(r, wire.CodeMalformed, fmt.Sprintf("%d conditions: the limit is %d", len(b.Where), MaxConditions), out)
+	case !b.Rank.IsZero() && (b.Count || len(b.Order) == 0):
+		return s.fail(r, wire.CodeMalformed, "a rank needs an order, and is no count", out)
+	}
+	order, code, text := orderOf(class, b.Order)
+	if code != wire.CodeOK {
+		return s.fail(r, code, text, out)
+	}
+	r.class, r.op = b.Class, Op{Kind: OpSelect, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order}
+	switch {
+	case b.Count:
+		r.op = Op{Kind: OpCount}
+	case !b.Rank.IsZero():
+		r.op = Op{Kind: OpRank, ID: b.Rank, Order: order}
+	}
+	for _, c := range b.Where {
+		f, code, text := indexed(class, c.Field)
+		if code != wire.CodeOK {
+			return s.fail(r, code, text, out)
+		}
+		if _, err := normal(f, f.Type.Bare().Check, c.Value); err != nil {
+			return s.fail(r, wire.ValueCode(err), err.Error(), out)
+		}
+		r.op.Where = append(r.op.Where, Condition(c))
+	}
+	s.queue.add(r)
+	return nil
+}
+
+// indexed returns a field by which objects can be found and ordered, or why it is none.
+func indexed(class *do.Class, n fields.Number) (f *do.Field, code wire.Code, text string) {
+	switch f = class.Field(n); {
+	case f == nil:
+		return nil, wire.CodeNoField, n.String()
+	case !f.Keywords.Has(fields.DB) || !f.Keywords.Any(fields.Index|fields.Unique):
+		return nil, wire.CodeNoField, f.Name + ": " + ErrNotIndexed.Error()
+	}
+	return f, wire.CodeOK, ""
+}
