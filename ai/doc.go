@@ -35,7 +35,8 @@
 //	  - Each object's changes are sent by themselves. An object that went meanwhile is skipped. If a value is refused, that object's changes
 //	    are undone, and the log has class, id and field, at most once in 10 s for each field. The rest of the tick counts, also if it returns
 //	    an error or panics. A tick never runs again.
-//	  - A tick cannot make gold. It changes db fields that are not latest only inside [Atomic], which is all or nothing. That is where loot
+//	  - A tick cannot make gold. It changes db fields that are not latest, and inserts or removes rows,
+//	    only inside [Atomic], which is all or nothing. That is where loot
 //	    and rewards go. Anywhere else in a tick such a change is refused with [ErrTick].
 //	  - A tick cannot wait. It starts what has to wait with [Repository.Do].
 //	  - No backlog grows. Missed ticks are not made up for: the next one has a larger dt. If a state server has not answered a tick for
@@ -74,8 +75,9 @@
 //
 // # Handlers are atomic
 //
-// What a handler does between two waits happens as a whole or not at all: everything that it sets, creates, moves and deletes, the
-// messages that it sends, and the answer to its caller. This holds for On methods, tasks, After and Every, for any number of objects,
+// What a handler does between two waits happens as a whole or not at all: everything that it sets, creates, moves and deletes, the rows
+// that it inserts and removes ([Insert], [Remove]), the messages that it sends,
+// and the answer to its caller. This holds for On methods, tasks, After and Every, for any number of objects,
 // and wherever these are. The answer follows the effects.
 //
 //   - A wait (a call, a question, Await, Commit, Sleep) first sends what came before it, and begins when that is done. Other handlers run
@@ -94,7 +96,8 @@
 //     Commit, a crash loses the changes that were not written yet, although their callers have had an answer.
 //
 // Changes of objects in one shard cost one message, and by default the world is one shard. For objects in several shards the state
-// servers agree first. If the handler changes rows in several shards, it also waits for the database, even without Commit, and its objects
+// servers agree first. If the handler changes rows in several shards, or inserts or removes any,
+// it also waits for the database, even without Commit, and its objects
 // wait with it. It fails with wire.CodeAway while the database is away, and fails as a whole if the database refuses one of its values.
 // [Repository.Transact] is for stored objects that other AIs run, or none.
 //

@@ -86,6 +86,8 @@ func TestPayments(t *testing.T) {
 		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -payments -steps 5000 -seed %d", *seed+s)
 		sum.Add(r.Counters)
 	}
+	require.Positive(t, sum.LettersTaken)
+	require.Positive(t, sum.LettersInConflict)
 	require.GreaterOrEqual(t, sum.CoffersPaid, *seeds/2*50)
 	require.GreaterOrEqual(t, sum.StatesDied, *seeds/2)
 }
