@@ -48,6 +48,8 @@ type Activity struct {
 	parent context.Context // of the caller of Do; nil for handlers that the loop runs by itself
 	After  func(error)     // called at the end
 
+	observer Observer // of this run; nil: none
+
 	deadline int64 // of a handler that nobody waits for; 0: none
 	limit    atomic.Pointer[limit]
 	timeouts []timeout
@@ -379,6 +381,7 @@ func (a *Activity) awaitDoomed() {
 // ended is called when the changes of the handler were applied or undone. It answers the caller of the handler, or runs the
 // handler again if that had used old values.
 func (a *Activity) ended(err error) {
+	a.endObserver(err)
 	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() || err != nil && a.runAgain(err) {
 		return
 	}

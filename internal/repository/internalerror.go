@@ -48,7 +48,9 @@ func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
 	default:
 		r.Text = cutOwnText(r.Text)
 	}
-	return r, r.Text != full
+	concealed = r.Text != full
+	r.Text = strings.ToValidUTF8(r.Text, "\uFFFD") // or the receiver could not decode the reply
+	return r, concealed
 }
 
 // withoutOwnErrors returns the text of err with internalText in place of each error of otpd that it wraps.

@@ -112,7 +112,7 @@ func (s *State) SavePoint(what string) error {
 }
 
 // await suspends the running handler until the waiter is woken, the deadline passes, or the waiter's context ends.
-func (d *scheduler) await(w *Waiter, deadline int64) (any, error) {
+func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 	a, err := d.Handler()
 	if err != nil {
 		return nil, err
@@ -122,6 +122,10 @@ func (d *scheduler) await(w *Waiter, deadline int64) (any, error) {
 	}
 	if err := w.ctx.Err(); err != nil {
 		return nil, w.interrupted(err)
+	}
+	if a.observer != nil {
+		over := a.observer.Waits(w.ctx, w.what)
+		defer func() { over(err) }()
 	}
 	w.co = a.co
 	w.timer = d.timers.Add(deadline, 0, func() {

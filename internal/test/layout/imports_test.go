@@ -35,6 +35,7 @@ clientagent/...     : internal/messagedirector internal/link wire do do/dc field
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector wire do fields            # joins the cluster's bus; no server role
+tracing             : ai internal/repository            # OpenTelemetry, for the games that import it
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
@@ -65,6 +66,7 @@ github.com/quic-go        : internal/leanlink internal/link/... clientagent/... 
 github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd/...                       # SQL stays behind database.Backend
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
 github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's
+go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
 github.com/prometheus     : internal/daemon/... cmd/... internal/metrics/...                               # cores count in plain integers
 `
 
