@@ -21,10 +21,7 @@ func StrictTypeScript(s *do.Schema, names map[string]string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dc: schema for browsers: %w", err)
 	}
-	m := strictModule{given: names, taken: map[string]bool{}, structs: map[string]string{}}
-	for _, name := range strings.Fields("Schema Thing Game Code Reason AbortSignal Date Promise Record Partial Readonly ReadonlyArray Uint8Array") {
-		m.taken[name] = true
-	}
+	m := strictModule{typeNames: newTypeNames(names, "Schema Thing Game Code Reason AbortSignal Date Promise Record Partial Readonly ReadonlyArray Uint8Array")}
 	classes := map[string]string{}
 	for _, c := range s.Classes() {
 		classes[c.Name()] = m.take(c.Name())
@@ -51,19 +48,8 @@ func StrictTypeScript(s *do.Schema, names map[string]string) ([]byte, error) {
 
 // strictModule is the output of StrictTypeScript while it is written.
 type strictModule struct {
-	out     strings.Builder
-	given   map[string]string // names of structs, by the text of their type
-	taken   map[string]bool   // names in the module
-	structs map[string]string // names of the structs that are declared, by the name that they asked for and their type
-}
-
-// take returns a name that is still free.
-func (m *strictModule) take(name string) string {
-	for m.taken[name] {
-		name += "_"
-	}
-	m.taken[name] = true
-	return name
+	typeNames
+	out strings.Builder
 }
 
 // class declares the type of a class. If its owner may do or see more than others, it is a union that the member owned tells apart.
@@ -174,7 +160,7 @@ func (m *strictModule) text(t *fields.Type, place string) string {
 		}
 		return "Readonly<" + record + ">"
 	case fields.KindStruct:
-		return m.structName(t, cmp.Or(m.given[t.String()], place))
+		return m.structName(t, place)
 	}
 	plain, one := tsText(tsTypeOf(t)), t.OneOf()
 	for i, v := range one {
@@ -190,15 +176,14 @@ func (m *strictModule) text(t *fields.Type, place string) string {
 }
 
 // structName returns the name of a struct, and declares it the first time.
-func (m *strictModule) structName(t *fields.Type, want string) string {
-	key := want + " " + t.String()
-	if m.structs[key] == "" {
-		name, lines := m.take(want), ""
+func (m *strictModule) structName(t *fields.Type, place string) string {
+	name, isNew := m.ofStruct(t, place)
+	if isNew {
+		lines := ""
 		for _, member := range t.Members() {
 			lines += "  readonly " + member.Name + ": " + m.text(member.Type, name+member.Name) + "\n"
 		}
 		fmt.Fprintf(&m.out, "\nexport interface %s {\n%s}\n", name, lines)
-		m.structs[key] = name
 	}
-	return m.structs[key]
+	return name
 }
