@@ -1,0 +1,348 @@
+#nullable enable
+using System;
+using System.Collections.Generic;
+using System.IO;
+
+namespace Otpd
+{
+    /// <summary>What a session does with its line.</summary>
+    internal interface ILineUser
+    {
+        /// <summary>Says hello on a connection that has no session yet.</summary>
+        void Hello();
+
+        /// <summary>A frame came that is not about the line.</summary>
+        void Hear(Frame frame, ref Reader r);
+
+        /// <summary>The connection was lost or does not answer; or all is well again.</summary>
+        void Connected(bool yes);
+
+        /// <summary>The agent has ended the session, or does not know it any more.</summary>
+        void Ended(ServerException why);
+
+        /// <summary>What came cannot be read, or no server answers the first hello.</summary>
+        void Fail(ServerException why);
+    }
+
+    /// <summary>
+    /// A session's line to its agent. It outlives its connections: each side keeps the frames that the other has not acknowledged, and sends
+    /// them again on the next connection. So all arrive in order, and none twice.
+    /// </summary>
+    internal sealed class Line
+    {
+        private const double Never = double.PositiveInfinity;
+        /// <summary>How long it may take to connect, and how long for the last address of a first connection.</summary>
+        private const double Patience = 3000, LastPatience = 15_000;
+        /// <summary>How long the first session may take to begin. It is generous, because the server may be busy.</summary>
+        private const double WelcomeWithin = 30_000;
+        /// <summary>How long an answer may take before the agent is asked for a sign of life, and then that.</summary>
+        private const double DoubtAfter = 500;
+        /// <summary>How much longer than the agent a client believes in its session: their clocks begin at different times.</summary>
+        private const double Grace = 5000;
+        /// <summary>WebSocket close codes from here on are reasons of an eject.</summary>
+        private const int FirstReason = 4000;
+        /// <summary>In bytes: the largest frame of a server, what one poll takes at most, and what one Receive does.</summary>
+        private const int LargestFrame = 16 << 20, PerPoll = 4 << 20, Chunk = 32 << 10;
+
+        private readonly Loop loop;
+        private readonly ILineUser user;
+        private readonly Writer inbox = new(), frame = new();
+        /// <summary>The frames that the agent has not acknowledged, sent or not.</summary>
+        private readonly Writer kept = new();
+        private readonly List<(IConnection Link, Uri Url, double Deadline)> attempts = new();
+        /// <summary>The addresses that are left to try for the first session.</summary>
+        private Queue<Uri> ways = new();
+        private Func<Uri, IConnection> dial = null!; // set by Start
+        private IConnection? link;
+        private Uri? url;
+
+        private DoId session;
+        private byte[]? token;
+        private double linger, beatEvery;
+        private long keptFrom, received;
+        /// <summary>Begun: the agent has the session, or had it when the connection was lost. Again: a session replaces one that has ended.</summary>
+        private bool begun, again, over;
+
+        private Doubt doubt;
+        private int quickPings;
+        private double heardAt, beatAt, pingAt, doubtAt = Never, giveUpAt = Never;
+
+        public Line(Loop loop, ILineUser user) => (this.loop, this.user, Clock) = (loop, user, new Clock(loop.Now));
+
+        private enum Doubt { None, Expecting, Pinged, Silent }
+
+        public Clock Clock { get; }
+
+        /// <summary>Set by <see cref="Start"/>.</summary>
+        public Search Search { get; private set; } = null!;
+
+        /// <summary>The session is on the present connection.</summary>
+        public bool Open { get; private set; }
+
+        /// <summary>Whether there was a session.</summary>
+        public bool Known => !session.IsNone;
+
+        /// <summary>For how long the session can be resumed after its connection is lost.</summary>
+        public double ResumesWithin => linger + Grace;
+
+        /// <summary>The connection that took the goodbye.</summary>
+        public IConnection? Last { get; private set; }
+
+        /// <summary>Makes the first connection.</summary>
+        public void Start(Search search, Func<Uri, IConnection> dial)
+        {
+            if (over) return;
+            (Search, this.dial, ways) = (search, dial, new Queue<Uri>(search.Ways()));
+            NextWay("");
+        }
+
+        /// <summary>Begins a new session in place of one that has ended. Refused: the daemon takes no players now.</summary>
+        public void Restart(bool refused)
+        {
+            Search.Restart(refused || link == null ? null : url);
+            HangUp(true);
+            (token, begun, again, giveUpAt) = (null, false, Known, Never);
+            kept.Clear();
+        }
+
+        /// <summary>Says goodbye, or else the server would keep the session for a while.</summary>
+        public void Close()
+        {
+            Send(Begin(Frame.Disconnect, 0));
+            (over, Last) = (true, link);
+            HangUp(true);
+            Abandon();
+        }
+
+        /// <summary>Begins a frame. The caller writes its members, and passes it to <see cref="Send"/>.</summary>
+        public Writer Begin(Frame kind, int members) => frame.Clear().Array(members + 1).Int((int)kind);
+
+        public void Send(Writer whole)
+        {
+            if (over) return;
+            kept.Raw(whole.Span);
+            if (!Open) return;
+            link!.Send(whole.Span);
+            Expect();
+        }
+
+        /// <summary>Sends a hello, which comes before all frames that wait.</summary>
+        public void Greet(Writer hello)
+        {
+            keptFrom++;
+            link!.Send(hello.Span);
+        }
+
+        /// <summary>What has arrived comes before the timers, so that a long frame of the game is not taken for a silent server.</summary>
+        public void Poll()
+        {
+            if (link != null) Read(link);
+            if (over) return;
+            Dial();
+            double now = loop.Now;
+            if (Open && now >= beatAt) Beat(now);
+            if (Open && now >= pingAt)
+            {
+                pingAt = now + (quickPings-- > 0 ? 200 : 5000);
+                Ping();
+                Search.Refresh();
+            }
+            if (now >= doubtAt)
+            {
+                doubtAt = ++doubt == Doubt.Pinged ? now + DoubtAfter : Never;
+                if (doubt == Doubt.Pinged && Open) Ping();
+                if (doubt == Doubt.Silent && begun) user.Connected(false);
+            }
+            if (now < giveUpAt || over) return;
+            giveUpAt = Never;
+            if (Known) user.Ended(new ServerException("", 0));
+            else NextWay("");
+        }
+
+        private void Read(IConnection from)
+        {
+            bool closed = from.State == ConnectionState.Closed;
+            int before = inbox.Length, n;
+            do
+            {
+                n = from.Receive(inbox.Room(Chunk));
+                inbox.Length -= Chunk - n;
+            }
+            while (n > 0 && inbox.Length - before < PerPoll);
+            if (inbox.Length > before) Heard(from);
+            if (closed && n == 0 && link == from) Lost(from.Closure.Code > FirstReason ? from.Closure.Code - FirstReason : 0, from.Closure.Text);
+        }
+
+        private void Heard(IConnection from)
+        {
+            bool back = doubt == Doubt.Silent && Open;
+            (heardAt, doubt, doubtAt) = (loop.Now, Doubt.None, Never);
+            if (!Known) giveUpAt = heardAt + WelcomeWithin;
+            if (back)
+            {
+                Search.Found(url!);
+                user.Connected(true);
+            }
+            try
+            {
+                int at = 0;
+                for (int size; link == from && (size = Reader.Measure(inbox.Span.Slice(at))) > 0; at += size)
+                {
+                    received++;
+                    Take(new Reader(inbox.Span.Slice(at, size)));
+                    loop.Resume();
+                }
+                if (link == from) inbox.Drop(at);
+                if (inbox.Length > LargestFrame) throw new InvalidDataException("A frame is longer than 16 MiB.");
+            }
+            catch (Exception e)
+            {
+                user.Fail(new ServerException($"The server sent something that the client cannot read: {e.Message}", 0, 0, e));
+            }
+        }
+
+        private void Take(Reader r)
+        {
+            r.Array();
+            var kind = (Frame)r.Int();
+            switch (kind)
+            {
+                case Frame.Welcome:
+                    session = r.Id();
+                    r.Value();
+                    r.Value();
+                    beatEvery = r.Int() is > 0 and var silence ? Math.Min(2000, silence / 3.0) : 2000;
+                    Carry();
+                    if (Open) user.Hear(kind, ref r);
+                    break;
+                case Frame.Token: (token, linger) = (r.Bytes().ToArray(), r.Int()); break;
+                case Frame.Returned:
+                    received--; // it is no part of the stream
+                    token = r.Bytes().ToArray();
+                    Acknowledge(r.Int());
+                    Carry();
+                    break;
+                case Frame.Moving:
+                    received--; // nor is this
+                    Search.Moved(url!, r.String());
+                    HangUp(true);
+                    break;
+                case Frame.Eject:
+                    int reason = (int)r.Int();
+                    user.Ended(new ServerException(r.String(), 0, reason));
+                    break;
+                case Frame.Acknowledged: Acknowledge(r.Int()); break;
+                case Frame.Pong: Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now); break;
+                default: user.Hear(kind, ref r); break;
+            }
+        }
+
+        private void Acknowledge(long frames)
+        {
+            var r = new Reader(kept.Span);
+            for (; keptFrom < frames; keptFrom++) r.Value();
+            kept.Drop(kept.Length - r.Rest.Length);
+        }
+
+        /// <summary>The session goes on, on the present connection.</summary>
+        private void Carry()
+        {
+            Open = begun = true;
+            (giveUpAt, quickPings, beatAt, pingAt) = (Never, 5, 0, 0);
+            Search.Found(url!);
+            if (kept.Length > 0) link!.Send(kept.Span);
+            user.Connected(true);
+        }
+
+        /// <summary>Shows that the client is alive, and what it has received. Heartbeats are not counted, so they are not kept.</summary>
+        private void Beat(double now)
+        {
+            beatAt = now + beatEvery;
+            link!.Send(Begin(Frame.Heartbeat, 1).Int(received).Span);
+            if (now - heardAt > 1000) Ping();
+        }
+
+        private void Ping() => Send(Begin(Frame.Ping, 1).Int((long)(loop.Now * 1e3)));
+
+        /// <summary>Notes that something was sent which the agent answers.</summary>
+        private void Expect()
+        {
+            if (doubt == Doubt.None) (doubt, doubtAt) = (Doubt.Expecting, loop.Now + DoubtAfter);
+        }
+
+        private void Dial()
+        {
+            bool needs = (link == null || doubt == Doubt.Silent) && (token != null || again);
+            if (Known && !needs) Abandon();
+            if (needs && Search.Due(token != null) is { } to) attempts.Add((dial(to), to, loop.Now + Patience));
+            for (int i = attempts.Count - 1; i >= 0; i--)
+            {
+                var (candidate, address, deadline) = attempts[i];
+                var state = candidate.State;
+                if (state == ConnectionState.Connecting && loop.Now < deadline) continue;
+                attempts.RemoveAt(i);
+                url = link == null ? address : url;
+                // One that has closed again may have brought an eject.
+                if (state == ConnectionState.Open || state == ConnectionState.Closed && candidate.Closure.Code > FirstReason)
+                {
+                    Use(candidate, address);
+                    return;
+                }
+                candidate.Dispose();
+                if (!Known) NextWay(state == ConnectionState.Closed ? candidate.Closure.Text : "");
+            }
+        }
+
+        /// <summary>Tries the next address for the first session, after the last one has failed for a cause.</summary>
+        private void NextWay(string cause)
+        {
+            HangUp(true);
+            giveUpAt = Never;
+            if (ways.TryDequeue(out var way)) attempts.Add((dial(way), way, loop.Now + (ways.Count > 0 ? Patience : LastPatience)));
+            else user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
+        }
+
+        private void Abandon()
+        {
+            foreach (var attempt in attempts) attempt.Link.Dispose();
+            attempts.Clear();
+        }
+
+        /// <summary>Moves to another connection, and asks for the session there.</summary>
+        private void Use(IConnection next, Uri address)
+        {
+            HangUp(true);
+            Abandon();
+            (link, url) = (next, address);
+            if (!Known) giveUpAt = loop.Now + (ways.Count > 0 ? Patience : WelcomeWithin);
+            if (token != null) link.Send(Begin(Frame.Return, 3).Id(session).Bytes(token).Int(received).Span);
+            else
+            {
+                keptFrom = received = 0;
+                user.Hello();
+            }
+            Expect();
+        }
+
+        private void Lost(int reason, string text)
+        {
+            // Without a token, a session that has begun cannot be resumed.
+            bool ends = reason != 0 || Known && token == null && (begun || !again);
+            HangUp(ends); // the game hears of an ended session when its requests are held back
+            if (over) return;
+            if (ends) user.Ended(new ServerException(reason != 0 ? text : "", 0, reason));
+            else if (!Known) NextWay(text);
+        }
+
+        /// <summary>Closes the connection. The session goes on. If it has the next connection already, the game need not hear of it.</summary>
+        private void HangUp(bool quietly)
+        {
+            link?.Dispose();
+            (link, doubt, doubtAt) = (null, Doubt.None, Never);
+            inbox.Clear();
+            if (!Open) return;
+            (Open, giveUpAt) = (false, loop.Now + ResumesWithin);
+            if (!quietly) user.Connected(false);
+        }
+    }
+}

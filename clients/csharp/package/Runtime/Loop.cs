@@ -1,0 +1,104 @@
+#nullable enable
+using System;
+using System.Collections.Generic;
+using System.Diagnostics;
+using System.Threading.Tasks;
+
+namespace Otpd
+{
+    /// <summary>Time, timers and calls into the game's code. Nothing here runs by itself: all is driven by <see cref="Client.Poll"/>.</summary>
+    internal sealed class Loop
+    {
+        private readonly Action<Exception> report;
+        private readonly List<(Func<bool> Ready, Action Run)> watches = new();
+        private readonly Queue<Action> completions = new();
+
+        public Loop(Action<Exception> report)
+        {
+            this.report = report;
+            var watch = Stopwatch.StartNew();
+            Time = () => watch.Elapsed.TotalMilliseconds;
+        }
+
+        /// <summary>Tests replace it.</summary>
+        public Func<double> Time { get; set; }
+
+        /// <summary>A monotonic time in milliseconds, as are all times in the library.</summary>
+        public double Now => Time();
+
+        /// <summary>The library is at work, so the game's awaits must not resume yet.</summary>
+        public bool Busy { get; set; }
+
+        public Random Random { get; } = new(Guid.NewGuid().GetHashCode());
+
+        /// <summary>Runs an action in the first poll in which a condition holds.</summary>
+        public void When(Func<bool> ready, Action run) => watches.Add((ready, run));
+
+        public void After(double delay, Action run)
+        {
+            double due = Now + delay;
+            When(() => Now >= due, run);
+        }
+
+        /// <summary>Completes a task once the present frame is applied, because that may resume the game's code at once.</summary>
+        public void Complete<T>(TaskCompletionSource<T> source, T result, Exception? error)
+        {
+            completions.Enqueue(() =>
+            {
+                _ = error == null ? source.TrySetResult(result)
+                    : error is OperationCanceledException c ? source.TrySetCanceled(c.CancellationToken) : source.TrySetException(error);
+                _ = source.Task.Exception; // a write that nobody awaits is no unobserved exception
+            });
+            if (!Busy) Resume();
+        }
+
+        public void Resume()
+        {
+            while (completions.TryDequeue(out var complete)) complete();
+        }
+
+        /// <summary>Runs the actions whose conditions hold.</summary>
+        public void Settle()
+        {
+            Resume();
+            for (int i = 0; i < watches.Count; i++)
+            {
+                var (ready, run) = watches[i];
+                if (!ready()) continue;
+                watches.RemoveAt(i--);
+                run();
+                Resume();
+            }
+        }
+
+        public void Report(Exception error)
+        {
+            try
+            {
+                report(error);
+            }
+            catch (Exception e)
+            {
+                Console.Error.WriteLine($"otpd: OnError has failed: {e}");
+            }
+        }
+
+        // These run the game's handlers. An exception must not leave a frame half applied.
+
+        public void Tell(Action? handler) => Tell(static (h, _) => h?.Invoke(), handler, 0);
+
+        public void Tell<T>(Action<T>? handler, T a) => Tell(static (h, a) => h?.Invoke(a), handler, a);
+
+        public void Tell<TA, TB>(Action<TA, TB>? handler, TA a, TB b)
+        {
+            try
+            {
+                handler?.Invoke(a, b);
+            }
+            catch (Exception e)
+            {
+                Report(e);
+            }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+#nullable enable
+using System;
+
+namespace Otpd
+{
+    /// <summary>The server's refusal of a request, or the reason why a session ended. The generated code has constants for both numbers.</summary>
+    public sealed class ServerException : Exception
+    {
+        internal ServerException(string text, int code, int reason = 0, Exception? cause = null)
+            : base(text != "" ? text
+                : code != 0 ? $"The server refused the request with code {code}."
+                : reason != 0 ? $"The server ended the session with reason {reason}." : "The connection to the server is lost.", cause)
+        {
+            (Code, Reason) = (code, reason);
+        }
+
+        /// <summary>Why a request failed. 0: the session has ended.</summary>
+        public int Code { get; }
+
+        /// <summary>Why the session ended. 0: it has not, the connection is lost, or the game has closed the client.</summary>
+        public int Reason { get; }
+
+        /// <summary>The request may have been carried out. Check that before you repeat a payment.</summary>
+        public bool OutcomeUnknown => Code is Codes.Gone or Codes.Unknown or Codes.LinkLost;
+
+        /// <summary>
+        /// Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the process that
+        /// serves logins, and that is there before the objects of the world.
+        /// </summary>
+        internal bool NotReady => OutcomeUnknown || Code is Codes.Away or Codes.Timeout or Codes.NotReady or Codes.Overload or Codes.NoAI
+            or Codes.NoParent or Codes.Rate or Codes.Closed or Codes.ReadOnly;
+
+        /// <summary>The daemon takes no players at the moment.</summary>
+        internal bool Refuses => Reason is Reasons.Full or Reasons.NotReady or Reasons.Shutdown;
+
+        /// <summary>It makes sense to log in again. The other reasons say that the client must stay away.</summary>
+        internal bool Passes => Refuses || Reason is 0 or Reasons.NoSession or Reasons.SessionObject or Reasons.Heartbeat or Reasons.Slow
+            or Reasons.Rate or Reasons.Internal;
+    }
+}

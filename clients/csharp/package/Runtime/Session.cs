@@ -1,0 +1,302 @@
+#nullable enable
+using System;
+using System.IO;
+using System.Linq;
+using System.Net;
+using System.Net.Http;
+using System.Net.Sockets;
+using System.Text;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Otpd
+{
+    /// <summary>The parts of a client, and the life of its sessions: one starts, the player is logged in, it ends, and another one takes its place.</summary>
+    internal sealed class Session : ILineUser
+    {
+        /// <summary>The pause before a failed login runs again. It grows with each failure, up to ten times as much.</summary>
+        private const double LoginAgain = 500;
+        /// <summary>How often the network may fail the first login, and how often a later one may miss an object: for about a minute.</summary>
+        private const int FirstRetries = 2, UnclearRetries = 20;
+        /// <summary>How long other requests wait for a login that has established the session and then asks the server for nothing.</summary>
+        private const double LoginIdle = 3000;
+        /// <summary>A server that takes no players is asked again after 50 ms, then after twice as long each time, up to this.</summary>
+        private const double LongestWait = 3000;
+        /// <summary>The state of a session that is logged in.</summary>
+        private const int Established = 2;
+
+        private readonly Client game;
+        private readonly Classes classes;
+        private readonly Gate gate;
+        private readonly Grids grids = new();
+        private readonly Latest latest;
+        private TaskCompletionSource<bool>? ready;
+        private Action? start;
+        private double refusedWait = 50;
+
+        public Session(Client game, Schema schema, Func<Origin, DistributedObject> make)
+        {
+            this.game = game;
+            Loop = new Loop(error => game.OnError(error));
+            Line = new Line(Loop, this);
+            classes = new Classes(schema);
+            gate = new Gate(Loop);
+            latest = new Latest(Line);
+            View = new View(classes, Loop, (bound, id) => make(new Origin(this, bound, id)));
+            Writes = new Writes(Line, Loop, Requests, gate, grids, latest);
+            Calls = new Calls(Line, Loop, Requests, gate, classes);
+            Interests = new Interests(Line, Loop, Requests, gate, View);
+            View.BindUberDogs();
+        }
+
+        public Loop Loop { get; }
+
+        public Line Line { get; }
+
+        public View View { get; }
+
+        public Writes Writes { get; }
+
+        public Calls Calls { get; }
+
+        public Interests Interests { get; }
+
+        public Requests Requests { get; } = new();
+
+        /// <summary>For a value that is being encoded or patched. None of the game's code runs meanwhile.</summary>
+        public Writer Scratch { get; } = new();
+
+        public DoId Account { get; private set; }
+
+        public bool Online { get; private set; }
+
+        public Task Connect(Uri[] addresses, CancellationToken cancel)
+        {
+            if (ready != null || Requests.Over != null) throw new InvalidOperationException("A client connects once. Make a new one.");
+            var result = ready = new TaskCompletionSource<bool>();
+            var search = new Search(Loop, addresses, game.Login != null, game.Dial == null);
+            start = () => Line.Start(search, game.Dial ?? (url => new WebSocketConnection(url)));
+            start();
+            Loop.When(() => result.Task.IsCompleted || cancel.IsCancellationRequested, () =>
+            {
+                if (!result.Task.IsCompleted) Refuse(new OperationCanceledException(cancel), new ServerException("Connecting was cancelled.", 0));
+            });
+            return result.Task;
+        }
+
+        public void Poll()
+        {
+            if (Loop.Busy) throw new InvalidOperationException("Poll was called from a handler, or from two threads at once.");
+            Loop.Busy = true;
+            try
+            {
+                Line.Poll();
+                if (Line.Open) latest.Flush();
+                Loop.Settle();
+            }
+            finally
+            {
+                Loop.Busy = false;
+            }
+        }
+
+        /// <summary>Ends the session for good.</summary>
+        public void Close(ServerException why)
+        {
+            if (Requests.Over != null) return;
+            Requests.Over = why;
+            bool polling = Loop.Busy;
+            Loop.Busy = true;
+            Online = false;
+            Line.Close();
+            if (ready != null) Loop.Complete(ready, false, why);
+            Lose(why);
+            gate.Open(); // what has waited fails now
+            game.TellClosed(why);
+            if (!polling) Loop.Settle(); // the game may never poll again
+            Loop.Busy = polling;
+        }
+
+        public void Hello()
+        {
+            if (classes.Server != classes.Own) Adopt(classes.Own); // this server may have another schema than the last one
+            Greet(false);
+        }
+
+        public void Connected(bool yes)
+        {
+            if (yes == Online || Requests.Over != null) return;
+            Online = yes;
+            game.TellConnected(yes);
+        }
+
+        /// <summary>The server has ended the session. If the game can log in again, another one takes its place.</summary>
+        public void Ended(ServerException why)
+        {
+            if (!Line.Known && why.Refuses && refusedWait <= LongestWait)
+            {
+                Line.Restart(true);
+                Loop.After(refusedWait, start!);
+                refusedWait *= 2;
+                return;
+            }
+            bool tooEarly = gate.Sessions > 0 && gate.Current != null && why.Reason is Reasons.BadType or Reasons.Denied;
+            if (game.Login == null || !Line.Known || !(why.Passes || tooEarly))
+            {
+                Close(why);
+                return;
+            }
+            Line.Restart(why.Refuses);
+            Lose(why);
+            Connected(false);
+        }
+
+        public void Fail(ServerException why) => Close(why);
+
+        public void Hear(Frame frame, ref Reader r)
+        {
+            switch (frame)
+            {
+                case Frame.Welcome: LogIn(gate.Sessions, 1); break;
+                case Frame.Schema: HearSchema(Encoding.UTF8.GetString(r.Bytes())); break;
+                case Frame.State: (gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
+                case Frame.Ground: grids.Hear(ref r); break;
+                case Frame.Refused: Refused(ref r); break;
+                case Frame.Draining:
+                    var (until, to) = (r.Int(), r.String());
+                    Line.Search.Drains(until == 0 ? "" : to);
+                    game.TellDraining(until == 0 ? null : DateTime.UnixEpoch.AddTicks(until / 100), to);
+                    break;
+                case Frame.Done:
+                    uint done = (uint)r.Int();
+                    r.Value();
+                    Requests.Answer(done, null, r.Rest);
+                    break;
+                case Frame.LatestDone:
+                    if (View.ByAlias(r.Int()) is { } o) Latest.Done(o, (ushort)r.Int(), (ushort)r.Int());
+                    break;
+                case Frame.Reply or Frame.InterestDone:
+                    uint context = (uint)r.Int();
+                    if (frame == Frame.InterestDone) r.Value();
+                    Requests.Answer(context, Error(ref r), r.Rest);
+                    break;
+                case Frame.Called:
+                    var (call, called, number, _) = (r.Int(), View.ByAlias(r.Int()), r.Int(), r.Int());
+                    Calls.Called(call, called?.Find(number), r.Value());
+                    break;
+                default:
+                    if (frame == Frame.Aliases) Line.Send(Line.Begin(Frame.AliasesTaken, 0));
+                    View.Hear(frame, ref r);
+                    break;
+            }
+        }
+
+        private static ServerException? Error(ref Reader r)
+        {
+            var (code, text) = ((int)r.Int(), r.String());
+            return code == 0 ? null : new ServerException(text, code);
+        }
+
+        private void Refused(ref Reader r)
+        {
+            var (context, o, serial, error) = ((uint)r.Int(), View.ByAlias(r.Int()), (ushort)r.Int(), Error(ref r)!);
+            if (context != 0) Requests.Answer(context, error, r.Rest);
+            else if (o != null && Latest.Refused(o, serial, ref r) is { } f) Writes.Report($"Setting {f}", error);
+        }
+
+        /// <summary>Early: the client has compared the schemas, and stays.</summary>
+        private void Greet(bool early)
+        {
+            int reads = Reads.Token | Reads.Successor | Reads.Moving | Reads.JsonSchema | Reads.SchemaChanges | Reads.Patches | Reads.LongerTypes
+                | Reads.LatestBatch | (game.HearsDraining ? Reads.Draining : 0);
+            Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
+        }
+
+        private void HearSchema(string text)
+        {
+            if (!text.StartsWith('{'))
+            {
+                Close(new ServerException("The server has another schema, and is too old to let this client compare them.", 0, Reasons.Schema));
+                return;
+            }
+            var server = new Schema(text);
+            if (Compatibility.Difference(server, classes.Own) is { } difference)
+            {
+                Close(new ServerException($"The server's schema is incompatible with the client's: {difference}", 0, Reasons.Schema));
+                return;
+            }
+            Adopt(server);
+            if (!Line.Open) Greet(true);
+        }
+
+        private void Adopt(Schema server)
+        {
+            classes.Adopt(server);
+            View.BindUberDogs();
+        }
+
+        /// <summary>A session has started: logs the player in, and opens the interests of the session before.</summary>
+        private void LogIn(int session, int attempt)
+        {
+            if (session != gate.Sessions) return;
+            gate.Login(game.Login, error =>
+            {
+                if (session != gate.Sessions) return;
+                if (error == null)
+                {
+                    Interests.Reopen();
+                    gate.Open();
+                    Loop.Complete(ready!, true, null);
+                }
+                else if (Retries(error, session, attempt))
+                {
+                    Loop.After(LoginAgain * Math.Min(attempt, 10) * (0.5 + Loop.Random.NextDouble() / 2), () => LogIn(session, attempt + 1));
+                }
+                else Refuse(error, error as ServerException ?? new ServerException($"The login failed: {error.Message}", 0, 0, error));
+            });
+            WatchLogin(gate.Current);
+        }
+
+        private bool Retries(Exception error, int session, int attempt)
+        {
+            bool? wanted = null;
+            Loop.Tell(() => wanted = game.RetryLogin?.Invoke(error));
+            return (session > 0 || attempt <= FirstRetries) && (wanted ?? error switch
+            {
+                // A missing object may not be restored yet, or be gone for good.
+                ServerException e => session > 0 && (e.NotReady || e.Code == Codes.NoObject && attempt <= UnclearRetries),
+                // HttpClient reports its timeout as a cancellation.
+                _ => error is HttpRequestException or WebException or SocketException or IOException or TimeoutException or TaskCanceledException,
+            });
+        }
+
+        /// <summary>Lets other requests pass if the login seems to wait for one of them.</summary>
+        private void WatchLogin(Gate.Run? run)
+        {
+            if (run == null || run != gate.Current) return;
+            var (idle, context) = (gate.Established && Requests.Idle, Requests.Context);
+            Loop.After(LoginIdle, () =>
+            {
+                if (run == gate.Current && idle && context == Requests.Context) gate.Open();
+                else WatchLogin(run);
+            });
+        }
+
+        /// <summary>Closes the client. If Connect still waits, it fails with the first error.</summary>
+        private void Refuse(Exception error, ServerException why)
+        {
+            Loop.Complete(ready!, false, error);
+            Close(why);
+        }
+
+        /// <summary>All that waits for an answer fails, and all objects leave.</summary>
+        private void Lose(ServerException why)
+        {
+            Account = default;
+            gate.Close(why);
+            grids.Clear();
+            Requests.Lose(why);
+            View.Clear();
+        }
+    }
+}
