@@ -26,6 +26,7 @@ type schemaCmd struct {
 	Export schemaExportCmd `cmd:"" help:"Print a schema as canonical .dc text: of files, of a database, or of a running cluster."`
 	Import schemaImportCmd `cmd:"" help:"Print the Go types of a schema."`
 	TS     schemaTSCmd     `cmd:"" name:"ts" help:"Print the TypeScript types of a schema, for clients in browsers."`
+	CS     schemaCSCmd     `cmd:"" name:"cs" help:"Print the C# classes of a schema, for clients in Unity and .NET."`
 	Diff   schemaDiffCmd   `cmd:"" help:"Say what two schemas differ in; exit status 1 if they cannot live together."`
 	Hash   schemaHashCmd   `cmd:"" help:"Print the fingerprints of a schema, and the 32-bit hashes of Panda3D and Astron."`
 }
