@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # The tests mostly wait for processes and timers, so the linters run beside them, at the lowest priority.
 linters=(format tidy typescript vet staticcheck)
 # What does not fit into the 12 minutes of make test.
-long=(panda3d race systems deploy sim fuzz)
+long=(csharp panda3d race systems deploy sim fuzz)
 
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
 : "${FUZZTIME:=20000x}"
@@ -93,6 +93,9 @@ stage_panda3d() {
 	(cd examples/panda3d && "$python" -m ruff check --no-cache . && "$python" -m ruff format --no-cache --diff . && "$python" -m mypy --cache-dir=/dev/null .)
 	OTPD_TEST_ALL=1 go_test -count=1 -run Panda3D ./cmd/otpd
 }
+
+# The client for C#, on .NET and on Mono.
+stage_csharp() { bash scripts/csharp.sh test; }
 
 # The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. Not part of make test: it measures.
 stage_bench() { go run ./internal/test/benchcheck; }

@@ -2,6 +2,7 @@ package dc
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -81,16 +82,23 @@ type csFile struct {
 // csClass is a class in C#.
 type csClass struct {
 	name    string
-	members map[string]csMember // by Class.Field, including the inherited ones; nil until it is declared
+	members map[string]csMember // by the name of the field, including the inherited ones; nil until it is declared
 }
 
 // csMember is the property of a field.
-type csMember struct{ name, kind string }
+type csMember struct {
+	name, kind string
+	field      *do.Field
+}
+
+// serves reports whether an inherited property also fits a field of its name, which may redefine the parent's.
+func (m csMember) serves(f *do.Field) bool {
+	return m.field != nil && m.field.Kind == f.Kind && m.field.Keywords.Has(fields.Input) == f.Keywords.Has(fields.Input) &&
+		m.field.Type.Bare().Equal(f.Type.Bare()) && (f.Reply == nil || m.field.Reply.Bare().Equal(f.Reply.Bare()))
+}
 
 // csValue is how C# has a type: its name, and an expression for its codec.
 type csValue struct{ name, codec string }
-
-func csKey(f *do.Field) string { return f.Class.Name() + "." + f.Name }
 
 // class declares a class after its ancestors, with a property for each field that its first parent lacks.
 func (f *csFile) class(c *do.Class) *csClass {
@@ -99,54 +107,75 @@ func (f *csFile) class(c *do.Class) *csClass {
 		return out
 	}
 	out.members = map[string]csMember{}
-	bases, inherited := []string{"global::Otpd.DistributedObject"}, []*do.Class(nil)
-	for _, parent := range slices.Backward(c.Parents()) {
-		bases[0], inherited = f.class(parent).name, parent.Ancestors()
+	bases, inherited := "global::Otpd.DistributedObject", []*do.Class(nil)
+	for i, parent := range c.Parents() {
+		if base := f.class(parent); i == 0 {
+			bases, inherited, out.members = base.name, parent.Ancestors(), maps.Clone(base.members)
+		}
 	}
 	taken := newScope(csObjectMembers + out.name)
-	var binds, properties, own string
-	// Inherited names come first, so that a new one cannot hide them by accident.
-	for _, field := range c.Fields() {
-		if slices.Contains(inherited, field.Class) && field.Kind != do.FieldMolecular {
-			m := f.classes[c.Parents()[0]].members[csKey(field)]
-			out.members[csKey(field)] = m
-			taken[m.name] = taken[m.name] || c.FieldByName(field.Name) == field
-		}
+	for _, m := range out.members {
+		taken[m.name] = true
 	}
+	var binds, properties string
 	for _, field := range c.Fields() {
-		if slices.Contains(inherited, field.Class) || field.Kind == do.FieldMolecular {
+		m := out.members[field.Name]
+		if field.Kind == do.FieldMolecular || m.serves(field) {
 			continue
 		}
+		if m.name == "" || m.name == out.name {
+			m.name = taken.take(exported(field.Name))
+		}
 		kind, arguments := f.field(field)
-		name := exported(field.Name)
-		if c.FieldByName(field.Name) != field {
-			name = exported(field.Class.Name()) + name
-		}
-		m := csMember{taken.take(name), kind}
-		out.members[csKey(field)] = m
-		binds += fmt.Sprintf("            %s = Bind(%q, new %s(%s));\n", m.name, csKey(field), kind, arguments)
+		out.members[field.Name] = csMember{m.name, kind, field}
+		binds += fmt.Sprintf("            %s = Bind(%q, new %s(%s));\n", m.name, field.Name, kind, arguments)
 		properties += fmt.Sprintf("\n        /// <summary>%s</summary>\n        public %s %s { get; }\n", csSummary(field), kind, m.name)
-		if field.Class == c {
-			own += fmt.Sprintf("        %s %s { get; }\n", kind, m.name)
-		} else {
-			properties += fmt.Sprintf("\n        %s %s.%s => %s;\n", kind, f.interfaces[field.Class], f.classes[field.Class].members[csKey(field)].name, m.name)
-		}
 	}
 	for _, a := range c.Ancestors() {
-		if f.interfaces[a] != "" && !slices.Contains(inherited, a) {
-			bases = append(bases, f.interfaces[a])
+		if f.interfaces[a] == "" || slices.Contains(inherited, a) {
+			continue
+		}
+		bases += ", " + f.interfaces[a]
+		for _, want := range f.ownMembers(a) {
+			have := out.members[want.field.Name]
+			if have.kind != want.kind {
+				have.name = fmt.Sprintf(`throw new global::System.InvalidOperationException("%s has another field %s.")`, c.Name(), want.field.Name)
+			}
+			if have.name != want.name {
+				properties += fmt.Sprintf("\n        %s %s.%s => %s;\n", want.kind, f.interfaces[a], want.name, have.name)
+			}
 		}
 	}
-	if head := f.interfaces[c]; head != "" {
-		separator := " : "
-		for _, parent := range c.Parents() {
-			head, separator = head+separator+f.interfaces[parent], ", "
-		}
-		fmt.Fprintf(&f.types, "    public interface %s\n    {\n%s    }\n\n", head, own)
+	if f.interfaces[c] != "" {
+		f.declareInterface(c)
 	}
 	fmt.Fprintf(&f.types, "    public partial class %s : %s\n    {\n        internal %[1]s(global::Otpd.Origin origin) : base(origin)\n        {\n%[3]s        }\n%s    }\n\n",
-		out.name, strings.Join(bases, ", "), binds, properties)
+		out.name, bases, binds, properties)
 	return out
+}
+
+// ownMembers returns the properties for the fields that a class itself declares.
+func (f *csFile) ownMembers(c *do.Class) (own []csMember) {
+	for _, field := range c.Fields() {
+		if field.Class == c && field.Kind != do.FieldMolecular {
+			own = append(own, f.classes[c].members[field.Name])
+		}
+	}
+	return own
+}
+
+func (f *csFile) declareInterface(c *do.Class) {
+	f.types.WriteString("    public interface " + f.interfaces[c])
+	separator := " : "
+	for _, parent := range c.Parents() {
+		f.types.WriteString(separator + f.interfaces[parent])
+		separator = ", "
+	}
+	f.types.WriteString("\n    {\n")
+	for _, m := range f.ownMembers(c) {
+		fmt.Fprintf(&f.types, "        %s %s { get; }\n", m.kind, m.name)
+	}
+	f.types.WriteString("    }\n\n")
 }
 
 // csSummary is what an editor shows about a field: its type with the limits, and its keywords.
@@ -200,7 +229,7 @@ func (f *csFile) value(t *fields.Type, place string, inRow bool) csValue {
 		return f.share(csScalars[base], fmt.Sprintf("global::Otpd.Codec.Packed%s(%q, %v, %v, %t)", exported(base.String()), as, scale, mod, inRow))
 	case fields.KindStruct:
 		if isEmpty(t) {
-			return csValue{"global::Otpd.Nothing", "global::Otpd.Codec.Nothing"}
+			return csValue{"global::Otpd.Empty", "global::Otpd.Codec.Empty"}
 		}
 		name, isNew := f.ofStruct(t, place)
 		if isNew {

@@ -47,7 +47,7 @@ namespace Otpd.Tests
             suite.Options.Proxy = null;
             await suite.ConnectAsync(url, default);
             new Thread(Speak) { IsBackground = true }.Start();
-            Say(new { can = new[] { "latest-batch" } });
+            Say(new { can = Array.Empty<string>() });
             byte[] buffer = new byte[1 << 20];
             for (int n = 0; ;)
             {

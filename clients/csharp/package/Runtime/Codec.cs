@@ -41,7 +41,7 @@ namespace Otpd
         public static readonly Codec<DateTime> Time = new Of<DateTime>((ref Reader r) => DateTime.UnixEpoch.AddTicks(r.Int() / 100), (w, v) => w.Int(Nanoseconds(v)));
         public static readonly Codec<Duration> Duration = new Of<Duration>((ref Reader r) => new Duration(r.Int()), (w, v) => w.Int(v.Nanoseconds));
         public static readonly Codec<DoId> Id = new Of<DoId>((ref Reader r) => r.Id(), (w, v) => w.Id(v));
-        public static readonly Codec<Nothing> Nothing = new Of<Nothing>((ref Reader r) => { r.Value(); return default; }, (w, _) => w.Array(0));
+        public static readonly Codec<Empty> Empty = new Of<Empty>((ref Reader r) => { r.Value(); return default; }, (w, _) => w.Array(0));
     #pragma warning restore CS1591, CA1720
 
         private delegate T Reads<T>(ref Reader r);

@@ -70,11 +70,14 @@ namespace Otpd
         /// <inheritdoc/>
         public override string ToString() => $"{ClassName} {Id}";
 
-        /// <summary>For generated code. The name is <c>Class.Field</c>, with the class that declares the field.</summary>
+        /// <summary>For generated code. A subclass that redefines a field with another type binds its name again.</summary>
         protected T Bind<T>(string name, T field) where T : Field
         {
-            (field.Object, field.Spec) = (this, Class.Own.Declared[name]);
-            Fields[field.Spec.Index] = field;
+            field.Object = this;
+            if (!Class.Own.Named.TryGetValue(name, out var spec) || spec.Parts != null) return field;
+            Fields[spec.Index]?.Declare(null);
+            Fields[spec.Index] = field;
+            field.Declare(spec);
             return field;
         }
 

@@ -1,7 +1,5 @@
 #nullable enable
 using System;
-using System.Collections.Generic;
-using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -13,14 +11,15 @@ namespace Otpd
         /// <summary>The most bytes of values in one frame: the server reads frames of 64 KiB, of which the header takes up to 20.</summary>
         internal const int FrameRoom = 65516;
 
+        private FieldSpec? spec;
         private bool granted;
 
         private protected Field() { }
 
-        // Both are set when the object is made.
+        /// <summary>Set when the object is made.</summary>
         internal DistributedObject Object { get; set; } = null!;
 
-        internal FieldSpec Spec { get; set; } = null!;
+        internal FieldSpec Spec => spec ?? throw new InvalidOperationException($"{Object.ClassName} redefines this field. Use the property of that class.");
 
         /// <summary>The field as the server declares it. Its limits are the ones that count.</summary>
         internal FieldSpec? Served => Object.Class.Served[Spec.Index];
@@ -35,6 +34,9 @@ namespace Otpd
 
         /// <summary>Returns <c>Class.Field</c>.</summary>
         public override string ToString() => $"{Object.ClassName}.{Spec.Name}";
+
+        /// <summary>Null: a subclass has another field of this name.</summary>
+        internal void Declare(FieldSpec? declaration) => spec = declaration;
 
         /// <summary>Takes in a value or an event from the server. Live: it was set just now, so handlers run even if it is the same.</summary>
         internal virtual void Hear(ReadOnlySpan<byte> value, bool live) { }
@@ -150,9 +152,9 @@ namespace Otpd
     public static class FieldExtensions
     {
         /// <inheritdoc cref="EventField{T}.Send"/>
-        public static Task Send(this EventField<Nothing> field) => field.Send(default);
+        public static Task Send(this EventField<Empty> field) => field.Send(default);
 
         /// <summary>Makes a call without an argument.</summary>
-        public static Task<T> Call<T>(this CallField<Nothing, T> field, TimeSpan? timeout = null, CancellationToken cancel = default) => field.Call(default, timeout, cancel);
+        public static Task<T> Call<T>(this CallField<Empty, T> field, TimeSpan? timeout = null, CancellationToken cancel = default) => field.Call(default, timeout, cancel);
     }
 }

@@ -30,7 +30,8 @@ namespace Otpd
         /// <summary>Whether all of the text matches.</summary>
         public bool Matches(string text)
         {
-            var todo = new Stack<int>(new[] { 0 });
+            var todo = new Stack<int>();
+            todo.Push(0);
             var seen = new HashSet<int>();
             for (int at = 0, before = NoCharacter; todo.Count > 0; at += before > 0xffff ? 2 : 1)
             {

@@ -46,8 +46,7 @@ namespace Otpd
             Parents = string.Join(", ", Schema.Texts(j["parents"]));
             Fields = j["fields"]!.Items.Select((f, i) => new FieldSpec(f, i)).ToArray();
             numbered = Fields.ToDictionary(f => (long)f.Number);
-            string[] ancestors = Schema.Texts(j["is"]);
-            Declared = Fields.ToDictionary(f => $"{ancestors[f.Number >> 14 << 4 | f.Number >> 6 & 15]}.{f.Name}");
+            Named = Fields.ToDictionary(f => f.Name);
         }
 
         public string Name { get; }
@@ -57,8 +56,7 @@ namespace Otpd
         /// <summary>Including the inherited ones, ascending by number.</summary>
         public FieldSpec[] Fields { get; }
 
-        /// <summary>The fields by <c>Class.Field</c>, with the class that declares them. Their numbers can differ from one child to another.</summary>
-        public Dictionary<string, FieldSpec> Declared { get; }
+        public Dictionary<string, FieldSpec> Named { get; }
 
         public FieldSpec? Find(long number) => numbered.TryGetValue(number, out var f) ? f : null;
     }

@@ -1,7 +1,6 @@
 #nullable enable
 using System;
 using System.IO;
-using System.Linq;
 using System.Net;
 using System.Net.Http;
 using System.Net.Sockets;
@@ -26,7 +25,6 @@ namespace Otpd
         private const int Established = 2;
 
         private readonly Client game;
-        private readonly Classes classes;
         private readonly Gate gate;
         private readonly Grids grids = new();
         private readonly Latest latest;
@@ -39,15 +37,17 @@ namespace Otpd
             this.game = game;
             Loop = new Loop(error => game.OnError(error));
             Line = new Line(Loop, this);
-            classes = new Classes(schema);
+            Classes = new Classes(schema);
             gate = new Gate(Loop);
             latest = new Latest(Line);
-            View = new View(classes, Loop, (bound, id) => make(new Origin(this, bound, id)));
+            View = new View(Classes, Loop, (bound, id) => make(new Origin(this, bound, id)));
             Writes = new Writes(Line, Loop, Requests, gate, grids, latest);
-            Calls = new Calls(Line, Loop, Requests, gate, classes);
+            Calls = new Calls(Line, Loop, Requests, gate, Classes);
             Interests = new Interests(Line, Loop, Requests, gate, View);
             View.BindUberDogs();
         }
+
+        public Classes Classes { get; }
 
         public Loop Loop { get; }
 
@@ -119,7 +119,7 @@ namespace Otpd
 
         public void Hello()
         {
-            if (classes.Server != classes.Own) Adopt(classes.Own); // this server may have another schema than the last one
+            if (Classes.Server != Classes.Own) Adopt(Classes.Own); // this server may have another schema than the last one
             Greet(false);
         }
 
@@ -209,7 +209,7 @@ namespace Otpd
         {
             int reads = Reads.Token | Reads.Successor | Reads.Moving | Reads.JsonSchema | Reads.SchemaChanges | Reads.Patches | Reads.LongerTypes
                 | Reads.LatestBatch | (game.HearsDraining ? Reads.Draining : 0);
-            Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
+            Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(Classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
         }
 
         private void HearSchema(string text)
@@ -220,7 +220,7 @@ namespace Otpd
                 return;
             }
             var server = new Schema(text);
-            if (Compatibility.Difference(server, classes.Own) is { } difference)
+            if (Compatibility.Difference(server, Classes.Own) is { } difference)
             {
                 Close(new ServerException($"The server's schema is incompatible with the client's: {difference}", 0, Reasons.Schema));
                 return;
@@ -231,7 +231,7 @@ namespace Otpd
 
         private void Adopt(Schema server)
         {
-            classes.Adopt(server);
+            Classes.Adopt(server);
             View.BindUberDogs();
         }
 

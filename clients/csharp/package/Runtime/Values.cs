@@ -24,7 +24,7 @@ namespace Otpd
     }
 
     /// <summary>The argument or result of an event or call that has none.</summary>
-    public readonly struct Nothing { }
+    public readonly struct Empty { }
 
     /// <summary>The value of an input field: inputs that the server has not confirmed. A <see cref="Predictor{TValue,TInput}"/> sets it.</summary>
     public readonly struct InputWindow<T>
