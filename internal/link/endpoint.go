@@ -85,10 +85,13 @@ func (e Endpoint) HostPort() string { return net.JoinHostPort(e.Host, strconv.It
 
 // String returns what ParseEndpoints reads.
 func (e Endpoint) String() string {
-	if e.Scheme == "" {
+	switch {
+	case e.Scheme == "":
 		return e.HostPort()
+	case e.Query == "":
+		return e.Scheme + "://" + e.HostPort()
 	}
-	return strings.TrimSuffix(e.Scheme+"://"+e.HostPort()+"?"+e.Query, "?")
+	return e.Scheme + "://" + e.HostPort() + "?" + e.Query
 }
 
 // JoinEndpoints is the reverse of ParseEndpoints.

@@ -59,6 +59,7 @@ func FuzzRenameMember(f *testing.F) {
 
 func FuzzParseEndpoints(f *testing.F) {
 	f.Add(":7198, tcp://[::1]:7200?resume&tag=op,tls://example.com:0")
+	f.Add("tcp://:1?resume=?")
 	f.Fuzz(func(t *testing.T, text string) {
 		if all, err := ParseEndpoints(text); err == nil {
 			again, err := ParseEndpoints(JoinEndpoints(all))
