@@ -167,8 +167,11 @@ func (g Group) Members(ctx context.Context) ([]do.ID, error) {
 
 // Count returns the number of members.
 func (g Group) Count(ctx context.Context) (int, error) {
-	members, err := g.Members(ctx)
-	return len(members), err
+	group, err := g.row(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return ai.Count[GroupMember](ctx, g.r, ai.Where("GroupID", "=", group.ID))
 }
 
 // Of returns the groups of which an account is a member, in no particular order.

@@ -255,6 +255,14 @@ func (p *Page) Until(js string) {
 	}, patience, 10*time.Millisecond, "%s: %v", js, &last)
 }
 
+// Screenshot returns a PNG of the page. Only Chromium makes one.
+func (p *Page) Screenshot() []byte {
+	p.b.t.Helper()
+	var shot struct{ Data []byte }
+	require.NoError(p.b.t, p.b.ask(p.id, "Page.captureScreenshot", map[string]any{}, &shot))
+	return shot.Data
+}
+
 // Key presses or releases a key, by its code, such as ArrowUp or KeyW.
 func (p *Page) Key(code string, down bool) {
 	p.b.t.Helper()

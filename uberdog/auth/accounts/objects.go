@@ -28,6 +28,8 @@ type Objects func(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 // ErrObjects is wrapped by errors about a place that Objects must not return.
 var ErrObjects = errors.New("an account's object has an id, this process as its AI and the session as its owner")
 
+func ownPlace(p ai.Place) bool { return !p.ID.IsZero() && p.AI.IsZero() && p.Owner.IsZero() && !p.NoAI }
+
 // Pauses between attempts to activate an object that the previous session still has.
 const (
 	firstLook = 10 * time.Millisecond
@@ -44,7 +46,7 @@ func (s *service) activateObjects(ctx context.Context, a *account, session do.Ch
 		return nil, fmt.Errorf("accounts: objects of %s: %w", a.name, err)
 	}
 	for i, p := range places {
-		if p.ID.IsZero() || !p.AI.IsZero() || !p.Owner.IsZero() || p.NoAI {
+		if !ownPlace(p) {
 			return nil, fmt.Errorf("accounts: objects of %s: %w: number %d", a.name, ErrObjects, i)
 		}
 	}

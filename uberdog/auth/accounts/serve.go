@@ -104,6 +104,7 @@ func (c Config) validate() error {
 type AuthUD struct {
 	auth.Auth
 	*service
+	repo *ai.Repository
 }
 
 // Register registers the behaviour that serves Auth. The class itself is registered by auth.Register.
@@ -115,7 +116,7 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accounts: serve: %w", err)
 	}
-	u := &AuthUD{service: s}
+	u := &AuthUD{service: s, repo: r}
 	s.store, s.sessions = &accountRows{r}, &clusterSessions{r}
 	s.locks.wait = r.Elsewhere
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
