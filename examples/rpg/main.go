@@ -1,0 +1,69 @@
+// Command rpg is a small online role-playing game, with one file for each recipe of docs/games/recipes.md.
+// Run it, and open http://127.0.0.1:7198. The server decides everything: clients send inputs and calls, and cannot move a hero.
+package main
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"io/fs"
+	"math/rand/v2"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/groups"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+//go:embed page
+var files embed.FS
+
+func main() { server.Main((&game{slimes: 70}).program()) }
+
+// game is what all handlers share. The state of the world is in its objects, so it survives a restart of this program.
+type game struct {
+	slimes   int // how many live on the land; start sets the rest
+	repo     *ai.Repository
+	accounts *accounts.AuthUD
+	realm    *RealmUD
+	rand     *rand.Rand
+}
+
+func (g *game) program() server.Game {
+	page, _ := fs.Sub(files, "page") // the name is valid
+	return server.Game{Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page}
+}
+
+func (g *game) classes(r *do.Registry) error {
+	return errors.Join(
+		auth.Register(r), accounts.Register(r), groups.Register(r),
+		r.Class(Land{}), r.Class(Room{}), r.Class(Loot{}), r.Class(Letter{}), r.UberDOG(realmID(), Realm{}, false),
+		r.Behave(func() *RealmUD { return &RealmUD{game: g} }),
+		r.Behave(func() *HeroAI { return &HeroAI{game: g, past: ai.History[Spot]{Between: between}} }),
+		r.Behave(func() *SlimeAI { return &SlimeAI{past: ai.History[Spot]{Between: between}} }),
+	)
+}
+
+func (g *game) start(repo *ai.Repository) (err error) {
+	g.repo, g.rand = repo, rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
+	if g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true}); err != nil {
+		return err
+	}
+	repo.Tick(100*time.Millisecond, g.tick)
+	repo.Every(time.Second, g.spawnSlimes)
+	repo.Every(time.Second, g.matchDuels)
+	g.realm = &RealmUD{}
+	return uberdog.Serve(repo, realmID(), g.realm)
+}
+
+// restore creates the land, at the first start and after it was lost with a daemon.
+func restore(ctx context.Context, repo *ai.Repository) error {
+	if ai.Find[Land](repo, landID()) != nil {
+		return nil
+	}
+	return repo.CreateWait(ctx, &Land{Ground: ground}, ai.Place{ID: landID()})
+}

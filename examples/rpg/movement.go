@@ -1,0 +1,96 @@
+package main
+
+import (
+	"math"
+	"time"
+
+	"github.com/otpd/otpd/do"
+)
+
+// Land is 80 by 80 m. A player sees the cells around the hero.
+type Land struct {
+	do.Object
+	Ground do.Grid `do:"required,broadcast,grid"`
+}
+
+func landID() do.ID { return do.WellKnown(1) }
+
+var ground = do.Grid{Start: 100, Cols: 8, Rows: 8, Cell: 10, Radius: 2, Hysteresis: 1}
+
+func onLand(s Spot) do.Location {
+	zone, _ := ground.ZoneAt(s.X, s.Y)
+	return do.Location{Parent: landID(), Zone: zone}
+}
+
+// Spot is where something was, and when.
+type Spot struct {
+	X, Y float64 `do:"as=int16,scale=100"`
+	At   time.Time
+}
+
+// Stick is what the player presses during one step.
+type Stick struct {
+	X, Y int8      `do:"min=-1,max=1"`
+	Fire bool      // in the direction Aim
+	Aim  float64   `do:"as=int16,scale=1000"` // radians
+	Seen time.Time // the time at which the others were drawn
+}
+
+// Body is everything that Step reads and changes.
+type Body struct {
+	X, Y   float64   `do:"as=int16,scale=100"`
+	At     time.Time // for the smoothers of other players
+	Input  uint32    // the number of the last input: otpd sets it
+	Reload uint8     // steps until the next shot
+	Inside bool      // in a Room, whose walls are closer
+}
+
+const reloadSteps = 10
+
+// Step is one thirtieth of a second, at 6 m/s. page/play.js has the same function.
+func Step(b Body, in Stick) Body {
+	speed, wall := 0.2, 39.0
+	if in.X != 0 && in.Y != 0 {
+		speed = 0.14
+	}
+	if b.Inside {
+		wall = 11
+	}
+	b.X = min(max(b.X+float64(in.X)*speed, -wall), wall)
+	b.Y = min(max(b.Y+float64(in.Y)*speed, -wall), wall)
+	if b.Reload > 0 {
+		b.Reload--
+	} else if in.Fire {
+		b.Reload = reloadSteps
+	}
+	return b
+}
+
+// OnStick runs once for each input, in order, and at most 30 times a second.
+func (h *HeroAI) OnStick(in Stick) error {
+	h.Body = Step(h.Body, in)
+	h.Body.At = h.game.repo.Now()
+	h.past.Add(h.Body.At, h.spot())
+	if h.Body.Reload == reloadSteps {
+		return h.shoot(in.Aim, in.Seen)
+	}
+	return h.pickUp()
+}
+
+// teleport puts the hero somewhere else. The client's prediction corrects itself.
+func (h *HeroAI) teleport(to do.Location, x, y float64) error {
+	h.Body.X, h.Body.Y, h.Body.At, h.Body.Inside = x, y, h.game.repo.Now(), to.Parent != landID()
+	h.past.Add(h.Body.At, h.spot())
+	return h.Move(to)
+}
+
+func (h *HeroAI) spot() Spot { return Spot{h.Body.X, h.Body.Y, h.Body.At} }
+
+func distance(a, b Spot) float64 { return math.Hypot(a.X-b.X, a.Y-b.Y) }
+
+func between(a, b Spot, f float64) Spot { return Spot{a.X + (b.X-a.X)*f, a.Y + (b.Y-a.Y)*f, b.At} }
+
+// toward returns the spot at some distance in a direction.
+func (s Spot) toward(angle, d float64) Spot {
+	return Spot{s.X + math.Cos(angle)*d, s.Y + math.Sin(angle)*d, s.At}
+}
