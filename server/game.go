@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"sync"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -24,7 +25,7 @@ type Game struct {
 	// Start runs after the program has joined and before any handler. It serves UberDOGs and starts ticks, and cannot wait for answers.
 	Start func(repo *ai.Repository) error
 	// Restore is a handler that creates what is missing from the world. It runs after Start, and again when objects were lost with a
-	// daemon. If it fails, the error is logged and it is repeated after a pause.
+	// daemon. A single whole server lets players in when its first run has returned. If it fails, the error is logged and it is repeated after a pause.
 	Restore func(ctx context.Context, repo *ai.Repository) error
 	// Page has the files that a whole server serves at its port for clients, beside /otpd.js. index.html is the page at /.
 	Page fs.FS
@@ -63,7 +64,16 @@ func (g Game) registry() (*do.Registry, error) {
 func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
 	cfg := g.AI
 	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = at.Registry, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
-	cfg.Name, cfg.Restore, cfg.RestoreAtStart = cmp.Or(cfg.Name, g.Name), g.Restore, true
+	cfg.Name, cfg.RestoreAtStart = cmp.Or(cfg.Name, g.Name), true
+	var first sync.Once
+	cfg.Restore = func(ctx context.Context, repo *ai.Repository) error {
+		defer first.Do(func() { ready(repo) })
+		_, _ = repo.IsActive(ctx, do.WellKnown(1)) // any answer shows that the cluster has heard what Start did
+		if g.Restore == nil {
+			return nil
+		}
+		return g.Restore(ctx, repo)
+	}
 	if cfg.Instance.IsZero() {
 		cfg.Role = cmp.Or(cfg.Role, g.Name)
 	}
@@ -80,7 +90,6 @@ func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 			return fmt.Errorf("start: %w", err)
 		}
 	}
-	ready(repo)
 	return repo.Run(ctx)
 }
 

@@ -273,7 +273,7 @@ func (ws *writes) follow(w *Write, list []earlier) {
 	for _, e := range list {
 		f := follower{Write: w, depends: e.depends}
 		switch {
-		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil):
+		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)):
 			if f.named = ws.s.Shards.Known(lead.ID) && (e.depends || !e.behind); f.named {
 				w.After = append(w.After, wire.Earlier{DO: e.Lead().ID})
 				if e.depends {

@@ -29,6 +29,9 @@ func (s *Shards) at(p do.Partition) *partitionInfo {
 // Known reports whether the State of an object has answered AskShard, and so understands version 2 of the bus protocol.
 func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
 
+// awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
+func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
+
 // Of returns a partition that stands for the shard of an object.
 func (s *Shards) Of(id do.ID) do.Partition {
 	if p := s.at(id.Partition()); p.known {

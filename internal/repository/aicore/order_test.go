@@ -113,3 +113,14 @@ func TestStateThatHasNotAnsweredIsSentNothingNew(t *testing.T) {
 		require.Empty(t, x.one().(*wire.Bundle).After)
 	}
 }
+
+// Sent at once, the second write could not name the first, and a refusal of both would let it run again first.
+func TestHandlerWaitsWhileItsShardIsUnknown(t *testing.T) {
+	x, _, _, _ := twoShards(t)
+	purse := x.made("Purse", Place{Partition: 4})
+	x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
+	second := x.do(func(context.Context) error { x.find(purse).Gold++; return nil })
+	x.accept(x.one())
+	x.accept(x.one())
+	require.NoError(t, *second)
+}

@@ -359,7 +359,7 @@ func (v *view) frame(f wire.Frame) {
 // holds notes the present state of a handle. A refused change leaves it as it was.
 func (v *view) holds(f *wire.ClientInterestDone) {
 	a, ok := v.adds[f.Context]
-	if !ok || refused(f.Code) || v.open[f.Handle] > f.Context {
+	if !ok || refused(f.Code) || v.open[f.Handle]&^wire.ContextReopening > f.Context&^wire.ContextReopening {
 		return
 	}
 	if v.open[f.Handle] = f.Context; a.removed {
