@@ -63,11 +63,12 @@ type Agent struct {
 	grace time.Duration
 
 	// Sent by other goroutines, received by run.
-	opened chan *peer
-	input  chan timed
-	orders chan func()
-	ended  chan struct{} // closed when nothing is received any more
-	closed chan error    // the error that ended the listener
+	opened  chan *peer
+	input   chan timed
+	polling polling
+	orders  chan func()
+	ended   chan struct{} // closed when nothing is received any more
+	closed  chan error    // the error that ended the listener
 
 	stats   atomic.Pointer[Stats]
 	schema  atomic.Pointer[do.Schema] // the State's, nil before it has one
@@ -85,10 +86,11 @@ type Agent struct {
 	flushed time.Time
 	owes    bool // there was output when it was last to be flushed
 	pace    pace
-	ticking bool // the last flush was for a tick, and so does not count for the pace
-	slot    int  // slot of the last flush
-	turn    int  // how often all slots were flushed
-	counted int  // ticks since the counters were published
+	inputs  inputPace // of input
+	ticking bool      // the last flush was for a tick, and so does not count for the pace
+	slot    int       // slot of the last flush
+	turn    int       // how often all slots were flushed
+	counted int       // ticks since the counters were published
 }
 
 // timed is an input and the time at which it came.
@@ -112,7 +114,7 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 	a := &Agent{
 		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state,
 		opened: make(chan *peer), input: make(chan timed, inputQueue), orders: make(chan func()), ended: make(chan struct{}), closed: make(chan error, 1),
-		peers: map[do.ID]*peer{}, pace: newPace(cfg.FlushMost),
+		peers: map[do.ID]*peer{}, pace: newPace(cfg.FlushMost), polling: polling{inputs: make(chan polledInputs, inputQueue/most)},
 	}
 	a.stats.Store(&Stats{})
 	a.SetPerAddress(cfg.PerAddress)
@@ -158,6 +160,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	stop()
 	a.shutdown()
 	err = errors.Join(err, a.cfg.Listener.Close())
+	if a.polling.poller != nil {
+		a.polling.poller.Close()
+	}
 	a.wg.Wait()
 	a.part.Leave()
 	return err
@@ -170,6 +175,8 @@ func (a *Agent) loop(ctx context.Context) error {
 	defer tick.Stop()
 	flush := time.NewTimer(time.Hour)
 	defer flush.Stop()
+	input, rested := a.input, time.NewTimer(time.Hour) // input is nil while it is gathered
+	defer rested.Stop()
 	others := link.NewYielder()
 	defer others.Close()
 	for {
@@ -186,9 +193,18 @@ func (a *Agent) loop(ctx context.Context) error {
 		case p := <-a.opened:
 			a.tick(time.Now())
 			a.open(p)
-		case in := <-a.input:
+		case in := <-input:
+			now := time.Now()
+			a.tick(now)
+			if rest := a.inputs.after(a.take(in), now); rest > 0 && len(a.input) == 0 {
+				input = nil
+				rested.Reset(rest)
+			}
+		case <-rested.C:
+			input = a.input
+		case in := <-a.polling.inputs:
 			a.tick(time.Now())
-			a.take(in)
+			a.takePolled(in)
 		case order := <-a.orders:
 			a.tick(time.Now())
 			order()
@@ -234,6 +250,10 @@ func (a *Agent) catchUp(others *link.Yielder) error {
 	a.tick(time.Now())
 	for n := len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; n -= most { // each reader may wait with one
 		a.take(<-a.input)
+		a.route()
+	}
+	for range len(a.polling.inputs) {
+		a.takePolled(<-a.polling.inputs)
 		a.route()
 	}
 	runtime.Gosched() // lets the States run if there is only one processor
@@ -289,19 +309,19 @@ func (a *Agent) tick(now time.Time) {
 // most is how many inputs are handled before their effects are routed and flushed.
 const most = 256
 
-// take handles in, and up to most inputs behind it.
-func (a *Agent) take(in timed) {
+// take handles in, and up to most inputs behind it. It returns their number.
+func (a *Agent) take(in timed) int {
 	now := time.Now()
-	for n := 0; ; n++ {
+	for n := 1; ; n++ {
 		a.latency.Observe(now.Sub(in.at))
 		a.step(in.m)
-		if n == most {
-			return
+		if n > most {
+			return n
 		}
 		select {
 		case in = <-a.input:
 		default:
-			return
+			return n
 		}
 	}
 }
@@ -492,7 +512,7 @@ func (a *Agent) open(p *peer) {
 		Session: p.id, Remote: p.conn.RemoteAddr().String(), Local: p.conn.LocalAddr().String(), Datagrams: p.conn.Datagrams(),
 		Token: token, Carrier: link.Carrier(p.conn),
 	}})
-	a.wg.Go(p.read)
+	p.startReading()
 	if p.conn.Datagrams() {
 		a.wg.Go(p.readDatagrams)
 	}

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -186,4 +187,19 @@ func TestLateTimersDoNotSlowFlushesDown(t *testing.T) {
 		now = now.Add(a.flush(now))
 	}
 	require.InDelta(t, flushMost/flushSlot, flushes, 2)
+}
+
+func TestInputIsGatheredOnlyWhileThereIsMuch(t *testing.T) {
+	var p inputPace
+	now := time.Unix(1, 0)
+	restAt := func(perSecond int) (rest time.Duration) {
+		for range 3 {
+			now = now.Add(paceWindow)
+			rest = p.after(perSecond/int(time.Second/paceWindow), now)
+		}
+		return rest
+	}
+	require.Zero(t, restAt(inputAtOnce/2))
+	require.Equal(t, inputRest, restAt(inputAtOnce*2*runtime.GOMAXPROCS(0)))
+	require.Zero(t, restAt(inputAtOnce/2))
 }

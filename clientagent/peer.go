@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// peer is the shell's side of a connection. One goroutine reads the stream, one reads datagrams, and one writes what the agent does not write
+// peer is the shell's side of a connection. The poller or a goroutine reads the stream, one reads datagrams, and one writes what the agent does not write
 // itself, from when there is any.
 type peer struct {
 	// What each delivery uses comes first, so that it shares a cache line.
@@ -32,6 +32,8 @@ type peer struct {
 	ended  context.Context // done when the connection is closed
 	closed context.CancelFunc
 	reads  chan struct{} // closed when the reader of the stream has ended
+	pinged bool          // Owned by the reader of the stream. See pingPage.
+	paused atomic.Bool   // the poller does not read it until there is credit
 
 	returned atomic.Pointer[do.ID] // the session that its client came back to
 }
@@ -40,6 +42,7 @@ func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {
 	p := &peer{a: a, id: id, conn: conn, reads: make(chan struct{})}
 	// QUIC only takes the bytes over. A write to TCP does all the work, which other cores should do if there are some.
 	p.direct = !link.OverTCP(link.Carrier(conn)) || runtime.GOMAXPROCS(0) <= 2
+	p.w.honest = link.Carrier(conn) == "websocket"
 	p.ended, p.closed = context.WithCancel(context.Background())
 	p.w.wake = make(chan struct{}, 1)
 	return p
@@ -58,29 +61,35 @@ func (p *peer) session() do.ID {
 func (p *peer) read() {
 	defer close(p.reads)
 	r := link.NewReader(p.conn, p.a.cfg.maxFrame())
-	for pinged := false; ; {
+	for {
 		b, err := r.Next()
-		if !pinged && hasHeartbeat(b) { // not earlier: pongs must not keep a connection without a session open
-			pinged = true
-			p.pingPage()
-		}
+		p.pingPage(b)
 		if len(b) > 0 && !p.post(&wire.SessionFrames{Session: p.id, Bytes: b}) {
 			return
 		}
 		if err != nil {
-			var closed *link.ClosedError
-			goodbye := errors.As(err, &closed) && closed.Goodbye()
-			p.post(&wire.SessionClosed{Session: p.id, Reason: err.Error(), Goodbye: goodbye})
+			p.post(p.closedBy(err))
 			return
 		}
 	}
 }
 
+// closedBy returns the input for the error that has ended the stream.
+func (p *peer) closedBy(err error) *wire.SessionClosed {
+	closed, ok := errors.AsType[*link.ClosedError](err)
+	return &wire.SessionClosed{Session: p.id, Reason: err.Error(), Goodbye: ok && closed.Goodbye()}
+}
+
 // pingEvery is how often a quiet page is asked for a sign of life. Two intervals and a round trip have to fit into quietAfter.
 const pingEvery = 2 * time.Second
 
-// pingPage lets the pongs of a page's WebSocket count as heartbeats, so that a player in a hidden tab is not away.
-func (p *peer) pingPage() {
+// pingPage lets the pongs of a page's WebSocket count as heartbeats, so that a player in a hidden tab is not away. It starts with the first
+// heartbeat among the frames: pongs must not keep a connection without a session open.
+func (p *peer) pingPage(frames []byte) {
+	if p.pinged || !hasHeartbeat(frames) {
+		return
+	}
+	p.pinged = true
 	every := pingEvery
 	if limit := p.a.cfg.Heartbeat; limit > 0 {
 		every = min(every, limit/3)
@@ -102,16 +111,22 @@ func hasHeartbeat(b []byte) bool {
 
 // post passes an input to the agent as soon as there is credit. It returns false if the session has ended.
 func (p *peer) post(b wire.Body) bool {
-	if p.a.cfg.Director.Held(do.Session(p.session())) {
-		_, frames := b.(*wire.SessionFrames)
-		for !p.credit() {
-			// The agent does not read, so the client is not to blame for its silence (rule 99).
-			if p.ended.Err() != nil || frames && !p.give(&wire.SessionFrames{Session: p.id}) {
-				return false
-			}
+	_, frames := b.(*wire.SessionFrames)
+	return (!p.held() || p.awaitCredit(frames)) && p.give(b)
+}
+
+// held reports whether a receiver of the session's messages is overloaded.
+func (p *peer) held() bool { return p.a.cfg.Director.Held(do.Session(p.session())) }
+
+// awaitCredit returns false if the session ends before there is credit. The agent does not read meanwhile, so a client that is alive is not
+// to blame for its silence (rule 99).
+func (p *peer) awaitCredit(alive bool) bool {
+	for !p.credit() {
+		if p.ended.Err() != nil || alive && !p.give(&wire.SessionFrames{Session: p.id}) {
+			return false
 		}
 	}
-	return p.give(b)
+	return true
 }
 
 // credit waits for credit. It returns false if there is none after a while, or if the session has ended.
@@ -181,6 +196,7 @@ type writer struct {
 	wake      chan struct{}
 	unwritten atomic.Int64 // bytes, including those that are being written
 	directly  int          // Owned by Agent.Run. Bytes written by direct since the writer was used.
+	honest    bool         // TryWrite buffers no more than Write, so direct needs no limits
 
 	mu     sync.Mutex
 	stream []byte // This and all fields below are guarded by mu.
@@ -204,7 +220,7 @@ const (
 // sessions get a few bytes at a time, and waking a goroutine for them is more expensive than the write.
 func (w *writer) direct(conn link.Conn, o *Out) bool {
 	n := len(o.Stream)
-	if n == 0 || n > directOnce || w.directly+n > directMost || len(o.Ends) > 0 || o.Close || w.unwritten.Load() > 0 || !conn.TryWrite(o.Stream) {
+	if much := !w.honest && (n > directOnce || w.directly+n > directMost); n == 0 || much || len(o.Ends) > 0 || o.Close || w.unwritten.Load() > 0 || !conn.TryWrite(o.Stream) {
 		w.directly = 0
 		return false
 	}

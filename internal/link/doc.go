@@ -25,7 +25,7 @@
 //
 // Rules for users of a Conn:
 //
-//   - One goroutine reads, one writes. Close may be called by anybody, and ends both.
+//   - One goroutine reads, or a [Poller] for many. One writes. Close may be called by anybody, and ends both.
 //   - Write takes whole frames and blocks while the peer does not read: the caller bounds what it holds meanwhile.
 //   - TryWrite may be called by another goroutine than Write; two that write at once come one behind the other.
 //   - What Read and ReceiveDatagram return belongs to the caller and is never touched again by the link.

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 
@@ -23,7 +25,15 @@ type promptWrites struct {
 	rest []byte // what the system had no room for
 	err  error  // the first one
 
-	raw syscall.RawConn // Set by begin. nil: writes are not prompt
+	closed bool
+	file   *os.File // of a detached socket that was attached again
+
+	detached atomic.Bool // see detach_linux.go
+	readable int         // Owned by the reader of a detached socket. Bytes that it may still read in this turn
+
+	// Set by begin.
+	conn *net.TCPConn
+	raw  syscall.RawConn // nil: writes are not prompt
 }
 
 // restMost is the most that is kept: more than one piece of a Write. TLS answers a client even if that does not read.
@@ -36,7 +46,7 @@ func (w *promptWrites) begin(c *net.TCPConn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if raw, err := c.SyscallConn(); err == nil && raw.Control(func(fd uintptr) { w.fd = fd }) == nil {
-		w.raw = raw
+		w.conn, w.raw = c, raw
 	}
 }
 
@@ -46,8 +56,13 @@ func (w *promptWrites) begun() bool { return w.raw != nil }
 // close ends all writes. The number of the file may be another connection's afterwards.
 func (w *promptWrites) close() {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.err = cmp.Or(w.err, net.ErrClosed)
+	file := w.file
+	if w.polled() && !w.closed && file == nil {
+		_ = unix.Close(int(w.fd))
+	}
+	w.err, w.closed = cmp.Or(w.err, net.ErrClosed), true
+	w.mu.Unlock()
+	_ = file.Close() // it waits for a flush, which needs mu; for nil it does nothing
 }
 
 // some writes until the system has no room, and returns what is left.
@@ -97,7 +112,14 @@ func (w *promptWrites) flush() error {
 	if w.flushed() {
 		return nil
 	}
-	if err := w.raw.Write(w.drain); err != nil {
+	raw, err := w.raw, error(nil)
+	if w.polled() {
+		raw, err = w.attach().SyscallConn()
+	}
+	if err == nil {
+		err = raw.Write(w.drain)
+	}
+	if err != nil {
 		return err
 	}
 	w.mu.Lock()

@@ -8,10 +8,11 @@ import (
 )
 
 // promptWrites exist on Linux only. Elsewhere each write waits.
-type promptWrites struct{ io.Writer }
+type promptWrites struct{ io.ReadWriter }
 
 func (*promptWrites) begin(*net.TCPConn) {}
 func (*promptWrites) begun() bool        { return false }
 func (*promptWrites) close()             {}
 func (*promptWrites) flushed() bool      { return true }
 func (*promptWrites) flush() error       { return nil }
+func (*promptWrites) polled() bool       { return false }

@@ -46,9 +46,21 @@ func (r *Reader) Next() ([]byte, error) {
 		if r.err != nil {
 			return r.last()
 		}
-		r.fill()
+		if !r.fill() {
+			return nil, nil
+		}
 	}
 }
+
+// errNothing says that a polled connection has no more to read now. Next then returns neither frames nor an error.
+var errNothing error = nothing{}
+
+// nothing is a temporary net.Error, after which crypto/tls goes on.
+type nothing struct{}
+
+func (nothing) Error() string   { return "nothing has come" }
+func (nothing) Timeout() bool   { return true }
+func (nothing) Temporary() bool { return true }
 
 // last returns the error that ended the stream with the bytes of the open frame.
 func (r *Reader) last() ([]byte, error) {
@@ -63,8 +75,8 @@ func (r *Reader) last() ([]byte, error) {
 	return b, err
 }
 
-// fill reads more data after buf. It never writes to memory of returned frames.
-func (r *Reader) fill() {
+// fill reads more data after buf. It never writes to memory of returned frames. It returns false for errNothing.
+func (r *Reader) fill() bool {
 	if cap(r.buf)-len(r.buf) < readChunk/8 {
 		grown := make([]byte, len(r.buf), len(r.buf)+max(readChunk, len(r.buf)))
 		copy(grown, r.buf)
@@ -72,12 +84,16 @@ func (r *Reader) fill() {
 	}
 	n, err := r.src.Read(r.buf[len(r.buf):cap(r.buf)])
 	r.buf = r.buf[:len(r.buf)+n]
+	if err == errNothing {
+		return false
+	}
 	if err != nil {
 		if scanErr := r.scan(); scanErr != nil {
 			err = scanErr
 		}
 		r.err = err
 	}
+	return true
 }
 
 // scan scans the new bytes. A frame is one value. An array or map adds its members to the values that are needed.

@@ -87,6 +87,9 @@ func (c *tcpConn) Read(p []byte) (int, error) {
 	if len(c.peeked) > 0 {
 		return takeFrom(&c.peeked, p), nil
 	}
+	if c.prompt.polled() {
+		return c.prompt.Read(p)
+	}
 	c.work.rest()
 	defer c.work.begin()
 	return c.TCPConn.Read(p)

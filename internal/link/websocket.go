@@ -44,6 +44,9 @@ type webSocketConn struct {
 	below net.Conn // what carries it
 	ended func()   // when it is closed; nil: nobody asks
 
+	polled  atomic.Pointer[Polled] // nil: Read waits
+	ponging atomic.Bool            // a goroutine is sending the pong of a polled connection
+
 	in    wsReader // Owned by the reader
 	early []byte   // Owned by the reader. What came behind the handshake
 
@@ -199,12 +202,24 @@ func (c *webSocketConn) ends(kind byte, err error) bool {
 	case kind == wsClose:
 		c.close(closedByPeer(c.in.control), wsNormal)
 	case kind == wsPing:
-		_ = c.frame(wsPong, c.in.control)
+		c.pong(c.in.control)
 		return false
 	default:
 		return false
 	}
 	return true
+}
+
+// pong answers a ping. A Poller must not wait for a peer that does not read, whose further pings stay unanswered meanwhile.
+func (c *webSocketConn) pong(p []byte) {
+	if c.polled.Load() == nil {
+		_ = c.frame(wsPong, p)
+	} else if !c.tryFrame(wsPong, p) && !c.ponging.Swap(true) {
+		go func(p []byte) {
+			_ = c.frame(wsPong, p)
+			c.ponging.Store(false)
+		}(slices.Clone(p))
+	}
 }
 
 // closedByPeer reads a close frame: a code and a text, or nothing.
@@ -273,7 +288,9 @@ func (c *webSocketConn) appendFrame(b []byte, kind byte, p []byte) []byte {
 }
 
 // TryWrite takes what it can give to the system without waiting.
-func (c *webSocketConn) TryWrite(p []byte) bool {
+func (c *webSocketConn) TryWrite(p []byte) bool { return c.tryFrame(wsBinary, p) }
+
+func (c *webSocketConn) tryFrame(kind byte, p []byte) bool {
 	switch {
 	case c.closed.Load() != nil:
 		return true // Read has told
@@ -286,7 +303,7 @@ func (c *webSocketConn) TryWrite(p []byte) bool {
 	}
 	buf := wsBuffers.Get().(*[]byte)
 	defer wsBuffers.Put(buf)
-	*buf = c.appendFrame((*buf)[:0], wsBinary, p)
+	*buf = c.appendFrame((*buf)[:0], kind, p)
 	_, _ = c.conn.Write(*buf) // after an error Read ends, too
 	if !c.prompt.flushed() {
 		go func() {
@@ -331,9 +348,16 @@ func (c *webSocketConn) goodbye(why *ClosedError, code uint16, deadline time.Tim
 	if len(text) > wsControlMax-2 { // a browser takes no half characters
 		text = strings.ToValidUTF8(text[:wsControlMax-2], "")
 	}
-	_ = c.below.SetDeadline(deadline) // for a Write that is stuck, too
+	var below interface {
+		io.Reader
+		SetDeadline(time.Time) error
+	} = c.below
+	if x := c.polled.Load(); x != nil {
+		below = x.closing()
+	}
+	_ = below.SetDeadline(deadline) // for a Write that is stuck, too
 	if err := c.frame(wsClose, append(binary.BigEndian.AppendUint16(nil, code), text...)); err == nil && !why.Remote {
-		_, _ = io.Copy(io.Discard, c.below)
+		_, _ = io.Copy(io.Discard, below)
 	}
 	_ = c.below.Close()
 	if c.ended != nil {

@@ -71,8 +71,8 @@ type Activity struct {
 	Refused           func(err error) // tells a waiting caller why it failed; nil if call is answered instead, or nobody waits
 }
 
-// changeHandler returns the run of the On method of a state field that has changed. Such runs come with every value of every
-// moving object, so those whose method takes no context, and cannot keep one, are reused.
+// changeHandler returns the run of the On method of a state field that has changed, or of an event. Such runs come with every
+// value and input of every moving object, so those whose method takes no context, and cannot keep one, are reused.
 func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Activity {
 	if o.Behaviour.TakesContext(f.Number) {
 		return &Activity{Object: o, Field: f, Arg: bytes.Clone(before), missed: n == missed}
@@ -88,7 +88,7 @@ func (o *Object) changeHandler(f *do.Field, before []byte, n news) *Activity {
 }
 
 // maxSpare is how many runs are kept for reuse.
-const maxSpare = 64
+const maxSpare = 256
 
 // recycle keeps a run for reuse.
 func (a *Activity) recycle() {

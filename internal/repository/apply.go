@@ -135,7 +135,9 @@ func (o *Object) Event(f *do.Field, arg []byte, from Caller) {
 		return
 	}
 	if seen {
-		o.runHandler(&Activity{Object: o, Field: f, Arg: bytes.Clone(arg), From: from, forAI: o.Runs && f.Keywords.Has(fields.AIRecv)})
+		a := o.changeHandler(f, arg, Live)
+		a.From, a.forAI = from, o.Runs && f.Keywords.Has(fields.AIRecv)
+		o.runHandler(a)
 	}
 	if owned {
 		o.s.Spawn(&Activity{Object: o, OwnerView: o.OwnerView, Field: f, Arg: bytes.Clone(arg), From: from})
@@ -258,6 +260,7 @@ func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
 	o.Instance, o.Behaviour = in, b
 	in.Attach(o.ID, o.Class, o.s)
 	o.s.byType.add(in.GoType(), o)
+	clear(o.s.found)
 	if o.s.port.Bundles() && !o.UberDOG {
 		o.Track()
 	}
@@ -378,6 +381,7 @@ func (o *Object) remove() {
 	delete(o.s.EverOwned, o)
 	if o.Instance != nil {
 		o.s.byType.remove(o.Instance.GoType(), o)
+		clear(o.s.found)
 		o.Instance.Detach()
 	}
 }

@@ -51,8 +51,9 @@ type State struct {
 	Builder       fields.MapBuilder
 
 	// Indexes of objects.
-	byType    index[reflect.Type] // those with a Go object
-	byZone    index[do.Location]  // those that an AI sees, by their confirmed location
+	byType    index[reflect.Type]        // those with a Go object
+	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
+	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
 	places    places
 	near      near
 	EverOwned objectSet // those that a client owns or has owned
@@ -112,7 +113,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Objects = make(map[do.ID]*Object)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
-	s.places = make(places)
+	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
@@ -233,22 +234,40 @@ func (s *State) Find(id do.ID) any {
 func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.Sorted(), want) }
 
 // FindAll returns the Go objects that do.As returns as a *T, in the order of their ids. Objects of other types cost nothing.
-func FindAll[T any](s *State) []*T { return useAs[T](ofType[T](s.byType)) }
+func FindAll[T any](s *State) []*T {
+	t := reflect.TypeFor[T]()
+	list, ok := s.found[t] // a game loop asks in each tick
+	if !ok {
+		list = ofType[T](s.byType)
+		s.found[t] = list
+	}
+	return useAs[T](list)
+}
 
 // useAs is useAll for objects that do.As returns as a *T.
 func useAs[T any](list []*Object) []*T {
 	var all []*T
-	for _, x := range useAll(list, func(any) bool { return true }) {
-		t, _ := do.As[T](x)
+	for _, o := range list {
+		if !o.findable() || o.hidden() {
+			continue
+		}
+		if all == nil {
+			all = make([]*T, 0, len(list))
+		}
+		o.use()
+		t, _ := do.As[T](o.Instance.Target())
 		all = append(all, t)
 	}
 	return all
 }
 
+// findable reports whether the object has a Go object that the game may find, unless it is hidden.
+func (o *Object) findable() bool { return !o.Gone && o.Instance != nil && !o.UberDOG && !o.Deferred }
+
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
 func useAll(list []*Object, want func(target any) bool) (out []any) {
 	for _, o := range list {
-		if o.Gone || o.Instance == nil || o.UberDOG || o.Deferred || !want(o.Instance.Target()) || o.hidden() {
+		if !o.findable() || !want(o.Instance.Target()) || o.hidden() {
 			continue
 		}
 		o.use()

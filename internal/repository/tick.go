@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -224,6 +225,7 @@ func (a *Activity) sendTick() {
 	a.findStrays()
 	ws := &a.s.Writes
 	writes, last, messages := splitByObject(a.take())
+	writes = slices.Grow(writes, len(a.used))
 	for o := range a.involved() {
 		if w := last[o]; w != nil {
 			ops, _ := o.TakeChanges() // a refusal is reported
