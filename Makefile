@@ -73,6 +73,6 @@ MUTANT ?=
 mutants:
 	@bash scripts/mutants.sh '$(MUTANT)'
 
-# performance measures all that docs/performance.md shows, into docs/performance. It wants a machine of its own.
+# performance measures all that docs/performance.md shows, and rewrites its tables. It wants a machine of its own.
 performance:
-	@bash scripts/performance.sh
+	go run ./bench -page docs/performance.md

@@ -32,7 +32,7 @@
 //			return nil
 //		})
 //
-//	  - Each object's changes are sent by themselves. An object that went meanwhile is skipped. If a value is refused, that object's changes
+//	  - Each object's changes are applied by themselves. An object that went meanwhile is skipped. If a value is refused, that object's changes
 //	    are undone, and the log has class, id and field, at most once in 10 s for each field. The rest of the tick counts, also if it returns
 //	    an error or panics. A tick never runs again.
 //	  - A tick cannot make gold. It changes db fields that are not latest, and inserts or removes rows,

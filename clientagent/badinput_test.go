@@ -313,8 +313,13 @@ func neverReads(t *testing.T, web bool) {
 			break
 		}
 	}
-	require.Equal(t, wire.ReasonSlow, ejected(t, slow.conn))
-	require.Eventually(t, func() bool { return w.agent.Stats().Sessions == 1 }, time.Minute, 5*time.Millisecond)
+	if !web { // the close frame of a WebSocket is stuck behind what the client has not read
+		require.Equal(t, wire.ReasonSlow, ejected(t, slow.conn))
+	}
+	require.Eventually(t, func() bool {
+		s := w.agent.Stats()
+		return s.Sessions == 1 && s.Ejects[wire.ReasonSlow] == 1
+	}, time.Minute, 5*time.Millisecond)
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+2 }, time.Minute, 5*time.Millisecond)
 	watcher.w.write(watcher.conn, &wire.ClientPing{T1: 1})
 	require.EqualValues(t, 1, wait[*wire.ClientPong](watcher).T1)

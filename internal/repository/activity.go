@@ -441,7 +441,11 @@ func (a *Activity) gather(o *Object) error {
 		return a.gatherLast(o)
 	}
 	ops, err := o.TakeChanges()
-	a.ops = append(a.ops, ops...)
+	if a.ops == nil {
+		a.ops = ops
+	} else {
+		a.ops = append(a.ops, ops...)
+	}
 	return err
 }
 

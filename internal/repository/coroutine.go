@@ -18,8 +18,8 @@ type coroutine struct {
 	dead  bool      // stopped: waiting fails at once
 }
 
-// maxIdle is how many idle coroutines are kept for reuse.
-const maxIdle = 64
+// maxIdle is how many idle coroutines are kept for reuse. Commits are answered in bursts of thousands, and a new coroutine has to grow its stack.
+const maxIdle = 4096
 
 // scheduler has the queue of what can run now, the coroutines, and the handlers that wait.
 type scheduler struct {

@@ -246,6 +246,7 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 		return ws.emitSingly(ops)
 	}
 	var sends []Op
+	w.Ops = slices.Grow(w.Ops, len(ops))
 	for _, p := range ops {
 		switch {
 		case p.Kind == OpSend:
@@ -309,7 +310,7 @@ func pairs(ops []Op) bool {
 // are not joined. A set of a new object becomes part of its creation. The joined set takes the place of the first, or, if
 // ops leave one by one, that of the last if a move follows it.
 func mergeSets(ops []Op, single bool) []Op {
-	if len(ops) < 2 {
+	if apart(ops) {
 		return ops
 	}
 	out := make([]Op, 0, len(ops))
@@ -333,6 +334,19 @@ func mergeSets(ops []Op, single bool) []Op {
 		}
 	}
 	return slices.DeleteFunc(out, func(p Op) bool { return p.Kind == opNone })
+}
+
+// apart reports whether there are few ops, and no two of them have the same object.
+func apart(ops []Op) bool {
+	const few = 8
+	for i := range ops {
+		for j := range i {
+			if i >= few || ops[i].Object == ops[j].Object {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // joins reports whether a following set can become part of the op.

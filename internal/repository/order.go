@@ -249,9 +249,10 @@ func (ws *writes) enlist(w *Write) {
 // without removes a write from a list that is in order.
 func without(list []*Write, w *Write) []*Write {
 	i, _ := slices.BinarySearchFunc(list, w.number, func(x *Write, n uint64) int { return cmp.Compare(x.number, n) })
-	if i > 0 || len(list) == 1 {
+	if i >= len(list)/2 {
 		return slices.Delete(list, i, i+1)
 	}
+	copy(list[1:], list[:i]) // writes are answered in about their order, and there may be thousands behind this one
 	list[0] = nil
 	return list[1:]
 }

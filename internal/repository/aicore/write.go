@@ -1,6 +1,8 @@
 package aicore
 
 import (
+	"slices"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
@@ -22,6 +24,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil, After: w.After}
+	b.Ops = slices.Grow(b.Ops, len(w.Ops))
 	var set map[*repository.Object]bool // the base of a patch is the value before the bundle
 	for i := range w.Ops {
 		p := &w.Ops[i]

@@ -27,7 +27,6 @@ type Commands struct {
 	Mixed   mixedCmd   `cmd:"" help:"Clients that walk over a grid of zones, chat, and call an AI."`
 	Floor   floorCmd   `cmd:"" help:"What this machine can do at all: copy, TCP, QUIC, an echo."`
 	Show    showCmd    `cmd:"" help:"Show, compare or draw what a command has saved."`
-	Targets targetsCmd `cmd:"" hidden:"" help:"What make performance measured against what is to be reached, as a table for a page."`
 	Server  serverCmd  `cmd:"" help:"Serve clients of other processes: print where as one line of JSON, then serve."`
 	Clients clientsCmd `cmd:"" help:"The clients of bench zone against a bench server."`
 }
@@ -150,16 +149,6 @@ func (c *showCmd) run(context.Context, *slog.Logger) error {
 		return nil
 	}
 	return c.print(r)
-}
-
-type targetsCmd struct {
-	Dir string `arg:"" type:"path" help:"Where make performance left its JSON."`
-}
-
-func (c *targetsCmd) run(context.Context, *slog.Logger) error {
-	text, err := targetTable(c.Dir)
-	fmt.Print(text)
-	return err
 }
 
 // ErrConfig is wrapped by every error about what a command is asked to do.

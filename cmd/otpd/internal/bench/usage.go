@@ -111,15 +111,9 @@ func thisMachine() Machine {
 	return m
 }
 
-// revision may be set by the linker, for builds that the go command does not stamp.
-var revision string
-
 // commit is the revision that this program was built from, with + behind it if the tree had changes; "unknown" when
 // the build did not stamp it.
 func commit() string {
-	if revision != "" {
-		return revision
-	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "unknown"
