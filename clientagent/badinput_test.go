@@ -318,7 +318,7 @@ func neverReads(t *testing.T, web bool) {
 	}
 	require.Eventually(t, func() bool {
 		s := w.agent.Stats()
-		return s.Sessions == 1 && s.Ejects[wire.ReasonSlow] == 1
+		return s.Sessions == 1 && len(s.Ejects) == 1 && s.Ejects[0].Reason == wire.ReasonSlow
 	}, time.Minute, 5*time.Millisecond)
 	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+2 }, time.Minute, 5*time.Millisecond)
 	watcher.w.write(watcher.conn, &wire.ClientPing{T1: 1})
