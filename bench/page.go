@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -154,13 +155,15 @@ func (all results) writePage(o *options) error {
 		if !between.Match(page) {
 			return fmt.Errorf("%s has no %q with its end", o.page, begin)
 		}
-		text := begin + part.table(part.rows).String() + "\n" + o.conditions(len(all[part.rows[0].name()])) + "\n<!-- end -->"
-		page = between.ReplaceAllLiteral(page, []byte(text))
-	}
-	if all.have(slices.Concat(grown, tickRows())...) {
-		if err := os.WriteFile(strings.TrimSuffix(o.page, ".md")+".svg", all.drawing(), 0o644); err != nil {
-			return err
+		text := begin + part.table(part.rows).String() + "\n" + o.conditions(len(all[part.rows[0].name()]))
+		if part.name == "tick" {
+			drawing := strings.TrimSuffix(o.page, ".md") + ".svg"
+			if err := os.WriteFile(drawing, all.drawing(), 0o644); err != nil {
+				return err
+			}
+			text += "\n\n![Cores in use over the number of players](" + filepath.Base(drawing) + ")"
 		}
+		page = between.ReplaceAllLiteral(page, []byte(text+"\n<!-- end -->"))
 	}
 	return os.WriteFile(o.page, page, 0o644)
 }
