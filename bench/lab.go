@@ -166,7 +166,7 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 		Measuring: func() {
 			for name, addr := range t.profiles {
 				if l.profile {
-					profiling.Go(func() { t.takeProfile(name, addr) })
+					profiling.Go(func() { t.takeProfiles(name, addr) })
 				}
 			}
 		},
@@ -259,14 +259,21 @@ func (t *trial) stop() (err error) {
 	return errors.Join(err, os.RemoveAll(t.dir))
 }
 
-func (t *trial) takeProfile(process, addr string) {
-	var b []byte
-	answer, err := http.Get(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", addr, t.time.Seconds()))
-	if err == nil {
-		defer answer.Body.Close()
-		b, err = io.ReadAll(answer.Body)
-	}
-	if err = errors.Join(err, os.WriteFile(t.path(t.name()+"-"+process+".pprof"), b, 0o644)); err != nil {
+// takeProfiles profiles the CPU during the measured time, and the heap at its end.
+func (t *trial) takeProfiles(process, addr string) {
+	base := t.path(t.name() + "-" + process)
+	if err := errors.Join(download(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%.0f", addr, t.time.Seconds()), base+".pprof"),
+		download("http://"+addr+"/debug/pprof/heap?gc=1", base+"-heap.pprof")); err != nil {
 		fmt.Println("no profile:", err)
 	}
+}
+
+func download(url, path string) error {
+	answer, err := http.Get(url)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	b, err := io.ReadAll(answer.Body)
+	return errors.Join(err, os.WriteFile(path, b, 0o644))
 }

@@ -36,7 +36,7 @@ func main() {
 	flag.StringVar(&o.page, "page", "", "Markdown file in which the tables are replaced whose rows were all measured")
 	flag.StringVar(&o.work, "work", filepath.Join(cache, "otpd-bench"), "directory for programs, Colyseus, logs and profiles")
 	flag.BoolVar(&o.built, "built", false, "use the programs that are in the work directory, such as those of another commit")
-	flag.BoolVar(&o.profile, "profile", false, "write CPU profiles of otpd's processes into the work directory")
+	flag.BoolVar(&o.profile, "profile", false, "write CPU and heap profiles of otpd's processes into the work directory")
 	flag.Parse()
 	log.SetFlags(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
