@@ -114,6 +114,7 @@ func TestTutorial(t *testing.T) {
 	first.Until("!" + overlay + ".hidden && /game.go:\\d+.*Scroe/.test(" + overlay + ".textContent)")
 	p.dev.says("Scroe")
 	require.Equal(t, 10, collectCoin(first))
+	require.NotContains(t, p.dev.out.String(), "node joined")
 	first.Until("me.here") // the same page, session and avatar
 	p.edit("game.go", "a.Scroe +=", "a.Score +=")
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"time"
 
@@ -149,7 +151,23 @@ func (s *session) compiled(b *build) {
 func (s *session) start(b *build) {
 	join := "file:" + filepath.Join(dataDir, daemon.JoinFile)
 	args := append([]string{"--join", join, "--dev", "--log-format=text", "--log-level=" + s.gameLogLevel}, s.Args...)
-	s.game, s.current, s.live = startChild(command(context.Background(), b.program, args...), s.Out, " INF ready game="), b, false
+	out := s.Out
+	if s.gameLogLevel != "debug" {
+		out = withoutBusLog{out}
+	}
+	s.game, s.current, s.live = startChild(command(context.Background(), b.program, args...), out, " INF ready game="), b, false
+}
+
+// withoutBusLog takes whole lines, and drops those in which the game reports joining and leaving the bus. Each save would print three.
+type withoutBusLog struct{ io.Writer }
+
+var busLog = regexp.MustCompile(`^\S+ INF (node \w+|ai: joined the cluster again) self=`)
+
+func (w withoutBusLog) Write(line []byte) (int, error) {
+	if busLog.Match(line) {
+		return len(line), nil
+	}
+	return w.Writer.Write(line)
 }
 
 func (s *session) joined(ctx context.Context) {
