@@ -112,6 +112,13 @@ const (
 	overlay    = "document.querySelector('#otpd-dev')"
 )
 
+// openWorld opens the page of the template world or vite, and waits for its avatar. It draws few frames, which software rendering makes costly.
+func openWorld(b *browser.Browser, url string) *browser.Page {
+	page := b.Open(url)
+	page.Until(ownAvatar + " && (window.requestAnimationFrame = frame => setTimeout(frame, 100))")
+	return page
+}
+
 // collectCoin steers to the nearest coin with key events, until the score changes. It returns the difference.
 func collectCoin(page *browser.Page) (gain int) {
 	page.Eval(`(async me => {
@@ -163,8 +170,8 @@ func TestTemplateVite(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "vite")
 	p.develop("otpd dev")
-	page := browser.Start(t).Open(p.url)
-	page.Until(ownAvatar)
+	p.dev.says("Vite is running")
+	page := openWorld(browser.Start(t), p.url)
 	require.Equal(t, 1, collectCoin(page))
 	p.edit("web/main.ts", "Collect the coins!", "Vite has reloaded")
 	page.Until("document.querySelector('#status').textContent === 'Vite has reloaded'")
@@ -184,8 +191,7 @@ func TestDevSurvivesMistakes(t *testing.T) {
 	// The settings of production must not be used.
 	p.edit("otpd.yaml", "per_address: 100", "db: postgres://127.0.0.1:1/production\ncert: missing.pem\nkey: missing.pem\nlisten: 127.0.0.1:1")
 	p.develop("otpd dev")
-	page := browser.Start(t).Open(p.url)
-	page.Until(ownAvatar)
+	page := openWorld(browser.Start(t), p.url)
 	page.Eval("window.me = "+ownAvatar+", 0", nil)
 	stillPlays := func(shown string) {
 		t.Helper()

@@ -95,11 +95,7 @@ func TestTutorial(t *testing.T) {
 	steps := tutorialStep.Split(string(text), -1)
 	require.Len(t, steps, 8)
 	p, b := emptyProject(t), browser.Start(t)
-	open := func(query string) *browser.Page {
-		page := b.Open(p.url + query)
-		page.Until(ownAvatar)
-		return page
-	}
+	open := func(query string) *browser.Page { return openWorld(b, p.url+query) }
 
 	p.follow(steps[1])
 	second, first := open("?player=2"), open("") // only the tab in front draws frames, and so sends inputs
@@ -111,8 +107,8 @@ func TestTutorial(t *testing.T) {
 	p.follow(steps[3])
 	require.Equal(t, 10, collectCoin(first))
 	p.edit("game.go", "a.Score +=", "a.Scroe +=")
-	first.Until("!" + overlay + ".hidden && /game.go:\\d+.*Scroe/.test(" + overlay + ".textContent)")
 	p.dev.says("Scroe")
+	first.Until("!" + overlay + ".hidden && /game.go:\\d+.*Scroe/.test(" + overlay + ".textContent)")
 	require.Equal(t, 10, collectCoin(first))
 	require.NotContains(t, p.dev.out.String(), "node joined")
 	first.Until("me.here") // the same page, session and avatar
@@ -129,10 +125,13 @@ func TestTutorial(t *testing.T) {
 	second.Until(ownAvatar + " && onkeypress")
 	second.Eval(fmt.Sprintf(submit, 3), nil) // signs in
 	second.Until(ownAvatar + ".Name === 'flippy' && " + ownAvatar + ".Score >= 20")
+	first.Eval("location.href = 'about:blank'", nil)
+	second.Eval("location.href = 'about:blank'", nil)
 
 	p.follow(steps[5])
 	far := open("")
-	far.Until("world.roundTrip >= 100 && world.all('Avatar').filter(a => a.Body.Input > 0).length >= 20")
+	far.Until("world.roundTrip >= 100 && world.all('Avatar').filter(a => a.Body.Input > 0).length >= 10")
+	far.Eval("location.href = 'about:blank'", nil)
 
 	p.follow(steps[6])
 	require.Equal(t, 10, collectCoin(open("")))

@@ -28,7 +28,7 @@ func runVite(ctx context.Context, p *page, out io.Writer) error {
 	}
 	if !exists(viteProgram) {
 		fmt.Fprintln(out, "Running npm install. The page opens when that is done.")
-		if output, err := command(ctx, "npm", "install", "--no-audit", "--no-fund").CombinedOutput(); err != nil {
+		if output, err := command(ctx, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund").CombinedOutput(); err != nil {
 			return failure("npm install has failed", output, err)
 		}
 	}
@@ -55,6 +55,7 @@ func runVite(ctx context.Context, p *page, out io.Writer) error {
 				_ = conn.Close() // it has carried nothing
 				look.Stop()
 				p.setFiles(proxyTo(free.addr))
+				fmt.Fprintln(out, "Vite is running.")
 			}
 		}
 	}
