@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
 )
 
 // report is a test that may fail, and what it says then.
@@ -156,4 +157,21 @@ func TestWhatFailsATest(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFailNowInAClientsHandler(t *testing.T) {
+	t.Parallel()
+	says := failure(t, func(t testing.TB) {
+		registry := do.NewRegistry()
+		require.NoError(t, registry.Class(Arena{}))
+		w := New(t, registry)
+		w.AI("game")
+		flippy := w.Client("flippy", w.LetIn)
+		w.Do(flippy, func(ctx context.Context) error {
+			require.NoError(t, flippy.Sleep(ctx, time.Second))
+			t.Fatalf("wrong")
+			return nil
+		})
+	})
+	require.Contains(t, says, "wrong")
 }

@@ -69,7 +69,7 @@ func (d *scheduler) Drain() {
 			c := d.take()
 			c.Run = r.start
 			d.enter(c)
-		default:
+		case r.resume != nil: // none is set in the entries before a handler that called Goexit, as a failing test does
 			d.enter(r.resume)
 		}
 	}
