@@ -359,7 +359,8 @@ func (v *view) frame(f wire.Frame) {
 // holds notes the present state of a handle. A refused change leaves it as it was.
 func (v *view) holds(f *wire.ClientInterestDone) {
 	a, ok := v.adds[f.Context]
-	if !ok || refused(f.Code) || v.open[f.Handle]&^wire.ContextReopening > f.Context&^wire.ContextReopening {
+	unknown := f.Code == wire.CodeNoParent && f.Text == "the parent is not known" // what a new session may not open yet
+	if !ok || refused(f.Code) || unknown || v.open[f.Handle]&^wire.ContextReopening > f.Context&^wire.ContextReopening {
 		return
 	}
 	if v.open[f.Handle] = f.Context; a.removed {
