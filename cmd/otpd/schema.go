@@ -27,6 +27,7 @@ type schemaCmd struct {
 	Import schemaImportCmd `cmd:"" help:"Print the Go types of a schema."`
 	TS     schemaTSCmd     `cmd:"" name:"ts" help:"Print the TypeScript types of a schema, for clients in browsers."`
 	CS     schemaCSCmd     `cmd:"" name:"cs" help:"Print the C# classes of a schema, for clients in Unity and .NET."`
+	GD     schemaGDCmd     `cmd:"" name:"gd" help:"Print the GDScript classes of a schema, for clients in Godot."`
 	Diff   schemaDiffCmd   `cmd:"" help:"Say what two schemas differ in; exit status 1 if they cannot live together."`
 	Hash   schemaHashCmd   `cmd:"" help:"Print the fingerprints of a schema, and the 32-bit hashes of Panda3D and Astron."`
 }

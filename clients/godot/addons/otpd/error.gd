@@ -1,0 +1,55 @@
+class_name OtpdError
+extends RefCounted
+## Why a request failed, or why a session ended.
+##
+## The generated script has all codes and reasons by name, as [code]Game.Code[/code] and [code]Game.Reason[/code]. The constants here are
+## those that the addon gives itself.
+
+const NO_OBJECT = 1
+const NO_FIELD = 4
+const CONSTRAINT = 6
+const DENIED = 11
+const TIMEOUT = 16
+const UNKNOWN = 18
+const OVERLOAD = 21
+const HANDLER = 22
+const CLOSED = 30
+const PLACE = 32
+
+## A sentence for people. If the game's server has refused a call, it is the text of its error.
+var message: String
+## Why a request failed. 0: the session has ended.
+var code: int
+## Why the session ended. 0: it has not, or its connection is lost.
+var reason: int
+## Set this on the error that your login function returns to have it run again, as after a failure of the network.
+var retry := false
+
+
+func _init(p_message: String, p_code := 0, p_reason := 0) -> void:
+	message = p_message
+	code = p_code
+	reason = p_reason
+	if message:
+		return
+	if code:
+		message = "The server refused the request with code %d." % code
+	elif reason:
+		message = "The server ended the session with reason %d." % reason
+	else:
+		message = "The connection to the server is lost."
+
+
+## Whether the request may have been carried out all the same. Check that before you repeat a payment.
+func is_unknown() -> bool:
+	return code in [17, UNKNOWN, 24] # Gone, LinkLost
+
+
+## Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the game.
+func _not_ready() -> bool:
+	# Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly
+	return code in [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33]
+
+
+func _to_string() -> String:
+	return message

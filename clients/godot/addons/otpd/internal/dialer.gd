@@ -1,0 +1,143 @@
+extends RefCounted
+## Where and when a session dials. Times are seconds. An address is a ws: or wss: URL that ends with a slash.
+
+## Attempts start this often, without waiting for earlier ones. After DIAL_HARD the interval grows to DIAL_RARELY.
+const DIAL_EVERY = 0.25
+const DIAL_HARD = 5.0
+const DIAL_RARELY = 2.0
+const PATIENCE = 10.0
+## How long a session dials only its own daemon before it also asks the others.
+const ELSEWHERE_AFTER = 3.0
+## WebSocketPeer closes a connection for a message that its buffer cannot hold, and a frame of the server can have 16 MiB.
+const BUFFER = (1 << 25) - 1
+const QUEUED_MESSAGES = 1 << 15
+
+
+class Link extends WebSocketPeer:
+	var url: String
+	var deadline: float
+
+
+var given: Array[String]
+var tls: TLSOptions
+## The game can log in again, so another daemon is of use to it.
+var roams := false
+## The daemon that has the session, or had the last one.
+var at := ""
+## Where a draining server has told its players to continue.
+var successor := ""
+## The daemons of the cluster.
+var others: Array[String]
+## The address of the next attempt, if one is likelier than the rest.
+var first := ""
+
+## Before the first session each address is tried once.
+var _once := false
+var _untried: Array[String]
+var _attempts: Array[Link]
+var _turn := 0
+var _last := ""
+var _began := 0.0
+var _wait := DIAL_EVERY
+var _next := 0.0
+
+
+## Normalizes a URL or host:port. Returns "" if it is neither.
+static func normalize(text: String) -> String:
+	text = text.strip_edges().get_slice("?", 0)
+	if not text.contains("://"):
+		# Only a development server has no certificate, and it serves only its own machine.
+		var host := text.get_slice(":", 0)
+		var local := host == "localhost" or (host.begins_with("127.") and host.is_valid_ip_address()) or text.begins_with("[::1]")
+		text = ("ws://" if local else "wss://") + text
+	if text.begins_with("http"):
+		text = "ws" + text.substr(4)
+	if text.get_slice("://", 0) not in ["ws", "wss"] or text.get_slice("/", 2).is_empty() or text.contains(" "):
+		return ""
+	return text.trim_suffix("/") + "/"
+
+
+## Resolves an address that the current daemon has named. A host:port keeps the scheme and the path.
+func beside(to: String) -> String:
+	if to.is_empty() or to.contains("/"):
+		return normalize(to)
+	var parts := at.split("/")
+	parts[2] = to
+	return normalize("/".join(parts))
+
+
+## Tries each of the given addresses once, from a time on.
+func begin(from: float) -> void:
+	_once = true
+	_untried = given.duplicate()
+	_untried.shuffle() # spreads players over the daemons
+	if successor:
+		_untried.append(successor)
+	_next = from
+
+
+## Whether there was no session yet, and no address is left.
+func exhausted() -> bool:
+	return _once and _untried.is_empty() and _attempts.is_empty()
+
+
+## Dials while a connection is needed. Returns one that has opened, or null. [param returns]: there is a session to return to.
+func poll(now: float, returns: bool) -> Link:
+	for link: Link in _attempts.duplicate():
+		link.poll()
+		var state := link.get_ready_state()
+		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
+			_attempts.erase(link)
+		if state == WebSocketPeer.STATE_OPEN:
+			return link
+	if now >= _next and not (_once and _untried.is_empty()):
+		_began = _began if _began else now
+		if now - _began > DIAL_HARD:
+			_wait = minf(2 * _wait, DIAL_RARELY)
+		_next = now + _wait * randf_range(0.5, 1.5)
+		_last = _where(now, returns)
+		_dial(_last, now)
+	return null
+
+
+## Ends the search: the session is at this address.
+func found(url: String) -> void:
+	if url != at:
+		successor = ""
+	at = url
+	first = ""
+	_once = false
+	stop()
+
+
+func stop() -> void:
+	_attempts.clear()
+	_began = 0
+	_wait = DIAL_EVERY
+
+
+func _dial(url: String, now: float) -> void:
+	var link := Link.new()
+	link.url = url
+	link.deadline = now + PATIENCE
+	link.inbound_buffer_size = BUFFER
+	link.outbound_buffer_size = BUFFER
+	link.max_queued_packets = QUEUED_MESSAGES
+	if link.connect_to_url(url, tls) == OK:
+		_attempts.append(link)
+
+
+func _where(now: float, returns: bool) -> String:
+	if _once:
+		return _untried.pop_back()
+	if first:
+		var likely := first
+		first = ""
+		return likely
+	if returns and not (roams and now - _began > ELSEWHERE_AFTER):
+		return at
+	# Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
+	_turn += 1
+	var all: Array = others if _turn % 2 == 0 and others else given + [successor if successor else at]
+	var rest := all.filter(func(url: String) -> bool: return url != _last) # by chance alone a dead one could get many in a row
+	return rest.pick_random() if rest else all[0]

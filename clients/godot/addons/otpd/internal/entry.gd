@@ -1,0 +1,51 @@
+extends RefCounted
+## What the client knows of one object.
+
+const Schema = preload("schema.gd")
+
+
+## Own writes of a field, or of the location, that are not answered yet.
+class Pending:
+	var count := 0
+	## The value without them.
+	var truth: Variant
+	## The server has sent that since its last answer.
+	var heard := false
+
+
+## The key of the location in [member pending].
+const LOCATION = &""
+
+## Null once it has left.
+var object: OtpdObject
+var kind: Schema.Kind
+var id: String
+## Its alias, or the negative id of an UberDOG.
+var ref: int
+var parent := ""
+var zone := 0
+## The three reasons to keep it.
+var seen := false
+var owned := false
+var declared := false
+## The game has been told of it.
+var entered := false
+var incarnation := 0
+var values: Dictionary[StringName, Variant]
+## Fields that this client may set beyond the schema.
+var granted: Array[StringName]
+var pending: Dictionary[StringName, Pending]
+## By field number, the last maps and lists that came on the stream. Patches apply to these.
+var bases: Dictionary[int, Variant]
+## The server's counter of latest values when it entered, and the serials that were heard since, by field number.
+var serial := 0
+var serials: Dictionary[int, int]
+
+
+## Whether a latest value with that serial is newer than what was heard. It counts as heard then.
+func fresh(field: int, new_serial: int) -> bool:
+	var last: int = serials.get(field, serial)
+	if (new_serial - last - 1) & 0xffff >= 0x7fff:
+		return false
+	serials[field] = new_serial
+	return true

@@ -1,0 +1,188 @@
+class_name OtpdPredictor
+extends RefCounted
+## Sends the inputs of an own object and applies them at once. When the server's value arrives, it applies the later inputs to that again.
+##
+## The object's own property always has the server's value. Make one predictor for an object, and in each frame:
+## [codeblock]
+## for i in predictor.due():
+##     predictor.input(Game.Stick.new(x, y))
+## var body: Game.Body = predictor.shown
+## [/codeblock]
+
+## A value of the server has changed the prediction. The member [code]input[/code] and times are not compared: only the server sets them.
+signal corrected(from: OtpdStruct, to: OtpdStruct)
+
+const _Clock = preload("internal/clock.gd")
+const _Encoded = preload("internal/encoded.gd")
+const _Schema = preload("internal/schema.gd")
+const _Values = preload("internal/values.gd")
+
+## All times are seconds. This is the most that [method due] makes up for.
+const _LONGEST_FRAME = 0.25
+## How much longer than a round trip inputs may stay unconfirmed. Beyond that they are waiting in the server, so the client slows down.
+const _SLACK = 0.2
+const _CATCH_UP_PACE = 0.9
+## After how long unconfirmed inputs are sent again without a new one. The last set may have been refused.
+const _RESEND_AFTER = 1.0
+const _NUMBERS = 0xffffffff
+
+## Takes two values and a weight from 0 to 1, and returns a new value between them. Without it [member shown] is [member value].
+var between: Callable
+## How many seconds [member shown] takes to follow a correction.
+var ease_time := 0.1
+## The predicted value: the server's, after all inputs that the server has not used yet.
+var value: OtpdStruct:
+	get:
+		_reconcile()
+		return _ends[1]
+## The value to draw. It moves evenly between steps, and follows corrections within [member ease_time].
+var shown: OtpdStruct:
+	get:
+		var now := _reconcile()
+		var ends := _blend(now)
+		var weight := _credit + _steps_until(now)
+		return between.call(ends[0], ends[1], weight) if weight < 1 and between.is_valid() else ends[1]
+
+var _object: OtpdObject
+var _step: Callable
+var _stick: _Schema.Field
+var _body: _Schema.Field
+## The server's value as of the last _reconcile.
+var _truth: OtpdStruct
+## The predicted value before the last input, if that is unconfirmed, and after it.
+var _ends: Array[OtpdStruct]
+## The number of the last input, and the inputs up to it that _truth does not include.
+var _last: int
+var _unused := []
+## Steps that are due as of _at. The fraction is how far shown is into the last one.
+var _credit := 1.0
+var _at := _Clock.local()
+var _sent_at := 0.0
+## _ends as they would be without the corrections that are being eased, and when the last of these came.
+var _wrong: Array[OtpdStruct]
+var _corrected_at := -INF
+var _warned := false
+
+
+## [param step] takes a copy of the predicted value and one input, and returns the value after it, as the server computes it. It runs several
+## times for each input, so it must have no other effect.
+func _init(object: OtpdObject, step: Callable) -> void:
+	_object = object
+	_step = step
+	for f: _Schema.Field in object._entry.kind.by_name.values():
+		_stick = f if f.input else _stick
+		_body = f if f.predicted else _body
+	assert(_body != null, "otpd: %s has no predicted field." % object.type)
+	_truth = object._values[_body.name]
+	_last = _number_of(_truth)
+	_ends = [_truth, _truth]
+
+
+## Returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing moves,
+## it can send none. It is 0 while the inputs of a second are unconfirmed, and when the object has left or is not owned.
+func due() -> int:
+	var now := _reconcile()
+	_credit = 1.0 if _credit >= 1 else _credit + _steps_until(now)
+	_at = now
+	if not _object.here or not _object.owned:
+		return 0
+	if _unused and now - _sent_at >= _RESEND_AFTER:
+		_send(_unused, _last, now)
+	return mini(floori(_credit + 1e-6), _room())
+
+
+## Sends an input and applies it. It returns an error, and changes nothing, if the input is outside of its limits, if the object has left or
+## is not owned, or if the inputs of a whole second are unconfirmed.
+func input(next: Variant) -> OtpdError:
+	var now := _reconcile()
+	if _room() <= 0:
+		return OtpdError.new("Too many inputs are unconfirmed. Send no more than due() allows.", OtpdError.OVERLOAD)
+	var x := _Encoded.of_type(_stick, _stick.type.members[1].element, next)
+	var error := x.error if x.error else _send(_unused + [x.value], (_last + 1) & _NUMBERS, now)
+	if error:
+		return error
+	_ends = [_ends[1], _apply(_ends[1], x.value)]
+	if _eased(now) < 1:
+		_wrong = [_wrong[1], _apply(_wrong[1], x.value)]
+	_credit = maxf(0, _credit - 1)
+	return null
+
+
+func _room() -> int:
+	return ceili(_stick.input) - _unused.size()
+
+
+func _number_of(body: OtpdStruct) -> int:
+	return body._all()[_body.type.names.find("Input")]
+
+
+## The number of steps between the last due and now.
+func _steps_until(now: float) -> float:
+	var round_trip := _object._session.line.clock.round_trip
+	var waiting := round_trip >= 0 and _unused.size() - 1 > (round_trip + _SLACK) * _stick.input
+	return minf(now - _at, _LONGEST_FRAME) * _stick.input * (_CATCH_UP_PACE if waiting else 1.0)
+
+
+func _send(unused: Array, last: int, now: float) -> OtpdError:
+	var window := _stick.type.make([(last - unused.size() + 1) & _NUMBERS, _stick.type.members[1].make_list(unused)])
+	var error := _object.set_fields({_stick.name: window}).error
+	if not error:
+		_unused = unused
+		_last = last
+		_sent_at = now
+	return error
+
+
+## Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there.
+func _apply(before: OtpdStruct, next: Variant) -> OtpdStruct:
+	var x := _Encoded.of_type(_body, _body.type, _step.call(before.duplicate(), next), before)
+	if x.error and not _warned:
+		_warned = true
+		push_warning("otpd: A predicted step was dropped: " + x.error.message)
+	return before if x.error else x.value
+
+
+## How much of the last correction is shown, from 0 to 1.
+func _eased(now: float) -> float:
+	return minf(1, (now - _corrected_at) / ease_time) if between.is_valid() and ease_time > 0 else 1.0
+
+
+## The two ends of the last step as they are shown.
+func _blend(now: float) -> Array[OtpdStruct]:
+	var weight := _eased(now)
+	if weight >= 1:
+		return _ends
+	return [between.call(_wrong[0], _ends[0], weight), between.call(_wrong[1], _ends[1], weight)]
+
+
+## Takes in the server's newest value, and returns the time.
+func _reconcile() -> float:
+	var now := _Clock.local()
+	var truth: OtpdStruct = _object._values[_body.name]
+	if truth == _truth or not _object.here or not _object.owned:
+		return now
+	_truth = truth
+	var ahead := (_last - _number_of(truth)) & _NUMBERS
+	if ahead >= 1 << 31: # the inputs of an earlier session or owner
+		_last = _number_of(truth)
+		ahead = 0
+	_unused = _unused.slice(maxi(0, _unused.size() - ahead))
+	var ends: Array[OtpdStruct] = [truth, truth]
+	for next: Variant in _unused:
+		ends = [ends[1], _apply(ends[1], next)]
+	var from := _ends[1]
+	if _agree(from._all(), ends[1]._all()):
+		_ends = [_ends[0], ends[1]]
+		return now
+	_wrong = _blend(now)
+	_corrected_at = now
+	_ends = ends
+	corrected.emit(from, ends[1])
+	return now
+
+
+func _agree(a: Array, b: Array) -> bool:
+	for i in mini(a.size(), b.size()):
+		if _body.type.names[i] != "Input" and _body.type.members[i].kind != "time" and not _Values.same(a[i], b[i]):
+			return false
+	return true

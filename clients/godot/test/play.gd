@@ -1,0 +1,223 @@
+extends Node
+## Carries out the commands of one scenario. It uses the addon as a game does: by its public API and the generated classes.
+
+## [param more]: the suite may have another scenario.
+signal ended(more: bool)
+
+const Form = preload("form.gd")
+
+var _socket := WebSocketPeer.new()
+var _greeted := false
+var _game := Game.new()
+var _classes := {}
+var _interests: Dictionary[String, OtpdInterest]
+var _fail_login := false
+var _kart: Game.Kart
+var _predictor: OtpdPredictor
+var _corrections := 0
+
+
+func _ready() -> void:
+	for c: Dictionary in JSON.parse_string(Game.SCHEMA).classes:
+		_classes[c.name] = {}
+		for f: Dictionary in c.fields:
+			var bound: Dictionary = Game.BINDINGS[c.name].fields
+			_classes[c.name][f.name] = f.merged(bound.get(f.name, {}), true).merged({"reply_type": f.get("reply")})
+	add_child(_game)
+	_game.connection_changed.connect(func(yes: bool) -> void: _say({"saw": "connected", "value": yes}))
+	_game.closed.connect(func(why: OtpdError) -> void: _say({"saw": "closed", "error": _describe(why)}))
+	_game.write_refused.connect(func(_o: OtpdObject, error: OtpdError) -> void: _say({"saw": "refused", "value": error.code}))
+	_game.avatar_entered.connect(_on_avatar)
+	_game.bell_entered.connect(_on_entered)
+	_game.chest_entered.connect(_on_chest)
+	_listen(_game.board)
+	_socket.inbound_buffer_size = 1 << 22
+	_socket.outbound_buffer_size = 1 << 24
+	_socket.connect_to_url(OS.get_environment("OTPD_CONFORM"))
+
+
+func _process(_delta: float) -> void:
+	_socket.poll()
+	if _socket.get_ready_state() == WebSocketPeer.STATE_CLOSED:
+		ended.emit(_greeted and _socket.get_close_code() == 1000)
+		queue_free()
+	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
+		_greeted = true
+		_say({"can": []})
+	while _socket.get_available_packet_count() > 0:
+		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
+
+
+func _say(message: Dictionary) -> void:
+	if _socket.get_ready_state() == WebSocketPeer.STATE_OPEN:
+		_socket.send_text(Form.stringify(message))
+
+
+func _describe(error: OtpdError) -> Dictionary:
+	return {"text": error.message, "code": error.code, "reason": error.reason}
+
+
+func _answer(c: Dictionary) -> void:
+	if c.do == "exit":
+		ended.emit(false)
+		return
+	var result: Variant = await _run(c)
+	_say({"n": int(c.n), "error": _describe(result)} if result is OtpdError else {"n": int(c.n), "ok": result})
+
+
+## Returns the result, or an OtpdError.
+func _run(c: Dictionary) -> Variant:
+	var o := _game.find(c.get("id", ""))
+	if c.has("id") and not o:
+		return OtpdError.new("The object %s is not here." % c.id)
+	var zones: Array[int] = []
+	for zone: String in c.get("zones", []):
+		zones.append(int(zone))
+	match c.do:
+		"connect":
+			_game.address = ",".join(c.addresses)
+			_game.version = c.version
+			_game.login = _login if c.login else Callable()
+			return await _game.connect_to_server()
+		"fail-login":
+			_fail_login = true
+		"disconnect":
+			_game.close()
+		"view":
+			return _game.all().map(_view)
+		"open":
+			_interests[c.interest] = await _game.open(c.parent, zones)
+			return _interests[c.interest].error
+		"follow":
+			_interests[c.interest] = await _game.follow(o, int(c.outer))
+			return _interests[c.interest].error
+		"alter":
+			return await _interests[c.interest].alter(c.parent, zones).wait()
+		"close":
+			return await _interests[c.interest].close().wait()
+		"allow":
+			o.allow([_classes[o.type][c.field].name])
+		"set", "move":
+			return _write(o, c)
+		"send", "call":
+			return await _invoke(o, c)
+		"cancel":
+			_game.cancel_calls()
+		"predict":
+			_kart = o
+			_corrections = 0
+			_predictor = OtpdPredictor.new(o, _drive)
+			_predictor.corrected.connect(func(_from: OtpdStruct, _to: OtpdStruct) -> void: _corrections += 1)
+		"input":
+			for pedal: Dictionary in c.inputs:
+				var error := _predictor.input(Game.KartPedalInputsItem.new(int(pedal.X)))
+				if error:
+					return error
+		"predicted":
+			return {"X": (_predictor.value as Game.KartRide).x, "used": _kart.ride.input, "corrections": _corrections}
+		"smooth":
+			return _smooth(c.samples, c.at)
+		_:
+			return OtpdError.new("The driver has no command %s." % c.do)
+	return null
+
+
+func _login() -> OtpdError:
+	if _fail_login:
+		_fail_login = false
+		await get_tree().process_frame # as an HTTPRequest takes its time
+		var error := OtpdError.new("The network is down.")
+		error.retry = true
+		return error
+	var result := await _game.gate.login("ann")
+	if not result.error:
+		_say({"saw": "login"})
+	return result.error
+
+
+func _write(o: OtpdObject, c: Dictionary) -> OtpdError:
+	var values := {}
+	for field: String in c.values if c.values else {}:
+		var f: Dictionary = _classes[o.type][field]
+		values[f.name] = Form.from_json(f.type, f.struct, c.values[field])
+		if values[f.name] == null:
+			return OtpdError.new("GDScript cannot hold the value of %s." % field)
+	return (o.set_fields(values) if c.do == "set" else o.move_to(c.parent, int(c.zone), values)).error
+
+
+func _invoke(o: OtpdObject, c: Dictionary) -> Variant:
+	var f: Dictionary = _classes[o.type][c.field]
+	if not o.has_method(f.name):
+		return OtpdError.new("%s has no method %s." % [o.type, f.name])
+	var value: Variant = Form.from_json(f.type, f.struct, c.value)
+	var arguments := Form.members_of(value) if value is OtpdStruct else [value]
+	if c.do == "send":
+		return (o.callv(f.name, arguments) as OtpdRequest).error
+	var result: OtpdResult = await o.callv(f.name, arguments + [float(c.get("timeout", 0)) / 1000])
+	return result.error if result.error else Form.to_json(f.reply_type, result.get("value"))
+
+
+func _view(o: OtpdObject) -> Dictionary:
+	var values := {}
+	for field: String in _classes[o.type]:
+		var f: Dictionary = _classes[o.type][field]
+		if not f.has("kind"):
+			values[field] = Form.to_json(f.type, o.get(f.name))
+	return {"id": o.id, "class": o.type, "parent": o.parent if o.parent else "none", "zone": o.zone, "owned": o.owned, "values": values}
+
+
+func _on_avatar(avatar: Game.Avatar) -> void:
+	_on_entered(avatar)
+	avatar.ask_handler = _on_ask.bind(avatar.id)
+
+
+func _on_ask(question: String, id: String) -> Variant:
+	_say({"saw": "event", "id": id, "field": "Ask", "value": question})
+	if question == "fail":
+		return OtpdError.new("the player says no")
+	return question + "!"
+
+
+func _on_entered(o: OtpdObject) -> void:
+	var id := o.id
+	_say({"saw": "enter", "id": id})
+	o.left.connect(func(deleted: bool) -> void: _say({"saw": "delete" if deleted else "leave", "id": id}))
+	_listen(o)
+
+
+func _listen(o: OtpdObject) -> void:
+	var id := o.id
+	for field: String in _classes[o.type]:
+		var f: Dictionary = _classes[o.type][field]
+		if f.get("kind", "field") in ["field", "event"]:
+			o.connect(f.notify, func(value: Variant, _old: Variant = null) -> void:
+				_say({"saw": f.get("kind", "field"), "id": id, "field": field, "value": Form.to_json(f.type, value)}))
+
+
+func _on_chest(chest: Game.Chest) -> void:
+	for field: String in _classes.Chest:
+		var f: Dictionary = _classes.Chest[field]
+		if f.has("entry"):
+			chest.connect(f.entry, _on_entry.bind(chest.id, field, f.type.of))
+
+
+func _on_entry(key: Variant, value: Variant, old: Variant, id: String, field: String, type: Dictionary) -> void:
+	var report := {"saw": "entry", "id": id, "field": field, "key": key}
+	if value != null:
+		report.value = Form.to_json(type, value)
+	if old != null:
+		report.old = Form.to_json(type, old)
+	_say(report)
+
+
+func _drive(ride: Game.KartRide, pedal: Game.KartPedalInputsItem) -> Game.KartRide:
+	ride.x += pedal.x / 10.0
+	return ride
+
+
+func _smooth(samples: Array, times: Array) -> Array:
+	var smoother := OtpdSmoother.new()
+	smoother.reset(float(samples[0][0]) / 1000, float(samples[0][1]))
+	for sample: Array in samples.slice(1):
+		smoother.add(float(sample[0]) / 1000, float(sample[1]))
+	return times.map(func(time: String) -> Variant: return smoother.at(float(time) / 1000))
