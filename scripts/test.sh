@@ -14,6 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 linters=(format tidy typescript vet staticcheck)
 # What does not fit into the 12 minutes of make test.
 long=(csharp panda3d race systems deploy sim fuzz)
+long=(godot panda3d race systems deploy sim fuzz)
 
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
 : "${FUZZTIME:=20000x}"
@@ -65,6 +66,12 @@ stage_format() {
 }
 
 stage_tidy() { go mod tidy -diff; }
+
+# The addon in the real engine: its warnings as errors, the conformance suite, the street, and the template.
+stage_godot() {
+	"$(bash scripts/godot.sh)" --version
+	OTPD_TEST_ALL=1 go_test -count=1 -run Godot ./cmd/otpd
+}
 
 # What Docker Compose and Kubernetes say to the examples. The tests in cmd/otpd ask systemd, and compare them with the settings.
 stage_deploy() { go -C internal/test/deploycheck run .; }

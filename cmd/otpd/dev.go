@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/cmd/otpd/internal/dev"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/do/dc"
 )
 
 // devCmd is `otpd dev`.
@@ -56,6 +57,7 @@ func (c devCmd) Run() error {
 	err := dev.Run(ctx, dev.Config{
 		Package: c.Package, Args: c.Args, Port: c.Port, Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
 		TypeScript: func(s *do.Schema) ([]byte, error) { return schemaTSCmd{Strict: true}.module(s, nil) },
+		GDScript:   func(s *do.Schema) ([]byte, error) { return gdScript(s, dc.GDScriptOptions{}) },
 	})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)

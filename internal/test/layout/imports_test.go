@@ -40,6 +40,7 @@ ai/jobs             : ai wire do fields                 # durable jobs, as a gam
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
+clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
 examples/...        : link server do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests

@@ -39,6 +39,7 @@ type Config struct {
 	Bots    int
 
 	TypeScript func(*do.Schema) ([]byte, error) // generates the page's types
+	GDScript   func(*do.Schema) ([]byte, error) // generates the classes for Godot
 	Out        io.Writer                        // must be safe for concurrent use
 }
 

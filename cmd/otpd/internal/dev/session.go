@@ -180,6 +180,9 @@ func (s *session) joined(ctx context.Context) {
 	if err := writeTypes(b.schema, s.TypeScript); err != nil {
 		s.report(fromGame, "The page's types could not be written: "+err.Error())
 	}
+	if err := writeGodot(b.schema, s.GDScript); err != nil {
+		s.report(fromGame, "The classes for Godot could not be written: "+err.Error())
+	}
 	if !s.viteStarted && usesVite() {
 		s.viteStarted = true
 		s.page.setFiles(nil)

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/clients/godot"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/test/tier"
+	whole "github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+const godotSource = "../../clients/godot"
+
+func generateGD(t *testing.T, c schemaGDCmd) string {
+	t.Helper()
+	var out strings.Builder
+	require.NoError(t, c.Run(&out, io.Discard))
+	return out.String()
+}
+
+func TestSchemaGD(t *testing.T) {
+	awkward := godotSource + "/test/awkward.dc"
+	script := generateGD(t, schemaGDCmd{Schema: awkward})
+	for _, want := range []string{
+		"class_name Game\n", "class Node_ extends OtpdObject:", "class Both extends Node_:", "class Game_ extends OtpdObject:",
+		"var name: String:", "var id_: int:", "signal id_changed(value: int, old: int)", "var hp_: int:", "var deep: Array[Dictionary]:",
+		"func free_() -> OtpdRequest:", "func connect_(value: String, timeout := 0.0) -> NodeConnectResult:", "NO_AI = 23,",
+	} {
+		require.Contains(t, script, want)
+	}
+	require.Contains(t, generateGD(t, schemaGDCmd{Schema: awkward, Name: "Net", Prefix: "Net"}), "class NetGame extends OtpdObject:")
+	for _, c := range []schemaGDCmd{{Schema: awkward, Name: "Node"}, {Schema: awkward, Name: "my game"}, {Schema: awkward, Prefix: "1"}} {
+		require.ErrorContains(t, c.Run(io.Discard, io.Discard), "want names that start with a capital letter")
+	}
+}
+
+// godotProject is a Godot project in a test's folder.
+type godotProject struct {
+	t           *testing.T
+	engine, dir string
+}
+
+func newGodotProject(t *testing.T) *godotProject {
+	tier.Long(t)
+	t.Parallel()
+	install := start(t, nil, "bash", "../../scripts/godot.sh")
+	<-install.done // a download may take longer than patience
+	g := &godotProject{t: t, engine: strings.TrimSpace(install.succeeds().out.String()), dir: t.TempDir()}
+	require.NoError(t, os.CopyFS(g.dir, godot.Addon))
+	g.write("project.godot", "config_version=5\n")
+	return g
+}
+
+func (g *godotProject) write(name, text string) {
+	require.NoError(g.t, os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o600))
+}
+
+// check adds scripts of clients/godot/test, imports the project, and loads all of it with warnings as errors.
+func (g *godotProject) check(scripts ...string) {
+	for _, name := range append(scripts, "check.gd", "strict.cfg") {
+		text, err := os.ReadFile(filepath.Join(godotSource, "test", name))
+		require.NoError(g.t, err)
+		g.write(strings.Replace(name, "strict", "override", 1), string(text))
+	}
+	g.run(g.command("--import")...)
+	require.Empty(g.t, g.run(g.command("-s", "check.gd")...).errs.String())
+}
+
+func (g *godotProject) command(args ...string) []string {
+	return append([]string{g.engine, "--headless", "--path", g.dir}, args...)
+}
+
+// run waits for a command that runs Godot. That exits with 0 after a script's error, so its output decides.
+func (g *godotProject) run(command ...string) *process {
+	g.t.Helper()
+	home := g.t.TempDir()
+	p := start(g.t, []string{"XDG_DATA_HOME=" + home, "XDG_CONFIG_HOME=" + home, "XDG_CACHE_HOME=" + home}, command[0], command[1:]...)
+	p.until(func() bool { return p.ended() || strings.Contains(p.errs.String(), "SCRIPT ERROR") }, "the end of Godot")
+	require.NotRegexp(g.t, "SCRIPT ERROR|leaked at exit", p.errs.String())
+	return p.succeeds()
+}
+
+func TestGodotConforms(t *testing.T) {
+	g, suite := newGodotProject(t), t.TempDir()
+	require.NoError(t, (&conformCmd{Write: suite}).Run(io.Discard, io.Discard))
+	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: filepath.Join(suite, "game.dc")}))
+	g.check("conform.gd", "play.gd", "form.gd")
+	out := g.run(append([]string{otpd(t), "conform", "--"}, g.command("-s", "conform.gd")...)...).out.String()
+	require.Equal(t, strings.Count(out, "skip  "), strings.Count(out, "cannot do udp"), out)
+	t.Log(out[strings.LastIndexByte(strings.TrimSpace(out), '\n')+1:])
+}
+
+func TestGodotTakesAwkwardNames(t *testing.T) {
+	g := newGodotProject(t)
+	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: godotSource + "/test/awkward.dc"}))
+	g.check()
+}
+
+func TestGodotOnTheStreet(t *testing.T) {
+	g, data := newGodotProject(t), t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(g.dir, "street"), os.DirFS(godotSource+"/street")))
+	g.check("stroll.gd")
+	demo := start(t, nil, otpd(t), "demo", "--bots=5", "--data="+data)
+	demo.says("   1s ")
+	p := g.run(g.command("-s", "stroll.gd", "--", strings.TrimSpace(demo.file(data, "client.addr")))...)
+	require.Contains(t, p.out.String(), "paid 3, changed zones true\nsees [\"The Quiet Quorum\"]\nunchanged true\n")
+	require.Contains(t, p.errs.String(), "This struct is read-only")
+	require.Contains(t, p.errs.String(), "This client may not set or send Avatar.Gold")
+}
+
+func TestGodotTemplateHasTwoPlayers(t *testing.T) {
+	g, p := newGodotProject(t), newProject(t, "godot")
+	p.develop("otpd dev")
+	g.dir = filepath.Join(p.dir, "godot")
+	p.dev.file(g.dir, "game.gd")
+	g.check("two.gd")
+	require.Contains(t, g.run(g.command("-s", "two.gd", "--", p.url)...).out.String(), "both see both")
+	p.interrupt()
+}
+
+// Dot is one of the crowd.
+type Dot struct {
+	do.Object
+	Pos struct {
+		X, Y float32
+		At   time.Time
+	} `do:"ram,broadcast,latest"`
+}
+
+// Floor is the parent of the crowd.
+type Floor struct{ do.Object }
+
+// With -v this prints the CPU time of a frame, with 1,000 objects in view that each move ten times a second.
+func TestGodotShowsACrowd(t *testing.T) {
+	g, floor := newGodotProject(t), do.WellKnown(1)
+	game := whole.Game{
+		Name: "crowd",
+		Classes: func(r *do.Registry) error {
+			return errors.Join(auth.Register(r), accounts.Register(r), r.Class(Floor{}), r.Class(Dot{}))
+		},
+		Start: func(repo *ai.Repository) error {
+			repo.Every(100*time.Millisecond, func(context.Context) error {
+				for _, d := range ai.FindAll[Dot](repo) {
+					d.Pos.Y, d.Pos.At = d.Pos.Y+1, repo.Now()
+				}
+				return nil
+			})
+			_, err := accounts.Serve(repo, accounts.Config{Guests: true})
+			return err
+		},
+		Restore: func(ctx context.Context, repo *ai.Repository) error {
+			err := repo.CreateWait(ctx, &Floor{}, ai.Place{ID: floor})
+			for i := 0; i < 1000 && err == nil; i++ {
+				err = repo.Create(&Dot{}, do.Location{Parent: floor, Zone: 1})
+			}
+			return err
+		},
+	}
+	registry := do.NewRegistry()
+	require.NoError(t, game.Classes(registry))
+	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: dcFile(t, "crowd.dc", string(registry.Schema().Text()))}))
+	g.check("crowd.gd")
+	s, err := whole.Start(t.Context(), game, "--listen=127.0.0.1:0", "--admin=127.0.0.1:0", "--data="+t.TempDir())
+	require.NoError(t, err)
+	defer s.Stop()
+	out := g.run(g.command("-s", "crowd.gd", "--", s.Addr())...).out.String()
+	require.Contains(t, out, "\n1000 moving")
+	t.Log(out)
+}
