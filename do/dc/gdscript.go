@@ -163,7 +163,7 @@ func (g *gdScript) field(b *strings.Builder, members scope, f *do.Field) string 
 	text := g.text(f.Type, place)
 	binding := fmt.Sprintf(`"name": &%q, "struct": %s`, name, g.innermost(f.Type, place))
 	bind := func(key, suffix string) string {
-		member := members.take(stem + suffix)
+		member := members.take(strings.TrimRight(stem, "_") + suffix)
 		binding += fmt.Sprintf(`, %q: &%q`, key, member)
 		return member
 	}

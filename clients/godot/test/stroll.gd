@@ -9,13 +9,14 @@ const TAVERN = Vector2(62.5, 56)
 
 func _initialize() -> void:
 	Engine.max_fps = 30
+	RenderingServer.render_loop_enabled = false
 	var street: Street = (load("res://street/street.tscn") as PackedScene).instantiate()
 	root.add_child(street)
 	while not street.me:
 		await process_frame
 	var me := street.me
-	var zone := me.zone
 	await _walk(me, TAVERN - Vector2(30, 0))
+	var zone := me.zone
 	await _walk(me, TAVERN)
 	var gold := me.gold
 	_press(KEY_B)
@@ -28,6 +29,7 @@ func _initialize() -> void:
 	me.gold = 1
 	print("unchanged ", me.pos.x != 0 and me.gold != 1)
 	for file in OS.get_cmdline_user_args().slice(1):
+		RenderingServer.render_loop_enabled = true
 		await create_timer(1).timeout
 		root.get_texture().get_image().save_png(file)
 	quit()
