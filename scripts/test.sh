@@ -13,8 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # The tests mostly wait for processes and timers, so the linters run beside them, at the lowest priority.
 linters=(format tidy typescript vet staticcheck)
 # What does not fit into the 12 minutes of make test.
-long=(csharp panda3d race systems deploy sim fuzz)
-long=(godot panda3d race systems deploy sim fuzz)
+long=(csharp godot panda3d race systems deploy sim fuzz)
 
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
 : "${FUZZTIME:=20000x}"
