@@ -1,24 +1,16 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/clients/godot"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/test/tier"
-	whole "github.com/otpd/otpd/server"
-	"github.com/otpd/otpd/uberdog/auth"
-	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
 const godotSource = "../../clients/godot"
@@ -130,52 +122,12 @@ func TestGodotTemplateHasTwoPlayers(t *testing.T) {
 	p.interrupt()
 }
 
-// Dot is one of the crowd.
-type Dot struct {
-	do.Object
-	Pos struct {
-		X, Y float32
-		At   time.Time
-	} `do:"ram,broadcast,latest"`
-}
-
-// Floor is the parent of the crowd.
-type Floor struct{ do.Object }
-
 // With -v this prints the CPU time of a frame, with 1,000 objects in view that each move ten times a second.
 func TestGodotShowsACrowd(t *testing.T) {
-	g, floor := newGodotProject(t), do.WellKnown(1)
-	game := whole.Game{
-		Name: "crowd",
-		Classes: func(r *do.Registry) error {
-			return errors.Join(auth.Register(r), accounts.Register(r), r.Class(Floor{}), r.Class(Dot{}))
-		},
-		Start: func(repo *ai.Repository) error {
-			repo.Every(100*time.Millisecond, func(context.Context) error {
-				for _, d := range ai.FindAll[Dot](repo) {
-					d.Pos.Y, d.Pos.At = d.Pos.Y+1, repo.Now()
-				}
-				return nil
-			})
-			_, err := accounts.Serve(repo, accounts.Config{Guests: true})
-			return err
-		},
-		Restore: func(ctx context.Context, repo *ai.Repository) error {
-			err := repo.CreateWait(ctx, &Floor{}, ai.Place{ID: floor})
-			for i := 0; i < 1000 && err == nil; i++ {
-				err = repo.Create(&Dot{}, do.Location{Parent: floor, Zone: 1})
-			}
-			return err
-		},
-	}
-	registry := do.NewRegistry()
-	require.NoError(t, game.Classes(registry))
-	g.write("game.gd", generateGD(t, schemaGDCmd{Schema: dcFile(t, "crowd.dc", string(registry.Schema().Text()))}))
+	g := newGodotProject(t)
+	require.NoError(t, os.CopyFS(filepath.Join(g.dir, "street"), os.DirFS(godotSource+"/street")))
 	g.check("crowd.gd")
-	s, err := whole.Start(t.Context(), game, "--listen=127.0.0.1:0", "--admin=127.0.0.1:0", "--data="+t.TempDir())
-	require.NoError(t, err)
-	defer s.Stop()
-	out := g.run(g.command("-s", "crowd.gd", "--", s.Addr())...).out.String()
-	require.Contains(t, out, "\n1000 moving")
+	out := g.run(g.command("-s", "crowd.gd")...).out.String()
+	require.Contains(t, out, "\n1000 arrived")
 	t.Log(out)
 }

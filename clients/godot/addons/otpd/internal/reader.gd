@@ -86,6 +86,27 @@ func real() -> float:
 	return get_double() if c == 0xcb else float(fail("float"))
 
 
+## Reads an array of [param n] ints and floats. Positions are most of what a client reads, and each call of a script function counts.
+func numbers(n: int) -> Array:
+	var values := []
+	if get_u8() != 0x90 + n:
+		fail("struct of %d numbers" % n)
+	for i in n:
+		var c := get_u8()
+		if c == 0xca:
+			values.append(get_float())
+		elif c == 0xcf:
+			values.append(get_64())
+		elif c < 0x80:
+			values.append(c)
+		elif c == 0xcb:
+			values.append(get_double())
+		else:
+			seek(get_position() - 1)
+			values.append(integer())
+	return values
+
+
 func boolean() -> bool:
 	var c := get_u8()
 	if c != 0xc2 and c != 0xc3:

@@ -62,6 +62,8 @@ var _row := false
 ## The game's class of a struct, and how many members that has. The server's struct may have more.
 var _class: GDScript = OtpdStruct
 var _known := 0
+## Reader.numbers can read the struct.
+var _numbers := false
 
 
 ## [param described] is a type of /schema.json. [param struct] is the game's class of the struct that it is, or that it is a list or map of.
@@ -98,6 +100,7 @@ func _init(described: Dictionary, struct: GDScript = null) -> void:
 		for name: String in described.of:
 			members.append(Type.new(described.of[name], inner[names.size()] if names.size() < _known else null))
 			names.append(name)
+		_numbers = _known == members.size() and _known < 16 and members.all(func(m: Type) -> bool: return m.form in [Is.FLOAT, Is.INT])
 
 
 ## Maps an int to one that compares in the order of this type. It is its own inverse.
@@ -107,6 +110,10 @@ func rank(n: int) -> int:
 
 ## Returns a read-only value.
 func read(r: Reader) -> Variant:
+	if _numbers:
+		var struct: OtpdStruct = _class.callv(&"new", r.numbers(_known))
+		struct._read_only = true
+		return struct
 	if form == Is.STRUCT:
 		if _row:
 			return _read_row(r)
@@ -114,13 +121,7 @@ func read(r: Reader) -> Variant:
 			r.fail("struct of %d members" % members.size())
 		var values := []
 		for m in members:
-			# Positions are most of what a client reads, so their members take no further call.
-			if m.form == Is.FLOAT:
-				values.append(r.real())
-			elif m.form == Is.INT:
-				values.append(r.integer())
-			else:
-				values.append(m.read(r))
+			values.append(m.read(r))
 		return make(values)
 	match form:
 		Is.FLOAT:

@@ -246,12 +246,16 @@ func _on_latest_batch(r: Reader) -> void:
 	var batch := Reader.new(r.bytes())
 	var alias := 0
 	var serial := 0
+	var kind: Schema.Kind
+	var f: Schema.Field
 	while batch.get_available_bytes() > 0 and batch.problem.is_empty():
 		alias = (alias + batch.integer()) & 0xffffffff
 		serial = (serial + batch.integer()) & 0xffff
 		var e: Entry = aliases.get(alias)
-		var f: Schema.Field = e.kind.by_number.get(number) if e else null
-		if f and e.fresh(number, serial):
+		if e and e.kind != kind:
+			kind = e.kind
+			f = kind.by_number.get(number)
+		if e and f and e.fresh(number, serial):
 			_show(e, f, f.zero if batch.nil() else f.type.read(batch), true)
 		else:
 			batch.skip()
@@ -313,12 +317,14 @@ func _move(e: Entry, at: Array) -> void:
 
 ## Takes in the server's value. [param always]: the signal is emitted even if it is the same.
 func _show(e: Entry, f: Schema.Field, v: Variant, always: bool) -> void:
-	if e.pending.has(f.name):
-		e.pending[f.name].truth = v
-		e.pending[f.name].heard = true
+	var name := f.name
+	if e.pending.has(name):
+		e.pending[name].truth = v
+		e.pending[name].heard = true
 		return
-	var old: Variant = e.values[f.name]
-	e.values[f.name] = v
+	var values := e.values
+	var old: Variant = values[name]
+	values[name] = v
 	if f.has_entries and e.entered and e.object.has_connections(f.notify_entry):
 		for change in Entries.changes(f.type, old, v):
 			if e.entered:
