@@ -246,8 +246,8 @@ func _on_latest_batch(r: Reader) -> void:
 	var batch := Reader.new(r.bytes())
 	var alias := 0
 	var serial := 0
-	var kind: Schema.Kind
-	var f: Schema.Field
+	var kind: Schema.Kind = null
+	var f: Schema.Field = null
 	while batch.get_available_bytes() > 0 and batch.problem.is_empty():
 		alias = (alias + batch.integer()) & 0xffffffff
 		serial = (serial + batch.integer()) & 0xffff
