@@ -29,7 +29,63 @@ type Catcher struct {
 	Gold int64 `do:"required,db,ownrecv"`
 }
 
+type Record struct {
+	do.Object
+	Name   string `do:"required,db,max=24"`
+	Points int32  `do:"required,db,index"`
+}
+
 var street = do.Location{Parent: do.WellKnown(10), Zone: 1}
+
+// A handler is a transaction: after an error, none of its changes remain.
+func Example() {
+	_, repo, end := exampleStreet()
+	defer end()
+
+	pay := func(price int64) error {
+		return repo.DoWait(context.Background(), func(context.Context) error {
+			catcher, rat := ai.FindAll[Catcher](repo)[0], ai.FindAll[Rat](repo)[0]
+			rat.Loot -= price
+			catcher.Gold += price
+			if rat.Loot < 0 {
+				return errors.New("the rat is too poor")
+			}
+			return nil
+		})
+	}
+
+	fmt.Println(pay(2))
+	fmt.Println(pay(2))
+	fmt.Println("the catcher has", ai.FindAll[Catcher](repo)[0].Gold, "and the rat", ai.FindAll[Rat](repo)[0].Loot)
+	// Output:
+	// <nil>
+	// the rat is too poor
+	// the catcher has 2 and the rat 1
+}
+
+func ExampleSelect() {
+	world, repo, end := exampleStreet()
+	defer end()
+
+	world.Do(repo, func(context.Context) error {
+		for name, points := range map[string]int32{"Ann": 30, "Bob": 50, "Cy": 10} {
+			if _, err := ai.Insert(repo, &Record{Name: name, Points: points}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	world.Do(repo, func(ctx context.Context) error {
+		top, err := ai.Select[Record](ctx, repo, ai.Order{By: "Points", Desc: true}, nil, 2)
+		for _, row := range top {
+			fmt.Println(row.Object.Name, row.Object.Points)
+		}
+		return err
+	})
+	// Output:
+	// Bob 50
+	// Ann 30
+}
 
 func ExampleRepository_Tick() {
 	world, repo, end := exampleStreet()
@@ -108,7 +164,7 @@ func ExampleRepository_TakeZones() {
 // exampleStreet starts a world with its own clock, and an AI that runs a street with a catcher at 0 and a rat at 10.
 func exampleStreet() (world *otpdtest.World, repo *ai.Repository, end func()) {
 	registry := do.NewRegistry()
-	if err := errors.Join(registry.Class(Street{}), registry.Class(Rat{}), registry.Class(Catcher{})); err != nil {
+	if err := errors.Join(registry.Class(Street{}), registry.Class(Rat{}), registry.Class(Catcher{}), registry.Class(Record{})); err != nil {
 		log.Fatal(err)
 	}
 	t := new(example)

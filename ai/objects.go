@@ -64,7 +64,7 @@ func (r *Repository) Await(ctx context.Context, obj *do.Object) error {
 func (r *Repository) Change(objects ...*do.Object) error { return r.core.Change(objects...) }
 
 // Walk is Save for an object with a position on a grid. If the position has left its cell by more than the hysteresis, the
-// object also moves to the new cell, in the same bundle (rule 169). The grid is that of the object's parent, which must be
+// object also moves to the new cell, in the same bundle. The grid is that of the object's parent, which must be
 // in this repository; otherwise the error wraps ErrNoObject. A position outside the grid is ErrOffGrid. With an error
 // nothing is sent.
 func (r *Repository) Walk(obj *do.Object) error { return r.core.Walk(obj) }
@@ -83,7 +83,7 @@ func (r *Repository) SetAI(ctx context.Context, id do.ID, ai do.Channel) error {
 func (r *Repository) Unload(ctx context.Context, id do.ID) error { return r.core.Unload(ctx, id) }
 
 // Activate loads an object from the database and waits until it has entered. Unless p says otherwise, this AI is its AI and
-// owner. Fields that are db without required or ram are not loaded (rule 129).
+// owner. Fields that are db without required or ram are not loaded.
 func (r *Repository) Activate(ctx context.Context, id do.ID, p Place) (any, error) {
 	x, err := r.core.Activate(ctx, id, p, nil)
 	if o, ok := x.(interface{ Class() *do.Class }); ok && err == nil {

@@ -169,7 +169,7 @@ type Interest = repository.Interest
 // need not find or name. They are left out while the object is being deleted, and while another AI has taken it from this one.
 type Timer = repository.Timer
 
-// CallerOf returns the caller of the handler with this context (rule 91).
+// CallerOf returns the caller of the handler with this context.
 func CallerOf(ctx context.Context) Caller { return repository.CallerOf(ctx) }
 
 // Again reports whether the handler with this context is repeated, because somebody else had changed or deleted what it sets. Its

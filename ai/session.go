@@ -28,17 +28,17 @@ func (s Session) ask(ctx context.Context, body func(c uint32) wire.Body) error {
 	return err
 }
 
-// SetState changes the session's state. Lowering it closes the session's interests (rule 87).
+// SetState changes the session's state. Lowering it closes the session's interests.
 func (s Session) SetState(ctx context.Context, state wire.SessionState) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetState{Context: c, State: state} })
 }
 
-// SetClientID binds the session to an account, by which calls identify it (rules 91, 92).
+// SetClientID binds the session to an account, by which calls identify it.
 func (s Session) SetClientID(ctx context.Context, account do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetClientID{Context: c, Account: account} })
 }
 
-// Eject ends the session and tells the client why (rule 97). It does not wait.
+// Eject ends the session and tells the client why. It does not wait.
 func (s Session) Eject(reason wire.Reason, text string) error {
 	return s.r.Send(s.channel, &wire.Eject{Reason: reason, Text: text})
 }
@@ -46,7 +46,7 @@ func (s Session) Eject(reason wire.Reason, text string) error {
 // Drop ends the session without telling the client why. It does not wait.
 func (s Session) Drop() error { return s.r.Send(s.channel, &wire.Drop{}) }
 
-// AddObject makes the session and an object end together (rules 101 to 103).
+// AddObject makes the session and an object end together.
 func (s Session) AddObject(ctx context.Context, id do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.AddSessionObject{Context: c, DO: id} })
 }
@@ -56,7 +56,7 @@ func (s Session) RemoveObject(ctx context.Context, id do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.RemoveSessionObject{Context: c, DO: id} })
 }
 
-// Declare makes an object known to a client that does not see it (rule 89).
+// Declare makes an object known to a client that does not see it.
 func (s Session) Declare(ctx context.Context, id do.ID, class *do.Class) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.DeclareObject{Context: c, DO: id, Class: class.Number()} })
 }
@@ -66,7 +66,7 @@ func (s Session) Undeclare(ctx context.Context, id do.ID) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.UndeclareObject{Context: c, DO: id} })
 }
 
-// Grant replaces the fields of one object that this session may set beyond their keywords (rule 90). Without names it has
+// Grant replaces the fields of one object that this session may set beyond their keywords. Without names it has
 // none.
 func (s Session) Grant(ctx context.Context, id do.ID, class *do.Class, names ...string) error {
 	numbers := make([]fields.Number, 0, len(names))
@@ -80,7 +80,7 @@ func (s Session) Grant(ctx context.Context, id do.ID, class *do.Class, names ...
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SetFieldsSendable{Context: c, DO: id, Fields: numbers} })
 }
 
-// Interest opens or alters an interest of the session, regardless of the client's permissions (rule 96). The agent sets the
+// Interest opens or alters an interest of the session, regardless of the client's permissions. The agent sets the
 // high bit of the handle.
 func (s Session) Interest(ctx context.Context, handle uint16, parent do.ID, zones ...do.Zone) error {
 	return s.ask(ctx, func(c uint32) wire.Body {
@@ -88,7 +88,7 @@ func (s Session) Interest(ctx context.Context, handle uint16, parent do.ID, zone
 	})
 }
 
-// Follow opens an interest that follows an object which the session owns, as a client's own Follow does (rule 164).
+// Follow opens an interest that follows an object which the session owns, as a client's own Follow does.
 // RemoveInterest closes it.
 func (s Session) Follow(ctx context.Context, handle uint16, id do.ID, outer uint8) error {
 	return s.ask(ctx, func(c uint32) wire.Body {
@@ -97,7 +97,7 @@ func (s Session) Follow(ctx context.Context, handle uint16, id do.ID, outer uint
 }
 
 // PermitInterest replaces the zones below one parent that this session may open beyond the agent's policy. Without zones it
-// may open none. Its open interests stay (rule 95). With interests: permitted, it may also move its objects to these zones.
+// may open none. Its open interests stay. With interests: permitted, it may also move its objects to these zones.
 func (s Session) PermitInterest(ctx context.Context, parent do.ID, zones ...do.Zone) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.PermitInterest{Context: c, Parent: parent, Zones: zones} })
 }
@@ -122,7 +122,7 @@ func (s Session) Unsubscribe(ctx context.Context, channel do.Channel) error {
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.CloseChannel{Context: c, Channel: channel} })
 }
 
-// PostRemove leaves a message that is sent when the session ends, for whatever reason. It must be idempotent (rule 11).
+// PostRemove leaves a message that is sent when the session ends, for whatever reason. It must be idempotent.
 func (s Session) PostRemove(ctx context.Context, to do.Channel, body wire.Body) error {
 	m := wire.Message{To: []do.Channel{to}, From: s.r.Channel(), Body: body}
 	return s.ask(ctx, func(c uint32) wire.Body { return &wire.SessionPostRemove{Context: c, Message: m} })
@@ -187,5 +187,5 @@ func (s Session) Data(ctx context.Context) (map[string]string, error) {
 	return nil, fmt.Errorf("ai: data of %s: unexpected %s", s.channel, b.Type())
 }
 
-// Establish lets the session open interests and use everything that keywords permit (rule 87).
+// Establish lets the session open interests and use everything that keywords permit.
 func (s Session) Establish(ctx context.Context) error { return s.SetState(ctx, wire.StateEstablished) }

@@ -42,14 +42,13 @@ func (r *Repository) Outcome(ctx context.Context, tx do.ID) (committed bool, err
 	return r.core.Outcome(ctx, tx)
 }
 
-// DeleteDisk deletes an object's row for good. An active object stays active without a row (rule 136).
+// DeleteDisk deletes an object's row for good. An active object stays active without a row.
 func (r *Repository) DeleteDisk(ctx context.Context, id do.ID) error {
 	_, err := answer[wire.Done](ctx, r, id, func(c uint32) wire.Body { return &wire.DeleteDisk{Context: c, DO: id} })
 	return err
 }
 
-// DeleteFields unsets fields of an object, or gives them their declared default, whether it is active or not (rules 70,
-// 145).
+// DeleteFields unsets fields of an object, or gives them their declared default, whether it is active or not.
 func (r *Repository) DeleteFields(ctx context.Context, id do.ID, class *do.Class, names ...string) error {
 	var numbers []fields.Number
 	for _, name := range names {

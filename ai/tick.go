@@ -13,8 +13,8 @@ var ErrTick = repository.ErrTick
 // Tick runs fn as a game loop, once each period (at least 1 ms), until [Repository.Stop]. dt is the game time since the tick before. It
 // is period, or a multiple of it after a late tick: ticks that were missed are not made up for.
 //
-// A tick is no transaction. Each object's changes are applied by themselves, and an error that fn returns is logged and undoes nothing. A
-// tick cannot wait, and changes db fields that are not latest only inside [Atomic]. See "The game loop" in the package's doc.
+// A tick is not a transaction. Each object's changes are applied separately, and an error that fn returns is logged and undoes nothing. A
+// tick cannot wait, and changes db fields that are not latest only inside [Atomic]. See "The game loop" in docs/games/handlers.md.
 func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
 	return r.core.StartTicks(period, fn)
 }

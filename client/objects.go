@@ -76,7 +76,7 @@ func AwaitOwn[T any](ctx context.Context, r *Repository) (*T, error) {
 // Owned reports whether the client owns an object.
 func (r *Repository) Owned(obj *do.Object) bool { return r.core.Owns(obj.ID()) }
 
-// Allow notes that an AI has permitted this client to set fields of an object beyond their keywords (rule 90).
+// Allow notes that an AI has permitted this client to set fields of an object beyond their keywords.
 func (r *Repository) Allow(obj *do.Object, names ...string) error { return r.core.Allow(obj, names...) }
 
 // Schema returns the cluster's schema.

@@ -7,8 +7,7 @@ import (
 
 // Smoother interpolates the position of a moving object between the samples that were received. Samples have the time of
 // their position by the synchronised clock (Repository.Now). The object is shown a little late, so that there is nearly
-// always a sample on either side. Late, repeated and reordered samples do no harm. V is the game's own type for a position
-// (rule 168).
+// always a sample on either side. Late, repeated and reordered samples do no harm. V is the game's own type for a position.
 //
 // Without a sample for five times Delay, the object stands still at its last position. A game that sends positions only when
 // they change should send the last one once more, with the time of then. Otherwise the object is shown to move on for a
@@ -53,7 +52,7 @@ func orDefault(d time.Duration) time.Duration {
 	return max(d, 0)
 }
 
-// Set puts the object to a position where it stands: an entry has a snapshot, and not a movement (rule 167).
+// Set puts the object to a position where it stands: an entry has a snapshot, and not a movement.
 func (s *Smoother[V]) Set(at time.Time, v V) {
 	s.samples, s.entered = append(s.samples[:0], sample[V]{at, v}), true
 }

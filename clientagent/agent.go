@@ -127,7 +127,7 @@ func (a *Agent) SetPerAddress(n int) { a.perAddr.SetLimit(n) }
 // Stats returns a recent copy of the State's counters. It is safe for concurrent use.
 func (a *Agent) Stats() Stats { return *a.stats.Load() }
 
-// Ready reports whether clients are served. Until the agent knows the cluster's schema, it refuses them (rule 85). It
+// Ready reports whether clients are served. Until the agent knows the cluster's schema, it refuses them. It
 // is safe for concurrent use.
 func (a *Agent) Ready() bool { return a.Schema() != nil }
 

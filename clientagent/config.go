@@ -11,13 +11,13 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// InterestPolicy says which interests clients may open themselves (rule 95).
+// InterestPolicy says which interests clients may open themselves.
 type InterestPolicy uint8
 
 // Interest policies.
 const (
 	InterestAny       InterestPolicy = iota // below any parent
-	InterestVisible                         // below parents that the client knows (rule 89), and below well-known roots
+	InterestVisible                         // below parents that the client knows, and below well-known roots
 	InterestDisabled                        // only the cluster opens interests
 	InterestPermitted                       // in zones that the parent declares open or an AI permits, and around owned objects; it also limits where clients move these
 )
@@ -57,10 +57,10 @@ type Config struct {
 	Version string
 	// Interests says which interests clients may open.
 	Interests InterestPolicy
-	// NoRelocate forbids clients to move objects that they own (rule 94).
+	// NoRelocate forbids clients to move objects that they own.
 	NoRelocate bool
 
-	// Heartbeat is how long a client may be silent before its session ends (rule 99). Default 90 s; negative means
+	// Heartbeat is how long a client may be silent before its session ends. Default 90 s; negative means
 	// forever. It is long because a game may be silent while it loads a level. A lost connection is noticed without it.
 	Heartbeat time.Duration
 	// HelloTimeout is how long a new connection may take to say Hello. Default 10 s.
@@ -68,9 +68,9 @@ type Config struct {
 	// Linger is how long a session goes on after its connection was lost, so that its client can come back. Default 30 s;
 	// negative means not at all. Clients of the first release cannot come back.
 	Linger time.Duration
-	// OpeningTimeout is how long an opening waits for partitions that do not answer (rule 114). Default 3 s.
+	// OpeningTimeout is how long an opening waits for partitions that do not answer. Default 3 s.
 	OpeningTimeout time.Duration
-	// History is how long a client may do what it was allowed to do before (rule 105). Such frames are ignored or
+	// History is how long a client may do what it was allowed to do before. Such frames are ignored or
 	// refused without ending the session. Default 10 s.
 	History time.Duration
 	// Repeat is how long a latest value sent in a datagram may stand before it is repeated on the stream. Default 200
@@ -83,7 +83,7 @@ type Config struct {
 	RequestTimeout time.Duration
 	// CallTimeout is the longest timeout of a call without timeout= in its tag, and the default one. Default 60 s.
 	CallTimeout time.Duration
-	// WriteStall is how long output may wait without progress before the session ends (rule 100). Default 90 s.
+	// WriteStall is how long output may wait without progress before the session ends. Default 90 s.
 	WriteStall time.Duration
 
 	// Superseded has the schemas whose clients are refused. It may be nil.

@@ -10,22 +10,22 @@
 // A connection moves frames and bytes, limits their rates, and notices when the client is silent or does not read. A
 // session has all the rest: the account, the interests, what the client knows of objects, and its open requests and calls.
 //
-// A session is NEW until its Hello (rule 85). Then it is ANONYMOUS, and reaches only anonymous UberDOGs (rule 86), until
-// the cluster makes it ESTABLISHED (rule 87). The game can decide about each client first: see hooks.go. If a client breaks
+// A session is NEW until its Hello. Then it is ANONYMOUS, and reaches only anonymous UberDOGs, until
+// the cluster makes it ESTABLISHED. The game can decide about each client first: see hooks.go. If a client breaks
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
-// permission was withdrawn, frames that rely on it are refused or ignored, but not punished (rule 105).
+// permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
 //
 // # Views
 //
-// The agent has one record for each object that some session sees, owns, or was told about (rules 55, 89). Its alias is
+// The agent has one record for each object that some session sees, owns, or was told about. Its alias is
 // the same for all sessions, so that an update is encoded only once. A location that some session covers is a place. For
 // each session that watches it, the place knows how many interests cover it, and the opening that still loads it.
 //
 // # Openings
 //
-// To open an interest, the agent first subscribes to its locations and then asks the parent for their objects (rule 106).
+// To open an interest, the agent first subscribes to its locations and then asks the parent for their objects.
 // Entries are shown as they come. Those of a large zone are shown while the rest is still being received (see
-// [State.Loaded]). DONE follows when all listed objects are accounted for (rules 108 to 114).
+// [State.Loaded]). DONE follows when all listed objects are accounted for.
 //
 // All messages about an object come in order from its own State. So an entry is exactly as new as the updates before it.
 // Updates of a visible object never have to wait, and an entry contains all updates that came before it. Until its
@@ -34,13 +34,13 @@
 // # The zone graph
 //
 // An interest can follow an object that its session owns. It covers the object's location, the cells around it on a grid,
-// what is visible through edges, and the same around the parents above (rule 164). This depends on the rules that each
+// what is visible through edges, and the same around the parents above. This depends on the rules that each
 // parent declares for the zones below it, and on the parent's own location. The agent asks for them, one parent after the
 // other, and hears of changes on the channel of the parent's children. DONE waits until all of them are known.
 //
 // The same rules decide which moves and positions of clients are valid, and, if clients need a permission, which interests
 // they may open and where they may move (permitted.go). The session's input waits while they are unknown. Auto zones open and close with the objects that a
-// session sees (rule 163). All this is settled at the end of a Step, when no loop over viewers is running.
+// session sees. All this is settled at the end of a Step, when no loop over viewers is running.
 //
 // Private parents and objects that only AIs move are in private.go. A session also sees the objects that watch fields of its own objects
 // name, wherever they are: see watch.go.

@@ -20,20 +20,19 @@ var (
 	ErrUnique = errors.New("value of a unique field is taken")
 	// ErrVersion says that the row's version is not the expected one; Result.Version is the current one.
 	ErrVersion = errors.New("row has another version")
-	// ErrCondition says that Equals or Empty did not hold. Result.Fields has the present values of the compared fields (rules 146
-	// and 147).
+	// ErrCondition says that Equals or Empty did not hold. Result.Fields has the present values of the compared fields.
 	ErrCondition = errors.New("condition does not hold")
-	// ErrEpoch says that the operation had a lower epoch than its partition, which has a new owner (rule 139).
+	// ErrEpoch says that the operation had a lower epoch than its partition, which has a new owner.
 	ErrEpoch = errors.New("partition has another epoch")
-	// ErrClass says that the class is unknown, or has no db field, so that nothing of it can be stored (rule 141).
+	// ErrClass says that the class is unknown, or has no db field, so that nothing of it can be stored.
 	ErrClass = errors.New("class is not stored")
-	// ErrField says that a field is not a db field of the class (rules 140, 141, 146).
+	// ErrField says that a field is not a db field of the class.
 	ErrField = errors.New("not a db field of the class")
 	// ErrNotIndexed says that the field is neither index nor unique, so that objects cannot be found or ordered by it.
 	ErrNotIndexed = errors.New("field has no index")
 	// ErrAborted says that the transaction will never be done, because its outcome was asked for before.
 	ErrAborted = errors.New("transaction was given up")
-	// ErrValue says that a value does not fit its field: one to be stored (rule 71), or one that somebody else stored (rule 150).
+	// ErrValue says that a value does not fit its field: one to be stored, or one that somebody else stored.
 	ErrValue = errors.New("value does not fit the field")
 
 	// ErrFailed says that the database failed for a reason that concerns this row or table, such as a time-out or a damaged
@@ -190,8 +189,8 @@ type Op struct {
 	Unset  []fields.Number // set: fields to remove
 	// Conditions of a set or delete; all must hold.
 	Expect uint64          // row version, 0 for any
-	Equals fields.Map      // set: fields that must have these values; an absent field does not (rule 146)
-	Empty  []fields.Number // set: fields that must be absent (rule 147)
+	Equals fields.Map      // set: fields that must have these values; an absent field does not
+	Empty  []fields.Number // set: fields that must be absent
 	// Deprecated: Stamp has no effect.
 	Stamp uint64
 	// Deprecated: Copy has no effect.
@@ -201,7 +200,7 @@ type Op struct {
 	Initial bool
 
 	// The fields that get, find and list return besides the version. Absent fields, and those that the class does not store, are
-	// left out (rule 142).
+	// left out.
 	All  bool            // every field
 	Want []fields.Number // or these
 

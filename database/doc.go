@@ -1,10 +1,10 @@
 // Package database is the database role: it stores the fields with the keyword db.
 //
 // [State] is its core. Requests (wire.DBCreate, DBGet, DBSet, DBDelete, DBFind, DBWriteAll, SchemaGet, SchemaSet) come on the
-// channel of the service, and each has exactly one answer (rule 143). Without a context only questions and failures are answered.
-// Requests about one object are done in order of arrival (rule 149); those about many objects share a batch. wire.DBWriteAll
+// channel of the service, and each has exactly one answer. Without a context only questions and failures are answered.
+// Requests about one object are done in order of arrival; those about many objects share a batch. wire.DBWriteAll
 // is the batch of a State, whose groups of rows are each written as a whole or not at all.
-// A change is announced on the object's record channel before it is acknowledged (rules 145, 148). While the database is away,
+// A change is announced on the object's record channel before it is acknowledged. While the database is away,
 // requests are refused and their senders try again. While it takes no writes, because it is read-only or its disk is full, reads are
 // still served. The schema record only grows: a new schema is merged into it, written by compare-and-set, and announced.
 //
@@ -20,7 +20,7 @@
 // gone back, because a replica that was behind was promoted, gets them again before anything is served (txlog.go).
 //
 // A stored object is a row: its DoID, its class, a version that grows by one with each write, and a typed column for each db
-// field. A field that was never set, or was removed, is absent (NULL), which differs from any value (rule 142). Values are
+// field. A field that was never set, or was removed, is absent (NULL), which differs from any value. Values are
 // canonical msgpack, as in messages. A backend may keep them in another form, with the same limits everywhere:
 //
 //   - a time is kept to the microsecond, rounded down, as PostgreSQL does, wherever it is in a value;
@@ -28,6 +28,6 @@
 //   - a string with a NUL character is refused with ErrValue, wherever it is in a value, since PostgreSQL has no way to
 //     hold one. State servers refuse it before anybody hears of it.
 //
-// Three things protect rows from outdated writers: the epoch of the object's partition, which a new owner raises (rule 139), the
+// Three things protect rows from outdated writers: the epoch of the object's partition, which a new owner raises, the
 // expected row version, and expected values.
 package database

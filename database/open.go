@@ -21,7 +21,7 @@ type Opening struct {
 }
 
 // Begin takes over a cluster: it is Read, and raises the epoch of all partitions, so that writes of their former owners are refused from
-// now on (rule 139).
+// now on.
 func Begin(ctx context.Context, b Backend, want Cluster) (Opening, error) {
 	o, err := Read(ctx, b, want)
 	if err != nil {

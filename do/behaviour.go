@@ -19,7 +19,7 @@ const (
 	SideClient              // what clients see
 	SideAI                  // the game's logic
 	SideUberDOG             // serves a global object
-	SideOwner               // the owner's view, which differs from the visible one (rule 158)
+	SideOwner               // the owner's view, which differs from the visible one
 )
 
 func (s Side) String() string {

@@ -11,9 +11,9 @@ import (
 // Kind says what a Channel addresses. Channels are ordered by kind first.
 type Kind uint32
 
-// The kinds of channels. The older OTP servers used arithmetic on 64-bit numbers for these (rule 14).
+// The kinds of channels. The older OTP servers used arithmetic on 64-bit numbers for these.
 const (
-	KindNone       Kind = iota // the invalid channel: nothing is ever sent there (rule 15)
+	KindNone       Kind = iota // the invalid channel: nothing is ever sent there
 	KindControl                // a role's service: Zone is the Role; ID is an instance or partition if there are several
 	KindObject                 // an object: its State subscribes
 	KindUberDOG                // an UberDOG: the processes that serve it subscribe
@@ -40,7 +40,7 @@ func (k Kind) String() string {
 // Role is the number of a server role in a control channel.
 type Role = Zone
 
-// The roles. RoleDirector is the message director itself: a message with no other recipient is a control message (rule 5).
+// The roles. RoleDirector is the message director itself: a message with no other recipient is a control message.
 const (
 	RoleDirector    Role = 1
 	RoleStateServer Role = 2 // all state servers
@@ -68,7 +68,7 @@ func ObjectChannel(id ID) Channel { return Channel{Kind: KindObject, ID: id} }
 // UberDOG is the channel of a game global.
 func UberDOG(id ID) Channel { return Channel{Kind: KindUberDOG, ID: id} }
 
-// At returns the channel of a location, which is invalid if l has no parent (rule 15).
+// At returns the channel of a location, which is invalid if l has no parent.
 func At(l Location) Channel {
 	if l.Parent.IsZero() {
 		return Channel{}

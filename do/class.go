@@ -14,9 +14,9 @@ type FieldKind uint8
 // The kinds of fields.
 const (
 	FieldState     FieldKind = iota // a value that objects have
-	FieldEvent                      // sent, never stored (rule 21)
+	FieldEvent                      // sent, never stored
 	FieldCall                       // sent to one process, which answers
-	FieldMolecular                  // several fields set together (rule 60)
+	FieldMolecular                  // several fields set together
 )
 
 func (k FieldKind) String() string {
@@ -40,7 +40,7 @@ type Field struct {
 	Name     string
 	Class    *Class // the class that declares it
 	Kind     FieldKind
-	Keywords fields.Keyword // of a molecular field: the common ones of its parts; latest only if all parts are (rule 61)
+	Keywords fields.Keyword // of a molecular field: the common ones of its parts; latest only if all parts are
 	Type     *fields.Type   // type of the value, event argument or call request; nil for a molecular field: see Check
 	Reply    *fields.Type   // of a call
 	Parts    []*Field       // of a molecular, fields of the same class
@@ -52,7 +52,7 @@ type Field struct {
 	initial []byte
 }
 
-// Initial returns the encoding of the declared default, else of the type's zero value (rule 69). It is nil for events, calls and
+// Initial returns the encoding of the declared default, else of the type's zero value. It is nil for events, calls and
 // molecular fields. The caller must not change it.
 func (f *Field) Initial() []byte { return f.initial }
 
@@ -190,7 +190,7 @@ func (c *Class) Declares(n fields.Number) bool {
 }
 
 // FieldByName returns the field with a name, own or inherited, nil if there is none. If several ancestors have one, the child's
-// field hides the parent's, and the first parent's the second's (rule 153).
+// field hides the parent's, and the first parent's the second's.
 func (c *Class) FieldByName(name string) *Field { return c.byName[name] }
 
 // Fields returns all fields, including inherited ones, ascending by number. The caller must not change the slice.
@@ -200,8 +200,7 @@ func (c *Class) Fields() []*Field { return c.fields }
 // The caller must not change the slice.
 func (c *Class) Stored() []*Field { return c.stored }
 
-// Fingerprint returns the SHA-256 of the canonical text of the class and everything that it inherits from, the root first (rule
-// 154).
+// Fingerprint returns the SHA-256 of the canonical text of the class and everything that it inherits from, the root first.
 func (c *Class) Fingerprint() [32]byte { return c.summary }
 
 // IsA reports whether c is o, or inherits from it.

@@ -7,7 +7,7 @@ import (
 )
 
 // Grid divides a rectangle below one parent into zones: cell (col, row) is zone Start + row*Cols + col. The origin of the
-// coordinates is the rectangle's centre (rule 164). Lengths are in the game's unit.
+// coordinates is the rectangle's centre. Lengths are in the game's unit.
 type Grid struct {
 	Start      Zone    // of cell (0, 0), where X and Y are smallest
 	Cols, Rows int32   // at least 1 each

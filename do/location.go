@@ -9,7 +9,7 @@ import (
 // Zone is a part of the space below a parent object.
 type Zone uint32
 
-// Location is where an object is: in a zone below a parent. Without a parent it is nowhere (rule 15).
+// Location is where an object is: in a zone below a parent. Without a parent it is nowhere.
 type Location struct {
 	Parent ID
 	Zone   Zone

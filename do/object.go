@@ -136,7 +136,7 @@ func (o *Object) IsSet(field any) bool {
 }
 
 // Unset removes the value of a state field, given by pointer. With the next save, a required field has its default again, and
-// others have no value. A required field without a default cannot be unset (rule 70).
+// others have no value. A required field without a default cannot be unset.
 func (o *Object) Unset(field any) error {
 	in, i, err := o.find(field)
 	if err != nil {
@@ -262,7 +262,7 @@ func (c *Call[Req, Res]) Call(ctx context.Context, req Req) (Res, error) {
 // Molecular is a member that sets several state fields together (of=X|Y|Z).
 type Molecular struct{ handle }
 
-// Send sends the present values of the parts as one update with the number of the molecular field (rule 60). After that they
+// Send sends the present values of the parts as one update with the number of the molecular field. After that they
 // count as saved.
 func (m *Molecular) Send() error {
 	in, f, err := m.ready("send")

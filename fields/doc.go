@@ -14,7 +14,7 @@
 //	bool                 msgpack bool
 //	int8 ... uint64      msgpack int, written in the smallest form, read in any form, range checked
 //	float32, float64     msgpack float 32 and 64; a float64 field also takes a float 32
-//	string               msgpack str, UTF-8; what is limited is the length in bytes (rule 73)
+//	string               msgpack str, UTF-8; what is limited is the length in bytes
 //	bytes                msgpack bin
 //	time                 int, nanoseconds since 1970 UTC; 0 is Go's zero time.Time
 //	duration             int, nanoseconds

@@ -7,11 +7,12 @@ import (
 
 // Keyword is a set of the words in a field's tag that say where its value is stored, who receives changes, and who may make them. The
 // client agent checks the latter before a set enters the cluster. Contradictions are errors when the class is registered.
+// docs/games/keywords.md is the reference for game developers.
 type Keyword uint32
 
 // The keywords, in the order in which they are written. The values are part of the schema's canonical text only through their names.
 const (
-	// Required: every object has a value, from creation on. A field that is unset gets its default, or zero (rule 69).
+	// Required: every object has a value, from creation on. A field that is unset gets its default, or zero.
 	Required Keyword = 1 << iota
 
 	// RAM: the value is kept in memory once it is set.
@@ -19,7 +20,7 @@ const (
 
 	// DB: the value is kept in the database, if the object has a row there: see docs/games/storage.md. A field that is db alone is not in
 	// memory: Activate does not load it, so its Go field has the zero value until it is set, and adding to it would lose what the row
-	// has (rules 21, 129). Use that only for values that are read from the row or by SQL. Add required or ram to have the value in
+	// has. Use that only for values that are read from the row or by SQL. Add required or ram to have the value in
 	// memory, too.
 	DB
 
@@ -29,7 +30,7 @@ const (
 	// ClSend: any client that knows the object may set or send it.
 	ClSend
 
-	// ClRecv: clients get the value when the object enters their view, but do not hear of changes (rule 68).
+	// ClRecv: clients get the value when the object enters their view, but do not hear of changes.
 	ClRecv
 
 	// OwnSend: only the client that owns the object may set or send it.
@@ -65,7 +66,7 @@ const (
 	// Edges: doors between the zones below the object, a slice of do.Edge.
 	Edges
 
-	// Auto: zones below the object that open for everybody who sees it (rule 163).
+	// Auto: zones below the object that open for everybody who sees it.
 	Auto
 
 	// Open: zones below the object that clients may open.
@@ -77,7 +78,7 @@ const (
 	// process.
 	Limit
 
-	// Party: everybody who sees the object and is in its party hears of it, and nobody else. See Parties in package do.
+	// Party: everybody who sees the object and is in its party hears of it, and nobody else. See docs/games/keywords.md.
 	Party
 
 	// PartyID: which party the object is in.

@@ -160,7 +160,7 @@ func readBinHeader(b []byte) (n uint64, rest []byte, err error) {
 	return be(b, 1<<(b[0]-fmtBin8))
 }
 
-// ReadString reads a str, which aliases b. ErrUTF8: it is not UTF-8 (rule 73).
+// ReadString reads a str, which aliases b. ErrUTF8: it is not UTF-8.
 func ReadString(b []byte) (v, rest []byte, err error) {
 	n, rest, err := readStrHeader(b)
 	if err != nil {

@@ -62,7 +62,7 @@ func (k Keyword) Handlers() Relation {
 	return r
 }
 
-// ShownTo reports whether an entry for r has the value of a stored field with these keywords (rules 43, 53, 68).
+// ShownTo reports whether an entry for r has the value of a stored field with these keywords.
 func (k Keyword) ShownTo(r Relation) bool {
 	r = k.inParty(r)
 	return r.Any(Runs) ||
@@ -71,7 +71,7 @@ func (k Keyword) ShownTo(r Relation) bool {
 }
 
 // SettableBy reports whether a client that knows the object, and relates to it by r, may set or send a field with these
-// keywords (rule 88). AIs may set every field.
+// keywords. AIs may set every field.
 func (k Keyword) SettableBy(r Relation) bool {
 	return k.Has(ClSend) || r.Any(Owns) && k.Has(OwnSend)
 }

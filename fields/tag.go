@@ -17,7 +17,7 @@ import (
 // Besides the keywords there are
 //
 //	min= max=            of numbers and durations the value, of strings, bytes, slices and maps the length;
-//	                     for a packed float in divided units, before scaling (rule 72)
+//	                     for a packed float in divided units, before scaling
 //	minlen= maxlen= len= the length, in bytes or elements, said as such
 //	pattern=             a Go regular expression that a string must match as a whole
 //	oneof=a|b|c          the only values that an int or string may have

@@ -2,7 +2,7 @@ package fields
 
 import "slices"
 
-// Zero returns the canonical encoding of the zero value (rule 69): the allowed number nearest to 0, or the first allowed value if
+// Zero returns the canonical encoding of the zero value: the allowed number nearest to 0, or the first allowed value if
 // 0 or "" is not allowed; strings and bytes of their minimal length in zero bytes; slices of their minimal length in zero
 // elements; arrays and structs of zeros.
 //

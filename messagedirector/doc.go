@@ -6,19 +6,19 @@
 //
 // # Rules
 //
-//   - A message is handled once by each participant that subscribed to at least one of its recipients (rule 1), and
-//     never by its sender (rule 2).
+//   - A message is handled once by each participant that subscribed to at least one of its recipients, and
+//     never by its sender.
 //   - A call (wire.Call) to an UberDOG's channel is handled by exactly one of those that subscribed to it, other than its
-//     sender: always by the same one for one caller, as long as they are the same (rule 171). What that one does not
+//     sender: always by the same one for one caller, as long as they are the same. What that one does not
 //     answer, nobody does: the caller's deadline tells.
-//   - From one sender to one receiver messages stay in order; between different senders there is no order (rule 4).
-//   - A control message has the director as its only recipient (rule 5). It takes effect at its place in the sender's
+//   - From one sender to one receiver messages stay in order; between different senders there is no order.
+//   - A control message has the director as its only recipient. It takes effect at its place in the sender's
 //     order: what stands behind an AddChannels is routed with the new subscription in force.
-//   - Nothing is ever sent to the invalid channel (rule 15) or to nobody (rule 16).
+//   - Nothing is ever sent to the invalid channel or to nobody.
 //   - A request to a session that nobody listens to is answered by the director: it has ended. So is a call to an
 //     UberDOG that no process serves ([Nobody]).
-//   - When a participant goes, it is unsubscribed first, then its post-removes are routed, then it is forgotten
-//     (rule 12). Post-removes must be idempotent: with several nodes they are sent at least once (rule 11).
+//   - When a participant goes, it is unsubscribed first, then its post-removes are routed, then it is forgotten.
+//     Post-removes must be idempotent: with several nodes they are sent at least once.
 //
 // # Within a process
 //
@@ -51,7 +51,7 @@
 // A director becomes a [Node] of a cluster by [Director.Serve], which embeds a NATS server and needs nothing else, or by
 // [Director.Connect], which joins with one URL. Nodes tell each other their subscriptions, numbered and acknowledged; ranges stay
 // ranges. For routing, a peer is one more member of the table: a message is sent once to each node that has a receiver, batched,
-// on that node's subject. Messages from a peer are never passed on to another (rule 9).
+// on that node's subject. Messages from a peer are never passed on to another.
 //
 //	subject otp.CLUSTER.node.ID   all frames for node ID: wire.BusHello, BusSubscribe, BusAck, BusBatch, ...; large ones as BusParts
 //	subject otp.CLUSTER.registry  requests to the registrar, which keeps the record and lease of each node

@@ -14,7 +14,7 @@ import (
 type Config struct {
 	// Instance names this State among all: it is the id in its control channel.
 	Instance do.ID
-	// Partitions are those whose objects this State holds. Two States of a cluster never share one (rule 139).
+	// Partitions are those whose objects this State holds. Two States of a cluster never share one.
 	Partitions []do.Partition
 	// Epoch is the epoch of the partitions in the database. It only grows, and the database refuses writes with an older one. It
 	// must be above 0.

@@ -21,7 +21,7 @@
 //
 // # Stateless
 //
-// No state server knows an UberDOG: it has no location, and clients need no interest to reach it (rule 171). So its class can
+// No state server knows an UberDOG: it has no location, and clients need no interest to reach it. So its class can
 // have events and calls, but no state fields. An UberDOG that keeps its data in the database or in objects can be taken over by
 // another process at any time.
 //

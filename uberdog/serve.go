@@ -40,7 +40,7 @@ func bound(s *do.Schema, id do.ID, class *do.Class) error {
 }
 
 // Caller is the sender of an event or call: the channel of its session or process, and the session's account, zero before login
-// and for processes (rule 91).
+// and for processes.
 type Caller = ai.Caller
 
 // CallerOf returns the caller of the handler with this context.

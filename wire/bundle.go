@@ -72,8 +72,8 @@ func (k OpKind) String() string {
 	return "op " + strconv.Itoa(int(k))
 }
 
-// Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects
-// (rule 169). If it has objects of other States, the State of DO coordinates a two-phase commit. Failed names the object at fault.
+// Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects.
+// If it has objects of other States, the State of DO coordinates a two-phase commit. Failed names the object at fault.
 //
 // The bundle is handled after the writes in After, and is refused with EarlierRefused if one of them was. They and all of its own
 // objects must be in one State, which has answered AskShard.
@@ -128,7 +128,7 @@ func (m *Bundle) code(c *coder) {
 type Call struct {
 	Context  uint32     // unique for Caller
 	Caller   do.Channel // receives the CallReply
-	Account  do.ID      // identity of the caller's session, none for a process (rule 91)
+	Account  do.ID      // identity of the caller's session, none for a process
 	DO       do.ID
 	Field    fields.Number
 	Args     []byte // one msgpack value

@@ -102,7 +102,7 @@ func (m *BusHello) code(c *coder) {
 	c.later()
 }
 
-// BusSubscribe changes the subscriptions of a node as a whole (rule 8): what its first member covers now, or its last one does
+// BusSubscribe changes the subscriptions of a node as a whole: what its first member covers now, or its last one does
 // not any more. Number counts the changes of the node, and BusAck repeats it.
 type BusSubscribe struct {
 	Source
@@ -152,7 +152,7 @@ func (m *BusBatch) code(c *coder) {
 	list(c, "messages", &m.Messages, 5, plainMessage)
 }
 
-// BusWill gives the peers a copy of a participant's post-removes under one key, so that they outlive its process (rule 11). It
+// BusWill gives the peers a copy of a participant's post-removes under one key, so that they outlive its process. It
 // replaces the previous copy. Without Messages there are none any more.
 type BusWill struct {
 	Source

@@ -38,9 +38,9 @@ const (
 	CodeNoAI           Code = 23 // nobody to call: the object has no AI, or no process serves the UberDOG
 	CodeLinkLost       Code = 24 // the request may have been done or not
 	CodeMalformed      Code = 25
-	CodeActive         Code = 26 // Activate of an object that is active (rule 128)
+	CodeActive         Code = 26 // Activate of an object that is active
 	CodeNotDB          Code = 27
-	CodeNoParent       Code = 28 // the parent of a query does not exist (rule 83)
+	CodeNoParent       Code = 28 // the parent of a query does not exist
 	CodeRate           Code = 29
 	CodeClosed         Code = 30
 	CodeNoOwner        Code = 31 // there is no owner to call
@@ -150,7 +150,7 @@ func (c Code) Err(text string) error {
 	return &Error{Code: c, Text: text}
 }
 
-// ValueCode returns CodeConstraint for a value that breaks a constraint of its type, and CodeValue for one of another type (rule 71).
+// ValueCode returns CodeConstraint for a value that breaks a constraint of its type, and CodeValue for one of another type.
 func ValueCode(err error) Code {
 	for _, constraint := range []error{fields.ErrRange, fields.ErrLength, fields.ErrPattern, fields.ErrOneOf} {
 		if errors.Is(err, constraint) {

@@ -54,7 +54,7 @@ type Vote struct {
 	Stores     bool           // the bundle changes its rows
 	Unique     bool           // one of these values is unique, so the database has to accept it
 	Unwritable Code           // why the database does not take these rows now
-	Moves      []uint32       // steps that give an object another parent, whose ancestors have to be checked (rule 29)
+	Moves      []uint32       // steps that give an object another parent, whose ancestors have to be checked
 	Classes    []uint32       // of the objects in Moves
 	Writes     []DBWrite      // with Recorded: what the bundle sets in its rows
 }

@@ -36,7 +36,7 @@ func (m *ChannelsAdded) String() string { return text(m) }
 func (m *ChannelsAdded) Facts() Facts   { return Facts{Kind: Answer, Context: m.Context} }
 func (m *ChannelsAdded) code(c *coder)  { num(c, "context", &m.Context) }
 
-// RemoveChannels ends subscriptions. Channels and ranges are independent (rule 7).
+// RemoveChannels ends subscriptions. Channels and ranges are independent.
 //
 //	any participant → control director
 type RemoveChannels struct{ Channels []do.Channel }
@@ -73,7 +73,7 @@ func (m *RemoveRanges) String() string { return text(m) }
 func (*RemoveRanges) Facts() Facts     { return Facts{} }
 func (m *RemoveRanges) code(c *coder)  { list(c, "ranges", &m.Ranges, 3, plainRange) }
 
-// AddPostRemove stores a message that is routed when the sender is gone (rule 10). It must be idempotent (rule 11).
+// AddPostRemove stores a message that is routed when the sender is gone. It must be idempotent.
 //
 //	any participant → control director
 type AddPostRemove struct {

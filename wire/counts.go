@@ -107,7 +107,7 @@ func (m *GetChildCountResp) code(c *coder) {
 	num(c, "count", &m.Count)
 }
 
-// GetActiveZones asks an object for its zones that have at least one child (rule 37). Answered by GetActiveZonesResp.
+// GetActiveZones asks an object for its zones that have at least one child. Answered by GetActiveZonesResp.
 //
 //	anybody → the object
 type GetActiveZones struct {
@@ -139,7 +139,7 @@ func (m *GetActiveZonesResp) code(c *coder) {
 }
 
 // DeleteZones, sent to a parent, deletes its children in some zones with everything below them. The parent stays. On the children
-// channel it reaches children in other States, like DeleteChildren (rules 75, 76). Answered by Done.
+// channel it reaches children in other States, like DeleteChildren. Answered by Done.
 //
 //	AI; state server → the parent; the children of a parent
 type DeleteZones struct {

@@ -7,8 +7,7 @@ import (
 
 // Creation and deletion of objects.
 
-// Create creates an object. Required fields that are absent get their declared defaults; a required field without one is an error
-// (rules 17 to 27).
+// Create creates an object. Required fields that are absent get their declared defaults; a required field without one is an error.
 //
 //	AI, agent → the object's channel
 type Create struct {
@@ -34,7 +33,7 @@ func (m *Create) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// Activate loads an object from the database into a location. Fields replace stored values in memory only (rules 125 to 138).
+// Activate loads an object from the database into a location. Fields replace stored values in memory only.
 //
 //	AI, UberDOG → the object's channel
 type Activate struct {
@@ -108,7 +107,7 @@ func (m *Unload) Facts() Facts   { return Facts{Request, m.Context, m.DO, WhileB
 func (m *Unload) code(c *coder)  { c.about(&m.Context, &m.DO) }
 
 // DeleteDisk deletes an object's row. An object in memory stays there without a row. Its location, AI and owner receive the same
-// message without a context (rule 136).
+// message without a context.
 //
 //	AI, UberDOG; state server → the object; location, AI, owner
 type DeleteDisk struct {
@@ -121,7 +120,7 @@ func (m *DeleteDisk) String() string { return text(m) }
 func (m *DeleteDisk) Facts() Facts   { return Facts{Request, m.Context, m.DO, WhileSaving} }
 func (m *DeleteDisk) code(c *coder)  { c.about(&m.Context, &m.DO) }
 
-// DeleteRAM deletes an object from memory, after its children (rules 74 to 79).
+// DeleteRAM deletes an object from memory, after its children.
 //
 //	AI, agent → the object
 type DeleteRAM struct {
@@ -162,8 +161,7 @@ func (m *Deleted) code(c *coder) {
 	c.bool("unloaded", &m.Unloaded)
 }
 
-// DeleteChildren, sent to an object, deletes its children. On a parent's children channel, it tells them that they are deleted
-// (rules 75, 76).
+// DeleteChildren, sent to an object, deletes its children. On a parent's children channel, it tells them that they are deleted.
 //
 //	AI; state server → the parent; the children of a parent
 type DeleteChildren struct {
@@ -184,7 +182,7 @@ func (m *DeleteChildren) code(c *coder) {
 	}
 }
 
-// DeleteAIObjects deletes every object whose explicit AI is AI (rule 50). To the service of the state servers.
+// DeleteAIObjects deletes every object whose explicit AI is AI. To the service of the state servers.
 //
 //	AI, or its post-remove → control stateserver
 type DeleteAIObjects struct {

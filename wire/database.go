@@ -8,7 +8,7 @@ import (
 // Messages of the database role. Requests go to its control channel. Fields are encoded values by number, of which only db fields
 // are stored (rule 140). Done.Row and the rows in answers are row versions, which grow with each write.
 
-// DBCreate stores a new object. The sender has made its DoID (rule 141).
+// DBCreate stores a new object. The sender has made its DoID.
 //
 //	AI, UberDOG → control database
 type DBCreate struct {
@@ -28,7 +28,7 @@ func (m *DBCreate) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// DBGet asks for fields, or for all if Fields is empty. Absent fields are left out (rule 142). Answered by DBObject.
+// DBGet asks for fields, or for all if Fields is empty. Absent fields are left out. Answered by DBObject.
 //
 //	state server, AI, UberDOG → control database
 type DBGet struct {
@@ -70,7 +70,7 @@ func (m *DBObject) code(c *coder) {
 
 // DBSet writes fields under conditions: Row, if not 0, is the row's version; Epoch, if not 0, is that of the partition; Expect
 // has the present values of fields (IfEquals); and Absent fields have no value (IfEmpty). If one does not hold, nothing is
-// written (rules 146, 147).
+// written.
 //
 //	state server, AI, UberDOG → control database
 type DBSet struct {
@@ -98,7 +98,7 @@ func (m *DBSet) code(c *coder) {
 	list(c, "absent", &m.Absent, 1, plainField)
 }
 
-// DBDelete removes an object's row (rule 79).
+// DBDelete removes an object's row.
 //
 //	state server, AI, UberDOG → control database
 type DBDelete struct {
@@ -204,7 +204,7 @@ func (m *DBFound) code(c *coder) {
 	list(c, "objects", &m.Objects, 6, nest[*DBObject])
 }
 
-// DBChanged is announced on the object's record channel after a write. Its sender is the writer (rules 145, 148).
+// DBChanged is announced on the object's record channel after a write. Its sender is the writer.
 //
 //	database, as the writer → the object's record
 type DBChanged struct {

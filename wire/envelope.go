@@ -6,7 +6,7 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// MaxTo is the most recipients of a message (rule 1).
+// MaxTo is the most recipients of a message.
 const MaxTo = 255
 
 // Trace connects the messages that one message causes: the ids of W3C Trace Context.

@@ -27,7 +27,7 @@ type FrameType uint16
 // positive, and the number of an UberDOG negative.
 type Ref int64
 
-// LeaveReason says why an object left a client's view (rule 121).
+// LeaveReason says why an object left a client's view.
 type LeaveReason uint8
 
 // The reasons of ClientLeave.
@@ -52,7 +52,7 @@ func (r LeaveReason) String() string {
 
 // The limits of the client link.
 const (
-	// MaxClientFrame is the most bytes of a frame from a client. A larger one ends the session (rule 98).
+	// MaxClientFrame is the most bytes of a frame from a client. A larger one ends the session.
 	MaxClientFrame = 64 << 10
 	// MaxFrame is the most bytes of a frame to a client.
 	MaxFrame = 16 << 20

@@ -7,7 +7,7 @@ import (
 
 // Frames from the client.
 
-// ClientHello is the first frame (rule 85).
+// ClientHello is the first frame.
 type ClientHello struct {
 	Version string // of the game; compared with the agent's if that has one
 	Schema  []byte // fingerprint, 32 bytes
@@ -105,7 +105,7 @@ func (m *ClientSetLatest) code(c *coder) {
 	c.value("value", &m.Value)
 }
 
-// ClientMove moves an owned object and sets fields with it as one bundle (rules 94, 169).
+// ClientMove moves an owned object and sets fields with it as one bundle.
 type ClientMove struct {
 	Context  uint32
 	Ref      Ref
@@ -165,7 +165,7 @@ func (m *ClientAnswer) code(c *coder) {
 // earlier session, since it cannot know whether that is still allowed. If it is not, the agent refuses the request and does not end the session.
 const ContextReopening = 1 << 31
 
-// ClientAddInterest opens an interest, or changes the one with the same handle (rules 106 to 118). Answered by
+// ClientAddInterest opens an interest, or changes the one with the same handle. Answered by
 // ClientInterestDone.
 type ClientAddInterest struct {
 	Context uint32
@@ -199,7 +199,7 @@ func (m *ClientRemoveInterest) code(c *coder) {
 }
 
 // ClientFollow opens an interest that follows an owned object: the agent covers the grid around it and updates the interest when
-// the object moves (rule 164). Answered by ClientInterestDone. ClientRemoveInterest closes it.
+// the object moves. Answered by ClientInterestDone. ClientRemoveInterest closes it.
 type ClientFollow struct {
 	Context uint32
 	Handle  uint16

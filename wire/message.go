@@ -17,8 +17,8 @@ type Body interface {
 
 // Message is one message. Neither it nor its bytes are changed after it was sent.
 type Message struct {
-	To   []do.Channel // 1 to 255; without any it is not sent (rule 16)
-	From do.Channel   // not verified, except where an agent sets it (rule 3)
+	To   []do.Channel // 1 to 255; without any it is not sent
+	From do.Channel   // not verified, except where an agent sets it
 	Body Body
 
 	Trace *Trace // nil: not traced
@@ -34,7 +34,7 @@ type Outbox struct {
 	unsent   Done // what nobody waits for: see Asker.Done
 }
 
-// Send appends a message. A message without recipients is not sent (rule 16).
+// Send appends a message. A message without recipients is not sent.
 func (o *Outbox) Send(to []do.Channel, from do.Channel, b Body) {
 	if len(to) == 0 {
 		return
@@ -42,7 +42,7 @@ func (o *Outbox) Send(to []do.Channel, from do.Channel, b Body) {
 	o.Messages = append(o.Messages, Message{To: to, From: from, Body: b})
 }
 
-// SendTo appends a message to one channel, unless that is invalid (rule 15).
+// SendTo appends a message to one channel, unless that is invalid.
 func (o *Outbox) SendTo(to, from do.Channel, b Body) {
 	if to.IsZero() {
 		return

@@ -7,7 +7,7 @@ import (
 
 // Requests to read, set and delete fields, and messages about changes.
 
-// GetField asks for one field. An absent field is an error (rule 64). Answered by GetFieldsResp.
+// GetField asks for one field. An absent field is an error. Answered by GetFieldsResp.
 //
 //	anybody → the object
 type GetField struct {
@@ -25,7 +25,7 @@ func (m *GetField) code(c *coder) {
 	c.field(&m.Field)
 }
 
-// GetFields asks for several fields. Absent ones are left out of the answer. An invalid one fails the whole request (rule 64).
+// GetFields asks for several fields. Absent ones are left out of the answer. An invalid one fails the whole request.
 //
 //	anybody → the object
 type GetFields struct {
@@ -95,7 +95,7 @@ func (m *GetAllResp) code(c *coder) {
 	c.nested("entry", &m.Entry)
 }
 
-// SetFields sets fields of one object, all or nothing (rule 63). Events are sent and not stored. Row is set only in the last
+// SetFields sets fields of one object, all or nothing. Events are sent and not stored. Row is set only in the last
 // writes of an AI that was cut off. Such a write is accepted only if the object is not alive again and its row has the version
 // that GetAllResp returned, or these values already. Otherwise it is refused (Conflict), because the next life did not start with
 // it.
@@ -169,7 +169,7 @@ func (m *SendFields) code(c *coder) {
 }
 
 // Update tells location, AI and owner of a set in one message with all its fields. Whoever forwards it to clients selects the
-// fields by keyword (rules 54, 63). Its sender is the writer (rule 59).
+// fields by keyword. Its sender is the writer.
 //
 //	state server, as the writer → location, AI, owner; with a grid, edges or open zones the children of the object
 type Update struct {
@@ -192,7 +192,7 @@ func (m *Update) code(c *coder) {
 	c.bool("latest", &m.Latest)
 }
 
-// DeleteFields resets fields to their declared defaults and removes ram fields. Other required fields are refused (rule 70).
+// DeleteFields resets fields to their declared defaults and removes ram fields. Other required fields are refused.
 //
 //	AI → the object
 type DeleteFields struct {

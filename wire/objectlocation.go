@@ -6,7 +6,7 @@ import (
 
 // Where objects are.
 
-// SetLocation moves an object (rules 28 to 36).
+// SetLocation moves an object.
 //
 //	AI, agent for a client → the object
 type SetLocation struct {
@@ -24,7 +24,7 @@ func (m *SetLocation) code(c *coder) {
 	c.location("location", &m.Location)
 }
 
-// ChangingLocation tells AI, owner, old parent, old location and new parent of a move; its sender is the mover (rule 30).
+// ChangingLocation tells AI, owner, old parent, old location and new parent of a move; its sender is the mover.
 //
 //	state server, as the mover → AI, owner, old parent, old location, new parent
 type ChangingLocation struct {
@@ -47,7 +47,7 @@ func (m *ChangingLocation) code(c *coder) {
 	c.location("old", &m.Old)
 }
 
-// LocationAck tells a child that its new parent has it in its list, and the parent's AI (rules 25, 35, 46).
+// LocationAck tells a child that its new parent has it in its list, and the parent's AI.
 //
 //	state server, as the parent → the child
 type LocationAck struct {
@@ -68,7 +68,7 @@ func (m *LocationAck) code(c *coder) {
 	c.channel("ai", &m.AI)
 }
 
-// EnterLocation shows an object to the watchers of its new location. Its sender is the object (rule 32).
+// EnterLocation shows an object to the watchers of its new location. Its sender is the object.
 //
 //	state server, as the object → the new location
 type EnterLocation struct{ Entry Entry }
@@ -78,7 +78,7 @@ func (m *EnterLocation) String() string { return text(m) }
 func (m *EnterLocation) Facts() Facts   { return Facts{DO: m.Entry.DO} }
 func (m *EnterLocation) code(c *coder)  { c.nested("entry", &m.Entry) }
 
-// WakeChildren asks the children that a new parent had before it was created (rules 22, 24 to 26). It is sent on the children
+// WakeChildren asks the children that a new parent had before it was created. It is sent on the children
 // channel.
 //
 //	state server, as the parent → the children of a parent

@@ -6,7 +6,7 @@ import (
 
 // The AI that runs an object, and its owner.
 
-// SetAI gives an object an explicit AI, which may be none. With Inherit it has the parent's again (rules 41 to 45).
+// SetAI gives an object an explicit AI, which may be none. With Inherit it has the parent's again.
 //
 //	AI → the object
 type SetAI struct {
@@ -26,7 +26,7 @@ func (m *SetAI) code(c *coder) {
 	c.bool("inherit", &m.Inherit)
 }
 
-// ChangingAI tells the old AI of a change, and on the children channel the objects that inherit the AI (rule 42).
+// ChangingAI tells the old AI of a change, and on the children channel the objects that inherit the AI.
 //
 //	state server, as the sender of the change → the old AI, the object's children
 type ChangingAI struct {
@@ -47,7 +47,7 @@ func (m *ChangingAI) code(c *coder) {
 	c.channel("old", &m.Old)
 }
 
-// EnterAI gives an object to its new AI, with everything stored (rule 43).
+// EnterAI gives an object to its new AI, with everything stored.
 //
 //	state server, as the object → the new AI
 type EnterAI struct{ Entry Entry }
@@ -88,7 +88,7 @@ func (m *GetAIResp) code(c *coder) {
 	c.channel("ai", &m.AI)
 }
 
-// SetOwner changes an object's owner (rule 52).
+// SetOwner changes an object's owner.
 //
 //	AI → the object
 type SetOwner struct {
@@ -106,7 +106,7 @@ func (m *SetOwner) code(c *coder) {
 	c.channel("owner", &m.Owner)
 }
 
-// ChangingOwner tells the old owner (rule 52).
+// ChangingOwner tells the old owner.
 //
 //	state server, as the sender of the change → the old owner
 type ChangingOwner struct {
@@ -127,7 +127,7 @@ func (m *ChangingOwner) code(c *coder) {
 	c.channel("old", &m.Old)
 }
 
-// EnterOwner gives an object to its new owner (rule 53).
+// EnterOwner gives an object to its new owner.
 //
 //	state server, as the object → the new owner
 type EnterOwner struct{ Entry Entry }

@@ -6,7 +6,7 @@ import (
 
 // How cycles of parents across several States are prevented (rule 29).
 
-// Probe walks up the chain of parents that an object would have after a move, from State to State (rule 29). At the end Asker is
+// Probe walks up the chain of parents that an object would have after a move, from State to State. At the end Asker is
 // told whether the mover is in that chain, and so would be its own ancestor. The message is addressed to At. If the walk meets an
 // object that is about to move itself, their Leads decide: if the other Lead is higher, the walk of the other starts again, and
 // if it is lower, this walk waits until the other move is decided. So of two moves that would make a cycle together, one sees the

@@ -9,7 +9,7 @@ import (
 
 // Messages to a client agent about one session, sent to the session's channel.
 
-// SessionState is the state of a session (rules 85 to 88).
+// SessionState is the state of a session.
 type SessionState uint8
 
 // The states of a session.
@@ -32,7 +32,7 @@ func (s SessionState) String() string {
 	return "state " + strconv.Itoa(int(s))
 }
 
-// SetState changes a session's state in any direction. Lowering it closes the session's interests (rule 87).
+// SetState changes a session's state in any direction. Lowering it closes the session's interests.
 //
 //	UberDOG, AI → the session
 type SetState struct {
@@ -49,7 +49,7 @@ func (m *SetState) code(c *coder) {
 	enum(c, "state", &m.State, StateNew, StateEstablished)
 }
 
-// SetClientID binds a session to an account, which identifies it in calls and gives it a second channel (rules 91, 92).
+// SetClientID binds a session to an account, which identifies it in calls and gives it a second channel.
 //
 //	UberDOG, AI → the session
 type SetClientID struct {
@@ -66,7 +66,7 @@ func (m *SetClientID) code(c *coder) {
 	c.id("account", &m.Account)
 }
 
-// Eject tells the client why its session ends, then closes the connection (rule 97).
+// Eject tells the client why its session ends, then closes the connection.
 //
 //	UberDOG, AI → the session
 type Eject struct {
@@ -85,7 +85,7 @@ func (m *Eject) code(c *coder) {
 	c.string("text", &m.Text)
 }
 
-// Drop closes the connection without telling the client (rule 97).
+// Drop closes the connection without telling the client.
 //
 //	UberDOG, AI → the session
 type Drop struct{ Context uint32 }
@@ -130,7 +130,7 @@ func (m *NetworkAddress) code(c *coder) {
 	c.string("agent", &m.Agent)
 }
 
-// DeclareObject tells a client of an object that it does not see (rule 89).
+// DeclareObject tells a client of an object that it does not see.
 //
 //	UberDOG, AI → the session
 type DeclareObject struct {
@@ -198,7 +198,7 @@ func (m *OwnerAway) code(c *coder) {
 	c.bool("away", &m.Away)
 }
 
-// AddSessionObject deletes an object when the session ends, and ends the session when the object is deleted (rules 101 to 103).
+// AddSessionObject deletes an object when the session ends, and ends the session when the object is deleted.
 //
 //	UberDOG, AI → the session
 type AddSessionObject struct {
@@ -224,7 +224,7 @@ func (m *RemoveSessionObject) String() string { return text(m) }
 func (m *RemoveSessionObject) Facts() Facts   { return Facts{Request, m.Context, m.DO, Never} }
 func (m *RemoveSessionObject) code(c *coder)  { c.about(&m.Context, &m.DO) }
 
-// SetFieldsSendable sets which fields of one object a session may set, besides those allowed by keywords (rule 90).
+// SetFieldsSendable sets which fields of one object a session may set, besides those allowed by keywords.
 //
 //	UberDOG, AI → the session
 type SetFieldsSendable struct {
@@ -303,7 +303,7 @@ func (m *ClearSessionPostRemoves) String() string { return text(m) }
 func (m *ClearSessionPostRemoves) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
 func (m *ClearSessionPostRemoves) code(c *coder)  { num(c, "context", &m.Context) }
 
-// SessionInterest opens or changes an interest from the server. The client needs no permission (rule 96). Answered by
+// SessionInterest opens or changes an interest from the server. The client needs no permission. Answered by
 // SessionInterestDone.
 //
 //	UberDOG, AI → the session
@@ -346,7 +346,7 @@ func (m *SessionFollow) code(c *coder) {
 	num(c, "outer", &m.Outer)
 }
 
-// PermitInterest sets which interests a session may open below one parent, besides those allowed by the agent's policy (rule 95).
+// PermitInterest sets which interests a session may open below one parent, besides those allowed by the agent's policy.
 //
 //	UberDOG, AI → the session
 type PermitInterest struct {

@@ -7,7 +7,7 @@ import (
 
 // Frames to the client.
 
-// ClientEnter shows an object. If the object is already in view, its values are replaced (rule 157).
+// ClientEnter shows an object. If the object is already in view, its values are replaced.
 type ClientEnter struct {
 	Alias    uint32
 	DO       do.ID
@@ -33,7 +33,7 @@ func (m *ClientEnter) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// ClientEnterOwner gives an object to the client as its owner, whether it is in view or not (rules 53, 55). No ClientEnter need
+// ClientEnterOwner gives an object to the client as its owner, whether it is in view or not. No ClientEnter need
 // come for it. A client keeps an object as long as it sees it, owns it, or has it declared.
 type ClientEnterOwner struct {
 	Alias    uint32
@@ -58,8 +58,8 @@ func (m *ClientEnterOwner) code(c *coder) {
 	c.fields("fields", &m.Fields)
 }
 
-// ClientDeclare tells the client of an object that need not be in view. The client may use the alias within its permissions
-// (rules 89, 90). It can be repeated.
+// ClientDeclare tells the client of an object that need not be in view. The client may use the alias within its permissions.
+// It can be repeated.
 type ClientDeclare struct {
 	Alias uint32
 	DO    do.ID
@@ -142,7 +142,7 @@ func (m *ClientUpdates) code(c *coder) {
 }
 
 // ClientValues tells the owner of a session object, who has it without seeing it, the present values when its location comes into
-// view, because the client missed earlier sets. Nothing was set just now (rule 167). A broadcast field that is not in Fields has
+// view, because the client missed earlier sets. Nothing was set just now. A broadcast field that is not in Fields has
 // no value.
 type ClientValues struct {
 	Alias  uint32

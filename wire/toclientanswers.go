@@ -38,7 +38,7 @@ func (*ClientSchema) FrameType() FrameType { return FrameClientSchema }
 func (m *ClientSchema) String() string     { return text(m) }
 func (m *ClientSchema) code(c *coder)      { c.bytes("text", &m.Text) }
 
-// ClientEject says why the session ends (rule 97).
+// ClientEject says why the session ends.
 type ClientEject struct {
 	Reason Reason
 	Text   string
@@ -180,13 +180,13 @@ func (m *ClientInterestDone) code(c *coder) {
 	c.string("text", &m.Text)
 }
 
-// ClientInterestOpened says that the server has opened or closed an interest (rule 96). ClientInterestDone with Context 0
+// ClientInterestOpened says that the server has opened or closed an interest. ClientInterestDone with Context 0
 // follows.
 type ClientInterestOpened struct {
 	Handle uint16
 	Parent do.ID
 	Zones  []do.Zone
-	Closed bool // the interest is closed, for example because its parent was deleted (rule 123)
+	Closed bool // the interest is closed, for example because its parent was deleted
 }
 
 func (*ClientInterestOpened) FrameType() FrameType { return FrameClientInterestOpened }

@@ -9,7 +9,7 @@ import (
 
 // What is in a zone: openings (rules 80 to 84) and gaps.
 
-// GetZonesObjects asks a parent for all objects in some zones: a snapshot (rules 80 to 84). The parent's State answers with
+// GetZonesObjects asks a parent for all objects in some zones: a snapshot. The parent's State answers with
 // ZonesObjects, and the States of listed children elsewhere with ZoneEntries.
 //
 //	agent, AI → the parent
@@ -29,7 +29,7 @@ func (m *GetZonesObjects) code(c *coder) {
 	list(c, "zones", &m.Zones, 1, plainZone)
 }
 
-// ZonesObjects is a chunk of the parent's answer: the list, in the order of rule 109, and the entries of those children that live
+// ZonesObjects is a chunk of the parent's answer: the ordered list, and the entries of those children that live
 // in the same State, in the order of the list. The States of the others answer themselves.
 //
 //	state server of the parent → asker

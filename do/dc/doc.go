@@ -7,7 +7,7 @@
 //   - [File.Schema], the classes as this project has them, with a [Notice] for everything in the files that has no
 //     place here and is left out or said differently: nothing is dropped in silence;
 //   - [File.PandaHash] and [File.AstronHash], the 32-bit numbers by which clients and servers of those projects
-//     know whether they have the same files (rule 154);
+//     know whether they have the same files;
 //   - [GoSource], the Go declarations of a schema.
 //
 // The result of [do.Schema.Text] is also a .dc file. What .dc cannot express is in structured comments (//! and a space). Read

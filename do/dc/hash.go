@@ -13,7 +13,7 @@ import (
 // would refuse.
 //
 // The hash covers names, parents, types, ranges, divisors, keywords and order. It does not cover defaults, the names of arguments
-// and of parameter fields, imports and typedef names (rule 154).
+// and of parameter fields, imports and typedef names.
 func (f *File) PandaHash() (uint32, error) {
 	h := &hasher{primes: firstPrimes(hashPrimes)}
 	h.file(f)

@@ -44,7 +44,7 @@
 //
 // A game whose players have accounts elsewhere sets Config.Authenticator: clients then call Enter with a ticket. [Anybody]
 // accepts every ticket, for demos and development. A game can also serve auth.Auth with a type of its own, or not at all:
-// sessions stay anonymous until an UberDOG or AI establishes them (rule 86).
+// sessions stay anonymous until an UberDOG or AI establishes them.
 //
 // # Roles
 //
