@@ -33,7 +33,7 @@ func _process(delta: float) -> void:
 		position = _path.at(_game.now()) * TO_SCREEN
 		return
 	var direction := Input.get_vector("ui_left", "ui_right", "ui_down", "ui_up")
-	if direction:
+	if direction and object.pos.at: # a new avatar hears next where it stands
 		var to := (_place() + direction * SPEED * delta).clamp(-EDGE, EDGE)
 		object.pos = Game.AvatarPos.new(to.x, to.y, int(_game.now() * 1e6))
 	position = _place() * TO_SCREEN
