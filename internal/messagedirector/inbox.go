@@ -285,9 +285,9 @@ type clock struct {
 	unrung []*Inbox // that wait for it
 }
 
-// ring wakes the receivers of the batch.
+// ring wakes the receivers of the batch. Go runs the goroutine next that was woken last, which should be the first receiver.
 func (c *clock) ring() {
-	for _, in := range c.unrung {
+	for _, in := range slices.Backward(c.unrung) {
 		in.ring()
 	}
 	clear(c.unrung)

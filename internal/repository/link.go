@@ -175,7 +175,7 @@ func (s *State) SendEvent(x *do.Object, f *do.Field, arg []byte, to do.Channel) 
 			return err
 		}
 		p := Op{Kind: OpSet, Object: o, Fields: m}
-		p.Old = o.saveFields(m, nil)
+		p.Old = o.saveFields(m)
 		o.Instance.MarkSavedField(f.Number) // the parts are sent with it
 		s.AddOps(o, p)
 		return nil

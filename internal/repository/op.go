@@ -135,8 +135,15 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 	if m.Len() > 0 {
 		out = slices.Grow(out, 1)[:1]
 		p := &out[0]
-		*p = Op{Kind: OpSet, Object: o, Fields: append(p.Fields[:0], m...), Old: p.Old}
-		p.Old, p.rowOnly = o.saveFields(p.Fields, p.Old), o.rowValues(p.Fields)
+		*p = Op{Kind: OpSet, Object: o, Fields: append(p.Fields[:0], m...), Old: p.Old[:0]}
+		if len(o.s.ordinary) > 0 {
+			for _, x := range o.s.ordinary {
+				p.Old = o.saveField(p.Old, x.Field, x.Value)
+				o.Instance.MarkSavedField(x.Field.Number) // MarkSaved would compare all fields again
+			}
+			return out, nil
+		}
+		p.Old, p.rowOnly = o.saveFields(p.Fields), o.rowValues(p.Fields)
 	}
 	if len(removed) > 0 {
 		p := Op{Kind: OpUnset, Object: o, Numbers: removed}
@@ -157,9 +164,10 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 }
 
 // checkedChanges returns the fields that are set or unset since the last save. m is valid until the next use of State.Builder. bad is the
-// field that an error is about, if that is known.
+// field that an error is about, if that is known. It leaves the values in State.ordinary if they are all that.
 func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *do.Field, err error) {
 	o.s.Builder.Reset()
+	o.s.ordinary = o.s.ordinary[:0]
 	if err := o.Instance.Changed(&o.s.Builder); err != nil {
 		o.Instance.EachChanged(func(f *do.Field, _ []byte, refused error) {
 			if refused != nil {
@@ -174,6 +182,9 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 		return nil, nil, nil, nil
 	}
 	m = o.s.Builder.Map()
+	if len(removed) == 0 && o.Doubt == nil && o.splitOrdinary(m) {
+		return m, nil, nil, nil
+	}
 	if err := o.checkAllowed(m, removed); err != nil {
 		return nil, nil, nil, err
 	}
@@ -187,16 +198,35 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 	return m, removed, bad, err
 }
 
-// saveFields makes the values of a set the saved ones of the record, and returns the values before. The Go object has them
-// already. The memory of spare is used again.
-func (o *Object) saveFields(m fields.Map, spare []OldValue) []OldValue {
-	old := spare[:0]
-	put := func(f *do.Field, value []byte) {
-		o.valueChanged(f)
-		old = slices.Grow(old, 1)[:len(old)+1]
-		x := &old[len(old)-1]
-		x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
+// splitOrdinary puts the values of a set into State.ordinary, and reports whether all of them are kept in memory and may be set now. Nearly all
+// sets are like that, and need no further pass.
+func (o *Object) splitOrdinary(m fields.Map) bool {
+	s := o.s
+	tick := s.running().inTick()
+	for it := m.Iter(); it.Next(); {
+		f := o.Class.Field(it.Number())
+		if f == nil || f.Kind != do.FieldState || !f.Stored() || !s.port.MaySet(o, f) || tick && needsAtomic(f) {
+			s.ordinary = s.ordinary[:0]
+			return false
+		}
+		s.ordinary = append(s.ordinary, FieldValue{f, it.Value()})
 	}
+	return true
+}
+
+// saveField makes a value the saved one of the record, and appends the value before to old, whose spare memory is used again.
+func (o *Object) saveField(old []OldValue, f *do.Field, value []byte) []OldValue {
+	o.valueChanged(f)
+	old = slices.Grow(old, 1)[:len(old)+1]
+	x := &old[len(old)-1]
+	x.Field, x.Value, o.Values[f.Slot] = f, o.Values[f.Slot], append(x.Value[:0], value...)
+	return old
+}
+
+// saveFields makes the values of a set the saved ones of the record, and returns the values before. The Go object has them
+// already.
+func (o *Object) saveFields(m fields.Map) (old []OldValue) {
+	put := func(f *do.Field, value []byte) { old = o.saveField(old, f, value) }
 	for it := m.Iter(); it.Next(); {
 		f := o.Class.Field(it.Number())
 		switch {

@@ -49,6 +49,7 @@ type State struct {
 	ClusterSchema *do.Schema
 	Objects       map[do.ID]*Object
 	Builder       fields.MapBuilder
+	ordinary      []FieldValue // of Builder: see splitOrdinary
 
 	// Indexes of objects.
 	byType    index[reflect.Type]        // those with a Go object

@@ -173,10 +173,15 @@ func (s *State) NotInTick(what string) error {
 	return fmt.Errorf("%w: a tick is no transaction; %s inside ai.Atomic(ctx, func(ctx context.Context) error { ... })", ErrTick, what)
 }
 
-// checkTickSets refuses a tick's change of a field that the database keeps, unless only its latest value counts.
+// needsAtomic reports whether the database keeps a field, and not only its latest value counts.
+func needsAtomic(f *do.Field) bool {
+	return f.Keywords.Has(fields.DB) && !f.Keywords.Has(fields.Latest)
+}
+
+// checkTickSets refuses a tick's change of a field that needs Atomic.
 func (o *Object) checkTickSets(m fields.Map, removed []fields.Number) (bad *do.Field, err error) {
 	check := func(f *do.Field, _ []byte) {
-		if f != nil && f.Keywords.Has(fields.DB) && !f.Keywords.Has(fields.Latest) {
+		if f != nil && needsAtomic(f) {
 			bad = f
 		}
 	}

@@ -161,9 +161,8 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 			o.endMove()
 		}
 	}
-	if o := ws.s.Objects[id]; o != nil && v.Compare(o.Version) > 0 {
-		o.Version = v
-		o.UpdateTarget()
+	if o := ws.s.Objects[id]; o != nil {
+		o.Renew(v)
 	}
 	ws.Settle(w, nil)
 }

@@ -18,7 +18,7 @@ const (
 	// often than by Go's default, which collects when there is as much garbage as live memory.
 	spare = 512 << 20
 	// mostPercent is the largest GOGC. It limits the garbage of small heaps, so that an idle daemon stays small.
-	mostPercent = 300
+	mostPercent = 200
 	// outagePercent takes its place after an outage, until the next collection. A client that comes back by TLS makes six times as much
 	// garbage as its session keeps alive.
 	outagePercent = 900
