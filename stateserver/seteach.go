@@ -1,16 +1,14 @@
 package stateserver
 
 import (
-	"cmp"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
-// setEach applies the sets of a tick. Nearly all of them are plain, and share one answer. Any other is handled as if it had come alone. The
-// error is that of the first one that was refused.
-func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) (err error) {
+// setEach applies the sets of a tick. Nearly all of them are plain, and share one answer. Any other is handled as if it had come alone. A
+// refusal is answered and counted, but is no error of the Step, which would mean that nothing has changed.
+func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 	done := make([]wire.SetDone, 0, len(b.Sets))
 	answer := func() {
 		if n := len(done); n > 0 {
@@ -32,9 +30,9 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) (err
 		answer() // answers stay in order
 		alone := set.Alone(m.From)
 		if s.mine(set.DO) {
-			err = cmp.Or(err, s.step(&alone, out))
+			_ = s.step(&alone, out)
 		} else {
-			err = cmp.Or(err, s.fail(requestOf(&alone), wire.CodeMalformed, "the object belongs to another state server", out))
+			_ = s.fail(requestOf(&alone), wire.CodeMalformed, "the object belongs to another state server", out)
 		}
 	}
 	if len(places) > 0 {
@@ -45,7 +43,6 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) (err
 		out.SendTo(do.Control(do.RoleClientAgent), s.self, end)
 	}
 	answer()
-	return err
 }
 
 // applyPlain applies a set that is valid, and needs neither a wait nor anybody else. Otherwise it returns false and has changed nothing.

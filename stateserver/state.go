@@ -180,7 +180,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.SetFields:
 		return s.setFields(m, b, out)
 	case *wire.SetEach:
-		return s.setEach(m, b, out)
+		s.setEach(m, b, out)
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:
