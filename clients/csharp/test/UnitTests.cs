@@ -20,7 +20,7 @@ namespace Otpd.Tests
                 UpdatesAllocateNothing, FramesMayBeCutAnywhere, DamagedFramesNeverThrow, DamagedJsonIsRefused, SerialsWrapAround, SnapshotsUnsetFields,
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,
-                PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere,
+                PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere, DrainingNamesTheNextServer, ForbiddenInterestIsDropped,
             };
             int failed = 0;
             foreach (var test in tests)
@@ -189,6 +189,38 @@ namespace Otpd.Tests
             s.Say(Frame.Aliases, List(1, 2, 2, 1));
             s.Say(Frame.Update, 1, a.Rings, 9);
             Equal((0, 9, 1, 0), (a.Rings.Value, b.Rings.Value, s.Sent(Frame.AliasesTaken).Count, s.Errors.Count));
+        }
+
+        private static void DrainingNamesTheNextServer()
+        {
+            using var s = new Script();
+            (DateTime? Until, string? To) heard = default;
+            s.Client.Login = () => Task.CompletedTask;
+            s.Client.Draining += (until, to) => heard = (until, to);
+            s.Connect().Say(Frame.Draining, 5_000_000_000, "127.0.0.2:5");
+            Equal((DateTime.UnixEpoch.AddSeconds(5), "127.0.0.2:5"), heard);
+            s.Say(Frame.Eject, Reason.Shutdown, "");
+            Equal(("ws://127.0.0.2:5/", 1), (s.Links[^1].Url.ToString(), s.Sent(Frame.Hello).Count));
+        }
+
+        private static void ForbiddenInterestIsDropped()
+        {
+            using var s = new Script();
+            s.Client.Login = () => Task.CompletedTask;
+            var opened = s.Connect().Client.Open(DoId.WellKnown(2), 7);
+            s.Say(Frame.InterestDone, 1, 1, 0, "");
+            int dropped = 0;
+            Check(opened.IsCompletedSuccessfully);
+            opened.Result.Dropped += why => dropped = why.Code;
+            s.Say(Frame.Eject, Reason.Internal, "");
+            s.Say(Frame.Welcome, DoId.WellKnown(98), new byte[32], 1, 90_000, 0);
+            SameFrames(s.Sent(Frame.AddInterest), Script.Encode(Frame.AddInterest, Requests.Reopening + 2, 1, DoId.WellKnown(2), List(7)));
+            s.Say(Frame.InterestDone, Requests.Reopening + 2, 1, Code.NoParent, "");
+            s.Now += 500;
+            s.Client.Poll();
+            Equal((0, 2), (dropped, s.Sent(Frame.AddInterest).Count));
+            s.Say(Frame.InterestDone, Requests.Reopening + 3, 1, Code.Denied, "");
+            Equal(Code.Denied, dropped);
         }
 
         private static void OnlyTheNewestPositionWaits()

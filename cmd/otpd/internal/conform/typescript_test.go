@@ -30,6 +30,11 @@ func testBrowser(t *testing.T, carrier string) {
 	tier.Integration(t)
 	t.Parallel()
 	s := listen(t)
+	startBrowser(t, s, carrier, tabs)
+	playAll(t, s, carrier == "webtransport")
+}
+
+func startBrowser(t *testing.T, s *Suite, carrier string, tabs int) {
 	mux := http.NewServeMux()
 	mux.Handle("/", http.FileServer(http.Dir(dist)))
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, driverPage) })
@@ -39,7 +44,6 @@ func testBrowser(t *testing.T, carrier string) {
 	for range tabs {
 		b.Open(pages.URL + "?" + url.Values{"suite": {s.URL()}, "carrier": {carrier}}.Encode())
 	}
-	playAll(t, s, carrier == "webtransport")
 }
 
 func TestBrowserByWebTransport(t *testing.T) { testBrowser(t, "webtransport") }
