@@ -101,10 +101,6 @@ func (k *KnightAI) OnPay(n int32) (int32, error) {
 	return k.Gold, nil
 }
 
-func TestAnnouncementsPage(t *testing.T) {
-	pageShows(t, "../docs/games/announcements.md", "messages_test.go")
-}
-
 // realm is a world with two AIs. The first one serves accounts.
 type realm struct {
 	*otpdtest.World

@@ -3,9 +3,6 @@ package otpdtest_test
 import (
 	"context"
 	"errors"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -155,30 +152,4 @@ func TestWhatGoesWrong(t *testing.T) {
 
 	w.Kill("game") // and its objects go with it
 	require.Contains(t, w.Saw("flippy"), "Lamp is deleted\n")
-}
-
-func TestTestingPage(t *testing.T) { pageShows(t, "../docs/games/testing-games.md", "page_test.go") }
-
-func TestPredictionPage(t *testing.T) {
-	pageShows(t, "../docs/games/prediction.md", "arena_test.go", "prediction_test.go")
-}
-
-// pageShows checks that the Go code of a page is in some files, so that it compiles and runs.
-func pageShows(t *testing.T, path string, files ...string) {
-	t.Helper()
-	page, err := os.ReadFile(path)
-	require.NoError(t, err)
-	var source []byte
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
-		source = append(source, text...)
-	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	require.NotEmpty(t, blocks)
-	for _, b := range blocks {
-		for part := range strings.SplitSeq(b[1], "\n\n") {
-			require.Contains(t, string(source), strings.TrimSuffix(part, "\n"))
-		}
-	}
 }

@@ -63,7 +63,7 @@ func (f *FlowerAI) OnPick(ctx context.Context, _ struct{}) (bool, error) {
 	return true, f.Delete() // the object in the world
 }
 
-// wake puts into the world what is missing there. The game calls it when it starts, and as its ai.Config.Restore.
+// wake is the game's Restore. It adds whatever is missing from the world.
 func wake(ctx context.Context, r *ai.Repository) error {
 	if ai.Find[Garden](r, bed().Parent) == nil {
 		if err := r.CreateWait(ctx, do.New[Garden](), ai.Place{ID: bed().Parent}); err != nil {
@@ -127,5 +127,3 @@ func TestFlowersSurviveTheDaemon(t *testing.T) {
 	require.Equal(t, "rose", client.FindAll[Flower](duke)[0].Kind)
 	require.EqualValues(t, 7, client.FindAll[Flower](duke)[0].Height)
 }
-
-func TestStoragePage(t *testing.T) { pageShows(t, "../docs/games/storage.md", "storage_test.go") }

@@ -14,9 +14,17 @@ import (
 	"github.com/otpd/otpd/internal/test/tier"
 )
 
-var installInReadme = regexp.MustCompile("(?s)```\n(go install " + module + "/cmd/otpd@latest[^`]*go mod init [^`]*)```")
+var installInReadme = regexp.MustCompile("(?s)```sh\n(go install " + module + "/cmd/otpd@latest\n[^`]*)otpd dev\n```")
 
-// The README's commands install otpd and make a game in an empty folder, and the game can be played. So does otpd new. They get the
+// copyHello makes a game without otpd new.
+const copyHello = `mkdir hello && cd hello
+go mod init hello
+go get ` + module + `@latest
+cp "$(go list -m -f '{{.Dir}}' ` + module + `)"/examples/hello/*.go . && chmod u+w *.go
+go mod tidy
+go install .`
+
+// The README's commands install otpd and make a game that passes its tests, and a copy of examples/hello can be played. They get the
 // last commit, not the working tree.
 //
 // They run with the user's module cache. The build cache knows packages by their directory, so with any other module cache all
@@ -36,29 +44,24 @@ func TestGameIsMadeFromTheModule(t *testing.T) {
 	home, installed := t.TempDir(), side{bin: t.TempDir()}
 	env := []string{
 		"GOPROXY=file://" + proxy + "," + line(t, "go", "env", "GOPROXY"), "GONOPROXY=none", "GOSUMDB=off", "GOWORK=off",
-		"GOBIN=" + installed.bin, "GOFLAGS=-buildvcs=false " + quickLink,
+		"PATH=" + installed.bin + string(os.PathListSeparator) + os.Getenv("PATH"), "GOBIN=" + installed.bin, "GOFLAGS=-buildvcs=false " + quickLink,
 	}
-	_, err = runWith(env, home, "sh", "-ec", string(commands[1])+"go install .")
-	require.NoError(t, err)
-	mod, err := os.ReadFile(filepath.Join(home, "mygame/go.mod"))
-	require.NoError(t, err)
-	require.Contains(t, string(mod), module+" "+version)
-	require.NotContains(t, string(mod), "replace")
-
-	_, err = runWith(env, home, installed.program("otpd"), "new", "generated")
-	require.NoError(t, err)
-	mod, err = os.ReadFile(filepath.Join(home, "generated/go.mod"))
-	require.NoError(t, err)
-	require.Contains(t, string(mod), module+" "+version)
-	require.NotContains(t, string(mod), "replace")
-	_, err = runWith(env, filepath.Join(home, "generated"), "go", "test")
-	require.NoError(t, err)
+	for _, script := range []string{string(commands[1]) + "go test", copyHello} {
+		_, err = runWith(env, home, "sh", "-ec", script)
+		require.NoError(t, err)
+	}
+	for _, game := range []string{"mygame", "hello"} {
+		mod, err := os.ReadFile(filepath.Join(home, game, "go.mod"))
+		require.NoError(t, err)
+		require.Contains(t, string(mod), module+" "+version)
+		require.NotContains(t, string(mod), "replace")
+	}
 
 	w := &world{t: t}
 	w.serve(installed, t.TempDir(), nil)
-	w.game = start(t, installed.program("mygame"), "ai", w.join)
+	w.game = start(t, installed.program("hello"), "ai", w.join)
 	w.game.until("the square and its bell", func() bool { return len(w.objects()) == 2 })
-	start(t, installed.program("mygame"), "ring", w.pin, w.addr).says("rung 1 times\n")
+	start(t, installed.program("hello"), "ring", w.pin, w.addr).says("rung 1 times\n")
 }
 
 // line is the output of a command that prints one line.

@@ -2,7 +2,6 @@ package layout
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,28 +9,28 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// README shows parts of examples/hello: each of its Go blocks is in one of the files, unchanged.
-func TestReadmeShowsHello(t *testing.T) {
-	readme, err := os.ReadFile("../../../README.md")
-	require.NoError(t, err)
-	files, err := filepath.Glob("../../../examples/hello/*.go")
-	require.NoError(t, err)
-	var sources []string
-	for _, f := range files {
-		if strings.HasSuffix(f, "_test.go") {
-			continue
-		}
-		b, err := os.ReadFile(f)
+// The README is short, and its code is that of examples/chat, which browsers play in TestBrowsersChat.
+func TestReadmeShowsChat(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile("../../../" + path)
 		require.NoError(t, err)
-		sources = append(sources, string(b))
+		return string(text)
 	}
-	all := strings.Join(sources, "\n")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(readme), -1)
-	require.NotEmpty(t, blocks)
+	words := func(s string) string { return strings.Join(strings.Fields(s), " ") }
+	readme := read("README.md")
+	require.LessOrEqual(t, strings.Count(readme, "\n"), 150)
+
 	lines := 0
-	for _, b := range blocks {
-		require.Contains(t, all, b[1])
-		lines += strings.Count(b[1], "\n")
+	for language, file := range map[string]string{"go": "main.go", "js": "index.html"} {
+		source := words(read("examples/chat/" + file))
+		blocks := regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(readme, -1)
+		require.NotEmpty(t, blocks, language)
+		for _, b := range blocks {
+			for part := range strings.SplitSeq(b[1], "\n\n") {
+				require.Contains(t, source, words(part))
+			}
+			lines += strings.Count(b[1], "\n")
+		}
 	}
-	require.LessOrEqual(t, lines, 30, "README promises thirty lines")
+	require.LessOrEqual(t, lines, 30)
 }

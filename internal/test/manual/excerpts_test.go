@@ -1,0 +1,337 @@
+package manual
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log"
+	"log/slog"
+	"os"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/jobs"
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/link"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/tracing"
+	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+	"github.com/otpd/otpd/uberdog/sessions"
+)
+
+// The compiler checks neither tags nor the names of handlers, but a registry does.
+func TestClassesOfPagesAreValid(t *testing.T) {
+	for _, class := range []any{Avatar{}, Member{}, Dungeon{}, Trader{}} {
+		require.NoError(t, do.NewRegistry().Class(class))
+	}
+	for _, behaviour := range []any{
+		func() *HeroAI { return nil }, func() *ChestAI { return nil }, func() *ChestView { return nil },
+		func() *DuelistAI { return nil }, func() *DoorUD { return nil }, func() *HouseAI { return nil },
+	} {
+		require.NoError(t, do.NewRegistry().Behave(behaviour))
+	}
+}
+
+// handlers.md
+
+type Hero struct {
+	do.Object
+	Gold    int64                 `do:"required,db,ownrecv"`
+	Potions int32                 `do:"required,db,ownrecv"`
+	Buy     do.Call[int32, int32] `do:"ownsend,min=1,max=99"`
+}
+
+type HeroAI struct{ Hero }
+
+func (h *HeroAI) OnBuy(count int32) (int32, error) {
+	h.Potions += count
+	if h.Gold -= 5 * int64(count); h.Gold < 0 {
+		return 0, errors.New("not enough gold") // undoes both changes
+	}
+	return h.Potions, nil
+}
+
+func TestFailedPurchaseIsUndone(t *testing.T) {
+	r := do.NewRegistry()
+	require.NoError(t, r.Behave(func() *HeroAI { return &HeroAI{} }))
+	w, hero := otpdtest.New(t, r), &HeroAI{Hero{Gold: 12}}
+	repo := w.AI("game", func(ctx context.Context, repo *ai.Repository) error {
+		return repo.CreateWait(ctx, hero, ai.Place{ID: do.WellKnown(1)})
+	})
+	_, err := otpdtest.Call(repo, &hero.Buy, 2)
+	require.NoError(t, err)
+	_, err = otpdtest.Call(repo, &hero.Buy, 1)
+	require.ErrorContains(t, err, "not enough gold")
+	require.EqualValues(t, 2, hero.Gold)
+	require.EqualValues(t, 2, hero.Potions)
+}
+
+// keywords.md
+
+type Avatar struct {
+	do.Object `do:"aimove"`
+	Name      string           `do:"required,db,broadcast,unique,max=24"`
+	Gold      int64            `do:"required,db,ownrecv,min=0"`
+	Say       do.Event[string] `do:"ownsend,broadcast,rate=2,max=200"`
+}
+
+type Member struct {
+	do.Object
+	Party  uint32 `do:"required,broadcast,partyid"`
+	Health int16  `do:"ram,party"`
+}
+
+// access.md
+
+type Dungeon struct {
+	do.Object `do:"private,autodelete=5s"`
+}
+
+var _ = func(repo *ai.Repository, friend *Avatar) error {
+	type Hero struct {
+		do.Object `do:"aimove"`
+		Name      string  `do:"required,broadcast"`
+		Party     []do.ID `do:"required,ownrecv,watch"`
+	}
+	hero := do.New[Hero]()
+	hero.Party = append(hero.Party, friend.ID())
+	d := do.New[Dungeon]()
+	if err := repo.Create(d, do.Location{}); err != nil {
+		return err
+	}
+	return hero.Move(do.Location{Parent: d.ID(), Zone: 1})
+}
+
+type House struct {
+	do.Object
+	Public []do.Zone             `do:"required,broadcast,open"` // the AI sets it to []do.Zone{1}
+	Knock  do.Call[string, bool] `do:"clsend,max=20"`
+}
+
+type HouseAI struct {
+	House
+	repo *ai.Repository
+}
+
+func (h *HouseAI) OnKnock(ctx context.Context, word string) (bool, error) {
+	if word != "sesame" {
+		return false, &ai.Error{Code: ai.CodeDenied, Text: "wrong word"}
+	}
+	return true, h.repo.Session(ai.CallerOf(ctx).Channel).PermitInterest(ctx, h.ID(), 2)
+}
+
+// accounts.md
+
+var _ = server.Game{
+	Classes: func(r *do.Registry) error { return errors.Join(auth.Register(r), accounts.Register(r)) },
+	Start: func(repo *ai.Repository) error {
+		_, err := accounts.Serve(repo, accounts.Config{Guests: true})
+		return err
+	},
+}
+
+var _ = func(ctx context.Context, c *client.Repository, name, password string) error {
+	a, err := client.UberDOG[auth.Auth](c, auth.ID())
+	if err != nil {
+		return err
+	}
+	_, err = a.SignIn.Call(ctx, auth.Login{Name: name, Password: password})
+	return err
+}
+
+var _ = func(cfg *accounts.Config, repo *ai.Repository, home do.Location, avatarOf func(context.Context, *ai.Repository, do.ID) (do.ID, error)) {
+	cfg.Objects = func(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
+		id, err := avatarOf(ctx, repo, who.Account) // creates it at the first login
+		return []ai.Place{{ID: id, At: home}}, err
+	}
+}
+
+// entries.md
+
+type Item struct{ Icon string }
+
+type Chest struct {
+	do.Object
+	Items map[string]Item       `do:"required,broadcast"`
+	Take  do.Call[string, bool] `do:"clsend"`
+}
+
+type ChestAI struct{ Chest }
+
+func (c *ChestAI) OnTake(name string) (bool, error) {
+	delete(c.Items, name) // viewers get one entry, however many the chest has
+	return true, nil
+}
+
+type ChestView struct {
+	Chest
+	slots map[string]string
+}
+
+func (c *ChestView) OnItemsEntry(e do.EntryChange[string, Item]) {
+	if e.Removed {
+		delete(c.slots, e.Key)
+	} else {
+		c.slots[e.Key] = e.New.Icon
+	}
+}
+
+// hooks.md
+
+var _ = func(repo *ai.Repository, admins map[do.ID]bool) {
+	repo.Use(func(ctx context.Context, in ai.Invocation, next ai.Next) (any, error) {
+		if in.Class == "Admin" && !admins[ai.CallerOf(ctx).Account] {
+			return nil, errors.New("for admins only") // the method does not run
+		}
+		reply, err := next(ctx, in.Arg)
+		slog.Info("handled", "class", in.Class, "field", in.Field, "do", in.Object, "err", err)
+		return reply, err
+	})
+}
+
+var _ = func(repo *ai.Repository, game struct{ Matchmaker do.ID }, matchmaker *DoorUD, region string) {
+	uberdog.Serve(repo, game.Matchmaker, matchmaker)
+	repo.Route(game.Matchmaker, region, func(ctx context.Context, call ai.Invocation) (string, error) {
+		data, err := repo.Session(ai.CallerOf(ctx).Channel).Data(ctx)
+		return data["region"], err
+	})
+}
+
+// jobs.md
+
+type Wages struct {
+	Avatar do.ID
+	Shift  int
+}
+
+var _ = func(ctx context.Context, repo *ai.Repository, id do.ID) error {
+	_, err := jobs.Add(ctx, repo, "wages", "flippy/17", Wages{Avatar: id, Shift: 17})
+	return err
+}
+
+var _ = func(repo *ai.Repository, pay func(context.Context, Wages) error) error {
+	w, err := jobs.NewWorker(repo, jobs.Config{})
+	if err != nil {
+		return err
+	}
+	err = jobs.Handle(w, "wages", jobs.Policy{Attempts: 5}, func(ctx context.Context, t jobs.Task, a Wages) error {
+		return pay(ctx, a)
+	})
+	w.Start()
+	return err
+}
+
+// link.md
+
+var _ = func(ctx context.Context) error {
+	l, err := link.Listen(link.Config{Addrs: []string{"tcp://127.0.0.1:7000"}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	err = l.Serve(ctx, func(ctx context.Context, c *link.Conn) { io.Copy(c, c) })
+	return err
+}
+
+// schema.md
+
+var _ = func() any {
+	type AvatarSetXY struct {
+		X float64 `do:"as=int16,scale=10"`
+		Y float64 `do:"as=int16,scale=10"`
+	}
+	type Avatar struct {
+		do.Object
+		SetName string           `do:"required,db,broadcast,max=24"`
+		SetXY   AvatarSetXY      `do:"ram,broadcast"`
+		Say     do.Event[string] `do:"broadcast,clsend"`
+	}
+	type Clothes struct {
+		Gender uint8 `do:"oneof=1|0"`
+		Shirt  uint8 `do:"max=35"`
+		Skirt  uint8 `do:"max=25"`
+		Shorts uint8 `do:"max=15"`
+	}
+	return []any{&Avatar{}, Clothes{}}
+}
+
+// sessions.md
+
+var _ = func(ctx context.Context, addr string, registry *do.Registry, showReconnecting func(bool), enter func(context.Context, *client.Repository) error) (any, error) {
+	c, err := client.Dial(ctx, addr, client.Config{
+		Registry: registry,
+		Connected: func(ctx context.Context, connected bool) error {
+			showReconnecting(!connected)
+			return nil
+		},
+		Login: func(ctx context.Context, c *client.Repository) error {
+			return enter(ctx, c) // logs in, opens the first interests, and waits for the avatar
+		},
+	})
+	return c, err
+}
+
+var _ = func(ctx context.Context, hero *Hero, checkInventory func(context.Context) error) error {
+	_, err := hero.Buy.Call(ctx, 3)
+	if errors.Is(err, client.CodeUnknown) {
+		return checkInventory(ctx) // the purchase may have gone through, so do not just repeat it
+	}
+	return err
+}
+
+type Duelist struct {
+	do.Object
+	Paused bool `do:"required,broadcast"`
+}
+
+type DuelistAI struct{ Duelist }
+
+func (d *DuelistAI) OnOwnerAway() { d.Paused = true }
+func (d *DuelistAI) OnOwnerBack() { d.Paused = false }
+
+type DoorUD struct{ sessions.Sessions }
+
+func (d *DoorUD) OnConnect(_ context.Context, c sessions.Client) (map[string]string, error) {
+	if build, _ := strconv.Atoi(c.Version); build < 140 {
+		return nil, sessions.Refuse(501, "please update to build 140")
+	}
+	return map[string]string{"platform": c.Meta}, nil
+}
+
+func (d *DoorUD) OnEnd(e sessions.Ended) { log.Println(e.Account, "played on", e.Data["platform"]) }
+
+// storage.md
+
+type Trader struct {
+	do.Object
+	Gold int64 `do:"required,db,index"`
+}
+
+var _ = func(ctx context.Context, repo *ai.Repository, me *Trader, show func(any, error)) {
+	richest := ai.Order{By: "Gold", Desc: true}
+	top, err := ai.Select[Trader](ctx, repo, richest, nil, 10)
+	show(top, err)
+	next, err := ai.Select[Trader](ctx, repo, richest, &top[9], 10)
+	show(next, err)
+	place, err := ai.Rank[Trader](ctx, repo, richest, me.ID())
+	show(place, err)
+	poor, err := ai.Count[Trader](ctx, repo, ai.Where("Gold", ">=", 0), ai.Where("Gold", "<", 50))
+	show(poor, err)
+}
+
+// docs/operations
+
+var _ = server.Game{
+	Start: func(repo *ai.Repository) error { return tracing.Start(repo) },
+}
+
+var _ = func(registry *do.Registry) error {
+	err := os.WriteFile("game.dc", registry.Schema().Text(), 0o644) // registry is the game's *do.Registry
+	return err
+}
