@@ -149,7 +149,7 @@ func (b *bots) failed(ctx context.Context, err error) bool {
 
 // timing counts the runs of one line, in buckets that grow by 5 %.
 type timing struct {
-	text         string
+	command      string // without its values, which may be passwords
 	runs, errors int
 	buckets      map[int]int
 }
@@ -161,7 +161,8 @@ func (b *bots) count(st *step, took time.Duration, err error) {
 	defer b.mu.Unlock()
 	t := b.lines[st.line]
 	if t == nil {
-		t = &timing{text: st.text, buckets: map[int]int{}}
+		target, _ := cutWord(st.rest)
+		t = &timing{command: st.verb + " " + target, buckets: map[int]int{}}
 		b.lines[st.line] = t
 	}
 	if t.runs++; err != nil && !errors.Is(err, errQuit) {
@@ -187,9 +188,7 @@ func (b *bots) summary() int {
 	fmt.Fprintln(w, "line\truns\terrors\tp50 ms\tp99 ms\tcommand")
 	for _, line := range slices.Sorted(maps.Keys(b.lines)) {
 		t := b.lines[line]
-		verb, rest := cutWord(t.text)
-		target, _ := cutWord(rest) // values may be passwords
-		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.runs, t.errors, t.quantile(0.5), t.quantile(0.99), printable.Line(verb+" "+target))
+		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.runs, t.errors, t.quantile(0.5), t.quantile(0.99), printable.Line(t.command))
 	}
 	_ = w.Flush() // nobody may be reading
 	return b.total

@@ -175,6 +175,13 @@ func TestPlayer(t *testing.T) {
 	}
 }
 
+func TestWatchShowsOnlyChanges(t *testing.T) {
+	out, err := newWorld(t).run(Config{}, "timeout 1m\n"+login+"follow me\nwatch me\nmove me #2 5\ncall me.Pay 1\nmove me #2 1\ncall me.Pay 1\nfind Runner as statue")
+	require.NoError(t, err, out)
+	require.Contains(t, out, "me.Gold 9\n")
+	require.NotContains(t, out, "me.Name")
+}
+
 func TestAI(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		t.Run(shards, func(t *testing.T) {
@@ -259,11 +266,12 @@ func TestBots(t *testing.T) {
 	w := newWorld(t)
 	var out strings.Builder
 	cfg := BotsConfig{Addr: w.Addr(), TLS: w.server().TLS, Count: 12, Rate: 1000, Out: &out}
-	cfg.Script = w.file("timeout 1m\ncall Gate.Enter \"bot$n\"\nown Runner as me\nexpect me.Name \"bot$n\"\ncall me.Pay $n\n")
+	cfg.Script = w.file("timeout 1m\ncall Gate.Enter \"bot$n\"\nown Runner as me\nexpect me.Name \"bot$n\"\ncall me.Pay $n\ntry call me.Pay 99\n")
 	require.EqualError(t, Bots(t.Context(), cfg), "2 of 12 bots failed")
 	require.EqualValues(t, 12, w.gate.entered.Load(), "the one that was limited has tried again")
 	require.Equal(t, 1, strings.Count(out.String(), "s.otpd:5: call: too poor"), out.String())
 	require.Regexp(t, `\n5 +12 +2 +[\d.]+ +[\d.]+ +call me.Pay\n`, out.String())
+	require.Regexp(t, `\n6 +10 +10 +[\d.]+ +[\d.]+ +call me.Pay\n`, out.String())
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cfg.Count, cfg.Again, cfg.Script = 1, true, w.file(login+"call me.Pay 11")

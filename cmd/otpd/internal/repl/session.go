@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -102,7 +103,7 @@ func (s *session) receive(ctx context.Context) {
 		var shown []string
 		s.mu.Lock()
 		if err != nil {
-			s.err = fmt.Errorf("%w: %w", errEnded, err)
+			s.err = fmt.Errorf("%w: the connection was lost (%w)", errEnded, err)
 		} else {
 			shown = s.hear(&m)
 		}
@@ -158,6 +159,9 @@ func (s *session) hear(m *message) (shown []string) {
 	}
 	for name, value := range b.Fields {
 		if f, err := o.class.field(name); err == nil && f.Kind != "event" {
+			if bytes.Equal(o.values[name], value) { // an owned object's values come again when it returns into view
+				delete(b.Fields, name)
+			}
 			o.values[name] = value
 		}
 	}
