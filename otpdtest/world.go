@@ -245,12 +245,12 @@ func (w *World) Kill(name string) {
 	w.settle()
 }
 
-// Disconnect cuts a client's connection. The client notices it, and its session ends.
+// Disconnect cuts a client's connection. The client notices it, and its session ends. The name can be used again.
 func (w *World) Disconnect(name string) {
 	w.t.Helper()
 	defer w.take()()
 	for _, m := range w.here(name) {
-		if m.conn == nil {
+		if m.lost == nil {
 			w.t.Fatalf("otpdtest: disconnect %s: it is no client", name)
 		}
 		m.cut()
