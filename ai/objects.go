@@ -166,7 +166,7 @@ func (r *Repository) Request(ctx context.Context, to do.Channel, body func(conte
 func (r *Repository) Send(to do.Channel, body wire.Body) error { return r.core.Send(to, body) }
 
 // Row is an object as the database has it. Object is a Go object outside any repository, which Transact can change and Store
-// can write.
+// can write. Nothing else saves its fields, not even while the object is active.
 type Row[T any] struct {
 	ID      do.ID
 	Version uint64 // of the row
@@ -181,7 +181,8 @@ func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID,
 }
 
 // Load reads a row as it is in the database, whether the object is active or not. Changes that a State or an AI has not
-// written yet are missing. Store and Transact compare, and so notice that.
+// written yet are missing. Store and Transact compare, and so notice that. The error is [CodeNoObject] if there is no such row, and
+// wire.CodeNoClass if it is not of T's class, so id may come from a player.
 func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
 	if err := r.core.AwaitRows(ctx, "load "+id.String(), repository.Reading{ID: id}); err != nil {
 		return Row[T]{}, err
@@ -213,6 +214,7 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 			return row, err
 		}
 	}
+	r.core.NoteCopy(in, "it is a row from a query; change the object that Find returns, insert a row for its owner to collect, or use Transact or Store")
 	return row, it.Err()
 }
 
@@ -284,6 +286,7 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 	if err != nil {
 		return 0, err
 	}
+	r.core.ForgetCopy(in)
 	in.SetClass(r.Schema().Class(in.Object().Class().Name()))
 	var build fields.MapBuilder
 	if err := in.Entry(&build); err != nil {

@@ -23,8 +23,8 @@ import (
 func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
 
 // Remove deletes a row within the running handler's transaction, as [Insert] creates one. It does not wait. If the row was changed or
-// removed since it was read, the whole handler is undone with [CodeConflict]. So of two handlers that take the same letter, only one
-// gets its gold:
+// removed since it was read, the whole handler is undone, and runs again or fails with [CodeConflict]. So of two handlers that take the
+// same letter, only one gets its gold:
 //
 //	letter, err := ai.Load[Letter](ctx, repo, id) // read first: a wait sends what came before it
 //	if err != nil {

@@ -31,6 +31,9 @@ type Activity struct {
 	ops       []Op
 	rows      map[do.ID]int // where in ops a row is inserted or removed, unless that op was sent or undone
 	sent      bool          // something that it did has left: it cannot run again
+	wrote     bool          // it has sent changes before a wait
+	queried   bool          // it has read the database: see newWrite
+	copies    []handlerCopy // in dev mode
 	runs      int           // number of runs before, which used values that had changed
 	Call      *Incoming     // the call that it answers
 	From      Caller
@@ -231,7 +234,7 @@ func (a *Activity) perform() {
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
 		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
-		a.waited, a.failures, a.stale = false, 0, nil
+		a.waited, a.wrote, a.queried, a.copies, a.failures, a.stale = false, false, false, nil, 0, nil
 	}
 	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
@@ -296,6 +299,9 @@ func (a *Activity) finish(reply []byte, err error) {
 	if err == nil {
 		err = a.gatherAll()
 	}
+	if err == nil {
+		a.reportChangedCopy()
+	}
 	if err == nil && a.After != nil {
 		err = a.commitLast()
 	}
@@ -323,10 +329,10 @@ func (a *Activity) checkQueue() error {
 }
 
 // newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to do builds on
-// nothing: an error would only deny what it has done.
+// nothing: an error would only deny what it has done. The same goes for one that has queried: it is repeated only where it would fail.
 func (a *Activity) newWrite(does bool) *Write {
 	w := &Write{}
-	if w.repeats = a.repeatable(); w.repeats || does {
+	if w.repeats = a.repeatable() && !a.queried; w.repeats || does {
 		w.by = a
 	}
 	return w
@@ -594,12 +600,15 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 // may still run again.
 func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	before := a.sent
-	a.sent = true
+	a.sent, a.wrote = before || len(ops) > 0 || w.Commit != nil, a.wrote || len(ops) > 0
 	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
 	wait.delivery = w.Delivery
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before
+		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it
+			a.stale = err
+		}
 	}
 	return err
 }

@@ -219,8 +219,8 @@ func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []by
 		deadline = s.now + int64(f.Timeout)
 	}
 	what := "call " + f.String() + " of " + o.ID.String()
-	reply, err := s.SendRequest(ctx, what, o.Channel(), deadline, func(context uint32) error {
-		return s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
+	reply, err := s.SendRequest(ctx, what, o.Channel(), deadline, func(context uint32) (bool, error) {
+		return false, s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
 	})
 	if err != nil {
 		return nil, err

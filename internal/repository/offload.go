@@ -14,6 +14,7 @@ func (s *State) Sleep(ctx context.Context, d time.Duration) error {
 	if err := a.SavePoint(); err != nil {
 		return err
 	}
+	a.sent = true // another run would sleep again
 	w := &Waiter{what: "sleep", ctx: ctx}
 	end := s.now + int64(d)
 	t := s.Timers.Add(end, 0, func() { s.Scheduler.wake(w, nil, nil) })
@@ -36,6 +37,7 @@ func (s *State) Elsewhere(ctx context.Context, what string, start func(done func
 	if err := a.SavePoint(); err != nil {
 		return err
 	}
+	a.sent = true // what start does cannot be undone
 	w := &Waiter{what: what, ctx: ctx}
 	start(func(err error) {
 		s.Scheduler.wake(w, nil, err)

@@ -59,6 +59,7 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 	if a.rows == nil {
 		a.rows = make(map[do.ID]int)
 	}
+	a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return p.Kind == OpRemove && c.in.Object().ID() == id })
 	a.rows[id], a.ops = len(a.ops), append(a.ops, p)
 	return nil
 }

@@ -175,8 +175,8 @@ func (d *scheduler) dropCancel(w *Waiter) {
 }
 
 // SendRequest sends a request by ask, and waits for the answer. What the handler did before is applied first, and so is
-// what it has built on.
-func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) error) (any, error) {
+// what it has built on. ask reports whether the request was a query of the database: after any other, the handler cannot run again.
+func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) (query bool, err error)) (any, error) {
 	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
@@ -184,11 +184,12 @@ func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, dea
 	if err := a.savePoint(true, to); err != nil {
 		return nil, err
 	}
-	a.sent = true
 	w := &Waiter{what: what, To: to, ctx: ctx, delivery: s.port.Delivery(to)}
 	context := s.Requests.Add(w)
 	defer s.Requests.Remove(context)
-	if err := ask(context); err != nil {
+	query, err := ask(context)
+	a.sent, a.queried = a.sent || !query, a.queried || query
+	if err != nil {
 		return nil, err
 	}
 	return s.Scheduler.await(w, deadline)

@@ -47,6 +47,7 @@ func (a *AI) Remote(ctx context.Context, id do.ID, in *do.Instance) error {
 			return fmt.Errorf("repository: %s: %w", what, err)
 		}
 	}
+	a.NoteCopy(in, "it is from Remote; call the object, or use Transact")
 	return it.Err()
 }
 

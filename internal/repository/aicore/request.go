@@ -37,9 +37,14 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 	if a.failure != nil {
 		return nil, a.failure
 	}
-	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) error {
-		a.send(to, body(c))
-		return nil
+	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
+		b := body(c)
+		switch b.(type) {
+		case *wire.DBGet, *wire.DBFind, *wire.DBList, *wire.DBSelect:
+			query = true
+		}
+		a.send(to, b)
+		return query, nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)

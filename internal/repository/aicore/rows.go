@@ -40,6 +40,7 @@ func (cs *creations) rowOf(target any) (*do.Class, fields.Map, error) {
 	if err := in.Entry(&a.Builder); err != nil {
 		return nil, nil, err
 	}
+	a.NoteCopy(in, "its row has the values that it had when it was inserted; set them before")
 	return class, slices.Clone(a.Builder.Map().Filter(func(n fields.Number) bool {
 		f := class.Field(n)
 		return f != nil && f.Keywords.Has(fields.DB)

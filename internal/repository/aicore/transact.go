@@ -167,6 +167,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 			}
 		} else {
 			in.Undo()
+			ts.a.ForgetCopy(in)
 		}
 		t.parts = append(t.parts, transactionPart{in: in, id: x.ID(), where: wire.DBPart{DO: x.ID()}})
 	}
