@@ -96,7 +96,8 @@ func TestPayments(t *testing.T) {
 func TestDungeons(t *testing.T) {
 	tier.Integration(t)
 	var sum Counters
-	for s := *seed; s < *seed+uint64(*seeds/2); s++ {
+	// Few worlds have a move that comes too late, and which ones changes with the code.
+	for s, end := *seed, *seed+uint64(*seeds/2); s < end || sum.DungeonsMissed == 0 && s < end+100; s++ {
 		r, err := Run(s, Options{Dungeons: true, Calm: s%2 == 0, Shards: 3, Steps: 5000})
 		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -dungeons -calm=%t -shards 3 -steps 5000 -seed %d", s%2 == 0, s)
 		sum.Add(r.Counters)
