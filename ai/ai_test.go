@@ -147,7 +147,7 @@ func TestConnectWaitsForADatabase(t *testing.T) {
 	_, err = Connect(t.Context(), Config{Registry: registry(t)})
 	require.ErrorIs(t, err, ErrConfig)
 	_, err = Connect(t.Context(), Config{Registry: registry(t), URL: "otpd-data/join.url"})
-	require.ErrorContains(t, err, "file: and the path")
+	require.ErrorContains(t, err, "or file:PATH")
 }
 
 // A participant that is put out of the cluster ends Run with an error, and what waits fails.

@@ -86,7 +86,7 @@ func TestLogOfHandlers(t *testing.T) {
 		require.NoError(t, r.Poll())
 		return log.String()
 	}
-	const failed = `level=ERROR msg="ai: a handler failed, and what it did is undone" `
+	const failed = `level=ERROR msg="ai: a handler failed, and its changes were rolled back" `
 	require.Regexp(t, failed+`handler=\S*TestLogOfHandlers\S* err="no gold"`, run(func(context.Context) error { return errors.New("no gold") }))
 	require.Contains(t, run(func(context.Context) error { return wire.CodeAway.Err("") }), "level=WARN")
 	require.Empty(t, run(func(context.Context) error { return wire.CodeLinkLost.Err("") }), "the link is told of, once")

@@ -42,7 +42,7 @@ type link struct {
 	fails atomic.Uint64 // failed attempts to join again
 }
 
-var errAddress = errors.New("join URL: want nats://TOKEN@HOST:PORT as the daemon's join.url has it, or file: and the path of that")
+var errAddress = errors.New("join URL: want nats://TOKEN@HOST:PORT as in the daemon's join.url, or file:PATH of that file")
 
 // address returns the cluster's address.
 func (l *link) address() (string, error) {
@@ -123,7 +123,7 @@ func (l *link) watch(r *Repository) {
 			down := node.Down()
 			l.up.Store(down == 0)
 			if address, err := l.address(); down > 0 && err == nil && !overlap(address, node.Elsewhere(at)) {
-				r.log.Info("ai: the cluster is somewhere else now", "no connection for", down.Round(time.Millisecond))
+				r.log.Info("ai: the join URL has changed", "no connection for", down.Round(time.Millisecond))
 				node.Abandon()
 				return
 			}
@@ -140,7 +140,11 @@ func (l *link) watch(r *Repository) {
 // again, however long that takes.
 func (l *link) cutOff(r *Repository, cause error) {
 	l.up.Store(false)
-	r.log.Warn("ai: the link to the daemon is gone; joining again as soon as there is one", "err", cause)
+	if _, clean := errors.AsType[messagedirector.DaemonStopped](cause); clean {
+		r.log.Info("ai: the daemon has shut down; rejoining as soon as it is back")
+	} else {
+		r.log.Warn("ai: the link to the daemon is gone; rejoining as soon as it is back", "err", cause)
+	}
 	r.member = nil
 	r.core.Away(r.loop.Now())
 	before := l.node
@@ -157,7 +161,7 @@ func (l *link) rejoined(r *Repository, node *messagedirector.Node, at string) {
 	l.node, l.at = node, at
 	r.join()
 	l.joins.Add(1)
-	r.log.Info("ai: joined the cluster again", "self", node.ID(), "epoch", node.Epoch())
+	r.log.Info("ai: rejoined the cluster", "self", node.ID(), "epoch", node.Epoch())
 	l.watch(r)
 	r.core.Rejoin(r.loop.Now())
 }
@@ -179,7 +183,7 @@ func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *mes
 		l.fails.Add(1)
 		if restarts := time.Since(began) < sayEvery && l.mayPass(err); !restarts && time.Since(said) > sayEvery {
 			said = time.Now()
-			r.log.Error("ai: this process cannot join again: start the daemon, or start this process with the daemon's join URL", "err", err)
+			r.log.Error("ai: cannot rejoin: start the daemon, or restart this process with the daemon's join URL", "err", err)
 		}
 		select {
 		case <-time.After(wait):
@@ -209,7 +213,7 @@ func (l *link) leave(r *Repository, node *messagedirector.Node) {
 	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTime)
 	defer cancel()
 	if err := node.Close(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		r.log.Warn("ai: leave", "err", err)
+		r.log.Warn("ai: could not leave the cluster cleanly", "err", err)
 	}
 }
 
@@ -220,10 +224,10 @@ func (r *Repository) Metrics() []Metric {
 		up = 1
 	}
 	return []Metric{
-		{Name: "otpd_ai_connected", Help: "1 while this AI process takes part in the cluster.", Value: up},
-		{Name: "otpd_ai_rejoins_total", Help: "How often this AI process joined the cluster again.", Counter: true, Value: float64(r.link.joins.Load())},
-		{Name: "otpd_ai_join_failures_total", Help: "Attempts to join the cluster again that failed.", Counter: true, Value: float64(r.link.fails.Load())},
-		{Name: "otpd_ai_ticks_total", Help: "Ticks of game loops that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
-		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that began a whole period or more after they were due.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
+		{Name: "otpd_ai_connected", Help: "1 while this AI process is connected to the cluster.", Value: up},
+		{Name: "otpd_ai_rejoins_total", Help: "Times that this AI process rejoined the cluster.", Counter: true, Value: float64(r.link.joins.Load())},
+		{Name: "otpd_ai_join_failures_total", Help: "Failed attempts to rejoin the cluster.", Counter: true, Value: float64(r.link.fails.Load())},
+		{Name: "otpd_ai_ticks_total", Help: "Game loop ticks that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
+		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that started at least one period late.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
 	}
 }

@@ -272,7 +272,7 @@ func (r *Repository) report(err error) {
 	default:
 		level = slog.LevelWarn
 	}
-	text := "ai: something failed that nobody waits for"
+	text := "ai: a background operation failed"
 	switch {
 	case errors.Is(err, repository.ErrLate):
 		text = "ai: the game loop is too slow"
@@ -280,10 +280,10 @@ func (r *Repository) report(err error) {
 	case h.Tick:
 		text = "ai: a part of a tick failed; the rest is sent"
 	default:
-		text = "ai: a handler failed, and what it did is undone"
+		text = "ai: a handler failed, and its changes were rolled back"
 	}
 	if errors.Is(err, do.ErrOverlooked) {
-		text, level = "ai: something compiles and does nothing", r.wrong()
+		text, level = "ai: likely mistake: this code has no effect", r.wrong()
 	}
 	r.log.Log(context.Background(), level, text, repository.LogAttrs(err)...)
 }

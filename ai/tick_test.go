@@ -168,7 +168,7 @@ func TestTheLogSaysWhereGoldBelongs(t *testing.T) {
 			return nil
 		})
 		w.Expect(fmt.Sprintf("class=Rover do=%[1]s err=repository: save Rover.Gold of %[1]s: not possible in a tick: "+
-			"a tick is no transaction; change db fields inside ai.Atomic(", me.ID()))
+			"a tick is not a transaction; change db fields inside ai.Atomic(", me.ID()))
 		w.Advance(3 * time.Second)
 		require.Zero(t, me.Gold)
 	})

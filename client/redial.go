@@ -118,7 +118,7 @@ func (r *Repository) connected(ctx context.Context, conn link.Conn, addr string)
 }
 
 // errNobody says that none of several servers answers.
-var errNobody = errors.New("none of them answers")
+var errNobody = errors.New("no address answers")
 
 // dialAny makes the first connection: to the only address, or to any of several, beginning with a random one.
 func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, at string, err error) {

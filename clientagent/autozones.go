@@ -59,7 +59,7 @@ func (in *interests) settleAutos() {
 				k.auto = 0
 			}
 			if h != nil {
-				in.closeHandle(a.t, h, wire.LeaveInterest, "what it is below left the view")
+				in.closeHandle(a.t, h, wire.LeaveInterest, "its parent left the view")
 			}
 		case h != nil && slices.Equal(h.zones, a.zones):
 		case a.t.conn.paused: // The client does not know the parent or these zones yet. They are noted again when the session resumes.

@@ -154,7 +154,7 @@ func (s *State) decode(b []byte, f *inFrame) verdict {
 	if err == nil {
 		f.kind = kind
 		if !kind.FromClient() {
-			return fault(wire.ReasonBadType, "frame %d is none of a client's", uint16(kind))
+			return fault(wire.ReasonBadType, "frame %d is not a client frame", uint16(kind))
 		}
 		switch kind {
 		case wire.FrameClientSet:

@@ -238,7 +238,7 @@ func (c *connection) overflow(waits int) {
 		c.paused = true
 		c.output.stats.Pauses++
 	case waits > c.output.cfg.Backlog+mustHear:
-		c.session.eject(wire.ReasonSlow, fmt.Sprintf("it does not read: more than %d bytes are waiting", c.output.cfg.Backlog+mustHear))
+		c.session.eject(wire.ReasonSlow, fmt.Sprintf("the client is not reading: more than %d bytes are waiting", c.output.cfg.Backlog+mustHear))
 	}
 }
 

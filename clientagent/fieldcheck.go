@@ -15,7 +15,7 @@ import (
 func (pm *permissions) allowed(t *session, to *target) verdict {
 	if t.state < wire.StateEstablished && !to.anonymous {
 		if t.lowered > pm.now {
-			return excuse(wire.CodeDenied, "the session was lowered")
+			return excuse(wire.CodeDenied, "the session's state was lowered")
 		}
 		return fault(wire.ReasonDenied, "%s before login", to.id)
 	}
@@ -54,7 +54,7 @@ func (pm *permissions) checkField(t *session, to *target, n fields.Number, value
 	}
 	if !pm.maySet(t, to, f) {
 		if t.excused(to.id) {
-			return excuse(wire.CodeDenied, "it may no more be set")
+			return excuse(wire.CodeDenied, "it may no longer be set")
 		}
 		return fault(wire.ReasonForbiddenField, "%s may not be set", f)
 	}
@@ -154,7 +154,7 @@ func (pm *permissions) checkLatest(t *session, to *target, f *wire.ClientSetLate
 		return v
 	}
 	if c := to.class.Field(f.Field); c != nil && !c.Keywords.Has(fields.Latest) {
-		return fault(wire.ReasonForbiddenField, "%s is no latest field", c)
+		return fault(wire.ReasonForbiddenField, "%s is not a latest field", c)
 	}
 	return pm.checkField(t, to, f.Field, f.Value, false)
 }

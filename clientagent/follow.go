@@ -28,15 +28,15 @@ func (in *interests) clientFollow(t *session, f *wire.ClientFollow) {
 	op := &operation{t: t, context: f.Context}
 	to, v := in.permissions.resolve(t, f.Ref)
 	if in.cfg.Interests == InterestDisabled {
-		v = fault(wire.ReasonInterestDenied, "interests are the server's")
+		v = fault(wire.ReasonInterestDenied, "only the server may open interests")
 	}
 	if v.ok() && t.state < wire.StateEstablished {
-		v = excuse(wire.CodeDenied, "the session was lowered")
+		v = excuse(wire.CodeDenied, "the session's state was lowered")
 	}
 	if v.ok() && (to.k == nil || !to.k.owned) {
 		v = fault(wire.ReasonInterestDenied, "%s is not owned", to.id)
 		if t.excused(to.id) {
-			v = excuse(wire.CodeDenied, "it is no more owned")
+			v = excuse(wire.CodeDenied, "it is no longer owned")
 		}
 	}
 	if v = in.permissions.excuseReopening(v, f.Context, do.ID{}); v.reason != 0 {

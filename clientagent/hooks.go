@@ -95,7 +95,7 @@ func (w *waitingInputs) answeredConnect(m *wire.Message, b *wire.CallReply) bool
 	}
 	data, err := fields.ReadTexts(b.Result)
 	if err != nil {
-		t.eject(wire.ReasonInternal, "no answer of Connect")
+		t.eject(wire.ReasonInternal, "Connect did not answer")
 		return true
 	}
 	for name, text := range data {

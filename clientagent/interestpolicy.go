@@ -44,7 +44,7 @@ func (t *session) permit(b *wire.PermitInterest) {
 func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (v verdict, hold bool) {
 	switch {
 	case t.state < wire.StateEstablished:
-		return excuse(wire.CodeDenied, "the session was lowered"), false
+		return excuse(wire.CodeDenied, "the session's state was lowered"), false
 	case pm.cfg.Interests == InterestAny:
 		return verdict{}, false
 	case pm.cfg.Interests == InterestDisabled:
@@ -67,11 +67,11 @@ func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (
 			return excuse(wire.CodeGone, "the shard of the parent did not answer"), false
 		}
 		if pm.zones.narrowed[parent] > pm.now {
-			return excuse(wire.CodeDenied, "it may no more be opened"), false
+			return excuse(wire.CodeDenied, "it may no longer be opened"), false
 		}
 	}
 	if t.excused(parent) {
-		return excuse(wire.CodeDenied, "it may no more be opened"), false
+		return excuse(wire.CodeDenied, "it may no longer be opened"), false
 	}
 	if _, had := t.history.findObject(parent); had {
 		return excuse(wire.CodeGone, "the parent left"), false

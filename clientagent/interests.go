@@ -24,7 +24,7 @@ type handle struct {
 const serverHandles = 1 << 15
 
 // notYours is the reply to a client that uses such a number.
-const notYours = "handles from 32768 up are the server's"
+const notYours = "handles from 32768 up are reserved for the server"
 
 func compareHandle(h *handle, n uint16) int { return cmp.Compare(h.number, n) }
 
@@ -105,7 +105,7 @@ func (in *interests) refuseInterest(t *session, number uint16, parent do.ID, zon
 // have closed it (rule 95).
 func (in *interests) clientRemoveInterest(t *session, f *wire.ClientRemoveInterest) {
 	if in.cfg.Interests == InterestDisabled {
-		t.eject(wire.ReasonInterestDenied, "interests are the server's")
+		t.eject(wire.ReasonInterestDenied, "only the server may open interests")
 		return
 	}
 	op := &operation{t: t, context: f.Context}
@@ -309,7 +309,7 @@ func (in *interests) closeHandle(t *session, h *handle, reason wire.LeaveReason,
 // closeInterests closes all interests of a session that was lowered (rule 87).
 func (in *interests) closeInterests(t *session) {
 	for _, h := range slices.Clone(t.handles) {
-		in.closeHandle(t, h, wire.LeaveInterest, "the session was lowered")
+		in.closeHandle(t, h, wire.LeaveInterest, "the session's state was lowered")
 	}
 }
 

@@ -16,7 +16,7 @@ func (pm *permissions) checkMove(t *session, to *target, f *wire.ClientMove) ver
 		return fault(wire.ReasonForbiddenMove, "clients may not move objects")
 	case to.k == nil || !to.k.owned:
 		if t.excused(to.id) {
-			return excuse(wire.CodeDenied, "it is no more owned")
+			return excuse(wire.CodeDenied, "it is no longer owned")
 		}
 		return fault(wire.ReasonForbiddenMove, "%s is not owned", to.id)
 	case f.Location.IsZero() || f.Location.Parent == to.id:
@@ -57,7 +57,7 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 	x, y, ok := to.class.PositionIn(set)
 	switch {
 	case !ok:
-		return excuse(wire.CodePlace, "a move on a grid has the position with it")
+		return excuse(wire.CodePlace, "a move on a grid must include the position")
 	case !there.grid.Fits(l.Zone, x, y):
 		return excuse(wire.CodePlace, "the position is not in "+l.String())
 	}

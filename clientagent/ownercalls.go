@@ -78,7 +78,7 @@ func (s *State) clientAnswer(t *session, f *wire.ClientAnswer) {
 	i := slices.IndexFunc(t.ownerCalls.open, func(c ownerCall) bool { return c.id == f.Call })
 	if i < 0 {
 		if f.Call == 0 || f.Call > t.ownerCalls.last {
-			t.eject(wire.ReasonBadType, "an answer to a call that never was")
+			t.eject(wire.ReasonBadType, "an answer to an unknown call")
 		}
 		return
 	}

@@ -220,7 +220,7 @@ func (s *State) forgetTold(t *session) {
 			s.interests.removeInterest(&operation{t: t, answered: true}, h.number)
 		}
 	}
-	t.abandonOwnerCalls("the owner began anew")
+	t.abandonOwnerCalls("the owner's session restarted")
 	s.objects.acknowledged(t, t.conn.sent)
 	t.conn.beginAnew()
 	t.renamed = nil

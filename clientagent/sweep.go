@@ -54,7 +54,7 @@ func (s *State) sweepSession(t *session) {
 	s.waiting.sweepAsked(t)
 	s.tellAway(t)
 	if t.unacked.len() > s.cfg.Backlog/leastLeave {
-		t.eject(wire.ReasonSlow, fmt.Sprintf("it does not acknowledge what left: more than %d objects", s.cfg.Backlog/leastLeave))
+		t.eject(wire.ReasonSlow, fmt.Sprintf("the client is not acknowledging objects that left: more than %d objects", s.cfg.Backlog/leastLeave))
 	}
 	s.interests.resume(t)
 	if !t.conn.away() {

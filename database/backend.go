@@ -37,7 +37,7 @@ var (
 
 	// ErrFailed says that the database failed for a reason that concerns this row or table, such as a time-out or a damaged
 	// index. Nothing was done. It may succeed later.
-	ErrFailed = errors.New("the database failed to do it")
+	ErrFailed = errors.New("the database operation failed")
 	// ErrLocked says that another session held a lock for too long, as a backup does against changes of tables. It is an ErrFailed.
 	ErrLocked = fmt.Errorf("%w: another session, such as a backup, has locked the table", ErrFailed)
 
@@ -50,7 +50,7 @@ var (
 	// ErrReadOnly says that this user can only read. It is an ErrDenied.
 	ErrReadOnly = fmt.Errorf("%w: it is read-only", ErrDenied)
 	// ErrFull says that there is no room for a write.
-	ErrFull = errors.New("disk of the database is full")
+	ErrFull = errors.New("database disk is full")
 	// ErrAddress says that the address of a database is malformed.
 	ErrAddress = errors.New("wrong database address")
 	// ErrNewer says that the database has the format of a newer release.
@@ -60,7 +60,7 @@ var (
 	// ErrSchemaVersion says that somebody else changed the schema record first.
 	ErrSchemaVersion = errors.New("schema record has another version")
 	// ErrDestructive says that a schema needs changes that would lose data. The error lists the statements.
-	ErrDestructive = errors.New("schema needs changes that a person must make")
+	ErrDestructive = errors.New("schema needs a manual migration")
 )
 
 const (

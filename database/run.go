@@ -162,7 +162,7 @@ func (s *Server) loop(ctx context.Context) error {
 				return err
 			}
 		case <-late:
-			s.cfg.Log.Error("database: requests without answer at the end", "waiting", s.state.Counters().Waiting)
+			s.cfg.Log.Error("database: requests were still unanswered at shutdown", "waiting", s.state.Counters().Waiting)
 			return nil
 		}
 	}
@@ -281,7 +281,7 @@ func (s *Server) tellBack(found []wire.DBBack) {
 // recorded ends the recording after an error.
 func (s *Server) recorded(err error) {
 	if err != nil {
-		s.cfg.Log.Error("database: the recording ends: make room for it, and start the daemon again to begin another", "err", err)
+		s.cfg.Log.Error("database: recording stopped: free some disk space, and restart the daemon to begin a new one", "err", err)
 		s.cfg.Recorder = nil
 	}
 }

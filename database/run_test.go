@@ -399,7 +399,7 @@ func TestRecordingThatFailsEndsAlone(t *testing.T) {
 		lines := c.heard()
 		require.Contains(t, lines[len(lines)-1], "DBObject avatar1 Avatar row=1")
 		require.NoError(t, c.end())
-		require.Equal(t, 1, strings.Count(log.String(), "the recording ends"))
+		require.Equal(t, 1, strings.Count(log.String(), "recording stopped"))
 		require.Contains(t, log.String(), "no space left on device")
 	})
 }

@@ -84,7 +84,7 @@ func TestWritesThatAreNotTaken(t *testing.T) {
 	}{
 		"read-only": {ErrReadOnly, wire.CodeReadOnly, "database refuses access: it is read-only"},
 		"denied":    {fmt.Errorf("%w: permission denied for table Avatar", ErrDenied), wire.CodeReadOnly, "permission denied for table Avatar"},
-		"full":      {ErrFull, wire.CodeDiskFull, "disk of the database is full"},
+		"full":      {ErrFull, wire.CodeDiskFull, "database disk is full"},
 	} {
 		mem := NewMemory()
 		_, err := mem.SetSchema(t.Context(), 0, schema)

@@ -104,7 +104,7 @@ func (s *Schema) checkUberDOG(b Binding) error {
 	}
 	for _, f := range c.fields {
 		if f.Kind == FieldState || f.Kind == FieldMolecular {
-			return fmt.Errorf("%w: an UberDOG has no state, and %s is a %s field (rule 171)", ErrSchema, f, f.Kind)
+			return fmt.Errorf("%w: an UberDOG has no state, and %s is a %s field", ErrSchema, f, f.Kind)
 		}
 		if f.OwnerAnswers() {
 			return fmt.Errorf("%w: an UberDOG has no owner, who would answer %s: leave out ownrecv", ErrSchema, f)
@@ -244,7 +244,7 @@ func (c *Class) checkOwn() error {
 			err = fmt.Errorf("%w: declared twice", ErrSchema)
 		}
 		if err == nil && f.Name == c.name {
-			err = fmt.Errorf("%w: a field cannot have the name of its class (rule 155)", ErrSchema)
+			err = fmt.Errorf("%w: a field cannot have the name of its class", ErrSchema)
 		}
 		if err != nil {
 			return &fieldError{f.At, f.Name, err}
@@ -344,7 +344,7 @@ func (c *Class) setParts(f *Field, parts []string) error {
 		case slices.Contains(f.Parts, p):
 			return fmt.Errorf("%w: part %s is named twice", ErrSchema, name)
 		case len(f.Parts) > 0 && (p.Keywords^f.Parts[0].Keywords)&access != 0:
-			return fmt.Errorf("%w: part %s is %q and part %s is %q: all parts have the same keywords (rule 61)",
+			return fmt.Errorf("%w: part %s is %q and part %s is %q: all parts have the same keywords",
 				ErrSchema, parts[0], f.Parts[0].Keywords&access, name, p.Keywords&access)
 		}
 		latest &= p.Keywords

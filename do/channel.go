@@ -178,7 +178,7 @@ func ParseChannel(s string) (Channel, error) {
 	case kind == KindLocation:
 		var l Location
 		if l, err = ParseLocation(rest); err == nil && l.IsZero() {
-			err = errors.New("nowhere has no channel (rule 15)")
+			err = errors.New("the empty location has no channel")
 		}
 		c = At(l)
 	default:

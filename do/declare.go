@@ -116,7 +116,7 @@ func checkMolecular(f *FieldDecl) error {
 	case len(f.Parts) == 0:
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
 	case f.Keywords != 0:
-		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own (rule 61)", ErrSchema)
+		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
 	case f.Default != nil || f.Rate != 0 || f.Timeout != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
 	}

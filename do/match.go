@@ -188,11 +188,11 @@ func (b *Behaviour) audience(f *Field) error {
 		}
 	case SideOwner:
 		if !told.Any(fields.Owns) {
-			return fmt.Errorf("%w: an owner view only hears ownrecv fields, and %s is none (rule 158)", ErrSchema, f)
+			return fmt.Errorf("%w: an owner view only hears ownrecv fields, and %s is not one", ErrSchema, f)
 		}
 	case SideUberDOG:
 		if f.Kind == FieldState || f.Kind == FieldMolecular {
-			return fmt.Errorf("%w: an UberDOG has no state, and %s is a %s field (rule 171)", ErrSchema, f, f.Kind)
+			return fmt.Errorf("%w: an UberDOG has no state, and %s is a %s field", ErrSchema, f, f.Kind)
 		}
 	}
 	return nil

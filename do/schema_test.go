@@ -59,6 +59,7 @@ dclass Avatar : Base {
 	require.Equal(t, s.Text(), again.Text(), "canonical text is canonical")
 }
 
+// The cases include those of rule 155.
 func TestParseSchemaSaysWhere(t *testing.T) {
 	tests := []struct{ text, want string }{
 		{"x", `do: 1:1: wrong schema: want dclass, not "x"`},
@@ -80,7 +81,7 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"dclass A {\n //! gonee;\n}", `do: 2:2: wrong schema: want a field or //! gone;, not the comment //! gonee;`},
 		{"dclass A {\n int8 HP ram;\n string HP ram; }", `do: 3:9: class A: field HP: wrong schema: declared twice`},
 		{"dclass A { int8 HP broadcast; }", `do: 1:17: class A: field HP: wrong schema: a state field is required, ram or db: without any it would be an event, which is declared as do.Event`},
-		{"dclass A { int8 A ram; }", `do: 1:17: class A: field A: wrong schema: a field cannot have the name of its class (rule 155)`},
+		{"dclass A { int8 A ram; }", `do: 1:17: class A: field A: wrong schema: a field cannot have the name of its class`},
 		{"dclass A : B { }", `do: 1:8: class A: wrong schema: parent B is not declared before it`},
 		{"dclass A { } dclass A { }", `do: 1:21: class A: wrong schema: declared twice`},
 		{"dclass A { } dclass B : A, A { }", `do: 1:21: class B: wrong schema: parent A is named twice`},
@@ -96,7 +97,7 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"//! uberdog #5 A;", `do: uberdog #5: wrong schema: there is no class A`},
 		{"dclass A { }\n//! uberdog #5 A;\n//! uberdog #5 A;", `do: uberdog #5: wrong schema: the id is bound twice, to A and A`},
 		{"dclass A { Ask(int8) ownrecv; //! reply=\"int8\"\n};\n//! uberdog #5 A;", `do: uberdog #5: wrong schema: an UberDOG has no owner, who would answer A.Ask: leave out ownrecv`},
-		{"dclass A { int8 HP ram; }\n//! uberdog #5 A;", `do: uberdog #5: wrong schema: an UberDOG has no state, and A.HP is a state field (rule 171)`},
+		{"dclass A { int8 HP ram; }\n//! uberdog #5 A;", `do: uberdog #5: wrong schema: an UberDOG has no state, and A.HP is a state field`},
 		{"dclass A { }\n//! uberdog #2147483648 A;", `do: uberdog #2147483648: wrong schema: an UberDOG's number is at most 2147483647, since clients name it in 31 bits`},
 		{"dclass A { }\n//! uberdog 00010000-0000-8000-8000-000000000000 A;", `do: uberdog 00010000-0000-8000-8000-000000000000: wrong schema: an UberDOG has a well-known id (do.WellKnown)`},
 		{"dclass X { } dclass Y { } dclass A : X, Y { } dclass B : Y, X { } dclass C : A, B { }", `do: 1:74: class C: wrong schema: the order of its parents contradicts the order of theirs (C3): X before Y, and the other way round`},

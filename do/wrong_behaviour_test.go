@@ -48,6 +48,7 @@ func (*deafOV) OnHP(old int16)                                              {}
 func (*variadicAI) OnTags(old ...string)                                    {}
 func (*molecularAI) OnWalk(x float32)                                       {}
 
+// The cases include those of rule 158.
 func TestWrongBehaviours(t *testing.T) {
 	tests := []struct {
 		make any
@@ -70,7 +71,7 @@ func TestWrongBehaviours(t *testing.T) {
 		{func() *cleanCallAI { return nil }, `do: behaviour cleanCallAI: method CleanSay: wrong schema: Avatar.Say is no state field: Clean and Validate are about those`},
 		{func() *clientReview { return nil }, `do: behaviour clientReview: method ValidateName: wrong schema: values are cleaned and validated by the AI, and this is a client behaviour. If it is for AIs, call it clientReviewAI`},
 		{func() *deafClient { return nil }, `do: behaviour deafClient: method OnLevel: wrong schema: clients never hear of Avatar.Level: it is neither broadcast nor ownrecv. If it is for AIs, call it deafClientAI`},
-		{func() *deafOV { return nil }, `do: behaviour deafOV: method OnHP: wrong schema: an owner view only hears ownrecv fields, and Avatar.HP is none (rule 158)`},
+		{func() *deafOV { return nil }, `do: behaviour deafOV: method OnHP: wrong schema: an owner view only hears ownrecv fields, and Avatar.HP is not one`},
 		{func() *variadicAI { return nil }, `do: behaviour variadicAI: method OnTags: wrong schema: it is func(...string), want func([context.Context,] []string) [error]`},
 		{func() *twoClassesAI { return nil }, `do: do.twoClassesAI: wrong schema: it embeds the classes Avatar and Auth: a behaviour embeds one, and a class with several parents embeds do.Object first`},
 		{func() *noClassAI { return &noClassAI{n: 1} }, `do: do.noClassAI: wrong schema: it embeds neither do.Object nor a class`},

@@ -278,6 +278,7 @@ type (
 	sub int8
 )
 
+// The cases include those of rule 61.
 func TestWrongClasses(t *testing.T) {
 	tests := []struct {
 		class any
@@ -341,9 +342,9 @@ func TestWrongClasses(t *testing.T) {
 		{ofState{}, `do: class ofState: field HP: wrong schema: of= names the parts of a do.Molecular, or of a do.Event whose parts are events`},
 		{noParts{}, `do: class noParts: field Walk: wrong schema: a molecular names its parts (of=X|Y)`},
 		{noPart{}, `do: class noPart: field Walk: wrong schema: part X is not declared before it`},
-		{molWords{}, `do: class molWords: field Walk: wrong schema: a molecular takes the keywords of its parts and has none of its own (rule 61)`},
+		{molWords{}, `do: class molWords: field Walk: wrong schema: a molecular takes the keywords of its parts and has none of its own`},
 		{molLimits{}, `do: class molLimits: field Walk: wrong schema: a molecular has no constraints: its parts may`},
-		{molMixed{}, `do: class molMixed: field Walk: wrong schema: part X is "ram" and part Y is "ram broadcast": all parts have the same keywords (rule 61)`},
+		{molMixed{}, `do: class molMixed: field Walk: wrong schema: part X is "ram" and part Y is "ram broadcast": all parts have the same keywords`},
 		{molTwice{}, `do: class molTwice: field Walk: wrong schema: fields: parse tag "of=X|X": wrong tag: of=X|X: "X" is there twice`},
 		{molEvents{}, `do: class molEvents: field Walk: wrong schema: part A is an event, which has no value to send: declare a do.Event of a struct with the members A, B`},
 		{embedsEvent{}, `do: class embedsEvent: wrong schema: it embeds Event: give the member a name`},

@@ -376,13 +376,13 @@ func TestGraceEndsAHandlerThatIsStuck(t *testing.T) {
 func TestListenSaysWhatIsWrong(t *testing.T) {
 	taken := listen(t, Config{}).Addrs()[0]
 	for want, cfg := range map[string]Config{
-		"no address":             {},
-		"no TLS certificate":     {Addrs: []string{"tcp://127.0.0.1:0", "127.0.0.1:0"}},
-		"is no host:port, tcp:":  {Addrs: []string{"udp://127.0.0.1:0"}},
-		"no number up to 65535":  {Addrs: []string{"tcp://127.0.0.1:70000"}},
-		"address already in use": {Addrs: []string{"tcp://127.0.0.1:0", taken}},
-		"negative":               {Addrs: []string{"tcp://127.0.0.1:0"}, PerAddress: -1},
-		"is no origin":           {Addrs: []string{"tcp://127.0.0.1:0"}, Origins: []string{"wss://game.example"}},
+		"no address":               {},
+		"no TLS certificate":       {Addrs: []string{"tcp://127.0.0.1:0", "127.0.0.1:0"}},
+		"is not a host:port, tcp:": {Addrs: []string{"udp://127.0.0.1:0"}},
+		"not a number up to 65535": {Addrs: []string{"tcp://127.0.0.1:70000"}},
+		"address already in use":   {Addrs: []string{"tcp://127.0.0.1:0", taken}},
+		"negative":                 {Addrs: []string{"tcp://127.0.0.1:0"}, PerAddress: -1},
+		"is no origin":             {Addrs: []string{"tcp://127.0.0.1:0"}, Origins: []string{"wss://game.example"}},
 	} {
 		_, err := Listen(cfg)
 		require.ErrorContains(t, err, want)

@@ -58,7 +58,7 @@ func (c *Config) validate() error {
 	}
 	for _, addr := range c.Addrs {
 		if strings.ContainsAny(addr, "?,") {
-			return fmt.Errorf("%q is no host:port, tcp://host:port or tls://host:port", addr)
+			return fmt.Errorf("%q is not a host:port, tcp://host:port or tls://host:port", addr)
 		}
 	}
 	for _, origin := range c.Origins {

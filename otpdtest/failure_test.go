@@ -144,7 +144,7 @@ func TestWhatFailsATest(t *testing.T) {
 			w := New(t, registry(t))
 			w.AI("game", kennel)
 			w.AI("game 2", kennel)
-		}, []string{"game 2: set up: ", "create Yard", "exists already"}},
+		}, []string{"game 2: set up: ", "create Yard", "already exists"}},
 		{"a name that nobody has", func(t testing.TB) { New(t, registry(t)).Saw("flipy") }, []string{`nobody is called "flipy"`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -76,7 +76,7 @@ func pebble(t *testing.T, port string) (p *program, url, trust string, roots *x5
 func TestCertificateByACME(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
-	const domain, issued = "play.example.test", "clients see the renewed certificate"
+	const domain, issued = "play.example.test", "serving the renewed certificate"
 	port, data := freePort(t), t.TempDir()
 	ca, url, trust, roots := pebble(t, port)
 	start := func(listen string) *program {

@@ -175,10 +175,10 @@ func (p *process) reload(ctx context.Context, d *daemon.Daemon) {
 		err = d.Reload(ctx, o.config())
 	}
 	if err != nil {
-		p.log.Error("SIGHUP: nothing has changed: correct the configuration, and send it again", "err", err)
+		p.log.Error("SIGHUP: configuration not reloaded: fix it and send the signal again", "err", err)
 		return
 	}
-	p.log.Info("SIGHUP: the configuration was read again")
+	p.log.Info("SIGHUP: configuration reloaded")
 	p.options.setLevel(o.Settings.LogLevel)
 }
 

@@ -314,7 +314,7 @@ func (d *draft) conflict(step int, k *class, o *object) *wire.Failed {
 }
 
 // overwrites is why a set with Had is refused.
-const overwrites = "it would replace what its writer has not heard of"
+const overwrites = "it would overwrite a change that its writer has not seen"
 
 // value is the value of a slot after the steps before one.
 func (d *draft) value(step int, k *class, o *object, slot int) []byte {

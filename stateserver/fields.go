@@ -49,7 +49,7 @@ func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, t
 			return c, wire.ValueCode(err), f.Name + ": " + err.Error()
 		}
 		if f.Keywords.Has(fields.DB) && f.Kind == do.FieldState && f.Type.HoldsNUL(it.Value()) {
-			return c, wire.CodeValue, f.Name + ": a NUL character, which no database keeps"
+			return c, wire.CodeValue, f.Name + ": a NUL character, which the database cannot store"
 		}
 		c.n++
 		c.found = append(c.found, found{f, it.Value()})

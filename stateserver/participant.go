@@ -196,7 +196,7 @@ func (ps *participant) checkPart(part *wire.DBPart) *wire.Failed {
 	}
 	for i := range c.found {
 		if f := c.found[i].field; f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
-			return refusal(wire.CodeNoField, f.Name+" is no db field")
+			return refusal(wire.CodeNoField, f.Name+" is not a db field")
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ func (r *resting) full() bool {
 
 // restingFull is the text of a refusal because of these limits.
 func restingFull() string {
-	return fmt.Sprintf("too much waits for the next AI process: the limit is %d messages or %d bytes", maxKept, maxKeptWeight)
+	return fmt.Sprintf("too many messages are waiting for the next AI process: the limit is %d messages or %d bytes", maxKept, maxKeptWeight)
 }
 
 func (r *resting) keep(k keptMessage) {

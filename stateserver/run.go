@@ -175,11 +175,11 @@ func (s *Server) Run(ctx context.Context) error {
 				return fmt.Errorf("stateserver: %w", err)
 			}
 		case <-grace:
-			s.options.Log.Error("not everything was written before the end", "err", ErrStopped, "objects", s.Counters().Dirty)
+			s.options.Log.Error("some changes were not written before shutdown", "err", ErrStopped, "objects", s.Counters().Dirty)
 			return nil
 		}
 		if s.state.Deposed() {
-			s.options.Log.Error("another daemon has taken the database over, and this one ends: run only one of them", "err", ErrDeposed)
+			s.options.Log.Error("another daemon has taken over the database, so this one is stopping: run only one of them", "err", ErrDeposed)
 			return ErrDeposed
 		}
 		if stop == nil && s.state.Idle() {
@@ -231,12 +231,12 @@ func (s *Server) tick() {
 func (s *Server) step(m wire.Message) {
 	if s.record != nil {
 		if err := s.record(m); err != nil {
-			s.options.Log.Error("the recording ends: make room for it, and start the daemon again to begin another", "err", err)
+			s.options.Log.Error("recording stopped: free some disk space, and restart the daemon to begin a new one", "err", err)
 			s.record = nil
 		}
 	}
 	if err := s.state.Step(m, &s.out); errors.Is(err, ErrLost) {
-		s.options.Log.Error("stateserver: a value is in memory only: correct the constraint, trigger or row for which the database refuses it", "err", err)
+		s.options.Log.Error("stateserver: a value is in memory only: fix the constraint, trigger or row that makes the database reject it", "err", err)
 	} else if errors.Is(err, errWentBack) {
 		s.options.Log.Error("stateserver: all active objects are written again. Check the rows of the others: they may lack acknowledged changes, or half of one", "err", err)
 	} else if err != nil {

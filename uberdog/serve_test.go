@@ -31,7 +31,7 @@ func schema(t *testing.T) *do.Schema {
 
 func TestRule171UberDOGHasNoState(t *testing.T) {
 	err := do.NewRegistry().UberDOG(do.WellKnown(2), Counter{}, false)
-	require.ErrorContains(t, err, "an UberDOG has no state, and Counter.Count is a state field (rule 171)")
+	require.ErrorContains(t, err, "an UberDOG has no state, and Counter.Count is a state field")
 }
 
 func TestBindingDecidesTheClass(t *testing.T) {

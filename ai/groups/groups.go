@@ -88,7 +88,7 @@ func (g Group) Create(ctx context.Context, ttl time.Duration) error {
 		_, err = g.r.CreateStored(ctx, row, ai.Place{})
 	}
 	if errors.Is(err, ai.CodeUnique) {
-		return &ai.Error{Code: ai.CodeExists, Text: "there is a group of that name"}
+		return &ai.Error{Code: ai.CodeExists, Text: "a group with that name already exists"}
 	}
 	return err
 }
@@ -223,7 +223,7 @@ func expired(r *ai.Repository, row ai.Row[AccountGroup]) bool {
 	return row.Object.Expires <= r.Now().UnixMilli()
 }
 
-func noGroup() error { return &ai.Error{Code: ai.CodeNoObject, Text: "there is no group of that name"} }
+func noGroup() error { return &ai.Error{Code: ai.CodeNoObject, Text: "no group has that name"} }
 
 // row reads the row of a group that has not expired.
 func (g Group) row(ctx context.Context) (row ai.Row[AccountGroup], err error) {

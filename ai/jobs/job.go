@@ -17,7 +17,7 @@ import (
 // Errors of this package.
 var (
 	// ErrName means that a job's name is not 1 to 40 lower-case letters, digits, dots, dashes and underscores.
-	ErrName = errors.New("not a name of a job")
+	ErrName = errors.New("invalid job name")
 	// ErrKey means that a key is longer than 150 bytes.
 	ErrKey = errors.New("key is too long")
 	// ErrArgs says that arguments do not fit: they cannot be written as JSON, or are longer than 64 KiB, or are not what the

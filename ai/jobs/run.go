@@ -31,7 +31,7 @@ func (w *Worker) begin(t *run) {
 	_ = w.r.Do(func(ctx context.Context) error {
 		mine, err := w.take(ctx, t)
 		if err != nil && !errors.Is(err, ai.ErrClosed) {
-			w.cfg.Log.Warn("jobs: take", "job", t.job.Key, "do", t.id, "err", err)
+			w.cfg.Log.Warn("jobs: could not claim a job", "job", t.job.Key, "do", t.id, "err", err)
 		}
 		if !mine {
 			w.over(t)
@@ -130,7 +130,7 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 		if int(t.job.Tries) < t.h.policy.Attempts && !errors.Is(failure, ErrPermanent) {
 			pause := t.h.policy.pause(int(t.job.Tries), rand.Float64())
 			state, due = Retried.in(t.h.name), now.Add(pause)
-			w.cfg.Log.Warn("jobs: attempt", "job", t.job.Key, "do", t.id, "attempt", t.job.Tries, "again_in", pause, "err", failure)
+			w.cfg.Log.Warn("jobs: attempt failed", "job", t.job.Key, "do", t.id, "attempt", t.job.Tries, "again_in", pause, "err", failure)
 		}
 	}
 	for {
@@ -142,7 +142,7 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 		case errors.Is(err, ai.ErrClosed):
 			return
 		}
-		w.cfg.Log.Warn("jobs: end", "job", t.job.Key, "do", t.id, "err", err)
+		w.cfg.Log.Warn("jobs: could not record the outcome of an attempt", "job", t.job.Key, "do", t.id, "err", err)
 		if !passing(err) {
 			t.h.stats.lost.Add(1) // another worker has it, or will have it after the lease
 			return

@@ -43,13 +43,13 @@ func (w *Worker) Metrics() []ai.Metric {
 	count := func(name, help string, of func(*stats) *atomic.Uint64) {
 		each(name+"_total", help, true, func(s *stats) float64 { return float64(of(s).Load()) })
 	}
-	count("taken", "Attempts that this worker began.", func(s *stats) *atomic.Uint64 { return &s.taken })
-	count("done", "Jobs that this worker did.", func(s *stats) *atomic.Uint64 { return &s.done })
-	count("retried", "Attempts that failed and are to be made again.", func(s *stats) *atomic.Uint64 { return &s.retried })
-	count("failed", "Jobs that were given up.", func(s *stats) *atomic.Uint64 { return &s.failed })
+	count("taken", "Attempts started by this worker.", func(s *stats) *atomic.Uint64 { return &s.taken })
+	count("done", "Jobs completed by this worker.", func(s *stats) *atomic.Uint64 { return &s.done })
+	count("retried", "Failed attempts that will be retried.", func(s *stats) *atomic.Uint64 { return &s.retried })
+	count("failed", "Jobs that failed permanently.", func(s *stats) *atomic.Uint64 { return &s.failed })
 	count("lost", "Attempts whose lease was lost.", func(s *stats) *atomic.Uint64 { return &s.lost })
-	each("running", "Attempts that run now.", false, func(s *stats) float64 { return float64(s.running.Load()) })
-	each("late_seconds", "How long the first job that waits has been due, when this worker last looked.", false,
+	each("running", "Attempts running now.", false, func(s *stats) float64 { return float64(s.running.Load()) })
+	each("late_seconds", "How overdue the oldest waiting job was at this worker's last poll.", false,
 		func(s *stats) float64 { return time.Duration(s.late.Load()).Seconds() })
 	return out
 }

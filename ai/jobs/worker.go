@@ -81,7 +81,7 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 	cfg.Lease = cmp.Or(cfg.Lease, 30*time.Second)
 	cfg.Keep = cmp.Or(cfg.Keep, 7*24*time.Hour)
 	if cfg.Concurrency < 1 || cfg.Poll < 0 || cfg.Lease < 0 || cfg.Keep < 0 {
-		return nil, fmt.Errorf("jobs: %w: a member is negative", ErrConfig)
+		return nil, fmt.Errorf("jobs: %w: a setting is negative", ErrConfig)
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	return &Worker{r: r, cfg: cfg, id: do.NewID(0, r.Now().UnixMilli(), rand.Uint64()), running: make(map[do.ID]*run)}, nil
@@ -100,11 +100,11 @@ func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context,
 	p.Timeout = cmp.Or(p.Timeout, 30*time.Second)
 	switch {
 	case p.Attempts < 0 || p.Backoff < 0 || p.Longest < p.Backoff || p.Timeout < 0:
-		return fmt.Errorf("jobs: handle %s: %w: a member is negative, or the longest pause below the first", name, ErrConfig)
+		return fmt.Errorf("jobs: handle %s: %w: a setting is negative, or the longest pause is shorter than the first", name, ErrConfig)
 	case w.started:
-		return fmt.Errorf("jobs: handle %s: %w: the worker has started", name, ErrConfig)
+		return fmt.Errorf("jobs: handle %s: %w: the worker has already started", name, ErrConfig)
 	case slices.ContainsFunc(w.handlers, func(h *handler) bool { return h.name == name }):
-		return fmt.Errorf("jobs: handle %s: %w: there is a handler", name, ErrConfig)
+		return fmt.Errorf("jobs: handle %s: %w: it already has a handler", name, ErrConfig)
 	}
 	w.handlers = append(w.handlers, &handler{name: name, policy: p, run: func(ctx context.Context, t Task, text string) error {
 		var args A
@@ -184,7 +184,7 @@ func (w *Worker) look(ctx context.Context) error {
 	if err == nil {
 		w.clean()
 	} else if !errors.Is(err, ai.ErrClosed) {
-		w.cfg.Log.Warn("jobs: look", "err", err) // the next look tries again
+		w.cfg.Log.Warn("jobs: could not query for due jobs", "err", err) // the next look tries again
 	}
 	return nil
 }
@@ -242,7 +242,7 @@ func (w *Worker) clean() {
 		case err == nil:
 			w.cleaned = today
 		case !errors.Is(err, ai.ErrClosed):
-			w.cfg.Log.Warn("jobs: forget", "err", err) // the next look tries again
+			w.cfg.Log.Warn("jobs: could not delete an old job", "err", err) // the next look tries again
 		}
 		return nil
 	})

@@ -26,7 +26,7 @@ func pgProgram(t *testing.T, program string, args ...string) {
 	require.NoError(t, err, "%s", out)
 }
 
-// The procedure for backups in docs/operations/operations.md: pg_dump under load, pg_restore into an empty database, and a daemon that
+// The procedure for backups in docs/operations/backup.md: pg_dump under load, pg_restore into an empty database, and a daemon that
 // continues from there.
 func TestBackupAndRestoreOfPostgreSQL(t *testing.T) {
 	t.Parallel()
@@ -101,7 +101,7 @@ func TestBackupAndRestoreOfSQLite(t *testing.T) {
 	})
 }
 
-// The rules in docs/operations/operations.md for changing rows by SQL (rule 138).
+// The rules in docs/operations/database.md for changing rows by SQL (rule 138).
 func TestRule138RowsChangedFromOutside(t *testing.T) {
 	t.Parallel()
 	b := &bank{t: t, data: t.TempDir()}

@@ -64,7 +64,7 @@ func TestWorldOutlivesADaemon(t *testing.T) {
 		all = all[1:]
 		stand(all, all[len(all)-1], "Duke")
 	}
-	require.NotContains(t, game.errs.String(), "joined the cluster again", "it kept its place")
+	require.NotContains(t, game.errs.String(), "rejoined the cluster", "it kept its place")
 }
 
 // Daemons come and go while the world stands: its objects move with all that they have in memory.
@@ -81,7 +81,7 @@ func TestDaemonsAreReplacedOneByOne(t *testing.T) {
 		require.NotContains(t, all[0].errs.String(), `"level":"ERROR"`)
 		all = all[1:]
 	}
-	require.NotContains(t, game.errs.String(), "joined the cluster again")
+	require.NotContains(t, game.errs.String(), "rejoined the cluster")
 }
 
 // A daemon joins while partitions move to another one that has just joined, and both end at the same time.
@@ -112,7 +112,7 @@ func TestRolesAreInSeparateDaemons(t *testing.T) {
 	t.Parallel()
 	db := testpg.URL(t)
 	front := launch(t, t.TempDir(), clustered(db, "--roles=agent")...)
-	front.says("waits for a daemon with this role")
+	front.says("waiting for a daemon with this role")
 	back := launch(t, t.TempDir(), clustered(db, "--roles=state")...)
 	all := []*server{back, front, launch(t, t.TempDir(), clustered(db, "--roles=database")...)}
 	for _, s := range all {
@@ -147,7 +147,7 @@ func TestPartitionsMoveWithoutSchema(t *testing.T) {
 	all[0].signal(syscall.SIGTERM).succeeds()
 	run("ALTER TABLE elsewhere RENAME TO otpd_schema")
 	start(t, nil, hello(t), "ring", all[1].pin, all[1].addr, "Duke").says("rung 2 times")
-	require.NotContains(t, game.errs.String(), "joined the cluster again")
+	require.NotContains(t, game.errs.String(), "rejoined the cluster")
 }
 
 // A daemon that does not reach the others says so at once, and not only when it gives up.
@@ -160,7 +160,7 @@ func TestDaemonNamesThoseItDoesNotReach(t *testing.T) {
 	_, err = conn.Exec(t.Context(), `INSERT INTO otpd_daemon (id, name, route, clients, seen, joined)
 		VALUES (gen_random_uuid(), 'beta', '127.0.0.1:1', '', statement_timestamp() + interval '1 hour', true)`)
 	require.NoError(t, err)
-	launch(t, t.TempDir(), clustered(db)...).says("this daemon does not reach beta at 127.0.0.1:1")
+	launch(t, t.TempDir(), clustered(db)...).says("this daemon cannot reach beta at 127.0.0.1:1")
 }
 
 // A daemon cannot host what it is given, because it cannot record it. It stays where it was, with all that it has in memory, until the other one
@@ -182,7 +182,7 @@ func TestRefusedPartitionStays(t *testing.T) {
 	}
 	all[1].until(func() bool { return all[1].metric("otpd_partitions") >= 4 }, "it has its share")
 	ring().says("rung 3 times")
-	require.NotContains(t, game.errs.String(), "joined the cluster again")
+	require.NotContains(t, game.errs.String(), "rejoined the cluster")
 }
 
 // A daemon dies right after it begins to serve what it was given, while more is on the way to it. The one that gave it takes it over again.
@@ -192,11 +192,11 @@ func TestTakerDiesWithWhatItTook(t *testing.T) {
 	for taken := 1; taken <= 4; taken++ {
 		taker := launch(t, t.TempDir(), clustered(db)...)
 		taker.until(func() bool {
-			return strings.Count(taker.errs.String(), "partitions have come from another daemon") >= taken
+			return strings.Count(taker.errs.String(), "took over partitions from another daemon") >= taken
 		}, "it takes partitions")
 		taker.kill()
 		all[0].until(func() bool { return all[0].metric("otpd_partitions") == 9 }, "it has them again")
 		stand(all, all[0], "Duke")
 	}
-	require.NotContains(t, game.errs.String(), "joined the cluster again")
+	require.NotContains(t, game.errs.String(), "rejoined the cluster")
 }

@@ -246,7 +246,7 @@ func TestDaemonOnACopyDoesNotJoin(t *testing.T) {
 	number(t, other, fmt.Sprintf(beat, "1 hour"))
 	refused := launch(t, t.TempDir(), clustered(other)...)
 	require.Equal(t, 1, refused.wait())
-	require.Contains(t, refused.errs.String(), "one is a copy of the other")
+	require.Contains(t, refused.errs.String(), "one a copy of the other")
 	require.Len(t, all[0].status().Daemons, 2)
 	ringsAt(all, 2)
 }

@@ -214,7 +214,7 @@ func TestBackupIsRestoredUnderARunningCluster(t *testing.T) {
 	s.all[0].kill()
 	require.Greater(t, pay(), before)
 	require.Greater(t, number(t, s.db, allPayments), before)
-	require.NotContains(t, s.all[1].errs.String()+third.errs.String(), "the world goes on")
+	require.NotContains(t, s.all[1].errs.String()+third.errs.String(), "world restored")
 }
 
 // A daemon that is stopped while it loads the world saves it again.
@@ -226,7 +226,7 @@ func TestStartIsInterrupted(t *testing.T) {
 	s.rings(1)
 	s.stop(true)
 	d := launch(t, s.data[0], clustered(s.db, "--shards=3")...)
-	d.says("the world goes on")
+	d.says("world restored")
 	d.signal(syscall.SIGTERM).succeeds()
 	s.start(3).rings(2)
 }

@@ -17,18 +17,18 @@ import (
 
 // demoCmd is `otpd demo`.
 type demoCmd struct {
-	Bots    int           `default:"100" help:"Bots: real clients over QUIC."`
-	For     time.Duration `placeholder:"DURATION" help:"How long; 0 until interrupted."`
+	Bots    int           `default:"100" help:"Number of bots, which are real clients over QUIC."`
+	For     time.Duration `placeholder:"DURATION" help:"How long to run; 0: until interrupted."`
 	Hz      int           `default:"10" help:"Positions that each bot sends a second."`
 	DB      string        `placeholder:"URL" help:"A postgres:// URL; without one SQLite in the data directory."`
 	Data    string        `default:"otpd-demo" type:"path" help:"Data directory: a second run finds the accounts of the first."`
-	Seed    uint64        `help:"Of what the bots decide; 0: a random one, which is printed."`
+	Seed    uint64        `help:"Seed for the bots' decisions; 0: a random one, which is printed."`
 	JSON    bool          `help:"End with one JSON object on standard output; the lines for people go to standard error."`
 	Split   bool          `help:"Three processes: the daemon, the AI, the bots, with NATS between daemon and AI."`
 	Cluster int           `placeholder:"N" help:"N daemons that share the world, each a process, 2 to 8. This needs PostgreSQL: --db, OTPD_DB, or installed on this machine."`
 	Shards  int           `default:"1" help:"State servers that share the world."`
-	Replace time.Duration `placeholder:"INTERVAL" help:"With --cluster: end one daemon after the other and start it again, as in an update."`
-	From    string        `type:"existingfile" placeholder:"OTPD" help:"With --replace: an otpd of another release, by which the daemons begin, to try an update."`
+	Replace time.Duration `placeholder:"INTERVAL" help:"With --cluster: restart the daemons one after the other, as in a rolling update."`
+	From    string        `type:"existingfile" placeholder:"OTPD" help:"With --replace: start the daemons from this otpd binary, to try an update from its release."`
 	Record  string        `type:"path" placeholder:"DIR" help:"Keep a recording of every core's inputs, for otpd replay."`
 }
 

@@ -16,7 +16,7 @@ type drainCmd struct {
 	whichDaemon
 	For    *time.Duration `placeholder:"DURATION" help:"How long players may stay. Default: the daemon's setting drain."`
 	To     *string        `placeholder:"ADDRESS" help:"Where games send their players. Default: the daemon's setting drain_to."`
-	Cancel bool           `help:"Let players in again."`
+	Cancel bool           `help:"Stop draining and accept players again."`
 }
 
 // Run makes the daemon drain, and waits until it has ended.
@@ -48,7 +48,7 @@ func (c *drainCmd) Run() error {
 }
 
 // errNotDraining is returned if draining was cancelled.
-var errNotDraining = errors.New("the daemon does not drain any more: it was called off")
+var errNotDraining = errors.New("the drain was cancelled")
 
 // drain sends a request to the daemon's page for draining.
 func (r *running) drain(ctx context.Context, method string, ask url.Values) (s daemon.DrainStatus, err error) {
@@ -75,7 +75,7 @@ func (r *running) follow(ctx context.Context, s daemon.DrainStatus) error {
 		select {
 		case <-look.C:
 		case <-ctx.Done():
-			return errors.New("the daemon goes on draining: otpd drain --cancel lets players in again")
+			return errors.New("the daemon is still draining: otpd drain --cancel lets players in again")
 		}
 		now, err := r.drain(ctx, http.MethodGet, nil)
 		// The daemon removes its files last. Another one may have started since.
@@ -89,7 +89,7 @@ func (r *running) follow(ctx context.Context, s daemon.DrainStatus) error {
 		case errors.Is(err, errNotDraining):
 			return err
 		case time.Since(heard) > endTime:
-			return fmt.Errorf("the daemon has not ended in order: %w", err)
+			return fmt.Errorf("the daemon did not shut down cleanly: %w", err)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestTerminatedDaemonWaitsForPlayers(t *testing.T) {
 		require.WithinDuration(t, time.Now().Add(time.Hour), heard.until, patience)
 	}
 	require.Equal(t, "shutting down: go to two.example.com:7198", n.refused())
-	require.Equal(t, notReady+"draining: nobody is let in any more; players left: 2", n.readiness())
+	require.Equal(t, notReady+"draining: not accepting new players; players left: 2", n.readiness())
 	require.EqualValues(t, 1, n.metric("otpd_draining"))
 	two.leave()
 	one.earn(10, 1)
@@ -133,7 +133,7 @@ func TestDrainCommand(t *testing.T) {
 	drain.says("players left: 1")
 	start(t, nil, otpd(t), "drain", "--data="+n.data, "--cancel").succeeds()
 	require.Equal(t, 1, drain.wait())
-	require.Contains(t, drain.errs.String(), "called off")
+	require.Contains(t, drain.errs.String(), "was cancelled")
 	require.Equal(t, ready, n.readiness())
 	one = n.visit(n.addr, "remy", n.warned(told))
 

@@ -85,7 +85,7 @@ func TestDevModeForgives(t *testing.T) {
 			// A removed field comes back with another type. Only its column contradicts that, so the world continues.
 			joined(t, s.join, "game", later, 0).Close()
 			s.says("set aside: Pig.Mood does not take 1 of its 1 values any more")
-			require.Equal(t, 1, strings.Count(s.errs.String(), "the world starts over"))
+			require.Equal(t, 1, strings.Count(s.errs.String(), "restarting the world"))
 		})
 	}
 }

@@ -63,7 +63,7 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	renewed := writeCertificate(t, dir)
 	write("per_address: 1\nshards: 2\nversion: '2'\n")
 	s.signal(syscall.SIGHUP)
-	s.says("the configuration was read again")
+	s.says("configuration reloaded")
 	require.Contains(t, s.errs.String(), `"msg":"this setting has changed, and needs a restart","key":"version"`)
 	require.Contains(t, s.errs.String(), `"msg":"this setting has changed, and needs a restart","key":"shards"`)
 	require.Equal(t, 2, strings.Count(s.errs.String(), "needs a restart"))
@@ -87,7 +87,7 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	// A wrong setting changes nothing.
 	write("per_address: none\n")
 	s.signal(syscall.SIGHUP)
-	s.says("nothing has changed: correct the configuration")
+	s.says("configuration not reloaded: fix it")
 	require.Contains(t, s.errs.String(), "[7:14]")
 	write("log_level: debug\n")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "cert.pem"), []byte("half of it"), 0o600))
@@ -97,7 +97,7 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 
 	renewed = writeCertificate(t, dir)
 	s.signal(syscall.SIGHUP)
-	s.until(func() bool { return strings.Count(s.errs.String(), "the configuration was read again") == 2 }, "it is right again")
+	s.until(func() bool { return strings.Count(s.errs.String(), "configuration reloaded") == 2 }, "it is right again")
 	_, err = s.connect(renewed)
 	require.NoError(t, err)
 	s.says(`"level":"DEBUG"`)

@@ -46,7 +46,7 @@ func TestWorldOnAFullDisk(t *testing.T) {
 	start(t, nil, hello(t), "ai", "file:"+data+"/join.url")
 	s.rings("Duke", 1)
 	end(s)
-	require.Contains(t, s.errs.String(), "the next daemon goes on with what was kept while this one ran")
+	require.Contains(t, s.errs.String(), "the next daemon will recover from the journal")
 
 	s = serve(t, data)
 	s.rings("Duke", 2)

@@ -113,7 +113,7 @@ func TestDaemonJoinsWhileObjectsMove(t *testing.T) {
 	run(t, all[0], ai.Place{Partition: 1}, count)
 	all = append(all, launch(t, t.TempDir(), clustered(db)...))
 	joined := func() bool {
-		return strings.Contains(all[2].errs.String(), "partitions have come from another daemon")
+		return strings.Contains(all[2].errs.String(), "took over partitions from another daemon")
 	}
 	for i := 0; !joined(); i++ {
 		moveTo(t, all[i%2])

@@ -22,21 +22,21 @@ type cli struct {
 	New        newCmd        `cmd:"" help:"Create a game from a template."`
 	Dev        devCmd        `cmd:"" help:"Run the game in this folder, and reload it when a file is saved."`
 	Run        runCmd        `cmd:"" help:"Start the daemon with all server roles."`
-	Demo       demoCmd       `cmd:"" help:"Show a living world: every role, an AI and bots over real QUIC, in one process."`
+	Demo       demoCmd       `cmd:"" help:"Run a demo world: every role, an AI and bots over real QUIC, in one process."`
 	DemoAI     demoAICmd     `cmd:"" name:"demo-ai" hidden:"" help:"The demo's AI as a process of its own; for demo --split."`
-	Status     statusCmd     `cmd:"" help:"Show how the daemons of a cluster are, or a single one."`
-	Partitions partitionsCmd `cmd:"" help:"Show which daemon has which partition, and move one."`
-	Drain      drainCmd      `cmd:"" help:"End a daemon when its players have left."`
+	Status     statusCmd     `cmd:"" help:"Show the status of a daemon, or of all daemons of its cluster."`
+	Partitions partitionsCmd `cmd:"" help:"Show which daemon hosts which partition, or move one."`
+	Drain      drainCmd      `cmd:"" help:"Stop a daemon once its players have left."`
 	Repl       replCmd       `cmd:"" help:"Play in a running world by typed commands or a script, as a player or as an AI."`
 	Bots       botsCmd       `cmd:"" help:"Run a script as many players."`
 	Completion completionCmd `cmd:"" help:"Print the script for shell completion: bash, zsh or fish."`
 	Complete   completeCmd   `cmd:"" hidden:"" help:"List the words that can follow; for the scripts of completion."`
-	Replay     replayCmd     `cmd:"" help:"Run recorded inputs again and show the messages."`
-	Bench      benchCmd      `cmd:"" help:"Measure whole paths."`
+	Replay     replayCmd     `cmd:"" help:"Replay recorded inputs and show the messages."`
+	Bench      benchCmd      `cmd:"" help:"Run end-to-end benchmarks."`
 	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`
 	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
-	Migrate    migrateCmd    `cmd:"" help:"Make a database fit a game's schema."`
+	Migrate    migrateCmd    `cmd:"" help:"Migrate a database to a game's schema."`
 	Version    versionCmd    `cmd:"" help:"Print the version."`
 
 	sources daemon.Sources

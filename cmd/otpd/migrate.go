@@ -25,9 +25,9 @@ import (
 // migrateCmd is `otpd migrate`. It works on the schema of the game merged with that of the database, because the schema of a
 // cluster only grows.
 type migrateCmd struct {
-	Status migrateStatusCmd `cmd:"" help:"Say what is in a database, and whether it fits a schema."`
+	Status migrateStatusCmd `cmd:"" help:"Show what a database contains, and whether it matches a schema."`
 	Plan   migratePlanCmd   `cmd:"" help:"Print the statements that a schema needs; exit status 1 if some of them could lose data."`
-	Up     migrateUpCmd     `cmd:"" help:"Make the tables, columns and indexes that a schema needs. What could lose data is refused, and printed."`
+	Up     migrateUpCmd     `cmd:"" help:"Create the tables, columns and indexes that a schema needs. Statements that could lose data are printed and refused."`
 }
 
 // place selects the database.
@@ -203,7 +203,7 @@ func (c migrateStatusCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 	switch {
 	case m.schema == nil:
 	case len(s.Destructive) > 0:
-		fmt.Fprintf(out, "tables      a person must change them: %d statements, see otpd migrate plan\n", len(s.Destructive))
+		fmt.Fprintf(out, "tables      need a manual migration: %d statements, see otpd migrate plan\n", len(s.Destructive))
 	case len(s.Additive) > 0 || s.NewVersion:
 		fmt.Fprintf(out, "tables      %d statements to run, see otpd migrate plan\n", len(s.Additive))
 	default:
@@ -259,7 +259,7 @@ var errReplace = errors.New("leave that field as it was, and append another; or 
 // replace applies the schema even if it contradicts that of the database.
 func (c migrateUpCmd) replace(ctx context.Context, out, notices io.Writer) (err error) {
 	if c.Schema == "" {
-		return fmt.Errorf("migrate: name the schema that is to replace the one there is: %w", daemon.ErrConfig)
+		return fmt.Errorf("migrate: name the schema that should replace the current one: %w", daemon.ErrConfig)
 	}
 	offered, _, err := loadSchema(c.Schema, notices)
 	if err != nil {
@@ -316,8 +316,8 @@ func (m *migration) unbind(ctx context.Context, game *do.Schema, out io.Writer) 
 // migrateUpCmd is `otpd migrate up`.
 type migrateUpCmd struct {
 	place
-	Replace bool `help:"Take a schema that contradicts what the database has, too. Values that do not fit any more are set aside, and named. Stop the daemon first."`
-	Grow    bool `help:"Take a schema with longer structs or arrays, too. All values are kept, also those of the world file in the data directory. Stop the daemon first."`
+	Replace bool `help:"Also accept a schema that is incompatible with the database's. Values that no longer fit are set aside and listed. Stop the daemon first."`
+	Grow    bool `help:"Also accept a schema with longer structs or arrays. All values are kept, including those of the world file in the data directory. Stop the daemon first."`
 }
 
 // Run applies the plan.
@@ -350,7 +350,7 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 		return fmt.Errorf("migrate: nothing was changed; run it again when the lock is released: %w", err)
 	}
 	if errors.Is(err, database.ErrSchemaVersion) {
-		return fmt.Errorf("migrate: somebody else has changed the schema meanwhile; look at the plan again: %w", err)
+		return fmt.Errorf("migrate: another process has changed the schema in the meantime; check the plan again: %w", err)
 	}
 	if err != nil {
 		return fmt.Errorf("migrate: %w", err)

@@ -34,8 +34,8 @@ func TestMisfitsDoNotJoin(t *testing.T) {
 		require.NotContains(t, misfit.errs.String(), "node joined")
 		stand(all, s, "Flippy")
 	}
-	refused(2, "db: the daemons of a cluster run on it", "--db="+db)
-	refused(2, "bus_token: the cluster on this database has another one: use that, or another database", clustered(db, "--bus-token=mine")...)
+	refused(2, "db: a cluster is running on this database", "--db="+db)
+	refused(2, "bus_token: the cluster on this database has a different token: use its token, or another database", clustered(db, "--bus-token=mine")...)
 	classes := filepath.Join(t.TempDir(), "classes.dc")
 	require.NoError(t, os.WriteFile(classes, []byte("dclass Bell {\n  string Rings required broadcast;\n};\n"), 0o600))
 	refused(1, "class Bell: field 0 is int64 Rings", clustered(db, "--schema="+classes)...)

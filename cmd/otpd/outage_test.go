@@ -87,7 +87,7 @@ func TestWorldGoesOnWithoutLeaderAndDatabase(t *testing.T) {
 			rest[0].until(func() bool { return rest[0].leads() || rest[1].leads() }, "a daemon leads")
 			rest[0].until(func() bool { return o.owner() == o.host(rest[0]) }, "the row names the owner")
 			o.goesOn(o.serve())
-			require.NotContains(t, o.game.errs.String(), "joined the cluster again")
+			require.NotContains(t, o.game.errs.String(), "rejoined the cluster")
 		})
 	}
 }
@@ -146,7 +146,7 @@ func TestLastDaemonWaitsForItsDatabase(t *testing.T) {
 		o.all[0].succeeds()
 		o.game.kill()
 		next := o.serve()
-		next.says("the world goes on")
+		next.says("world restored")
 	})
 }
 

@@ -17,7 +17,7 @@ import (
 // partitionsCmd is `otpd partitions`.
 type partitionsCmd struct {
 	List partitionsListCmd `cmd:"" default:"withargs" help:"Show which daemon has which partition."`
-	Move partitionsMoveCmd `cmd:"" help:"Move the shard of a partition to another daemon, where it stays until one joins or ends."`
+	Move partitionsMoveCmd `cmd:"" help:"Move the shard of a partition to another daemon, where it stays until a daemon joins or leaves."`
 }
 
 type partitionsListCmd struct{ whichDaemon }

@@ -22,7 +22,7 @@ func (s *server) rings(player string, n int) {
 }
 
 // The daemon is killed and started again, at the same address or at another one. The AI process joins again, finds out which
-// objects are gone, and restores them.
+// objects are gone, and restores them. It warns of that, but not of a clean restart.
 func TestAIOutlivesTheDaemon(t *testing.T) {
 	for _, moves := range []bool{false, true} {
 		t.Run(map[bool]string{false: "same address", true: "other address"}[moves], func(t *testing.T) {
@@ -37,11 +37,17 @@ func TestAIOutlivesTheDaemon(t *testing.T) {
 			}
 			bell := start(t, nil, hello(t), "ai", join)
 			s.rings("Flippy", 1)
+			s.signal(syscall.SIGINT).succeeds()
+			s = serve(t, data, args...)
+			bell.says("the daemon has shut down")
+			bell.says("rejoined the cluster")
+			require.NotContains(t, bell.errs.String()+s.errs.String(), "WARN")
 			for range 2 {
 				s.kill()
 				s = serve(t, data, args...)
 				s.rings("Duke", 1)
 			}
+			bell.says("WARN")
 			bell.signal(syscall.SIGINT).succeeds()
 		})
 	}
@@ -57,7 +63,7 @@ func TestAIThatWasDeclaredDeadJoinsAgain(t *testing.T) {
 	bell.signal(syscall.SIGSTOP)
 	s.until(func() bool { return len(s.truth()) == 0 }, "its will is run")
 	bell.signal(syscall.SIGCONT)
-	bell.says("joined the cluster again")
+	bell.says("rejoined the cluster")
 	s.rings("Duke", 1)
 }
 

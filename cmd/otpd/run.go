@@ -17,7 +17,7 @@ import (
 
 // runCmd is `otpd run`.
 type runCmd struct {
-	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"YAML file; else OTPD_CONFIG, ./otpd.yaml, the user's configuration directory, /etc/otpd/otpd.yaml."`
+	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"YAML file. Default: the first of OTPD_CONFIG, ./otpd.yaml, the user's configuration directory and /etc/otpd/otpd.yaml."`
 	daemon.Config
 }
 
@@ -27,7 +27,7 @@ func (c *runCmd) Run(k *kong.Context) error { return whole.Run(whole.Game{}, k.A
 // configCmd is `otpd config`.
 type configCmd struct {
 	Default configDefaultCmd `cmd:"" help:"Print a configuration file with every key, its default and what it means."`
-	Check   configCheckCmd   `cmd:"" help:"Read the configuration as run would, and say what is wrong."`
+	Check   configCheckCmd   `cmd:"" help:"Check the configuration as run would, and report what is wrong."`
 	Show    configShowCmd    `cmd:"" help:"Print the settings that run would use, and where each comes from. Secrets are hidden."`
 }
 
@@ -68,7 +68,7 @@ func (c *configCheckCmd) Run() error {
 		return err
 	}
 	if len(c.Warnings()) > 0 {
-		fmt.Println("the daemon would start, but not every setting would have its effect")
+		fmt.Println("the daemon would start, but some settings would have no effect")
 		return nil
 	}
 	fmt.Println("the configuration is good")

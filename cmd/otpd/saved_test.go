@@ -46,7 +46,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	var notices strings.Builder
 	empty := dcFile(t, "empty.dc", "\ufeff")
 	require.NoError(t, schemaHashCmd{Schema: empty}.Run(io.Discard, &notices))
-	require.Equal(t, empty+":1:1: there is no class in it\n", notices.String())
+	require.Equal(t, empty+":1:1: it defines no classes\n", notices.String())
 
 	config := filepath.Join(t.TempDir(), "otpd.yaml")
 	const good = "# Für José\ndev: true\nshards: 3\nlisten: 127.0.0.1:0\nbus: ''\nadmin: ''\ndata: " // and a folder

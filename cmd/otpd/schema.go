@@ -28,7 +28,7 @@ type schemaCmd struct {
 	TS     schemaTSCmd     `cmd:"" name:"ts" help:"Print the TypeScript types of a schema, for clients in browsers."`
 	CS     schemaCSCmd     `cmd:"" name:"cs" help:"Print the C# classes of a schema, for clients in Unity and .NET."`
 	GD     schemaGDCmd     `cmd:"" name:"gd" help:"Print the GDScript classes of a schema, for clients in Godot."`
-	Diff   schemaDiffCmd   `cmd:"" help:"Say what two schemas differ in; exit status 1 if they cannot live together."`
+	Diff   schemaDiffCmd   `cmd:"" help:"Show how two schemas differ; exit status 1 if they are incompatible."`
 	Hash   schemaHashCmd   `cmd:"" help:"Print the fingerprints of a schema, and the 32-bit hashes of Panda3D and Astron."`
 }
 
@@ -66,7 +66,7 @@ func (c schemaExportCmd) Run(out io.Writer, notices noticeWriter) error {
 
 // schemaImportCmd is `otpd schema import`.
 type schemaImportCmd struct {
-	Schema  string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Schema  string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
 	Package string `default:"game" help:"The package's name."`
 }
 
@@ -101,7 +101,7 @@ func (c schemaImportCmd) Run(out io.Writer, notices noticeWriter) error {
 
 // schemaTSCmd is `otpd schema ts`.
 type schemaTSCmd struct {
-	Schema string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Schema string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
 	Strict bool   `help:"Print types that say what a client may see, set and send, with named structs and constants for codes. Use this for new games."`
 }
 
@@ -185,7 +185,7 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 
 // schemaHashCmd is `otpd schema hash`.
 type schemaHashCmd struct {
-	Schema  string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Schema  string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
 	Classes bool   `help:"Print the fingerprint of each class, too."`
 }
 

@@ -10,7 +10,7 @@ import (
 
 // schemaCSCmd is `otpd schema cs`.
 type schemaCSCmd struct {
-	Schema    string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Schema    string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
 	Namespace string `default:"Game" help:"The namespace of the classes."`
 }
 

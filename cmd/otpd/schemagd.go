@@ -11,7 +11,7 @@ import (
 
 // schemaGDCmd is `otpd schema gd`.
 type schemaGDCmd struct {
-	Schema string `arg:"" help:"A .dc file (several with commas), or another place of a schema."`
+	Schema string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
 	Name   string `default:"Game" help:"The class_name of the script, which is the client's node."`
 	Prefix string `help:"Text in front of each class and struct, if the project has a class_name of its own such as Player."`
 }

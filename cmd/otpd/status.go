@@ -74,7 +74,7 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 		fmt.Fprintf(out, "AI processes: %s\n", cmp.Or(strings.Join(names, ", "), "none has joined"))
 	}
 	if len(s.Vacant) > 0 {
-		fmt.Fprintf(out, "no daemon has these partitions now: %s\n", listed(s.Vacant))
+		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
 	}
 	return nil
 }

@@ -213,7 +213,7 @@ func wagesSurviveKills(t *testing.T, down func(), args ...string) {
 		select {
 		case <-some: // while further shifts are requested and these are paid
 		case <-ended:
-			require.Fail(t, "the work ended by itself")
+			require.Fail(t, "the work stopped unexpectedly")
 		}
 		time.Sleep(rand.N(50 * time.Millisecond)) // kill at a random moment
 		kill()

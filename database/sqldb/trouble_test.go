@@ -339,7 +339,7 @@ func (s *stored) full() {
 	require.Greater(s.t, n, uint64(1))
 	_, err := s.b.Do(s.t.Context(), s.schema, []database.Op{s.bytesOf(n+1, 50_000)})
 	require.ErrorIs(s.t, err, database.ErrFull)
-	require.ErrorContains(s.t, err, "disk of the database is full")
+	require.ErrorContains(s.t, err, "database disk is full")
 	require.NotErrorIs(s.t, err, database.ErrUnavailable)
 	rs, err := s.b.Do(s.t.Context(), s.schema, []database.Op{s.get(), {Kind: database.OpGet, ID: do.NewID(1, 2, n)}})
 	require.NoError(s.t, err)

@@ -70,10 +70,11 @@ func TestHowFieldsAreMapped(t *testing.T) {
 	}
 }
 
+// The cases include those of rule 155.
 func TestNothingIsDroppedInSilence(t *testing.T) {
 	tests := []struct{ dc, notice string }{
 		{"setX(int8) ram p2p;", "test.dc:3:16: field setX: the keyword p2p has no meaning here and is left out"},
-		{"a(string name) ram; A(int8 x);", "test.dc:3:21: the constructor A is left out (rule 155)"},
+		{"a(string name) ram; A(int8 x);", "test.dc:3:21: the constructor A is left out"},
 		{"say(string = 'hi') broadcast;", "test.dc:3:1: field say: its default is left out: only what is kept has one"},
 		{"say(string) clrecv;", "test.dc:3:1: field say: clrecv is left out: it is about the value at entry, which only required and ram fields have"},
 		{"setX(int16(0-99, 200-299)) ram;", "test.dc:3:6: the values between the 2 ranges are allowed, too: 0 to 299"},
@@ -115,7 +116,7 @@ func TestRule153ValuesOfAClass(t *testing.T) {
 func TestWhatAStructCannotSayIsToldOnce(t *testing.T) {
 	_, notices := schemaOf(t, "struct S { S(int8); int64/10 a; };\ndclass A { x(S, S) ram; y(S) ram; };")
 	require.Len(t, notices, 2)
-	require.Equal(t, "test.dc:1:12: the constructor S is left out (rule 155)", notices[0].String())
+	require.Equal(t, "test.dc:1:12: the constructor S is left out", notices[0].String())
 	require.Equal(t, "test.dc:1:21: int64/10 is a float64: only up to 32 bits are packed", notices[1].String())
 }
 

@@ -122,7 +122,7 @@ func (p *parser) add(c *class, f *field) {
 	case f.name == "" && !c.isStruct:
 		p.FailAt(f.at, "a field of a dclass has a name")
 	case constructor && (f.form != atomic || c.constructor != nil):
-		p.FailAt(f.at, "%s is named as its %s: a constructor is one atomic field (rule 155)", f.name, c.kind())
+		p.FailAt(f.at, "%s has the name of its %s: a constructor must be one atomic field", f.name, c.kind())
 	case !constructor && len(c.fields) >= fields.MaxOwnFields:
 		p.FailAt(f.at, "more than %d fields in one %s", fields.MaxOwnFields, c.kind())
 	case f.name != "" && slices.ContainsFunc(c.fields, func(o *field) bool { return o.name == f.name }):
@@ -198,7 +198,7 @@ func (p *parser) molecular(c *class, f *field) {
 		case part.form == molecular:
 			p.FailAt(at, "the part %s is molecular itself", name)
 		case len(f.parts) > 0 && !sameKeywords(f.parts[0], part):
-			p.FailAt(at, "the parts %s and %s have different keywords (rule 61)", f.parts[0].name, name)
+			p.FailAt(at, "the parts %s and %s have different keywords", f.parts[0].name, name)
 		}
 		p.weigh(at, 1+weightOf(part))
 		f.parts = append(f.parts, part)

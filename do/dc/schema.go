@@ -68,7 +68,7 @@ func (m *mapper) notice(at do.Position, format string, args ...any) {
 }
 
 func (m *mapper) constructor(c *class) {
-	m.notice(c.constructor.at, "the constructor %s is left out (rule 155)", c.name)
+	m.notice(c.constructor.at, "the constructor %s is left out", c.name)
 }
 
 // exported returns an exported Go name. By convention, names in the files start with a lower-case letter.

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
+// The cases include those of rule 155.
 func TestErrorsSayWhere(t *testing.T) {
 	tests := []struct{ dc, want string }{
 		{"dclas A { };", `1:1: wrong schema: want dclass, struct, typedef, keyword or import, not "dclas"`},
@@ -22,7 +23,7 @@ func TestErrorsSayWhere(t *testing.T) {
 		{"dclass A { };\ndclass A { };", "2:8: wrong schema: A is declared twice"},
 		{"dclass A {\n x(int8) ram;\n x(int8) ram;\n};", "3:2: wrong schema: the field x is declared twice"},
 		{"dclass A {\n x : y;\n};", "2:6: wrong schema: the part y is not declared before it"},
-		{"dclass A { a() ram; b() db; c : a, b; };", "1:36: wrong schema: the parts a and b have different keywords (rule 61)"},
+		{"dclass A { a() ram; b() db; c : a, b; };", "1:36: wrong schema: the parts a and b have different keywords"},
 		{"dclass A { a() ram; b : a; c : b; };", "1:32: wrong schema: the part b is molecular itself"},
 		{"dclass A {\n switch (uint8 x) { case 1: int8 y; break; };\n};", "2:2: wrong schema: a field of a dclass has a name"},
 		{"switch S (uint8 x) { int8 y; };", `1:22: wrong schema: want a case before "int8"`},
@@ -41,7 +42,7 @@ func TestErrorsSayWhere(t *testing.T) {
 		{"switch S (uint8 x) { case 1: int8 y; }; dclass A { S s = {} ram; };", "1:58: wrong schema: the value of a switch begins with its key"},
 		{"dclass A { int8; };", "1:12: wrong schema: a field of a dclass has a name"},
 		{"dclass A { (int8); };", `1:12: wrong schema: want the name of the field before "("`},
-		{"dclass A { int8 A ram; };", "1:12: wrong schema: A is named as its dclass: a constructor is one atomic field (rule 155)"},
+		{"dclass A { int8 A ram; };", "1:12: wrong schema: A has the name of its dclass: a constructor must be one atomic field"},
 		{"struct A { int8 x ram; };", "1:19: wrong schema: a member of a struct has no keywords"},
 		{"struct A { x : y; };", "1:16: wrong schema: the part y is not declared before it"},
 		{"dclass A { x(int8(5-1)) ram; };", "1:19: wrong schema: the range 5-1 ends before it begins"},

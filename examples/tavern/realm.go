@@ -14,7 +14,7 @@ import (
 
 // Errors of the Realm.
 var (
-	ErrNoLogin  = errors.New("this needs a login")
+	ErrNoLogin  = errors.New("login required")
 	ErrBuilding = errors.New("the street is still being built")
 	ErrNotHere  = errors.New("your avatar is not on the street")
 )

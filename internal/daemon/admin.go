@@ -157,7 +157,7 @@ func isLoopback(address string) bool {
 // Ready returns why clients cannot be served, nil if they can.
 func (d *Daemon) Ready() error {
 	if s := d.draining.Load(); s != nil {
-		return fmt.Errorf("draining: nobody is let in any more; players left: %d", d.left(s))
+		return fmt.Errorf("draining: not accepting new players; players left: %d", d.left(s))
 	}
 	if d.cluster != nil && d.node.Cut() {
 		return errors.New("cut off from the other daemons")
@@ -183,7 +183,7 @@ func (d *Daemon) Ready() error {
 }
 
 // errOverloaded is the last reason that Ready checks, so that it hides no other.
-var errOverloaded = errors.New("overloaded: some inbox is past its high-water mark")
+var errOverloaded = errors.New("overloaded: an inbox is above its high-water mark")
 
 // errNoSchema says that a new cluster has no schema yet.
 var errNoSchema = errors.New("no schema yet: the first AI process brings it, or a file (schema in the configuration)")

@@ -80,7 +80,7 @@ func (d *Daemon) serveAgent(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	address, ok := d.leastLoaded(r.Context())
 	if !ok {
-		http.Error(w, "no daemon lets players in", http.StatusServiceUnavailable)
+		http.Error(w, "no daemon is accepting players", http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Location", d.wayTo(address, r)+"client.json") // http.Redirect would resolve it without the path of a proxy

@@ -30,7 +30,7 @@ func (d *Daemon) openAuthority(ctx context.Context) error {
 	}
 	d.authority, err = authority.Open(sealed, token)
 	if errors.Is(err, authority.ErrSecret) {
-		return fmt.Errorf("bus_token: the cluster on this database has another one: use that, or another database: %w", ErrConfig)
+		return fmt.Errorf("bus_token: the cluster on this database has a different token: use its token, or another database: %w", ErrConfig)
 	}
 	if err != nil {
 		return fmt.Errorf("db: otpd_authority: %w", err)

@@ -26,7 +26,7 @@ type Moved struct {
 func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (Moved, error) {
 	c := d.cluster
 	if c == nil {
-		return Moved{}, errors.New("this daemon has all partitions, because it is the only one: see cluster in the configuration")
+		return Moved{}, errors.New("a single daemon hosts all partitions: moving one requires cluster: true")
 	}
 	if !slices.Contains(c.partitions, p) {
 		return Moved{}, fmt.Errorf("there is no partition %d: they are 0 to %d", p, slices.Max(c.partitions))
@@ -42,7 +42,7 @@ func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (
 		return slices.ContainsFunc(d.Hosts, func(h Hosts) bool { return slices.Contains(h.Partitions, p) })
 	})
 	if from < 0 {
-		return m, fmt.Errorf("no daemon has partition %d at this moment: try again in some seconds", p)
+		return m, fmt.Errorf("no daemon hosts partition %d right now: try again in a few seconds", p)
 	}
 	if s.Daemons[from].ID == target.ID {
 		return m, nil
@@ -100,7 +100,7 @@ func (d *Daemon) serveMove(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	p, err := strconv.ParseUint(q.Get("partition"), 10, 16)
 	if err != nil {
-		http.Error(w, fmt.Sprintf("partition=%s is no number of a partition", q.Get("partition")), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("partition=%s is not a partition number", q.Get("partition")), http.StatusBadRequest)
 		return
 	}
 	moved, err := d.MovePartition(r.Context(), do.Partition(p), q.Get("to"))

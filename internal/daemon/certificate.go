@@ -51,7 +51,7 @@ func (d *Daemon) ownCertificate(before *certified) (err error) {
 	}
 	d.cert.Store(before)
 	if err := before.expired(); err != nil {
-		d.log.Error("no client will connect: renew the certificate, or set another one", "err", err)
+		d.log.Error("clients cannot connect: renew or replace the certificate", "err", err)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func readCertificate(certPath, keyPath string) (tls.Certificate, error) {
 // expired returns an error if no client accepts the certificate any more.
 func (c *certified) expired() error {
 	if time.Now().After(c.until) {
-		return fmt.Errorf("the certificate has expired on %s", c.until.UTC().Format(time.DateTime))
+		return fmt.Errorf("the certificate expired on %s", c.until.UTC().Format(time.DateTime))
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (d *Daemon) renewed(cfg Config) (*certified, error) {
 		if err == nil {
 			return saved, nil
 		}
-		d.log.Warn("the renewed certificate is not saved: its pin changes again at the next start", "err", err)
+		d.log.Warn("could not save the renewed certificate: its pin will change again at the next start", "err", err)
 	}
 	return fresh, fresh.expired()
 }
@@ -162,6 +162,6 @@ func (d *Daemon) renewed(cfg Config) (*certified, error) {
 // show uses a renewed certificate for new clients. Connected clients stay.
 func (d *Daemon) show(fresh *certified) error {
 	d.cert.Store(fresh)
-	d.log.Info("clients see the renewed certificate", "until", fresh.until.UTC().Format(time.DateTime))
+	d.log.Info("serving the renewed certificate", "until", fresh.until.UTC().Format(time.DateTime))
 	return d.writeFile(PinFile, d.pinText())
 }

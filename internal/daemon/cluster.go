@@ -48,7 +48,7 @@ func (d *Daemon) alone(ctx context.Context) error {
 	if err != nil || len(found) == 0 {
 		return err
 	}
-	return fmt.Errorf("db: the daemons of a cluster run on it %v: join them with cluster: true, or end them first: %w", found, ErrConfig)
+	return fmt.Errorf("db: a cluster is running on this database %v: join it with cluster: true, or stop it first: %w", found, ErrConfig)
 }
 
 // join enters the cluster, connects with its daemons, and waits until each partition has a host.
@@ -76,8 +76,8 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	if err != nil {
 		return err
 	}
-	if err := c.unreached(ctx, others); err != nil { // those that died a moment ago are among them
-		d.log.Warn("cluster: this daemon cannot join while these live", "err", err)
+	if err := c.unreached(ctx, others); err != nil { // no warning: if it lasts, startBus fails with the same list
+		d.log.Info("cluster: some daemons do not answer; they may be starting, or may just have stopped", "reason", err)
 	}
 	var routes []string
 	for _, o := range others {
@@ -181,7 +181,7 @@ func (c *cluster) complete(ctx context.Context) error {
 			if role := c.lacks(daemons); role != "" {
 				return fmt.Errorf("cluster: no daemon has the role %s: start one: %w", role, why)
 			}
-			return fmt.Errorf("cluster: nobody hosts the partitions %v: %w", c.vacant(daemons), why)
+			return fmt.Errorf("cluster: no daemon hosts the partitions %v: %w", c.vacant(daemons), why)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func (c *cluster) beat(ctx context.Context) error {
 		daemons, complete := c.d.node.Daemons()
 		if role := c.lacks(daemons); complete && role != lacked && c.d.node.Leads() != 0 {
 			if lacked = role; role != "" {
-				c.d.log.Warn("cluster: the world waits for a daemon with this role", "role", role)
+				c.d.log.Warn("cluster: waiting for a daemon with this role", "role", role)
 			}
 		}
 		select {
@@ -221,7 +221,7 @@ func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 	case err == nil && c.unheard.Swap(false):
 		c.d.log.Info("cluster: the database is back")
 	case err != nil && ctx.Err() == nil && !c.unheard.Swap(true):
-		c.d.log.Warn("cluster: while the database is away, no daemon can join, and none takes over from one that dies", "err", err)
+		c.d.log.Warn("cluster: the database is away: until it returns, no daemon can join and there is no failover", "err", err)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // liveNote ends the documentation of settings with the tag live, which can change while the daemon runs.
-const liveNote = " Read again on SIGHUP."
+const liveNote = " Reloaded on SIGHUP."
 
 // CommandLine configures how flags and environment variables are parsed and documented.
 func CommandLine() []kong.Option {

@@ -94,7 +94,7 @@ func readFile(raw []byte) (set map[string]any, err error) {
 		return nil, syntaxError(raw, err)
 	}
 	if len(file.Docs) > 1 {
-		return nil, errors.New("more than one document: what is behind --- would be ignored")
+		return nil, errors.New("more than one document: everything after --- would be ignored")
 	}
 	literally(raw, set)
 	for _, key := range slices.Sorted(maps.Keys(set)) {

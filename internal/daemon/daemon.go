@@ -296,9 +296,9 @@ func (d *Daemon) Wait() error {
 func (d *Daemon) watch() {
 	reason := <-d.failed
 	if over, ok := errors.AsType[StartOver](reason); ok {
-		d.log.Info("a game has other classes: the world starts over with them", "difference", over.Difference)
+		d.log.Info("the game's classes have changed: restarting the world with them", "difference", over.Difference)
 	} else if reason != nil {
-		d.log.Error("the daemon stops, because a part of it has ended: start it again when the cause is mended", "err", reason)
+		d.log.Error("the daemon is stopping because one of its parts failed: fix the cause and restart it", "err", reason)
 	}
 	d.err = d.stop(reason)
 	close(d.ended)
@@ -361,7 +361,7 @@ func (d *Daemon) serve(s *stage, ctx context.Context, name string, run func(cont
 			return
 		}
 		if err == nil && ctx.Err() == nil {
-			err = errors.New("ended by itself")
+			err = errors.New("stopped unexpectedly")
 		}
 		if err != nil {
 			d.fail(name, err)
@@ -432,7 +432,7 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 		return opening, fmt.Errorf("db: %w", err)
 	}
 	if made := opening.Cluster.Partitions; made != d.cfg.Partitions {
-		d.log.Info("the cluster record fixes the partitions", "configured", d.cfg.Partitions, "partitions", made)
+		d.log.Info("ignoring the setting partitions: the database was created with a different number", "configured", d.cfg.Partitions, "partitions", made)
 		d.cfg.Partitions = made
 		d.cfg.Shards = min(d.cfg.Shards, int(made)+1)
 	}

@@ -137,7 +137,7 @@ func TestAWholeWorldInOneProcess(t *testing.T) {
 	require.NoError(t, d.Ready())
 	old := &Daemon{agents: d.agents, director: d.director}
 	old.cert.Store(&certified{until: time.Now().Add(-time.Second)})
-	require.ErrorContains(t, old.Ready(), "the certificate has expired on 20")
+	require.ErrorContains(t, old.Ready(), "the certificate expired on 20")
 	two, id2 := enter("Dimm")
 	require.NoError(t, one.DoWait(ctx, func(ctx context.Context) error {
 		a := client.Find[Avatar](one, id1)

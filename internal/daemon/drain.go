@@ -52,7 +52,7 @@ func (d *Daemon) Drain(o Drain) {
 		d.cluster.moveSessions(context.Background())
 	}
 	if left := d.left(s); left > 0 {
-		d.log.Info("nobody is let in any more", "players", left, "until", s.until.UTC().Format(time.DateTime), "to", s.To)
+		d.log.Info("no longer accepting new players", "players", left, "until", s.until.UTC().Format(time.DateTime), "to", s.To)
 	}
 	go d.endEmpty(s)
 }
@@ -67,7 +67,7 @@ func (d *Daemon) Undrain() bool {
 	for _, a := range d.agents {
 		a.Drain(time.Time{}, "")
 	}
-	d.log.Info("players are let in again")
+	d.log.Info("accepting new players again")
 	return true
 }
 
@@ -79,7 +79,7 @@ func (d *Daemon) endEmpty(s *draining) {
 		left := d.left(s)
 		if left == 0 || !d.director.Now().Before(s.until) {
 			if left > 0 {
-				d.log.Info("players are left, and the time is over", "players", left)
+				d.log.Info("drain timed out: disconnecting the remaining players", "players", left)
 			}
 			d.end()
 			return
@@ -125,9 +125,9 @@ func (d *Daemon) cutOff(is bool) {
 	var until time.Time
 	if is {
 		until = d.director.Now()
-		d.log.Error("this daemon is cut off from the others: it sends its players away and waits. Check the network and the database")
+		d.log.Error("this daemon is cut off from the others: it disconnects its players and waits. Check the network and the database")
 	} else {
-		d.log.Info("this daemon is not cut off any more")
+		d.log.Info("this daemon is no longer cut off")
 	}
 	for _, a := range d.agents {
 		if d.draining.Load() == nil {
@@ -187,7 +187,7 @@ func (o Drain) with(q url.Values) (Drain, error) {
 	if text := q.Get("for"); text != "" {
 		var err error
 		if o.For, err = time.ParseDuration(text); err != nil || o.For < 0 {
-			return o, fmt.Errorf("for=%s is no time to wait", text)
+			return o, fmt.Errorf("for=%s is not a valid duration", text)
 		}
 	}
 	if q.Has("to") {

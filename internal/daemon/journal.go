@@ -99,7 +99,7 @@ func (j *journal) failed(f *worldfile.File, err error) {
 }
 
 func (j *journal) complain(err error) {
-	j.w.d.log.Error("the world is not kept: what is only in memory is lost if the daemon is killed now. Make room on the disk", "err", err)
+	j.w.d.log.Error("cannot write the world file: objects in memory will be lost if the daemon is killed now. Free some disk space", "err", err)
 }
 
 // begin puts the first file in its place, now that all States have written to it, and has the journal renewed from time to time.
@@ -150,7 +150,7 @@ func (j *journal) startOver(ctx context.Context) {
 	if old != nil {
 		_ = old.Close()
 	} else {
-		j.w.d.log.Info("the world is kept again")
+		j.w.d.log.Info("writing the world file again")
 	}
 	j.complete(f)
 }

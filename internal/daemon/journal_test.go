@@ -25,10 +25,10 @@ func TestJournalOnAFullDisk(t *testing.T) {
 	require.FileExists(t, w.path)
 
 	w.journal.failed(f, syscall.ENOSPC)
-	require.Contains(t, log.String(), "Make room on the disk")
+	require.Contains(t, log.String(), "Free some disk space")
 	require.NoFileExists(t, w.path)
 	w.journal.startOver(t.Context())
-	require.Contains(t, log.String(), "the world is kept again")
+	require.Contains(t, log.String(), "writing the world file again")
 	_, err := worldfile.Read(w.path)
 	require.NoError(t, err)
 	require.NoError(t, w.journal.file.Load().Close())

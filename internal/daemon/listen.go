@@ -63,7 +63,7 @@ func (d *Daemon) bind() error {
 			// The admin port, which has its own, starts later.
 			NoWebSocket: len(all) == 1 && all[0].Port != 0 && all[0].Port == portOf("admin", "admin", d.cfg.Admin, 0).port,
 			Taken: func(err error) {
-				d.log.Warn("no WebSockets here: browsers need UDP for this agent", "err", err)
+				d.log.Warn("this agent has no WebSocket listener: clients can reach it only over UDP", "err", err)
 			},
 		}}
 		sockets, err := cfg.Bind()

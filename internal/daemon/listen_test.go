@@ -187,7 +187,7 @@ func TestRouteTagCanBeChanged(t *testing.T) {
 func TestWrongListsOfListen(t *testing.T) {
 	for listen, want := range map[string]string{
 		"tcp://:7200":                "put a host:port before it",
-		":7198,udp://:7200":          "is no host:port, tcp://host:port or tls://host:port",
+		":7198,udp://:7200":          "is not a host:port, tcp://host:port or tls://host:port",
 		":7300,tcp://:7200?reusme":   `no option "reusme"`,
 		":7300,tcp://:7200?tag=a-b":  "want up to 32 letters",
 		":7300,tls://:7200":          "add ?resume",

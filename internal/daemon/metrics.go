@@ -68,72 +68,74 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	one := map[bool]float64{true: 1}
-	count("routed_total", "Messages sent by participants and peers.", stats.Director.Routed, nil)
-	count("routed_copies_total", "Copies put into inboxes and into queues to peers.", stats.Director.Delivered, nil)
+	count("routed_total", "Messages routed, from this process and from others.", stats.Director.Routed, nil)
+	count("routed_copies_total", "Copies of them delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)
 	for _, p := range stats.Director.Participants {
 		participant := prometheus.Labels{"participant": p.Name}
-		gauge("inbox_messages", "Messages that wait in a participant's inbox.", float64(p.Inbox.Depth), participant)
-		gauge("inbox_bytes", "Bytes that wait in a participant's inbox, roughly.", float64(p.Inbox.Bytes), participant)
-		gauge("inbox_age_seconds", "Age of the oldest message that waits.", p.Inbox.Age.Seconds(), participant)
+		gauge("inbox_messages", "Messages waiting in the inbox of a role.", float64(p.Inbox.Depth), participant)
+		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a role.", float64(p.Inbox.Bytes), participant)
+		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a role.", p.Inbox.Age.Seconds(), participant)
 	}
-	gauge("node_queue_limit_bytes", "How much may wait for one process before it counts as dead.", float64(stats.Director.PeerLimit), nil)
-	gauge("node_queues_limit_bytes", "How much may wait for all processes together.", float64(stats.Director.PeersLimit), nil)
-	count("nodes_too_far_behind_total", "Processes that were declared dead because too much waited for them.", stats.Director.Expelled, nil)
+	gauge("node_queue_limit_bytes", "Queue size at which a process is declared dead (bus_queue).", float64(stats.Director.PeerLimit), nil)
+	gauge("node_queues_limit_bytes", "Limit of the queues of all processes together (bus_queues).", float64(stats.Director.PeersLimit), nil)
+	count("nodes_too_far_behind_total", "Processes declared dead because their queue was too long.", stats.Director.Expelled, nil)
 	for _, p := range stats.Director.Peers {
 		node := prometheus.Labels{"node": p.Node.String(), "name": p.Name}
-		gauge("node_queue_messages", "Messages that wait to be sent to another process.", float64(p.Queue.Depth), node)
-		gauge("node_queue_bytes", "Bytes that another process has not taken yet, roughly.", float64(p.Queue.Bytes), node)
-		gauge("node_queue_age_seconds", "Age of the oldest message that waits to be sent to another process.", p.Queue.Age.Seconds(), node)
-		count("node_links_lost_total", "How often something was lost on the way to another process, and sent again.", p.Lost, node)
+		gauge("node_queue_messages", "Messages queued for another process.", float64(p.Queue.Depth), node)
+		gauge("node_queue_bytes", "Approximate bytes that another process has not received yet.", float64(p.Queue.Bytes), node)
+		gauge("node_queue_age_seconds", "Age of the oldest message queued for another process.", p.Queue.Age.Seconds(), node)
+		count("node_links_lost_total", "Times that messages to another process were lost and resent; grows on a bad network.", p.Lost, node)
 	}
 	for i, c := range stats.States {
 		state := prometheus.Labels{"state": number(i)}
 		gauge("objects", "Objects in memory.", float64(c.Objects), state)
 		count("updates_total", "Accepted sets and events.", c.Updates, state)
 		count("refused_total", "Refused requests.", c.Refused, state)
-		gauge("dirty_objects", "Objects with db fields that are not written yet.", float64(c.Dirty), state)
-		count("lost_writes_total", "Accepted values that the database refused for good; they are in memory only.", c.Lost, state)
-		gauge("write_lag_seconds", "Age of the oldest change that is not written.", float64(c.WriteLag)/1e9, state)
-		gauge("calls_waiting", "Calls that wait for their AI.", float64(c.Calls), state)
+		gauge("dirty_objects", "Objects with changed db fields that have not been written yet.", float64(c.Dirty), state)
+		count("lost_writes_total", "Accepted values that the database rejected permanently; they exist in memory only.", c.Lost, state)
+		gauge("write_lag_seconds", "Age of the oldest unwritten change.", float64(c.WriteLag)/1e9, state)
+		gauge("calls_waiting", "Calls waiting for an answer from their AI.", float64(c.Calls), state)
 	}
 	for i, c := range stats.Agents {
 		agent := prometheus.Labels{"agent": number(i)}
 		gauge("sessions", "Client sessions.", float64(c.Sessions), agent)
-		count("deliveries_total", "Updates appended to sessions.", c.Deliveries, agent)
+		count("deliveries_total", "Updates queued for sessions.", c.Deliveries, agent)
 		for _, e := range c.Ejects {
-			count("ejects_total", "Sessions ended by the agent, by numbered reason.", e.Count, prometheus.Labels{"agent": number(i), "reason": e.Reason.Name()})
+			count("ejects_total", "Sessions ended by the agent, by reason.", e.Count, prometheus.Labels{"agent": number(i), "reason": e.Reason.Name()})
 		}
 		count("datagrams_received_total", "Datagrams from clients.", c.DatagramsIn, agent)
 		count("datagrams_sent_total", "Datagrams to clients.", c.DatagramsOut, agent)
 		count("client_received_bytes_total", "Bytes of frames from clients.", c.BytesIn, agent)
 		count("client_sent_bytes_total", "Bytes of frames to clients.", c.BytesOut, agent)
-		count("enters_total", "Objects shown to sessions.", c.Enters, agent)
-		count("leaves_total", "Objects taken out of sessions' views.", c.Leaves, agent)
-		count("interests_opened_total", "Interest operations begun.", c.InterestsOpened, agent)
+		count("enters_total", "Objects that entered a session's view.", c.Enters, agent)
+		count("leaves_total", "Objects that left a session's view.", c.Leaves, agent)
+		count("interests_opened_total", "Interest operations started.", c.InterestsOpened, agent)
 		count("interests_done_total", "Interest operations answered.", c.InterestsDone, agent)
-		count("opening_timeouts_total", "Openings that gave up on a shard.", c.OpeningTimeouts, agent)
-		count("gaps_total", "Objects whose State was asked where they are.", c.Gaps, agent)
-		count("repairs_total", "Places whose objects were asked for again, because partitions had another owner.", c.Repairs, agent)
-		count("sessions_away_total", "Sessions that lost their connection and waited for their client.", c.Away, agent)
-		count("sessions_returned_total", "Clients that came back to their session.", c.Returns, agent)
-		count("pauses_total", "Sessions that did not read, and were told nothing more until they did.", c.Pauses, agent)
-		count("missed_events_total", "Events that these sessions did not hear.", c.Missed, agent)
-		count("frame_panics_total", "Bugs caught while a client's frame was checked; must be 0.", c.Panics, agent)
-		ch <- histogram(describe("client_input_seconds", "How long what clients sent waited for the agent's core.", agent), m.d.agents[i].Latency())
+		count("opening_timeouts_total", "Attempts to open a zone that timed out waiting for a shard.", c.OpeningTimeouts, agent)
+		count("gaps_total", "Times that the agent had to ask a state server where an object is.", c.Gaps, agent)
+		count("repairs_total", "Zones whose objects were requested again after partitions changed hosts.", c.Repairs, agent)
+		count("sessions_away_total", "Sessions that lost their connection and waited for the client to reconnect.", c.Away, agent)
+		count("sessions_returned_total", "Sessions resumed by their client.", c.Returns, agent)
+		count("pauses_total", "Times that a session was paused because its client did not read.", c.Pauses, agent)
+		count("missed_events_total", "Events that paused sessions missed.", c.Missed, agent)
+		count("frame_panics_total", "Panics recovered while checking a client's frame; anything but 0 is a bug in otpd.", c.Panics, agent)
+		ch <- histogram(describe("client_input_seconds", "Time that input from clients waited for the agent.", agent), m.d.agents[i].Latency())
 	}
 	gauge("partitions", "Partitions that this daemon hosts.", float64(stats.Hosted), nil)
+	var given, taken uint64
 	if c := m.d.cluster; c != nil {
-		count("partitions_given_total", "Partitions that moved from this daemon to another one.", c.given.Load(), nil)
-		count("partitions_taken_total", "Partitions that moved from another daemon to this one.", c.taken.Load(), nil)
+		given, taken = c.given.Load(), c.taken.Load()
 	}
-	count("database_operations_total", "Operations given to the backend.", stats.Database.Operations, nil)
-	gauge("draining", "1 while nobody is let in any more, because the daemon will end.", one[m.d.draining.Load() != nil], nil)
-	gauge("database_away", "1 while the database is away.", one[stats.Database.Away], nil)
+	count("partitions_given_total", "Partitions that moved from this daemon to another one.", given, nil)
+	count("partitions_taken_total", "Partitions that moved from another daemon to this one.", taken, nil)
+	count("database_operations_total", "Operations sent to the database.", stats.Database.Operations, nil)
+	gauge("draining", "1 while the daemon is draining and accepts no new players.", one[m.d.draining.Load() != nil], nil)
+	gauge("database_away", "1 while the database is unreachable.", one[stats.Database.Away], nil)
 	for _, reason := range []wire.Code{wire.CodeReadOnly, wire.CodeDiskFull} {
-		gauge("database_refuses_writes", "1 while the database can be read and takes no writes.", one[stats.Database.Refusing == reason], prometheus.Labels{"reason": reason.Name()})
+		gauge("database_refuses_writes", "1 while the database can be read but refuses writes.", one[stats.Database.Refusing == reason], prometheus.Labels{"reason": reason.Name()})
 	}
-	count("database_refused_writes_total", "Writes that a read-only database or a full disk did not take; they are tried again.", stats.Database.Refusals, nil)
-	gauge("database_lag_seconds", "Age of the oldest request without an answer.", float64(stats.Database.Lag)/1e9, nil)
+	count("database_refused_writes_total", "Writes refused by a read-only database or a full disk; they are retried.", stats.Database.Refusals, nil)
+	gauge("database_lag_seconds", "Age of the oldest unanswered database request.", float64(stats.Database.Lag)/1e9, nil)
 }
 
 // histogram converts an agent's latency buckets to cumulative ones.

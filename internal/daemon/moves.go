@@ -93,7 +93,7 @@ func (p *placer) claim(ctx context.Context, w placement.Work) (epoch uint32, err
 		err = d.startStates(epoch, partitions, func([]do.Partition) *wire.Replica { return world })
 	}
 	if err == nil {
-		d.log.Info("partitions are hosted here now", "shard", w.Shard, "partitions", partitions)
+		d.log.Info("now hosting partitions", "shard", w.Shard, "partitions", partitions)
 	}
 	return epoch, err
 }
@@ -141,7 +141,7 @@ func (p *placer) take(shard int, part *wire.Replica) (err error) {
 	}
 	s := p.unpark(shard)
 	p.c.taken.Add(uint64(len(s.partitions)))
-	d.log.Info("partitions have come from another daemon", "shard", shard, "partitions", s.partitions, "objects", s.Counters().Objects)
+	d.log.Info("took over partitions from another daemon", "shard", shard, "partitions", s.partitions, "objects", s.Counters().Objects)
 	return d.runStates(*s)
 }
 

@@ -170,7 +170,7 @@ func (p *placer) move(m *placement.Move) error {
 		case err := <-done:
 			return err
 		case <-p.ended:
-			return fmt.Errorf("the leader has ended: %w", placement.ErrNoLeader)
+			return fmt.Errorf("the leader has stopped: %w", placement.ErrNoLeader)
 		}
 	}
 }

@@ -63,20 +63,20 @@ func (c *cluster) accept(ctx context.Context, n *newcomer) error {
 	if entered, err := c.daemons.Entered(ctx, n.ID); err != nil || entered {
 		return err
 	}
-	return errors.New("they use different databases, of which one is a copy of the other: give all daemons the same db")
+	return errors.New("they use different databases, one a copy of the other: give all daemons the same db")
 }
 
 // reaches checks the clock and the address of another daemon.
 func (c *cluster) reaches(ctx context.Context, n *newcomer) error {
 	if ahead := n.Clock.Sub(c.d.director.Now()); ahead.Abs() > clocksMost {
-		return fmt.Errorf("their clocks are %v apart: set them, best by NTP", ahead.Abs().Round(time.Second))
+		return fmt.Errorf("their clocks are %v apart: synchronize them with NTP", ahead.Abs().Round(time.Second))
 	}
 	shown, err := reach(ctx, n.Route, c.cert)
 	if err == nil && !bytes.Equal(shown, n.Pin) { // on another machine, the same address may be that of another daemon
 		err = errors.New("another daemon answers there")
 	}
 	if err != nil {
-		return fmt.Errorf("it does not reach it at %s: %w: set bus to an address that the others reach, and open that port and the next one", n.Route, err)
+		return fmt.Errorf("it cannot reach this one at %s: %w: set bus to an address that the others can reach, and open that port and the next one", n.Route, err)
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (c *cluster) unreached(ctx context.Context, others []sqldb.Daemon) error {
 				err = errors.New("this daemon answers there itself")
 			}
 			if err != nil {
-				errs[i] = fmt.Errorf("this daemon does not reach %s at %s: %w", o.Name, o.Route, err)
+				errs[i] = fmt.Errorf("this daemon cannot reach %s at %s: %w", o.Name, o.Route, err)
 			}
 		})
 	}

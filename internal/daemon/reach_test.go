@@ -54,7 +54,7 @@ func TestDaemonsSayWithWhomTheyCanLive(t *testing.T) {
 	n := newcomer{Route: theirs, Pin: pinOf(certs[1]), Clock: time.Now()}
 	require.NoError(t, c.reaches(t.Context(), &n))
 	n.Pin = pinOf(certs[2])
-	require.ErrorContains(t, c.reaches(t.Context(), &n), "it does not reach it at "+theirs+": another daemon answers there")
+	require.ErrorContains(t, c.reaches(t.Context(), &n), "it cannot reach this one at "+theirs+": another daemon answers there")
 	n.Route = nobody
 	require.ErrorContains(t, c.reaches(t.Context(), &n), "connection refused")
 	n.Clock = n.Clock.Add(-time.Hour)
@@ -62,7 +62,7 @@ func TestDaemonsSayWithWhomTheyCanLive(t *testing.T) {
 
 	require.NoError(t, c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}}))
 	err = c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}, {Name: "beta", Route: nobody}, {Name: "gamma", Route: mine}})
-	require.ErrorContains(t, err, "this daemon does not reach beta at "+nobody)
-	require.ErrorContains(t, err, "this daemon does not reach gamma at "+mine+": this daemon answers there itself")
+	require.ErrorContains(t, err, "this daemon cannot reach beta at "+nobody)
+	require.ErrorContains(t, err, "this daemon cannot reach gamma at "+mine+": this daemon answers there itself")
 	require.NotContains(t, err.Error(), "alpha")
 }

@@ -62,7 +62,7 @@ func (d *Daemon) keep(ctx context.Context, look <-chan time.Time) error {
 				continue
 			}
 			if failed++; failed == looksFailed {
-				d.log.Error("the renewed certificate cannot be used: correct its files; clients see the one from before",
+				d.log.Error("cannot use the renewed certificate, still serving the previous one: fix its files",
 					"until", d.cert.Load().until.UTC().Format(time.DateTime), "err", err)
 			}
 		}

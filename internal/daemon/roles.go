@@ -36,13 +36,13 @@ func (c *Config) checkRoles() error {
 	for i, r := range roles {
 		switch {
 		case !slices.Contains(allRoles, r):
-			return fmt.Errorf("%q is no role: there are %s", r, strings.Join(allRoles, ", "))
+			return fmt.Errorf("%q is not a role: the roles are %s", r, strings.Join(allRoles, ", "))
 		case slices.Contains(roles[:i], r):
 			return fmt.Errorf("%s is there twice", r)
 		}
 	}
 	if !c.Cluster && len(roles) > 0 && len(roles) < len(allRoles) {
-		return fmt.Errorf("a daemon without cluster needs all: it would lack %s", missing(c.has))
+		return fmt.Errorf("a single daemon needs every role: it would lack %s", missing(c.has))
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (c *cluster) adoptWorldFile(ctx context.Context, id do.ID) error {
 		err = c.daemons.SaveShard(ctx, c.partitions, row.Epoch, data)
 	}
 	if errors.Is(err, database.ErrEpoch) {
-		c.d.log.Info("the world file is not used: it is not from the orderly end of the last daemon on this database", "file", path+".old")
+		c.d.log.Info("ignoring the world file: it is not from a clean shutdown of the last daemon on this database", "file", path+".old")
 	} else if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 		return c.d.remains(ctx, schema).Outcome(tx)
 	}}
 	if world, err = load(remains, saved, schema); err != nil {
-		c.d.log.Warn(beginsAnew+": what was in memory before cannot be read", "shard", partitions[0], "err", err)
+		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "err", err)
 		return epoch, nil, nil
 	}
 	c.d.log.Info(goesOn, "shard", partitions[0], "objects", len(world.Images))

@@ -37,7 +37,7 @@ func ReadSchema(paths string) (s *do.Schema, files *dc.File, notices []dc.Notice
 		err = fmt.Errorf("%w; %s", err, textfile.SaveAsUTF8)
 	}
 	if err == nil && len(s.Classes()) == 0 {
-		notices = append(notices, dc.Notice{At: do.Position{File: paths, Line: 1, Col: 1}, Text: "there is no class in it"})
+		notices = append(notices, dc.Notice{At: do.Position{File: paths, Line: 1, Col: 1}, Text: "it defines no classes"})
 	}
 	return s, files, notices, err
 }

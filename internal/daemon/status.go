@@ -106,7 +106,7 @@ func (d *Daemon) processes() []Process {
 
 // own describes this daemon.
 func (d *Daemon) own() DaemonStatus {
-	s := DaemonStatus{Name: hostname(), State: StateStarting, Reason: "it does not let players in yet", Release: release()}
+	s := DaemonStatus{Name: hostname(), State: StateStarting, Reason: "it is not accepting players yet", Release: release()}
 	if !d.up.Load() {
 		return s
 	}
@@ -160,7 +160,7 @@ func (c *cluster) status(ctx context.Context) Status {
 	}
 	seen, err := c.daemons.Seen(ctx)
 	if err != nil {
-		c.d.log.Warn("cluster: the database does not say which daemons are dead", "err", err)
+		c.d.log.Warn("cluster: cannot read the list of dead daemons from the database", "err", err)
 	}
 	asked.Wait()
 	s.remember(seen)

@@ -34,8 +34,8 @@ const (
 
 // What the log says at the start.
 const (
-	beginsAnew = "the world begins anew, from the database"
-	goesOn     = "the world goes on: objects wait for the AI processes that ran them"
+	beginsAnew = "starting the world from the database alone"
+	goesOn     = "world restored: objects wait for the AI processes that ran them"
 )
 
 // world keeps the objects in memory for the next daemon, and has those of the one before.
@@ -93,7 +93,7 @@ func (w *world) load(ctx context.Context) error {
 	}
 	switch aside := w.path + ".old"; {
 	case err != nil:
-		d.log.Warn(beginsAnew+": what was in memory before cannot be read", "file", aside, "err", err)
+		d.log.Warn(beginsAnew+": cannot read the saved objects", "file", aside, "err", err)
 		return os.Rename(w.path, aside)
 	case why != "":
 		d.log.Info(beginsAnew+": "+why, "file", aside)
@@ -133,7 +133,7 @@ func (w *world) schema(ctx context.Context) (*do.Schema, error) {
 func (w *world) unfit(c *worldfile.Content, schema *do.Schema) string {
 	switch {
 	case c.Cluster != w.header.Cluster:
-		return "the file is that of another database"
+		return "the file belongs to another database"
 	case c.Epoch+1 != w.epoch:
 		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace has run since, or the last daemon was killed or ran elsewhere")
 	case !c.Ended && (c.Boot == "" || c.Boot != w.header.Boot):
@@ -151,7 +151,7 @@ func changedClass(c *worldfile.Content, schema *do.Schema) string {
 	}
 	before, err := do.ParseSchema([]byte(c.Schema))
 	if err != nil {
-		return "its classes are of another release"
+		return "its classes are from another release"
 	}
 	if fit, difference := do.Compare(do.Grow(before, schema), schema); fit == do.Incompatible {
 		return "a class has changed: " + difference
@@ -198,14 +198,14 @@ func (w *world) save() {
 		err = worldfile.Restamp(w.path, w.epoch)
 	}
 	if err != nil && w.journal.file.Load() != nil {
-		w.d.log.Warn("the world could not be written at the end: the next daemon goes on with what was kept while this one ran, as after a crash", "err", err)
+		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal, as after a crash", "err", err)
 		return
 	}
 	if err != nil && w.serves && os.Remove(w.path) == nil { // the file of the daemon before: it is of no use any more, and may have the room
 		err = w.write()
 	}
 	if err != nil {
-		w.d.log.Error("what is only in memory is lost: the next daemon begins with what the database has", "err", err)
+		w.d.log.Error("objects in memory are lost: the next daemon will start from the database alone", "err", err)
 	}
 }
 

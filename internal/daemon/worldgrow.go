@@ -38,7 +38,7 @@ func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schem
 	}
 	if do.Grow(before, schema) != before {
 		if !c.Ended { // the file of a killed daemon need not name all classes and fields that it has values of
-			return nil, errors.New("types have grown, and the last daemon did not stop in order")
+			return nil, errors.New("types have grown, and the last daemon did not shut down cleanly")
 		}
 		written = before
 	}

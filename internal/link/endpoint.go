@@ -30,7 +30,7 @@ func ParseEndpoints(list string) (all []Endpoint, err error) {
 		all = append(all, e)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%q is no host:port", list)
+		return nil, fmt.Errorf("%q is not a host:port", list)
 	}
 	return all, nil
 }
@@ -39,18 +39,18 @@ func parseEndpoint(text string) (e Endpoint, err error) {
 	at := text
 	if scheme, rest, ok := strings.Cut(text, "://"); ok {
 		if scheme != "tcp" && scheme != "tls" {
-			return e, fmt.Errorf("%q is no host:port, tcp://host:port or tls://host:port", text)
+			return e, fmt.Errorf("%q is not a host:port, tcp://host:port or tls://host:port", text)
 		}
 		e.Scheme = scheme
 		at, e.Query, _ = strings.Cut(rest, "?")
 	}
 	host, port, err := net.SplitHostPort(at)
 	if err != nil {
-		return e, fmt.Errorf("%q is no host:port", text)
+		return e, fmt.Errorf("%q is not a host:port", text)
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return e, fmt.Errorf("%q: the port is no number up to 65535", text)
+		return e, fmt.Errorf("%q: the port is not a number up to 65535", text)
 	}
 	e.Host, e.Port = host, int(n)
 	if err := e.checkQuery(); err != nil {

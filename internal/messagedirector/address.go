@@ -18,10 +18,10 @@ import (
 var ErrCredential = errors.New("the credential in the URL is refused")
 
 // ErrURL says that a join URL is malformed.
-var ErrURL = errors.New("the URL must be like nats://TOKEN@127.0.0.1:4222, or tls://TOKEN@10.0.0.1:4222/PIN; several with commas between them")
+var ErrURL = errors.New("the URL must look like nats://TOKEN@127.0.0.1:4222, or tls://TOKEN@10.0.0.1:4222/PIN; several with commas between them")
 
 var (
-	errStranger = errors.New("the daemon there is not of the cluster that the URL names: use the present join URL")
+	errStranger = errors.New("the daemon at this address belongs to another cluster: use the current join URL")
 	errNoPin    = errors.New("the bus is encrypted, and the URL has no pin: use the whole join URL")
 )
 

@@ -212,7 +212,7 @@ func TestEncryptedBus(t *testing.T) {
 	for url, why := range map[string]string{
 		bare: "the URL has no pin",
 		strings.Replace(bare, "tls:", "nats:", 1):   "the URL has no pin",
-		bare + "/" + strings.Repeat("0", 64):        "not of the cluster that the URL names",
+		bare + "/" + strings.Repeat("0", 64):        "belongs to another cluster",
 		strings.Replace(whole, "token", "wrong", 1): ErrCredential.Error(),
 		whole + "0":          ErrURL.Error(),
 		whole[:len(whole)-1]: ErrURL.Error(),

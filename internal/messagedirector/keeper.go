@@ -199,11 +199,14 @@ func (k *keeper) renewed(err error) {
 	if errors.Is(err, context.Canceled) {
 		return // it was sent on the old connection, and says nothing about the new one
 	}
-	if err != nil && !k.failing && n.leases.IsConnected() { // else the loss of the connection is reported elsewhere
+	if err != nil && !k.failing && n.leases.IsConnected() && !n.orphaned.Load() { // else the loss of the connection is reported elsewhere
 		n.log.Warn("lease not renewed", "err", err)
 	}
 	if k.failing = err != nil; !k.failing {
 		n.down.Store(0)
+		if n.orphaned.Load() { // the daemon that left may still answer, so only a new one counts
+			n.locked(func() { n.orphaned.Store(!n.hasDaemon()) })
+		}
 		return
 	}
 	n.fails()

@@ -79,6 +79,9 @@ func (n *Node) live(k *keeper) {
 	d := n.director
 	d.mu.Lock()
 	n.err = cmp.Or(n.err, cause)
+	if n.orphaned.Load() && (errors.Is(n.err, ErrEpochDead) || errors.Is(n.err, ErrCut)) {
+		n.err = DaemonStopped{n.err}
+	}
 	cause = n.err
 	left := n.left
 	d.mu.Unlock()
@@ -129,7 +132,7 @@ func (n *Node) sign(k *registry.Keeper) {
 		}
 	}
 	if err != nil {
-		n.log.Warn("departure not entered", "err", err)
+		n.log.Warn("could not record this node's departure", "err", err)
 	}
 }
 

@@ -24,6 +24,12 @@ var ErrEpochDead = registry.ErrDead
 // ErrClosed ends a node that said goodbye.
 var ErrClosed = errors.New("the node is closed")
 
+// DaemonStopped wraps the ErrEpochDead or ErrCut that ends a node after its last daemon has shut down cleanly. The node did not fail.
+type DaemonStopped struct{ cause error }
+
+func (DaemonStopped) Error() string   { return "the daemon has shut down" }
+func (e DaemonStopped) Unwrap() error { return e.cause }
+
 // Node is a director's place in a cluster.
 type Node struct {
 	// Set before run, then read-only.
@@ -49,6 +55,7 @@ type Node struct {
 	silent atomic.Int64  // for how long nothing was heard of the registry
 
 	elsewhere elsewhere
+	orphaned  atomic.Bool // the last daemon among the peers has said goodbye, and no other has renewed the lease since; never set in a daemon
 
 	work   sync.WaitGroup // the peers' writers, and the keeper's requests
 	life   context.Context
@@ -295,6 +302,11 @@ func (n *Node) part(p *peer, why string) {
 	n.log.Info("node gone", "node", p.id, "name", p.name, "epoch", p.epoch, "reason", why)
 }
 
+// hasDaemon reports whether a daemon is among the peers. Called under the director's mu.
+func (n *Node) hasDaemon() bool {
+	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p.daemon })
+}
+
 // named returns the peer of a node in any epoch. Called under the director's mu.
 func (n *Node) named(node do.ID) *peer {
 	i := slices.IndexFunc(n.peers, func(p *peer) bool { return p.id == node })
@@ -325,7 +337,7 @@ func (n *Node) execute(node do.ID) {
 	}
 	d.mu.Unlock()
 	if !ok {
-		n.log.Error("it is not known what had to be done at the end of a dead process: delete its objects if they are still there", "node", node)
+		n.log.Error("the cleanup actions of a dead process are unknown: delete its objects if they still exist", "node", node)
 	}
 	sent := d.route(nil, messages)
 	d.gone.merge(&sent.count)
@@ -349,7 +361,7 @@ func (n *Node) end(cause error) {
 func (n *Node) overflowed(m *Member) {
 	for _, p := range n.peers {
 		if p.member == m {
-			n.expel(p, "more waits for it than one node may keep")
+			n.expel(p, "its queue exceeds the limit for one node")
 			return
 		}
 	}
@@ -369,7 +381,7 @@ func (n *Node) bound() {
 		if most == nil || sum <= n.director.config.PeersLimit {
 			return
 		}
-		n.expel(most, "more waits for all nodes than may be kept")
+		n.expel(most, "the queues of all nodes exceed their total limit")
 	}
 }
 

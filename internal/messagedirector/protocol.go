@@ -8,7 +8,7 @@ import (
 )
 
 // ErrProtocol says that a process and its cluster are of releases that do not understand each other.
-var ErrProtocol = errors.New("the releases do not fit")
+var ErrProtocol = errors.New("the releases are incompatible")
 
 // speaks checks a node's version of a protocol. Each release also understands the version before its own.
 func speaks(name, protocol string, theirs, own uint64) error {
@@ -35,7 +35,7 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 		err = speaks(p.name, "daemon", hello.Daemon, own)
 	}
 	if err != nil {
-		n.log.Error("node does not fit", "node", p.id, "name", p.name, "err", err)
+		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)
 		if p.epoch < n.epoch {
 			n.end(fmt.Errorf("messagedirector: node %s: %w", n.id, err))
 		}

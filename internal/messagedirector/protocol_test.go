@@ -16,7 +16,7 @@ func TestReleasesThatFollowEachOtherFit(t *testing.T) {
 	require.NoError(t, speaks("otpd", "bus", 2, 3))
 	require.NoError(t, speaks("otpd", "bus", 4, 3))
 	require.ErrorIs(t, speaks("otpd", "bus", 1, 3), ErrProtocol)
-	require.EqualError(t, speaks("otpd", "bus", 5, 3), "the releases do not fit: otpd speaks version 5 of the bus protocol, "+
+	require.EqualError(t, speaks("otpd", "bus", 5, 3), "the releases are incompatible: otpd speaks version 5 of the bus protocol, "+
 		"this process version 3; build both from the same release, or from two that follow each other")
 }
 

@@ -24,7 +24,7 @@ func (n *Node) listen() error {
 func (n *Node) receive(data []byte, in *sending) {
 	packet, err := wire.DecodePacket(data)
 	if err != nil {
-		n.log.Error("what another process sent cannot be read: run the same release everywhere", "err", err)
+		n.log.Error("cannot decode a message from another process: run the same release everywhere", "err", err)
 		return
 	}
 	p := n.sender(packet)
@@ -63,7 +63,7 @@ func (p *peer) collect(part *wire.BusPart) wire.Packet {
 	packet, err := wire.DecodePacket(p.pieces)
 	p.pieces = nil
 	if err != nil {
-		p.bus.log.Error("what another process sent cannot be read: run the same release everywhere", "node", p.id, "name", p.name, "err", err)
+		p.bus.log.Error("cannot decode a message from another process: run the same release everywhere", "node", p.id, "name", p.name, "err", err)
 		return nil
 	}
 	return packet
@@ -126,6 +126,9 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 		}
 		p.saved = p.daemon && n.serves == nil && len(p.hosted) > 0 && n.elsewhere.known()
 		n.part(p, "goodbye: "+q.Reason)
+		if p.daemon && n.serves == nil {
+			n.orphaned.Store(!n.hasDaemon())
+		}
 		n.gone[p.id] = true
 		n.estates[p.id] = nil // it has run its will itself
 	}

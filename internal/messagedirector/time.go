@@ -47,6 +47,6 @@ func (p *peer) compareClocks(theirs int64, now time.Time) {
 	if theirs == 0 || ahead.Abs() <= clocksApart {
 		return
 	}
-	p.bus.log.Warn("clocks differ: calls between these processes end too early or too late; set the clocks, and start again what began before that",
+	p.bus.log.Warn("clocks differ: calls between these processes time out too early or too late; synchronize the clocks, then restart the process whose clock was wrong",
 		"node", p.id, "name", p.name, "ahead", ahead.Round(time.Millisecond))
 }

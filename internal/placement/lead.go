@@ -32,7 +32,7 @@ const (
 )
 
 // ErrNoLeader ends a Move at a daemon that does not lead.
-var ErrNoLeader = errors.New("no daemon leads at this moment: try again in some seconds")
+var ErrNoLeader = errors.New("the cluster has no leader right now: try again in a few seconds")
 
 // lead gives the next order: for the database role, a vacant shard, the balance, or a Move.
 func (c *Core) lead() {
@@ -47,7 +47,7 @@ func (c *Core) lead() {
 		c.obeyed(asker{l.awaits, l.term}, errGone.Error())
 	}
 	for len(l.moves) > 0 && !l.moving && c.now >= l.moves[0].until {
-		c.moved(errors.New("the daemons are still getting their shares: try again when that is done"))
+		c.moved(errors.New("shards are still being rebalanced: try again when that is done"))
 	}
 	if l.term == 0 || !v.Complete || l.reads || !l.awaits.IsZero() || c.now < l.retryAt {
 		return

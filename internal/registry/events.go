@@ -9,7 +9,7 @@ import (
 
 // The reasons of an End.
 var (
-	ErrDead = errors.New("the other nodes take it for dead: it was cut off from them, or stood still")
+	ErrDead = errors.New("no longer a member of the cluster: it was cut off or stalled, or the daemon restarted")
 	ErrCut  = errors.New("cut off from the bus")
 )
 

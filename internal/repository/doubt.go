@@ -50,7 +50,7 @@ func (o *Object) checkDoubt(m fields.Map, removed []fields.Number) error {
 	}
 	if d.LinkLost {
 		return fmt.Errorf("repository: save %s: %w", o.ID, clusterError{&wire.Error{
-			Code: wire.CodeLinkLost, Text: "its State has not said yet what it has",
+			Code: wire.CodeLinkLost, Text: "its state server has not reported its current values yet",
 		}})
 	}
 	for _, p := range d.Transactions {

@@ -42,7 +42,7 @@ type Member interface {
 }
 
 // ErrRestarted is returned by Member.Take when the cluster was restarted and does not know the AI any more.
-var ErrRestarted = errors.New("the cluster was started anew")
+var ErrRestarted = errors.New("the cluster was restarted")
 
 // Line is a client's connection to an agent.
 type Line interface {

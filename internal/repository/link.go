@@ -234,5 +234,5 @@ func (s *State) OnlyFields() error {
 	if !s.InTransaction {
 		return nil
 	}
-	return fmt.Errorf("%w: its function only changes fields; what else there is to do comes before or after it", ErrTransaction)
+	return fmt.Errorf("%w: its function may only change fields; do everything else before or after it", ErrTransaction)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrOwnerView is wrapped by errors about what an owner view cannot do: fields are set on the object itself.
-var ErrOwnerView = errors.New("an owner view is only read")
+var ErrOwnerView = errors.New("an owner view is read-only")
 
 // ownerView is a second Go object of an owned object, for a type that the game registered for do.SideOwner. It has what the owner
 // is told (rule 158). It is the do.Link of that Go object: what the game sends or calls through it leaves as the object's.

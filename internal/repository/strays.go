@@ -188,7 +188,7 @@ func (o *Object) UndoSuspect() bool {
 		return false
 	}
 	o.Instance.Undo()
-	o.s.Report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or name it by Change, before you set its fields",
+	o.s.Report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or pass it to Change, before you set its fields",
 		changed.Name, o))
 	return true
 }
@@ -270,7 +270,7 @@ func (a *Activity) findStrays() {
 		}
 		a.involve(o)
 		if ai {
-			s.Report(fmt.Errorf("repository: %s has set %s of %s, which it had from before: Find it in the handler, or name it by Change, so that it leaves with the rest",
+			s.Report(fmt.Errorf("repository: %s has set %s of %s, through a pointer from outside the handler: Find it in the handler, or pass it to Change, so that it is saved with the rest",
 				a.name(), changed.Name, o))
 		}
 	}

@@ -25,7 +25,7 @@ var (
 	ErrLate = errors.New("ticks are late")
 )
 
-var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start what waits with repo.Do(func(ctx context.Context) error { ... })", ErrTick)
+var errTickWaits = fmt.Errorf("%w: a tick cannot wait; start work that waits with repo.Do(func(ctx context.Context) error { ... })", ErrTick)
 
 const (
 	lateFor     = int64(3 * time.Second)  // lateness is reported when it has lasted so long
@@ -170,7 +170,7 @@ func (s *State) NotInTick(what string) error {
 	if !s.running().inTick() {
 		return nil
 	}
-	return fmt.Errorf("%w: a tick is no transaction; %s inside ai.Atomic(ctx, func(ctx context.Context) error { ... })", ErrTick, what)
+	return fmt.Errorf("%w: a tick is not a transaction; %s inside ai.Atomic(ctx, func(ctx context.Context) error { ... })", ErrTick, what)
 }
 
 // needsAtomic reports whether the database keeps a field, and not only its latest value counts.

@@ -78,7 +78,7 @@ func (ws *writes) untrack(w *Write) {
 const maxRuns = 3
 
 // errStale marks the error of a handler that used values which had changed, or may yet change.
-var errStale = errors.New("it was built on values that others are changing")
+var errStale = errors.New("it depends on values that others are changing")
 
 // staleness marks the refusal of a write that was based on old values, or on an object that went meanwhile.
 func staleness(err error) error {

@@ -32,7 +32,7 @@ func (l *Loop) expectRun() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if !l.begun.Load() && !l.closed {
-			l.shell.Warn("what was given to Do or DoWait waits: " + ErrNotRun.Error())
+			l.shell.Warn("a function passed to Do or DoWait is still waiting: " + ErrNotRun.Error())
 		}
 	})
 }
@@ -58,7 +58,7 @@ func (l *Loop) sayIfSlow(start int64) {
 		return
 	}
 	l.slow = true
-	l.shell.Warn(fmt.Sprintf("handlers have kept the loop for %s, and everything else here had to wait: dev mode shows which", took.Round(time.Millisecond)))
+	l.shell.Warn(fmt.Sprintf("handlers blocked the loop for %s, and everything else in this process had to wait: dev mode shows which", took.Round(time.Millisecond)))
 }
 
 // watch warns, in dev mode, while a round takes long because a handler blocks the loop. done is called at its end.
@@ -68,8 +68,8 @@ func (l *Loop) watch() (done func()) {
 		return func() {}
 	}
 	t := time.AfterFunc(LoopPatience, func() {
-		l.shell.Warn(fmt.Sprintf("a handler has kept the loop for %s, and everything else here waits for it: what takes long or blocks is for Offload, "+
-			"and what waits for Sleep, After or Every\n%s", LoopPatience, d.handlerStack()))
+		l.shell.Warn(fmt.Sprintf("a handler has blocked the loop for %s, and everything else in this process is waiting: use Offload for slow or blocking work, "+
+			"and Sleep, After or Every to wait\n%s", LoopPatience, d.handlerStack()))
 	})
 	return func() { t.Stop() }
 }

@@ -18,7 +18,7 @@ signal bell_entered(object: Bell)
 ## Why a request failed: OtpdError.code.
 enum Code {
 	NO_OBJECT = 1, ## no such object
-	EXISTS = 2, ## object exists already
+	EXISTS = 2, ## object already exists
 	NO_CLASS = 3, ## no such class
 	NO_FIELD = 4, ## no such field
 	VALUE = 5, ## value does not decode as its type
@@ -29,7 +29,7 @@ enum Code {
 	OTHER_PARTITION = 10, ## objects are in different partitions
 	DENIED = 11, ## not allowed
 	UNIQUE = 12, ## value is taken
-	CONFLICT = 13, ## stored value is another than expected
+	CONFLICT = 13, ## conflict with another change
 	EPOCH = 14, ## partition has a newer owner
 	AWAY = 15, ## database is away
 	TIMEOUT = 16, ## deadline passed, nothing was done
@@ -37,20 +37,20 @@ enum Code {
 	UNKNOWN = 18, ## outcome unknown
 	NOT_READY = 19, ## not ready
 	SCHEMA = 20, ## incompatible schema
-	OVERLOAD = 21, ## too much to do
+	OVERLOAD = 21, ## server is overloaded
 	HANDLER = 22, ## refused by the game
 	NO_AI = 23, ## object has no AI
 	LINK_LOST = 24, ## link lost
 	MALFORMED = 25, ## malformed request
-	ACTIVE = 26, ## object is active already
+	ACTIVE = 26, ## object is already active
 	NOT_DB = 27, ## object is not kept in the database
 	NO_PARENT = 28, ## no such parent
 	RATE = 29, ## too many requests
 	CLOSED = 30, ## closed
-	NO_OWNER = 31, ## object has no owner who answers
-	PLACE = 32, ## position and zone do not fit
+	NO_OWNER = 31, ## object has no owner to answer
+	PLACE = 32, ## position does not match the zone
 	READ_ONLY = 33, ## database is read-only
-	DISK_FULL = 34, ## disk of the database is full
+	DISK_FULL = 34, ## database disk is full
 	DB_ERROR = 35, ## database failed to read or write the object
 	FULL = 36, ## parent is full
 }
@@ -61,26 +61,26 @@ enum Reason {
 	LOGGED_IN_ELSEWHERE = 100, ## the account logged in elsewhere
 	OVERSIZED = 106, ## a frame was too long, or bytes followed its end
 	NO_HELLO = 107, ## the first frame was not a hello
-	BAD_TYPE = 108, ## a frame that nobody knows, or that the session's state does not allow
+	BAD_TYPE = 108, ## an unknown frame, or one that the session's state does not allow
 	TRUNCATED = 109, ## a frame or a value did not decode
-	DENIED = 113, ## this needs a login
+	DENIED = 113, ## login required
 	INTEREST_DENIED = 115, ## the interest is not allowed
-	NO_OBJECT = 117, ## an object that the client never knew
+	NO_OBJECT = 117, ## the client named an object that it has never seen
 	FORBIDDEN_FIELD = 118, ## the client may not set the field
 	FORBIDDEN_MOVE = 119, ## the client may not move the object
-	VERSION = 124, ## another version of the game is needed
-	SCHEMA = 125, ## the schema does not fit the server's
+	VERSION = 124, ## the server requires a different version of the game
+	SCHEMA = 125, ## the schema is incompatible with the server's
 	NOT_READY = 126, ## the server has no schema yet
 	CONSTRAINT = 127, ## a value broke a constraint of its field
-	NO_SESSION = 128, ## the session that the client wanted to return to is over
+	NO_SESSION = 128, ## the session to resume has ended
 	SESSION_OBJECT = 153, ## an object that the session depends on is gone
 	KICKED = 154, ## the session was ended by the game
 	SHUTDOWN = 155, ## the server is shutting down
-	HEARTBEAT = 345, ## nothing was heard of the client for too long
+	HEARTBEAT = 345, ## the client was silent for too long
 	SLOW = 346, ## the client does not read fast enough
-	RATE = 347, ## the client sends more than it may
-	INTERNAL = 348, ## an error of the server
-	ORIGIN = 349, ## pages of this site may not connect
+	RATE = 347, ## the client exceeded a rate limit
+	INTERNAL = 348, ## internal server error
+	ORIGIN = 349, ## pages from this origin may not connect
 }
 
 var auth: Auth:

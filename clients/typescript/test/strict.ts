@@ -143,7 +143,7 @@ export const schema = {"hash":"8bdb03beaf26fd661639d22359fa9ec6ef4562294dfb0aeac
 export const Code = {
   /** no such object */
   NoObject: 1,
-  /** object exists already */
+  /** object already exists */
   Exists: 2,
   /** no such class */
   NoClass: 3,
@@ -165,7 +165,7 @@ export const Code = {
   Denied: 11,
   /** value is taken */
   Unique: 12,
-  /** stored value is another than expected */
+  /** conflict with another change */
   Conflict: 13,
   /** partition has a newer owner */
   Epoch: 14,
@@ -181,7 +181,7 @@ export const Code = {
   NotReady: 19,
   /** incompatible schema */
   Schema: 20,
-  /** too much to do */
+  /** server is overloaded */
   Overload: 21,
   /** refused by the game */
   Handler: 22,
@@ -191,7 +191,7 @@ export const Code = {
   LinkLost: 24,
   /** malformed request */
   Malformed: 25,
-  /** object is active already */
+  /** object is already active */
   Active: 26,
   /** object is not kept in the database */
   NotDB: 27,
@@ -201,13 +201,13 @@ export const Code = {
   Rate: 29,
   /** closed */
   Closed: 30,
-  /** object has no owner who answers */
+  /** object has no owner to answer */
   NoOwner: 31,
-  /** position and zone do not fit */
+  /** position does not match the zone */
   Place: 32,
   /** database is read-only */
   ReadOnly: 33,
-  /** disk of the database is full */
+  /** database disk is full */
   DiskFull: 34,
   /** database failed to read or write the object */
   DBError: 35,
@@ -225,29 +225,29 @@ export const Reason = {
   Oversized: 106,
   /** the first frame was not a hello */
   NoHello: 107,
-  /** a frame that nobody knows, or that the session's state does not allow */
+  /** an unknown frame, or one that the session's state does not allow */
   BadType: 108,
   /** a frame or a value did not decode */
   Truncated: 109,
-  /** this needs a login */
+  /** login required */
   Denied: 113,
   /** the interest is not allowed */
   InterestDenied: 115,
-  /** an object that the client never knew */
+  /** the client named an object that it has never seen */
   NoObject: 117,
   /** the client may not set the field */
   ForbiddenField: 118,
   /** the client may not move the object */
   ForbiddenMove: 119,
-  /** another version of the game is needed */
+  /** the server requires a different version of the game */
   Version: 124,
-  /** the schema does not fit the server's */
+  /** the schema is incompatible with the server's */
   Schema: 125,
   /** the server has no schema yet */
   NotReady: 126,
   /** a value broke a constraint of its field */
   Constraint: 127,
-  /** the session that the client wanted to return to is over */
+  /** the session to resume has ended */
   NoSession: 128,
   /** an object that the session depends on is gone */
   SessionObject: 153,
@@ -255,14 +255,14 @@ export const Reason = {
   Kicked: 154,
   /** the server is shutting down */
   Shutdown: 155,
-  /** nothing was heard of the client for too long */
+  /** the client was silent for too long */
   Heartbeat: 345,
   /** the client does not read fast enough */
   Slow: 346,
-  /** the client sends more than it may */
+  /** the client exceeded a rate limit */
   Rate: 347,
-  /** an error of the server */
+  /** internal server error */
   Internal: 348,
-  /** pages of this site may not connect */
+  /** pages from this origin may not connect */
   Origin: 349,
 } as const

@@ -38,7 +38,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Errors of Read.
 var (
 	// ErrFormat says that a file is none of this format: of another release, say.
-	ErrFormat = errors.New("it is no world file that this release can read")
+	ErrFormat = errors.New("it is not a world file that this release can read")
 	// ErrDamaged says that a checksum is wrong, or that the end is missing.
 	ErrDamaged = errors.New("it is damaged")
 )

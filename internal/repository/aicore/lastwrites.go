@@ -253,7 +253,7 @@ func (x *lastWrites) rowLoaded(w *objectWrites, b *wire.GetAllResp) {
 		w.row, w.unconfirmed = b.Entry.Version.N, false
 	} else {
 		w.queue = nil
-		x.failed(w, &wire.Error{Code: wire.CodeConflict, Text: "somebody else had it since"})
+		x.failed(w, &wire.Error{Code: wire.CodeConflict, Text: "another process has run the object since"})
 	}
 	x.sendNext(w)
 }

@@ -208,7 +208,7 @@ func (t *transaction) gather() error {
 		for it := build.Map().Iter(); it.Next(); {
 			f := p.in.Object().Class().Field(it.Number())
 			if f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
-				return fmt.Errorf("repository: transact %s: %w: %v is no db field", p.id, repository.ErrTransaction, f)
+				return fmt.Errorf("repository: transact %s: %w: %v is not a db field", p.id, repository.ErrTransaction, f)
 			}
 			set := transactionSet{Pair: fields.Pair{Number: f.Number, Value: bytes.Clone(it.Value())}}
 			if old, ok := p.in.Saved(f.Number); ok {

@@ -96,7 +96,7 @@ func TestHandlersHaveKeptTheLoop(t *testing.T) {
 		}
 		said := w.take()
 		require.Len(t, said, 1)
-		require.Contains(t, said[0], "handlers have kept the loop for 4s")
+		require.Contains(t, said[0], "handlers blocked the loop for 4s")
 		loop.Close()
 	})
 }
@@ -118,7 +118,7 @@ func TestAHandlerKeepsTheLoop(t *testing.T) {
 		require.NoError(t, loop.DoWait(ctx, thinksLong))
 		said := w.take()
 		require.Len(t, said, 1)
-		require.Contains(t, said[0], "is for Offload")
+		require.Contains(t, said[0], "use Offload")
 		require.Contains(t, said[0], "thinksLong")
 		stop()
 		running.Wait()

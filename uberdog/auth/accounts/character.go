@@ -24,7 +24,7 @@ const characterKey = "otpd.character"
 func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 	who := u.caller(ctx)
 	if who.Channel.Kind != do.KindSession || who.Account.IsZero() {
-		return refused(wire.CodeDenied, "this needs a login")
+		return refused(wire.CodeDenied, "login required")
 	}
 	if !ownPlace(p) {
 		return fmt.Errorf("accounts: play %s: %w", p.ID, ErrObjects)

@@ -76,7 +76,7 @@ func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.P
 			return err
 		}
 		if !s.now().Before(end) {
-			return refused(wire.CodeExists, "what this account had in the world is still there")
+			return refused(wire.CodeExists, "the account's objects from its last session are still in the world")
 		}
 		if err := s.sleep(ctx, pause); err != nil {
 			return err
@@ -101,7 +101,7 @@ func (s *service) unloadObjects(ctx context.Context, session do.Channel, places 
 	defer cancel()
 	for _, p := range places {
 		if err := s.sessions.unload(ctx, session, p.ID); err != nil {
-			s.log.Warn("accounts: unload what a login had brought", "do", p.ID, "session", session, "err", err)
+			s.log.Warn("accounts: could not unload the objects of a login", "do", p.ID, "session", session, "err", err)
 		}
 	}
 }

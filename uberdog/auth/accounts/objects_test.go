@@ -52,7 +52,7 @@ func TestObjectsOfTheSessionBeforeAreWaitedFor(t *testing.T) {
 	begun := w.at
 	_, err := w.OnLogin(ctx, flippy)
 	require.ErrorIs(t, err, wire.CodeExists)
-	require.ErrorContains(t, err, "still there")
+	require.ErrorContains(t, err, "still in the world")
 	require.GreaterOrEqual(t, w.at.Sub(begun), 20*time.Second)
 	require.Less(t, w.at.Sub(begun), 21*time.Second)
 	require.True(t, w.rows.list[0].holder.IsZero())

@@ -70,12 +70,12 @@ func findByName(ctx context.Context, byKey func(context.Context, string) (*accou
 		key = keyOf(written)
 	}
 	if len(key) > maxKey || !utf8.ValidString(key) || strings.ContainsRune(key, 0) { // the column cannot have it
-		return nil, refused(wire.CodeNoObject, "no account of that name")
+		return nil, refused(wire.CodeNoObject, "no account has that name")
 	}
 	a, err := byKey(ctx, key)
 	switch {
 	case errors.Is(err, wire.CodeNoObject):
-		return nil, refused(wire.CodeNoObject, "no account of that name")
+		return nil, refused(wire.CodeNoObject, "no account has that name")
 	case err != nil:
 		return nil, fmt.Errorf("accounts: find %q: %w", name, err)
 	}
@@ -117,7 +117,7 @@ func (s *service) OnKick(ctx context.Context, k auth.KickRequest) (auth.Identity
 		return auth.Identity{}, err
 	}
 	if a.identity().Has(auth.RoleAdmin) && !by.process && !by.Has(auth.RoleAdmin) {
-		return auth.Identity{}, refused(wire.CodeDenied, "an admin is for admins to kick")
+		return auth.Identity{}, refused(wire.CodeDenied, "only an admin can kick an admin")
 	}
 	s.log.Info("accounts: kick", "do", a.id, "name", a.displayName(), "by", by.Name)
 	err = s.sessions.kick(do.Account(a.id), wire.ReasonKicked, k.Text)

@@ -122,7 +122,7 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
 	s.waiting = func(session do.Channel, p auth.Place) {
 		if err := u.Waiting.SendTo(session, p); err != nil {
-			s.log.Warn("accounts: tell a place", "session", session, "err", err)
+			s.log.Warn("accounts: could not send a position in the login queue", "session", session, "err", err)
 		}
 	}
 	return u, uberdog.Serve(r, auth.ID(), u)

@@ -101,7 +101,7 @@ func refused(code wire.Code, text string) error { return &wire.Error{Code: code,
 func wrongPassword() error { return refused(wire.CodeDenied, "the name or the password is wrong") }
 
 func nameTaken() error {
-	return refused(wire.CodeUnique, "the name is taken, or looks like one that is")
+	return refused(wire.CodeUnique, "the name is taken, or looks too much like one that is")
 }
 
 // loginAttempt is a login that has begun.
@@ -116,11 +116,11 @@ func (s *service) beginLogin(ctx context.Context) (c loginAttempt, end func(), e
 	who := s.caller(ctx)
 	switch {
 	case who.Channel.Kind != do.KindSession:
-		return loginAttempt{}, nil, refused(wire.CodeDenied, "only sessions log in")
+		return loginAttempt{}, nil, refused(wire.CodeDenied, "only client sessions can log in")
 	case !who.Account.IsZero():
-		return loginAttempt{}, nil, refused(wire.CodeDenied, "this session is logged in already")
+		return loginAttempt{}, nil, refused(wire.CodeDenied, "this session is already logged in")
 	case s.loggingIn[who.Channel]:
-		return loginAttempt{}, nil, refused(wire.CodeNotReady, "this session is logging in already")
+		return loginAttempt{}, nil, refused(wire.CodeNotReady, "this session is already logging in")
 	}
 	s.loggingIn[who.Channel] = true
 	end = func() { delete(s.loggingIn, who.Channel) }
@@ -161,7 +161,7 @@ func (s *service) tryName(name string) error {
 // OnRegister makes an account and logs in.
 func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Identity, error) {
 	if s.cfg.NoPasswords {
-		return auth.Identity{}, refused(wire.CodeDenied, "accounts are not made here")
+		return auth.Identity{}, refused(wire.CodeDenied, "sign-up is disabled")
 	}
 	if a, err := s.callersAccount(ctx); err == nil && a.identity().IsGuest() {
 		return s.signUpGuest(ctx, a, c)
@@ -210,7 +210,7 @@ func (s *service) stamp() time.Time { return s.now().UTC().Truncate(time.Microse
 // OnLogin logs in by password. An unknown name takes as long as a wrong password, and gets the same answer.
 func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identity, error) {
 	if s.cfg.NoPasswords {
-		return auth.Identity{}, refused(wire.CodeDenied, "there are no passwords here")
+		return auth.Identity{}, refused(wire.CodeDenied, "password login is disabled")
 	}
 	if a, err := s.callersAccount(ctx); err == nil {
 		if name, err := spelled(c.Name); err == nil && keyOf(name) == a.name {
@@ -255,7 +255,7 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 			return nil
 		})
 		if err != nil {
-			s.log.Warn("accounts: a hash of the present cost was not stored", "do", a.id, "err", err)
+			s.log.Warn("accounts: could not store the upgraded password hash", "do", a.id, "err", err)
 		}
 	}
 	return s.admit(ctx, a, from)
@@ -305,7 +305,7 @@ func (s *service) OnChangePassword(ctx context.Context, c auth.PasswordChange) (
 func (s *service) callersAccount(ctx context.Context) (*account, error) {
 	who := s.caller(ctx)
 	if who.Account.IsZero() {
-		return nil, refused(wire.CodeDenied, "this needs a login")
+		return nil, refused(wire.CodeDenied, "login required")
 	}
 	a, err := s.store.byID(ctx, who.Account)
 	if err != nil {
@@ -333,7 +333,7 @@ func (s *service) update(ctx context.Context, a *account, change func() error) e
 		}
 		*a = *now
 	}
-	return refused(wire.CodeConflict, "the account changes all the time")
+	return refused(wire.CodeConflict, "too many concurrent changes to the account")
 }
 
 // hash hashes a password on another goroutine.

@@ -299,7 +299,7 @@ func TestChangePassword(t *testing.T) {
 	w, ctx := newWorld(t), context.Background()
 	change := auth.PasswordChange{Old: flippy.Password, New: "correct horse"}
 	_, err := w.OnChangePassword(ctx, change)
-	require.ErrorIs(t, err, wire.CodeDenied, "needs a login")
+	require.ErrorIs(t, err, wire.CodeDenied, "login required")
 	who := w.registers()
 	w.who.Account = who.Account
 	_, err = w.OnChangePassword(ctx, auth.PasswordChange{Old: "wrong", New: "correct horse"})

@@ -20,21 +20,21 @@ func (u *AuthUD) Metrics() []ai.Metric {
 	gauge := func(name, help string, v float64) ai.Metric {
 		return ai.Metric{Name: "otpd_auth_" + name, Help: help, Value: v}
 	}
-	refused := "Attempts that were refused, by cause."
+	refused := "Refused attempts, by cause."
 	return []ai.Metric{
-		count("accounts_made", "Accounts that were made.", c.registered.Load()),
-		count("sessions", "Sessions that were let in.", c.admitted.Load()),
-		count("resumes", "Sessions of these that came back by token.", c.resumed.Load()),
-		count("objects", "Objects of accounts that came to life for their sessions.", c.activated.Load()),
+		count("accounts_made", "Accounts created.", c.registered.Load()),
+		count("sessions", "Successful logins.", c.admitted.Load()),
+		count("resumes", "Successful logins by token.", c.resumed.Load()),
+		count("objects", "Objects of accounts that were activated at login.", c.activated.Load()),
 		count("refused", refused, c.denied.Load(), "cause", "denied"),
 		count("refused", refused, c.refusedNew.Load(), "cause", "elsewhere"),
 		count("refused", refused, c.limitedName.Load(), "cause", "name_rate"),
 		count("refused", refused, c.limitedAddress.Load(), "cause", "address_rate"),
 		count("refused", refused, h.refused, "cause", "overload"),
-		count("hashes", "Turns at hashing that were served.", h.served),
-		gauge("hashes_running", "Hashes that run now.", float64(h.running)),
-		gauge("hashes_waiting", "Logins that wait for their turn.", float64(h.waiting)),
-		gauge("hash_seconds", "How long a turn at hashing takes, smoothed.", float64(h.meanMicroseconds)/1e6),
-		gauge("hash_memory_peak_bytes", "Most memory that hashes have taken together.", float64(h.peak)*1024),
+		count("hashes", "Password hashing requests served.", h.served),
+		gauge("hashes_running", "Password hashes running now.", float64(h.running)),
+		gauge("hashes_waiting", "Logins waiting in the queue for password hashing.", float64(h.waiting)),
+		gauge("hash_seconds", "Moving average of the time that a hashing request takes.", float64(h.meanMicroseconds)/1e6),
+		gauge("hash_memory_peak_bytes", "Peak memory used by concurrent password hashes.", float64(h.peak)*1024),
 	}
 }

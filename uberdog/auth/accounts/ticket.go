@@ -51,7 +51,7 @@ const maxAuthenticating = 64
 // OnEnter logs a session in by a ticket.
 func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, error) {
 	if s.cfg.Authenticator == nil {
-		return auth.Identity{}, refused(wire.CodeDenied, "tickets are not taken here")
+		return auth.Identity{}, refused(wire.CodeDenied, "ticket login is disabled")
 	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
@@ -76,7 +76,7 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 		return auth.Identity{}, err
 	case err != nil:
 		s.log.Warn("accounts: authenticator", "session", from.session, "err", err)
-		return auth.Identity{}, refused(wire.CodeAway, "who issues the tickets cannot be asked, try again")
+		return auth.Identity{}, refused(wire.CodeAway, "the login provider is unavailable, try again")
 	}
 	a, err := s.accountOfSubject(ctx, who)
 	if err != nil {

@@ -110,7 +110,7 @@ func TestRoles(t *testing.T) {
 		return err
 	}
 	w.as(8)
-	require.ErrorIs(t, give("flippy", auth.RoleAdmin), wire.CodeDenied, "needs a login")
+	require.ErrorIs(t, give("flippy", auth.RoleAdmin), wire.CodeDenied, "login required")
 	be("flippy")
 	require.ErrorIs(t, give("flippy", auth.RoleAdmin), wire.CodeDenied, "a player has no power")
 	require.ErrorIs(t, kick("duke"), wire.CodeDenied)
@@ -123,7 +123,7 @@ func TestRoles(t *testing.T) {
 
 	be("duke")
 	require.ErrorIs(t, give("duke", auth.RoleAdmin), wire.CodeDenied)
-	require.ErrorIs(t, kick("flippy"), wire.CodeDenied, "an admin is for admins to kick")
+	require.ErrorIs(t, kick("flippy"), wire.CodeDenied, "only an admin can kick an admin")
 	require.Empty(t, w.heard())
 	require.NoError(t, kick("GOOFY"))
 	goofy := do.Session(do.NewID(0, 1, 3)).String()

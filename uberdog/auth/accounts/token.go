@@ -22,12 +22,12 @@ const tokenSecret = 32
 // maxTokens is the most tokens that an account has; a new one replaces the oldest.
 const maxTokens = 8
 
-func wrongToken() error { return refused(wire.CodeDenied, "the token is not valid, or not any more") }
+func wrongToken() error { return refused(wire.CodeDenied, "the token is invalid or has expired") }
 
 // OnToken makes a token for the session's account.
 func (s *service) OnToken(ctx context.Context, r auth.TokenRequest) (auth.Token, error) {
 	if s.cfg.TokenLife < 0 {
-		return auth.Token{}, refused(wire.CodeDenied, "there are no tokens here")
+		return auth.Token{}, refused(wire.CodeDenied, "token login is disabled")
 	}
 	a, err := s.callersAccount(ctx)
 	if err != nil {

@@ -18,7 +18,7 @@ func holding(t *testing.T, change ...func(*Config)) (*world, auth.Token) {
 	change = append(change, func(c *Config) { c.Random = rand.Reader })
 	w, ctx := newWorld(t, change...), context.Background()
 	_, err := w.OnToken(ctx, auth.TokenRequest{})
-	require.ErrorIs(t, err, wire.CodeDenied, "needs a login")
+	require.ErrorIs(t, err, wire.CodeDenied, "login required")
 	who := w.registers()
 	w.who.Account = who.Account
 	tok, err := w.OnToken(ctx, auth.TokenRequest{Device: "phone"})
@@ -75,7 +75,7 @@ func TestTokensAreTakenBack(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, resume(4, laptop), wire.CodeDenied)
 	_, err = w.OnRevoke(ctx, auth.Revocation{})
-	require.ErrorIs(t, err, wire.CodeDenied, "needs a login")
+	require.ErrorIs(t, err, wire.CodeDenied, "login required")
 }
 
 func TestBannedAccountsAreNotLetIn(t *testing.T) {

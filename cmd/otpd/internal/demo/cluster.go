@@ -44,4 +44,4 @@ func (w *split) toTry() string {
 }
 
 // errNoDatabase says what a cluster needs.
-var errNoDatabase = fmt.Errorf("several daemons meet in a PostgreSQL, and none is installed here: install one (on Debian: apt-get install postgresql), or name an empty database by --db=postgres://...: %w", daemon.ErrConfig)
+var errNoDatabase = fmt.Errorf("a cluster needs PostgreSQL, and none is installed here: install one (on Debian: apt-get install postgresql), or name an empty database by --db=postgres://...: %w", daemon.ErrConfig)

@@ -282,7 +282,7 @@ func (c *child) wait(ctx context.Context, ask func() (string, error)) (string, e
 		select {
 		case <-again.C:
 		case <-c.gone:
-			return "", errors.New("it ended by itself")
+			return "", errors.New("it stopped unexpectedly")
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}

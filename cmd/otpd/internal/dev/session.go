@@ -161,7 +161,7 @@ func (s *session) start(b *build) {
 // withoutBusLog takes whole lines, and drops those in which the game reports joining and leaving the bus. Each save would print three.
 type withoutBusLog struct{ io.Writer }
 
-var busLog = regexp.MustCompile(`^\S+ INF (node \w+|ai: joined the cluster again) self=`)
+var busLog = regexp.MustCompile(`^\S+ INF (node \w+|ai: rejoined the cluster) self=`)
 
 func (w withoutBusLog) Write(line []byte) (int, error) {
 	if busLog.Match(line) {
