@@ -438,6 +438,9 @@ func (r *Repository) Schema() *do.Schema { return r.core.Schema() }
 func (r *Repository) Now() time.Time { return time.Unix(0, r.loop.Now()) }
 
 // After runs fn as a handler once, d from now.
+//
+// Timers are not undone with the handler that starts them, and a handler that runs again starts them again. So keep what is due in a
+// field, and let fn check and clear that. Then a reward is paid once, and only if the handler that earned it was applied.
 func (r *Repository) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	return r.core.After(d, fn)
 }

@@ -27,7 +27,7 @@ func (s *State) Every(d time.Duration, fn func(ctx context.Context) error) *Time
 }
 
 func (s *State) gameTimer(after, every int64, run func() *Activity) *Timer {
-	t := s.Timers.Add(s.now+after, every, nil)
+	t := s.Timers.Add(later(s.now, time.Duration(after)), every, nil)
 	g := &timerOfGame{s: s}
 	t.game, t.fire = g, func() {
 		if every == 0 {

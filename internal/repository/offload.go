@@ -16,7 +16,7 @@ func (s *State) Sleep(ctx context.Context, d time.Duration) error {
 	}
 	a.sent = true // another run would sleep again
 	w := &Waiter{what: "sleep", ctx: ctx}
-	end := s.now + int64(d)
+	end := later(s.now, d)
 	t := s.Timers.Add(end, 0, func() { s.Scheduler.wake(w, nil, nil) })
 	defer s.Timers.Stop(t)
 	limit := end + 1

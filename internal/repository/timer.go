@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"math"
 	"time"
 
 	"github.com/otpd/otpd/internal/agenda"
@@ -35,7 +36,13 @@ func (t *Timers) Add(at, every int64, fire func()) *Timer {
 }
 
 // After calls fire once, d from now.
-func (t *Timers) After(d time.Duration, fire func()) *Timer { return t.Add(t.now+int64(d), 0, fire) }
+func (t *Timers) After(d time.Duration, fire func()) *Timer { return t.Add(later(t.now, d), 0, fire) }
+
+// endOfTime is a year before unix nanoseconds overflow, in 2262. That leaves room for the margins that are added to deadlines.
+const endOfTime = math.MaxInt64 - int64(365*24*time.Hour)
+
+// later returns the time d after now, but at most endOfTime.
+func later(now int64, d time.Duration) int64 { return now + min(int64(d), endOfTime-now) }
 
 // Stop cancels a timer. It ignores nil and timers that have fired.
 func (t *Timers) Stop(x *Timer) {

@@ -45,7 +45,7 @@ func (s *State) Deadline(ctx context.Context) int64 {
 	if at, ok := s.due(ctx); ok {
 		return at
 	}
-	return s.now + int64(s.Config.Timeout)
+	return later(s.now, s.Config.Timeout)
 }
 
 // due returns the deadline of ctx by the repository's clock. A deadline made by context.WithTimeout is by the wall clock,
@@ -53,13 +53,13 @@ func (s *State) Deadline(ctx context.Context) int64 {
 func (s *State) due(ctx context.Context) (at int64, ok bool) {
 	t, ok := ctx.Deadline()
 	if monotonic := t != t.Round(0); monotonic && s.Config.Now != nil {
-		at = s.Config.Now() + int64(time.Until(t))
+		at = later(s.Config.Now(), time.Until(t))
 		if a, _ := ctx.Value(activityKey{}).(*Activity); a != nil && a.s == s {
 			at = a.bound(ctx, t, at)
 		}
 		return at, ok
 	}
-	return t.UnixNano(), ok
+	return later(s.now, t.Sub(time.Unix(0, s.now))), ok
 }
 
 // activityKey finds the handler from whose context another is derived.
@@ -80,7 +80,7 @@ func (a *Activity) bound(ctx context.Context, wall time.Time, at int64) int64 {
 	if i := slices.IndexFunc(a.timeouts, func(t timeout) bool { return t.wall == wall }); i >= 0 {
 		return a.timeouts[i].at
 	}
-	if own, ok := (handlerContext{a}).Deadline(); ok && own == own.Round(0) && own.UnixNano() < at {
+	if own, ok := (handlerContext{a}).Deadline(); ok && own == own.Round(0) && own.Before(time.Unix(0, at)) {
 		// Only its name tells that a context has given up the deadline of its parent.
 		if !strings.Contains(fmt.Sprint(ctx), ".WithoutCancel") {
 			at = own.UnixNano()
