@@ -30,8 +30,9 @@ type Predictor[V, T any] struct {
 	// time.Time are not compared, because only the server sets them.
 	Corrected func(from, to V)
 
-	r     *Repository
-	state *predict.State[V, T]
+	r      *Repository
+	object *do.Object
+	state  *predict.State[V, T]
 
 	credit float64 // steps that are due as of at; the fraction is how far Shown is into the last one
 	at     int64
@@ -65,7 +66,7 @@ func Predict[V, T any](r *Repository, input *do.Input[T], step func(V, T) V) (*P
 	if err != nil {
 		return nil, fmt.Errorf("client: predict: %w", err)
 	}
-	return &Predictor[V, T]{r: r, state: s, credit: 1, at: r.loop.Now(), before: s.Value()}, nil
+	return &Predictor[V, T]{r: r, object: input.Object(), state: s, credit: 1, at: r.loop.Now(), before: s.Value()}, nil
 }
 
 // Due returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing
@@ -150,6 +151,9 @@ func (p *Predictor[V, T]) blend(now int64, value V) [2]V {
 // reconcile takes in the server's newest value, and returns the time.
 func (p *Predictor[V, T]) reconcile() (now int64) {
 	now = p.r.loop.Now()
+	if !p.r.Owned(p.object) {
+		p.state.Abandon()
+	}
 	from, corrected := p.state.Reconcile()
 	if !corrected {
 		return now

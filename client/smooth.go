@@ -64,7 +64,7 @@ func (s *Smoother[V]) step() time.Duration { return max(orDefault(s.Delay), smoo
 func (s *Smoother[V]) still() time.Duration { return 5 * s.step() }
 
 // Add adds a sample. now is the synchronised time. It returns false if the sample is too old, too far in the future, or
-// known.
+// known. One with the time of the newest sample replaces its value: inputs that were held up are used at the same time.
 func (s *Smoother[V]) Add(at, now time.Time, v V) bool {
 	if at.Sub(now) > orDefault(s.Future) {
 		s.dropped = true
@@ -78,6 +78,9 @@ func (s *Smoother[V]) Add(at, now time.Time, v V) bool {
 	}
 	s.entered = false
 	i, known := slices.BinarySearchFunc(s.samples, at, func(x sample[V], at time.Time) int { return x.at.Compare(at) })
+	if known && i == len(s.samples)-1 {
+		s.samples[i].v = v
+	}
 	if known || i == 0 && len(s.samples) > 1 {
 		return false // it is too old to be needed
 	}

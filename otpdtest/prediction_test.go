@@ -415,3 +415,53 @@ func TestShotHitsWhatTheShooterSaw(t *testing.T) {
 		require.Equal(t, c.hits, target.me.Hits, c.name)
 	}
 }
+
+// Two players who see a vehicle take turns. Each is thrown out while inputs are on their way.
+func TestInputsOfAFormerOwnerAreForgotten(t *testing.T) {
+	t.Parallel()
+	a := newArena(t)
+	a.Expect("may no more be set")
+	players := []*runner{a.join("ann", 0, 0, badLink()), a.join("bob", 0, 0, badLink())}
+	car := do.New[ruledAI]()
+	a.Do(a.game, func(ctx context.Context) error {
+		return a.game.CreateWait(ctx, car, ai.Place{At: players[0].me.Location()})
+	})
+	a.Advance(time.Second)
+	for _, p := range players {
+		var err error
+		p.me = client.Find[Runner](p.c, car.ID())
+		p.Predictor, err = client.Predict(p.c, &p.me.Stick, Step)
+		require.NoError(t, err)
+	}
+	give := func(to do.Channel) {
+		a.Do(a.game, func(ctx context.Context) error { return a.game.SetOwner(ctx, car.ID(), to) })
+		a.Advance(2 * time.Second)
+	}
+	for turn, who := range []int{0, 1, 0, 0, 1, 0} {
+		p, from, way := players[who], car.Body.X, int8(1-2*(turn%2))
+		give(p.c.Session().Channel())
+		p.Due() // frames without an input, so that none are made up for
+		p.hold(Stick{X: way}, time.Second)
+		require.InDelta(t, from+4.5*float32(way), car.Body.X, 1, "turn %d", turn)
+		give(do.Channel{})
+		require.Equal(t, p.me.Body, p.Value(), "turn %d", turn)
+	}
+}
+
+// Inputs that the network has held up are used at once, so their results have the same timestamp.
+func TestHistoryAndSmootherAgreeAfterABurst(t *testing.T) {
+	t.Parallel()
+	past, smooth := ai.History[Body]{Between: between}, client.Smoother[Body]{Between: between, Delay: 200 * time.Millisecond}
+	b := Body{At: time.Unix(1000, 0)}
+	for i := range 100 {
+		b.At = b.At.Add(time.Second / 30)
+		for range []int{1, 1, 1, 0, 0, 3, 1}[i%7] {
+			b = Step(b, Stick{X: 1})
+			past.Add(b.At, b)
+			smooth.Add(b.At, b.At, b)
+		}
+		drawn, _, _ := smooth.At(b.At)
+		then, _ := past.At(b.At.Add(-smooth.Delay), b.At)
+		require.InDelta(t, drawn.X, then.X, 0.001, "step %d", i)
+	}
+}

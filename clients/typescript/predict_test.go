@@ -43,14 +43,23 @@ frames(180)
 const Ahead = p.value.X - me.Body.X
 stalled = false
 frames(180, false)
-return { Walk, WalkCorrections, Push, Ahead, Corrections: corrections, Left: p.shown.X - me.Body.X }
+const result = { Walk, WalkCorrections, Push, Ahead, Corrections: corrections, Left: p.shown.X - me.Body.X }
+stalled = true
+frames(10)
+me.owned = false
+frames(10)
+me.owned = true
+stalled = false
+const from = server.X
+frames(120, false)
+return { ...result, Stale: Math.abs(server.X - from) + Math.abs(p.value.X - from) }
 `
 
 func TestPredictorInAFrameLoop(t *testing.T) {
 	var got struct {
 		Walk, Push                   []struct{ Moved, Y float64 }
 		WalkCorrections, Corrections int
-		Ahead, Left                  float64
+		Ahead, Left, Stale           float64
 	}
 	inNode(t, Predict, frameLoop, nil, &got)
 	require.Len(t, got.Walk, 600)
@@ -66,4 +75,16 @@ func TestPredictorInAFrameLoop(t *testing.T) {
 	require.Equal(t, 1, got.Corrections)
 	require.EqualValues(t, 30, got.Ahead, "it stops after the inputs of a second")
 	require.Zero(t, got.Left, "they are sent again without a new one")
+	require.Zero(t, got.Stale, "inputs from before it lost the object are forgotten")
+}
+
+func TestSmootherTakesTheLastValueOfABurst(t *testing.T) {
+	const burst = `
+const s = new otpd.Smoother((a, b, f) => a + (b - a) * f)
+for (const [at, x] of [[0, 0], [100, 1], [100, 2], [100, 3], [0, 9]]) s.add(at, x)
+return [s.at(250), s.at(9000)]
+`
+	var got []float64
+	inNode(t, Client, burst, nil, &got)
+	require.Equal(t, []float64{1.5, 3}, got)
 }

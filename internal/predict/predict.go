@@ -166,6 +166,13 @@ func (s *State[V, T]) Reconcile() (before V, corrected bool) {
 	return decode[V](s.values, old), true
 }
 
+// Abandon forgets the inputs that are not confirmed, because the object no longer has this owner. The next Reconcile corrects the value.
+func (s *State[V, T]) Abandon() {
+	if len(s.unused) > 0 {
+		s.unused, s.last, s.truth = nil, s.usedIn(s.truth), nil
+	}
+}
+
 // usedIn returns the number of the last input that a value includes.
 func (s *State[V, T]) usedIn(value []byte) uint32 {
 	i := slices.IndexFunc(s.predicted.Type.Members(), isUsed)

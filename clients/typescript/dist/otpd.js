@@ -210,10 +210,10 @@ t)}catch{}}}};var Y=class{low=-1/0;high=1/0;at=0;jumps=0;roundTrip;sample(e,t,s,
 r),h=o>a;h&&this.jumps++,this.low=h?s-n:o,this.high=h?t-e:a,this.at=n,this.roundTrip=Math.max(0,n-e-(s-t))}time(e){return e+(this.high===1/0?performance.timeOrigin:
 (this.low+this.high)/2)}},Ne=class{constructor(e,t=200){this.between=e;this.delay=t}between;delay;samples=[];snapshot=!1;set(e,t){this.samples=[{at:e,v:t}],this.
 snapshot=!0}add(e,t){this.snapshot&&e<=this.samples[0].at&&(this.samples[0].at=e-Math.max(this.delay,200)),this.snapshot=!1;let s=this.samples.findIndex(n=>n.at>=
-e);s<0?this.samples.push({at:e,v:t}):s>0&&this.samples[s].at>e&&this.samples.splice(s,0,{at:e,v:t}),this.samples.length>32&&this.samples.shift()}at(e){let t=e-this.
-delay;for(;this.samples.length>2&&this.samples[1].at<=t;)this.samples.shift();let[s,n]=this.samples;if(!s||!n||t<=s.at)return s?.v;let r=n.at-s.at>5*this.delay?
-n.at-this.delay:s.at;if(t<=n.at)return this.between(s.v,n.v,Math.max(0,(t-r)/(n.at-r)));let o=t-n.at,a=Math.min(o,this.delay,Math.max(0,6*this.delay-o));return a>
-0?this.between(s.v,n.v,1+a/(n.at-r)):n.v}};var ut=500,ft=1e4,Nt=5e3,Dt=3e4,$e=class{constructor(e,t,s,n){this.ends=n;this.search=new Ee(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(r,o)=>this.
+e);s<0?this.samples.push({at:e,v:t}):this.samples.at(-1).at===e?this.samples[s].v=t:s>0&&this.samples[s].at>e&&this.samples.splice(s,0,{at:e,v:t}),this.samples.
+length>32&&this.samples.shift()}at(e){let t=e-this.delay;for(;this.samples.length>2&&this.samples[1].at<=t;)this.samples.shift();let[s,n]=this.samples;if(!s||!n||
+t<=s.at)return s?.v;let r=n.at-s.at>5*this.delay?n.at-this.delay:s.at;if(t<=n.at)return this.between(s.v,n.v,Math.max(0,(t-r)/(n.at-r)));let o=t-n.at,a=Math.min(
+o,this.delay,Math.max(0,6*this.delay-o));return a>0?this.between(s.v,n.v,1+a/(n.at-r)):n.v}};var ut=500,ft=1e4,Nt=5e3,Dt=3e4,$e=class{constructor(e,t,s,n){this.ends=n;this.search=new Ee(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(r,o)=>this.
 dial(r,o),offer:(r,o)=>this.needs||o&&this.open&&r.carrier!==this.carrier?this.use(r):r.close()})}ends;clock=new Y;search;carrier="websocket";open=!1;begun=!1;link;pass={
 id:"",token:"",linger:0,beat:2e3};anew="";again=!1;over=!1;answered=!1;trial;out=new g;queued=0;sent=0;kept=[];received=0;rest=new Uint8Array;heardAt=0;beatAt=0;owed=0;doubtful=!1;doubting;leaving;timers=[];async start(){
 let e=this.search.ways();for(let t;!this.over&&(t=e.shift());){let s=await this.dial(...t,e.length?X:at).catch(r=>e.length?void 0:Promise.reject(r));if(!s)continue;

@@ -170,7 +170,9 @@ export class Predictor<V, T> {
   private reconcile(): number {
     const now = performance.now()
     const truth = this.o[this.body.name]
-    if (truth === this.truth || !truth || !this.o.here || !this.o.owned) return now
+    if (!truth || !this.o.here) return now
+    if (!this.o.owned && this.unused.length) [this.unused, this.last] = [[], truth.Input] // the server refuses a former owner's inputs
+    else if (truth === this.truth) return now
     this.truth = truth
     const ahead = (this.last - truth.Input) | 0
     if (ahead < 0) this.last = truth.Input // the inputs of an earlier session or owner

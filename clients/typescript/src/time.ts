@@ -61,6 +61,7 @@ export class Smoother<V> {
     this.snapshot = false
     const i = this.samples.findIndex(s => s.at >= at)
     if (i < 0) this.samples.push({ at, v })
+    else if (this.samples.at(-1)!.at === at) this.samples[i]!.v = v // inputs that were held up are used at the same time
     else if (i > 0 && this.samples[i]!.at > at) this.samples.splice(i, 0, { at, v })
     if (this.samples.length > 32) this.samples.shift()
   }
