@@ -255,7 +255,11 @@ func findOf[T any](r *Repository, field string, value any, limit int) (*wire.DBF
 	if f == nil {
 		return nil, fmt.Errorf("ai: query %s.%s: %w", class, field, do.ErrNoField)
 	}
-	enc, err := encode(f.Type, value)
+	t := f.Type
+	if f.Keywords.Has(fields.NoCase) { // another spelling may be outside of the limits
+		t = t.Bare()
+	}
+	enc, err := encode(t, value)
 	if err != nil {
 		return nil, fmt.Errorf("ai: query %s: %w", f, err)
 	}

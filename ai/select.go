@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -33,11 +34,24 @@ func Where(field, is string, value any) Condition { return Condition{field, is, 
 // Select, [Count] and [Rank] wait, and read the database. They find what earlier handlers of this process have inserted and removed. Values
 // of active objects are written up to 10 ms after they were set, or when Commit is called.
 func Select[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int, where ...Condition) ([]Row[T], error) {
-	q, err := selectOf(r, o, last, where)
+	return selectPage(ctx, r, o, last, limit, where, false)
+}
+
+// SelectBefore is [Select] for the page that ends just before the row first, or with nil for the last page. Its rows are in the order o,
+// too. With the player's own row it gives the neighbours on a leaderboard. Select with the opposite Desc does not, because rows with equal
+// values are in the order of their ids either way.
+func SelectBefore[T any](ctx context.Context, r *Repository, o Order, first *Row[T], limit int, where ...Condition) ([]Row[T], error) {
+	rows, err := selectPage(ctx, r, o, first, limit, where, true)
+	slices.Reverse(rows)
+	return rows, err
+}
+
+func selectPage[T any](ctx context.Context, r *Repository, o Order, from *Row[T], limit int, where []Condition, backward bool) ([]Row[T], error) {
+	q, err := selectOf(r, o, from, where)
 	if err != nil {
 		return nil, err
 	}
-	q.Limit = uint32(min(max(0, limit), 1<<20))
+	q.Limit, q.Backward = uint32(min(max(0, limit), 1<<20)), backward
 	return found[T](ctx, r, func(c uint32) wire.Body {
 		q.Context = c
 		return q

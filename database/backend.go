@@ -220,6 +220,9 @@ type Op struct {
 
 	// select, count, rank: all must hold. A select is a list in everything else. A rank ignores Order.Value.
 	Where []Condition
+	// Backward reverses the whole order of a select, that of ids included. So it returns the rows before After, the nearest first.
+	// Without an Order, a zero After stands for the end.
+	Backward bool
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value

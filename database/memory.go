@@ -394,7 +394,7 @@ func (b *Memory) find(class *do.Class, op *Op, r *Result) error {
 	if err != nil {
 		return err
 	}
-	value, err := Normal(f, op.Value)
+	value, err := normal(f, soughtCheck(f), op.Value)
 	if err != nil {
 		return err
 	}
@@ -415,18 +415,22 @@ func (b *Memory) page(class *do.Class, op *Op, r *Result, fits func(*memoryRow) 
 		}
 		after.value = keyOf(order.field, after.value)
 	}
+	compare, first := order.compare, op.Order != nil && op.Order.Value == nil
+	if op.Backward {
+		compare = func(a, b memoryPlace) int { return order.compare(b, a) }
+		first = first || op.Order == nil && op.After.IsZero()
+	}
 	var places []memoryPlace
 	for id, row := range b.objects {
 		if row.class != class.Name() || !fits(row) {
 			continue
 		}
 		p, ok := order.place(id, row)
-		first := op.Order != nil && op.Order.Value == nil
-		if ok && (first || order.compare(p, after) > 0) {
+		if ok && (first || compare(p, after) > 0) {
 			places = append(places, p)
 		}
 	}
-	slices.SortFunc(places, order.compare)
+	slices.SortFunc(places, compare)
 	limit := op.Limit
 	if limit <= 0 || limit > MaxPage {
 		limit = MaxPage

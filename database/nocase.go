@@ -19,6 +19,14 @@ func Fold(text string) string {
 	return norm.NFC.String(strings.ToLower(cases.Fold().String(norm.NFD.String(text))))
 }
 
+// soughtCheck returns the check for the value of a find. Another spelling of a nocase value may be outside of the field's limits.
+func soughtCheck(f *do.Field) func([]byte) error {
+	if f.Keywords.Has(fields.NoCase) {
+		return f.Type.Bare().Check
+	}
+	return f.Check
+}
+
 // Spelling is the value of a nocase field in one row.
 type Spelling struct {
 	ID   do.ID

@@ -164,12 +164,16 @@ func (s *State) find(m *wire.Message, b *wire.DBFind, out *wire.Outbox) error {
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
 	}
-	if err := f.Check(b.Value); err != nil {
+	if err := soughtCheck(f)(b.Value); err != nil {
 		return s.fail(r, wire.ValueCode(err), f.Name+": "+err.Error(), out)
 	}
 	order, code, text := orderOf(class, b.Order)
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
+	}
+	if f.Type.HoldsNUL(b.Value) { // no row has one, and backends refuse it
+		out.SendTo(r.From, service, &wire.DBFound{Context: r.Context})
+		return nil
 	}
 	r.class = b.Class
 	r.op = Op{Kind: OpFind, Field: b.Field, Value: b.Value, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order}

@@ -2,6 +2,7 @@ package database
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -21,6 +22,26 @@ type Condition struct {
 	Field fields.Number
 	Is    wire.Comparison
 	Value []byte
+}
+
+// withoutNUL returns a condition that the same rows meet, and whose text has no NUL character. PostgreSQL cannot compare with such a text, and
+// no row has one. It comes right after its part before the NUL.
+func (c Condition) withoutNUL(f *do.Field) Condition {
+	if !f.Type.HoldsNUL(c.Value) {
+		return c
+	}
+	text, _, _ := fields.ReadString(c.Value) // it was checked, and lists have no index
+	before, _, _ := strings.Cut(string(text), "\x00")
+	switch c.Is {
+	case wire.Less, wire.LessOrEqual:
+		c.Is = wire.LessOrEqual
+	case wire.Greater, wire.GreaterOrEqual:
+		c.Is = wire.Greater
+	default:
+		c.Is, before = wire.Less, ""
+	}
+	c.Value = fields.AppendString(nil, before)
+	return c
 }
 
 // isQuery reports whether the operation needs a Querier.
@@ -58,7 +79,7 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
 	}
-	r.class, r.op = b.Class, Op{Kind: OpSelect, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order}
+	r.class, r.op = b.Class, Op{Kind: OpSelect, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order, Backward: b.Backward}
 	switch {
 	case b.Count:
 		r.op = Op{Kind: OpCount}
@@ -70,10 +91,10 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 		if code != wire.CodeOK {
 			return s.fail(r, code, text, out)
 		}
-		if _, err := normal(f, f.Type.Bare().Check, c.Value); err != nil {
-			return s.fail(r, wire.ValueCode(err), err.Error(), out)
+		if err := f.Type.Bare().Check(c.Value); err != nil {
+			return s.fail(r, wire.ValueCode(err), f.Name+": "+err.Error(), out)
 		}
-		r.op.Where = append(r.op.Where, Condition(c))
+		r.op.Where = append(r.op.Where, Condition(c).withoutNUL(f))
 	}
 	s.queue.add(r)
 	return nil

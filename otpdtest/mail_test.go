@@ -393,7 +393,6 @@ func TestLeaderboard(t *testing.T) {
 				"string is no int64":  ai.Where("Gold", "<", "1"),
 				"the field is a stri": ai.Where("Name", "<", 1),
 				"no value":            ai.Where("Name", "=", nil),
-				"NUL":                 ai.Where("Name", "=", "a\x00"),
 			} {
 				_, err = ai.Count[Trader](ctx, repo, c)
 				require.ErrorContains(t, err, want)
@@ -402,5 +401,88 @@ func TestLeaderboard(t *testing.T) {
 			require.ErrorContains(t, err, "Gold: field has no index")
 			return nil
 		})
+	})
+}
+
+func TestNeighboursOnALeaderboardWithTies(t *testing.T) {
+	withPost(t, func(t *testing.T, p *post) {
+		p.do(func(ctx context.Context) error {
+			for i := range 9 {
+				_, err := ai.Insert(p.game, &TraderAI{Trader: Trader{Name: fmt.Sprint("T", i), Gold: int64(50 * (i % 4))}})
+				require.NoError(t, err)
+			}
+			ids := func(rows []ai.Row[Trader], err error) []do.ID {
+				require.NoError(t, err)
+				list := []do.ID{}
+				for _, row := range rows {
+					list = append(list, row.ID)
+				}
+				return list
+			}
+			for _, order := range []ai.Order{{By: "Gold", Desc: true}, {By: "Gold"}, {}} {
+				rows, err := ai.Select[Trader](ctx, p.game, order, nil, 0)
+				all := ids(rows, err)
+				require.Equal(t, all[8:], ids(ai.SelectBefore[Trader](ctx, p.game, order, nil, 3)))
+				for i, id := range all {
+					own, err := ai.Load[Trader](ctx, p.game, id)
+					require.NoError(t, err)
+					require.Equal(t, all[max(0, i-3):i], ids(ai.SelectBefore(ctx, p.game, order, &own, 3)), "%v, row %d", order, i)
+				}
+			}
+			return nil
+		})
+	})
+}
+
+func TestTextThatNoRowCanHaveIsNoError(t *testing.T) {
+	withPost(t, func(t *testing.T, p *post) {
+		p.do(func(ctx context.Context) error {
+			for is, want := range map[string]int{"=": 0, "<": 1, "<=": 1, ">": 1, ">=": 1} {
+				n, err := ai.Count[Trader](ctx, p.game, ai.Where("Name", is, "ANN\x00z"))
+				require.NoError(t, err)
+				require.Equal(t, want, n, is)
+			}
+			for _, name := range []string{"Ann\x00", "a name that is longer than the field allows"} {
+				rows, err := ai.Query[Trader](ctx, p.game, "Name", name, 0)
+				require.NoError(t, err)
+				require.Empty(t, rows)
+			}
+			return nil
+		})
+	})
+}
+
+func TestRenameOfAnActiveObjectIgnoresCase(t *testing.T) {
+	withPost(t, func(t *testing.T, p *post) {
+		rename := func(k *TraderAI, to string) func(context.Context) error {
+			return func(context.Context) error { ai.Find[TraderAI](p.game, k.ID()).Name = to; return nil }
+		}
+		require.ErrorIs(t, p.try(rename(p.ann, "BOB")), ai.CodeUnique)
+		require.Equal(t, "Ann", p.ann.Name)
+		require.NoError(t, p.try(rename(p.ann, "ANN")))
+		require.ErrorIs(t, errors.Join(p.together(rename(p.ann, "Cy"), rename(p.bob, "cY"))...), ai.CodeUnique)
+		require.Contains(t, []string{"Cy Bob", "ANN cY"}, p.ann.Name+" "+p.bob.Name)
+	})
+}
+
+func TestLogoutWhileALetterIsTaken(t *testing.T) {
+	withPost(t, func(t *testing.T, p *post) {
+		p.SetLink("game", otpdtest.Link{RoundTrip: 20 * time.Millisecond})
+		other, left := p.AI("other"), map[bool]bool{}
+		for after := time.Duration(0); after < 80*time.Millisecond; after += 5 * time.Millisecond {
+			letter := p.letter(1)
+			take := func(ctx context.Context) error { _, err := p.bob.Take.Call(ctx, letter.ID); return err }
+			require.NoError(t, p.game.DoThen(context.Background(), take, func(error) {}))
+			p.Advance(after)
+			p.Do(other, func(ctx context.Context) error { return other.Unload(ctx, p.bob.ID()) })
+			p.Advance(time.Second)
+			p.do(func(ctx context.Context) (err error) {
+				p.bob, err = ai.Activate[TraderAI](ctx, p.game, p.bob.ID(), ai.Place{})
+				return err
+			})
+			left[p.try(take) == nil] = true
+			p.has(p.ann.Gold, 200-p.ann.Gold, 0)
+		}
+		require.Len(t, left, 2, "some logouts were earlier than the gold, and some later")
 	})
 }

@@ -20,6 +20,9 @@ type DBSelect struct {
 	Limit   uint32 // 0: 100
 	Count   bool   // how many objects meet the conditions
 	Rank    do.ID  // the place of this object among them, from 1; CodeNoObject if it has none
+
+	// Backward reverses the whole order, that of ids included, for the page before After. Without After it gives the last page.
+	Backward bool
 }
 
 func (*DBSelect) Type() Type       { return TypeDBSelect }
@@ -35,6 +38,7 @@ func (m *DBSelect) code(c *coder) {
 	num(c, "limit", &m.Limit)
 	c.bool("count", &m.Count)
 	c.id("rank", &m.Rank)
+	c.bool("backward", &m.Backward)
 }
 
 // DBCondition compares an index or unique field with a value, which need not be within the field's limits. An object without a value

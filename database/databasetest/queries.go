@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,6 +35,13 @@ func rowIDs(rows []database.Row) (ids []do.ID) {
 		ids = append(ids, r.ID)
 	}
 	return ids
+}
+
+func reversed(ids []do.ID) (list []do.ID) {
+	for _, id := range slices.Backward(ids) {
+		list = append(list, id)
+	}
+	return list
 }
 
 // meets reports whether a comparison holds between two numbers.
@@ -81,11 +89,22 @@ func (s *suite) queries(t *testing.T) {
 		op.Kind = database.OpSelect
 		require.Equal(t, ids(), rowIDs(d.must(op).Rows), "%v", op.Where)
 
+		if all := ids(); len(all) > 0 {
+			back, at := op, random.IntN(len(all))
+			back.Backward = true
+			require.Equal(t, reversed(all), rowIDs(d.must(back).Rows), "%v", op.Where)
+			back.After = all[at]
+			require.Equal(t, reversed(all[:at]), rowIDs(d.must(back).Rows), "%v", op.Where)
+		}
+
 		by, sign := random.IntN(2), 1-2*random.IntN(2)
 		want = slices.DeleteFunc(want, func(r row) bool { return r.values[by] < 0 })
 		slices.SortFunc(want, func(a, b row) int { return cmp.Or(sign*(a.values[by]-b.values[by]), a.id.Compare(b.id)) })
 		op.Order, op.Limit = &database.Order{Field: d.number("Score", names[by]), Desc: sign < 0}, 2+random.IntN(30)
 		require.Equal(t, ids(), rowIDs(d.pages(op, func() {})), "%v by %v", op.Where, op.Order)
+		back := op
+		back.Backward = true
+		require.Equal(t, reversed(ids()), rowIDs(d.pages(back, func() {})), "%v backward by %v", op.Where, op.Order)
 		for range 5 {
 			op.Kind, op.ID = database.OpRank, id(1+random.Uint64N(155))
 			if at := slices.Index(ids(), op.ID); at >= 0 {
@@ -163,6 +182,10 @@ func (s *suite) noCase(t *testing.T) {
 	}
 	list := database.Op{Kind: database.OpList, Class: d.class("Hero"), All: true, Limit: 3, Order: &database.Order{Field: name}}
 	require.Equal(t, []do.ID{id(100), id(99), id(98), id(97), id(96), id(95), id(94), id(93)}, rowIDs(d.pages(list, func() {})))
+
+	long := database.Op{Kind: database.OpFind, Class: d.class("Hero"), Field: name, Value: fields.AppendString(nil, strings.Repeat("ſſ", 12))}
+	d.must(d.create(id(2), "Hero", "Name", strings.Repeat("ß", 12)))
+	require.Equal(t, []do.ID{id(2)}, rowIDs(d.must(long).Rows), "a spelling that is too long to be stored")
 
 	rename := func(n uint64, to string) database.Op {
 		return database.Op{Kind: database.OpSet, ID: id(n), Fields: d.values("Hero", "Name", to)}

@@ -339,7 +339,7 @@ func (j *job) remove(d dialect, t *table) {
 
 func (j *job) find(d dialect, t *table) error {
 	col, err := t.indexed(j.op.Field)
-	if err == nil {
+	if err == nil && !col.nocase() { // another spelling may be outside of the limits
 		err = col.check(j.op.Value)
 	}
 	if err != nil {

@@ -9,13 +9,24 @@ import (
 )
 
 // pageQuery writes the statement for one page of a find or list. Rows with equal values are in ascending order of their ids, in
-// both directions.
+// both directions, unless the select is backward.
 type pageQuery struct {
 	builder
 	list      string // the select list
 	table     string
 	condition string // of a find or select; empty for a list
 	limit     int
+	way
+}
+
+// way has the words of a statement that a backward select exchanges. The comments in this file describe a forward one.
+type way struct{ gt, lt, up, down string }
+
+func wayOf(op *database.Op) way {
+	if op.Backward {
+		return way{gt: "<", lt: ">", up: " DESC"}
+	}
+	return way{gt: ">", lt: "<", down: " DESC"}
 }
 
 // page lists rows, with an optional condition. args are the parameters of the condition.
@@ -25,7 +36,7 @@ func (j *job) page(d dialect, t *table, condition string, cols []*column, args .
 		limit = database.MaxPage
 	}
 	query := func() *pageQuery {
-		return &pageQuery{builder: builder{d: d, args: slices.Clone(args)}, list: selectList(cols), table: t.name, condition: condition, limit: limit}
+		return &pageQuery{builder: builder{d: d, args: slices.Clone(args)}, list: selectList(cols), table: t.name, condition: condition, limit: limit, way: wayOf(j.op)}
 	}
 	q := query()
 	if err := q.write(t, j.op); err != nil {
@@ -83,11 +94,11 @@ func pageFromTheTop(ctx context.Context, tx transaction, t *table, op *database.
 		if err := q.write(t, op); err != nil {
 			return nil, err
 		}
-		direction := ""
+		direction := q.up
 		if op.Order.Desc {
-			direction = " DESC"
+			direction = q.down
 		}
-		q.text(") WHERE otpd_match ORDER BY otpd_value%s, otpd_id LIMIT %d", direction, limit)
+		q.text(") WHERE otpd_match ORDER BY otpd_value%s, otpd_id%s LIMIT %d", direction, q.up, limit)
 		if rows, err := tx.query(ctx, q.statement()); err != nil || len(rows) == limit {
 			return rows, err
 		}
@@ -98,7 +109,11 @@ func pageFromTheTop(ctx context.Context, tx transaction, t *table, op *database.
 func (q *pageQuery) write(t *table, op *database.Op) error {
 	o := op.Order
 	if o == nil {
-		q.text("%s", q.rows("otpd_id > "+q.param(q.d.id(op.After)), "otpd_id"))
+		beyond := q.gt
+		if op.After.IsZero() { // all ids are greater
+			beyond = ">"
+		}
+		q.text("%s", q.rows("otpd_id "+beyond+" "+q.param(q.d.id(op.After)), "otpd_id"+q.up))
 		return nil
 	}
 	col, err := t.indexed(o.Field)
@@ -135,18 +150,18 @@ func (q *pageQuery) rows(where, order string) string {
 func (q *pageQuery) ascending(field, value, id string) {
 	where := field + " IS NOT NULL"
 	if value != "" {
-		where = fmt.Sprintf("(%s, otpd_id) > (%s, %s)", field, value, id)
+		where = fmt.Sprintf("(%s, otpd_id) %s (%s, %s)", field, q.gt, value, id)
 	}
-	q.text("%s", q.rows(where, field+", otpd_id"))
+	q.text("%s", q.rows(where, field+q.up+", otpd_id"+q.up))
 }
 
 // descending leaves it to the database to sort equal values by id, for which it reads all of them.
 func (q *pageQuery) descending(field, value, id string) {
 	where := field + " IS NOT NULL"
 	if value != "" {
-		where = fmt.Sprintf("%[1]s <= %[2]s AND (%[1]s < %[2]s OR otpd_id > %[3]s)", field, value, id)
+		where = fmt.Sprintf("%[1]s %[4]s= %[2]s AND (%[1]s %[4]s %[2]s OR otpd_id %[5]s %[3]s)", field, value, id, q.lt, q.gt)
 	}
-	q.text("%s", q.rows(where, field+" DESC, otpd_id"))
+	q.text("%s", q.rows(where, field+q.down+", otpd_id"+q.up))
 }
 
 // descendingAmongEquals reads at most three pages of the index (field, otpd_id), however many values are equal. Descending
@@ -161,15 +176,15 @@ func (q *pageQuery) descendingAmongEquals(field, value, id string) {
 	q.list += ", " + field + " AS otpd_key"
 	below := field + " IS NOT NULL"
 	if value != "" {
-		below = field + " < " + value
+		below = field + " " + q.lt + " " + value
 	}
-	const edge = "(SELECT otpd_key FROM otpd_top ORDER BY otpd_key LIMIT 1)"
-	forwards := field + ", otpd_id"
-	q.text("WITH otpd_top AS MATERIALIZED (%s) SELECT * FROM otpd_top WHERE otpd_key > %s", q.rows(below, field+" DESC, otpd_id DESC"), edge)
-	q.text(" UNION ALL SELECT * FROM (%s) AS otpd_edge WHERE otpd_key = %s", q.rows(field+" >= "+edge+" AND "+below, forwards), edge)
+	edge := "(SELECT otpd_key FROM otpd_top ORDER BY otpd_key" + q.up + " LIMIT 1)"
+	forwards, backwards := field+q.up+", otpd_id"+q.up, field+q.down+", otpd_id"+q.down
+	q.text("WITH otpd_top AS MATERIALIZED (%s) SELECT * FROM otpd_top WHERE otpd_key %s %s", q.rows(below, backwards), q.gt, edge)
+	q.text(" UNION ALL SELECT * FROM (%s) AS otpd_edge WHERE otpd_key = %s", q.rows(field+" "+q.gt+"= "+edge+" AND "+below, forwards), edge)
 	if value != "" {
-		rest := fmt.Sprintf("(%[1]s, otpd_id) > (%[2]s, %[3]s) AND %[1]s <= %[2]s", field, value, id)
+		rest := fmt.Sprintf("(%[1]s, otpd_id) %[4]s (%[2]s, %[3]s) AND %[1]s %[5]s= %[2]s", field, value, id, q.gt, q.lt)
 		q.text(" UNION ALL SELECT * FROM (%s) AS otpd_rest", q.rows(rest, forwards))
 	}
-	q.text(" ORDER BY otpd_key DESC, otpd_id LIMIT %d", q.limit)
+	q.text(" ORDER BY otpd_key%s, otpd_id%s LIMIT %d", q.down, q.up, q.limit)
 }
