@@ -26,7 +26,7 @@ func inNode(t *testing.T, library []byte, body string, input, output any) {
 	script := `import * as otpd from './otpd.mjs'
 import { readFileSync } from 'node:fs'
 const input = JSON.parse(readFileSync(0, 'utf8'))
-console.log(JSON.stringify((() => {` + body + `})()))`
+console.log(JSON.stringify(await (async () => {` + body + `})()))`
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.mjs"), []byte(script), 0o600))
 	in, err := json.Marshal(input)
 	require.NoError(t, err)

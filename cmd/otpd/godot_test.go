@@ -112,6 +112,16 @@ func TestGodotOnTheStreet(t *testing.T) {
 	require.Contains(t, p.errs.String(), "This client may not set or send Avatar.Gold")
 }
 
+func TestGodotConnectsAfterALongFrame(t *testing.T) {
+	g, data := newGodotProject(t), t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(g.dir, "street"), os.DirFS(godotSource+"/street")))
+	g.check("loading.gd")
+	demo := start(t, nil, otpd(t), "demo", "--bots=1", "--data="+data)
+	demo.says("   1s ")
+	out := g.run(g.command("-s", "loading.gd", "--", strings.TrimSpace(demo.file(data, "client.addr")))...).out.String()
+	require.Contains(t, out, "connected [true, true, true]\n")
+}
+
 func TestGodotTemplateHasTwoPlayers(t *testing.T) {
 	g, p := newGodotProject(t), newProject(t, "godot")
 	p.develop("otpd dev")

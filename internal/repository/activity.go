@@ -116,6 +116,7 @@ type Incoming struct {
 	ID       do.ID
 	Field    fields.Number
 	Deadline int64
+	Session  int // in a client: how many sessions there were before that of the call
 }
 
 // handlerContext is the context of a handler. Its deadline is that of the call that the handler answers. Only handlers that

@@ -21,6 +21,7 @@ namespace Otpd.Tests
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,
                 PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere, DrainingNamesTheNextServer, ForbiddenInterestIsDropped,
+                LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal,
             };
             int failed = 0;
             foreach (var test in tests)
@@ -172,6 +173,8 @@ namespace Otpd.Tests
             s.Say(Frame.Updates, 1, Script.Fields(me.Mood, "calm", me.Gold, 5));
             s.Say(Frame.Values, 1, 0, Script.Fields(me.Level, 3));
             Equal(("", 3, 5L), (me.Mood.Value, me.Level.Value, me.Gold.Value));
+            s.Say(Frame.EnterOwner, 1, me.Id, s.Entry("Avatar", 1)[3], List(DoId.WellKnown(2), 1), 0, List(1, 1, 1), Script.Fields());
+            Equal((0, 0L), (me.Level.Value, me.Gold.Value));
         }
 
         private static void SessionMovesToAnotherDaemon()
@@ -279,6 +282,31 @@ namespace Otpd.Tests
             s.Say(Frame.Updates, 1, Script.Fields(bell.Rings, 1, bell.Note, "a", bell.Height, 2));
             Equal(("left", true, 1), (string.Join(" ", heard), own.IsFaulted, s.Sent(Frame.Disconnect).Count));
             Check(s.Errors.Single() is InvalidOperationException);
+        }
+
+        private static void LongFrameDoesNotFailConnect()
+        {
+            foreach (int longFrames in new[] { 1, 4 })
+            {
+                using var s = new Script();
+                var connected = s.Client.Connect("127.0.0.1:1");
+                for (int i = 0; i < longFrames; i++)
+                {
+                    s.Now += 12_000;
+                    s.Client.Poll();
+                    s.Say(Frame.Eject, Reason.Heartbeat, "no Hello within 10s");
+                }
+                if (!connected.IsCompleted) s.Say(Frame.Welcome, DoId.WellKnown(99), new byte[32], 1, 90_000, 0);
+                Equal(longFrames == 1 ? (TaskStatus.RanToCompletion, 2) : (TaskStatus.Faulted, 4), (connected.Status, s.Links.Count));
+            }
+        }
+
+        private static void UnknownOutcomeIsNoRefusal()
+        {
+            using var s = new Script().Connect();
+            var bought = s.Enter<Avatar>(1, owned: true).Buy.Call(1);
+            s.Say(Frame.Reply, 1, Code.Unknown, "", null);
+            Equal("No answer came, so the outcome is unknown (code 18).", bought.Exception!.InnerException!.Message);
         }
 
         private static void FullServerIsAskedAgain()

@@ -9,6 +9,8 @@ type Done = (error: ServerError | null, r?: Reader) => void;
 export declare class Requests {
     /** The number of the last request. */
     context: number;
+    /** How many sessions have ended. */
+    session: number;
     /** Why the world is closed, once it is. */
     over?: ServerError;
     private waiting;

@@ -46,6 +46,9 @@ export class Calls {
     const e = this.view.aliases.get(r.int())
     const f = e?.kind.number.get(r.int())
     r.int()
+    const { session } = this.requests
+    // In a later session the number means another call.
+    const answer = (code: number, text: string) => (session === this.requests.session ? this.line.frame(F.Answer, 4).int(call).int(code).string(text) : null)
     try {
       if (!e || !f) throw new Error('The client does not know the object.')
       const arg = read(r, f.type!)
@@ -53,11 +56,11 @@ export class Calls {
       if (!handler) throw new Error(`The client has no handler for ${e.kind.name}.${f.name}.`)
       const result = await handler[f.name](e.o, arg)
       const reply = e.kind.served.get(f.n)!.reply!
-      const answer = bytesOf(reply, f.longer ? filled(reply, result, undefined) : result, `The answer to ${e.kind.name}.${f.name}`)
-      this.line.frame(F.Answer, 4).int(call).int(0).string('').raw(answer)
+      const b = bytesOf(reply, f.longer ? filled(reply, result, undefined) : result, `The answer to ${e.kind.name}.${f.name}`)
+      answer(0, '')?.raw(b)
     } catch (error) {
       const text = String((error as Error | null)?.message ?? error).slice(0, 1000)
-      this.line.frame(F.Answer, 4).int(call).int(22).string(text).nil() // 22: refused by the game
+      answer(22, text)?.nil() // 22: refused by the game
     }
   }
 }

@@ -11,7 +11,8 @@ export class ServerError extends Error {
    * @param reason why the session ended; 0: the connection is lost.
    */
   constructor(text: string, readonly code: number, readonly reason = 0) {
-    super(text || (code ? `The server refused the request with code ${code}.`
+    super(text || (uncertain.includes(code) ? `No answer came, so the outcome is unknown (code ${code}).`
+      : code ? `The server refused the request with code ${code}.`
       : reason ? `The server ended the session with reason ${reason}.` : 'The connection to the server is lost.'))
   }
 

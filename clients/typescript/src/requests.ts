@@ -26,6 +26,8 @@ type Done = (error: ServerError | null, r?: Reader) => void
 export class Requests {
   /** The number of the last request. */
   context = 0
+  /** How many sessions have ended. */
+  session = 0
   /** Why the world is closed, once it is. */
   over?: ServerError
   private waiting = new Map<number, { done: Done; lasts: boolean }>()
@@ -56,6 +58,7 @@ export class Requests {
 
   /** Fails all that wait. The server may have carried them out. */
   lose(why: ServerError): void {
+    this.session++
     const unknown = new ServerError(`The session ended before the answer came, so the outcome is unknown: ${why.message}`, 18, why.reason)
     for (const [context, { lasts }] of Array.from(this.waiting)) this.answer(context, lasts ? unknown : why)
   }

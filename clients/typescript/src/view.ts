@@ -136,7 +136,7 @@ export class View {
         const e = about()
         if (!e) return
         e.serial = r.int()
-        return fields(e, r, (f, v) => this.heard(e, f, v, false), true)
+        return this.replace(e, r, false)
       }
       case F.Latest: {
         const e = about()
@@ -215,7 +215,7 @@ export class View {
     e.o.owned = e.owned
     e.store?.changed()
     this.moved(e, at)
-    fields(e, r, (f, v) => this.heard(e, f, v, false), true)
+    this.replace(e, r, owner)
     if (owned) this.defaults(e)
     if (!e.entered) {
       e.entered = true
@@ -223,6 +223,18 @@ export class View {
       this.listeners.tell(e, 'enter')
     }
     if (owned) this.wake()
+  }
+
+  /** Takes in the present values. A field that is left out has no value, if the frame would have had it. `owner`: it is an EnterOwner. */
+  private replace(e: Entry, r: Reader, owner: boolean): void {
+    const unset = new Set(e.entered ? e.kind.fields : [])
+    fields(e, r, (f, v) => {
+      unset.delete(f)
+      this.heard(e, f, v, false)
+    }, true)
+    for (const f of unset) {
+      if (!f.kind && (has(e, f, 'broadcast') || has(e, f, 'clrecv') || (owner && has(e, f, 'ownrecv')))) this.heard(e, f, zero(f), false)
+    }
   }
 
   private wake(): void {

@@ -11,7 +11,7 @@ import (
 // receiveCalled runs the handler of a call to an object's owner. Every call gets exactly one answer, after what the handler
 // set.
 func (c *Client) receiveCalled(f *wire.ClientCalled) {
-	in := &repository.Incoming{Context: f.Call, Field: f.Field}
+	in := &repository.Incoming{Context: f.Call, Field: f.Field, Session: c.sessions}
 	if f.Timeout > 0 {
 		in.Deadline = c.Now() + int64(f.Timeout)*int64(time.Millisecond)
 	}
@@ -26,9 +26,9 @@ func (c *Client) receiveCalled(f *wire.ClientCalled) {
 	c.Spawn(&repository.Activity{Object: o, OwnerView: o.Answering(f.Field), Field: o.Class.Field(f.Field), Arg: bytes.Clone(f.Args), Call: in})
 }
 
-// AnswerCall answers a call. After the end of the session the agent does that.
+// AnswerCall answers a call. After the end of the session the agent does that, and in a later one the number means another call.
 func (c *Client) AnswerCall(in *repository.Incoming, r wire.CallReply) {
-	if c.failure == nil {
+	if c.failure == nil && in.Session == c.sessions {
 		if err := fits(len(r.Text) + len(r.Result)); err != nil {
 			r.Code, r.Text, r.Result = wire.CodeHandler, err.Error(), nil
 		}

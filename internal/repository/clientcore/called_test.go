@@ -130,3 +130,23 @@ func TestOwnerCallsAreNotForClients(t *testing.T) {
 	x.feed(&wire.ClientEject{Reason: wire.ReasonKicked})
 	require.Empty(t, x.sent())
 }
+
+// The numbers of calls begin again in each session, so a late answer would be taken for that of another call.
+func TestAnswerStaysInItsSession(t *testing.T) {
+	x := newClientTest(t)
+	x.c.cc.Login = func(context.Context) error { return nil }
+	x.enter(1, 1, true, "Name", "Flippy")
+	x.Duel = func(ctx context.Context, _ *coretest.Avatar, _ string) (coretest.Answer, error) {
+		return coretest.Answer{Text: "late"}, x.c.Sleep(ctx, time.Second)
+	}
+	x.feed(x.called(1, 7, "Joe"))
+	x.feed(&wire.ClientEject{Reason: wire.ReasonInternal})
+	x.c.Connected(true, x.now)
+	x.feed(&wire.ClientWelcome{Session: do.NewID(1, 1, 8), Partitions: 4})
+	require.True(t, x.c.Ready())
+	x.c.Tick(x.now + 2*coretest.Second)
+	require.True(t, x.c.Quiet())
+	for _, f := range x.sent() {
+		require.NotEqual(t, wire.FrameClientAnswer, f.FrameType(), f)
+	}
+}

@@ -39,6 +39,11 @@ namespace Otpd
         private const double DoubtAfter = 500;
         /// <summary>How much longer than the agent a client believes in its session: their clocks begin at different times.</summary>
         private const double Grace = 5000;
+        /// <summary>
+        /// The server waits only some seconds for a hello, which leaves in a poll. So if the first session fails to begin after a frame of this
+        /// length, as when a scene is loaded, all addresses are tried again, up to so many times.
+        /// </summary>
+        private const double LongFrame = 1000, Restarts = 3;
         /// <summary>WebSocket close codes from here on are reasons of an eject.</summary>
         private const int FirstReason = 4000;
         /// <summary>In bytes: the largest frame of a server, what one poll takes at most, and what one Receive does.</summary>
@@ -64,8 +69,10 @@ namespace Otpd
         private bool begun, again, over;
 
         private Doubt doubt;
-        private int quickPings;
-        private double heardAt, beatAt, pingAt, doubtAt = Never, giveUpAt = Never;
+        /// <summary>There was a long frame since <see cref="Start"/>.</summary>
+        private bool stalled;
+        private int quickPings, restarts;
+        private double polledAt, heardAt, beatAt, pingAt, doubtAt = Never, giveUpAt = Never;
 
         public Line(Loop loop, ILineUser user) => (this.loop, this.user, Clock) = (loop, user, new Clock(loop.Now));
 
@@ -93,6 +100,7 @@ namespace Otpd
         {
             if (over) return;
             (Search, this.dial, ways) = (search, dial, new Queue<Uri>(search.Ways()));
+            (stalled, polledAt) = (false, loop.Now);
             NextWay("");
         }
 
@@ -136,6 +144,7 @@ namespace Otpd
         /// <summary>What has arrived comes before the timers, so that a long frame of the game is not taken for a silent server.</summary>
         public void Poll()
         {
+            (stalled, polledAt) = (stalled || loop.Now - polledAt > LongFrame, loop.Now);
             if (link != null) Read(link);
             if (over) return;
             Dial();
@@ -229,7 +238,7 @@ namespace Otpd
                     break;
                 case Frame.Eject:
                     int reason = (int)r.Int();
-                    user.Ended(new ServerException(r.String(), 0, reason));
+                    if (!StartsOver()) user.Ended(new ServerException(r.String(), 0, reason));
                     break;
                 case Frame.Acknowledged: Acknowledge(r.Int()); break;
                 case Frame.Pong: Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now); break;
@@ -299,7 +308,15 @@ namespace Otpd
             HangUp(true);
             giveUpAt = Never;
             if (ways.TryDequeue(out var way)) attempts.Add((dial(way), way, loop.Now + (ways.Count > 0 ? Patience : LastPatience)));
-            else user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
+            else if (!StartsOver()) user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
+        }
+
+        /// <summary>Tries again if a long frame may be why the first session has not begun.</summary>
+        private bool StartsOver()
+        {
+            if (Known || !stalled || restarts++ >= Restarts) return false;
+            Start(Search, dial);
+            return true;
         }
 
         private void Abandon()
@@ -329,7 +346,7 @@ namespace Otpd
             // Without a token, a session that has begun cannot be resumed.
             bool ends = reason != 0 || Known && token == null && (begun || !again);
             HangUp(ends); // the game hears of an ended session when its requests are held back
-            if (over) return;
+            if (over || ends && StartsOver()) return;
             if (ends) user.Ended(new ServerException(reason != 0 ? text : "", 0, reason));
             else if (!Known) NextWay(text);
         }

@@ -8,6 +8,7 @@ namespace Otpd
     {
         internal ServerException(string text, int code, int reason = 0, Exception? cause = null)
             : base(text != "" ? text
+                : IsUnknown(code) ? $"No answer came, so the outcome is unknown (code {code})."
                 : code != 0 ? $"The server refused the request with code {code}."
                 : reason != 0 ? $"The server ended the session with reason {reason}." : "The connection to the server is lost.", cause)
         {
@@ -21,7 +22,7 @@ namespace Otpd
         public int Reason { get; }
 
         /// <summary>The request may have been carried out. Check that before you repeat a payment.</summary>
-        public bool OutcomeUnknown => Code is Codes.Gone or Codes.Unknown or Codes.LinkLost;
+        public bool OutcomeUnknown => IsUnknown(Code);
 
         /// <summary>
         /// Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the process that
@@ -36,5 +37,7 @@ namespace Otpd
         /// <summary>It makes sense to log in again. The other reasons say that the client must stay away.</summary>
         internal bool Passes => Refuses || Reason is 0 or Reasons.NoSession or Reasons.SessionObject or Reasons.Heartbeat or Reasons.Slow
             or Reasons.Rate or Reasons.Internal;
+
+        private static bool IsUnknown(int code) => code is Codes.Gone or Codes.Unknown or Codes.LinkLost;
     }
 }

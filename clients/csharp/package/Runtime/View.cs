@@ -85,7 +85,7 @@ namespace Otpd
                 case Frame.Updates:
                     for (int n = r.Map(); n > 0; n--) Take(o, r.Int(), r.Value(), Source.Update);
                     break;
-                case Frame.Values: Snapshot(o, (ushort)r.Int(), ref r); break;
+                case Frame.Values: Snapshot(o, (ushort)r.Int(), false, ref r); break;
                 case Frame.Location: o.HearLocation(r.Location()); break;
                 default:
                     o.Seen &= frame != Frame.Leave;
@@ -133,7 +133,7 @@ namespace Otpd
         }
 
         /// <summary>Takes in the present values. A broadcast field that is not among them has none.</summary>
-        private static void Snapshot(DistributedObject o, ushort serial, ref Reader r)
+        private static void Snapshot(DistributedObject o, ushort serial, bool asOwner, ref Reader r)
         {
             var values = r.Rest;
             for (int n = r.Map(); n > 0; n--) Take(o, r.Int(), r.Value(), Source.Snapshot);
@@ -141,7 +141,8 @@ namespace Otpd
             {
                 if (field is not StateField f) continue;
                 f.Serial = serial;
-                if (o.Entered && f.Spec.Has("broadcast") && !f.Spec.Has("party") && ValueOf(f, values).IsEmpty) f.Hear(f.Zero, false);
+                bool shown = f.Spec.Has("broadcast") || f.Spec.Has("clrecv") || asOwner && f.Spec.Has("ownrecv");
+                if (o.Entered && shown && ValueOf(f, values).IsEmpty) f.Hear(f.Zero, false);
             }
         }
 
@@ -172,7 +173,7 @@ namespace Otpd
             var o = Name(alias, id, bound);
             (o.Life, o.Seen, o.Owned) = (life, o.Seen || !asOwner, o.Owned || owned);
             o.HearLocation(at);
-            Snapshot(o, serial, ref r);
+            Snapshot(o, serial, asOwner, ref r);
             if (o.Entered || !o.Here) return;
             o.Entered = true;
             foreach (var s in subscriptions) s.Tell(o);

@@ -47,7 +47,7 @@ namespace Otpd
 
             void Done(Exception? error)
             {
-                if (error != null && requests.Over == null) Report(values.Length == 0 ? $"Moving the {o}" : $"Setting {string.Join(", ", values.Select(v => v.Field))}", error);
+                if (error != null && requests.Over == null) Report(values.Length == 0 ? $"Moving the {o}" : $"{(values.Any(v => v.Field is StateField) ? "Setting" : "Sending")} {string.Join(", ", values.Select(v => v.Field))}", error);
                 loop.Complete(result, true, error);
             }
         }

@@ -32,7 +32,9 @@ func _init(p_message: String, p_code := 0, p_reason := 0) -> void:
 	reason = p_reason
 	if message:
 		return
-	if code:
+	if is_unknown():
+		message = "No answer came, so the outcome is unknown (code %d)." % code
+	elif code:
 		message = "The server refused the request with code %d." % code
 	elif reason:
 		message = "The server ended the session with reason %d." % reason

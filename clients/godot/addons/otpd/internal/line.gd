@@ -23,6 +23,10 @@ const DOUBT_AFTER = 0.5
 ## How much longer than the agent a client believes in its session: their clocks begin at different times.
 const GRACE = 5.0
 const WELCOME_WITHIN = 30.0
+## A handshake needs several frames of the game, and the server waits only a few seconds for it. So if the first session fails to begin
+## after a frame of this length, as when a scene is loaded, all addresses are tried again, up to so many times.
+const LONG_FRAME = 1.0
+const RESTARTS = 3
 const BEAT_EVERY = 2.0
 ## The first pings come quickly, to set the clock.
 const QUICK_PINGS = 5
@@ -73,6 +77,10 @@ var _pings := 0
 var _doubt_at := INF
 var _doubts := 0
 var _give_up_at := INF
+var _polled_at := 0.0
+## There was a long frame since [method start].
+var _stalled := false
+var _restarts := 0
 
 
 func _init() -> void:
@@ -92,6 +100,8 @@ func start(pause: float) -> void:
 	_reset()
 	_running = true
 	known = false
+	_stalled = false
+	_polled_at = Clock.local()
 	dialer.begin(Clock.local() + pause)
 	_give_up_at = Clock.local() + pause + WELCOME_WITHIN
 
@@ -107,6 +117,7 @@ func stop() -> void:
 	frame(F.DISCONNECT, 0)
 	flush()
 	_running = false
+	_restarts = 0
 	dialer.stop()
 	_reset()
 
@@ -146,6 +157,8 @@ func flush() -> void:
 
 
 func poll() -> void:
+	_stalled = _stalled or Clock.local() - _polled_at > LONG_FRAME
+	_polled_at = Clock.local()
 	if _link:
 		_receive()
 	if not _running:
@@ -160,9 +173,21 @@ func poll() -> void:
 		if link:
 			_use(link)
 	if _running and not known and (now > _give_up_at or (not _link and dialer.exhausted())):
-		failed.emit(OtpdError.new("No server answers at %s." % ", ".join(dialer.given)))
+		if not _starts_over():
+			var given := ", ".join(dialer.given) # WebSocketPeer does not tell why it has failed
+			failed.emit(OtpdError.new("No server answers at %s%s." % [given, ", or its certificate is not trusted" if given.contains("wss:") else ""]))
 	elif now > _give_up_at:
 		ended.emit(OtpdError.new(""))
+
+
+## Tries again if a long frame may be why the first session has not begun.
+func _starts_over() -> bool:
+	if known or not _stalled or _restarts == RESTARTS:
+		return false
+	_restarts += 1
+	dialer.stop()
+	start(0)
+	return true
 
 
 func _send(b: PackedByteArray) -> void:
@@ -219,7 +244,7 @@ func _receive() -> void:
 	if link == _link and link.get_ready_state() != WebSocketPeer.STATE_OPEN:
 		var reason := maxi(0, link.get_close_code() - CLOSE_CODES)
 		_hang_up(reason != 0)
-		if _running and (reason or (_begun and _token.is_empty())):
+		if _running and (reason or (_begun and _token.is_empty())) and not _starts_over():
 			ended.emit(OtpdError.new(link.get_close_reason(), 0, reason))
 
 
@@ -286,7 +311,8 @@ func _on_moving(r: Reader) -> void:
 
 func _on_eject(r: Reader) -> void:
 	var reason := r.integer()
-	ended.emit(OtpdError.new(r.text(), 0, reason))
+	if not _starts_over():
+		ended.emit(OtpdError.new(r.text(), 0, reason))
 
 
 func _on_acknowledged(r: Reader) -> int:

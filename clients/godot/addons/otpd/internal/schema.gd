@@ -34,6 +34,9 @@ class Field:
 	var reviewed: bool
 	## The value is lost with the ownership.
 	var for_owner: bool
+	## An Enter or a Values has its value if it has one, and an EnterOwner does.
+	var shown: bool
+	var shown_to_owner: bool
 	## The server has this field.
 	var served: bool
 	## The server's type is longer than the game's.
@@ -124,6 +127,8 @@ func _describe(f: Field, described: Dictionary, binding: Dictionary) -> void:
 	f.timeout = described.get("timeout", 0.0) / 1000
 	var keywords := str(described.get("keywords", "")).split(" ")
 	f.reviewed = keywords.has("review")
+	f.shown = f.kind.is_empty() and (keywords.has("broadcast") or keywords.has("clrecv"))
+	f.shown_to_owner = f.shown or (f.kind.is_empty() and keywords.has("ownrecv"))
 	f.for_owner = described.get("hidden") == "others" and not keywords.has("party")
 	if described.has("type"):
 		f.type = Type.new(described.type, binding.get("struct"))

@@ -157,8 +157,7 @@ func _on_enter(r: Reader, as_owner: bool) -> void:
 	e.seen = e.seen or not as_owner
 	e.owned = e.owned or owned
 	_move(e, at)
-	for i in r.map():
-		_read_field(e, r.integer(), r, false)
+	_replace(e, r, as_owner)
 	if e.object and not e.entered:
 		e.entered = true
 		entered.emit(e.object)
@@ -226,8 +225,7 @@ func _on_values(r: Reader) -> void:
 	var e: Entry = aliases.get(r.integer())
 	if e:
 		e.serial = r.integer()
-		for i in r.map():
-			_read_field(e, r.integer(), r, false)
+		_replace(e, r, false)
 
 
 func _on_latest(r: Reader) -> void:
@@ -275,6 +273,18 @@ func _on_aliases(r: Reader) -> void:
 			e.ref = alias
 			aliases[alias] = e
 	_line.frame(F.ALIASES_TAKEN, 0)
+
+
+## Takes in the present values. A field that is left out has no value, if the frame would have had it.
+func _replace(e: Entry, r: Reader, as_owner: bool) -> void:
+	var unset: Dictionary = e.kind.by_number.duplicate() if e.entered else {}
+	for i in r.map():
+		var number := r.integer()
+		unset.erase(number)
+		_read_field(e, number, r, false)
+	for f: Schema.Field in unset.values():
+		if e.object and not r.problem and (f.shown_to_owner if as_owner else f.shown):
+			_show(e, f, f.zero, false)
 
 
 ## [param live]: somebody has just set it. [param whole]: it is not a part of a molecular field.

@@ -1,0 +1,89 @@
+package typescript
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// scripted runs the body of a function with a world whose server is the test: say(name) delivers one of the frames, and sent has the
+// messages of the last connection. It begins with the own object me.
+func scripted(t *testing.T, frames map[string]wire.Frame, body string, output any) {
+	t.Helper()
+	_, schema := described(t, `dclass A {
+  int8 Seen ram broadcast;
+  int8 Once ram clrecv;
+  int8 Mine ram ownrecv;
+  Ask(int8) ownrecv; //! reply="string"
+  Buy(int8) ownsend; //! reply="string"
+};
+`)
+	frames["welcome"] = &wire.ClientWelcome{Session: do.WellKnown(9), Partitions: 1}
+	frames["own"] = &wire.ClientEnterOwner{Alias: 1, DO: do.WellKnown(1), Version: do.Version{Inc: 1}, Fields: fields.Map{0x83, 0, 1, 1, 2, 2, 3}}
+	encoded := map[string][]byte{}
+	for name, f := range frames {
+		encoded[name] = wire.AppendFrame(nil, f)
+	}
+	inNode(t, Client, `
+let socket, sent
+const turn = () => new Promise(resolve => setTimeout(resolve))
+const say = name => (socket.onmessage({ data: Buffer.from(input.frames[name], 'base64') }), turn())
+globalThis.fetch = async url => Response.json(String(url).endsWith('agents') ? [] : { addr: '127.0.0.1:1' })
+globalThis.WebSocket = class {
+  constructor() { setTimeout(() => this.onopen()) }
+  close() {}
+  send(b) {
+    if (socket !== this) [socket, sent] = [this, [], setTimeout(() => say('welcome').then(() => say('own')))]
+    sent.push(Buffer.from(b).toString('latin1'))
+  }
+}
+const world = await otpd.connect('ws://127.0.0.1:1', input.schema, { login() {} })
+const me = await world.own('A')
+try {`+body+`} finally { world.close() }`, map[string]any{"schema": schema, "frames": encoded}, output)
+}
+
+func TestValuesThatAFrameLeavesOutAreUnset(t *testing.T) {
+	none := fields.EmptyMap()
+	var got [][]int
+	scripted(t, map[string]wire.Frame{
+		"values": &wire.ClientValues{Alias: 1, Fields: none},
+		"enter":  &wire.ClientEnter{Alias: 1, DO: do.WellKnown(1), Version: do.Version{Inc: 1}, Owned: true, Fields: none},
+		"owner":  &wire.ClientEnterOwner{Alias: 1, DO: do.WellKnown(1), Version: do.Version{Inc: 1}, Fields: none},
+	}, `const got = []
+for (const name of ['values', 'own', 'enter', 'owner']) got.push(await say(name).then(() => [me.Seen, me.Once, me.Mine]))
+return got`, &got)
+	require.Equal(t, [][]int{{0, 0, 3}, {1, 2, 3}, {0, 0, 3}, {0, 0, 0}}, got)
+}
+
+func TestAnswerStaysInItsSession(t *testing.T) {
+	var got []string
+	scripted(t, map[string]wire.Frame{
+		"ask":   &wire.ClientCalled{Call: 1, Alias: 1, Field: 3, Args: []byte{1}},
+		"eject": &wire.ClientEject{Reason: wire.ReasonInternal},
+	}, `const asked = []
+world.on('A', { Ask: () => new Promise((resolve, reject) => asked.push({ resolve, reject })) })
+await say('ask')
+await say('ask')
+await say('eject')
+await world.own('A')
+await say('ask')
+asked[0].resolve('late result')
+asked[1].reject(new Error('late error'))
+asked[2].resolve('in time')
+while (!sent.join().includes('in time')) await turn()
+return sent.join().match(/late \w+|in time/g)`, &got)
+	require.Equal(t, []string{"in time"}, got)
+}
+
+func TestUnknownOutcomeIsNoRefusal(t *testing.T) {
+	var got string
+	scripted(t, map[string]wire.Frame{"reply": &wire.ClientReply{Call: 1, Code: wire.CodeUnknown}}, `const bought = me.Buy(1).catch(e => e.message)
+await turn()
+await say('reply')
+return await bought`, &got)
+	require.Equal(t, "No answer came, so the outcome is unknown (code 18).", got)
+}
