@@ -69,7 +69,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	one := map[bool]float64{true: 1}
 	count("routed_total", "Messages routed, from this process and from others.", stats.Director.Routed, nil)
-	count("routed_copies_total", "Copies of them delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)
+	count("routed_copies_total", "Copies of routed messages that were delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)
 	for _, p := range stats.Director.Participants {
 		participant := prometheus.Labels{"participant": p.Name}
 		gauge("inbox_messages", "Messages waiting in the inbox of a role.", float64(p.Inbox.Depth), participant)

@@ -167,7 +167,12 @@ namespace Otpd
         private double Reconcile()
         {
             double now = loop.Now;
-            if (version == body.Version || !Ours) return now;
+            if (!Ours && unused.Count > 0) // the server refuses a former owner's inputs
+            {
+                unused.Clear();
+                last = Used;
+            }
+            else if (version == body.Version) return now;
             version = body.Version;
             int ahead = (int)(last - Used);
             if (ahead < 0) last = Used; // the inputs of an earlier session or owner

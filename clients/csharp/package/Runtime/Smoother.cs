@@ -41,6 +41,7 @@ namespace Otpd
             int i = 0;
             while (i < samples.Count && samples[i].At < t) i++;
             if (i == samples.Count || i > 0 && samples[i].At > t) samples.Insert(i, (t, place));
+            else if (samples[samples.Count - 1].At == t) samples[i] = (t, place); // inputs that were held up are used at the same time
             if (samples.Count > MostSamples) samples.RemoveAt(0);
         }
 

@@ -159,7 +159,12 @@ func _blend(now: float) -> Array[OtpdStruct]:
 func _reconcile() -> float:
 	var now := _Clock.local()
 	var truth: OtpdStruct = _object._values[_body.name]
-	if truth == _truth or not _object.here or not _object.owned:
+	if not _object.here:
+		return now
+	if not _object.owned and not _unused.is_empty(): # the server refuses a former owner's inputs
+		_unused = []
+		_last = _number_of(truth)
+	elif truth == _truth:
 		return now
 	_truth = truth
 	var ahead := (_last - _number_of(truth)) & _NUMBERS

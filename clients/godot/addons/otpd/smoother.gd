@@ -38,6 +38,9 @@ func add(time: float, place: Variant) -> void:
 	_snapshot = false
 	var i := _times.bsearch(time)
 	if i < _times.size():
+		if _times[-1] == time: # inputs that were held up are used at the same time
+			_places[i] = place
+			_from = INF
 		if i == 0 or _times[i] == time:
 			return
 		_from = INF
