@@ -88,6 +88,11 @@ func TestLogOfHandlers(t *testing.T) {
 	}
 	const failed = `level=ERROR msg="ai: a handler failed, and its changes were rolled back" `
 	require.Regexp(t, failed+`handler=\S*TestLogOfHandlers\S* err="no gold"`, run(func(context.Context) error { return errors.New("no gold") }))
+	var scores map[string]int
+	score := func() { scores["ann"]++ }
+	const frame = `\S*TestLogOfHandlers\S* \([^)]*connect_test.go:\d+\)`
+	require.Regexp(t, `err="handler panicked: assignment to entry in nil map, in `+frame+`, called by `+frame+`"`,
+		run(func(context.Context) error { score(); return nil }))
 	require.Contains(t, run(func(context.Context) error { return wire.CodeAway.Err("") }), "level=WARN")
 	require.Empty(t, run(func(context.Context) error { return wire.CodeLinkLost.Err("") }), "the link is told of, once")
 	require.Regexp(t, failed+`handler=OnGenerate class=Thing do=\S+ err="no shop"`, run(func(context.Context) error {

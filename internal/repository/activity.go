@@ -264,7 +264,7 @@ func (a *Activity) invoke() (reply []byte, err error) {
 	defer func() {
 		p := recover()
 		if p != nil && !a.s.Config.Recover {
-			panic(panicked(p))
+			panic(fmt.Errorf("%w: %v\n%s", ErrPanic, p, debug.Stack()))
 		}
 		if p != nil {
 			reply, err = nil, panicked(p)
@@ -279,9 +279,6 @@ func (a *Activity) invoke() (reply []byte, err error) {
 	}
 	return a.Object.Behaviour.HandleThrough(ctx, a.Object.Instance, a.Field.Number, a.Arg, a.around())
 }
-
-// panicked makes an error of a recovered panic.
-func panicked(p any) error { return fmt.Errorf("%w: %v\n%s", ErrPanic, p, debug.Stack()) }
 
 // guarded runs a piece of the game's code that is no handler. Its panic is handled like a handler's.
 func (s *State) guarded(fn func() error) (err error) {
