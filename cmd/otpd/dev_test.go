@@ -205,8 +205,21 @@ func TestDevSurvivesMistakes(t *testing.T) {
 	p.editUntil(isLive, "game.go", "onwsend", "ownsend")
 	p.editUntil("previous version is running again", "main.go", "g.repo = repo", `g.repo = repo; if repo != nil { panic("at the start") }`)
 	stillPlays("panic: at the start")
-	p.editUntil(isLive, "main.go", `; if repo != nil { panic("at the start") }`, "")
+	const every = "repo.Every(time.Second, g.scatter)"
+	const panics = `; repo.Every(time.Second/30, func(context.Context) error { panic("at each step") })`
+	p.editUntil("An error above repeats", "main.go", `; if repo != nil { panic("at the start") }`, "", every, every+panics)
+	stillPlays("A handler panicked: at each step, in main.")
+	p.editUntil(isLive, "main.go", panics, "")
 	page.Until(overlay + ".hidden && me.here")
+
+	for mistake, shown := range map[string]string{"const = 1": "main.js:1: Uncaught SyntaxError", "import './no.js'": "cannot load main.js"} {
+		p.edit("page/main.js", "import { connect", mistake+"; import { connect")
+		page.Until(overlay + "?.textContent.includes('" + shown + "') && !" + overlay + ".hidden")
+		page.Eval(overlay+".click()", nil)
+		page.Until(overlay + ".hidden")
+		p.edit("page/main.js", mistake+"; ", "")
+		page.Until(overlay + "?.textContent === '' && (window.me = " + ownAvatar + ") && true")
+	}
 
 	var score int
 	page.Eval("me.Score", &score)

@@ -16,8 +16,9 @@ var overlay string
 
 // The sources of problems. Each has at most one at a time.
 const (
-	fromGame = "game"
-	fromVite = "vite"
+	fromGame    = "game"
+	fromHandler = "handler"
+	fromVite    = "vite"
 )
 
 // page serves the game's page from disk or from Vite, with overlay.js added.
@@ -56,7 +57,9 @@ func (p *page) setProblem(source, text string) { p.update(func() { p.problems[so
 func (p *page) state() (files http.Handler, version, problem string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	problem = strings.TrimSpace(p.problems[fromGame] + "\n\n" + p.problems[fromVite])
+	for _, source := range []string{fromGame, fromHandler, fromVite} {
+		problem = strings.TrimSpace(problem + "\n\n" + p.problems[source])
+	}
 	if !p.live || p.files == nil {
 		return nil, "", problem
 	}
@@ -87,7 +90,7 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		notice(out, "The game is not running yet. This page reloads when it is.")
 	}
 	if out.html {
-		fmt.Fprintf(w, "\n<script type=\"module\" src=\"/.otpd-dev/overlay.js?version=%s\"></script>\n", version)
+		fmt.Fprintf(w, "\n<script src=\"/.otpd-dev/overlay.js?version=%s\"></script>\n", version)
 	}
 }
 

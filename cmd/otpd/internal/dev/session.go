@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
-	"regexp"
 	"sync"
 	"time"
 
@@ -151,23 +149,9 @@ func (s *session) compiled(b *build) {
 func (s *session) start(b *build) {
 	join := "file:" + filepath.Join(dataDir, daemon.JoinFile)
 	args := append([]string{"--join", join, "--dev", "--log-format=text", "--log-level=" + s.gameLogLevel}, s.Args...)
-	out := s.Out
-	if s.gameLogLevel != "debug" {
-		out = withoutBusLog{out}
-	}
+	s.page.setProblem(fromHandler, "")
+	out := &gameLog{out: s.Out, page: s.page, debug: s.gameLogLevel == "debug", now: time.Now}
 	s.game, s.current, s.live = startChild(command(context.Background(), b.program, args...), out, " INF ready game="), b, false
-}
-
-// withoutBusLog takes whole lines, and drops those in which the game reports joining and leaving the bus. Each save would print three.
-type withoutBusLog struct{ io.Writer }
-
-var busLog = regexp.MustCompile(`^\S+ INF (node \w+|ai: rejoined the cluster) self=`)
-
-func (w withoutBusLog) Write(line []byte) (int, error) {
-	if busLog.Match(line) {
-		return len(line), nil
-	}
-	return w.Writer.Write(line)
 }
 
 func (s *session) joined(ctx context.Context) {
