@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"sync"
 	"text/tabwriter"
 	"time"
@@ -40,6 +41,9 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 		return fmt.Errorf("%d bots: want 1 to %d", cfg.Count, MaxBots)
 	}
 	sc, err := readScript(cfg.Script)
+	if _, notNumber := strconv.Atoi(cfg.Script); err != nil && notNumber == nil {
+		return fmt.Errorf("%w; for that many bots, use -n %s", err, cfg.Script)
+	}
 	if err != nil {
 		return err
 	}
@@ -50,6 +54,9 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	}
 	if cfg.Rate <= 0 {
 		cfg.Rate = 100
+	}
+	if !cfg.Again {
+		fmt.Fprintf(cfg.Out, "Running %s with %d bots. A summary follows when they end, or at Ctrl+C.\n", cfg.Script, cfg.Count)
 	}
 	var work sync.WaitGroup
 	for n := 1; n <= cfg.Count && ctx.Err() == nil; n++ {

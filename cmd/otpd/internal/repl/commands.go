@@ -236,8 +236,14 @@ func (s *session) list(_ context.Context, class string) error {
 	for _, o := range all {
 		s.print(s.describe(o))
 	}
-	if len(all) == 0 {
+	switch {
+	case len(all) > 0:
+	case s.handles > 0:
 		s.print("nothing is in view")
+	case s.isAI:
+		s.print("nothing is in view: no interest is open. Try open #1, with the id of your world")
+	default:
+		s.print("nothing is in view: no interest is open. Log in, then use follow or open")
 	}
 	return nil
 }

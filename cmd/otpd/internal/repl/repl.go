@@ -2,6 +2,7 @@ package repl
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,15 +127,28 @@ func awaitLine(ctx context.Context, read func() (string, error)) (string, error)
 	}
 }
 
-// interact runs commands from a terminal, with history and completion.
+// interact runs commands from a terminal.
 func (s *session) interact(ctx context.Context, in *os.File, out *output) error {
 	fd := int(in.Fd())
+	cooked, err := term.MakeRaw(fd)
+	if err != nil {
+		return err
+	}
+	err = s.prompt(ctx, in, out, func() (int, int, error) { return term.GetSize(fd) })
+	restored := term.Restore(fd, cooked)
+	out.print("") // the shell's prompt gets a line of its own
+	return cmp.Or(restored, err)
+}
+
+// prompt runs commands from a terminal in raw mode, with history and completion.
+func (s *session) prompt(ctx context.Context, in io.Reader, out *output, size func() (width, height int, err error)) error {
+	keys := &keyboard{keys: make(chan byte, typeAhead)}
 	screen := out.redirect(io.Discard)
 	defer out.redirect(screen)
 	t := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{in, screen}, "> ")
+	}{keys, screen}, "> ")
 	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
 		if key != '\t' {
 			return "", 0, false
@@ -147,18 +161,12 @@ func (s *session) interact(ctx context.Context, in *os.File, out *output) error 
 	}
 	out.redirect(t)
 	s.print("Connected. help lists the commands, classes the game's classes. Ctrl+D ends the session.")
+	go keys.listen(in, func() { s.print("Ctrl+D or quit ends the session.") })
 	for {
-		if width, height, err := term.GetSize(fd); err == nil && width > 0 {
+		if width, height, err := size(); err == nil && width > 0 {
 			_ = t.SetSize(width, height) // it only redraws
 		}
-		cooked, err := term.MakeRaw(fd) // only while it reads, so that Ctrl+C ends a command that waits
-		if err != nil {
-			return err
-		}
 		line, err := awaitLine(ctx, t.ReadLine)
-		if err := term.Restore(fd, cooked); err != nil {
-			return err
-		}
 		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil && !errors.Is(err, term.ErrPasteIndicator) {
@@ -166,11 +174,14 @@ func (s *session) interact(ctx context.Context, in *os.File, out *output) error 
 		}
 		st, err := parseStep(line)
 		if err == nil && st.verb != "" {
-			err = s.do(ctx, &st)
+			err = keys.interruptible(ctx, func(ctx context.Context) error { return s.do(ctx, &st) })
 		}
-		if errors.Is(err, errQuit) || errors.Is(err, errEnded) || ctx.Err() != nil {
+		switch {
+		case errors.Is(err, errQuit) || errors.Is(err, errEnded) || ctx.Err() != nil:
 			return err
-		} else if err != nil {
+		case errors.Is(err, context.Canceled):
+			s.print("interrupted")
+		case err != nil:
 			s.print("error: " + err.Error())
 		}
 	}

@@ -3,6 +3,7 @@ package repl
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,6 +43,8 @@ type (
 		Pay   do.Call[int64, int64] `do:"ownsend"`
 		Stick do.Input[Stick]       `do:"rate=50"`
 		Body  Body                  `do:"required,broadcast,predicted"`
+
+		Height float32 `do:"ram,as=int16,scale=100"`
 	}
 	Entered struct {
 		ID    do.ID
@@ -142,7 +145,7 @@ const login = "call Gate.Enter \"ann\"\nown Runner as me\n"
 
 func TestPlayer(t *testing.T) {
 	w := newWorld(t)
-	out, err := w.run(Config{}, "\ufeff# as Notepad saves it\r\ntimeout 1m\r\n"+login+`
+	out, err := w.run(Config{}, "\ufeff# as Notepad saves it\r\ntimeout 1m\r\nlist\n"+login+`
 		expect me.Name $result.Names.0
 		open #2 1
 		find Runner as other
@@ -170,6 +173,7 @@ func TestPlayer(t *testing.T) {
 	for _, want := range []string{
 		`"statue \u001b[2J\u202e$result"`, "8\n6\n4\nerror: too poor (code 11)\n", `me.Body {"X":3,"Input":7}`,
 		"Runner #3 at #2/1 as other\n", "at #2/5 as me (yours)\n", "call  Pay int -> int", `set   Body {"X":int,"Input":int}`,
+		`input Stick {"X":int} `, `set   Height float`, "no interest is open",
 	} {
 		require.Contains(t, strings.ReplaceAll(out, "bigint", "int"), want)
 	}
@@ -262,12 +266,54 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
+func TestCtrlCKeepsTheSession(t *testing.T) {
+	w := newWorld(t)
+	classes, err := w.server().schema(t.Context())
+	require.NoError(t, err)
+	c, err := w.server().dial(t.Context())
+	require.NoError(t, err)
+	in, typed := io.Pipe()
+	defer typed.Close()
+	screen, err := os.Create(w.file(""))
+	require.NoError(t, err)
+	defer screen.Close()
+	out := &output{w: screen}
+	s := newSession(c, classes, out.print)
+	defer s.close()
+	done := make(chan error, 1)
+	go func() { done <- s.prompt(t.Context(), in, out, func() (int, int, error) { return 80, 24, nil }) }()
+	press := func(keys string) { _, _ = io.WriteString(typed, keys) }
+	until := func(shown, repeatedKeys string) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			press(repeatedKeys)
+			text, _ := os.ReadFile(screen.Name())
+			return strings.Contains(string(text), shown)
+		}, time.Minute, 10*time.Millisecond, shown)
+	}
+
+	press("half a line\x1b[D\x03timeout 1m\r" + strings.ReplaceAll(login, "\n", "\r") + "sleep 1h\r")
+	until("> sleep 1h", "")
+	until("interrupted", "\x03")
+	press("call me.P\t3\r")
+	until("\n7\r", "")
+	press("\x1b[A\r")
+	until("\n4\r", "")
+	press("\x04")
+	require.NoError(t, <-done)
+	text, err := os.ReadFile(screen.Name())
+	require.NoError(t, err)
+	require.NotContains(t, string(text), "error")
+}
+
 func TestBots(t *testing.T) {
 	w := newWorld(t)
 	var out strings.Builder
 	cfg := BotsConfig{Addr: w.Addr(), TLS: w.server().TLS, Count: 12, Rate: 1000, Out: &out}
 	cfg.Script = w.file("timeout 1m\ncall Gate.Enter \"bot$n\"\nown Runner as me\nexpect me.Name \"bot$n\"\ncall me.Pay $n\ntry call me.Pay 99\n")
 	require.EqualError(t, Bots(t.Context(), cfg), "2 of 12 bots failed")
+	require.Contains(t, out.String(), "with 12 bots")
+	require.ErrorContains(t, Bots(t.Context(), BotsConfig{Script: "50", Count: 10}), "use -n 50")
 	require.EqualValues(t, 12, w.gate.entered.Load(), "the one that was limited has tried again")
 	require.Equal(t, 1, strings.Count(out.String(), "s.otpd:5: call: too poor"), out.String())
 	require.Regexp(t, `\n5 +12 +2 +[\d.]+ +[\d.]+ +call me.Pay\n`, out.String())

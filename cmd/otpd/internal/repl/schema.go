@@ -83,7 +83,12 @@ func (f *field) command() string {
 }
 
 func (f *field) String() string {
-	text := fmt.Sprintf("%-5s %s %s", f.command(), f.Name, f.Type)
+	value := f.Type
+	var sent struct{ Inputs struct{ Of *valueType } }
+	if f.Input > 0 && json.Unmarshal(f.Type.Of, &sent) == nil {
+		value = sent.Inputs.Of // the command takes one input, and numbers them itself
+	}
+	text := fmt.Sprintf("%-5s %s %s", f.command(), f.Name, value)
 	if f.Reply != nil {
 		text += " -> " + f.Reply.String()
 	}
@@ -113,6 +118,8 @@ func (t *valueType) String() string {
 			members = append(members, fmt.Sprintf("%q:%s", name, &member))
 		}
 		return "{" + strings.Join(members, ",") + "}"
+	case t.Is == "packed":
+		return "float"
 	case json.Unmarshal(t.Of, &elem) != nil:
 		return t.Is
 	case t.Is == "map":
