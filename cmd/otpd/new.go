@@ -28,6 +28,10 @@ func (c newCmd) Run(out io.Writer, notices noticeWriter) error {
 	if strings.ContainsAny(dir, " &()';") {
 		dir = `"` + dir + `"`
 	}
-	_, err = fmt.Fprintf(out, "Created %s from the template %s. To play it:\n\n    cd %[1]s\n    otpd dev\n", dir, c.Template)
+	cd := "    cd " + dir + "\n"
+	if dir == "." {
+		dir, cd = "a game in this folder", ""
+	}
+	_, err = fmt.Fprintf(out, "Created %s from the template %s. To play it:\n\n%s    otpd dev\n", dir, c.Template, cd)
 	return err
 }

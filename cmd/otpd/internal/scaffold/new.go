@@ -48,6 +48,9 @@ func New(ctx context.Context, cfg Config) (dir string, err error) {
 	if err := checkModulePath(ctx, modulePath); err != nil {
 		return "", err
 	}
+	if err := checkProgramName(gameName(modulePath), files); err != nil {
+		return "", err
+	}
 	if err := checkEmpty(dir); err != nil {
 		return "", err
 	}
@@ -105,6 +108,20 @@ func checkModulePath(ctx context.Context, name string) error {
 	reserved := []string{"all", "std", "tool", "toolchain", "work", "main", "C", otpdModule}
 	if info, err := os.Stat(filepath.Join(root, "src", name)); err == nil && info.IsDir() || slices.Contains(reserved, name) {
 		return fmt.Errorf("the name %q is reserved in Go: choose another one", name)
+	}
+	return nil
+}
+
+// checkProgramName refuses the name of something else in the game's folder. The go command could not write the program, and .gitignore
+// would hide source files from git.
+func checkProgramName(name string, files map[string][]byte) error {
+	taken := []string{"gen", "otpd-data"}
+	for file := range files {
+		first, _, _ := strings.Cut(file, "/")
+		taken = append(taken, first)
+	}
+	if slices.ContainsFunc(taken, func(t string) bool { return strings.EqualFold(t, name) }) {
+		return fmt.Errorf("the game's program cannot be named %q, because the game has a folder or file of that name: choose another one", name)
 	}
 	return nil
 }

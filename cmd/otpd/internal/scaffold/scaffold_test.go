@@ -74,6 +74,7 @@ func TestRefusalsLeaveNothingBehind(t *testing.T) {
 	for name, why := range map[string]string{
 		"": "the name is empty", "my game": "cannot be the name of a Go module", "spiel/größe": "cannot be the name", "_x": "cannot be the name",
 		"math": "reserved in Go", "all": "reserved in Go", "full": "not empty (it contains notes.txt)", "file": "not a directory",
+		"page": "has a folder or file of that name", "example.com/ann/gen": "has a folder or file of that name",
 	} {
 		refuses(t.Context(), Config{Name: name, Template: "world", Checkout: from.dir}, why)
 	}
