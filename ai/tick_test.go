@@ -156,7 +156,7 @@ func TestTicksDoNotFallBehind(t *testing.T) {
 		for _, x := range seen {
 			require.EqualValues(t, 4000-30, x.Age)
 		}
-		require.Contains(t, w.game.Metrics(), ai.Metric{Name: "otpd_ai_ticks_total", Help: "Ticks of game loops that have run.", Counter: true, Value: 400})
+		require.Contains(t, w.game.Metrics(), ai.Metric{Name: "otpd_ai_ticks_total", Help: "Game loop ticks that have run.", Counter: true, Value: 400})
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
@@ -43,7 +44,8 @@ func Start(r *ai.Repository) error {
 	if err != nil {
 		return fmt.Errorf("tracing: %w", err)
 	}
-	provider := sdk.NewTracerProvider(sdk.WithBatcher(exporter))
+	// With a resource the SDK reads OTEL_SERVICE_NAME now. Without one it keeps what it read first in this process.
+	provider := sdk.NewTracerProvider(sdk.WithResource(resource.Default()), sdk.WithBatcher(exporter))
 	otel.SetTracerProvider(provider)
 	Use(r, provider)
 	r.OnStop(func(ctx context.Context) error {

@@ -60,6 +60,6 @@ func TestLogOfARestart(t *testing.T) {
 	}
 	require.NotContains(t, game.errs.String(), " ERROR ")
 	require.NotContains(t, clock.String(), "level=ERROR")
-	require.Equal(t, 2, strings.Count(clock.String(), "level=WARN"), "one for each restart:\n%s", &clock)
-	require.Equal(t, 2, strings.Count(game.errs.String(), " WARN "), "one for each restart:\n%s", &game.errs)
+	require.Equal(t, 1, strings.Count(clock.String(), "level=WARN"), "only for the kill:\n%s", &clock)
+	require.Equal(t, 1, strings.Count(game.errs.String(), " WARN "), "only for the kill:\n%s", &game.errs)
 }

@@ -208,6 +208,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.startAgents(); err != nil {
 		return d, err
 	}
+	if err := d.awaitAgents(ctx); err != nil {
+		return d, err
+	}
 	if cfg.Admin != "" {
 		if d.admin, err = startAdmin(d, cfg.Admin); err != nil {
 			return d, err

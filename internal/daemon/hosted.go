@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -49,4 +50,25 @@ func (d *Daemon) startGame(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// awaitAgents waits until the agents have the schema of a game that is ready, and so let players in.
+func (d *Daemon) awaitAgents(ctx context.Context) error {
+	if d.game.Run == nil || d.cluster != nil {
+		return nil
+	}
+	look := time.NewTicker(time.Millisecond)
+	defer look.Stop()
+	for _, a := range d.agents {
+		for !a.Ready() || a.Schema() == nil {
+			select {
+			case <-look.C:
+			case err := <-d.failed:
+				return err
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
 }

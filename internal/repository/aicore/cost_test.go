@@ -200,11 +200,12 @@ func TestFindAllCostsByItsResults(t *testing.T) {
 			require.Equal(t, do.WellKnown(uint64(898+i)), l.ID())
 		}
 		require.Len(t, repository.FindAll[coretest.Avatar](&x.a.State), n)
-		return allocated(func() {
+		find := func() {
 			for range 100 {
 				repository.FindAll[Lantern](&x.a.State)
 			}
-		})
+		}
+		return min(allocated(find), allocated(find), allocated(find)) // other goroutines of the process count, too
 	}
 	require.Less(t, cost(1000), 2*cost(100))
 }

@@ -43,7 +43,9 @@ func TestServerIsFilled(t *testing.T) {
 	s, err := serveDaemon(t.Context(), ServerConfig{Core: -1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
-	before := s.objects()
+	truth, err := s.daemon.Truth(t.Context()) // the counters may be a batch behind
+	require.NoError(t, err)
+	before := uint64(len(truth))
 	var f Filled
 	require.NoError(t, post(t.Context(), s.Info().Control, "/fill?objects=500&zone=7&zones=3", &f))
 	require.Eventually(t, func() bool { return s.objects() == before+500 }, 20*time.Second, 5*time.Millisecond)
