@@ -44,8 +44,11 @@ func Start(r *ai.Repository) error {
 	if err != nil {
 		return fmt.Errorf("tracing: %w", err)
 	}
-	// With a resource the SDK reads OTEL_SERVICE_NAME now. Without one it keeps what it read first in this process.
-	provider := sdk.NewTracerProvider(sdk.WithResource(resource.Default()), sdk.WithBatcher(exporter))
+	service, err := resource.Merge(resource.Default(), resource.Environment()) // the default has the variables as they were at its first use
+	if err != nil {
+		return fmt.Errorf("tracing: %w", err)
+	}
+	provider := sdk.NewTracerProvider(sdk.WithResource(service), sdk.WithBatcher(exporter))
 	otel.SetTracerProvider(provider)
 	Use(r, provider)
 	r.OnStop(func(ctx context.Context) error {
