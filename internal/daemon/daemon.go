@@ -327,7 +327,12 @@ func (d *Daemon) stop(reason error) error {
 	d.world.save()
 	if d.node != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		errs = append(errs, d.node.Close(ctx))
+		// Everything is saved or handed over by now. A process that was connected by way of another ending daemon cannot answer.
+		if err := d.node.Close(ctx); errors.Is(err, context.DeadlineExceeded) {
+			d.log.Warn("some processes have not acknowledged this daemon's last messages", "err", err)
+		} else {
+			errs = append(errs, err)
+		}
 		cancel()
 	}
 	if d.cluster != nil { // not before: as long as it is on the bus, it may claim the registry
