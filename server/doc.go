@@ -15,5 +15,5 @@
 //
 // In a cluster, one daemon at a time runs the game. The others serve players and wait for its role.
 //
-// This package links the NATS server and both database drivers. A program that only ever joins is half the size with ai.Connect.
+// This package links the NATS server and both database drivers. A program that only ever joins can avoid them with ai.Connect.
 package server
