@@ -59,6 +59,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 // apply does the steps of a checked bundle. What it sets of written, which may be nil, is in the database already.
 func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *wire.Outbox) {
 	s := bs.state
+	s.handles(m.From, b)
 	writers := bs.writers[:0]
 	about := s.objects[b.DO]
 	calls, passes := s.calls.take(b.Ops), passing(b.Ops)

@@ -105,6 +105,9 @@ func (s *State) keep(f *do.Field, v []byte, values [][]byte) {
 // watchers of its location, and children that existed before it. from is the channel that created or activated the object (rule
 // 137).
 func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *wire.Outbox) {
+	if s.observer != nil {
+		s.observer.Add(Object{o}, at, from)
+	}
 	o.ai, o.explicit = ai, !ai.IsZero()
 	if !s.sleepers.woken(o) {
 		s.lives++

@@ -34,6 +34,9 @@ type removal struct {
 // the same way (rule 75). Deleted also goes to the children's channel, because an interest below the object has to close even if
 // the session does not see the object itself (rule 123). States ignore it there.
 func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox) {
+	if s.observer != nil {
+		s.observer.Remove(Object{o}, from)
+	}
 	at := o.location()
 	if how.tellParent {
 		if parent := o.place.foreignParent(); !parent.IsZero() {

@@ -277,6 +277,9 @@ func (d *dormant) done(r request, out *wire.Outbox) {
 
 // written is called when a write was done.
 func (d *dormant) written(row uint64, out *wire.Outbox) {
+	if d.state.observer != nil {
+		d.observeWrite()
+	}
 	d.row = row
 	d.fields = fields.Merge(d.fields, d.write.Fields)
 	for _, n := range d.write.Delete {

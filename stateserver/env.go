@@ -20,6 +20,7 @@ type env struct {
 	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
 	changed  *changes                // what a successor has to hear of; nil: there is none
 	deposed  bool                    // the partitions have a newer owner: see depose
+	observer Observer                // nil: none
 	channels []do.Channel            // slab of recipients for messages to several audiences
 	relieve  func()                  // sends what is in the outbox, in the middle of a Step that sends very much; nil: that waits for its end
 }

@@ -144,6 +144,9 @@ func (fs *fieldSets) refuseSet(m *wire.Message, b *wire.SetFields, o *object, co
 // (rules 49, 54, 63). The sender of the Update is the writer (rule 59). The Update shares the memory of the set, and the object
 // stores a copy. If write is true, db fields are also written to the database.
 func (fs *fieldSets) apply(o *object, set fields.Map, c checked, writer do.Channel, write bool, out *wire.Outbox) {
+	if fs.observer != nil {
+		fs.observer.Set(Object{o}, set, writer)
+	}
 	w := o.row()
 	if !write || !c.any.Has(fields.DB) {
 		w = nil
@@ -331,6 +334,9 @@ func unsetting(class *class, numbers iter.Seq[fields.Number]) (set fields.Map, c
 
 // unset applies the result of unsetting and sends the Update. write is as in apply.
 func (fs *fieldSets) unset(o *object, set fields.Map, c checked, writer do.Channel, write bool, out *wire.Outbox) {
+	if fs.observer != nil {
+		fs.observer.Set(Object{o}, set, writer)
+	}
 	w := o.row()
 	if !write {
 		w = nil

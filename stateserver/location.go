@@ -36,6 +36,9 @@ func (s *State) move(o *object, to do.Location, passing bool, from do.Channel, o
 	if to == old {
 		return
 	}
+	if s.observer != nil {
+		s.observer.Move(Object{o}, to, from)
+	}
 	left, at := o.place, o.at
 	o.place, o.entered = nil, false
 	if !to.IsZero() {

@@ -26,6 +26,9 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 		return s.fail(r, wire.CodeGone, "autodelete is deleting it", out)
 	}
 	if old := o.owner(); old != b.Owner {
+		if s.observer != nil {
+			s.observer.Give(Object{o}, b.Owner, m.From)
+		}
 		o.setOwner(b.Owner)
 		s.told(o)
 		out.SendTo(old, m.From, &wire.ChangingOwner{DO: o.id, Version: o.version(), New: b.Owner, Old: old})

@@ -342,6 +342,7 @@ func (ps *participant) answer(m *wire.Message, done *wire.DecisionDone, out *wir
 
 // commit does a part and releases its objects. rows has the versions of the rows that the database has written, as far as they are known.
 func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wire.DecisionDone {
+	ps.handles(p.Writer, &p.Bundle)
 	if p.Recorded {
 		for i := range p.Writes {
 			ps.rows.wrote(p.Writes[i].DO, 0)
@@ -404,6 +405,9 @@ func (ps *participant) applyPart(part *wire.DBPart, writer do.Channel, out *wire
 	c, code, _ := ps.sets.check(o.class, part.Fields)
 	if code != wire.CodeOK {
 		return
+	}
+	if ps.observer != nil {
+		ps.observer.Set(Object{o}, part.Fields, writer)
 	}
 	for i := range c.found {
 		ps.sets.store(o, nil, c.found[i].field, c.found[i].value)

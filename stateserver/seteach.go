@@ -31,6 +31,7 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 		alone := set.Alone(m.From)
 		if s.mine(set.DO) {
 			_ = s.step(&alone, out)
+			s.handles(m.From, b)
 		} else {
 			_ = s.fail(requestOf(&alone), wire.CodeMalformed, "the object belongs to another state server", out)
 		}

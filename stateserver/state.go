@@ -143,6 +143,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	if s.deposed {
 		return s.refuseAll(&m, out)
 	}
+	if s.observer != nil {
+		s.observer.Begin(m, out)
+	}
 	err := s.step(&m, out)
 	s.goOn(out)
 	if len(s.rewrite.left) > 0 && !s.deposed {
@@ -150,6 +153,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	}
 	s.rows.flush(out)
 	s.fresh = nil
+	if s.observer != nil {
+		s.observer.End()
+	}
 	return err
 }
 
@@ -175,6 +181,7 @@ func (s *State) step(m *wire.Message, out *wire.Outbox) error {
 
 // dispatch handles a message that need not wait.
 func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
+	s.handles(m.From, m.Body)
 	switch b := m.Body.(type) {
 	// Fields.
 	case *wire.SetFields:

@@ -52,6 +52,7 @@ func (us *uniques) ask(p *block, out *wire.Outbox) {
 // accepted applies the held message. Its objects may have been deleted with a parent or an AI.
 func (us *uniques) accepted(p *block, row uint64, out *wire.Outbox) {
 	h, m := p.held, &p.held.message
+	us.handles(m.From, m.Body)
 	h.object.row().row = row
 	us.note(h.object.id)
 	switch b := m.Body.(type) {

@@ -1,0 +1,142 @@
+package stateserver
+
+import (
+	"iter"
+	"maps"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// Observer is told what a State does, for the tools of operators. Its methods are called inside Step. They may read the State, must
+// change nothing, and must copy the bytes that they keep. What a State takes over from another one is not reported.
+//
+// by is the sender of the request that has caused a change.
+type Observer interface {
+	// Begin is called at the start of a Step, and End at its end.
+	Begin(m wire.Message, out *wire.Outbox)
+	End()
+	// Handle is called when the State turns to a request, which may have waited since an earlier Step. What follows is its effect.
+	Handle(by do.Channel, request wire.Body)
+
+	// Set is called before checked values are stored, and for events. A nil value removes a field.
+	Set(o Object, set fields.Map, by do.Channel)
+	// Move is called before an object moves.
+	Move(o Object, to do.Location, by do.Channel)
+	// Give is called before an object gets another owner.
+	Give(o Object, owner, by do.Channel)
+	// Add is called before a new or activated object gets its location.
+	Add(o Object, at do.Location, by do.Channel)
+	// Remove is called before an object leaves memory.
+	Remove(o Object, by do.Channel)
+}
+
+// Observe replaces the State's observer; nil removes it. It may only be called between two Steps.
+func (s *State) Observe(o Observer) { s.observer = o }
+
+// Now returns the time of the last Tick, in Unix nanoseconds.
+func (s *State) Now() int64 { return s.now }
+
+// Class returns the class with a number, or nil if the State's schema does not have it.
+func (s *State) Class(number uint32) *do.Class {
+	if k := s.class(number); k != nil {
+		return k.Class
+	}
+	return nil
+}
+
+// handles tells the observer which request the next changes are for.
+func (e *env) handles(by do.Channel, request wire.Body) {
+	if e.observer != nil {
+		e.observer.Handle(by, request)
+	}
+}
+
+// Object is a read-only view of an object. It may only be used on the State's goroutine.
+type Object struct{ o *object }
+
+// ID returns the object's id.
+func (o Object) ID() do.ID { return o.o.id }
+
+// Class returns the object's class.
+func (o Object) Class() *do.Class { return o.o.class.Class }
+
+// Location returns where the object is.
+func (o Object) Location() do.Location { return o.o.location() }
+
+// AI returns the channel of the object's AI, or the zero Channel.
+func (o Object) AI() do.Channel { return o.o.ai }
+
+// Owner returns the channel of the object's owner, or the zero Channel.
+func (o Object) Owner() do.Channel { return o.o.owner() }
+
+// HasRow reports whether the object has a row in the database.
+func (o Object) HasRow() bool { return o.o.row() != nil }
+
+// Value returns the value of a field of the object's class, or nil if it has none in memory. The next Step may overwrite it.
+func (o Object) Value(f *do.Field) []byte {
+	if f == nil || !f.Stored() {
+		return nil
+	}
+	return o.o.value(f.Slot)
+}
+
+// Object returns an object that is in memory.
+func (s *State) Object(id do.ID) (o Object, ok bool) {
+	o.o = s.objects[id]
+	return o, o.o != nil
+}
+
+// Objects returns all objects in memory, in no particular order. The iteration may pause for Steps, by iter.Pull. It then has each object
+// that was there all the time exactly once.
+func (s *State) Objects() iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		for o := range maps.Values(s.objects) {
+			if !yield(Object{o}) {
+				return
+			}
+		}
+	}
+}
+
+// Children is like Objects, for the children of a parent that are in this State.
+func (s *State) Children(parent do.ID) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		f := s.families[parent]
+		if f == nil {
+			return
+		}
+		all := make([]*object, 0, f.members) // a copy, because moves reorder the members
+		for _, p := range f.places {
+			all = append(all, p.members...)
+		}
+		for _, o := range all {
+			if s.objects[o.id] == o && o.location().Parent == parent && !yield(Object{o}) {
+				return
+			}
+		}
+	}
+}
+
+// HasChildren reports whether an object of this State has children, here or in other States.
+func (s *State) HasChildren(id do.ID) bool { return s.families[id] != nil }
+
+// observeWrite tells the observer of the write that a row has just accepted, before the dormant has it.
+func (d *dormant) observeWrite() {
+	values := make([][]byte, len(d.class.stored))
+	for slot, f := range d.class.stored {
+		values[slot] = d.value(f.Field)
+	}
+	set := d.write.Fields
+	for _, n := range d.write.Delete {
+		v := d.class.Field(n).Default
+		if v == nil {
+			v = removed
+		}
+		set = fields.Merge(set, fields.MapOf(fields.Pair{Number: n, Value: v}))
+	}
+	m := &d.block.served.Message
+	d.state.observer.Handle(m.From, m.Body)
+	d.state.observer.Set(Object{&object{id: d.block.ids[0], class: d.class, values: packValues(values)}}, set, m.From)
+}
