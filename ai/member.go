@@ -1,6 +1,9 @@
 package ai
 
 import (
+	"strings"
+
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
@@ -23,4 +26,15 @@ func (r *Repository) join() {
 	}
 	p := r.director.Join(r.name)
 	r.member = participant{p}
+	p.Route([]wire.Message{{
+		To: []do.Channel{do.Control(do.RoleDirector)}, From: r.core.Channel(), Body: &wire.AddChannels{Channels: []do.Channel{wire.HealthChannel()}},
+	}})
+}
+
+// tellHealth answers an AskHealth.
+func (r *Repository) tellHealth(to do.Channel, now int64) {
+	r.core.Advance(now)
+	h := r.core.Health()
+	h.Name = strings.ToValidUTF8(r.name, "?")
+	r.member.Route([]wire.Message{{To: []do.Channel{to}, From: r.core.Channel(), Body: h}})
 }

@@ -202,6 +202,8 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		Flush: r.flush, Pull: r.pull, Wake: r.wake, Ended: r.ended, Host: host,
 	}
 	if host == nil {
+		began := time.Now()
+		core.Stopwatch = func() time.Duration { return time.Since(began) }
 		shell.Held = func() bool { return r.director.Held(r.core.Channel()) }
 		shell.Credit = func() <-chan struct{} { return r.director.CreditFor(r.core.Channel()) }
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }
@@ -335,6 +337,10 @@ func (r *Repository) pull() {
 	}
 	now := r.loop.Now()
 	for i := range r.batch {
+		if _, ok := r.batch[i].Body.(*wire.AskHealth); ok && r.member != nil {
+			r.tellHealth(r.batch[i].From, now)
+			continue
+		}
 		r.core.Step(r.batch[i], now)
 	}
 	if len(r.batch) > 0 {

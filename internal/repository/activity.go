@@ -268,6 +268,7 @@ func (a *Activity) invoke() (reply []byte, err error) {
 		}
 		if p != nil {
 			reply, err = nil, panicked(p)
+			a.s.health.panics++
 		}
 	}()
 	ctx := handlerContext{a}
@@ -286,6 +287,7 @@ func (s *State) guarded(fn func() error) (err error) {
 		defer func() {
 			if p := recover(); p != nil {
 				err = panicked(p)
+				s.health.panics++
 			}
 		}()
 	}

@@ -24,6 +24,7 @@ const maxIdle = 4096
 // scheduler has the queue of what can run now, the coroutines, and the handlers that wait.
 type scheduler struct {
 	timers   *Timers
+	health   *health
 	cancels  []*Waiter // whose context can be cancelled; checked on each tick
 	ready    []Runnable
 	idle     []*coroutine
@@ -94,7 +95,7 @@ func (d *scheduler) enter(c *coroutine) {
 		d.current = nil
 		d.running.Store(0)
 	}()
-	c.next()
+	d.health.run(c)
 	if c.Run == nil && !c.dead {
 		if d.Closed.Load() || len(d.idle) >= maxIdle {
 			c.dead = true

@@ -42,7 +42,7 @@ func LogAttrs(err error) []any {
 }
 
 // failed makes the HandlerError of an activity.
-func (a *Activity) failed(err error) error {
+func (a *Activity) failed(err error) *HandlerError {
 	e := &HandlerError{Handler: a.handlerName(), Err: err}
 	if a.Object != nil {
 		e.Class, e.DO = a.Object.Class.Name(), a.Object.ID

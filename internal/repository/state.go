@@ -36,6 +36,8 @@ type Config struct {
 	Heard func(h Heard)
 	// Now is the loop's clock. With it, deadlines of contexts from elsewhere are converted. nil: they are used as they are.
 	Now func() int64
+	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none are found.
+	Stopwatch func() time.Duration
 }
 
 // State is a repository without I/O: its objects, the requests that it has sent, and the game's handlers. It reads no clock
@@ -72,6 +74,7 @@ type State struct {
 	strays        strays
 
 	TickCounts TickCounts
+	health     health
 
 	// What was sent.
 	Requests   requests
@@ -120,6 +123,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Arrivals = make(map[do.ID]*Waitlist)
 	s.Scheduler.Waiting = make(map[*coroutine]struct{})
 	s.Scheduler.dev = cfg.Dev
+	s.health.s, s.Scheduler.health = s, &s.health
 	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
 	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler
 }
@@ -128,7 +132,10 @@ func (s *State) Setup(cfg Config, p port) {
 func (s *State) Schema() *do.Schema { return s.ClusterSchema }
 
 // Report passes on an error that nobody waits for.
-func (s *State) Report(err error) { s.Config.Report(err) }
+func (s *State) Report(err error) {
+	s.health.reported(err)
+	s.Config.Report(err)
+}
 
 // RunDue fires timers, and runs what they caused.
 func (s *State) RunDue() {
