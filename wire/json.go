@@ -199,7 +199,7 @@ func (j *JSON) appendFrame(dst []byte, f Frame) []byte {
 func (j *JSON) appendCalled(dst []byte, f *ClientCalled) []byte {
 	if o := j.aliases[f.Alias]; o != nil && j.class(o.class) != nil {
 		if field := j.class(o.class).Field(f.Field); field != nil && field.Type != nil { // nobody calls a molecular
-			m := jsonMessage{Method: o.id.String() + "." + field.Name, ID: strconv.AppendUint(nil, uint64(f.Call), 10), Message: json.RawMessage(appendJSON(nil, field.Type, f.Args))}
+			m := jsonMessage{Method: o.id.String() + "." + field.Name, ID: strconv.AppendUint(nil, uint64(f.Call), 10), Message: json.RawMessage(AppendValueJSON(nil, field.Type, f.Args))}
 			return m.append(dst)
 		}
 	}
@@ -249,7 +249,7 @@ func (w *jsonWriter) name(name string) {
 func (w *jsonWriter) text(name, text string) {
 	if text != "" {
 		w.name(name)
-		w.out = appendJSON(w.out, textJSON, fields.AppendString(nil, text))
+		w.out = AppendValueJSON(w.out, textJSON, fields.AppendString(nil, text))
 	}
 }
 
@@ -295,7 +295,7 @@ func (w *jsonWriter) member(name string, value any) {
 		w.fields(name, v)
 	case rawValue:
 		if w.request.reply != nil && w.failed.Code == CodeOK {
-			w.result = appendJSON(nil, w.request.reply, v)
+			w.result = AppendValueJSON(nil, w.request.reply, v)
 		}
 	case string:
 		if name == "text" && w.failed.Code != CodeOK {
@@ -305,7 +305,7 @@ func (w *jsonWriter) member(name string, value any) {
 		}
 	case int64:
 		w.name(name)
-		w.out = appendJSON(w.out, intJSON, fields.AppendInt(nil, v))
+		w.out = AppendValueJSON(w.out, intJSON, fields.AppendInt(nil, v))
 	default:
 		w.number(name, value)
 	}
@@ -343,7 +343,7 @@ func (w *jsonWriter) fields(name string, m fields.Map) {
 	for it := m.Iter(); it.Next(); {
 		if f := w.class.Field(it.Number()); f != nil {
 			w.name(f.Name)
-			w.out = appendFieldJSON(w.out, f, it.Value())
+			w.out = AppendFieldJSON(w.out, f, it.Value())
 		}
 	}
 	w.out = append(w.out, '}')

@@ -264,7 +264,7 @@ func TestValuesSurviveJSON(t *testing.T) {
 			Pos:    packedPos{float32(rapid.Int16().Draw(t, "X")) / 10, float64(rapid.Int32().Draw(t, "Y")) / 1000},
 		}
 		encoded := codec.Append(nil, unsafe.Pointer(&v))
-		text := appendJSON(nil, typ, encoded)
+		text := AppendValueJSON(nil, typ, encoded)
 		var parsed any
 		require.NoError(t, fields.ParseJSON(text, &parsed), "%s", text)
 		again, err := parseJSON(typ, parsed)

@@ -58,7 +58,7 @@ func (j *JSON) parse(m *jsonMessage) ([]byte, error) {
 	if f.OwnerAnswers() {
 		return answerCall(m, f)
 	}
-	value, err := parseFieldJSON(f, m.Message)
+	value, err := ParseFieldJSON(f, m.Message)
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +263,7 @@ func (r *jsonReader) fields(v any) ([]byte, error) {
 		if f.Kind == do.FieldCall {
 			return nil, fmt.Errorf("%s is a call: use the method OBJECT.%[1]s", name)
 		}
-		value, err := parseFieldJSON(f, v)
+		value, err := ParseFieldJSON(f, v)
 		if err != nil {
 			return nil, err
 		}

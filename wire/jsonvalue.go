@@ -100,8 +100,8 @@ func plainType(member any) *fields.Type {
 	return t
 }
 
-// appendJSON appends a value of t, or null if it is none.
-func appendJSON(dst []byte, t *fields.Type, value []byte) []byte {
+// AppendValueJSON appends an encoded value of t as JSON clients get it, or null if it is none.
+func AppendValueJSON(dst []byte, t *fields.Type, value []byte) []byte {
 	if t.Bare().Check(value) != nil {
 		return append(dst, "null"...)
 	}
@@ -109,10 +109,10 @@ func appendJSON(dst []byte, t *fields.Type, value []byte) []byte {
 	return dst
 }
 
-// appendFieldJSON appends the value of a field. That of a molecular is an object of its parts.
-func appendFieldJSON(dst []byte, f *do.Field, value []byte) []byte {
+// AppendFieldJSON is AppendValueJSON for the value or argument of a field. That of a molecular is an object of its parts.
+func AppendFieldJSON(dst []byte, f *do.Field, value []byte) []byte {
 	if f.Kind != do.FieldMolecular {
-		return appendJSON(dst, f.Type, value)
+		return AppendValueJSON(dst, f.Type, value)
 	}
 	if f.CheckForm(value) != nil {
 		return append(dst, "null"...)
@@ -120,13 +120,14 @@ func appendFieldJSON(dst []byte, f *do.Field, value []byte) []byte {
 	sep := byte('{')
 	_ = f.Split(value, func(part *do.Field, v []byte) { // it was checked
 		dst = append(strconv.AppendQuote(append(dst, sep), part.Name), ':')
-		dst, sep = appendJSON(dst, part.Type, v), ','
+		dst, sep = AppendValueJSON(dst, part.Type, v), ','
 	})
 	return append(dst, '}')
 }
 
-// parseFieldJSON returns the encoding of a value that a client gives to a field. Without a value it is the type's zero value.
-func parseFieldJSON(f *do.Field, v any) (value []byte, err error) {
+// ParseFieldJSON returns the encoding of a value that a client gives to a field, and checks its constraints. v is a result of
+// fields.ParseJSON; nil is the zero value of the type.
+func ParseFieldJSON(f *do.Field, v any) (value []byte, err error) {
 	if f.Kind != do.FieldMolecular {
 		value, err = parseJSON(f.Type, v)
 	} else {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/otpd/otpd/cmd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
 	"github.com/otpd/otpd/internal/daemon/printable"
@@ -27,6 +28,7 @@ type cli struct {
 	Status     statusCmd     `cmd:"" help:"Show the status of a daemon, or of all daemons of its cluster."`
 	Partitions partitionsCmd `cmd:"" help:"Show which daemon hosts which partition, or move one."`
 	Drain      drainCmd      `cmd:"" help:"Stop a daemon once its players have left."`
+	operate.Commands
 	Repl       replCmd       `cmd:"" help:"Play in a running world by typed commands or a script, as a player or as an AI."`
 	Bots       botsCmd       `cmd:"" help:"Run a script as many players."`
 	Completion completionCmd `cmd:"" help:"Print the script for shell completion: bash, zsh or fish."`
@@ -81,7 +83,7 @@ func parse(args []string) (*cli, *kong.Context, error) {
 
 // readsConfig reports whether the command of a command line reads the configuration file.
 func readsConfig(args []string) bool {
-	return len(args) > 0 && (slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) ||
+	return len(args) > 0 && (slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) || operate.IsCommand(args[0]) ||
 		args[0] == "config" && (slices.Contains(args, "check") || slices.Contains(args, "show")))
 }
 

@@ -60,6 +60,9 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	mux.HandleFunc("GET /debug/pprof/profile", d.private(pprof.Profile))
 	mux.HandleFunc("GET /debug/pprof/symbol", d.private(pprof.Symbol))
 	mux.HandleFunc("GET /debug/pprof/trace", d.private(pprof.Trace))
+	if server := d.api.Load(); server != nil {
+		mux.Handle("/api/", server)
+	}
 	a := &admin{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}, done: make(chan struct{})}
 	go func() {
 		defer close(a.done)

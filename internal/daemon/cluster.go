@@ -230,12 +230,14 @@ type order struct {
 	Move     *placement.Move `json:"move,omitempty"`     // you lead: move a shard
 	Status   bool            `json:"status,omitempty"`   // say how you are
 	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
+	Admin    json.RawMessage `json:"admin,omitempty"`    // answer this question of the admin API
 }
 
 // result is the answer to an order.
 type result struct {
-	Error  string        `json:"error,omitempty"`
-	Status *DaemonStatus `json:"status,omitempty"`
+	Error  string          `json:"error,omitempty"`
+	Status *DaemonStatus   `json:"status,omitempty"`
+	Admin  json.RawMessage `json:"admin,omitempty"`
 }
 
 // answer carries out an order.
@@ -245,6 +247,8 @@ func (c *cluster) answer(request []byte) []byte {
 	err := json.Unmarshal(request, &o)
 	switch {
 	case err != nil:
+	case o.Admin != nil:
+		done.Admin = c.d.answerAPI(o.Admin)
 	case o.Status:
 		done.Status = new(c.d.own())
 	case o.Newcomer != nil:

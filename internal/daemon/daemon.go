@@ -24,6 +24,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
@@ -63,6 +64,8 @@ type Daemon struct {
 	changes chan change               // requests for the goroutine of keep
 
 	gameMetrics atomic.Pointer[ai.Measured] // nil: no game serves in this process
+
+	api atomic.Pointer[adminapi.Server] // nil until the agents run
 
 	adminKey   string // allows to drain by the admin port
 	drainOrder sync.Mutex
@@ -211,6 +214,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.awaitAgents(ctx); err != nil {
 		return d, err
 	}
+	d.startAPI()
 	if cfg.Admin != "" {
 		if d.admin, err = startAdmin(d, cfg.Admin); err != nil {
 			return d, err

@@ -1,0 +1,101 @@
+package api
+
+import (
+	"encoding/json"
+
+	"github.com/otpd/otpd/do"
+)
+
+// ObjectRef names an object for people.
+type ObjectRef struct {
+	ID    do.ID  `json:"id"`
+	Class string `json:"class"`
+	Name  string `json:"name,omitempty"` // its field Name, if it has one that the operator may see
+}
+
+// Object answers GET /objects/{id}. In a path, the well-known id #7 may be written as 7.
+type Object struct {
+	ObjectRef
+	Live     bool       `json:"live"`              // it is in memory; if not, it has only its row
+	Saved    Saved      `json:"saved"`             // whether the database has its db fields
+	Version  string     `json:"version,omitempty"` // in memory; it changes with every set and move
+	Row      uint64     `json:"row,omitempty"`     // the version of its row
+	Parent   *ObjectRef `json:"parent,omitempty"`
+	Zone     do.Zone    `json:"zone"`
+	Children int        `json:"children"`
+	Owner    string     `json:"owner,omitempty"` // a channel, such as "session ID"
+	AI       string     `json:"ai,omitempty"`    // a channel
+	// Partition is a part of the id. Shard is the number of its state server, and Daemon the name of the daemon that has that.
+	Partition do.Partition `json:"partition"`
+	Shard     int          `json:"shard"`
+	Daemon    string       `json:"daemon"`
+	Fields    []Field      `json:"fields"` // all state fields of the class, in its order
+	// Warning says what is missing, such as the fields that only an unreachable database has.
+	Warning string `json:"warning,omitempty"`
+}
+
+// Saved says whether the database has an object's db fields.
+type Saved string
+
+// The values of Saved.
+const (
+	SavedNever   Saved = "never"   // it has no row
+	SavedPending Saved = "pending" // changes wait to be written
+	SavedYes     Saved = "yes"
+)
+
+// Field is a field of an object. It has neither value nor hidden if it is not set.
+type Field struct {
+	Name string `json:"name"`
+	Value
+}
+
+// SetRequest is the body of PATCH /objects/{id}, which sets all of the fields or none, and is answered by Changed.
+type SetRequest struct {
+	Fields map[string]json.RawMessage `json:"fields"` // by name; null removes a value, or resets it to its default
+	// Expect has the values that some of these fields must still have, null for none. If one differs, the status is 409.
+	Expect map[string]json.RawMessage `json:"expect,omitempty"`
+}
+
+// Changed has the fields of a set before and after it.
+type Changed struct {
+	Object ObjectRef        `json:"object"`
+	Old    map[string]Value `json:"old"`
+	New    map[string]Value `json:"new"`
+}
+
+// CallRequest is the body of POST /objects/{id}/calls, which makes a call or sends an event. The id may be that of an UberDOG, or its class.
+type CallRequest struct {
+	Field string          `json:"field"`
+	Args  json.RawMessage `json:"args,omitempty"` // missing: the zero value
+}
+
+// Called answers a CallRequest. An event has no result.
+type Called struct {
+	Result Value `json:"result"`
+}
+
+// Found answers GET /objects. The parameters narrow the search:
+//
+//	q=TEXT              an id, the name of a class, or an object's name: a part of it in memory, all of it in the database
+//	class=NAME          of this class or one that inherits from it
+//	field=NAME&value=V  with this value, as JSON or plain text; needs class
+//	in=memory|database  only there; by default in both, memory first
+//	after=NEXT&limit=N  paging; 100 objects by default and 1,000 at most
+//
+// One request reads a bounded number of rows. So a page may be short or empty although Next is set.
+type Found struct {
+	Objects []Listed `json:"objects"`
+	Next    string   `json:"next,omitempty"`
+	Silent  []Silent `json:"silent,omitempty"`
+}
+
+// Listed is an object in a list. GET /tree?parent=ID&after=NEXT&limit=N answers with a Found of an object's children, or without
+// parent, of the objects that have none.
+type Listed struct {
+	ObjectRef
+	Live     bool    `json:"live"` // it was found in memory
+	Parent   do.ID   `json:"parent,omitzero"`
+	Zone     do.Zone `json:"zone"`
+	Children int     `json:"children"`
+}

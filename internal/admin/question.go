@@ -1,0 +1,144 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/messagedirector"
+)
+
+// answerTime is how long a daemon may take to answer a Question before it counts as silent.
+const answerTime = 5 * time.Second
+
+// Daemon is a living daemon. A single daemon has the zero ID, and no Hosts.
+type Daemon = messagedirector.DaemonInfo
+
+// Cluster is how a daemon reaches the others.
+type Cluster interface {
+	// Daemons returns the living daemons, this one first.
+	Daemons() []Daemon
+	// Ask passes a request to the Server.Answer of another daemon, and returns the result.
+	Ask(ctx context.Context, daemon do.ID, request []byte) ([]byte, error)
+}
+
+// Question is something that each daemon answers from what it has itself. Q and A travel as JSON, unless the daemon asks itself. A
+// Question must be listed in a Subject.
+type Question[Q, A any] struct {
+	Name string // the same in all releases
+	// Answer runs on the daemon that is asked. role is that of the operator. An error keeps its status on the way.
+	Answer func(s *Server, ctx context.Context, role api.Role, q Q) (A, error)
+}
+
+// question is a Question of any types.
+type question interface {
+	name() string
+	answer(ctx context.Context, s *Server, role api.Role, q json.RawMessage) (any, error)
+}
+
+func (q Question[Q, A]) name() string { return q.Name }
+
+func (q Question[Q, A]) answer(ctx context.Context, s *Server, role api.Role, text json.RawMessage) (any, error) {
+	var asked Q
+	if err := json.Unmarshal(text, &asked); err != nil {
+		return nil, fmt.Errorf("question %s: %w", q.Name, err)
+	}
+	return q.Answer(s, ctx, role, asked)
+}
+
+// Answer is what one daemon has answered.
+type Answer[A any] struct {
+	Daemon Daemon
+	Value  A
+}
+
+// Daemons returns the living daemons, this one first.
+func (s *Server) Daemons() []Daemon {
+	if s.Cluster == nil {
+		return []Daemon{{Name: s.Name}}
+	}
+	return s.Cluster.Daemons()
+}
+
+// Background returns a Request by the daemon itself, with which work in the background can ask Questions.
+func (s *Server) Background(ctx context.Context) *Request {
+	return &Request{Request: new(http.Request).WithContext(ctx), Operator: api.Operator{Name: "(daemon)", Role: api.RoleDeveloper}, server: s}
+}
+
+// AskAll asks all daemons at once. Those that fail, or take longer than answerTime, are silent.
+func (q Question[Q, A]) AskAll(r *Request, asked Q) (answers []Answer[A], silent []api.Silent) {
+	daemons := r.server.Daemons()
+	values, errs := make([]A, len(daemons)), make([]error, len(daemons))
+	var all sync.WaitGroup
+	for i, d := range daemons {
+		all.Go(func() { values[i], errs[i] = q.Ask(r, d.ID, asked) })
+	}
+	all.Wait()
+	for i, d := range daemons {
+		if errs[i] != nil {
+			silent = append(silent, api.Silent{ID: d.ID, Name: d.Name, Reason: errs[i].Error()})
+		} else {
+			answers = append(answers, Answer[A]{d, values[i]})
+		}
+	}
+	return answers, silent
+}
+
+// AskHost asks the daemon that hosts the partition of an object. Its Answer gets the state server from Server.StateOf. While the
+// partition moves, the question is repeated.
+func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err error) {
+	const pause = 50 * time.Millisecond
+	for end := time.Now().Add(answerTime); ; {
+		daemons := r.server.Daemons()
+		// If no daemon has it, this one says so.
+		i := max(0, slices.IndexFunc(daemons, func(d Daemon) bool { return slices.Contains(d.Hosts, object.Partition()) }))
+		a, err = q.Ask(r, daemons[i].ID, asked)
+		if err == nil || r.server.Cluster == nil || errorOf(err).Status != http.StatusServiceUnavailable || time.Now().After(end) {
+			return a, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-r.Context().Done():
+			return a, err
+		}
+	}
+}
+
+// Ask asks one daemon, which may be this one.
+func (q Question[Q, A]) Ask(r *Request, daemon do.ID, asked Q) (a A, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTime)
+	defer cancel()
+	s := r.server
+	if daemon == s.Daemons()[0].ID {
+		return q.Answer(s, ctx, r.Operator.Role, asked)
+	}
+	text, err := json.Marshal(asked)
+	if err == nil {
+		text, err = s.askOther(ctx, daemon, inquiry{Question: q.Name, Role: r.Operator.Role, Body: text})
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &a)
+	}
+	return a, err
+}
+
+// StateOf returns the state server of this daemon that has the partition of an object.
+func (s *Server) StateOf(object do.ID) (State, error) {
+	for _, state := range s.States() {
+		if slices.Contains(state.Partitions, object.Partition()) {
+			return state, nil
+		}
+	}
+	if s.Cluster == nil {
+		return State{}, errNoObject(object)
+	}
+	return State{}, Errorf(http.StatusServiceUnavailable, "no daemon hosts partition %d at the moment", object.Partition())
+}
+
+func errNoObject(id do.ID) error { return Errorf(http.StatusNotFound, "there is no object %s", id) }

@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+const (
+	// requestTime is how long a request may take. It is longer than the default timeout of a call.
+	requestTime = 15 * time.Second
+	// writeTime is how long a browser may take to read an answer.
+	writeTime = 10 * time.Second
+	// maxBody has room for the largest value of a field as JSON, and for the one that it replaces.
+	maxBody = 8 << 20
+)
+
+// Request is a request by an operator whose role allows it. Its context ends after requestTime.
+type Request struct {
+	*http.Request
+	Operator api.Operator
+	server   *Server
+}
+
+func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTime)
+	defer cancel()
+	deadlines := http.NewResponseController(w) // its errors say that a test's recorder has no deadlines
+	_ = deadlines.SetReadDeadline(time.Now().Add(requestTime + writeTime))
+	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s})
+	_ = deadlines.SetWriteDeadline(time.Now().Add(writeTime))
+	switch {
+	case err != nil:
+		writeError(w, err)
+	case answer == nil:
+		w.WriteHeader(http.StatusNoContent)
+	default:
+		writeJSON(w, http.StatusOK, answer)
+	}
+}
+
+func (s *Server) handle(route Route, r *Request) (answer any, err error) {
+	if route.Role != api.RoleAnybody {
+		if r.Operator, err = s.identify(r.Request); err != nil {
+			return nil, err
+		}
+	}
+	if !r.Operator.Role.Includes(route.Role) {
+		return nil, Errorf(http.StatusForbidden, "this needs the role %s, and %s has the role %s", route.Role, r.Operator.Name, r.Operator.Role)
+	}
+	return route.Handle(s, r)
+}
+
+func writeJSON(w http.ResponseWriter, status int, v any) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	_, _ = w.Write(append(text, '\n')) // whoever asked may be gone
+}
+
+// Decode reads the body, which is one JSON value without unknown members.
+func (r *Request) Decode(into any) error {
+	d := json.NewDecoder(r.Body)
+	d.DisallowUnknownFields()
+	err := d.Decode(into)
+	if err == nil {
+		if _, err = d.Token(); errors.Is(err, io.EOF) {
+			return nil
+		} else if err == nil {
+			err = errors.New("more follows after the value")
+		}
+	}
+	if tooLong, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return Errorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes", tooLong.Limit)
+	}
+	return Errorf(http.StatusBadRequest, "the body is not the JSON that this route takes: %v", err)
+}
+
+// Param returns a wildcard of the path, or else a parameter of the query.
+func (r *Request) Param(name string) string {
+	if v := r.PathValue(name); v != "" {
+		return v
+	}
+	return r.URL.Query().Get(name)
+}
+
+// ID returns a Param that is a DoID.
+func (r *Request) ID(name string) (do.ID, error) {
+	id, err := ParseID(r.Param(name))
+	if err != nil {
+		return id, Errorf(http.StatusBadRequest, "%s: %.60q is not the id of an object: write a UUID, or the number of a well-known id", name, r.Param(name))
+	}
+	return id, nil
+}
+
+// ParseID is do.ParseID, but takes 7 for #7, which needs quoting in URLs and shells. It refuses the zero ID.
+func ParseID(text string) (do.ID, error) {
+	id, err := do.ParseID(text)
+	if err != nil {
+		id, err = do.ParseID("#" + text)
+	}
+	if err == nil && id.IsZero() {
+		err = do.ErrID
+	}
+	return id, err
+}
+
+// Int returns a Param that is a whole number from least to most, or usual if it is missing.
+func (r *Request) Int(name string, usual, least, most int) (int, error) {
+	text := r.Param(name)
+	if text == "" {
+		return usual, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < least || n > most {
+		return 0, Errorf(http.StatusBadRequest, "%s: %.60q is not a number from %d to %d", name, text, least, most)
+	}
+	return n, nil
+}

@@ -1,0 +1,62 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+// Route is a line in the table of routes.
+type Route struct {
+	Method  string
+	Path    string   // below api.Prefix, a pattern of http.ServeMux
+	Role    api.Role // the least that may use it
+	Summary string   // a sentence for the reference
+	// Handle returns the answer, which is sent as JSON; nil is status 204. See Errorf for the status of an error.
+	Handle func(*Server, *Request) (any, error)
+}
+
+// Subject is a group of routes, and the questions that these ask of other daemons.
+type Subject struct {
+	Title     string // a heading in the reference
+	Routes    []Route
+	Questions []question
+}
+
+// Subjects returns the table of routes.
+func Subjects() []Subject {
+	return []Subject{
+		daemonSubject(),
+
+		// The players.
+
+		// The world as a whole.
+
+		operatorSubject(),
+	}
+}
+
+func (s *Server) register() {
+	for _, subject := range Subjects() {
+		for _, route := range subject.Routes {
+			s.mux.HandleFunc(route.Method+" "+api.Prefix+route.Path, func(w http.ResponseWriter, r *http.Request) { s.serve(route, w, r) })
+		}
+		for _, q := range subject.Questions {
+			if s.questions[q.name()] != nil {
+				panic("admin: two questions have the name " + q.name())
+			}
+			s.questions[q.name()] = q
+		}
+	}
+	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		writeError(w, Errorf(http.StatusNotFound, "this daemon has no route %s %s", r.Method, r.URL.Path))
+	})
+}
+
+func daemonSubject() Subject {
+	return Subject{Title: "Daemons", Routes: []Route{
+		{"GET", "/status", api.RoleViewer, "The daemons and AI processes, as `otpd status --json` prints them.", (*Server).status},
+	}}
+}
+
+func (s *Server) status(r *Request) (any, error) { return s.Status(r.Context()), nil }

@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/wire"
+)
+
+// Hides returns why a role does not see the values of a field, or nothing.
+func Hides(role api.Role, f *do.Field) api.Hidden {
+	const stranger = fields.Views | fields.Outside
+	switch {
+	case IsSecret(f):
+		return api.Secret
+	case role.Includes(api.RoleDeveloper), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger):
+		return ""
+	}
+	return api.Private
+}
+
+// IsSecret reports whether no operator may see the values, arguments and results of a field.
+func IsSecret(f *do.Field) bool { return ofAuth(f) || slices.ContainsFunc(f.Parts, IsSecret) }
+
+// ofAuth reports whether a field has credentials of package auth. They are known by name, because games that were built with an older
+// release do not mark them.
+func ofAuth(f *do.Field) bool {
+	switch f.Class.Name() {
+	case "Auth":
+		return f.Kind == do.FieldCall
+	case "Account":
+		return f.Name == "Hash" || f.Name == "Tokens"
+	}
+	return false
+}
+
+// Show returns the value of a field, or the argument of an event or call, as a role may see it. value is nil if there is none.
+func Show(role api.Role, f *do.Field, value []byte) api.Value {
+	if hidden := Hides(role, f); hidden != "" || len(value) == 0 {
+		return api.Value{Hidden: hidden}
+	}
+	return api.Value{Value: wire.AppendFieldJSON(nil, f, value)}
+}
+
+// ShowResult is Show for the result of a call.
+func ShowResult(role api.Role, f *do.Field, result []byte) api.Value {
+	if hidden := Hides(role, f); hidden != "" || len(result) == 0 || f.Reply == nil {
+		return api.Value{Hidden: hidden}
+	}
+	return api.Value{Value: wire.AppendValueJSON(nil, f.Reply, result)}
+}
+
+// ShowAll is Show for each entry of a map, by the names of the fields. Fields that the class does not have are left out.
+func ShowAll(role api.Role, c *do.Class, values fields.Map) map[string]api.Value {
+	all := map[string]api.Value{}
+	for it := values.Iter(); it.Next(); {
+		if f := c.Field(it.Number()); f != nil {
+			all[f.Name] = Show(role, f, it.Value())
+		}
+	}
+	return all
+}
+
+// NameField returns the field that names the objects of a class for a role, or nil.
+func NameField(role api.Role, c *do.Class) *do.Field {
+	f := c.FieldByName("Name")
+	if f == nil || f.Kind != do.FieldState || f.Type.Kind() != fields.KindString || Hides(role, f) != "" {
+		return nil
+	}
+	return f
+}
+
+// Ref names an object that has the given values.
+func Ref(role api.Role, id do.ID, c *do.Class, values fields.Map) api.ObjectRef {
+	ref := api.ObjectRef{ID: id, Class: c.Name()}
+	if f := NameField(role, c); f != nil {
+		value, _ := values.Get(f.Number)
+		name, _, _ := fields.ReadString(value) // empty without a value
+		ref.Name = string(name)
+	}
+	return ref
+}
