@@ -95,7 +95,7 @@ func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
 		o.UpdateMolecular(f, value, from, func(*do.Field) bool { return true })
 	case f.Kind == do.FieldEvent:
 		o.Event(f, value, from)
-	case f.Slot >= 0:
+	case f.Slot >= 0 && !o.outdated(n):
 		o.ApplyRemote(f, value, Live)
 	}
 }
@@ -268,7 +268,7 @@ func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
 
 // ApplyEntry applies an entry of an object that is here already.
 func (o *Object) ApplyEntry(e Entry) {
-	o.ApplyFields(e, func(f *do.Field) bool { return !o.Serials.heard.Has(f.Number) })
+	o.ApplyFields(e, func(f *do.Field) bool { return !o.Serials.heard.Has(f.Number) && !o.outdated(f.Number) })
 }
 
 // ApplyFields applies the wanted values of an entry, and unsets fields that it covers and does not have.

@@ -36,6 +36,7 @@ type Object struct {
 
 	Values       [][]byte      // values by slot of the class, as this side has saved them; nil: unset
 	Pending      pendingFields // fields with open writes
+	ahead        aheadFields
 	moving       moving
 	Unanswered   []*Write    // the open writes that concern it, in order, each once for each of its ops
 	open         *openWrites // others that concern it; nil: there never were any
@@ -98,6 +99,28 @@ type Pending struct {
 // after reports whether the confirmed value is newer than version v of the same object. The answer to a commit may come
 // late.
 func (p *Pending) after(v do.Version) bool { return p.at.Inc == v.Inc && p.at.Compare(v) > 0 }
+
+// aheadFields has the versions at which bundles over several shards have set fields. Their coordinator's answer can overtake older entries
+// and updates from the object's own State, which must not bring back the values before.
+type aheadFields map[fields.Number]do.Version
+
+// outdated reports whether an own write has replaced the value that the field had at the object's version.
+func (o *Object) outdated(n fields.Number) bool {
+	v, ok := o.ahead[n]
+	return ok && v.Inc == o.Version.Inc && v.Compare(o.Version) > 0
+}
+
+// noteAhead records the version at which another State has confirmed a set.
+func (o *Object) noteAhead(p *Op, v do.Version) {
+	if o.ahead == nil {
+		o.ahead = aheadFields{}
+	}
+	for _, x := range p.Old {
+		if v.Compare(o.ahead[x.Field.Number]) > 0 {
+			o.ahead[x.Field.Number] = v
+		}
+	}
+}
 
 // moving is the same for the location.
 type moving struct {

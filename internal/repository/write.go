@@ -155,6 +155,9 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 				o.confirmFields(p, w.number, v, now)
 			} else {
 				o.confirmFields(p, w.number, versions[o.ID], 0) // the counter is another object's
+				if w.spreads {
+					o.noteAhead(p, versions[o.ID])
+				}
 			}
 		case OpMove:
 			o.moving.confirmed = p.To
