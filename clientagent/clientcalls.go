@@ -2,6 +2,7 @@ package clientagent
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -82,11 +83,22 @@ func (rq *requests) answeredCall(m *wire.Message, b *wire.CallReply) {
 		return
 	}
 	q.reply = cmp.Or(q.reply, &wire.ClientReply{Call: q.client, Code: b.Code, Text: b.Text, Result: b.Result})
-	if t.arriving {
+	if t.arriving || t.conn.paused || t.catchingUp {
 		t.asked = append(t.asked, q)
 		return
 	}
 	rq.reply(t, q.reply)
+}
+
+// sendHeldReplies sends the replies that have waited until a paused session saw what their calls have done.
+func (t *session) sendHeldReplies() {
+	t.asked = slices.DeleteFunc(t.asked, func(q request) bool {
+		if q.hasReply() {
+			t.calls.end(q.reply)
+			t.conn.send(q.reply)
+		}
+		return q.hasReply()
+	})
 }
 
 // reply answers a call and remembers the reply.

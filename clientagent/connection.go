@@ -227,7 +227,7 @@ func (c *connection) markDirty() {
 	}
 }
 
-// mustHear is how many bytes may wait on a paused connection in addition to Backlog. They are replies, calls, owned
+// mustHear is how many bytes may wait on a paused connection in addition to Backlog. They are refusals, calls, owned
 // objects, and objects that left.
 const mustHear = 1 << 20
 

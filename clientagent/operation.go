@@ -73,6 +73,9 @@ func (op *operation) caughtUp() {
 			h.op.finish(0, "")
 		}
 	}
+	if t.catchingUp = false; !t.arriving {
+		t.sendHeldReplies()
+	}
 	if t.reads&wire.ReadsCaughtUp != 0 {
 		t.conn.send(&wire.ClientCaughtUp{Missed: t.missed})
 	}

@@ -12,7 +12,8 @@ import (
 // A game that loads a level may not read for a while. Up to Config.Backlog bytes wait for it. With more, the connection
 // is paused: the client is told only which objects leave. When it has read everything, it is shown the present state of
 // its view, in entries that replace its old values (rule 157). So the game sees what has changed, and not every step of
-// it. Events are lost, and counted. Interests that the client has opened meanwhile are done when the view was shown.
+// it. Events are lost, and counted. Interests that the client has opened meanwhile are done when the view was shown, and calls
+// are answered then, or at their deadline.
 
 // sessionDrained handles how much output of a session is not written yet.
 func (s *State) sessionDrained(b *wire.SessionDrained) {
@@ -40,7 +41,7 @@ func (in *interests) showAgain(t *session) {
 	for _, o := range t.owned {
 		in.views.askOwner(o)
 	}
-	t.conn.paused = false
+	t.conn.paused, t.catchingUp = false, true
 	if op.waits == 0 {
 		op.caughtUp()
 	}

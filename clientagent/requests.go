@@ -27,7 +27,7 @@ type request struct {
 	to       do.Channel // the receiver
 	deadline int64
 	refusal  verdict           // only of requestCurrent
-	reply    *wire.ClientReply // of a call; it waits until a session that has moved sees what the call has done
+	reply    *wire.ClientReply // of a call; it waits until a session that has moved or was paused sees what the call has done
 }
 
 func (q *request) hasReply() bool { return q.reply != nil }

@@ -39,10 +39,11 @@ type session struct {
 	rates  map[rateKey]*bucket // fields of UberDOGs with rate=
 	spent  map[rateKey]spent   // fields with rate= of objects that left
 
-	schema string     // fingerprint of the client's
-	enters bool       // the client accepts ClientEnters
-	reads  wire.Reads // further optional frames that it accepts
-	missed uint64     // events that it has missed while it was paused
+	schema     string     // fingerprint of the client's
+	enters     bool       // the client accepts ClientEnters
+	reads      wire.Reads // further optional frames that it accepts
+	catchingUp bool       // it was paused, and is being shown its view
+	missed     uint64     // events that it has missed while it was paused
 
 	known        knownObjects
 	owned        []*object // in the order in which it got them

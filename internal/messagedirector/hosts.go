@@ -53,6 +53,18 @@ func minus[T comparable](list, others []T) []T {
 	return slices.DeleteFunc(slices.Clone(list), func(x T) bool { return slices.Contains(others, x) })
 }
 
+// withoutHost returns those of some partitions that no live node hosts. The news of a death can come after the successor's subscription,
+// and must not end the objects that the successor has made since. Called under the director's mu.
+func (n *Node) withoutHost(partitions []do.Partition) []do.Partition {
+	for _, p := range n.peers {
+		partitions = minus(partitions, partitionsOf(n.director.table.Hosts(p.member)))
+	}
+	for _, p := range n.director.participants {
+		partitions = minus(partitions, partitionsOf(n.director.table.Hosts(p.member)))
+	}
+	return partitions
+}
+
 // replaced announces that a node hosts partitions of one that is gone: messages that were sent to these in between are lost. Called under
 // the director's mu.
 func (n *Node) replaced(node do.ID, epoch uint64, fresh []do.Partition) {

@@ -29,12 +29,11 @@ func until(t *testing.T, p *Participant, f func(wire.Message) bool) {
 	}
 }
 
-// linkLost recognises the LinkLost of a node that hosts partition 1.
+// linkLost recognises the LinkLost of a node that hosts a partition.
 func linkLost(n *Node, dead bool) func(wire.Message) bool {
 	return func(m wire.Message) bool {
 		l, ok := m.Body.(*wire.LinkLost)
-		return ok && l.Node == n.ID() && l.Epoch == n.Epoch() && l.Dead == dead &&
-			slices.Equal(l.Hosts, []do.Range{do.PartitionRange(do.KindObject, 1)})
+		return ok && l.Node == n.ID() && l.Epoch == n.Epoch() && l.Dead == dead && len(l.Hosts) == 1
 	}
 }
 
@@ -48,7 +47,7 @@ func pairFor(t *testing.T, lease time.Duration) (n1, n2 *Node, p1, p2 *Participa
 	t.Helper()
 	d1, n1 := serve(t, lease)
 	p1 = d1.Join("one")
-	hosting(p1)
+	p1.Route([]wire.Message{control(&wire.AddRanges{Ranges: []do.Range{do.PartitionRange(do.KindObject, 2)}})})
 	d2, n2 := connect(t, n1, "two")
 	p2 = d2.Join("two")
 	hosting(p2)
@@ -138,6 +137,19 @@ func TestRule11WillIsRunByAnotherIfTheWinnerDies(t *testing.T) {
 	until(t, p1, linkLost(again, false)) // the new host of the partition was not always there
 	works(t, p1, p3)
 	require.NoError(t, again.Close(context.Background()))
+}
+
+func TestDeathThatIsHeardAfterTheSuccessorEndsNoObjects(t *testing.T) {
+	n1, n2, p1, _ := pair(t)
+	d3, _ := connect(t, n1, "three")
+	p3 := d3.Join("three")
+	hosting(p3)
+	works(t, p3, p1)
+	require.NoError(t, n2.Close(context.Background()))
+	until(t, p1, func(m wire.Message) bool {
+		require.False(t, linkLost(n2, true)(m), "the partition has a live host")
+		return linkLost(n2, false)(m)
+	})
 }
 
 func TestLateNewsOfANodeThatLeftIsIgnored(t *testing.T) {

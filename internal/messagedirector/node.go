@@ -281,7 +281,8 @@ func (n *Node) part(p *peer, why string) {
 	}
 	n.peers = slices.Delete(n.peers, i, i+1)
 	n.gone[p.id] = false
-	n.vacant = append(n.vacant, minus(p.hosted, n.vacant)...)
+	lost := n.withoutHost(p.hosted)
+	n.vacant = append(n.vacant, minus(lost, n.vacant)...)
 	n.director.transits = slices.DeleteFunc(n.director.transits, func(t *transit) bool {
 		if t.from != p.id { // it may not have handed them over
 			return false
@@ -297,7 +298,10 @@ func (n *Node) part(p *peer, why string) {
 	n.director.gate.release(&p.holds)
 	p.member.inbox.fail(ErrLeft)
 	close(p.stop)
-	n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: !p.saved, Hosts: rangesOf(p.hosted), Alone: slices.DeleteFunc(p.services, served)})
+	n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: !p.saved, Hosts: rangesOf(lost), Alone: slices.DeleteFunc(p.services, served)})
+	if taken := minus(p.hosted, lost); len(taken) > 0 {
+		n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Hosts: rangesOf(taken)})
+	}
 	n.settle()
 	n.log.Info("node gone", "node", p.id, "name", p.name, "epoch", p.epoch, "reason", why)
 }

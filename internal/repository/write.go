@@ -222,8 +222,12 @@ func (o *Object) confirmFields(p *Op, number uint64, v do.Version, now uint16) {
 			if pd.after(v) || number < pd.lastOwn {
 				return
 			}
+			serial := now
+			if number == pd.lastOwn { // an earlier step of the bundle has used the serial up
+				serial = 0
+			}
 			pd.lastOwn, pd.at = number, v
-			o.SetTruth(pd, f, value, now)
+			o.SetTruth(pd, f, value, serial)
 		})
 	}
 	o.endWrites(p)

@@ -124,3 +124,37 @@ func TestHandlerWaitsWhileItsShardIsUnknown(t *testing.T) {
 	x.accept(x.one())
 	require.NoError(t, *second)
 }
+
+// The coordinator's answer and the messages of the other State come by different links.
+func TestEntryThatAnAnswerHasOvertakenUndoesNothing(t *testing.T) {
+	x, purse, _, far := twoShards(t)
+	x.do(func(context.Context) error { x.find(purse).Gold, x.find(far).Gold = 1, 2; return nil })
+	b := x.one()
+	lead, other := purse, far
+	if b.Facts().DO == far.ID() {
+		lead, other = far, purse
+	}
+	gold, after := other.Gold, do.Version{Inc: 1, N: 3}
+	x.step(&wire.Done{Context: b.Facts().Context, Of: b.Type(), DO: lead.ID(), Version: after, Others: []wire.Applied{{DO: other.ID(), Version: after}}})
+	x.step(x.held(other.ID(), 2, "Name", "Renamed", "HP", 100, "Gold", 0))
+	require.Equal(t, gold, other.Gold)
+	require.Equal(t, "Renamed", other.Name)
+	x.step(x.held(other.ID(), 4, "Name", "Renamed", "HP", 100, "Gold", 9))
+	require.EqualValues(t, 9, other.Gold)
+}
+
+func TestLatestFieldThatABundleSetsTwiceHasTheSecondValue(t *testing.T) {
+	x, a, _, _ := twoShards(t)
+	x.do(func(context.Context) error { x.find(a).Mood = "calm"; return nil })
+	x.accept(x.one())
+	x.do(func(context.Context) error {
+		x.find(a).Look = 1
+		err := errors.Join(a.Save(), a.Unset(&a.Mood))
+		a.Look = 2
+		return err
+	})
+	b := x.one().(*wire.Bundle)
+	require.Len(t, b.Ops, 3)
+	x.step(&wire.Done{Context: b.Context, Of: b.Type(), DO: a.ID(), Version: do.Version{Inc: 1, N: 4}, Now: 2})
+	require.EqualValues(t, 2, a.Look)
+}

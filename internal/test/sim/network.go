@@ -25,6 +25,8 @@ type participant struct {
 	skew    int64   // how far its clock is ahead, in nanoseconds
 	late    int64   // end of the last cut of its links
 	latest  int64   // the latest time that it was told, since its time never goes back
+
+	hosts map[do.Channel]do.ID // the newest host that it has heard of, by the first channel of the shard
 }
 
 // link carries messages from one participant to another, in order.
@@ -369,14 +371,33 @@ func linkLost(p *participant, hosts []do.Range) *wire.LinkLost {
 
 // tell sends a participant a message of its own director, behind all that a link carries.
 func (n *network) tell(l *link, to *participant, b *wire.LinkLost) {
-	m := wire.Message{To: []do.Channel{do.Control(do.RoleDirector)}, From: do.Control(do.RoleDirector), Body: b}
 	n.book(l, max(n.w.now, l.last), func() {
-		if !to.gone {
-			n.w.stamp(to.index)
-			n.w.record("", "director", to.name, m)
-			to.receive(m)
+		for _, b := range to.news(b) {
+			if m := (wire.Message{To: []do.Channel{do.Control(do.RoleDirector)}, From: do.Control(do.RoleDirector), Body: b}); !to.gone {
+				n.w.stamp(to.index)
+				n.w.record("", "director", to.name, m)
+				to.receive(m)
+			}
 		}
 	})
+}
+
+// news returns what the participant's director announces. If it knows a successor already, a death ends no objects.
+func (p *participant) news(b *wire.LinkLost) []*wire.LinkLost {
+	if len(b.Hosts) == 0 {
+		return []*wire.LinkLost{b}
+	}
+	shard := b.Hosts[0].Lo
+	if b.Dead && p.hosts[shard].Compare(b.Node) > 0 {
+		return []*wire.LinkLost{{Node: b.Node, Epoch: b.Epoch, Dead: true, Alone: b.Alone}, {Node: b.Node, Epoch: b.Epoch, Hosts: b.Hosts}}
+	}
+	if p.hosts == nil {
+		p.hosts = map[do.Channel]do.ID{}
+	}
+	if p.hosts[shard].Compare(b.Node) < 0 {
+		p.hosts[shard] = b.Node
+	}
+	return []*wire.LinkLost{b}
 }
 
 // lose drops the messages on a link, beginning at a random one.
