@@ -30,6 +30,7 @@ type programs struct {
 var built programs
 
 func TestMain(m *testing.M) {
+	runScriptGame()
 	code := testpg.Main(m)
 	if err := os.RemoveAll(built.dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)

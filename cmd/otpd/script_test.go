@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/require"
 	_ "modernc.org/sqlite" // for the script command sqlite
 )
 
@@ -22,13 +23,18 @@ import (
 //	await FILE                until a file is there
 //	sqlite FILE STATEMENT     runs SQL on a database file
 //	cut FILE BYTES            shortens a file
+//
+// and a game with players: see scriptgame_test.go.
 func TestScripts(t *testing.T) {
 	program := otpd(t)
+	game, err := gameProgram(t.TempDir())
+	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir:                "testdata",
 		RequireUniqueNames: true,
 		Setup: func(env *testscript.Env) error {
-			env.Setenv("PATH", filepath.Dir(program)+string(filepath.ListSeparator)+env.Getenv("PATH"))
+			env.Setenv("PATH", strings.Join([]string{filepath.Dir(program), filepath.Dir(game), env.Getenv("PATH")}, string(filepath.ListSeparator)))
+			env.Values["players"] = scriptPlayers{}
 			// Daemons use free ports unless the script sets others.
 			env.Setenv("OTPD_LISTEN", "127.0.0.1:0")
 			env.Setenv("OTPD_BUS", "127.0.0.1:0")
@@ -37,6 +43,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "busy": busy, "await": await, "sqlite": sqlite, "cut": cut,
+			"player": joinPlayer, "as": asPlayer, "heard": playerHeard,
 		},
 	})
 }
