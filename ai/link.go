@@ -27,8 +27,8 @@ const (
 // link connects an AI process to a cluster of other processes. It is unused in the director's own process.
 type link struct {
 	// Set by open, then read-only.
-	url         string
-	replaceable bool // the process has a role
+	url  string
+	role string // empty: the process has none
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -67,7 +67,7 @@ func overlap(a, b string) bool {
 
 // open joins for the first time, and waits for a daemon that is not up yet.
 func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error) {
-	l.url, l.replaceable = cfg.URL, cfg.Role != ""
+	l.url, l.role = cfg.URL, cfg.Role
 	if r.director, err = messagedirector.New(messagedirector.Config{Log: r.log}); err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 		address, err := l.address()
 		if err == nil {
 			l.at = address
-			l.node, err = r.director.Connect(ctx, address, messagedirector.NodeConfig{Name: r.name, Replaceable: l.replaceable})
+			l.node, err = r.director.Connect(ctx, address, messagedirector.NodeConfig{Name: r.name, Replaceable: l.role != "", Role: l.role})
 		}
 		if err == nil {
 			l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -172,7 +172,7 @@ func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *mes
 	for wait := againFirst; ; wait = min(2*wait, againMost) {
 		address, err := l.address()
 		if err == nil {
-			cfg := messagedirector.NodeConfig{Name: r.name, After: before.ID(), Replaceable: l.replaceable}
+			cfg := messagedirector.NodeConfig{Name: r.name, After: before.ID(), Replaceable: l.role != "", Role: l.role}
 			if node, err = r.director.Connect(l.ctx, before.Elsewhere(address), cfg); err == nil {
 				return node, address
 			}
@@ -227,6 +227,7 @@ func (r *Repository) Metrics() []Metric {
 		{Name: "otpd_ai_connected", Help: "1 while this AI process is connected to the cluster.", Value: up},
 		{Name: "otpd_ai_rejoins_total", Help: "Times that this AI process rejoined the cluster.", Counter: true, Value: float64(r.link.joins.Load())},
 		{Name: "otpd_ai_join_failures_total", Help: "Failed attempts to rejoin the cluster.", Counter: true, Value: float64(r.link.fails.Load())},
+		{Name: "otpd_ai_objects_lost_total", Help: "Objects of this AI process that were lost with a daemon, or while the process was cut off.", Counter: true, Value: float64(r.core.ObjectsLost.Load())},
 		{Name: "otpd_ai_ticks_total", Help: "Game loop ticks that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
 		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that started at least one period late.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
 	}

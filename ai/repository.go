@@ -59,7 +59,7 @@ type Config struct {
 	Director *messagedirector.Director // of this process
 	URL      string                    // or: the join URL of a cluster, with its credential; see [Config]
 	Registry *do.Registry              // the game's classes, UberDOGs and behaviours
-	Name     string                    // for people
+	Name     string                    // of this process in logs, metrics and otpd status
 	Instance do.ID                     // of the AI channel; zero: a random one
 
 	Log     *slog.Logger  // nil: errors of handlers and refused sets go to slog's default

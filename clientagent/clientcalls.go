@@ -103,6 +103,9 @@ func (t *session) sendHeldReplies() {
 
 // reply answers a call and remembers the reply.
 func (rq *requests) reply(t *session, r *wire.ClientReply) {
+	if r.Code == wire.CodeUnknown {
+		rq.stats.CallsUnknown++
+	}
 	t.calls.end(r)
 	t.conn.send(r)
 }

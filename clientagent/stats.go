@@ -20,6 +20,7 @@ type Stats struct {
 	Missed                         uint64 // events that paused sessions did not get
 	Gaps, Repairs                  uint64 // lost messages that were noticed
 	Refused, Calls                 uint64
+	CallsUnknown                   uint64 // calls that were answered with CodeUnknown
 	AliasesReused                  uint64
 	Panics                         uint64 // panics while a client's frame was decoded or checked
 	LastPanic                      string

@@ -15,6 +15,7 @@ import (
 //   - Overloaded reports whether all senders have to wait, Held(origin) whether one session or AI process has to.
 //     CreditFor(origin) and WaitCreditFor(ctx, origin) wait until it may send. They replace Credit and WaitCredit.
 //   - Now is the time of this process, which never goes back. Stats returns [Stats].
+//   - Subscribers(channel) returns the other nodes that have subscribed a channel, and whether this process has.
 type Director = core.Director
 
 // New returns a director for the participants of this process.

@@ -35,7 +35,7 @@ type Game struct {
 	AI ai.Config
 }
 
-// Run runs only the game until ctx ends. cfg says where it joins: only its URL, Director, Log and Dev are used. In a test, otpdtest's
+// Run runs only the game until ctx ends. cfg says where it joins: only its URL, Director, Name, Log and Dev are used. In a test, otpdtest's
 // context says it:
 //
 //	world.Start("game", func(ctx context.Context) error { return game.Run(ctx, ai.Config{}) })
@@ -48,6 +48,14 @@ func (g Game) Run(ctx context.Context, cfg ai.Config) (err error) {
 
 func (g Game) isZero() bool {
 	return g.Name == "" && g.Classes == nil && g.Start == nil && g.Restore == nil
+}
+
+// role is the game's role. A game with a fixed Instance has none.
+func (g Game) role() string {
+	if !g.AI.Instance.IsZero() {
+		return g.AI.Role
+	}
+	return cmp.Or(g.AI.Role, g.Name)
 }
 
 func (g Game) registry() (*do.Registry, error) {
@@ -64,7 +72,7 @@ func (g Game) registry() (*do.Registry, error) {
 func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
 	cfg := g.AI
 	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = at.Registry, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
-	cfg.Name, cfg.RestoreAtStart = cmp.Or(cfg.Name, g.Name), true
+	cfg.Name, cfg.RestoreAtStart = cmp.Or(at.Name, cfg.Name, g.Name), true
 	var first sync.Once
 	cfg.Restore = func(ctx context.Context, repo *ai.Repository) error {
 		defer first.Do(func() { ready(repo) })
@@ -74,9 +82,7 @@ func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 		}
 		return g.Restore(ctx, repo)
 	}
-	if cfg.Instance.IsZero() {
-		cfg.Role = cmp.Or(cfg.Role, g.Name)
-	}
+	cfg.Role = g.role()
 	repo, err := ai.Connect(ctx, cfg)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // told to end while it waited for its role
@@ -108,7 +114,7 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, err error) {
 	if cfg.Registry, err = g.registry(); err != nil {
 		return h, err
 	}
-	h.Schema = cfg.Registry.Schema()
+	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
 	h.Run = func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 		cfg.Director = director
 		return g.run(ctx, cfg, ready)

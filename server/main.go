@@ -78,7 +78,7 @@ func (p *process) join(ctx context.Context) error {
 		}
 		defer metrics.Close()
 	}
-	cfg := ai.Config{Registry: registry, URL: p.options.Join, Log: p.log, Dev: p.options.Settings.Dev}
+	cfg := ai.Config{Registry: registry, URL: p.options.Join, Name: p.options.Settings.NodeName, Log: p.log, Dev: p.options.Settings.Dev}
 	return p.game.run(ctx, cfg, func(m ai.Measured) {
 		if metrics != nil {
 			page := http.Server{Handler: ai.MetricsHandler(m), ReadHeaderTimeout: 5 * time.Second}

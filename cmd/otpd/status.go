@@ -7,11 +7,13 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 // statusCmd is `otpd status`.
@@ -38,7 +40,7 @@ func (c *statusCmd) Run() error {
 	return printStatus(os.Stdout, &s)
 }
 
-// printStatus prints a line for each daemon, what is wrong with them, and which AI processes there are.
+// printStatus prints a line for each daemon, what is wrong with them, the database and the AI processes.
 func printStatus(out io.Writer, s *daemon.Status) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "DAEMON\tBUS\tSTATE\tROLES\tPARTITIONS\tOBJECTS\tSESSIONS\tCPU\tRELEASE")
@@ -66,17 +68,57 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 			fmt.Fprintf(out, "%s is %s: %s\n", strings.TrimSpace(d.Name+" "+d.Bus), d.State, d.Reason)
 		}
 	}
-	if s.Processes != nil { // else the daemon is older than this program
-		names := make([]string, len(s.Processes))
-		for i, p := range s.Processes {
-			names[i] = cmp.Or(p.Name, p.ID.String())
-		}
-		fmt.Fprintf(out, "AI processes: %s\n", cmp.Or(strings.Join(names, ", "), "none has joined"))
-	}
+	printDatabase(out, s.Database)
+	printProcesses(out, s)
 	if len(s.Vacant) > 0 {
 		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
 	}
 	return nil
+}
+
+func printDatabase(out io.Writer, db daemon.DatabaseStatus) {
+	if db.State == "" { // the daemon is older than this program
+		return
+	}
+	line := fmt.Sprintf("database: %s, %s", db.Engine, db.State)
+	if db.Lag >= 1 {
+		line += fmt.Sprintf(", %.0f s behind", db.Lag)
+	}
+	if db.Unwritten > 0 {
+		line += fmt.Sprintf(", unwritten objects: %d", db.Unwritten)
+	}
+	if db.Reason != "" {
+		line += ": " + strings.Join(strings.Fields(db.Reason), " ")
+	}
+	fmt.Fprintln(out, printable.Lines(line))
+}
+
+// printProcesses prints the AI processes, and who has each role. Names that are not unique get the end of the process's id.
+func printProcesses(out io.Writer, s *daemon.Status) {
+	names := func(list ...daemon.Process) string {
+		var all []string
+		for _, p := range list {
+			name, id := cmp.Or(p.Name, p.ID.String()), p.ID.String()
+			if slices.ContainsFunc(s.Processes, func(o daemon.Process) bool { return o.Name == p.Name && o.ID != p.ID }) {
+				name += " (" + id[len(id)-6:] + ")"
+			}
+			all = append(all, name)
+		}
+		return printable.Lines(strings.Join(all, ", "))
+	}
+	if len(s.Processes) > 0 || s.Processes != nil && len(s.AIRoles) == 0 { // nil: the daemon is older than this program
+		fmt.Fprintf(out, "AI processes: %s\n", cmp.Or(names(s.Processes...), "none has joined"))
+	}
+	for _, r := range s.AIRoles {
+		active, waiting := "no process is active", "no standby"
+		if r.Active != nil {
+			active = names(*r.Active) + " is active"
+		}
+		if len(r.Waiting) > 0 {
+			waiting = "standby: " + names(r.Waiting...)
+		}
+		fmt.Fprintf(out, "AI role %s: %s; %s\n", printable.Lines(r.Role), active, waiting)
+	}
 }
 
 // listed returns partitions with commas between them.

@@ -37,7 +37,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 		return nil, fmt.Errorf("admin: %w", err)
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(metrics{d}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(metrics{d}, health{d}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", serveReady(d.Ready))

@@ -30,7 +30,8 @@ func (d *Daemon) startBus(ctx context.Context, more messagedirector.BusConfig) e
 	if err != nil {
 		return fmt.Errorf("bus: port %q: %w", portText, ErrConfig)
 	}
-	more.Name, more.Host, more.Port, more.Token = cmp.Or(more.Name, "otpd"), host, port, d.cfg.BusToken
+	more.Name, more.Host, more.Port, more.Token = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.cfg.BusToken
+	more.Role = d.game.Role
 	if more.Certificate == nil && !local(host) {
 		d.log.Warn("the bus is not encrypted, and listens beyond this machine: keep it in a private network. Daemons of a cluster encrypt it", "bus", d.cfg.Bus)
 	}

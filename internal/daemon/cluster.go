@@ -33,6 +33,7 @@ type cluster struct {
 	unheard    atomic.Bool // the log has said that the database is away
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
+	lost         atomic.Uint64 // partitions that were claimed here without their objects
 }
 
 const (
@@ -62,7 +63,7 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 		return err
 	}
 	c := &cluster{d: d, partitions: opening.Partitions, cert: cert}
-	me := sqldb.Daemon{ID: newID(), Name: hostname(), Route: route, Shards: d.cfg.Shards}
+	me := sqldb.Daemon{ID: newID(), Name: d.cfg.name(), Route: route, Shards: d.cfg.Shards}
 	if d.cfg.has(roleAgent) {
 		me.Clients = d.cfg.endpoints(0)[0].String()
 	}

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +26,7 @@ type Config struct {
 	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" list:"" help:"Address where game clients connect: QUIC and WebTransport on UDP, WebSocket on TCP. :PORT means all interfaces. Separate several addresses with commas; tcp://HOST:PORT and tls://HOST:PORT speak JSON lines."`
 	User       string        `yaml:"user" env:"OTPD_USER" help:"Start as root, bind the ports of listen, then switch to this user: a name, a number or UID:GID. Empty: do not switch."`
 	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: the host:port where players reach this daemon, or its URL behind a reverse proxy, such as https://example.com/game/one/. Other daemons redirect players there. Empty: the host of bus with the port of listen."`
+	NodeName   string        `yaml:"node_name" env:"OTPD_NODE_NAME" help:"Name of this daemon, or of a game that joins one, in otpd status, logs and metrics: up to 63 letters, digits, dots, hyphens and underscores. Empty: the host name for a daemon, and the game's name for a game."`
 	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Data directory, for the SQLite database, the world file, keys and the join URL."`
 	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
@@ -77,6 +80,12 @@ type settingError struct {
 func (e *settingError) Error() string   { return fmt.Sprintf("%s: %v: %v", e.key, e.err, ErrConfig) }
 func (e *settingError) Unwrap() []error { return []error{e.err, ErrConfig} }
 
+// nodeName matches what can be typed as an argument, and printed in a table.
+var nodeName = regexp.MustCompile(`^[\w.-]{0,63}$`)
+
+// name names this daemon for people.
+func (c *Config) name() string { return cmp.Or(c.NodeName, hostname()) }
+
 // minHeartbeat is the shortest heartbeat. Below it, ordinary delays in the network eject healthy clients.
 const minHeartbeat = 100 * time.Millisecond
 
@@ -125,6 +134,8 @@ func (c *Config) Validate() error {
 	switch {
 	case c.Data == "":
 		return bad("data", "it is empty")
+	case !nodeName.MatchString(c.NodeName):
+		return bad("node_name", "%q is not a name of up to 63 letters, digits, dots, hyphens and underscores", c.NodeName)
 	case c.Partitions < 1 || c.Partitions > 4096:
 		return bad("partitions", "%d is not between 1 and 4096", c.Partitions)
 	case c.Shards < 1 || c.Shards > int(c.Partitions)+1:

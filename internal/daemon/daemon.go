@@ -339,7 +339,8 @@ func (d *Daemon) stop(reason error) error {
 		}
 		cancel()
 	}
-	if d.cluster != nil { // not before: as long as it is on the bus, it may claim the registry
+	// Not before: as long as it is on the bus, it may claim the registry. One that was declared dead stays in the status as dead.
+	if d.cluster != nil && !errors.Is(reason, messagedirector.ErrEpochDead) {
 		d.cluster.tell(context.Background(), d.cluster.daemons.Leave)
 	}
 	if d.backend != nil {

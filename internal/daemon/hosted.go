@@ -17,6 +17,8 @@ type Hosted struct {
 	Page http.Handler
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema
+	// Role is the role of the game's AI, for the status.
+	Role string
 	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
 }

@@ -79,6 +79,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge("node_queue_limit_bytes", "Queue size at which a process is declared dead (bus_queue).", float64(stats.Director.PeerLimit), nil)
 	gauge("node_queues_limit_bytes", "Limit of the queues of all processes together (bus_queues).", float64(stats.Director.PeersLimit), nil)
 	count("nodes_too_far_behind_total", "Processes declared dead because their queue was too long.", stats.Director.Expelled, nil)
+	count("nodes_dead_total", "Daemons and AI processes that were declared dead instead of leaving in order.", stats.Director.Dead, nil)
 	for _, p := range stats.Director.Peers {
 		node := prometheus.Labels{"node": p.Node.String(), "name": p.Name}
 		gauge("node_queue_messages", "Messages queued for another process.", float64(p.Queue.Depth), node)
@@ -103,6 +104,8 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		for _, e := range c.Ejects {
 			count("ejects_total", "Sessions ended by the agent, by reason.", e.Count, prometheus.Labels{"agent": number(i), "reason": e.Reason.Name()})
 		}
+		count("calls_total", "Calls from clients.", c.Calls, agent)
+		count("calls_unknown_total", "Calls from clients that were answered with an unknown outcome.", c.CallsUnknown, agent)
 		count("datagrams_received_total", "Datagrams from clients.", c.DatagramsIn, agent)
 		count("datagrams_sent_total", "Datagrams to clients.", c.DatagramsOut, agent)
 		count("client_received_bytes_total", "Bytes of frames from clients.", c.BytesIn, agent)

@@ -92,6 +92,9 @@ func (p *placer) claim(ctx context.Context, w placement.Work) (epoch uint32, err
 	if err == nil {
 		err = d.startStates(epoch, partitions, func([]do.Partition) *wire.Replica { return world })
 	}
+	if err == nil && world == nil && w.Row.Epoch > 0 {
+		p.c.lost.Add(uint64(len(partitions)))
+	}
 	if err == nil {
 		d.log.Info("now hosting partitions", "shard", w.Shard, "partitions", partitions)
 	}

@@ -21,18 +21,15 @@ type Status struct {
 
 	// Processes are the AI processes that have joined by the bus. One in the daemon's own process, as in otpd demo, is not among them.
 	Processes []Process `json:"processes"`
-}
-
-// Process is an AI process, or a tool that joins as one.
-type Process struct {
-	ID   do.ID  `json:"id"` // of this start
-	Name string `json:"name"`
+	// AIRoles are the roles that have a process, including games in a daemon's own process.
+	AIRoles  []AIRole       `json:"ai_roles"`
+	Database DatabaseStatus `json:"database"`
 }
 
 // DaemonStatus is what a daemon says of itself, or what the others know of it if it says nothing.
 type DaemonStatus struct {
 	ID      do.ID    `json:"id"`   // of this start
-	Name    string   `json:"name"` // of its machine
+	Name    string   `json:"name"` // node_name, or that of its machine
 	Bus     string   `json:"bus"`
 	Agents  []Agent  `json:"agents"`
 	State   State    `json:"state"`
@@ -41,6 +38,8 @@ type DaemonStatus struct {
 	Hosts   []Hosts  `json:"hosts"`
 	CPU     float64  `json:"cpu"` // the part of its processors that it uses, from 0 to 1
 	Release string   `json:"release"`
+
+	Database *DatabaseStatus `json:"database,omitempty"` // of the daemon with that role
 }
 
 // Agent is where players connect.
@@ -53,7 +52,8 @@ type Agent struct {
 // Hosts is a state server.
 type Hosts struct {
 	Partitions []do.Partition `json:"partitions"`
-	Objects    uint64         `json:"objects"` // in memory
+	Objects    uint64         `json:"objects"`   // in memory
+	Unwritten  uint64         `json:"unwritten"` // objects with changes that the database does not have yet
 }
 
 // The roles that only one daemon of a cluster has.
@@ -83,30 +83,16 @@ func (d *Daemon) Status(ctx context.Context) Status {
 	s := Status{Daemons: []DaemonStatus{d.own()}}
 	if d.cluster != nil {
 		s = d.cluster.status(ctx)
+	} else {
+		s.sumUpDatabase(d.cfg.engine(), nil)
 	}
-	s.Processes = d.processes()
+	s.Processes, s.AIRoles = d.processes()
 	return s
-}
-
-// processes returns what has joined and is no daemon. Each AI process has a link to every daemon.
-func (d *Daemon) processes() []Process {
-	all := []Process{}
-	if d.node == nil {
-		return all
-	}
-	daemons, _ := d.node.Daemons()
-	for _, p := range d.director.Stats().Peers {
-		if !slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool { return d.ID == p.Node }) {
-			all = append(all, Process{ID: p.Node, Name: p.Name})
-		}
-	}
-	slices.SortFunc(all, func(a, b Process) int { return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID)) })
-	return all
 }
 
 // own describes this daemon.
 func (d *Daemon) own() DaemonStatus {
-	s := DaemonStatus{Name: hostname(), State: StateStarting, Reason: "it is not accepting players yet", Release: release()}
+	s := DaemonStatus{Name: d.cfg.name(), State: StateStarting, Reason: "it is not accepting players yet", Release: release()}
 	if !d.up.Load() {
 		return s
 	}
@@ -134,8 +120,10 @@ func (d *Daemon) own() DaemonStatus {
 		s.State = StateDraining
 	}
 	for _, one := range d.hosting.stateServers() {
-		s.Hosts = append(s.Hosts, Hosts{one.partitions, one.Counters().Objects})
+		c := one.Counters()
+		s.Hosts = append(s.Hosts, Hosts{Partitions: one.partitions, Objects: c.Objects, Unwritten: c.Dirty})
 	}
+	s.Database = d.ownDatabase()
 	slices.SortFunc(s.Hosts, func(a, b Hosts) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
 	return s
 }
@@ -159,11 +147,9 @@ func (c *cluster) status(ctx context.Context) Status {
 		asked.Go(func() { s.Daemons[i] = c.statusOf(ctx, d) })
 	}
 	seen, err := c.daemons.Seen(ctx)
-	if err != nil {
-		c.d.log.Warn("cluster: cannot read the list of dead daemons from the database", "err", err)
-	}
 	asked.Wait()
 	s.remember(seen)
+	s.sumUpDatabase(c.d.cfg.engine(), err)
 	slices.SortFunc(s.Daemons, func(a, b DaemonStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Bus, b.Bus), a.ID.Compare(b.ID))
 	})

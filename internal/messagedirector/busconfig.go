@@ -26,6 +26,8 @@ type NodeConfig struct {
 	// Replaceable says that another process can take the place of this one. It is dead as soon as its connection is closed: nobody
 	// waits for its lease.
 	Replaceable bool
+	// Role is the role that the AI in this process has or waits for. It is only shown to operators.
+	Role string
 }
 
 func (c *NodeConfig) validate() error {

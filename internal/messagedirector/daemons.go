@@ -71,6 +71,21 @@ func (n *Node) Daemons() (all []DaemonInfo, complete bool) {
 	return all, complete
 }
 
+// Subscribers returns the other nodes that have subscribed a channel, and whether a participant of this process has.
+func (d *Director) Subscribers(c do.Channel) (nodes []do.ID, here bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	members := d.table.exact.lookup(c)
+	if d.node != nil {
+		for _, p := range d.node.peers {
+			if slices.Contains(members, p.member) {
+				nodes = append(nodes, p.id)
+			}
+		}
+	}
+	return nodes, slices.ContainsFunc(members, func(m *Member) bool { return !m.peer })
+}
+
 func (n *Node) askSubject(node do.ID) string { return n.subject(node) + ".ask" }
 
 // Ask asks a daemon, which may be this one, and waits for the answer. Both are JSON. See BusConfig.Answer.

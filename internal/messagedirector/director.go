@@ -85,6 +85,7 @@ type Stats struct {
 	Refused      uint64 // messages from participants that had left or failed
 	Strange      uint64 // packets from dead or unknown nodes
 	Expelled     uint64 // nodes that were declared dead because too much waited for them
+	Dead         uint64 // peers that were declared dead, for any reason
 	Participants []ParticipantStats
 	Peers        []PeerStats
 

@@ -77,6 +77,7 @@ type Node struct {
 	refused   uint64                           // packets from nodes that are no peers
 	syncs     uint64                           // the last BusSync
 	leaving   []*transit                       // what is about to move to another node
+	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
 }
 
@@ -257,7 +258,7 @@ func (n *Node) meet(rec *registry.Record) {
 	d := n.director
 	p := &peer{
 		bus: &n.bus, id: rec.Node, epoch: rec.Epoch, name: rec.Name, daemon: rec.Daemon, subject: n.subject(rec.Node), replaceable: rec.Replaceable, line: newLine(),
-		stop: make(chan struct{}), goodbyeAcked: make(chan struct{}), wake: make(chan struct{}, 1), wills: map[uint64]postRemoves{},
+		role: rec.Role, stop: make(chan struct{}), goodbyeAcked: make(chan struct{}), wake: make(chan struct{}, 1), wills: map[uint64]postRemoves{},
 	}
 	if _, came := n.strangers[rec.Node]; came {
 		delete(n.strangers, rec.Node)
@@ -322,6 +323,7 @@ func (n *Node) named(node do.ID) *peer {
 
 // bury removes a dead peer and keeps its will until the registry says that it has been run. Called under the director's mu.
 func (n *Node) bury(p *peer, why string) {
+	n.deaths++
 	n.part(p, why)
 	n.loseEntrusted()
 	if p.synced {
@@ -416,7 +418,7 @@ func (n *Node) expel(p *peer, why string) {
 
 // stats adds the peers and their counters. Called under the director's mu.
 func (n *Node) stats(s *Stats) {
-	s.Strange, s.Expelled = n.refused, n.expels
+	s.Strange, s.Expelled, s.Dead = n.refused, n.expels, n.deaths
 	for _, p := range n.peers {
 		s.Peers = append(s.Peers, p.stats())
 	}

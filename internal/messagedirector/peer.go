@@ -17,7 +17,8 @@ type peer struct {
 	id           do.ID
 	epoch        uint64
 	name         string
-	daemon       bool // it serves a bus
+	role         string // see NodeConfig
+	daemon       bool   // it serves a bus
 	subject      string
 	member       *Member
 	stop         chan struct{} // closed when the writer must end
@@ -51,13 +52,14 @@ type peer struct {
 type PeerStats struct {
 	Node  do.ID
 	Name  string
+	Role  string // see NodeConfig
 	Epoch uint64
 	Queue InboxStats // including packets that are not acknowledged
 	Lost  uint64     // how often something had to be sent again
 }
 
 func (p *peer) stats() PeerStats {
-	s := PeerStats{Node: p.id, Name: p.name, Epoch: p.epoch, Queue: p.member.inbox.Stats()}
+	s := PeerStats{Node: p.id, Name: p.name, Role: p.role, Epoch: p.epoch, Queue: p.member.inbox.Stats()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Queue.Bytes += p.line.bytes

@@ -25,6 +25,7 @@ type Record struct {
 	Daemon      bool   `json:"daemon,omitempty"`      // it serves a bus, by which other nodes may be connected
 	Bus         string `json:"bus,omitempty"`         // host:port of that
 	Hosts       bool   `json:"hosts,omitempty"`       // it has a shard
+	Role        string `json:"role,omitempty"`        // of its AI, for operators
 
 	Revision uint64 `json:"revision"` // for the next compare-and-set; 0: there is no record
 }

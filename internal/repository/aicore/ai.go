@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -40,6 +41,8 @@ type AI struct {
 	onReady []func()
 
 	earlyMessages []wire.Message // wait for the schema, or for Begin
+
+	ObjectsLost atomic.Uint64 // see lose; any goroutine may read it
 
 	// Embedded parts have methods that games call.
 	creations

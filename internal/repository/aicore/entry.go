@@ -93,8 +93,8 @@ func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {
 	if a.HideBelow(b.DO); o == nil {
 		return
 	}
-	if from.Kind == do.KindObject && (o.Runs || o.Owned) {
-		a.restorer.need = true // its parent was lost with another State, whose end may be known since long
+	if from.Kind == do.KindObject {
+		a.lose(o) // its parent was lost with another State, whose end may be known since long
 	}
 	if b.Unloaded {
 		o.End(repository.Disable)

@@ -200,7 +200,7 @@ func (x *lastWrites) wait(ctx context.Context, id do.ID) error {
 // missed that it went.
 func (x *lastWrites) askLastWord(b *wire.AskLastWord) {
 	if o := x.a.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
-		x.a.restorer.need = true
+		x.a.lose(o)
 		o.End(repository.Disable)
 	}
 	x.words[b.DO] = b.Version

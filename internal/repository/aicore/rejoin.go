@@ -85,6 +85,14 @@ type restorer struct {
 	after   int64 // it does not run before this time; unix nanoseconds
 }
 
+// lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
+func (a *AI) lose(o *repository.Object) {
+	if o.Runs || o.Owned {
+		a.restorer.need = true
+		a.ObjectsLost.Add(1)
+	}
+}
+
 // Restores reports whether Restore is running, or has to run.
 func (a *AI) Restores() bool {
 	return a.ac.Restore != nil && !a.role.waitsForBegin() && (a.restorer.need || a.restorer.doubts || a.restorer.runs)

@@ -178,7 +178,7 @@ func (l *reloads) received(r *reload, b *wire.GetAllResp) {
 	told := o.Doubt != nil && o.Doubt.Asked == b.Context && o.Doubt.LinkLost
 	switch inc := b.Entry.Version.Inc; {
 	case told && inc == 0:
-		l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+		l.a.lose(o)
 		l.endDormant(o, &b.Entry)
 		return
 	case inc < o.Version.Inc || inc > o.Version.Inc && !told:
@@ -205,7 +205,7 @@ func (l *reloads) failed(r *reload, b *wire.Failed) {
 	if l.a.Objects[o.ID] != o { // it answers for an earlier life
 		return
 	}
-	l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+	l.a.lose(o)
 	if o.Creating == nil {
 		o.End(repository.Delete)
 		return
@@ -284,7 +284,7 @@ func (l *reloads) endDead(b *wire.LinkLost) {
 	}
 	for _, o := range l.a.Sorted() {
 		if !o.UberDOG && b.Holds(o.ID) {
-			l.a.restorer.need = l.a.restorer.need || o.Runs || o.Owned
+			l.a.lose(o)
 			o.End(repository.Delete)
 		}
 	}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/test/tier"
+	"github.com/otpd/otpd/internal/testpg"
+)
+
+// statusText is what `otpd status` prints.
+func (s *server) statusText() string {
+	s.t.Helper()
+	return start(s.t, nil, otpd(s.t), "status", "--data="+s.data).succeeds().out.String()
+}
+
+// takeRole runs an AI that has the role "tavern", or waits for it, until stop is called.
+func takeRole(t *testing.T, s *server, name string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	registry := do.NewRegistry()
+	require.NoError(t, registry.Class(Square{}))
+	go func() {
+		defer close(done)
+		if r, err := ai.Connect(ctx, ai.Config{URL: s.join, Registry: registry, Name: name, Role: "tavern", Log: slog.New(slog.DiscardHandler)}); err == nil {
+			_ = r.Run(ctx) // the status tells whether it ran
+		}
+	}()
+	stop = func() { cancel(); <-done }
+	t.Cleanup(stop)
+	return stop
+}
+
+func TestStatusShowsWhoHasARoleAndWhoWaits(t *testing.T) {
+	t.Parallel()
+	s := serve(t, t.TempDir())
+	has := func(active, standbys float64) {
+		t.Helper()
+		s.until(func() bool {
+			return s.metric(`otpd_role_active{role="tavern"}`) == active && s.metric(`otpd_role_standbys{role="tavern"}`) == standbys
+		}, "%v active, %v waiting", active, standbys)
+	}
+	stopFirst := takeRole(t, s, "west")
+	has(1, 0)
+	require.Contains(t, s.statusText(), "AI role tavern: west is active; no standby\n")
+	stopSecond := takeRole(t, s, "east")
+	has(1, 1)
+	require.Contains(t, s.statusText(), "AI processes: east, west\nAI role tavern: west is active; standby: east\n")
+	stopFirst()
+	has(1, 0)
+	require.Contains(t, s.statusText(), "AI role tavern: east is active; no standby\n")
+	stopSecond()
+	has(0, 0)
+	require.Empty(t, s.status().AIRoles)
+	require.Zero(t, s.metric("otpd_nodes_dead_total"), "both have left in order")
+}
+
+// A daemon is frozen until the other one has taken over. It ends when it wakes, and stays in the status. Then the database goes away.
+func TestStatusAndMetricsShowTrouble(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	pg := testpg.Own(t)
+	db := pg.URL()
+	alpha := serve(t, t.TempDir(), clustered(db, "--node-name=alpha")...)
+	beta := serve(t, t.TempDir(), clustered(db, "--node-name=beta")...)
+	beta.until(func() bool { return beta.metric("otpd_partitions") >= 4 }, "it has its share")
+	require.Contains(t, beta.statusText(), "database: PostgreSQL, ok\n")
+	require.Equal(t, []float64{2, 1}, []float64{beta.metric("otpd_daemons"), alpha.metric("otpd_leader") + beta.metric("otpd_leader")})
+	require.Zero(t, alpha.metric("otpd_partitions_lost_total")+beta.metric("otpd_partitions_lost_total"))
+
+	beta.signal(syscall.SIGSTOP)
+	alpha.until(func() bool { return alpha.metric("otpd_partitions") == 9 }, "it has taken over")
+	require.Equal(t, []float64{1, 1}, []float64{alpha.metric("otpd_daemons"), alpha.metric("otpd_nodes_dead_total")})
+	require.Equal(t, 1, beta.signal(syscall.SIGCONT).wait())
+	require.True(t, slices.ContainsFunc(alpha.status().Daemons, func(d daemon.DaemonStatus) bool {
+		return d.Name == "beta" && d.State == daemon.StateDead
+	}))
+
+	require.NoError(t, pg.Kill())
+	require.Contains(t, alpha.statusText(), "database: PostgreSQL, unreachable")
+}
