@@ -65,6 +65,12 @@ func overlap(a, b string) bool {
 	return slices.ContainsFunc(strings.Split(a, ","), func(url string) bool { return slices.Contains(strings.Split(b, ","), url) })
 }
 
+// credential returns the part of a join URL that ends with its token.
+func credential(url string) string {
+	before, _, _ := strings.Cut(url, "@")
+	return before
+}
+
 // open joins for the first time, and waits for a daemon that is not up yet.
 func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error) {
 	l.url, l.role = cfg.URL, cfg.Role
@@ -105,7 +111,7 @@ func (l *link) mayPass(err error) bool {
 	return !errors.Is(err, errAddress) && !errors.Is(err, messagedirector.ErrURL)
 }
 
-// watch abandons the node if it has no connection and the cluster has a new address. It is called on the loop.
+// watch abandons the node if it has no connection and the cluster has a new address, and follows a change of the token. It is called on the loop.
 func (l *link) watch(r *Repository) {
 	l.up.Store(true)
 	node, at := l.node, l.at
@@ -122,7 +128,12 @@ func (l *link) watch(r *Repository) {
 			}
 			down := node.Down()
 			l.up.Store(down == 0)
-			if address, err := l.address(); down > 0 && err == nil && !overlap(address, node.Elsewhere(at)) {
+			address, err := l.address()
+			if err == nil && credential(address) != credential(at) && node.Adopt(address) {
+				r.log.Info("ai: the join URL has a new token, which this process uses from now on")
+				at = address
+			}
+			if down > 0 && err == nil && !overlap(address, node.Elsewhere(at)) {
 				r.log.Info("ai: the join URL has changed", "no connection for", down.Round(time.Millisecond))
 				node.Abandon()
 				return

@@ -63,7 +63,7 @@ type Inbox = core.Inbox
 // Node is a director's place in a cluster.
 //
 //   - ID and Epoch identify it. URL is what other processes join with, and contains the credential. Elsewhere(url) adds the other
-//     daemons to such a URL. RouteAddr is where other daemons connect.
+//     daemons to such a URL, and Adopt(url) switches to the credential of a newer one. RouteAddr is where other daemons connect.
 //   - Close(ctx) leaves the cluster in order, Abandon without a goodbye. Done is closed when the node has ended, and Err says why.
 //   - Down is how long it has been unable to renew its lease. Cut reports whether that has lasted for a whole lease.
 //   - Daemons lists the living daemons as [DaemonInfo]. Ask(ctx, node, request, answer) sends one a request in JSON.

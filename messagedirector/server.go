@@ -2,10 +2,12 @@ package messagedirector
 
 import (
 	"cmp"
+	"crypto/subtle"
 	"crypto/tls"
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -68,7 +70,23 @@ func (e *embedded) Options() *server.Options {
 		options.TLSTimeout = startTimeout.Seconds()
 	}
 	route(c, options)
+	if len(c.OtherTokens) > 0 {
+		all := tokens(append([]string{c.Token}, c.OtherTokens...))
+		options.CustomClientAuthentication, options.CustomRouterAuthentication = all, all
+	}
 	return options
+}
+
+// tokens admits the processes and daemons that present one of them. NATS itself takes a single token.
+type tokens []string
+
+// Check implements server.Authentication.
+func (all tokens) Check(c server.ClientAuthentication) bool {
+	shown := c.GetOpts().Token
+	if c.Kind() == server.ROUTER {
+		shown = c.GetOpts().Password
+	}
+	return slices.ContainsFunc(all, func(token string) bool { return subtle.ConstantTimeCompare([]byte(shown), []byte(token)) == 1 })
 }
 
 // routeUser is the name that daemons use towards each other, with the token as their password.

@@ -25,6 +25,18 @@ func (b *Backend) Authority(ctx context.Context, made func() (sealed string, err
 	return sealed, nil
 }
 
+// ReplaceAuthority stores the cluster's authority anew, after it was sealed with another secret.
+func (b *Backend) ReplaceAuthority(ctx context.Context, sealed string) error {
+	err := b.change(ctx, func(tx transaction) error {
+		_, err := tx.query(ctx, statement{"UPDATE otpd_authority SET sealed = $1", []any{sealed}})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("database: store the cluster's authority: %w", err)
+	}
+	return nil
+}
+
 // authority returns what is stored, which is fresh if there was nothing.
 func (b *Backend) authority(ctx context.Context, fresh string) (sealed string, err error) {
 	err = b.change(ctx, func(tx transaction) error {

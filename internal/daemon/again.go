@@ -38,7 +38,7 @@ func (d *Daemon) Again(ctx context.Context, over StartOver) (*Daemon, error) {
 		if err != nil {
 			return nil, fmt.Errorf("bus: %w", err)
 		}
-		cfg.Bus, cfg.BusToken = u.Host, u.User.Username()
+		cfg.Bus, cfg.BusToken = u.Host, cmp.Or(cfg.BusToken, u.User.Username())
 	}
 	if cfg.Admin != "" {
 		cfg.Admin = d.AdminAddr()

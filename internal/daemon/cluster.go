@@ -87,9 +87,12 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	bus := messagedirector.BusConfig{ID: me.ID, Certificate: cert, Arbiter: c.daemons, RoutePort: port, Routes: routes, Answer: c.answer}
 	bus.Name = me.Name
 	if err := d.startBus(ctx, bus); err != nil {
-		return errors.Join(err, c.unreached(ctx, others))
+		return errors.Join(err, c.unreached(ctx, others), d.tokenAdvice())
 	}
 	if err := c.introduce(ctx, route); err != nil {
+		return err
+	}
+	if err := d.reseal(ctx); err != nil {
 		return err
 	}
 	if _, err := c.daemons.Beat(ctx); err != nil { // from now on it knows the other processes, and no new daemon leads

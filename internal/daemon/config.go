@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
-	"github.com/otpd/otpd/messagedirector"
 )
 
 // Config has all settings of an operator. The same struct defines the YAML file (keys in lower case with underscores), the OTPD_*
@@ -54,7 +53,7 @@ type Config struct {
 	Roles      string        `yaml:"roles" env:"OTPD_ROLES" list:"" help:"Comma-separated roles of this daemon in a cluster: agent accepts clients, state hosts objects, database writes them. Empty: all three."`
 	BusQueue   int           `yaml:"bus_queue" default:"512" env:"OTPD_BUS_QUEUE" help:"Maximum MiB queued for one AI process. Above it, the process is declared dead and has to rejoin."`
 	BusQueues  int           `yaml:"bus_queues" default:"1024" env:"OTPD_BUS_QUEUES" help:"Maximum MiB queued for all AI processes together. Above it, the one that is furthest behind is declared dead."`
-	BusToken   string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" secret:"all" help:"Credential in the join URL; empty: a random one at each start."`
+	BusToken   string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" secret:"all" list:"" help:"Credential in the join URL; empty: a random one at each start. To change it in a running cluster, give several with commas: the daemon uses the first, and accepts all."`
 	Admin      string        `yaml:"admin" default:"127.0.0.1:7180" env:"OTPD_ADMIN" help:"HTTP address for /metrics, /healthz, /readyz and /status, and for /truth and /debug/pprof, which require admin.key from other machines. :PORT means all interfaces; empty: no admin port."`
 	Heartbeat  time.Duration `yaml:"heartbeat" default:"90s" env:"OTPD_HEARTBEAT" help:"Disconnect a client that is silent for longer than this (reason 345); 0: never."`
 	Linger     time.Duration `yaml:"linger" default:"30s" env:"OTPD_LINGER" help:"How long a session waits for its client to reconnect; 0: it ends with the connection."`
@@ -150,7 +149,7 @@ func (c *Config) Validate() error {
 		return bad("cert", "no certificate: set cert and key, or dev for a self-signed one, or domain for one from Let's Encrypt")
 	case c.Cluster && c.DB == "":
 		return bad("cluster", "a cluster needs PostgreSQL: set db to its postgres:// URL")
-	case c.Cluster && c.BusToken == "":
+	case c.Cluster && len(c.tokens()) == 0:
 		return bad("cluster", "a cluster needs bus_token: set the same one on all daemons")
 	case c.Cluster && unnamed(c.busAddress()):
 		return bad("cluster", "bus is %q: set it to the address at which the other daemons reach this one", c.Bus)
@@ -158,8 +157,8 @@ func (c *Config) Validate() error {
 		return bad("bus_queue", "%d is not between 1 and %d", c.BusQueue, maxMiB)
 	case c.BusQueues < c.BusQueue || c.BusQueues > maxMiB:
 		return bad("bus_queues", "%d is not between bus_queue (%d) and %d", c.BusQueues, c.BusQueue, maxMiB)
-	case messagedirector.CheckToken(c.BusToken) != nil:
-		return bad("bus_token", "%w", messagedirector.CheckToken(c.BusToken))
+	case c.checkTokens() != nil:
+		return bad("bus_token", "%w", c.checkTokens())
 	case c.Heartbeat > 0 && c.Heartbeat < minHeartbeat:
 		return bad("heartbeat", "%v would eject healthy clients: use at least %v, or 0 for no limit", c.Heartbeat, minHeartbeat)
 	case c.PerAddress < 0:

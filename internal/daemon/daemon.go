@@ -46,6 +46,7 @@ type Daemon struct {
 	acme       *autocert.Manager    // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
 	authority  *authority.Authority // of the cluster, or nil
+	resealing  bool                 // the authority is sealed with a token other than the first
 	agents     []*clientagent.Agent
 	sockets    []link.Sockets        // of each agent
 	node       *messagedirector.Node // nil without a bus

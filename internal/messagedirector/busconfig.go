@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,8 @@ type BusConfig struct {
 	Host  string // default 127.0.0.1
 	Port  int    // 0: any free port
 	Token string // what a process needs to join; default: random
+	// OtherTokens are accepted like Token, from processes and daemons, so that the token can be changed one daemon at a time.
+	OtherTokens []string
 	// Certificate encrypts the bus. The authority that has signed it comes last in its chain: the URL has the SHA-256 of that, by which
 	// processes know the daemons, and all daemons of a cluster need a certificate from there. nil: the bus is not encrypted.
 	Certificate *tls.Certificate
@@ -71,8 +74,13 @@ func (c *BusConfig) validate() error {
 	if c.Port < 0 || c.Port > 65535 {
 		return fmt.Errorf("messagedirector: config: port %d: want 0 to 65535", c.Port)
 	}
-	if err := CheckToken(c.Token); err != nil {
-		return fmt.Errorf("messagedirector: config: token: %w", err)
+	for _, token := range append([]string{c.Token}, c.OtherTokens...) {
+		if err := CheckToken(token); err != nil {
+			return fmt.Errorf("messagedirector: config: token: %w", err)
+		}
+	}
+	if slices.Contains(c.OtherTokens, "") {
+		return errors.New("messagedirector: config: one of OtherTokens is empty, which would let everybody in")
 	}
 	return c.NodeConfig.validate()
 }

@@ -1,6 +1,7 @@
 package messagedirector
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/url"
 	"slices"
@@ -17,6 +18,7 @@ type elsewhere struct {
 	mu sync.Mutex
 	// Guarded by mu.
 	hosts []string  // host:port of the daemons, ascending
+	fresh string    // replaces the servers of the join URL: see Adopt
 	moved time.Time // when the process last went to another one
 }
 
@@ -35,10 +37,28 @@ func (n *Node) learn(hosts []string) {
 	if slices.Equal(hosts, e.hosts) {
 		return
 	}
-	if e.hosts = hosts; n.serves != nil { // a daemon stays with its own server
-		return
+	if e.hosts = hosts; n.serves == nil { // a daemon stays with its own server
+		n.setPool()
 	}
-	servers := strings.Split(alsoAt(n.to.servers, hosts), ",")
+}
+
+// Adopt has the connections use the credential of a newer join URL when they next reconnect. It reports false, and changes nothing,
+// unless the URL's pin proves that it is of the same cluster.
+func (n *Node) Adopt(join string) bool {
+	to, err := parseURL(join)
+	if err != nil || !to.pinned || to.pin != n.to.pin {
+		return false
+	}
+	n.elsewhere.mu.Lock()
+	defer n.elsewhere.mu.Unlock()
+	n.elsewhere.fresh = to.servers
+	n.setPool()
+	return true
+}
+
+// setPool tells both connections where the daemons are. Called under the mu of elsewhere.
+func (n *Node) setPool() {
+	servers := strings.Split(alsoAt(cmp.Or(n.elsewhere.fresh, n.to.servers), n.elsewhere.hosts), ",")
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	for _, c := range []*nats.Conn{n.leases, n.conn} {
 		_ = c.SetServerPool(servers) // an error means that the node has ended
