@@ -89,6 +89,7 @@ const DefaultLease = core.DefaultLease
 //	Host        string            default 127.0.0.1
 //	Port        int               0: any free port
 //	Token       string            what a process needs to join; default: random
+//	OtherTokens []string          accepted like Token, so that it can be changed one daemon at a time
 //	Certificate *tls.Certificate  encrypts the bus; the authority that signed it comes last in its chain
 //
 // In a cluster of several daemons:

@@ -341,7 +341,7 @@ func (d *Daemon) stop(reason error) error {
 		cancel()
 	}
 	// Not before: as long as it is on the bus, it may claim the registry. One that was declared dead stays in the status as dead.
-	if d.cluster != nil && !errors.Is(reason, messagedirector.ErrEpochDead) {
+	if d.cluster != nil && !errors.Is(reason, messagedirector.ErrEpochDead) && !errors.Is(reason, database.ErrEpoch) {
 		d.cluster.tell(context.Background(), d.cluster.daemons.Leave)
 	}
 	if d.backend != nil {
