@@ -19,8 +19,8 @@ func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
 	if err := s.extend(classes, uberdogs); err != nil {
 		return nil, err
 	}
-	s.text = schemaText(s)
-	s.summary = sha256.Sum256(s.text)
+	s.text = schemaText(s, true)
+	s.summary = sha256.Sum256(schemaText(s, false))
 	return s, nil
 }
 
@@ -154,7 +154,7 @@ func (s *Schema) add(d *ClassDecl) error {
 	if s.fields += len(c.fields); s.fields > maxFields {
 		return fmt.Errorf("%w: with it the schema has more than %d fields, inherited ones counted in each class", ErrSchema, maxFields)
 	}
-	c.text = classText(c)
+	c.text = classText(c, false)
 	h := sha256.New()
 	for _, a := range c.linear {
 		h.Write([]byte(a.text))
@@ -315,7 +315,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Secret: d.Secret,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:
@@ -348,6 +348,7 @@ func (c *Class) setParts(f *Field, parts []string) error {
 				ErrSchema, parts[0], f.Parts[0].Keywords&access, name, p.Keywords&access)
 		}
 		latest &= p.Keywords
+		f.Secret = f.Secret || p.Secret
 		f.Parts = append(f.Parts, p)
 	}
 	f.Keywords = f.Parts[0].Keywords&access | latest

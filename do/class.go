@@ -48,6 +48,8 @@ type Field struct {
 	Rate     float64        // most updates per second from one client, 0 for no limit; of an input field, inputs per second
 	Timeout  time.Duration  // of a call, 0 if none is declared
 	Slot     int            // index in Class.Stored of its class, -1 if it is not stored
+	// Secret hides values, arguments and results from operators. It is no part of any fingerprint. A molecular field is secret if a part is.
+	Secret bool
 
 	initial []byte
 }

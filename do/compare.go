@@ -55,7 +55,7 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	if a.Keywords.Has(fields.Input) && a.Rate != b.Rate { // it is the length of a step
 		return f, false
 	}
-	f.Timeout = max(a.Timeout, b.Timeout)
+	f.Timeout, f.Secret = max(a.Timeout, b.Timeout), a.Secret || b.Secret
 	if f.Rate = max(a.Rate, b.Rate); min(a.Rate, b.Rate) == 0 {
 		f.Rate = 0 // no limit
 	}
@@ -95,11 +95,11 @@ func (s *Schema) uberdog(id ID) (Binding, bool) {
 }
 
 // Merge returns the schema of a cluster after another schema was added to it. The cluster's classes and fields keep their order
-// and numbers, and new ones are appended. Fields that are removed in either are removed. The looser limits count. An error wraps
-// ErrIncompatible and names the first difference, with the cluster's schema as the old one. If there is nothing to add, the
-// result is cluster itself.
+// and numbers, and new ones are appended. Fields that are removed in either are removed. The looser limits count, and a field that is
+// secret in either is secret. An error wraps ErrIncompatible and names the first difference, with the cluster's schema as the old
+// one. If there is nothing to add, the result is cluster itself.
 func Merge(cluster, offered *Schema) (*Schema, error) {
-	if cluster.summary == offered.summary {
+	if bytes.Equal(cluster.text, offered.text) {
 		return cluster, nil
 	}
 	if c, why := Compare(cluster, offered); c == Incompatible {
@@ -122,7 +122,7 @@ func Merge(cluster, offered *Schema) (*Schema, error) {
 	if err != nil {
 		return nil, fmt.Errorf("do: merge: %w: %w", ErrIncompatible, err)
 	}
-	if s.summary == cluster.summary {
+	if bytes.Equal(s.text, cluster.text) {
 		return cluster, nil
 	}
 	return s, nil

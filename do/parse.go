@@ -164,10 +164,12 @@ func (p *parser) state(d *FieldDecl) {
 // tail parses KEYWORDS ; and the comment on the same line, and completes d with them.
 func (p *parser) tail(d *FieldDecl, dc, value string) {
 	for p.Tok.Kind == lex.Word {
+		d.Secret = d.Secret || p.Secret
 		if !p.Timeout(&d.Timeout) {
 			d.Keywords |= p.keyword("a keyword")
 		}
 	}
+	d.Secret = d.Secret || p.Secret
 	p.Expect(";")
 	var n note
 	if p.Tok.Kind == lex.Note && p.Tok.At.Line == p.Last.Line && p.Tok.Text != "gone;" {

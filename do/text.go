@@ -1,9 +1,11 @@
 package do
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
 )
 
@@ -23,11 +25,15 @@ import (
 // What .dc cannot express is in comments that start with //!, which other parsers skip. If the comment of a field has a type,
 // that is the type of the field, and the .dc type is only the nearest one.
 
-// schemaText returns the canonical text of s.
-func schemaText(s *Schema) []byte {
+// schemaText returns the canonical text of s, with or without the marks of secret fields.
+func schemaText(s *Schema, marks bool) []byte {
 	var b strings.Builder
 	for _, c := range s.classes {
-		b.WriteString(c.text)
+		if marks && slices.ContainsFunc(c.own, func(f FieldDecl) bool { return f.Secret }) {
+			b.WriteString(classText(c, true))
+		} else {
+			b.WriteString(c.text)
+		}
 	}
 	for _, u := range s.uberdogs {
 		b.WriteString("//! uberdog " + u.ID.String() + " " + u.Class)
@@ -40,7 +46,7 @@ func schemaText(s *Schema) []byte {
 }
 
 // classText returns the canonical text of c, without inherited fields.
-func classText(c *Class) string {
+func classText(c *Class, marks bool) string {
 	var b strings.Builder
 	b.WriteString("dclass " + c.name)
 	for i, p := range c.parents {
@@ -54,7 +60,7 @@ func classText(c *Class) string {
 	b.WriteString(c.ownTraits.text() + " {\n")
 	for i := range c.own {
 		b.WriteString("  ")
-		fieldText(&b, &c.own[i])
+		fieldText(&b, &c.own[i], marks)
 		b.WriteByte('\n')
 	}
 	b.WriteString("};\n")
@@ -64,7 +70,7 @@ func classText(c *Class) string {
 // fieldLine returns the line of one field, without the indentation.
 func fieldLine(f *FieldDecl) string {
 	var b strings.Builder
-	fieldText(&b, f)
+	fieldText(&b, f, false)
 	return b.String()
 }
 
@@ -86,7 +92,7 @@ const (
 )
 
 // fieldText writes one field.
-func fieldText(b *strings.Builder, f *FieldDecl) {
+func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	if f.Gone {
 		b.WriteString("//! gone;")
 		return
@@ -137,6 +143,9 @@ func fieldText(b *strings.Builder, f *FieldDecl) {
 	}
 	if len(third) > 0 {
 		b.WriteString(" " + thirdOpen + " " + strings.Join(third, " ") + " " + laterClose)
+	}
+	if marks && f.Secret {
+		b.WriteString(" " + lex.SecretMark)
 	}
 	b.WriteByte(';')
 	if len(extra) > 0 {

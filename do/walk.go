@@ -139,7 +139,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	}
 	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type}
 	s, isSent := sentOf(f.Type)
-	d.Rate, d.Timeout = tag.Rate, tag.Timeout
+	d.Rate, d.Timeout, d.Secret = tag.Rate, tag.Timeout, tag.Secret
 	if d.Keywords, err = addInputWords(tag.Keywords, f.Type); err != nil {
 		return d, err
 	}

@@ -28,6 +28,7 @@ import (
 //	timeout=             how long a call may take, such as 30s; the default is 10s
 //	of=X|Y|Z             the parts of a molecular field
 //	redefines            the field takes the place of the one of that name that an ancestor has
+//	secret               no operator sees the field's values, arguments or results
 //
 // On an array, slice or map, words that can only mean its elements (pattern, oneof, as, scale, mod, and on an array all of them)
 // apply to the elements. On a struct of floats, only as, scale, mod, min and max are allowed, and apply to all its members.
@@ -51,6 +52,7 @@ type Tag struct {
 	Of         []string
 	Timeout    time.Duration // of a call, 0 if not given
 	Redefines  bool          // the field replaces one of an ancestor
+	Secret     bool
 }
 
 // tagWords are the words with a value, for error messages.
@@ -148,8 +150,12 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 		t.Redefines = true
 		return nil
 	}
+	if word == "secret" && !hasValue {
+		t.Secret = true
+		return nil
+	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
-		return fmt.Errorf("%w: unknown word %q: allowed are %s redefines, and %s", ErrTag, word, keywordNames, tagWords)
+		return fmt.Errorf("%w: unknown word %q: allowed are %s secret redefines, and %s", ErrTag, word, keywordNames, tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)
@@ -267,6 +273,8 @@ func (t *Tag) fieldWord() string {
 		return "of"
 	case t.Redefines:
 		return "redefines"
+	case t.Secret:
+		return "secret"
 	}
 	return ""
 }

@@ -55,10 +55,10 @@ type Knight struct {
 	Bag     []string               `do:"required,db,ownrecv,maxlen=4"`
 	Motto   string                 `do:"ram,broadcast,ownsend,max=100"`
 	Notes   string                 `do:"db"`
-	Pin     string                 `do:"required,db,index,pattern='[0-9]*'"`
+	Pin     string                 `do:"required,db,index,secret,pattern='[0-9]*'"`
 	Say     do.Event[string]       `do:"broadcast,ownsend"`
 	Buy     do.Call[string, int64] `do:"ownsend"`
-	Unlock  do.Call[string, bool]  `do:"ownsend"`
+	Unlock  do.Call[string, bool]  `do:"ownsend,secret"`
 }
 
 // KnightAI has the handlers of a Knight.

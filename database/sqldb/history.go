@@ -2,7 +2,6 @@ package sqldb
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 
@@ -45,7 +44,11 @@ func (b *Backend) addToHistory(ctx context.Context, tx transaction, version uint
 			return err
 		}
 	}
-	sum := sha256.Sum256(text)
+	schema, err := do.ParseSchema(text)
+	if err != nil {
+		return err
+	}
+	sum := schema.Fingerprint()
 	q := builder{d: b.d}
 	q.text("INSERT INTO %s (fingerprint, version, text) VALUES (%s, %s, %s) ON CONFLICT (fingerprint) DO UPDATE SET version = excluded.version",
 		historyName, q.param(hex.EncodeToString(sum[:])), q.param(int64(version)), q.param(string(text)))

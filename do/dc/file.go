@@ -89,6 +89,7 @@ type field struct {
 	parts    []*field
 	keywords []keyword
 	timeout  time.Duration
+	secret   bool
 	def      *value                  // of an atomic field as a whole, which Astron allows
 	note     *lex.Token[do.Position] // the structured comment
 	number   int                     // over all files (rule 152)

@@ -181,6 +181,9 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	}
 	constraints, bad := g.words(f.Type)
 	words = append(words, constraints...)
+	if f.Secret {
+		words = append(words, "secret")
+	}
 	if f.Rate != 0 {
 		words = append(words, "rate="+strconv.FormatFloat(f.Rate, 'g', -1, 64))
 	}

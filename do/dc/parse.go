@@ -177,6 +177,7 @@ var historical = map[string]uint32{
 // keywords parses the words after a field.
 func (p *parser) keywords(f *field) (out []keyword) {
 	for p.Tok.Kind == lex.Word {
+		f.secret = f.secret || p.Secret
 		if p.Timeout(&f.timeout) {
 			continue
 		}

@@ -99,6 +99,7 @@ func (p *parser) member(c *class) {
 	if c.isStruct && len(f.keywords) > 0 {
 		p.FailAt(f.keywords[0].at, "a member of a struct has no keywords")
 	}
+	f.secret = f.secret || p.Secret
 	p.Expect(";")
 	if p.Tok.Kind == lex.Note && p.Tok.At.Line == p.Last.Line && p.Tok.Text != "gone;" {
 		note := p.Tok

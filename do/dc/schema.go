@@ -155,7 +155,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		}
 		d.Keywords |= one
 	}
-	d.Timeout = f.timeout
+	d.Timeout, d.Secret = f.timeout, f.secret
 	const stored = fields.Required | fields.RAM
 	if !d.Keywords.Any(stored | fields.DB) {
 		d.Kind = do.FieldEvent

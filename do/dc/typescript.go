@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/do/internal/lex"
 	"github.com/otpd/otpd/fields"
 )
 
@@ -123,6 +124,9 @@ func describe(s *do.Schema) tsSchema {
 			field := tsFieldOf(f)
 			if f.Class == c {
 				field.Line = strings.TrimSpace(lines[1+f.Number.Index()])
+				if f.Secret { // clients compare these lines
+					field.Line = strings.Replace(field.Line, " "+lex.SecretMark+";", ";", 1)
+				}
 			}
 			class.Fields = append(class.Fields, field)
 		}

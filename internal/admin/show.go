@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"slices"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
@@ -22,10 +20,10 @@ func Hides(role api.Role, f *do.Field) api.Hidden {
 }
 
 // IsSecret reports whether no operator may see the values, arguments and results of a field.
-func IsSecret(f *do.Field) bool { return ofAuth(f) || slices.ContainsFunc(f.Parts, IsSecret) }
+func IsSecret(f *do.Field) bool { return f.Secret || ofAuth(f) }
 
-// ofAuth reports whether a field has credentials of package auth. They are known by name, because games that were built with an older
-// release do not mark them.
+// ofAuth reports whether a field has credentials of package auth. They are known by name, so that they are also hidden in games that
+// were built with an older release.
 func ofAuth(f *do.Field) bool {
 	switch f.Class.Name() {
 	case "Auth":

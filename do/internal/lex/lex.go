@@ -56,6 +56,8 @@ type Parser[P Place] struct {
 	Tok  Token[P]
 	Last P     // of the token before Tok
 	Err  error // the first one
+	// Secret says that SecretMark stands before Tok.
+	Secret bool
 
 	wrong     func(at P, format string, args ...any) error
 	rest      string
@@ -75,7 +77,7 @@ func (p *Parser[P]) Advance() {
 	if p.Err != nil {
 		return
 	}
-	p.Last = p.Tok.At
+	p.Last, p.Secret = p.Tok.At, false
 	t, err := p.next()
 	p.Tok = t
 	p.Stop(err)
@@ -194,6 +196,9 @@ func (p *Parser[P]) skip(n int) {
 // noteMark starts a structured comment. All other comments are skipped.
 const noteMark = "//! "
 
+// SecretMark stands among the keywords of a secret field. It is a plain comment, so that it changes no hash, and every reader accepts it.
+const SecretMark = "/* secret */"
+
 // space skips white space and plain comments.
 func (p *Parser[P]) space() error {
 	for {
@@ -210,6 +215,7 @@ func (p *Parser[P]) space() error {
 			if end < 0 {
 				return p.wrong(p.at(), "a comment /* without its end")
 			}
+			p.Secret = p.Secret || strings.TrimSpace(p.rest[2:2+end]) == "secret"
 			p.skip(end + 4)
 		default:
 			return nil
