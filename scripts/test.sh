@@ -76,11 +76,13 @@ stage_godot() {
 stage_deploy() { go -C internal/test/deploycheck run .; }
 
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
+# The console's page is checked with the same tools.
 stage_typescript() {
 	local out
 	out=$(mktemp -d)
 	cp -r clients/typescript/{src,test,*.json} "$out"
-	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint); then
+	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint) ||
+		! bash scripts/console.sh "$out/node_modules"; then
 		rm -rf "$out"
 		return 1
 	fi

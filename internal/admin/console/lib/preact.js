@@ -1,0 +1,7 @@
+// What scripts/console.sh bundles into page/lib/preact.js.
+import htm from 'htm'
+import { h } from 'preact'
+
+export { h, render } from 'preact'
+export { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+export const html = htm.bind(h)

@@ -1,0 +1,78 @@
+// Numbers, times and values as text.
+
+const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
+const fine = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
+const clockTime = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' })
+const fullTime = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' }) // Swedish dates are ISO 8601
+
+/** @param {number} n */
+export const count = n => (Math.abs(n) < 10 ? fine : whole).format(n)
+
+/** @type {(n: number, noun: string) => string} */
+export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`
+
+/** @param {number} n */
+export const bytes = n => n < 1e3 ? `${whole.format(n)} B` : n < 1e6 ? `${count(n / 1e3)} kB` : n < 1e9 ? `${count(n / 1e6)} MB` : `${count(n / 1e9)} GB`
+
+/** @param {number} ms */
+export function duration(ms) {
+  const s = ms / 1000
+  if (s < 1) return `${count(ms)} ms`
+  if (s < 120) return `${whole.format(s)} s`
+  if (s < 7200) return `${whole.format(s / 60)} min`
+  return s < 172800 ? `${whole.format(s / 3600)} h` : `${whole.format(s / 86400)} days`
+}
+
+/** @param {string} time */
+export const age = time => duration(Math.max(1000, Date.now() - Date.parse(time)))
+
+/** Returns the local time of day. @param {string | number} time */
+export const clock = time => clockTime.format(new Date(time))
+
+/** Returns the local date and time. @param {string} time */
+export const date = time => fullTime.format(new Date(time))
+
+/** Returns the end of an id, because ids that were made at about the same time begin alike. @param {string} id */
+export const short = id => id.length > 12 ? id.slice(-6) : id
+
+/** @param {{id: string, class?: string, name?: string}} object */
+export const title = object => object.name || `${object.class ?? ''} ${short(object.id)}`.trim()
+
+/**
+ * Returns a field's value as JSON that is easier to read: with spaces, and without quotes around plain keys.
+ * @param {unknown} value
+ * @returns {string}
+ */
+export function show(value) {
+  if (value === undefined) return 'unset'
+  if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`
+  if (!isRecord(value)) return JSON.stringify(value)
+  return `{${Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${show(v)}`).join(', ')}}`
+}
+
+/** @type {(value: unknown) => value is Record<string, unknown>} */
+export const isRecord = value => typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** @type {(a: unknown, b: unknown) => boolean} */
+export const same = (a, b) => JSON.stringify(a) === JSON.stringify(b)
+
+/**
+ * Returns an old and a new value as text, without the entries of a map or struct that are the same in both.
+ * @type {(before: unknown, after: unknown) => [string, string]}
+ */
+export function difference(before, after) {
+  if (!isRecord(before) || !isRecord(after)) return [show(before), show(after)]
+  /** @type {(a: Record<string, unknown>, b: Record<string, unknown>) => string} */
+  const only = (a, b) => {
+    const changed = Object.entries(a).filter(([key, v]) => !Object.hasOwn(b, key) || !same(v, b[key]))
+    const text = show(Object.fromEntries(changed))
+    return changed.length === Object.keys(a).length ? text : `${text.slice(0, -1)}${changed.length ? ', ' : ''}…}`
+  }
+  return [only(before, after), only(after, before)]
+}
+
+/**
+ * Reports whether one of the texts contains what the user has typed, in any case.
+ * @type {(typed: string | undefined, ...texts: (string | undefined)[]) => boolean}
+ */
+export const matches = (typed, ...texts) => !typed || texts.some(text => text?.toLowerCase().includes(typed.toLowerCase()))

@@ -1,0 +1,30 @@
+import { useLayoutEffect, useState } from './lib/preact.js'
+
+/**
+ * Returns a value that the whole page shares. A component that reads it with use() is rendered again when it changes.
+ * @template T
+ * @param {T} first
+ */
+export function signal(first) {
+  /** @type {Set<() => void>} */
+  const listeners = new Set()
+  const self = {
+    value: first,
+    /** @param {T} value */
+    set(value) {
+      if (value === self.value) return
+      self.value = value
+      for (const listener of listeners) listener()
+    },
+    use() {
+      const [, refresh] = useState({})
+      useLayoutEffect(() => {
+        const listener = () => refresh({})
+        listeners.add(listener)
+        return () => void listeners.delete(listener)
+      }, [])
+      return self.value
+    },
+  }
+  return self
+}
