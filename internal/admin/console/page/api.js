@@ -1,0 +1,169 @@
+// The admin API: docs/operations/admin-api.md. This file has every route that the page uses.
+import { signal } from './signal.js'
+
+/** @import * as T from './shapes.js' */
+/** @typedef {Record<string, string | number | boolean | undefined>} Query Empty values are left out. */
+
+/** Who is logged in: null if nobody, undefined until the daemon has answered. */
+export const operator = signal(/** @type {T.Operator | null | undefined} */ (undefined))
+/** When the daemon stopped answering; 0 while it answers. */
+export const awaySince = signal(0)
+/** Counts this page's changes, so that all views reload after one. */
+export const changes = signal(0)
+
+const tokenKey = 'otpd-token'
+const timeout = 30_000 // ms
+
+/** An answer with an error status. The status is 0 if there was no answer. */
+export class Refusal extends Error {
+  /**
+   * @param {number} status
+   * @param {string} message
+   */
+  constructor(status, message) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** @type {(error: unknown) => Refusal} */
+export const refusal = error => error instanceof Refusal ? error : new Refusal(-1, error instanceof Error ? error.message : String(error))
+
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {Query} query
+ * @param {unknown} [body]
+ * @returns {Promise<any>}
+ */
+async function request(method, path, query, body) {
+  const url = new URL(`../api/v1/${path}`, location.href) // relative, for a proxy that adds a prefix
+  for (const [name, value] of Object.entries(query)) {
+    if (value !== undefined && value !== '') url.searchParams.set(name, String(value))
+  }
+  const token = localStorage.getItem(tokenKey)
+  const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {})
+  if (body !== undefined) headers.set('Content-Type', 'application/json')
+  let answer, text
+  try {
+    answer = await fetch(url, { method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(timeout) })
+    text = await answer.text()
+  } catch {
+    // The same as a proxy's page of errors, below.
+  }
+  const fromDaemon = answer?.ok || answer?.headers.get('Content-Type')?.includes('json')
+  if (!answer || text === undefined || !fromDaemon && answer.status >= 502) {
+    awaySince.set(awaySince.value || Date.now())
+    throw new Refusal(0, method === 'GET' ? 'The daemon does not answer.' : 'The daemon did not answer, so the outcome is unknown. The audit log will show it.')
+  }
+  awaySince.set(0)
+  if (answer.ok) return text ? JSON.parse(text) : undefined
+  if (answer.status === 401 && token === localStorage.getItem(tokenKey)) operator.set(null)
+  throw new Refusal(answer.status, fromDaemon ? JSON.parse(text).error : `${answer.status}: ${text.slice(0, 200)}`)
+}
+
+/** @type {(path: string, query?: Query) => Promise<any>} */
+const get = (path, query = {}) => request('GET', path, query)
+
+/** @type {(method: string, path: string, body?: unknown) => Promise<any>} */
+const change = (method, path, body) => request(method, path, {}, body).finally(() => changes.set(changes.value + 1))
+
+const part = encodeURIComponent
+
+/** Takes the token of a printed link out of the address, so that it is not shared with a link to a view. */
+export function takeToken() {
+  const token = /^#token=([\w.~-]+)$/.exec(location.hash)?.[1]
+  if (!token) return
+  localStorage.setItem(tokenKey, token)
+  history.replaceState(null, '', '#/map')
+  operator.set(undefined)
+}
+
+/** @param {T.Login} login */
+export async function logIn(login) {
+  /** @type {T.LoggedIn} */
+  const answer = await request('POST', 'login', {}, login)
+  localStorage.setItem(tokenKey, answer.token)
+  operator.set(answer.operator)
+}
+
+export async function logOut() {
+  await request('POST', 'logout', {}).catch(() => {}) // this browser forgets the token in any case
+  localStorage.removeItem(tokenKey)
+  operator.set(null)
+}
+
+const roles = ['viewer', 'moderator', 'developer']
+
+/**
+ * Reports whether the operator has a role or a stronger one. The daemon decides; this only disables what it would refuse.
+ * @param {T.Role} role
+ */
+export const may = role => roles.indexOf(operator.value?.role ?? '') >= roles.indexOf(role)
+
+/** @type {() => Promise<T.Operator>} */
+export const me = () => get('me')
+/** @type {() => Promise<T.Status>} */
+export const status = () => get('status')
+/** @type {() => Promise<T.Schema>} */
+export const schema = () => get('schema')
+/** @type {() => Promise<T.ClientSchemas>} */
+export const clientSchemas = () => get('schema/clients')
+/** @type {(query: Query) => Promise<T.AuditLog>} */
+export const audit = query => get('audit', query)
+
+/** @type {(query: Query) => Promise<T.Found>} */
+export const objects = query => get('objects', query)
+/** @type {(query: Query) => Promise<T.Found>} */
+export const tree = query => get('tree', query)
+/** @type {(id: string) => Promise<T.Object>} */
+export const object = id => get(`objects/${part(id)}`)
+/** @type {(id: string, body: T.SetRequest) => Promise<T.Changed>} */
+export const set = (id, body) => change('PATCH', `objects/${part(id)}`, body)
+/** @type {(id: string, body: T.CallRequest) => Promise<T.Called>} */
+export const call = (id, body) => change('POST', `objects/${part(id)}/calls`, body)
+
+/** @type {(query: Query) => Promise<T.SessionList>} */
+export const sessions = query => get('sessions', query)
+/** @type {(query: Query) => Promise<T.SessionEnds>} */
+export const sessionEnds = query => get('sessions/ended', query)
+/** @type {(player: string) => Promise<T.Eyes>} */
+export const eyes = player => get(`sessions/${part(player)}/eyes`)
+/** @type {(id: string, limit: number) => Promise<T.Viewers>} */
+export const viewers = (id, limit) => get(`objects/${part(id)}/viewers`, { limit })
+/** @type {(player: string, id: string) => Promise<T.Why>} */
+export const why = (player, id) => get('why', { player, object: id })
+/** @type {(body: T.Say) => Promise<T.Reached>} */
+export const say = body => change('POST', 'say', body)
+/** @type {(body: T.Kick) => Promise<T.Reached>} */
+export const kick = body => change('POST', 'kick', body)
+
+/** @type {(query: Query) => Promise<T.AccountList>} */
+export const accounts = query => get('accounts', query)
+/** @type {(id: string) => Promise<T.Account>} */
+export const account = id => get(`accounts/${part(id)}`)
+/** @type {(id: string, body: T.NewBan) => Promise<T.Account>} */
+export const ban = (id, body) => change('PUT', `accounts/${part(id)}/ban`, body)
+/** @type {(id: string) => Promise<T.Account>} */
+export const unban = id => change('DELETE', `accounts/${part(id)}/ban`)
+
+/** @type {() => Promise<T.WorldMap>} */
+export const map = () => get('map')
+/** @type {(parent: string, query: Query) => Promise<T.MapObjects>} */
+export const mapObjects = (parent, query) => get(`map/${part(parent)}`, query)
+/** @type {(query: Query) => Promise<T.Trace>} */
+export const trace = query => get('trace', query)
+/** @type {(query: Query) => Promise<T.History>} */
+export const past = query => get('history', query)
+/** @type {(id: string, at?: string) => Promise<T.PastObject>} */
+export const pastObject = (id, at) => get(`history/objects/${part(id)}`, { at })
+/** @type {(id: string) => Promise<T.UndoPreview>} */
+export const undoPreview = id => get(`history/changes/${part(id)}`)
+/** @type {(id: string, body: T.Undo) => Promise<T.Undone>} */
+export const undo = (id, body) => change('POST', `history/changes/${part(id)}/undo`, body)
+/** @type {(query: Query) => Promise<T.Sums>} */
+export const sums = query => get('sums', query)
+/** @type {() => Promise<T.Costs>} */
+export const costs = () => get('costs')
+/** @type {() => Promise<T.AIs>} */
+export const ais = () => get('ais')

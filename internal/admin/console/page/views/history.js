@@ -1,0 +1,75 @@
+import * as api from '../api.js'
+import { undoButton, whatChanged, who } from '../changes.js'
+import { clock, counted, date, show } from '../format.js'
+import { h, html } from '../lib/preact.js'
+import { bar, chip, filter, more, objectLink, shortIDs, spacer, tag, trouble } from '../parts.js'
+import { usePages } from '../poll.js'
+import { adjust, inspect, link, route } from '../route.js'
+import { Table } from '../table.js'
+
+/** @import { AuditEntry, Change } from '../shapes.js' */
+
+/** @type {import('../table.js').Column<Change>[]} */
+const changeColumns = [
+  { title: 'Time', width: 60, cell: c => html`<a href=${link('map', { at: c.time, object: c.object })} title="The map at this time">${clock(c.time)}</a>` },
+  { title: 'Object', width: 90, grow: 1, cell: c => objectLink({ ...c, id: c.object }) },
+  { title: 'Change', width: 170, grow: 4, cell: whatChanged },
+  { title: 'By', width: 100, grow: 2, cell: who },
+  { title: 'Cause', width: 46, cell: c => html`<a href=${link('history', { cause: c.cause })} title="All changes of this request or handler">follow</a>` },
+  { title: '', width: 68, cell: undoButton },
+]
+
+export function HistoryView() {
+  const { of, class: inClass, field, zone, cause, by, since, paused } = route.value.params
+  const query = { object: of, class: inClass, field, zone, cause, by, since }
+  const pages = usePages([query], async before => {
+    const { changes, more: hasMore, silent } = await api.past({ ...query, before, limit: 300 })
+    return { rows: changes, next: hasMore ? changes.at(-1)?.id : undefined, silent }
+  }, paused ? 0 : 2000)
+  return [
+    bar('History',
+      filter('class', 'Class', 10), filter('field', 'Field', 10),
+      chip('of', 'Object'), chip('zone', 'Zone'), chip('by', 'By'), chip('cause', 'Cause'), chip('since', 'Since'),
+      spacer(),
+      pages.rows && html`<span class="dim">${counted(pages.rows.length, 'change')}</span>`,
+      more(pages.more),
+      html`<button onClick=${() => adjust({ paused: paused ? '' : 'yes' })}><span class="dot ${paused ? 'dim' : 'good'}" />${paused ? 'Resume' : 'Pause'}</button>`,
+    ),
+    trouble(pages.error, pages.silent),
+    h(/** @type {typeof Table<Change>} */ (Table), {
+      key: 'table', label: 'Changes', columns: changeColumns, rows: pages.rows, id: c => c.id, href: c => inspect('object', c.object), empty: 'No change matches.',
+    }),
+  ]
+}
+
+/** @param {AuditEntry} e */
+function details(e) {
+  const text = [e.old, e.new].filter(v => v !== undefined).map(show).join(' → ')
+  return html`<span title=${[e.error, text].filter(Boolean).join('\n')}>${e.error && html`<span class="bad">${e.error} </span>`}<code>${text}</code></span>`
+}
+
+/** @type {import('../table.js').Column<AuditEntry>[]} */
+const auditColumns = [
+  { title: 'Time', width: 138, cell: e => date(e.time) },
+  { title: 'Operator', width: 80, grow: 1, cell: e => e.operator },
+  { title: 'Action', width: 110, cell: e => e.action },
+  { title: 'Target', width: 80, grow: 1, cell: e => /^(object|history) /.test(e.action) ? objectLink({ id: e.target }) : html`<span title=${e.target}>${shortIDs(e.target)}</span>` },
+  { title: 'Outcome', width: 68, cell: e => tag(e.outcome, e.outcome === 'done' ? 'good' : e.outcome === 'refused' ? 'bad' : 'warn') },
+  { title: 'Old and new', width: 160, grow: 6, cell: details },
+  { title: 'Address', width: 110, cell: e => html`<span class="dim">${e.address}</span>` },
+]
+
+export function AuditView() {
+  const { operator, action, target } = route.value.params
+  const pages = usePages([operator, action, target], async after => {
+    const { entries, next } = await api.audit({ operator, action, target, after, limit: 200 })
+    return { rows: entries, next }
+  }, 5000)
+  return [
+    bar('Audit log', filter('operator', 'Operator'), filter('action', 'Action'), filter('target', 'Target'), spacer(), more(pages.more)),
+    trouble(pages.error),
+    h(/** @type {typeof Table<AuditEntry>} */ (Table), {
+      key: 'table', label: 'Audit log', columns: auditColumns, rows: pages.rows, id: e => e.id, empty: 'No entries. Every change by an operator is logged here.',
+    }),
+  ]
+}

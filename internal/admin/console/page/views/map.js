@@ -1,0 +1,92 @@
+import * as api from '../api.js'
+import { clock, count, counted, duration, short } from '../format.js'
+import { h, html, useEffect, useMemo, useRef, useState } from '../lib/preact.js'
+import { Canvas } from '../map/canvas.js'
+import { Scene } from '../map/scene.js'
+import { bar, note, sessionLink, spacer, trouble, typed } from '../parts.js'
+import { usePoll } from '../poll.js'
+import { adjust, here, link, route } from '../route.js'
+
+/** The children of so many containers are asked for in each poll. The others show how many they have. */
+const mostListed = 12
+
+export function MapView() {
+  const { eyes: player, at, object, place, focus } = route.value.params
+  const [scene] = useState(() => new Scene())
+  const arranged = useRef(false)
+  scene.past = !!at
+  scene.selected = object ?? place ?? ''
+
+  const { data, error } = usePoll([at], async () => {
+    const world = await api.map()
+    if (!arranged.current) scene.update(world.containers, new Map())
+    arranged.current = world.containers.length > 0
+    const lists = await Promise.all(scene.wanted(mostListed).map(id => api.mapObjects(id, { at }).catch(e => {
+      if (api.refusal(e).status !== 404) throw e // it has gone since the first request
+    })))
+    return { world, lists: lists.filter(list => !!list) }
+  }, at ? 3000 : 1000, { keep: true, delay: 60 })
+  const sight = usePoll([player, !at], () => player && !at ? api.eyes(player) : undefined, 1000)
+  const offline = sight.error?.status === 404
+  const eyes = offline ? undefined : sight.data
+
+  useMemo(() => data && scene.update(data.world.containers, new Map(data.lists.map(list => [list.parent, list.objects]))), [data])
+  useMemo(() => scene.lookThrough(eyes), [eyes])
+
+  const target = usePoll([focus], () => focus ? api.object(focus) : undefined, 0).data
+  useEffect(() => {
+    if (!target || !data) return
+    const cell = target.parent && scene.layout.cellOf(target.parent.id, target.zone)
+    if (cell) scene.approach(cell, scene.dots.get(target.id))
+    else scene.fit()
+    adjust({ focus: '' })
+  }, [target, !data])
+
+  const listed = data?.lists.reduce((sum, list) => sum + list.objects.length, 0) ?? 0
+  const left = (data?.lists.reduce((sum, list) => sum + list.total, 0) ?? 0) - listed
+  const updates = data?.world.containers.flatMap(c => c.zones).reduce((sum, z) => sum + z.updates, 0) ?? 0
+  return [
+    bar('Map',
+      data && !at && html`<span class="dim">${counted(data.world.objects, 'object')} · ${count(updates)} updates/s</span>`,
+      spacer(),
+      player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, sight.data?.session.name || short(player))}
+        ${eyes && html`<span class="dim"> · sees ${count(eyes.objects.length)}</span>`}</span>`,
+      player && !at && html`<a class="button" href=${here({ eyes: '' })}>Show all</a>`,
+    ),
+    offline ? note('', 'This player is offline.') : trouble(error ?? sight.error, data?.world.silent),
+    (left > 0 || !!data?.world.truncated) && note('', `Too many to draw: ${count(left)} objects and ${count(data?.world.truncated ?? 0)} containers are left out.`),
+    html`<div class="map" key="map">
+      ${h(Canvas, { scene, label: `Map with ${counted(listed, 'object')}${eyes ? `, of which the player sees ${count(eyes.objects.length)}` : ''}` })}
+      ${data?.world.containers.length === 0 ? html`<p class="empty">No object has a location yet. The map shows objects by parent and zone.</p>` : legend(scene)}
+    </div>`,
+    h(Timeline, { key: 'timeline', at }),
+  ]
+}
+
+/** @param {Scene} scene */
+const legend = scene => html`<div class="legend row wrap">
+  ${scene.kinds.toReversed().slice(0, 8).map(kind => html`<span class="row" title=${kind.owned ? 'Owned by a session' : undefined}>
+    <span class="dot" style=${{ color: `var(--${kind.colour})` }} />${kind.name}<span class="dim">${count(kind.dots.length)}</span>
+  </span>`)}
+  ${!scene.past && html`<span class="row dim" title="Updates per second in a zone">0<span class="ramp" />${count(Math.max(scene.hottest, 10))}/s</span>`}
+</div>`
+
+/**
+ * The slider over the history. It uses the daemon's clock, which may differ from the browser's.
+ * @param {{at?: string}} props
+ */
+function Timeline({ at }) {
+  const { data, error } = usePoll([], () => api.past({ limit: 1 }), 2000)
+  if (!data) return html`<footer class="timeline row dim">${error?.status === 409 && html`<span>To go back in time, set <code>history: 10m</code> in the configuration.</span>`}</footer>`
+  const now = Date.parse(data.now), span = Math.max(1, Math.floor((now - Date.parse(data.oldest)) / 1000))
+  const time = Date.parse(at ?? '') || now
+  /** @param {Event} e */
+  const onInput = e => adjust({ at: Number(typed(e)) < 0 ? new Date(now + 1000 * Number(typed(e))).toISOString() : '' })
+  return html`<footer class="timeline row">
+    <span class="dim">−${duration(span * 1000)}</span>
+    <input class="grow" type="range" aria-label="Time" aria-valuetext=${at ? clock(time) : 'live'} min=${-span} max="0" value=${Math.round((time - now) / 1000)} onInput=${onInput} />
+    <span>${clock(time)}</span>
+    <a class="button" href=${link('history', { since: at, zone: route.value.params.place })}>Changes</a>
+    <button aria-pressed=${!at} onClick=${() => adjust({ at: '' })}><span class="dot ${at ? 'dim' : 'good'}" />Live</button>
+  </footer>`
+}
