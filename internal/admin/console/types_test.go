@@ -7,9 +7,11 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,19 +23,22 @@ var update = flag.Bool("update", false, "rewrite page/shapes.d.ts")
 
 // The page is type-checked against page/shapes.d.ts, so a change of the API that breaks the page fails make test.
 func TestTypesFollowTheAPI(t *testing.T) {
-	files, err := filepath.Glob("../api/*.go")
-	require.NoError(t, err)
 	var out strings.Builder
-	out.WriteString("// Code generated from internal/admin/api by go test ./internal/admin/console -run TestTypes -update. DO NOT EDIT.\n")
-	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
-		require.NoError(t, err)
-		ast.Inspect(file, func(n ast.Node) bool {
-			if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.IsExported() {
-				fmt.Fprintf(&out, "\nexport type %s = %s\n", spec.Name, typeScript(t, spec.Type))
-			}
-			return true
-		})
+	out.WriteString("// Code generated from the Go types by go test ./internal/admin/console -run TestTypes -update. DO NOT EDIT.\n")
+	api, daemon := declared(t, "../api"), declared(t, "../../daemon")
+	var add func(name string) // the status is declared by the daemon
+	add = func(name string) {
+		if api[name] != nil || daemon[name] == nil {
+			return
+		}
+		api[name] = daemon[name]
+		for _, word := range regexp.MustCompile(`\b[A-Z]\w*`).FindAllString(typeScript(t, daemon[name]), -1) {
+			add(word)
+		}
+	}
+	add("Status")
+	for _, name := range slices.Sorted(maps.Keys(api)) {
+		fmt.Fprintf(&out, "\nexport type %s = %s\n", name, typeScript(t, api[name]))
 	}
 	if *update {
 		require.NoError(t, os.WriteFile("page/shapes.d.ts", []byte(out.String()), 0o644))
@@ -41,6 +46,24 @@ func TestTypesFollowTheAPI(t *testing.T) {
 	committed, err := os.ReadFile("page/shapes.d.ts")
 	require.NoError(t, err)
 	require.Equal(t, out.String(), string(committed), "run this test with -update")
+}
+
+// declared returns the exported types of a package.
+func declared(t *testing.T, dir string) map[string]ast.Expr {
+	files, err := filepath.Glob(dir + "/*.go")
+	require.NoError(t, err)
+	all := map[string]ast.Expr{}
+	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		require.NoError(t, err)
+		ast.Inspect(file, func(n ast.Node) bool {
+			if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.IsExported() {
+				all[spec.Name.Name] = spec.Type
+			}
+			return true
+		})
+	}
+	return all
 }
 
 // typeScript returns the type of the JSON of a Go type.
@@ -74,7 +97,10 @@ func structType(t *testing.T, s *ast.StructType) string {
 	var embedded, members strings.Builder
 	for _, f := range s.Fields.List {
 		if f.Tag == nil {
-			require.Empty(t, f.Names, "a field without a json tag")
+			if len(f.Names) > 0 {
+				require.False(t, f.Names[0].IsExported(), "%s has no json tag", f.Names[0])
+				continue
+			}
 			embedded.WriteString(typeScript(t, f.Type) + " & ")
 			continue
 		}

@@ -21,7 +21,7 @@ const mostParts = 40
 export function draftOf(type, value = type.zero, key = '') {
   const { elem, members } = type
   if (type.kind === 'struct') {
-    return { type, key, text: '', parts: (members ?? []).map(m => draftOf(m.type, isRecord(value) ? value[m.name] : undefined, m.name)) }
+    return { type, key, text: '', parts: (members ?? []).flatMap(m => m.type ? draftOf(m.type, isRecord(value) ? value[m.name] : undefined, m.name) : []) }
   }
   if (!elem) return { type, key, text: String(value) }
   const entries = Object.entries(value ?? {})

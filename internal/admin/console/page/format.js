@@ -50,7 +50,10 @@ export function show(value) {
   return `{${Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${show(v)}`).join(', ')}}`
 }
 
-/** @type {(value: unknown) => value is Record<string, unknown>} */
+/**
+ * @param {unknown} value
+ * @returns {value is Record<string, unknown>}
+ */
 export const isRecord = value => typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** @type {(a: unknown, b: unknown) => boolean} */

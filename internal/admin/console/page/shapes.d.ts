@@ -1,0 +1,717 @@
+// Code generated from the Go types by go test ./internal/admin/console -run TestTypes -update. DO NOT EDIT.
+
+export type AIPanic = {
+  time: string
+  handler: string
+  class?: string
+  object?: string
+  error?: string
+}
+
+export type AIProcess = {
+  id: string
+  name?: string
+  objects: number
+  classes: ClassCount[]
+  report?: AIReport
+}
+
+export type AIReport = {
+  ticks: number
+  late_ticks: number
+  panics: number
+  slow: SlowHandler[]
+  faults: AIPanic[]
+}
+
+export type AIRole = {
+  role: string
+  active: Process | null
+  waiting: Process[]
+}
+
+export type AIs = {
+  ais: AIProcess[]
+  silent: string[]
+}
+
+export type Account = {
+  id: string
+  name: string
+  created: string
+  roles: string[]
+  password: boolean
+  devices: Device[]
+  ban?: Ban
+  sessions: number
+}
+
+export type AccountDeletion = {
+  account: Account
+  objects: Seen[]
+  deleted: boolean
+}
+
+export type AccountExport = {
+  exported: string
+  account: Account
+  objects: ExportedObject[]
+}
+
+export type AccountList = {
+  accounts: Account[]
+  next: string
+}
+
+export type Agent = {
+  id: string
+  address: string
+  sessions: number
+}
+
+export type AuditEntry = {
+  id: string
+  time: string
+  operator: string
+  address: string
+  action: string
+  target: string
+  old?: unknown
+  new?: unknown
+  outcome: Outcome
+  error?: string
+}
+
+export type AuditLog = {
+  entries: AuditEntry[]
+  next?: string
+}
+
+export type Author = {
+  kind: string
+  id: string
+  handler?: string
+  caller?: string
+  account?: string
+  text: string
+}
+
+export type Ban = {
+  reason: string
+  until?: string
+}
+
+export type CallRequest = {
+  field: string
+  args?: unknown
+}
+
+export type Called = {
+  result: Value
+}
+
+export type Change = {
+  id: string
+  time: string
+  kind: string
+  object: string
+  class: string
+  name?: string
+  location?: string
+  field?: string
+  old?: unknown
+  new?: unknown
+  hidden?: boolean
+  cause: string
+  by: Author
+}
+
+export type Changed = {
+  object: ObjectRef
+  old: Record<string, Value>
+  new: Record<string, Value>
+}
+
+export type Class = {
+  name: string
+  parents: string[]
+  stored: boolean
+  fields: ClassField[]
+}
+
+export type ClassCount = {
+  class: string
+  objects: number
+}
+
+export type ClassField = {
+  name: string
+  kind: string
+  keywords: string[]
+  hidden?: Hidden
+  type: Type | null
+  reply?: Type
+  default?: unknown
+}
+
+export type ClientSchema = {
+  fingerprint: string
+  current: boolean
+  sessions: number
+}
+
+export type ClientSchemas = {
+  schemas: ClientSchema[]
+  silent?: Silent[]
+}
+
+export type Container = {
+  id: string
+  class: string
+  name?: string
+  parent?: string
+  zone: number
+  objects: number
+  grid?: MapGrid
+  doors: MapDoor[]
+  zones: MapZone[]
+}
+
+export type Cost = {
+  updates: number
+  bytes: number
+  delivered: number
+}
+
+export type Costs = {
+  seconds: number
+  fields: FieldCost[]
+  zones: ZoneCost[]
+  silent: string[]
+}
+
+export type DaemonStatus = {
+  id: string
+  name: string
+  bus: string
+  agents: Agent[]
+  state: State
+  reason?: string
+  roles: string[]
+  hosts: Hosts[]
+  cpu: number
+  release: string
+  database?: DatabaseStatus
+}
+
+export type DatabaseState = string
+
+export type DatabaseStatus = {
+  engine: string
+  state: DatabaseState
+  reason?: string
+  lag_seconds: number
+  unwritten: number
+}
+
+export type Device = {
+  name: string
+  expires: string
+}
+
+export type Error = {
+  error: string
+  field?: string
+}
+
+export type ExportedObject = {
+  id: string
+  class: string
+  fields: Record<string, unknown>
+}
+
+export type Eyes = {
+  session: Session
+  interests: Interest[]
+  zones: OpenZone[]
+  objects: Sighted[]
+}
+
+export type Field = Value & {
+  name: string
+}
+
+export type FieldCost = {
+  class: string
+  field: string
+  cost: Cost
+}
+
+export type Found = {
+  objects: Listed[]
+  next?: string
+  silent?: Silent[]
+}
+
+export type Hidden = string
+
+export type History = {
+  oldest: string
+  now: string
+  changes: Change[]
+  more: boolean
+  silent: string[]
+}
+
+export type Hosts = {
+  partitions: number[]
+  objects: number
+  unwritten: number
+}
+
+export type Interest = {
+  handle: number
+  kind: string
+  by: string
+  parent?: string
+  zones?: number[]
+  follows?: string
+  opening: boolean
+  text: string
+}
+
+export type Kick = {
+  player: string
+  text?: string
+}
+
+export type Listed = ObjectRef & {
+  live: boolean
+  parent?: string
+  zone: number
+  children: number
+}
+
+export type LoggedIn = {
+  token: string
+  expires: string
+  operator: Operator
+}
+
+export type Login = {
+  name: string
+  password: string
+}
+
+export type MapDoor = {
+  name: string
+  from: number
+  parent: string
+  zone: number
+  see: boolean
+}
+
+export type MapGrid = {
+  start: number
+  cols: number
+  rows: number
+  cell: number
+  radius: number
+}
+
+export type MapObject = {
+  id: string
+  class: string
+  name?: string
+  zone: number
+  x?: number
+  y?: number
+  owner?: string
+}
+
+export type MapObjects = {
+  time: string
+  parent: string
+  total: number
+  objects: MapObject[]
+  silent: string[]
+}
+
+export type MapZone = {
+  zone: number
+  objects: number
+  owned: number
+  watchers: number
+  updates: number
+  bytes: number
+}
+
+export type Member = {
+  name: string
+  type: Type | null
+}
+
+export type NewAccount = {
+  name: string
+  password: string
+  roles?: string[]
+}
+
+export type NewBan = {
+  reason: string
+  for: string
+}
+
+export type NewPassword = {
+  password: string
+}
+
+export type Object = ObjectRef & {
+  live: boolean
+  saved: Saved
+  version?: string
+  row?: number
+  parent?: ObjectRef
+  zone: number
+  children: number
+  owner?: string
+  ai?: string
+  partition: number
+  shard: number
+  daemon: string
+  fields: Field[]
+  warning?: string
+}
+
+export type ObjectRef = {
+  id: string
+  class: string
+  name?: string
+}
+
+export type OpenZone = {
+  parent: string
+  zone: number
+  interests: number[]
+  state: string
+}
+
+export type Operator = {
+  name: string
+  role: Role
+  created?: string
+}
+
+export type OperatorChange = {
+  name?: string
+  role?: Role
+  password?: string
+}
+
+export type Operators = {
+  operators: Operator[]
+}
+
+export type Outcome = string
+
+export type PastField = {
+  field: string
+  value?: unknown
+  hidden?: boolean
+  set?: Change
+}
+
+export type PastObject = {
+  time: string
+  oldest: string
+  id: string
+  class: string
+  name?: string
+  location?: string
+  owner?: string
+  fields: PastField[]
+  silent: string[]
+}
+
+export type Process = {
+  id: string
+  name: string
+}
+
+export type Reached = {
+  sessions: number
+  event?: string
+  silent: string[]
+}
+
+export type Role = string
+
+export type RoleChange = {
+  add?: string[]
+  remove?: string[]
+}
+
+export type Saved = string
+
+export type Say = {
+  player?: string
+  text: string
+}
+
+export type Schema = {
+  fingerprint: string
+  classes: Class[]
+  uberdogs: UberDOG[]
+  text: string
+}
+
+export type Seen = {
+  id: string
+  class: string
+  name?: string
+  parent: string
+  zone: number
+}
+
+export type Session = {
+  id: string
+  account: string
+  name: string
+  daemon: string
+  state: string
+  carrier: string
+  address: string
+  since: string
+  rtt_ms: number
+  silent_ms: number
+  backlog: number
+  bytes_in: number
+  bytes_out: number
+  in_rate: number
+  out_rate: number
+  missed: number
+  sees: number
+  zones: number
+  old_schema: boolean
+  owns: Seen[]
+  owns_count: number
+}
+
+export type SessionEnd = {
+  id: string
+  account: string
+  name: string
+  daemon: string
+  carrier: string
+  address: string
+  since: string
+  at: string
+  reason: number
+  cause: string
+  text: string
+}
+
+export type SessionEnds = {
+  ends: SessionEnd[]
+  silent: string[]
+}
+
+export type SessionList = {
+  online: number
+  matched: number
+  sessions: Session[]
+  silent: string[]
+}
+
+export type SetRequest = {
+  fields: Record<string, unknown>
+  expect?: Record<string, unknown>
+}
+
+export type Sighted = Seen & {
+  in_view: boolean
+  owned?: boolean
+  watched?: boolean
+  declared?: boolean
+}
+
+export type Silent = {
+  id: string
+  name: string
+  reason: string
+}
+
+export type SlowHandler = {
+  handler: string
+  class?: string
+  object?: string
+  count: number
+  longest_ms: number
+  last: string
+}
+
+export type State = string
+
+export type Status = {
+  daemons: DaemonStatus[]
+  vacant: number[]
+  processes: Process[]
+  ai_roles: AIRole[]
+  database: DatabaseStatus
+}
+
+export type Sum = {
+  name: string
+  terms: string[]
+  threshold?: string
+  points: SumPoint[]
+  alarm: boolean
+  error?: string
+}
+
+export type SumPoint = {
+  time: string
+  value: number
+  jump?: boolean
+}
+
+export type Sums = {
+  sums: Sum[]
+  silent: string[]
+}
+
+export type Trace = {
+  cursor: string
+  messages: TraceMessage[]
+  dropped: number
+  silent: string[]
+}
+
+export type TraceMessage = {
+  time: string
+  daemon: string
+  cause: string
+  sent: boolean
+  type: string
+  from: string
+  to: string[]
+  parts: TracePart[]
+  error?: string
+}
+
+export type TracePart = {
+  step?: string
+  object: string
+  class?: string
+  name?: string
+  location?: string
+  values: TraceValue[]
+}
+
+export type TraceValue = {
+  field: string
+  value?: unknown
+  hidden?: boolean
+  bytes: number
+}
+
+export type Type = {
+  kind: string
+  text: string
+  zero: unknown
+  min?: unknown
+  max?: unknown
+  min_len?: number
+  max_len?: number
+  pattern?: string
+  one_of?: unknown[]
+  elem?: Type
+  key?: Type
+  members?: Member[]
+}
+
+export type UberDOG = {
+  id: string
+  class: string
+  anonymous: boolean
+}
+
+export type Undo = {
+  seen: string
+}
+
+export type UndoPreview = {
+  change: Change
+  current?: unknown
+  later: Change[]
+  others: Change[]
+  seen: string
+  refusal?: string
+  silent: string[]
+}
+
+export type Undone = {
+  object: string
+  field: string
+  old?: unknown
+  new?: unknown
+}
+
+export type Value = {
+  value?: unknown
+  hidden?: Hidden
+}
+
+export type Viewer = {
+  session: string
+  account: string
+  name: string
+  daemon: string
+  owned: boolean
+  watched: boolean
+  interests: Interest[]
+  text: string
+}
+
+export type Viewers = {
+  count: number
+  viewers: Viewer[]
+  silent: string[]
+}
+
+export type Why = {
+  sees: boolean
+  cause: string
+  verdict: string
+  because: string[]
+  fix: string[]
+  object?: Seen
+  session?: Session
+  interests: Interest[]
+  fields: WhyField[]
+  silent: string[]
+}
+
+export type WhyField = {
+  name: string
+  keywords: string
+  gets: string
+  why?: string
+}
+
+export type WorldMap = {
+  time: string
+  objects: number
+  containers: Container[]
+  truncated: number
+  silent: string[]
+}
+
+export type ZoneCost = {
+  parent: string
+  class: string
+  name?: string
+  zone: number
+  watchers: number
+  cost: Cost
+}
