@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/admin/console"
 )
 
 // Route is a line in the table of routes.
@@ -48,6 +49,7 @@ func (s *Server) register() {
 			s.questions[q.name()] = q
 		}
 	}
+	s.mux.Handle(console.Path, console.Handler())
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		writeError(w, Errorf(http.StatusNotFound, "this daemon has no route %s %s", r.Method, r.URL.Path))
 	})
