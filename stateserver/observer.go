@@ -140,3 +140,20 @@ func (d *dormant) observeWrite() {
 	d.state.observer.Handle(m.From, m.Body)
 	d.state.observer.Set(Object{&object{id: d.block.ids[0], class: d.class, values: packValues(values)}}, set, m.From)
 }
+
+// OpenCall returns the object and field of a call, or of a set under review, that this State has forwarded and that has no answer yet.
+// account is that of the caller.
+func (s *State) OpenCall(caller do.Channel, context uint32) (o Object, f *do.Field, account do.ID, ok bool) {
+	c := s.calls.open[callKey{caller, context}]
+	if c == nil {
+		return o, nil, account, false
+	}
+	n := c.asked.Field
+	if c.set != nil {
+		for n = range c.set.Fields.Numbers() {
+			break
+		}
+	}
+	f = c.object.class.Field(n)
+	return Object{c.object}, f, c.asked.Account, f != nil
+}
