@@ -32,6 +32,8 @@ func Subjects() []Subject {
 		// The players.
 
 		// The world as a whole.
+		watchSubject(),
+		historySubject(),
 
 		operatorSubject(),
 	}

@@ -26,7 +26,8 @@ type Config struct {
 	// States returns the state servers that this daemon runs at the moment.
 	States func() []State
 	// Status describes all daemons.
-	Status func(context.Context) any
+	Status   func(context.Context) any
+	Watching Watching
 	// Cluster is nil for a single daemon.
 	Cluster Cluster
 }
@@ -48,6 +49,7 @@ type Server struct {
 	parts     parts
 	senders   sync.Map // *Bus by operator
 	schema    schemaCache
+	watching  watching
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -60,6 +62,7 @@ func New(cfg Config) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Bus = &Bus{server: s}
 	s.register()
+	s.startWatching()
 	return s
 }
 

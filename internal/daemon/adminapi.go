@@ -13,7 +13,8 @@ func (d *Daemon) startAPI() {
 	cfg := adminapi.Config{
 		Log: d.log, Name: hostname(), Dev: d.cfg.Dev, Key: d.adminKey, Shards: d.cfg.Shards,
 		Director: d.director, Database: d.backend, Agents: d.agents,
-		Status: func(ctx context.Context) any { return d.Status(ctx) },
+		Status:   func(ctx context.Context) any { return d.Status(ctx) },
+		Watching: d.watching(),
 		States: func() (all []adminapi.State) {
 			for _, s := range d.hosting.stateServers() {
 				all = append(all, adminapi.State{Server: s.Server, Partitions: s.partitions})

@@ -63,6 +63,10 @@ type Config struct {
 	FlushMost  time.Duration `yaml:"flush_most" default:"40ms" env:"OTPD_FLUSH_MOST" help:"Maximum time for which output to a client is batched under load. If there are still too many packets, output that consists only of latest values is batched up to three times as long. What a tick sets is never held back. 0: 40ms."`
 	World      string        `yaml:"world" default:"end" enum:"end,always,never" env:"OTPD_WORLD" help:"When objects in memory are saved to the data directory (in a cluster: to the database) for the next start: end, at a clean shutdown; always, before any change is published, so that they survive a crash; never."`
 	Record     string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory in which every role records its inputs, for otpd replay; empty: no recording."`
+	History    string        `yaml:"history" env:"OTPD_HISTORY" help:"How long changes of objects are kept in memory, for otpd history and the console, such as 10m; 0: not at all. Empty: 10m with dev, otherwise 0."`
+	HistoryMiB int           `name:"history-mib" yaml:"history_mib" default:"64" env:"OTPD_HISTORY_MIB" help:"Maximum MiB of the history. Above it, the oldest changes are dropped early."`
+	Sums       string        `yaml:"sums" env:"OTPD_SUMS" list:"" help:"Comma-separated totals over all rows of the database, with the change between two counts that raises an alarm, such as gold=Avatar.Gold+Chest.Gold alarm 5%. Set the same on all daemons."`
+	SumsEvery  time.Duration `yaml:"sums_every" default:"10s" env:"OTPD_SUMS_EVERY" help:"How often sums are counted. A count of large tables is followed by a pause of 50 times its length."`
 	LogLevel   string        `yaml:"log_level" default:"info" enum:"debug,info,warn,error" env:"OTPD_LOG_LEVEL" live:"" help:"Minimum log level: debug, info, warn or error."`
 	LogFormat  string        `yaml:"log_format" default:"auto" enum:"auto,text,json" env:"OTPD_LOG_FORMAT" help:"auto (coloured text on a terminal, else JSON), text or json."`
 }
@@ -117,6 +121,9 @@ func (c *Config) Validate() error {
 		return bad(key, "%w", err)
 	}
 	if key, err := c.checkACME(); err != nil {
+		return bad(key, "%w", err)
+	}
+	if key, err := c.checkWatching(); err != nil {
 		return bad(key, "%w", err)
 	}
 	if err := c.checkRoles(); err != nil {

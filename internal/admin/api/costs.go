@@ -8,12 +8,12 @@ type Costs struct {
 	Seconds float64     `json:"seconds"` // for how long was measured
 	Fields  []FieldCost `json:"fields"`  // most Delivered first, then most Bytes
 	Zones   []ZoneCost  `json:"zones"`
-	Silent  []string    `json:"silent"`
+	Silent  []Silent    `json:"silent,omitempty"`
 }
 
 // Cost is traffic, per second.
 type Cost struct {
-	Updates float64 `json:"updates"` // sets and events
+	Updates float64 `json:"updates"` // values that were set, and events
 	Bytes   float64 `json:"bytes"`   // of their values
 	// Delivered is the bytes of broadcast values times the sessions that have their zone open. Clients may receive less: agents skip
 	// latest values under load, and send patches of large ones.
@@ -40,7 +40,7 @@ type ZoneCost struct {
 // AIs answers GET /api/v1/ais: the AI processes, and what they run.
 type AIs struct {
 	AIs    []AIProcess `json:"ais"`
-	Silent []string    `json:"silent"`
+	Silent []Silent    `json:"silent,omitempty"`
 }
 
 // AIProcess is an AI. One that was built with an older release has no Report, and is listed only if it runs objects.

@@ -13,16 +13,16 @@ import (
 //	field   a name
 //	zone    PARENT/ZONE, or PARENT for all of its zones; a move counts for both of its zones
 //	cause   see Change.Cause
-//	by      the id of a session, account or AI, or the name of an operator
+//	by      the id of a session or AI
 //	since   RFC 3339, or a duration before now, such as 90s
 //	before  the id of a change: only older ones, for the next page
 //	limit   default 100, at most 1000
 type History struct {
-	Oldest  time.Time `json:"oldest"` // the history is complete from this time on
+	Oldest  time.Time `json:"oldest"` // older changes are not kept
 	Now     time.Time `json:"now"`
 	Changes []Change  `json:"changes"`
 	More    bool      `json:"more"` // there are older ones that match
-	Silent  []string  `json:"silent"`
+	Silent  []Silent  `json:"silent,omitempty"`
 }
 
 // Change is one change of one object.
@@ -38,8 +38,8 @@ type Change struct {
 	// Old and New are values for a set, locations for a move, and channels for an owner. They are absent if there was none, or if Hidden.
 	Old    json.RawMessage `json:"old,omitempty"`
 	New    json.RawMessage `json:"new,omitempty"`
-	Hidden bool            `json:"hidden,omitempty"` // the field is private, and the operator is no developer
-	Cause  string          `json:"cause"`            // the same for all changes of one request or handler
+	Hidden Hidden          `json:"hidden,omitempty"`
+	Cause  string          `json:"cause"` // the same for all changes of one request or handler
 	By     Author          `json:"by"`
 }
 
@@ -65,14 +65,14 @@ type PastObject struct {
 	Location string      `json:"location,omitempty"`
 	Owner    string      `json:"owner,omitempty"` // a channel
 	Fields   []PastField `json:"fields"`          // all that are in memory, except latest and secret ones
-	Silent   []string    `json:"silent"`
+	Silent   []Silent    `json:"silent,omitempty"`
 }
 
 // PastField is a field of a PastObject.
 type PastField struct {
 	Field  string          `json:"field"`
 	Value  json.RawMessage `json:"value,omitempty"` // absent if it had none, or if Hidden
-	Hidden bool            `json:"hidden,omitempty"`
+	Hidden Hidden          `json:"hidden,omitempty"`
 	Set    *Change         `json:"set,omitempty"` // the change that gave it this value; absent if that is older than the history
 }
 
@@ -84,7 +84,7 @@ type UndoPreview struct {
 	Others  []Change        `json:"others"`            // what else the same handler changed, which stays as it is
 	Seen    string          `json:"seen"`              // stands for Current: see Undo
 	Refusal string          `json:"refusal,omitempty"` // why it cannot be undone
-	Silent  []string        `json:"silent"`
+	Silent  []Silent        `json:"silent,omitempty"`
 }
 
 // Undo is the body of POST /api/v1/history/changes/{id}/undo, which sets the field to its old value, and is audited. It is refused with 409 if

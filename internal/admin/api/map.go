@@ -9,7 +9,7 @@ type WorldMap struct {
 	Objects    int         `json:"objects"`    // in memory, in the whole world
 	Containers []Container `json:"containers"` // ordered by id
 	Truncated  int         `json:"truncated"`  // containers that were left out: those with the fewest objects
-	Silent     []string    `json:"silent"`     // daemons that did not answer
+	Silent     []Silent    `json:"silent,omitempty"`
 }
 
 // Container is an object that has children, a grid or doors.
@@ -49,7 +49,7 @@ type MapZone struct {
 	Objects  int     `json:"objects"`
 	Owned    int     `json:"owned"`    // objects that a session owns
 	Watchers int     `json:"watchers"` // sessions that have the zone open
-	Updates  float64 `json:"updates"`  // sets and events of its objects, per second
+	Updates  float64 `json:"updates"`  // values that were set and events, of its objects, per second
 	Bytes    float64 `json:"bytes"`    // of their values, per second, before they are multiplied by watchers
 }
 
@@ -63,7 +63,7 @@ type MapObjects struct {
 	Parent  string      `json:"parent"`
 	Total   int         `json:"total"` // may be more than are listed
 	Objects []MapObject `json:"objects"`
-	Silent  []string    `json:"silent"`
+	Silent  []Silent    `json:"silent,omitempty"`
 }
 
 // MapObject is a dot on the map.
@@ -72,7 +72,7 @@ type MapObject struct {
 	Class string `json:"class"`
 	Name  string `json:"name,omitempty"`
 	Zone  uint32 `json:"zone"`
-	// X and Y are absent if the class has no field with the keyword position, and in the past if that field is latest.
+	// X and Y are absent if the class has no field with the keyword position, or named Pos or Position, and in the past if that field is latest.
 	X     *float64 `json:"x,omitempty"`
 	Y     *float64 `json:"y,omitempty"`
 	Owner string   `json:"owner,omitempty"` // the id of the session that owns it

@@ -6,7 +6,7 @@ import "time"
 // before now) leaves out older points.
 type Sums struct {
 	Sums   []Sum    `json:"sums"`
-	Silent []string `json:"silent"`
+	Silent []Silent `json:"silent,omitempty"`
 }
 
 // Sum is a total over all rows in the database, whether their objects are in memory or not.

@@ -18,7 +18,8 @@ type Trace struct {
 	Cursor   string         `json:"cursor"`
 	Messages []TraceMessage `json:"messages"` // oldest first; at most 1000 from each daemon
 	Dropped  uint64         `json:"dropped"`  // matching messages since the last poll for which there was no room
-	Silent   []string       `json:"silent"`
+	Gap      bool           `json:"gap"`      // the trace had ended, or a daemon is new: messages may be missing, and were not counted
+	Silent   []Silent       `json:"silent,omitempty"`
 }
 
 // TraceMessage is a message that a state server has received or sent.
@@ -27,13 +28,14 @@ type TraceMessage struct {
 	Daemon string    `json:"daemon"`
 	// Cause is the same for a request and all that follows from it: a call, the bundle of its handler, the updates and the reply.
 	// Changes in the history have it, too.
-	Cause string      `json:"cause"`
-	Sent  bool        `json:"sent"` // false: the state server has received it
-	Type  string      `json:"type"` // as in the protocol: SetFields, Call, Bundle, Update...
-	From  string      `json:"from"` // channels
-	To    []string    `json:"to"`
-	Parts []TracePart `json:"parts"`           // one for most messages, one for each step of a bundle
-	Error string      `json:"error,omitempty"` // of a refusal
+	Cause   string      `json:"cause"`
+	Sent    bool        `json:"sent"` // false: the state server has received it
+	Type    string      `json:"type"` // as in the protocol: SetFields, Call, Bundle, Update...
+	From    string      `json:"from"` // channels
+	To      []string    `json:"to"`
+	Parts   []TracePart `json:"parts"`             // one for most messages, one for each step of a bundle
+	Omitted int         `json:"omitted,omitempty"` // parts beyond the first 100
+	Error   string      `json:"error,omitempty"`   // of a refusal
 }
 
 // TracePart is what a message says about one object.
@@ -49,7 +51,7 @@ type TracePart struct {
 // TraceValue is the value of a field, the argument of an event or call, or the result of a call.
 type TraceValue struct {
 	Field  string          `json:"field"`
-	Value  json.RawMessage `json:"value,omitempty"`  // absent if it is hidden or was not kept
-	Hidden bool            `json:"hidden,omitempty"` // it is secret, or private and the operator is no developer
-	Bytes  int             `json:"bytes"`            // its encoded size; values above 4096 bytes are not kept
+	Value  json.RawMessage `json:"value,omitempty"` // absent if it is hidden or was not kept
+	Hidden Hidden          `json:"hidden,omitempty"`
+	Bytes  int             `json:"bytes"` // its encoded size, 0 if it is hidden; values above 4096 bytes are not kept
 }

@@ -67,11 +67,10 @@ func replyOf(body wire.Body) *wire.Op {
 
 // Author says who has made a change. A State may know only a part of it: see Watch.Authors.
 type Author struct {
-	Sender   do.Channel
-	Caller   do.Channel // of the call that the sender has answered
-	Account  do.ID      // of Caller
-	Handler  string     // "Class.Call", or "tick"
-	Operator string     // on whose behalf a daemon was Sender, or Caller
+	Sender  do.Channel
+	Caller  do.Channel // of the call that the sender has answered
+	Account do.ID      // of Caller
+	Handler string     // "Class.Call", or "tick"
 }
 
 // request is what a State is working on.
@@ -131,14 +130,7 @@ func (o *observer) noteCall(b *wire.Bundle) {
 	}
 }
 
-// NoteOperator says on whose behalf this daemon sends a request.
-func (w *Watch) NoteOperator(cause Cause, name string) {
-	if w.history != nil {
-		w.history.add(w.cfg.Now().UnixNano(), &Change{Kind: note, Cause: cause, By: &Author{Operator: name}})
-	}
-}
-
-// Authors returns what this daemon knows of the authors of some causes, beyond what the States of the changes know.
+// Authors returns the authors of those causes whose calls were answered in this daemon, while other States made some of the changes.
 func (w *Watch) Authors(causes []Cause) map[Cause]Author {
 	wanted, found := make(map[Cause]bool, len(causes)), map[Cause]Author{}
 	for _, c := range causes {
@@ -146,19 +138,8 @@ func (w *Watch) Authors(causes []Cause) map[Cause]Author {
 	}
 	for c := range w.history.all() {
 		if c.Kind == note && wanted[c.Cause] {
-			found[c.Cause] = found[c.Cause].With(*c.By)
+			found[c.Cause] = *c.By
 		}
 	}
 	return found
-}
-
-// With completes a by what another State or daemon knows.
-func (a Author) With(more Author) Author {
-	if more.Handler != "" {
-		a.Handler, a.Account = more.Handler, more.Account
-	}
-	if more.Operator != "" {
-		a.Operator = more.Operator
-	}
-	return a
 }

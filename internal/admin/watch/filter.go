@@ -18,11 +18,12 @@ type Filter struct {
 
 // about reports whether the filter matches an object, which is at a location or moves to one. class may be nil.
 func (f *Filter) about(id do.ID, class *do.Class, at, to do.Location) bool {
-	return (f.Object.IsZero() || f.Object == id) && (f.Parent.IsZero() || f.covers(at) || f.covers(to)) &&
+	return (f.Object.IsZero() || f.Object == id) && (f.Parent.IsZero() || f.Covers(at) || f.Covers(to)) &&
 		(f.Class == "" || class != nil && slices.ContainsFunc(class.Ancestors(), func(c *do.Class) bool { return c.Name() == f.Class }))
 }
 
-func (f *Filter) covers(l do.Location) bool {
+// Covers reports whether a location is in Parent and Zone.
+func (f *Filter) Covers(l do.Location) bool {
 	return l.Parent == f.Parent && (f.Zone == nil || l.Zone == *f.Zone)
 }
 

@@ -99,8 +99,8 @@ func (w *Watch) Values(object stateserver.Object) fields.Map {
 	return fields.MapOf(pairs...)
 }
 
-// past returns an object as the history has it.
-func (o *observer) past(object stateserver.Object) Dot { return dotOf(object, o.watch.Keeps) }
+// PastDot describes an object by the fields that the history has.
+func (w *Watch) PastDot(object stateserver.Object) Dot { return dotOf(object, w.Keeps) }
 
 func (o *observer) recordSet(object stateserver.Object, f *do.Field, value []byte, by do.Channel) {
 	if fields.IsNil(value) {
@@ -110,7 +110,7 @@ func (o *observer) recordSet(object stateserver.Object, f *do.Field, value []byt
 	if !o.watch.Keeps(f) || f.Stored() && bytes.Equal(old, value) {
 		return
 	}
-	o.record(&Change{Kind: Set, Dot: o.past(object), Field: f, Old: bytes.Clone(old), New: bytes.Clone(value)}, by)
+	o.record(&Change{Kind: Set, Dot: o.watch.PastDot(object), Field: f, Old: bytes.Clone(old), New: bytes.Clone(value)}, by)
 }
 
 func (o *observer) record(c *Change, by do.Channel) {
@@ -121,8 +121,7 @@ func (o *observer) record(c *Change, by do.Channel) {
 // HasHistory reports whether the history is on.
 func (w *Watch) HasHistory() bool { return w.history != nil }
 
-// Changes returns the changes so far, oldest first. State servers do not wait for the caller. Changes before oldest were not kept; it is
-// read last, so that it covers those which were dropped meanwhile.
+// Changes returns the changes so far, oldest first, and the time before which they were not kept. State servers do not wait for the caller.
 func (w *Watch) Changes() (changes iter.Seq[*Change], oldest time.Time) {
 	all := w.history.all()
 	return func(yield func(*Change) bool) {

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -34,11 +35,19 @@ func dotOf(o stateserver.Object, may func(*do.Field) bool) Dot {
 		name, _, _ := fields.ReadString(o.Value(f)) // empty without a value
 		d.Name = string(name[:min(len(name), maxName)])
 	}
-	if f := class.Marked(fields.Position); f != nil && may(f) && o.Value(f) != nil {
+	if f := PositionField(class); f != nil && may(f) && o.Value(f) != nil {
 		d.X, d.Y, d.Placed = f.Position(o.Value(f))
 		d.Placed = d.Placed && !math.IsNaN(d.X+d.Y) && !math.IsInf(d.X+d.Y, 0) // JSON has no such numbers
 	}
 	return d
+}
+
+// PositionField returns the field that places the objects of a class on the map, or nil.
+func PositionField(c *do.Class) *do.Field {
+	if f := c.Marked(fields.Position); f != nil {
+		return f
+	}
+	return cmp.Or(c.FieldByName("Pos"), c.FieldByName("Position"))
 }
 
 // Dot describes an object as it is now.

@@ -199,7 +199,9 @@ func (o *observer) splitBundle(b *wire.Bundle) {
 	}
 }
 
-func (p *part) reply(r *wire.CallReply) { p.call, p.result, p.field, p.value = true, true, r.Field, r.Result }
+func (p *part) reply(r *wire.CallReply) {
+	p.call, p.result, p.field, p.value = true, true, r.Field, r.Result
+}
 
 func (o *observer) addPart(id do.ID) *part {
 	p := part{id: id}

@@ -154,7 +154,7 @@ func serveDaemon(ctx context.Context, cfg ServerConfig) (_ *Server, err error) {
 		}
 	}()
 	s.daemon, err = daemon.Start(ctx, daemon.Config{
-		Listen: cfg.Listen, Data: dir, Dev: true, Partitions: 16, Shards: cfg.Shards, Agents: cfg.Agents,
+		Listen: cfg.Listen, Data: dir, Dev: true, History: "0", Partitions: 16, Shards: cfg.Shards, Agents: cfg.Agents,
 		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Linger: time.Minute, FlushMost: cfg.FlushMost,
 	}, cfg.Log)
 	if err != nil {

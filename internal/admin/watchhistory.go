@@ -1,0 +1,235 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/admin/watch"
+)
+
+func historySubject() Subject {
+	return Subject{Title: "The last ten minutes", Routes: []Route{
+		{"GET", "/history", api.RoleViewer, "Who changed what, newest first.", needsHistory((*Server).history)},
+		{"GET", "/history/objects/{id}", api.RoleViewer, "An object as it was at a time, and who had last set each field.", needsHistory((*Server).pastObject)},
+		{"GET", "/history/changes/{id}", api.RoleViewer, "What undoing a change would overwrite, and what else its handler changed.", needsHistory((*Server).previewUndo)},
+		{"POST", "/history/changes/{id}/undo", api.RoleDeveloper, "Put back the old value of a field, unless it has changed since the preview.", needsHistory((*Server).undo)},
+	}, Questions: []question{changesQuestion, authorsQuestion, pastQuestion, presentQuestion}}
+}
+
+var errNoHistory = Errorf(http.StatusConflict, "the history is off: set history to 10m, on all daemons")
+
+func errTooOld(oldest time.Time) error {
+	return Errorf(http.StatusGone, "the history begins at %s", oldest.Add(time.Second-1).Format(time.RFC3339))
+}
+
+func needsHistory(handle func(*Server, *Request) (any, error)) func(*Server, *Request) (any, error) {
+	return func(s *Server, r *Request) (any, error) {
+		if !s.watching.HasHistory() {
+			return nil, errNoHistory
+		}
+		return handle(s, r)
+	}
+}
+
+// recorded is a change on its way from the daemon that has it. Its author is still to be completed.
+type recorded struct {
+	api.Change
+	Stamp  watch.Stamp  `json:"stamp"`
+	Origin watch.Cause  `json:"origin"`
+	Author watch.Author `json:"author"`
+	Object do.ID        `json:"target"`
+	Before []byte       `json:"before,omitempty"` // the encoded old value, if the query is for this change alone
+}
+
+func compareRecorded(a, b recorded) int { return a.Stamp.Compare(b.Stamp) }
+
+func (l *lens) change(c *watch.Change) recorded {
+	shown := api.Change{
+		ID: c.Stamp.String(), Time: time.Unix(0, c.Stamp.Unix), Kind: c.Kind.String(), Object: c.ID.String(), Class: c.Class.Name(), Name: l.name(&c.Dot),
+		Location: unlessZero(c.Location), Cause: c.Cause.String(),
+	}
+	quote := func(text string) json.RawMessage {
+		if text == "" {
+			return nil
+		}
+		return strconv.AppendQuote(nil, text) // locations and channels are ASCII
+	}
+	switch c.Kind {
+	case watch.Set:
+		old := l.show(c.Class, c.Field, c.Old)
+		shown.Field, shown.Old, shown.New, shown.Hidden = c.Field.Name, old.Value, l.show(c.Class, c.Field, c.New).Value, old.Hidden
+	case watch.Moved:
+		shown.Old, shown.New = quote(shown.Location), quote(unlessZero(c.To.Location()))
+	case watch.Given:
+		shown.Old, shown.New = quote(unlessZero(c.Owner)), quote(unlessZero(c.To))
+	}
+	return recorded{Change: shown, Stamp: c.Stamp, Origin: c.Cause, Author: *c.By, Object: c.ID}
+}
+
+// changesQuery selects changes. Zero members match all.
+type changesQuery struct {
+	Filter watch.Filter `json:"filter"`
+	Cause  watch.Cause  `json:"cause"`
+	After  watch.Stamp  `json:"after"`
+	Before watch.Stamp  `json:"before"`
+	Only   watch.Stamp  `json:"only"`
+	Limit  int          `json:"limit"`
+}
+
+func (q *changesQuery) matches(c *watch.Change) bool {
+	var none watch.Stamp
+	return c.Stamp.Compare(q.After) > 0 && (q.Before == none || c.Stamp.Compare(q.Before) < 0) && (q.Only == none || c.Stamp == q.Only) &&
+		(q.Cause == 0 || q.Cause == c.Cause) && q.Filter.Matches(c)
+}
+
+type changes struct {
+	Oldest  time.Time  `json:"oldest"`
+	Changes []recorded `json:"changes"` // newest first
+	More    bool       `json:"more"`
+	silent  []api.Silent
+}
+
+// maxPageBytes is how many bytes of values end a page of changes early.
+const maxPageBytes = 4 << 20
+
+var changesQuestion = Question[changesQuery, changes]{"changes", (*Server).answerChanges}
+
+func (s *Server) answerChanges(ctx context.Context, role api.Role, q changesQuery) (a changes, _ error) {
+	if !s.watching.HasHistory() {
+		return a, errNoHistory
+	}
+	all, oldest := s.watching.Changes()
+	var found []*watch.Change
+	for c := range all {
+		if q.matches(c) {
+			found = append(found, c)
+		}
+	}
+	l, size := s.lens(ctx, role), 0
+	a.Oldest = oldest
+	for _, c := range slices.Backward(found) {
+		if a.More = len(a.Changes) == q.Limit || size > maxPageBytes; a.More {
+			break
+		}
+		shown := l.change(c)
+		if size += len(shown.Old) + len(shown.New); c.Stamp == q.Only && c.Kind == watch.Set && shown.Hidden == "" {
+			shown.Before = c.Old
+		}
+		a.Changes = append(a.Changes, shown)
+	}
+	return a, nil
+}
+
+// changes returns the newest changes of all daemons that match.
+func (r *Request) changes(q changesQuery) (all changes) {
+	answers, silent := changesQuestion.AskAll(r, q)
+	var cut watch.Stamp // before this, some daemon has left changes out
+	for _, a := range answers {
+		all.Oldest, all.Changes = later(all.Oldest, a.Value.Oldest), append(all.Changes, a.Value.Changes...)
+		if n := len(a.Value.Changes); a.Value.More && a.Value.Changes[n-1].Stamp.Compare(cut) > 0 {
+			cut, all.More = a.Value.Changes[n-1].Stamp, true
+		}
+	}
+	all.Changes = slices.DeleteFunc(all.Changes, func(c recorded) bool { return c.Stamp.Compare(cut) < 0 })
+	all.More, all.silent = all.More || len(all.Changes) > q.Limit, silent
+	all.Changes = greatest(all.Changes, q.Limit, compareRecorded)
+	return all
+}
+
+var authorsQuestion = Question[[]watch.Cause, map[watch.Cause]watch.Author]{"authors", (*Server).answerAuthors}
+
+func (s *Server) answerAuthors(_ context.Context, _ api.Role, causes []watch.Cause) (map[watch.Cause]watch.Author, error) {
+	return s.watching.Authors(causes), nil
+}
+
+// credit returns changes with their authors.
+func (r *Request) credit(list []recorded) []api.Change {
+	var open []watch.Cause // answers to calls that another State knows
+	for _, c := range list {
+		if !c.Author.Caller.IsZero() && c.Author.Handler == "" {
+			open = append(open, c.Origin)
+		}
+	}
+	var answers []Answer[map[watch.Cause]watch.Author]
+	if len(open) > 0 {
+		answers, _ = authorsQuestion.AskAll(r, open)
+	}
+	names := map[do.Channel]string{}
+	who := func(c do.Channel) (kind, id string) {
+		switch {
+		case IsOperator(c):
+			if names[c] == "" {
+				names[c] = cmp.Or(r.OperatorOf(c), "(unknown)")
+			}
+			return "operator", names[c]
+		case c.Kind == do.KindAI || c.Kind == do.KindSession:
+			return c.Kind.String(), c.ID.String()
+		}
+		return "server", ""
+	}
+	done := make([]api.Change, len(list))
+	for i, c := range list {
+		for _, a := range answers {
+			c.Author = cmp.Or(a.Value[c.Origin], c.Author)
+		}
+		by := api.Author{Handler: c.Author.Handler, Caller: unlessZero(c.Author.Caller), Account: unlessZero(c.Author.Account)}
+		by.Kind, by.ID = who(c.Author.Sender)
+		if by.Text = strings.TrimSpace(by.Kind + " " + by.ID); by.Handler != "" {
+			by.Text = by.Handler + " in " + by.Text
+		}
+		if by.Caller != "" {
+			kind, id := who(c.Author.Caller)
+			by.Text += strings.TrimSuffix(", called by "+kind+" "+id, " ")
+		}
+		done[i] = c.Change
+		done[i].By = by
+	}
+	return done
+}
+
+func (s *Server) history(r *Request) (any, error) {
+	var q changesQuery
+	var err error
+	if q.Filter, err = r.filter("by"); err != nil {
+		return nil, err
+	}
+	if q.Limit, err = r.Int("limit", 100, 1, 1000); err != nil {
+		return nil, err
+	}
+	since, err := r.moment("since")
+	if err != nil {
+		return nil, err
+	}
+	if !since.IsZero() {
+		q.After.Unix = since.UnixNano()
+	}
+	if text := r.Param("cause"); text != "" {
+		if q.Cause, err = watch.ParseCause(text); err != nil || q.Cause == 0 {
+			return nil, Errorf(http.StatusBadRequest, "cause: %.60q is not the cause of a change or message", text)
+		}
+	}
+	if r.Param("before") != "" {
+		if q.Before, err = r.stamp("before"); err != nil {
+			return nil, err
+		}
+	}
+	found := r.changes(q)
+	return api.History{Oldest: found.Oldest, Now: s.now(), Changes: r.credit(found.Changes), More: found.More, Silent: found.silent}, nil
+}
+
+// stamp returns a Param that is the id of a change.
+func (r *Request) stamp(name string) (watch.Stamp, error) {
+	stamp, err := watch.ParseStamp(r.Param(name))
+	if err != nil || stamp.Unix <= 0 {
+		return stamp, Errorf(http.StatusBadRequest, "%.60q is not the id of a change", r.Param(name))
+	}
+	return stamp, nil
+}

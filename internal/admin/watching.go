@@ -1,0 +1,189 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/stateserver"
+)
+
+// Watching has the settings of history and sums. The zero value has neither.
+type Watching struct {
+	History      time.Duration // how long changes are kept
+	HistoryBytes int
+	Sums         []watch.Sum
+	SumsEvery    time.Duration
+	// CountsSums reports whether this daemon is the one that counts them.
+	CountsSums func() bool
+}
+
+// watching is what a Server has for watching the world.
+type watching struct {
+	*watch.Watch
+	sums   *watch.Sums
+	census lastCensus
+	health healthAsker
+}
+
+func watchSubject() Subject {
+	return Subject{Title: "Watching the world", Routes: []Route{
+		{"GET", "/map", api.RoleViewer, "The tree of parents, with their grids, doors and zones, and the traffic in these.", (*Server).worldMap},
+		{"GET", "/map/{parent}", api.RoleViewer, "The children of a parent with their positions, now or at a time in the history.", (*Server).mapObjects},
+		{"GET", "/trace", api.RoleViewer, "The messages of an object, class, field, zone or session since the last poll.", (*Server).trace},
+		{"GET", "/costs", api.RoleViewer, "The fields and zones that send most.", (*Server).costs},
+		{"GET", "/ais", api.RoleViewer, "The AI processes: their objects, slow handlers, late ticks and panics.", (*Server).ais},
+		{"GET", "/sums", api.RoleViewer, "The totals in the setting `sums` over time, and whether they have jumped.", (*Server).sums},
+	}, Questions: []question{censusQuestion, dotsQuestion, trafficQuestion, traceQuestion, sumsQuestion}}
+}
+
+func (s *Server) startWatching() {
+	w := &s.watching
+	w.Watch = watch.New(watch.Config{
+		Secret: IsSecret, Now: s.now, History: s.Watching.History, HistoryBytes: s.Watching.HistoryBytes,
+		States: func() (all []*stateserver.Server) {
+			if s.States != nil {
+				for _, state := range s.States() {
+					all = append(all, state.Server)
+				}
+			}
+			return all
+		},
+	})
+	w.sums = watch.NewSums(watch.SumsConfig{
+		Sums: s.Watching.Sums, Every: s.Watching.SumsEvery, Log: s.Log, Database: s.Database, Secret: IsSecret, Schema: s.Schema,
+		Counts: s.Watching.CountsSums, Last: s.lastSums,
+	})
+	w.Attach(s.ctx) // so that the history has all that follows the start
+	s.Go(w.Run)
+	s.Go(w.sums.Run)
+}
+
+// now returns the time by the clock of the state servers.
+func (s *Server) now() time.Time {
+	if s.Director == nil {
+		return time.Now()
+	}
+	return s.Director.Now()
+}
+
+// moment returns a Param that is a time, or a duration before now. It is zero if the Param is missing.
+func (r *Request) moment(name string) (time.Time, error) {
+	text := r.Param(name)
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
+		return r.server.now().Add(-ago), nil
+	}
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil || t.Year() < 1970 || t.Year() > 2200 {
+		return t, Errorf(http.StatusBadRequest, "%s: %.60q is neither a time such as 2026-01-31T20:14:00Z, nor a duration before now such as 90s", name, text)
+	}
+	return t, nil
+}
+
+// filter reads the parameters object, class, field and zone, and the one that names a session or AI.
+func (r *Request) filter(party string) (f watch.Filter, err error) {
+	if r.Param("object") != "" {
+		if f.Object, err = r.ID("object"); err != nil {
+			return f, err
+		}
+	}
+	if text := r.Param(party); text != "" {
+		if f.Party, err = ParseID(text); err != nil {
+			return f, Errorf(http.StatusBadRequest, "%s: %.60q is not an id", party, text)
+		}
+	}
+	if text := r.Param("zone"); text != "" {
+		parent, zone, one := strings.Cut(text, "/")
+		n, bad := strconv.ParseUint(zone, 10, 32)
+		if f.Parent, err = ParseID(parent); err != nil || one && bad != nil {
+			return f, Errorf(http.StatusBadRequest, "zone: %.60q is neither PARENT/ZONE nor PARENT, where PARENT is the id of an object", text)
+		}
+		if one {
+			f.Zone = new(do.Zone(n))
+		}
+	}
+	if f.Class, f.Field = r.Param("class"), r.Param("field"); f.Class+f.Field == "" {
+		return f, nil
+	}
+	schema, err := r.server.Schema(r.Context())
+	if err != nil {
+		return f, err
+	}
+	base := schema.Class(f.Class)
+	if f.Class != "" && base == nil {
+		return f, Errorf(http.StatusNotFound, "there is no class %.60q", f.Class)
+	}
+	has := func(c *do.Class) bool { return (base == nil || c.IsA(base)) && c.FieldByName(f.Field) != nil }
+	if f.Field != "" && !slices.ContainsFunc(schema.Classes(), has) {
+		return f, Errorf(http.StatusNotFound, "there is no field %.60q", strings.TrimPrefix(f.Class+"."+f.Field, "."))
+	}
+	return f, nil
+}
+
+// lens shows what was copied from States to one role.
+type lens struct {
+	role   api.Role
+	schema *do.Schema // may be nil
+	labels map[*do.Class]label
+}
+
+// label says what the role may see of the dots of a class.
+type label struct{ name, position bool }
+
+func (s *Server) lens(ctx context.Context, role api.Role) *lens {
+	schema, _ := s.Schema(ctx) // without it, the copies' own classes decide
+	return &lens{role, schema, map[*do.Class]label{}}
+}
+
+// current returns a field as the schema has it now: it may have become secret since its value was copied.
+func (l *lens) current(c *do.Class, f *do.Field) *do.Field {
+	if l.schema != nil {
+		if now := l.schema.Class(c.Name()); now != nil && now.Field(f.Number) != nil {
+			return now.Field(f.Number)
+		}
+	}
+	return f
+}
+
+func (l *lens) hides(c *do.Class, f *do.Field) api.Hidden { return Hides(l.role, l.current(c, f)) }
+
+func (l *lens) show(c *do.Class, f *do.Field, value []byte) api.Value {
+	return Show(l.role, l.current(c, f), value)
+}
+
+func (l *lens) label(c *do.Class) label {
+	may, ok := l.labels[c]
+	if !ok {
+		name, position := c.FieldByName("Name"), watch.PositionField(c)
+		may = label{name != nil && l.hides(c, name) == "", position != nil && l.hides(c, position) == ""}
+		l.labels[c] = may
+	}
+	return may
+}
+
+func (l *lens) name(d *watch.Dot) string {
+	if d.Name == "" || !l.label(d.Class).name {
+		return ""
+	}
+	return strings.ToValidUTF8(d.Name, "") // it may have been cut in a character
+}
+
+// unlessZero returns the text of an id, location or channel, or nothing.
+func unlessZero[T interface {
+	IsZero() bool
+	String() string
+}](v T) string {
+	if v.IsZero() {
+		return ""
+	}
+	return v.String()
+}
