@@ -10,6 +10,13 @@ type Commands struct {
 	// The players.
 
 	// The world.
+	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one, now or some minutes ago."`
+	Trace   traceCmd   `cmd:"" help:"Print the messages of an object, class, field, zone or session as they pass."`
+	History historyCmd `cmd:"" help:"Show who changed what in the last minutes, or an object as it was."`
+	Undo    undoCmd    `cmd:"" help:"Put back the value that a field had before a change in the history."`
+	Sums    sumsCmd    `cmd:"" help:"Show the totals in the setting sums, and their jumps."`
+	Costs   costsCmd   `cmd:"" help:"Show the fields and zones that send most."`
+	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI process runs, and its slow handlers, late ticks and panics."`
 
 	// The operators.
 	Whoami whoamiCmd `cmd:"" help:"Show your name and role at a daemon's admin API."`

@@ -1,0 +1,213 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+// mapCmd is `otpd map`.
+type mapCmd struct {
+	Parent string `arg:"" optional:"" placeholder:"PARENT[/ZONE]" help:"List the objects below this parent, or in one of its zones."`
+	At     string `placeholder:"TIME" help:"As they were then. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
+	Limit  int    `default:"100" help:"The most objects to list, those of players first."`
+	Flags
+}
+
+// Run prints the parents, or the children of one.
+func (c *mapCmd) Run() error {
+	if c.Parent == "" && c.At != "" {
+		return errors.New("--at needs a parent")
+	}
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		if c.Parent != "" {
+			return c.children(ctx, daemon)
+		}
+		var m api.WorldMap
+		if err := daemon.Get(ctx, "/map", nil, &m); err != nil {
+			return err
+		}
+		Warn(m.Silent)
+		return c.Print(m, func(p *Printer) {
+			p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "PLAYERS")
+			for _, parent := range m.Containers {
+				at, grid, owned := "", "", 0
+				if parent.Parent != "" {
+					at = fmt.Sprintf("%s/%d", parent.Parent, parent.Zone)
+				}
+				if g := parent.Grid; g != nil {
+					grid = fmt.Sprintf("%dx%d", g.Cols, g.Rows)
+				}
+				for _, z := range parent.Zones {
+					owned += z.Owned
+				}
+				p.Row(named(parent.Class, parent.ID, parent.Name), at, grid, len(parent.Zones), parent.Objects, owned)
+			}
+			if m.Truncated > 0 {
+				p.Linef("%d smaller parents are left out.", m.Truncated)
+			}
+			p.Linef("Objects in memory: %d", m.Objects)
+		})
+	})
+}
+
+func (c *mapCmd) children(ctx context.Context, daemon *Client) error {
+	parent, zone, _ := strings.Cut(c.Parent, "/")
+	var m api.MapObjects
+	err := daemon.Get(ctx, Path("map", parent), map[string]string{"zone": zone, "at": moment(c.At, time.Now()), "limit": strconv.Itoa(c.Limit)}, &m)
+	if err != nil {
+		return err
+	}
+	Warn(m.Silent)
+	return c.Print(m, func(p *Printer) {
+		p.Row("OBJECT", "ZONE", "POSITION", "SESSION")
+		for _, o := range m.Objects {
+			position := ""
+			if o.X != nil && o.Y != nil {
+				position = fmt.Sprintf("%.6g, %.6g", *o.X, *o.Y)
+			}
+			p.Row(named(o.Class, o.ID, o.Name), o.Zone, position, o.Owner)
+		}
+		if m.Total > len(m.Objects) {
+			p.Linef("%d of %d objects; see --limit.", len(m.Objects), m.Total)
+		}
+	})
+}
+
+// sumsCmd is `otpd sums`.
+type sumsCmd struct {
+	Since string `placeholder:"TIME" help:"Compare with this time, not with the oldest count. A time is 20:14, RFC 3339, or a duration before now such as 1h."`
+	Flags
+}
+
+// Run prints each sum, and then the jumps.
+func (c *sumsCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		var all api.Sums
+		if err := daemon.Get(ctx, "/sums", map[string]string{"since": moment(c.Since, time.Now())}, &all); err != nil {
+			return err
+		}
+		Warn(all.Silent)
+		return c.Print(all, func(p *Printer) { printSums(p, all.Sums) })
+	})
+}
+
+func printSums(p *Printer, sums []api.Sum) {
+	if len(sums) == 0 {
+		p.Linef("There are no sums. Declare some in the setting sums, such as gold=Avatar.Gold alarm 5%%.")
+		return
+	}
+	plain := func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
+	p.Row("SUM", "VALUE", "COUNTED", "WAS", "AT", "THRESHOLD", "STATE")
+	for _, s := range sums {
+		state := cmp.Or(s.Error, "ok")
+		if s.Alarm {
+			state = strings.TrimSuffix("ALARM; "+s.Error, "; ")
+		}
+		if n := len(s.Points); n > 0 {
+			p.Row(s.Name, plain(s.Points[n-1].Value), s.Points[n-1].Time, plain(s.Points[0].Value), s.Points[0].Time, s.Threshold, state)
+		} else {
+			p.Row(s.Name, "", "", "", "", s.Threshold, state)
+		}
+	}
+	for _, s := range sums {
+		for i, point := range s.Points {
+			if point.Jump && i > 0 {
+				before := s.Points[i-1]
+				p.Linef("%s jumped from %s to %s between %s and %s.", s.Name, plain(before.Value), plain(point.Value), text(before.Time), text(point.Time))
+			}
+		}
+	}
+}
+
+// costsCmd is `otpd costs`.
+type costsCmd struct {
+	Limit int `default:"10" help:"The length of each list."`
+	Flags
+}
+
+// Run measures for a second, unless that is being done already, and prints the result.
+func (c *costsCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		var costs api.Costs
+		for try := 0; costs.Seconds == 0 && try < 20; try++ {
+			if try > 0 && !pause(ctx, 500*time.Millisecond) {
+				return ctx.Err()
+			}
+			if err := daemon.Get(ctx, "/costs", map[string]string{"limit": strconv.Itoa(c.Limit)}, &costs); err != nil {
+				return err
+			}
+		}
+		Warn(costs.Silent)
+		return c.Print(costs, func(p *Printer) {
+			row := func(first, second any, cost api.Cost) {
+				p.Row(first, second, fmt.Sprintf("%.1f", cost.Updates), fmt.Sprintf("%.0f", cost.Bytes), fmt.Sprintf("%.0f", cost.Delivered))
+			}
+			p.Row("CLASS", "FIELD", "UPDATES/S", "BYTES/S", "DELIVERED/S")
+			for _, f := range costs.Fields {
+				row(f.Class, f.Field, f.Cost)
+			}
+			p.Linef("")
+			p.Row("ZONE", "WATCHERS", "UPDATES/S", "BYTES/S", "DELIVERED/S")
+			for _, z := range costs.Zones {
+				row(named(z.Class, fmt.Sprintf("%s/%d", z.Parent, z.Zone), z.Name), z.Watchers, z.Cost)
+			}
+		})
+	})
+}
+
+// aisCmd is `otpd ais`.
+type aisCmd struct{ Flags }
+
+// Run prints the AIs, and then their slow handlers and panics.
+func (c *aisCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		var all api.AIs
+		if err := daemon.Get(ctx, "/ais", nil, &all); err != nil {
+			return err
+		}
+		Warn(all.Silent)
+		return c.Print(all, func(p *Printer) { printAIs(p, all.AIs) })
+	})
+}
+
+func printAIs(p *Printer, ais []api.AIProcess) {
+	p.Row("AI", "NAME", "TICKS", "LATE", "PANICS", "RUNS")
+	for _, a := range ais {
+		var runs []string
+		for _, c := range a.Classes {
+			runs = append(runs, fmt.Sprintf("%d %s", c.Objects, c.Class))
+		}
+		if r := a.Report; r != nil {
+			p.Row(a.ID, a.Name, r.Ticks, r.LateTicks, r.Panics, strings.Join(runs, ", "))
+		} else {
+			p.Row(a.ID, "(no report)", "", "", "", strings.Join(runs, ", "))
+		}
+	}
+	ais = slices.DeleteFunc(slices.Clone(ais), func(a api.AIProcess) bool { return a.Report == nil })
+	if slices.ContainsFunc(ais, func(a api.AIProcess) bool { return len(a.Report.Slow) > 0 }) {
+		p.Linef("")
+		p.Row("SLOW HANDLER", "AI", "RUNS", "LAST", "LONGEST", "OBJECT")
+	}
+	for _, a := range ais {
+		for _, h := range a.Report.Slow {
+			p.Row(h.Handler, a.Name, h.Count, h.Last, fmt.Sprintf("%.0f ms", h.Longest), named(h.Class, h.Object, ""))
+		}
+	}
+	if slices.ContainsFunc(ais, func(a api.AIProcess) bool { return len(a.Report.Faults) > 0 }) {
+		p.Linef("")
+		p.Row("PANICKED", "AI", "TIME", "OBJECT", "ERROR")
+	}
+	for _, a := range ais {
+		for _, f := range a.Report.Faults {
+			p.Row(f.Handler, a.Name, f.Time, named(f.Class, f.Object, ""), f.Error)
+		}
+	}
+}
