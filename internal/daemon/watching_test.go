@@ -309,7 +309,7 @@ func watchATrade(w *watched) {
 	require.Equal(t, map[string]string{"Name": `"Ann"`, "Gold": "93", "Bag": "[]"}, pastValues(now))
 	require.Equal(t, lost[0], *now.Fields[2].Set)
 	require.Nil(t, now.Fields[0].Set, "it has its name from the database")
-	//UNDO
+	// UNDO
 }
 
 func pastValues(o api.PastObject) map[string]string {
