@@ -247,15 +247,7 @@ func (a *Agent) readsFirst(now time.Time) bool {
 // once for all of that. Otherwise the agent would write to most sessions for every few inputs, and stay behind.
 func (a *Agent) catchUp(others *link.Yielder) error {
 	others.Yield()
-	a.tick(time.Now())
-	for n := len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; n -= most { // each reader may wait with one
-		a.take(<-a.input)
-		a.route()
-	}
-	for range len(a.polling.inputs) {
-		a.takePolled(<-a.polling.inputs)
-		a.route()
-	}
+	a.takeWaiting()
 	runtime.Gosched() // lets the States run if there is only one processor
 	select {
 	case <-a.part.Inbox().Wake():
@@ -263,6 +255,23 @@ func (a *Agent) catchUp(others *link.Yielder) error {
 		return a.takeInbox()
 	default:
 		return nil
+	}
+}
+
+// takeWaiting handles the input that has been read, and about one more from each client.
+func (a *Agent) takeWaiting() {
+	a.tick(time.Now())
+	for n := len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; n -= most { // each reader may wait with one
+		a.take(<-a.input)
+		a.route()
+	}
+	for n := len(a.peers) + inputQueue; n > 0 && len(a.polling.inputs) > 0; {
+		in := <-a.polling.inputs
+		a.takePolled(in)
+		a.route()
+		if n -= len(in.bodies); in.more && len(a.polling.inputs) == 0 {
+			runtime.Gosched() // lets the poller run if there is only one processor
+		}
 	}
 }
 
@@ -351,6 +360,9 @@ func (a *Agent) takeInbox() error {
 		a.pace.exempt += a.state.Owed() - owed
 		a.route()
 		a.flushPart(&wire.Flush{Slots: 1, Ticked: true})
+		// If the writes take as long as a tick, the next one is here already. It must not keep input waiting.
+		runtime.Gosched()
+		a.takeWaiting()
 	}
 	a.schema.Store(a.state.schema.current)
 	return nil

@@ -39,6 +39,7 @@ func (p *inputPace) after(inputs int, now time.Time) time.Duration {
 type polledInputs struct {
 	bodies []wire.Body
 	at     time.Time
+	more   bool // other connections can be read already
 }
 
 // polling reads the connections that need no goroutine of their own.
@@ -60,7 +61,7 @@ func (a *Agent) poll() {
 		if err != nil {
 			return
 		}
-		in := polledInputs{q.bodies, time.Now()}
+		in := polledInputs{q.bodies, time.Now(), more}
 		if len(in.bodies) == 0 {
 			continue
 		}

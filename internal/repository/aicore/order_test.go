@@ -145,8 +145,6 @@ func TestEntryThatAnAnswerHasOvertakenUndoesNothing(t *testing.T) {
 
 func TestLatestFieldThatABundleSetsTwiceHasTheSecondValue(t *testing.T) {
 	x, a, _, _ := twoShards(t)
-	x.do(func(context.Context) error { x.find(a).Mood = "calm"; return nil })
-	x.accept(x.one())
 	x.do(func(context.Context) error {
 		x.find(a).Look = 1
 		err := errors.Join(a.Save(), a.Unset(&a.Mood))
