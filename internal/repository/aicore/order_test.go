@@ -145,9 +145,11 @@ func TestEntryThatAnAnswerHasOvertakenUndoesNothing(t *testing.T) {
 
 func TestLatestFieldThatABundleSetsTwiceHasTheSecondValue(t *testing.T) {
 	x, a, _, _ := twoShards(t)
+	x.do(func(context.Context) error { x.find(a).Mood = "calm"; return nil })
+	x.accept(x.one())
 	x.do(func(context.Context) error {
 		x.find(a).Look = 1
-		err := errors.Join(a.Save(), a.Unset(&a.Mood))
+		err := errors.Join(a.Unset(&a.Mood), a.Save())
 		a.Look = 2
 		return err
 	})

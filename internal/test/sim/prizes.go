@@ -223,7 +223,7 @@ func (t truth) judgeHoard(a *process) {
 	if n > 0 && sum != h.total {
 		t.w.problem("%s has %d gold in bags and prizes, it had %d", a.name, sum, h.total)
 	}
-	if won < len(h.won) {
+	if n > 0 && won < len(h.won) { // with none left, the will of the predecessor has deleted the hall
 		t.w.problem("%s has told of %d prizes won, and its bags have %d", a.name, len(h.won), won)
 	}
 }
