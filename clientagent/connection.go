@@ -187,7 +187,7 @@ func (c *connection) beginAnew() {
 	o.Stream, o.Datagrams, o.Ends = o.Stream[:0], o.Datagrams[:0], o.Ends[:0]
 	c.entering.Reset()
 	c.acks = 0
-	c.sent, c.unread, c.resent = 0, resend.Buffer{}, nil
+	c.sent, c.unread, c.resent, c.replaceable = 0, resend.Buffer{}, nil, replaceable{}
 	c.loading, c.repaired, c.allowed = allowance{}, allowance{}, 0
 }
 

@@ -239,7 +239,9 @@ func (q *output) tell(w *placeWatch) {
 			without = t
 		}
 		frames, count, values := q.batch.encode(f, i, without)
+		from := len(t.conn.out.Stream)
 		q.sendFed(t, frames, count, values)
+		t.conn.noteBatches(from, count)
 		return
 	}
 	if i >= f.clean && w.wrote <= i {

@@ -24,6 +24,8 @@ type returning struct {
 	resent   []byte        // frames to be sent first on a new carrier, before the rest of the stream
 	awayFrom int64         // when the carrier was lost; 0: there is one
 	tokens   tokens
+
+	replaceable replaceable
 }
 
 // keptMost bounds the bytes that are kept for a client which reads but does not acknowledge. Beyond it the client cannot come
@@ -62,7 +64,7 @@ func (c *connection) keep() {
 	if !c.keeps {
 		return
 	}
-	c.unread.Add(c.out.Stream, c.sent)
+	c.keepStream()
 	if len(c.resent) > 0 {
 		c.out.Stream, c.resent = append(c.resent, c.out.Stream...), nil
 	}
@@ -160,6 +162,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	s.objects.acknowledged(t, f.Frames)
 	s.dissolve(x)
 	s.carry(t, x.conn.carrier)
+	t.replaceBatches(f.Frames)
 	s.stats.Returns++
 	if f.Anew {
 		s.tellAgain(t)
