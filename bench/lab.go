@@ -196,7 +196,7 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	}
 	game := []string{
 		t.path("game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / world.GroupSize),
-		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries),
+		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries), fmt.Sprint("--rooms=", t.system.rooms),
 	}
 	switch t.workload {
 	case world.Move:

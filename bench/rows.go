@@ -15,13 +15,15 @@ type system struct {
 	name, title string
 	protocol    load.Protocol
 	apart       bool // the game has a process of its own
+	rooms       bool // each group has a Tick of its own
 }
 
 var (
-	colyseus  = system{"colyseus", "Colyseus", load.Colyseus, false}
-	otpd      = system{"otpd", "otpd", load.WebSocket, false}
-	otpdApart = system{"apart", "otpd, game apart", load.WebSocket, true}
-	otpdQUIC  = system{"quic", "otpd by QUIC", load.QUIC, false}
+	colyseus  = system{name: "colyseus", title: "Colyseus", protocol: load.Colyseus}
+	otpd      = system{name: "otpd", title: "otpd", protocol: load.WebSocket}
+	otpdRooms = system{name: "rooms", title: "otpd, a `Tick` for each group", protocol: load.WebSocket, rooms: true}
+	otpdApart = system{name: "apart", title: "otpd, game apart", protocol: load.WebSocket, apart: true}
+	otpdQUIC  = system{name: "quic", title: "otpd by QUIC", protocol: load.QUIC}
 )
 
 // row is one line of a table.
@@ -61,7 +63,7 @@ func tick(s system, players int) row {
 
 func tickRows() []row {
 	return []row{
-		tick(colyseus, 1000), tick(otpd, 1000), tick(otpdApart, 1000), tick(otpdQUIC, 1000), tick(otpdQUIC, 1500),
+		tick(colyseus, 1000), tick(otpd, 1000), tick(otpdRooms, 1000), tick(otpdApart, 1000), tick(otpdQUIC, 1000), tick(otpdQUIC, 1500),
 		tick(colyseus, 2000), tick(otpd, 2000), tick(otpdApart, 2000),
 	}
 }

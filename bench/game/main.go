@@ -21,11 +21,12 @@ import (
 )
 
 func main() {
-	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
+	g, flags := &gateAI{ticking: map[uint32]bool{}}, flag.NewFlagSet("game", flag.ContinueOnError)
 	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "tick, move or transfers")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
 	flags.IntVar(&g.entries, "entries", 0, "entries in the map of each avatar, of which one changes each second")
+	flags.BoolVar(&g.rooms, "rooms", false, "give each group a Tick of its own, which starts with its first player")
 	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
 	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
 }
@@ -34,11 +35,13 @@ type gateAI struct {
 	world.Gate
 	workload                   world.Workload
 	groups, creatures, entries int
+	rooms                      bool
 	pprof                      string
 
 	repo     *ai.Repository
 	playing  bool // nothing moves before the first input, so that all can come in however many they are; the same in Colyseus
 	accounts []do.ID
+	ticking  map[uint32]bool // the groups that have a Tick
 }
 
 type avatarAI struct {
@@ -71,8 +74,11 @@ func (g *gateAI) start(repo *ai.Repository) error {
 	if g.pprof != "" {
 		go func() { log.Print(http.ListenAndServe(g.pprof, nil)) }()
 	}
-	if g.repo = repo; g.workload == world.Tick {
-		repo.Tick(time.Second/world.TickRate, g.tick)
+	if g.repo = repo; g.workload == world.Tick && !g.rooms {
+		repo.Tick(time.Second/world.TickRate, func(_ context.Context, dt time.Duration) error {
+			g.move(ai.FindAll[avatarAI](repo), ai.FindAll[creatureAI](repo), dt)
+			return nil
+		})
 	}
 	return uberdog.Serve(repo, do.WellKnown(world.GateNumber), g)
 }
@@ -97,19 +103,27 @@ func (g *gateAI) restore(ctx context.Context, repo *ai.Repository) error {
 
 func zone(n uint32) do.Location { return do.Location{Parent: world.ID(), Zone: do.Zone(n)} }
 
-func (g *gateAI) tick(_ context.Context, dt time.Duration) error {
-	if !g.playing {
+// startRoom starts the Tick of one group.
+func (g *gateAI) startRoom(group uint32) {
+	g.ticking[group] = true
+	g.repo.Tick(time.Second/world.TickRate, func(_ context.Context, dt time.Duration) error {
+		g.move(ai.In[avatarAI](g.repo, world.ID(), do.Zone(group)), ai.In[creatureAI](g.repo, world.ID(), do.Zone(group)), dt)
 		return nil
+	})
+}
+
+func (g *gateAI) move(avatars []*avatarAI, creatures []*creatureAI, dt time.Duration) {
+	if !g.playing {
+		return
 	}
 	s := float32(dt.Seconds())
-	for _, a := range ai.FindAll[avatarAI](g.repo) {
+	for _, a := range avatars {
 		a.At = world.State{X: a.At.X + a.steer.X*s, Y: a.At.Y + a.steer.Y*s, Ack: a.steer.Ack}
 	}
-	for _, c := range ai.FindAll[creatureAI](g.repo) {
+	for _, c := range creatures {
 		c.angle += dt.Seconds()
 		c.At = world.State{X: float32(10 * math.Cos(c.angle)), Y: float32(10 * math.Sin(c.angle))}
 	}
-	return nil
 }
 
 func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
@@ -124,7 +138,9 @@ func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
 		for i := range g.entries {
 			a.Items[item(i)] = 1
 		}
-		body = a
+		if body = a; g.rooms && !g.ticking[group] {
+			g.startRoom(group)
+		}
 	}
 	if err := g.repo.CreateWait(ctx, body, ai.Place{At: zone(group), Owner: s.Channel()}); err != nil {
 		return false, err
