@@ -49,6 +49,9 @@ func (v *written) stream(l *line, b []byte) {
 			return // it is the last one, and no part of the stream
 		}
 		sum := crc32.ChecksumIEEE(b[:n])
+		if _, ok := f.(*wire.ClientLatestBatch); ok {
+			sum = 0 // it is repeated without its values
+		}
 		b = b[n:]
 		if l.returning {
 			if _, ok := f.(*wire.ClientReturned); !ok {
