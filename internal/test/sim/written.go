@@ -49,8 +49,8 @@ func (v *written) stream(l *line, b []byte) {
 			return // it is the last one, and no part of the stream
 		}
 		sum := crc32.ChecksumIEEE(b[:n])
-		if _, ok := f.(*wire.ClientLatestBatch); ok {
-			sum = 0 // it is repeated without its values
+		if kind := f.FrameType(); kind == wire.FrameClientLatest || kind == wire.FrameClientLatestBatch {
+			sum = 0 // an empty batch may take its place
 		}
 		b = b[n:]
 		if l.returning {
