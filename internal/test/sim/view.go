@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"hash/crc32"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -276,7 +275,7 @@ func (v *view) answer(f wire.Frame) {
 
 // inOrder checks that a frame is the next one that the agent wrote for this session, on whatever line.
 func (v *view) inOrder(b []byte) {
-	if told := v.c.written.told; v.read >= len(told) || told[v.read] != crc32.ChecksumIEEE(b) {
+	if told := v.c.written.told; v.read >= len(told) || told[v.read] != frameSum(b) {
 		v.c.w.problem("%s got a frame of %s that is not number %d of its session", v.c.who.name, v.c.agent.name, v.read+1)
 	}
 	v.read++

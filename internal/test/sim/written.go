@@ -48,10 +48,7 @@ func (v *written) stream(l *line, b []byte) {
 		if _, ok := f.(*wire.ClientMoving); ok {
 			return // it is the last one, and no part of the stream
 		}
-		sum := crc32.ChecksumIEEE(b[:n])
-		if kind := f.FrameType(); kind == wire.FrameClientLatest || kind == wire.FrameClientLatestBatch {
-			sum = 0 // an empty batch may take its place
-		}
+		sum := frameSum(b[:n])
 		b = b[n:]
 		if l.returning {
 			if _, ok := f.(*wire.ClientReturned); !ok {
@@ -70,6 +67,14 @@ func (v *written) stream(l *line, b []byte) {
 		v.frame(f)
 	}
 	v.late = false
+}
+
+// frameSum identifies a frame. All latest values count as the same, since an empty batch is repeated in their place.
+func frameSum(b []byte) uint32 {
+	if kind, _ := wire.PeekFrame(b); kind == wire.FrameClientLatest || kind == wire.FrameClientLatestBatch {
+		return 0
+	}
+	return crc32.ChecksumIEEE(b)
 }
 
 // astray reports whether the frames that the agent writes now may be based on outdated information.
