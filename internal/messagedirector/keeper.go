@@ -27,6 +27,7 @@ type keeper struct {
 	term     uint64               // in which it is
 	buses    map[do.ID]string     // host:port of the living daemons
 	linked   map[do.ID]bool       // nodes whose connections a daemon watches
+	probes   map[do.ID]*probe     // of daemons that are not connected
 	failing  bool                 // the last renewal has failed
 
 	connection context.Context // of the requests that were sent since the last reconnect
@@ -37,6 +38,7 @@ type keeper struct {
 func newKeeper(n *Node) (*keeper, error) {
 	k := &keeper{
 		node: n, messages: make(chan *nats.Msg, 4096), inputs: make(chan registry.Input), buses: map[do.ID]string{}, linked: map[do.ID]bool{},
+		probes: map[do.ID]*probe{},
 	}
 	_, err := n.leases.ChanSubscribe(n.registry.subject+changes, k.messages)
 	if err == nil && n.arbiter != nil {
@@ -261,7 +263,9 @@ func (k *keeper) view() registry.View {
 	for id := range k.linked {
 		link := v.Links[id]
 		link.Connected = n.serves.HasSubscriber(n.subject(id))
+		link.Closed = !link.Connected && k.closed(id)
 		v.Links[id] = link
 	}
+	maps.DeleteFunc(k.probes, func(id do.ID, _ *probe) bool { return !k.linked[id] || v.Links[id].Connected })
 	return v
 }

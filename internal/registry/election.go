@@ -17,7 +17,9 @@ const (
 	// patienceBeaten is Patience for a daemon that has lost the registry to one that it does not hear. A busy machine must not let it
 	// have that back, and declare all others dead.
 	patienceBeaten = 4 * Patience
-	holdEvery      = Patience / 3
+	// patienceClosed is Patience with a leader whose port is closed. A firewall can do that, too, so it is more than holdEvery.
+	patienceClosed = Patience / 3
+	holdEvery      = Patience / 6
 	claimEvery     = Silence / 4
 	voteTime       = 2 * ArbiterTime
 )
@@ -79,12 +81,21 @@ func (k *Keeper) count(v Vote) {
 	}
 }
 
+// succeeds reports whether the registrar's port is closed, and this is the oldest of the other daemons. If all claimed at that moment, they
+// would take the registry from each other.
+func (k *Keeper) succeeds() bool {
+	return k.view.Links[k.holder].Closed && !slices.ContainsFunc(k.nodes, func(n *node) bool {
+		return n.Daemon && n.State == Alive && k.connected(n) && n.Epoch < k.own.Epoch
+	})
+}
+
 // elect decides whether this daemon is the registrar, and asks the arbiter.
 func (k *Keeper) elect() {
 	if !k.arbiter {
 		return
 	}
-	silent := k.keeps == 0 && k.Silent() >= Silence
+	closed := k.succeeds()
+	silent := k.keeps == 0 && (closed || k.Silent() >= Silence)
 	olderVoter := func(n *node) bool { return n.State == Alive && k.votes(n) && n.Epoch < k.own.Epoch }
 	switch deputy := (k.term + 1) | 1; {
 	case k.keeps != 0 && k.now >= k.grace && !k.confirmed() && !k.quorum(k.renews):
@@ -101,10 +112,12 @@ func (k *Keeper) elect() {
 		return
 	case k.Leads() != 0 && since >= holdEvery:
 		k.question = Hold{k.Leads()}
-	case k.Leads() != 0 || since < claimEvery || !silent && !isDeputy(k.term):
+	case k.Leads() != 0 || since < claimEvery && !closed || since < claimEvery/3 || !silent && !isDeputy(k.term):
 		return
 	case k.beaten():
 		k.question = Claim{Patience: patienceBeaten}
+	case closed:
+		k.question = Claim{patienceClosed, !k.listed}
 	default:
 		k.question = Claim{Patience, !k.listed}
 	}

@@ -24,6 +24,7 @@ type View struct {
 type Link struct {
 	Peer      bool // messages are routed to it
 	Connected bool // directly, or by way of another daemon. Only daemons know that
+	Closed    bool // of a daemon that is not connected: its machine refuses connections to its port, so the process has ended
 	Stalled   bool // packets wait for it, and it has acknowledged none since the last tick
 	Will      bool // its whole will is known here
 	Left      bool // it has said goodbye

@@ -28,7 +28,8 @@ type Keeper struct {
 	out   []Output
 
 	term   uint64        // the highest that was heard of
-	heard  time.Duration // when its registrar was heard last
+	holder do.ID         // its registrar
+	heard  time.Duration // when that one was heard last
 	at     Position      // of the last change that nodes has
 	listed bool
 	stale  bool     // changes were missed
@@ -38,6 +39,7 @@ type Keeper struct {
 	asked, renewed time.Duration // when the last renewal was sent, and the last that succeeded
 	failing        bool          // the last renewal got no answer
 	failed         time.Duration // for how long renewals have, while this process ran
+	rerouted       time.Duration // until when processes may be looking for another daemon, because theirs had no connection
 
 	registrar
 	election
@@ -194,7 +196,7 @@ func (k *Keeper) hear(p Position) bool {
 	case k.keeps != 0 && !k.yield(p.Term):
 		return false
 	}
-	k.term, k.heard = p.Term, k.now
+	k.term, k.holder, k.heard = p.Term, p.Registrar, k.now
 	return true
 }
 

@@ -68,6 +68,8 @@ func (k *Keeper) judge() {
 		switch {
 		case n.State == Alive && link.Dropped:
 			k.declare(n, true)
+		case k.keeps != 0 && link.Closed && !link.Left && k.margin(k.connected) >= 0: // else a firewall may have cut this one off
+			k.declare(n, true)
 		case k.keeps != 0 && unlinked > linkLimit: // so that its successor need not wait for the end of a lease
 			k.declare(n, true)
 		case n.Daemon && unlinked > 2*routeTime && k.outranks(n): // both reach the registrar, but nothing passes between them
@@ -82,21 +84,25 @@ func (k *Keeper) judge() {
 // nothing, and for how long a node may have no connection.
 func (k *Keeper) observe() (unheard, linkLimit time.Duration) {
 	var longest time.Duration
-	linkLimit = linkTime
 	for _, n := range k.nodes {
 		link := k.view.Links[n.Node]
 		if link.Connected || n == k.own || n.State != Alive || !k.own.Daemon || !n.Daemon && !n.Replaceable {
 			n.linked = k.now
 		} else if n.Daemon {
-			linkLimit = routeTime
+			k.rerouted = k.now + routeTime
 		}
 		if !link.Stalled || k.now-n.seen > k.lease/2 { // it may be dead
 			n.acked = k.now
 		}
 		unheard, longest = max(unheard, min(longest, k.now-n.acked)), max(longest, k.now-n.acked)
 	}
-	return unheard, linkLimit
+	if k.now < k.rerouted {
+		return unheard, routeTime
+	}
+	return unheard, linkTime
 }
+
+func (k *Keeper) connected(n *node) bool { return n == k.own || k.view.Links[n.Node].Connected }
 
 // outranks reports whether this daemon stays if only one of the two can: the one with a shard, or else the one that joined first.
 func (k *Keeper) outranks(n *node) bool {

@@ -43,6 +43,7 @@ type fleet struct {
 	shards   []truth
 
 	troubled time.Duration // until when the last cut or stop lasts
+	buried   time.Duration // when a process was last declared dead
 	thin     time.Duration // until when half of the daemons or more were dead
 	counts   *Counts
 	trace    []string

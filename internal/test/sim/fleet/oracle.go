@@ -104,6 +104,7 @@ func (f *fleet) judgeChange(registrar *process, c registry.Change) {
 		return
 	}
 	f.note("%s is declared dead by %s at %s", p.name, f.find(c.Record.By).name, registrar.name)
+	f.buried = f.now
 	if p.declared = true; p.placer == nil || p.gone || p.exited {
 		return
 	}
@@ -150,7 +151,7 @@ func (f *fleet) judgeExit(p *process, err error) {
 	case errors.Is(err, placement.ErrUnsaved):
 		f.counts.Unsaved++
 		taker := slices.ContainsFunc(f.daemons(), func(o *process) bool { return o.offer.Shards && o.born < p.told })
-		dead := slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.gone })
+		dead := f.buried+second > f.now || slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.gone })
 		if !f.db.missed(p, f.now-3*second) && !p.disturbed(p.told) && calm && !dead || taker && calm && !dead {
 			f.fail("%s loses shards that could be kept: %v", p.name, err)
 		}
