@@ -94,6 +94,9 @@ func (q Question[Q, A]) AskAll(r *Request, asked Q) (answers []Answer[A], silent
 // partition moves, the question is repeated.
 func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err error) {
 	const pause = 50 * time.Millisecond
+	if object.Partition() > do.Partition(r.server.Partitions) {
+		return a, errNoObject(object)
+	}
 	for end := time.Now().Add(answerTime); ; {
 		daemons := r.server.Daemons()
 		// If no daemon has it, this one says so.
@@ -134,9 +137,6 @@ func (s *Server) StateOf(object do.ID) (State, error) {
 		if slices.Contains(state.Partitions, object.Partition()) {
 			return state, nil
 		}
-	}
-	if s.Cluster == nil {
-		return State{}, errNoObject(object)
 	}
 	return State{}, Errorf(http.StatusServiceUnavailable, "no daemon hosts partition %d at the moment", object.Partition())
 }

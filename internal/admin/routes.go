@@ -28,6 +28,7 @@ type Subject struct {
 func Subjects() []Subject {
 	return []Subject{
 		daemonSubject(),
+		objectSubject(),
 
 		// The players.
 

@@ -15,14 +15,15 @@ import (
 
 // Config is what the daemon gives to its Server.
 type Config struct {
-	Log      *slog.Logger
-	Name     string // of this daemon
-	Dev      bool
-	Key      string // in the data directory; it has the role developer
-	Shards   int
-	Director *messagedirector.Director
-	Database *sqldb.Backend
-	Agents   []*clientagent.Agent
+	Log        *slog.Logger
+	Name       string // of this daemon
+	Dev        bool
+	Key        string // in the data directory; it has the role developer
+	Shards     int
+	Partitions uint16 // objects are in 0 to Partitions
+	Director   *messagedirector.Director
+	Database   *sqldb.Backend
+	Agents     []*clientagent.Agent
 	// States returns the state servers that this daemon runs at the moment.
 	States func() []State
 	// Status describes all daemons.

@@ -57,3 +57,13 @@ type Value struct {
 	Value  json.RawMessage `json:"value,omitempty"`
 	Hidden Hidden          `json:"hidden,omitempty"`
 }
+
+// JSONOf returns the JSON of what a person has typed as a value: the text itself if it is JSON, and otherwise as a string. If the
+// field is a string, 12 and true are strings, too.
+func JSONOf(text string, isString bool) json.RawMessage {
+	if json.Valid([]byte(text)) && (!isString || text[0] == '"') {
+		return json.RawMessage(text)
+	}
+	quoted, _ := json.Marshal(text) // cannot fail
+	return quoted
+}

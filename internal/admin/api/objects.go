@@ -19,7 +19,7 @@ type Object struct {
 	Live     bool       `json:"live"`              // it is in memory; if not, it has only its row
 	Saved    Saved      `json:"saved"`             // whether the database has its db fields
 	Version  string     `json:"version,omitempty"` // in memory; it changes with every set and move
-	Row      uint64     `json:"row,omitempty"`     // the version of its row
+	Row      uint64     `json:"row,omitempty"`     // the version of its row, if that was read
 	Parent   *ObjectRef `json:"parent,omitempty"`
 	Zone     do.Zone    `json:"zone"`
 	Children int        `json:"children"`
@@ -77,7 +77,8 @@ type Called struct {
 
 // Found answers GET /objects. The parameters narrow the search:
 //
-//	q=TEXT              an id, the name of a class, or an object's name: a part of it in memory, all of it in the database
+//	q=TEXT              an id, the name of a class, or an object's name: a part of it in memory, all of it in the
+//	                    database, where it needs an index or class
 //	class=NAME          of this class or one that inherits from it
 //	field=NAME&value=V  with this value, as JSON or plain text; needs class
 //	in=memory|database  only there; by default in both, memory first

@@ -7,7 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// Operator is a person or program that uses the API. It answers GET /me and PUT /operators/{name}.
+// Operator is a person or program that uses the API. It answers GET /me, POST /operators and PATCH /operators/{name}.
 type Operator struct {
 	Name    string    `json:"name"` // "(key)" with the data directory's key, "(link)" with the printed link's token
 	Role    Role      `json:"role"`

@@ -71,7 +71,7 @@ type ClientSchemas struct {
 
 // ClientSchema is a schema that some clients have.
 type ClientSchema struct {
-	Fingerprint string `json:"fingerprint"` // empty for clients that take the server's
-	Current     bool   `json:"current"`     // it is the one that runs
+	Fingerprint string `json:"fingerprint"`
+	Current     bool   `json:"current"` // it is the one that runs
 	Sessions    int    `json:"sessions"`
 }

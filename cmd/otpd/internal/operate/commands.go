@@ -7,6 +7,8 @@ import (
 
 // Commands are the commands of this package, in the order of the help.
 type Commands struct {
+	Object objectCmd `cmd:"" help:"Look at objects, change them and search them."`
+
 	// The players.
 
 	// The world.

@@ -71,6 +71,11 @@ func text(cell any) string {
 // Warn tells the user which daemons are missing from an answer.
 func Warn(silent []api.Silent) {
 	for _, s := range silent {
-		fmt.Fprintln(os.Stderr, printable.Line(fmt.Sprintf("otpd: incomplete, because daemon %s is missing: %s", s.Name, s.Reason)))
+		Notef("the answer is incomplete, because %s has not answered: %s", s.Name, s.Reason)
 	}
+}
+
+// Notef tells the user something that is no part of the result.
+func Notef(format string, args ...any) {
+	fmt.Fprintln(os.Stderr, "otpd:", printable.Line(fmt.Sprintf(format, args...)))
 }

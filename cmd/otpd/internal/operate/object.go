@@ -1,0 +1,312 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/daemon"
+)
+
+// objectCmd is `otpd object`.
+type objectCmd struct {
+	Get  objectGetCmd  `cmd:"" help:"Show a live or stored object."`
+	Set  objectSetCmd  `cmd:"" help:"Set fields of a live or stored object."`
+	Call objectCallCmd `cmd:"" help:"Call an object or UberDOG, or send it an event."`
+	Find objectFindCmd `cmd:"" help:"Search objects in memory and in the database."`
+	Tree objectTreeCmd `cmd:"" help:"Show the objects in memory below their parents."`
+}
+
+type objectGetCmd struct {
+	Flags
+	ID    string `arg:"" name:"id" help:"The object's id; 7 for the well-known id #7."`
+	Field string `arg:"" optional:"" help:"Print only the value of this field, as JSON."`
+}
+
+// Run prints the object.
+func (c *objectGetCmd) Run() error {
+	return c.With(func(ctx context.Context, d *Client) error {
+		var o api.Object
+		if err := d.Get(ctx, Path("objects", c.ID), nil, &o); err != nil {
+			return err
+		}
+		if o.Warning != "" {
+			Notef("%s", o.Warning)
+		}
+		if c.Field == "" {
+			return c.Print(o, func(p *Printer) { printObject(p, &o) })
+		}
+		switch i := slices.IndexFunc(o.Fields, func(f api.Field) bool { return f.Name == c.Field }); {
+		case i < 0:
+			return fmt.Errorf("class %s has no state field %q", o.Class, c.Field)
+		case o.Fields[i].Hidden != "":
+			return fmt.Errorf("%s is %s", c.Field, o.Fields[i].Hidden)
+		default:
+			return (&Flags{JSON: true}).Print(o.Fields[i].Value.Value, nil)
+		}
+	})
+}
+
+func printObject(p *Printer, o *api.Object) {
+	p.Linef("%s", text(o.ObjectRef))
+	if o.Live {
+		p.Row("  state", "in memory, version "+o.Version)
+		if o.Parent != nil {
+			p.Row("  location", fmt.Sprintf("zone %d of %s", o.Zone, text(*o.Parent)))
+		}
+		p.Row("  children", o.Children)
+		p.Row("  owner", o.Owner)
+		p.Row("  AI", o.AI)
+	} else {
+		p.Row("  state", fmt.Sprintf("only in the database, version %d", o.Row))
+	}
+	p.Row("  saved", o.Saved)
+	p.Row("  shard", fmt.Sprintf("%d, on %s (partition %d)", o.Shard, o.Daemon, o.Partition))
+	p.Linef("")
+	p.Row("FIELD", "VALUE")
+	for _, f := range o.Fields {
+		p.Row(f.Name, f.Value)
+	}
+}
+
+type objectSetCmd struct {
+	Flags
+	ID     string   `arg:"" name:"id" help:"The object's id; 7 for the well-known id #7."`
+	Values []string `arg:"" name:"field=value" sep:"none" help:"Values are JSON, and strings need no quotes. null removes a value, or resets a required field."`
+	Expect []string `placeholder:"FIELD=VALUE" sep:"none" help:"Set nothing unless the field still has this value."`
+}
+
+// Run sets the fields, and prints their old and new values.
+func (c *objectSetCmd) Run() error {
+	for _, pair := range slices.Concat(c.Values, c.Expect) {
+		if !strings.Contains(pair, "=") {
+			return fmt.Errorf("%q is not FIELD=VALUE: %w", pair, daemon.ErrConfig)
+		}
+	}
+	return c.With(func(ctx context.Context, d *Client) error {
+		typed, err := typedFor(ctx, d, c.ID)
+		if err != nil {
+			return err
+		}
+		parse := func(pairs []string) map[string]json.RawMessage {
+			all := map[string]json.RawMessage{}
+			for _, pair := range pairs {
+				field, value, _ := strings.Cut(pair, "=")
+				all[field] = typed(field, value)
+			}
+			return all
+		}
+		var changed api.Changed
+		if err := d.Do(ctx, http.MethodPatch, Path("objects", c.ID), api.SetRequest{Fields: parse(c.Values), Expect: parse(c.Expect)}, &changed); err != nil {
+			return err
+		}
+		return c.Print(changed, func(p *Printer) {
+			p.Row("FIELD", "OLD", "NEW")
+			for _, name := range slices.Sorted(maps.Keys(changed.New)) {
+				p.Row(name, changed.Old[name], changed.New[name])
+			}
+		})
+	})
+}
+
+// typedFor returns what makes JSON of a typed value for a field of an object or UberDOG. The class tells whether 1234 is a string.
+func typedFor(ctx context.Context, d *Client, object string) (func(field, text string) json.RawMessage, error) {
+	var schema api.Schema
+	if err := d.Get(ctx, "/schema", nil, &schema); err != nil {
+		return nil, err
+	}
+	var o api.Object
+	for _, u := range schema.UberDOGs {
+		if slices.Contains([]string{u.Class, u.ID.String(), strings.TrimPrefix(u.ID.String(), "#")}, object) {
+			o.Class = u.Class
+		}
+	}
+	if o.Class == "" {
+		if err := d.Get(ctx, Path("objects", object), nil, &o); err != nil {
+			return nil, err
+		}
+	}
+	var all []api.ClassField
+	if i := slices.IndexFunc(schema.Classes, func(c api.Class) bool { return c.Name == o.Class }); i >= 0 {
+		all = schema.Classes[i].Fields
+	}
+	return func(field, text string) json.RawMessage {
+		return api.JSONOf(text, text != "null" && slices.ContainsFunc(all, func(f api.ClassField) bool { return f.Name == field && f.Type.Kind == "string" }))
+	}, nil
+}
+
+type objectCallCmd struct {
+	Flags
+	ID    string `arg:"" name:"id" help:"The object's id, or the id or class of an UberDOG."`
+	Field string `arg:"" help:"The call or event."`
+	Args  string `arg:"" optional:"" help:"Its argument as JSON; a string needs no quotes."`
+}
+
+// Run makes the call, and prints its result.
+func (c *objectCallCmd) Run() error {
+	return c.With(func(ctx context.Context, d *Client) error {
+		call := api.CallRequest{Field: c.Field}
+		if c.Args != "" {
+			typed, err := typedFor(ctx, d, c.ID)
+			if err != nil {
+				return err
+			}
+			call.Args = typed(c.Field, c.Args)
+		}
+		var called api.Called
+		if err := d.Do(ctx, http.MethodPost, Path("objects", c.ID, "calls"), call, &called); err != nil {
+			return err
+		}
+		return c.Print(called, func(p *Printer) { p.Linef("%s", cmp.Or(text(called.Result), "sent")) })
+	})
+}
+
+type objectFindCmd struct {
+	Flags
+	Text  string `arg:"" optional:"" help:"An id, a class, or an object's name."`
+	Class string `help:"Only objects of this class or its heirs."`
+	Where string `placeholder:"FIELD=VALUE" help:"Only objects with this value; needs a class."`
+	In    string `enum:"memory,database," default:"" help:"Search only memory or only the database."`
+	Limit int    `default:"100" help:"The most objects to print."`
+	After string `placeholder:"NEXT" help:"Continue an earlier search."`
+}
+
+// Run prints what it finds.
+func (c *objectFindCmd) Run() error {
+	field, value, ok := strings.Cut(c.Where, "=")
+	if c.Where != "" && !ok || c.Limit < 1 {
+		return fmt.Errorf("--where takes FIELD=VALUE, and --limit a number from 1: %w", daemon.ErrConfig)
+	}
+	return c.With(func(ctx context.Context, d *Client) error {
+		found, err := list(ctx, d, "/objects", map[string]string{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
+		if err != nil {
+			return err
+		}
+		Warn(found.Silent)
+		if found.Next != "" && !c.JSON {
+			defer Notef("there may be more: continue with --after='%s'", found.Next)
+		}
+		return c.Print(found, func(p *Printer) {
+			if len(found.Objects) == 0 {
+				p.Linef("no object was found")
+				return
+			}
+			p.Row("ID", "CLASS", "NAME", "IN", "LOCATION")
+			for _, o := range found.Objects {
+				in, at := "database", ""
+				if o.Live {
+					in = "memory"
+				}
+				if !o.Parent.IsZero() {
+					at = fmt.Sprintf("%s/%d", o.Parent, o.Zone)
+				}
+				p.Row(o.ID, o.Class, o.Name, in, at)
+			}
+		})
+	})
+}
+
+// list reads pages until it has limit objects, or all.
+func list(ctx context.Context, d *Client, path string, params map[string]string, limit int) (api.Found, error) {
+	const maxPage = 1000
+	all := api.Found{Objects: []api.Listed{}}
+	for {
+		params["limit"] = strconv.Itoa(min(limit-len(all.Objects), maxPage))
+		var page api.Found
+		if err := d.Get(ctx, path, params, &page); err != nil {
+			return all, err
+		}
+		all.Objects, all.Next, params["after"] = append(all.Objects, page.Objects...), page.Next, page.Next
+		for _, s := range page.Silent {
+			if !slices.Contains(all.Silent, s) {
+				all.Silent = append(all.Silent, s)
+			}
+		}
+		if page.Next == "" || len(all.Objects) >= limit {
+			return all, nil
+		}
+	}
+}
+
+type objectTreeCmd struct {
+	Flags
+	ID    string `arg:"" optional:"" name:"id" help:"Show what is below this object; by default everything."`
+	Depth int    `default:"3" help:"The most levels to show."`
+	Limit int    `default:"20" help:"The most children to show of each object."`
+}
+
+// branch is the children of an object, as far as they are shown.
+type branch struct {
+	Objects []node `json:"objects"`
+	More    bool   `json:"more"`
+}
+
+type node struct {
+	api.Listed
+	Below *branch `json:"below,omitempty"`
+}
+
+// Run prints the tree.
+func (c *objectTreeCmd) Run() error {
+	if c.Depth < 1 || c.Limit < 1 {
+		return fmt.Errorf("--depth and --limit take a number from 1: %w", daemon.ErrConfig)
+	}
+	return c.With(func(ctx context.Context, d *Client) error {
+		top, err := c.read(ctx, d, c.ID, 1)
+		if err != nil {
+			return err
+		}
+		return c.Print(top, func(p *Printer) {
+			p.Row("OBJECT", "ID", "NAME", "ZONE", "CHILDREN")
+			top.print(p, "")
+		})
+	})
+}
+
+func (c *objectTreeCmd) read(ctx context.Context, d *Client, parent string, depth int) (*branch, error) {
+	found, err := list(ctx, d, "/tree", map[string]string{"parent": parent}, c.Limit)
+	if r, ok := err.(*Refusal); ok && r.Status == http.StatusNotFound && depth > 1 {
+		err = nil // it was deleted since its parent listed it
+	}
+	if err != nil {
+		return nil, err
+	}
+	if depth == 1 {
+		Warn(found.Silent)
+	}
+	slices.SortStableFunc(found.Objects, func(a, b api.Listed) int { return cmp.Compare(a.Zone, b.Zone) })
+	b := &branch{Objects: []node{}, More: found.Next != ""}
+	for _, o := range found.Objects {
+		n := node{Listed: o}
+		if o.Children > 0 && depth < c.Depth {
+			if n.Below, err = c.read(ctx, d, o.ID.String(), depth+1); err != nil {
+				return nil, err
+			}
+		}
+		b.Objects = append(b.Objects, n)
+	}
+	return b, nil
+}
+
+func (b *branch) print(p *Printer, indent string) {
+	for _, n := range b.Objects {
+		zone := ""
+		if !n.Parent.IsZero() {
+			zone = fmt.Sprint(n.Zone)
+		}
+		p.Row(indent+n.Class, n.ID, n.Name, zone, n.Children)
+		if n.Below != nil {
+			n.Below.print(p, indent+"  ")
+		}
+	}
+	if b.More {
+		p.Row(indent+"(more)", "", "", "", "")
+	}
+}

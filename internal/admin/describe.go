@@ -1,0 +1,147 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/wire"
+)
+
+func fingerprint(s *do.Schema) string {
+	sum := s.Fingerprint()
+	return hex.EncodeToString(sum[:])
+}
+
+func (s *Server) describeSchema(r *Request) (any, error) {
+	schema, err := s.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	out := api.Schema{Fingerprint: fingerprint(schema), Text: string(schema.Text())}
+	for _, u := range schema.UberDOGs() {
+		out.UberDOGs = append(out.UberDOGs, api.UberDOG{ID: u.ID, Class: u.Class, Anonymous: u.Anonymous})
+	}
+	for _, c := range schema.Classes() {
+		class := api.Class{Name: c.Name()}
+		for _, p := range c.Parents() {
+			class.Parents = append(class.Parents, p.Name())
+		}
+		for _, f := range c.Fields() {
+			class.Stored = class.Stored || f.Keywords.Has(fields.DB)
+			class.Fields = append(class.Fields, describeField(r.Operator.Role, f))
+		}
+		out.Classes = append(out.Classes, class)
+	}
+	return out, nil
+}
+
+// describeField includes the defaults of hidden fields: they are a part of the schema, which every client gets.
+func describeField(role api.Role, f *do.Field) api.ClassField {
+	out := api.ClassField{
+		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields(f.Keywords.String()), Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
+	}
+	if f.Default != nil {
+		out.Default = wire.AppendFieldJSON(nil, f, f.Default)
+	}
+	if f.Kind == do.FieldMolecular {
+		out.Type = &api.Type{Kind: fields.KindStruct.String()}
+		zero, names := map[string]json.RawMessage{}, []string{}
+		for _, p := range f.Parts {
+			t := describeType(p.Type)
+			out.Type.Members, zero[p.Name], names = append(out.Type.Members, api.Member{Name: p.Name, Type: t}), t.Zero, append(names, p.Name+" "+t.Text)
+		}
+		out.Type.Text = "{" + strings.Join(names, ", ") + "}"
+		out.Type.Zero, _ = json.Marshal(zero) // its parts are JSON
+	}
+	return out
+}
+
+func describeType(t *fields.Type) *api.Type {
+	if t == nil {
+		return nil
+	}
+	// value returns the JSON of a value in the form of a tag, nil for an empty text.
+	value := func(text string) json.RawMessage {
+		encoded, err := t.Bare().ParseText(text)
+		if text == "" || err != nil {
+			return nil
+		}
+		return wire.AppendValueJSON(nil, t, encoded)
+	}
+	out := &api.Type{
+		Kind: t.Kind().String(), Text: t.String(), Zero: wire.AppendValueJSON(nil, t, t.Zero()), Pattern: t.Pattern(), Elem: describeType(t.Elem()), Key: describeType(t.Key()),
+	}
+	lo, hi := t.Range()
+	out.Min, out.Max = value(lo), value(hi)
+	for _, one := range t.OneOf() {
+		if t.Kind() == fields.KindString {
+			out.OneOf = append(out.OneOf, wire.AppendValueJSON(nil, t, fields.AppendString(nil, one)))
+		} else {
+			out.OneOf = append(out.OneOf, value(one))
+		}
+	}
+	for _, m := range t.Members() {
+		out.Members = append(out.Members, api.Member{Name: m.Name, Type: describeType(m.Type)})
+	}
+	switch t.Kind() {
+	case fields.KindPacked:
+		base, _, _, _ := t.Packing()
+		out.Kind = base.String()
+	case fields.KindArray:
+		out.MinLen, out.MaxLen = t.Len(), new(t.Len())
+	case fields.KindString, fields.KindBytes, fields.KindSlice, fields.KindMap:
+		least, most := t.Lengths()
+		if out.MinLen = least; most < fields.MaxValueLen {
+			out.MaxLen = &most
+		}
+	}
+	return out
+}
+
+// clientSchemaQuestion asks for the number of sessions by fingerprint.
+var clientSchemaQuestion = Question[struct{}, map[string]int]{"client schemas", (*Server).countSchemas}
+
+func (s *Server) countSchemas(ctx context.Context, _ api.Role, _ struct{}) (map[string]int, error) {
+	all := map[string]int{}
+	for _, a := range s.Agents {
+		err := a.Inspect(ctx, func(st *clientagent.State) {
+			for sum, n := range st.ClientSchemas() {
+				all[hex.EncodeToString([]byte(sum))] += n
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (s *Server) clientSchemas(r *Request) (any, error) {
+	schema, err := s.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	answers, silent := clientSchemaQuestion.AskAll(r, struct{}{})
+	count := map[string]int{}
+	for _, a := range answers {
+		for sum, n := range a.Value {
+			count[sum] += n
+		}
+	}
+	out := api.ClientSchemas{Silent: silent}
+	for sum, n := range count {
+		out.Schemas = append(out.Schemas, api.ClientSchema{Fingerprint: sum, Current: sum == fingerprint(schema), Sessions: n})
+	}
+	slices.SortFunc(out.Schemas, func(a, b api.ClientSchema) int {
+		return cmp.Or(cmp.Compare(b.Sessions, a.Sessions), cmp.Compare(a.Fingerprint, b.Fingerprint))
+	})
+	return out, nil
+}

@@ -1,0 +1,266 @@
+package admin
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+const (
+	usualPage = 100
+	maxPage   = 1000
+	// rowsPerRequest is the most rows that a search reads before it returns a page, however short.
+	rowsPerRequest = 20_000
+)
+
+// search is one request for a page of objects. It goes through memory, and then through the table of each class, each by id.
+type search struct {
+	r *Request
+	filter
+	memory, stored bool   // where it looks
+	table          string // the class whose table it has reached; empty: it is in memory
+	found          api.Found
+}
+
+// newSearch reads the parameters for paging. A cursor is TABLE:ID.
+func newSearch(r *Request) (q *search, err error) {
+	q = &search{r: r, memory: true}
+	if q.Limit, err = r.Int("limit", usualPage, 1, maxPage); err != nil || r.Param("after") == "" {
+		return q, err
+	}
+	table, id, _ := strings.Cut(r.Param("after"), ":")
+	if q.After, err = do.ParseID(id); err != nil {
+		return nil, errCursor()
+	}
+	q.table = table
+	return q, nil
+}
+
+func errCursor() error {
+	return Errorf(http.StatusBadRequest, "after is not the value of next from the page before")
+}
+
+func (s *Server) tree(r *Request) (any, error) {
+	q, err := newSearch(r)
+	if err != nil {
+		return nil, err
+	}
+	if q.Parent = new(do.ID); r.Param("parent") != "" {
+		if *q.Parent, err = r.ID("parent"); err != nil {
+			return nil, err
+		}
+	}
+	q.inMemory()
+	if len(q.found.Objects) == 0 && !q.Parent.IsZero() {
+		_, err = r.Read(*q.Parent)
+	}
+	return q.found, err
+}
+
+func (s *Server) find(r *Request) (any, error) {
+	schema, err := s.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	q, err := newSearch(r)
+	if err == nil {
+		err = q.narrow(schema)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if id, err := ParseID(q.Name); err == nil {
+		if found, err := q.byID(id); found || err != nil {
+			return q.found, err
+		}
+	}
+	if q.memory && q.table == "" {
+		if q.inMemory(); q.found.Next != "" {
+			return q.found, nil
+		}
+		q.After = do.ID{}
+	}
+	if !q.stored {
+		return q.found, nil
+	}
+	err = q.inDatabase(schema)
+	if err != nil && q.memory && errorOf(err).Status >= http.StatusInternalServerError && len(q.found.Objects) > 0 {
+		q.found.Silent, err = append(q.found.Silent, api.Silent{Name: "database", Reason: err.Error()}), nil
+	}
+	return q.found, err
+}
+
+// narrow reads the parameters that say what is searched.
+func (q *search) narrow(schema *do.Schema) error {
+	r, in := q.r, q.r.Param("in")
+	q.Name, q.Class, q.Field = strings.TrimSpace(r.Param("q")), r.Param("class"), r.Param("field")
+	if q.memory, q.stored = in == "" || in == "memory", in == "" || in == "database"; !q.memory && !q.stored {
+		return Errorf(http.StatusBadRequest, "in: %.60q is neither memory nor database", in)
+	}
+	if q.table != "" && schema.Class(q.table) == nil {
+		return errCursor()
+	}
+	if q.Class == "" && schema.Class(q.Name) != nil {
+		q.Class, q.Name = q.Name, ""
+	}
+	class := schema.Class(q.Class)
+	switch {
+	case q.Class != "" && class == nil:
+		return Errorf(http.StatusBadRequest, "there is no class %.60q", q.Class)
+	case q.Field == "" && r.Param("value") != "", q.Field != "" && class == nil:
+		return Errorf(http.StatusBadRequest, "a search by value needs a class and a field")
+	case q.Field == "":
+		return nil
+	}
+	f, err := fieldOf(class, q.Field)
+	if err != nil {
+		return err
+	}
+	if f.Kind != do.FieldState {
+		return fieldError(http.StatusBadRequest, f.Name, "%s has no value to search for", f.Name)
+	}
+	if hidden := Hides(r.Operator.Role, f); hidden != "" { // a match would show the value
+		return fieldError(http.StatusForbidden, f.Name, "%s is %s, so you cannot search by it", f.Name, hidden)
+	}
+	value, err := parseValue(f, api.JSONOf(r.Param("value"), f.Type.Kind() == fields.KindString))
+	if err != nil {
+		return err
+	}
+	q.Value = f.Type.AppendCanonical(nil, value)
+	return nil
+}
+
+// byID finds the object with an id. The text of an id that no object has may still be a name.
+func (q *search) byID(id do.ID) (found bool, err error) {
+	o, err := q.r.Read(id)
+	if err != nil {
+		if errorOf(err).Status == http.StatusNotFound {
+			err = nil
+		}
+		return false, err
+	}
+	role, rest := q.r.Operator.Role, q.filter
+	rest.Name = ""
+	if k := rest.of(role, o.Class); k.wanted && (q.Field == "" || q.has(k.field, o.value(k.field))) && (q.memory && o.Live || q.stored && o.HasRow) {
+		q.found.Objects = []api.Listed{{ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Parent: o.Location.Parent, Zone: o.Location.Zone, Children: o.Children}}
+	}
+	return true, nil
+}
+
+func (q *search) inMemory() {
+	one := q.filter
+	one.Limit++ // to know whether there are more
+	answers, silent := scanQuestion.AskAll(q.r, one)
+	var all []api.Listed
+	for _, a := range answers {
+		all = append(all, a.Value...)
+	}
+	if all = first(all, one.Limit); len(all) > q.Limit {
+		all = all[:q.Limit]
+		q.found.Next = ":" + all[q.Limit-1].ID.String()
+	}
+	q.found.Objects, q.found.Silent = all, silent
+}
+
+func (q *search) inDatabase(schema *do.Schema) error {
+	classes, budget := schema.Classes(), rowsPerRequest
+	if q.table != "" {
+		classes = classes[schema.Class(q.table).Number():]
+	}
+	for _, c := range classes {
+		k := q.of(q.r.Operator.Role, c)
+		for op, more := q.operation(c, k); more; {
+			if budget <= 0 || len(q.found.Objects) == q.Limit {
+				q.found.Next = c.Name() + ":" + q.After.String()
+				return nil
+			}
+			op.After = q.After
+			page, err := q.r.server.readRows(q.r.Context(), op)
+			if err != nil {
+				return err
+			}
+			budget -= len(page.Rows)
+			more = !q.add(c, k, op, page.Rows) || len(page.Rows) == op.Limit
+		}
+		q.After = do.ID{}
+	}
+	return nil
+}
+
+// operation returns what reads the candidates in the table of a class. ok is false if it has none.
+func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool) {
+	const indexed = fields.Index | fields.Unique
+	inRow := func(f *do.Field) bool { return f != nil && f.Keywords.Has(fields.DB) }
+	if !k.wanted || !slices.ContainsFunc(c.Fields(), inRow) || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
+		return op, false
+	}
+	op = database.Op{Kind: database.OpList, Class: c, Limit: database.MaxPage}
+	for _, f := range []*do.Field{k.field, k.name} {
+		if inRow(f) && !slices.Contains(op.Want, f.Number) {
+			op.Want = append(op.Want, f.Number)
+		}
+	}
+	slices.Sort(op.Want)
+	switch {
+	case q.Name != "" && k.name.Keywords.Any(indexed):
+		op.Kind, op.Field, op.Value = database.OpFind, k.name.Number, fields.AppendString(nil, q.Name)
+	case q.Field != "" && k.field.Keywords.Any(indexed):
+		op.Kind, op.Field, op.Value = database.OpFind, k.field.Number, q.Value
+	case q.Name != "" && q.Class == "": // each word typed into a search box would read all tables
+		return op, false
+	}
+	if op.Kind == database.OpFind {
+		t := c.Field(op.Field).Type
+		return op, t.Check(op.Value) == nil && !t.HoldsNUL(op.Value)
+	}
+	return op, true
+}
+
+// add adds the rows that pass the filter until the page is full, and reports whether it has seen all of them.
+func (q *search) add(c *do.Class, k classFilter, op database.Op, rows []database.Row) (all bool) {
+	// What the index has compared is not compared again, because it may ignore case.
+	byIndex := func(f *do.Field, value []byte) bool { return op.Field == f.Number && bytes.Equal(op.Value, value) }
+	passed := map[do.ID]api.ObjectRef{}
+	var ids []do.ID
+	for _, row := range rows {
+		ref := Ref(q.r.Operator.Role, row.ID, c, row.Fields)
+		if q.Field != "" && !byIndex(k.field, q.Value) && !q.has(k.field, rowValue(row, k.field)) ||
+			q.Name != "" && !byIndex(k.name, fields.AppendString(nil, q.Name)) && !strings.EqualFold(ref.Name, q.Name) {
+			continue
+		}
+		passed[row.ID], ids = ref, append(ids, row.ID)
+	}
+	if len(ids) > 0 && q.memory && (q.Field == "" || k.field.Stored()) && (q.Name == "" || k.name.Stored()) {
+		answers, _ := liveQuestion.AskAll(q.r, ids) // without an answer, an object is listed twice at worst
+		for _, a := range answers {
+			for _, id := range a.Value {
+				delete(passed, id) // memory has the newer values, and was searched first
+			}
+		}
+	}
+	for _, row := range rows {
+		if ref, ok := passed[row.ID]; ok {
+			if len(q.found.Objects) == q.Limit {
+				return false
+			}
+			q.found.Objects = append(q.found.Objects, api.Listed{ObjectRef: ref})
+		}
+		q.After = row.ID
+	}
+	return true
+}
+
+// rowValue returns the value that a field would have if the row was loaded.
+func rowValue(row database.Row, f *do.Field) []byte {
+	value, ok := row.Fields.Get(f.Number)
+	if !ok && f.Keywords.Has(fields.Required) {
+		return f.Initial()
+	}
+	return value
+}

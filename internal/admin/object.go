@@ -1,0 +1,203 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
+)
+
+func objectSubject() Subject {
+	return Subject{Title: "Objects", Routes: []Route{
+		{"GET", "/objects", api.RoleViewer, "Searches memory and database by `q`, `class`, `field` and `value`, page by page.", (*Server).find},
+		{"GET", "/tree", api.RoleViewer, "The children of `parent`, or the objects that have no parent, page by page.", (*Server).tree},
+		{"GET", "/objects/{id}", api.RoleViewer, "A live or stored object: its fields, location, owner, AI and shard, and whether it is saved.", (*Server).object},
+		{"PATCH", "/objects/{id}", api.RoleDeveloper, "Sets `fields`, all or none, if they still have the values in `expect`.", (*Server).set},
+		{"POST", "/objects/{id}/calls", api.RoleDeveloper, "Calls `field` of an object or UberDOG with `args`, or sends it as an event.", (*Server).call},
+		{"GET", "/schema", api.RoleViewer, "The classes, with the types, constraints and keywords of their fields.", (*Server).describeSchema},
+		{"GET", "/schema/clients", api.RoleViewer, "How many sessions have which schema.", (*Server).clientSchemas},
+	}, Questions: []question{lookQuestion, scanQuestion, liveQuestion, clientSchemaQuestion}}
+}
+
+// Snapshot is an object as it was read a moment ago. Its values include secrets.
+type Snapshot struct {
+	wire.Entry
+	Class  *do.Class
+	Row    uint64 // the version of its row; 0 if that was not read
+	rowErr error  // why Fields lacks the fields that only the row has
+	sighting
+}
+
+// sighting is what only the host of an object knows of it.
+type sighting struct {
+	Live, HasRow, Unsaved bool
+	Children              int
+	Daemon                string
+}
+
+var lookQuestion = Question[do.ID, sighting]{"object", (*Server).look}
+
+func (s *Server) look(ctx context.Context, _ api.Role, id do.ID) (seen sighting, err error) {
+	state, err := s.StateOf(id)
+	if err != nil {
+		return seen, err
+	}
+	seen = sighting{HasRow: true, Daemon: s.Name}
+	err = state.Inspect(ctx, func(st *stateserver.State) {
+		if o, ok := st.Object(id); ok {
+			seen.Live, seen.HasRow, seen.Unsaved, seen.Children = true, o.HasRow(), o.Unsaved(), st.ChildCount(id)
+		}
+	})
+	return seen, err
+}
+
+// Read returns a live or stored object. Its State answers, so no transaction is seen in part, and no row lacks its last write.
+func (r *Request) Read(id do.ID) (*Snapshot, error) {
+	for range attempts {
+		seen, err := lookQuestion.AskHost(r, id, id)
+		if err != nil {
+			return nil, err
+		}
+		o, err := r.entry(id)
+		if err != nil {
+			return nil, err
+		}
+		if o.sighting = seen; seen.Live != (o.Version.Inc != 0) {
+			continue // it was loaded or unloaded between the two questions
+		}
+		if seen.HasRow && slices.ContainsFunc(o.Class.Fields(), onlyInRow) {
+			o.rowErr = r.server.addRow(r.Context(), o)
+		} else if !seen.Live {
+			o.Row = uint64(o.Version.N)
+		}
+		return o, nil
+	}
+	return nil, Errorf(http.StatusConflict, "object %s keeps being loaded and unloaded: try again", id)
+}
+
+// attempts is how often something is tried that a change of the object can spoil.
+const attempts = 10
+
+// entry returns an object with the fields that its State knows.
+func (r *Request) entry(id do.ID) (*Snapshot, error) {
+	schema, err := r.server.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	answer, err := r.server.Bus.Ask(r.Context(), do.ObjectChannel(id), func(context uint32) wire.Body { return &wire.GetAll{Context: context, DO: id} })
+	all, ok := answer.(*wire.GetAllResp)
+	switch {
+	case errors.Is(err, wire.CodeNoObject):
+		return nil, errNoObject(id)
+	case errors.Is(err, wire.CodeValue):
+		return nil, errUnfit(id.String())
+	case !ok:
+		return nil, fmt.Errorf("read %s: %w", id, err)
+	case schema.ByNumber(all.Entry.Class) == nil:
+		return nil, Errorf(http.StatusServiceUnavailable, "the class of %s is new, and this daemon does not know it yet: try again", id)
+	}
+	return &Snapshot{Entry: all.Entry, Class: schema.ByNumber(all.Entry.Class)}, nil
+}
+
+// errUnfit replaces the error of the database, which quotes the value and so might show a secret.
+func errUnfit(whose string) error {
+	return Errorf(http.StatusUnprocessableEntity, "a stored value of %s does not fit its field: correct it by SQL", whose)
+}
+
+// onlyInRow reports whether a field is in the database and not in memory.
+func onlyInRow(f *do.Field) bool {
+	return f.Kind == do.FieldState && f.Keywords.Has(fields.DB) && !f.Stored()
+}
+
+// addRow adds the fields that only the object's row has.
+func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
+	op := database.Op{Kind: database.OpGet, ID: o.DO, Class: o.Class}
+	for _, f := range o.Class.Fields() {
+		if onlyInRow(f) {
+			op.Want = append(op.Want, f.Number)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, databaseTime)
+	defer cancel()
+	row, err := s.readRows(ctx, op)
+	if err == nil {
+		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields)
+	}
+	return err
+}
+
+// readRows runs one operation that only reads, and names its class.
+func (s *Server) readRows(ctx context.Context, op database.Op) (database.Result, error) {
+	schema, err := s.Schema(ctx)
+	if err != nil {
+		return database.Result{}, err
+	}
+	results, err := s.Database.Do(ctx, schema, []database.Op{op})
+	if err != nil {
+		return database.Result{}, err
+	}
+	if errors.Is(results[0].Err, database.ErrValue) {
+		return database.Result{}, errUnfit("class " + op.Class.Name())
+	}
+	return results[0], results[0].Err
+}
+
+// value returns the value of a field, nil if it has none.
+func (o *Snapshot) value(f *do.Field) []byte {
+	value, _ := o.Fields.Get(f.Number)
+	return value
+}
+
+func (s *Server) object(r *Request) (any, error) {
+	id, err := r.ID("id")
+	if err != nil {
+		return nil, err
+	}
+	o, err := r.Read(id)
+	if err != nil {
+		return nil, err
+	}
+	role := r.Operator.Role
+	out := api.Object{
+		ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Saved: api.SavedYes, Row: o.Row, Zone: o.Location.Zone, Children: o.Children,
+		Owner: channelText(o.Owner), AI: channelText(o.AI), Partition: id.Partition(), Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
+	}
+	if !o.HasRow {
+		out.Saved = api.SavedNever
+	} else if o.Unsaved {
+		out.Saved = api.SavedPending
+	}
+	if o.Live {
+		out.Version = o.Version.String()
+	}
+	if o.rowErr != nil {
+		out.Warning = "the fields that only the database has are missing: " + o.rowErr.Error()
+	}
+	if parent := o.Location.Parent; !parent.IsZero() {
+		out.Parent = &api.ObjectRef{ID: parent}
+		if p, err := r.entry(parent); err == nil { // else it is being deleted, or does not exist yet
+			*out.Parent = Ref(role, parent, p.Class, p.Fields)
+		}
+	}
+	for _, f := range o.Class.Fields() {
+		if f.Kind == do.FieldState {
+			out.Fields = append(out.Fields, api.Field{Name: f.Name, Value: Show(role, f, o.value(f))})
+		}
+	}
+	return out, nil
+}
+
+func channelText(c do.Channel) string {
+	if c.IsZero() {
+		return ""
+	}
+	return c.String()
+}
