@@ -51,12 +51,15 @@ func ReadMap(b []byte) (m Map, rest []byte, err error) {
 	return Map(b[:n:n]), it.rest, nil
 }
 
-// Get returns the value of n, which aliases m. It stops at the first higher number.
+// Get returns the value of n, which aliases m, or nil if there is none. It stops at the first higher number.
 func (m Map) Get(n Number) (value []byte, ok bool) {
 	it := m.Iter()
 	for it.Next() {
-		if it.number >= n {
-			return it.value, it.number == n
+		if it.number == n {
+			return it.value, true
+		}
+		if it.number > n {
+			break
 		}
 	}
 	return nil, false

@@ -32,7 +32,7 @@ type Bus struct {
 func (b *Bus) Self() do.Channel {
 	b.join.Do(func() {
 		b.self, b.joined, b.waiting = do.AI(newID(b.partition)), make(chan struct{}), map[uint32]chan wire.Body{}
-		b.participant, b.last = b.server.Director.Join("admin"), 1
+		b.participant, b.last = b.server.Director.Join(fmt.Sprint("admin-", b.server.buses.Add(1))), 1
 		b.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{b.self}})
 		b.server.Go(b.receive)
 	})

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
@@ -48,7 +49,8 @@ type Server struct {
 	mux       *http.ServeMux
 	questions map[string]question
 	parts     parts
-	senders   sync.Map // *Bus by operator
+	senders   sync.Map     // *Bus by operator
+	buses     atomic.Int32 // that have joined; metrics need a name for each
 	schema    schemaCache
 	watching  watching
 
