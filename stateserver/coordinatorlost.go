@@ -136,8 +136,8 @@ func (c *coordinator) resume(b *wire.OpenTransaction, out *wire.Outbox) {
 	case t.Committed:
 		t.calls = c.calls.take(t.Prepare.Bundle.Ops)
 		c.tell(t, nil, out)
-	case t.Submitted: // the answer is on its way here
-		c.enter(t, committing, c.now+int64(c.cfg.AnswerTimeout)/4)
+	case t.Submitted: // the answer is on its way here, unless the State before has died with the request
+		c.enter(t, committing, c.now+askAgain)
 	default:
 		c.abort(t, out)
 		c.enter(t, backingOff, c.now)

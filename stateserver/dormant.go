@@ -27,8 +27,9 @@ type dormant struct {
 	number  uint32 // of the class
 	row     uint64 // the row's version
 	fields  fields.Map
-	write   *wire.DBSet  // the write for the message that is being served
-	failure *wire.Failed // why the row could not be loaded; nil if it was
+	write   *wire.DBSet   // the write for the message that is being served
+	unsure  *wire.Message // a write that the State before may have done: see block.unanswered
+	failure *wire.Failed  // why the row could not be loaded; nil if it was
 }
 
 // version returns the version for answers about a dormant object. It has no incarnation, and the version of the row as n.
@@ -69,7 +70,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 	if b := s.waits.blockOf(r.DO); b != nil { // resume is handling it
 		return b.dormant.serve(m, r, out)
 	}
-	d := &dormant{state: s, block: &block{ids: []do.ID{r.DO}}}
+	d := &dormant{state: s, block: &block{ids: []do.ID{r.DO}}, unsure: s.images.unsure[r.DO]}
 	d.block.dormant = d
 	s.waits.blockFor(d.block, m)
 	if w := s.rows.all[r.DO]; w != nil {
@@ -84,6 +85,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 func (d *dormant) fetch(out *wire.Outbox) {
 	s := d.state
 	d.block.until = untilLoaded
+	s.note(d.block.ids[0])
 	out.SendTo(database, s.self, &wire.DBGet{Context: s.requests.ask(&dbRequest{block: d.block}), DO: d.block.ids[0]})
 }
 
@@ -121,6 +123,16 @@ func (d *dormant) resume(out *wire.Outbox) {
 
 // serve handles a message with the data of the row. If the row could not be loaded, the message is refused (rules 130, 131).
 func (d *dormant) serve(m *wire.Message, r request, out *wire.Outbox) error {
+	if d.unsure != nil && d.unsure.From == r.From && d.unsure.Body.Facts().Context == r.Context {
+		w, _ := d.unsure.Body.(*wire.DBSet)
+		switch d.unsure = nil; {
+		case d.failure != nil:
+			return d.state.fail(r, wire.CodeLinkLost, d.failure.Text, out)
+		case w != nil && d.row != w.Row && d.has(w):
+			d.done(r, out)
+			return nil
+		}
+	}
 	if d.failure != nil {
 		return d.state.fail(r, d.failure.Code, d.failure.Text, out)
 	}
@@ -232,6 +244,7 @@ func (d *dormant) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox) 
 		return d.refuse(r, wire.CodeConflict, "its row was written since", out)
 	}
 	d.write, d.block.until = w, untilWritten
+	s.note(r.DO)
 	w.Context, w.DO, w.Epoch, w.Row = s.requests.ask(&dbRequest{block: d.block}), r.DO, s.cfg.Epoch, d.row
 	out.SendTo(database, s.self, w)
 	return nil

@@ -19,6 +19,9 @@ func (s *State) Next() int64 {
 	if ends := &s.roles.ends; ends.Len() > 0 {
 		at(ends.At(ends.First()))
 	}
+	if len(s.loose.jumped) > 0 {
+		at(s.now)
+	}
 	if s.sleepers.until != 0 {
 		at(s.sleepers.until)
 	}

@@ -19,6 +19,7 @@ type env struct {
 	awake    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
 	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
 	changed  *changes                // what a successor has to hear of; nil: there is none
+	loose    loose                   // objects whose latest fields may be ahead of the standbys
 	deposed  bool                    // the partitions have a newer owner: see depose
 	observer Observer                // nil: none
 	channels []do.Channel            // slab of recipients for messages to several audiences
@@ -53,8 +54,7 @@ func (e *env) fail(r request, code wire.Code, text string, out *wire.Outbox) err
 func (e *env) failWith(r request, f *wire.Failed, out *wire.Outbox) error {
 	e.counters.Refused++
 	if r.From.Kind == do.KindAI && r.Context != 0 && !r.DO.IsZero() && isWrite(r.Of) {
-		e.refusals.add(refusedWrite{r.From, wire.Earlier{DO: r.DO, Context: r.Context}})
-		e.note(r.DO)
+		e.note(e.refusals.add(refusedWrite{r.From, wire.Earlier{DO: r.DO, Context: r.Context}}))
 	}
 	return r.Refuse(f, role, e.speaker(r.DO), out)
 }

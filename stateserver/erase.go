@@ -23,7 +23,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 	case o != nil && o.row() == nil:
 		return s.fail(r, wire.CodeNotDB, errNoRow.Error(), out)
 	}
-	e := &erasure{state: s, message: *m}
+	e := &erasure{state: s, message: *m, again: s.images.unsure[b.DO] != nil}
 	e.block = &block{ids: []do.ID{b.DO}, erase: e}
 	s.waits.block(e.block)
 	if w := s.rows.all[b.DO]; w != nil && w.pending() {
@@ -38,6 +38,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 func (e *erasure) ask(out *wire.Outbox) {
 	s := e.state
 	e.block.until = untilWritten
+	s.note(e.block.ids[0])
 	out.SendTo(database, s.self, &wire.DBDelete{Context: s.requests.ask(&dbRequest{block: e.block}), DO: e.block.ids[0], Epoch: s.cfg.Epoch})
 }
 

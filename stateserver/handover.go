@@ -14,7 +14,7 @@ const settleTime = 200 * time.Millisecond
 
 // settle handles all that was sent before, and waits until the database has answered. For other States it does not wait: what they say
 // is on its way to the next server.
-func (s *Server) settle() error {
+func (s *Server) drain() error {
 	limit, timer := time.NewTimer(settleTime), time.NewTimer(0)
 	defer limit.Stop()
 	defer timer.Stop()
@@ -59,7 +59,7 @@ func (s *Server) Copy(ctx context.Context, number uint32) (part *wire.Replica, e
 // Stop ends a server whose participant has departed, and returns the last part of its snapshot. Run returns ErrHandedOver.
 func (s *Server) Stop(number uint32) (last *wire.Replica, err error) {
 	stopped := s.Inspect(context.Background(), func(st *State) {
-		if err = s.settle(); err == nil {
+		if err = s.drain(); err == nil {
 			st.Images().Unsaid(s.participant.TakeBack())
 			last = st.Images().Part(number, math.MaxInt)
 		}

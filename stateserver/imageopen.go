@@ -15,6 +15,7 @@ import (
 // appendOpen adds what is under way about an id.
 func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s, id := im.state, img.Entry.DO
+	s.refusals.appendOpen(img)
 	if o != nil && o.extra != nil {
 		for _, c := range o.extra.calls {
 			img.Open = append(img.Open, c.message())
@@ -38,6 +39,9 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	}
 	if m := l.block.message(id); m.Body != nil {
 		img.Open = append(img.Open, m)
+	}
+	if m := l.block.unanswered(); m != nil {
+		img.Open = append(img.Open, *m)
 	}
 	if w := l.word; w != nil {
 		img.Open = append(img.Open, wire.Message{To: []do.Channel{w.ai}, From: do.ObjectChannel(id), Body: &wire.AskLastWord{DO: id, Version: w.version}})
@@ -85,6 +89,23 @@ func (b *block) message(id do.ID) (m wire.Message) {
 	return m
 }
 
+// unanswered returns the write to a dormant row, or the deletion of a row, that the database may have done, or nil. It has the sender and
+// the context of the request that it serves.
+func (b *block) unanswered() *wire.Message {
+	switch {
+	case b == nil:
+	case b.dormant != nil && b.until == untilWritten:
+		w := *b.dormant.write
+		w.Context = requestOf(&b.served.Message).Context
+		return &wire.Message{To: []do.Channel{database}, From: b.served.From, Body: &w}
+	case b.dormant != nil:
+		return b.dormant.unsure
+	case b.erase != nil && (b.until == untilWritten || b.erase.again):
+		return &wire.Message{To: []do.Channel{database}, From: b.erase.message.From, Body: &wire.DBDelete{DO: b.ids[0]}}
+	}
+	return nil
+}
+
 // message is the answer that waits for the database. It is in the images of all objects that it waits for.
 func (c *commit) message() (m wire.Message) {
 	switch {
@@ -122,14 +143,14 @@ func (im *Images) others() map[do.ID][]wire.Message {
 	im.state.coordinator.images(add)
 	im.state.participant.images(add)
 	im.openRoles(add)
-	im.state.refusals.open(add)
 	return all
 }
 
 // goOnWithOpen goes on with what is in Image.Open. What holds objects comes first.
 func (im *Images) goOnWithOpen(out *wire.Outbox) {
 	open, turns := im.open, im.turns
-	im.open, im.turns = nil, nil
+	im.open, im.turns, im.unsure = nil, nil, make(map[do.ID]*wire.Message)
+	defer func() { im.unsure = nil }()
 	var later []waiting
 	var coordinated []*wire.OpenTransaction
 	for _, id := range sortedIDs(open) {
@@ -184,7 +205,9 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 	case *wire.DeleteAIObjects:
 		s.coordinator.births.all = append(s.coordinator.births.all, birth{b.AI, id, s.now})
 	case *wire.Failed:
-		s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: id, Context: b.Context}})
+		s.note(s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: b.DO, Context: b.Context}}))
+	case *wire.DBSet, *wire.DBDelete:
+		im.unsure[id] = m
 	case *wire.AskLastWord:
 		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
 	case *wire.Call:

@@ -18,6 +18,7 @@ type Images struct {
 	open    map[do.ID][]wire.Message // of images that were taken in, until the State serves
 	turns   map[do.ID][]wire.Turn    // the same
 	answers waitingAnswers           // while goOnWithOpen runs
+	unsure  map[do.ID]*wire.Message  // the same: see block.unanswered
 	unsaid  []wire.Message           // see Unsaid
 	out     *wire.Outbox             // for subscriptions that an image needs; before Start they are not sent
 }
@@ -109,6 +110,7 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(s.remotes.awaited))
 	ids = slices.AppendSeq(ids, maps.Keys(s.sleepers.of))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
+	ids = append(ids, s.refusals.order...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
 }
 
@@ -154,6 +156,9 @@ func (im *Images) fill(img *wire.Image, id do.ID, buf []byte) []byte {
 	if o != nil {
 		buf = o.fillEntry(&img.Entry, buf, aiView)
 		img.Is |= o.facts()
+		if s.loose.all[id] != nil {
+			img.Is |= wire.ImageLoose
+		}
 		img.Arrived = o.arrived
 		if o.extra != nil {
 			img.Writer, img.Written = o.extra.by, slices.Clone(o.extra.writes)

@@ -70,7 +70,7 @@ func (f *follower) check(after wire.Message) {
 // Step makes the first of the two a scenario.Core.
 func (f *follower) Step(m wire.Message, out *wire.Outbox) error {
 	if f.succeeds {
-		f.succeeds = false
+		f.succeeds, f.second.now = false, f.first.now
 		out.SendTo(director, f.first.self, &wire.RemoveChannels{Channels: []do.Channel{f.first.self}})
 		f.second.Start(out)
 		f.follow(f.second)

@@ -51,6 +51,7 @@ func (im *Images) drop(id do.ID) {
 	if c := s.away[id]; c != nil {
 		s.unlist(c)
 	}
+	delete(s.loose.all, id)
 	delete(s.rows.all, id)
 	delete(s.moves.expected, id)
 	delete(im.open, id)
@@ -104,6 +105,9 @@ func (im *Images) takeOne(img *wire.Image) error {
 		im.place(o, do.Location{}, false)
 	}
 	o.takeImage(k, img)
+	if delete(s.loose.all, id); img.Is.Has(wire.ImageLoose) {
+		s.loose.add(id)
+	}
 	s.autoDeletes.added(o)
 	if w != nil || o.extra != nil {
 		o.more().row = w
@@ -200,6 +204,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 		}
 	}
 	tie(unwritten) // nothing tells which of them belong together
+	s.jumpLoose()
 	im.goOnWithOpen(out)
 	// Nobody has heard what others said meanwhile to the parents and children of the objects here.
 	s.remotes.compare(&wire.LinkLost{Hosts: []do.Range{{Lo: do.Channel{Kind: do.KindObject}, Hi: do.PartitionRange(do.KindObject, math.MaxUint16).Hi}}}, out)

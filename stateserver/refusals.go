@@ -11,11 +11,19 @@ import (
 // refusals remembers which writes of AIs were refused, so that a bundle that was built on one is refused, too: see wire.Bundle.After.
 // An AI relies on that when it runs the bundle's handler again without waiting for the answer.
 type refusals struct {
-	list   []refusedWrite // oldest first
 	all    map[refusedWrite]struct{}
-	old    int // how many of list were there at the last sweep
+	pages  map[do.ID][]refusedWrite // each has an image of its own, so that a new refusal does not repeat all of its object's
+	order  []do.ID                  // of pages, oldest first
+	old    int                      // how many of order were there at the last sweep
+	opened uint64                   // how many pages there have been
 	sweeps int64
 }
+
+// A page has up to pageSize refusals, and a well-known id from firstPage on.
+const (
+	pageSize  = 16
+	firstPage = 1 << 62
+)
 
 type refusedWrite struct {
 	ai do.Channel
@@ -32,11 +40,18 @@ func isWrite(t wire.Type) bool {
 	}, func(b wire.Body) bool { return b.Type() == t })
 }
 
-func (rs *refusals) add(w refusedWrite) {
+// add remembers a refusal, and returns the id of its page.
+func (rs *refusals) add(w refusedWrite) do.ID {
 	if rs.all == nil {
-		rs.all = make(map[refusedWrite]struct{})
+		rs.all, rs.pages = make(map[refusedWrite]struct{}), make(map[do.ID][]refusedWrite)
 	}
-	rs.list, rs.all[w] = append(rs.list, w), struct{}{}
+	if n := len(rs.order); n == rs.old || len(rs.pages[rs.order[n-1]]) == pageSize {
+		rs.order = append(rs.order, do.WellKnown(firstPage+rs.opened))
+		rs.opened++
+	}
+	page := rs.order[len(rs.order)-1]
+	rs.pages[page], rs.all[w] = append(rs.pages[page], w), struct{}{}
+	return page
 }
 
 // sweep forgets the refusals that the last sweep has seen, unless a bundle that names one may still wait in the line of its object.
@@ -44,22 +59,27 @@ func (rs *refusals) sweep(now int64, lines map[do.ID]*line, note func(do.ID)) {
 	if now < rs.sweeps {
 		return
 	}
-	kept := slices.DeleteFunc(rs.list[:rs.old], func(w refusedWrite) bool {
-		if lines[w.DO] != nil {
-			return false
+	kept := slices.DeleteFunc(rs.order[:rs.old], func(page do.ID) bool {
+		note(page)
+		rs.pages[page] = slices.DeleteFunc(rs.pages[page], func(w refusedWrite) bool {
+			if lines[w.DO] == nil {
+				delete(rs.all, w)
+			}
+			return lines[w.DO] == nil
+		})
+		if len(rs.pages[page]) == 0 {
+			delete(rs.pages, page)
 		}
-		delete(rs.all, w)
-		note(w.DO)
-		return true
+		return rs.pages[page] == nil
 	})
-	rs.list = append(kept, rs.list[rs.old:]...)
-	rs.old, rs.sweeps = len(rs.list), now+sweepEvery
+	rs.order = append(kept, rs.order[rs.old:]...)
+	rs.old, rs.sweeps = len(rs.order), now+sweepEvery
 }
 
-// open adds the refusals to the images of their objects.
-func (rs *refusals) open(add func(do.ID, wire.Message)) {
-	for _, w := range rs.list {
-		add(w.DO, wire.Message{To: []do.Channel{w.ai}, From: do.ObjectChannel(w.DO), Body: &wire.Failed{Context: w.Context, DO: w.DO, Code: wire.CodeConflict}})
+// appendOpen adds the refusals of a page to its image.
+func (rs *refusals) appendOpen(img *wire.Image) {
+	for _, w := range rs.pages[img.Entry.DO] {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{w.ai}, From: do.ObjectChannel(w.DO), Body: &wire.Failed{Context: w.Context, DO: w.DO, Code: wire.CodeConflict}})
 	}
 }
 

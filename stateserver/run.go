@@ -36,20 +36,25 @@ type Server struct {
 	participant *messagedirector.Participant
 	options     Options
 	asks        chan func(*State)
-	done        chan struct{} // closed when Run has ended
+	done        chan struct{}   // closed when Run has ended
+	life        context.Context // ends with Run
 
 	// Owned by Run.
-	state  *State
-	out    wire.Outbox
-	batch  []wire.Message
-	record func(wire.Message) error
-	handed error  // set by Stop: Run ends with it
-	parts  uint32 // that were taken
+	state    *State
+	log      *Log
+	batch    []wire.Message
+	record   func(wire.Message) error
+	handed   error              // set by Stop: Run ends with it
+	parts    uint32             // that were taken
+	unrouted int                // outputs that were held when route was last called
+	end      context.CancelFunc // of life
+	protection
 
 	copies uint32 // Owned by the caller of Copy: the last part that it may need
 
-	counters atomic.Pointer[Counters] // as of the last batch, for any goroutine
-	metrics  Metrics                  // the same, for programs that use the deprecated Metrics
+	standbys atomic.Pointer[standbysAt] // as of the last batch, for any goroutine
+	counters atomic.Pointer[Counters]   // as of the last batch, for any goroutine
+	metrics  Metrics                    // the same, for programs that use the deprecated Metrics
 }
 
 // NewServer makes a State and its Server for a participant that has just joined. It subscribes to the partitions, so messages
@@ -59,16 +64,8 @@ func NewServer(cfg Config, p *messagedirector.Participant, options Options) (*Se
 	if err != nil {
 		return nil, err
 	}
-	options.Log = cmp.Or(options.Log, slog.New(slog.DiscardHandler))
-	if options.Now == nil {
-		options.Now = p.Director().Now
-	}
-	options.Grace = cmp.Or(options.Grace, 5*time.Second)
-	s := &Server{
-		participant: p, options: options, state: state, record: options.Record,
-		asks: make(chan func(*State)), done: make(chan struct{}),
-	}
-	state.Start(&s.out)
+	s := newServer(NewLog(state), p, options)
+	s.log.Start()
 	if options.World == nil {
 		s.route()
 		return s, nil
@@ -76,8 +73,19 @@ func NewServer(cfg Config, p *messagedirector.Participant, options Options) (*Se
 	return s, s.Take(options.World)
 }
 
-// ErrHole says that a part of what another server has handed over is missing.
-var ErrHole = errors.New("a part is missing")
+func newServer(log *Log, p *messagedirector.Participant, options Options) *Server {
+	options.Log = cmp.Or(options.Log, slog.New(slog.DiscardHandler))
+	if options.Now == nil {
+		options.Now = p.Director().Now
+	}
+	options.Grace = cmp.Or(options.Grace, 5*time.Second)
+	s := &Server{
+		participant: p, options: options, state: log.State(), log: log, record: options.Record,
+		asks: make(chan func(*State)), done: make(chan struct{}),
+	}
+	s.life, s.end = context.WithCancel(context.Background())
+	return s
+}
 
 // Take takes in the next part of what another server hands over, before Run. With the last one the server subscribes to the partitions.
 func (s *Server) Take(b *wire.Replica) error {
@@ -146,51 +154,79 @@ func (s *Server) Inspect(ctx context.Context, f func(*State)) error {
 // results. When ctx ends, it writes unsaved changes for at most Options.Grace and leaves. It returns nil then, otherwise the
 // reason why the participant ended, or ErrDeposed, or ErrHandedOver.
 func (s *Server) Run(ctx context.Context) error {
-	s.state.relieve = s.route
+	s.state.relieve = func() {
+		if !s.log.Stamps() { // a record never ends in the middle of a Step
+			s.route()
+		}
+	}
 	defer close(s.done)
-	defer s.participant.Leave()
+	defer s.leave()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	stop := ctx.Done()
 	var grace <-chan time.Time
-	for {
-		s.arm(timer)
-		select {
-		case <-s.participant.Inbox().Wake():
-			if err := s.take(); err != nil {
-				return fmt.Errorf("stateserver: %w", err)
-			}
-		case <-timer.C:
-			s.tick()
-			s.route()
-		case ask := <-s.asks:
-			if ask(s.state); s.handed != nil {
-				return fmt.Errorf("stateserver: %w", s.handed)
-			}
-		case <-stop:
-			end := time.NewTimer(s.options.Grace)
-			defer end.Stop()
-			stop, grace = nil, end.C
-			if err := s.take(); err != nil { // the last messages of participants that have left
-				return fmt.Errorf("stateserver: %w", err)
-			}
-		case <-grace:
-			s.options.Log.Error("some changes were not written before shutdown", "err", ErrStopped, "objects", s.Counters().Dirty)
-			return nil
+	// A promoted standby may have taken the signal for what is in the inbox.
+	for err := s.take(); ; {
+		if err != nil {
+			return fmt.Errorf("stateserver: %w", err)
 		}
 		if s.state.Deposed() {
 			s.options.Log.Error("another daemon has taken over the database, so this one is stopping: run only one of them", "err", ErrDeposed)
 			return ErrDeposed
 		}
-		if stop == nil && s.state.Idle() {
+		if grace != nil && s.state.Idle() && s.log.Idle() {
+			return nil
+		}
+		s.arm(timer)
+		wake := s.participant.Inbox().Wake()
+		if !s.reads() {
+			wake = nil
+		}
+		select {
+		case <-wake:
+			err = s.take()
+		case <-s.acks:
+			err = s.takeAcks()
+		case synced := <-s.round:
+			err = s.settle(synced)
+		case <-timer.C:
+			if !s.paused {
+				s.tick()
+			}
+			s.route()
+		case ask := <-s.asks:
+			ask(s.state)
+			err = s.handed
+		case <-stop:
+			end := time.NewTimer(s.options.Grace)
+			defer end.Stop()
+			if stop, grace = nil, end.C; s.paused { // a standby may have taken its place
+				err = ErrHandedOver
+			} else {
+				err = s.take() // the last messages of participants that have left
+			}
+		case <-grace:
+			s.options.Log.Error("some changes were not written before shutdown", "err", ErrStopped, "objects", s.Counters().Dirty)
 			return nil
 		}
 	}
 }
 
-// arm sets the timer to the time of the State's next Tick.
+func (s *Server) leave() {
+	s.end()
+	s.participant.EndSwap(true)
+	s.participant.Leave()
+	if s.link != nil {
+		s.link.Leave()
+	}
+}
+
+// arm sets the timer to the time of the State's next Tick, or of the log's next record.
 func (s *Server) arm(timer *time.Timer) {
-	next := s.state.Next()
+	next := s.log.Next()
+	if tick := s.state.Next(); tick != 0 && !s.paused {
+		next = earlier(next, tick)
+	}
 	if next == 0 {
 		timer.Stop()
 		return
@@ -209,12 +245,7 @@ func (s *Server) take() error {
 		return err
 	}
 	s.tick()
-	for i := range s.batch {
-		s.step(s.batch[i])
-		if len(s.out.Messages) >= routeAt {
-			s.route()
-		}
-	}
+	s.stepAll(s.batch)
 	s.metrics.Batches.Add(1)
 	s.metrics.Messages.Add(uint64(len(s.batch)))
 	s.participant.Inbox().Worked()
@@ -222,20 +253,39 @@ func (s *Server) take() error {
 	return nil
 }
 
+func (s *Server) stepAll(inputs []wire.Message) {
+	for i := range inputs {
+		if s.log.Repeated(&inputs[i]) {
+			continue
+		}
+		s.step(inputs[i])
+		if len(s.log.out.Messages) >= s.unrouted+routeAt {
+			s.route()
+		}
+	}
+}
+
 // tick tells the State the time.
 func (s *Server) tick() {
 	s.step(wire.Message{Body: &wire.Tick{Unix: s.options.Now().UnixNano()}})
 }
 
+func (s *Server) recordInput(m wire.Message) {
+	if s.record == nil {
+		return
+	}
+	if err := s.record(m); err != nil {
+		s.options.Log.Error("recording stopped: free some disk space, and restart the daemon to begin a new one", "err", err)
+		s.record = nil
+	}
+}
+
 // step passes one input to the State. Refusals are only logged, because the sender gets an answer.
 func (s *Server) step(m wire.Message) {
 	if s.record != nil {
-		if err := s.record(m); err != nil {
-			s.options.Log.Error("recording stopped: free some disk space, and restart the daemon to begin a new one", "err", err)
-			s.record = nil
-		}
+		s.recordInput(m)
 	}
-	if err := s.state.Step(m, &s.out); errors.Is(err, ErrLost) {
+	if err := s.log.Step(m); errors.Is(err, ErrLost) {
 		s.options.Log.Error("stateserver: a value is in memory only: fix the constraint, trigger or row that makes the database reject it", "err", err)
 	} else if errors.Is(err, errWentBack) {
 		s.options.Log.Error("stateserver: all active objects are written again. Check the rows of the others: they may lack acknowledged changes, or half of one", "err", err)
@@ -249,8 +299,14 @@ func (s *Server) route() {
 	if s.options.Keep != nil {
 		s.options.Keep(s.state.Images())
 	}
-	s.participant.Route(s.out.Messages)
-	s.out.Reset()
+	if s.log.Stamps() {
+		s.routeRecords()
+	} else {
+		_, outputs := s.log.Ready(0)
+		s.participant.Route(outputs)
+		s.log.Advance()
+	}
+	s.unrouted = len(s.log.out.Messages)
 	c := s.state.Counters()
 	s.counters.Store(&c)
 	s.metrics.store(&c)

@@ -386,6 +386,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	if s.images.partial {
 		return
 	}
+	s.announceLoose(out)
 	s.roles.expire(out)
 	s.calls.expire(out)
 	s.expireRequests(out)

@@ -97,6 +97,9 @@ func randomEnvelope(t *rapid.T, body Body) Message {
 	if rapid.Bool().Draw(t, "traced") {
 		m.Trace = &Trace{ID: [16]byte{1, 2, 3}, Span: [8]byte{4, 5, 6}}
 	}
+	if rapid.Bool().Draw(t, "stamped") {
+		m.Stamp = Stamp{Sender: rapid.Uint64Min(1).Draw(t, "sender"), Number: rapid.Uint64().Draw(t, "number")}
+	}
 	return m
 }
 

@@ -55,7 +55,7 @@ func TestBytesBehindTheEndAreAnError(t *testing.T) {
 // untraced is v without what would stand behind its body.
 func untraced(v any) any {
 	if m, ok := v.(Message); ok {
-		m.Trace = nil
+		m.Trace, m.Stamp = nil, Stamp{}
 		return m
 	}
 	return v

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/binary"
 	"reflect"
 	"testing"
 
@@ -106,6 +107,9 @@ func genericMessage(m Message) any {
 	}
 	if m.Trace != nil {
 		out = append(out, append(m.Trace.ID[:], m.Trace.Span[:]...))
+	}
+	if m.Stamp.Sender != 0 {
+		out = append(out, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, m.Stamp.Sender), m.Stamp.Number))
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/otpd/otpd/fields"
@@ -15,8 +16,8 @@ type Trace struct {
 	Span [8]byte
 }
 
-// AppendMessage appends m: an array of number, recipients, sender, body (an array of the body's members) and, if there is one,
-// the trace (a bin of 24 bytes). m must have a body with valid encoded values.
+// AppendMessage appends m: an array of number, recipients, sender, body (an array of the body's members) and, if it has them,
+// the trace (a bin of 24 bytes) and the stamp (a bin of 16 bytes). m must have a body with valid encoded values.
 func AppendMessage(dst []byte, m *Message) []byte {
 	c := coder{mode: encoding, buf: dst}
 	c.envelope(m)
@@ -98,12 +99,30 @@ func (c *coder) envelope(v *Message) {
 	}
 	c.nested("body", v.Body)
 	c.trace(&v.Trace)
+	c.stamp(&v.Stamp)
 	c.close(m)
 }
 
-// trace visits the optional last member of a message.
+// stampHeader begins a stamp: a bin of 16 bytes.
+const stampHeader = "\xc4\x10"
+
+func (c *coder) atStamp() bool { return len(c.buf) >= 2 && string(c.buf[:2]) == stampHeader }
+
+// stamp visits the optional last member of a message.
+func (c *coder) stamp(v *Stamp) {
+	switch {
+	case c.mode == encoding && v.Sender != 0 && c.next("stamp"):
+		c.buf = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(c.buf, stampHeader...), v.Sender), v.Number)
+	case c.mode == decoding && c.members > 0 && c.atStamp() && c.next("stamp"):
+		if b, rest, err := fields.ReadBin(c.buf); c.took("stamp", rest, err) && binary.BigEndian.Uint64(b) != 0 {
+			v.Sender, v.Number = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
+		}
+	}
+}
+
+// trace visits an optional member of a message.
 func (c *coder) trace(v **Trace) {
-	if c.mode == encoding && *v == nil || c.mode == decoding && c.members == 0 {
+	if c.mode == encoding && *v == nil || c.mode == decoding && (c.members == 0 || c.atStamp()) {
 		return
 	}
 	if !c.next("trace") {

@@ -22,6 +22,7 @@ type Message struct {
 	Body Body
 
 	Trace *Trace // nil: not traced
+	Stamp Stamp  // set by directors and States, in a cluster with standbys
 }
 
 // Outbox collects the messages that a Step causes, in the order in which they must be sent. Slices and slabs are shared by a

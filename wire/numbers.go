@@ -215,6 +215,8 @@ var messages = specs[Type, Body]{
 	of[SessionData](),
 	of[TakeSessions](),
 	of[DBWentBack](),
+	of[LogRecord](),
+	of[LogAck](),
 	of[AskHealth](),
 	of[Health](),
 	of[ChannelsAdded](),

@@ -256,11 +256,12 @@ Everything is [msgpack](https://github.com/msgpack/msgpack/blob/master/spec.md).
 order of its layout. No member may be missing, except a last one whose entry says so, and nothing may follow the last one.
 Ints are written in the smallest form and read in any.
 
-    message   [number, to, from, body] or [number, to, from, body, trace]
+    message   [number, to, from, body], then a trace and a stamp if it has them
     to        array of 1 to 255 channels
     from      channel
     body      array of the members of the message
     trace     bin of 24 bytes: trace id (16), span id (8) of W3C Trace Context
+    stamp     bin of 16 bytes: sender (8) and number (8), big-endian. Only between directors of bus protocol 2
 
     frame     [number, members...]: on the client link; its header is one byte
     packet    [number, members...]: between directors

@@ -25,7 +25,7 @@ type Replica struct {
 	Schema     []byte    // its text, when a partition moves: the images can only be read with it
 	More       bool      // others follow before the successor may act
 	Before     uint32    // how many came before
-	Unsaid     []Message // undelivered messages to partitions that are also moving; the successor sends them first
+	Unsaid     []Message // Deprecated: always empty
 }
 
 func (*Replica) Type() Type       { return 5060 }
@@ -49,7 +49,7 @@ func (m *Replica) code(c *coder) {
 // Image is what a State knows about an id.
 type Image struct {
 	Entry   Entry          // of an object: as its AI gets it; else its id
-	Is      ImageIs        // a sum: 1 in memory, 2 its AI was set and not inherited, 4 its parent has listed it, 8 a State asked for its moves, 16 a child in another State of a parent in this one, 32 a child may be on its way from another State, 64 it waits for its AI: see Row
+	Is      ImageIs        // a sum: 1 in memory, 2 its AI was set and not inherited, 4 its parent has listed it, 8 a State asked for its moves, 16 a child in another State of a parent in this one, 32 a child may be on its way from another State, 64 it waits for its AI: see Row, 128 its latest fields may be newer
 	Arrived uint32         // n of the version with which it came to its location
 	Writer  do.Channel     // who has set its latest fields last
 	Written []WrittenField // the newest serials of that writer
@@ -110,6 +110,7 @@ const (
 	ImageChild                        // a child in another State of a parent in this one
 	ImageExpects                      // a child may be on its way from another State
 	ImageAsleep                       // it is not in memory until its AI is there
+	ImageLoose                        // others may have heard newer values of its latest fields
 )
 
 // Has reports whether all of these are true.

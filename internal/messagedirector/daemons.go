@@ -17,6 +17,7 @@ type DaemonInfo struct {
 	ID       do.ID
 	Name     string
 	Hosts    []do.Partition // including those that are on their way to another daemon
+	Standbys []do.Partition // of which it has a standby, complete or not
 	Takes    bool           // it takes more of them, by HostChannel
 	Database bool           // it has the database role
 	// TakesDatabase says that it takes the database role if nobody has it.
@@ -39,7 +40,7 @@ func (d *Director) info(id do.ID, name string, hosts []do.Range, is func(*Member
 		}
 	}
 	return DaemonInfo{
-		ID: id, Name: name, Hosts: has,
+		ID: id, Name: name, Hosts: has, Standbys: d.table.standsBy(is),
 		Takes: serves(HostChannel(id)), Database: serves(do.Control(do.RoleDatabase)), TakesDatabase: serves(DatabaseChannel(id)),
 	}
 }

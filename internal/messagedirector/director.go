@@ -157,6 +157,7 @@ func (d *Director) apply(p *Participant, m *wire.Message) (answer wire.Body, wai
 	if d.node != nil {
 		d.node.tell(delta)
 		d.node.replaced(d.node.id, d.node.epoch, partitionsOf(delta.AddRanges))
+		d.node.loseUnprotected()
 	}
 	var context uint32
 	switch b := m.Body.(type) {
@@ -214,6 +215,7 @@ func (d *Director) remove(p *Participant, cause error) {
 	if d.node != nil {
 		d.node.tell(delta)
 		d.node.forget(p)
+		d.node.loseUnprotected()
 	}
 	d.mu.Unlock()
 

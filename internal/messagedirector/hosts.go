@@ -39,15 +39,6 @@ func rangesOf(partitions []do.Partition) []do.Range {
 	return out
 }
 
-// host notes the partitions that the peer hosts and returns those that are new. Past ones are kept, because a node that ends
-// unsubscribes first.
-func (p *peer) host(partitions []do.Partition) (fresh []do.Partition) {
-	p.hosts = len(partitions) > 0
-	fresh = minus(partitions, p.hosted)
-	p.hosted = append(p.hosted, fresh...)
-	return fresh
-}
-
 // minus returns the elements of a list that are not in another one.
 func minus[T comparable](list, others []T) []T {
 	return slices.DeleteFunc(slices.Clone(list), func(x T) bool { return slices.Contains(others, x) })

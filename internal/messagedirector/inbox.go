@@ -42,6 +42,8 @@ type Inbox struct {
 	holds    holds  // senders that are held meanwhile
 	err      error  // why the inbox has ended
 	next     *Inbox // gets everything instead, nil: this one does
+	repeats  Repeats
+	plain    bool // stamps are removed: the reader does not know them, or gets the messages out of their order
 }
 
 // placed is a packet and its place: before messages[at].
@@ -132,6 +134,15 @@ func (in *Inbox) take(batch *[]wire.Message, packets []placed) (bool, []placed, 
 // if the inbox was empty.
 func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bool {
 	in.mu.Lock()
+	if m.Stamp.Sender != 0 {
+		if in.repeats.Drops(m.Stamp) {
+			in.mu.Unlock()
+			return false
+		}
+		if in.plain {
+			m = &wire.Message{To: m.To, From: m.From, Body: m.Body, Trace: m.Trace}
+		}
+	}
 	if in.next != nil {
 		defer in.mu.Unlock()
 		return in.next.put(m, weight, clock, from)

@@ -64,9 +64,9 @@ func (s *sending) keep(m *wire.Message) bool {
 	if !ok {
 		return false
 	}
-	local := s.router.local
-	s.router.local = false
-	defer func() { s.router.local = local }()
+	local, stamped := s.router.local, s.stamped
+	s.router.local, s.stamped = false, false
+	defer func() { s.router.local, s.stamped = local, stamped }()
 	return s.send(&kept, nil)
 }
 

@@ -77,6 +77,8 @@ type Node struct {
 	refused   uint64                           // packets from nodes that are no peers
 	syncs     uint64                           // the last BusSync
 	leaving   []*transit                       // what is about to move to another node
+	failovers []failover                       // shards that wait for a standby's promotion
+	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and what old peers are told of that
 	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
 }
@@ -282,7 +284,9 @@ func (n *Node) part(p *peer, why string) {
 	}
 	n.peers = slices.Delete(n.peers, i, i+1)
 	n.gone[p.id] = false
-	lost := n.withoutHost(p.hosted)
+	hostless := n.withoutHost(p.hosted)
+	lost := minus(hostless, n.director.table.standsBy(func(m *Member) bool { return m != p.member }))
+	states := slices.DeleteFunc(slices.Clone(p.services), func(c do.Channel) bool { return c.Kind != do.KindControl || c.Zone != do.RoleStateServer })
 	n.vacant = append(n.vacant, minus(lost, n.vacant)...)
 	n.director.transits = slices.DeleteFunc(n.director.transits, func(t *transit) bool {
 		if t.from != p.id { // it may not have handed them over
@@ -300,9 +304,10 @@ func (n *Node) part(p *peer, why string) {
 	p.member.inbox.fail(ErrLeft)
 	close(p.stop)
 	n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: !p.saved, Hosts: rangesOf(lost), Alone: slices.DeleteFunc(p.services, served)})
-	if taken := minus(p.hosted, lost); len(taken) > 0 {
+	if taken := minus(p.hosted, hostless); len(taken) > 0 {
 		n.announce(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Hosts: rangesOf(taken)})
 	}
+	n.awaitPromotion(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: !p.saved, Alone: states}, minus(hostless, lost))
 	n.settle()
 	n.log.Info("node gone", "node", p.id, "name", p.name, "epoch", p.epoch, "reason", why)
 }

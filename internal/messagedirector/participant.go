@@ -87,6 +87,11 @@ type sending struct {
 	copies   uint64
 	silent   uint64
 	count    counters
+
+	stamp   wire.Stamp   // of the last message that was numbered
+	stamped bool         // the messages have their stamps: they are a shard's, or come from a peer
+	again   bool         // they may have been sent before
+	scratch wire.Message // a message with another stamp
 }
 
 // deliver sends m, and handles the case that it has no receiver.
@@ -110,7 +115,13 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 	}
 	s.copies += uint64(len(found))
 	w := weight(&s.scale, m)
+	if !s.stamped && (m.Stamp.Sender != 0 || s.router.table.standbys.Load() > 0) {
+		m = s.number(m)
+	}
 	for _, r := range found {
+		if s.again && r.old {
+			continue // it cannot tell whether it has had the message, and hears LinkLost
+		}
 		if r.inbox.put(m, w, &s.clock, sender) {
 			s.overflow = append(s.overflow, r)
 		}

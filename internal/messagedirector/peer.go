@@ -29,8 +29,8 @@ type peer struct {
 	acked       uint64                 // the last change of this node's subscriptions that it has applied
 	told        bool                   // it has acknowledged a change, so it knows this node
 	synced      bool                   // all its subscriptions and its will have come
-	hosts       bool                   // it hosts partitions
-	hosted      []do.Partition         // that it hosts or has hosted
+	hosts       bool                   // it hosts partitions, or is their standby
+	hosted      []do.Partition         // that it hosts, or has hosted without handing them on: a node that ends unsubscribes first
 	saved       bool                   // it was one of several daemons, and ended in order: an AI keeps its objects until the next host says what it has
 	services    []do.Channel           // its roles and UberDOGs, past ones too
 	replaceable bool                   // see NodeConfig

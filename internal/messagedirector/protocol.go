@@ -41,5 +41,8 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 		}
 		return
 	}
+	if hello.Protocol < stampProtocol {
+		n.greetOld(p)
+	}
 	p.compareClocks(hello.Clock, n.director.Now())
 }

@@ -10,7 +10,7 @@ import (
 // listen receives the packets for this node on one goroutine, so that those of each peer stay in order. The subscription has no limit:
 // the line of each peer has one.
 func (n *Node) listen() error {
-	in := &sending{router: router{table: n.director.table, local: true}}
+	in := &sending{router: router{table: n.director.table, local: true}, stamped: true}
 	sub, err := n.conn.Subscribe(n.subject(n.id), func(m *nats.Msg) { n.receive(m.Data, in) })
 	if err != nil {
 		return err
@@ -141,7 +141,10 @@ func (n *Node) subscribed(p *peer, s *wire.BusSubscribe) {
 	}
 	p.services = join(p.services, Services(s.AddChannels))
 	p.synced = p.synced || s.Whole
-	n.replaced(p.id, p.epoch, p.host(partitionsOf(n.director.table.Hosts(p.member))))
+	p.hosts = len(n.director.table.Hosts(p.member))+len(n.director.table.standsBy(func(m *Member) bool { return m == p.member })) > 0
+	p.hosted = join(p.hosted, partitionsOf(s.AddRanges))
+	n.replaced(p.id, p.epoch, partitionsOf(s.AddRanges))
+	n.loseUnprotected()
 	p.queue(&wire.BusAck{Number: s.Number})
 	n.settle()
 }

@@ -48,6 +48,9 @@ func (r *router) find(to []do.Channel, sender *Member) []*Member {
 				r.take(s.find(c))
 			}
 		}
+		if c.Kind == do.KindObject && r.table.standbys.Load() > 0 {
+			r.take(r.table.exact.lookup(wire.StandbyChannel(c.ID.Partition())))
+		}
 	}
 	return r.found
 }

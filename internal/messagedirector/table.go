@@ -33,12 +33,15 @@ type Table struct {
 	ranges [kinds]atomic.Pointer[segments]
 	slots  atomic.Uint32 // the number of slots ever used
 
+	standbys atomic.Int32 // subscriptions of wire.StandbyChannel. Without any, nothing is copied or numbered
+
 	// serving is read-locked while a message to an UberDOG is routed, and locked while its subscribers change. Without it a sender could
 	// look up a process that is leaving, and deliver after that process has read its inbox for the last time.
 	serving sync.RWMutex
 
 	// Owned by the goroutine that changes the table.
 	joined uint64
+	backed []do.Partition // that have or had a standby, ascending
 	free   []uint32
 	own    *router
 }
@@ -51,6 +54,7 @@ type Member struct {
 	slot   uint32       // small number, reused after Leave; the router marks receivers by it
 	peer   bool         // another node: its subscriptions are not passed on (rule 9)
 	moving bool         // keeps messages for what is on the move: see transit
+	old    bool         // a peer of bus protocol 1, which reads no stamps. Set before its first subscription
 	inbox  *Inbox       // nil in a table without a director
 	owner  *Participant // nil for a peer, and in a table without a director
 
@@ -201,6 +205,12 @@ func (t *Table) set(c do.Channel, members []*Member) {
 	if c.Kind == do.KindUberDOG {
 		t.serving.Lock()
 		defer t.serving.Unlock()
+	}
+	if p, ok := wire.StandbyOf(c); ok {
+		if i, found := slices.BinarySearch(t.backed, p); !found {
+			t.backed = slices.Insert(t.backed, i, p)
+		}
+		t.standbys.Add(int32(len(members) - len(t.exact.lookup(c))))
 	}
 	t.exact.set(c, members)
 }

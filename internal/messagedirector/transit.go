@@ -147,6 +147,7 @@ func (p *Participant) Sync(ctx context.Context) error {
 	if n == nil {
 		return nil
 	}
+	p.director.still(func() {}) // a message that is being routed here has reached all of its queues
 	return n.sync(ctx, &transit{})
 }
 
@@ -176,7 +177,7 @@ func (d *Director) leave(m *Member, t *transit) (delta Delta) {
 		return delta
 	}
 	inbox := newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)
-	inbox.moving = true
+	inbox.moving, inbox.plain = true, true
 	t.member = d.table.join(&Member{name: "on the move", peer: true, moving: true, inbox: inbox})
 	for _, r := range rangesOf(t.partitions) {
 		d.table.handOver(m, t.member, r)
@@ -204,6 +205,9 @@ func (d *Director) leave(m *Member, t *transit) (delta Delta) {
 func (d *Director) change(m *Member, body wire.Body) (Delta, error) {
 	var partitions []do.Partition
 	var channels []do.Channel
+	if b, ok := body.(*wire.AddRanges); ok && d.node != nil && check(b) == nil {
+		d.node.hostedBy(m, partitionsOf(b.Ranges))
+	}
 	if len(d.transits) > 0 {
 		switch b := body.(type) {
 		case *wire.AddRanges:
@@ -294,6 +298,12 @@ func (n *Node) sync(ctx context.Context, leaves *transit) error {
 
 // asked handles a BusSync. Called under the director's mu, for a question by still.
 func (n *Node) asked(p *peer, q *wire.BusSync) {
+	if !q.Next.IsZero() && len(q.Leaves) > 0 && n.director.transitOf(p.id, q.Leaves[0]) == nil {
+		given := minus(q.Leaves, minus(q.Leaves, p.hosted))
+		p.hosted = minus(p.hosted, given)
+		n.awaitPromotion(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: true}, n.withoutHost(given))
+		return
+	}
 	if !q.Next.IsZero() {
 		for _, partition := range q.Leaves {
 			if t := n.director.transitOf(p.id, partition); t != nil {

@@ -1,0 +1,190 @@
+package messagedirector
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// A shard fails over to its standby without a lost or doubled message, so nobody hears LinkLost. The director's part is:
+//
+//   - Each node gives the standby a copy of what it sends to the shard, and numbers its messages by sender.
+//   - A shard numbers its own messages. A promoted standby sends some of them again, and inboxes drop those that they have had.
+//   - The loss of a shard's host is announced only when no standby is left.
+//
+// Nodes of bus protocol 1 do none of that. They hear LinkLost at a failover, and keep their messages during a swap.
+
+// stampProtocol is the first bus protocol with stamps.
+const stampProtocol = 2
+
+// number returns a copy of m with the next stamp of this sender. It is valid until the next call.
+func (s *sending) number(m *wire.Message) *wire.Message {
+	for s.stamp.Sender == 0 {
+		s.stamp.Sender = rand.Uint64() >> 1
+	}
+	s.stamp.Number++
+	s.scratch = *m
+	s.scratch.Stamp = s.stamp
+	return &s.scratch
+}
+
+// RouteStamped is Route for a shard that numbers its messages. again says that its last owner may have sent them already.
+func (p *Participant) RouteStamped(messages []wire.Message, again bool) {
+	p.stamped, p.again = true, again
+	p.Route(messages)
+	p.stamped, p.again = false, false
+}
+
+// Repeats finds the messages of shards that one receiver has had. The zero value has had none.
+type Repeats struct{ last []wire.Stamp }
+
+// Drops reports whether a message has come before, or was overtaken by one of its sender's successor. Otherwise it notes it.
+func (r *Repeats) Drops(s wire.Stamp) bool {
+	if _, shard := s.Shard(); !shard {
+		return false
+	}
+	for i := len(r.last) - 1; i >= 0; i-- { // the first ones are of shards that were lost
+		if last := &r.last[i]; last.Sender == s.Sender {
+			had := s.Number <= last.Number
+			last.Number = max(last.Number, s.Number)
+			return had
+		}
+	}
+	r.last = append(r.last, s)
+	return false
+}
+
+// standsBy returns the partitions of which one of some members is a standby, ascending.
+func (t *Table) standsBy(is func(*Member) bool) (partitions []do.Partition) {
+	for _, p := range t.backed {
+		if slices.ContainsFunc(t.exact.lookup(wire.StandbyChannel(p)), is) {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions
+}
+
+// failover has partitions that lack a host but have a standby, and what to announce if that is not promoted.
+type failover struct {
+	partitions []do.Partition
+	lost       wire.LinkLost
+}
+
+// awaitPromotion delays the news that partitions are lost while they have a standby. Called under the director's mu.
+func (n *Node) awaitPromotion(lost *wire.LinkLost, partitions []do.Partition) {
+	n.failovers = append(n.failovers, failover{partitions, *lost})
+	n.loseUnprotected()
+}
+
+// loseUnprotected ends the failovers that have no standby left. Called under the director's mu.
+func (n *Node) loseUnprotected() {
+	if len(n.failovers) > 0 {
+		protected := n.director.table.standsBy(func(*Member) bool { return true })
+		n.endFailovers(func(p do.Partition) bool { return !slices.Contains(protected, p) })
+	}
+}
+
+// endFailovers announces that some of the partitions that wait for a promotion are lost.
+func (n *Node) endFailovers(lost func(do.Partition) bool) {
+	var left []failover
+	for _, f := range n.failovers {
+		waiting := slices.DeleteFunc(slices.Clone(f.partitions), lost)
+		if gone := minus(f.partitions, waiting); len(gone) > 0 {
+			b := f.lost
+			b.Hosts = rangesOf(gone)
+			b.Alone = slices.DeleteFunc(slices.Clone(b.Alone), func(c do.Channel) bool { return len(n.director.table.exact.lookup(c)) > 0 })
+			n.vacant = join(n.vacant, gone)
+			n.announce(&b)
+		}
+		if len(waiting) > 0 {
+			left = append(left, failover{waiting, f.lost})
+		}
+	}
+	n.failovers = left
+}
+
+// hostedBy is called before m subscribes to partitions. Their standby continues them; anybody else begins anew. Called under the
+// director's mu.
+func (n *Node) hostedBy(m *Member, partitions []do.Partition) {
+	anew := minus(partitions, n.director.table.standsBy(func(o *Member) bool { return o == m }))
+	promoted := minus(partitions, anew)
+	for _, p := range n.peers {
+		p.hosted = minus(p.hosted, promoted)
+	}
+	for i := range n.failovers {
+		n.failovers[i].partitions = minus(n.failovers[i].partitions, promoted)
+	}
+	n.endFailovers(func(p do.Partition) bool { return slices.Contains(anew, p) })
+}
+
+// BeginSwap prepares the promotion of a standby while this participant still hosts the shard. When it returns, whatever was sent to the
+// shard without a copy for the standby is in the participant's inbox. EndSwap must follow, also after an error.
+func (p *Participant) BeginSwap(ctx context.Context) error {
+	d := p.director
+	d.mu.Lock()
+	if n, partitions := d.node, partitionsOf(d.table.covers(p.member)); n != nil && len(partitions) > 0 {
+		swap := &wire.BusSync{Leaves: partitions, Next: n.id}
+		for _, q := range n.peers {
+			if slices.Contains(d.table.exact.lookup(wire.StandbyChannel(partitions[0])), q.member) {
+				swap.Next = q.id
+			}
+		}
+		if n.swaps == nil {
+			n.swaps = map[*Member]*wire.BusSync{}
+		}
+		n.swaps[p.member] = swap
+		for _, q := range n.peers {
+			q.holdFor(swap)
+		}
+	}
+	d.mu.Unlock()
+	return p.Sync(ctx)
+}
+
+// holdFor has an old peer keep what it sends to a shard until that has a new host.
+func (p *peer) holdFor(swap *wire.BusSync) {
+	if p.member.old {
+		p.queue(&wire.BusSync{Leaves: swap.Leaves})
+		p.queue(&wire.BusSync{Leaves: swap.Leaves, Next: swap.Next})
+	}
+}
+
+// greetOld is called at the first packet of a peer that reads no stamps. Called under the director's mu.
+func (n *Node) greetOld(p *peer) {
+	p.member.old = true
+	p.member.inbox.mu.Lock()
+	p.member.inbox.plain = true
+	p.member.inbox.mu.Unlock()
+	for _, swap := range n.swaps {
+		p.holdFor(swap)
+	}
+}
+
+// EndSwap ends what BeginSwap has begun. If swapped is true the participant hosts the shard no more, and the shard is lost unless a standby
+// is promoted. Otherwise the participant goes on.
+func (p *Participant) EndSwap(swapped bool) {
+	d := p.director
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n := d.node
+	if n == nil || n.swaps[p.member] == nil {
+		return
+	}
+	swap := n.swaps[p.member]
+	delete(n.swaps, p.member)
+	if !swapped {
+		n.tell(Delta{AddRanges: rangesOf(swap.Leaves)}) // old peers send what they have kept
+		return
+	}
+	delta, _ := d.table.Apply(p.member, &wire.RemoveRanges{Ranges: rangesOf(swap.Leaves)}) // an error means that it has left already
+	n.tell(delta)
+	for _, q := range n.peers {
+		if !q.member.old {
+			q.queue(&wire.BusSync{Leaves: swap.Leaves, Next: swap.Next})
+		}
+	}
+	n.awaitPromotion(&wire.LinkLost{Node: n.id, Epoch: n.epoch, Dead: true}, n.withoutHost(swap.Leaves))
+}
