@@ -39,6 +39,7 @@ type cli struct {
 	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Migrate a database to a game's schema."`
+	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world between SQLite and PostgreSQL."`
 	Version    versionCmd    `cmd:"" help:"Print the version."`
 
 	sources daemon.Sources

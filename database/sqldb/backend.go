@@ -67,6 +67,9 @@ func openFor(ctx context.Context, address string, of use) (*Backend, error) {
 // newBackend checks the format of the database, and makes the tables in a new one.
 func newBackend(ctx context.Context, d dialect, e engine, of use) (*Backend, error) {
 	b := &Backend{d: d, engine: e, tables: tables{d: d}}
+	if of == bare {
+		return b, nil
+	}
 	if of == examined {
 		b.engine = undoing{e}
 	}

@@ -11,6 +11,7 @@ type use uint8
 const (
 	kept     use = iota
 	asIs         // an older format is not converted
+	bare         // no table is read, made or converted
 	examined     // all transactions are undone
 )
 

@@ -75,6 +75,11 @@ func (b *Backend) makeTables(ctx context.Context, tx transaction, first []string
 	if b.isPostgres() {
 		all = append(all, format5Cluster...)
 	}
+	return b.define(ctx, tx, all)
+}
+
+// define runs statements that make otpd's own tables.
+func (b *Backend) define(ctx context.Context, tx transaction, all []string) error {
 	types := strings.NewReplacer("{id}", b.d.idDecl(), "{time}", b.d.timeDecl(), "{bool}", b.d.boolDecl())
 	for _, text := range all {
 		if _, err := tx.query(ctx, statement{sql: types.Replace(text)}); err != nil {

@@ -34,6 +34,9 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "otpd"
 	}
+	if of == bare {
+		config.ConnConfig.RuntimeParams["application_name"] += copySuffix
+	}
 	config.ConnConfig.OnNotice = noteUnreplicated
 	seekPrimary(&config.ConnConfig.Config, url)
 	heedPooler(config, url)

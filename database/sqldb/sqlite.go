@@ -320,16 +320,24 @@ func (s *sqliteEngine) read(ctx context.Context, f func(tx transaction) error) e
 }
 
 // readSQLiteRows reads all rows, or returns the error of the query.
-func readSQLiteRows(rows *sql.Rows, err error) ([]sqlRow, error) {
+func readSQLiteRows(rows *sql.Rows, err error) (out []sqlRow, _ error) {
+	err = eachSQLiteRow(rows, err, func(row sqlRow) error {
+		out = append(out, row)
+		return nil
+	})
+	return out, err
+}
+
+// eachSQLiteRow calls each for every row, or returns the error of the query.
+func eachSQLiteRow(rows *sql.Rows, err error, each func(sqlRow) error) error {
 	if err != nil {
-		return nil, sqliteError(err)
+		return sqliteError(err)
 	}
 	defer rows.Close()
 	names, err := rows.Columns()
 	if err != nil {
-		return nil, sqliteError(err)
+		return sqliteError(err)
 	}
-	var out []sqlRow
 	into := make([]any, len(names))
 	for rows.Next() {
 		row := make(sqlRow, len(names))
@@ -337,11 +345,13 @@ func readSQLiteRows(rows *sql.Rows, err error) ([]sqlRow, error) {
 			into[i] = &row[i]
 		}
 		if err := rows.Scan(into...); err != nil {
-			return nil, sqliteError(err)
+			return sqliteError(err)
 		}
-		out = append(out, row)
+		if err := each(row); err != nil {
+			return err
+		}
 	}
-	return out, sqliteError(rows.Err())
+	return sqliteError(rows.Err())
 }
 
 // sqliteError interprets an error of the driver by its result code (https://www.sqlite.org/rescode.html).
