@@ -29,6 +29,8 @@ type AgentConfig struct {
 	Log      *slog.Logger  // nil: nothing is logged
 	// Record, if set, gets every input of the State before it is stepped, on the agent's goroutine.
 	Record func(wire.Message)
+	// Observer, if set, sees the messages of the State, for traces. It may call the Agent's ClassOf.
+	Observer wire.Observer
 	// Lose, if set, is called for each message from the cluster. If it returns true, the message is lost before the
 	// State gets it. It runs on the agent's goroutine, and exists for tests of how losses are repaired.
 	Lose func(wire.Message) bool
@@ -301,6 +303,9 @@ func (a *Agent) step(m wire.Message) {
 	if a.cfg.Record != nil {
 		a.cfg.Record(m)
 	}
+	if a.cfg.Observer != nil {
+		a.cfg.Observer.Received(m)
+	}
 	if err := a.state.Step(m, &a.out); err != nil {
 		a.log.Debug("refused", "err", err)
 	}
@@ -371,6 +376,9 @@ func (a *Agent) takeInbox() error {
 // route sends the messages that the State has produced.
 func (a *Agent) route() {
 	if len(a.out.Messages) > 0 {
+		if a.cfg.Observer != nil {
+			a.cfg.Observer.Sent(a.out.Messages)
+		}
 		a.part.Route(a.out.Messages)
 	}
 	a.out.Reset()

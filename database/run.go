@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -20,6 +21,9 @@ type ServerConfig struct {
 	State    Config
 	Log      *slog.Logger   // none: nothing is logged
 	Recorder *wire.Recorder // none: nothing is recorded; owned by Run. An error ends the recording and is logged
+
+	// Observer, if set, sees the messages of the State, for traces. With one the role also receives wire.TraceCommit.
+	Observer wire.Observer
 
 	// Replace is called once, if State.Replace is set and the world has to start over. It must not block.
 	Replace func(*Replacement)
@@ -99,6 +103,9 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 	s.jobs, s.outcomes = make(chan job, room), make(chan wire.Message, room)
 	s.counters.Store(&Counters{})
 	state.Start(&s.out)
+	if cfg.Observer != nil {
+		s.out.SendTo(do.Control(do.RoleDirector), service, &wire.AddChannels{Channels: []do.Channel{wire.TraceChannel()}})
+	}
 	s.part.Route(s.out.Messages)
 	s.out.Reset()
 	return s, nil
@@ -171,6 +178,9 @@ func (s *Server) loop(ctx context.Context) error {
 // turn gives the State a Tick after a group of inputs, sends its messages, and hands its work to the workers.
 func (s *Server) turn() {
 	s.step(wire.Message{From: service, Body: &wire.Tick{Unix: s.part.Director().Now().UnixNano()}})
+	if s.cfg.Observer != nil {
+		s.cfg.Observer.Sent(s.out.Messages)
+	}
 	s.part.Route(s.out.Messages)
 	s.out.Reset()
 	for _, w := range s.state.Work() {
@@ -288,6 +298,12 @@ func (s *Server) recorded(err error) {
 
 // step records an input and gives it to the State. A refusal is no error of the server.
 func (s *Server) step(m wire.Message) {
+	if o := s.cfg.Observer; o != nil {
+		o.Received(m)
+		if _, only := m.Body.(*wire.TraceCommit); only {
+			return
+		}
+	}
 	if r := s.cfg.Recorder; r != nil {
 		s.recorded(r.Record(&m))
 	}

@@ -1,12 +1,15 @@
-// Package tracing sends OpenTelemetry traces of a game's handlers. Only programs that import it link OpenTelemetry.
+// Package tracing sends OpenTelemetry traces that follow a client's call through its handler to the database. Only programs that
+// import it link OpenTelemetry.
 //
 //	Start: func(repo *ai.Repository) error { return tracing.Start(repo) }
 //
-// Each call or event that the process handles is a trace. Its root span, "Avatar.Buy" for example, lasts from the start of the handler until
-// its changes were accepted or undone. Each wait of the handler is a span below it: a call, a question to the database, a commit. The
-// handler's context has the span, so the game and its libraries can add their own. Arguments and replies are not recorded; errors are.
+// Each call or event that the process handles has a span, "Avatar.Buy" for example, from the start of the handler until its changes were
+// accepted or undone. Each wait of the handler is a span below it: a call, a question to the database, a commit. The handler's context
+// has the span, so the game and its libraries can add their own. Arguments and replies are not recorded; errors are.
 //
-// The daemon adds no spans, and a call to another process starts a new trace there. docs/operations/tracing.md lists the settings.
+// A daemon adds the span of a client's call, above the handler's, and that of the database's write, below a commit's. It does so if its
+// program imports this package, as otpd does. A call to another process starts a new trace there. docs/operations/tracing.md lists the
+// settings.
 package tracing
 
 import (
@@ -27,7 +30,9 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
 )
 
 // Start sends traces by OTLP over HTTP, as OpenTelemetry's environment variables say. Without OTEL_EXPORTER_OTLP_ENDPOINT or
@@ -40,29 +45,45 @@ func Start(r *ai.Repository) error {
 	if on, err := wanted(); !on {
 		return err
 	}
-	exporter, err := otlptracehttp.New(context.Background())
+	provider, err := newProvider()
 	if err != nil {
-		return fmt.Errorf("tracing: %w", err)
+		return err
 	}
-	service, err := resource.Merge(resource.Default(), resource.Environment()) // the default has the variables as they were at its first use
-	if err != nil {
-		return fmt.Errorf("tracing: %w", err)
-	}
-	provider := sdk.NewTracerProvider(sdk.WithResource(service), sdk.WithBatcher(exporter))
 	otel.SetTracerProvider(provider)
-	Use(r, provider)
+	traceHandlers(r, provider.Tracer(scope), true)
 	r.OnStop(func(ctx context.Context) error {
 		return r.Offload(ctx, "send the last spans", func() error {
-			// A collector that is away must not fail the game's end.
-			limited, cancel := context.WithTimeout(context.Background(), flushTime)
-			defer cancel()
-			if err := provider.Shutdown(limited); err != nil {
+			if err := shutdown(provider); err != nil { // a collector that is away must not fail the game's end
 				otel.Handle(err)
 			}
 			return nil
 		})
 	})
 	return nil
+}
+
+// scope names this package in spans.
+const scope = "github.com/otpd/otpd/tracing"
+
+// newProvider returns a provider that exports as the environment says. The environment overrides the given attributes of its resource.
+func newProvider(attributes ...attribute.KeyValue) (*sdk.TracerProvider, error) {
+	exporter, err := otlptracehttp.New(context.Background())
+	if err != nil {
+		return nil, fmt.Errorf("tracing: %w", err)
+	}
+	service := resource.Default() // which has the variables as they were at its first use
+	for _, more := range []*resource.Resource{resource.NewSchemaless(attributes...), resource.Environment()} {
+		if service, err = resource.Merge(service, more); err != nil {
+			return nil, fmt.Errorf("tracing: %w", err)
+		}
+	}
+	return sdk.NewTracerProvider(sdk.WithResource(service), sdk.WithBatcher(exporter), sdk.WithIDGenerator(ids{})), nil
+}
+
+func shutdown(provider *sdk.TracerProvider) error {
+	ctx, cancel := context.WithTimeout(context.Background(), flushTime)
+	defer cancel()
+	return provider.Shutdown(ctx)
 }
 
 // flushTime is how long the end of a process waits for the collector.
@@ -89,10 +110,20 @@ func wanted() (bool, error) {
 	return true, nil
 }
 
-// Use traces the handlers of r with a provider that the program has set up itself. It is called in place of Start.
+// Use traces the handlers of r with a provider that the program has set up itself. It is called in place of Start. Its traces begin at the
+// handler: the daemon's span of the call is in another trace.
 func Use(r *ai.Repository, provider trace.TracerProvider) {
-	tracer := provider.Tracer("github.com/otpd/otpd/tracing")
+	traceHandlers(r, provider.Tracer(scope), false)
+}
+
+// traceHandlers adds the middleware. derives says that the tracer's provider has the generator ids.
+func traceHandlers(r *ai.Repository, tracer trace.Tracer, derives bool) {
 	r.Use(func(ctx context.Context, in ai.Invocation, next ai.Next) (any, error) {
+		if call := repository.CallOf(ctx); derives && call != nil && call.Caller.Kind == do.KindSession {
+			// This twin of the agent's span is never ended, and so not sent. It has the same ids, and the same verdict of the sampler.
+			twin := startCall(tracer, callID{call.Caller, call.Context})
+			ctx = trace.ContextWithRemoteSpanContext(ctx, twin.SpanContext())
+		}
 		ctx, span := tracer.Start(ctx, in.Class+"."+in.Field, trace.WithSpanKind(trace.SpanKindServer))
 		if span.IsRecording() {
 			caller := ai.CallerOf(ctx)
@@ -103,7 +134,7 @@ func Use(r *ai.Repository, provider trace.TracerProvider) {
 			if !caller.Account.IsZero() {
 				span.SetAttributes(attribute.Stringer("user.id", caller.Account))
 			}
-			repository.Observe(ctx, run{tracer, span})
+			repository.Observe(ctx, &run{tracer: tracer, span: span})
 		}
 		return next(ctx, in.Arg)
 	})
@@ -113,24 +144,43 @@ func Use(r *ai.Repository, provider trace.TracerProvider) {
 type run struct {
 	tracer trace.Tracer
 	span   trace.Span
+
+	wait         trace.SpanContext // of the last commit, until Committed has used it
+	began, ended time.Time
 }
 
 // Waits implements repository.Observer. The span's name leaves out the ids in what, so that there are few names.
-func (r run) Waits(ctx context.Context, what string) func(error) {
+func (r *run) Waits(ctx context.Context, what string) func(error) {
 	if !trace.SpanContextFromContext(ctx).IsValid() { // the library waits with a context of its own
 		ctx, what = trace.ContextWithSpan(ctx, r.span), "save "+what
 	}
 	verb, _, _ := strings.Cut(what, " ")
 	_, span := r.tracer.Start(ctx, verb, trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attribute.String("otpd.wait", what)))
-	return func(err error) { end(span, err) }
+	began := time.Now()
+	return func(err error) {
+		if verb == "commit" {
+			r.wait, r.began, r.ended = span.SpanContext(), began, time.Now()
+		}
+		end(span, err)
+	}
+}
+
+// Committed implements repository.Observer.
+func (r *run) Committed(id do.ID) *wire.TraceCommit {
+	wait := r.wait
+	if r.wait = (trace.SpanContext{}); !wait.IsSampled() {
+		return nil
+	}
+	traceID, spanID := wait.TraceID(), wait.SpanID()
+	return &wire.TraceCommit{DO: id, Trace: traceID[:], Span: spanID[:], Began: r.began.UnixNano(), Ended: r.ended.UnixNano()}
 }
 
 // Ended implements repository.Observer.
-func (r run) Ended(err error) { end(r.span, err) }
+func (r *run) Ended(err error) { end(r.span, err) }
 
-func end(span trace.Span, err error) {
+func end(span trace.Span, err error, options ...trace.SpanEndOption) {
 	if err != nil {
 		span.SetStatus(codes.Error, strings.ToValidUTF8(err.Error(), "?")) // protobuf would refuse the whole batch
 	}
-	span.End()
+	span.End(options...)
 }

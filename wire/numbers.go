@@ -219,6 +219,7 @@ var messages = specs[Type, Body]{
 	of[LogAck](),
 	of[AskHealth](),
 	of[Health](),
+	of[TraceCommit](),
 	of[ChannelsAdded](),
 	of[LinkLost](),
 	of[Done](),

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	whole "github.com/otpd/otpd/server"
+	_ "github.com/otpd/otpd/tracing" // the daemon's spans
 )
 
 // runCmd is `otpd run`.

@@ -52,6 +52,7 @@ type Daemon struct {
 	node       *messagedirector.Node // nil without a bus
 	admin      *admin                // nil without one
 	records    recordings
+	traces     traces
 	load       cpu.Meter
 	agencies   agencies
 	superseded *clientagent.Superseded // nil: there are none
@@ -198,6 +199,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return d, err
 	}
 	d.records.dir = cfg.Record
+	d.traces.start(d)
 	if d.director, err = messagedirector.New(messagedirector.Config{
 		Log: log, PeerLimit: cfg.BusQueue << 20, PeersLimit: cfg.BusQueues << 20,
 	}); err != nil {
@@ -348,6 +350,7 @@ func (d *Daemon) stop(reason error) error {
 		errs = append(errs, d.backend.Close())
 	}
 	errs = append(errs, d.records.close(), d.unbind())
+	d.traces.close()
 	for _, path := range d.written {
 		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 			errs = append(errs, err)
@@ -495,7 +498,7 @@ func (d *Daemon) startAgents() error {
 		}
 		agent, err := clientagent.NewAgent(clientagent.AgentConfig{
 			Config: cfg, Name: name, Director: d.director, Listener: faults.listener(l), Log: d.log, Record: rec.input(),
-			Lose: faults.lose(), FlushMost: d.cfg.FlushMost, PerAddress: d.cfg.PerAddress,
+			Lose: faults.lose(), FlushMost: d.cfg.FlushMost, PerAddress: d.cfg.PerAddress, Observer: d.traces.agent(&served),
 		})
 		if err != nil {
 			return errors.Join(err, l.Close())

@@ -452,6 +452,9 @@ func (a *AI) AnswerCall(in *repository.Incoming, reply wire.CallReply) { a.send(
 
 func (a *AI) Bundles() bool { return true }
 
+// TraceCommit tells the database role the span of a commit.
+func (a *AI) TraceCommit(b *wire.TraceCommit) { a.send(wire.TraceChannel(), b) }
+
 // MaySet returns true: AIs may set every field (rule 40), and States check the values.
 func (a *AI) MaySet(*repository.Object, *do.Field) bool { return true }
 

@@ -35,7 +35,7 @@ clientagent/...     : internal/messagedirector internal/link wire do do/dc field
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
 database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector wire do fields            # joins the cluster's bus; no server role
-tracing             : ai internal/repository            # OpenTelemetry, for the games that import it
+tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
