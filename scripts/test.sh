@@ -72,8 +72,9 @@ stage_godot() {
 	OTPD_TEST_ALL=1 go_test -count=1 -run Godot ./cmd/otpd
 }
 
-# What Docker Compose and Kubernetes say to the examples. The tests in cmd/otpd ask systemd, and compare them with the settings.
-stage_deploy() { go -C internal/test/deploycheck run .; }
+# What Docker Compose, Kubernetes and Prometheus say to the examples.
+# The tests in cmd/otpd ask systemd, and compare them with the settings.
+stage_deploy() { go -C internal/test/deploycheck run . && bash scripts/alerts.sh; }
 
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
 # The console's page is checked with the same tools.

@@ -2,6 +2,8 @@ package wire
 
 import "github.com/otpd/otpd/do"
 
+// How a daemon adds its spans to OpenTelemetry traces.
+
 // An Observer sees the messages of a role, for traces. It is called on the role's goroutine, must not block, and must not change the
 // messages or keep the slice.
 type Observer interface {

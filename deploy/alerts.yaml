@@ -1,0 +1,153 @@
+# Alert rules for Prometheus: name this file in rule_files. docs/operations/metrics.md describes the metrics.
+#
+# The rules take the daemons of one world for one job, and OtpdDown expects that its name begins with otpd.
+# "critical" means that players cannot play or data is being lost; "warning" that somebody should look today.
+groups:
+  - name: otpd-daemons
+    rules:
+      - alert: OtpdDown
+        expr: up{job=~"otpd.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+          description: "Look at its log, and restart it."
+      - alert: OtpdNotReady
+        expr: otpd_ready == 0 unless otpd_draining == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} accepts no players."
+          description: "otpd status gives the reason."
+      - alert: OtpdNoSingleLeader
+        expr: sum by (job) (otpd_leader) != 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The daemons of {{ $labels.job }} have no leader, or more than one."
+          description: "Without a leader there is no failover. Check the database and the network between the daemons."
+      - alert: OtpdNodeDeclaredDead
+        expr: max by (job) (increase(otpd_nodes_dead_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A daemon or AI process of {{ $labels.job }} was declared dead."
+          description: "It crashed, froze or was cut off. The log line \"node declared dead\" has its name."
+      - alert: OtpdPartitionsVacant
+        expr: max by (job) (otpd_partitions_vacant) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No daemon of {{ $labels.job }} hosts some partitions."
+          description: "Their objects cannot be used. Check that a daemon with the role state runs and reaches the database."
+      - alert: OtpdShardUnprotected
+        expr: sum by (job) (otpd_shards_unprotected) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} has no standby."
+          description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
+      - alert: OtpdObjectsLost
+        expr: |-
+          sum by (job) (increase(otpd_partitions_lost_total[10m])) > 0
+          or sum by (job) (increase(otpd_ai_objects_lost_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost objects that were in memory."
+          description: "A daemon died, or an AI process was cut off. Committed changes are safe."
+      - alert: OtpdOverloaded
+        expr: max by (job, instance) (otpd_inbox_age_seconds) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded."
+          description: "Messages wait for more than a second. See docs/operations/scaling.md."
+      - alert: OtpdCertificateExpiring
+        expr: otpd_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within two days."
+          description: "Renew it. The daemon reads the new files by itself."
+  - name: otpd-database
+    rules:
+      - alert: OtpdDatabaseUnreachable
+        expr: otpd_database_away == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the database."
+          description: "Changes wait in memory. Do not stop the daemons until it is back."
+      - alert: OtpdDatabaseRefusesWrites
+        expr: otpd_database_refuses_writes == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The database refuses writes: {{ $labels.reason }}."
+          description: "Changes wait in memory. Do not stop the daemons until it takes writes again."
+      - alert: OtpdWritesBehind
+        expr: max by (job, instance) (otpd_write_lag_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Changes on {{ $labels.instance }} have not been written for 30 s."
+          description: "Check the load of the database, and look for locks."
+      - alert: OtpdWritesLost
+        expr: sum by (job, instance) (increase(otpd_lost_writes_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The database has rejected values that {{ $labels.instance }} had accepted."
+          description: "They exist in memory only. The log names the objects and the reason."
+      - alert: OtpdSumJumped
+        expr: increase(otpd_sum_jumps_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The sum {{ $labels.sum }} has jumped."
+          description: "It changed by more than its alarm in the setting sums. Look at otpd sums and otpd history."
+  - name: otpd-game
+    rules:
+      - alert: OtpdRoleWithoutProcess
+        expr: |-
+          max by (job, role) (max_over_time(otpd_role_active[6h])) == 1
+          unless max by (job, role) (otpd_role_active) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No process has the AI role {{ $labels.role }}."
+          description: "Start the game. If the role was retired, this alert ends after 6 hours."
+      - alert: OtpdRoleLostItsStandby
+        expr: |-
+          max by (job, role) (otpd_role_standbys) == 0
+          and max by (job, role) (max_over_time(otpd_role_standbys[6h])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The AI role {{ $labels.role }} has no standby any more."
+          description: "Start a second process with this role."
+      - alert: OtpdCallsUnknown
+        expr: sum by (job) (rate(otpd_calls_unknown_total[5m])) / sum by (job) (rate(otpd_calls_total[5m])) > 0.01
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1 % of the calls in {{ $labels.job }} end with an unknown outcome."
+          description: "Handlers miss their deadlines, or AI processes keep dying."
+      - alert: OtpdProcessBehind
+        expr: max by (job, name) (otpd_node_queue_age_seconds) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The process {{ $labels.name }} is falling behind."
+          description: "It is declared dead when its queue is full. See docs/operations/tuning.md."
+      - alert: OtpdGameDisconnected
+        expr: otpd_ai_connected == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The game at {{ $labels.instance }} has lost its daemon."
+          description: "It rejoins by itself. Check its join URL and the network."
+      - alert: OtpdTicksLate
+        expr: rate(otpd_ai_ticks_late_total[5m]) / rate(otpd_ai_ticks_total[5m]) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 5 % of the ticks at {{ $labels.instance }} are late."
+          description: "otpd ais lists the slow handlers."

@@ -1,0 +1,282 @@
+# Tests of alerts.yaml, for: promtool test rules deploy/alerts_test.yaml
+#
+# Each alert is checked before it should fire and when it should. Series have one value a minute.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: OtpdDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="otpd",instance="a"}', values: '1 0 1 0x5'}
+      - {series: 'up{job="other",instance="c"}', values: '0x8'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OtpdDown}
+      - eval_time: 5m
+        alertname: OtpdDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "a does not answer."
+              description: "Look at its log, and restart it."
+  - name: OtpdNotReady
+    interval: 1m
+    input_series:
+      - {series: 'otpd_ready{job="otpd",instance="a"}', values: '1 0x5'}
+      - {series: 'otpd_draining{job="otpd",instance="a"}', values: '0x6'}
+      - {series: 'otpd_ready{job="otpd",instance="b"}', values: '0x6'}
+      - {series: 'otpd_draining{job="otpd",instance="b"}', values: '1x6'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: OtpdNotReady}
+      - eval_time: 3m
+        alertname: OtpdNotReady
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "a accepts no players."
+              description: "otpd status gives the reason."
+  - name: OtpdNoSingleLeader
+    interval: 1m
+    input_series:
+      - {series: 'otpd_leader{job="otpd",instance="a"}', values: '1 1 0 1x6 0x5'}
+      - {series: 'otpd_leader{job="otpd",instance="b"}', values: '0 0 1 0 0 1 1 1 0x8'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: OtpdNoSingleLeader}
+      - eval_time: 7m
+        alertname: OtpdNoSingleLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd"}
+            exp_annotations:
+              summary: "The daemons of otpd have no leader, or more than one."
+              description: "Without a leader there is no failover. Check the database and the network between the daemons."
+      - {eval_time: 8m, alertname: OtpdNoSingleLeader}
+  - name: OtpdNodeDeclaredDead
+    interval: 1m
+    input_series:
+      - {series: 'otpd_nodes_dead_total{job="otpd",instance="a"}', values: '3 3 3 4x15'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: OtpdNodeDeclaredDead}
+      - eval_time: 3m
+        alertname: OtpdNodeDeclaredDead
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd"}
+            exp_annotations:
+              summary: "A daemon or AI process of otpd was declared dead."
+              description: "It crashed, froze or was cut off. The log line \"node declared dead\" has its name."
+      - {eval_time: 15m, alertname: OtpdNodeDeclaredDead}
+  - name: OtpdPartitionsVacant
+    interval: 1m
+    input_series:
+      - {series: 'otpd_partitions_vacant{job="otpd",instance="a"}', values: '0 4 0 4 4'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdPartitionsVacant}
+      - eval_time: 4m
+        alertname: OtpdPartitionsVacant
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd"}
+            exp_annotations:
+              summary: "No daemon of otpd hosts some partitions."
+              description: "Their objects cannot be used. Check that a daemon with the role state runs and reaches the database."
+  - name: OtpdShardUnprotected
+    interval: 1m
+    input_series:
+      - {series: 'otpd_shards_unprotected{job="otpd",instance="a"}', values: '0 1 0 0 0 0'}
+      - {series: 'otpd_shards_unprotected{job="otpd",instance="b"}', values: '0 0 0 1 1 1'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OtpdShardUnprotected}
+      - eval_time: 5m
+        alertname: OtpdShardUnprotected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd"}
+            exp_annotations:
+              summary: "A shard of otpd has no standby."
+              description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
+  - name: OtpdObjectsLost
+    interval: 1m
+    input_series:
+      - {series: 'otpd_partitions_lost_total{job="otpd",instance="a"}', values: '0 0 6x14'}
+      - {series: 'otpd_ai_objects_lost_total{job="otpd",instance="a"}', values: '0x16'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdObjectsLost}
+      - eval_time: 2m
+        alertname: OtpdObjectsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd"}
+            exp_annotations:
+              summary: "otpd has lost objects that were in memory."
+              description: "A daemon died, or an AI process was cut off. Committed changes are safe."
+      - {eval_time: 14m, alertname: OtpdObjectsLost}
+  - name: OtpdOverloaded
+    interval: 1m
+    input_series:
+      - {series: 'otpd_inbox_age_seconds{job="otpd",instance="a",participant="database"}', values: '0.1 3 0.9 2 2 2'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OtpdOverloaded}
+      - eval_time: 5m
+        alertname: OtpdOverloaded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "a is overloaded."
+              description: "Messages wait for more than a second. See docs/operations/scaling.md."
+  - name: OtpdCertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'otpd_certificate_expiry_timestamp_seconds{job="otpd",instance="a"}', values: '173400x30 9000000x5'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: OtpdCertificateExpiring}
+      - eval_time: 26m
+        alertname: OtpdCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The certificate of a expires within two days."
+              description: "Renew it. The daemon reads the new files by itself."
+      - {eval_time: 32m, alertname: OtpdCertificateExpiring}
+  - name: OtpdDatabaseUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'otpd_database_away{job="otpd",instance="a"}', values: '0 1 0 1 1'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdDatabaseUnreachable}
+      - eval_time: 4m
+        alertname: OtpdDatabaseUnreachable
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "a cannot reach the database."
+              description: "Changes wait in memory. Do not stop the daemons until it is back."
+  - name: OtpdDatabaseRefusesWrites
+    interval: 1m
+    input_series:
+      - {series: 'otpd_database_refuses_writes{job="otpd",instance="a",reason="DiskFull"}', values: '0 1 1'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdDatabaseRefusesWrites}
+      - eval_time: 2m
+        alertname: OtpdDatabaseRefusesWrites
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a", reason: "DiskFull"}
+            exp_annotations:
+              summary: "The database refuses writes: DiskFull."
+              description: "Changes wait in memory. Do not stop the daemons until it takes writes again."
+  - name: OtpdWritesBehind
+    interval: 1m
+    input_series:
+      - {series: 'otpd_write_lag_seconds{job="otpd",instance="a",state="1"}', values: '1 29 40+60x3'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdWritesBehind}
+      - eval_time: 4m
+        alertname: OtpdWritesBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "Changes on a have not been written for 30 s."
+              description: "Check the load of the database, and look for locks."
+  - name: OtpdWritesLost
+    interval: 1m
+    input_series:
+      - {series: 'otpd_lost_writes_total{job="otpd",instance="a",state="1"}', values: '0 0 1'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdWritesLost}
+      - eval_time: 2m
+        alertname: OtpdWritesLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The database has rejected values that a had accepted."
+              description: "They exist in memory only. The log names the objects and the reason."
+  - name: OtpdSumJumped
+    interval: 1m
+    input_series:
+      - {series: 'otpd_sum_jumps_total{job="otpd",instance="a",sum="gold"}', values: '0 0 1x15'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdSumJumped}
+      - eval_time: 2m
+        alertname: OtpdSumJumped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a", sum: "gold"}
+            exp_annotations:
+              summary: "The sum gold has jumped."
+              description: "It changed by more than its alarm in the setting sums. Look at otpd sums and otpd history."
+      - {eval_time: 14m, alertname: OtpdSumJumped}
+  - name: OtpdRoleWithoutProcess
+    interval: 1m
+    input_series:
+      - {series: 'otpd_role_active{job="otpd",instance="a",role="tavern"}', values: '1 1 0 1 stale'}
+      - {series: 'otpd_role_active{job="otpd",instance="a",role="mail"}', values: '1x10'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OtpdRoleWithoutProcess}
+      - eval_time: 5m
+        alertname: OtpdRoleWithoutProcess
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", role: "tavern"}
+            exp_annotations:
+              summary: "No process has the AI role tavern."
+              description: "Start the game. If the role was retired, this alert ends after 6 hours."
+  - name: OtpdRoleLostItsStandby
+    interval: 1m
+    input_series:
+      - {series: 'otpd_role_standbys{job="otpd",instance="a",role="tavern"}', values: '1 1 0x15'}
+      - {series: 'otpd_role_standbys{job="otpd",instance="a",role="mail"}', values: '0x17'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: OtpdRoleLostItsStandby}
+      - eval_time: 12m
+        alertname: OtpdRoleLostItsStandby
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", role: "tavern"}
+            exp_annotations:
+              summary: "The AI role tavern has no standby any more."
+              description: "Start a second process with this role."
+  - name: OtpdCallsUnknown
+    interval: 1m
+    input_series:
+      - {series: 'otpd_calls_total{job="otpd",instance="a"}', values: '0+1000x30'}
+      - {series: 'otpd_calls_unknown_total{job="otpd",instance="a"}', values: '0+5x10 150+100x19'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: OtpdCallsUnknown}
+      - eval_time: 17m
+        alertname: OtpdCallsUnknown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd"}
+            exp_annotations:
+              summary: "More than 1 % of the calls in otpd end with an unknown outcome."
+              description: "Handlers miss their deadlines, or AI processes keep dying."
+  - name: OtpdProcessBehind
+    interval: 1m
+    input_series:
+      - {series: 'otpd_node_queue_age_seconds{job="otpd",instance="a",name="tavern",node="1"}', values: '0 4 9 20'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: OtpdProcessBehind}
+      - eval_time: 3m
+        alertname: OtpdProcessBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", name: "tavern"}
+            exp_annotations:
+              summary: "The process tavern is falling behind."
+              description: "It is declared dead when its queue is full. See docs/operations/tuning.md."
+  - name: OtpdGameDisconnected
+    interval: 1m
+    input_series:
+      - {series: 'otpd_ai_connected{job="otpd",instance="a"}', values: '1 0 0'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdGameDisconnected}
+      - eval_time: 2m
+        alertname: OtpdGameDisconnected
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The game at a has lost its daemon."
+              description: "It rejoins by itself. Check its join URL and the network."
+  - name: OtpdTicksLate
+    interval: 1m
+    input_series:
+      - {series: 'otpd_ai_ticks_total{job="otpd",instance="a"}', values: '0+1000x30'}
+      - {series: 'otpd_ai_ticks_late_total{job="otpd",instance="a"}', values: '0+10x10 600+500x19'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: OtpdTicksLate}
+      - eval_time: 17m
+        alertname: OtpdTicksLate
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "More than 5 % of the ticks at a are late."
+              description: "otpd ais lists the slow handlers."
