@@ -123,7 +123,7 @@ func TestReasons(t *testing.T) {
 	b.has(rows)
 }
 
-// Some metrics exist only once there is something to label them with, so another process joins, and a client is ejected.
+// Some metrics exist only once there is something to label them with, so another process joins, a client is ejected, and a sum is counted.
 func TestMetrics(t *testing.T) {
 	var parts []ai.Measured
 	game := server.Game{Name: "game", Classes: classes, Start: func(repo *ai.Repository) error {
@@ -138,7 +138,8 @@ func TestMetrics(t *testing.T) {
 		parts = []ai.Measured{login, worker}
 		return jobs.Handle(worker, "wages", jobs.Policy{}, func(context.Context, jobs.Task, int32) error { return nil })
 	}}
-	s, err := server.Start(t.Context(), game, "--data", t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--version=2")
+	s, err := server.Start(t.Context(), game, "--data", t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--version=2",
+		"--sums=tries=Job.Tries", "--sums-every=100ms")
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Stop()) }()
 
@@ -161,7 +162,7 @@ func TestMetrics(t *testing.T) {
 		defer answer.Body.Close()
 		text, _ := io.ReadAll(answer.Body) // a part of it fails the comparison
 		scraped = string(text)
-		return strings.Contains(scraped, "otpd_ejects_total")
+		return strings.Contains(scraped, "otpd_ejects_total") && strings.Contains(scraped, "otpd_sum{")
 	}, time.Minute, 10*time.Millisecond)
 	var own strings.Builder
 	require.NoError(t, ai.WriteMetrics(&own, parts...))
