@@ -158,6 +158,10 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if err != nil {
 		return result, err
 	}
+	if l.console && r.system != colyseus {
+		stop := t.watch(ctx)
+		defer func() { err = errors.Join(err, stop()) }()
+	}
 	var profiling sync.WaitGroup
 	defer profiling.Wait()
 	cfg := load.Config{
@@ -197,6 +201,9 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	game := []string{
 		t.path("game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / world.GroupSize),
 		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries), fmt.Sprint("--rooms=", t.system.rooms),
+	}
+	if t.history > 0 {
+		daemon = append(daemon, "--history", t.history.String())
 	}
 	switch t.workload {
 	case world.Move:

@@ -23,6 +23,8 @@ type options struct {
 	warm, time           time.Duration
 	runs                 int
 	list, built, profile bool
+	console              bool
+	history              time.Duration
 }
 
 func main() {
@@ -37,6 +39,8 @@ func main() {
 	flag.StringVar(&o.work, "work", filepath.Join(cache, "otpd-bench"), "directory for programs, Colyseus, logs and profiles")
 	flag.BoolVar(&o.built, "built", false, "use the programs that are in the work directory, such as those of another commit")
 	flag.BoolVar(&o.profile, "profile", false, "write CPU and heap profiles of otpd's processes into the work directory")
+	flag.BoolVar(&o.console, "console", false, "poll otpd's admin API meanwhile, as a console does that shows the map, the costs and a trace")
+	flag.DurationVar(&o.history, "history", 0, "otpd's setting history")
 	flag.Parse()
 	log.SetFlags(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -54,6 +58,9 @@ func (o *options) run(ctx context.Context) error {
 	rows := slices.DeleteFunc(allRows(), func(r row) bool { return !wanted.MatchString(r.name()) })
 	if len(rows) == 0 {
 		return fmt.Errorf("no row matches %q: see -list", o.rows)
+	}
+	if o.page != "" && (o.console || o.history > 0) {
+		return errors.New("-page is for the default settings: leave out -console and -history")
 	}
 	if o.list {
 		for _, r := range rows {

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -95,7 +96,8 @@ func (s *Server) trace(r *Request) (any, error) {
 		}
 		name = given
 	}
-	answers, silent := traceQuestion.AskAll(r, traceQuery{name, poll, filter})
+	text, _ := json.Marshal(filter) // cannot fail. A cursor with other parameters is another trace
+	answers, silent := traceQuestion.AskAll(r, traceQuery{name + string(text), poll, filter})
 	t := api.Trace{Cursor: name + "-" + strconv.FormatUint(poll+1, 10), Messages: []api.TraceMessage{}, Silent: silent}
 	for _, a := range answers {
 		if a.Value.Full {

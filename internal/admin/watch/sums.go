@@ -103,7 +103,7 @@ func (s *Sum) addends(schema *do.Schema, secret func(*do.Field) bool) (all []sql
 		if base == nil {
 			return nil, fmt.Errorf("there is no class %s", t.Class)
 		}
-		before := len(all)
+		stored := false
 		for _, c := range schema.Classes() {
 			if !c.IsA(base) {
 				continue
@@ -120,9 +120,11 @@ func (s *Sum) addends(schema *do.Schema, secret func(*do.Field) bool) (all []sql
 			case secret(a.Field):
 				return nil, fmt.Errorf("%s is secret", t)
 			}
-			all = append(all, a)
+			if stored = true; !slices.Contains(all, a) { // an heir may be named beside its ancestor
+				all = append(all, a)
+			}
 		}
-		if len(all) == before {
+		if !stored {
 			return nil, fmt.Errorf("%s has no field with the keyword db, and so no rows", t.Class)
 		}
 	}

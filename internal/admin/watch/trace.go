@@ -12,13 +12,15 @@ import (
 const (
 	// MaxTraces is how many traces a daemon runs at once.
 	MaxTraces = 16
+	// hastyPatience replaces Patience when a new trace needs room.
+	hastyPatience = 2 * time.Second
 	// A trace has room for so many messages and bytes between two polls. That also bounds the work of the States for it.
 	maxMessages = 1000
 	maxBytes    = 1 << 20
 )
 
 // ErrTraces is the error for one trace too many.
-var ErrTraces = errors.New("too many traces are running: end one, and try again in 10 s")
+var ErrTraces = errors.New("too many traces are running: end one, and try again")
 
 // trace collects the messages that match a filter.
 type trace struct {
@@ -69,13 +71,18 @@ func (ts *traces) active() []*trace {
 func (ts *traces) expire(now time.Time) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	list := slices.DeleteFunc(slices.Clone(ts.active()), func(t *trace) bool {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		return now.Sub(t.polled) >= Patience
-	})
+	list := polledSince(ts.active(), now.Add(-Patience))
 	ts.list.Store(&list)
 	return len(list) > 0
+}
+
+// polledSince returns a new list with the traces that were polled after a time.
+func polledSince(list []*trace, since time.Time) []*trace {
+	return slices.DeleteFunc(slices.Clone(list), func(t *trace) bool {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return !t.polled.After(since)
+	})
 }
 
 // find returns the trace with a name, and starts it if there is none.
@@ -85,6 +92,9 @@ func (ts *traces) find(name string, filter Filter, now time.Time) (t *trace, sta
 	list := ts.active()
 	if i := slices.IndexFunc(list, func(t *trace) bool { return t.name == name }); i >= 0 {
 		return list[i], false, nil
+	}
+	if len(list) >= MaxTraces { // somebody who tries one filter after another leaves traces behind
+		list = polledSince(list, now.Add(-hastyPatience))
 	}
 	if len(list) >= MaxTraces {
 		return nil, false, ErrTraces
