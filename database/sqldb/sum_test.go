@@ -32,10 +32,9 @@ func hoards(t *testing.T, address string) (*Backend, *do.Schema) {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Hoard{}))
 	require.NoError(t, r.Class(Crate{}))
-	s, err := r.Schema()
-	require.NoError(t, err)
+	s := r.Schema()
 	b := opened(t, address)
-	_, err = b.SetSchema(t.Context(), 0, s)
+	_, err := b.SetSchema(t.Context(), 0, s)
 	require.NoError(t, err)
 	return b, s
 }

@@ -52,7 +52,11 @@ type Purse struct {
 	Pin  int32 `do:"db,secret"`
 }
 
-type Vault struct{ Purse }
+type Vault struct {
+	do.Object
+	Purse
+	Locked bool `do:"ram"`
+}
 
 func TestASumHasTheHeirsOfItsClasses(t *testing.T) {
 	t.Parallel()
@@ -60,8 +64,7 @@ func TestASumHasTheHeirsOfItsClasses(t *testing.T) {
 	for _, class := range []any{Purse{}, Vault{}, Thing{}} {
 		require.NoError(t, r.Class(class))
 	}
-	schema, err := r.Schema()
-	require.NoError(t, err)
+	schema := r.Schema()
 	for text, want := range map[string]string{
 		"Purse.Gold": "Purse Vault", "Vault": "Vault", "Purse.Gold+Vault.Gold": "Purse Vault",
 		"Bag.Gold": "there is no class Bag", "Purse.Silver": "Purse has no field Silver", "Purse.Pin": "Purse.Pin is secret",

@@ -47,8 +47,7 @@ type bench struct {
 func newBench(t testing.TB, things int, cfg Config) *bench {
 	r := do.NewRegistry()
 	require.NoError(t, r.Class(Thing{}))
-	schema, err := r.Schema()
-	require.NoError(t, err)
+	schema := r.Schema()
 	director, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
 	b := &bench{t: t, class: schema.Class("Thing")}
