@@ -35,6 +35,6 @@
 //
 // testdata/ tells one story per file. state.go has the State and its switch; object.go how an object lies in memory;
 // place.go which objects are where. The State is composed of parts that own their fields: remotes.go, waits.go, moves.go, rows.go, requests.go,
-// dormant.go, bundle.go, calls.go, autodelete.go, coordinator.go and participant.go begin with what each part knows. Each other file has one concern. run.go is
+// dormant.go, bundle.go, calls.go, autodelete.go, coordinator.go and participant.go begin with what each part knows. observer.go is how operators look in. Each other file has one concern. run.go is
 // the goroutine around it.
 package stateserver

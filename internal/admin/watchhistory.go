@@ -20,6 +20,7 @@ func historySubject() Subject {
 		{"GET", "/history", api.RoleViewer, "Who changed what, newest first.", needsHistory((*Server).history)},
 		{"GET", "/history/objects/{id}", api.RoleViewer, "An object as it was at a time, and who had last set each field.", needsHistory((*Server).pastObject)},
 		{"GET", "/history/changes/{id}", api.RoleViewer, "What undoing a change would overwrite, and what else its handler changed.", needsHistory((*Server).previewUndo)},
+		{"POST", "/history/changes/{id}/undo", api.RoleDeveloper, "Put back the old value of a field, unless it has changed since the preview.", needsHistory((*Server).undo)},
 	}, Questions: []question{changesQuestion, authorsQuestion, pastQuestion, presentQuestion}}
 }
 

@@ -97,3 +97,33 @@ func (s *Server) previewUndo(r *Request) (any, error) {
 	}
 	return p, nil
 }
+
+func (s *Server) undo(r *Request) (any, error) {
+	var body api.Undo
+	if err := r.Decode(&body); err != nil {
+		return nil, err
+	}
+	u, err := r.undoable()
+	switch {
+	case err != nil:
+		return nil, err
+	case u.refusal != "":
+		return nil, Errorf(http.StatusUnprocessableEntity, "it cannot be undone: %s", u.refusal)
+	case body.Seen == "":
+		return nil, Errorf(http.StatusBadRequest, "seen is missing: take it from the preview")
+	case body.Seen != u.seen():
+		return nil, Errorf(http.StatusConflict, "conflict: %s has changed since the preview, so nothing was set: look at it again", u.Field)
+	}
+	one := func(value []byte) fields.Map {
+		if value == nil {
+			value = fields.AppendNil(nil)
+		}
+		return fields.MapOf(fields.Pair{Number: u.field.Number, Value: value})
+	}
+	// The State compares, too: the field may have changed since it was read a moment ago.
+	changed, err := r.SetFields("undo", u.Object, one(u.Before), one(u.current))
+	if err != nil {
+		return nil, err
+	}
+	return api.Undone{Object: u.Object.String(), Field: u.Field, Old: changed.Old[u.Field].Value, New: changed.New[u.Field].Value}, nil
+}
