@@ -309,7 +309,23 @@ func watchATrade(w *watched) {
 	require.Equal(t, map[string]string{"Name": `"Ann"`, "Gold": "93", "Bag": "[]"}, pastValues(now))
 	require.Equal(t, lost[0], *now.Fields[2].Set)
 	require.Nil(t, now.Fields[0].Set, "it has its name from the database")
-	// UNDO
+
+	// The sword is given back while Ann is logged out.
+	w.do(func(ctx context.Context) error { return w.repo.Unload(ctx, w.ann) })
+	undo := "/history/changes/" + lost[0].ID + "/undo"
+	status, text := w.ask("POST", undo, api.Undo{Seen: preview.Seen})
+	require.Equal(t, http.StatusOK, status, text)
+	status, text = w.ask("POST", undo, api.Undo{Seen: preview.Seen})
+	require.Equal(t, http.StatusConflict, status, text)
+	back := watchedGet[api.History](w, "/history?object=%s&limit=1", w.ann).Changes[0]
+	require.Equal(t, []string{"operator", "[]", `["sword"]`}, []string{back.By.Kind, string(back.Old), string(back.New)})
+	w.activate(w.ann)
+	w.do(func(context.Context) error {
+		if ann := ai.Find[TraderAI](w.repo, w.ann); !slices.Equal(ann.Bag, []string{"sword"}) || ann.Gold != 93 {
+			return fmt.Errorf("she has %v and %d gold", ann.Bag, ann.Gold)
+		}
+		return nil
+	})
 }
 
 func pastValues(o api.PastObject) map[string]string {

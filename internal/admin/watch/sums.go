@@ -182,9 +182,11 @@ func (s *Sums) Series() []Series {
 // Run counts until ctx ends. Counts take at most about 2 % of the time of one connection, however large the tables are.
 func (s *Sums) Run(ctx context.Context) {
 	var last map[string]api.SumPoint // nil: another daemon has counted last
-	for len(s.cfg.Sums) > 0 {
+	for begun := false; len(s.cfg.Sums) > 0; {
 		var took time.Duration
-		if s.cfg.Counts() {
+		if _, err := s.cfg.Schema(ctx); err != nil && !begun { // a new world has no classes until its game starts
+			s.pause()
+		} else if begun = true; s.cfg.Counts() {
 			if last == nil {
 				last = s.cfg.Last(ctx)
 			}

@@ -189,7 +189,7 @@ func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []s
 // serve starts a daemon and waits until it is ready. What a killed one has left behind would look like that; daemon.Prepare has removed it.
 func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) error {
 	args := []string{
-		"run", "--dev", "--data=" + cfg.Data, "--listen=" + cfg.Listen, "--bus=" + cfg.Bus, "--admin=" + cfg.Admin,
+		"run", "--dev", "--data=" + cfg.Data, "--listen=" + cfg.Listen, "--bus=" + cfg.Bus, "--admin=" + cfg.Admin, "--sums=" + cfg.Sums,
 		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--shards=", cfg.Shards), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
 	}
 	if cfg.DB != "" {
