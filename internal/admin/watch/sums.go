@@ -184,9 +184,11 @@ func (s *Sums) Run(ctx context.Context) {
 	var last map[string]api.SumPoint // nil: another daemon has counted last
 	for begun := false; len(s.cfg.Sums) > 0; {
 		var took time.Duration
-		if _, err := s.cfg.Schema(ctx); err != nil && !begun { // a new world has no classes until its game starts
-			s.pause()
-		} else if begun = true; s.cfg.Counts() {
+		if !begun { // a new world has no classes until its game starts, which is no error
+			_, err := s.cfg.Schema(ctx)
+			begun = err == nil
+		}
+		if begun && s.cfg.Counts() {
 			if last == nil {
 				last = s.cfg.Last(ctx)
 			}
