@@ -60,7 +60,10 @@ func TestSum(t *testing.T) {
 		raw(t, address, `UPDATE "Hoard" SET "Gold" = NULL, "Items" = NULL WHERE "Weight" IS NULL`) // as in a row that is older than these fields
 		of := func(field, key string) Addend { return Addend{hoard, hoard.FieldByName(field), key} }
 		sums, err := b.Sum(t.Context(), []Addend{
-			of("Gold", ""), {Class: crate, Field: crate.FieldByName("Gold")}, {Class: hoard}, {Class: crate},
+			of("Gold", ""),
+			{Class: crate, Field: crate.FieldByName("Gold")},
+			{Class: hoard},
+			{Class: crate},
 			of("Large", ""), of("Weight", ""), of("Items", "sword"), of("Items", "a'b.c"), of("Items", "shield"),
 		})
 		require.NoError(t, err)

@@ -230,7 +230,7 @@ func (s *Sums) Count(ctx context.Context, last map[string]api.SumPoint) (took ti
 		p := api.SumPoint{Time: began, Value: value, Jump: known && sum.jumps(before.Value, value)}
 		if last[sum.Name] = p; p.Jump {
 			s.cfg.Log.Error("a sum has jumped: look for the cause with otpd history", "sum", sum.Name,
-				"from", number(before.Value), "to", number(value), "within", p.Time.Sub(before.Time).Round(time.Millisecond))
+				"from", number(before.Value), "to", number(value), "within", p.Time.Sub(before.Time).Round(time.Millisecond).String())
 		}
 		s.add(i, p)
 	}
