@@ -325,6 +325,9 @@ func (l *Log) Idle() bool {
 	return len(l.out.Messages) == 0 && (len(l.readers) == 0 || l.acked() == l.number && l.state.changed.left() == 0)
 }
 
+// Held returns the number of outputs that are not sent yet.
+func (l *Log) Held() int { return len(l.out.Messages) }
+
 // Full reports whether so much is held that the State should get no more inputs for now.
 func (l *Log) Full() bool {
 	return len(l.readers) > 0 && (len(l.out.Messages) > maxHeld || l.bytes+len(l.outputs) > maxHeldBytes)

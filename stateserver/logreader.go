@@ -46,8 +46,12 @@ const (
 	maxOutputBytes = 256 << 20
 )
 
-// promotionJump is what a promotion adds to the numbers of a shard's outputs: more than the old owner can send after its last record.
-const promotionJump = 1 << 32
+// What a promotion adds to the numbers of a shard's outputs, and to its contexts: more than the old owner can use after its last record.
+// If that is still alive it gets the answers, too.
+const (
+	numberJump  = 1 << 32
+	contextJump = 1 << 20
+)
 
 // Errors of a standby.
 var (
@@ -199,8 +203,8 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 		p.Inputs = append(p.Inputs, in.Message)
 	}
 	s := r.state
-	s.cfg.Epoch, s.now = epoch, r.now
-	p.Log = &Log{state: s, heard: r.heard, stamp: wire.Stamp{Sender: s.sender(), Number: r.sent + promotionJump}}
+	s.cfg.Epoch, s.now, s.contexts = epoch, r.now, s.contexts+contextJump
+	p.Log = &Log{state: s, heard: r.heard, stamp: wire.Stamp{Sender: s.sender(), Number: r.sent + numberJump}}
 	p.Resign = wire.Message{To: []do.Channel{director}, From: s.self, Body: &wire.RemoveChannels{Channels: r.channels()}}
 	*r = LogReader{}
 	return p, nil

@@ -91,7 +91,7 @@ func (s *State) announceLoose(out *wire.Outbox) {
 		}
 		var pairs []fields.Pair
 		for slot, f := range o.class.stored {
-			if v := o.value(slot); v != nil && f.Keywords.Has(fields.Latest) {
+			if v := o.value(slot); v != nil && f.Keywords.Has(fields.Latest) && !f.Keywords.Has(fields.Predicted) { // only an AI sets those
 				pairs = append(pairs, fields.Pair{Number: f.Number, Value: slices.Clone(v)})
 			}
 		}

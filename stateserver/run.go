@@ -259,7 +259,7 @@ func (s *Server) stepAll(inputs []wire.Message) {
 			continue
 		}
 		s.step(inputs[i])
-		if len(s.log.out.Messages) >= s.unrouted+routeAt {
+		if s.log.Held() >= s.unrouted+routeAt {
 			s.route()
 		}
 	}
@@ -306,7 +306,7 @@ func (s *Server) route() {
 		s.participant.Route(outputs)
 		s.log.Advance()
 	}
-	s.unrouted = len(s.log.out.Messages)
+	s.unrouted = s.log.Held()
 	c := s.state.Counters()
 	s.counters.Store(&c)
 	s.metrics.store(&c)

@@ -54,10 +54,11 @@ type Counters struct {
 	Moved                int `count:"States that moved"`
 	MovedBesides         int `count:"moves at the same time"`      // that began while another one was under way
 	Kept                 int `count:"messages kept during a move"` // at their senders
-	GiversDied           int `count:"givers that died,rare"`       // while their State was moving away
-	TakersFailed         int `count:"takers that failed"`          // before they had the State
-	TakersSlow           int `count:"slow takers"`
-	TakersDied           int `count:"takers that died,rare"` // with what they had just taken
+	Resumed              int `count:"owners that resumed"`         // instead of moving
+	FailedOver           int `count:"failovers"`
+	StandbysDied         int `count:"standbys that died"`
+	InputsKept           int `count:"inputs that promoted standbys had kept"`
+	SentAgain            int `count:"outputs that they sent again"`
 	ClockJumps           int `count:"clock jumps"`
 	Redials              int `count:"sessions dialled again"` // sessions of a client after its first
 	LinesBroken          int `count:"connections that broke"`

@@ -61,7 +61,7 @@ func (h *handover) move(drained bool) {
 	}
 	h.trouble(next)
 	began := w.now
-	t := w.net.departFrom(h.old.participant, nil, channels)
+	t := w.net.departFrom(h.old.participant, channels)
 	h.when(func() bool { return w.net.departed(t) }, func() {
 		h.trouble(next)
 		for _, c := range channels {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	core "github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
@@ -21,12 +22,16 @@ type participant struct {
 	receive func(m wire.Message)
 	links   []*link // to the others, by their index
 	far     bool    // on a node of its own
-	moved   bool    // it was handing its partitions over when it died
 	skew    int64   // how far its clock is ahead, in nanoseconds
 	late    int64   // end of the last cut of its links
 	latest  int64   // the latest time that it was told, since its time never goes back
 
 	hosts map[do.Channel]do.ID // the newest host that it has heard of, by the first channel of the shard
+
+	sent     uint64 // the number of its last message
+	repeats  core.Repeats
+	standsBy bool     // it is a standby, which the oracles do not see
+	history  *history // of the shard that it owns
 }
 
 // link carries messages from one participant to another, in order.
@@ -117,18 +122,37 @@ func (n *network) send(from *participant, m wire.Message) {
 		n.w.problem("%s sent a message to nobody: %v", from.name, m)
 		return
 	}
-	n.w.ledger.sent(m)
+	fresh := true // else the last owner of a shard has sent it, and the oracles have seen it
+	if _, shard := m.Stamp.Shard(); shard && from.history != nil {
+		fresh = m.Stamp.Number > from.history.sent
+		from.history.sent = max(from.history.sent, m.Stamp.Number)
+	} else {
+		n.stamp(from, &m)
+	}
+	if fresh {
+		n.w.ledger.sent(m)
+	}
 	n.buf = wire.AppendMessage(n.buf[:0], &m)
 	encoded := bytes.Clone(n.buf)
 	n.w.hash.Write(encoded)
 	found := slices.Clone(n.memberships(m, from))
-	n.w.observeSent(from, m)
-	n.w.asks.tellsMood(m, found)
+	if fresh {
+		n.w.observeSent(from, m)
+		n.w.asks.tellsMood(m, found)
+	}
 	if answer, ok := messagedirector.Nobody(&m); ok && len(found) == 0 { // the sender's own director answers at once
 		n.w.at(n.w.now, func() { n.arrive(from, from, answer, nil) })
 	}
 	for _, to := range found {
 		n.pass(from, to, waiting{from: from, message: m, encoded: encoded})
+	}
+}
+
+// stamp numbers a message as a director does in a cluster.
+func (n *network) stamp(from *participant, m *wire.Message) {
+	if !n.w.single {
+		from.sent++
+		m.Stamp = wire.Stamp{Sender: uint64(from.index) + 1, Number: from.sent}
 	}
 }
 
@@ -184,8 +208,23 @@ func (n *network) sync(p *participant) (arrived func() bool) {
 	}
 }
 
+// barrier is sync, and also waits for everything that the others have sent to the participant before they answer.
+func (n *network) barrier(p *participant) (passed func() bool) {
+	behind := map[*participant]bool{}
+	for _, q := range n.all {
+		if q != p && (!q.gone || len(n.link(q, p).queue) > 0) {
+			behind[q] = true
+			n.book(n.link(p, q), n.w.now, func() { n.book(n.link(q, p), n.w.now, func() { delete(behind, q) }) })
+		}
+	}
+	return func() bool {
+		maps.DeleteFunc(behind, func(q *participant, _ bool) bool { return q.gone && len(n.link(q, p).queue) == 0 })
+		return len(behind) == 0
+	}
+}
+
 func (n *network) arrive(from, to *participant, m wire.Message, encoded []byte) {
-	if to.gone {
+	if to.gone || to.repeats.Drops(m.Stamp) {
 		return
 	}
 	if encoded != nil {
@@ -200,10 +239,14 @@ func (n *network) arrive(from, to *participant, m wire.Message, encoded []byte) 
 			n.w.problem("a message from %s was changed after it was sent: %v", from.name, m)
 		}
 	}
-	n.w.steps++
-	n.w.stamp(to.index)
-	n.w.record("", from.name, to.name, m)
-	n.w.ledger.arrived(to, m)
+	if !to.standsBy {
+		n.w.steps++
+		n.w.stamp(to.index)
+		n.w.record("", from.name, to.name, m)
+	}
+	if !to.standsBy && to.history == nil { // see stepShard
+		n.w.ledger.arrived(to, m)
+	}
 	to.receive(m)
 }
 
@@ -248,11 +291,6 @@ func (n *network) takeOut(p *participant) {
 	var silent messagedirector.Delta
 	silent, p.will = n.table.Leave(p.member)
 	n.lost[p].Dead, n.lost[p].Alone = true, messagedirector.Services(silent.Remove)
-	for _, t := range n.transits {
-		if t.old == p && len(t.sessions) == 0 {
-			n.lost[p].Alone, p.moved = append(n.lost[p].Alone, t.self), true
-		}
-	}
 	p.gone = true
 }
 
@@ -261,6 +299,7 @@ func (n *network) runWill(p *participant) {
 	will := p.will
 	p.will = nil
 	for _, m := range will {
+		n.stamp(p, &m)
 		n.w.ledger.sent(m)
 		n.w.departed.observe(n.w.now, m)
 		encoded := bytes.Clone(wire.AppendMessage(nil, &m))
@@ -295,18 +334,13 @@ func (n *network) arrived(p *participant) int64 {
 	return at
 }
 
-// came announces a new participant that hosts objects. Messages to its predecessor are lost. If that one was giving them away, a director
-// only knows so once it has heard of its death.
-func (n *network) came(p, before *participant) {
+// came announces a new participant that hosts objects. Messages to its predecessor are lost.
+func (n *network) came(p *participant) {
 	for _, q := range n.all {
 		if q == p || q.gone {
 			continue
 		}
-		l := n.link(p, q)
-		if before.moved {
-			l.last = max(l.last, n.link(before, q).last)
-		}
-		n.tell(l, q, linkLost(p, n.table.Hosts(p.member)))
+		n.tell(n.link(p, q), q, linkLost(p, n.table.Hosts(p.member)))
 	}
 }
 

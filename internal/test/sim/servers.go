@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -36,12 +35,14 @@ type servers struct {
 type shard struct {
 	*participant
 	place int
+	epoch uint32
 	state *stateserver.State
-	out   wire.Outbox
-	moves bool // to another node
+	log   *stateserver.Log
 
-	schema  *do.Schema // as it knows it
-	version uint32
+	standby *standby
+	moves   bool           // to its standby
+	paused  bool           // for that
+	inbox   []wire.Message // what comes meanwhile
 }
 
 // databaseRole is the database with its shell.
@@ -184,64 +185,55 @@ func (sv *servers) buildShard(i int) error {
 	if err != nil {
 		return err
 	}
-	_, err = sv.startShard(i, i > 0, epoch, nil, do.ID{}, nil)
-	return err
-}
-
-// startShard makes a State that goes on with what another one has left, if there is something. Then it has the name of that one.
-func (sv *servers) startShard(i int, far bool, epoch uint32, schema *do.Schema, old do.ID, left []*wire.Replica) (*shard, error) {
-	w := sv.w
 	id := sv.newID()
-	name := w.name(id, fmt.Sprint("state", i+1, "."))
-	if !old.IsZero() {
-		id = old
-	}
-	state, err := newState(id, sv.shards[i], epoch, schema)
+	state, err := stateserver.New(configOf(id, parts, epoch))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s := &shard{place: i, state: state, schema: schema}
-	s.participant = w.net.join(name, far, func(m wire.Message) { sv.stepShard(s, m) })
-	sv.states[i] = s
-	state.Start(&s.out)
-	_ = state.Step(w.tickOf(s.participant), &s.out)
-	for _, part := range left {
-		err = errors.Join(err, state.Step(wire.Message{To: []do.Channel{state.Channel()}, Body: part}, &s.out))
-	}
-	w.net.route(s.participant, s.out.Messages)
-	s.out.Reset()
-	w.net.hosts(s.participant)
-	return s, err
+	w := sv.w
+	s := &shard{place: i, epoch: epoch, state: state, log: stateserver.NewLog(state)}
+	s.participant = w.net.join(w.name(id, fmt.Sprint("state", i+1, ".")), i > 0, func(m wire.Message) { sv.stepShard(s, m) })
+	s.history, sv.states[i] = &history{arrived: map[uint64]uint64{}}, s
+	s.log.Start()
+	_ = s.log.Step(w.tickOf(s.participant))
+	sv.flushShard(s)
+	return nil
 }
 
-func newState(id do.ID, partitions []do.Partition, epoch uint32, schema *do.Schema) (*stateserver.State, error) {
-	return stateserver.New(stateserver.Config{
-		Instance: id, Partitions: partitions, Epoch: epoch, Schema: schema,
-		AnswerTimeout: 2 * time.Second, CallTimeout: 2 * time.Second, LastWord: 2 * time.Second,
-	})
+func configOf(id do.ID, partitions []do.Partition, epoch uint32) stateserver.Config {
+	return stateserver.Config{
+		Instance: id, Partitions: partitions, Epoch: epoch, AnswerTimeout: 2 * time.Second, CallTimeout: 2 * time.Second, LastWord: 2 * time.Second,
+	}
 }
 
 // stepShard passes one message to a State. It checks, for a sample of them, that a refused message changes nothing.
 func (sv *servers) stepShard(s *shard, m wire.Message) {
 	w := sv.w
+	if s.paused {
+		s.inbox = append(s.inbox, m)
+		return
+	}
+	if s.log.Repeated(&m) {
+		return
+	}
+	// The answer to a lone set of latest fields does not wait for its record, so there may be two.
+	if set, ok := m.Body.(*wire.SetFields); m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || ok && set.Latest {
+		s.history.arrived[m.Stamp.Sender] = max(m.Stamp.Number, s.history.arrived[m.Stamp.Sender])
+		w.ledger.arrived(s.participant, m)
+	}
 	var before [32]byte
 	watched := w.rand.IntN(16) == 0
 	if watched {
 		before = digestOf(s.state)
 	}
-	if b, ok := m.Body.(*wire.SchemaRecord); ok && b.Version > s.version {
-		s.version = b.Version
-		s.schema, _ = do.ParseSchema(b.Text)
-	}
-	err := s.state.Step(m, &s.out)
+	err := s.log.Step(m)
 	if err != nil {
 		w.count.Refused++
 		if watched && before != digestOf(s.state) {
 			w.problem("%s changed by a message that it refused: %v: %v", s.name, m, err)
 		}
 	}
-	w.net.route(s.participant, s.out.Messages)
-	s.out.Reset()
+	sv.flushShard(s)
 }
 
 func (sv *servers) buildAgent(i int) error {
@@ -278,13 +270,14 @@ func (sv *servers) tick() {
 		if s.gone {
 			continue
 		}
-		tick, next := w.tickOf(s.participant), s.state.Next()
-		_ = s.state.Step(tick, &s.out)
-		if len(s.out.Messages) > 0 && (next == 0 || next > s.latest) {
-			w.problem("%s: a tick does what Next did not announce (%d): %v", s.name, next-w.now, s.out.Messages[0])
+		if !s.paused {
+			tick, next, held := w.tickOf(s.participant), s.state.Next(), s.log.Held()
+			if _ = s.log.Step(tick); s.log.Held() > held && (next == 0 || next > s.latest) {
+				w.problem("%s: a tick does what Next did not announce (%d)", s.name, next-w.now)
+			}
 		}
-		w.net.route(s.participant, s.out.Messages)
-		s.out.Reset()
+		sv.protect(s)
+		sv.flushShard(s)
 	}
 	if !sv.db.gone {
 		_ = sv.db.state.Step(w.tickOf(sv.db.participant), &sv.db.out)
@@ -359,6 +352,13 @@ func (sv *servers) killMachine() {
 
 func (sv *servers) loseState(i int) {
 	w, s := sv.w, sv.states[i]
+	if s.protected() && w.chance(40) {
+		sv.failOver(s)
+		return
+	}
+	if s.standby != nil {
+		w.net.retire(s.standby.participant)
+	}
 	w.count.StatesDied++
 	w.diaries.noteUnwritten(s)
 	w.net.kill(s.participant)
@@ -375,7 +375,7 @@ func (sv *servers) loseState(i int) {
 			return
 		}
 		sv.statesLost = w.now
-		w.net.came(sv.states[i].participant, s.participant)
+		w.net.came(sv.states[i].participant)
 	})
 }
 

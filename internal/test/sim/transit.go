@@ -7,13 +7,12 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// transit stands in the routing table for the host of partitions or sessions that move. The old host still gets what was sent before its
+// transit stands in the routing table for the host of sessions that move. The old host still gets what was sent before its
 // sender heard that it leaves. Everything after that waits at the sender for the next host.
 type transit struct {
 	*participant
 	old      *participant
-	sessions []do.Channel          // none: partitions move
-	self     do.Channel            // of the State that has them
+	sessions []do.Channel
 	left     map[*participant]bool // these have heard that the old host leaves
 	answered map[*participant]bool // everything that they had sent before has arrived there
 	kept     []waiting
@@ -27,22 +26,12 @@ type waiting struct {
 	will    bool // the post-remove of a dead participant, which others keep
 }
 
-// depart begins to keep what is sent to the objects that a participant hosts, and to its channel.
-func (n *network) depart(old *participant, self do.Channel) *transit {
-	t := n.departFrom(old, n.table.Hosts(old.member), []do.Channel{do.Control(do.RoleStateServer), self})
-	t.self = self
-	return t
-}
-
-// departFrom begins to keep what is sent to some ranges and channels of a participant.
-func (n *network) departFrom(old *participant, hosts []do.Range, channels []do.Channel) *transit {
-	t := &transit{participant: n.join("moving", true, nil), old: old, left: map[*participant]bool{}, answered: map[*participant]bool{}}
+// departFrom begins to keep what is sent to some channels of a participant.
+func (n *network) departFrom(old *participant, channels []do.Channel) *transit {
+	t := &transit{participant: n.join("moving", true, nil), old: old, sessions: channels, left: map[*participant]bool{}, answered: map[*participant]bool{}}
 	t.gone = true // nobody talks to it
-	if len(hosts) == 0 {
-		t.sessions = channels
-	}
-	n.subscribe(old, &wire.RemoveRanges{Ranges: hosts}, &wire.RemoveChannels{Channels: channels})
-	n.subscribe(t.participant, &wire.AddRanges{Ranges: hosts}, &wire.AddChannels{Channels: channels})
+	n.subscribe(old, &wire.RemoveChannels{Channels: channels})
+	n.subscribe(t.participant, &wire.AddChannels{Channels: channels})
 	n.transits = append(n.transits, t)
 	for _, q := range n.all {
 		if q == old || q.gone {
@@ -84,31 +73,29 @@ func (n *network) pass(from, to *participant, w waiting) {
 		return
 	}
 	n.w.count.Kept++
+	w.message.Stamp = wire.Stamp{} // later messages of its sender overtake it
+	w.encoded = wire.AppendMessage(nil, &w.message)
 	t.kept = append(t.kept, w)
 }
 
 // here reports whether a participant has what moves.
 func (n *network) here(t *transit, p *participant) bool {
-	if len(t.sessions) > 0 {
-		return slices.ContainsFunc(t.sessions, func(c do.Channel) bool {
-			return c.Kind == do.KindSession && slices.Contains(n.table.Lookup([]do.Channel{c}, nil), p.member)
-		})
-	}
-	return slices.Equal(n.table.Hosts(t.member), n.table.Hosts(p.member))
+	return slices.ContainsFunc(t.sessions, func(c do.Channel) bool {
+		return c.Kind == do.KindSession && slices.Contains(n.table.Lookup([]do.Channel{c}, nil), p.member)
+	})
 }
 
 // strand forgets the sessions of a dead participant that were on their way, and what was kept for them.
 func (n *network) strand(p *participant) {
 	n.transits = slices.DeleteFunc(n.transits, func(t *transit) bool {
-		strands := t.old == p && len(t.sessions) > 0
-		if strands {
+		if t.old == p {
 			n.table.Leave(t.member)
 		}
-		return strands
+		return t.old == p
 	})
 }
 
-// hosts gives a new host of partitions or sessions what was kept for them. Each sender hears of it at another time, and sends everything
+// hosts gives a new host of sessions what was kept for them. Each sender hears of it at another time, and sends everything
 // newer behind that.
 func (n *network) hosts(p *participant) {
 	n.transits = slices.DeleteFunc(n.transits, func(t *transit) bool {
@@ -125,33 +112,13 @@ func (n *network) hosts(p *participant) {
 		}
 		for _, k := range t.kept {
 			lost := n.lost[k.from]
-			dead := lost != nil && (k.from.far || k.from.moved || len(lost.Hosts) > 0) && !k.will // and what it kept, too; who ends in order waits
-			if !dead && (k.from != p || len(t.sessions) > 0) && slices.Contains(n.table.Receivers(&k.message, nil), p.member) {
-				if slices.Contains(k.message.To, do.Control(do.RoleStateServer)) { // the others have it
-					k.message.To = []do.Channel{do.PartitionChannel(n.table.Hosts(p.member)[0].Lo.ID.Partition())}
-					k.encoded = wire.AppendMessage(nil, &k.message)
-				}
+			dead := lost != nil && (k.from.far || len(lost.Hosts) > 0) && !k.will // and what it kept, too; who ends in order waits
+			if !dead && slices.Contains(n.table.Receivers(&k.message, nil), p.member) {
 				n.carry(k.from, p, k.message, k.encoded)
 			}
 		}
 		return true
 	})
-}
-
-// takeBack returns what a participant has sent to others that are on their way, and they do not get it.
-func (n *network) takeBack(p *participant) (all []wire.Message) {
-	for _, t := range n.transits {
-		t.kept = slices.DeleteFunc(t.kept, func(k waiting) bool {
-			if k.from != p {
-				return false
-			}
-			n.w.ledger.answers(k.message, 1)
-			k.message.To = n.table.Served(t.member, k.message.To)
-			all = append(all, k.message)
-			return true
-		})
-	}
-	return all
 }
 
 // keepsWillOf reports whether something that is on the move has yet to get the will of a participant.
