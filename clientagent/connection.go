@@ -39,6 +39,8 @@ type connection struct {
 	carrier
 	returning
 
+	bytesIn, bytesOut uint64 // since the session came to this agent
+
 	heard    int64  // when the client last sent anything
 	flushed  int64  // when it was last flushed
 	progress int64  // when pending last decreased or was 0
@@ -200,6 +202,7 @@ func (c *connection) flush(deliver func(*Out)) {
 	c.flushed = c.output.now
 	c.keep()
 	n := len(o.Stream) + len(o.Datagrams)
+	c.bytesOut += uint64(n)
 	c.output.stats.BytesOut += uint64(n)
 	c.output.stats.DatagramsOut += uint64(len(o.Ends))
 	if deliver(o); o.Written {
@@ -298,6 +301,7 @@ func (c *connection) behind() bool { return c.pending > c.output.cfg.Behind }
 func (c *connection) hear(n int) {
 	cfg, now := &c.output.cfg, c.output.now
 	c.heard = now
+	c.bytesIn += uint64(n)
 	if !c.bytes.take(float64(n), float64(cfg.Bytes), float64(2*cfg.Bytes), now) {
 		c.session.eject(wire.ReasonRate, fmt.Sprintf("more than %d bytes a second", cfg.Bytes))
 	}

@@ -45,6 +45,8 @@
 // Private parents and objects that only AIs move are in private.go. A session also sees the objects that watch fields of its own objects
 // name, wherever they are: see watch.go.
 //
+// sessioninfo.go and sight.go tell operators who is online and what each session sees, and explain.go why.
+//
 // # Calls
 //
 // A client's call gets exactly one reply. If nobody else answers, the agent does so a second after the deadline. A call with

@@ -72,6 +72,7 @@ func (in *interests) clientAddInterest(t *session, f *wire.ClientAddInterest) {
 		v.code, v.text = in.refuseInterest(t, f.Handle, f.Parent, f.Zones)
 	}
 	if !v.ok() {
+		t.loseInterest(f.Handle, f.Parent, "refused", v.text)
 		op.answer(f.Handle, v.code, v.text)
 		return
 	}
@@ -295,6 +296,7 @@ func (in *interests) closeBelow(parent do.ID) {
 
 // closeHandle closes an interest that the client has not closed itself, and tells the client.
 func (in *interests) closeHandle(t *session, h *handle, reason wire.LeaveReason, text string) {
+	t.loseInterest(h.number, h.parent, "closed", text)
 	if h.op != nil {
 		h.op.finish(wire.CodeClosed, text)
 	}

@@ -14,6 +14,7 @@ type session struct {
 
 	id      do.ID
 	number  uint64 // number of sessions that were opened before
+	began   int64  // when it came to this agent
 	at      int    // index in sessions.order
 	named   uint64 // the last message that was addressed to it; see sessions.naming
 	channel do.Channel
@@ -60,6 +61,8 @@ type session struct {
 	autos   map[do.ID]uint16     // interests in auto zones, by object (rule 163)
 	permits map[do.ID]permission // by parent
 	waiting waitingInput
+
+	lostInterest *lostInterest // for Explain; may be nil
 
 	watchList *watchList // nil if it never owned an object with watch fields
 
@@ -109,7 +112,7 @@ func (s *State) newSession(id do.ID) *session {
 		grants:     map[do.ID]grant{},
 		watches:    map[do.Location]*placeWatch{},
 	}
-	t.conn.session, t.conn.output = t, &s.output
+	t.began, t.conn.session, t.conn.output = s.now, t, &s.output
 	s.sessions.byID[t.id] = t
 	t.at = len(s.sessions.order)
 	s.sessions.order = append(s.sessions.order, t)
@@ -155,6 +158,7 @@ func (s *State) end(t *session) {
 	}
 	t.conn.close(&t.closing)
 	s.sessions.rememberReason(t)
+	s.sessions.ends.add(t)
 	s.forget(t)
 	t.abandonOwnerCalls("the owner's session ended")
 	s.deletions.deleteAll(t)

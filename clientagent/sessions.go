@@ -14,6 +14,7 @@ type sessions struct {
 	byID     map[do.ID]*session
 	returned map[do.ID]*session        // sessions whose clients came back, by their present connections
 	unheard  []unheard                 // by time
+	ends     ends                      // for operators
 	order    []*session                // in any order; each session knows its index
 	welcomed int                       // how many of them have said Hello
 	channels map[do.Channel][]*session // sessions that listen to a channel: that of their account, or one to which the cluster makes them listen

@@ -28,6 +28,7 @@ type stage struct {
 	out     scenario.Transcript
 	agent   *relay
 	agents  map[string]*relay // all that were there, by name
+	states  []*stateserver.State
 	clients map[string]*testClient
 	order   []*testClient
 	now     time.Duration
@@ -275,6 +276,8 @@ func (s *stage) do(cmd *scenario.Command) error {
 	case "at": // at agent1: clients go there from now on
 		s.agent = s.agents[cmd.Word(0)]
 		return nil
+	case "why":
+		return s.why(cmd)
 	case "stats":
 		return s.stats(cmd)
 	}
@@ -319,6 +322,7 @@ func (s *stage) state(cmd *scenario.Command) error {
 	}
 	st, err := stateserver.New(cfg)
 	if err == nil {
+		s.states = append(s.states, st)
 		s.net.Add(name, st, st.Start)
 	}
 	return err

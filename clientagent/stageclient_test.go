@@ -153,6 +153,10 @@ func (s *stage) hello(c *testClient, cmd *scenario.Command) error {
 		h.Schema = make([]byte, 32)
 	case "short":
 		h.Schema = []byte{1}
+	case "":
+	default: // a file
+		sum := readSchema(s.t, "testdata/"+v).Fingerprint()
+		h.Schema = sum[:]
 	}
 	s.give(&wire.SessionFrames{Session: c.id, Bytes: wire.AppendFrame(nil, h)})
 	return nil
