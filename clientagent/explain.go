@@ -322,7 +322,7 @@ func whyWithheld(f FieldSight, r fields.Relation) string {
 	case words.ToldTo(r &^ fields.Outside):
 		return "it is party, and the session owns no object in this one's party"
 	case words.ToldTo(r&^fields.Outside | fields.Views):
-		return "the object is not in view, and it is not ownrecv"
+		return "it is not ownrecv, and the owner does not have the object in view"
 	case words.ToldTo(r | fields.Owns):
 		return "it is ownrecv, and the session is not the owner"
 	case f.First:

@@ -139,7 +139,7 @@ func (p *sightPlay) act() {
 	case 9:
 		parent, zone, _ := strings.Cut(p.location(playParents[:4]), "/")
 		p.do(`set %s from=ai1 context=0 Doors=[{Name:"door" From:1 To:{Parent:%s Zone:%s} See:%t}]`,
-			pickOne(p, playObjects[:2]), p.s.world.ID(parent), zone, p.r.IntN(2) == 0)
+			pickOne(p, playObjects[:2]), strings.TrimPrefix(p.s.world.ID(parent).String(), "#"), zone, p.r.IntN(2) == 0)
 	case 10:
 		p.do("set %s from=ai1 context=0 Friends=[%s]", avatar, p.s.world.ID(pickOne(p, playObjects)))
 	case 11: // subscriptions take their time, or are done
