@@ -29,7 +29,7 @@ type Account struct {
 	Name    string    `do:"required,db,unique,max=24"` // in lower case, if that is a to z, 0 to 9, - and _; else a key made of it
 	Hash    string    `do:"required,db,max=255"`       // of the password, in PHC form; empty: no password
 	Created time.Time `do:"required,db"`
-	Roles   []string  `do:"db,max=32"` // see RoleModerator; a game may add its own
+	Roles   []string  `do:"db,max=32"` // see RoleModerator; a game may add its own. One more entry has the end and reason of a ban
 
 	Holder  do.ID         `do:"db"`         // the session that is logged in, zero for none
 	Tokens  []StoredToken `do:"db,max=32"`  // for Resume, oldest first
@@ -47,7 +47,7 @@ type StoredToken struct {
 const (
 	RoleModerator = "moderator" // may kick players
 	RoleAdmin     = "admin"     // may give and take roles, and kick anybody
-	RoleBanned    = "banned"    // cannot log in; an existing session must be kicked
+	RoleBanned    = "banned"    // cannot log in; Ban gives it, and also ends the sessions
 )
 
 // Auth logs sessions in to accounts. Passwords are never stored, sent back or logged.
@@ -91,6 +91,39 @@ type Auth struct {
 	// Guest logs in without a name or a password. With a valid token it logs in to that token's account, and with any other
 	// secret, such as "", it makes a new guest account. The client keeps the token of the answer for its next login.
 	Guest do.Call[Resumption, GuestLogin] `do:"clsend,rate=5"`
+
+	// Notice is a message from an operator to one player or to all: see otpd say.
+	Notice do.Event[string] `do:"broadcast,max=1000"`
+	// Ban keeps an account from logging in, and ends its sessions with reason 154. The player is told why, and until when. It replaces an
+	// earlier ban. Moderators may call it, and processes of the cluster.
+	Ban do.Call[BanRequest, Identity] `do:"clsend,rate=5"`
+	// Unban lifts the ban of the account with that name, if it has one.
+	Unban do.Call[string, Identity] `do:"clsend,rate=5,max=255"`
+
+	// The remaining calls are only for processes of the cluster.
+
+	// CreateAccount makes an account without logging in.
+	CreateAccount do.Call[NewAccount, Identity] `do:"ai"`
+	// SetPassword replaces an account's password without asking for the old one. It ends the account's tokens and sessions.
+	SetPassword do.Call[Login, Identity] `do:"ai"`
+	// Belongings returns the stored objects that DeleteAccount would delete with the account of that id.
+	Belongings do.Call[do.ID, []do.ID] `do:"ai"`
+	// DeleteAccount ends the sessions of the account with that id, and deletes its belongings and then the account. If it fails halfway,
+	// the account is banned, and the call can be repeated.
+	DeleteAccount do.Call[do.ID, Identity] `do:"ai,timeout=1m"`
+}
+
+// BanRequest bans an account.
+type BanRequest struct {
+	Name   string        `do:"max=255"`
+	Reason string        `do:"max=200"` // shown to the player
+	For    time.Duration // 0: forever
+}
+
+// NewAccount is the argument of CreateAccount.
+type NewAccount struct {
+	Login Login
+	Roles []string `do:"maxlen=16,pattern='[a-z][a-z0-9_-]{0,31}'"`
 }
 
 // GuestLogin is the answer of Guest.

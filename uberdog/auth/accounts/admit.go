@@ -70,7 +70,7 @@ func (s *service) checkBanned(a *account) error {
 		return nil
 	}
 	s.counts.denied.Add(1)
-	return refused(wire.CodeDenied, "this account is banned")
+	return refused(wire.CodeDenied, a.ban.Message())
 }
 
 // admitAnother binds the session beside others of the account. Then it reads the account again: a ban that came before the

@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -24,7 +25,7 @@ func (s *accountRows) byName(ctx context.Context, name string) (*account, error)
 	if len(found) == 0 {
 		return nil, &wire.Error{Code: wire.CodeNoObject}
 	}
-	return accountOf(found[0]), nil
+	return s.accountOf(found[0]), nil
 }
 
 func (s *accountRows) byID(ctx context.Context, id do.ID) (*account, error) {
@@ -32,13 +33,14 @@ func (s *accountRows) byID(ctx context.Context, id do.ID) (*account, error) {
 	if err != nil {
 		return nil, err
 	}
-	return accountOf(row), nil
+	return s.accountOf(row), nil
 }
 
-func accountOf(row ai.Row[auth.Account]) *account {
+func (s *accountRows) accountOf(row ai.Row[auth.Account]) *account {
 	o := row.Object
+	roles, ban := accountrow.ReadRoles(o.Roles, s.r.Now())
 	return &account{
-		id: row.ID, row: row.Version, name: o.Name, hash: o.Hash, created: o.Created, roles: o.Roles,
+		id: row.ID, row: row.Version, name: o.Name, hash: o.Hash, created: o.Created, roles: roles, ban: ban,
 		holder: o.Holder, tokens: o.Tokens, label: o.Outside,
 	}
 }
@@ -59,7 +61,7 @@ func (s *accountRows) create(ctx context.Context, a *account) error {
 // objectOf is the account with every field that is ever emptied said, so that Store writes it.
 func objectOf(a *account) *auth.Account {
 	o := do.New[auth.Account]()
-	o.Name, o.Hash, o.Created, o.Roles = a.name, a.hash, a.created, a.roles
+	o.Name, o.Hash, o.Created, o.Roles = a.name, a.hash, a.created, accountrow.WriteRoles(a.roles, a.ban)
 	o.Holder, o.Tokens, o.Outside = a.holder, a.tokens, a.label
 	for _, field := range []any{&o.Roles, &o.Holder, &o.Tokens} {
 		// These are fields of the class.

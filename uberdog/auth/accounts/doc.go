@@ -48,6 +48,11 @@
 //
 // # Roles
 //
-// Auth itself knows the roles moderator, admin and banned. A process of the cluster makes the first admin by SetRoles. Roles are
+// Auth itself knows the roles moderator, admin and banned. An operator makes the first admin with otpd account create. Roles are
 // read from the database at each call: see [Of].
+//
+// # Bans and deletion
+//
+// Ban gives an account the role banned, with a reason and an end, and ends its sessions. DeleteAccount removes an account and its
+// [Belongings].
 package accounts

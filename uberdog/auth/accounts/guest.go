@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -54,7 +55,7 @@ func (s *service) createGuest(ctx context.Context) (*account, error) {
 		if err != nil {
 			return nil, err
 		}
-		a := &account{name: auth.GuestPrefix + digest(string(random))[:length], created: s.stamp()}
+		a := &account{name: auth.GuestPrefix + accountrow.Digest(string(random))[:length], created: s.stamp()}
 		err = s.store.create(ctx, a)
 		if err == nil {
 			s.counts.registered.Add(1)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -26,16 +27,16 @@ func TestNamesOfAllScripts(t *testing.T) {
 		"สมชาย":                 "สมชาย",
 		"Ξανθίππη-Αλεξάνδρα_24": "ξανθίππη-αλεξάνδρα_24",
 	} {
-		got, err := spelled(name)
+		got, err := accountrow.Spelled(name)
 		require.NoError(t, err, name)
 		require.Equal(t, want, got)
-		require.LessOrEqual(t, len(keyOf(got)), 24, "the column has no room for more")
+		require.LessOrEqual(t, len(accountrow.Key(got)), 24, "the column has no room for more")
 	}
 	for _, name := range []string{
 		"", "x", "李", "7up", "-a", "a b", "a\u00a0b", "a.b", "a\x00b", "~anybody", "=key", "a\u200bb", "a\u202eb", "☃man", "x²", "\xff\xfe",
 		strings.Repeat("я", 25), "\u0301ab",
 	} {
-		_, err := spelled(name)
+		_, err := accountrow.Spelled(name)
 		require.ErrorIs(t, err, wire.CodeValue, "%q", name)
 		require.ErrorContains(t, err, "a name has 2 to 24 letters")
 	}
@@ -46,13 +47,13 @@ func TestLookalikesHaveOneKey(t *testing.T) {
 		{"capa", "сара"}, {"paypal", "раураl", "pаypal"}, {"ismail", "ısmail"}, {"ива\u0306н", "ивӑн"}, {"οδος", "оδоς"},
 	} {
 		for _, name := range names[1:] {
-			require.Equal(t, keyOf(names[0]), keyOf(name), "%s %s", names[0], name)
+			require.Equal(t, accountrow.Key(names[0]), accountrow.Key(name), "%s %s", names[0], name)
 		}
 	}
 	keys := map[string]string{}
 	for _, name := range []string{"jose", "josé", "иван", "ивана", "ivan", "李娜", "李明", "zoe", "zoë"} {
-		require.Empty(t, keys[keyOf(name)], name)
-		keys[keyOf(name)] = name
+		require.Empty(t, keys[accountrow.Key(name)], name)
+		keys[accountrow.Key(name)] = name
 	}
 }
 
@@ -60,10 +61,10 @@ func TestLookalikesHaveOneKey(t *testing.T) {
 func TestPlainNamesAreTheirOwnKey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringMatching(`[A-Za-z][A-Za-z0-9_-]{2,23}`).Draw(t, "name")
-		got, err := spelled(name)
+		got, err := accountrow.Spelled(name)
 		require.NoError(t, err)
 		require.Equal(t, strings.ToLower(name), got)
-		require.Equal(t, got, keyOf(got))
+		require.Equal(t, got, accountrow.Key(got))
 	})
 }
 
@@ -84,7 +85,7 @@ func TestAccountsWithNamesOfAllScripts(t *testing.T) {
 	made, err = w.OnRegister(t.Context(), auth.Credentials{Name: long, Password: "correct horse"})
 	require.NoError(t, err)
 	require.Equal(t, long, made.Name)
-	for _, name := range []string{long, keyOf(long)} {
+	for _, name := range []string{long, accountrow.Key(long)} {
 		a, err := w.accountByName(t.Context(), name)
 		require.NoError(t, err)
 		require.Equal(t, made.Account, a.id)

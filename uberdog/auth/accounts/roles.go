@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -34,9 +34,6 @@ func Named(ctx context.Context, r *ai.Repository, name string) (auth.Identity, e
 	}
 	return a.identity(), nil
 }
-
-// maxKey is the most bytes that auth.Account.Name can have.
-const maxKey = 24
 
 // operator is a caller that may change other accounts: a process of the cluster, or a session whose account has a role.
 type operator struct {
@@ -65,11 +62,8 @@ func (s *service) accountByName(ctx context.Context, name string) (*account, err
 }
 
 func findByName(ctx context.Context, byKey func(context.Context, string) (*account, error), name string) (*account, error) {
-	key := strings.ToLower(name)
-	if written, err := spelled(name); err == nil {
-		key = keyOf(written)
-	}
-	if len(key) > maxKey || !utf8.ValidString(key) || strings.ContainsRune(key, 0) { // the column cannot have it
+	key, ok := accountrow.Find(name)
+	if !ok {
 		return nil, refused(wire.CodeNoObject, "no account has that name")
 	}
 	a, err := byKey(ctx, key)
@@ -92,9 +86,7 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	roles := slices.Clone(c.Roles)
-	slices.Sort(roles)
-	roles = slices.Compact(roles)
+	roles := distinct(c.Roles)
 	err = s.update(ctx, a, func() error {
 		a.roles = roles
 		return nil
@@ -106,23 +98,37 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 	return a.identity(), nil
 }
 
-// OnKick ends the sessions of an account, and its holder even if that is not bound yet. Only admins can kick an admin.
-func (s *service) OnKick(ctx context.Context, k auth.KickRequest) (auth.Identity, error) {
+// moderated returns an account that the caller may kick or ban, and the caller. Only admins can do that to an admin.
+func (s *service) moderated(ctx context.Context, name, verb string) (*account, operator, error) {
 	by, err := s.requireRole(ctx, auth.RoleModerator, auth.RoleAdmin)
 	if err != nil {
-		return auth.Identity{}, err
+		return nil, by, err
 	}
-	a, err := s.accountByName(ctx, k.Name)
+	a, err := s.accountByName(ctx, name)
+	if err != nil {
+		return nil, by, err
+	}
+	if a.identity().Has(auth.RoleAdmin) && !by.process && !by.Has(auth.RoleAdmin) {
+		return nil, by, refused(wire.CodeDenied, "only an admin can "+verb+" an admin")
+	}
+	return a, by, nil
+}
+
+// OnKick ends the sessions of an account.
+func (s *service) OnKick(ctx context.Context, k auth.KickRequest) (auth.Identity, error) {
+	a, by, err := s.moderated(ctx, k.Name, "kick")
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	if a.identity().Has(auth.RoleAdmin) && !by.process && !by.Has(auth.RoleAdmin) {
-		return auth.Identity{}, refused(wire.CodeDenied, "only an admin can kick an admin")
-	}
 	s.log.Info("accounts: kick", "do", a.id, "name", a.displayName(), "by", by.Name)
-	err = s.sessions.kick(do.Account(a.id), wire.ReasonKicked, k.Text)
+	return a.identity(), s.kick(a, k.Text)
+}
+
+// kick ends the sessions of an account, and its holder even if that is not bound yet.
+func (s *service) kick(a *account, text string) error {
+	err := s.sessions.kick(do.Account(a.id), wire.ReasonKicked, text)
 	if err == nil && !a.holder.IsZero() {
-		err = s.sessions.kick(do.Session(a.holder), wire.ReasonKicked, k.Text)
+		err = s.sessions.kick(do.Session(a.holder), wire.ReasonKicked, text)
 	}
-	return a.identity(), err
+	return err
 }

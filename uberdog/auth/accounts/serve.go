@@ -40,6 +40,9 @@ type Config struct {
 	Objects     Objects
 	ObjectsTime time.Duration // how long a login waits for the objects of the previous session to unload; 0: 20 s
 
+	// Belongings says what is exported and deleted with an account. nil: the rows whose field Account has its id.
+	Belongings Belongings
+
 	TokenLife time.Duration // how long a token is valid; 0: 30 days; below 0: no tokens
 
 	// Guests lets players log in without a name or a password, by the call Guest. It needs tokens.
@@ -121,6 +124,9 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	s.locks.wait = r.Elsewhere
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
 	s.waiting = func(session do.Channel, p auth.Place) {
+		if session.Kind != do.KindSession { // a process creates an account
+			return
+		}
 		if err := u.Waiting.SendTo(session, p); err != nil {
 			s.log.Warn("accounts: could not send a position in the login queue", "session", session, "err", err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -19,11 +20,12 @@ import (
 type account struct {
 	id      do.ID
 	row     uint64 // its version
-	name    string // the key that it is found by: see keyOf
+	name    string // the key that it is found by: see accountrow.Key
 	hash    string // empty: no password
 	created time.Time
 	roles   []string
-	holder  do.ID // the session that is logged in
+	ban     accountrow.Ban // counts only with the role banned
+	holder  do.ID          // the session that is logged in
 	tokens  []auth.StoredToken
 	label   string // the name to show, if it differs from the key
 }
@@ -187,13 +189,9 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 
 // newAccount checks a name and hashes a password. It stores nothing.
 func (s *service) newAccount(ctx context.Context, session do.Channel, c auth.Credentials) (*account, error) {
-	name, err := spelled(c.Name)
+	a, err := s.namedAccount(c.Name)
 	if err != nil {
 		return nil, err
-	}
-	a := &account{name: keyOf(name), created: s.stamp()}
-	if a.name != name {
-		a.label = name
 	}
 	if err := s.tryName(a.name); err != nil {
 		return nil, err
@@ -210,10 +208,10 @@ func (s *service) stamp() time.Time { return s.now().UTC().Truncate(time.Microse
 // OnLogin logs in by password. An unknown name takes as long as a wrong password, and gets the same answer.
 func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identity, error) {
 	if s.cfg.NoPasswords {
-		return auth.Identity{}, refused(wire.CodeDenied, "password login is disabled")
+		return auth.Identity{}, errNoPasswords()
 	}
 	if a, err := s.callersAccount(ctx); err == nil {
-		if name, err := spelled(c.Name); err == nil && keyOf(name) == a.name {
+		if name, err := accountrow.Spelled(c.Name); err == nil && accountrow.Key(name) == a.name {
 			return a.identity(), nil // the answer to its login was lost, and it asks again
 		}
 	}
@@ -222,12 +220,12 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 		return auth.Identity{}, err
 	}
 	defer end()
-	name, err := spelled(c.Name)
+	name, err := accountrow.Spelled(c.Name)
 	if err != nil { // no account can have it
 		s.counts.denied.Add(1)
 		return auth.Identity{}, wrongPassword()
 	}
-	name = keyOf(name)
+	name = accountrow.Key(name)
 	if err := s.tryName(name); err != nil {
 		return auth.Identity{}, err
 	}

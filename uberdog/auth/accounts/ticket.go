@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -89,7 +90,7 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 // accountOfSubject returns the account of a subject, and makes it at the first login. If two processes make it at once, the
 // unique name lets only one succeed, and the other loads it.
 func (s *service) accountOfSubject(ctx context.Context, who Subject) (*account, error) {
-	name := subjectKey(who)
+	name := accountrow.SubjectKey(who.Issuer, who.Name)
 	for {
 		a, err := s.store.byName(ctx, name)
 		if !errors.Is(err, wire.CodeNoObject) {

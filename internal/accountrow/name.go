@@ -1,4 +1,4 @@
-package accounts
+package accountrow
 
 import (
 	"crypto/sha256"
@@ -19,13 +19,13 @@ import (
 // nameRule is what a name must be, for people.
 const nameRule = "a name has 2 to 24 letters and digits of any script, - and _, and begins with a letter"
 
-// spelled normalizes a name for display: in lower case, and composed in one way (RFC 8265, UsernameCaseMapped).
-func spelled(name string) (string, error) {
+// Spelled normalizes a name for display: in lower case, and composed in one way (RFC 8265, UsernameCaseMapped).
+func Spelled(name string) (string, error) {
 	s, err := precis.UsernameCaseMapped.String(name)
 	first, _ := utf8.DecodeRuneInString(s)
 	n := utf8.RuneCountInString(s)
 	if err != nil || !unicode.IsLetter(first) || n < 2 || n > 24 || strings.ContainsFunc(s, punctuates) {
-		return "", refused(wire.CodeValue, nameRule)
+		return "", &wire.Error{Code: wire.CodeValue, Text: nameRule}
 	}
 	return s, nil
 }
@@ -38,9 +38,9 @@ func punctuates(r rune) bool {
 // plain matches the names that are their own key.
 var plain = regexp.MustCompile(`^[a-z][a-z0-9_-]{1,23}$`)
 
-// keyOf returns the key under which the account of a name is stored. Names that look alike have the same key (UTS #39), so
+// Key returns the key under which the account of a name is stored. Names that look alike have the same key (UTS #39), so
 // only one of them can exist. The characters a to z, digits, - and _ all differ from each other.
-func keyOf(name string) string {
+func Key(name string) string {
 	if plain.MatchString(name) {
 		return name
 	}
@@ -57,16 +57,29 @@ func keyOf(name string) string {
 	if plain.MatchString(look) {
 		return look
 	}
-	return "=" + digest(look)
+	return "=" + Digest(look)
 }
 
-// digest is 110 bits of a hash: enough to be unique, and short enough for the column.
-func digest(text string) string {
+// Digest is 110 bits of a hash: enough to be unique, and short enough for the column.
+func Digest(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:22])
 }
 
-// subjectKey returns the key of a subject's account. It begins with a tilde, so that no registered name can have it.
-func subjectKey(who Subject) string {
-	return "~" + digest(fmt.Sprintf("%d %s %s", len(who.Issuer), who.Issuer, who.Name))
+// SubjectKey returns the key of the account that an issuer of tickets knows by a name. It begins with a tilde, so that no registered name
+// can have it.
+func SubjectKey(issuer, name string) string {
+	return "~" + Digest(fmt.Sprintf("%d %s %s", len(issuer), issuer, name))
+}
+
+// MaxKey is the most bytes that the column Name can have.
+const MaxKey = 24
+
+// Find returns the key to look up for a name as somebody has typed it, which may be a key itself. ok is false if no account can have it.
+func Find(name string) (key string, ok bool) {
+	key = strings.ToLower(name)
+	if written, err := Spelled(name); err == nil {
+		key = Key(written)
+	}
+	return key, len(key) <= MaxKey && utf8.ValidString(key) && !strings.ContainsRune(key, 0)
 }
