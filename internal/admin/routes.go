@@ -31,6 +31,8 @@ func Subjects() []Subject {
 		objectSubject(),
 
 		// The players.
+		playerSubject(),
+		accountSubject(),
 
 		// The world as a whole.
 		watchSubject(),

@@ -53,6 +53,8 @@ type Server struct {
 	buses     atomic.Int32 // that have joined; metrics need a name for each
 	schema    schemaCache
 	watching  watching
+	names     accountNames
+	traffic   traffic
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc

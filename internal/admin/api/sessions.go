@@ -15,7 +15,7 @@ type SessionList struct {
 	Online   int       `json:"online"`  // sessions of all daemons that answered
 	Matched  int       `json:"matched"` // those that fit the search, before limit and offset
 	Sessions []Session `json:"sessions"`
-	Silent   []string  `json:"silent"` // daemons that did not answer
+	Silent   []Silent  `json:"silent"` // daemons that did not answer
 }
 
 // Session is one client.
@@ -57,7 +57,7 @@ type Seen struct {
 // SessionEnds answers GET /api/v1/sessions/ended, with the parameters player and limit. Each agent remembers its last 1024.
 type SessionEnds struct {
 	Ends   []SessionEnd `json:"ends"` // newest first
-	Silent []string     `json:"silent"`
+	Silent []Silent     `json:"silent"`
 }
 
 // SessionEnd says how a session ended.
@@ -91,5 +91,5 @@ type Kick struct {
 type Reached struct {
 	Sessions int      `json:"sessions"`
 	Event    string   `json:"event,omitempty"` // for Say: the event that was sent, such as Auth.Notice
-	Silent   []string `json:"silent"`
+	Silent   []Silent `json:"silent"`
 }

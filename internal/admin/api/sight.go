@@ -42,7 +42,7 @@ type Sighted struct {
 type Viewers struct {
 	Count   int      `json:"count"`
 	Viewers []Viewer `json:"viewers"` // the owner first, then by name
-	Silent  []string `json:"silent"`
+	Silent  []Silent `json:"silent"`
 }
 
 // Viewer is a session that sees or owns an object.
@@ -71,7 +71,7 @@ type Why struct {
 	Session   *Session   `json:"session,omitempty"` // nil if the player is offline. Of several sessions, one that sees the object
 	Interests []Interest `json:"interests"`         // all of the session
 	Fields    []WhyField `json:"fields"`            // if the player sees the object
-	Silent    []string   `json:"silent"`
+	Silent    []Silent   `json:"silent"`
 }
 
 // WhyField says what a client gets of one field.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -78,7 +79,7 @@ func TestOutsideAccountsHaveNoPassword(t *testing.T) {
 func TestOutsideNames(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range []Subject{{"a", "bc"}, {"ab", "c"}, {"a b", "c"}, {"a", "b c"}, {"", "a"}, {"a", strings.Repeat("x", 1000)}} {
-		name := subjectKey(s)
+		name := accountrow.SubjectKey(s.Issuer, s.Name)
 		require.LessOrEqual(t, len(name), 24)
 		require.True(t, strings.HasPrefix(name, "~"))
 		require.False(t, seen[name], "%v", s)

@@ -10,6 +10,12 @@ type Commands struct {
 	Object objectCmd `cmd:"" help:"Look at objects, change them and search them."`
 
 	// The players.
+	Sessions sessionsCmd `cmd:"" help:"List who is online, how sessions ended, or who sees an object."`
+	Top      topCmd      `cmd:"" help:"Watch the sessions that cost most."`
+	Why      whyCmd      `cmd:"" help:"Explain why a player sees an object, or does not."`
+	Say      sayCmd      `cmd:"" help:"Send a message to all players, or to one."`
+	Kick     kickCmd     `cmd:"" help:"End a player's sessions."`
+	Account  accountCmd  `cmd:"" help:"Look after players' accounts: bans, roles, passwords, export and deletion."`
 
 	// The world.
 	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one, now or some minutes ago."`

@@ -1,0 +1,284 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+type sessionsCmd struct {
+	Flags
+	Search string `arg:"" optional:"" help:"A part of a name, an address or a daemon's name, or an id. With --ended or --eyes: a player."`
+	Sort   string `enum:"name,age,out,in,backlog,rtt,sees" default:"name" help:"The order: ${enum}."`
+	Limit  int    `default:"100" help:"List at most so many, up to 10000."`
+	Ended  bool   `xor:"what" help:"List how the last sessions ended."`
+	Eyes   bool   `xor:"what" help:"List the interests and objects of one player."`
+	Seeing string `xor:"what" placeholder:"OBJECT" help:"List who sees this object, and why."`
+}
+
+func (c *sessionsCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		limit := strconv.Itoa(c.Limit)
+		switch {
+		case c.Ended:
+			return c.ended(ctx, daemon, limit)
+		case c.Eyes:
+			return c.eyes(ctx, daemon)
+		case c.Seeing != "":
+			return c.viewers(ctx, daemon, limit)
+		}
+		var list api.SessionList
+		if err := daemon.Get(ctx, "/sessions", map[string]string{"search": c.Search, "sort": c.Sort, "limit": limit}, &list); err != nil {
+			return err
+		}
+		Warn(list.Silent)
+		return c.Print(list, func(p *Printer) {
+			if len(list.Sessions) > 0 {
+				p.Row("ACCOUNT", "SESSION", "STATE", "CARRIER", "ADDRESS", "RTT", "BACKLOG", "IN", "OUT", "ONLINE", "DAEMON", "OWNS")
+			}
+			for _, s := range list.Sessions {
+				p.Row(cmp.Or(s.Name, s.Account), s.ID, s.State, s.Carrier, s.Address, roundTrip(s), byteCount(float64(s.Backlog)),
+					byteCount(float64(s.BytesIn)), byteCount(float64(s.BytesOut)), time.Since(s.Since).Round(time.Second), s.Daemon, owns(s))
+			}
+			summary := fmt.Sprintf("%d online", list.Online)
+			if c.Search != "" {
+				summary += fmt.Sprintf(", %d found", list.Matched)
+			}
+			p.Linef("%s%s", summary, shownOf(len(list.Sessions), list.Matched))
+		})
+	})
+}
+
+func shownOf(shown, all int) string {
+	if shown < all {
+		return fmt.Sprintf(", %d shown: see --limit", shown)
+	}
+	return ""
+}
+
+func roundTrip(s api.Session) string {
+	if s.RTT == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.1f ms", s.RTT)
+}
+
+func byteCount(n float64) string {
+	if n < 1000 {
+		return fmt.Sprintf("%.0f B", n)
+	}
+	unit := 0
+	for n /= 1000; n >= 1000 && unit < 3; n /= 1000 {
+		unit++
+	}
+	return fmt.Sprintf("%.1f %cB", n, "kMGT"[unit])
+}
+
+func owns(s api.Session) string {
+	if len(s.Owns) == 0 {
+		return ""
+	}
+	text := seenText(s.Owns[0])
+	if s.OwnsCount > 1 {
+		text += fmt.Sprintf(" and %d more", s.OwnsCount-1)
+	}
+	return text
+}
+
+func seenText(o api.Seen) string {
+	if o.Name != "" {
+		return fmt.Sprintf("%s %s %q", o.Class, o.ID, o.Name)
+	}
+	return o.Class + " " + o.ID
+}
+
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func (c *sessionsCmd) ended(ctx context.Context, daemon *Client, limit string) error {
+	var list api.SessionEnds
+	if err := daemon.Get(ctx, "/sessions/ended", map[string]string{"player": c.Search, "limit": limit}, &list); err != nil {
+		return err
+	}
+	Warn(list.Silent)
+	return c.Print(list, func(p *Printer) {
+		if len(list.Ends) == 0 {
+			p.Linef("no daemon remembers the end of such a session")
+			return
+		}
+		p.Row("ENDED", "ACCOUNT", "ADDRESS", "LASTED", "DAEMON", "REASON", "TEXT")
+		for _, e := range list.Ends {
+			reason := e.Cause
+			if e.Reason != 0 {
+				reason = fmt.Sprintf("%s (%d)", e.Cause, e.Reason)
+			}
+			p.Row(e.At, cmp.Or(e.Name, e.Account), e.Address, e.At.Sub(e.Since).Round(time.Second), e.Daemon, reason, e.Text)
+		}
+	})
+}
+
+func (c *sessionsCmd) eyes(ctx context.Context, daemon *Client) error {
+	if c.Search == "" {
+		return errors.New("name a player: otpd sessions --eyes PLAYER")
+	}
+	var eyes api.Eyes
+	if err := daemon.Get(ctx, Path("sessions", c.Search, "eyes"), nil, &eyes); err != nil {
+		return err
+	}
+	return c.Print(eyes, func(p *Printer) {
+		printInterests(p, eyes.Interests)
+		shown := eyes.Objects[:max(0, min(len(eyes.Objects), c.Limit))]
+		if len(shown) > 0 {
+			p.Linef("")
+			p.Row("OBJECT", "PARENT", "ZONE", "HOW")
+		}
+		for _, o := range shown {
+			how := "declared"
+			switch {
+			case o.Owned:
+				how = "owned"
+			case o.Watched:
+				how = "watched"
+			case o.InView:
+				how = "in view"
+			}
+			p.Row(seenText(o.Seen), o.Parent, o.Zone, how)
+		}
+		p.Linef("%s in %s%s", counted(len(eyes.Objects), "object"), counted(len(eyes.Zones), "zone"), shownOf(len(shown), len(eyes.Objects)))
+	})
+}
+
+func printInterests(p *Printer, all []api.Interest) {
+	const most = 12
+	if len(all) == 0 {
+		p.Linef("The session has no interests.")
+		return
+	}
+	p.Linef("The session's interests:")
+	for _, i := range all[:min(len(all), most)] {
+		if i.Opening {
+			i.Text += " (still opening)"
+		}
+		p.Linef("  %s", i.Text)
+	}
+	if len(all) > most {
+		p.Linef("  and %d more: see --json", len(all)-most)
+	}
+}
+
+func (c *sessionsCmd) viewers(ctx context.Context, daemon *Client, limit string) error {
+	if c.Search != "" {
+		return errors.New("--seeing takes no search: for one player, use otpd why")
+	}
+	var list api.Viewers
+	if err := daemon.Get(ctx, Path("objects", c.Seeing, "viewers"), map[string]string{"limit": limit}, &list); err != nil {
+		return err
+	}
+	Warn(list.Silent)
+	return c.Print(list, func(p *Printer) {
+		if len(list.Viewers) > 0 {
+			p.Row("ACCOUNT", "SESSION", "DAEMON", "OWNER", "THROUGH")
+		}
+		for _, v := range list.Viewers {
+			p.Row(cmp.Or(v.Name, v.Account), v.Session, v.Daemon, map[bool]string{true: "yes"}[v.Owned], v.Text)
+		}
+		p.Linef("seen by %s%s", counted(list.Count, "session"), shownOf(len(list.Viewers), list.Count))
+	})
+}
+
+type topCmd struct {
+	Flags
+	Sort  string        `enum:"out,in,backlog,rtt,sees" default:"out" help:"The order: ${enum}."`
+	Limit int           `default:"20" help:"List so many."`
+	Every time.Duration `default:"2s" help:"The time between two lists, from 1s to 10s."`
+	Once  bool          `help:"Print one list and exit. This is the default if the output is not a terminal."`
+}
+
+func (c *topCmd) Run() error {
+	if c.Every < time.Second || c.Every > 10*time.Second {
+		return fmt.Errorf("--every %v: it must be from 1s to 10s", c.Every)
+	}
+	once := c.Once || !term.IsTerminal(int(os.Stdout.Fd()))
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		// Daemons measure rates from one request to the next.
+		if err := daemon.Get(ctx, "/sessions", map[string]string{"limit": "0"}, nil); err != nil {
+			return err
+		}
+		for wait := time.Second; ; wait = c.Every {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(wait):
+			}
+			var list api.SessionList
+			if err := daemon.Get(ctx, "/sessions", map[string]string{"sort": c.Sort, "limit": strconv.Itoa(c.Limit)}, &list); ctx.Err() != nil {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if !once && !c.JSON {
+				fmt.Print("\x1b[H\x1b[2J")
+			}
+			Warn(list.Silent)
+			if err := c.Print(list, func(p *Printer) { printTop(p, list) }); err != nil || once {
+				return err
+			}
+		}
+	})
+}
+
+func printTop(p *Printer, list api.SessionList) {
+	p.Linef("%d online", list.Online)
+	p.Row("ACCOUNT", "OUT/S", "IN/S", "BACKLOG", "RTT", "SEES", "ZONES", "STATE", "CARRIER", "DAEMON")
+	for _, s := range list.Sessions {
+		p.Row(cmp.Or(s.Name, s.Account, s.ID), byteCount(s.OutRate), byteCount(s.InRate), byteCount(float64(s.Backlog)), roundTrip(s),
+			s.Sees, s.Zones, s.State, s.Carrier, s.Daemon)
+	}
+}
+
+type sayCmd struct {
+	Flags
+	Text   string `arg:"" help:"The message. Clients get it as the event Notice."`
+	Player string `placeholder:"PLAYER" help:"Send it only to this player: the name or id of an account, or the id of a session."`
+}
+
+func (c *sayCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		var reached api.Reached
+		if err := daemon.Do(ctx, http.MethodPost, "/say", api.Say{Player: c.Player, Text: c.Text}, &reached); err != nil {
+			return err
+		}
+		Warn(reached.Silent)
+		return c.Print(reached, func(p *Printer) { p.Linef("sent %s to %s", reached.Event, counted(reached.Sessions, "session")) })
+	})
+}
+
+type kickCmd struct {
+	Flags
+	Player string `arg:"" help:"The name or id of an account, or the id of a session."`
+	Text   string `arg:"" optional:"" help:"What the player is told."`
+}
+
+func (c *kickCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		var reached api.Reached
+		if err := daemon.Do(ctx, http.MethodPost, "/kick", api.Kick{Player: c.Player, Text: c.Text}, &reached); err != nil {
+			return err
+		}
+		Warn(reached.Silent)
+		return c.Print(reached, func(p *Printer) { p.Linef("ended %s", counted(reached.Sessions, "session")) })
+	})
+}

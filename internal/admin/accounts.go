@@ -1,0 +1,416 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/wire"
+)
+
+func accountSubject() Subject {
+	return Subject{Title: "Accounts", Routes: []Route{
+		{"GET", "/accounts", api.RoleViewer, "Accounts by name. Takes `search`, `after` and `limit`.", (*Server).accounts},
+		{"POST", "/accounts", api.RoleDeveloper, "Creates an account.", (*Server).createAccount},
+		{"GET", "/accounts/{account}", api.RoleViewer, "An account, by name or id.", (*Server).showAccount},
+		{"PUT", "/accounts/{account}/ban", api.RoleModerator, "Bans an account, and ends its sessions.", (*Server).ban},
+		{"DELETE", "/accounts/{account}/ban", api.RoleModerator, "Lifts a ban.", (*Server).unban},
+		{"PATCH", "/accounts/{account}/roles", api.RoleDeveloper, "Gives and takes roles in the game.", (*Server).changeRoles},
+		{"PUT", "/accounts/{account}/password", api.RoleDeveloper, "Sets a password, and ends the account's tokens and sessions.", (*Server).setAccountPassword},
+		{"GET", "/accounts/{account}/export", api.RoleDeveloper, "An account and its belongings, without secrets.", (*Server).exportAccount},
+		{"DELETE", "/accounts/{account}", api.RoleDeveloper, "Deletes an account and its belongings. With `dry_run=true` it only lists them.", (*Server).deleteAccount},
+	}, Questions: []question{onlineQuestion}}
+}
+
+// callAuth calls the game's Auth UberDOG, and explains why that is not possible.
+func (s *Server) callAuth(r *Request, name string, args []byte) ([]byte, error) {
+	if _, err := s.accountClass(r.Context()); err != nil {
+		return nil, err
+	}
+	schema, err := s.Schema(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	older := Errorf(http.StatusNotImplemented, "the game's accounts have no call %s: build the game with this version of otpd, and restart its AI processes", name)
+	f := authClass(schema).FieldByName(name)
+	if f == nil || f.Kind != do.FieldCall {
+		return nil, older
+	}
+	if f.Type.Check(args) != nil { // its text may quote a password
+		return nil, Errorf(http.StatusBadRequest, "the request does not fit Auth.%s, which takes %s", name, f.Type)
+	}
+	result, err := r.Bus().Call(r.Context(), do.UberDOG(auth.ID()), f, args)
+	refusal, _ := errors.AsType[*wire.Error](err)
+	switch {
+	case errors.Is(err, wire.CodeNoAI):
+		return nil, Errorf(http.StatusServiceUnavailable, "no AI process serves Auth: start the game, and try again")
+	case errors.Is(err, wire.CodeNoField):
+		return nil, older
+	case refusal != nil && refusal.Text != "":
+		return nil, Errorf(errorOf(err).Status, "%s", refusal.Text)
+	}
+	return result, err
+}
+
+// countSessions completes an account.
+func (s *Server) countSessions(r *Request, a account) api.Account {
+	a.Sessions = s.listSessions(r, sessionQuery{Of: a.id}).Online
+	return a.Account
+}
+
+func (s *Server) showAccount(r *Request) (any, error) {
+	a, err := s.findAccount(r.Context(), r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	return s.countSessions(r, a), nil
+}
+
+var onlineQuestion = Question[[]string, map[string]int]{"online", (*Server).ownOnline}
+
+// ownOnline counts the sessions of some accounts.
+func (s *Server) ownOnline(ctx context.Context, _ api.Role, accounts []string) (map[string]int, error) {
+	counts := map[string]int{}
+	for _, id := range accounts {
+		counts[id] = 0
+	}
+	for _, a := range s.Agents {
+		infos, err := a.Sessions(ctx, do.ID{})
+		if err != nil {
+			return nil, err
+		}
+		for i := range infos {
+			id := idText(infos[i].Account)
+			if n, asked := counts[id]; asked {
+				counts[id] = n + 1
+			}
+		}
+	}
+	return counts, nil
+}
+
+func (s *Server) accounts(r *Request) (any, error) {
+	limit, err := r.Int("limit", 100, 1, 1000)
+	if err != nil {
+		return nil, err
+	}
+	search, after := r.Param("search"), r.Param("after")
+	if both := search + after; !utf8.ValidString(both) || strings.ContainsRune(both, 0) {
+		return nil, Errorf(http.StatusBadRequest, "search and after must be UTF-8 without NUL")
+	}
+	prefix := strings.ToLower(search)
+	is, from := wire.GreaterOrEqual, prefix
+	if after != "" {
+		is, from = wire.Greater, after
+	}
+	page, err := s.selectAccounts(r.Context(), is, from, limit)
+	if err != nil {
+		return nil, err
+	}
+	page = slices.DeleteFunc(page, func(a account) bool { return !strings.HasPrefix(a.key, prefix) })
+	list := api.AccountList{Accounts: []api.Account{}}
+	if len(page) == limit {
+		list.Next = page[limit-1].key
+	}
+	if search != "" && after == "" { // other names are stored under a hash, so only a whole one is found
+		if a, err := s.findAccount(r.Context(), search); err == nil && !strings.HasPrefix(a.key, prefix) {
+			page = slices.Insert(page, 0, a)
+		}
+	}
+	var ids []string
+	for _, a := range page {
+		ids = append(ids, a.ID)
+	}
+	answers, _ := onlineQuestion.AskAll(r, ids)
+	for _, a := range page {
+		for _, counts := range answers {
+			a.Sessions += counts.Value[a.ID]
+		}
+		list.Accounts = append(list.Accounts, a.Account)
+	}
+	return list, nil
+}
+
+// changeAccount logs and makes a change of the request's account, and returns the account afterwards. part selects what the log shows of it.
+func (s *Server) changeAccount(r *Request, action string, part func(api.Account) any, apply func(account) error) (any, error) {
+	a, err := s.findAccount(r.Context(), r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	err = r.Audit(Change{Action: "account " + action, Target: a.Name, Old: part(a.Account)}, func(c *Change) error {
+		if err := apply(a); err != nil {
+			return err
+		}
+		a, err = s.loadAccount(r.Context(), a.id)
+		c.New = part(a.Account)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.countSessions(r, a), nil
+}
+
+func banOf(a api.Account) any {
+	if a.Ban == nil {
+		return nil
+	}
+	return a.Ban
+}
+
+// parseTerm reads how long a ban lasts. It is 0 for one without an end.
+func parseTerm(text string) (time.Duration, error) {
+	const most = 36500 // days
+	if text == "forever" {
+		return 0, nil
+	}
+	term, err := time.ParseDuration(text)
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		var n int
+		n, err = strconv.Atoi(days)
+		term = time.Duration(max(0, min(n, most+1))) * 24 * time.Hour
+	}
+	if err != nil || term <= 0 || term > most*24*time.Hour {
+		return 0, Errorf(http.StatusBadRequest, "%.60q is not how long a ban lasts: write 30m, 12h, 7d or forever", text)
+	}
+	return term, nil
+}
+
+func (s *Server) ban(r *Request) (any, error) {
+	var ban api.NewBan
+	if err := r.Decode(&ban); err != nil {
+		return nil, err
+	}
+	term, err := parseTerm(ban.For)
+	if err != nil {
+		return nil, err
+	}
+	if ban.Reason == "" || len(ban.Reason) > maxReason {
+		return nil, Errorf(http.StatusBadRequest, "a ban needs a reason of 1 to %d bytes, which the player is told", maxReason)
+	}
+	return s.changeAccount(r, "ban", banOf, func(a account) error {
+		args := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 3), a.key), ban.Reason)
+		_, err := s.callAuth(r, "Ban", fields.AppendInt(args, int64(term)))
+		return err
+	})
+}
+
+func (s *Server) unban(r *Request) (any, error) {
+	return s.changeAccount(r, "unban", banOf, func(a account) error {
+		if a.Ban == nil {
+			return Errorf(http.StatusConflict, "%s is not banned", a.Name)
+		}
+		_, err := s.callAuth(r, "Unban", fields.AppendString(nil, a.key))
+		return err
+	})
+}
+
+// gameRole matches what Auth.SetRoles takes, and maxRoles is how many.
+var gameRole = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
+
+const maxRoles = 16
+
+func checkRoles(roles []string) error {
+	for _, role := range roles {
+		if role == accountrow.Banned {
+			return Errorf(http.StatusBadRequest, "the role banned comes and goes with a ban: use otpd account ban or unban")
+		} else if !gameRole.MatchString(role) {
+			return Errorf(http.StatusBadRequest, "%.60q is not a role: it has up to 32 lower-case letters, digits, - and _, and begins with a letter", role)
+		}
+	}
+	return nil
+}
+
+var errRoles = Errorf(http.StatusBadRequest, "an account has at most %d roles", maxRoles)
+
+func appendStrings(dst []byte, texts []string) []byte {
+	dst = fields.AppendArrayHeader(dst, len(texts))
+	for _, text := range texts {
+		dst = fields.AppendString(dst, text)
+	}
+	return dst
+}
+
+// changeRoles writes the row itself, by compare-and-set as Auth does. Auth.SetRoles replaces all roles, and so could undo a ban that is
+// made at the same moment.
+func (s *Server) changeRoles(r *Request) (any, error) {
+	var change api.RoleChange
+	if err := r.Decode(&change); err != nil {
+		return nil, err
+	}
+	if err := checkRoles(slices.Concat(change.Add, change.Remove)); err != nil {
+		return nil, err
+	}
+	class, err := s.accountClass(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return s.changeAccount(r, "roles", func(a api.Account) any { return a.Roles }, func(a account) error {
+		for {
+			roles, ban := accountrow.ReadRoles(a.column, s.Director.Now())
+			roles = slices.DeleteFunc(append(roles, change.Add...), func(role string) bool { return slices.Contains(change.Remove, role) })
+			if roles = slices.Compact(slices.Sorted(slices.Values(roles))); len(roles) > maxRoles && len(change.Add) > 0 {
+				return errRoles
+			}
+			value := fields.Pair{Number: class.FieldByName("Roles").Number, Value: appendStrings(nil, accountrow.WriteRoles(roles, ban))}
+			_, err := r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+				return &wire.DBSet{Context: c, DO: a.id, Row: a.row, Fields: fields.MapOf(value)}
+			})
+			if !errors.Is(err, wire.CodeConflict) {
+				return err
+			}
+			if a, err = s.loadAccount(r.Context(), a.id); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+// loginOf encodes an auth.Login.
+func loginOf(name, password string) ([]byte, error) {
+	if len(password) < 8 || len(password) > 128 {
+		return nil, Errorf(http.StatusBadRequest, "a password has 8 to 128 bytes")
+	}
+	return appendStrings(nil, []string{name, password}), nil
+}
+
+func (s *Server) createAccount(r *Request) (any, error) {
+	var n api.NewAccount
+	if err := r.Decode(&n); err != nil {
+		return nil, err
+	}
+	name, err := accountrow.Spelled(n.Name)
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		return nil, Errorf(http.StatusBadRequest, "%s", refusal.Text)
+	}
+	login, err := loginOf(name, n.Password)
+	if err == nil {
+		err = checkRoles(n.Roles)
+	}
+	if err == nil && len(n.Roles) > maxRoles {
+		err = errRoles
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = r.Audit(Change{Action: "account create", Target: name, New: n.Roles}, func(*Change) error {
+		_, err := s.callAuth(r, "CreateAccount", appendStrings(append(fields.AppendArrayHeader(nil, 2), login...), n.Roles))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.findAccount(r.Context(), name)
+	return a.Account, err
+}
+
+func (s *Server) setAccountPassword(r *Request) (any, error) {
+	var n api.NewPassword
+	if err := r.Decode(&n); err != nil {
+		return nil, err
+	}
+	return s.changeAccount(r, "password", func(api.Account) any { return nil }, func(a account) error {
+		login, err := loginOf(a.key, n.Password)
+		if err == nil {
+			_, err = s.callAuth(r, "SetPassword", login)
+		}
+		return err
+	})
+}
+
+// belonging is a stored object of an account.
+type belonging struct {
+	class *do.Class
+	row   *wire.DBObject
+}
+
+// belongings asks the game what belongs to an account, and reads these rows.
+func (s *Server) belongings(r *Request, a account) ([]belonging, error) {
+	result, err := s.callAuth(r, "Belongings", fields.AppendBin(nil, a.id[:]))
+	if err != nil {
+		return nil, err
+	}
+	n, rest, err := fields.ReadArrayHeader(result)
+	var ids []do.ID
+	for ; err == nil && len(ids) < n; ids = append(ids, do.ID(result)) {
+		if result, rest, err = fields.ReadBin(rest); err != nil || len(result) != len(do.ID{}) {
+			return nil, errors.New("the answer of Auth.Belongings is not a list of ids")
+		}
+	}
+	all, errs := make([]belonging, len(ids)), make([]error, len(ids))
+	inLanes(r.Context(), len(ids), func(i int) { all[i].row, all[i].class, errs[i] = s.loadRow(r.Context(), ids[i]) })
+	for _, err := range append(errs, err, r.Context().Err()) {
+		if err != nil && !isNotFound(err) {
+			return nil, fmt.Errorf("read the %d belongings of %s: %w", len(ids), a.Name, err)
+		}
+	}
+	return slices.DeleteFunc(all, func(b belonging) bool { return b.row == nil }), nil
+}
+
+// exportAccount changes nothing, but is logged because it hands out a player's data.
+func (s *Server) exportAccount(r *Request) (any, error) {
+	a, err := s.findAccount(r.Context(), r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	export := api.AccountExport{Exported: s.Director.Now(), Account: s.countSessions(r, a), Objects: []api.ExportedObject{}}
+	err = r.Audit(Change{Action: "account export", Target: a.Name}, func(*Change) error {
+		all, err := s.belongings(r, a)
+		for _, b := range all {
+			o := api.ExportedObject{ID: b.row.DO.String(), Class: b.class.Name(), Fields: map[string]json.RawMessage{}}
+			for name, v := range ShowAll(r.Operator.Role, b.class, b.row.Fields) {
+				if v.Value != nil {
+					o.Fields[name] = v.Value
+				}
+			}
+			export.Objects = append(export.Objects, o)
+		}
+		return err
+	})
+	return export, err
+}
+
+func (s *Server) deleteAccount(r *Request) (any, error) {
+	dry := r.Param("dry_run")
+	if dry != "" && dry != "true" && dry != "false" {
+		return nil, Errorf(http.StatusBadRequest, "dry_run: %.60q is neither true nor false", dry)
+	}
+	a, err := s.findAccount(r.Context(), r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.belongings(r, a)
+	if err != nil {
+		return nil, err
+	}
+	deletion := api.AccountDeletion{Account: s.countSessions(r, a), Objects: []api.Seen{}, Deleted: dry != "true"}
+	for _, b := range all {
+		ref := Ref(r.Operator.Role, b.row.DO, b.class, b.row.Fields)
+		deletion.Objects = append(deletion.Objects, api.Seen{ID: ref.ID.String(), Class: ref.Class, Name: ref.Name})
+	}
+	if !deletion.Deleted {
+		return deletion, nil
+	}
+	// The log must not keep what was to be deleted.
+	old := map[string]any{"id": a.ID, "objects": len(all)}
+	return deletion, r.Audit(Change{Action: "account delete", Target: a.Name, Old: old}, func(*Change) error {
+		if _, err := s.callAuth(r, "DeleteAccount", fields.AppendBin(nil, a.id[:])); err != nil {
+			return fmt.Errorf("%s may be banned and partly deleted, so repeat this: %w", a.Name, err)
+		}
+		s.names.put(a.ID, "")
+		return nil
+	})
+}
