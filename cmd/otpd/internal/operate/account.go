@@ -42,13 +42,13 @@ func (c *oneAccount) path(below ...string) (string, error) {
 }
 
 // ask sends a request about the account, and prints the answer. body is called once the daemon is found, and may be nil.
-func ask[A any](c *oneAccount, method string, below []string, body func() (any, error), forPeople func(*Printer, A)) error {
+func ask[A any](c *oneAccount, method string, below []string, body func(context.Context) (any, error), forPeople func(*Printer, A)) error {
 	return c.With(func(ctx context.Context, daemon *Client) error {
 		var request any
 		var answer A
 		path, err := c.path(below...)
 		if err == nil && body != nil {
-			request, err = body()
+			request, err = body(ctx)
 		}
 		if err == nil {
 			err = daemon.Do(ctx, method, path, request, &answer)
@@ -128,7 +128,7 @@ type accountCreateCmd struct {
 
 func (c *accountCreateCmd) Run() error {
 	return c.With(func(ctx context.Context, daemon *Client) error {
-		password, err := NewPassword()
+		password, err := NewPassword(ctx)
 		if err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ type accountBanCmd struct {
 }
 
 func (c *accountBanCmd) Run() error {
-	body := func() (any, error) { return api.NewBan{Reason: c.Reason, For: c.For}, nil }
+	body := func(context.Context) (any, error) { return api.NewBan{Reason: c.Reason, For: c.For}, nil }
 	return ask(&c.oneAccount, http.MethodPut, []string{"ban"}, body, func(p *Printer, a api.Account) {
 		p.Linef("banned %s %s", a.Name, banText(a.Ban))
 	})
@@ -170,15 +170,15 @@ func (c *accountRolesCmd) Run() error {
 	if len(c.Grant)+len(c.Revoke) == 0 {
 		return ask(&c.oneAccount, http.MethodGet, nil, nil, show)
 	}
-	body := func() (any, error) { return api.RoleChange{Add: c.Grant, Remove: c.Revoke}, nil }
+	body := func(context.Context) (any, error) { return api.RoleChange{Add: c.Grant, Remove: c.Revoke}, nil }
 	return ask(&c.oneAccount, http.MethodPatch, []string{"roles"}, body, show)
 }
 
 type accountPasswordCmd struct{ oneAccount }
 
 func (c *accountPasswordCmd) Run() error {
-	body := func() (any, error) {
-		password, err := NewPassword()
+	body := func(ctx context.Context) (any, error) {
+		password, err := NewPassword(ctx)
 		return api.NewPassword{Password: password}, err
 	}
 	return ask(&c.oneAccount, http.MethodPut, []string{"password"}, body, func(p *Printer, a api.Account) {
