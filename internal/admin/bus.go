@@ -58,7 +58,7 @@ func (b *Bus) receive(ctx context.Context) {
 		for _, m := range got {
 			if _, ok := m.Body.(*wire.ChannelsAdded); ok {
 				joined()
-			} else if f := m.Body.Facts(); f.Kind == wire.Answer {
+			} else if f := m.Body.Facts(); f.Kind == wire.Answer || f.Kind == wire.Part {
 				if to := b.forget(f.Context); to != nil {
 					to <- m.Body
 				}
