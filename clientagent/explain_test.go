@@ -67,12 +67,12 @@ func (s *stage) why(cmd *scenario.Command) error {
 // sightPlay is a random world in which clients open, follow, stall and are permitted. It knows what they have from their frames alone.
 type sightPlay struct {
 	*testing.T
-	s       *stage
-	r       *rand.Rand
-	script  []string
-	inView  map[string]bool   // by "client object"
-	owned   map[string]bool   // the same
-	causes  map[Cause]int
+	s      *stage
+	r      *rand.Rand
+	script []string
+	inView map[string]bool // by "client object"
+	owned  map[string]bool // the same
+	causes map[Cause]int
 }
 
 var (

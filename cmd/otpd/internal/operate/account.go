@@ -166,7 +166,9 @@ type accountRolesCmd struct {
 }
 
 func (c *accountRolesCmd) Run() error {
-	show := func(p *Printer, a api.Account) { p.Linef("roles of %s: %s", a.Name, cmp.Or(strings.Join(a.Roles, ", "), "none")) }
+	show := func(p *Printer, a api.Account) {
+		p.Linef("roles of %s: %s", a.Name, cmp.Or(strings.Join(a.Roles, ", "), "none"))
+	}
 	if len(c.Grant)+len(c.Revoke) == 0 {
 		return ask(&c.oneAccount, http.MethodGet, nil, nil, show)
 	}

@@ -32,7 +32,7 @@ export type AIRole = {
 
 export type AIs = {
   ais: AIProcess[]
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type Account = {
@@ -121,7 +121,7 @@ export type Change = {
   field?: string
   old?: unknown
   new?: unknown
-  hidden?: boolean
+  hidden?: Hidden
   cause: string
   by: Author
 }
@@ -187,7 +187,7 @@ export type Costs = {
   seconds: number
   fields: FieldCost[]
   zones: ZoneCost[]
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type DaemonStatus = {
@@ -260,7 +260,7 @@ export type History = {
   now: string
   changes: Change[]
   more: boolean
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type Hosts = {
@@ -334,7 +334,7 @@ export type MapObjects = {
   parent: string
   total: number
   objects: MapObject[]
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type MapZone = {
@@ -417,7 +417,7 @@ export type Outcome = string
 export type PastField = {
   field: string
   value?: unknown
-  hidden?: boolean
+  hidden?: Hidden
   set?: Change
 }
 
@@ -430,7 +430,7 @@ export type PastObject = {
   location?: string
   owner?: string
   fields: PastField[]
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type Process = {
@@ -441,7 +441,7 @@ export type Process = {
 export type Reached = {
   sessions: number
   event?: string
-  silent: string[]
+  silent: Silent[]
 }
 
 export type Role = string
@@ -513,14 +513,14 @@ export type SessionEnd = {
 
 export type SessionEnds = {
   ends: SessionEnd[]
-  silent: string[]
+  silent: Silent[]
 }
 
 export type SessionList = {
   online: number
   matched: number
   sessions: Session[]
-  silent: string[]
+  silent: Silent[]
 }
 
 export type SetRequest = {
@@ -577,14 +577,15 @@ export type SumPoint = {
 
 export type Sums = {
   sums: Sum[]
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type Trace = {
   cursor: string
   messages: TraceMessage[]
   dropped: number
-  silent: string[]
+  gap: boolean
+  silent?: Silent[]
 }
 
 export type TraceMessage = {
@@ -596,6 +597,7 @@ export type TraceMessage = {
   from: string
   to: string[]
   parts: TracePart[]
+  omitted?: number
   error?: string
 }
 
@@ -611,7 +613,7 @@ export type TracePart = {
 export type TraceValue = {
   field: string
   value?: unknown
-  hidden?: boolean
+  hidden?: Hidden
   bytes: number
 }
 
@@ -647,7 +649,7 @@ export type UndoPreview = {
   others: Change[]
   seen: string
   refusal?: string
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type Undone = {
@@ -676,7 +678,7 @@ export type Viewer = {
 export type Viewers = {
   count: number
   viewers: Viewer[]
-  silent: string[]
+  silent: Silent[]
 }
 
 export type Why = {
@@ -689,7 +691,7 @@ export type Why = {
   session?: Session
   interests: Interest[]
   fields: WhyField[]
-  silent: string[]
+  silent: Silent[]
 }
 
 export type WhyField = {
@@ -704,7 +706,7 @@ export type WorldMap = {
   objects: number
   containers: Container[]
   truncated: number
-  silent: string[]
+  silent?: Silent[]
 }
 
 export type ZoneCost = {
