@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
@@ -134,6 +136,13 @@ func (p *process) announce(d *daemon.Daemon) {
 		fmt.Print(next(d, cfg.Data))
 	case p.game.Page != nil && cfg.Cert == "" && cfg.Domain == "":
 		fmt.Printf("\n%s runs in dev mode. Play at http://%s\n\n", p.game.Name, near(d.Addrs()[0].String()))
+	}
+	switch link := d.ConsoleLink(); {
+	case link == "":
+	case cfg.Dev || term.IsTerminal(int(os.Stdout.Fd())):
+		fmt.Printf("The console is at %s\n\n", link)
+	default: // a supervisor collects the output, which must not have the token
+		p.log.Info("otpd console prints the link to the console", "data", cfg.Data)
 	}
 }
 

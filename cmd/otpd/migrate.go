@@ -342,6 +342,9 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) (err error) {
 	if len(m.state.Destructive) > 0 {
 		return errLossy
 	}
+	if err := m.backend.MakeAdminTables(ctx); err != nil { // a daemon may not be allowed to
+		slog.New(slog.NewTextHandler(notices, nil)).Warn("cannot create the tables of the admin API", "err", err)
+	}
 	if len(m.state.Additive) == 0 && !m.state.NewVersion {
 		return nil
 	}

@@ -23,6 +23,7 @@ import (
 //	await FILE                until a file is there
 //	sqlite FILE STATEMENT     runs SQL on a database file
 //	cut FILE BYTES            shortens a file
+//	setfrom NAME FILE         sets NAME to the line in a file
 //
 // and a game with players: see scriptgame_test.go.
 func TestScripts(t *testing.T) {
@@ -42,7 +43,7 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "busy": busy, "await": await, "sqlite": sqlite, "cut": cut,
+			"exits": exits, "busy": busy, "await": await, "sqlite": sqlite, "cut": cut, "setfrom": setFrom,
 			"player": joinPlayer, "as": asPlayer, "heard": playerHeard,
 			"capture": capture, "until": repeatUntil,
 		},
@@ -131,4 +132,11 @@ func cut(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s has only %d bytes", args[0], file.Size())
 	}
 	ts.Check(os.Truncate(ts.MkAbs(args[0]), n))
+}
+
+func setFrom(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 2 {
+		ts.Fatalf("usage: setfrom NAME FILE")
+	}
+	ts.Setenv(args[0], strings.TrimSpace(ts.ReadFile(args[1])))
 }

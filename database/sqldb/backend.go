@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -40,6 +41,8 @@ type Backend struct {
 	d      dialect
 	engine engine
 	tables tables
+
+	hasAdminTables atomic.Bool
 }
 
 var _ database.Backend = (*Backend)(nil)

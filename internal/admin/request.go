@@ -29,6 +29,7 @@ type Request struct {
 	*http.Request
 	Operator api.Operator
 	server   *Server
+	visit    visit
 }
 
 func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
@@ -37,7 +38,8 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
 	deadlines := http.NewResponseController(w) // its errors say that a test's recorder has no deadlines
 	_ = deadlines.SetReadDeadline(time.Now().Add(requestTime + writeTime))
 	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
-	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s})
+	from, _ := ctx.Value(visitKey{}).(visit)
+	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s, visit: from})
 	_ = deadlines.SetWriteDeadline(time.Now().Add(writeTime))
 	switch {
 	case err != nil:
@@ -51,7 +53,7 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) handle(route Route, r *Request) (answer any, err error) {
 	if route.Role != api.RoleAnybody {
-		if r.Operator, err = s.identify(r.Request); err != nil {
+		if r.Operator, err = s.identify(r); err != nil {
 			return nil, err
 		}
 	}

@@ -55,6 +55,7 @@ func (s *Server) register() {
 		}
 	}
 	s.mux.Handle(console.Path, console.Handler())
+	s.mux.Handle("GET /{$}", http.RedirectHandler(console.Path, http.StatusFound))
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		writeError(w, Errorf(http.StatusNotFound, "this daemon has no route %s %s", r.Method, r.URL.Path))
 	})

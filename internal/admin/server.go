@@ -30,6 +30,7 @@ type Config struct {
 	// Status describes all daemons.
 	Status   func(context.Context) any
 	Watching Watching
+	Access   Access
 	// Cluster is nil for a single daemon.
 	Cluster Cluster
 }
@@ -51,6 +52,8 @@ type Server struct {
 	parts     parts
 	senders   sync.Map     // *Bus by operator
 	buses     atomic.Int32 // that have joined; metrics need a name for each
+	logins    *logins
+	backlog   backlog
 	schema    schemaCache
 	watching  watching
 	names     accountNames
@@ -63,7 +66,7 @@ type Server struct {
 
 // New returns a Server, which the caller closes.
 func New(cfg Config) *Server {
-	s := &Server{Config: cfg, mux: http.NewServeMux(), questions: map[string]question{}}
+	s := &Server{Config: cfg, mux: http.NewServeMux(), questions: map[string]question{}, logins: newLogins()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Bus = &Bus{server: s}
 	s.register()
@@ -79,6 +82,3 @@ func (s *Server) Close() {
 	s.cancel()
 	s.work.Wait()
 }
-
-// ServeHTTP serves the paths below api.Prefix.
-func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }

@@ -13,18 +13,19 @@ import (
 	"net/http/pprof"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	adminapi "github.com/otpd/otpd/internal/admin"
 )
 
 // admin is the HTTP port for operators: /healthz (the process answers), /readyz (it can serve clients; else 503 and the reason),
 // /metrics (Prometheus), /drain (see serveDrain), /status (see Status), /stats (see Stats), /partitions (see serveMove). Two routes
-// are private: /truth (every object in memory, see Truth) and /debug/pprof.
+// are private: /truth (every object in memory, see Truth) and /debug/pprof. Package admin serves /api and /console.
 type admin struct {
 	listener net.Listener
 	server   *http.Server
@@ -61,12 +62,14 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	mux.HandleFunc("GET /debug/pprof/symbol", d.private(pprof.Symbol))
 	mux.HandleFunc("GET /debug/pprof/trace", d.private(pprof.Trace))
 	if server := d.api.Load(); server != nil {
-		mux.Handle("/api/", server)
+		for _, pattern := range []string{"/api/", "/console/", "GET /{$}"} {
+			mux.Handle(pattern, withTLS(server))
+		}
 	}
-	a := &admin{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}, done: make(chan struct{})}
+	a := &admin{listener: l, server: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ConnContext: withConn}, done: make(chan struct{})}
 	go func() {
 		defer close(a.done)
-		if err := a.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := a.server.Serve(eitherListener{l, d.serving()}); !errors.Is(err, http.ErrServerClosed) {
 			d.failed <- fmt.Errorf("admin: %w", err)
 		}
 	}()
@@ -143,11 +146,9 @@ func (d *Daemon) private(serve http.HandlerFunc) http.HandlerFunc {
 }
 
 // isLocal reports whether a request both comes from loopback and is addressed to it. The peer alone is not enough: a web page can
-// point its own name at 127.0.0.1, and a reverse proxy on this machine forwards the requests of others. By default nginx adds no
-// header and rewrites Host, but it speaks HTTP/1.0.
+// point its own name at 127.0.0.1, and a reverse proxy on this machine forwards the requests of others.
 func isLocal(r *http.Request) bool {
-	forwarded := slices.ContainsFunc([]string{"Forwarded", "X-Forwarded-For", "X-Real-Ip"}, func(h string) bool { return r.Header.Get(h) != "" })
-	return !forwarded && r.ProtoAtLeast(1, 1) && isLoopback(r.RemoteAddr) && isLoopback(r.Host)
+	return !adminapi.Forwarded(r) && isLoopback(r.RemoteAddr) && isLoopback(r.Host)
 }
 
 // isLoopback reports whether host[:port] is localhost or a loopback address.

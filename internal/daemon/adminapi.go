@@ -15,6 +15,7 @@ func (d *Daemon) startAPI() {
 		Director: d.director, Database: d.backend, Agents: d.agents,
 		Status:   func(ctx context.Context) any { return d.Status(ctx) },
 		Watching: d.watching(),
+		Access:   d.access(),
 		States: func() (all []adminapi.State) {
 			for _, s := range d.hosting.stateServers() {
 				all = append(all, adminapi.State{Server: s.Server, Partitions: s.partitions})

@@ -43,7 +43,7 @@ func (d *Daemon) Again(ctx context.Context, over StartOver) (*Daemon, error) {
 	if cfg.Admin != "" {
 		cfg.Admin = d.AdminAddr()
 	}
-	next, err := start(ctx, cfg, d.log, origin{game: d.game, cert: d.cert.Load(), schema: over.Schema})
+	next, err := start(ctx, cfg, d.log, origin{game: d.game, cert: d.cert.Load(), schema: over.Schema, adminKey: d.adminKey})
 	if next != nil {
 		next.given = d.given
 	}

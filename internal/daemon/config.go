@@ -22,53 +22,55 @@ import (
 // Settings with the tag live can change while the daemon runs: see Reload. The tag list marks values that are separated by commas,
 // path marks names of files, and secret says what Show hides.
 type Config struct {
-	Listen     string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" list:"" help:"Address where game clients connect: QUIC and WebTransport on UDP, WebSocket on TCP. :PORT means all interfaces. Separate several addresses with commas; tcp://HOST:PORT and tls://HOST:PORT speak JSON lines."`
-	User       string        `yaml:"user" env:"OTPD_USER" help:"Start as root, bind the ports of listen, then switch to this user: a name, a number or UID:GID. Empty: do not switch."`
-	Public     string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: the host:port where players reach this daemon, or its URL behind a reverse proxy, such as https://example.com/game/one/. Other daemons redirect players there. Empty: the host of bus with the port of listen."`
-	NodeName   string        `yaml:"node_name" env:"OTPD_NODE_NAME" help:"Name of this daemon, or of a game that joins one, in otpd status, logs and metrics: up to 63 letters, digits, dots, hyphens and underscores. Empty: the host name for a daemon, and the game's name for a game."`
-	Data       string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Data directory, for the SQLite database, the world file, keys and the join URL."`
-	DB         string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
-	DBWait     time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
-	Migrate    string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"How the tables, columns and indexes for the game's schema are created: auto, by the daemon; manual, by otpd migrate up. Empty: manual, but with dev the daemon migrates and accepts any change to a class."`
-	Cert       string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster or proxies is set."`
-	Key        string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
-	Domain     string        `yaml:"domain" env:"OTPD_DOMAIN" help:"The server's DNS name, such as play.example.com. The daemon obtains and renews a certificate for it by ACME, and accepts the CA's terms of service. TCP port 443 of that name must reach listen."`
-	ACMEURL    string        `name:"acme-url" yaml:"acme_url" default:"https://acme-v02.api.letsencrypt.org/directory" env:"OTPD_ACME_URL" help:"With domain: the directory URL of the certificate authority."`
-	ACMEEmail  string        `name:"acme-email" yaml:"acme_email" env:"OTPD_ACME_EMAIL" help:"With domain: a contact address for the certificate authority; empty: none."`
-	Dev        bool          `yaml:"dev" env:"OTPD_DEV" help:"Development mode: use a self-signed certificate, and migrate the database automatically."`
-	Origins    string        `yaml:"origins" env:"OTPD_ORIGINS" list:"" help:"Comma-separated origins whose pages may connect, such as https://play.example.com or https://*.example.com. Pages from the daemon's own host always may; with a self-signed certificate, pages from this machine."`
-	Proxies    string        `yaml:"proxies" env:"OTPD_PROXIES" list:"" help:"Comma-separated addresses or networks, such as 10.0.0.0/8, of trusted reverse proxies and load balancers in front of the TCP port of listen. They need no TLS, and must pass each client's address by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
-	PlainFrom  string        `yaml:"plain_from" env:"OTPD_PLAIN_FROM" list:"" help:"Comma-separated addresses or networks, such as Docker's gateway, whose clients may use the TCP port of listen without TLS."`
-	Version    string        `yaml:"version" env:"OTPD_VERSION" help:"Game version that clients must have; empty: any."`
-	Schema     string        `yaml:"schema" env:"OTPD_SCHEMA" path:"" list:"" live:"" help:"The game's classes: comma-separated .dc files, as written by otpd schema export. Empty: the first AI process supplies them."`
-	Interests  string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"Which zones clients may open interests in: any; visible, zones below objects that they can see; permitted, zones that the parent declares open or an AI permits, which also limits where they may move; disabled, none."`
-	NoRelocate bool          `yaml:"no_relocate" env:"OTPD_NO_RELOCATE" help:"Forbid clients to move the objects that they own."`
-	Partitions uint16        `yaml:"partitions" default:"16" env:"OTPD_PARTITIONS" help:"Number of partitions of the id space, 1 to 4096. It is fixed when the database is created, and limits the number of shards."`
-	Shards     int           `yaml:"shards" default:"1" env:"OTPD_SHARDS" help:"Number of state servers that share the world; partition p is in shard p mod shards. It must be the same on all daemons of a cluster, and can change only while all are stopped."`
-	States     int           `yaml:"states" default:"0" env:"OTPD_STATES" help:"Has no effect: see shards."`
-	IdleUnload time.Duration `yaml:"idle_unload" env:"OTPD_IDLE_UNLOAD" default:"0s" help:"Unload a stored object from memory if it has received no message for this long and no client owns it; 0: never."`
-	Agents     int           `yaml:"agents" default:"1" env:"OTPD_AGENTS" help:"Number of client agents in this process. Each listens on the next port, or on a free one if the port is 0."`
-	Bus        string        `yaml:"bus" default:"127.0.0.1:7199" env:"OTPD_BUS" help:"TCP address where AI processes and tools join. :PORT means loopback only, 0.0.0.0:PORT all interfaces; empty: no bus."`
-	Cluster    bool          `yaml:"cluster" env:"OTPD_CLUSTER" help:"Run as one of several daemons that share a world. All need the same PostgreSQL database (db) and the same bus_token. The others connect to this one at the port of bus and at the next port."`
-	Roles      string        `yaml:"roles" env:"OTPD_ROLES" list:"" help:"Comma-separated roles of this daemon in a cluster: agent accepts clients, state hosts objects, database writes them. Empty: all three."`
-	BusQueue   int           `yaml:"bus_queue" default:"512" env:"OTPD_BUS_QUEUE" help:"Maximum MiB queued for one AI process. Above it, the process is declared dead and has to rejoin."`
-	BusQueues  int           `yaml:"bus_queues" default:"1024" env:"OTPD_BUS_QUEUES" help:"Maximum MiB queued for all AI processes together. Above it, the one that is furthest behind is declared dead."`
-	BusToken   string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" secret:"all" list:"" help:"Credential in the join URL; empty: a random one at each start. To change it in a running cluster, give several with commas: the daemon uses the first, and accepts all."`
-	Admin      string        `yaml:"admin" default:"127.0.0.1:7180" env:"OTPD_ADMIN" help:"HTTP address for /metrics, /healthz, /readyz and /status, and for /truth and /debug/pprof, which require admin.key from other machines. :PORT means all interfaces; empty: no admin port."`
-	Heartbeat  time.Duration `yaml:"heartbeat" default:"90s" env:"OTPD_HEARTBEAT" help:"Disconnect a client that is silent for longer than this (reason 345); 0: never."`
-	Linger     time.Duration `yaml:"linger" default:"30s" env:"OTPD_LINGER" help:"How long a session waits for its client to reconnect; 0: it ends with the connection."`
-	Drain      time.Duration `yaml:"drain" default:"20s" env:"OTPD_DRAIN" help:"How long otpd drain waits for all players to leave, and SIGTERM for those whose games handle draining. The supervisor must allow 10s more before it kills the daemon."`
-	DrainTo    string        `yaml:"drain_to" env:"OTPD_DRAIN_TO" help:"The address that clients are told to go to when this daemon shuts down; empty: the same address, later."`
-	PerAddress int           `yaml:"per_address" default:"0" env:"OTPD_PER_ADDRESS" live:"" help:"Maximum concurrent connections to each agent from one IP address or IPv6 /64; more are refused with reason 1. 0: no limit. Players behind one router share an address."`
-	FlushMost  time.Duration `yaml:"flush_most" default:"40ms" env:"OTPD_FLUSH_MOST" help:"Maximum time for which output to a client is batched under load. If there are still too many packets, output that consists only of latest values is batched up to three times as long. What a tick sets is never held back. 0: 40ms."`
-	World      string        `yaml:"world" default:"end" enum:"end,always,never" env:"OTPD_WORLD" help:"When objects in memory are saved to the data directory (in a cluster: to the database) for the next start: end, at a clean shutdown; always, before any change is published, so that they survive a crash; never."`
-	Record     string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory in which every role records its inputs, for otpd replay; empty: no recording."`
-	History    string        `yaml:"history" env:"OTPD_HISTORY" help:"How long changes of objects are kept in memory, for otpd history and the console, such as 10m; 0: not at all. Empty: 10m with dev, otherwise 0."`
-	HistoryMiB int           `name:"history-mib" yaml:"history_mib" default:"64" env:"OTPD_HISTORY_MIB" help:"Maximum MiB of the history. Above it, the oldest changes are dropped early."`
-	Sums       string        `yaml:"sums" env:"OTPD_SUMS" list:"" help:"Comma-separated totals over all rows of the database, with the change between two counts that raises an alarm, such as gold=Avatar.Gold+Chest.Gold alarm 5%. Set the same on all daemons."`
-	SumsEvery  time.Duration `yaml:"sums_every" default:"10s" env:"OTPD_SUMS_EVERY" help:"How often sums are counted. A count of large tables is followed by a pause of 50 times its length."`
-	LogLevel   string        `yaml:"log_level" default:"info" enum:"debug,info,warn,error" env:"OTPD_LOG_LEVEL" live:"" help:"Minimum log level: debug, info, warn or error."`
-	LogFormat  string        `yaml:"log_format" default:"auto" enum:"auto,text,json" env:"OTPD_LOG_FORMAT" help:"auto (coloured text on a terminal, else JSON), text or json."`
+	Listen       string        `yaml:"listen" default:"127.0.0.1:7198" env:"OTPD_LISTEN" list:"" help:"Address where game clients connect: QUIC and WebTransport on UDP, WebSocket on TCP. :PORT means all interfaces. Separate several addresses with commas; tcp://HOST:PORT and tls://HOST:PORT speak JSON lines."`
+	User         string        `yaml:"user" env:"OTPD_USER" help:"Start as root, bind the ports of listen, then switch to this user: a name, a number or UID:GID. Empty: do not switch."`
+	Public       string        `yaml:"public" env:"OTPD_PUBLIC" help:"In a cluster: the host:port where players reach this daemon, or its URL behind a reverse proxy, such as https://example.com/game/one/. Other daemons redirect players there. Empty: the host of bus with the port of listen."`
+	NodeName     string        `yaml:"node_name" env:"OTPD_NODE_NAME" help:"Name of this daemon, or of a game that joins one, in otpd status, logs and metrics: up to 63 letters, digits, dots, hyphens and underscores. Empty: the host name for a daemon, and the game's name for a game."`
+	Data         string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Data directory, for the SQLite database, the world file, keys and the join URL."`
+	DB           string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
+	DBWait       time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
+	Migrate      string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"How the tables, columns and indexes for the game's schema are created: auto, by the daemon; manual, by otpd migrate up. Empty: manual, but with dev the daemon migrates and accepts any change to a class."`
+	Cert         string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster or proxies is set."`
+	Key          string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
+	Domain       string        `yaml:"domain" env:"OTPD_DOMAIN" help:"The server's DNS name, such as play.example.com. The daemon obtains and renews a certificate for it by ACME, and accepts the CA's terms of service. TCP port 443 of that name must reach listen."`
+	ACMEURL      string        `name:"acme-url" yaml:"acme_url" default:"https://acme-v02.api.letsencrypt.org/directory" env:"OTPD_ACME_URL" help:"With domain: the directory URL of the certificate authority."`
+	ACMEEmail    string        `name:"acme-email" yaml:"acme_email" env:"OTPD_ACME_EMAIL" help:"With domain: a contact address for the certificate authority; empty: none."`
+	Dev          bool          `yaml:"dev" env:"OTPD_DEV" help:"Development mode: use a self-signed certificate, and migrate the database automatically."`
+	Origins      string        `yaml:"origins" env:"OTPD_ORIGINS" list:"" help:"Comma-separated origins whose pages may connect, such as https://play.example.com or https://*.example.com. Pages from the daemon's own host always may; with a self-signed certificate, pages from this machine."`
+	Proxies      string        `yaml:"proxies" env:"OTPD_PROXIES" list:"" help:"Comma-separated addresses or networks, such as 10.0.0.0/8, of trusted reverse proxies and load balancers in front of the TCP port of listen. They need no TLS, and must pass each client's address by X-Forwarded-For or the PROXY protocol, version 1 or 2."`
+	PlainFrom    string        `yaml:"plain_from" env:"OTPD_PLAIN_FROM" list:"" help:"Comma-separated addresses or networks, such as Docker's gateway, whose clients may use the TCP port of listen without TLS."`
+	Version      string        `yaml:"version" env:"OTPD_VERSION" help:"Game version that clients must have; empty: any."`
+	Schema       string        `yaml:"schema" env:"OTPD_SCHEMA" path:"" list:"" live:"" help:"The game's classes: comma-separated .dc files, as written by otpd schema export. Empty: the first AI process supplies them."`
+	Interests    string        `yaml:"interests" default:"any" enum:"any,visible,permitted,disabled" env:"OTPD_INTERESTS" help:"Which zones clients may open interests in: any; visible, zones below objects that they can see; permitted, zones that the parent declares open or an AI permits, which also limits where they may move; disabled, none."`
+	NoRelocate   bool          `yaml:"no_relocate" env:"OTPD_NO_RELOCATE" help:"Forbid clients to move the objects that they own."`
+	Partitions   uint16        `yaml:"partitions" default:"16" env:"OTPD_PARTITIONS" help:"Number of partitions of the id space, 1 to 4096. It is fixed when the database is created, and limits the number of shards."`
+	Shards       int           `yaml:"shards" default:"1" env:"OTPD_SHARDS" help:"Number of state servers that share the world; partition p is in shard p mod shards. It must be the same on all daemons of a cluster, and can change only while all are stopped."`
+	States       int           `yaml:"states" default:"0" env:"OTPD_STATES" help:"Has no effect: see shards."`
+	IdleUnload   time.Duration `yaml:"idle_unload" env:"OTPD_IDLE_UNLOAD" default:"0s" help:"Unload a stored object from memory if it has received no message for this long and no client owns it; 0: never."`
+	Agents       int           `yaml:"agents" default:"1" env:"OTPD_AGENTS" help:"Number of client agents in this process. Each listens on the next port, or on a free one if the port is 0."`
+	Bus          string        `yaml:"bus" default:"127.0.0.1:7199" env:"OTPD_BUS" help:"TCP address where AI processes and tools join. :PORT means loopback only, 0.0.0.0:PORT all interfaces; empty: no bus."`
+	Cluster      bool          `yaml:"cluster" env:"OTPD_CLUSTER" help:"Run as one of several daemons that share a world. All need the same PostgreSQL database (db) and the same bus_token. The others connect to this one at the port of bus and at the next port."`
+	Roles        string        `yaml:"roles" env:"OTPD_ROLES" list:"" help:"Comma-separated roles of this daemon in a cluster: agent accepts clients, state hosts objects, database writes them. Empty: all three."`
+	BusQueue     int           `yaml:"bus_queue" default:"512" env:"OTPD_BUS_QUEUE" help:"Maximum MiB queued for one AI process. Above it, the process is declared dead and has to rejoin."`
+	BusQueues    int           `yaml:"bus_queues" default:"1024" env:"OTPD_BUS_QUEUES" help:"Maximum MiB queued for all AI processes together. Above it, the one that is furthest behind is declared dead."`
+	BusToken     string        `yaml:"bus_token" env:"OTPD_BUS_TOKEN" secret:"all" list:"" help:"Credential in the join URL; empty: a random one at each start. To change it in a running cluster, give several with commas: the daemon uses the first, and accepts all."`
+	Admin        string        `yaml:"admin" default:"127.0.0.1:7180" env:"OTPD_ADMIN" help:"Address of the admin port: the console and the admin API, which need a login and TLS from other machines; /metrics, /healthz, /readyz and /status; /truth and /debug/pprof, which need admin.key from other machines. :PORT means all interfaces; empty: no admin port."`
+	AdminHosts   string        `yaml:"admin_hosts" env:"OTPD_ADMIN_HOSTS" list:"" help:"Comma-separated DNS names by which operators reach the console and the admin API. IP addresses, localhost and the names in the certificate always work."`
+	AdminProxies string        `yaml:"admin_proxies" env:"OTPD_ADMIN_PROXIES" list:"" help:"Comma-separated addresses or networks of trusted reverse proxies in front of the admin port. They need no TLS to the daemon, and must send X-Forwarded-For and X-Forwarded-Proto: https."`
+	Heartbeat    time.Duration `yaml:"heartbeat" default:"90s" env:"OTPD_HEARTBEAT" help:"Disconnect a client that is silent for longer than this (reason 345); 0: never."`
+	Linger       time.Duration `yaml:"linger" default:"30s" env:"OTPD_LINGER" help:"How long a session waits for its client to reconnect; 0: it ends with the connection."`
+	Drain        time.Duration `yaml:"drain" default:"20s" env:"OTPD_DRAIN" help:"How long otpd drain waits for all players to leave, and SIGTERM for those whose games handle draining. The supervisor must allow 10s more before it kills the daemon."`
+	DrainTo      string        `yaml:"drain_to" env:"OTPD_DRAIN_TO" help:"The address that clients are told to go to when this daemon shuts down; empty: the same address, later."`
+	PerAddress   int           `yaml:"per_address" default:"0" env:"OTPD_PER_ADDRESS" live:"" help:"Maximum concurrent connections to each agent from one IP address or IPv6 /64; more are refused with reason 1. 0: no limit. Players behind one router share an address."`
+	FlushMost    time.Duration `yaml:"flush_most" default:"40ms" env:"OTPD_FLUSH_MOST" help:"Maximum time for which output to a client is batched under load. If there are still too many packets, output that consists only of latest values is batched up to three times as long. What a tick sets is never held back. 0: 40ms."`
+	World        string        `yaml:"world" default:"end" enum:"end,always,never" env:"OTPD_WORLD" help:"When objects in memory are saved to the data directory (in a cluster: to the database) for the next start: end, at a clean shutdown; always, before any change is published, so that they survive a crash; never."`
+	Record       string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory in which every role records its inputs, for otpd replay; empty: no recording."`
+	History      string        `yaml:"history" env:"OTPD_HISTORY" help:"How long changes of objects are kept in memory, for otpd history and the console, such as 10m; 0: not at all. Empty: 10m with dev, otherwise 0."`
+	HistoryMiB   int           `name:"history-mib" yaml:"history_mib" default:"64" env:"OTPD_HISTORY_MIB" help:"Maximum MiB of the history. Above it, the oldest changes are dropped early."`
+	Sums         string        `yaml:"sums" env:"OTPD_SUMS" list:"" help:"Comma-separated totals over all rows of the database, with the change between two counts that raises an alarm, such as gold=Avatar.Gold+Chest.Gold alarm 5%. Set the same on all daemons."`
+	SumsEvery    time.Duration `yaml:"sums_every" default:"10s" env:"OTPD_SUMS_EVERY" help:"How often sums are counted. A count of large tables is followed by a pause of 50 times its length."`
+	LogLevel     string        `yaml:"log_level" default:"info" enum:"debug,info,warn,error" env:"OTPD_LOG_LEVEL" live:"" help:"Minimum log level: debug, info, warn or error."`
+	LogFormat    string        `yaml:"log_format" default:"auto" enum:"auto,text,json" env:"OTPD_LOG_FORMAT" help:"auto (coloured text on a terminal, else JSON), text or json."`
 }
 
 // ErrConfig is wrapped by every error about a setting.
@@ -118,6 +120,9 @@ func (c *Config) Validate() error {
 		}
 	}
 	if key, err := c.checkEdge(); err != nil {
+		return bad(key, "%w", err)
+	}
+	if key, err := c.checkAdmin(); err != nil {
 		return bad(key, "%w", err)
 	}
 	if key, err := c.checkACME(); err != nil {

@@ -143,16 +143,17 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Daemon, error) {
 
 // origin is what a daemon gets besides its settings, from its program or from the daemon before it.
 type origin struct {
-	game   Hosted
-	cert   *certified // the old certificate, which clients know
-	schema *do.Schema // replaces the schema of the database
+	game     Hosted
+	cert     *certified // the old certificate, which clients know
+	schema   *do.Schema // replaces the schema of the database
+	adminKey string     // the old one, so that an open console goes on
 }
 
 func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *Daemon, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: crand.Text(), failed: make(chan error, 64), ended: make(chan struct{})}
+	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
 	d.game, d.acme = from.game, newACME(cfg)
 	defer func() {
 		if err != nil {

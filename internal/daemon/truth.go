@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/otpd/otpd/fields"
+	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -14,7 +16,7 @@ type Object struct {
 	Class    string `json:"class"`
 	Location string `json:"location"`
 	Owner    string `json:"owner"`
-	Fields   []byte `json:"fields"` // fields.Map with everything stored
+	Fields   []byte `json:"fields"` // fields.Map with everything stored, except secrets
 }
 
 // Truth returns the objects of all States, read between two Steps of each, in no order. It shares no code with queries.
@@ -24,7 +26,8 @@ func (d *Daemon) Truth(ctx context.Context) ([]Object, error) {
 		err := s.Inspect(ctx, func(state *stateserver.State) {
 			state.Scan(func(o stateserver.Scanned) {
 				all = append(all, Object{
-					ID: o.ID.String(), Class: o.Class.Name(), Location: o.Location.String(), Owner: o.Owner.String(), Fields: o.Fields,
+					ID: o.ID.String(), Class: o.Class.Name(), Location: o.Location.String(), Owner: o.Owner.String(),
+					Fields: o.Fields.Filter(func(n fields.Number) bool { return !adminapi.IsSecret(o.Class.Field(n)) }),
 				})
 			})
 		})

@@ -149,10 +149,10 @@ func FuzzForwardedFor(f *testing.F) {
 	f.Add("10.0.0.1, [::1%a]:7")
 	f.Fuzz(func(t *testing.T, claim string) {
 		proxies := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
-		client, err := forwardedFor([]string{claim + ", 192.0.2.9"}, proxies)
+		client, err := ForwardedFor([]string{claim + ", 192.0.2.9"}, proxies)
 		require.NoError(t, err)
 		require.Equal(t, "192.0.2.9:0", client.String())
-		if client, err = forwardedFor([]string{claim}, proxies); err == nil {
+		if client, err = ForwardedFor([]string{claim}, proxies); err == nil {
 			require.True(t, client.IsValid() && client.Addr().Zone() == "")
 		}
 	})

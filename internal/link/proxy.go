@@ -56,13 +56,13 @@ func (c *tcpConn) clientOf(r *http.Request) (net.Addr, error) {
 	if !c.proxied || c.announced { // after a PROXY header, the request is the client's own
 		return c.RemoteAddr(), nil
 	}
-	client, err := forwardedFor(r.Header.Values("X-Forwarded-For"), c.l.cfg.Web.Proxies)
+	client, err := ForwardedFor(r.Header.Values("X-Forwarded-For"), c.l.cfg.Web.Proxies)
 	return net.TCPAddrFromAddrPort(client), err
 }
 
-// forwardedFor returns the last address in the X-Forwarded-For headers that is not a trusted proxy. Each proxy appends its peer, so
+// ForwardedFor returns the last address in the X-Forwarded-For headers that is not a trusted proxy. Each proxy appends its peer, so
 // everything to the left of that address is the client's own claim. The port is 0 unless the proxy sent one.
-func forwardedFor(headers []string, proxies []netip.Prefix) (client netip.AddrPort, err error) {
+func ForwardedFor(headers []string, proxies []netip.Prefix) (client netip.AddrPort, err error) {
 	if len(headers) == 0 {
 		return client, errNoClient
 	}

@@ -54,7 +54,7 @@ internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields        
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
 server              : internal/daemon/... ai messagedirector do # a game's main, and the daemon in its process
 internal/admin/api  : do                                # the JSON shapes, for daemon and commands
-internal/admin/...  : stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
+internal/admin/...  : internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
 internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
 cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import

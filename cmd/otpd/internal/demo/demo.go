@@ -89,6 +89,7 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	}
 	d.say("world up in %v: clients %v, admin http://%s, data %s, seed %d (password hashes are cheap ones, for the demo only)",
 		time.Since(started).Round(time.Millisecond), d.world.addrs(), d.world.adminAddr(), opts.Data, opts.Seed)
+	d.say("console: %s", d.world.consoleLink())
 	var err error
 	if d.page, err = showPage(d.world); err != nil {
 		return Summary{}, errors.Join(err, d.world.stop())

@@ -30,7 +30,8 @@ import (
 type world interface {
 	addrs() []string   // where clients connect
 	adminAddr() string // of the daemon, or one of them
-	pin() [32]byte     // of the certificate
+	consoleLink() string
+	pin() [32]byte // of the certificate
 	truth(ctx context.Context) ([]daemon.Object, error)
 	stats(ctx context.Context) (daemon.Stats, error)
 	way(ctx context.Context) daemon.ClientInfo // what a page needs to connect
@@ -103,6 +104,7 @@ func (w *local) addrs() []string {
 	}
 	return out
 }
+func (w *local) consoleLink() string                                { return w.daemon.ConsoleLink() }
 func (w *local) adminAddr() string                                  { return w.daemon.AdminAddr() }
 func (w *local) pin() [32]byte                                      { return w.daemon.Pin() }
 func (w *local) truth(ctx context.Context) ([]daemon.Object, error) { return w.daemon.Truth(ctx) }
@@ -341,7 +343,13 @@ func (w *split) addrs() (all []string) {
 }
 
 func (w *split) adminAddr() string { return w.all()[0].admin }
-func (w *split) pin() [32]byte     { return w.sum }
+
+func (w *split) consoleLink() string {
+	s := w.all()[0]
+	key, _ := s.text(daemon.AdminKeyFile) // without it, the console asks for a login
+	return daemon.ConsoleLink(s.admin, key)
+}
+func (w *split) pin() [32]byte { return w.sum }
 
 func (w *split) truth(ctx context.Context) (all []daemon.Object, err error) {
 	for _, s := range w.alive() {

@@ -137,7 +137,7 @@ func readSettings() (daemon.Config, error) {
 	}
 	c := daemon.Config(options.Settings)
 	c.Dev, c.Data, c.DB, c.Migrate, c.Schema, c.World = true, dataDir, "", "", "", "never"
-	c.Listen, c.Bus, c.Admin, c.Agents = loopback(0), loopback(0), "", 1
+	c.Listen, c.Bus, c.Admin, c.Agents = loopback(0), loopback(0), loopback(0), 1
 	c.Cert, c.Key, c.Domain, c.Public, c.Proxies, c.DrainTo, c.PerAddress = "", "", "", "", "", "", 0
 	c.Cluster, c.Roles, c.BusToken, c.User = false, "", "", ""
 	return c, parsed.Sources.Locate(c.Validate())

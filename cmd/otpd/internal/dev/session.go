@@ -180,7 +180,7 @@ func (s *session) joined(ctx context.Context) {
 		s.newWorld = false
 		s.page.setLive(true)
 		s.restartBots(ctx)
-		s.say("\n    Play at %s\n", s.url)
+		s.say("\n    Play at %s\n    Console at %s\n", s.url, s.daemon.ConsoleLink())
 	}
 }
 

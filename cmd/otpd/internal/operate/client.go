@@ -21,25 +21,45 @@ import (
 // answerTime is longer than a daemon works on a request.
 const answerTime = 30 * time.Second
 
+// Local names a daemon on this machine.
+type Local struct {
+	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"The daemon's YAML file, as for run; only data is read."`
+	Data       string `default:"otpd-data" env:"OTPD_DATA" path:"" help:"The data directory of a daemon on this machine."`
+}
+
 // Flags say which daemon a command asks, and how it prints. A command's own flags must not have the name of a setting, or the
 // configuration file would set them.
 type Flags struct {
-	ConfigFile string `name:"config" short:"c" placeholder:"FILE" help:"The daemon's YAML file, as for run; only data is read."`
-	Data       string `default:"otpd-data" env:"OTPD_DATA" path:"" help:"The data directory of a daemon on this machine."`
-	JSON       bool   `help:"Print JSON."`
+	Local
+	URL      string `name:"url" env:"OTPD_URL" help:"Instead of --data: the admin port of any daemon, such as https://admin.example.com:7180. Needs --operator."`
+	Operator string `env:"OTPD_OPERATOR" placeholder:"NAME" help:"Log in as this operator. The password is read from OTPD_PASSWORD, or asked for."`
+	Pin      string `env:"OTPD_PIN" placeholder:"HEX" help:"With --url: the SHA-256 in client.pin, if the daemon's certificate is its own or its cluster's."`
+	JSON     bool   `help:"Print JSON."`
 }
 
 // With connects to the daemon and calls run. The context ends with SIGINT or SIGTERM.
 func (f *Flags) With(run func(ctx context.Context, daemon *Client) error) error {
-	c, err := f.local()
+	find := f.local
+	if f.URL != "" {
+		find = f.remote
+	}
+	c, err := find()
 	if err != nil {
 		return err
 	}
-	return run(daemon.UntilSignal(), c)
+	ctx := daemon.UntilSignal()
+	if f.Operator != "" {
+		logout, err := c.login(ctx, f.Operator)
+		if err != nil {
+			return err
+		}
+		defer logout()
+	}
+	return run(ctx, c)
 }
 
 // local returns a client with the key of the data directory.
-func (f *Flags) local() (*Client, error) {
+func (f *Local) local() (*Client, error) {
 	c := &Client{transport: &http.Transport{}} // without a proxy
 	for name, to := range map[string]*string{daemon.AdminFile: &c.url, daemon.AdminKeyFile: &c.token} {
 		text, err := os.ReadFile(filepath.Join(f.Data, name))

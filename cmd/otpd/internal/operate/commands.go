@@ -27,7 +27,9 @@ type Commands struct {
 	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI process runs, and its slow handlers, late ticks and panics."`
 
 	// The operators.
-	Whoami whoamiCmd `cmd:"" help:"Show your name and role at a daemon's admin API."`
+	Console  consoleCmd  `cmd:"" help:"Print the link that opens the console of a daemon on this machine."`
+	Operator operatorCmd `cmd:"" help:"Manage who may log in to the console and the admin API."`
+	Audit    auditCmd    `cmd:"" help:"Show what operators have changed."`
 }
 
 // IsCommand reports whether a word is the name of one of Commands.

@@ -1,0 +1,211 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/admin/console"
+)
+
+const (
+	loginLife = 12 * time.Hour
+	// loginPrefix starts the token of a login, so that other tokens do not reach the database.
+	loginPrefix = "otpd-login-"
+	// idleLogin is how long after its last use a login is still accepted while the database cannot confirm it.
+	idleLogin = time.Minute
+	// maxLoginBody is the most that is read from somebody who has not logged in.
+	maxLoginBody = 4 << 10
+)
+
+// Link returns the address at which the console opens without a login, on the daemon's own machine. The token is in the fragment,
+// which browsers do not send. It is not the key, because a link is more likely to be seen.
+func Link(address, key string) string {
+	return "http://" + address + console.Path + "#token=" + linkToken(key)
+}
+
+func linkToken(key string) string {
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte("console"))
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
+// digest stands for a secret where that is stored.
+func digest(secret string) string {
+	sum := sha256.Sum256([]byte(secret))
+	return hex.EncodeToString(sum[:])
+}
+
+// logins limits guessing, and remembers the logins that are in use.
+type logins struct {
+	byName, byAddress, badTokens limiter
+	hashing                      chan struct{} // one password is hashed at a time, so that guessing cannot take the processors
+
+	mu    sync.Mutex
+	inUse map[string]usedLogin // by digest. Guarded by mu.
+}
+
+type usedLogin struct {
+	sqldb.Login
+	used time.Time
+}
+
+func newLogins() *logins {
+	return &logins{
+		byName: limiter{burst: 10, every: 30 * time.Second}, byAddress: limiter{burst: 30, every: 10 * time.Second}, badTokens: limiter{burst: 100, every: time.Second},
+		hashing: make(chan struct{}, 1), inUse: map[string]usedLogin{},
+	}
+}
+
+// recent returns a login that was used within idleLogin, and forgets the others.
+func (l *logins) recent(token string, now time.Time) (sqldb.Login, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for token, u := range l.inUse {
+		if now.Sub(u.used) > idleLogin {
+			delete(l.inUse, token)
+		}
+	}
+	u, ok := l.inUse[token]
+	return u.Login, ok
+}
+
+// use notes when a login was last accepted; the zero time says that it has ended.
+func (l *logins) use(login sqldb.Login, at time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.inUse[login.Token] = usedLogin{login, at}
+}
+
+func (r *Request) token() string {
+	token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	return token
+}
+
+// identify returns who has sent a request.
+func (s *Server) identify(r *Request) (api.Operator, error) {
+	token := r.token()
+	for name, own := range map[string]string{"(key)": s.Key, "(link)": linkToken(s.Key)} {
+		if !hmac.Equal([]byte(token), []byte(own)) {
+			continue
+		}
+		if !r.visit.local {
+			return api.Operator{}, Errorf(http.StatusUnauthorized, "the key and the link only work on the daemon's machine: log in as an operator")
+		}
+		return api.Operator{Name: name, Role: api.RoleDeveloper}, nil
+	}
+	if !strings.HasPrefix(token, loginPrefix) {
+		return api.Operator{}, Errorf(http.StatusUnauthorized, "log in, or open the link that otpd console prints")
+	}
+	return s.loggedIn(r, digest(token), time.Now())
+}
+
+// loggedIn asks the database at every request, so that a removal or a new role holds at all daemons at once.
+func (s *Server) loggedIn(r *Request, token string, now time.Time) (api.Operator, error) {
+	known, inUse := s.logins.recent(token, now)
+	if !inUse && !s.logins.badTokens.take(r.visit.network(), now) {
+		return api.Operator{}, errTooMany()
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), databaseTime)
+	defer cancel()
+	login, err := s.Database.Login(ctx, token)
+	switch {
+	case err == nil, errors.Is(err, database.ErrNotFound):
+	case inUse: // an outage is when operators need the console most
+		login = known
+	default:
+		return api.Operator{}, errNoLogins(s, err)
+	}
+	if !now.Before(login.Expires) || login.Stamp != digest(login.Operator.Hash) {
+		if inUse {
+			s.logins.use(known, time.Time{})
+		}
+		return api.Operator{}, Errorf(http.StatusUnauthorized, "this login has ended: log in again")
+	}
+	if !inUse {
+		s.logins.badTokens.giveBack(r.visit.network())
+	}
+	s.logins.use(login, now)
+	return showOperator(login.Operator), nil
+}
+
+func errTooMany() error {
+	return Errorf(http.StatusTooManyRequests, "too many failed attempts: wait a minute")
+}
+
+// errNoLogins keeps the database's error, which may name hosts and users, from somebody who has not logged in.
+func errNoLogins(s *Server, err error) error {
+	s.Log.Warn("cannot check an operator's login", "err", err)
+	return Errorf(http.StatusServiceUnavailable, "logins cannot be checked at the moment: the daemon's log says why")
+}
+
+// nobodysHash is compared for unknown names, so that the time of an answer does not tell which names exist.
+var nobodysHash = sync.OnceValue(func() string {
+	hash, _ := bcrypt.GenerateFromPassword([]byte(rand.Text()), bcrypt.DefaultCost) // it is short enough
+	return string(hash)
+})
+
+func (s *Server) login(r *Request) (any, error) {
+	var asked api.Login
+	r.Body = http.MaxBytesReader(nil, r.Body, maxLoginBody)
+	if err := r.Decode(&asked); err != nil {
+		return nil, err
+	}
+	l, now, network := s.logins, time.Now(), r.visit.network()
+	wrong := Errorf(http.StatusUnauthorized, "wrong name or password")
+	if !operatorName.MatchString(asked.Name) || len(asked.Password) > maxPassword {
+		return nil, wrong
+	}
+	if !l.byAddress.take(network, now) || !l.byName.take(asked.Name, now) {
+		return nil, errTooMany()
+	}
+	succeeded := func() {
+		l.byAddress.giveBack(network)
+		l.byName.giveBack(asked.Name)
+	}
+	o, err := s.Database.Operator(r.Context(), asked.Name)
+	if err != nil && !errors.Is(err, database.ErrNotFound) {
+		l.byName.giveBack(asked.Name) // it was no guess
+		return nil, errNoLogins(s, err)
+	}
+	select {
+	case l.hashing <- struct{}{}:
+	case <-r.Context().Done():
+		return nil, errTooMany()
+	}
+	err = bcrypt.CompareHashAndPassword([]byte(cmp.Or(o.Hash, nobodysHash())), []byte(asked.Password))
+	<-l.hashing
+	if err != nil || o.Name == "" {
+		s.Log.Warn("an operator's login failed", "operator", o.Name, "addr", r.visit.address) // an unknown name may be a password
+		return nil, wrong
+	}
+	succeeded()
+	out := api.LoggedIn{Token: loginPrefix + rand.Text(), Expires: now.Add(loginLife).UTC().Truncate(time.Second), Operator: showOperator(o)}
+	if err := s.Database.AddLogin(r.Context(), sqldb.Login{Token: digest(out.Token), Operator: o, Stamp: digest(o.Hash), Expires: out.Expires}, now); err != nil {
+		return nil, err
+	}
+	s.Log.Info("an operator has logged in", "operator", o.Name, "addr", r.visit.address)
+	return out, nil
+}
+
+func (s *Server) logout(r *Request) (any, error) {
+	if !strings.HasPrefix(r.token(), loginPrefix) {
+		return nil, nil
+	}
+	token := digest(r.token())
+	s.logins.use(sqldb.Login{Token: token}, time.Time{})
+	return nil, s.Database.RemoveLogin(r.Context(), token)
+}
