@@ -104,6 +104,7 @@ func (w *local) addrs() []string {
 	}
 	return out
 }
+
 func (w *local) consoleLink() string                                { return w.daemon.ConsoleLink() }
 func (w *local) adminAddr() string                                  { return w.daemon.AdminAddr() }
 func (w *local) pin() [32]byte                                      { return w.daemon.Pin() }
