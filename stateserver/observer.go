@@ -157,3 +157,6 @@ func (s *State) OpenCall(caller do.Channel, context uint32) (o Object, f *do.Fie
 	f = c.object.class.Field(n)
 	return Object{c.object}, f, c.asked.Account, f != nil
 }
+
+// BeforeRun is Inspect for a server whose Run has not been called yet. An observer that f attaches misses nothing.
+func (s *Server) BeforeRun(f func(*State)) { f(s.state) }

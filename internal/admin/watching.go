@@ -65,6 +65,9 @@ func (s *Server) startWatching() {
 	s.Go(w.sums.Run)
 }
 
+// Adopt is called before a new state server runs, so that the history has no gap when a shard moves.
+func (s *Server) Adopt(server *stateserver.Server) { s.watching.Adopt(server) }
+
 // now returns the time by the clock of the state servers.
 func (s *Server) now() time.Time {
 	if s.Director == nil {

@@ -164,6 +164,9 @@ func (d *Daemon) runStates(fresh ...hosted) error {
 	for i, server := range fresh {
 		ctx, cancel := context.WithCancel(h.stateCtx)
 		fresh[i].cancel = cancel
+		if api := d.api.Load(); api != nil {
+			api.Adopt(server.Server)
+		}
 		d.serve(h.states, ctx, server.name, server.Run)
 	}
 	h.add(fresh...)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -89,6 +90,7 @@ type watched struct {
 	daemons      []*Daemon
 	repo, caller *ai.Repository
 	ann, bob     do.ID
+	token        string // of an operator; empty: the key
 }
 
 func startWatched(t *testing.T, count int, change func(*Config)) *watched {
@@ -185,7 +187,7 @@ func (w *watched) ask(method, path string, body any) (int, string) {
 	require.NoError(w.t, err)
 	r, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+d.AdminAddr()+api.Prefix+path, bytes.NewReader(text))
 	require.NoError(w.t, err)
-	r.Header.Set("Authorization", "Bearer "+d.adminKey)
+	r.Header.Set("Authorization", "Bearer "+cmp.Or(w.token, d.adminKey))
 	r.Header.Set("Content-Type", "application/json")
 	answer, err := http.DefaultClient.Do(r)
 	require.NoError(w.t, err)
@@ -227,8 +229,11 @@ func TestWatchingTheWorld(t *testing.T) {
 					return !slices.ContainsFunc(w.daemons, func(d *Daemon) bool { return d.Stats().Hosted == 0 })
 				})
 			}
-			for _, part := range []func(*watched){watchMap, watchATrade, watchAIs, watchSums} {
+			for _, part := range []func(*watched){watchMap, watchATrade, watchAIs, watchAsViewer, watchSums} {
 				part(w)
+			}
+			if count > 1 {
+				watchAMove(w)
 			}
 		})
 	}
@@ -359,6 +364,54 @@ func watchAIs(w *watched) {
 	}), "%+v", r.Slow)
 	require.Equal(w.t, []any{uint64(1), "OnGive", w.ann.String()}, []any{r.Panics, r.Faults[0].Handler, r.Faults[0].Object})
 	require.Contains(w.t, r.Faults[0].Error, "nil pointer")
+}
+
+// watchAsViewer looks for private values on every route.
+func watchAsViewer(w *watched) {
+	status, text := w.ask("POST", "/operators", api.OperatorChange{Name: "vera", Role: api.RoleViewer, Password: "correct horse battery"})
+	require.Equal(w.t, http.StatusOK, status, text)
+	_, text = w.ask("POST", "/login", api.Login{Name: "vera", Password: "correct horse battery"})
+	var in api.LoggedIn
+	require.NoError(w.t, json.Unmarshal([]byte(text), &in))
+	viewer := *w
+	viewer.token = in.Token
+
+	cursor := watchedGet[api.Trace](w, "/trace").Cursor
+	w.do(func(context.Context) error { ai.Find[TraderAI](w.repo, w.bob).Bag = []string{"diary"}; return nil })
+	change := watchedGet[api.History](w, "/history?limit=1").Changes[0].ID
+	for path, private := range map[string]string{
+		"/trace?cursor=" + cursor: "diary", "/history": "diary", "/history/changes/" + change: "diary", "/history/objects/" + w.bob.String(): "diary",
+		"/ais": "nil pointer",
+	} {
+		_, text := w.ask("GET", path, nil)
+		require.Contains(w.t, text, private, path)
+		status, text := viewer.ask("GET", path, nil)
+		require.Equal(w.t, http.StatusOK, status, text)
+		require.NotContains(w.t, text, private, path)
+	}
+	require.Empty(w.t, watchedGet[api.UndoPreview](&viewer, "/history/changes/%s", change).Seen, "it would confirm a guess")
+	status, _ = viewer.ask("POST", "/history/changes/"+change+"/undo", api.Undo{Seen: watchedGet[api.UndoPreview](w, "/history/changes/%s", change).Seen})
+	require.Equal(w.t, http.StatusForbidden, status)
+}
+
+// watchAMove moves Ann's shard to another daemon. Her history is then on two.
+func watchAMove(w *watched) {
+	gold := func(n int64) {
+		w.do(func(context.Context) error { ai.Find[TraderAI](w.repo, w.ann).Gold = n; return nil })
+	}
+	gold(1)
+	before := time.Now()
+	gold(2)
+	to := w.daemons[slices.IndexFunc(w.daemons, func(d *Daemon) bool { return d.hosting.hostOf(w.ann.Partition()) == nil })]
+	_, err := to.MovePartition(w.t.Context(), w.ann.Partition(), to.BusAddr())
+	require.NoError(w.t, err)
+	gold(3)
+	var values []string
+	for _, c := range watchedGet[api.History](w, "/history?object=%s&field=Gold&limit=3", w.ann).Changes {
+		values = append(values, string(c.New))
+	}
+	require.Equal(w.t, []string{"3", "2", "1"}, values)
+	require.Equal(w.t, "1", pastValues(watchedGet[api.PastObject](w, "/history/objects/%s?at=%s", w.ann, timeParam(before)))["Gold"])
 }
 
 // watchSums trades across shards and logs out and in while the gold is counted all the time. Only gold from nowhere is a jump.

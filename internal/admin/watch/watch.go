@@ -120,6 +120,13 @@ func (w *Watch) Attach(ctx context.Context) (needed bool) {
 	return needed || len(w.observers) > 0
 }
 
+// Adopt lets the history have the first changes of a server that is about to run, which Attach would only find a moment later.
+func (w *Watch) Adopt(server *stateserver.Server) {
+	if w.history != nil {
+		server.BeforeRun(func(s *stateserver.State) { s.Observe(&observer{watch: w, state: s}) })
+	}
+}
+
 // begin attaches observers at once, and has Run look after them.
 func (w *Watch) begin(ctx context.Context) {
 	w.Attach(ctx)
