@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
+	gameserver "github.com/otpd/otpd/server"
 )
 
 // statusText is what `otpd status` prints.
@@ -86,4 +90,22 @@ func TestStatusAndMetricsShowTrouble(t *testing.T) {
 
 	require.NoError(t, pg.Kill())
 	require.Contains(t, alpha.statusText(), "database: PostgreSQL, unreachable")
+}
+
+func TestStatusShowsTheRoleOfAGameInTheDaemon(t *testing.T) {
+	t.Parallel()
+	tier.Integration(t)
+	s, err := gameserver.Start(t.Context(), gameserver.Game{Name: "tavern", Classes: func(r *do.Registry) error { return r.Class(Square{}) }},
+		"--data="+t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--node-name=alpha", "--log-level=error")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Stop()) })
+	takeRole(t, &server{join: s.JoinURL()}, "spare")
+	var status daemon.Status
+	require.Eventually(t, func() bool {
+		_, text := page("http://" + s.AdminAddr() + "/status")
+		return json.Unmarshal([]byte(text), &status) == nil && len(status.Processes) == 1
+	}, patience, 10*time.Millisecond)
+	var text strings.Builder
+	require.NoError(t, printStatus(&text, &status))
+	require.Contains(t, text.String(), "AI role tavern: alpha is active; standby: spare\n")
 }
