@@ -164,6 +164,9 @@ var (
 		"otpd_partition": {key: "partition"},
 		"otpd_object":    {key: "otpd_id"},
 		"otpd_outcome":   {key: "tx"},
+		"otpd_operator":  {key: "name"},
+		"otpd_login":     {key: "token"},
+		"otpd_audit":     {"id", adminTables}, // which makes all three
 		historyName:      {"fingerprint", []string{historyTable}},
 	}
 	// serverTables describe the daemons and the server of one database. With their rows a copy would pass for the original.

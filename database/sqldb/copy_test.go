@@ -105,14 +105,18 @@ func TestCopyKeepsTheWorldThereAndBack(t *testing.T) {
 			require.NoError(t, err)
 		}
 		done(t, b, s, rows...)
+		require.NoError(t, b.MakeAdminTables(t.Context()))
 		done(t, b, s, database.Op{Kind: database.OpTransact, ID: tx, Parts: []database.Op{{Kind: database.OpSet, ID: rows[0].ID, Fields: rows[0].Fields}}})
 		want = done(t, b, s, append(gets, database.Op{Kind: database.OpOutcome, ID: tx})...)
 	})
+	raw(t, from, // a locale would sort the names otherwise than SQLite does
+		`INSERT INTO otpd_operator VALUES ('ann', 'viewer', 'h', 't'), ('Bob', 'developer', 'h', 't'), ('_cy', 'viewer', 'h', 't')`,
+		`INSERT INTO otpd_audit VALUES ('1', 't', 'Bob', 'a', 'set', 'x', '1', '2', 'ok', '')`)
 	for i, to := range []string{newPostgres(t), newPostgres(t), newSQLite(t), newSQLite(t)} {
 		copied, err := Copy(t.Context(), from, to, nil)
 		require.NoError(t, err)
 		require.Empty(t, copied.Omitted)
-		require.Subset(t, copied.Tables, []CopiedTable{{"Thing", int64(len(rows))}, {historyName, 1}, {"otpd_outcome", 1}})
+		require.Subset(t, copied.Tables, []CopiedTable{{"Thing", int64(len(rows))}, {historyName, 1}, {"otpd_outcome", 1}, {"otpd_operator", 3}, {"otpd_audit", 1}})
 		whileOpen(t, to, func(b *Backend) {
 			got := done(t, b, s, append(gets, database.Op{Kind: database.OpOutcome, ID: tx})...)
 			for i := range want {
