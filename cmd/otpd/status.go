@@ -68,12 +68,39 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 			fmt.Fprintf(out, "%s is %s: %s\n", strings.TrimSpace(d.Name+" "+d.Bus), d.State, d.Reason)
 		}
 	}
+	printShards(out, s)
 	printDatabase(out, s.Database)
 	printProcesses(out, s)
 	if len(s.Vacant) > 0 {
 		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
 	}
 	return nil
+}
+
+// printShards prints the owner and the standby of each shard. Names that are not unique get the address of the bus.
+func printShards(out io.Writer, s *daemon.Status) {
+	name := func(id do.ID) string {
+		for _, d := range s.Daemons {
+			switch {
+			case d.ID != id:
+			case slices.ContainsFunc(s.Daemons, func(o daemon.DaemonStatus) bool { return o.Name == d.Name && o.ID != id }):
+				return d.Name + " " + d.Bus
+			default:
+				return d.Name
+			}
+		}
+		return id.String()
+	}
+	for _, one := range s.Shards {
+		switch {
+		case one.Owner.IsZero():
+			fmt.Fprintf(out, "shard %d: %s\n", one.Shard, one.Unprotected)
+		case one.Standby.IsZero():
+			fmt.Fprintf(out, "shard %d: %s owns it; unprotected: %s\n", one.Shard, name(one.Owner), one.Unprotected)
+		default:
+			fmt.Fprintf(out, "shard %d: %s owns it; standby: %s\n", one.Shard, name(one.Owner), name(one.Standby))
+		}
+	}
 }
 
 func printDatabase(out io.Writer, db daemon.DatabaseStatus) {

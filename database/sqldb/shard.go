@@ -12,8 +12,8 @@ import (
 // The methods in this file name a shard by its partitions, in ascending order. The first is the shard's number.
 
 const (
-	// shardTable says which daemon has a shard. The shard's epoch is that of its partitions.
-	shardTable = `CREATE TABLE otpd_shard (shard integer PRIMARY KEY, owner uuid NOT NULL, standby uuid)`
+	// shardTable says which daemons have a shard. The shard's epoch is that of its partitions: the one here is that of the version.
+	shardTable = `CREATE TABLE otpd_shard (shard integer PRIMARY KEY, epoch bigint NOT NULL, version bigint NOT NULL, owner uuid NOT NULL, standby uuid)`
 	// savedTable has what shards had in memory when nobody could take them. A snapshot is valid for the partitions that still have
 	// its epoch, so any takeover invalidates it.
 	savedTable = `CREATE TABLE otpd_saved (epoch bigint, part integer, data bytea NOT NULL, PRIMARY KEY (epoch, part))`
@@ -22,8 +22,9 @@ const (
 
 // ShardRow is what the database knows about a shard. It is zero for one that was never claimed.
 type ShardRow struct {
-	Epoch uint32
-	Owner do.ID // the daemon that had it last, which may be dead
+	Epoch   uint32
+	Version uint32 // counts the changes of owner and standby within the epoch
+	Owner   do.ID  // the daemon that had it last, which may be dead
 }
 
 // Saved is a snapshot that SaveShard has stored.
@@ -45,10 +46,11 @@ func (ds *Daemons) Row(ctx context.Context, partitions []do.Partition) (ShardRow
 
 func readShard(ctx context.Context, tx transaction, shard do.Partition, stored epochs) (ShardRow, error) {
 	row := ShardRow{Epoch: stored.highest()}
-	rows, err := tx.query(ctx, statement{"SELECT owner FROM otpd_shard WHERE shard = $1", []any{int64(shard)}})
+	rows, err := tx.query(ctx, statement{"SELECT owner, version FROM otpd_shard WHERE shard = $1", []any{int64(shard)}})
 	if len(rows) > 0 {
 		owner, _ := asUUID(rows[0][0])
-		row.Owner = do.ID(owner)
+		version, _ := asInt(rows[0][1])
+		row.Owner, row.Version = do.ID(owner), uint32(version)
 	}
 	return row, err
 }
@@ -79,14 +81,14 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 		if earlier, ok := ds.inDoubt.Load(row); ok { // this daemon's last claim was committed, but the answer was lost
 			saved = earlier.([]Saved)
 		}
-		ds.inDoubt.Store(ShardRow{epoch, ds.me.ID}, saved)
-		return ds.enterOwner(ctx, tx, partitions[0])
+		ds.inDoubt.Store(ShardRow{epoch, 0, ds.me.ID}, saved)
+		return ds.enterPair(ctx, tx, partitions[0], ShardRow{Epoch: epoch}, do.ID{})
 	})
 	if err != nil {
 		return 0, nil, fmt.Errorf("database: claim shard %d: %w", partitions[0], err)
 	}
 	ds.inDoubt.Delete(seen)
-	ds.inDoubt.Delete(ShardRow{epoch, ds.me.ID})
+	ds.inDoubt.Delete(ShardRow{epoch, 0, ds.me.ID})
 	return epoch, saved, nil
 }
 
@@ -134,39 +136,12 @@ func (ds *Daemons) readSaved(ctx context.Context, tx transaction, epoch uint32) 
 // large snapshot from a database that hangs.
 func (ds *Daemons) Progress() uint64 { return ds.parts.Load() }
 
-// Own enters this daemon as the owner of a shard that it runs with an epoch: after a handover, and regularly, which restores a row that
-// has gone back. It returns database.ErrEpoch only if the shard has a higher epoch.
-func (ds *Daemons) Own(ctx context.Context, partitions []do.Partition, epoch uint32) error {
-	if err := ds.b.engine.transact(ctx, writing, func(tx transaction) error { return ds.own(ctx, tx, partitions, epoch) }); err != nil {
-		return fmt.Errorf("database: own shard %d: %w", partitions[0], err)
-	}
-	return nil
-}
-
-func (ds *Daemons) own(ctx context.Context, tx transaction, partitions []do.Partition, epoch uint32) error {
-	stored, err := fenceEpochs(ctx, tx, ds.b.d, sameEpoch(partitions, epoch))
-	if err != nil {
-		return err
-	}
-	if last := stored.highest(); last > epoch {
-		return fmt.Errorf("%w: taken over with epoch %d, after epoch %d", database.ErrEpoch, last, epoch)
-	}
-	return ds.enterOwner(ctx, tx, partitions[0])
-}
-
-func (ds *Daemons) enterOwner(ctx context.Context, tx transaction, shard do.Partition) error {
-	_, err := tx.query(ctx, statement{
-		"INSERT INTO otpd_shard (shard, owner) VALUES ($1, $2) ON CONFLICT (shard) DO UPDATE SET owner = excluded.owner WHERE otpd_shard.owner <> excluded.owner",
-		[]any{int64(shard), ds.b.d.id(ds.me.ID)},
-	})
-	return err
-}
-
 // SaveShard stores a snapshot of a shard that has stopped for good, for the next ClaimShard. It may be repeated. It returns
-// database.ErrEpoch if the shard has a higher epoch.
-func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, epoch uint32, data []byte) error {
+// database.ErrEpoch as Own does.
+func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, row ShardRow, data []byte) error {
+	epoch := row.Epoch
 	err := ds.b.change(ctx, func(tx transaction) error {
-		if err := ds.own(ctx, tx, partitions, epoch); err != nil {
+		if err := ds.own(ctx, tx, partitions, row, do.ID{}); err != nil {
 			return err
 		}
 		if _, err := tx.query(ctx, statement{"DELETE FROM otpd_saved WHERE epoch = $1", []any{int64(epoch)}}); err != nil {

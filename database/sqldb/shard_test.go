@@ -60,9 +60,9 @@ func TestClaimNeedsTheRowAndTheTerm(t *testing.T) {
 	first, heir, late := entered(t, b, 1, 1), entered(t, b, 2, 1), entered(t, b, 3, 1)
 	epoch, _ := claimShard(t, first, shard...)
 	seen := rowOf(t, late, shard...)
-	require.Equal(t, ShardRow{epoch, first.me.ID}, seen)
+	require.Equal(t, ShardRow{epoch, 0, first.me.ID}, seen)
 
-	require.NoError(t, heir.Own(ctx, shard, epoch))
+	require.NoError(t, heir.Own(ctx, shard, ShardRow{Epoch: epoch, Version: 1}, do.ID{}))
 	_, _, err := late.ClaimShard(ctx, shard, seen, 0)
 	require.ErrorIs(t, err, database.ErrEpoch, "it was handed over since")
 	for range 2 {
@@ -71,11 +71,48 @@ func TestClaimNeedsTheRowAndTheTerm(t *testing.T) {
 	}
 	_, _, err = late.ClaimShard(ctx, shard, rowOf(t, late, shard...), 1)
 	require.ErrorContains(t, err, "comes too late")
-	require.Equal(t, ShardRow{epoch, heir.me.ID}, rowOf(t, late, shard...))
+	require.Equal(t, ShardRow{epoch, 1, heir.me.ID}, rowOf(t, late, shard...))
 
 	claimShard(t, late, shard...)
-	require.ErrorIs(t, heir.Own(ctx, shard, epoch), database.ErrEpoch)
-	require.ErrorIs(t, heir.SaveShard(ctx, shard, epoch, []byte("old")), database.ErrEpoch)
+	require.ErrorIs(t, heir.Own(ctx, shard, ShardRow{Epoch: epoch, Version: 1}, do.ID{}), database.ErrEpoch)
+	require.ErrorIs(t, heir.SaveShard(ctx, shard, ShardRow{Epoch: epoch}, []byte("old")), database.ErrEpoch)
+}
+
+func TestOneOfAPairWins(t *testing.T) {
+	b, shard, ctx := opened(t, newPostgres(t)), []do.Partition{0, 1}, t.Context()
+	owner, standby := entered(t, b, 1, 1), entered(t, b, 2, 1)
+	pair := func() (agreed, next ShardRow) {
+		epoch, _ := claimShard(t, owner, shard...)
+		agreed, next = ShardRow{Epoch: epoch, Version: 1}, ShardRow{Epoch: epoch, Version: 2}
+		require.NoError(t, owner.Own(ctx, shard, agreed, standby.me.ID))
+		return agreed, next
+	}
+
+	agreed, next := pair()
+	require.NoError(t, owner.DropStandby(ctx, shard, next))
+	require.ErrorIs(t, owner.Own(ctx, shard, agreed, standby.me.ID), database.ErrEpoch, "a late one does not bring the standby back")
+	_, err := standby.TakeOver(ctx, shard, next)
+	require.ErrorIs(t, err, database.ErrEpoch)
+	require.NoError(t, owner.DropStandby(ctx, shard, next), "it may be repeated")
+
+	_, next = pair()
+	epoch, err := standby.TakeOver(ctx, shard, next)
+	require.NoError(t, err)
+	require.Greater(t, epoch, next.Epoch)
+	require.ErrorIs(t, owner.DropStandby(ctx, shard, next), database.ErrEpoch)
+	again, err := standby.TakeOver(ctx, shard, next)
+	require.NoError(t, err)
+	require.Equal(t, epoch, again)
+
+	for range 20 {
+		_, next = pair()
+		dropped := make(chan error)
+		go func() { dropped <- owner.DropStandby(ctx, shard, next) }()
+		_, taken := standby.TakeOver(ctx, shard, next)
+		drop := <-dropped
+		require.NotEqual(t, drop == nil, taken == nil, "%v, %v", drop, taken)
+		require.ErrorIs(t, errors.Join(drop, taken), database.ErrEpoch)
+	}
 }
 
 func TestSavedShardIsLoadedOnce(t *testing.T) {
@@ -86,9 +123,9 @@ func TestSavedShardIsLoadedOnce(t *testing.T) {
 	save := func(data []byte, partitions ...do.Partition) {
 		epoch, _ := claimShard(t, ds, partitions...)
 		for _, d := range [][]byte{[]byte("a first attempt"), data} {
-			require.NoError(t, ds.SaveShard(ctx, partitions, epoch, d))
+			require.NoError(t, ds.SaveShard(ctx, partitions, ShardRow{Epoch: epoch}, d))
 		}
-		require.NoError(t, ds.Own(ctx, partitions, epoch), "a late one changes nothing")
+		require.NoError(t, ds.Own(ctx, partitions, ShardRow{Epoch: epoch}, do.ID{}), "a late one changes nothing")
 	}
 	loaded := func(partitions ...do.Partition) []Saved {
 		_, saved := claimShard(t, ds, partitions...)
@@ -164,7 +201,7 @@ func TestArbiterGoesBack(t *testing.T) {
 	require.NoError(t, replica.Promote(ctx))
 	b = opened(t, replica.URL())
 	old.b, owner.b = b, b
-	require.Equal(t, ShardRow{oldEpoch, old.me.ID}, rowOf(t, old, kept...))
+	require.Equal(t, ShardRow{oldEpoch, 0, old.me.ID}, rowOf(t, old, kept...))
 
 	_, _, err = old.ClaimShard(ctx, kept, rowOf(t, old, kept...), 0)
 	require.ErrorIs(t, err, ErrFailover)
@@ -178,9 +215,9 @@ func TestArbiterGoesBack(t *testing.T) {
 	held, err := owner.Hold(ctx, term)
 	require.NoError(t, err)
 	require.True(t, held)
-	require.NoError(t, owner.Own(ctx, kept, epoch))
-	require.Equal(t, ShardRow{epoch, owner.me.ID}, rowOf(t, old, kept...))
-	require.ErrorIs(t, old.Own(ctx, kept, oldEpoch), database.ErrEpoch)
+	require.NoError(t, owner.Own(ctx, kept, ShardRow{Epoch: epoch}, do.ID{}))
+	require.Equal(t, ShardRow{epoch, 0, owner.me.ID}, rowOf(t, old, kept...))
+	require.ErrorIs(t, old.Own(ctx, kept, ShardRow{Epoch: oldEpoch}, do.ID{}), database.ErrEpoch)
 	held, err = old.Hold(ctx, oldTerm)
 	require.NoError(t, err)
 	require.False(t, held)

@@ -33,6 +33,7 @@ type cluster struct {
 	unheard    atomic.Bool // the log has said that the database is away
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
+	failovers    atomic.Uint64 // shards that a standby here has taken from a dead owner
 	lost         atomic.Uint64 // partitions that were claimed here without their objects
 }
 

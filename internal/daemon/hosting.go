@@ -8,7 +8,6 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,8 +31,11 @@ type hosted struct {
 	partitions []do.Partition
 	epoch      uint32
 
-	participant *messagedirector.Participant
-	cancel      context.CancelFunc // has it write its rows and end, once it runs
+	cancel context.CancelFunc // has it write its rows and end, once it runs
+}
+
+func newHosted(partitions []do.Partition, epoch uint32) hosted {
+	return hosted{name: fmt.Sprintf("stateserver-%d", partitions[0]+1), partitions: partitions, epoch: epoch}
 }
 
 // prepare makes the stages, so that the roles end behind the agents, whenever they are started.
@@ -146,13 +148,12 @@ func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.R
 	if world != nil && !world.Instance.IsZero() { // the answers for the old State are for this one
 		cfg.Instance = world.Instance
 	}
-	h := hosted{name: fmt.Sprintf("stateserver-%d", partitions[0]+1), partitions: partitions, epoch: epoch}
+	h := newHosted(partitions, epoch)
 	rec, err := d.records.open(h.name, "stateserver", cfg.Text())
 	if err != nil {
 		return hosted{}, err
 	}
-	h.participant = d.director.Join(h.name)
-	h.Server, err = stateserver.NewServer(cfg, h.participant, stateserver.Options{
+	h.Server, err = stateserver.NewServer(cfg, d.director.Join(h.name), stateserver.Options{
 		Log: d.log.With("role", h.name), Record: rec.inputErr(), World: world, Keep: d.world.journal.keeper(),
 	})
 	return h, err

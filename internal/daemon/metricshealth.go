@@ -18,7 +18,12 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, float64(v))
 	}
 	alive, vacant, leads, lost := 1, 0, true, uint64(0)
+	unprotected, failovers := 0, uint64(0)
 	if c := d.cluster; c != nil {
+		for _, s := range c.ownShards() {
+			unprotected += one[s.Standby.IsZero()]
+		}
+		failovers = c.failovers.Load()
 		daemons, _ := d.node.Daemons()
 		alive, vacant, leads, lost = len(daemons), len(c.vacant(daemons)), d.node.Leads() > 0, c.lost.Load()
 	}
@@ -29,6 +34,9 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 	gauge("partitions_vacant", "Partitions that no daemon hosts.", vacant, nil)
 	ch <- prometheus.MustNewConstMetric(
 		describe("partitions_lost_total", "Partitions that this daemon took over without the objects that were in their memory.", nil), prometheus.CounterValue, float64(lost))
+	gauge("shards_unprotected", "Shards that this daemon of a cluster owns, and that have no complete standby.", unprotected, nil)
+	ch <- prometheus.MustNewConstMetric(
+		describe("failovers_total", "Shards that a standby in this daemon took over from a dead owner, with their objects.", nil), prometheus.CounterValue, float64(failovers))
 	gauge("certificate_expiry_timestamp_seconds", "Unix time at which the certificate for clients expires.", int(d.cert.Load().until.Unix()), nil)
 
 	processes, roles := d.processes()

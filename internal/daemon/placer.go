@@ -25,12 +25,14 @@ type placer struct {
 	err     error       // why that has failed. Valid once ended is closed
 	moves   sync.Map    // *placement.Move to the chan error that waits for it
 
-	parked []*hosted // by shard: a state server that does not run yet or any more. Owned by the shard's open Work
+	pairs       []pair                                 // by shard. Owned by the shard's open Work
+	protections atomic.Pointer[[]placement.Protection] // as of the last step
 
 	// Owned by run.
 	core    *placement.Core
 	part    *messagedirector.Participant
 	works   sync.WaitGroup
+	cancels []context.CancelFunc // by shard: of the last Protect or Yield
 	trouble map[string]time.Time // when each was last logged
 }
 
@@ -47,7 +49,8 @@ func newPlacer(c *cluster) *placer {
 		c: c, shards: do.Shards(c.partitions, d.cfg.Shards), inputs: make(chan placement.Input), ended: make(chan struct{}),
 		part: d.director.Join("cluster"), trouble: map[string]time.Time{},
 	}
-	p.parked = make([]*hosted, len(p.shards))
+	p.pairs, p.cancels = make([]pair, len(p.shards)), make([]context.CancelFunc, len(p.shards))
+	p.protections.Store(new([]placement.Protection))
 	p.core = placement.New(placement.Config{
 		Self: d.node.ID(), Shards: len(p.shards), State: d.cfg.has(roleState), Database: d.cfg.has(RoleDatabase),
 		EndTime: max(d.cfg.DBWait, leastEndTime),
@@ -55,7 +58,7 @@ func newPlacer(c *cluster) *placer {
 	return p
 }
 
-// placerChannel is where a daemon gets orders and snapshots for as long as it runs, so that it can refuse them while it ends.
+// placerChannel is where a daemon gets orders for as long as it runs, so that it can refuse them while it ends.
 func placerChannel(daemon do.ID) do.Channel { return do.ControlOf(do.RoleDirector, daemon) }
 
 func (p *placer) run(ctx context.Context) (err error) {
@@ -63,6 +66,9 @@ func (p *placer) run(ctx context.Context) (err error) {
 	defer func() {
 		cancel()
 		p.works.Wait()
+		for shard := range p.pairs {
+			p.drop(shard)
+		}
 		p.part.Leave()
 		p.err = err
 		close(p.ended)
@@ -81,6 +87,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 				p.carryOut(working, o)
 			}
 		}
+		p.protections.Store(new(p.core.Protections()))
 		inputs = inputs[:0]
 		select {
 		case <-tick.C:
@@ -93,7 +100,9 @@ func (p *placer) run(ctx context.Context) (err error) {
 				return err
 			}
 			for i := 0; ok && i < len(batch); i++ {
-				inputs = append(inputs, placement.Message{Peer: batch[i].From.ID, Body: batch[i].Body})
+				if o, is := batch[i].Body.(*wire.Order); is {
+					inputs = append(inputs, placement.Message{Peer: batch[i].From.ID, Order: o})
+				}
 			}
 			p.part.Inbox().Worked()
 		case <-stop:
@@ -109,32 +118,42 @@ func (p *placer) view() placement.View {
 	daemons, complete := p.c.d.node.Daemons()
 	v := placement.View{Complete: complete, Term: p.c.d.node.Leads()}
 	for _, d := range daemons {
-		one := placement.Daemon{ID: d.ID, Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase}}
-		for _, partition := range d.Hosts {
-			if int(partition) < len(p.shards) { // the first of each shard
-				one.Shards = append(one.Shards, int(partition))
-			}
-		}
-		v.Daemons = append(v.Daemons, one)
+		v.Daemons = append(v.Daemons, placement.Daemon{
+			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.StandsBy),
+			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase},
+		})
 	}
 	return v
+}
+
+func (p *placer) shardsOf(partitions []do.Partition) (shards []int) {
+	for _, partition := range partitions {
+		if int(partition) < len(p.shards) { // the first of each shard
+			shards = append(shards, int(partition))
+		}
+	}
+	return shards
 }
 
 func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 	self := p.c.d.node.ID()
 	switch o := o.(type) {
 	case placement.Message:
-		p.send(placerChannel(o.Peer), o.Body)
+		p.send(placerChannel(o.Peer), o.Order)
 	case placement.Offer:
 		p.subscribe(messagedirector.HostChannel(self), o.Shards)
 		p.subscribe(messagedirector.DatabaseChannel(self), o.Database)
 	case placement.Work:
+		working, cancel := context.WithCancel(ctx)
+		if o.Op == placement.Protect || o.Op == placement.Yield {
+			p.cancels[o.Shard] = cancel
+		}
 		p.works.Go(func() {
-			select {
-			case p.inputs <- p.do(ctx, o):
-			case <-ctx.Done():
-			}
+			defer cancel()
+			p.input(ctx, p.do(working, o))
 		})
+	case placement.Cancel:
+		p.cancels[o.Shard]()
 	case placement.Moved:
 		if waits, ok := p.moves.Load(o.Move); ok {
 			waits.(chan error) <- o.Err
@@ -144,6 +163,13 @@ func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 			p.trouble[o.What] = time.Now()
 			p.c.d.log.Warn("cluster: "+o.What, "err", o.Err)
 		}
+	}
+}
+
+func (p *placer) input(ctx context.Context, in placement.Input) {
+	select {
+	case p.inputs <- in:
+	case <-ctx.Done():
 	}
 }
 

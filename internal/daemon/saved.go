@@ -20,14 +20,14 @@ import (
 
 // save stores what a State that has stopped had in memory, including rows that it could not write. It may be repeated, and returns
 // database.ErrEpoch if the shard was claimed since.
-func (c *cluster) save(ctx context.Context, last *wire.Replica) error {
+func (c *cluster) save(ctx context.Context, row sqldb.ShardRow, last *wire.Replica) error {
 	if !c.d.cfg.keepsWorld() {
 		return nil
 	}
 	data := worldfile.Encode(last)
 	ctx, cancel := c.untilStalled(ctx, orderTime)
 	defer cancel()
-	return c.daemons.SaveShard(ctx, last.Partitions, last.Epoch, data)
+	return c.daemons.SaveShard(ctx, last.Partitions, row, data)
 }
 
 // untilStalled returns a context that ends when no part of a snapshot was read or written for limit. With a fixed deadline, a large
@@ -69,7 +69,7 @@ func (c *cluster) adoptWorldFile(ctx context.Context, id do.ID) error {
 	}
 	err = database.ErrEpoch
 	if content, bad := worldfile.Decode(data); bad == nil && content.Ended && content.Cluster == id && content.Epoch == row.Epoch {
-		err = c.daemons.SaveShard(ctx, c.partitions, row.Epoch, data)
+		err = c.daemons.SaveShard(ctx, c.partitions, row, data)
 	}
 	if errors.Is(err, database.ErrEpoch) {
 		c.d.log.Info("ignoring the world file: it is not from a clean shutdown of the last daemon on this database", "file", path+".old")

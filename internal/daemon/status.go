@@ -17,7 +17,8 @@ import (
 // Status is /status on the admin port: the daemons of the cluster, or the only one.
 type Status struct {
 	Daemons []DaemonStatus `json:"daemons"`
-	Vacant  []do.Partition `json:"vacant"` // partitions that no daemon hosts at the moment
+	Vacant  []do.Partition `json:"vacant"`           // partitions that no daemon hosts at the moment
+	Shards  []ShardStatus  `json:"shards,omitempty"` // of a cluster
 
 	// Processes are the AI processes that have joined by the bus. One in the daemon's own process, as in otpd demo, is not among them.
 	Processes []Process `json:"processes"`
@@ -39,6 +40,8 @@ type DaemonStatus struct {
 	CPU     float64  `json:"cpu"` // the part of its processors that it uses, from 0 to 1
 	Release string   `json:"release"`
 
+	Shards   []ShardStatus   `json:"shards,omitempty"`   // that it owns
+	Standbys []int           `json:"standbys,omitempty"` // the shards of which it is the complete standby
 	Database *DatabaseStatus `json:"database,omitempty"` // of the daemon with that role
 }
 
@@ -123,7 +126,9 @@ func (d *Daemon) own() DaemonStatus {
 		c := one.Counters()
 		s.Hosts = append(s.Hosts, Hosts{Partitions: one.partitions, Objects: c.Objects, Unwritten: c.Dirty})
 	}
-	s.Database = d.ownDatabase()
+	if s.Database = d.ownDatabase(); d.cluster != nil {
+		s.Shards = d.cluster.ownShards()
+	}
 	slices.SortFunc(s.Hosts, func(a, b Hosts) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
 	return s
 }
@@ -149,6 +154,7 @@ func (c *cluster) status(ctx context.Context) Status {
 	seen, err := c.daemons.Seen(ctx)
 	asked.Wait()
 	s.remember(seen)
+	s.sumUpShards(c.d.cfg.Shards)
 	s.sumUpDatabase(c.d.cfg.engine(), err)
 	slices.SortFunc(s.Daemons, func(a, b DaemonStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Bus, b.Bus), a.ID.Compare(b.ID))

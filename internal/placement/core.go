@@ -40,27 +40,31 @@ type Core struct {
 type phase uint8
 
 const (
-	absent   phase = iota
-	claiming       // from the database
-	taking         // from another daemon
+	absent    phase = iota
+	claiming        // from the database
+	following       // as its standby
 	running
-	giving
 	saving
 	saved
 )
 
 type shard struct {
-	number int
-	phase  phase
-	epoch  uint32        // while it is here
-	busy   bool          // a Work other than Own is open
-	since  time.Duration // when the last one began
-	order  asker         // waits for the end of the phase
-	handover
+	number         int
+	phase          phase
+	epoch, version uint32        // while it is here
+	busy           bool          // a Work other than Own is open
+	cancels        bool          // that one waits for the standby, and was not cancelled yet
+	since          time.Duration // when the last one began
+	order          asker         // waits for the end of the claim or the move
+	target         do.ID         // of that move
+	pair
+	attempts
 
 	owning         bool          // Own is open
 	ownAt, ownedTo time.Duration // when the next is due, and until when the last shows that the database is there
 }
+
+func (s *shard) row() Row { return Row{Epoch: s.epoch, Version: s.version} }
 
 // asker is the leader that waits for the answer to an order.
 type asker struct {
@@ -104,9 +108,13 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 	c.now, c.view = now, view
 	switch in := in.(type) {
 	case Message:
-		c.receive(in.Peer, in.Body)
+		c.receive(in.Peer, in.Order)
 	case Done:
 		c.done(in)
+	case Broken:
+		if s := &c.shards[in.Shard]; s.phase == following && s.stage <= protected && in.Row == s.row() {
+			s.parted = in.Err
+		}
 	case *Move:
 		in.until = now + moveWait
 		c.leader.moves = append(c.leader.moves, in)
@@ -114,8 +122,14 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 		c.end.begin(now, c.cfg.EndTime)
 	}
 	for i := range c.shards {
-		c.own(&c.shards[i])
-		c.watch(&c.shards[i])
+		s := &c.shards[i]
+		switch s.phase {
+		case running:
+			c.protect(s)
+		case following:
+			c.follow(s)
+		}
+		c.own(s)
 	}
 	if o := (Offer{Shards: c.cfg.State && !c.end.begun, Database: c.takesDatabase()}); o != c.offer {
 		c.offer = o
@@ -132,16 +146,16 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 
 func (c *Core) emit(o Output) { c.out = append(c.out, o) }
 
-func (c *Core) send(to do.ID, body wire.Body) {
+func (c *Core) send(to do.ID, o *wire.Order) {
 	if to == c.cfg.Self {
-		c.receive(to, body)
+		c.receive(to, o)
 	} else {
-		c.emit(Message{to, body})
+		c.emit(Message{to, o})
 	}
 }
 
 func (c *Core) work(s *shard, w Work) {
-	w.Shard, s.busy, s.since = s.number, true, c.now
+	w.Shard, s.busy, s.cancels, s.since = s.number, true, w.Op == Protect || w.Op == Yield, c.now
 	c.emit(w)
 }
 
@@ -160,16 +174,9 @@ func text(err error) string {
 	return err.Error()
 }
 
-func (c *Core) receive(from do.ID, body wire.Body) {
-	switch b := body.(type) {
-	case *wire.Replica:
-		if len(b.Partitions) > 0 {
-			c.take(&c.shards[b.Partitions[0].Shard(len(c.shards))], from, b)
-		}
-	case *wire.Order:
-		if int(b.Shard) < len(c.shards) {
-			c.obey(&c.shards[b.Shard], asker{from, b.Term}, b)
-		}
+func (c *Core) receive(from do.ID, o *wire.Order) {
+	if int(o.Shard) < len(c.shards) {
+		c.obey(&c.shards[o.Shard], asker{from, o.Term}, o)
 	}
 }
 
@@ -183,7 +190,7 @@ func (c *Core) obey(s *shard, from asker, o *wire.Order) {
 			c.answer(&from, errBusy)
 		default:
 			s.phase, s.order = claiming, from
-			c.work(s, Work{Op: Claim, Row: Row{o.Epoch, o.Daemon}, Term: o.Term})
+			c.work(s, Work{Op: Claim, Row: Row{Epoch: o.Epoch, Version: o.Version, Owner: o.Daemon}, Term: o.Term})
 		}
 	case wire.OrderDatabase:
 		switch {
@@ -196,19 +203,25 @@ func (c *Core) obey(s *shard, from asker, o *wire.Order) {
 			c.emit(Work{Op: StartDatabase, Term: o.Term})
 		}
 	case wire.OrderGive:
-		if s.phase != running {
+		switch {
+		case s.phase != running:
 			c.answer(&from, errNotHere)
-			return
+		case !s.target.IsZero() || s.stage == yielded:
+			c.answer(&from, errBusy)
+		default:
+			s.order, s.target = from, o.Daemon
 		}
-		s.order = from
-		c.give(s, o.Daemon)
 	case wire.OrderDone:
 		c.obeyed(from, o.Error)
-	case wire.OrderTaken:
-		c.taken(s, from.id, o.Error)
-	case wire.OrderAbort:
-		if s.phase == taking && s.peer == from.id && !s.busy {
-			c.drop(s)
+	case wire.OrderFollow:
+		c.accept(s, from.id, o)
+	default:
+		switch {
+		case from.id != s.peer || o.Epoch != s.epoch || o.Version != s.version:
+		case s.phase == running:
+			c.heard(s, o)
+		case s.phase == following:
+			c.told(s, o)
 		}
 	}
 }
@@ -223,41 +236,70 @@ func (c *Core) done(d Done) {
 		c.database, c.databaseBusy = d.Op == StartDatabase && d.Err == nil, false
 		c.answer(&c.databaseOrder, d.Err)
 		return
-	case Own:
+	case Own, DropStandby, TakeOver:
 		c.owned(s, d)
 		return
 	}
 	switch s.busy = false; s.phase {
 	case claiming:
 		if s.phase = absent; d.Err == nil {
-			s.phase, s.epoch, s.ownAt = running, d.Row.Epoch, c.now+ownEvery
+			s.epoch, s.version, s.ownAt = d.Row.Epoch, 0, c.now+ownEvery
+			c.run(s)
 		}
 		c.answer(&s.order, d.Err)
-	case taking:
-		c.tookPart(s, d)
-	case giving:
-		c.gave(s, d)
+	case following:
+		c.followed(s, d)
+	case running:
+		c.worked(s, d)
 	case saving:
 		c.save(s, d)
 	}
 }
 
-// own keeps this daemon in the row of a shard that it runs. That restores a row that has gone back, and tells a daemon that is cut off
-// from the others when it has been replaced.
+// run makes this daemon the owner of a shard.
+func (c *Core) run(s *shard) {
+	s.phase, s.pair, s.attempts, s.ownedTo = running, pair{}, attempts{}, 0
+	c.end.extend(c.now)
+}
+
+// own keeps this daemon in the row of a shard that it runs or contests. That restores a row that has gone back, and tells a daemon that is
+// cut off from the others when it has been replaced.
 func (c *Core) own(s *shard) {
-	if s.epoch != 0 && (s.phase == running || s.phase == taking) && !s.owning && c.now >= s.ownAt {
-		s.owning, s.ownAt = true, c.now+ownEvery
-		c.emit(Work{Op: Own, Shard: s.number, Row: Row{Epoch: s.epoch}})
+	w := Work{Op: Own, Shard: s.number, Row: s.row()}
+	switch {
+	case s.owning || c.now < s.ownAt || s.stage == contesting && s.busy:
+		return
+	case s.stage == contesting && s.phase == following:
+		w.Op = TakeOver
+	case s.stage == contesting:
+		w.Op = DropStandby
+	case s.phase != running:
+		return
+	case s.stage == protected:
+		w.Peer = s.peer
 	}
+	if s.owning, s.ownAt = true, c.now+retryAfter; w.Op == Own {
+		s.ownAt = c.now + ownEvery
+	}
+	c.emit(w)
 }
 
 func (c *Core) owned(s *shard, d Done) {
 	switch s.owning = false; {
-	case d.Row.Epoch != s.epoch || s.last != nil:
+	case d.Row != s.row() || s.stage == yielded || s.phase == absent || s.phase == saved:
+	case d.Deposed && s.phase == following:
+		s.parted = d.Err
 	case d.Deposed:
 		c.exit(fmt.Errorf("another daemon has shard %d now: %w", s.number, d.Err))
-	case d.Err == nil:
+	case d.Err != nil:
+	case d.Op == Own:
 		s.ownedTo = c.now + retryAfter
+	case d.Op == TakeOver:
+		s.epoch, s.version = d.Epoch, 0
+		c.work(s, Work{Op: Promote, Peer: s.peer, Row: s.row()})
+	default:
+		s.parted = errGone
+		c.work(s, Work{Op: Unprotect, Peer: s.peer})
 	}
 }
 

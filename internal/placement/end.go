@@ -13,16 +13,15 @@ type ending struct {
 	began       time.Duration
 	each        time.Duration // Config.EndTime
 	until       time.Duration // when its time is over
-	failures    int           // handovers in a row
-	next        time.Duration // the earliest next one
 	resigned    time.Duration // when it stopped the database role; 0: it has not
 }
 
 const (
-	// giveTries is how many handovers fail before a shard is saved instead, if the database is there.
+	// giveTries is how many standbys fail before a shard is saved instead, if the database is there.
 	giveTries = 3
-	// stepTime is how long one step may take that is under way when the time is over.
+	// stepTime is how long one step may take that is under way when the time is over, and fillTime the same for filling a standby.
 	stepTime = 10 * time.Second
+	fillTime = time.Minute
 	// togetherTime is how far apart daemons may hear that all of them are to end.
 	togetherTime = 2 * time.Second
 	// successorTime is how long a daemon waits to see another one take the database role.
@@ -38,31 +37,25 @@ func (e *ending) begin(now, each time.Duration) {
 	}
 }
 
-// tried notes the end of a handover.
-func (e *ending) tried(now time.Duration, gone bool) {
-	if gone {
-		e.failures, e.until = 0, now+e.each
-	} else if e.failures++; e.failures >= giveTries {
-		e.next = now + moveAgain
-	}
-}
+// extend gives a daemon that ends its whole time again, after a shard has come or gone, or a dead standby has held it up.
+func (e *ending) extend(now time.Duration) { e.until = now + e.each }
 
 func (c *Core) exit(err error) {
 	c.end.over = true
 	c.emit(Exit{err})
 }
 
-// left returns the shards that would be lost with this daemon.
+// left returns the shards that may be lost with this daemon.
 func (c *Core) left() (left []int) {
 	for _, s := range c.shards {
-		if s.phase != absent && s.phase != saved && (s.phase != taking || s.busy) {
+		if s.phase != absent && s.phase != saved && (s.phase != following || s.stage >= protected) {
 			left = append(left, s.number)
 		}
 	}
 	return left
 }
 
-// leave hands the shards of an ending daemon over, one at a time, since others may end, too. If nobody takes them it saves them.
+// leave waits until the shards of an ending daemon have gone to their standbys. If nobody takes them it saves them.
 func (c *Core) leave() {
 	e := &c.end
 	if !e.begun || e.over {
@@ -74,33 +67,36 @@ func (c *Core) leave() {
 		return
 	}
 	if c.now >= e.until {
-		if !slices.ContainsFunc(c.shards, func(s shard) bool {
-			if s.phase == saving { // a large snapshot takes long, and the work fails by itself if it stalls
-				return s.busy
-			}
-			return s.phase != running && c.now-s.since < stepTime && (s.busy || s.phase == giving)
-		}) {
+		if !slices.ContainsFunc(c.shards, c.progresses) {
 			c.exit(fmt.Errorf("the objects of shards %v are lost: %w", left, ErrUnsaved))
 		}
 		return
 	}
-	takers := slices.DeleteFunc(c.view.takers(), func(d Daemon) bool { return d.ID == c.cfg.Self })
 	for _, n := range left {
 		s := &c.shards[n]
-		switch saves := len(takers) == 0 && c.view.Complete || e.failures >= giveTries; {
+		switch saves := len(c.candidates(s)) == 0 && c.view.Complete || s.failures >= giveTries; {
 		case s.phase == saving && !s.busy && c.now-s.since >= retryAfter:
-			c.work(s, Work{Op: Save})
-		case s.phase != running:
+			c.work(s, Work{Op: Save, Row: s.row()})
+		case s.phase != running || s.stage != alone:
 		case saves && c.now < s.ownedTo: // a State that has stopped cannot be handed over, so it runs until the database answers
 			s.phase = saving
-			c.work(s, Work{Op: Save})
-		case len(takers) > 0 && c.now >= e.next && !slices.ContainsFunc(c.shards, func(s shard) bool { return s.phase == giving }):
-			c.give(s, takers[e.failures%len(takers)].ID)
+			c.work(s, Work{Op: Save, Row: s.row()})
 		case saves && !s.owning && c.now-s.since >= retryAfter:
 			s.since, s.ownAt = c.now, c.now
 			c.own(s)
 		}
 	}
+}
+
+// progresses reports whether a step is under way that is worth waiting for when the time is over.
+func (c *Core) progresses(s shard) bool {
+	switch {
+	case s.phase == saving: // a large snapshot takes long, and the work fails by itself if it stalls
+		return s.busy
+	case s.phase == running && s.stage == filling:
+		return s.busy && c.now-s.since < fillTime
+	}
+	return (s.busy || s.stage == yielded) && c.now-s.since < stepTime
 }
 
 // save handles the result of Save.
@@ -127,7 +123,8 @@ func (c *Core) leaveLast() {
 	switch {
 	case c.now >= e.until:
 		c.exit(nil)
-	case c.databaseBusy, needed && other(func(d Daemon) bool { return len(d.Shards) > 0 && !d.Takes.Shards }):
+	case c.databaseBusy, slices.ContainsFunc(c.shards, func(s shard) bool { return s.busy }):
+	case needed && other(func(d Daemon) bool { return len(d.Shards) > 0 && !d.Takes.Shards }):
 	case c.database && successor:
 		e.resigned = c.now
 		c.stopDatabase()

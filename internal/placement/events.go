@@ -18,15 +18,16 @@ type View struct {
 // Daemon is a daemon in a View.
 type Daemon struct {
 	ID       do.ID
-	Shards   []int // including those that it has given up and that have not arrived yet
+	Shards   []int // that it owns
+	Standbys []int // of which it is the standby, or is becoming it
 	Database bool  // it has the database role
 	Takes    Offer
 }
 
-// Vacant returns the shards that no daemon has.
+// Vacant returns the shards that have neither an owner nor a standby.
 func (v View) Vacant(shards int) (vacant []int) {
 	for n := range shards {
-		if v.hostOf(n) == nil {
+		if v.first(func(d Daemon) bool { return slices.Contains(d.Shards, n) || slices.Contains(d.Standbys, n) }) == nil {
 			vacant = append(vacant, n)
 		}
 	}
@@ -53,17 +54,25 @@ func (v View) takers() []Daemon {
 	return takers
 }
 
-// Input is a Message, a Done, a *Move or End.
+// Input is a Message, a Done, a Broken, a *Move or End.
 type Input any
 
-// Output is a Message, a Work, an Offer, a Moved, a Trouble or Exit. Outputs must be carried out in their order.
+// Output is a Message, a Work, a Cancel, an Offer, a Moved, a Trouble or Exit. Outputs must be carried out in their order.
 type Output any
 
 type (
-	// Message is a *wire.Order or a *wire.Replica, from or to another daemon.
+	// Message is an order from or to another daemon.
 	Message struct {
-		Peer do.ID
-		Body wire.Body
+		Peer  do.ID
+		Order *wire.Order
+	}
+	// Cancel asks the open Protect or Yield of a shard to end. It still gets its Done.
+	Cancel struct{ Shard int }
+	// Broken says that the standby which a Follow with this Row has made has failed.
+	Broken struct {
+		Shard int
+		Row   Row
+		Err   error
 	}
 	// Offer is what a daemon takes. The others learn it by their View.
 	Offer struct{ Shards, Database bool }
@@ -91,26 +100,25 @@ type (
 
 // Row is the row of a shard in the database.
 type Row struct {
-	Epoch uint32
-	Owner do.ID // the daemon that has entered itself last
+	Epoch   uint32 // raised by each Claim and TakeOver
+	Version uint32 // raised within an epoch for each new standby or owner
+	Owner   do.ID  // the daemon that has entered itself last
 }
 
-// Work is an operation that takes time. Each one gets exactly one Done. But for Read and Own, a shard has one at a time.
+// Work is an operation that takes time. Each one gets exactly one Done. A shard has one at a time, besides Read and one of Own, DropStandby and TakeOver.
 type Work struct {
-	Op     Op
-	Shard  int
-	Row    Row
-	Term   uint64 // of the leader that has ordered it. It must fail if there is a later one
-	Peer   do.ID
-	Number uint32 // of a part
-	Part   *wire.Replica
+	Op    Op
+	Shard int
+	Row   Row
+	Term  uint64 // of the leader that has ordered it. It must fail if there is a later one
+	Peer  do.ID
 }
 
 // Done is a Work with its results.
 type Done struct {
 	Work
-	Enough  bool // of Copy: so little is left that the State can stop for it
-	Deposed bool // of Own and Save: the shard has a higher epoch
+	Epoch   uint32 // of TakeOver: the new one
+	Deposed bool   // of an operation on the row: another daemon has the shard
 	Err     error
 }
 
@@ -121,20 +129,19 @@ type Op uint8
 const (
 	Read          Op = iota + 1 // read the shard's Row
 	Claim                       // if the row is still Row, raise the epoch and start a State, with what was saved. Returns the new Row
-	Own                         // enter this daemon in the row, for the epoch of Row
-	Save                        // let the State write its rows and stop, and save its snapshot. It may be repeated
+	Own                         // enter this daemon and its standby Peer in the row, unless another one has Row or a later one
+	DropStandby                 // Own for an owner whose standby is gone, and may ask for the same Row
+	TakeOver                    // the same for a standby whose owner is gone. It raises the epoch
+	Save                        // let the State write its rows and stop, and save its snapshot under Row. It may be repeated
 	StartDatabase               // start the database role
 	StopDatabase                // stop it
 
-	Sync    // wait until everything that this daemon has sent has arrived
-	Copy    // return Part Number of the State's snapshot, while it runs
-	Depart  // have all nodes keep what is sent to the shard, and wait for what they sent before
-	Stop    // let the State handle that and stop. Returns the last Part, with this Number
-	Entrust // tell all nodes that the shard goes to Peer. It fails if that one is gone
-	Resume  // let the State go on that has not departed
-	Restart // start the stopped State again. It fails if another daemon may have served the shard
-	Release // forget the stopped State
+	Protect   // fill the standby at Peer. It ends when that is complete, and the State's outputs wait for it
+	Unprotect // forget the standby, and let the State go on alone, also after Yield
+	Yield     // stop the State once the standby has all of it. After an error it goes on
+	Release   // forget the stopped State
 
-	Take // take in a Part, and with the last one start the State. After an error that has served nobody
-	Drop // forget the parts that were taken in
+	Follow  // make an empty standby for the owner Peer, and wait until all nodes know of it
+	Promote // start the standby as the State, with the epoch of Row. After an error it has served nobody
+	Drop    // forget the standby
 )

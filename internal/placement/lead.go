@@ -25,7 +25,7 @@ type leader struct {
 }
 
 const (
-	// moveAgain is the pause after a shard has not moved: each attempt keeps its objects waiting.
+	// moveAgain is the pause after a shard has not moved: each attempt copies it.
 	moveAgain = 2 * time.Second
 	// moveWait is how long a Move waits for its turn.
 	moveWait = 8 * time.Second
@@ -115,11 +115,11 @@ func (c *Core) read(d Done) {
 	}
 	l.reads = false
 	takers, owner := v.takers(), v.find(d.Row.Owner)
-	claim := wire.Order{Kind: wire.OrderClaim, Shard: uint32(d.Shard), Epoch: d.Row.Epoch, Daemon: d.Row.Owner}
+	claim := wire.Order{Kind: wire.OrderClaim, Shard: uint32(d.Shard), Epoch: d.Row.Epoch, Version: d.Row.Version, Daemon: d.Row.Owner}
 	switch {
 	case d.Err != nil:
 		c.retry(fmt.Sprintf("shard %d has no host yet", d.Shard), d.Err)
-	case v.Term != l.term || !v.Complete || v.hostOf(d.Shard) != nil || len(takers) == 0:
+	case v.Term != l.term || !v.Complete || !slices.Contains(v.Vacant(len(c.shards)), d.Shard) || len(takers) == 0:
 	case owner == nil:
 		c.order(takers[0].ID, claim)
 	case owner.Takes.Shards:
@@ -154,7 +154,7 @@ func (c *Core) move(m *Move) {
 	case from == nil:
 		c.moved(errNotHere)
 	case to == nil || !to.Takes.Shards:
-		c.moved(errors.New("this daemon takes no shards: it is about to end, or lacks the role state"))
+		c.moved(errNoTaker)
 	case from.ID == to.ID:
 		c.moved(nil)
 	default:

@@ -11,9 +11,8 @@ import (
 
 // bus is what a director knows of the others. A link between two daemons is lossless or dead, as in package messagedirector.
 type bus struct {
-	peers    []*peer // those that are gone, too
-	listed   bool
-	transits map[int]*transit // by shard
+	peers  []*peer // those that are gone, too
+	listed bool
 }
 
 type peer struct {
@@ -25,9 +24,6 @@ type peer struct {
 	sending       bool
 	answered      int // the last sync
 }
-
-// transit is a shard that a daemon has given up.
-type transit struct{ from, next do.ID }
 
 // pingTime is how long a connection outlives silence.
 const pingTime = 2500 * ms
@@ -48,6 +44,17 @@ func (p *process) connected(o *process) bool {
 	return !o.gone && o.machine.daemon != nil && p.machine.daemon != nil && !broken(p.machine.cuts[o.machine.index]) && !broken(o.stop)
 }
 
+// closed reports whether the port of another daemon refuses connections: its process has ended, or a firewall says so.
+func (p *process) closed(o *process) bool {
+	if p.placer == nil || o.placer == nil || p.connected(o) {
+		return false
+	}
+	if p.machine.cuts[o.machine.index].touches(p.f.now, p.f.now) {
+		return p.f.rejects
+	}
+	return o.gone && o.machine.daemon == nil
+}
+
 func (p *process) seen(rec registry.Record) {
 	switch q := p.peer(rec.Node); {
 	case q == nil && rec.State == registry.Alive:
@@ -57,14 +64,13 @@ func (p *process) seen(rec registry.Record) {
 		}
 	case q != nil && q.living() && rec.State == registry.Dead:
 		q.dropped = true
-		p.loseEntrusted()
 	}
 }
 
 func (p *process) links() registry.View {
 	v := registry.View{Links: map[do.ID]registry.Link{}, Synced: true, Hosts: p.placer != nil && len(p.view().Daemons[0].Shards) > 0}
 	for _, q := range p.peers {
-		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Will: true, Left: q.left, Dropped: q.dropped}
+		v.Links[q.id] = registry.Link{Peer: q.living(), Connected: p.connected(q.process), Closed: p.closed(q.process), Will: true, Left: q.left, Dropped: q.dropped}
 	}
 	return v
 }
@@ -74,14 +80,6 @@ func (p *process) view() placement.View {
 	for _, q := range p.daemonPeers() {
 		q.has.ID = q.id
 		v.Daemons, v.Complete = append(v.Daemons, q.has), v.Complete && q.synced
-	}
-	for i := range v.Daemons {
-		d := &v.Daemons[i]
-		for n := range p.f.shards {
-			if t := p.transits[n]; t != nil && t.from == d.ID {
-				d.Shards = append(slices.Clip(d.Shards), n)
-			}
-		}
 	}
 	return v
 }
@@ -115,14 +113,9 @@ func (p *process) flush(q *peer, after time.Duration) {
 	})
 }
 
-// introduce sends a daemon all that this one has, and what it has given up.
+// introduce sends a daemon all that this one has.
 func (p *process) introduce(q *peer) {
 	p.tell(q)
-	for n := range p.f.shards {
-		if t := p.transits[n]; t != nil && t.from == p.id {
-			p.post(q, departs(q, n, t.next))
-		}
-	}
 	p.post(q, func(from *peer) { from.synced = true })
 	p.ask(q)
 }
@@ -130,46 +123,12 @@ func (p *process) introduce(q *peer) {
 // tell sends a daemon the subscriptions of this one.
 func (p *process) tell(q *peer) {
 	has := p.status()
-	p.post(q, func(from *peer) {
-		for _, n := range has.Shards {
-			if !slices.Contains(from.has.Shards, n) {
-				delete(q.transits, n)
-			}
-		}
-		from.has = has
-	})
+	p.post(q, func(from *peer) { from.has = has })
 }
 
 func (p *process) tellAll() {
 	for _, q := range p.daemonPeers() {
 		p.tell(q)
-	}
-}
-
-// departs is the packet that a shard is given up, and to whom it goes if that is known.
-func departs(q *peer, shard int, next do.ID) func(*peer) {
-	return func(from *peer) {
-		from.has.Shards = slices.DeleteFunc(slices.Clone(from.has.Shards), func(n int) bool { return n == shard })
-		if !slices.ContainsFunc(q.view().Daemons, func(d placement.Daemon) bool { return slices.Contains(d.Shards, shard) }) {
-			q.transits[shard] = &transit{from: from.id}
-		}
-		q.entrusted(from.id, shard, next)
-	}
-}
-
-func (p *process) entrusted(from do.ID, shard int, next do.ID) {
-	if t := p.transits[shard]; t != nil && t.from == from {
-		t.next = next
-		p.loseEntrusted()
-	}
-}
-
-// loseEntrusted makes shards vacant whose next host has died.
-func (p *process) loseEntrusted() {
-	for _, t := range p.transits {
-		if q := p.peer(t.next); q != nil && q.dropped {
-			t.from = t.next
-		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
 )
 
@@ -24,7 +25,13 @@ const askTime = 750 * ms
 
 type row struct {
 	placement.Row
-	saved *memory
+	saved *change
+	first uint32 // the epoch of the last claim. Only the oracle knows it
+}
+
+// admits reports whether a daemon may enter itself in the row, with an epoch and a version.
+func (r *row) admits(asked placement.Row, daemon do.ID) bool {
+	return asked.Epoch == r.Epoch && (asked.Version > r.Version || asked.Version == r.Version && r.Owner == daemon)
 }
 
 func (db *database) reached(p *process) bool { return !db.missed(p, p.f.now) }
@@ -35,10 +42,20 @@ func (db *database) missed(p *process, since time.Duration) bool {
 }
 
 // query runs a transaction. The process may stand still before and after it.
-func (p *process) query(limit time.Duration, transaction func(), done func(error)) {
+func (p *process) query(limit time.Duration, lingers bool, transaction func(), done func(error)) {
 	fail := func() { p.later([]time.Duration{ms, limit}[p.f.rand.IntN(2)], func() { done(errAway) }) }
 	p.later(p.f.delay(), func() {
 		if !p.f.db.reached(p) {
+			fail()
+			return
+		}
+		if p.f.now < playTime && lingers && p.f.chance(2) { // the answer is lost, and the commit may come long after the daemon has given up
+			p.f.after(p.f.within(5*second), func() {
+				if !p.f.db.away.touches(p.f.now, p.f.now) {
+					p.f.counts.LateRows++
+					transaction()
+				}
+			})
 			fail()
 			return
 		}
@@ -80,10 +97,11 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 	if isNew && slices.ContainsFunc(living, func(r *daemonRow) bool { return r != &p.row }) || db.leader != nil && db.leader != &p.row && lately(db.leader.held) && 2*len(asked) <= len(living) {
 		return 0
 	}
+	p.f.note("%s wins election %d: %d of %d have asked", p.name, db.term+1, len(asked), len(living))
 	for _, r := range db.daemons {
 		r.asked = 0
 	}
-	db.term, db.leader, p.row.held = db.term+1, &p.row, now
+	db.term, db.leader, p.row.held, p.row.asked = db.term+1, &p.row, now, 0
 	if p.f.counts.Elections++; isNew {
 		p.f.judgeFounding(p)
 	}

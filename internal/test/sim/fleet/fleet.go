@@ -25,16 +25,19 @@ const (
 
 // Counts say what runs have met.
 type Counts struct {
-	Handovers, HandoversWithoutDatabase, Restarts, Saved, Loaded, Unsaved int
-	Elections, Deputies, DeclaredDead, Takeovers, Deposed                 int
+	Handovers, HandoversWithoutDatabase, Resumed, Saved, Loaded, Unsaved int
+	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
+	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
 }
 
 // fleet is one simulated cluster.
 type fleet struct {
-	now    time.Duration
-	events agenda.List[*event]
-	rand   *rand.Rand
-	rough  bool // links are cut and daemons stand still while the database is there, too
+	now     time.Duration
+	events  agenda.List[*event]
+	rand    *rand.Rand
+	rough   bool // links are cut and daemons stand still while the database is there, too
+	spaced  bool // each trouble waits until the cluster is whole again, so no shard may be lost
+	rejects bool // a cut is a firewall that refuses connections
 
 	machines []*machine
 	ais      []*process
@@ -42,8 +45,9 @@ type fleet struct {
 	db       database
 	shards   []truth
 
+	last     time.Duration // when the last trouble began
 	troubled time.Duration // until when the last cut or stop lasts
-	buried   time.Duration // when a process was last declared dead
+	buried   time.Duration // when a daemon was last declared dead
 	thin     time.Duration // until when half of the daemons or more were dead
 	counts   *Counts
 	trace    []string
@@ -74,7 +78,8 @@ func (p period) touches(from, to time.Duration) bool { return p.from <= to && fr
 func Run(seed uint64, counts *Counts) error {
 	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts}
 	f.rough, f.shards = f.chance(50), make([]truth, 1+f.rand.IntN(2)*f.rand.IntN(5))
-	f.db.shards = make([]row, len(f.shards))
+	f.spaced = f.rough && f.chance(50)
+	f.rejects, f.db.shards = f.chance(30), make([]row, len(f.shards))
 	for i, n := 0, 2+f.rand.IntN(4); i < n; i++ {
 		f.machines = append(f.machines, &machine{index: i, state: i < 2 || f.chance(80), cuts: make([]period, n)})
 		f.boot(f.machines[i], f.within(second), false)
@@ -135,27 +140,31 @@ func (f *fleet) disturb() {
 	}
 	f.after(f.within([]time.Duration{200 * ms, 3 * second, 12 * second}[f.rand.IntN(3)]), f.disturb)
 	all := f.daemons()
-	if len(all) == 0 {
+	if len(all) == 0 || f.spaced && (!f.whole() || f.now < f.last+lease) {
 		return
 	}
 	p, lasts := all[f.rand.IntN(len(all))], period{f.now, f.now + f.within(10*second)}
 	if i := slices.IndexFunc(all, func(p *process) bool { return p.keeper.Keeps() != 0 }); i >= 0 && f.chance(30) {
 		p = all[i]
 	}
+	if f.last = f.now; f.spaced && f.chance(25) { // and the database at the same time
+		f.outage()
+	}
 	may := f.rough || f.db.away.to > lasts.to && f.db.away.from <= f.now
 	switch n := f.rand.IntN(20); {
 	case n < 3 && f.db.away.to < f.now:
-		f.db.away = period{f.now, f.now + f.within(20*second)}
-		f.note("the database is away until %v", f.db.away.to)
+		f.outage()
 	case n < 7:
 		p.end()
-	case n < 8:
+	case n < 8 && !f.spaced:
 		for _, p := range all {
 			f.after(f.within(300*ms), p.end)
 		}
-	case n < 11 && (f.rough || len(p.holds()) == 0):
+	case n < 11 && (f.rough || !p.indispensable()):
 		f.note("%s is killed", p.name)
 		p.die()
+	case n < 12 && f.chance(50):
+		p.later(0, func() { p.breakStandby(f.rand.IntN(len(f.shards))) })
 	case n < 13:
 		m := &placement.Move{Shard: f.rand.IntN(len(f.shards)), To: all[f.rand.IntN(len(all))].id}
 		p.later(0, func() { p.place(m) })
@@ -165,6 +174,11 @@ func (f *fleet) disturb() {
 	case n < 20 && may:
 		f.cut(p.machine, lasts)
 	}
+}
+
+func (f *fleet) outage() {
+	f.db.away = period{f.now, f.now + f.within(20*second)}
+	f.note("the database is away until %v", f.db.away.to)
 }
 
 // cut cuts a machine off from one other or from all, and perhaps from the database.

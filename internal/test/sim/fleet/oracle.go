@@ -12,8 +12,8 @@ import (
 
 // truth is what has become of a shard.
 type truth struct {
-	memory      // the newest
-	lost   bool // with a daemon, so that it may begin again from its rows
+	heard *change // the last one that was released
+	lost  bool    // with the daemons that had it, so that it may begin again from its rows
 }
 
 func (f *fleet) fail(format string, args ...any) {
@@ -23,59 +23,113 @@ func (f *fleet) fail(format string, args ...any) {
 	}
 }
 
-// current reports whether the database would take the writes of a State.
+// current reports whether no other State has taken the place of one.
 func (f *fleet) current(shard int, s *state) bool {
-	return s != nil && s.epoch >= f.db.shards[shard].Epoch
+	return s != nil && s.epoch >= f.db.shards[shard].Epoch && !s.replaced
 }
 
-// judgeWrite: never do two owners both write, and an owner misses no change of the one before.
-func (f *fleet) judgeWrite(p *process, shard int, s *state) {
-	if !f.current(shard, s) {
-		return
+// judgeRelease: two owners never both release, and nobody has heard what the next owner lacks. Only an owner whose shard has begun again
+// from its rows goes unheard.
+func (f *fleet) judgeRelease(p *process, shard int, s *state, c *change) {
+	switch t := &f.shards[shard]; {
+	case s.epoch < f.db.shards[shard].first:
+	case c.has(t.heard):
+		t.heard = c
+	case !t.heard.has(c):
+		f.fail("%s releases change %d of shard %d, which does not follow change %d of another owner", p.name, c.number, shard, t.heard.number)
 	}
-	t := &f.shards[shard]
-	if s.life != t.life || s.count != t.count+1 {
-		f.fail("%s writes %v to shard %d after %v", p.name, s.memory, shard, t.memory)
-	}
-	t.memory = s.memory
 }
 
-// lose notes that a daemon has ended with what it had in memory.
-func (f *fleet) lose(p *process) {
-	for n, s := range p.states {
-		if f.current(n, s) {
+// judgeContest notes which daemon of a pair has won the row.
+func (f *fleet) judgeContest(p *process, shard int, op placement.Op) {
+	f.note("%s wins the row of shard %d", p.name, shard)
+	if b := p.standbys[shard]; op == placement.TakeOver && b != nil {
+		b.of.replaced = true
+	} else if s := p.states[shard]; s != nil && s.standby != nil {
+		s.standby.void = true
+		f.counts.Dropped++
+	}
+	f.reviewAfter(p)
+}
+
+// keepers returns the daemons that have all of a shard, may go on with it, and are members of the cluster.
+func (f *fleet) keepers(shard int) []*process {
+	return slices.DeleteFunc(f.daemons(), func(p *process) bool {
+		s, b := p.states[shard], p.standbys[shard]
+		owns := f.current(shard, s) && !s.yielded
+		return p.gone || p.exited || p.declared || !owns && (b == nil || !b.complete || b.void || b.row.Epoch < f.db.shards[shard].first)
+	})
+}
+
+// protects reports whether a daemon owns a shard, and a living standby of it is complete.
+func (p *process) protects(shard int) bool {
+	s := p.states[shard]
+	return s != nil && s.waits && s.standby != nil && s.standby.complete && !s.standby.void && !s.at.gone && s.at.standbys[shard] == s.standby
+}
+
+// whole reports whether the cluster has recovered from all troubles.
+func (f *fleet) whole() bool {
+	all := f.daemons()
+	for n := range f.shards {
+		if !slices.ContainsFunc(all, func(p *process) bool { return p.protects(n) }) {
+			return false
+		}
+	}
+	return len(all) == len(f.machines) && f.troubled+lease < f.now && f.db.away.to < f.now && !slices.ContainsFunc(all, func(p *process) bool {
+		return p.declared || p.told != 0 || p.born+2*lease > f.now
+	})
+}
+
+// indispensable reports whether a shard would be lost with a daemon.
+func (p *process) indispensable() bool {
+	for n := range p.f.shards {
+		if slices.Equal(p.f.keepers(n), []*process{p}) || p.states[n] != nil && p.states[n].yielded {
+			return true
+		}
+	}
+	return false
+}
+
+// review notes the shards that a failure has left without a keeper. Nothing else excuses the loss of one.
+func (f *fleet) review() {
+	for n := range f.shards {
+		if f.db.shards[n].saved == nil && len(f.keepers(n)) == 0 {
 			f.shards[n].lost = true
 		}
 	}
 }
 
-// judgeRelease: a giver only forgets a shard that has arrived, or was entrusted to a daemon that has died.
-func (f *fleet) judgeRelease(p *process, shard int, s *state) {
-	if s.peer != nil && s.peer.declared && f.current(shard, s) {
-		f.shards[shard].lost = true
+// reviewAfter is review after a step of daemons that do not know yet that one of them has failed.
+func (f *fleet) reviewAfter(step ...*process) {
+	if slices.ContainsFunc(step, func(p *process) bool { return p.gone || p.exited || p.declared }) {
+		f.review()
 	}
-	f.note("%s forgets shard %d", p.name, shard)
 }
 
-// judgeClaim: a shard begins again from its rows only after the death of a daemon that had it. It returns what the new State has.
-func (f *fleet) judgeClaim(p *process, shard int, saved *memory) memory {
+// judgeClaim: a shard begins again from its rows only if its owner and its complete standby have both failed, and never
+// after one trouble alone. It returns what the new
+// State has.
+func (f *fleet) judgeClaim(p *process, shard int, saved *change) *change {
 	t := &f.shards[shard]
 	if saved != nil {
 		f.counts.Loaded++
-		return *saved
+		t.lost = false
+		return saved
 	}
-	for _, o := range f.daemons() {
-		s := o.states[shard]
-		if f.current(shard, s) && (o.declared || s.peer != nil && s.peer.declared) {
-			t.lost = true
+	if t.heard != nil {
+		f.counts.Takeovers++
+		if !t.lost || f.spaced {
+			f.fail("%s begins shard %d again from its rows, although it was not lost", p.name, shard)
 		}
 	}
-	if t.life != 0 && !t.lost {
-		f.fail("%s begins shard %d again from its rows, although no daemon was lost with it", p.name, shard)
+	for _, o := range f.keepers(shard) {
+		if p.declared {
+			break // it may not see the others
+		}
+		f.fail("%s begins shard %d again from its rows, although %s has it", p.name, shard, o.name)
 	}
-	f.counts.Takeovers += min(int(t.life), 1)
-	*t = truth{memory: memory{life: t.life + 1}}
-	return t.memory
+	*t = truth{heard: new(change)}
+	return t.heard
 }
 
 // disturbed reports whether a daemon has stood still since some time, or was cut off from another machine.
@@ -104,8 +158,10 @@ func (f *fleet) judgeChange(registrar *process, c registry.Change) {
 		return
 	}
 	f.note("%s is declared dead by %s at %s", p.name, f.find(c.Record.By).name, registrar.name)
-	f.buried = f.now
-	if p.declared = true; p.placer == nil || p.gone || p.exited {
+	if p.declared = true; p.placer != nil {
+		f.buried = f.now
+	}
+	if f.review(); p.placer == nil || p.gone || p.exited {
 		return
 	}
 	f.counts.DeclaredDead++
@@ -128,6 +184,7 @@ func (f *fleet) judgeFounding(p *process) {
 		}
 		o.declared = o.declared || o != p
 	}
+	f.review()
 }
 
 // judgeExit: a daemon ends only if it was told to, or has been replaced, or has nothing and is cut off. One that was told to loses a
@@ -142,7 +199,7 @@ func (f *fleet) judgeExit(p *process, err error) {
 	}
 	var has, replaced bool
 	for n, s := range p.states {
-		has, replaced = has || f.current(n, s) && s.peer == nil, replaced || s != nil && !f.current(n, s)
+		has, replaced = has || f.current(n, s) && !s.yielded, replaced || s != nil && !f.current(n, s)
 	}
 	switch {
 	case replaced:
@@ -152,7 +209,7 @@ func (f *fleet) judgeExit(p *process, err error) {
 		f.counts.Unsaved++
 		taker := slices.ContainsFunc(f.daemons(), func(o *process) bool { return o.offer.Shards && o.born < p.told })
 		dead := f.buried+second > f.now || slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.gone })
-		if !f.db.missed(p, f.now-3*second) && !p.disturbed(p.told) && calm && !dead || taker && calm && !dead {
+		if !f.db.missed(p, f.now-3*second) && !p.disturbed(p.told) && calm && !dead || taker && calm && !dead && !p.bereaved() {
 			f.fail("%s loses shards that could be kept: %v", p.name, err)
 		}
 	case has:
@@ -160,6 +217,12 @@ func (f *fleet) judgeExit(p *process, err error) {
 	case err != nil && calm && p.born+2*second < f.now: // the next registrar may not have heard that it has joined
 		f.fail("%s ends although the daemons hear each other: %v", p.name, err)
 	}
+}
+
+// bereaved reports whether the other daemon of one of its pairs has died. Then only the database lets a shard go on.
+func (p *process) bereaved() bool {
+	return slices.ContainsFunc(p.states, func(s *state) bool { return s != nil && s.standby != nil && s.at.gone }) ||
+		slices.ContainsFunc(p.standbys, func(b *standby) bool { return b != nil && b.owner.gone })
 }
 
 // thinned reports whether half of the daemons or more have been dead at once lately, without being declared so.
@@ -178,7 +241,7 @@ func (f *fleet) noteThinning() {
 	}
 }
 
-// judgeEnd: after a time without troubles one daemon leads, one has the database role, and each shard runs once.
+// judgeEnd: after a time without troubles one daemon leads, one has the database role, and each shard runs once and is protected.
 func (f *fleet) judgeEnd() {
 	var leaders, databases int
 	hosts := make([]int, len(f.shards))
@@ -192,6 +255,9 @@ func (f *fleet) judgeEnd() {
 		for _, n := range p.holds() {
 			if hosts[n]++; !f.current(n, p.states[n]) || p.states[n].stopped {
 				f.fail("shard %d does not run at %s", n, p.name)
+			}
+			if s := p.states[n]; !p.protects(n) || s.last.number-f.shards[n].heard.number > 20 {
+				f.fail("shard %d is not protected, or stands still: %+v", n, p.core.Protections())
 			}
 		}
 		if v := p.view(); len(v.Daemons) != len(f.machines) || !v.Complete || len(v.Vacant(len(f.shards))) > 0 {

@@ -2,10 +2,8 @@ package fleet
 
 import (
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
 	"github.com/otpd/otpd/wire"
 )
@@ -17,25 +15,11 @@ type placer struct {
 	offer    placement.Offer
 	database bool
 	states   []*state // by shard
+	standbys []*standby
 	syncs    int
 
 	told   time.Duration // to end; 0: it was not
 	exited bool
-}
-
-// memory is the content of a shard.
-type memory struct {
-	life  uint32 // another one each time that the shard begins from its rows
-	count uint32 // of changes in that life
-}
-
-// state stands for a state server.
-type state struct {
-	memory
-	epoch    uint32
-	departed bool
-	stopped  bool
-	peer     *process // to which it is entrusted
 }
 
 const workTime = 10 * second
@@ -43,17 +27,19 @@ const workTime = 10 * second
 var errRefused = errors.New("refused")
 
 func newPlacer(p *process) *placer {
-	p.transits = map[int]*transit{}
 	cfg := placement.Config{Self: p.id, Shards: len(p.f.shards), State: p.machine.state, Database: p.machine.state, EndTime: endTime}
-	return &placer{core: placement.New(cfg), states: make([]*state, cfg.Shards)}
+	return &placer{core: placement.New(cfg), states: make([]*state, cfg.Shards), standbys: make([]*standby, cfg.Shards)}
 }
 
 // status is what a daemon's subscriptions say.
 func (p *process) status() placement.Daemon {
 	d := placement.Daemon{ID: p.id, Database: p.database, Takes: p.offer}
 	for n, s := range p.states {
-		if s != nil && !s.departed && !s.stopped {
+		if s != nil && !s.hidden {
 			d.Shards = append(d.Shards, n)
+		}
+		if p.standbys[n] != nil {
+			d.Standbys = append(d.Standbys, n)
 		}
 	}
 	return d
@@ -69,12 +55,11 @@ func (p *process) holds() (shards []int) {
 	return shards
 }
 
-// tick lets each State change something, and write.
+// tick lets each State change something.
 func (p *process) tick() {
 	for n, s := range p.states {
 		if s != nil && !s.stopped && !p.exited {
-			s.count++
-			p.f.judgeWrite(p, n, s)
+			p.change(n, s)
 		}
 	}
 	p.place(nil)
@@ -94,22 +79,52 @@ func (p *process) place(in placement.Input) {
 	for _, o := range p.core.Step(p.clock(), p.view(), in) {
 		switch o := o.(type) {
 		case placement.Message:
-			if q := p.peer(o.Peer); q != nil {
-				p.post(q, func(*peer) { q.place(placement.Message{Peer: p.id, Body: o.Body}) })
-			}
+			p.order(o)
+		case placement.Cancel:
+			p.states[o.Shard].cancelled = true
 		case placement.Offer:
 			p.offer = o
 			p.tellAll()
 		case placement.Work:
+			if o.Op == placement.Protect || o.Op == placement.Yield {
+				p.states[o.Shard].cancelled = false
+			}
 			p.later(p.f.delay(), func() { p.work(o) })
 		case placement.Exit:
 			p.f.note("%s exits: %v", p.name, o.Err)
 			p.f.judgeExit(p, o.Err)
-			p.f.lose(p)
 			p.exited = true
+			p.f.review()
 			p.goodbye()
 		}
 	}
+}
+
+// order sends an order, and shows it to the oracle.
+func (p *process) order(m placement.Message) {
+	q, n := p.peer(m.Peer), int(m.Order.Shard)
+	if q == nil {
+		return
+	}
+	if m.Order.Kind >= wire.OrderFollow {
+		p.f.note("%s -> %s: %v", p.name, q.name, m.Order)
+	}
+	switch s := p.states[n]; {
+	case m.Order.Kind == wire.OrderPromote:
+		s.yielded = true
+		p.f.reviewAfter(p, q.process)
+	case m.Order.Kind == wire.OrderDismiss && s.standby != nil:
+		s.standby.void = true
+		p.f.reviewAfter(p, q.process)
+	case m.Order.Kind == wire.OrderResigned && !p.f.db.reached(p) && p.standbys[n] != nil && p.standbys[n].complete:
+		p.f.counts.ResignedWithoutDatabase++
+	}
+	p.post(q, func(from *peer) {
+		if b := q.standbys[n]; b != nil && m.Order.Kind == wire.OrderComplete && b.row.Version == m.Order.Version {
+			b.complete = true
+		}
+		q.place(placement.Message{Peer: p.id, Order: m.Order})
+	})
 }
 
 func (p *process) work(w placement.Work) {
@@ -121,50 +136,48 @@ func (p *process) work(w placement.Work) {
 		p.place(d)
 	}
 	switch w.Op {
-	case placement.Read, placement.Claim, placement.Own, placement.Save, placement.StartDatabase:
+	case placement.Read, placement.Claim, placement.Own, placement.DropStandby, placement.TakeOver, placement.Save, placement.StartDatabase:
 		if w.Op == placement.Save && !s.stopped {
-			s.stopped = true
+			s.stopped, s.hidden = true, true
 			p.tellAll()
 		}
 		var then func()
-		p.query(2*second, func() { then = p.transact(&d) }, func(err error) {
+		p.query(2*second, w.Op >= placement.Own && w.Op <= placement.TakeOver, func() { then = p.transact(&d) }, func(err error) {
 			if then != nil {
 				then()
 			}
+			if err != nil {
+				d.Deposed = false
+			}
 			done(err)
 		})
-		return
 	case placement.StopDatabase:
 		p.database = false
 		p.tellAll()
-	case placement.Sync:
-		p.sync(workTime, done)
-		return
-	case placement.Depart:
-		p.depart(w.Shard, done)
-		return
-	case placement.Copy, placement.Stop:
-		s.stopped, d.Enough = w.Op == placement.Stop, f.chance(60)
-		d.Part = &wire.Replica{
-			Partitions: []do.Partition{do.Partition(w.Shard)}, Epoch: s.epoch, Lives: s.life, Asked: s.count, Before: w.Number, More: !s.stopped,
-		}
-	case placement.Entrust:
-		if d.Err = p.entrust(w.Shard, w.Peer); d.Err == nil {
-			s.peer = f.find(w.Peer)
-		}
-	case placement.Restart:
-		if p.states[w.Shard], d.Err = nil, p.entrust(w.Shard, p.id); d.Err == nil {
-			f.counts.Restarts++
-			p.start(w.Shard, "restarts", &state{memory: s.memory, epoch: s.epoch})
-		} else {
-			f.judgeRelease(p, w.Shard, s)
-		}
+		done(nil)
+	case placement.Protect:
+		p.protect(w.Shard, f.find(w.Peer), done)
+	case placement.Unprotect:
+		p.unprotect(w.Shard)
+		done(nil)
+	case placement.Yield:
+		s.stopped = true
+		p.await(s, func() bool { return s.acked == s.last }, func(err error) { s.stopped = err == nil; done(err) })
 	case placement.Release:
 		p.states[w.Shard] = nil
-	case placement.Take:
-		d.Err = p.take(w.Shard, w.Part)
+		p.tellAll()
+		done(nil)
+	case placement.Follow:
+		p.standbys[w.Shard] = &standby{row: w.Row, owner: f.find(w.Peer)}
+		p.tellAll()
+		p.sync(workTime, done)
+	case placement.Promote:
+		done(p.promote(w))
+	case placement.Drop:
+		p.standbys[w.Shard] = nil
+		p.tellAll()
+		done(nil)
 	}
-	done(nil)
 }
 
 // transact runs in the database. It returns what the daemon does when it has the answer.
@@ -185,23 +198,34 @@ func (p *process) transact(d *placement.Done) (then func()) {
 			return nil
 		}
 		db.epoch++
-		s := &state{memory: f.judgeClaim(p, d.Shard, r.saved), epoch: db.epoch}
-		*r = row{Row: placement.Row{Epoch: db.epoch, Owner: p.id}}
-		d.Row, p.states[d.Shard], s.stopped = r.Row, s, true
-		return func() { s.stopped = false; p.start(d.Shard, "claims", s) }
-	case placement.Own, placement.Save:
-		s := p.states[d.Shard]
-		if d.Op == placement.Save {
-			d.Row.Epoch = s.epoch
-		}
-		if d.Deposed = d.Row.Epoch < r.Epoch; d.Deposed {
-			d.Err = errRefused
+		s := &state{last: f.judgeClaim(p, d.Shard, r.saved), epoch: db.epoch, stopped: true, hidden: true}
+		*r = row{first: db.epoch, Row: placement.Row{Epoch: db.epoch, Owner: p.id}}
+		d.Row, p.states[d.Shard] = r.Row, s
+		f.reviewAfter(p)
+		return func() { s.stopped, s.hidden = false, false; p.start(d.Shard, "claims", s) }
+	case placement.Own, placement.DropStandby, placement.TakeOver, placement.Save:
+		if d.Epoch = r.Epoch; d.Op == placement.TakeOver && r.Epoch > d.Row.Epoch && r.Owner == p.id {
 			return nil
 		}
-		if r.Owner = p.id; d.Op == placement.Save {
+		contested := d.Op == placement.DropStandby || d.Op == placement.TakeOver
+		if d.Deposed = !r.admits(d.Row, p.id); d.Deposed {
+			if d.Err = errRefused; contested {
+				f.counts.Outrun++
+			}
+			return nil
+		}
+		wins := contested && r.Version != d.Row.Version
+		if r.Version, r.Owner = d.Row.Version, p.id; d.Op == placement.TakeOver {
+			db.epoch++
+			r.Epoch, r.Version, d.Epoch = db.epoch, 0, db.epoch
+		}
+		if wins {
+			f.judgeContest(p, d.Shard, d.Op)
+		}
+		if d.Op == placement.Save {
 			f.note("%s saves shard %d", p.name, d.Shard)
 			f.counts.Saved++
-			r.saved, p.states[d.Shard] = &s.memory, nil
+			r.saved, p.states[d.Shard] = p.states[d.Shard].last, nil
 		}
 	}
 	return nil
@@ -210,47 +234,5 @@ func (p *process) transact(d *placement.Done) (then func()) {
 func (p *process) start(shard int, how string, s *state) {
 	p.f.note("%s %s shard %d with epoch %d", p.name, how, shard, s.epoch)
 	p.states[shard] = s
-	delete(p.transits, shard)
 	p.tellAll()
-}
-
-func (p *process) depart(shard int, done func(error)) {
-	for _, q := range p.daemonPeers() {
-		p.post(q, departs(q, shard, do.ID{}))
-	}
-	s := p.states[shard]
-	s.departed, p.transits[shard] = true, &transit{from: p.id}
-	p.sync(workTime, func(err error) {
-		if err != nil {
-			s.departed = false
-			p.start(shard, "keeps", s)
-		}
-		done(err)
-	})
-}
-
-func (p *process) entrust(shard int, to do.ID) error {
-	t := p.transits[shard]
-	if t == nil || t.from != p.id || to != p.id && !slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.id == to }) {
-		return errRefused
-	}
-	t.next = to
-	for _, q := range p.daemonPeers() {
-		p.post(q, func(*peer) { q.entrusted(p.id, shard, to) })
-	}
-	return nil
-}
-
-func (p *process) take(shard int, part *wire.Replica) error {
-	f := p.f
-	if f.now < playTime && f.chance(4) {
-		return errRefused
-	}
-	if !part.More {
-		if f.counts.Handovers++; !f.db.reached(p) {
-			f.counts.HandoversWithoutDatabase++
-		}
-		p.start(shard, "takes", &state{memory: memory{part.Lives, part.Asked}, epoch: part.Epoch})
-	}
-	return nil
 }

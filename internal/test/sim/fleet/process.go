@@ -161,7 +161,7 @@ func (p *process) keep(outputs []registry.Output) {
 		case registry.Listed:
 			p.listed = true
 		case registry.Renewed:
-			if o.Err != nil && p.placer == nil && f.now-p.moved > lease/2 {
+			if o.Err != nil && p.placer == nil && (f.now-p.moved > lease/2 || p.machine.daemon == nil) {
 				p.goElsewhere()
 			}
 		case registry.End:
@@ -215,7 +215,7 @@ func (p *process) request(q registry.Request) {
 
 func (p *process) askArbiter(ask func() uint64) {
 	var v registry.Verdict
-	p.query(registry.ArbiterTime, func() { v.Election = ask() }, func(err error) {
+	p.query(registry.ArbiterTime, false, func() { v.Election = ask() }, func(err error) {
 		if err != nil {
 			v = registry.Verdict{Err: err}
 		}
@@ -234,7 +234,7 @@ func (p *process) die() {
 		f.startAI(slices.Index(f.ais, p))
 		return
 	}
-	f.lose(p)
+	f.review()
 	p.machine.daemon = nil
 	f.noteThinning()
 	f.boot(p.machine, f.within(8*second), false)
