@@ -24,11 +24,16 @@ type outage struct {
 	rung int
 }
 
-func newOutage(t *testing.T, daemons int, more ...string) *outage {
+// newDatabase starts a server that may be left killed.
+func newDatabase(t *testing.T) *testpg.Server {
 	pg, err := testpg.Start(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = pg.Kill(); require.NoError(t, pg.Stop()) }) // it may be killed already
-	o := &outage{t: t, pg: pg, rung: 1}
+	return pg
+}
+
+func newOutage(t *testing.T, daemons int, more ...string) *outage {
+	o := &outage{t: t, pg: newDatabase(t), rung: 1}
 	for range daemons {
 		o.all = append(o.all, o.serve(more...))
 	}

@@ -73,12 +73,7 @@ func (p *placer) release(server *hosted, w placement.Work) {
 func (p *placer) follow(ctx context.Context, w placement.Work) error {
 	d, next := p.c.d, newHosted(p.shards[w.Shard], w.Row.Epoch)
 	cfg := stateserver.Config{Partitions: next.partitions, IdleUnload: d.cfg.IdleUnload}
-	participant := d.director.Join(next.name)
-	standby, err := stateserver.NewStandby(standbyName(w.Row), cfg, participant, d.log.With("role", next.name))
-	if err != nil {
-		participant.Leave()
-		return err
-	}
+	standby := stateserver.NewStandby(standbyName(w.Row), cfg, d.director.Join(next.name), d.log.With("role", next.name))
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
 	go func() {
