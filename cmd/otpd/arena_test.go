@@ -125,6 +125,7 @@ type fighter struct {
 
 	hits    atomic.Int64 // the last answer
 	unknown atomic.Int64 // calls that ended with CodeUnknown
+	doubts  atomic.Int64 // those since the last answer
 	pause   atomic.Int64 // the longest time without an answer
 	failure atomic.Pointer[error]
 }
@@ -151,7 +152,7 @@ func (a *arena) enter(at ...*server) *arena {
 
 // fight checks that each hit counts once. One whose outcome is unknown may not count.
 func (f *fighter) fight(ctx context.Context, r *client.Repository, stopped *atomic.Bool) error {
-	for last, doubts := time.Now(), int64(0); !stopped.Load(); time.Sleep(10 * time.Millisecond) { // the pace of the game
+	for last := time.Now(); !stopped.Load(); time.Sleep(10 * time.Millisecond) { // the pace of the game
 		var hits int64
 		err := r.DoWait(ctx, func(ctx context.Context) (err error) {
 			dummy := client.Find[Dummy](r, f.dummy)
@@ -161,25 +162,29 @@ func (f *fighter) fight(ctx context.Context, r *client.Repository, stopped *atom
 			hits, err = dummy.Hit.Call(ctx, 1)
 			return err
 		})
-		switch before := f.hits.Load(); {
+		switch before, doubts := f.hits.Load(), f.doubts.Load(); {
 		case errors.Is(err, client.CodeUnknown):
-			doubts++
+			f.doubts.Add(1)
 			f.unknown.Add(1)
 		case errors.Is(err, errAway) && time.Since(last) < patience/2:
 		case err != nil:
 			return fmt.Errorf("after %d hits: %w", before, err)
 		case hits <= before || hits > before+1+doubts:
-			return fmt.Errorf("hit %d follows hit %d, with %d unknown ones between them", hits, before, doubts)
+			return fmt.Errorf("%w: %d follows %d, with %d unknown ones between them", errMiscounted, hits, before, doubts)
 		default:
 			f.pause.Store(max(f.pause.Load(), int64(time.Since(last))))
 			f.hits.Store(hits)
-			last, doubts = time.Now(), 0
+			f.doubts.Store(0)
+			last = time.Now()
 		}
 	}
 	return nil
 }
 
-var errAway = errors.New("the dummy is not in view")
+var (
+	errAway       = errors.New("the dummy is not in view")
+	errMiscounted = errors.New("a hit was lost, or counted twice")
+)
 
 // goesOn waits until each player has had some more answers, and returns the longest pause of any since the last call.
 func (a *arena) goesOn() (pause time.Duration) {
@@ -199,6 +204,12 @@ func (a *arena) goesOn() (pause time.Duration) {
 func (a *arena) audit(at *server) (unknown int64) {
 	a.t.Helper()
 	a.goesOn()
+	return a.recount(at)
+}
+
+// recount is audit for players some of whom may have lost their sessions.
+func (a *arena) recount(at *server) (unknown int64) {
+	a.t.Helper()
 	for _, f := range a.fighters {
 		f.stop()
 	}
@@ -212,8 +223,12 @@ func (a *arena) audit(at *server) (unknown int64) {
 			}
 			return nil
 		}))
-		require.Nil(a.t, f.failure.Load())
-		require.Equal(a.t, f.hits.Load(), seen, "the hits of player %d", i)
+		doubts := f.doubts.Load()
+		if err := f.failure.Load(); err != nil {
+			require.NotErrorIs(a.t, *err, errMiscounted, "player %d", i)
+			doubts++
+		}
+		require.True(a.t, f.hits.Load() <= seen && seen <= f.hits.Load()+doubts, "player %d was told of %d hits, and there are %d", i, f.hits.Load(), seen)
 		unknown += f.unknown.Load()
 	}
 	a.fighters = nil

@@ -55,14 +55,21 @@ func stand(all []*server, by *server, player string) {
 	start(by.t, nil, hello(by.t), "ring", by.pin, by.addr, player).says("rung ")
 }
 
-// When a daemon dies, the others take over what it had. The game's process, which was connected with it, puts back what is missing.
+// When a daemon dies, the others take over what it had. Nothing is missing, and the game's process, which was connected with it, goes on.
 func TestWorldOutlivesADaemon(t *testing.T) {
 	t.Parallel()
 	_, all, game := square(t, 3)
-	for len(all) > 1 {
+	for _, s := range all {
+		s.until(func() bool { return s.metric("otpd_partitions") == 3 }, "it has its share")
+	}
+	for rung := 2; len(all) > 1; rung++ {
+		protected(all...)
 		all[0].kill()
 		all = all[1:]
-		stand(all, all[len(all)-1], "Duke")
+		ringsAt(all, rung)
+		all[0].until(func() bool {
+			return len(all) == 1 || all[0].metric("otpd_partitions") >= 4 && all[1].metric("otpd_partitions") >= 4
+		}, "they are balanced")
 	}
 	require.NotContains(t, game.errs.String(), "rejoined the cluster", "it kept its place")
 }
@@ -173,7 +180,7 @@ func TestRefusedPartitionStays(t *testing.T) {
 		require.NoError(t, os.Mkdir(fmt.Sprintf("%s/stateserver-%d.otprec", record, p+1), 0o700))
 	}
 	all = append(all, serve(t, t.TempDir(), clustered(db, "--record="+record)...))
-	all[0].says("could not host it")
+	all[0].says("cannot be the standby")
 	ring := func() *process { return start(t, nil, hello(t), "ring", all[1].pin, all[1].addr, "Duke") }
 	ring().says("rung 2 times")
 	require.Zero(t, all[1].metric("otpd_partitions"))

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -182,9 +181,10 @@ func TestClusterOutlivesAReplicaThatIsBehind(t *testing.T) {
 	require.NoError(t, replica.Detach(t.Context()))
 
 	all = append(all, join(), join(), join())
+	protected(all...)
 	all[0].kill()
 	all = all[1:]
-	ringsAt(all, 1)
+	ringsAt(all, 2)
 	lostEpoch, lostTerm := number(t, primary.URL(), epoch), number(t, primary.URL(), term)
 	require.Less(t, number(t, replica.URL(), epoch), lostEpoch)
 	require.NoError(t, primary.Kill())
@@ -192,13 +192,13 @@ func TestClusterOutlivesAReplicaThatIsBehind(t *testing.T) {
 
 	all = append(all, join()) // at once: it must not take the cluster for dead
 	require.Len(t, all[3].status().Daemons, 5, "with the dead one")
-	ringsAt(all, 2)
+	ringsAt(all, 3)
 	require.Equal(t, lostEpoch, number(t, replica.URL(), epoch), "the owner has restored its row")
 	require.GreaterOrEqual(t, number(t, replica.URL(), term), lostTerm)
 
-	owner := slices.IndexFunc(all, func(s *server) bool { return s.metric("otpd_partitions") > 0 })
-	all[owner].kill()
-	ringsAt(slices.Delete(all, owner, owner+1), 1)
+	owner, _ := protected(all...)
+	owner.kill()
+	ringsAt(without(all, owner), 4)
 	require.Greater(t, number(t, replica.URL(), epoch), lostEpoch+1, "later epochs may have been lost, too")
 }
 
@@ -216,11 +216,12 @@ func TestClusterNeedsNoLockThatABackupHolds(t *testing.T) {
 		string_agg(quote_ident(tablename), ', ') || ' IN ACCESS SHARE MODE' FROM pg_tables WHERE schemaname = 'public'); END $$`)
 	require.NoError(t, err)
 
+	protected(s.all...)
 	s.all[0].kill()
 	s.all[0] = serve(t, s.data[0], clustered(s.db, "--shards=1")...)
-	s.rings(1)
+	s.rings(2)
 	s.stop(true)
-	s.start(2).rings(2)
+	s.start(2).rings(3)
 }
 
 // A fresh dump names the daemons of the original as alive. A daemon on it starts a world of its own. If the copy's rows do not

@@ -25,7 +25,7 @@ var (
 	cutOnly = flag.String("cut.only", "", "which links TestClusterWithCutLinks cuts: all whose names have this in them; none: a few")
 )
 
-// These are ends of links.
+// These are ends of links. The leader owns the first shard, and the second has its standby.
 const (
 	leader = iota
 	second
@@ -40,6 +40,8 @@ var cuts = []struct {
 	links [][2]int
 }{
 	{"leader and other", false, both(leader, second)},
+	{"leader to other", false, [][2]int{{leader, second}}},
+	{"other to leader", false, [][2]int{{second, leader}}},
 	{"two others", false, both(second, third)},
 	{"two others in one direction", false, [][2]int{{second, third}}},
 	{"one from all others", false, slices.Concat(both(second, leader), both(second, third))},
@@ -51,7 +53,7 @@ var cuts = []struct {
 func both(a, b int) [][2]int { return [][2]int{{a, b}, {b, a}} }
 
 // Links between the machines of a cluster fail while people play and trade. The world goes on for everybody before the links are back, no gold
-// is lost, and all daemons that had to end can join again.
+// and nothing in memory is lost, and all daemons that had to end can join again.
 func TestClusterWithCutLinks(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -76,6 +78,7 @@ type splitWorld struct {
 	db      string // as the daemons see it
 	all     []*server
 	bank    *bank
+	arena   *arena
 	players []*hero
 }
 
@@ -93,6 +96,7 @@ func newSplitWorld(t *testing.T) *splitWorld {
 	w.bank = &bank{t: t, url: url, s: w.all[2], random: rand.New(rand.NewPCG(1, 1))}
 	w.bank.connect()
 	w.bank.found()
+	w.arena = newArena(t, w.all[0], 100)
 	for _, name := range []string{"ann", "ben", "cid"} {
 		w.players = append(w.players, newHero(t, strings.Join(addrs, ","), n, name))
 	}
@@ -103,6 +107,8 @@ func newSplitWorld(t *testing.T) *splitWorld {
 func (w *splitWorld) cut(name string, links [][2]int, long string) {
 	began := time.Now()
 	say := func(what string) { w.t.Logf("%s %s: %.1f s: %s", name, long, time.Since(began).Seconds(), what) }
+	protected(w.all...)
+	w.arena.enter(w.all...)
 	stop := w.bank.load()
 	w.bank.progress(3)
 	ends := w.ends()
@@ -130,16 +136,16 @@ func (w *splitWorld) cut(name string, links [][2]int, long string) {
 	w.goOn(say)
 	stop()
 	w.bank.audit(name)
+	w.arena.recount(w.all[0])
 }
 
 // ends returns the addresses of the ends of links.
 func (w *splitWorld) ends() (addrs []string) {
-	for i, s := range w.all {
-		if s.leads() {
-			addrs = slices.Insert(addrs, 0, machine(i))
-		} else {
-			addrs = append(addrs, machine(i))
-		}
+	first := w.all[slices.IndexFunc(w.all, (*server).leads)]
+	start(w.t, nil, otpd(w.t), "partitions", "move", "0", first.bus(), "--data="+first.data).succeeds()
+	_, standby := protected(w.all...)
+	for _, s := range []*server{first, standby, without(w.all, first, standby)[0]} {
+		addrs = append(addrs, machine(slices.Index(w.all, s)))
 	}
 	return append(addrs, databaseHost)
 }

@@ -38,7 +38,7 @@ func TestOwnerIsKilled(t *testing.T) {
 	standby.until(func() bool { return standby.metric("otpd_shards_unprotected") == 1 }, "it is alone")
 	require.EqualValues(t, 1, standby.metric("otpd_failovers_total"))
 	require.Zero(t, standby.metric("otpd_partitions_lost_total"))
-	require.Contains(t, start(t, nil, otpd(t), "status", "--data="+standby.data).succeeds().out.String(), "unprotected: no other daemon takes shards")
+	require.Contains(t, standby.statusText(), "unprotected: no other daemon takes shards")
 	quiet(standby)
 }
 
@@ -91,6 +91,21 @@ func TestNothingIsLostWhen(t *testing.T) {
 			c.standby.kill()
 			return []*server{c.owner, c.third}
 		},
+		"a daemon without the shard is killed": func(c *trio) []*server {
+			c.enter(c.owner, c.standby)
+			c.third.kill()
+			return []*server{c.owner, c.standby}
+		},
+		"an AI and the owner are killed": func(c *trio) []*server {
+			c.enter(c.standby, c.third)
+			before := len(c.owner.truth())
+			game := start(c.t, nil, hello(c.t), "ai", c.third.join)
+			c.owner.until(func() bool { return len(c.owner.truth()) == before+2 }, "the square and its bell")
+			game.kill()
+			c.owner.kill()
+			c.standby.until(func() bool { return len(c.standby.truth()) == before }, "its objects are deleted")
+			return []*server{c.standby, c.third}
+		},
 		"one owner after the other is killed": func(c *trio) []*server {
 			c.enter(c.third)
 			c.owner.kill()
@@ -139,6 +154,28 @@ func TestNothingIsLostWhen(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The replica that is promoted knows neither the shard's owner nor its standby, and that owner dies with the primary.
+func TestDatabaseFailsOverAndOwnerIsKilled(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	primary := testpg.Own(t)
+	replica := primary.Replica(t)
+	all := sharing(t, replica.FailoverURL(), 1)
+	a := newArena(t, all[0], 100)
+	require.NoError(t, replica.Detach(t.Context()))
+	all = append(all, sharing(t, replica.FailoverURL(), 3)...)
+	protected(all...)
+	all[0].kill()
+	owner, _ := protected(all[1:]...)
+	rest := without(all[1:], owner)
+	a.enter(rest...)
+	require.NoError(t, primary.Kill())
+	owner.kill()
+	require.NoError(t, replica.Promote(t.Context()))
+	require.Zero(t, a.audit(rest[0]))
+	protected(rest...)
 }
 
 // With its owner and its standby, a shard loses its memory. It begins again from the rows, and the game puts back what is missing.

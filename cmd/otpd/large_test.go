@@ -157,32 +157,6 @@ func BenchmarkMove(b *testing.B) {
 	reportGaps(b, gaps)
 }
 
-// BenchmarkTakeOver kills the daemon that has a partition, until somebody who asks by way of another one gets answers again.
-func BenchmarkTakeOver(b *testing.B) {
-	for _, leads := range []bool{true, false} {
-		b.Run(map[bool]string{true: "leader", false: "other"}[leads], func(b *testing.B) {
-			db, all := daemons(b, 3)
-			var gaps []time.Duration
-			for b.Loop() {
-				for _, s := range all {
-					s.until(func() bool { return s.metric("otpd_partitions") == 3 }, "it has its share")
-				}
-				i := slices.IndexFunc(all, func(s *server) bool { return s.leads() == leads })
-				one, two := all[(i+1)%3], all[(i+2)%3]
-				moveTo(b, all[i])
-				asked, stop := ask(b, one, []do.ID{do.NewID(1, 1, 1)})
-				asked.gap()
-				all[i].kill()
-				one.until(func() bool { return one.metric("otpd_partitions")+two.metric("otpd_partitions") == 9 }, "they have its partitions")
-				gaps = append(gaps, asked.gap())
-				stop()
-				all[i] = serve(b, all[i].data, clustered(db)...)
-			}
-			reportGaps(b, gaps)
-		})
-	}
-}
-
 // BenchmarkRestart ends a daemon with many objects and starts it again, until all are alive.
 func BenchmarkRestart(b *testing.B) {
 	data := b.TempDir()
