@@ -37,8 +37,14 @@ func newOutage(t *testing.T, daemons int, more ...string) *outage {
 	for range daemons {
 		o.all = append(o.all, o.serve(more...))
 	}
-	o.game = start(t, nil, hello(t), "ai", o.all[0].join)
-	stand(o.all, o.all[daemons-1], "Flippy")
+	return o.play()
+}
+
+func (o *outage) play() *outage {
+	o.game = start(o.t, nil, hello(o.t), "ai", o.all[0].join)
+	if stand(o.all, o.all[len(o.all)-1], "Flippy"); len(o.all) > 1 {
+		protected(o.all...)
+	}
 	return o
 }
 
@@ -73,12 +79,16 @@ func TestWorldGoesOnWithoutLeaderAndDatabase(t *testing.T) {
 	for _, how := range []string{"ends", "dies"} {
 		t.Run("the leader "+how, func(t *testing.T) {
 			t.Parallel()
-			o := newOutage(t, 3)
-			if how == "ends" {
+			o := &outage{t: t, pg: newDatabase(t), rung: 1}
+			roles := map[string]string{"dies": "agent,database"}[how] // a shard would wait for a dead owner or standby
+			first := launch(t, t.TempDir(), clustered(o.pg.URL(), "--shards=1", "--roles="+roles)...)
+			first.says("this node keeps the registry")
+			o.all = []*server{first, o.serve(), o.serve()}
+			first.ready()
+			if o.play(); how == "ends" {
 				require.NoError(t, o.pg.Hang())
 				o.all[0].signal(syscall.SIGTERM).succeeds()
 			} else {
-				moveTo(t, o.all[1])
 				require.NoError(t, o.pg.Kill())
 				o.all[0].kill()
 			}

@@ -119,7 +119,7 @@ func (p *placer) view() placement.View {
 	v := placement.View{Complete: complete, Term: p.c.d.node.Leads()}
 	for _, d := range daemons {
 		v.Daemons = append(v.Daemons, placement.Daemon{
-			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.StandsBy),
+			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.Standbys),
 			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase},
 		})
 	}
