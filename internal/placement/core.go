@@ -247,6 +247,8 @@ func (c *Core) done(d Done) {
 			c.run(s)
 		}
 		c.answer(&s.order, d.Err)
+	case absent: // after Release, so that the leader sees that the shard has gone
+		c.answer(&s.order, nil)
 	case following:
 		c.followed(s, d)
 	case running:

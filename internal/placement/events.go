@@ -34,6 +34,17 @@ func (v View) Vacant(shards int) (vacant []int) {
 	return vacant
 }
 
+// settled reports whether each shard has one owner. During a promotion it may have none, or two.
+func (v View) settled(shards int) bool {
+	owners := make([]int, shards)
+	for _, d := range v.Daemons {
+		for _, n := range d.Shards {
+			owners[n]++
+		}
+	}
+	return !slices.ContainsFunc(owners, func(n int) bool { return n != 1 })
+}
+
 func (v View) first(is func(Daemon) bool) *Daemon {
 	if i := slices.IndexFunc(v.Daemons, is); i >= 0 {
 		return &v.Daemons[i]

@@ -64,6 +64,7 @@ func (c *Core) lead() {
 	case len(vacant) > 0:
 		l.reads = true
 		c.emit(Work{Op: Read, Shard: vacant[l.turn%len(vacant)], Term: l.term})
+	case !v.settled(len(c.shards)):
 	case c.balance(takers) && len(l.moves) > 0:
 		c.move(l.moves[0])
 	}

@@ -185,8 +185,8 @@ func (c *Core) release(s *shard, err error) {
 	c.end.extend(c.now)
 	if err != nil {
 		c.emit(Trouble{fmt.Sprintf("shard %d may be lost: it was handed over, and that was not confirmed", s.number), err})
+		c.answer(&s.order, err)
 	}
-	c.answer(&s.order, err)
 }
 
 // contest asks the database who goes on. Owner and standby both ask for the next version, and the first one gets it.
