@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: "No daemon of {{ $labels.job }} hosts some partitions."
           description: "Their objects cannot be used. Check that a daemon with the role state runs and reaches the database."
+      - alert: OtpdShardUnprotected
+        expr: sum by (job) (otpd_shards_unprotected) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} has no standby."
+          description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
       - alert: OtpdObjectsLost
         expr: |-
           sum by (job) (increase(otpd_partitions_lost_total[10m])) > 0

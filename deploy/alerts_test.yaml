@@ -76,6 +76,20 @@ tests:
             exp_annotations:
               summary: "No daemon of otpd hosts some partitions."
               description: "Their objects cannot be used. Check that a daemon with the role state runs and reaches the database."
+  - name: OtpdShardUnprotected
+    interval: 1m
+    input_series:
+      - {series: 'otpd_shards_unprotected{job="otpd",instance="a"}', values: '0 1 0 0 0 0'}
+      - {series: 'otpd_shards_unprotected{job="otpd",instance="b"}', values: '0 0 0 1 1 1'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: OtpdShardUnprotected}
+      - eval_time: 5m
+        alertname: OtpdShardUnprotected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd"}
+            exp_annotations:
+              summary: "A shard of otpd has no standby."
+              description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
   - name: OtpdObjectsLost
     interval: 1m
     input_series:
