@@ -197,7 +197,7 @@ func TestCopyOfAClusterHasNoneOfItsDaemons(t *testing.T) {
 		require.NoError(t, err)
 		ds = entered(t, b, 1, 1)
 		epoch, _ := claimShard(t, ds, 0)
-		require.NoError(t, ds.SaveShard(t.Context(), []do.Partition{0}, epoch, []byte("memory")))
+		require.NoError(t, ds.SaveShard(t.Context(), []do.Partition{0}, ShardRow{Epoch: epoch}, []byte("memory")))
 	})
 	raw(t, from, "UPDATE otpd_daemon SET seen = now() + interval '1 hour'")
 	_, err := Copy(t.Context(), from, to, nil)

@@ -26,7 +26,7 @@ const (
 // Counts say what runs have met.
 type Counts struct {
 	Handovers, HandoversWithoutDatabase, Resumed, Saved, Loaded, Unsaved int
-	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
+	Failovers, Dropped, ResignedWithoutDatabase, LateRows                int
 	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
 }
 
