@@ -18,7 +18,8 @@ type env struct {
 	resting  map[do.Channel]*resting // AIs between two processes
 	awake    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
 	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
-	changed  *changes                // what a successor has to hear of; nil: there is none
+	changed  *changes                // the cursor of Images.Follow, for the world file; nil: there is none
+	unlogged *changes                // the cursor of the log; nil: there is no standby
 	loose    loose                   // objects whose latest fields may be ahead of the standbys
 	deposed  bool                    // the partitions have a newer owner: see depose
 	observer Observer                // nil: none

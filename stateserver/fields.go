@@ -119,12 +119,12 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		s.uniques.hold(m, o, set, out)
 		return nil
 	}
-	changed := s.changed
+	unlogged := s.unlogged
 	if s.loose.on && b.Latest && !b.Durable && !c.any.Has(fields.DB) && s.loose.passes(o.id) {
-		s.changed = nil
+		s.unlogged = nil
 	}
 	s.sets.apply(o, set, c, m.From, true, out)
-	if s.changed = changed; b.Durable {
+	if s.unlogged = unlogged; b.Durable {
 		s.rows.commit(&commit{request: requestOf(m), version: o.version()}, out, o.row())
 		return nil
 	}

@@ -36,6 +36,9 @@ func (e *env) note(id do.ID) {
 	if e.changed != nil {
 		e.changed.add(id)
 	}
+	if e.unlogged != nil {
+		e.unlogged.add(id)
+	}
 }
 
 // left is how much Changes has still to return.
@@ -65,10 +68,14 @@ func (im *Images) Unfollow() { im.state.changed = nil }
 
 // Changes returns what has changed and was not returned yet, at most so many ids. nil: nothing has.
 func (im *Images) Changes(most int) *wire.Replica {
-	c := im.state.changed
-	if c == nil || c.left() == 0 {
-		return nil
+	if c := im.state.changed; c != nil && c.left() > 0 {
+		return im.advance(c, most)
 	}
+	return nil
+}
+
+// advance moves a cursor over at most so many ids, and returns their images.
+func (im *Images) advance(c *changes, most int) *wire.Replica {
 	c.order()
 	n := min(most, len(c.known))
 	known, ids := c.known[:n:n], c.ids[:min(most-n, len(c.ids))]

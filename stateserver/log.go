@@ -152,7 +152,7 @@ func (l *Log) Ready(now int64) (records, outputs []wire.Message) {
 		l.state.loose.beat(l.state.note, false)
 	}
 	record := l.number
-	if l.needed || l.state.changed.left() > 0 {
+	if l.needed || l.state.unlogged.left() > 0 {
 		record++
 	}
 	if beats || l.number-acked < window && (record > l.number || slices.ContainsFunc(l.readers, (*reader).expects)) {
@@ -200,10 +200,7 @@ func (r *reader) expects() bool {
 func (l *Log) cut(now int64) (records []wire.Message) {
 	l.number++
 	s := l.state
-	changes := s.images.Changes(math.MaxInt)
-	if changes == nil {
-		changes = s.images.replica(nil)
-	}
+	changes := s.images.advance(s.unlogged, math.MaxInt)
 	heard := l.heard.news()
 	for _, r := range l.readers {
 		b := &wire.LogRecord{
@@ -244,7 +241,7 @@ func ackChannel(name do.ID) do.Channel    { return do.ControlOf(do.RoleDirector,
 func (l *Log) Attach(name do.ID) do.Channel {
 	s := l.state
 	if l.stamp.Sender = s.sender(); len(l.readers) == 0 {
-		s.changed, s.loose.on = &changes{noted: make(map[do.ID]struct{})}, true
+		s.unlogged, s.loose.on = &changes{noted: make(map[do.ID]struct{})}, true
 	}
 	known := s.images.known()
 	r := &reader{name: name, first: l.number + 1, acked: l.number, unfilled: make([][]do.ID, 1+len(known)/fillAtOnce)}
@@ -263,7 +260,7 @@ func (l *Log) Detach(name do.ID) {
 		l.acknowledge(r, l.number)
 		l.readers = slices.DeleteFunc(l.readers, func(o *reader) bool { return o == r })
 		if s := l.state; len(l.readers) == 0 {
-			s.changed, s.loose, l.outputs, l.needed = nil, loose{}, nil, false
+			s.unlogged, s.loose, l.outputs, l.needed = nil, loose{}, nil, false
 		}
 	}
 }
@@ -322,7 +319,7 @@ func (l *Log) Continue() { l.last = false }
 
 // Idle reports whether all standbys have acknowledged all changes, and all outputs are sent.
 func (l *Log) Idle() bool {
-	return len(l.out.Messages) == 0 && (len(l.readers) == 0 || l.acked() == l.number && l.state.changed.left() == 0)
+	return len(l.out.Messages) == 0 && (len(l.readers) == 0 || l.acked() == l.number && l.state.unlogged.left() == 0)
 }
 
 // Held returns the number of outputs that are not sent yet.

@@ -32,9 +32,6 @@ const roundEvery = int64(250 * time.Millisecond)
 // Attach begins to fill the Standby with this name, which must have subscribed. Outputs wait for it from now on, until Detach: the server
 // never drops a standby by itself. When too much is held, the server stops reading its inbox.
 func (s *Server) Attach(ctx context.Context, name do.ID) error {
-	if s.options.Keep != nil {
-		return fmt.Errorf("stateserver: a server with Options.Keep has no standby: %w", ErrConfig)
-	}
 	return s.Inspect(ctx, func(*State) {
 		if s.log.reader(name) != nil {
 			return

@@ -17,13 +17,13 @@ import (
 
 // peer is a participant that a test speaks with.
 type peer struct {
-	t     *testing.T
+	t     testing.TB
 	p     *messagedirector.Participant
 	self  do.Channel
 	batch []wire.Message
 }
 
-func newPeer(t *testing.T, d *messagedirector.Director, channels ...do.Channel) *peer {
+func newPeer(t testing.TB, d *messagedirector.Director, channels ...do.Channel) *peer {
 	p := &peer{t: t, p: d.Join("peer"), self: channels[0]}
 	p.send(do.Control(do.RoleDirector), &wire.AddChannels{Channels: channels})
 	return p

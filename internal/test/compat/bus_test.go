@@ -36,7 +36,7 @@ func protocolOf(t *testing.T, src string) string {
 // amongDaemons are the messages that never reach an AI process, not even by a channel that it shares or in a will. Those that are in
 // a world file must stay readable there (world_test.go).
 var amongDaemons = strings.Fields(`
-	LocationAck Probe Probed AskAIEntered ChildrenHere ChildrenKnown AskChildren Replica Order TakeSessions MoveSessions SendSessions TickEnd
+	LocationAck Probe Probed AskAIEntered ChildrenHere ChildrenKnown AskChildren Replica LogRecord LogAck Order TakeSessions MoveSessions SendSessions TickEnd
 	Freeze Frozen Thaw Thawed PrepareBundle BundlePrepared DecideBundle BundleApplied AskBundle BundleHeard
 	Prepare Vote Decision DecisionDone AskDecision DecisionHeard DBCommit DBCommitted OpenTransaction
 	DBWriteAll DBWritten DBWentBack DBHeld DBWorked DBSchemaIs AskParts PartsSent`)

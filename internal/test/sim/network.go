@@ -299,7 +299,9 @@ func (n *network) runWill(p *participant) {
 	will := p.will
 	p.will = nil
 	for _, m := range will {
-		n.stamp(p, &m)
+		if n.stamp(p, &m); m.Stamp.Sender != 0 {
+			m.Stamp.Sender += 1 << 32 // another node runs it
+		}
 		n.w.ledger.sent(m)
 		n.w.departed.observe(n.w.now, m)
 		encoded := bytes.Clone(wire.AppendMessage(nil, &m))
