@@ -46,10 +46,11 @@ const (
 //   - Inbox returns its [Inbox]; Name and Director return what it joined with.
 //   - Credit and WaitCredit(ctx) wait while a receiver of its messages is overloaded.
 //   - Sync(ctx) returns when everything that this node has sent is in the inboxes of the other nodes.
-//   - Depart(ctx) gives up its partitions, and DepartFrom(ctx, channels) some channels, so that another node can serve them.
-//     TakeBack returns what it has sent to others that are also moving; its successor sends that first.
+//     Deliver(ctx) also waits for what it keeps for sessions that move.
+//   - DepartFrom(ctx, channels) gives up some channels, so that another node can serve them.
+//   - RouteStamped, BeginSwap and EndSwap are for the state server, whose shard has standbys.
 //   - Leave unsubscribes it and routes its post-removes.
-//   - Overloaded and Builds are deprecated.
+//   - Overloaded, Builds, Depart and TakeBack are deprecated.
 type Participant = core.Participant
 
 // Inbox holds the messages that a participant has not taken yet. Senders never block.
@@ -68,7 +69,7 @@ type Inbox = core.Inbox
 //   - Down is how long it has been unable to renew its lease. Cut reports whether that has lasted for a whole lease.
 //   - Daemons lists the living daemons as [DaemonInfo]. Ask(ctx, node, request, answer) sends one a request in JSON.
 //   - Leads returns the term in which this node keeps the registry, or 0.
-//   - Entrust(partition, node) announces which node takes a partition that has departed from this one.
+//   - Entrust is deprecated.
 type Node = core.Node
 
 // NodeConfig configures a process's membership in a cluster. The zero value is useful.
@@ -150,7 +151,7 @@ type InboxStats = core.InboxStats
 //   - Join(name) adds a [Member]. Apply(member, body) applies a control message; an error means that nothing changed.
 //     Leave(member) unsubscribes it and returns its post-removes, which the caller routes.
 //   - Lookup(to, sender) and Receivers(message, sender) return each receiver once, never the sender. The result is valid until the next call.
-//   - Covered returns all subscriptions of this node, Hosts(member) a member's partitions, and Served(member, to) the recipients that it serves.
+//   - Covered returns all subscriptions of this node, and Hosts(member) a member's partitions. Served is deprecated.
 //   - Unserved(message) returns what a state server keeps of a message to an UberDOG that nobody serves.
 type Table = core.Table
 
@@ -179,13 +180,13 @@ var (
 	ErrLeft    = core.ErrLeft    // the participant has left
 )
 
-// Errors of Serve, Connect and Depart.
+// Errors of Serve, Connect and DepartFrom.
 var (
 	ErrURL        = core.ErrURL        // the URL is malformed
 	ErrCredential = core.ErrCredential // the URL's credential is not the cluster's
 	ErrProtocol   = core.ErrProtocol   // the releases of the process and its cluster do not understand each other
 	ErrNode       = core.ErrNode       // the director is a node already
-	ErrAlone      = core.ErrAlone      // there is no other node to which partitions could move
+	ErrAlone      = core.ErrAlone      // there is no other node to which sessions could move
 )
 
 // Errors that end a participant or a node. After ErrCut and ErrEpochDead the process must connect again, as a new node.

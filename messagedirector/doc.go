@@ -61,7 +61,8 @@
 // arrives once and in order. Up to 8 MiB are on their way, and the rest waits in the queue. Past [Config.PeerLimit], or
 // [Config.PeersLimit] for all nodes together, the slowest node is declared dead, as if its lease had run out.
 //
-// Participants receive wire.LinkLost when a node is gone, and when another one takes over its partitions.
+// Participants receive wire.LinkLost when a node is gone, and when another one takes over its partitions. Partitions with a standby
+// (wire.StandbyChannel) are left out: the standby gets a numbered copy of each message to them, so its promotion loses none.
 //
 // # Leases and wills
 //

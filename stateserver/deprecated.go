@@ -1,6 +1,13 @@
 package stateserver
 
-import "sync/atomic"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/otpd/otpd/wire"
+)
 
 // Metrics are the Counters of a Server in atomic variables, which follow it.
 //
@@ -28,3 +35,29 @@ func (m *Metrics) store(c *Counters) {
 	m.Calls.Store(c.Calls)
 	m.WriteLag.Store(c.WriteLag)
 }
+
+// HandOver returns an error that wraps errors.ErrUnsupported.
+//
+// Deprecated: a shard moves by the promotion of a Standby. See Pause.
+func (*Server) HandOver(context.Context, func(*wire.Replica) error) error {
+	return fmt.Errorf("stateserver: hand over: promote a standby instead: %w", errors.ErrUnsupported)
+}
+
+// Part is Changes for Server.Take. There is always one. The first has the number 0, and the schema.
+//
+// Deprecated: a Log brings a State to another process.
+func (im *Images) Part(number uint32, most int) *wire.Replica {
+	r := im.Changes(most)
+	if r == nil {
+		r = im.replica(nil)
+	}
+	if r.Before = number; number == 0 && im.state.schema != nil {
+		r.Schema = im.state.schema.Text()
+	}
+	return r
+}
+
+// Unsaid does nothing.
+//
+// Deprecated: a promoted Standby repeats what may not have arrived.
+func (*Images) Unsaid([]wire.Message) {}

@@ -19,16 +19,14 @@ type Images struct {
 	turns   map[do.ID][]wire.Turn    // the same
 	answers waitingAnswers           // while goOnWithOpen runs
 	unsure  map[do.ID]*wire.Message  // the same: see block.unanswered
-	unsaid  []wire.Message           // see Unsaid
 	out     *wire.Outbox             // for subscriptions that an image needs; before Start they are not sent
 }
 
 // changes are the ids about which there is something new since the last Replica.
 type changes struct {
-	known   []do.ID // since before Follow, and not returned yet
-	ordered bool    // whether known is sorted
-	ids     []do.ID
-	noted   map[do.ID]struct{}
+	known []do.ID // since before Follow, and not returned yet
+	ids   []do.ID
+	noted map[do.ID]struct{}
 }
 
 // note remembers that something about id has changed, if somebody wants to know.
@@ -44,13 +42,6 @@ func (e *env) note(id do.ID) {
 // left is how much Changes has still to return.
 func (c *changes) left() int { return len(c.known) + len(c.ids) }
 
-// order sorts what was known. It takes long, and the State may go on meanwhile.
-func (c *changes) order() {
-	if !c.ordered {
-		c.known, c.ordered = distinct(c.known), true
-	}
-}
-
 func (c *changes) add(id do.ID) {
 	if _, had := c.noted[id]; !had {
 		c.noted[id] = struct{}{}
@@ -60,7 +51,7 @@ func (c *changes) add(id do.ID) {
 
 // Follow has the State note what changes, for Changes. At first that is everything that the State knows.
 func (im *Images) Follow() {
-	im.state.changed = &changes{known: im.known(), noted: make(map[do.ID]struct{})}
+	im.state.changed = &changes{known: distinct(im.known()), noted: make(map[do.ID]struct{})}
 }
 
 // Unfollow ends what Follow has begun.
@@ -76,7 +67,6 @@ func (im *Images) Changes(most int) *wire.Replica {
 
 // advance moves a cursor over at most so many ids, and returns their images.
 func (im *Images) advance(c *changes, most int) *wire.Replica {
-	c.order()
 	n := min(most, len(c.known))
 	known, ids := c.known[:n:n], c.ids[:min(most-n, len(c.ids))]
 	for _, id := range ids {
@@ -86,21 +76,6 @@ func (im *Images) advance(c *changes, most int) *wire.Replica {
 	c.known, c.ids = c.known[n:], slices.Delete(c.ids, 0, len(ids))
 	return r
 }
-
-// Part is Changes for another State that is to go on. There is always one. The first has the number 0.
-func (im *Images) Part(number uint32, most int) *wire.Replica {
-	r := im.Changes(most)
-	if r == nil {
-		r = im.replica(nil)
-	}
-	if r.Before = number; number == 0 && im.state.schema != nil {
-		r.Schema = im.state.schema.Text()
-	}
-	return r
-}
-
-// Unsaid notes what the State has said and its recipients do not get: its successor says it.
-func (im *Images) Unsaid(messages []wire.Message) { im.unsaid = messages }
 
 // All returns everything that the State knows.
 func (im *Images) All() *wire.Replica { return im.replica(distinct(im.known())) }
@@ -131,7 +106,7 @@ func (im *Images) replica(ids []do.ID) *wire.Replica {
 	s := im.state
 	r := &wire.Replica{
 		Partitions: s.cfg.Partitions, Epoch: s.cfg.Epoch, Instance: s.cfg.Instance, Asked: s.contexts, Lives: s.lives,
-		Unsaid: im.unsaid, Images: make([]wire.Image, 0, len(ids)),
+		Images: make([]wire.Image, 0, len(ids)),
 	}
 	others := im.others()
 	var buf []byte // of many entries

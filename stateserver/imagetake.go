@@ -18,7 +18,6 @@ func (im *Images) take(b *wire.Replica, out *wire.Outbox) error {
 	if im.serves {
 		im.out = out
 	}
-	im.out.Messages = append(im.out.Messages, b.Unsaid...)
 	im.state.contexts = max(im.state.contexts, b.Asked)
 	if b.Epoch == im.state.cfg.Epoch {
 		im.state.lives = max(im.state.lives, b.Lives)

@@ -26,8 +26,9 @@ type Log struct {
 	last    bool   // see Stopped
 
 	// For the next record.
-	outputs []byte
-	needed  bool // an output waits for it
+	outputs []byte         // encoded
+	fresh   []wire.Message // not yet
+	needed  bool           // an output waits for it
 
 	out      wire.Outbox // the outputs that were not sent yet
 	holds    []hold      // of out, in order
@@ -128,7 +129,7 @@ func (l *Log) take(from int, lone bool) {
 		_, done := m.Body.(*wire.Done)
 		l.needed = l.needed || !lone || !update && !done
 		if !(lone && update) && m.To[0] != director && m.To[0] != database {
-			l.outputs = wire.AppendMessage(l.outputs, m)
+			l.fresh = append(l.fresh, *m)
 		}
 	}
 }
@@ -146,6 +147,8 @@ func (l *Log) Ready(now int64) (records, outputs []wire.Message) {
 	if l.state.deposed {
 		return nil, nil
 	}
+	l.outputs = wire.AppendMessages(l.outputs, l.fresh)
+	l.fresh = slices.Delete(l.fresh, 0, len(l.fresh))
 	acked, beats := l.acked(), now >= l.beat
 	if beats {
 		l.beat = now + heartbeat
@@ -260,7 +263,7 @@ func (l *Log) Detach(name do.ID) {
 		l.acknowledge(r, l.number)
 		l.readers = slices.DeleteFunc(l.readers, func(o *reader) bool { return o == r })
 		if s := l.state; len(l.readers) == 0 {
-			s.unlogged, s.loose, l.outputs, l.needed = nil, loose{}, nil, false
+			s.unlogged, s.loose, l.outputs, l.fresh, l.needed = nil, loose{}, nil, nil, false
 		}
 	}
 }

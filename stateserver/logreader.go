@@ -55,7 +55,7 @@ const (
 
 // Errors of a standby.
 var (
-	ErrHole       = errors.New("a record is missing")
+	ErrHole       = errors.New("a part is missing")
 	ErrIncomplete = errors.New("the standby is not complete")
 )
 

@@ -95,7 +95,7 @@ func (s *Server) routeRecords() {
 		round := make(chan error, 1)
 		s.round, s.nextRound = round, now+roundEvery
 		s.log.BeginRound()
-		go func() { round <- s.participant.Sync(s.life) }()
+		go func() { round <- s.participant.Deliver(s.life) }()
 	}
 }
 
@@ -169,7 +169,7 @@ func (s *Server) pause(ctx context.Context, name do.ID) error {
 			return ctx.Err()
 		}
 		if i == 0 {
-			if err := s.participant.Sync(ctx); err != nil {
+			if err := s.participant.Deliver(ctx); err != nil {
 				return err
 			}
 		}

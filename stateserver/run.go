@@ -22,7 +22,7 @@ type Options struct {
 	Record func(wire.Message) error
 	// Now returns the time. If it is nil, the director's clock is used.
 	Now func() time.Time
-	// World has the objects of a daemon that has ended, see Remains, or the first of those of another server, see Copy.
+	// World has the objects of a daemon that has ended: see Remains.
 	World *wire.Replica
 	// Keep is called on the State's goroutine before anybody hears of what has changed, for Images.Follow and Images.Changes.
 	Keep func(*Images)
@@ -44,13 +44,11 @@ type Server struct {
 	log      *Log
 	batch    []wire.Message
 	record   func(wire.Message) error
-	handed   error              // set by Stop: Run ends with it
+	handed   error              // set by Retire: Run ends with it
 	parts    uint32             // that were taken
 	unrouted int                // outputs that were held when route was last called
 	end      context.CancelFunc // of life
 	protection
-
-	copies uint32 // Owned by the caller of Copy: the last part that it may need
 
 	standbys atomic.Pointer[standbysAt] // as of the last batch, for any goroutine
 	counters atomic.Pointer[Counters]   // as of the last batch, for any goroutine
@@ -87,7 +85,7 @@ func newServer(log *Log, p *messagedirector.Participant, options Options) *Serve
 	return s
 }
 
-// Take takes in the next part of what another server hands over, before Run. With the last one the server subscribes to the partitions.
+// Take takes in the next part of Options.World, before Run. With the last one the server subscribes to the partitions. The error wraps ErrHole.
 func (s *Server) Take(b *wire.Replica) error {
 	if b.Before != s.parts {
 		return fmt.Errorf("stateserver: part %d after %d: %w", b.Before, s.parts, ErrHole)
@@ -101,7 +99,7 @@ func (s *Server) Take(b *wire.Replica) error {
 	return nil
 }
 
-// Leave ends a server that will not run, because the rest of what it needs does not come.
+// Leave ends a server that will not run.
 func (s *Server) Leave() { s.participant.Leave() }
 
 // Keep calls Options.Keep on the server's goroutine, and waits for it.
@@ -115,17 +113,13 @@ func (s *Server) Last() *wire.Replica {
 	if s.state.Deposed() {
 		return nil
 	}
-	all := s.state.Images().All()
-	if s.handed != nil && s.state.schema != nil { // so that it can start again without the database
-		all.Schema = s.state.schema.Text()
-	}
-	return all
+	return s.state.Images().All()
 }
 
 // Counters returns the State's counters as of the last batch of messages. It can be called on any goroutine.
 func (s *Server) Counters() Counters { return *s.counters.Load() }
 
-// ErrHandedOver is what Run returns after Stop: another server has the objects.
+// ErrHandedOver is what Run returns after Retire: another server has the objects.
 var ErrHandedOver = errors.New("handed over")
 
 // ErrStopped is returned by Inspect after the server has ended.

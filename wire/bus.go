@@ -238,9 +238,9 @@ type BusSync struct {
 	Source
 	Number   uint64
 	Answer   bool
-	Leaves   []do.Partition // the sender hosts these no more. What is sent to them waits until another node hosts them
-	Channels []do.Channel   // the same, of sessions
-	Next     do.ID          // if set, Leaves have left before, and are lost with this node from now on. There is no answer
+	Leaves   []do.Partition // the sender hosts these no more. A node of bus protocol 1 keeps what is sent to them until another node hosts them
+	Channels []do.Channel   // the same of sessions, for which every node does that
+	Next     do.ID          // if set, the node whose standby gets Leaves. There is no answer
 }
 
 func (*BusSync) PacketType() PacketType { return 10 }

@@ -83,6 +83,15 @@ func (m *LogRecord) code(c *coder) {
 	c.bool("last", &m.Last)
 }
 
+// AppendMessages is AppendMessage for several messages, one after the other.
+func AppendMessages(dst []byte, list []Message) []byte {
+	c := coder{mode: encoding, buf: dst}
+	for i := range list {
+		c.envelope(&list[i])
+	}
+	return c.buf
+}
+
 // DecodeMessages appends the messages that are encoded in b, one after the other. Values in them alias b. Errors wrap ErrMalformed.
 func DecodeMessages(list []Message, b []byte) ([]Message, error) {
 	for c := (coder{mode: decoding, buf: b}); len(c.buf) > 0; {

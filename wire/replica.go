@@ -7,13 +7,13 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// An image is all that another State needs in order to go on with an object. Images are what a partition consists of when it moves,
+// An image is all that another State needs in order to go on with an object. Images are what a standby gets,
 // and what the world file has of a daemon that has ended.
 
 // Replica has images of what has changed in a State. Its recipient takes it in as a whole. An image replaces all that earlier ones
 // said about the same id.
 //
-//	state server → its successor; world file
+//	state server → world file; within a LogRecord, standby
 type Replica struct {
 	Partitions []do.Partition // of the State
 	Epoch      uint32         // of these partitions
@@ -22,7 +22,7 @@ type Replica struct {
 	Instance   do.ID     // names the State. A successor that gets the answers for it has the same name; zero: none does
 	Asked      uint32    // the last context that it used
 	Lives      uint32    // how many objects came to life in this epoch
-	Schema     []byte    // its text, when a partition moves: the images can only be read with it
+	Schema     []byte    // its text, if a standby may not have it: the images can only be read with it
 	More       bool      // others follow before the successor may act
 	Before     uint32    // how many came before
 	Unsaid     []Message // Deprecated: always empty

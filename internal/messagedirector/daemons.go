@@ -16,7 +16,7 @@ import (
 type DaemonInfo struct {
 	ID       do.ID
 	Name     string
-	Hosts    []do.Partition // including those that are on their way to another daemon
+	Hosts    []do.Partition // during a promotion two daemons may have the same
 	Standbys []do.Partition // of which it has a standby, complete or not
 	Takes    bool           // it takes more of them, by HostChannel
 	Database bool           // it has the database role
@@ -33,14 +33,8 @@ func DatabaseChannel(node do.ID) do.Channel { return do.ControlOf(do.RoleDatabas
 // info describes a daemon by its subscriptions. Called under the director's mu.
 func (d *Director) info(id do.ID, name string, hosts []do.Range, is func(*Member) bool) DaemonInfo {
 	serves := func(c do.Channel) bool { return slices.ContainsFunc(d.table.exact.lookup(c), is) }
-	has := partitionsOf(hosts)
-	for _, t := range d.transits {
-		if t.from == id {
-			has = append(has, t.partitions...)
-		}
-	}
 	return DaemonInfo{
-		ID: id, Name: name, Hosts: has, Standbys: d.table.standsBy(is),
+		ID: id, Name: name, Hosts: partitionsOf(hosts), Standbys: d.table.standsBy(is),
 		Takes: serves(HostChannel(id)), Database: serves(do.Control(do.RoleDatabase)), TakesDatabase: serves(DatabaseChannel(id)),
 	}
 }

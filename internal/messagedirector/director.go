@@ -29,7 +29,7 @@ type Director struct {
 	mu sync.Mutex
 	// Guarded by mu. So are the changes of table.
 	participants []*Participant // in the order of joining
-	transits     []*transit     // of partitions that move
+	transits     []*transit     // of sessions that move
 	node         *Node          // nil if there are no other processes
 }
 

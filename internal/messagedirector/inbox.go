@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -21,19 +20,17 @@ const keepMessages = 1 << 16
 // has accumulated in one swap.
 type Inbox struct {
 	// Set before run, then read-only.
-	wake   chan struct{} // capacity 1: there may be something to take
-	gate   *gate
-	high   int // bytes, past which the senders to this inbox are held
-	all    int // bytes, past which all senders are held
-	limit  int // bytes, past which the participant ends
-	start  time.Time
-	moving bool // of a transit
+	wake  chan struct{} // capacity 1: there may be something to take
+	gate  *gate
+	high  int // bytes, past which the senders to this inbox are held
+	all   int // bytes, past which all senders are held
+	limit int // bytes, past which the participant ends
+	start time.Time
 
 	mu sync.Mutex
 	// Guarded by mu.
 	messages []wire.Message
-	packets  []placed  // only for a peer
-	senders  []*Member // of messages, only for what is on the move
+	packets  []placed // only for a peer
 	bytes    int
 	taken    int    // bytes of the batch that the receiver is working on
 	since    int64  // nanoseconds after start: when the oldest waiting message came
@@ -156,9 +153,6 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 		in.since = clock.now(in.start)
 	}
 	in.messages = append(in.messages, *m)
-	if in.moving {
-		in.senders = append(in.senders, from)
-	}
 	in.bytes += weight
 	overflow := in.bytes+in.taken > in.high && in.rise(m, from)
 	in.mu.Unlock()
@@ -170,42 +164,16 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 	return overflow
 }
 
-// forward gives everything to another inbox, now and from now on. It returns false if something was lost before, because it was too much.
-// What was said to all state servers is for the one with the partitions: the others have it.
-func (in *Inbox) forward(next *Inbox, partitions []do.Partition) bool {
+// forward gives everything to another inbox, now and from now on.
+func (in *Inbox) forward(next *Inbox) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	scale, now := wire.Scale{}, new(clock)
 	for i := range in.messages {
-		if len(partitions) > 0 && slices.Contains(in.messages[i].To, allStates) {
-			in.messages[i].To = []do.Channel{do.PartitionChannel(partitions[0])}
-		}
 		next.put(&in.messages[i], weight(&scale, &in.messages[i]), now, nil)
 	}
-	whole := in.err == nil
 	in.end(nil)
 	in.next = next
-	return whole
-}
-
-// takeBack returns what a sender has put into an inbox of a transit, and removes it.
-func (in *Inbox) takeBack(from *Member) (all []wire.Message) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	left, scale := 0, wire.Scale{}
-	for i, m := range in.messages {
-		if in.senders[i] == from {
-			in.bytes -= weight(&scale, &m)
-			all = append(all, m)
-			continue
-		}
-		in.messages[left], in.senders[left] = m, in.senders[i]
-		left++
-	}
-	clear(in.messages[left:])
-	clear(in.senders[left:])
-	in.messages, in.senders = in.messages[:left], in.senders[:left]
-	return all
 }
 
 // putPacket appends a packet after the messages that are there.
@@ -262,7 +230,7 @@ func (in *Inbox) fail(err error) {
 
 func (in *Inbox) end(err error) {
 	in.err = err
-	in.messages, in.senders, in.packets, in.bytes, in.since = nil, nil, nil, 0, 0
+	in.messages, in.packets, in.bytes, in.since = nil, nil, 0, 0
 	in.sink()
 }
 

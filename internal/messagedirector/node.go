@@ -202,10 +202,7 @@ func (n *Node) snapshot(p *peer) {
 	}
 	for _, t := range slices.Concat(n.leaving, n.director.transits) {
 		if t.from.IsZero() || t.from == n.id {
-			p.queue(&wire.BusSync{Leaves: t.partitions, Channels: t.channels})
-		}
-		if t.from == n.id && !t.next.IsZero() {
-			p.queue(&wire.BusSync{Leaves: t.partitions, Next: t.next})
+			p.queue(&wire.BusSync{Channels: t.channels})
 		}
 	}
 	p.queue(&wire.BusSync{Number: n.syncs})
@@ -289,14 +286,10 @@ func (n *Node) part(p *peer, why string) {
 	states := slices.DeleteFunc(slices.Clone(p.services), func(c do.Channel) bool { return c.Kind != do.KindControl || c.Zone != do.RoleStateServer })
 	n.vacant = append(n.vacant, minus(lost, n.vacant)...)
 	n.director.transits = slices.DeleteFunc(n.director.transits, func(t *transit) bool {
-		if t.from != p.id { // it may not have handed them over
-			return false
-		}
-		n.vacant = append(n.vacant, minus(t.partitions, n.vacant)...)
-		if len(t.channels) > 0 { // nobody waits for these sessions
+		if t.from == p.id { // nobody waits for these sessions
 			n.director.table.Leave(t.member)
 		}
-		return len(t.channels) > 0
+		return t.from == p.id
 	})
 	n.director.table.Leave(p.member)
 	served := func(c do.Channel) bool { return len(n.director.table.exact.lookup(c)) > 0 }
@@ -330,7 +323,6 @@ func (n *Node) named(node do.ID) *peer {
 func (n *Node) bury(p *peer, why string) {
 	n.deaths++
 	n.part(p, why)
-	n.loseEntrusted()
 	if p.synced {
 		n.estates[p.id] = p.wills
 	}

@@ -37,7 +37,6 @@ type peer struct {
 	wills       map[uint64]postRemoves // by participant: what to route if it dies
 	holds       holds                  // senders that are held here because of it
 	answered    uint64                 // the last BusSync that it has answered
-	past        []*Member              // state servers for which it keeps what is said to all
 	had         uint64                 // the last packet that it had acknowledged at the last tick
 
 	pieces []byte // Owned by the reader: of a packet that comes in parts

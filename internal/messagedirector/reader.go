@@ -93,9 +93,6 @@ func (n *Node) sender(packet wire.Packet) *peer {
 
 // deliver routes messages of a peer to the participants of this node, never to other nodes (rule 9).
 func (n *Node) deliver(p *peer, messages []wire.Message, in *sending) {
-	n.director.mu.Lock()
-	in.router.past = p.past
-	n.director.mu.Unlock()
 	for i := range messages {
 		in.deliver(&messages[i], p.member)
 	}

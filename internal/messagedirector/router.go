@@ -3,7 +3,6 @@ package messagedirector
 import (
 	"encoding/binary"
 	"math/bits"
-	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -17,7 +16,6 @@ type router struct {
 	found []*Member
 	marks []uint32 // by slot: the turn in which the member was last found
 	turn  uint32
-	past  []*Member // get nothing that is said to all state servers: see peer
 }
 
 // find returns the receivers of a message, as Table.Lookup does. The result is valid until the next find.
@@ -30,13 +28,6 @@ func (r *router) find(to []do.Channel, sender *Member) []*Member {
 	}
 	if sender != nil {
 		r.mark(sender) // a sender never gets its own message (rule 2)
-	}
-	if len(r.past) > 0 && slices.Contains(to, allStates) {
-		for _, m := range r.past {
-			if !m.owner.gone.Load() { // else another member may have its slot
-				r.mark(m)
-			}
-		}
 	}
 	for _, c := range to {
 		if c.IsZero() {

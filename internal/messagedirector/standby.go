@@ -188,3 +188,10 @@ func (p *Participant) EndSwap(swapped bool) {
 	}
 	n.awaitPromotion(&wire.LinkLost{Node: n.id, Epoch: n.epoch, Dead: true}, n.withoutHost(swap.Leaves))
 }
+
+// swapped handles that a peer has ended a swap. Called under the director's mu.
+func (n *Node) swapped(p *peer, partitions []do.Partition) {
+	given := minus(partitions, minus(partitions, p.hosted))
+	p.hosted = minus(p.hosted, given)
+	n.awaitPromotion(&wire.LinkLost{Node: p.id, Epoch: p.epoch, Dead: true}, n.withoutHost(given))
+}

@@ -178,7 +178,7 @@ func (t *Table) add(m *Member, c do.Channel, d *Delta) {
 	}
 	m.channels[c] = struct{}{}
 	old := t.exact.lookup(c)
-	if i := slices.IndexFunc(old, func(o *Member) bool { return o.moving }); i >= 0 && c != allStates {
+	if i := slices.IndexFunc(old, func(o *Member) bool { return o.moving }); i >= 0 {
 		delete(old[i].channels, c)
 		old = drop(old, old[i])
 	}
@@ -217,9 +217,6 @@ func (t *Table) set(c do.Channel, members []*Member) {
 
 func (t *Table) cover(m *Member, r do.Range, d *Delta) {
 	t.change(r, func(part do.Range, members []*Member) []*Member {
-		if i := slices.IndexFunc(members, func(o *Member) bool { return o.moving }); i >= 0 {
-			members = drop(members, members[i])
-		}
 		if slices.Contains(members, m) {
 			return members
 		}
@@ -230,17 +227,7 @@ func (t *Table) cover(m *Member, r do.Range, d *Delta) {
 	})
 }
 
-// handOver puts one member in the place of another for a range, or of nobody. Whoever looks it up finds one of them, and not both.
-func (t *Table) handOver(from, to *Member, r do.Range) {
-	t.change(r, func(_ do.Range, members []*Member) []*Member {
-		if len(members) > 0 && !slices.Contains(members, from) {
-			return members
-		}
-		return insert(drop(members, from), to)
-	})
-}
-
-// handOverChannel does the same for a channel.
+// handOverChannel puts one member in the place of another, or of nobody. Whoever looks the channel up finds one of them, and not both.
 func (t *Table) handOverChannel(from, to *Member, c do.Channel) {
 	members := t.exact.lookup(c)
 	if len(members) > 0 && !slices.Contains(members, from) {
@@ -249,20 +236,6 @@ func (t *Table) handOverChannel(from, to *Member, c do.Channel) {
 	delete(from.channels, c)
 	to.channels[c] = struct{}{}
 	t.exact.set(c, insert(drop(members, from), to))
-}
-
-// succeed is handOver for a channel that others may have, too.
-func (t *Table) succeed(from, to *Member, c do.Channel, d *Delta) {
-	delete(from.channels, c)
-	members := drop(t.exact.lookup(c), from)
-	if _, had := to.channels[c]; !had {
-		to.channels[c] = struct{}{}
-		if !to.peer && !anyLocal(members) {
-			d.Add = append(d.Add, c)
-		}
-		members = insert(members, to)
-	}
-	t.exact.set(c, members)
 }
 
 func (t *Table) uncover(m *Member, r do.Range, d *Delta) {
@@ -383,20 +356,6 @@ func (t *Table) Covered() Delta {
 // in order of joining. The result is valid until the next Lookup. Only the owner of the table may call it.
 func (t *Table) Lookup(to []do.Channel, sender *Member) []*Member {
 	return t.own.find(to, sender)
-}
-
-// Served returns the recipients that m serves. What is said to all state servers is for a partition then, since the others have it.
-func (t *Table) Served(m *Member, to []do.Channel) (own []do.Channel) {
-	for _, c := range to {
-		if !slices.Contains(t.Lookup([]do.Channel{c}, nil), m) {
-			continue
-		}
-		if c == allStates {
-			c = do.PartitionChannel(partitionsOf(t.Hosts(m))[0])
-		}
-		own = append(own, c)
-	}
-	return own
 }
 
 // Receivers is Lookup for a message. A call to an UberDOG has one receiver (rule 171).

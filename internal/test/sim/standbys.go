@@ -38,7 +38,7 @@ func (sv *servers) protect(s *shard) {
 	case b == nil:
 	case !w.playing:
 		sv.detach(s)
-	case b.round == nil && (s.log.AwaitsRound() || w.chance(10)):
+	case b.round == nil && !w.net.keeps(s.participant) && (s.log.AwaitsRound() || w.chance(10)):
 		s.log.BeginRound()
 		b.round = w.net.barrier(s.participant)
 	case b.round != nil && b.round():
@@ -234,7 +234,7 @@ func (w *world) swap(s *shard) {
 	}
 	s.log.Stop()
 	when(s.log.Idle, func() {
-		when(w.net.sync(s.participant), func() {
+		when(w.net.delivered(s.participant), func() {
 			s.log.Stopped()
 			when(s.log.Idle, func() {
 				if w.chance(85) {

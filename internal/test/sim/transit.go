@@ -121,6 +121,24 @@ func (n *network) hosts(p *participant) {
 	})
 }
 
+// keeps reports whether something that a participant has sent waits for sessions that move.
+func (n *network) keeps(p *participant) bool {
+	return slices.ContainsFunc(n.transits, func(t *transit) bool {
+		return slices.ContainsFunc(t.kept, func(k waiting) bool { return k.from == p })
+	})
+}
+
+// delivered is sync, but first waits until nothing of the participant is kept.
+func (n *network) delivered(p *participant) (arrived func() bool) {
+	var synced func() bool
+	return func() bool {
+		if synced == nil && !n.keeps(p) {
+			synced = n.sync(p)
+		}
+		return synced != nil && synced()
+	}
+}
+
 // keepsWillOf reports whether something that is on the move has yet to get the will of a participant.
 func (n *network) keepsWillOf(p *participant) bool {
 	return slices.ContainsFunc(n.transits, func(t *transit) bool {
