@@ -99,7 +99,7 @@ func nameAll[T any](ctx context.Context, s *Server, items []T, of func(*T) (acco
 
 // askEntries asks the State of some objects of one partition for them, as an agent would. A long reply is cut short.
 func (s *Server) askEntries(ctx context.Context, ids ...do.ID) (*wire.ZoneEntries, error) {
-	if _, err := s.StateOf(ids[0]); isNotFound(err) { // no State has the partition
+	if uint16(ids[0].Partition()) > s.Partitions {
 		return &wire.ZoneEntries{}, nil
 	}
 	answer, err := s.Bus.Ask(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body {
