@@ -141,7 +141,7 @@ func TestPlayersOfOtherDaemons(t *testing.T) {
 	require.Equal(t, []string{"flippy", "slappy"}, []string{ends[0].Name, ends[1].Name})
 	require.Equal(t, "offline", watchedGet[api.Why](w.watched, "/why?player=flippy&object=%s", w.bob).Cause)
 
-	// PostgreSQL must order names by their bytes, or a search would miss some.
+	// A search is a range in the database's order of names.
 	for _, name := range []string{"fl-z", "fl_a", "fla", "f-m"} {
 		w.change("POST", "/accounts", api.NewAccount{Name: name, Password: "correct horse"})
 	}

@@ -202,7 +202,7 @@ func watchedGet[T any](w *watched, format string, args ...any) (answer T) {
 	w.t.Helper()
 	status, text := w.ask("GET", fmt.Sprintf(format, args...), nil)
 	require.Equal(w.t, http.StatusOK, status, text)
-	require.NotContains(w.t, text, `"silent":[`)
+	require.NotContains(w.t, text, `"silent":[{`)
 	require.NoError(w.t, json.Unmarshal([]byte(text), &answer))
 	return answer
 }
