@@ -43,7 +43,7 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 		t.eject(wire.ReasonSchema, fmt.Sprintf("schema %x, this is %x", f.Schema, ours))
 		return false
 	}
-	t.offered = true
+	t.offered, t.firstSchema = true, string(f.Schema)
 	sc.tell(t, f.Reads)
 	return false
 }

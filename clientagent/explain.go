@@ -1,9 +1,11 @@
 package clientagent
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -47,12 +49,15 @@ const (
 	CauseUnderWay      Cause = "under_way"
 )
 
-// Facts are the replies of States to AskEntries for single objects, by the id that was asked for.
-type Facts map[do.ID]*wire.ZoneEntries
+// Facts are what an agent cannot know by itself.
+type Facts struct {
+	Objects map[do.ID]*wire.ZoneEntries // replies of States to AskEntries for single objects, by the id that was asked for
+	Client  *do.Schema                  // the one with the fingerprint SessionInfo.Schema; nil if it is not known
+}
 
 // entry returns the entry of an object, or nil if it is not in memory.
 func (f Facts) entry(id do.ID) *wire.Entry {
-	if b := f[id]; b != nil {
+	if b := f.Objects[id]; b != nil {
 		if i := slices.IndexFunc(b.Entries, func(e wire.Entry) bool { return e.DO == id }); i >= 0 {
 			return &b.Entries[i]
 		}
@@ -123,10 +128,10 @@ func (x *explanation) fix(format string, args ...any) {
 
 // has reports whether the facts cover an object, and asks for it otherwise.
 func (x *explanation) has(id do.ID) bool {
-	if x.facts[id] == nil && !slices.Contains(x.Needs, id) {
+	if x.facts.Objects[id] == nil && !slices.Contains(x.Needs, id) {
 		x.Needs = append(x.Needs, id)
 	}
-	return x.facts[id] != nil
+	return x.facts.Objects[id] != nil
 }
 
 func zoneText(l do.Location) string { return zonesText([]do.Location{l}) }
@@ -222,7 +227,7 @@ func (x *explanation) unseen() {
 	case e.Location.IsZero():
 		x.because(CauseNoLocation, "It has no location, so no interest can cover it.")
 		x.fix("Move it to a zone that the player sees, make the session its owner, or name it in a watch field.")
-	case slices.Contains(x.facts[id].Unseen, id):
+	case slices.Contains(x.facts.Objects[id].Unseen, id):
 		x.orphan()
 	case w != nil:
 		x.covered(w)
@@ -282,16 +287,18 @@ type FieldSight struct {
 
 // compareSchemas lists the fields of an object that was sent. A client skips what its schema does not have.
 func (x *explanation) compareSchemas(k *knownObject) {
-	class, theirs := k.o.class, x.s.schema.of(x.t)
+	class, theirs := k.o.class, x.facts.Client
 	if class == nil {
 		return
 	}
 	switch {
+	case x.s.schema.builtWith(x.t) == "":
+		theirs = nil
 	case theirs == nil:
-		x.note("The client has another schema than the cluster (%.6x). If that lacks the class %s or one of its fields, the client skips them.", x.t.schema, class.Name())
+		x.note("The client was built with another schema than the cluster has. If that lacks the class %s or one of its fields, the game does not get them.", class.Name())
 	case theirs.Class(class.Name()) == nil:
 		x.Sees = false
-		x.because(CauseClientSchema, "The client was sent the object and skips it, because its schema is older and has no class %s.", class.Name())
+		x.because(CauseClientSchema, "The client was sent the object, but it was built with an older schema, which has no class %s.", class.Name())
 		x.fix("Update the client.")
 		return
 	}
@@ -331,34 +338,15 @@ func whyWithheld(f FieldSight, r fields.Relation) string {
 	return "it is neither broadcast nor ownrecv"
 }
 
-// earlierKept is how many replaced schemas an agent remembers, to tell what their clients lack.
-const earlierKept = 8
-
-// retire keeps the current schema before it is replaced.
-func (sc *schemas) retire() {
-	if sc.current != nil {
-		sc.earlier = append(sc.earlier[max(0, len(sc.earlier)+1-earlierKept):], sc.current)
+// builtWith returns the fingerprint of the schema that a client's program was built with, unless that is the current one. It is empty for
+// clients without a schema of their own: some say so by zeros, and those that speak JSON are translated with the current one.
+func (sc *schemas) builtWith(t *session) string {
+	built := cmp.Or(t.firstSchema, t.schema) // a Go client repeats its hello with the cluster's
+	if sc.current == nil || strings.Trim(built, "\x00") == "" || !t.enters && t.reads&wire.ReadsSchemaJSON == 0 {
+		return ""
 	}
-}
-
-// of returns the schema of a session's client, or nil if the agent has never had that one.
-func (sc *schemas) of(t *session) *do.Schema {
-	for _, s := range sc.earlier {
-		if sum := s.Fingerprint(); t.schema == string(sum[:]) {
-			return s
-		}
+	if sum := sc.current.Fingerprint(); built == string(sum[:]) {
+		return ""
 	}
-	if sc.differs(t) {
-		return nil
-	}
-	return sc.current
-}
-
-// differs reports whether a client has said hello with another schema than the current one.
-func (sc *schemas) differs(t *session) bool {
-	if sc.current == nil || t.schema == "" {
-		return false
-	}
-	sum := sc.current.Fingerprint()
-	return t.schema != string(sum[:])
+	return built
 }

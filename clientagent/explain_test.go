@@ -17,8 +17,8 @@ import (
 )
 
 // explain asks the agent, and the States for what it needs. Their replies do not go through the net, which may be held.
-func (s *stage) explain(client, object string) Explanation {
-	facts := Facts{}
+func (s *stage) explain(client, object string, built *do.Schema) Explanation {
+	facts := Facts{Objects: map[do.ID]*wire.ZoneEntries{}, Client: built}
 	for {
 		x, ok := s.agent.Explain(s.world.ID(client), s.world.ID(object), facts)
 		require.True(s.t, ok, "%s has no session", client)
@@ -26,7 +26,7 @@ func (s *stage) explain(client, object string) Explanation {
 			return x
 		}
 		for _, id := range x.Needs {
-			facts[id] = entriesOf(s.states[0], id)
+			facts.Objects[id] = entriesOf(s.states[0], id)
 		}
 	}
 }
@@ -38,10 +38,14 @@ func entriesOf(state *stateserver.State, id do.ID) *wire.ZoneEntries {
 	return out.Messages[0].Body.(*wire.ZoneEntries)
 }
 
-// why prints an explanation: why client1 chest. The scenario's first State must have all objects.
+// why prints an explanation: why client1 chest [fields] [built=FILE.dc]. The scenario's first State must have all objects.
 func (s *stage) why(cmd *scenario.Command) error {
 	s.flush()
-	x := s.explain(cmd.Word(0), cmd.Word(1))
+	var built *do.Schema
+	if file, ok := cmd.Get("built"); ok {
+		built = readSchema(s.t, "testdata/"+file)
+	}
+	x := s.explain(cmd.Word(0), cmd.Word(1), built)
 	var names []string
 	for id, name := range s.world.Printer.Names {
 		if !id.IsWellKnown() {
@@ -88,6 +92,10 @@ func (p *sightPlay) do(format string, args ...any) string {
 	require.NoError(p, err)
 	out, err := p.s.run(commands[0])
 	require.NoError(p, err, line)
+	for i := 0; i < 10 && p.s.agent != nil && p.s.agent.Dirty(); i++ { // a session that resumes is sent more
+		p.s.flush()
+	}
+	out += p.s.out.Take()
 	p.script = append(p.script, line)
 	for _, m := range frameLine.FindAllStringSubmatch(out, -1) {
 		has := p.inView
@@ -113,7 +121,7 @@ func (p *sightPlay) location(parents []string) string {
 func (p *sightPlay) act() {
 	n := 1 + p.r.IntN(2)
 	client, avatar := fmt.Sprint("client", n), fmt.Sprint("avatar", n)
-	switch p.r.IntN(12) {
+	switch p.r.IntN(13) {
 	case 0, 1:
 		p.do("move %s from=ai1 context=0 to=%s", pickOne(p, playObjects[3:8]), p.location(playParents))
 	case 2:
@@ -146,6 +154,11 @@ func (p *sightPlay) act() {
 		if p.s.agent.slow = !p.s.agent.slow && p.r.IntN(2) == 0; !p.s.agent.slow {
 			p.do("added")
 		}
+	case 12: // the client falls behind, or catches up
+		c := p.s.clients[client]
+		c.mute = !c.mute
+		p.script = append(p.script, fmt.Sprintf("# %s is behind: %t", client, c.mute))
+		p.do("ping %s", client)
 	}
 }
 
@@ -153,15 +166,16 @@ func (p *sightPlay) act() {
 func (p *sightPlay) judge() {
 	for _, client := range playClients {
 		for _, object := range playObjects {
-			x := p.s.explain(client, object)
+			x := p.s.explain(client, object, nil)
 			key := client + " " + object
 			story := func() string { return fmt.Sprintf("%s\nwhy %s\n%+v", strings.Join(p.script, "\n"), key, x) }
+			settled := !p.s.agent.slow && !p.s.clients[client].mute
 			transient := slices.Contains([]Cause{CauseOpening, CauseLate, CausePaused, CauseUnderWay}, x.Cause)
-			if x.Sees != (p.inView[key] || p.owned[key]) || x.Cause == "" || len(x.Because) == 0 || transient && !p.s.agent.slow {
+			if x.Sees != (p.inView[key] || p.owned[key]) || x.Cause == "" || len(x.Because) == 0 || transient && settled {
 				p.Fatal(story())
 			}
 			p.causes[x.Cause]++
-			if !p.s.agent.slow && p.r.IntN(20) == 0 && !p.adviceHolds(client, object, x) {
+			if settled && p.r.IntN(20) == 0 && !p.adviceHolds(client, object, x) {
 				p.Fatal(story())
 			}
 		}
@@ -191,7 +205,7 @@ func TestExplainAgreesWithWhatClientsAreSent(t *testing.T) {
 		p := &sightPlay{T: t, s: newStage(t), r: rand.New(rand.NewPCG(seed, 1)), inView: map[string]bool{}, owned: map[string]bool{}, causes: causes}
 		p.do("classes why.dc")
 		p.do("state state1 partitions=0,1")
-		p.do("agent interests=%s", []string{"", "visible", "permitted", "disabled"}[seed%4])
+		p.do("agent backlog=500 interests=%s", []string{"", "visible", "permitted", "disabled"}[seed%4])
 		p.do("generate #50 from=ai1 context=0 class=Street")
 		for i, class := range []string{"House", "House", "Dungeon", "Place", "Place", "Place", "Avatar", "Avatar"} {
 			p.do("generate %s from=ai1 context=0 class=%s at=%s", playObjects[i], class, p.location(playParents[:min(i+1, 4)]))
@@ -207,7 +221,7 @@ func TestExplainAgreesWithWhatClientsAreSent(t *testing.T) {
 	}
 	for _, c := range []Cause{
 		CauseInterest, CauseWatched, CauseOwned, CauseNoObject, CauseNoParent, CauseNoInterest, CauseTooFar, CauseEdge, CauseOuter,
-		CauseParentUnseen, CausePrivate, CauseNotPermitted, CauseOpening,
+		CauseParentUnseen, CausePrivate, CauseNotPermitted, CauseOpening, CausePaused,
 	} {
 		require.Positive(t, causes[c], "never %s", c)
 	}

@@ -19,7 +19,7 @@ func (x *explanation) whatIf() *interests {
 		env: e, schema: &schema, byParent: map[do.ID]*zoneRules{},
 		subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{}, narrowed: map[do.ID]int64{},
 	}
-	for id, b := range x.facts {
+	for id, b := range x.facts.Objects {
 		zs.answered(zs.use(id), b.Entries)
 	}
 	return &interests{env: e, schema: &schema, zones: zs, permissions: &permissions{env: e, schema: &schema, zones: zs, objects: &s.objects}}

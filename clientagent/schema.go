@@ -11,8 +11,7 @@ import (
 // schemas has the schema of the cluster. The database sends it.
 type schemas struct {
 	*env
-	current  *do.Schema   // nil until the first one comes
-	earlier  []*do.Schema // the last ones before it, for Explain
+	current  *do.Schema // nil until the first one comes
 	record   *wire.SchemaRecord
 	json     []byte // current for clients that read JSON; nil until one needs it
 	uberdogs map[do.ID]binding
@@ -49,7 +48,6 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 		return fmt.Errorf("clientagent: schema record %d: %w", r.Version, err)
 	}
 	first := s.schema.current == nil
-	s.schema.retire()
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
 	s.schema.json = nil
 	for _, t := range s.sessions.order {

@@ -62,7 +62,9 @@ type session struct {
 	permits map[do.ID]permission // by parent
 	waiting waitingInput
 
-	lostInterest *lostInterest // for Explain; may be nil
+	// For Explain.
+	lostInterest *lostInterest // may be nil
+	firstSchema  string        // fingerprint in a hello that was answered with the schema
 
 	watchList *watchList // nil if it never owned an object with watch fields
 

@@ -41,7 +41,7 @@ type SessionInfo struct {
 	State       wire.SessionState
 	Paused      bool   // the client does not read
 	Away        bool   // it has no connection, and may come back
-	OtherSchema bool   // its schema is not the cluster's, but compatible
+	Schema      string // the fingerprint of the schema that the client was built with; empty if that is the cluster's
 	Carrier     string // quic, webtransport, websocket, tcp or tls
 	Address     string // host:port
 
@@ -74,7 +74,7 @@ const ownedListed = 8
 func (s *State) describe(t *session) SessionInfo {
 	c := &t.conn
 	i := SessionInfo{
-		ID: t.id, Account: t.account, State: t.state, Paused: c.paused, Away: c.away(), OtherSchema: s.schema.differs(t),
+		ID: t.id, Account: t.account, State: t.state, Paused: c.paused, Away: c.away(), Schema: s.schema.builtWith(t),
 		Carrier: c.kind, Address: c.remote, Since: time.Unix(0, t.began), Silent: time.Duration(s.now - c.heard),
 		Backlog: c.waiting(), BytesIn: c.bytesIn, BytesOut: c.bytesOut, Missed: t.missed,
 		Known: t.known.n, Zones: len(t.watches), OwnedCount: len(t.owned),

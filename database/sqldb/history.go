@@ -61,6 +61,29 @@ func (b *Backend) addToHistory(ctx context.Context, tx transaction, version uint
 	return err
 }
 
+// EarlierSchema returns the schema with that fingerprint, or nil if the database does not remember having had it.
+func (b *Backend) EarlierSchema(ctx context.Context, fingerprint []byte) (*do.Schema, error) {
+	var rows []sqlRow
+	err := b.engine.transact(ctx, reading, func(tx transaction) error {
+		have, err := b.readCatalog(ctx, tx)
+		if err != nil || have.columns[historyName] == nil {
+			return err
+		}
+		q := builder{d: b.d}
+		q.text("SELECT text FROM %s WHERE fingerprint = %s", historyName, q.param(hex.EncodeToString(fingerprint)))
+		rows, err = tx.query(ctx, q.statement())
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("database: read an earlier schema: %w", err)
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	text, _ := rows[0][0].(string)
+	return do.ParseSchema([]byte(text))
+}
+
 // Superseded returns the earlier schemas of the database that are incompatible with its present one: the first difference, by the
 // fingerprint in hex. The database remembers the last 100 schemas, up to 8 MiB of text.
 func (b *Backend) Superseded(ctx context.Context) (map[string]string, error) {

@@ -105,7 +105,7 @@ func (s *Server) session(role api.Role, i *clientagent.SessionInfo) api.Session 
 	one := api.Session{
 		ID: i.ID.String(), Account: idText(i.Account), Daemon: s.Name, State: sessionState(i), Carrier: i.Carrier, Address: address(role, i.Address),
 		Since: i.Since, RTT: milliseconds(i.RoundTrip), Silent: milliseconds(i.Silent), Backlog: i.Backlog,
-		BytesIn: int64(i.BytesIn), BytesOut: int64(i.BytesOut), Missed: int64(i.Missed), Sees: i.Known, Zones: i.Zones, OldSchema: i.OtherSchema,
+		BytesIn: int64(i.BytesIn), BytesOut: int64(i.BytesOut), Missed: int64(i.Missed), Sees: i.Known, Zones: i.Zones, OldSchema: i.Schema != "",
 		Owns: make([]api.Seen, len(i.Owned)), OwnsCount: i.OwnedCount,
 	}
 	one.InRate, one.OutRate = s.traffic.rates(i, s.Director.Now())

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/wire"
 )
 
 // The causes that no agent can tell.
@@ -32,7 +33,7 @@ func (s *Server) ownWhy(ctx context.Context, role api.Role, q whyQuery) (all []a
 			return nil, err
 		}
 		for _, i := range infos[:min(len(infos), mostSessions)] {
-			x, here, err := s.explain(ctx, a, i.ID, q.Object)
+			x, here, err := s.explain(ctx, a, &i, q.Object)
 			if err != nil {
 				return nil, err
 			}
@@ -45,12 +46,17 @@ func (s *Server) ownWhy(ctx context.Context, role api.Role, q whyQuery) (all []a
 }
 
 // explain asks an agent, and States for what it needs to know. A cause that passes within moments is reported only if it stays.
-func (s *Server) explain(ctx context.Context, a *clientagent.Agent, session, object do.ID) (x clientagent.Explanation, here bool, err error) {
-	facts, tries := clientagent.Facts{}, 0
+func (s *Server) explain(ctx context.Context, a *clientagent.Agent, session *clientagent.SessionInfo, object do.ID) (x clientagent.Explanation, here bool, err error) {
+	facts, tries := clientagent.Facts{Objects: map[do.ID]*wire.ZoneEntries{}}, 0
 	asking, cancel := context.WithTimeout(ctx, answerTime/2)
 	defer cancel()
+	if session.Schema != "" {
+		reading, cancel := context.WithTimeout(ctx, time.Second)
+		facts.Client, _ = s.Database.EarlierSchema(reading, []byte(session.Schema)) // without it, the answer says that the schemas differ
+		cancel()
+	}
 	for {
-		if err := a.Inspect(ctx, func(state *clientagent.State) { x, here = state.Explain(session, object, facts) }); err != nil {
+		if err := a.Inspect(ctx, func(state *clientagent.State) { x, here = state.Explain(session.ID, object, facts) }); err != nil {
 			return x, false, err
 		}
 		if len(x.Needs) == 0 {
@@ -58,10 +64,10 @@ func (s *Server) explain(ctx context.Context, a *clientagent.Agent, session, obj
 				return x, here, nil
 			}
 			time.Sleep(50 * time.Millisecond)
-			facts = clientagent.Facts{}
+			clear(facts.Objects)
 		}
 		for _, id := range x.Needs {
-			if facts[id], err = s.askEntries(asking, id); err != nil {
+			if facts.Objects[id], err = s.askEntries(asking, id); err != nil {
 				x.Cause = causeNoAnswer
 				x.Because = []string{fmt.Sprintf("The shard with partition %d, which has %s, does not answer.", id.Partition(), id)}
 				x.Fix = []string{"Look at otpd status for a daemon that is dead or overloaded."}

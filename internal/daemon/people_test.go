@@ -64,8 +64,14 @@ func (l *listener) OnNotice(text string) { l.heard <- text }
 
 // play signs up at a daemon and opens a zone. The channel gets notices, and at last the error that ends the session.
 func (w *peopled) play(d *Daemon, name string, zone do.Zone) <-chan string {
-	heard, r := make(chan string, 8), do.NewRegistry()
-	require.NoError(w.t, errors.Join(auth.Register(r), r.Behave(func() *listener { return &listener{heard: heard} })))
+	r := do.NewRegistry()
+	require.NoError(w.t, auth.Register(r))
+	return w.playAs(r, d, name, zone)
+}
+
+func (w *peopled) playAs(r *do.Registry, d *Daemon, name string, zone do.Zone) <-chan string {
+	heard := make(chan string, 8)
+	require.NoError(w.t, r.Behave(func() *listener { return &listener{heard: heard} }))
 	c, err := client.Dial(w.t.Context(), d.Addrs()[0].String(), client.Config{Registry: r, TLS: client.Pinned(d.Pin()), Timeout: time.Minute})
 	require.NoError(w.t, err)
 	w.background(func(ctx context.Context) error { heard <- fmt.Sprint(c.Run(ctx)); return nil })
@@ -149,6 +155,32 @@ func TestPlayersOfOtherDaemons(t *testing.T) {
 	require.Len(t, watchedGet[api.AccountList](w.watched, "/accounts?search=fl-&limit=1").Accounts, 1)
 	w.change("DELETE", "/accounts/flippy", nil)
 	require.Len(t, watchedGet[api.AccountList](w.watched, "/accounts").Accounts, 5)
+}
+
+// Crate is newer than the client.
+type Crate struct{ do.Object }
+
+func TestWhyKnowsWhatAnOlderClientLacks(t *testing.T) {
+	t.Parallel()
+	w := startPeopled(t, 1)
+	built := do.NewRegistry()
+	require.NoError(t, errors.Join(built.Class(Realm{}), built.Class(Pebble{}), built.Class(Trader{}), auth.Register(built)))
+	newer := do.NewRegistry()
+	require.NoError(t, newer.Class(Crate{}))
+	repo, err := ai.Connect(t.Context(), ai.Config{URL: w.daemons[0].JoinURL(), Registry: newer, Timeout: time.Minute, Log: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	w.background(repo.Run)
+	crate := do.New[Crate]()
+	require.NoError(t, repo.DoWait(t.Context(), func(ctx context.Context) error {
+		return repo.CreateWait(ctx, crate, ai.Place{ID: do.WellKnown(2), At: do.Location{Parent: realmID, Zone: 100}})
+	}))
+	w.until("the agent knows Crate", func() bool { return w.daemons[0].agents[0].Schema().Class("Crate") != nil })
+	w.playAs(built, w.daemons[0], "Flippy", 100)
+
+	require.Equal(t, "client_schema", watchedGet[api.Why](w.watched, "/why?player=flippy&object=2").Cause)
+	why := watchedGet[api.Why](w.watched, "/why?player=flippy&object=%s", w.ann)
+	require.True(t, why.Sees && why.Session.OldSchema)
+	require.Len(t, why.Because, 1)
 }
 
 // bare connects a client that only says hello.
