@@ -22,7 +22,8 @@ const (
 	dialEvery  = 250 * time.Millisecond
 	dialHard   = 5 * time.Second
 	dialRarely = 2 * time.Second
-	dialTime   = 10 * time.Second // that one attempt may take
+	dialHeir   = 50 * time.Millisecond // after which the session is also sought where it goes on if its daemon has died
+	dialTime   = 10 * time.Second      // that one attempt may take
 )
 
 // dialFunc connects to the agent at addr.
@@ -59,25 +60,29 @@ func (r *Repository) stayConnected() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r.dialing = cancel
-	wait := afterRefusals(r.core.Refusals())
+	wait, second := afterRefusals(r.core.Refusals()), dialEvery
+	if wait == 0 && r.core.Returns() && len(r.core.Heirs()) > 0 {
+		second = dialHeir
+	}
 	r.work.Go(func() {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return
 		}
-		conn, addr := dialAgain(ctx, r.dial, &r.addresses)
+		conn, addr := dialAgain(ctx, r.dial, &r.addresses, second)
 		if conn != nil && !r.loop.Post(func() { r.connected(ctx, conn, addr) }) {
 			_ = conn.Close(0, "")
 		}
 	})
 }
 
-// where returns the addresses to dial, the best one first. A session is where it was, or where it has moved. A new one can begin where the
+// where returns the addresses to dial, the best one first. A session is where it was, where it has moved, or with an heir. A new one can begin where the
 // last server said, or where the game has dialed; the server that has just ended a session or refused one comes last.
 func (r *Repository) where() (all []string) {
 	if r.core.Returns() {
-		all = []string{cmp.Or(r.core.ReturnTo(), r.at)}
+		own := cmp.Or(r.core.ReturnTo(), r.at)
+		all = append([]string{own}, slices.DeleteFunc(slices.Clone(r.core.Heirs()), func(addr string) bool { return addr == own })...)
 		if len(r.dialed) > 1 && r.core.Elsewhere() {
 			all = append(all, r.dialed...)
 		}
@@ -132,14 +137,14 @@ func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, 
 	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	var addresses atomic.Pointer[[]string]
 	addresses.Store(&list)
-	if conn, at = dialAgain(ctx, dial, &addresses); conn == nil {
+	if conn, at = dialAgain(ctx, dial, &addresses, dialEvery); conn == nil {
 		return nil, "", errNobody
 	}
 	return conn, at, nil
 }
 
-// dialAgain dials the addresses in turn until a connection is made, or ctx ends: then it is nil.
-func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string]) (link.Conn, string) {
+// dialAgain dials the addresses in turn until a connection is made, or ctx ends: then it is nil. second is about when the second attempt begins.
+func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration) (link.Conn, string) {
 	type result struct {
 		conn link.Conn
 		addr string
@@ -170,7 +175,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 			}
 		}
 	}()
-	began, wait := time.Now(), dialEvery
+	began, wait := time.Now(), second
 	for {
 		attempt()
 		next := time.NewTimer(wait/2 + rand.N(wait))
@@ -188,7 +193,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 				return nil, ""
 			}
 		}
-		if time.Since(began) > dialHard {
+		if wait = max(wait, dialEvery); time.Since(began) > dialHard {
 			wait = min(2*wait, dialRarely)
 		}
 	}

@@ -25,6 +25,7 @@ func (s *State) sessionFrames(b *wire.SessionFrames) error {
 		}
 	}
 	t.conn.hear(len(b.Bytes))
+	t.adopted = adoptedNot
 	if t.waiting.waits() && !b.Datagram {
 		t.frameRate(b.Bytes)
 		t.waiting.bytes = append(t.waiting.bytes, b.Bytes...)
@@ -184,6 +185,9 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 	}
 	switch t.state {
 	case wire.StateNew:
+		if f.kind == wire.FrameClientHeartbeat && t.seeks.ask != nil {
+			return verdict{}
+		}
 		if f.kind != wire.FrameClientHello && f.kind != wire.FrameClientReturn {
 			return fault(wire.ReasonNoHello, "%s before Hello", f.kind)
 		}
@@ -235,4 +239,5 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 		Heartbeat: uint32(max(s.cfg.Heartbeat, 0).Milliseconds()), Now: s.now,
 	})
 	t.conn.offerReturn(f.Reads)
+	t.changeWill()
 }

@@ -53,6 +53,9 @@ type Config struct {
 	// Address is where clients reach this agent, as host:port. Agents that have one send a client that asks for a session to the agent
 	// which has it: the session may have moved while its client was away. Empty: a session is only found where it is.
 	Address string
+	// Daemon is the node of this agent, if that is one of several daemons. With it and Address, the agents of other daemons adopt this
+	// agent's sessions when it dies. Zero: sessions end with the agent.
+	Daemon do.ID `json:",omitzero"`
 	// Version is the game version that clients must have (reason 124). Empty means any.
 	Version string
 	// Interests says which interests clients may open.

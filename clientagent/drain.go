@@ -17,6 +17,7 @@ func (s *State) drain(b *wire.Drain) {
 		return
 	}
 	s.draining = *b
+	s.offer()
 	for _, t := range s.sessions.order {
 		if t.reads&(wire.ReadsDraining|wire.ReadsTo) != 0 {
 			t.conn.send(&wire.ClientDraining{Until: b.Until, To: b.To})

@@ -18,6 +18,7 @@ type env struct {
 	closing  []*session // sessions that were ejected or dropped in this Step
 	loaded   []*session // sessions from another agent for which an interest was loaded in this Step
 	stats    Stats
+	wills    wills
 	hooks    hooks // what the game wants to hear of sessions
 
 	beforeDecode func(b []byte) // hook for tests; may be nil

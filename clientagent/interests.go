@@ -175,6 +175,7 @@ func (in *interests) addInterest(op *operation, number uint16, parent do.ID, zon
 
 // makeHandle returns the interest with that number, and creates it if necessary.
 func (t *session) makeHandle(number uint16) *handle {
+	t.changeInterests()
 	if h := t.handle(number); h != nil {
 		return h
 	}
@@ -260,10 +261,16 @@ func (in *interests) removeInterest(op *operation, number uint16) {
 			op.answer(number, wire.CodeClosed, "the session ends")
 			return
 		}
-		in.unfollow(h)
-		t.handles = slices.DeleteFunc(t.handles, func(o *handle) bool { return o == h })
+		in.dropHandle(t, h)
 	}
 	op.answer(number, 0, "")
+}
+
+// dropHandle forgets an interest that covers nothing any more.
+func (in *interests) dropHandle(t *session, h *handle) {
+	in.unfollow(h)
+	t.handles = slices.DeleteFunc(t.handles, func(o *handle) bool { return o == h })
+	t.changeInterests()
 }
 
 // closeBelow closes all interests below a deleted parent (rule 123). Interests that follow an object stay, and see what
@@ -303,8 +310,7 @@ func (in *interests) closeHandle(t *session, h *handle, reason wire.LeaveReason,
 	if !in.releaseWatches(t, h.locations(), nil, reason) {
 		return
 	}
-	in.unfollow(h)
-	t.handles = slices.DeleteFunc(t.handles, func(o *handle) bool { return o == h })
+	in.dropHandle(t, h)
 	t.conn.send(&wire.ClientInterestOpened{Handle: h.number, Parent: h.parent, Zones: h.zones, Closed: true})
 }
 

@@ -74,6 +74,9 @@ func (k *knownObject) advance(in *inField, serial uint16) {
 // holds reports whether the client sees or owns the object.
 func (k *knownObject) holds() bool { return k.view >= 0 || k.owned }
 
+// shownInView reports whether the client was told that it sees the object.
+func (k *knownObject) shownInView() bool { return k.seen || k.view >= 0 && !k.silent && !k.unshown }
+
 // field returns the state of a field that the client sets, and creates it if necessary.
 func (k *knownObject) field(n fields.Number) *inField {
 	for i := range k.in {

@@ -15,6 +15,9 @@ func (s *State) linkLost(b *wire.LinkLost) {
 	s.requests.linkLost(b)
 	s.waiting.loseAsked(b)
 	s.askWhereAgain()
+	if b.Dead {
+		s.wills.disinherit(func(h heir) bool { return h.Daemon == b.Node })
+	}
 	if len(b.Hosts) == 0 {
 		return
 	}

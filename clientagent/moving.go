@@ -39,8 +39,8 @@ const takeWithin = int64(5e9)
 // followWithin is how long a client may take to read where its session is.
 const followWithin = 10 * time.Second
 
-// canMove reports whether the client will find its session at another agent.
-func (t *session) canMove() bool {
+// canReturnElsewhere reports whether the client will find its session at another agent.
+func (t *session) canReturnElsewhere() bool {
 	return t.conn.keeps && t.reads&wire.ReadsMoving != 0 && t.state != wire.StateNew && t.waiting.asked == 0 && !t.closing.set
 }
 
@@ -49,7 +49,7 @@ func (m *moving) choose(b *wire.MoveSessions) {
 	s := m.state
 	m.order, m.chosen = *b, nil
 	for _, t := range s.sessions.order {
-		if t.canMove() && len(m.chosen) < int(b.Most) {
+		if t.canReturnElsewhere() && t.adopted == adoptedNot && len(m.chosen) < int(b.Most) {
 			m.chosen = append(m.chosen, t)
 		}
 	}
@@ -134,6 +134,19 @@ func (q *output) cutAll(all []handedOver, last []byte, text string) {
 	}
 }
 
+// essence returns what a session is apart from its streams, requests and objects.
+func (t *session) essence() wire.SessionImage {
+	i := wire.SessionImage{
+		Session: t.id, Account: t.account, State: t.state, Schema: []byte(t.schema), Enters: t.enters, Reads: t.reads,
+		Missed: t.missed, LastCall: t.ownerCalls.last, Orders: t.orders(), Hooked: t.hooked, Epoch: t.will.epoch,
+		Stream: wire.StreamImage{Tokens: slices.Concat(t.conn.tokens.newest[:], t.conn.tokens.before[:]), Away: t.toldAway, LastAsked: t.lastAsked},
+	}
+	for _, h := range t.handles {
+		i.Interests = append(i.Interests, t.interestImage(h))
+	}
+	return i
+}
+
 // image returns all that another agent needs in order to go on with a session.
 func (m *moving) image(t *session) wire.SessionImage {
 	s := m.state
@@ -141,17 +154,11 @@ func (m *moving) image(t *session) wire.SessionImage {
 	asked := s.requests.images(t) // which may refuse some
 	c.unread.Add(c.out.Stream, c.sent)
 	unread, acked := c.unread.All()
-	i := wire.SessionImage{
-		Session: t.id, Account: t.account, State: t.state, Schema: []byte(t.schema), Enters: t.enters, Reads: t.reads,
-		Missed: t.missed, LastCall: t.ownerCalls.last, Asked: asked, Orders: t.orders(), Hooked: t.hooked,
-		Stream: wire.StreamImage{
-			Tokens: slices.Concat(c.tokens.newest[:], c.tokens.before[:]), Received: c.received, Sent: c.sent, Acked: acked, Unread: slices.Clone(unread),
-			Away: t.toldAway, LastAsked: t.lastAsked,
-		},
-	}
+	i := t.essence()
+	i.Asked, i.Stream.Received, i.Stream.Sent, i.Stream.Acked, i.Stream.Unread = asked, c.received, c.sent, acked, slices.Clone(unread)
 	for _, k := range t.known.sorted() {
 		if o := k.o; k.told {
-			known := wire.KnownImage{Alias: o.alias, DO: o.id, Class: o.number, Declared: k.declared, Owned: k.owned, Seen: k.seen || k.view >= 0 && !k.silent && !k.unshown}
+			known := wire.KnownImage{Alias: o.alias, DO: o.id, Class: o.number, Declared: k.declared, Owned: k.owned, Seen: k.shownInView()}
 			if k.owned {
 				known.Location, known.Party = o.location, o.party
 			}
@@ -160,9 +167,6 @@ func (m *moving) image(t *session) wire.SessionImage {
 	}
 	for _, names := range t.renamed {
 		i.Stream.Renamed = append(i.Stream.Renamed, names.frame())
-	}
-	for _, h := range t.handles {
-		i.Interests = append(i.Interests, t.interestImage(h))
 	}
 	for _, call := range t.ownerCalls.open {
 		i.Calls = append(i.Calls, wire.CalledImage{
@@ -215,7 +219,9 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 	s := m.state
 	var channels []do.Channel
 	for i := range b.Sessions {
-		channels = append(channels, m.revive(&b.Sessions[i])...)
+		t, own := m.revive(&b.Sessions[i])
+		m.reviveStream(t, &b.Sessions[i])
+		channels = append(channels, own...)
 	}
 	s.listen(channels...) // all at once: then what has waited for them comes
 	for i := range b.Sessions {
@@ -225,24 +231,24 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 }
 
 // revive makes a session from its image, and returns the channels to which it listens.
-func (m *moving) revive(i *wire.SessionImage) []do.Channel {
+func (m *moving) revive(i *wire.SessionImage) (*session, []do.Channel) {
 	s := m.state
 	t := s.newSession(i.Session)
 	t.state, t.schema, t.enters, t.reads, t.missed, t.welcomed = i.State, string(i.Schema), i.Enters, i.Reads, i.Missed, true
 	t.toldAway = i.Stream.Away
-	t.hooked = i.Hooked
+	t.hooked, t.will.epoch, t.lastAsked, t.ownerCalls.last = i.Hooked, i.Epoch+1, i.Stream.LastAsked, i.LastCall
+	t.excusedUntil = s.now + int64(s.cfg.History)
+	t.changeWill()
 	s.sessions.welcomed++
 	t.conn.revive(&i.Stream)
 	channels := []do.Channel{t.channel}
 	if t.account = i.Account; !t.account.IsZero() && s.sessions.join(t, do.Account(t.account)) {
 		channels = append(channels, do.Account(t.account))
 	}
-	names := make(renaming, len(i.Known))
 	for _, x := range i.Known {
 		o := s.objects.get(x.DO, x.Class)
 		k := s.objects.know(t, o)
 		k.told, k.seen, k.declared = true, x.Seen, x.Declared
-		names[x.Alias] = o.alias
 		if x.Owned {
 			if o.location.IsZero() {
 				s.zones.setLocation(o, x.Location)
@@ -255,6 +261,16 @@ func (m *moving) revive(i *wire.SessionImage) []do.Channel {
 			}
 		}
 	}
+	return t, channels
+}
+
+// reviveStream continues what refers to the aliases of the agent before.
+func (m *moving) reviveStream(t *session, i *wire.SessionImage) {
+	s := m.state
+	names := make(renaming, len(i.Known))
+	for _, x := range i.Known {
+		names[x.Alias] = s.objects.byID[x.DO].alias
+	}
 	for _, before := range i.Stream.Renamed {
 		t.renamed = append(t.renamed, names.after(before.Aliases))
 	}
@@ -262,9 +278,6 @@ func (m *moving) revive(i *wire.SessionImage) []do.Channel {
 	aliases := names.frame()
 	t.conn.send(&aliases)
 	s.requests.revive(t, i.Asked, names)
-	t.lastAsked = i.Stream.LastAsked
-	t.excusedUntil = s.now + int64(s.cfg.History)
-	t.ownerCalls.last = i.LastCall
 	for _, c := range i.Calls {
 		if o := s.objects.byID[c.DO]; o != nil && o.class != nil && o.class.Field(c.Field) != nil {
 			t.ownerCalls.open = append(t.ownerCalls.open, ownerCall{
@@ -272,7 +285,6 @@ func (m *moving) revive(i *wire.SessionImage) []do.Channel {
 			})
 		}
 	}
-	return channels
 }
 
 // renaming has the present aliases by those that the client uses until it answers ClientAliases.
@@ -352,7 +364,7 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 // arrived takes from the client what it does not see any more, when the view of a session that has moved is complete.
 func (m *moving) arrived(t *session) {
 	s := m.state
-	if !t.arriving || t.ended || t.watchList.loading() || slices.ContainsFunc(t.handles, func(h *handle) bool { return h.op != nil }) {
+	if !t.arriving || t.ended || !s.located(t) || t.watchList.loading() || slices.ContainsFunc(t.handles, func(h *handle) bool { return h.op != nil }) {
 		return
 	}
 	t.arriving = false
@@ -364,4 +376,8 @@ func (m *moving) arrived(t *session) {
 		s.objects.release(k, false)
 	}
 	s.requests.giveUp(t, (*request).hasReply)
+	if t.adopted != adoptedNot {
+		t.conn.send(&wire.ClientCaughtUp{})
+		s.admitSeekers(t)
+	}
 }

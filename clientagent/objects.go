@@ -105,6 +105,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	if o.owner = k; k != nil {
 		k.owned = true
 		k.t.owned = append(k.t.owned, o)
+		k.t.changeWill()
 	}
 	ob.zones.keepRules(o)
 	if k != nil {
@@ -115,6 +116,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		ob.clearWatched(old.t, o)
 		i := slices.Index(old.t.owned, o)
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)
+		old.t.changeWill()
 		ob.zones.noteMove(old)
 	}
 }

@@ -56,7 +56,8 @@ func (op *operation) answer(number uint16, code wire.Code, text string) {
 // answerAsker sends DONE to the member of the cluster that has asked, if there is one.
 func (op *operation) answerAsker(number uint16) {
 	if !op.asker.IsZero() {
-		op.t.env.out.SendTo(op.asker, op.t.channel, &wire.SessionInterestDone{Context: op.askerCtx, Handle: number})
+		op.t.changeWill()
+		op.t.env.acknowledge(op.asker, op.t.channel, &wire.SessionInterestDone{Context: op.askerCtx, Handle: number})
 		op.asker = do.Channel{}
 	}
 }

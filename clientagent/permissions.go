@@ -81,5 +81,8 @@ func (pm *permissions) resolve(t *session, ref wire.Ref) (target, verdict) {
 		}
 		return target{id: p.id, alias: alias}, excuse(wire.CodeDenied, "the object left")
 	}
+	if t.excusedUntil > pm.now { // the agent before may have known it
+		return target{}, excuse(wire.CodeDenied, "the object left")
+	}
 	return target{}, fault(wire.ReasonNoObject, "no object %d", ref)
 }

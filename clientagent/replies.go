@@ -8,11 +8,15 @@ import "github.com/otpd/otpd/wire"
 func (s *State) channelsAdded(b *wire.ChannelsAdded) {
 	s.zones.subscribed(b.Context)
 	s.openings.subscribed(b.Context)
+	s.confirmed(b.Context)
 }
 
 // zoneEntries handles entries of objects that the agent has asked for.
 func (s *State) zoneEntries(b *wire.ZoneEntries) {
 	if o := s.objects.gaps[b.Context]; o != nil {
+		if o.owner != nil && o.owner.t.arriving {
+			s.loaded = append(s.loaded, o.owner.t)
+		}
 		s.views.answeredGap(o, b)
 	} else if r := s.zones.asks[b.Context]; r != nil {
 		s.zones.answered(r, b.Entries)

@@ -102,6 +102,7 @@ func (s *State) tellAway(t *session) {
 		return
 	}
 	t.toldAway = away
+	t.changeWill()
 	s.hooks.tell(t, s.hooks.presence, fields.AppendBool(nil, !away))
 	for _, o := range t.owned {
 		s.out.SendTo(do.ObjectChannel(o.id), t.channel, &wire.OwnerAway{DO: o.id, Away: away})
@@ -130,8 +131,11 @@ func (s *State) checkAway(t *session) {
 // was made for it, ends.
 func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	t := s.sessions.byID[f.Session]
-	if t == nil && s.seek(x, f.Session) {
+	if t == nil && s.seek(x, f) {
 		return
+	}
+	if t != nil && t.adopted == adoptedTold && sha256.Sum256(f.Token) == t.conn.tokens.newest {
+		t.adopted = adoptedNot
 	}
 	if t == nil || x.offered || !t.conn.keeps || t.closing.set || !t.conn.tokens.use(f.Token) {
 		reason, text := s.sessions.reasonFor(f.Session)
@@ -143,10 +147,20 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 		x.eject(wire.ReasonSchema, "the session had another schema")
 		return
 	}
-	if f.Anew {
-		s.forgetTold(t)
+	if t.adopted != adoptedNot && t.arriving {
+		s.await(x, f)
+		return
 	}
-	missed, err := t.conn.unread.After(f.Frames)
+	answer, frames := &wire.ClientReturned{Token: x.conn.token, Frames: t.conn.received + t.waiting.frames()}, f.Frames
+	switch {
+	case f.Anew:
+		t.adopted = adoptedNot
+		s.forgetTold(t)
+	case t.adopted != adoptedNot:
+		t.adopted, answer.Anew, answer.Objects, frames = adoptedTold, true, t.kept(), 0
+		t.excusedUntil = s.now + int64(s.cfg.History)
+	}
+	missed, err := t.conn.unread.After(frames)
 	if err != nil {
 		x.eject(wire.ReasonNoSession, err.Error())
 		return
@@ -154,12 +168,12 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	s.cutCarrier(t)
 	c := &t.conn
 	c.tokens.issue(x.conn.token)
-	c.resent = wire.AppendFrame(nil, &wire.ClientReturned{Token: x.conn.token, Frames: c.received + t.waiting.frames()})
-	c.resent = append(c.resent, missed...)
+	t.changeWill()
+	c.resent = append(wire.AppendFrame(nil, answer), missed...)
 	c.drained(0)
 	c.allow(&c.repaired, len(c.resent))
 	c.heard, c.progress, c.awayFrom = s.now, s.now, 0
-	s.objects.acknowledged(t, f.Frames)
+	s.objects.acknowledged(t, frames)
 	s.dissolve(x)
 	s.carry(t, x.conn.carrier)
 	t.replaceBatches(f.Frames)
@@ -171,24 +185,33 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 
 // seeks is the question of a client for a session that is not here.
 type seeks struct {
-	session do.ID
+	ask     *wire.ClientReturn
 	context uint32 // of the question to whoever has it; 0: there is none
 }
 
 // seek asks for a session that is not here: it may have moved while its client was away, or the client came by an address of several agents.
 // It returns false if the session has ended here, or is asked for already.
-func (s *State) seek(x *session, id do.ID) bool {
-	if reason, _ := s.sessions.reasonFor(id); s.cfg.Address == "" || x.seeks.context != 0 || reason != wire.ReasonNoSession {
+func (s *State) seek(x *session, f *wire.ClientReturn) bool {
+	if reason, _ := s.sessions.reasonFor(f.Session); s.cfg.Address == "" || x.seeks.context != 0 || reason != wire.ReasonNoSession {
 		return false
 	}
-	x.seeks.session = id
+	s.await(x, f)
 	s.askWhere(x)
 	return true
 }
 
+// await has a client wait for its session, which this agent may be about to adopt.
+func (s *State) await(x *session, f *wire.ClientReturn) {
+	ask := *f
+	ask.Token, ask.Schema = slices.Clone(f.Token), slices.Clone(f.Schema)
+	x.seeks = seeks{ask: &ask}
+	s.seekers = slices.DeleteFunc(s.seekers, func(o *session) bool { return o == x || o.closing.set })
+	s.seekers = append(s.seekers, x)
+}
+
 func (s *State) askWhere(x *session) {
 	x.seeks.context = s.context()
-	s.out.SendTo(do.Session(x.seeks.session), x.channel, &wire.GetNetworkAddress{Context: x.seeks.context})
+	s.out.SendTo(do.Session(x.seeks.ask.Session), x.channel, &wire.GetNetworkAddress{Context: x.seeks.context})
 }
 
 // askWhereAgain asks for sessions that a lost process may have had.
@@ -206,11 +229,15 @@ func (s *State) sought(m *wire.Message, context uint32, addr string) {
 	if x == nil || context == 0 || x.seeks.context != context || x.closing.set {
 		return
 	}
-	if addr == "" {
-		x.eject(s.sessions.reasonFor(x.seeks.session))
+	if x.seeks.context = 0; s.sessions.byID[x.seeks.ask.Session] != nil {
+		s.comeBack(x, x.seeks.ask)
 		return
 	}
-	there := []handedOver{{do.Session(x.seeks.session), x.conn.carrier.id}}
+	if addr == "" {
+		x.eject(s.sessions.reasonFor(x.seeks.ask.Session))
+		return
+	}
+	there := []handedOver{{do.Session(x.seeks.ask.Session), x.conn.carrier.id}}
 	s.output.cutAll(there, wire.AppendFrame(nil, &wire.ClientMoving{To: addr}), "the session is at another agent")
 	s.dissolve(x)
 }
@@ -229,8 +256,8 @@ func (s *State) forgetTold(t *session) {
 	t.renamed = nil
 }
 
-// tellAgain tells a client what its session has without its interests.
-func (s *State) tellAgain(t *session) {
+// tellSession tells a client the state of its session, and the objects that are declared to it.
+func (s *State) tellSession(t *session) {
 	s.schema.tellChange(t)
 	t.conn.send(&wire.ClientState{State: t.state, Account: t.account})
 	for _, k := range t.known.sorted() {
@@ -241,6 +268,11 @@ func (s *State) tellAgain(t *session) {
 			t.conn.send(&wire.ClientDeclare{Alias: k.o.alias, DO: k.o.id, Class: k.o.number})
 		}
 	}
+}
+
+// tellAgain tells a client what its session has without its interests.
+func (s *State) tellAgain(t *session) {
+	s.tellSession(t)
 	for _, h := range t.handles {
 		t.conn.send(&wire.ClientInterestOpened{Handle: h.number, Parent: h.parent, Zones: h.zones})
 		if h.follow != nil && !h.follow.toldParent.IsZero() {

@@ -27,6 +27,8 @@ type session struct {
 	account  do.ID
 	closing  closing
 
+	will       will
+	adopted    adoption
 	arriving   bool                // it came from another agent, and its view is not complete
 	hookBefore *wire.AddPostRemove // lastHook of that agent
 	renamed    []renaming          // one for each ClientAliases that the client has not answered
@@ -161,6 +163,9 @@ func (s *State) end(t *session) {
 	t.conn.close(&t.closing)
 	s.sessions.rememberReason(t)
 	s.sessions.ends.add(t)
+	if t.adopted != adoptedNot {
+		s.admitSeekers(t)
+	}
 	s.forget(t)
 	t.abandonOwnerCalls("the owner's session ended")
 	s.deletions.deleteAll(t)
@@ -170,7 +175,7 @@ func (s *State) end(t *session) {
 		s.out.Send(m.To, m.From, m.Body)
 	}
 	s.hooks.tell(t, s.hooks.end, ended(t, t.closing.reason, t.closing.text))
-	if len(t.objects)+len(t.postRemoves) > 0 || t.hooked { // last, or they would be lost with an agent that dies here
+	if len(t.objects)+len(t.postRemoves) > 0 || t.hooked || t.failsOver() { // last, or they would be lost with an agent that dies here
 		s.control(&wire.ClearPostRemoves{Key: t.channel})
 	}
 	s.deletions.keep(t)

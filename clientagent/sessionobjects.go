@@ -34,18 +34,26 @@ func (s *State) removeSessionObject(t *session, id do.ID) {
 
 // mirrorPostRemoves tells the director what to send if the agent dies before the session ends.
 func (t *session) mirrorPostRemoves() {
-	t.env.control(&wire.ClearPostRemoves{Key: t.channel})
-	for _, id := range t.objects {
-		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: wire.Message{
-			To: []do.Channel{do.ObjectChannel(id)}, From: t.channel, Body: &wire.DeleteRAM{DO: id},
-		}})
+	if t.failsOver() {
+		t.changeWill()
+		return
 	}
-	for _, m := range t.postRemoves {
+	t.env.control(&wire.ClearPostRemoves{Key: t.channel})
+	for _, m := range t.lastMessages() {
 		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
 	}
-	if last := t.lastHook(); last != nil {
-		t.env.control(last)
+}
+
+// lastMessages returns the messages that end the session without its agent.
+func (t *session) lastMessages() (all []wire.Message) {
+	for _, id := range t.objects {
+		all = append(all, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: t.channel, Body: &wire.DeleteRAM{DO: id}})
 	}
+	all = append(all, t.postRemoves...)
+	if last := t.lastHook(); last != nil {
+		all = append(all, last.Message)
+	}
+	return all
 }
 
 // lastHook is how the game hears of the session's end if the agent dies, or nil. An agent without a schema goes by the one before it.
@@ -59,7 +67,9 @@ func (t *session) lastHook() *wire.AddPostRemove {
 
 func (t *session) addPostRemove(m wire.Message) {
 	t.postRemoves = append(t.postRemoves, m)
-	t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
+	if !t.failsOver() {
+		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
+	}
 }
 
 func (t *session) clearPostRemoves() {

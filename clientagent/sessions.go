@@ -102,11 +102,11 @@ func (ss *sessions) eachSession(m *wire.Message, f func(*session)) error {
 
 // each is eachSession for requests that are answered by Done.
 func (ss *sessions) each(m *wire.Message, f func(*session)) error {
-	if err := ss.eachSession(m, f); err != nil {
+	if err := ss.eachSession(m, func(t *session) { f(t); t.changeWill() }); err != nil {
 		return err
 	}
 	if context := m.Body.Facts().Context; context != 0 {
-		ss.out.SendTo(m.From, m.To[0], &wire.Done{Context: context, Of: m.Body.Type()})
+		ss.acknowledge(m.From, m.To[0], &wire.Done{Context: context, Of: m.Body.Type()})
 	}
 	return nil
 }

@@ -59,6 +59,7 @@ type relay struct {
 	lose  []wire.Type
 	added []uint32 // subscriptions without an acknowledgement
 	slow  bool
+	wills map[do.Channel]wire.Message // of sessions that fail over
 }
 
 func (r *relay) Step(m wire.Message, out *wire.Outbox) error {
@@ -80,6 +81,14 @@ func (r *relay) acknowledge(at int, out *wire.Outbox) {
 	for ; at < len(out.Messages); at++ {
 		if a, ok := out.Messages[at].Body.(*wire.AddChannels); ok && a.Context != 0 {
 			r.added = append(r.added, a.Context)
+		}
+		switch b := out.Messages[at].Body.(type) {
+		case *wire.AddPostRemove:
+			if _, ok := b.Message.Body.(*wire.AdoptSession); ok {
+				r.wills[b.Key] = b.Message
+			}
+		case *wire.ClearPostRemoves:
+			delete(r.wills, b.Key)
 		}
 		if !r.slow {
 			r.release(out)
@@ -128,7 +137,7 @@ func (s *stage) print(m wire.Message) {
 	case *wire.TakeSessions:
 		s.out.Line(fmt.Sprintf("%s -> %s: TakeSessions of %d", s.world.Printer.Channel(m.From), s.world.Printer.Channel(m.To[0]), len(b.Sessions)))
 		return
-	case *wire.Update, *wire.ChangingLocation, *wire.SchemaGet:
+	case *wire.Update, *wire.ChangingLocation, *wire.SchemaGet, *wire.OfferHeir, *wire.AdoptSession:
 		return // a message of a State for a session, or one that every agent sends at first
 	}
 	if m.To[0] == do.Control(do.RoleDirector) && !s.control {
@@ -157,7 +166,8 @@ func (s *stage) flush() {
 		if c.deaf {
 			return
 		}
-		c.frames += s.show(c, " <- ", o.Stream)
+		n := s.show(c, " <- ", o.Stream)
+		c.frames += n
 		begin := 0
 		for _, end := range o.Ends {
 			s.show(c, " <~ ", o.Datagrams[begin:end])
@@ -218,7 +228,19 @@ func (s *stage) show(c *testClient, arrow string, b []byte) (n uint64) {
 		case *wire.ClientReturned:
 			n-- // it is no part of the stream
 			c.tokens = append(c.tokens, slices.Clone(f.Token))
-			s.out.Line(fmt.Sprintf("%s%sClientReturned frames=%d", c.name, arrow, f.Frames))
+			line := fmt.Sprintf("%s%sClientReturned frames=%d", c.name, arrow, f.Frames)
+			if f.Anew {
+				line, c.frames = line+" anew", 0
+			}
+			for _, k := range f.Objects {
+				line += fmt.Sprintf(" %s=%d", s.world.Printer.Names[k.DO], k.Alias)
+				for i, has := range []bool{k.Seen, k.Owned, k.Declared} {
+					if has {
+						line += []string{",seen", ",owned", ",declared"}[i]
+					}
+				}
+			}
+			s.out.Line(line)
 			continue
 		case *wire.ClientMoving:
 			n-- // nor is this
@@ -273,6 +295,12 @@ func (s *stage) do(cmd *scenario.Command) error {
 		return s.drain(cmd)
 	case "handover":
 		return s.handOver(cmd.Has("noschema"))
+	case "heir": // an agent of another daemon, without sessions
+		_, err := s.nextAgent(false)
+		return err
+	case "crash":
+		s.crash()
+		return nil
 	case "at": // at agent1: clients go there from now on
 		s.agent = s.agents[cmd.Word(0)]
 		return nil
@@ -344,11 +372,14 @@ func (s *stage) startAgent(cmd *scenario.Command) error {
 			*n, _ = strconv.Atoi(v)
 		}
 	}
+	if cmd.Has("cluster") {
+		cfg.Daemon, cfg.Address = cfg.Instance, "192.0.2.1:7198"
+	}
 	st, err := New(cfg)
 	if err != nil {
 		return err
 	}
-	s.agent = &relay{State: st, slow: cmd.Has("slow")}
+	s.agent = &relay{State: st, slow: cmd.Has("slow"), wills: map[do.Channel]wire.Message{}}
 	s.agents = map[string]*relay{"agent1": s.agent}
 	s.net.Add("agent", s.agent, st.Start)
 	s.tick(time.Millisecond)
@@ -360,9 +391,8 @@ func (s *stage) startAgent(cmd *scenario.Command) error {
 	return nil
 }
 
-// handOver has another agent take the sessions over, which is the one of the scenario from then on. With noschema it has no schema until
-// announce.
-func (s *stage) handOver(noschema bool) error {
+// nextAgent starts another agent. With noschema it has no schema until announce.
+func (s *stage) nextAgent(noschema bool) (*relay, error) {
 	before := s.agent
 	s.moves++
 	cfg := before.cfg
@@ -371,11 +401,14 @@ func (s *stage) handOver(noschema bool) error {
 	if cfg.Address != "" {
 		cfg.Address = addr
 	}
+	if !cfg.Daemon.IsZero() {
+		cfg.Daemon = cfg.Instance
+	}
 	st, err := New(cfg)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	next := &relay{State: st, slow: before.slow}
+	next := &relay{State: st, slow: before.slow, wills: map[do.Channel]wire.Message{}}
 	s.agents[name] = next
 	s.net.Add(name, next, st.Start)
 	s.net.Give(wire.Message{Body: &wire.Tick{Unix: int64(s.now)}})
@@ -383,7 +416,29 @@ func (s *stage) handOver(noschema bool) error {
 		s.announce(1, s.world.Schema)
 	}
 	s.flush()
-	s.give(&wire.MoveSessions{To: next.self, Addr: addr, Most: 10})
+	return next, nil
+}
+
+// crash kills the agent, and runs its wills as a director does. The newest agent is the one of the scenario from then on.
+func (s *stage) crash() {
+	dead := s.agent
+	s.net.Kill(s.net.Member(strings.TrimSuffix(s.world.Printer.Names[dead.cfg.Instance], "1")))
+	s.agent = s.agents[fmt.Sprintf("agent%d", s.moves+1)]
+	s.give(&wire.LinkLost{Node: dead.cfg.Daemon, Dead: true})
+	for _, c := range s.order {
+		if m, ok := dead.wills[do.Session(c.session)]; ok {
+			s.net.Send(m)
+		}
+	}
+}
+
+// handOver has another agent take the sessions over, which is the one of the scenario from then on.
+func (s *stage) handOver(noschema bool) error {
+	next, err := s.nextAgent(noschema)
+	if err != nil {
+		return err
+	}
+	s.give(&wire.MoveSessions{To: next.self, Addr: fmt.Sprintf("192.0.2.%d:7198", s.moves+1), Most: 10})
 	s.give(&wire.SendSessions{})
 	s.give(&wire.SendSessions{})
 	s.flush()

@@ -133,6 +133,9 @@ func (s *stage) hello(c *testClient, cmd *scenario.Command) error {
 	if cmd.Has("reads") {
 		h.Reads = wire.ReadsAll | wire.ReadsToken | wire.ReadsMoving
 	}
+	if cmd.Has("heirs") {
+		h.Reads = wire.ReadsAll | wire.ReadsToken | wire.ReadsMoving | wire.ReadsHeirs
+	}
 	if cmd.Has("patches") {
 		h.Reads |= wire.ReadsAll | wire.ReadsPatches
 	}

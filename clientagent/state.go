@@ -33,6 +33,8 @@ type State struct {
 
 	draining wire.Drain // Until is 0 if the agent does not drain
 	moving   moving
+	seekers  []*session   // connections whose clients wait for their sessions
+	unasked  []do.Channel // sessions that were adopted since the last sweep
 
 	sweepAt int64 // when deadlines are checked next
 	swept   int   // number of sessions that were checked in this round
@@ -49,6 +51,7 @@ func New(cfg Config) (*State, error) {
 	}
 	s := &State{env: env{cfg: cfg, self: do.ControlOf(do.RoleClientAgent, cfg.Instance), needed: map[do.Channel]int{}}}
 	e := &s.env
+	e.wills.confirming = map[uint32][]wire.Message{}
 	s.output = output{env: e, backlog: cfg.Backlog, feedLeast: 64}
 	s.schema = schemas{env: e, uberdogs: map[do.ID]binding{}}
 	s.sessions = sessions{env: e, byID: map[do.ID]*session{}, returned: map[do.ID]*session{}, channels: map[do.Channel][]*session{}}
@@ -80,6 +83,7 @@ func (s *State) Start(out *wire.Outbox) {
 	s.out = out
 	s.listen(s.self, do.Control(do.RoleClientAgent), do.AllClients())
 	s.schema.ask()
+	s.offer()
 	s.out = nil
 }
 
@@ -119,6 +123,10 @@ func (s *State) step(m *wire.Message) error {
 	// From other agents.
 	case *wire.TakeSessions:
 		s.moving.take(m, b)
+	case *wire.AdoptSession:
+		s.moving.adopt(b)
+	case *wire.OfferHeir:
+		s.offered(m.From, b)
 
 	// From the director and the database.
 	case *wire.ChannelsAdded:
@@ -240,8 +248,8 @@ func (s *State) step(m *wire.Message) error {
 // settle ends the sessions that were ejected during the Step. It cannot be done earlier, because loops over viewers may
 // be running.
 func (s *State) settle() {
-	for _, t := range s.loaded {
-		s.moving.arrived(t)
+	for i := 0; i < len(s.loaded); i++ {
+		s.moving.arrived(s.loaded[i])
 	}
 	clear(s.loaded)
 	s.loaded = s.loaded[:0]
@@ -251,6 +259,7 @@ func (s *State) settle() {
 	clear(s.closing)
 	s.closing = s.closing[:0]
 	s.watching.settle() // of the sessions that have ended
+	s.writeWills()
 }
 
 // sweepEvery is the time between two checks of deadlines, in nanoseconds.
@@ -275,6 +284,10 @@ func (s *State) tick(unix int64) {
 	s.beginSweep()
 	s.moving.sweep()
 	s.deletions.sweep()
+	s.askAdopted()
+	if unix-s.wills.offered >= offerEvery {
+		s.offer()
+	}
 	if s.schema.current == nil {
 		s.schema.ask()
 	}

@@ -16,6 +16,7 @@ type Stats struct {
 	InterestsOpened, InterestsDone uint64
 	OpeningTimeouts                uint64
 	Away, Returns                  uint64 // how often a session lost its connection, and its client came back
+	Adopted                        uint64 // sessions that were taken over from dead agents
 	Pauses                         uint64 // how often a session was paused because its client did not read
 	Missed                         uint64 // events that paused sessions did not get
 	Gaps, Repairs                  uint64 // lost messages that were noticed

@@ -53,6 +53,10 @@ func (s *State) sweepSession(t *session) {
 	}
 	s.waiting.sweepAsked(t)
 	s.tellAway(t)
+	t.sweepWill()
+	if t.adopted == adoptedOwned {
+		s.loaded = append(s.loaded, t) // another session may have got what it waits for
+	}
 	if t.unacked.len() > s.cfg.Backlog/leastLeave {
 		t.eject(wire.ReasonSlow, fmt.Sprintf("the client is not acknowledging objects that left: more than %d objects", s.cfg.Backlog/leastLeave))
 	}

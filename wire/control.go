@@ -10,6 +10,7 @@ import (
 // their place in the sender's order.
 
 // AddChannels subscribes the sender. With Context, ChannelsAdded answers when every node that hosts partitions knows of it.
+// Without Channels it answers when all daemons have the sender's post-removes.
 //
 //	any participant → control director
 type AddChannels struct {

@@ -31,6 +31,7 @@ const (
 	FrameClientMoving         FrameType = 24
 	FrameClientAliases        FrameType = 25
 	FrameClientAliasesTaken   FrameType = 26
+	FrameClientHeirs          FrameType = 27
 	FrameClientLatest         FrameType = 110
 	FrameClientSetLatest      FrameType = 111
 	FrameClientUpdates        FrameType = 112
@@ -96,6 +97,7 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientMoving](fromAgent),
 	frame[ClientAliases](fromAgent),
 	frame[ClientAliasesTaken](fromClient),
+	frame[ClientHeirs](fromAgent),
 	frame[ClientLatest](fromAgent),
 	frame[ClientSetLatest](fromClient),
 	frame[ClientUpdates](fromAgent),

@@ -55,7 +55,7 @@ func (j *JSON) expects(method string) error {
 // greet returns the frame for a client's own Hello.
 func (j *JSON) greet(f *ClientHello) Frame {
 	j.phase = jsonPlaying
-	f.Reads = f.Reads&(ReadsDraining|ReadsTo) | ReadsToken | ReadsMoving
+	f.Reads = f.Reads&(ReadsDraining|ReadsTo) | ReadsToken | ReadsMoving | ReadsHeirs
 	return j.hello(f)
 }
 

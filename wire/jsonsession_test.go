@@ -116,7 +116,7 @@ func TestJSONClientReturns(t *testing.T) {
 	c.AwaitHello()
 	c.fails(`{"method":"Crier.Ask"}`, "must be Hello or Return")
 	sum := c.Schema.Fingerprint()
-	require.Equal(t, &ClientHello{Version: "1.2", Schema: sum[:], Meta: "JSON", Reads: ReadsCaughtUp | ReadsToken | ReadsMoving},
+	require.Equal(t, &ClientHello{Version: "1.2", Schema: sum[:], Meta: "JSON", Reads: ReadsCaughtUp | ReadsToken | ReadsMoving | ReadsHeirs},
 		c.sends(`{"method":"Hello","message":{"version":"1.2","enters":true}}`))
 	c.gets(&ClientToken{Token: token, Linger: 30}, `{"method":"Token","message":{"token":"`+text+`","linger":30}}`)
 

@@ -102,7 +102,8 @@ type SessionImage struct {
 	Orders    []Message // of the cluster, that make the session what it is
 	Asked     []AskedImage
 	Calls     []CalledImage
-	Hooked    bool // the game hears what becomes of it
+	Hooked    bool   // the game hears what becomes of it
+	Epoch     uint64 // how many agents had it before. A will of an earlier epoch is void
 }
 
 func (m *SessionImage) code(c *coder) {
@@ -121,6 +122,7 @@ func (m *SessionImage) code(c *coder) {
 	list(c, "asked", &m.Asked, 6, nest[*AskedImage])
 	list(c, "calls", &m.Calls, 6, nest[*CalledImage])
 	c.bool("hooked", &m.Hooked)
+	num(c, "epoch", &m.Epoch)
 }
 
 // StreamImage is what an agent needs in order to go on with the stream of a client that comes back. Frames are counted since the session

@@ -220,6 +220,8 @@ var messages = specs[Type, Body]{
 	of[AskHealth](),
 	of[Health](),
 	of[TraceCommit](),
+	of[AdoptSession](),
+	of[OfferHeir](),
 	of[ChannelsAdded](),
 	of[LinkLost](),
 	of[Done](),

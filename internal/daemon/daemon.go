@@ -484,7 +484,7 @@ func (d *Daemon) startAgents() error {
 		}
 		cfg.Superseded = d.superseded
 		if d.cluster != nil {
-			cfg.Address = d.publicAddr(i, l.Addr())
+			cfg.Address, cfg.Daemon = d.publicAddr(i, l.Addr()), d.node.ID()
 		}
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, -1)
 		cfg.Linger = cmp.Or(cfg.Linger, -1)

@@ -30,6 +30,7 @@ type Director struct {
 	// Guarded by mu. So are the changes of table.
 	participants []*Participant // in the order of joining
 	transits     []*transit     // of sessions that move
+	orphans      []*orphans     // sessions of daemons that have just died
 	node         *Node          // nil if there are no other processes
 }
 
@@ -160,9 +161,10 @@ func (d *Director) apply(p *Participant, m *wire.Message) (answer wire.Body, wai
 		d.node.loseUnprotected()
 	}
 	var context uint32
+	daemons := false
 	switch b := m.Body.(type) {
 	case *wire.AddChannels:
-		context = b.Context
+		context, daemons = b.Context, len(b.Channels) == 0
 	case *wire.AddRanges:
 		context = b.Context
 	case *wire.AddPostRemove:
@@ -174,7 +176,7 @@ func (d *Director) apply(p *Participant, m *wire.Message) (answer wire.Body, wai
 		return nil, false
 	}
 	added := &wire.ChannelsAdded{Context: context}
-	return added, d.node != nil && d.node.await(p, m.From, added)
+	return added, d.node != nil && d.node.await(p, m.From, added, daemons)
 }
 
 // will tells the peers the post-removes that p has under a key.
@@ -212,6 +214,7 @@ func (d *Director) remove(p *Participant, cause error) {
 	d.participants = slices.Delete(d.participants, i, i+1)
 	keys := p.member.posts.sorted()
 	delta, posts := d.table.Leave(p.member)
+	posts = d.bequeath(posts)
 	if d.node != nil {
 		d.node.tell(delta)
 		d.node.forget(p)

@@ -89,6 +89,7 @@ type wait struct {
 	to          do.Channel
 	answer      *wire.ChannelsAdded
 	number      uint64
+	daemons     bool // all daemons have to, also those without partitions
 }
 
 // ID is the node's name in the cluster, made for this epoch.
@@ -171,6 +172,13 @@ func (p *peer) queue(packet wire.Packet) {
 // will tells all peers the post-removes that a member has under a key, even if there are none left. Called under the director's mu.
 func (n *Node) will(m *Member, key do.Channel) {
 	for _, p := range n.peers {
+		n.tellWill(p, m, key)
+	}
+}
+
+// tellWill tells one peer. In a cluster only daemons run the will of a daemon, so other processes need not know of its sessions.
+func (n *Node) tellWill(p *peer, m *Member, key do.Channel) {
+	if p.daemon || n.arbiter == nil || key.Kind != do.KindSession {
 		p.queue(willOf(m, key))
 	}
 }
@@ -193,7 +201,7 @@ func (n *Node) snapshot(p *peer) {
 	})
 	for _, q := range n.director.participants {
 		for _, key := range q.member.posts.sorted() {
-			p.queue(willOf(q.member, key))
+			n.tellWill(p, q.member, key)
 		}
 	}
 	parts := covered.parts(n.director.part)
@@ -210,19 +218,25 @@ func (n *Node) snapshot(p *peer) {
 
 // await keeps an answer until every node that hosts partitions has acknowledged all changes so far. It returns false if
 // they have already. Called under the director's mu.
-func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded) bool {
-	if n.acknowledged(n.number) {
+func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded, daemons bool) bool {
+	if daemons { // an empty change, whose acknowledgement covers the wills before it
+		n.number++
+		for _, q := range n.peers {
+			q.queue(n.change(Delta{}, false))
+		}
+	}
+	if n.acknowledged(n.number, daemons) {
 		return false
 	}
-	n.waits = append(n.waits, wait{participant: p, to: to, answer: answer, number: n.number})
+	n.waits = append(n.waits, wait{participant: p, to: to, answer: answer, number: n.number, daemons: daemons})
 	return true
 }
 
 // acknowledged reports whether all nodes that may host partitions have applied the changes up to number. A peer that has not
 // sent all its subscriptions yet may host some.
-func (n *Node) acknowledged(number uint64) bool {
+func (n *Node) acknowledged(number uint64, daemons bool) bool {
 	for _, p := range n.peers {
-		if (p.hosts || !p.synced) && p.acked < number {
+		if (p.hosts || !p.synced || daemons && p.daemon) && p.acked < number {
 			return false
 		}
 	}
@@ -235,7 +249,7 @@ func (n *Node) settle() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 	n.waits = slices.DeleteFunc(n.waits, func(w wait) bool {
-		if !n.acknowledged(w.number) {
+		if !n.acknowledged(w.number, w.daemons) {
 			return false
 		}
 		w.participant.answer(w.to, w.answer)
@@ -322,6 +336,7 @@ func (n *Node) named(node do.ID) *peer {
 // bury removes a dead peer and keeps its will until the registry says that it has been run. Called under the director's mu.
 func (n *Node) bury(p *peer, why string) {
 	n.deaths++
+	n.orphan(p)
 	n.part(p, why)
 	if p.synced {
 		n.estates[p.id] = p.wills
@@ -336,7 +351,7 @@ func (n *Node) execute(node do.ID) {
 	var messages []wire.Message
 	for _, id := range slices.Sorted(maps.Keys(wills)) {
 		posts := wills[id]
-		messages = append(messages, posts.all()...)
+		messages = append(messages, d.bequeath(posts.all())...)
 	}
 	d.mu.Unlock()
 	if !ok {

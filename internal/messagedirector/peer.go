@@ -129,7 +129,7 @@ func (n *Node) succeeded(w *wire.BusWill) {
 		return
 	}
 	for _, q := range n.director.participants {
-		q.member.posts.clear(w.Key)
+		q.member.posts.supersede(w)
 	}
 	wills := slices.Collect(maps.Values(n.estates))
 	for _, q := range n.peers {
@@ -137,7 +137,7 @@ func (n *Node) succeeded(w *wire.BusWill) {
 	}
 	for _, will := range wills {
 		for _, posts := range will {
-			posts.clear(w.Key)
+			posts.supersede(w)
 		}
 	}
 }

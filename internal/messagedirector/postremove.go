@@ -30,10 +30,22 @@ func (p *postRemoves) add(key do.Channel, m wire.Message) {
 		k = &keyed{since: p.next}
 		p.keys[key] = k
 	}
+	if _, whole := m.Body.(*wire.AdoptSession); whole {
+		k.messages = nil
+	}
 	k.messages = append(k.messages, m)
 }
 
 func (p *postRemoves) clear(key do.Channel) { delete(p.keys, key) }
+
+// supersede removes the messages under a key for those of a session's next agent, unless they are of a later epoch.
+func (p *postRemoves) supersede(w *wire.BusWill) {
+	if k := p.keys[w.Key]; k != nil {
+		if own, next := adoption(k.messages), adoption(w.Messages); own == nil || next == nil || own.Session.Epoch <= next.Session.Epoch {
+			p.clear(w.Key)
+		}
+	}
+}
 
 // replace sets the messages under a key, or removes the key if there are none.
 func (p *postRemoves) replace(key do.Channel, messages []wire.Message) {

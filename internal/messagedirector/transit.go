@@ -122,6 +122,7 @@ func (d *Director) leave(m *Member, t *transit) {
 // change applies a control message of m. If m becomes the host of what is on the move, it first gets what was kept for it. Called under
 // the director's mu.
 func (d *Director) change(m *Member, body wire.Body) (Delta, error) {
+	defer d.adopted(m, body)
 	if b, ok := body.(*wire.AddRanges); ok && d.node != nil && check(b) == nil {
 		d.node.hostedBy(m, partitionsOf(b.Ranges))
 	}

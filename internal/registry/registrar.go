@@ -76,6 +76,8 @@ func (k *Keeper) allows(q Request) bool {
 		return q.Record.Revision == 0
 	case q.Record.Revision != n.Revision:
 		return false
+	case k.arbiter && n.Daemon && by != nil && !by.Daemon: // only daemons have the wills of sessions
+		return false
 	case n.State != Alive || q.Record.State != Dead:
 		return true
 	case by != nil && by.State != Alive, !q.Certain && k.now < k.grace:

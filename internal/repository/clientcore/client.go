@@ -51,6 +51,7 @@ type Client struct {
 	lastWords bool // see LastWords
 
 	beforeLogin beforeLogin
+	failover
 
 	// What the session sees.
 	byAlias map[uint32]*repository.Object
@@ -88,7 +89,7 @@ func NewClient(cfg repository.Config, cc ClientConfig) *Client {
 
 // begin makes what each session has anew.
 func (c *Client) begin() {
-	c.beforeLogin = beforeLogin{}
+	c.beforeLogin, c.unanswered = beforeLogin{}, nil
 	c.latest = latestSender{c: c, departed: make(map[do.ID]*repository.Object), formerAliases: make(map[uint32]*repository.Object)}
 	c.link = &agentLink{timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.cc.Datagrams, traffic: &c.traffic}
 }
@@ -107,7 +108,7 @@ func (c *Client) hello(early bool) {
 	sum := s.Fingerprint()
 	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch
 	if c.cc.Returns {
-		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo
+		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo | wire.ReadsHeirs
 	}
 	if c.cc.Draining != nil {
 		reads |= wire.ReadsDraining

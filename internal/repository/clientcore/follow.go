@@ -32,7 +32,7 @@ func (hs *handles) Follow(x *do.Object, outer int) (*Handle, error) {
 }
 
 func (h *Handle) follow(o *repository.Object, mark uint32) {
-	h.c.sendAfterLogin(&wire.ClientFollow{Context: h.operate(false, mark), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
+	h.send(&wire.ClientFollow{Context: h.operate(false, mark), Handle: h.id, Ref: h.c.ref(o), Outer: uint8(h.outer)})
 }
 
 // receiveGround learns the grid below a parent.

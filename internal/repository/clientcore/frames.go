@@ -21,6 +21,9 @@ func (c *Client) Receive(b []byte, datagram bool, now int64) error {
 	if c.failure != nil {
 		return c.failure
 	}
+	if datagram && c.link.asks {
+		return nil // it has overtaken the answer, which may give other aliases
+	}
 	if err := c.link.receive(b, datagram); datagram && err != nil {
 		c.Report(fmt.Errorf("repository: datagram: %w", err)) // the session continues
 	} else if err != nil {
@@ -163,12 +166,9 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientToken:
 		c.link.token, c.link.linger = slices.Clone(f.Token), int64(f.Linger)*int64(time.Millisecond)
 	case *wire.ClientReturned:
-		if err := c.link.returned(f); err != nil {
-			return err
-		}
-		c.Requests.SendQueued()
-		c.refusals = 0
-		c.tellConnected(true)
+		return c.receiveReturned(f)
+	case *wire.ClientHeirs:
+		c.heirs = f.To
 	case *wire.ClientMoving:
 		c.receiveMoving(f)
 	case *wire.ClientAliases:
@@ -303,7 +303,7 @@ func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
 		}
 	}
 	c.session.id, c.ready, c.moveTo, c.returnTo = f.Session, true, "", ""
-	c.state = max(c.state, wire.StateAnonymous)
+	c.state, c.heirs = max(c.state, wire.StateAnonymous), nil
 	c.link.welcome(time.Duration(f.Heartbeat) * time.Millisecond)
 	if c.sessions == 0 {
 		c.connected = true // which the game knows
@@ -331,6 +331,7 @@ func (c *Client) receiveSchema(f *wire.ClientSchema) error {
 
 // receiveCaughtUp tells the game that it missed events, and has the present view again.
 func (c *Client) receiveCaughtUp(f *wire.ClientCaughtUp) {
+	c.loseUnanswered()
 	switch {
 	case c.cc.CaughtUp != nil:
 		c.Spawn(&repository.Activity{What: "caught up", Task: func(ctx context.Context) error { return c.cc.CaughtUp(ctx, f.Missed) }})
@@ -452,11 +453,14 @@ func (c *Client) receiveDeclare(alias uint32, id do.ID, class uint32) error {
 // receiveLeave takes back the visibility, ownership or declaration of an object, which ends with the last of them. A
 // declared object that was seen begins again, unseen.
 func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*repository.Object)) {
-	o := c.byAlias[alias]
-	if o == nil {
-		return
+	if o := c.byAlias[alias]; o != nil {
+		mark(o)
+		c.leave(o, reason)
 	}
-	mark(o)
+}
+
+// leave ends an object unless it is still seen or owned.
+func (c *Client) leave(o *repository.Object, reason wire.LeaveReason) {
 	if o.Related() {
 		return
 	}
@@ -467,7 +471,7 @@ func (c *Client) receiveLeave(alias uint32, reason wire.LeaveReason, mark func(*
 	if o.Generated {
 		c.traffic.Left++
 	}
-	told := o.Declared
+	told, alias := o.Declared, o.Alias
 	delete(c.byAlias, alias)
 	c.latest.rememberDeparted(o)
 	o.End(lifeOf(reason))

@@ -58,6 +58,7 @@ type handles struct {
 type interestOp struct {
 	h      *Handle
 	remove bool
+	frame  wire.Frame // that asks for it
 }
 
 // AddInterest opens an interest. Its Wait returns when everything in it has entered.
@@ -103,7 +104,7 @@ func (h *Handle) ask(parent do.ID, zones []do.Zone, mark uint32) {
 		h.c.finishOp(ctx, &wire.Error{Code: wire.CodeOverload, Text: fmt.Sprintf("%d zones, at most %d fit into a frame", len(h.interest.Zones), maxContent/maxZoneBytes)})
 		return
 	}
-	h.c.sendAfterLogin(&wire.ClientAddInterest{Context: ctx, Handle: h.id, Parent: parent, Zones: h.interest.Zones})
+	h.send(&wire.ClientAddInterest{Context: ctx, Handle: h.id, Parent: parent, Zones: h.interest.Zones})
 }
 
 // operate begins an operation. Only the end of the newest one counts (rule 162).
@@ -113,6 +114,12 @@ func (h *Handle) operate(remove bool, mark uint32) uint32 {
 	h.session = h.c.sessions
 	h.newest, h.interest.Completed, h.interest.Err = ctx, false, nil
 	return ctx
+}
+
+// send sends the frame of the newest operation.
+func (h *Handle) send(f wire.Frame) {
+	h.c.Requests.Open[h.newest].(*interestOp).frame = f
+	h.c.sendAfterLogin(f)
 }
 
 // Alter changes parent and zones. What is in both the old and the new zones stays in view.
@@ -130,7 +137,7 @@ func (h *Handle) Remove() error {
 		return err
 	}
 	h.removing = true
-	h.c.sendAfterLogin(&wire.ClientRemoveInterest{Context: h.operate(true, 0), Handle: h.id})
+	h.send(&wire.ClientRemoveInterest{Context: h.operate(true, 0), Handle: h.id})
 	return nil
 }
 

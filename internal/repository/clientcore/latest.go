@@ -207,6 +207,15 @@ func (l *latestSender) forgetAllAliases() {
 	}
 }
 
+// sendAgain has the values repeated that a dead agent has not acknowledged.
+func (l *latestSender) sendAgain() {
+	for _, o := range l.unacknowledged {
+		for i := range o.LatestOut.Sent {
+			o.LatestOut.Sent[i].OnStream = false
+		}
+	}
+}
+
 // refused takes back a latest value that was refused.
 func (l *latestSender) refused(o *repository.Object, r *wire.ClientRefused) {
 	i := slices.IndexFunc(o.LatestOut.Sent, func(x repository.SentLatest) bool { return x.Serial == r.Serial })

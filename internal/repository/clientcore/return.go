@@ -290,7 +290,7 @@ func (c *Client) tryLogin(tries int) {
 	c.beforeLogin.run = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
 		switch {
 		case c.link != l || c.failure != nil: // that session is over
-		case c.sessions > 0 && (notReady(err) || missing(err) && tries > 0):
+		case (c.sessions > 0 || c.failedOver) && (notReady(err) || missing(err) && tries > 0):
 			if !notReady(err) {
 				tries--
 			}

@@ -1,0 +1,183 @@
+package clientagent
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math/bits"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// In a cluster, a session outlives its agent. Its will, of which all daemons have a copy, has what the session is: account, state, orders,
+// interests, owned objects and the hashes of its tokens. It has nothing that changes with each frame. See adopt.go for what an heir does with it.
+
+// wills keeps the wills of sessions up to date.
+type wills struct {
+	heirs   []heir
+	round   uint32 // counts the changes of heirs
+	offered int64  // when this agent last offered to be an heir
+
+	changed    []*session                // whose wills are written at the end of this Step
+	answers    []wire.Message            // to the orders of this Step
+	confirming map[uint32][]wire.Message // the same until all daemons have the wills, by the context of that question
+}
+
+// heir is an agent of another daemon.
+type heir struct {
+	wire.OfferHeir
+	channel do.Channel
+}
+
+// will is what a session knows of its will.
+type will struct {
+	epoch   uint64 // how many agents had the session before
+	round   uint32 // of the heirs that it names
+	changed bool   // it is among wills.changed
+	late    bool   // it is written by the next sweep
+	rate    bucket
+}
+
+const (
+	// heirsMost is how many heirs a will names.
+	heirsMost = 3
+	// offerEvery is how often an agent offers to be an heir, in nanoseconds.
+	offerEvery = int64(1e9)
+	// willsEachSecond limits how often a client has its will written by changing interests. Beyond it the will is up to a second old.
+	willsEachSecond = 20
+)
+
+// offer tells the other agents whether this one adopts sessions.
+func (s *State) offer() {
+	if s.cfg.Daemon.IsZero() {
+		return
+	}
+	b := &wire.OfferHeir{Daemon: s.cfg.Daemon}
+	if s.draining.Until == 0 {
+		b.Address = s.cfg.Address
+	}
+	s.wills.offered = s.now
+	s.out.SendTo(do.Control(do.RoleClientAgent), s.self, b)
+}
+
+// offered takes in the offer of another agent, and answers one that is new.
+func (s *State) offered(from do.Channel, b *wire.OfferHeir) {
+	h := heir{*b, from}
+	if s.cfg.Daemon.IsZero() || b.Daemon == s.cfg.Daemon || slices.Contains(s.wills.heirs, h) {
+		return
+	}
+	s.wills.disinherit(func(h heir) bool { return h.channel == from })
+	if b.Address != "" {
+		s.wills.heirs = append(s.wills.heirs, h)
+		s.wills.round++
+		s.offer()
+	}
+}
+
+func (w *wills) disinherit(gone func(heir) bool) {
+	if slices.ContainsFunc(w.heirs, gone) {
+		w.heirs = slices.DeleteFunc(w.heirs, gone)
+		w.round++
+	}
+}
+
+// heirsOf returns the heirs of a session. Each session has its own order, so that those of a dead agent are spread over all others.
+func (w *wills) heirsOf(t *session) []heir {
+	rank := func(h heir) uint64 {
+		hi, lo := bits.Mul64(binary.LittleEndian.Uint64(t.id[8:])^binary.LittleEndian.Uint64(h.channel.ID[8:]), 0xa0761d6478bd642f)
+		return hi ^ lo
+	}
+	all := slices.SortedFunc(slices.Values(w.heirs), func(a, b heir) int { return cmp.Compare(rank(a), rank(b)) })
+	return all[:min(len(all), heirsMost)]
+}
+
+// failsOver reports whether the session's post-removes are part of a will.
+func (t *session) failsOver() bool { return t.reads&wire.ReadsHeirs != 0 && !t.env.cfg.Daemon.IsZero() }
+
+// changeWill has the will written at the end of the Step.
+func (t *session) changeWill() {
+	if t.failsOver() && !t.will.changed {
+		t.will.changed = true
+		t.env.wills.changed = append(t.env.wills.changed, t)
+	}
+}
+
+// changeInterests is changeWill for what a client can do as often as it likes.
+func (t *session) changeInterests() {
+	switch {
+	case !t.failsOver() || t.will.changed:
+	case t.will.rate.take(1, willsEachSecond, 2*willsEachSecond, t.env.now):
+		t.changeWill()
+	default:
+		t.will.late = true
+	}
+}
+
+// sweepWill writes a will that is late, or names other heirs than there are.
+func (t *session) sweepWill() {
+	if t.will.late || t.will.round != t.env.wills.round && t.canReturnElsewhere() {
+		t.changeWill()
+	}
+}
+
+// acknowledge answers an order of the cluster when all daemons have what it did to the wills. So no failover undoes a kick or a revocation
+// that was acknowledged.
+func (e *env) acknowledge(to, from do.Channel, b wire.Body) {
+	if len(e.wills.heirs) == 0 {
+		e.out.SendTo(to, from, b)
+		return
+	}
+	e.wills.answers = append(e.wills.answers, wire.Message{To: []do.Channel{to}, From: from, Body: b})
+}
+
+// writeWills ends a Step.
+func (s *State) writeWills() {
+	w := &s.wills
+	for _, t := range w.changed {
+		if t.will.changed, t.will.late = false, false; !t.ended {
+			s.control(&wire.AddPostRemove{Key: t.channel, Message: t.writeWill()})
+		}
+	}
+	clear(w.changed)
+	w.changed = w.changed[:0]
+	if len(w.answers) > 0 {
+		context := s.context()
+		w.confirming[context], w.answers = w.answers, nil
+		s.control(&wire.AddChannels{Context: context})
+	}
+}
+
+// confirmed sends the answers that have waited for the other daemons.
+func (s *State) confirmed(context uint32) {
+	for _, m := range s.wills.confirming[context] {
+		s.out.Send(m.To, m.From, m.Body)
+	}
+	delete(s.wills.confirming, context)
+}
+
+// writeWill returns the will, and tells the client of new heirs.
+func (t *session) writeWill() wire.Message {
+	b := &wire.AdoptSession{Session: t.essence(), Otherwise: t.lastMessages()}
+	for _, slot := range t.known.slots { // sorting a large view would cost more than all the rest
+		if k := slot.known; k != nil && (k.owned || k.declared) {
+			b.Session.Known = append(b.Session.Known, wire.KnownImage{DO: k.o.id, Class: k.o.number, Declared: k.declared, Owned: k.owned})
+		}
+	}
+	for i := range b.Session.Interests {
+		b.Session.Interests[i].Context = 0 // the client asks again
+	}
+	m := wire.Message{From: t.channel, Body: b}
+	if !t.canReturnElsewhere() {
+		return m
+	}
+	told := &wire.ClientHeirs{}
+	for _, h := range t.env.wills.heirsOf(t) {
+		m.To, told.To = append(m.To, h.channel), append(told.To, h.Address)
+	}
+	if round := t.env.wills.round; t.will.round != round {
+		t.will.round = round
+		t.conn.send(told)
+	}
+	return m
+}
