@@ -138,8 +138,10 @@ func (q *output) cutAll(all []handedOver, last []byte, text string) {
 func (t *session) essence() wire.SessionImage {
 	i := wire.SessionImage{
 		Session: t.id, Account: t.account, State: t.state, Schema: []byte(t.schema), Enters: t.enters, Reads: t.reads,
-		Missed: t.missed, LastCall: t.ownerCalls.last, Orders: t.orders(), Hooked: t.hooked, Epoch: t.will.epoch,
-		Stream: wire.StreamImage{Tokens: slices.Concat(t.conn.tokens.newest[:], t.conn.tokens.before[:]), Away: t.toldAway, LastAsked: t.lastAsked},
+		Missed: t.missed, LastCall: t.ownerCalls.last, Orders: t.orders(), Hooked: t.hooked,
+		Stream: wire.StreamImage{
+			Tokens: slices.Concat(t.conn.tokens.newest[:], t.conn.tokens.before[:]), Away: t.toldAway, LastAsked: t.lastAsked, Epoch: t.will.epoch,
+		},
 	}
 	for _, h := range t.handles {
 		i.Interests = append(i.Interests, t.interestImage(h))
@@ -236,7 +238,7 @@ func (m *moving) revive(i *wire.SessionImage) (*session, []do.Channel) {
 	t := s.newSession(i.Session)
 	t.state, t.schema, t.enters, t.reads, t.missed, t.welcomed = i.State, string(i.Schema), i.Enters, i.Reads, i.Missed, true
 	t.toldAway = i.Stream.Away
-	t.hooked, t.will.epoch, t.lastAsked, t.ownerCalls.last = i.Hooked, i.Epoch+1, i.Stream.LastAsked, i.LastCall
+	t.hooked, t.will.epoch, t.lastAsked, t.ownerCalls.last = i.Hooked, i.Stream.Epoch+1, i.Stream.LastAsked, i.LastCall
 	t.excusedUntil = s.now + int64(s.cfg.History)
 	t.changeWill()
 	s.sessions.welcomed++

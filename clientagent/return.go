@@ -151,13 +151,14 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 		s.await(x, f)
 		return
 	}
-	answer, frames := &wire.ClientReturned{Token: x.conn.token, Frames: t.conn.received + t.waiting.frames()}, f.Frames
+	var answer wire.Frame = &wire.ClientReturned{Token: x.conn.token, Frames: t.conn.received + t.waiting.frames()}
+	frames := f.Frames
 	switch {
 	case f.Anew:
 		t.adopted = adoptedNot
 		s.forgetTold(t)
 	case t.adopted != adoptedNot:
-		t.adopted, answer.Anew, answer.Objects, frames = adoptedTold, true, t.kept(), 0
+		t.adopted, answer, frames = adoptedTold, &wire.ClientAdopted{Token: x.conn.token, Objects: t.kept()}, 0
 		t.excusedUntil = s.now + int64(s.cfg.History)
 	}
 	missed, err := t.conn.unread.After(frames)

@@ -228,10 +228,11 @@ func (s *stage) show(c *testClient, arrow string, b []byte) (n uint64) {
 		case *wire.ClientReturned:
 			n-- // it is no part of the stream
 			c.tokens = append(c.tokens, slices.Clone(f.Token))
-			line := fmt.Sprintf("%s%sClientReturned frames=%d", c.name, arrow, f.Frames)
-			if f.Anew {
-				line, c.frames = line+" anew", 0
-			}
+			s.out.Line(fmt.Sprintf("%s%sClientReturned frames=%d", c.name, arrow, f.Frames))
+			continue
+		case *wire.ClientAdopted:
+			n, c.frames, c.tokens = 0, 0, append(c.tokens, slices.Clone(f.Token))
+			line := c.name + arrow + "ClientAdopted"
 			for _, k := range f.Objects {
 				line += fmt.Sprintf(" %s=%d", s.world.Printer.Names[k.DO], k.Alias)
 				for i, has := range []bool{k.Seen, k.Owned, k.Declared} {

@@ -17,6 +17,23 @@ func (m *ClientHeirs) code(c *coder)      { list(c, "to", &m.To, 1, plainAddress
 
 func plainAddress(c *coder, v *string) { c.string("address", v) }
 
+// ClientAdopted answers ClientReturn in place of ClientReturned, if this agent has adopted the session of a dead one. Both sides count
+// their frames from 0 again, without this one, and the client sends none of those that it has kept. It gives its objects the aliases of
+// Objects, and drops the others. Their current values follow, and then ClientCaughtUp. Sets, moves and calls from before get no answer, and
+// unanswered changes of interests have to be sent again.
+type ClientAdopted struct {
+	Token   []byte // as in ClientReturned
+	Objects []KeptObject
+}
+
+func (*ClientAdopted) FrameType() FrameType { return FrameClientAdopted }
+func (m *ClientAdopted) String() string     { return text(m) }
+
+func (m *ClientAdopted) code(c *coder) {
+	c.bytes("token", &m.Token)
+	list(c, "objects", &m.Objects, 6, nest[*KeptObject])
+}
+
 // KeptObject is an object that a client has after a failover.
 type KeptObject struct {
 	DO       do.ID

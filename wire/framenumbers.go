@@ -32,6 +32,7 @@ const (
 	FrameClientAliases        FrameType = 25
 	FrameClientAliasesTaken   FrameType = 26
 	FrameClientHeirs          FrameType = 27
+	FrameClientAdopted        FrameType = 28
 	FrameClientLatest         FrameType = 110
 	FrameClientSetLatest      FrameType = 111
 	FrameClientUpdates        FrameType = 112
@@ -98,6 +99,7 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientAliases](fromAgent),
 	frame[ClientAliasesTaken](fromClient),
 	frame[ClientHeirs](fromAgent),
+	frame[ClientAdopted](fromAgent),
 	frame[ClientLatest](fromAgent),
 	frame[ClientSetLatest](fromClient),
 	frame[ClientUpdates](fromAgent),

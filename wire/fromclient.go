@@ -33,7 +33,7 @@ const (
 	ReadsLonger              // the client keeps what the cluster's structs and arrays have in addition to its own
 
 	ReadsLatestBatch Reads = 1024 // ClientLatestBatch
-	ReadsHeirs       Reads = 2048 // ClientHeirs, and ClientReturned with Anew: the session outlives its agent
+	ReadsHeirs       Reads = 2048 // ClientHeirs and ClientAdopted: the session outlives its agent
 
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )

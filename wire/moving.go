@@ -102,8 +102,7 @@ type SessionImage struct {
 	Orders    []Message // of the cluster, that make the session what it is
 	Asked     []AskedImage
 	Calls     []CalledImage
-	Hooked    bool   // the game hears what becomes of it
-	Epoch     uint64 // how many agents had it before. A will of an earlier epoch is void
+	Hooked    bool // the game hears what becomes of it
 }
 
 func (m *SessionImage) code(c *coder) {
@@ -122,7 +121,6 @@ func (m *SessionImage) code(c *coder) {
 	list(c, "asked", &m.Asked, 6, nest[*AskedImage])
 	list(c, "calls", &m.Calls, 6, nest[*CalledImage])
 	c.bool("hooked", &m.Hooked)
-	num(c, "epoch", &m.Epoch)
 }
 
 // StreamImage is what an agent needs in order to go on with the stream of a client that comes back. Frames are counted since the session
@@ -136,6 +134,7 @@ type StreamImage struct {
 	Renamed   []ClientAliases // that the client has not answered
 	Away      bool            // the AIs of what it owns were told that it is away
 	LastAsked uint32          // the highest context of a request: a late answer to what has timed out is not that to another one
+	Epoch     uint64          // how many agents had the session before. A will of an earlier epoch is void
 }
 
 func (m *StreamImage) code(c *coder) {
@@ -147,6 +146,7 @@ func (m *StreamImage) code(c *coder) {
 	list(c, "renamed", &m.Renamed, 1, nest[*ClientAliases])
 	c.bool("away", &m.Away)
 	num(c, "last_asked", &m.LastAsked)
+	num(c, "epoch", &m.Epoch)
 }
 
 // KnownImage is an object that the client was told of.

@@ -57,15 +57,9 @@ func (m *ClientReturn) code(c *coder) {
 
 // ClientReturned takes a client back. The agent's frames go on behind the last one that the client received, and it expects
 // the client's behind the Frames that it has.
-//
-// With Anew the session's agent has died, and this one has adopted the session. Both sides count their frames from 0 again, and the
-// client sends none of those that it has kept. It gives its objects the aliases of Objects, and drops the others. Their current values
-// follow, and then ClientCaughtUp. Sets, moves and calls from before get no answer, and changes of interests have to be sent again.
 type ClientReturned struct {
-	Token   []byte       // for the next time; the one before holds until this one was used
-	Frames  uint64       // received on the stream, as in ServerHeartbeat
-	Anew    bool         // the member may be missing
-	Objects []KeptObject // with Anew; the member may be missing
+	Token  []byte // for the next time; the one before holds until this one was used
+	Frames uint64 // received on the stream, as in ServerHeartbeat
 }
 
 func (*ClientReturned) FrameType() FrameType { return FrameClientReturned }
@@ -74,8 +68,4 @@ func (m *ClientReturned) String() string     { return text(m) }
 func (m *ClientReturned) code(c *coder) {
 	c.bytes("token", &m.Token)
 	num(c, "frames", &m.Frames)
-	if c.optional(!m.Anew && len(m.Objects) == 0) {
-		c.bool("anew", &m.Anew)
-		list(c, "objects", &m.Objects, 6, nest[*KeptObject])
-	}
 }

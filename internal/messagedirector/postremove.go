@@ -41,7 +41,7 @@ func (p *postRemoves) clear(key do.Channel) { delete(p.keys, key) }
 // supersede removes the messages under a key for those of a session's next agent, unless they are of a later epoch.
 func (p *postRemoves) supersede(w *wire.BusWill) {
 	if k := p.keys[w.Key]; k != nil {
-		if own, next := adoption(k.messages), adoption(w.Messages); own == nil || next == nil || own.Session.Epoch <= next.Session.Epoch {
+		if own, next := adoption(k.messages), adoption(w.Messages); own == nil || next == nil || own.Session.Stream.Epoch <= next.Session.Stream.Epoch {
 			p.clear(w.Key)
 		}
 	}

@@ -14,6 +14,8 @@ export declare class Latest {
     set(e: Entry, list: Encoded[]): void;
     private latest;
     stream(e: Entry, x: Sent): void;
+    /** Repeats the values that a dead daemon has not acknowledged. */
+    failOver(): void;
     /** Sends again on the stream what may have been lost. */
     private repeat;
     done(e: Entry, serial: number, now: number): void;

@@ -85,6 +85,8 @@ export declare class Line {
     /** Sends a hello, which comes before all other frames. */
     greet(w: Writer): void;
     private flush;
+    /** Forgets the frames that the agent has not acknowledged. */
+    private discard;
     private acknowledged;
     private ping;
     /** Asks for the agent's time: some times at the start, then every five seconds. */

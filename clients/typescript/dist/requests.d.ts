@@ -13,15 +13,23 @@ export declare class Requests {
     session: number;
     /** Why the world is closed, once it is. */
     over?: ServerError;
+    /** A daemon has died, and the session went on at another one. */
+    failedOver: boolean;
     private waiting;
+    /** What was asked of a daemon that has died. */
+    private lost;
     /** Whether all requests are answered. */
     get idle(): boolean;
-    /** A number for a request, whose answer `done` gets. `lasts`: its effect outlives the session. `mark`: 0 or `reopening`. */
-    ask(done: Done, lasts?: boolean, mark?: number): number;
+    /** A number for a request, whose answer `done` gets. `again` repeats one whose effect ends with the session. `mark`: 0 or `reopening`. */
+    ask(done: Done, again?: (context: number) => unknown, mark?: number): number;
     answer(context: number, error: ServerError | null, r?: Reader): void;
     /** Asks for something that ends with the session, and waits until it is done. */
     done(request: (context: number) => unknown, mark?: number): Promise<void>;
     /** Fails all that wait. The server may have carried them out. */
     lose(why: ServerError): void;
+    /** The daemon has died. `rename` gives the objects their new aliases, with which the requests are repeated that can be. */
+    failOver(rename: () => void): void;
+    /** The other requests fail when the view is current again, so that the game can see what has become of them. */
+    caughtUp(): void;
 }
 export {};

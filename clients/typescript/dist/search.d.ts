@@ -20,6 +20,10 @@ export declare class Search {
     successor?: string;
     /** The other daemons of the cluster. */
     private others;
+    /** Where the session goes on if its daemon dies. */
+    private heirs;
+    /** How many attempts this search has made. */
+    private tries;
     private refreshed;
     /** The address of the next attempt, if one is likelier than the rest. */
     private first?;
@@ -49,6 +53,8 @@ export declare class Search {
     refresh(): void;
     /** The daemon at `from` says that the session is at another one. */
     moved(from: string, to: string): void;
+    /** The daemon names its heirs. */
+    inherit(to: string[]): void;
     /** The daemon is draining, and names where to continue. Empty: it names nothing, or keeps running after all. */
     drains(to: string): void;
     /** Prepares for a new session. It starts where the server said, or else at `here`, a daemon that has just answered and takes players. */

@@ -31,6 +31,8 @@ export declare class View {
     of(o: Thing): Entry;
     /** Takes in a frame about objects. */
     hear(kind: F, r: Reader): void;
+    /** Takes away the reasons to keep an object that are false here. It leaves with the last one. */
+    private keep;
     private entry;
     /** Gives fields without a value their default, unless they are hidden from this client. */
     private defaults;

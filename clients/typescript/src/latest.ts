@@ -56,6 +56,12 @@ export class Latest {
     this.latest(this.line.frame(F.SetLatest, 4), e, x)
   }
 
+  /** Repeats the values that a dead daemon has not acknowledged. */
+  failOver(): void {
+    for (const e of this.view.objects.values()) for (const x of e.sent) x.streamed = false
+    if (!this.repeating) this.repeat()
+  }
+
   /** Sends again on the stream what may have been lost. */
   private repeat(): void {
     this.repeating = false

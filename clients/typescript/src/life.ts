@@ -141,7 +141,7 @@ export class Life {
   /** A session has started: logs the player in, and opens the interests of the session before. */
   async welcomed(): Promise<void> {
     const { session } = this
-    const { gate, interests } = this.parts
+    const { gate, interests, requests } = this.parts
     for (let failures = 1, unclear = 0; session === this.session; failures++) {
       try {
         const login = gate.login(attempt => this.login(attempt, !session))
@@ -156,7 +156,7 @@ export class Life {
         if (session !== this.session) return
         // A SyntaxError may be a proxy's error page that was parsed as JSON, and a missing object may not be restored yet. Both may also last.
         const maybe = error?.name === 'SyntaxError' || (session && error instanceof ServerError && error.code === 1)
-        const retry = error?.retry ?? (maybe ? ++unclear <= unclearRetries : ofNetwork(error) || (session && notReady(error)))
+        const retry = error?.retry ?? (maybe ? ++unclear <= unclearRetries : ofNetwork(error) || ((session || requests.failedOver) && notReady(error)))
         if (!retry || (!session && failures > firstRetries)) {
           this.refuse(error)
           return this.close(error instanceof ServerError ? error : new ServerError(`The login failed: ${error}`, 0))

@@ -129,9 +129,7 @@ export class Line {
     clearTimeout(this.leaving)
     this.pass.token = this.anew = ''
     this.begun = false
-    this.queued = 0
-    this.out.take()
-    this.kept = []
+    this.discard()
     this.again = true
     void this.search.run()
   }
@@ -192,6 +190,13 @@ export class Line {
     this.link!.send(b)
     this.owed ||= performance.now()
     this.expect()
+  }
+
+  /** Forgets the frames that the agent has not acknowledged. */
+  private discard(): void {
+    this.queued = 0
+    this.out.take()
+    this.kept = []
   }
 
   private acknowledged(frames: number): void {
@@ -299,6 +304,14 @@ export class Line {
         }
         return this.carry()
       }
+      case F.Adopted: { // the daemon has died, and both streams start again
+        this.pass.token = hex(r.bytes())
+        this.discard()
+        this.sent = this.received = 0
+        this.ends.hear(kind, r)
+        return this.link && this.carry()
+      }
+      case F.Heirs: return this.search.inherit(Array.from({ length: r.array() }, () => r.string()))
       case F.Moving: {
         this.received-- // nor is this
         this.search.moved(this.link!.url, r.string())
@@ -339,7 +352,8 @@ export class Line {
     link = await dial(url, carrier, {
       stream: b => mine(() => this.hear(() => this.stream(b))),
       datagram: b => mine(() => this.hear(() => {
-        for (let at = 0, end; at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
+        // One that overtakes the answer to a return may have other aliases.
+        for (let at = 0, end; this.open && at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
       })),
       closed: (reason, text) => mine(() => this.lost(reason, text)),
     }, timeout)

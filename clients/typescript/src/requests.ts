@@ -30,17 +30,21 @@ export class Requests {
   session = 0
   /** Why the world is closed, once it is. */
   over?: ServerError
-  private waiting = new Map<number, { done: Done; lasts: boolean }>()
+  /** A daemon has died, and the session went on at another one. */
+  failedOver = false
+  private waiting = new Map<number, { done: Done; again?: (context: number) => unknown }>()
+  /** What was asked of a daemon that has died. */
+  private lost: number[] = []
 
   /** Whether all requests are answered. */
   get idle(): boolean {
     return !this.waiting.size
   }
 
-  /** A number for a request, whose answer `done` gets. `lasts`: its effect outlives the session. `mark`: 0 or `reopening`. */
-  ask(done: Done, lasts = true, mark = 0): number {
+  /** A number for a request, whose answer `done` gets. `again` repeats one whose effect ends with the session. `mark`: 0 or `reopening`. */
+  ask(done: Done, again?: (context: number) => unknown, mark = 0): number {
     const context = mark + (this.context = (this.context % (reopening - 1)) + 1)
-    this.waiting.set(context, { done, lasts })
+    this.waiting.set(context, { done, again })
     if (this.over) queueMicrotask(() => this.answer(context, this.over!))
     return context
   }
@@ -53,13 +57,27 @@ export class Requests {
 
   /** Asks for something that ends with the session, and waits until it is done. */
   done(request: (context: number) => unknown, mark = 0): Promise<void> {
-    return new Promise((resolve, reject) => request(this.ask(error => (error ? reject(error) : resolve()), false, mark)))
+    return new Promise((resolve, reject) => request(this.ask(error => (error ? reject(error) : resolve()), request, mark)))
   }
 
   /** Fails all that wait. The server may have carried them out. */
   lose(why: ServerError): void {
     this.session++
     const unknown = new ServerError(`The session ended before the answer came, so the outcome is unknown: ${why.message}`, 18, why.reason)
-    for (const [context, { lasts }] of Array.from(this.waiting)) this.answer(context, lasts ? unknown : why)
+    for (const [context, { again }] of Array.from(this.waiting)) this.answer(context, again ? why : unknown)
+  }
+
+  /** The daemon has died. `rename` gives the objects their new aliases, with which the requests are repeated that can be. */
+  failOver(rename: () => void): void {
+    const open = Array.from(this.waiting)
+    this.failedOver = true
+    this.lost = open.flatMap(([context, { again }]) => (again ? [] : context))
+    rename()
+    for (const [context, { again }] of open) again?.(context)
+  }
+
+  /** The other requests fail when the view is current again, so that the game can see what has become of them. */
+  caughtUp(): void {
+    for (const context of this.lost.splice(0)) this.answer(context, new ServerError("The session's daemon has failed, so the outcome is unknown.", 18))
   }
 }

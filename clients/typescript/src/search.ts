@@ -9,6 +9,8 @@ import { carriers, type Carrier, type Link } from './link.js'
 const dialEvery = 250
 const dialHard = 5000
 const dialRarely = 2000
+/** How soon after the first attempt the session is also sought where it goes on if its daemon has died. */
+const dialHeir = 50
 /**
  * The least time between two attempts by WebTransport; WebSocket is tried meanwhile. Browsers count each failed one against the page for
  * minutes, and delay those that follow.
@@ -40,6 +42,10 @@ export class Search {
 
   /** The other daemons of the cluster. */
   private others: string[] = []
+  /** Where the session goes on if its daemon dies. */
+  private heirs: string[] = []
+  /** How many attempts this search has made. */
+  private tries = 0
   private refreshed = -Infinity
   /** The address of the next attempt, if one is likelier than the rest. */
   private first?: string
@@ -75,8 +81,9 @@ export class Search {
       if (now >= this.next) {
         this.began ||= now
         if (now - this.began > dialHard) this.wait = Math.min(2 * this.wait, dialRarely)
-        this.next = now + this.wait * (0.5 + Math.random())
+        this.next = now + (this.tries || !this.heirs.length ? this.wait : dialHeir) * (0.5 + Math.random())
         void this.attempt((this.last = this.where(now)), false)
+        this.tries++
       }
       await new Promise(resolve => setTimeout(resolve, this.next - now))
     }
@@ -99,7 +106,7 @@ export class Search {
 
   /** The daemon answers again, so the next search starts afresh. */
   reset(): void {
-    this.began = 0
+    this.began = this.tries = 0
     this.wait = dialEvery
   }
 
@@ -116,6 +123,11 @@ export class Search {
     this.refreshed = -Infinity
   }
 
+  /** The daemon names its heirs. */
+  inherit(to: string[]): void {
+    this.heirs = to.map(one => beside(this.at, one))
+  }
+
   /** The daemon is draining, and names where to continue. Empty: it names nothing, or keeps running after all. */
   drains(to: string): void {
     try {
@@ -128,6 +140,7 @@ export class Search {
   /** Prepares for a new session. It starts where the server said, or else at `here`, a daemon that has just answered and takes players. */
   restart(here?: string): void {
     this.first = this.successor ?? here
+    this.heirs = []
     this.refreshed = -Infinity
   }
 
@@ -142,9 +155,9 @@ export class Search {
     const { first } = this
     this.first = undefined
     if (first) return first
-    if (this.line.returns() && !(this.roams && now - this.began > elsewhereAfter)) return this.at
+    if (this.line.returns() && !(this.roams && now - this.began > elsewhereAfter)) return [this.at, ...this.heirs][this.tries % (this.heirs.length + 1)]!
     // Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
-    const all = this.turn++ % 2 && this.others.length ? this.others : [...new Set([this.successor ?? this.at, ...this.given])]
+    const all = this.turn++ % 2 && this.others.length ? this.others : [...new Set([this.successor ?? this.at, ...this.heirs, ...this.given])]
     return shuffled(all).find(url => url !== this.last) ?? all[0]! // by chance alone a dead one could get many attempts in a row
   }
 

@@ -114,11 +114,19 @@ export class View {
       case F.Undeclare: {
         const e = about()
         if (!e) return
-        e[kind === F.Leave ? 'seen' : kind === F.LeaveOwner ? 'owned' : 'told'] = false
-        e.o.owned = !!e.owned
-        if (!e.seen && !e.owned && !e.told) return this.leave(e, kind !== F.Undeclare && r.int() === 3)
-        if (kind === F.LeaveOwner) this.disown(e)
-        return e.store?.changed()
+        return this.keep(e, kind !== F.Leave, kind !== F.LeaveOwner, kind !== F.Undeclare, kind !== F.Undeclare && r.int() === 3)
+      }
+      case F.Adopted: {
+        const kept = new Map<string, [number, boolean, boolean, boolean]>()
+        for (let n = r.array(); n > 0; n--) kept.set((r.array(), r.id()), [r.int(), r.bool(), r.bool(), r.bool()])
+        const all = Array.from(this.objects.values())
+        for (const e of all) this.aliases.delete(e.ref)
+        for (const e of all) if ((e.ref = kept.get(e.o.id)?.[0] ?? 0)) this.aliases.set(e.ref, e)
+        for (const e of all) {
+          const [, seen, owned, told] = kept.get(e.o.id) ?? []
+          this.keep(e, seen, owned, told)
+        }
+        return
       }
       case F.Location: {
         const e = about()
@@ -154,6 +162,17 @@ export class View {
         }
       }
     }
+  }
+
+  /** Takes away the reasons to keep an object that are false here. It leaves with the last one. */
+  private keep(e: Entry, seen = false, owned = false, told = false, gone = false): void {
+    const disowned = e.owned && !owned
+    e.seen &&= seen
+    e.told &&= told
+    e.o.owned = !!(e.owned &&= owned)
+    if (!e.seen && !e.owned && !e.told) return this.leave(e, gone)
+    if (disowned) this.disown(e)
+    e.store?.changed()
   }
 
   private entry(id: string, kind: Kind, ref: number): Entry {

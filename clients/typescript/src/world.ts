@@ -247,9 +247,9 @@ export class Session<G extends Game = Game> {
     // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
-    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types and batches;
+    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches and heirs;
     // and Draining, if the game wants it.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | (this.options.draining ? 4 : 0)))
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | (this.options.draining ? 4 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */
@@ -308,6 +308,11 @@ export class Session<G extends Game = Game> {
         const text = r.string()
         return this.requests.answer(context, code ? new ServerError(text, code) : null, r)
       }
+      case F.Adopted: return this.requests.failOver(() => {
+        this.view.hear(kind, r)
+        this.latest.failOver()
+      })
+      case F.CaughtUp: return this.requests.caughtUp()
       case F.Called: return void this.calls.called(r)
       case F.Ground: return this.grids.hear(r)
       case F.Aliases: this.line.frame(F.AliasesTaken, 0)

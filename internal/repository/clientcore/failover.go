@@ -25,27 +25,20 @@ var errAgentDied = fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkL
 // Heirs returns the addresses at which the session is found if its agent has died.
 func (c *Client) Heirs() []string { return c.heirs }
 
-// receiveReturned continues the session on a new connection.
-func (c *Client) receiveReturned(f *wire.ClientReturned) error {
-	if l := c.link; f.Anew {
-		l.unread, l.sent, l.out, l.frames = resend.Buffer{}, 0, repository.Output{}, 0
+// receiveAdopted continues the session with an heir.
+func (c *Client) receiveAdopted(f *wire.ClientAdopted) error {
+	l := c.link
+	l.unread, l.sent, l.out, l.frames = resend.Buffer{}, 0, repository.Output{}, 0
+	c.beforeLogin.held, c.failedOver, c.unanswered = nil, true, map[any]bool{}
+	for _, request := range c.Requests.Open {
+		c.unanswered[request] = true
 	}
-	if err := c.link.returned(f); err != nil {
+	if err := c.receiveReturned(&wire.ClientReturned{Token: f.Token}); err != nil {
 		return err
 	}
-	if f.Anew {
-		c.beforeLogin.held, c.failedOver, c.unanswered = nil, true, map[any]bool{}
-		for _, request := range c.Requests.Open {
-			c.unanswered[request] = true
-		}
-		c.keepObjects(f.Objects)
-		c.latest.sendAgain()
-		c.askAgain()
-	} else {
-		c.Requests.SendQueued()
-	}
-	c.refusals, c.returnTo = 0, ""
-	c.tellConnected(true)
+	c.keepObjects(f.Objects)
+	c.latest.sendAgain()
+	c.askAgain()
 	return nil
 }
 

@@ -166,7 +166,10 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientToken:
 		c.link.token, c.link.linger = slices.Clone(f.Token), int64(f.Linger)*int64(time.Millisecond)
 	case *wire.ClientReturned:
+		c.Requests.SendQueued()
 		return c.receiveReturned(f)
+	case *wire.ClientAdopted:
+		return c.receiveAdopted(f)
 	case *wire.ClientHeirs:
 		c.heirs = f.To
 	case *wire.ClientMoving:

@@ -127,6 +127,16 @@ func (c *Client) leaveConnection(why error) {
 	c.Timers.Add(c.Now()+c.link.linger+graceAway, 0, c.giveUp(c.link, why))
 }
 
+// receiveReturned continues the session on a new connection.
+func (c *Client) receiveReturned(f *wire.ClientReturned) error {
+	if err := c.link.returned(f); err != nil {
+		return err
+	}
+	c.refusals, c.returnTo = 0, ""
+	c.tellConnected(true)
+	return nil
+}
+
 // errMoving says why there was no connection for a session that has moved.
 var errMoving = errors.New("the session has moved to another agent, which does not answer")
 

@@ -109,9 +109,10 @@ namespace Otpd
             int session = gate.Sessions;
             if (!IsOpen(x) || !open.Remove(x.Handle) || x.Session != session) return Task.CompletedTask;
             var result = new TaskCompletionSource<bool>();
-            uint context = requests.Ask((error, _) => loop.Complete(result, true, session == gate.Sessions ? error : null), false);
-            line.Send(line.Begin(Frame.RemoveInterest, 2).Int(context).Int(x.Handle));
+            Send(requests.Ask((error, _) => loop.Complete(result, true, session == gate.Sessions ? error : null), Send));
             return result.Task;
+
+            void Send(uint context) => line.Send(line.Begin(Frame.RemoveInterest, 2).Int(context).Int(x.Handle));
         }
 
         /// <summary>Opens again what the session before had open.</summary>
@@ -142,16 +143,20 @@ namespace Otpd
                 return;
             }
             x.Session = gate.Sessions;
-            uint context = requests.Ask((error, _) =>
+            Send(requests.Ask((error, _) =>
             {
                 if (error == null) x.Wish = wish;
                 done(error);
-            }, false, mark);
-            var w = line.Begin(wish.Zones == null ? Frame.Follow : Frame.AddInterest, 4).Int(context).Int(x.Handle);
-            if (wish.Zones == null) w.Int(followed!.Ref).Int(wish.Outer);
-            else w.Id(wish.Id).Array(wish.Zones.Length);
-            foreach (uint zone in wish.Zones ?? Array.Empty<uint>()) w.Int(zone);
-            line.Send(w);
+            }, Send, mark));
+
+            void Send(uint context)
+            {
+                var w = line.Begin(wish.Zones == null ? Frame.Follow : Frame.AddInterest, 4).Int(context).Int(x.Handle);
+                if (wish.Zones == null) w.Int(followed!.Ref).Int(wish.Outer);
+                else w.Id(wish.Id).Array(wish.Zones.Length);
+                foreach (uint zone in wish.Zones ?? Array.Empty<uint>()) w.Int(zone);
+                line.Send(w);
+            }
         }
 
         /// <summary>Asks for an interest of an earlier session, and drops it if the server does not agree.</summary>

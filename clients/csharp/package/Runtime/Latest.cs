@@ -43,6 +43,17 @@ namespace Otpd
             waiting.Clear();
         }
 
+        /// <summary>Repeats the values of an object that a dead daemon has not acknowledged.</summary>
+        public void FailOver(DistributedObject o)
+        {
+            foreach (var field in o.Fields)
+            {
+                if (field is not StateField { Sent: { Pending: true, Waits: false } sent } f) continue;
+                sent.Waits = true;
+                waiting.Add(f);
+            }
+        }
+
         /// <summary>The server has all values of an object up to a serial.</summary>
         public static void Done(DistributedObject o, ushort serial, ushort now)
         {

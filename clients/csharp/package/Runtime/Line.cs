@@ -108,6 +108,7 @@ namespace Otpd
         public void Restart(bool refused)
         {
             Search.Restart(refused || link == null ? null : url);
+            Search.Heirs.Clear();
             HangUp(true);
             (token, begun, again, giveUpAt) = (null, false, Known, Never);
             kept.Clear();
@@ -230,6 +231,16 @@ namespace Otpd
                     token = r.Bytes().ToArray();
                     Acknowledge(r.Int());
                     Carry();
+                    break;
+                case Frame.Adopted: // the daemon has died, and both streams start again
+                    (token, keptFrom, received) = (r.Bytes().ToArray(), 0, 0);
+                    kept.Clear();
+                    user.Hear(kind, ref r);
+                    if (link != null) Carry();
+                    break;
+                case Frame.Heirs:
+                    Search.Heirs.Clear();
+                    for (int n = r.Array(); n > 0; n--) Search.Heirs.Add(Address.Beside(url!, r.String()));
                     break;
                 case Frame.Moving:
                     received--; // nor is this

@@ -11,7 +11,9 @@ namespace Otpd
         /// <summary>The bit of a context which says that the library reopens an interest. If that is no longer allowed, the server only refuses it.</summary>
         public const uint Reopening = 1u << 31;
 
-        private readonly Dictionary<uint, (Answered Done, bool Lasts)> waiting = new();
+        private readonly Dictionary<uint, (Answered Done, Action<uint>? Again)> waiting = new();
+        /// <summary>What was asked of a daemon that has died.</summary>
+        private uint[] lost = Array.Empty<uint>();
 
         /// <summary>Gets the error or null, and the rest of the answer. That is empty if none has come.</summary>
         public delegate void Answered(ServerException? error, ReadOnlySpan<byte> rest);
@@ -22,14 +24,17 @@ namespace Otpd
         /// <summary>Why the client is closed, once it is.</summary>
         public ServerException? Over { get; set; }
 
+        /// <summary>A daemon has died, and the session went on at another one.</summary>
+        public bool FailedOver { get; private set; }
+
         public bool Idle => waiting.Count == 0;
 
-        /// <summary>Returns a number for a request. Lasts: its effect outlives the session. The mark is 0 or <see cref="Reopening"/>.</summary>
-        public uint Ask(Answered done, bool lasts = true, uint mark = 0)
+        /// <summary>Returns a number for a request. Again repeats one whose effect ends with the session. The mark is 0 or <see cref="Reopening"/>.</summary>
+        public uint Ask(Answered done, Action<uint>? again = null, uint mark = 0)
         {
             if (Over != null) throw Over;
             Context = Context % (Reopening - 1) + 1;
-            waiting[Context | mark] = (done, lasts);
+            waiting[Context | mark] = (done, again);
             return Context | mark;
         }
 
@@ -42,7 +47,23 @@ namespace Otpd
         public void Lose(ServerException why)
         {
             var unknown = new ServerException($"The session ended before the answer came, so the outcome is unknown: {why.Message}", Codes.Unknown, why.Reason);
-            foreach (var (context, request) in waiting.ToList()) Answer(context, request.Lasts ? unknown : why);
+            foreach (var (context, request) in waiting.ToList()) Answer(context, request.Again == null ? unknown : why);
+        }
+
+        /// <summary>The daemon has died. Rename gives the objects their new aliases, with which the requests are repeated that can be.</summary>
+        public void FailOver(Action rename)
+        {
+            var open = waiting.OrderBy(x => x.Key & ~Reopening).ToList();
+            (FailedOver, lost) = (true, open.Where(x => x.Value.Again == null).Select(x => x.Key).ToArray());
+            rename();
+            foreach (var (context, request) in open) request.Again?.Invoke(context);
+        }
+
+        /// <summary>The other requests fail when the view is current again, so that the game can see what has become of them.</summary>
+        public void CaughtUp()
+        {
+            foreach (uint context in lost) Answer(context, new ServerException("The session's daemon has failed, so the outcome is unknown.", Codes.Unknown));
+            lost = Array.Empty<uint>();
         }
     }
 }

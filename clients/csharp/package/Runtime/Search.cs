@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using System.Threading.Tasks;
 
@@ -10,6 +11,8 @@ namespace Otpd
     {
         /// <summary>Attempts start this often, without waiting for earlier ones. After DialHard the interval grows to DialRarely.</summary>
         private const double DialEvery = 250, DialHard = 5000, DialRarely = 2000;
+        /// <summary>How soon after the first attempt the session is also sought where it goes on if its daemon has died.</summary>
+        private const double DialHeir = 50;
         /// <summary>How long a session dials only its own daemon before it also asks the others.</summary>
         private const double ElsewhereAfter = 3000;
         /// <summary>How often the addresses of the cluster are fetched again.</summary>
@@ -27,10 +30,13 @@ namespace Otpd
         private Uri[] others = Array.Empty<Uri>();
         private double refreshed = double.NegativeInfinity, wait = DialEvery, next;
         private double? began;
-        private int turn;
+        private int turn, tries;
 
         /// <summary>Roams: the game can log in again, so another daemon is of use to it. Asks: it may fetch the addresses of the cluster.</summary>
         public Search(Loop loop, Uri[] given, bool roams, bool asks) => (this.loop, this.given, this.roams, this.asks, at) = (loop, given, roams, asks, given[0]);
+
+        /// <summary>Where the session goes on if its daemon dies.</summary>
+        public List<Uri> Heirs { get; } = new();
 
         /// <summary>The addresses for a first connection. Their random order spreads players over the servers.</summary>
         public Uri[] Ways() => successor == null ? Shuffled(given) : Shuffled(given).Prepend(successor).ToArray();
@@ -42,8 +48,9 @@ namespace Otpd
             if (now < next) return null;
             double since = now - (began ??= now);
             if (since > DialHard) wait = Math.Min(2 * wait, DialRarely);
-            next = now + wait * (0.5 + loop.Random.NextDouble());
-            (last, first) = (first ?? (returns && !(roams && since > ElsewhereAfter) ? at : Any()), null);
+            next = now + (tries == 0 && Heirs.Count > 0 ? DialHeir : wait) * (0.5 + loop.Random.NextDouble());
+            var own = Heirs.Prepend(at).ElementAt(tries++ % (Heirs.Count + 1));
+            (last, first) = (first ?? (returns && !(roams && since > ElsewhereAfter) ? own : Any()), null);
             return last;
         }
 
@@ -51,7 +58,7 @@ namespace Otpd
         public void Found(Uri url)
         {
             if (url != at) (refreshed, successor) = (double.NegativeInfinity, null);
-            (at, first, began, wait) = (url, null, null, DialEvery);
+            (at, first, began, wait, tries) = (url, null, null, DialEvery, 0);
         }
 
         /// <summary>Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies.</summary>
@@ -93,7 +100,7 @@ namespace Otpd
         private Uri Any()
         {
             // Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
-            var all = turn++ % 2 == 1 && others.Length > 0 ? others : given.Prepend(successor ?? at).Distinct().ToArray();
+            var all = turn++ % 2 == 1 && others.Length > 0 ? others : given.Concat(Heirs).Prepend(successor ?? at).Distinct().ToArray();
             return Array.Find(Shuffled(all), url => url != last) ?? all[0]; // by chance alone a dead one could get many attempts in a row
         }
 

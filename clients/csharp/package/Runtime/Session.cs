@@ -162,6 +162,12 @@ namespace Otpd
                 case Frame.State: (gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
                 case Frame.Ground: grids.Hear(ref r); break;
                 case Frame.Refused: Refused(ref r); break;
+                case Frame.Adopted:
+                    var kept = r.Rest.ToArray();
+                    foreach (var each in View.Objects.Values) latest.FailOver(each);
+                    Requests.FailOver(() => View.FailOver(new Reader(kept)));
+                    break;
+                case Frame.CaughtUp: Requests.CaughtUp(); break;
                 case Frame.Draining:
                     var (until, to) = (r.Int(), r.String());
                     Line.Search.Drains(until == 0 ? "" : to);
@@ -208,7 +214,7 @@ namespace Otpd
         private void Greet(bool early)
         {
             int reads = Reads.Token | Reads.Successor | Reads.Moving | Reads.JsonSchema | Reads.SchemaChanges | Reads.Patches | Reads.LongerTypes
-                | Reads.LatestBatch | (game.HearsDraining ? Reads.Draining : 0);
+                | Reads.LatestBatch | Reads.Heirs | (game.HearsDraining ? Reads.Draining : 0);
             Line.Greet(Line.Begin(Frame.Hello, 6).Text(game.Version, 1000).Bytes(Classes.Own.Hash).Text(game.Meta, 1000).Bool(early).Bool(false).Int(reads));
         }
 
@@ -264,7 +270,7 @@ namespace Otpd
             return (session > 0 || attempt <= FirstRetries) && (wanted ?? error switch
             {
                 // A missing object may not be restored yet, or be gone for good.
-                ServerException e => session > 0 && (e.NotReady || e.Code == Codes.NoObject && attempt <= UnclearRetries),
+                ServerException e => (session > 0 || Requests.FailedOver) && (e.NotReady || e.Code == Codes.NoObject && attempt <= UnclearRetries),
                 // HttpClient reports its timeout as a cancellation.
                 _ => error is HttpRequestException or WebException or SocketException or IOException or TimeoutException or TaskCanceledException,
             });

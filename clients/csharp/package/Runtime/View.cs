@@ -58,6 +58,24 @@ namespace Otpd
             foreach (var o in Objects.Values.ToList()) Leave(o, false);
         }
 
+        /// <summary>Gives the objects the aliases of the daemon that has adopted the session, and drops those that it does not name.</summary>
+        public void FailOver(Reader r)
+        {
+            var kept = new Dictionary<DoId, (long Alias, bool Seen, bool Owned, bool Declared)>();
+            for (int n = r.Array(); n > 0; n--)
+            {
+                r.Array();
+                kept[r.Id()] = (r.Int(), r.Bool(), r.Bool(), r.Bool());
+            }
+            var all = Objects.Values.Select(o => (Object: o, As: kept.GetValueOrDefault(o.Id))).ToList();
+            foreach (var (o, _) in all) aliases.Remove(o.Ref);
+            foreach (var (o, k) in all)
+            {
+                if ((o.Ref = k.Alias) != 0) aliases[k.Alias] = o;
+            }
+            foreach (var (o, k) in all) Keep(o, k.Seen, k.Owned, k.Declared, false);
+        }
+
         /// <summary>Takes in a frame about objects, and ignores all others.</summary>
         public void Hear(Frame frame, ref Reader r)
         {
@@ -88,13 +106,18 @@ namespace Otpd
                 case Frame.Values: Snapshot(o, (ushort)r.Int(), false, ref r); break;
                 case Frame.Location: o.HearLocation(r.Location()); break;
                 default:
-                    o.Seen &= frame != Frame.Leave;
-                    o.Owned &= frame != Frame.LeaveOwner;
-                    o.Declared &= frame != Frame.Undeclare;
-                    if (!o.Seen && !o.Owned && !o.Declared) Leave(o, frame != Frame.Undeclare && r.Int() == Deleted);
-                    else if (frame == Frame.LeaveOwner) Disown(o);
+                    Keep(o, frame != Frame.Leave, frame != Frame.LeaveOwner, frame != Frame.Undeclare, frame != Frame.Undeclare && r.Int() == Deleted);
                     break;
             }
+        }
+
+        /// <summary>Takes away the reasons to keep an object that are false here. It leaves with the last one.</summary>
+        private void Keep(DistributedObject o, bool seen, bool owned, bool declared, bool deleted)
+        {
+            bool disowned = o.Owned && !owned;
+            (o.Seen, o.Owned, o.Declared) = (o.Seen && seen, o.Owned && owned, o.Declared && declared);
+            if (!o.Seen && !o.Owned && !o.Declared) Leave(o, deleted);
+            else if (disowned) Disown(o);
         }
 
         private void Batch(long field, Reader r)

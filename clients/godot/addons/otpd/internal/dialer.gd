@@ -5,6 +5,8 @@ extends RefCounted
 const DIAL_EVERY = 0.25
 const DIAL_HARD = 5.0
 const DIAL_RARELY = 2.0
+## How soon after the first attempt the session is also sought where it goes on if its daemon has died.
+const DIAL_HEIR = 0.05
 const PATIENCE = 10.0
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
@@ -28,6 +30,8 @@ var at := ""
 var successor := ""
 ## The daemons of the cluster.
 var others: Array[String]
+## Where the session goes on if its daemon dies.
+var heirs: Array[String]
 ## The address of the next attempt, if one is likelier than the rest.
 var first := ""
 
@@ -36,6 +40,8 @@ var _once := false
 var _untried: Array[String]
 var _attempts: Array[Link]
 var _turn := 0
+## How many attempts this search has made.
+var _tries := 0
 var _last := ""
 var _began := 0.0
 var _wait := DIAL_EVERY
@@ -94,8 +100,9 @@ func poll(now: float, returns: bool) -> Link:
 		_began = _began if _began else now
 		if now - _began > DIAL_HARD:
 			_wait = minf(2 * _wait, DIAL_RARELY)
-		_next = now + _wait * randf_range(0.5, 1.5)
+		_next = now + (DIAL_HEIR if _tries == 0 and heirs else _wait) * randf_range(0.5, 1.5)
 		_last = _where(now, returns)
+		_tries += 1
 		_dial(_last, now)
 	return null
 
@@ -113,6 +120,7 @@ func found(url: String) -> void:
 func stop() -> void:
 	_attempts.clear()
 	_began = 0
+	_tries = 0
 	_wait = DIAL_EVERY
 
 
@@ -135,9 +143,10 @@ func _where(now: float, returns: bool) -> String:
 		first = ""
 		return likely
 	if returns and not (roams and now - _began > ELSEWHERE_AFTER):
-		return at
+		var turn := _tries % (heirs.size() + 1)
+		return heirs[turn - 1] if turn else at
 	# Players may be unable to reach the addresses that the cluster knows, so those get only every other attempt.
 	_turn += 1
-	var all: Array = others if _turn % 2 == 0 and others else given + [successor if successor else at]
+	var all: Array = others if _turn % 2 == 0 and others else given + heirs + [successor if successor else at]
 	var rest := all.filter(func(url: String) -> bool: return url != _last) # by chance alone a dead one could get many in a row
 	return rest.pick_random() if rest else all[0]

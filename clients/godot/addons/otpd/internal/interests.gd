@@ -78,9 +78,13 @@ func remove(interest: OtpdInterest) -> OtpdRequest:
 		_slots.erase(interest._handle)
 	if request.done or not asked:
 		return _requests.finish(request)
-	request.lasts = false
-	_line.frame(F.REMOVE_INTEREST, 2).integer(_requests.number(request)).integer(interest._handle)
+	request.again = _write_removal.bind(interest._handle)
+	request.again.call(_requests.number(request))
 	return request
+
+
+func _write_removal(context: int, handle: int) -> void:
+	_line.frame(F.REMOVE_INTEREST, 2).integer(context).integer(handle)
 
 
 ## Opens again what the session before had open.
@@ -130,9 +134,14 @@ func _send(request: Requests.Request, interest: OtpdInterest, wish: Dictionary, 
 		return
 	var slot := _slots[interest._handle]
 	slot.session = session
-	request.lasts = false
 	request.settle = _settle.bind(slot, wish)
-	var w := _line.frame(F.FOLLOW if e else F.ADD_INTEREST, 4).integer(_requests.number(request, mark)).integer(interest._handle)
+	request.again = _write.bind(interest._handle, wish, e)
+	request.again.call(_requests.number(request, mark))
+
+
+## [param e] is the object to follow, or null.
+func _write(context: int, handle: int, wish: Dictionary, e: Entry) -> void:
+	var w := _line.frame(F.FOLLOW if e else F.ADD_INTEREST, 4).integer(context).integer(handle)
 	if e:
 		w.integer(e.ref).integer(wish.outer)
 	else:

@@ -84,6 +84,15 @@ func flush() -> void:
 	_unsent.clear()
 
 
+## Repeats the values that a dead daemon has not acknowledged.
+func fail_over() -> void:
+	for slots: Dictionary in _slots.values():
+		for slot: Slot in slots.values():
+			if slot.sent:
+				slot.sent = false
+				_unsent.append(slot)
+
+
 func clear() -> void:
 	_slots.clear()
 	_counters.clear()

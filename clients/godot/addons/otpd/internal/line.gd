@@ -5,6 +5,8 @@ extends RefCounted
 ## A connection has no session yet: [method greet] it.
 signal opened
 signal welcomed
+## The daemon has died, and another one has the session. The reader is at the list of objects.
+signal adopted(r: Reader)
 ## The connection was lost or does not answer, or all is well again.
 signal connected(yes: bool)
 ## The agent has ended the session, or does not know it any more.
@@ -88,6 +90,8 @@ func _init() -> void:
 		F.WELCOME: _on_welcome,
 		F.TOKEN: _on_token,
 		F.RETURNED: _on_returned,
+		F.ADOPTED: _on_adopted,
+		F.HEIRS: _on_heirs,
 		F.MOVING: _on_moving,
 		F.EJECT: _on_eject,
 		F.ACKNOWLEDGED: _on_acknowledged,
@@ -301,6 +305,23 @@ func _on_returned(r: Reader) -> void:
 	_carry()
 
 
+## Both streams start again.
+func _on_adopted(r: Reader) -> void:
+	_token = r.bytes()
+	_sent = 0
+	_received = 0
+	_discard()
+	adopted.emit(r)
+	if _link: # a handler may have closed the client
+		_carry()
+
+
+func _on_heirs(r: Reader) -> void:
+	dialer.heirs.clear()
+	for i in r.array():
+		dialer.heirs.append(dialer.beside(r.text()))
+
+
 func _on_moving(r: Reader) -> void:
 	_received -= 1 # nor is this
 	dialer.at = _link.url
@@ -375,6 +396,12 @@ func _reset() -> void:
 	_give_up_at = INF
 	_token = PackedByteArray()
 	_begun = false
+	dialer.heirs.clear()
+	_discard()
+
+
+## Forgets the frames that the agent has not acknowledged.
+func _discard() -> void:
 	_queued = 0
 	_out.clear()
 	_kept.clear()

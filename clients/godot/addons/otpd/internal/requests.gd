@@ -21,8 +21,8 @@ class Request extends OtpdRequest:
 	var login: Login
 	## Its number, once it is sent.
 	var context := 0
-	## Its effect outlives the session.
-	var lasts := true
+	## Sends the frame of a request whose effect ends with the session. It gets the context.
+	var again: Callable
 	var is_call := false
 	## It finishes then, with the error [member late].
 	var deadline := INF
@@ -38,9 +38,13 @@ var inside: Login
 var over := OtpdError.new("The client is not connected. Call connect_to_server first.", OtpdError.CLOSED)
 ## The number of the last request that was sent.
 var last := 0
+## A daemon has died, and the session went on at another one.
+var failed_over := false
 
 var _open: Dictionary[Request, bool]
 var _sent: Dictionary[int, Request]
+## What was asked of a daemon that has died.
+var _lost: Array[Request]
 
 
 ## Returns a new request. It has failed already if the client is closed, or if the session of its login has ended.
@@ -94,6 +98,7 @@ func finish(request: Request, error: OtpdError = null, r: Reader = null) -> Requ
 	if request.settle:
 		request.settle.call(request, r)
 		request.settle = Callable()
+	request.again = Callable()
 	request.done = true
 	inside = request.login
 	request.finished.emit()
@@ -114,11 +119,30 @@ func cancel_calls() -> void:
 			finish(request, OtpdError.new("The call was cancelled.", OtpdError.UNKNOWN if request.context else OtpdError.CLOSED))
 
 
+## The daemon has died. [param rename] gives the objects their new aliases, with which the requests are repeated that can be.
+func fail_over(rename: Callable) -> void:
+	failed_over = true
+	_lost.assign(_sent.values())
+	rename.call()
+	for request in _lost:
+		if request.again and not request.done:
+			request.again.call(request.context)
+
+
+## The other requests fail when the view is current again, so that the game can see what has become of them.
+func on_caught_up(_r: Reader) -> void:
+	var lost := _lost
+	_lost = []
+	for request in lost:
+		if not request.again:
+			finish(request, OtpdError.new("The session's daemon has failed, so the outcome is unknown.", OtpdError.UNKNOWN))
+
+
 ## Fails what was sent in a session that has ended, and all the rest if the client is closed.
 func lose(why: OtpdError) -> void:
 	var unknown := OtpdError.new("The session ended before the answer came, so the outcome is unknown: " + why.message, OtpdError.UNKNOWN, why.reason)
 	for request: Request in _open.keys():
 		if request.context:
-			finish(request, unknown if request.lasts else why)
+			finish(request, why if request.again else unknown)
 		elif over:
 			finish(request, why)

@@ -23,8 +23,8 @@ const View = preload("view.gd")
 const Writer = preload("writer.gd")
 const Writes = preload("writes.gd")
 
-## Tokens, Draining and its successor, Moving, schemas as JSON and their changes, patches, longer types, and batches of latest values.
-const READS = 2 | 4 | 8 | 16 | 32 | 64 | 128 | 256 | 1024
+## Tokens, Draining and its successor, Moving, schemas as JSON and their changes, patches, longer types, batches of latest values, and heirs.
+const READS = 2 | 4 | 8 | 16 | 32 | 64 | 128 | 256 | 1024 | 2048
 ## The state of a session that is logged in.
 const ESTABLISHED = 2
 ## Reasons for which a daemon takes no players at the moment: Full, NotReady and Shutdown.
@@ -78,6 +78,8 @@ func _init(schema_text: String, bindings: Dictionary) -> void:
 	calls = Calls.new(line, requests, view, latest)
 	interests = Interests.new(line, requests, view, gate)
 	line.handlers.merge({F.SCHEMA: _on_schema, F.STATE: _on_state, F.DRAINING: _on_draining, F.GROUND: grids.on_ground})
+	line.handlers[F.CAUGHT_UP] = requests.on_caught_up
+	line.adopted.connect(_on_adopted)
 	line.opened.connect(_hello.bind(false))
 	line.welcomed.connect(_log_in)
 	line.connected.connect(_on_connected)
@@ -211,6 +213,11 @@ func _on_draining(r: Reader) -> void:
 	draining.emit(until, to)
 
 
+func _on_adopted(r: Reader) -> void:
+	latest.fail_over()
+	requests.fail_over(view.fail_over.bind(r))
+
+
 func _on_connected(yes: bool) -> void:
 	if yes != online and not requests.over:
 		online = yes
@@ -262,7 +269,7 @@ func _log_in() -> void:
 			return
 		failures += 1
 		var missing := error.code == OtpdError.NO_OBJECT and failures <= MISSING_RETRIES
-		if not ((error.retry and failures <= FIRST_RETRIES) if _start else (error.retry or missing or error._not_ready())):
+		if not ((error.retry and failures <= FIRST_RETRIES) if _start and not requests.failed_over else (error.retry or missing or error._not_ready())):
 			close(error)
 			return
 		await requests.sleep(LOGIN_AGAIN * mini(failures, 10) * randf_range(0.5, 1)).wait()

@@ -64,6 +64,26 @@ func clear() -> void:
 		_leave(e, false)
 
 
+## Gives the objects the aliases of the daemon that has adopted the session, and drops those that it does not name.
+func fail_over(r: Reader) -> void:
+	const NONE = [0, false, false, false]
+	var kept: Dictionary[String, Array] = {}
+	for i in r.array():
+		r.array()
+		var id := r.id()
+		kept[id] = [r.integer(), r.boolean(), r.boolean(), r.boolean()]
+	var all := objects.values()
+	for e: Entry in all:
+		aliases.erase(e.ref)
+	for e: Entry in all:
+		e.ref = kept.get(e.id, NONE)[0]
+		if e.ref:
+			aliases[e.ref] = e
+	for e: Entry in all:
+		var flags: Array = kept.get(e.id, NONE)
+		_keep(e, flags[1], flags[2], flags[3], false)
+
+
 ## Reads the map of fields in a refusal, and returns their values by name.
 func read_truth(e: Entry, r: Reader) -> Dictionary:
 	var truth := {}
@@ -178,10 +198,18 @@ func _on_leave(r: Reader, reason: StringName) -> void:
 	var e: Entry = aliases.get(r.integer())
 	if not e or e.ref < 0:
 		return
-	e.set(reason, false)
+	_keep(e, reason != &"seen", reason != &"owned", reason != &"declared", reason != &"declared" and r.integer() == DELETED)
+
+
+## Takes away the reasons to keep an object that are false here. It leaves with the last one.
+func _keep(e: Entry, seen: bool, owned: bool, declared: bool, deleted: bool) -> void:
+	var disowned := e.owned and not owned
+	e.seen = e.seen and seen
+	e.owned = e.owned and owned
+	e.declared = e.declared and declared
 	if not (e.seen or e.owned or e.declared):
-		_leave(e, reason != &"declared" and r.integer() == DELETED)
-	elif reason == &"owned":
+		_leave(e, deleted)
+	elif disowned:
 		# Nobody has set the values that only the owner sees, so no signal is emitted.
 		for f: Schema.Field in e.kind.by_name.values():
 			if f.for_owner:
