@@ -562,7 +562,7 @@ func (a *Agent) accept(ctx context.Context) {
 // shutdown ejects all sessions and waits until their clients have read the last frames, or had the time for it. So it does for clients whose
 // sessions have moved: they have to read where.
 func (a *Agent) shutdown() {
-	if _, err := a.part.Inbox().Take(&a.batch); errors.Is(err, messagedirector.ErrEpochDead) && !a.cfg.Daemon.IsZero() {
+	if _, err := a.part.Inbox().Take(&a.batch); err != nil { // its will is being run
 		for _, t := range a.state.sessions.order {
 			if t.failsOver() { // an heir has it, so the client must not hear that it has ended
 				a.step(wire.Message{Body: &wire.SessionClosed{Session: t.conn.carrier.id}})

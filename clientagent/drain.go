@@ -76,6 +76,9 @@ func (a *Agent) Drain(until time.Time, to string) {
 // EjectAll ends the sessions of this agent as its shutdown does, so that clients log in elsewhere. It is safe for concurrent use.
 func (a *Agent) EjectAll(text string) { a.carryOut(func() { a.ejectAll(text) }) }
 
+// Abandon ends the agent as a crash does: its will is run, and Run returns an error. It exists for tests, and is safe for concurrent use.
+func (a *Agent) Abandon() { a.carryOut(func() { a.part.Leave() }) }
+
 // MoveAtOnce is how many sessions Move moves at most.
 const MoveAtOnce = 500
 

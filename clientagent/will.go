@@ -167,13 +167,13 @@ func (t *session) writeWill() wire.Message {
 	for i := range b.Session.Interests {
 		b.Session.Interests[i].Context = 0 // the client asks again
 	}
-	m := wire.Message{From: t.channel, Body: b}
+	m := wire.Message{To: []do.Channel{t.env.self}, From: t.channel, Body: b} // a message needs a recipient, and this last one is dead by then
 	if !t.canReturnElsewhere() {
 		return m
 	}
 	told := &wire.ClientHeirs{}
 	for _, h := range t.env.wills.heirsOf(t) {
-		m.To, told.To = append(m.To, h.channel), append(told.To, h.Address)
+		m.To, told.To = slices.Insert(m.To, len(told.To), h.channel), append(told.To, h.Address)
 	}
 	if round := t.env.wills.round; t.will.round != round {
 		t.will.round = round

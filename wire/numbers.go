@@ -222,6 +222,8 @@ var messages = specs[Type, Body]{
 	of[TraceCommit](),
 	of[AdoptSession](),
 	of[OfferHeir](),
+	of[AskHealth](),
+	of[Health](),
 	of[ChannelsAdded](),
 	of[LinkLost](),
 	of[Done](),

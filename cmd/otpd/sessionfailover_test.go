@@ -66,6 +66,7 @@ func TestSessionsOutliveTheirDaemon(t *testing.T) {
 		require.EqualValues(t, 10, g.values().Gold)
 	}
 	var eject *client.EjectError
+	n.until(func() bool { return len(guests[2].ended) > 0 }, "the kick arrives")
 	require.ErrorAs(t, <-guests[2].ended, &eject)
 	require.Equal(t, wire.ReasonKicked, eject.Reason)
 }

@@ -375,7 +375,7 @@ func (d *Daemon) begin() (*stage, context.Context) {
 func (d *Daemon) serve(s *stage, ctx context.Context, name string, run func(context.Context) error) {
 	s.wg.Go(func() {
 		err := run(ctx)
-		if errors.Is(err, stateserver.ErrHandedOver) {
+		if errors.Is(err, stateserver.ErrHandedOver) || d.game.Heirs != nil && errors.Is(err, messagedirector.ErrLeft) {
 			return
 		}
 		if err == nil && ctx.Err() == nil {
@@ -487,6 +487,9 @@ func (d *Daemon) startAgents() error {
 			cfg.Address, cfg.Daemon = d.publicAddr(i, l.Addr()), d.node.ID()
 		}
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, -1)
+		if d.game.Heirs != nil {
+			cfg.Address, cfg.Daemon = d.game.Heirs[i], cfg.Instance
+		}
 		cfg.Linger = cmp.Or(cfg.Linger, -1)
 		faults, err := newFaults(d.log)
 		if err != nil {

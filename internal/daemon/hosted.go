@@ -21,7 +21,12 @@ type Hosted struct {
 	Role string
 	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
+	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
+	Heirs []string
 }
+
+// Crash ends one of the agents of Hosted.Heirs as the death of a daemon would.
+func (d *Daemon) Crash(agent int) { d.agents[agent].Abandon() }
 
 // StartWith is Start for a daemon with a game in its process.
 func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (*Daemon, error) {

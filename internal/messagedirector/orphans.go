@@ -65,9 +65,10 @@ func (d *Director) bequeath(posts []wire.Message) (out []wire.Message) {
 
 // orphan keeps the orders for the sessions of a daemon that is about to be buried. Called under the director's mu.
 func (n *Node) orphan(p *peer) {
-	if !p.daemon || n.arbiter == nil && !slices.ContainsFunc(n.peers, func(q *peer) bool { return q.daemon && q != p }) {
+	if p.orphaned || !p.daemon || n.arbiter == nil && !slices.ContainsFunc(n.peers, func(q *peer) bool { return q.daemon && q != p }) {
 		return
 	}
+	p.orphaned = true
 	d := n.director
 	o := &orphans{orders: map[do.Channel][]wire.Message{}, had: map[do.Channel]bool{}}
 	o.member = d.table.join(&Member{name: "orphans", peer: true, moving: true, inbox: newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)})
@@ -150,6 +151,7 @@ func (d *Director) adopted(m *Member, body wire.Body) {
 	if !ok {
 		return
 	}
+	d.noticeDeath(m, add.Channels)
 	for _, o := range d.orphans {
 		o.collect()
 		for i, c := range add.Channels {
@@ -167,6 +169,24 @@ func (d *Director) adopted(m *Member, body wire.Body) {
 			}
 		}
 	}
+}
+
+// noticeDeath makes orphans of the sessions of a peer if another member has subscribed to one of them. The heir may be heard before
+// the registry.
+func (d *Director) noticeDeath(heir *Member, channels []do.Channel) {
+	if d.node == nil || len(channels) == 0 || channels[0].Kind != do.KindSession {
+		return
+	}
+	for _, p := range d.node.peers {
+		if _, has := p.member.channels[channels[0]]; has && p.member != heir && !d.node.greets(heir) {
+			d.node.orphan(p)
+		}
+	}
+}
+
+// greets reports whether a member is a peer that is still telling what it had before it met this node.
+func (n *Node) greets(m *Member) bool {
+	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p.member == m && !p.synced })
 }
 
 // abandon answers the orders for the sessions that nobody has adopted.

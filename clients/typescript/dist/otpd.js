@@ -1,6 +1,6 @@
 var ze=[17,18,24],u=class extends Error{constructor(t,s,n=0){super(t||(ze.includes(s)?`No answer came, so the outcome is unknown (code ${s}).`:s?`The server ref\
 used the request with code ${s}.`:n?`The server ended the session with reason ${n}.`:"The connection to the server is lost."));this.code=s;this.reason=n}code;reason;name="\
-ServerError";get unknown(){return ze.includes(this.code)}};function re(i){return i instanceof u&&[15,16,17,18,19,21,23,24,28,29,30,33].includes(i.code)}var N=i=>Array.from(i,e=>e.toString(16).padStart(2,"0")).join(""),T=i=>Uint8Array.from(i.match(/../g)??[],e=>parseInt(e,16)),P=new TextEncoder,gt=new TextDecoder(
+ServerError";get unknown(){return ze.includes(this.code)}};function re(i){return i instanceof u&&[15,16,17,18,19,21,23,24,28,29,30,33].includes(i.code)}var N=i=>Array.from(i,e=>e.toString(16).padStart(2,"0")).join(""),T=i=>Uint8Array.from(i.match(/../g)??[],e=>parseInt(e,16)),P=new TextEncoder,mt=new TextDecoder(
 "utf-8",{fatal:!0,ignoreBOM:!0}),b=class{constructor(e){this.b=e;this.view=new DataView(e.buffer,e.byteOffset,e.byteLength)}b;at=0;view;fail(e){throw new TypeError(
 `byte ${this.at-1}: no ${e}`)}uint(e){let t=this.at;return this.at+=e,e===1?this.view.getUint8(t):e===2?this.view.getUint16(t):this.view.getUint32(t)}int(){let e=this.
 uint(1);if(e<128)return e;if(e>=224)return e-256;if(e>=204&&e<=206)return this.uint(1<<e-204);if(e>=208&&e<=210){let t=32-(8<<e-208);return this.uint(1<<e-208)<<
@@ -8,7 +8,7 @@ t>>t}return this.at--,Number(this.bigint())}bigint(){let e=this.b[this.at];retur
 this.at-8):this.view.getBigInt64(this.at-8))}int64(){let e=this.b[this.at];return(e>=128&&e<204||e===207||e>=211&&e<224)&&this.fail("int"),this.int()}float(){let e=this.
 uint(1);return this.at+=e===202?4:8,e===202?this.view.getFloat32(this.at-4):e===203?this.view.getFloat64(this.at-8):this.fail("float")}bool(){let e=this.uint(1);
 return e===195||e!==194&&this.fail("bool")}take(e){if(this.at+=e,this.at>this.b.length)throw new RangeError("cut short");return this.b.subarray(this.at-e,this.at)}string(){
-let e=this.uint(1);return gt.decode(this.take(e>=160&&e<192?e&31:e>=217&&e<=219?this.uint(1<<e-217):this.fail("string")))}bytes(){let e=this.uint(1);return e===
+let e=this.uint(1);return mt.decode(this.take(e>=160&&e<192?e&31:e>=217&&e<=219?this.uint(1<<e-217):this.fail("string")))}bytes(){let e=this.uint(1);return e===
 192?new Uint8Array:this.take(e>=196&&e<=198?this.uint(1<<e-196):this.fail("bytes"))}array(){let e=this.uint(1);return e>>4===9?e&15:e===220||e===221?this.uint(2<<
 e-220):this.fail("array")}map(){let e=this.uint(1);return e>>4===8?e&15:e===222||e===223?this.uint(2<<e-222):this.fail("map")}nil(){return this.b[this.at]!==192?
 !1:(this.at++,!0)}id(){let e=N(this.bytes());return/^0{16}/.test(e)?BigInt("0x"+e)?"#"+BigInt("0x"+e):"":e.replace(/^(.{8})(.{4})(.{4})(.{4})/,"$1-$2-$3-$4-")}value(){
@@ -33,8 +33,8 @@ ytes":return i.bytes().slice();case"time":return new Date(Number(i.bigint()/1000
 packed":return i.int()/e.scale;case"list":return Array.from({length:i.array()},()=>v(i,e.of));case"map":return Object.fromEntries(Array.from({length:i.map()},()=>[
 i.string(),v(i,e.of)]));case"struct":{let t=Object.entries(e.of);if(!e.row){if(i.array()!==t.length)throw new TypeError("another struct");return Object.fromEntries(
 t.map(([r,o])=>[r,v(i,o)]))}let s=i.bytes(),n=0;return Object.fromEntries(t.map(([r,o])=>{let a=ie(o.as),h=0;for(let c=a;c-- >0;)h=h*256+s[n+c];return n+=a,o.as[0]!==
-"u"&&h>=2**(8*a-1)&&(h-=2**(8*a)),[r,h/o.scale]}))}}}function oe(i,e){let t=i.findIndex((s,n)=>s!==e[n]);return t<0?i.length-e.length:i[t]-(e[t]??-1)}var ae=i=>!i.kind&&(i.type.is==="map"||i.type.is==="list");function Ve(i,e,t){let s=t.b[t.at],n=s>=196&&s<=198,r=n?yt(e.type,i.bases.get(e.n),t.bytes()):t.value().
-slice();return!n&&r.length<64?i.bases?.delete(e.n):(i.bases??=new Map).set(e.n,r),r}function yt(i,e,t){let s=new b(e),n=new b(t),r=new g;if(n.int(),i.is==="map"){
+"u"&&h>=2**(8*a-1)&&(h-=2**(8*a)),[r,h/o.scale]}))}}}function oe(i,e){let t=i.findIndex((s,n)=>s!==e[n]);return t<0?i.length-e.length:i[t]-(e[t]??-1)}var ae=i=>!i.kind&&(i.type.is==="map"||i.type.is==="list");function Ve(i,e,t){let s=t.b[t.at],n=s>=196&&s<=198,r=n?gt(e.type,i.bases.get(e.n),t.bytes()):t.value().
+slice();return!n&&r.length<64?i.bases?.delete(e.n):(i.bases??=new Map).set(e.n,r),r}function gt(i,e,t){let s=new b(e),n=new b(t),r=new g;if(n.int(),i.is==="map"){
 let o=new Map,a=!0;for(let c of[s,n])for(let l=c.map();l>0;l--){let d=c.string();a&&=c===s||o.has(d),c.nil()?o.delete(d):o.set(d,c.value())}r.map(o.size);let h=[
 ...o.keys()];a||h.sort((c,l)=>oe(P.encode(c),P.encode(l)));for(let c of h)r.string(c).raw(o.get(c))}else{let o=[],a=s.array();for(let h=n.array();h>0;h--){n.array();
 for(let c=n.int();o.length<c;a--)o.push(s.value());for(let c=n.int();c>0;c--,a--)s.value();for(let c=n.array();c>0;c--)o.push(n.value())}r.array(o.length+a);for(let h of o)
@@ -66,14 +66,14 @@ sort(([,l],[,d])=>oe(l,d));i.map(a(c.length," entries"));for(let[l]of c)S(i,e.ke
 break}case"struct":{let c=Object.entries(e.of);c.length&&Object(t)!==t&&n(`be an object with ${Object.keys(e.of).join(", ")}`);let l=[];e.row||i.array(c.length);
 for(let[d,f]of c)if(!e.row)S(i,f,t[d],`${s}.${d}`);else for(let y=0,w=Xe(f,t[d],`${s}.${d}`);y<ie(f.as);y++,w>>=8)l.push(w);e.row&&i.bytes(Uint8Array.from(l))}}}
 function B(i,e,t){let s=new g;return S(s,i,e,t),F(t,s.length),s.take()}var W=(i,e,t)=>v(new b(B(i,e,t)),i),he=i=>W({is:"id"},i,"The parent")||E("The parent",i,"\
-be the id of an object"),ce=i=>W({is:"int",min:0,max:2**32-1},i,"A zone");var Ue=i=>Object.entries(i.of);function Ye(i,e){let t=i.classes.map(s=>{let n=e.classes.find(r=>r.name===s.name);return{...s,fields:s.fields.map(r=>bt(r,n?.fields.
-find(o=>o.n===r.n)))}});return{...i,classes:t}}function bt(i,e){let[t,s]=[le(i.type,e?.type),le(i.reply,e?.reply)];return x(t,i.type)&&x(s,i.reply)?i:{...i,type:t,
+be the id of an object"),ce=i=>W({is:"int",min:0,max:2**32-1},i,"A zone");var Ue=i=>Object.entries(i.of);function Ye(i,e){let t=i.classes.map(s=>{let n=e.classes.find(r=>r.name===s.name);return{...s,fields:s.fields.map(r=>yt(r,n?.fields.
+find(o=>o.n===r.n)))}});return{...i,classes:t}}function yt(i,e){let[t,s]=[le(i.type,e?.type),le(i.reply,e?.reply)];return x(t,i.type)&&x(s,i.reply)?i:{...i,type:t,
 reply:s,zero:e.zero,longer:!0}}function le(i,e){if(!i?.of||i.is!==e?.is)return i;if(i.is!=="struct"){let n=le(i.of,e.of);return i.kind==="array"&&e.kind==="arra\
 y"&&e.max>(i.max??0)?{...e,of:n}:{...i,of:n}}let[t,s]=[Ue(i),Ue(e)];return t.some(([n],r)=>n!==s[r]?.[0])?i:{...s.length>t.length?e:i,of:Object.fromEntries(s.map(
 ([n,r],o)=>[n,le(t[o]?.[1],r)??r]))}}var Me=(i,e)=>x(i,e)||!!e&&!!i&&typeof i=="object"&&!(i instanceof Date)&&Object.keys(i).every(t=>Me(i[t],e[t]));function k(i,e,t){
 if(e===void 0)return t??_e(i);if(!i.of||Object(e)!==e)return e;let s=i.of;if(i.is==="struct")return Object.fromEntries(Ue(i).map(([h,c])=>[h,k(c,e[h],t?.[h])]));
 if(i.is==="map")return Object.fromEntries(Object.entries(e).map(([h,c])=>[h,k(s,c,t&&Object.hasOwn(t,h)?t[h]:void 0)]));let n=Array.from(e),r=i.kind==="array",o=t??
-[],a=wt(r?o.slice(0,n.length):o,n,r);return Array.from({length:r?Math.max(i.max,n.length):n.length},(h,c)=>k(s,n[c],o[a[c]??c]))}function wt(i,e,t){let s=[],n=new Set,
+[],a=bt(r?o.slice(0,n.length):o,n,r);return Array.from({length:r?Math.max(i.max,n.length):n.length},(h,c)=>k(s,n[c],o[a[c]??c]))}function bt(i,e,t){let s=[],n=new Set,
 r=new Map,o=0,a=h=>{for(;s.length<h;)s.push(s.length+o)};for(let[h,c,l,d]of Pe(i,e,t,(f,y)=>Me(y,f))){a(c+d);for(let f=0;f<l;f++)n.add(h+f);for(let f=0;f<d;f++)
 r.set(c+f,f<l?h+f:-1);o=h+l-c-d}a(e.length);for(let h of r.keys())n.delete(s[h]=[...n].find(c=>Me(e[h],i[c]))??-1);for(let[h,c]of r)s[h]<0&&n.has(c)&&(s[h]=c);return s}
 function _e(i){let[e=0,t=0]=L(i),s=Number(e),n=o=>C(i)?.find(a=>a==o)??C(i)?.[0]??o,r=n(e>0?e:t<0?t:0);switch(i.is){case"bool":return!1;case"id":return"";case"s\
@@ -100,9 +100,9 @@ session?this.line.frame(18,4).int(t).int(a).string(h):null;try{if(!s||!n)throw n
 find(s,n.name);if(!h)throw new Error(`The client has no handler for ${s.kind.name}.${n.name}.`);let c=await h[n.name](s.o,a),l=s.kind.served.get(n.n).reply,d=B(
 l,n.longer?k(l,c,void 0):c,`The answer to ${s.kind.name}.${n.name}`);o(0,"")?.raw(d)}catch(a){let h=String(a?.message??a).slice(0,1e3);o(22,h)?.nil()}}};function Le(i,e){let t=!!e.anonymous,s=(n,r,o)=>`${n} ${r} on the server and ${o} in this client`;for(let n of i.classes){let r=e.classes.find(h=>h.name===n.name);
 if(!r)continue;let[o,a]=[n,r].map(h=>`[${(t?h.parents:h.is.slice(0,-1))??""}]`);if(o!==a)return s(`class ${n.name} has the parents`,o,a);for(let h of n.fields){
-let c=h.line&&r.fields.find(l=>l.n===h.n);if(c&&!vt(h,c,t))return s(`class ${n.name}: field ${h.n>>4&960|h.n&63} is`,h.line,c.line??c.name)}}for(let[n,r]of Object.
+let c=h.line&&r.fields.find(l=>l.n===h.n);if(c&&!wt(h,c,t))return s(`class ${n.name}: field ${h.n>>4&960|h.n&63} is`,h.line,c.line??c.name)}}for(let[n,r]of Object.
 entries(i.uberdogs)){let o=e.uberdogs[n];if(o&&r!==o)return s(`uberdog ${n} is a`,r,`a ${o}`);if(o&&t&&i.anonymous.includes(n)!==e.anonymous.includes(n))return`\
-uberdog ${n} is anonymous in only one of the schemas`}}function vt(i,e,t){return i.line===e.line?!0:["name","kind","parts","zero","send","latest","position","in\
+uberdog ${n} is anonymous in only one of the schemas`}}function wt(i,e,t){return i.line===e.line?!0:["name","kind","parts","zero","send","latest","position","in\
 put"].every(s=>`${i[s]}`==`${e[s]}`)&&(!t||i.keywords===e.keywords)&&["type","reply"].every(s=>!i[s]||Fe(i[s],e[s],t)||Fe(e[s],i[s],t))}function Fe(i,e,t){let s=l=>`${[
 t?l.kind??l.is:l.is.replace("big",""),l.as,l.scale,l.mod,l.is==="struct"&&Object.keys(l.of)]}`,n=l=>l.is==="struct"?Object.values(l.of):l.of?[l.of,l.key??{is:"s\
 tring"}]:[];if(s(i)!==s(e)||!n(i).every((l,d)=>Fe(l,n(e)[d],t)))return!1;if(!t)return!0;let r=C(e);try{r?.forEach(l=>S(new g,i,l))}catch{return!1}let[o=-1/0,a=1/0]=L(
@@ -125,9 +125,9 @@ if(!(r>=0&&r<s.Cols&&o>=0&&o<s.Rows))throw new RangeError(`The position of ${e.k
 Rows*s.Cell/2}, the grid.`);return{parent:e.o.parent,zone:s.Start+Math.floor(o)*s.Cols+Math.floor(r)}}}};var ye=class{lists=new Map;add(e,t){let s={handlers:t};return this.lists.set(e,[...this.of(e),s]),()=>{s.handlers={},this.lists.set(e,this.of(e).filter(n=>n!==s))}}find(e,t){
 return this.all(e).find(s=>s.handlers[t])?.handlers}tell(e,t,...s){for(let n of this.all(e))(e.o.here||t==="leave")&&O(()=>n.handlers[t]?.(e.o,...s))}all(e){return e.
 kind.is.flatMap(t=>this.of(t))}of(e){return this.lists.get(e)??[]}},Qe=i=>console.error("otpd: A handler failed:",i);function O(i){try{let e=i();e instanceof Promise&&
-e.catch(Qe)}catch(e){Qe(e)}}var Ce=32767,xt=120,kt=500,be=class{constructor(e,t,s,n){this.line=e;this.requests=t;this.view=s;this.gate=n}line;requests;view;gate;session=0;handle=0;all=new Map;open(e,t,s){
+e.catch(Qe)}catch(e){Qe(e)}}var Ce=32767,vt=120,xt=500,be=class{constructor(e,t,s,n){this.line=e;this.requests=t;this.view=s;this.gate=n}line;requests;view;gate;session=0;handle=0;all=new Map;open(e,t,s){
 return this.add(e,et(t,s))}follow(e,t,s){if(!this.view.of(t).owned)throw tt(t.type);return W({is:"int",min:0,max:255},s,"The number of outer parents"),this.add(
-e,{id:t.id,outer:s})}reopen(){for(let[e,t]of this.all)t.wish&&t.session!==this.session&&this.again(e,t,xt)}ofLogin(){return[...this.all.values()].flatMap(e=>e.origin&&
+e,{id:t.id,outer:s})}reopen(){for(let[e,t]of this.all)t.wish&&t.session!==this.session&&this.again(e,t,vt)}ofLogin(){return[...this.all.values()].flatMap(e=>e.origin&&
 e.wish?[[e.origin,e.wish]]:[])}restore(e){return Promise.all(e.map(([t,s])=>{let n={origin:t,wish:s};return this.again(this.keep(n),n,0)}))}keep(e){if(this.all.
 size>=Ce)throw new RangeError(`A client cannot have more than ${Ce} interests.`);do this.handle=this.handle%Ce+1;while(this.all.has(this.handle));return this.all.
 set(this.handle,e),this.handle}async add(e,t){let s=this.gate.runOf(e),n=s&&JSON.stringify(t),r=s&&[...this.all].find(([,l])=>l.origin===n&&l.run!==s),o=Object.
@@ -137,14 +137,14 @@ o.session===l&&await this.requests.done(d=>this.line.frame(203,2).int(d).int(a))
 e)!==t)throw new u("The interest is closed.",30);let r=this.view.objects.get(s.id);if("outer"in s&&!r?.owned)throw tt("object");t.session=this.session,await this.
 requests.done(o=>"outer"in s?this.line.frame(205,4).int(o).int(e).int(r.ref).int(s.outer):s.zones.reduce((a,h)=>a.int(h),this.line.frame(200,4).int(o).int(e).id(
 s.id).array(s.zones.length)),n),t.wish=s}async again(e,t,s){let{session:n}=this,{wish:r}=t;for(;n===this.session&&t.wish===r&&this.all.get(e)===t;s--){try{return await this.
-ask(e,t,r,Ie)}catch(o){if(n!==this.session||t.wish!==r)return;if(!s||!re(o)){this.all.delete(e)&&t.drop?.(o);return}}await $(kt)}}};function et(i,e){return F("T\
+ask(e,t,r,Ie)}catch(o){if(n!==this.session||t.wish!==r)return;if(!s||!re(o)){this.all.delete(e)&&t.drop?.(o);return}}await $(xt)}}};function et(i,e){return F("T\
 he interest",18+5*e.length),{id:he(i),zones:e.map(ce).sort((t,s)=>t-s)}}function tt(i){return new u(`This client may not follow the ${i}, because it does not ow\
 n it.`,11)}var we=(i,e)=>i-e<<16>>16>0;function H(i,e,t){return we(t,i.heard.get(e)??i.serial)?(i.heard.set(e,t),!0):!1}function J(i,e,t){let s=i.pending.get(e)??{count:0,truth:e?i.o[e.name]:{parent:i.o.parent,zone:i.o.zone}};s.count++,i.pending.set(e,s),e?i.o[e.name]=t:Object.assign(
 i.o,t),i.store?.changed()}function Z(i,e,t,s,n){let r=e.pending.get(t);r&&(s.has(t)&&(!t?.latest||!n||H(e,t,n))&&(r.truth=s.get(t)),r.heard=!1,!(--r.count>0)&&(e.
-pending.delete(t),t?i.show(e,t,r.truth,!1):i.moved(e,r.truth)))}var st=200,Tt=1100,ve=class{constructor(e,t){this.line=e;this.view=t}line;view;counters=new Map;repeating=!1;set(e,t){for(let r of t){let o=e.sent.find(h=>h.f===
+pending.delete(t),t?i.show(e,t,r.truth,!1):i.moved(e,r.truth)))}var st=200,kt=1100,ve=class{constructor(e,t){this.line=e;this.view=t}line;view;counters=new Map;repeating=!1;set(e,t){for(let r of t){let o=e.sent.find(h=>h.f===
 r.f&&!h.past);o?(o.past=!0,e.o[r.f.name]=r.v,e.store?.changed()):J(e,r.f,r.v);let a=(this.counters.get(e.o.id)??0)+1&65535;this.counters.set(e.o.id,a),e.sent.push(
 {...r,serial:a,at:performance.now()})}e.sent=e.sent.slice(-64);let s=this.line.datagrams&&!e.streaming&&!e.sent.some(r=>r.streamed&&!r.past),n=new g;for(let r of e.
-sent)r.past||r.streamed||!this.line.open||(!s||n.length+r.b.length>Tt?this.stream(e,r):this.latest(n.array(5).int(111),e,r));n.length&&this.line.datagram(n.take()),
+sent)r.past||r.streamed||!this.line.open||(!s||n.length+r.b.length>kt?this.stream(e,r):this.latest(n.array(5).int(111),e,r));n.length&&this.line.datagram(n.take()),
 this.repeating||this.repeat()}latest(e,t,s){e.int(t.ref).int(s.serial).int(s.f.n).raw(s.b)}stream(e,t){t.streamed=!0,this.latest(this.line.frame(111,4),e,t)}failOver(){
 for(let e of this.view.objects.values())for(let t of e.sent)t.streamed=!1;this.repeating||this.repeat()}repeat(){this.repeating=!1;for(let e of this.view.objects.
 values())for(let t of e.sent)t.past||t.streamed||(this.line.open&&performance.now()-t.at>=st?this.stream(e,t):this.repeating=!0);this.repeating&&setTimeout(()=>this.
@@ -158,28 +158,28 @@ server address. Use one such as https://play.example.com:7198.`)}function X(i,e)
 `${t}//${e}${s}`)}async function Y(i,e){let t=0;try{let s=await fetch(i+e,{signal:AbortSignal.timeout(1e4)});return t=s.status,await(s.ok?s.json():Promise.reject(
 await s.text()))}catch(s){let n=t?`The answer from ${i}${e} (status ${t}) is not that of a running otpd.`:`The server at ${i} does not answer.`;throw Object.assign(
 new Error(n,{cause:s}),{status:t})}}async function xe(i){try{return(await Y(i,"agents")).map(e=>X(i,e))}catch{return[]}}function ke(i){return i.map(e=>({url:e,rank:Math.
-random()})).sort((e,t)=>e.rank-t.rank).map(e=>e.url)}var Te="otpd session ",jt=250;function qe(i){try{return globalThis.document&&i(sessionStorage)}catch{return}}function rt(i){qe(e=>e.setItem(Te+i.pass.id,JSON.stringify(
+random()})).sort((e,t)=>e.rank-t.rank).map(e=>e.url)}var Te="otpd session ",Tt=250;function qe(i){try{return globalThis.document&&i(sessionStorage)}catch{return}}function rt(i){qe(e=>e.setItem(Te+i.pass.id,JSON.stringify(
 i)))}function _(i){return qe(e=>{let t=!!e.getItem(Te+i);return e.removeItem(Te+i),t})??!0}async function it(i){let e=qe(n=>Object.keys(n).filter(r=>r.startsWith(
 Te)).map(r=>JSON.parse(n.getItem(r))))??[],t=[],s;for(let n of e.sort((r,o)=>o.left-r.left))Date.now()-n.left>n.pass.linger?_(n.pass.id):(i.some(r=>r===n.pass.url||
 n.given.includes(r))||(s??=await xe(i[0])).includes(n.pass.url))&&t.push(n);return t}function ot(i,e){if(i.player!==e)return!1;let[t]=performance.getEntriesByType(
-"navigation");return e!==void 0||t?.type==="reload"&&i.left>Date.now()-performance.now()-jt}var Se=[1,126,155],St=[...Se,0,128,153,345,346,347,348],Et=[108,113],at=2,$t=500,Ot=2,At=20,Pt=3e3,Rt=3e3,Ut=/^(failed to fetch|fetch failed|terminated$|load failed|network ?error)/i,
-Mt=i=>i?.name==="TimeoutError"||i?.name==="TypeError"&&Ut.test(i.message),je=class{constructor(e,t,s,n){this.given=e;this.options=t;this.parts=s;this.login=n;this.
+"navigation");return e!==void 0||t?.type==="reload"&&i.left>Date.now()-performance.now()-Tt}var Se=[1,126,155],jt=[...Se,0,128,153,345,346,347,348],St=[108,113],at=2,Et=500,$t=2,Ot=20,At=3e3,Pt=3e3,Rt=/^(failed to fetch|fetch failed|terminated$|load failed|network ?error)/i,
+Ut=i=>i?.name==="TimeoutError"||i?.name==="TypeError"&&Rt.test(i.message),je=class{constructor(e,t,s,n){this.given=e;this.options=t;this.parts=s;this.login=n;this.
 closed=new Promise(r=>this.end=r)}given;options;parts;login;account="";closed;session=0;online=!0;loggedIn=!1;resuming;left;listening=new AbortController;end;ready;refuse;start(){
 let{signal:e}=this.listening,t=new Promise((s,n)=>(this.ready=s,this.refuse=n));return this.options.signal?.addEventListener("abort",()=>this.close(),{signal:e}),
 globalThis.document&&(addEventListener("pagehide",s=>this.hide(s.persisted),{signal:e}),addEventListener("pageshow",s=>s.persisted&&this.show(),{signal:e})),this.
 connect().catch(s=>{this.refuse(s),this.close()}),t}close(e=new u("The world was closed.",0)){let{line:t,requests:s,gate:n}=this.parts;s.over||(s.over=e,this.listening.
 abort(),this.left&&_(this.left),t.frame(3,0),t.close(),this.refuse(e),this.lose(e),n.open(),this.end(e))}ended(e){let{line:t,gate:s}=this.parts,n=this.resuming||
-St.includes(e.reason)||this.session&&s.current&&Et.includes(e.reason);if(!this.options.login||!t.known||!n)return this.close(e);t.restart(Se.includes(e.reason)),
+jt.includes(e.reason)||this.session&&s.current&&St.includes(e.reason);if(!this.options.login||!t.known||!n)return this.close(e);t.restart(Se.includes(e.reason)),
 this.lose(e),this.connected(!1)}connected(e){e===this.online||this.parts.requests.over||(this.online=e,O(()=>this.options.connected?.(e)))}state(e,t){let{gate:s}=this.
 parts,n=s.established&&e<at;this.account=t,s.established=e>=at,n&&(this.loggedIn=!1),!(!this.resuming||this.loggedIn)&&(n?(this.resuming=void 0,this.welcomed()):
 this.restore(this.resuming))}async welcomed(){let{session:e}=this,{gate:t,interests:s,requests:n}=this.parts;for(let r=1,o=0;e===this.session;r++){try{let a=t.login(
 h=>this.login(h,!e));return e&&this.watchLogin(),await a,e!==this.session?void 0:(this.loggedIn=!0,s.reopen(),t.open(),this.ready())}catch(a){if(e!==this.session)
-return;let h=a?.name==="SyntaxError"||e&&a instanceof u&&a.code===1;if(!(a?.retry??(h?++o<=At:Mt(a)||(e||n.failedOver)&&re(a)))||!e&&r>Ot)return this.refuse(a),
-this.close(a instanceof u?a:new u(`The login failed: ${a}`,0))}await $($t*Math.min(r,10)*(.5+Math.random()/2))}}async watchLogin(){let{gate:e,requests:t}=this.parts,
-{current:s}=e;for(;s&&s===e.current;){let{context:n}=t,r=e.established&&t.idle;if(await $(Pt),s===e.current&&r&&n===t.context)return e.open()}}async connect(){let{
+return;let h=a?.name==="SyntaxError"||e&&a instanceof u&&a.code===1;if(!(a?.retry??(h?++o<=Ot:Ut(a)||(e||n.failedOver)&&re(a)))||!e&&r>$t)return this.refuse(a),
+this.close(a instanceof u?a:new u(`The login failed: ${a}`,0))}await $(Et*Math.min(r,10)*(.5+Math.random()/2))}}async watchLogin(){let{gate:e,requests:t}=this.parts,
+{current:s}=e;for(;s&&s===e.current;){let{context:n}=t,r=e.established&&t.idle;if(await $(At),s===e.current&&r&&n===t.context)return e.open()}}async connect(){let{
 line:e,requests:t,classes:s,gate:n}=this.parts,r=await(this.options.login?it(this.given):[]);if(t.over)return;let o=r.filter(a=>_(a.pass.id)).find(a=>ot(a,this.
 options.player));if(!o)return e.start();this.resuming=o,t.context=o.context,s.number(o.names),n.logins=new Set(o.logins),n.established=o.established,e.resume(o.
-pass,s.schema.hash)}async restore(e){let{session:t}=this,{view:s,interests:n}=this.parts;this.loggedIn=!0;let r=!1,o=$(Rt).then(()=>r=!0),a=()=>!r&&t===this.session&&
+pass,s.schema.hash)}async restore(e){let{session:t}=this,{view:s,interests:n}=this.parts;this.loggedIn=!0;let r=!1,o=$(Pt).then(()=>r=!0),a=()=>!r&&t===this.session&&
 e.owned.some(([h])=>!s.objects.get(h)?.owned);for(;a();)await Promise.race([s.changed(),o]);if(t===this.session){for(let[h,c]of e.owned)s.objects.has(h)&&(s.objects.
 get(h).granted=c);await n.restore(e.interests),t===this.session&&(this.resuming=void 0,this.ready())}}hide(e){let{line:t,gate:s,requests:n,classes:r,view:o,interests:a}=this.
 parts,h=t.returns;if(h&&this.options.login&&(this.loggedIn||this.resuming)){let{interests:c,owned:l}=this.resuming??{interests:a.ofLogin(),owned:[...o.objects.values()].
@@ -188,28 +188,28 @@ context,names:r.kinds.map(d=>d?.name),logins:[...s.logins],interests:c,owned:l})
  page of this tab has taken the session.",0,128)),this.left=void 0}lose(e){let{gate:t,grids:s,requests:n,view:r,interests:o}=this.parts;o.session=++this.session,
 this.resuming=void 0,this.loggedIn=!1,this.account="",t.close(e),s.clear(),n.lose(e),r.clear()}};var Q=3e3,ht=15e3;function Ge(i,e){if(!("WebTransport"in globalThis))return["websocket"];if(e)return[e];let t=globalThis.navigator?.userAgent??"";return t.includes(
 "AppleWebKit")&&!/Chrom(e|ium)\//.test(t)||new URL(i).pathname!=="/"?["websocket"]:["webtransport","websocket"]}async function ct(i,e,t,s=Q){let{protocol:n,host:r,
-hostname:o,pathname:a}=new URL(i),h=n==="http:",c=h&&a==="/"?await Y(i,"client.json"):{addr:r};return(c.url||c.addr===o)&&(c.addr=r),e==="webtransport"?It(i,c,t,
-s):Lt(i,`${h?"ws":"wss"}://${c.addr}${a}`,t,s)}async function It(i,e,t,s){let n=e.pin&&{serverCertificateHashes:[{algorithm:"sha-256",value:T(e.pin)}]},r=new WebTransport(
+hostname:o,pathname:a}=new URL(i),h=n==="http:",c=h&&a==="/"?await Y(i,"client.json"):{addr:r};return(c.url||c.addr===o)&&(c.addr=r),e==="webtransport"?Mt(i,c,t,
+s):Ft(i,`${h?"ws":"wss"}://${c.addr}${a}`,t,s)}async function Mt(i,e,t,s){let n=e.pin&&{serverCertificateHashes:[{algorithm:"sha-256",value:T(e.pin)}]},r=new WebTransport(
 `https://${e.addr}/`,n||{});r.closed.catch(()=>{});let o,a=await new Promise((p,m)=>{o=setTimeout(m,s),r.ready.then(()=>r.createBidirectionalStream()).then(p,m)}).
 catch(p=>{throw r.close(),new Error(`The server at ${i} does not answer by WebTransport.`,{cause:p})}).finally(()=>clearTimeout(o)),h=a.writable.getWriter(),{datagrams:c}=r,
 l=(c.createWritable?.()??c.writable).getWriter(),d=!0,f=(p,m)=>{d&&t.closed(p,m),d=!1},y=async(p,m)=>{let A=p.getReader();for(let ne;!(ne=await A.read()).done;)
 m(ne.value)},w=()=>r.closed.then(p=>f(p.closeCode??0,p.reason??""),()=>f(0,""));return y(a.readable,p=>t.stream(p)).then(w,w),y(c.readable,p=>t.datagram(p)).catch(
 ()=>{}),{url:i,carrier:"webtransport",send:p=>{h.write(p).catch(()=>{})},sendDatagram:p=>{l.write(p).catch(()=>{})},close(){h.close().catch(()=>{}),setTimeout(()=>d&&
-r.close(),Q)}}}var Ft=4e3;function Lt(i,e,t,s){return new Promise((n,r)=>{if(!globalThis.WebSocket)throw new Error("This runtime has no WebSocket. Use Node.js 2\
+r.close(),Q)}}}var It=4e3;function Ft(i,e,t,s){return new Promise((n,r)=>{if(!globalThis.WebSocket)throw new Error("This runtime has no WebSocket. Use Node.js 2\
 2, or Node.js 20 with --experimental-websocket.");let o=new WebSocket(e);o.binaryType="arraybuffer",o.onmessage=c=>t.stream(new Uint8Array(c.data));let a=()=>{clearTimeout(
 h),o.onerror=null,o.close(),r(new Error(`The server at ${e} does not answer.`))},h=setTimeout(a,s);o.onerror=a,o.onopen=()=>{clearTimeout(h),o.onerror=null,n({url:i,
-carrier:"websocket",send:c=>o.send(c),close:()=>o.close()})},o.onclose=c=>t.closed(Math.max(0,c.code-Ft),c.reason)})}var lt=250,Ct=5e3,Wt=2e3,qt=50,Gt=1e3,dt=1e4,Nt=3e3,ft=3e5,Ee=class{constructor(e,t,s,n){this.given=e;this.only=t;this.roams=s;this.line=n;this.at=e[0]}given;only;roams;line;at;successor;others=[];heirs=[];tries=0;refreshed=-1/0;first;turn=0;last;running=!1;began=0;wait=lt;next=0;best;transport=0;penalty=dt;ways(){
+carrier:"websocket",send:c=>o.send(c),close:()=>o.close()})},o.onclose=c=>t.closed(Math.max(0,c.code-It),c.reason)})}var lt=250,Lt=5e3,Ct=2e3,Wt=50,qt=1e3,dt=1e4,Gt=3e3,ft=3e5,Ee=class{constructor(e,t,s,n){this.given=e;this.only=t;this.roams=s;this.line=n;this.at=e[0]}given;only;roams;line;at;successor;heirs=[];others=[];tries=0;refreshed=-1/0;first;turn=0;last;running=!1;began=0;wait=lt;next=0;best;transport=0;penalty=dt;ways(){
 return this.given.flatMap(e=>Ge(e,this.only).map(t=>[e,t]))}async run(){if(!this.running){for(this.running=!0;this.line.needs();){let e=performance.now();e>=this.
-next&&(this.began||=e,e-this.began>Ct&&(this.wait=Math.min(2*this.wait,Wt)),this.next=e+(this.tries||!this.heirs.length?this.wait:qt)*(.5+Math.random()),this.attempt(
+next&&(this.began||=e,e-this.began>Lt&&(this.wait=Math.min(2*this.wait,Ct)),this.next=e+(this.tries||!this.heirs.length?this.wait:Wt)*(.5+Math.random()),this.attempt(
 this.last=this.where(e),!1),this.tries++),await new Promise(t=>setTimeout(t,this.next-e))}this.running=!1}}found(e){if(e.url!==this.at&&(this.refreshed=-1/0,this.
 successor=void 0),this.at=e.url,this.first=void 0,this.reset(),this.best??=e.carrier,!(e.carrier===this.best||this.best==="websocket"))return setTimeout(()=>this.
 attempt(this.at,!0),Math.max(dt,this.transport-performance.now()))}reset(){this.began=this.tries=0,this.wait=lt}refresh(){!this.roams||performance.now()-this.refreshed<
 ft||(this.refreshed=performance.now(),xe(this.at).then(e=>e.length&&(this.others=e)))}moved(e,t){this.first=this.at=X(e,t),this.refreshed=-1/0}inherit(e){this.heirs=
 e.map(t=>X(this.at,t))}drains(e){try{this.successor=e?X(this.at,e):void 0}catch{}}restart(e){this.first=this.successor??e,this.heirs=[],this.refreshed=-1/0}mute(){
 this.only||(this.transport=performance.now()+this.penalty,this.penalty=Math.min(2*this.penalty,ft))}where(e){let{first:t}=this;if(this.first=void 0,t)return t;if(this.
-line.returns()&&!(this.roams&&e-this.began>Nt))return[this.at,...this.heirs][this.tries%(this.heirs.length+1)];let s=this.turn++%2&&this.others.length?this.others:
+line.returns()&&!(this.roams&&e-this.began>Gt))return[this.at,...this.heirs][this.tries%(this.heirs.length+1)];let s=this.turn++%2&&this.others.length?this.others:
 [...new Set([this.successor??this.at,...this.heirs,...this.given])];return ke(s).find(n=>n!==this.last)??s[0]}async attempt(e,t){let s=performance.now(),n=(t||s>=
-this.transport)&&(this.only??this.best)!=="websocket",r=Ge(e,this.only).find(o=>o==="websocket"?!t:n);if(r){r==="webtransport"&&(this.transport=s+Gt);try{this.line.
+this.transport)&&(this.only??this.best)!=="websocket",r=Ge(e,this.only).find(o=>o==="websocket"?!t:n);if(r){r==="webtransport"&&(this.transport=s+qt);try{this.line.
 offer(await this.line.dial(e,r),t)}catch{}}}};var ee=class{low=-1/0;high=1/0;at=0;jumps=0;roundTrip;sample(e,t,s,n){if(n<e||s<t)return;let r=(n-this.at)*5e-5,o=Math.max(s-n,this.low-r),a=Math.min(t-e,this.high+
 r),h=o>a;h&&this.jumps++,this.low=h?s-n:o,this.high=h?t-e:a,this.at=n,this.roundTrip=Math.max(0,n-e-(s-t))}time(e){return e+(this.high===1/0?performance.timeOrigin:
 (this.low+this.high)/2)}},Ne=class{constructor(e,t=200){this.between=e;this.delay=t}between;delay;samples=[];snapshot=!1;set(e,t){this.samples=[{at:e,v:t}],this.
@@ -217,22 +217,22 @@ snapshot=!0}add(e,t){this.snapshot&&e<=this.samples[0].at&&(this.samples[0].at=e
 e);s<0?this.samples.push({at:e,v:t}):this.samples.at(-1).at===e?this.samples[s].v=t:s>0&&this.samples[s].at>e&&this.samples.splice(s,0,{at:e,v:t}),this.samples.
 length>32&&this.samples.shift()}at(e){let t=e-this.delay;for(;this.samples.length>2&&this.samples[1].at<=t;)this.samples.shift();let[s,n]=this.samples;if(!s||!n||
 t<=s.at)return s?.v;let r=n.at-s.at>5*this.delay?n.at-this.delay:s.at;if(t<=n.at)return this.between(s.v,n.v,Math.max(0,(t-r)/(n.at-r)));let o=t-n.at,a=Math.min(
-o,this.delay,Math.max(0,6*this.delay-o));return a>0?this.between(s.v,n.v,1+a/(n.at-r)):n.v}};var ut=500,pt=1e4,Dt=5e3,zt=3e4,$e=class{constructor(e,t,s,n){this.ends=n;this.search=new Ee(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(r,o)=>this.
+o,this.delay,Math.max(0,6*this.delay-o));return a>0?this.between(s.v,n.v,1+a/(n.at-r)):n.v}};var Nt=500,Dt=350,ut=1e4,zt=5e3,Vt=3e4,$e=class{constructor(e,t,s,n){this.ends=n;this.search=new Ee(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(r,o)=>this.
 dial(r,o),offer:(r,o)=>this.needs||o&&this.open&&r.carrier!==this.carrier?this.use(r):r.close()})}ends;clock=new ee;search;carrier="websocket";open=!1;begun=!1;link;pass={
 id:"",token:"",linger:0,beat:2e3};anew="";again=!1;over=!1;answered=!1;trial;out=new g;queued=0;sent=0;kept=[];received=0;rest=new Uint8Array;heardAt=0;beatAt=0;owed=0;doubtful=!1;doubting;leaving;timers=[];async start(){
 let e=this.search.ways();for(let t;!this.over&&(t=e.shift());){let s=await this.dial(...t,e.length?Q:ht).catch(r=>e.length?void 0:Promise.reject(r));if(!s)continue;
 if(this.over)return s.close();this.use(s);let n=!e.length||await new Promise(r=>{this.trial=r,this.leaving=setTimeout(r,Q)});if(this.trial=void 0,n){let r=()=>this.
-ends.fail(new u(`The server at ${s.url} does not answer.`,0));!this.over&&!this.known&&(this.leaving=setTimeout(r,zt));return}clearTimeout(this.leaving),this.hangUp()}}resume(e,t){
+ends.fail(new u(`The server at ${s.url} does not answer.`,0));!this.over&&!this.known&&(this.leaving=setTimeout(r,Vt));return}clearTimeout(this.leaving),this.hangUp()}}resume(e,t){
 this.pass={id:e.id,token:e.token,linger:e.linger,beat:e.beat},this.search.at=e.url,this.anew=t,this.leave(),this.search.run()}restart(e){this.search.restart(e?void 0:
 this.link?.url),this.hangUp(!0),clearTimeout(this.leaving),this.pass.token=this.anew="",this.begun=!1,this.discard(),this.again=!0,this.search.run()}close(){this.
 flush(),this.over=!0,this.trial?.(!0),this.hangUp(),clearTimeout(this.leaving)}get returns(){return this.pass.token?{...this.pass,url:this.search.at}:void 0}get resumesWithin(){
-return this.pass.linger+Dt}get known(){return!!this.pass.id}get datagrams(){return this.open&&!!this.link.sendDatagram}frame(e,t){return this.queued++||queueMicrotask(
+return this.pass.linger+zt}get known(){return!!this.pass.id}get datagrams(){return this.open&&!!this.link.sendDatagram}frame(e,t){return this.queued++||queueMicrotask(
 ()=>this.flush()),this.out.array(t+1).int(e)}datagram(e){this.link.sendDatagram(e),this.expect()}greet(e){this.sent++,this.link.send(e.take())}flush(){if(!this.
 queued||!this.begun)return;let e=this.out.take();this.kept.push({b:e,from:this.sent,end:this.sent+=this.queued}),this.queued=0,this.open&&(this.link.send(e),this.
 owed||=performance.now(),this.expect())}discard(){this.queued=0,this.out.take(),this.kept=[]}acknowledged(e){this.kept=this.kept.filter(t=>t.end>e)}ping(){return this.
 frame(115,1).int(Math.round(performance.now()*1e3))}tick(e){this.datagrams?this.datagram(new g().array(2).int(115).int(Math.round(performance.now()*1e3)).take()):
 this.ping(),this.search.refresh(),this.timers[0]=setTimeout(()=>this.tick(e-1),e>0?200:5e3)}beat(){let e=this.beatAt=performance.now();if(this.datagrams&&this.owed&&
-e-this.owed>pt&&e-this.heardAt<pt)return this.search.mute(),this.hangUp(),this.lost(0,"");this.link.send(new g().array(2).int(5).int(this.received).take()),e-this.
+e-this.owed>ut&&e-this.heardAt<ut)return this.search.mute(),this.hangUp(),this.lost(0,"");this.link.send(new g().array(2).int(5).int(this.received).take()),e-this.
 heardAt>1e3&&this.ping(),clearTimeout(this.timers[1]),this.timers[1]=setTimeout(()=>this.beat(),this.pass.beat)}hear(e){clearTimeout(this.doubting),this.doubting=
 void 0,this.heardAt=performance.now(),this.doubtful&&(this.doubtful=!1,this.open&&(this.search.reset(),this.ends.connected(!0)));try{e(),this.open&&this.heardAt-
 this.beatAt>1.5*this.pass.beat&&this.beat()}catch(t){console.error("otpd:",t),this.ends.fail(new u(`The server sent something that the client cannot read: ${t.message}`,
@@ -253,8 +253,9 @@ this.search.mute(),this.hangUp(!0),this.link=e,this.answered=!1,this.carrier=e.c
 this.drop(!!e),this.link=void 0,this.trial&&!e?this.trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new u(t,0,e)):this.search.run()}hangUp(e=!1){let{
 link:t}=this;this.link=void 0,t?.close(),this.drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=
 !1,this.owed=0,this.rest=new Uint8Array,this.open&&(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.
-ends.ended(new u("",0)),this.resumesWithin)}expect(){this.doubting??=setTimeout(()=>{this.open&&this.ping(),this.doubting=setTimeout(()=>{this.doubtful=!0,this.
-begun&&this.ends.connected(!1),this.search.run()},ut)},ut)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
+ends.ended(new u("",0)),this.resumesWithin)}expect(){let e=this.search.heirs.length?Dt:Nt;this.doubting??=setTimeout(()=>{this.open&&this.ping(),this.doubting=setTimeout(
+()=>{this.doubtful=!0,this.begun&&this.ends.connected(!1),this.search.run()},e)},e)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||
+this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
 delete(t)}};getSnapshot=()=>this.snapshot??=Object.freeze(this.take());changed(){this.snapshot=void 0,!this.due&&(this.due=!0,queueMicrotask(()=>{this.due=!1;for(let e of Array.
 from(this.listeners))this.listeners.has(e)&&O(e.listener)}))}};var De=2**31,Oe=class{constructor(e,t){this.classes=e;this.listeners=t}classes;listeners;objects=new Map;aliases=new Map;entries=new WeakMap;members=new Map;changes=[];adopt(){
 let{schema:e,server:t}=this.classes;for(let s of this.objects.values())this.defaults(s);for(let[s,n]of Object.entries(e.uberdogs)){let r=Number(s.slice(1)),o=this.
@@ -327,8 +328,8 @@ line.search.drains(n?r:""),O(()=>this.options.draining?.(n?new Date(n):void 0,r)
 let n=s();return n&&this.latest.done(n,t.int(),t.int())}case 13:{let n=t.int(),r=s(),o=t.int(),a=t.int(),h=new u(t.string(),a);return n?this.requests.answer(n,h,
 t):r&&this.latest.refused(r,o,h,t)}case 12:case 204:{let n=t.int();e===204&&t.int();let r=t.int(),o=t.string();return this.requests.answer(n,r?new u(o,r):null,t)}case 28:
 return this.requests.failOver(()=>{this.view.hear(e,t),this.latest.failOver()});case 22:return this.requests.caughtUp();case 17:return void this.calls.called(t);case 21:
-return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var Vt=3e3;async function Kt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
+return this.grids.hear(t);case 25:this.line.frame(26,0)}this.view.hear(e,t)}};var Kt=3e3;async function Bt(i,e,t={}){if(e&&!e.classes)throw new TypeError("The second argument of connect must be a schema or null. The options are the third.");
 let s=nt(i);!t.carrier&&s.every(a=>/^wss?:\/\//i.test(a))&&(t={...t,carrier:"websocket"});let n=s.map(We),{signal:r}=t,o;for(let a=50;;a*=2){let h=[...o?.successor?
-[o.successor]:[],...ke(n)];try{let c=e??await j(r,mt(h));return r?.throwIfAborted(),o=new se(h,c,t,!e),await o.start(),r?.throwIfAborted(),o}catch(c){if(r?.throwIfAborted(),
-!(c instanceof u&&Se.includes(c.reason))||a>Vt)throw c}await j(r,$(a))}}async function mt([i,...e]){try{return await Y(i,"schema.json")}catch(t){if(e.length)return mt(
-e);throw t.status===503?new u(`The server at ${i} has no schema yet.`,0,126):t}}export{ee as Clock,b as Reader,u as ServerError,se as Session,Ne as Smoother,g as Writer,Kt as connect,Le as difference,v as read,S as write};
+[o.successor]:[],...ke(n)];try{let c=e??await j(r,pt(h));return r?.throwIfAborted(),o=new se(h,c,t,!e),await o.start(),r?.throwIfAborted(),o}catch(c){if(r?.throwIfAborted(),
+!(c instanceof u&&Se.includes(c.reason))||a>Kt)throw c}await j(r,$(a))}}async function pt([i,...e]){try{return await Y(i,"schema.json")}catch(t){if(e.length)return pt(
+e);throw t.status===503?new u(`The server at ${i} has no schema yet.`,0,126):t}}export{ee as Clock,b as Reader,u as ServerError,se as Session,Ne as Smoother,g as Writer,Bt as connect,Le as difference,v as read,S as write};

@@ -18,10 +18,10 @@ export declare class Search {
     at: string;
     /** Where a draining server has told its players to continue. */
     successor?: string;
+    /** Where the session goes on if its daemon dies. */
+    heirs: string[];
     /** The other daemons of the cluster. */
     private others;
-    /** Where the session goes on if its daemon dies. */
-    private heirs;
     /** How many attempts this search has made. */
     private tries;
     private refreshed;

@@ -36,6 +36,8 @@ export interface Pass {
 
 /** How long an answer may take before the agent is asked for a sign of life, and then that. */
 const doubtAfter = 500
+/** The same if the session has an heir: WebTransport does not tell that a daemon has died, and the player would wait for nothing else. */
+const doubtWithHeir = 350
 /** How long the stream may stay silent although datagrams arrive. The agent acknowledges every frame within about 5 s. */
 const stalledAfter = 10000
 /** How much longer than the agent a client believes in its session: their clocks begin at different times. */
@@ -416,14 +418,15 @@ export class Line {
 
   /** Notes that something was sent which the agent answers. */
   private expect(): void {
+    const wait = this.search.heirs.length ? doubtWithHeir : doubtAfter
     this.doubting ??= setTimeout(() => {
       if (this.open) this.ping()
       this.doubting = setTimeout(() => {
         this.doubtful = true
         if (this.begun) this.ends.connected(false)
         void this.search.run()
-      }, doubtAfter)
-    }, doubtAfter)
+      }, wait)
+    }, wait)
   }
 
   private get needs(): boolean {

@@ -39,11 +39,11 @@ export class Search {
   at: string
   /** Where a draining server has told its players to continue. */
   successor?: string
+  /** Where the session goes on if its daemon dies. */
+  heirs: string[] = []
 
   /** The other daemons of the cluster. */
   private others: string[] = []
-  /** Where the session goes on if its daemon dies. */
-  private heirs: string[] = []
   /** How many attempts this search has made. */
   private tries = 0
   private refreshed = -Infinity

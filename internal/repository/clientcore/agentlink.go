@@ -39,6 +39,7 @@ type agentLink struct {
 	pinged int64 // T1 of the ping without an answer; 0: none
 
 	waiting  int64 // when something was sent that the agent answers, since anything last arrived; 0: nothing was
+	hasHeir  bool  // another agent takes the session if this one is dead
 	doubtful bool  // it is not answered: the connection may be dead
 
 	beating, checking, pinging, doubting *repository.Timer // they run while there is a connection
@@ -206,11 +207,21 @@ const (
 	doubtAfter = int64(1e9)
 )
 
+// patience returns askSoon and doubtAfter. With an heir they are shorter: QUIC does not tell that a daemon has died, and the player would
+// wait for nothing else.
+func (l *agentLink) patience() (ask, doubt int64) {
+	if l.hasHeir {
+		return askSoon * 7 / 10, doubtAfter * 7 / 10
+	}
+	return askSoon, doubtAfter
+}
+
 // expect notes that something was sent which the agent answers.
 func (l *agentLink) expect() {
 	l.waiting = cmp.Or(l.waiting, l.timers.Now())
 	if l.doubting == nil {
-		l.doubting = l.timers.Add(l.waiting+askSoon, 0, l.doubt)
+		ask, _ := l.patience()
+		l.doubting = l.timers.Add(l.waiting+ask, 0, l.doubt)
 	}
 }
 
@@ -218,19 +229,20 @@ func (l *agentLink) expect() {
 func (l *agentLink) doubt() {
 	l.doubting = nil
 	waited := l.timers.Now() - l.waiting
+	ask, doubt := l.patience()
 	switch {
 	case l.waiting == 0:
-	case waited >= doubtAfter:
+	case waited >= doubt:
 		l.doubtful = true
 		l.wakeForElsewhere()
 		l.answers(false)
-	case waited >= askSoon:
+	case waited >= ask:
 		if !l.away() {
 			l.ask()
 		}
-		l.doubting = l.timers.Add(l.waiting+doubtAfter, 0, l.doubt)
+		l.doubting = l.timers.Add(l.waiting+doubt, 0, l.doubt)
 	default:
-		l.doubting = l.timers.Add(l.waiting+askSoon, 0, l.doubt)
+		l.doubting = l.timers.Add(l.waiting+ask, 0, l.doubt)
 	}
 }
 

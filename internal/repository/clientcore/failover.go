@@ -19,7 +19,7 @@ type failover struct {
 	unanswered map[any]bool // writes and calls that went to the dead agent. They fail when the view is current, so that the game can check them
 }
 
-// errAgentDied fails the requests that a dead agent has not answered.
+// errAgentDied fails the requests that a dead agent has not answered. For those that were sent it also matches wire.CodeUnknown.
 var errAgentDied = fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkLost, Text: "the session's daemon has failed"})
 
 // Heirs returns the addresses at which the session is found if its agent has died.

@@ -171,7 +171,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientAdopted:
 		return c.receiveAdopted(f)
 	case *wire.ClientHeirs:
-		c.heirs = f.To
+		c.heirs, c.link.hasHeir = f.To, len(f.To) > 0
 	case *wire.ClientMoving:
 		c.receiveMoving(f)
 	case *wire.ClientAliases:

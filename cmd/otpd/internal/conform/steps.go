@@ -58,6 +58,7 @@ var verbs = map[string]verb{
 	"game has":     {args: 2, do: (*play).gameHas},
 
 	"daemon restart": {do: (*play).restart},
+	"daemon crash":   {do: (*play).crash},
 	"link":           {args: 1, do: link(0)},
 	"link2":          {args: 1, do: link(1)},
 
@@ -201,7 +202,17 @@ func (p *play) restart(ctx context.Context, args []string) error {
 	if err := p.world.stop(); err != nil {
 		return err
 	}
-	return p.world.start(ctx, strings.Join(args, " "))
+	schema, heir := strings.CutSuffix(strings.Join(args, " "), "with-heir")
+	p.world.heir = heir
+	return p.world.start(ctx, strings.TrimSpace(schema))
+}
+
+func (p *play) crash(context.Context, []string) error {
+	if !p.world.heir {
+		return errors.New("the daemon has no heir")
+	}
+	p.world.daemon.Crash(0)
+	return nil
 }
 
 // link changes the relay with that index.

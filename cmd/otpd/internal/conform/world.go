@@ -36,6 +36,7 @@ type world struct {
 	timeout time.Duration
 	relays  []*relay
 	logic   logic
+	heir    bool       // the daemon has a second agent, to which the second relay leads
 	created []creation // repeated by each new daemon
 
 	// Replaced by start.
@@ -80,19 +81,29 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 		}
 	}
 	log := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	w.daemon, err = daemon.Start(ctx, daemon.Config{
+	var hosted daemon.Hosted
+	if w.heir {
+		hosted.Heirs = []string{w.relays[0].addr(), w.relays[1].addr()}
+	}
+	w.daemon, err = daemon.StartWith(ctx, daemon.Config{
 		Listen: "127.0.0.1:0", Data: w.dir, Dev: true, Migrate: "auto", Version: gameVersion, World: "never",
-		Partitions: 2, Shards: 1, Agents: 1, Linger: time.Hour, // no session ends because the machine is slow
-	}, log)
+		Partitions: 2, Shards: 1, Agents: max(1, len(hosted.Heirs)), Linger: time.Hour, // no session ends because the machine is slow
+	}, log, hosted)
 	if err != nil {
 		return fmt.Errorf("daemon: %w", err)
 	}
 	if err := w.startAI(ctx, log); err != nil {
 		return fmt.Errorf("game: %w", err)
 	}
-	addr, err := netip.ParseAddrPort(w.daemon.Addrs()[0].String())
-	w.lead(addr)
-	return err
+	addrs := w.daemon.Addrs()
+	for i, r := range w.relays {
+		to, err := netip.ParseAddrPort(addrs[i%len(addrs)].String())
+		if err != nil {
+			return err
+		}
+		r.change(func() { r.daemon = to })
+	}
+	return nil
 }
 
 func (w *world) startAI(ctx context.Context, log *slog.Logger) error {
@@ -136,14 +147,10 @@ func (w *world) stop() (err error) {
 	if w.daemon != nil {
 		err, w.daemon = errors.Join(err, w.daemon.Stop()), nil
 	}
-	w.lead(netip.AddrPort{})
-	return err
-}
-
-func (w *world) lead(to netip.AddrPort) {
 	for _, r := range w.relays {
-		r.change(func() { r.daemon = to })
+		r.change(func() { r.daemon = netip.AddrPort{} })
 	}
+	return err
 }
 
 // create creates an object. It is called in a handler of the AI.
