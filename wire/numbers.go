@@ -217,6 +217,8 @@ var messages = specs[Type, Body]{
 	of[DBWentBack](),
 	of[LogRecord](),
 	of[LogAck](),
+	of[AdoptSession](),
+	of[OfferHeir](),
 	of[AskHealth](),
 	of[Health](),
 	of[TraceCommit](),

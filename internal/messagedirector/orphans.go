@@ -65,10 +65,9 @@ func (d *Director) bequeath(posts []wire.Message) (out []wire.Message) {
 
 // orphan keeps the orders for the sessions of a daemon that is about to be buried. Called under the director's mu.
 func (n *Node) orphan(p *peer) {
-	if p.orphaned || !p.daemon || n.arbiter == nil && !slices.ContainsFunc(n.peers, func(q *peer) bool { return q.daemon && q != p }) {
+	if !p.daemon || n.arbiter == nil && !slices.ContainsFunc(n.peers, func(q *peer) bool { return q.daemon && q != p }) {
 		return
 	}
-	p.orphaned = true
 	d := n.director
 	o := &orphans{orders: map[do.Channel][]wire.Message{}, had: map[do.Channel]bool{}}
 	o.member = d.table.join(&Member{name: "orphans", peer: true, moving: true, inbox: newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)})
@@ -85,7 +84,7 @@ func (n *Node) orphan(p *peer) {
 		patience /= 3
 	}
 	for _, c := range p.member.sorted() {
-		if c.Kind == do.KindSession && n.serves == nil {
+		if _, adopted := p.adopters[c]; adopted || c.Kind == do.KindSession && n.serves == nil { // the will of one that is adopted is gone
 			o.had[c] = true
 		}
 		if o.had[c] || c.Kind == do.KindAccount {
@@ -93,6 +92,9 @@ func (n *Node) orphan(p *peer) {
 		}
 	}
 	o.keep(p.unacknowledged())
+	for session, by := range p.adopters {
+		o.give(session, by)
+	}
 	d.orphans = append(d.orphans, o)
 	time.AfterFunc(patience, func() { d.abandon(o) })
 }
@@ -144,49 +146,49 @@ func (o *orphans) collect() {
 	o.keep(batch)
 }
 
-// adopted gives a member the orders for the orphans to which it subscribes. An agent names each session before its account. Orders for
-// the account go to that session alone, since a kick must not hit the login that has caused it. Called under the director's mu.
+// adopter is a member that has subscribed to a session, and to its account if that is not zero.
+type adopter struct {
+	member  *Member
+	account do.Channel
+}
+
+// adopted notes the sessions to which a member subscribes. An agent names each one before its account. Called under the director's mu.
 func (d *Director) adopted(m *Member, body wire.Body) {
 	add, ok := body.(*wire.AddChannels)
-	if !ok {
+	if !ok || d.node == nil {
 		return
 	}
-	d.noticeDeath(m, add.Channels)
-	for _, o := range d.orphans {
-		o.collect()
-		for i, c := range add.Channels {
-			if !o.had[c] {
-				continue
-			}
-			orders := o.orders[c]
-			if i+1 < len(add.Channels) && add.Channels[i+1].Kind == do.KindAccount {
-				orders = slices.Concat(orders, o.orders[add.Channels[i+1]])
-			}
-			delete(o.had, c)
-			for _, order := range orders {
-				order.To = []do.Channel{c}
-				m.inbox.put(&order, baseWeight, new(clock), nil)
+	for i, c := range add.Channels {
+		if c.Kind != do.KindSession {
+			continue
+		}
+		by := adopter{member: m}
+		if i+1 < len(add.Channels) && add.Channels[i+1].Kind == do.KindAccount {
+			by.account = add.Channels[i+1]
+		}
+		for _, o := range d.orphans {
+			o.give(c, by)
+		}
+		for _, p := range d.node.peers {
+			if _, has := p.member.channels[c]; has && p.daemon && p.member != m { // the heir may be heard before the registry
+				p.adopters[c] = by
 			}
 		}
 	}
 }
 
-// noticeDeath makes orphans of the sessions of a peer if another member has subscribed to one of them. The heir may be heard before
-// the registry.
-func (d *Director) noticeDeath(heir *Member, channels []do.Channel) {
-	if d.node == nil || len(channels) == 0 || channels[0].Kind != do.KindSession {
+// give sends the orders for a session to its heir. Those for the account go to that session alone, since a kick must not hit the login that
+// has caused it.
+func (o *orphans) give(session do.Channel, to adopter) {
+	if !o.had[session] {
 		return
 	}
-	for _, p := range d.node.peers {
-		if _, has := p.member.channels[channels[0]]; has && p.member != heir && !d.node.greets(heir) {
-			d.node.orphan(p)
-		}
+	o.collect()
+	delete(o.had, session)
+	for _, order := range slices.Concat(o.orders[session], o.orders[to.account]) {
+		order.To = []do.Channel{session}
+		to.member.inbox.put(&order, baseWeight, new(clock), nil)
 	}
-}
-
-// greets reports whether a member is a peer that is still telling what it had before it met this node.
-func (n *Node) greets(m *Member) bool {
-	return slices.ContainsFunc(n.peers, func(p *peer) bool { return p.member == m && !p.synced })
 }
 
 // abandon answers the orders for the sessions that nobody has adopted.

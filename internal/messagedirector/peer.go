@@ -33,7 +33,7 @@ type peer struct {
 	hosted      []do.Partition         // that it hosts, or has hosted without handing them on: a node that ends unsubscribes first
 	saved       bool                   // it was one of several daemons, and ended in order: an AI keeps its objects until the next host says what it has
 	services    []do.Channel           // its roles and UberDOGs, past ones too
-	orphaned    bool                   // its sessions are waiting for their heirs
+	adopters    map[do.Channel]adopter // of its sessions, before this node has heard of its death
 	replaceable bool                   // see NodeConfig
 	wills       map[uint64]postRemoves // by participant: what to route if it dies
 	holds       holds                  // senders that are held here because of it
