@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/link"
@@ -183,10 +184,22 @@ func TestWhyKnowsWhatAnOlderClientLacks(t *testing.T) {
 	require.Len(t, why.Because, 1)
 }
 
+// addAgent gives the daemon an agent whose connections are in memory, so that there can be many.
+func (w *peopled) addAgent() *link.Memory {
+	d, l := w.daemons[0], link.NewMemory(link.PipeConfig{NoDatagrams: true})
+	cfg := clientagent.Config{Instance: do.NewID(0, 1, 1), MaxSessions: 20_000, Heartbeat: -1}
+	agent, err := clientagent.NewAgent(clientagent.AgentConfig{Config: cfg, Director: d.director, Listener: l})
+	require.NoError(w.t, err)
+	w.background(agent.Run)
+	w.until("the agent has the schema", agent.Ready)
+	d.api.Load().Agents = []*clientagent.Agent{agent}
+	return l
+}
+
 // bare connects a client that only says hello.
-func (w *peopled) bare(dialer *link.Dialer) (link.Conn, *link.Reader, do.ID) {
+func (w *peopled) bare(dialer *link.Memory) (link.Conn, *link.Reader, do.ID) {
 	d := w.daemons[0]
-	conn, err := dialer.Dial(w.t.Context(), d.Addrs()[0].String(), link.DialConfig{TLS: client.Pinned(d.Pin())})
+	conn, err := dialer.Dial(w.t.Context())
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { _ = conn.Close(0, "") })
 	sum := d.agents[0].Schema().Fingerprint()
@@ -205,11 +218,13 @@ func TestTenThousandSessions(t *testing.T) {
 	tier.Long(t)
 	const count = 10_000
 	w := startPeopled(t, 1)
-	dialer := new(link.Dialer)
+	dialer, room := w.addAgent(), make(chan struct{}, 100)
 	var logins sync.WaitGroup
 	for i := range count {
 		_, _, session := w.bare(dialer)
+		room <- struct{}{}
 		logins.Go(func() {
+			defer func() { <-room }()
 			if err := w.auth.DoWait(t.Context(), func(ctx context.Context) error {
 				id, err := w.auth.CreateStored(ctx, &auth.Account{Name: fmt.Sprint("player", i)}, ai.Place{})
 				return errors.Join(err, w.auth.Session(do.Session(session)).SetClientID(ctx, id))
