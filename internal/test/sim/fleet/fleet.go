@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/registry"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 // Counts say what runs have met.
 type Counts struct {
 	Handovers, HandoversWithoutDatabase, Resumed, Saved, Loaded, Unsaved int
-	Failovers, Dropped, ResignedWithoutDatabase, LateRows                int
+	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
 	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
 }
 
@@ -165,6 +166,8 @@ func (f *fleet) disturb() {
 		p.die()
 	case n < 12 && f.chance(50):
 		p.later(0, func() { p.breakStandby(f.rand.IntN(len(f.shards))) })
+	case n < 13 && f.rough && !f.spaced && f.chance(60):
+		f.estrange(p)
 	case n < 13:
 		m := &placement.Move{Shard: f.rand.IntN(len(f.shards)), To: all[f.rand.IntN(len(all))].id}
 		p.later(0, func() { p.place(m) })
@@ -173,6 +176,22 @@ func (f *fleet) disturb() {
 		p.stop, f.troubled = lasts, max(f.troubled, lasts.to)
 	case n < 20 && may:
 		f.cut(p.machine, lasts)
+	}
+}
+
+// estrange has an owner and its standby drop each other at about the same time, as when their queues overflow. Both contest the row.
+func (f *fleet) estrange(p *process) {
+	for _, s := range p.states {
+		if s == nil || s.standby == nil {
+			continue
+		}
+		f.note("%s and %s drop each other", p.name, s.at.name)
+		f.troubled = max(f.troubled, f.now+second)
+		for _, ends := range [][2]*process{{p, s.at}, {s.at, p}} {
+			ends[0].estranged = true
+			ends[0].later(f.within(50*ms), func() { ends[0].seen(registry.Record{Node: ends[1].id, State: registry.Dead}) })
+		}
+		return
 	}
 }
 

@@ -135,7 +135,7 @@ func (f *fleet) judgeClaim(p *process, shard int, saved *change) *change {
 // disturbed reports whether a daemon has stood still since some time, or was cut off from another machine.
 func (p *process) disturbed(since time.Duration) bool {
 	now := p.f.now
-	return p.stop.touches(since, now) || slices.ContainsFunc(p.machine.cuts, func(x period) bool { return x.touches(since, now) })
+	return p.estranged || p.stop.touches(since, now) || slices.ContainsFunc(p.machine.cuts, func(x period) bool { return x.touches(since, now) })
 }
 
 // inMajority reports whether a daemon has been one of a majority for a while, in which all reach each other and the database.

@@ -210,7 +210,7 @@ func (p *process) transact(d *placement.Done) (then func()) {
 		contested := d.Op == placement.DropStandby || d.Op == placement.TakeOver
 		if d.Deposed = !r.admits(d.Row, p.id); d.Deposed {
 			if d.Err = errRefused; contested {
-				f.counts.Deposed++
+				f.counts.Outrun++
 			}
 			return nil
 		}

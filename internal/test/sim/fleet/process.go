@@ -24,7 +24,8 @@ type process struct {
 	term    uint64        // in which it kept the registry when last looked at
 	moved   time.Duration // when an AI process last went to another daemon
 
-	declared bool // dead, by some registrar
+	declared  bool // dead, by some registrar
+	estranged bool // another daemon has dropped it
 
 	bus
 	*placer // nil: it is an AI process
