@@ -22,6 +22,8 @@ const (
 	// stepTime is how long one step may take that is under way when the time is over, and fillTime the same for filling a standby.
 	stepTime = 10 * time.Second
 	fillTime = time.Minute
+	// saveTime is how long before the end of its time a daemon stops waiting for the answer of a standby, if the database is there.
+	saveTime = 2 * time.Second
 	// togetherTime is how far apart daemons may hear that all of them are to end.
 	togetherTime = 2 * time.Second
 	// successorTime is how long a daemon waits to see another one take the database role.
@@ -30,6 +32,8 @@ const (
 
 // ErrUnsaved is wrapped by the Exit of a daemon whose time is over.
 var ErrUnsaved = errors.New("no other daemon has taken them, and the database has not saved them")
+
+var errLate = errors.New("the other daemon has not answered in time")
 
 func (e *ending) begin(now, each time.Duration) {
 	if !e.begun {
@@ -77,6 +81,8 @@ func (c *Core) leave() {
 		switch saves := len(c.candidates(s)) == 0 && c.view.Complete || s.failures >= giveTries; {
 		case s.phase == saving && !s.busy && c.now-s.since >= retryAfter:
 			c.work(s, Work{Op: Save, Row: s.row()})
+		case s.phase == running && s.stage == invited && c.now >= e.until-saveTime && c.now < s.ownedTo+ownEvery:
+			s.parted, s.failures = errLate, giveTries
 		case s.phase != running || s.stage != alone:
 		case saves && c.now < s.ownedTo: // a State that has stopped cannot be handed over, so it runs until the database answers
 			s.phase = saving

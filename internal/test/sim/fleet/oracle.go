@@ -118,15 +118,14 @@ func (f *fleet) judgeClaim(p *process, shard int, saved *change) *change {
 	}
 	if t.heard != nil {
 		f.counts.Takeovers++
-		if !t.lost || f.spaced {
+		if !t.lost && !slices.ContainsFunc(f.daemons(), func(o *process) bool { return o.estranged }) || f.spaced {
 			f.fail("%s begins shard %d again from its rows, although it was not lost", p.name, shard)
 		}
 	}
 	for _, o := range f.keepers(shard) {
-		if p.declared {
-			break // it may not see the others
+		if !p.declared && !o.estranged { // else it may not be seen
+			f.fail("%s begins shard %d again from its rows, although %s has it", p.name, shard, o.name)
 		}
-		f.fail("%s begins shard %d again from its rows, although %s has it", p.name, shard, o.name)
 	}
 	*t = truth{heard: new(change)}
 	return t.heard
