@@ -7,7 +7,6 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/uberdog/auth"
 )
 
 // Letter is a row in the database. It is never in the world.
@@ -54,19 +53,4 @@ func (h *HeroAI) OnCollect(ctx context.Context, id do.ID) (none, error) {
 	}
 	h.gain(row.Object.Parcel.Goods)
 	return none{}, ai.Remove(h.game.repo, row)
-}
-
-// withLetters adds the letters to an account's heroes to what is exported and deleted with the account.
-func (g *game) withLetters(ctx context.Context, _ auth.Identity, rows []do.ID) ([]do.ID, error) {
-	all := rows
-	for _, id := range rows {
-		letters, err := ai.Query[Letter](ctx, g.repo, "Recipient", id, 0)
-		if err != nil {
-			return nil, err
-		}
-		for _, l := range letters {
-			all = append(all, l.ID)
-		}
-	}
-	return all, nil
 }

@@ -50,7 +50,7 @@ func (g *game) classes(r *do.Registry) error {
 
 func (g *game) start(repo *ai.Repository) (err error) {
 	g.repo, g.rand = repo, rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
-	if g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true, Belongings: g.withLetters}); err != nil {
+	if g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true}); err != nil {
 		return err
 	}
 	repo.Tick(100*time.Millisecond, g.tick)
