@@ -45,13 +45,14 @@ func statusOf(err error) int {
 		return false
 	}
 	switch _, refused := errors.AsType[wire.Code](err); {
-	case is(context.DeadlineExceeded, context.Canceled, wire.CodeUnknown):
+	case is(context.DeadlineExceeded, context.Canceled, wire.CodeUnknown, wire.CodeLinkLost):
 		return http.StatusGatewayTimeout
 	case is(wire.CodeNoObject, wire.CodeGone, database.ErrNotFound):
 		return http.StatusNotFound
 	case is(wire.CodeConflict):
 		return http.StatusConflict
-	case is(wire.CodeNotReady, wire.CodeAway, stateserver.ErrStopped, database.ErrUnavailable, database.ErrDenied, database.ErrFull, database.ErrFailed):
+	case is(wire.CodeNotReady, wire.CodeAway, wire.CodeTimeout, wire.CodeOverload, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
+		stateserver.ErrStopped, database.ErrUnavailable, database.ErrDenied, database.ErrFull, database.ErrFailed):
 		return http.StatusServiceUnavailable
 	case refused:
 		return http.StatusUnprocessableEntity

@@ -41,7 +41,9 @@ func (s *Server) askOther(ctx context.Context, daemon do.ID, q inquiry) (answer 
 		if err != nil {
 			return nil, err
 		}
-		if text, err = s.Cluster.Ask(ctx, daemon, text); err != nil {
+		if text, err = s.Cluster.Ask(ctx, daemon, text); err != nil && ctx.Err() != nil { // it may have done what it was asked
+			return nil, Errorf(http.StatusGatewayTimeout, "a daemon has not answered within %v", answerTime)
+		} else if err != nil {
 			return nil, Errorf(http.StatusServiceUnavailable, "a daemon does not answer: %v", err)
 		}
 		var r reply

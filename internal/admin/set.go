@@ -253,7 +253,7 @@ func (w *write) refusal(o *Snapshot, err error) error {
 
 // withoutText returns only the code of a refusal, whose text may quote a secret.
 func withoutText(err error) error {
-	if e, ok := errors.AsType[*wire.Error](err); ok {
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code != wire.CodeAway {
 		return fmt.Errorf("%w (the details are hidden, because the field is secret)", e.Code)
 	}
 	return err
