@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,6 +31,25 @@ func summaryOf(t *testing.T, p *process) (s demo.Summary) {
 // worldUp matches the line that the demo prints when its world is ready.
 var worldUp = regexp.MustCompile(`world up in ([0-9.a-zµ]+)`)
 
+// consoleLink matches the link that the demo and otpd dev print.
+var consoleLink = regexp.MustCompile(`(http://127\.0\.0\.1:[0-9]+)/console/#token=([0-9a-f]{32})`)
+
+// opensConsole checks that the link in an output leads to the console, and that its token is accepted.
+func opensConsole(t testing.TB, output string) {
+	t.Helper()
+	link := consoleLink.FindStringSubmatch(output)
+	require.NotNil(t, link, output)
+	for _, url := range []string{link[0], link[1] + "/api/v1/me"} {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		require.NoError(t, err)
+		r.Header.Set("Authorization", "Bearer "+link[2])
+		answer, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, http.StatusOK, answer.StatusCode, url)
+	}
+}
+
 // The three variants run in parallel, because they mostly wait.
 func TestDemoKeepsItsAccounts(t *testing.T) {
 	kinds := []string{"sqlite", "postgres", "split"}
@@ -50,6 +70,7 @@ func TestDemoKeepsItsAccounts(t *testing.T) {
 				p := runs[kind]
 				require.Zero(t, p.wait(), p.errs.String())
 				s := summaryOf(t, p)
+				require.Regexp(t, consoleLink, p.errs.String())
 				require.Zero(t, s.Diverged)
 				require.Equal(t, found, s.PersistedAccounts, "accounts of the run before, with their gold")
 				require.Equal(t, 20, s.Sessions)
@@ -102,6 +123,7 @@ func TestDemoIdles(t *testing.T) {
 	p := start(t, nil, otpd(t), "demo", "--bots=0", "--data="+data)
 	p.says("world up in ")
 	p.says("   2s ")
+	opensConsole(t, p.out.String())
 	bytes := resident(t, p.cmd.Process.Pid)
 	t.Logf("%s; %d MB resident after 2 s", worldUp.FindString(p.out.String()), bytes>>20)
 	require.Less(t, bytes, 100_000_000)

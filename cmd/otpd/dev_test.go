@@ -62,7 +62,8 @@ func (p *project) develop(command string) {
 			p.t.Log(dev.out.String())
 		}
 	})
-	p.dev.says("Play at")
+	p.dev.says("Console at")
+	opensConsole(p.t, p.dev.out.String())
 	p.url = playAt.FindStringSubmatch(p.dev.out.String())[1]
 }
 

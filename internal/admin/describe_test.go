@@ -47,9 +47,9 @@ func TestTypesHaveWhatAFormNeeds(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"Big":    `{"kind":"int64","text":"","zero":0,"min":-1,"max":"9007199254740993"}`,
-		"Angle":  `{"kind":"float32","text":"","zero":0,"min":0.5,"max":90}`,
+		"Angle":  `{"kind":"float32","text":"","zero":0.5,"min":0.5,"max":90}`,
 		"Wait":   `{"kind":"duration","text":"","zero":0,"max":1000000000}`,
-		"Colour": `{"kind":"string","text":"","zero":"","one_of":["12","red"]}`,
+		"Colour": `{"kind":"string","text":"","zero":"red","one_of":["red","12"]}`,
 		"Tags": `{"kind":"map","text":"","zero":{},"max_len":3,"key":{"kind":"string","text":"","zero":"","pattern":"[a-z]*"},
 			"elem":{"kind":"array","text":"","zero":[0,0],"min_len":2,"max_len":2,"elem":{"kind":"uint8","text":"","zero":0}}}`,
 	} {
@@ -59,7 +59,7 @@ func TestTypesHaveWhatAFormNeeds(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, want, string(text), name)
 	}
-	require.JSONEq(t, `{"Big":0,"Angle":0}`, string(describeField(api.RoleViewer, class.FieldByName("Both")).Type.Zero))
+	require.JSONEq(t, `{"Big":0,"Angle":0.5}`, string(describeField(api.RoleViewer, class.FieldByName("Both")).Type.Zero))
 }
 
 func TestWhoSeesWhichField(t *testing.T) {

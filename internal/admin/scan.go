@@ -6,7 +6,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -83,12 +82,12 @@ func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Liste
 	if f.Parent != nil && !f.Parent.IsZero() {
 		objects = func(st *stateserver.State) iter.Seq[stateserver.Object] { return st.Children(*f.Parent) }
 	}
-	for _, state := range s.States() {
-		if err := state.each(ctx, objects, visit); errors.Is(err, stateserver.ErrStopped) {
-			return nil, errors.New("a shard has moved during the search")
-		} else if err != nil {
-			return nil, err
-		}
+	before := s.States()
+	if _, err := s.watching.Scan(ctx, objects, visit); err != nil {
+		return nil, err
+	}
+	if !slices.EqualFunc(before, s.States(), func(a, b State) bool { return a.Server == b.Server }) {
+		return nil, errors.New("a shard has moved during the search")
 	}
 	return first(found, f.Limit), nil
 }
@@ -98,31 +97,6 @@ func first(all []api.Listed, n int) []api.Listed {
 	slices.SortFunc(all, func(a, b api.Listed) int { return a.ID.Compare(b.ID) })
 	all = slices.CompactFunc(all, func(a, b api.Listed) bool { return a.ID == b.ID }) // a shard that moves may be seen twice
 	return all[:min(n, len(all))]
-}
-
-// each visits objects on the State's goroutine, which returns to its messages after about a millisecond.
-func (s State) each(ctx context.Context, objects func(*stateserver.State) iter.Seq[stateserver.Object], visit func(*stateserver.State, stateserver.Object)) error {
-	var state *stateserver.State
-	more := true
-	slice, stop := iter.Pull(func(pause func(struct{}) bool) {
-		n, began := 0, time.Now()
-		for o := range objects(state) {
-			visit(state, o)
-			if n++; n%64 == 0 && time.Since(began) > time.Millisecond {
-				if !pause(struct{}{}) {
-					return
-				}
-				began = time.Now()
-			}
-		}
-	})
-	defer stop()
-	for more {
-		if err := s.Inspect(ctx, func(st *stateserver.State) { state = st; _, more = slice() }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // liveQuestion asks which of some objects are in memory.

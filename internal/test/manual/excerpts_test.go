@@ -335,3 +335,10 @@ var _ = func(registry *do.Registry) error {
 	err := os.WriteFile("game.dc", registry.Schema().Text(), 0o644) // registry is the game's *do.Registry
 	return err
 }
+
+// Safe has the secret fields of docs/operations/admin-api.md.
+type Safe struct {
+	do.Object
+	Pin    string                `do:"required,db,secret"`
+	Unlock do.Call[string, bool] `do:"ownsend,secret"`
+}
