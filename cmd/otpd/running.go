@@ -32,7 +32,7 @@ func findDaemon(data string) (*running, error) {
 	for name, to := range map[string]*string{daemon.AdminFile: &r.admin, daemon.AdminKeyFile: &r.key} {
 		text, err := os.ReadFile(filepath.Join(data, name))
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("no daemon with an admin port runs on %s: name the data directory of one with --data: %w", data, err)
+			return nil, fmt.Errorf("no daemon with an admin port runs on %s: start it, or name the data directory of one with --data", data)
 		}
 		if err != nil {
 			return nil, err

@@ -26,6 +26,7 @@ func accountSubject() Subject {
 		{"GET", "/accounts", api.RoleViewer, "Accounts by name. Takes `search`, `after` and `limit`.", (*Server).accounts},
 		{"POST", "/accounts", api.RoleDeveloper, "Creates an account.", (*Server).createAccount},
 		{"GET", "/accounts/{account}", api.RoleViewer, "An account, by name or id.", (*Server).showAccount},
+		{"GET", "/accounts/{account}/objects", api.RoleModerator, "The stored objects that belong to an account.", (*Server).accountObjects},
 		{"PUT", "/accounts/{account}/ban", api.RoleModerator, "Bans an account, and ends its sessions.", (*Server).ban},
 		{"DELETE", "/accounts/{account}/ban", api.RoleModerator, "Lifts a ban.", (*Server).unban},
 		{"PATCH", "/accounts/{account}/roles", api.RoleDeveloper, "Gives and takes roles in the game.", (*Server).changeRoles},
@@ -57,6 +58,8 @@ func (s *Server) callAuth(r *Request, name string, args []byte) ([]byte, error) 
 	switch {
 	case errors.Is(err, wire.CodeNoAI):
 		return nil, Errorf(http.StatusServiceUnavailable, "no AI process serves Auth: start the game, and try again")
+	case errors.Is(err, context.DeadlineExceeded):
+		return nil, fmt.Errorf("the game's Auth does not answer, so check with otpd status that its AI process runs: %w", err)
 	case errors.Is(err, wire.CodeNoField):
 		return nil, older
 	case refusal != nil && refusal.Text != "":
@@ -360,6 +363,24 @@ func (s *Server) belongings(r *Request, a account) ([]belonging, error) {
 	return slices.DeleteFunc(all, func(b belonging) bool { return b.row == nil }), nil
 }
 
+func listBelongings(role api.Role, all []belonging) []api.Seen {
+	list := make([]api.Seen, len(all))
+	for i, b := range all {
+		ref := Ref(role, b.row.DO, b.class, b.row.Fields)
+		list[i] = api.Seen{ID: ref.ID.String(), Class: ref.Class, Name: ref.Name}
+	}
+	return list
+}
+
+func (s *Server) accountObjects(r *Request) (any, error) {
+	a, err := s.findAccount(r.Context(), r.Param("account"))
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.belongings(r, a)
+	return api.AccountObjects{Objects: listBelongings(r.Operator.Role, all)}, err
+}
+
 // exportAccount changes nothing, but is logged because it hands out a player's data.
 func (s *Server) exportAccount(r *Request) (any, error) {
 	a, err := s.findAccount(r.Context(), r.Param("account"))
@@ -396,11 +417,7 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	deletion := api.AccountDeletion{Account: s.countSessions(r, a), Objects: []api.Seen{}, Deleted: dry != "true"}
-	for _, b := range all {
-		ref := Ref(r.Operator.Role, b.row.DO, b.class, b.row.Fields)
-		deletion.Objects = append(deletion.Objects, api.Seen{ID: ref.ID.String(), Class: ref.Class, Name: ref.Name})
-	}
+	deletion := api.AccountDeletion{Account: s.countSessions(r, a), Objects: listBelongings(r.Operator.Role, all), Deleted: dry != "true"}
 	if !deletion.Deleted {
 		return deletion, nil
 	}

@@ -26,6 +26,9 @@ func (s *Server) call(r *Request) (any, error) {
 	if f.HasValue() {
 		return nil, fieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
 	}
+	if len(asked.Args) == 0 && f.Type.Kind() != fields.KindStruct { // a forgotten amount must not become 0
+		return nil, fieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
+	}
 	args, err := parseValue(f, asked.Args)
 	if err != nil {
 		return nil, err

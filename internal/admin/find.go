@@ -112,7 +112,7 @@ func (q *search) narrow(schema *do.Schema) error {
 	class := schema.Class(q.Class)
 	switch {
 	case q.Class != "" && class == nil:
-		return Errorf(http.StatusBadRequest, "there is no class %.60q", q.Class)
+		return Errorf(http.StatusBadRequest, "there is no class %.60q%s", q.Class, similarClass(schema, q.Class))
 	case q.Field == "" && r.Param("value") != "", q.Field != "" && class == nil:
 		return Errorf(http.StatusBadRequest, "a search by value needs a class and a field")
 	case q.Field == "":
@@ -213,6 +213,7 @@ func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool)
 	case q.Field != "" && k.field.Keywords.Any(indexed):
 		op.Kind, op.Field, op.Value = database.OpFind, k.field.Number, q.Value
 	case q.Name != "" && q.Class == "": // each word typed into a search box would read all tables
+		q.found.Skipped = append(q.found.Skipped, c.Name())
 		return op, false
 	}
 	if op.Kind == database.OpFind {

@@ -49,7 +49,7 @@ func fieldOf(c *do.Class, name string) (*do.Field, error) {
 	if f := c.FieldByName(name); f != nil {
 		return f, nil
 	}
-	return nil, Errorf(http.StatusBadRequest, "class %s has no field %.60q", c, name)
+	return nil, Errorf(http.StatusBadRequest, "class %s has no field %.60q%s", c, name, similarField(name, c))
 }
 
 // parseValues encodes the values of state fields. null becomes msgpack's nil.

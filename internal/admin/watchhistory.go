@@ -21,7 +21,7 @@ func historySubject() Subject {
 		{"GET", "/history/objects/{id}", api.RoleViewer, "An object as it was at a time, and who had last set each field.", needsHistory((*Server).pastObject)},
 		{"GET", "/history/changes/{id}", api.RoleViewer, "What undoing a change would overwrite, and what else its handler changed.", needsHistory((*Server).previewUndo)},
 		{"POST", "/history/changes/{id}/undo", api.RoleDeveloper, "Put back the old value of a field, unless it has changed since the preview.", needsHistory((*Server).undo)},
-	}, Questions: []question{changesQuestion, authorsQuestion, pastQuestion, presentQuestion}}
+	}, Questions: []question{changesQuestion, authorsQuestion, loginsQuestion, pastQuestion, presentQuestion}}
 }
 
 var errNoHistory = Errorf(http.StatusConflict, "the history is off: set history to 10m, on all daemons")
@@ -82,12 +82,15 @@ type changesQuery struct {
 	Before watch.Stamp  `json:"before"`
 	Only   watch.Stamp  `json:"only"`
 	Limit  int          `json:"limit"`
+	// By has an AI, a session, or an account and its sessions.
+	By []do.ID `json:"by,omitempty"`
 }
 
 func (q *changesQuery) matches(c *watch.Change) bool {
 	var none watch.Stamp
 	return c.Stamp.Compare(q.After) > 0 && (q.Before == none || c.Stamp.Compare(q.Before) < 0) && (q.Only == none || c.Stamp == q.Only) &&
-		(q.Cause == 0 || q.Cause == c.Cause) && q.Filter.Matches(c)
+		(q.Cause == 0 || q.Cause == c.Cause) && q.Filter.Matches(c) &&
+		(len(q.By) == 0 || slices.ContainsFunc(q.By, func(id do.ID) bool { return id == c.By.Sender.ID || id == c.By.Caller.ID || id == c.By.Account }))
 }
 
 type changes struct {
@@ -175,22 +178,39 @@ func (r *Request) credit(list []recorded) []api.Change {
 		}
 		return "server", ""
 	}
-	done := make([]api.Change, len(list))
+	var senders []do.ID
 	for i, c := range list {
 		for _, a := range answers {
-			c.Author = cmp.Or(a.Value[c.Origin], c.Author)
+			list[i].Author = cmp.Or(a.Value[c.Origin], list[i].Author)
 		}
-		by := api.Author{Handler: c.Author.Handler, Caller: unlessZero(c.Author.Caller), Account: unlessZero(c.Author.Account)}
+		if c.Author.Sender.Kind == do.KindSession {
+			senders = append(senders, c.Author.Sender.ID)
+		}
+	}
+	accounts, done := r.logins(senders...), make([]api.Change, len(list))
+	for i, c := range list {
+		done[i] = c.Change
+		done[i].By = api.Author{
+			Handler: c.Author.Handler, Caller: unlessZero(c.Author.Caller), Account: unlessZero(cmp.Or(c.Author.Account, accounts[c.Author.Sender.ID])),
+		}
+	}
+	nameAll(r.Context(), r.server, done, func(c *api.Change) (string, *string) { return c.By.Account, &c.By.Name })
+	for i, c := range list {
+		by := &done[i].By
 		by.Kind, by.ID = who(c.Author.Sender)
-		if by.Text = strings.TrimSpace(by.Kind + " " + by.ID); by.Handler != "" {
+		words := func(c do.Channel) string {
+			if c.Kind == do.KindSession && by.Name != "" {
+				return "player " + by.Name
+			}
+			kind, id := who(c)
+			return strings.TrimSpace(kind + " " + id)
+		}
+		switch by.Text = words(c.Author.Sender); {
+		case by.Caller != "":
+			by.Text = cmp.Or(by.Handler, by.Text) + ", called by " + words(c.Author.Caller)
+		case by.Handler != "":
 			by.Text = by.Handler + " in " + by.Text
 		}
-		if by.Caller != "" {
-			kind, id := who(c.Author.Caller)
-			by.Text += strings.TrimSuffix(", called by "+kind+" "+id, " ")
-		}
-		done[i] = c.Change
-		done[i].By = by
 	}
 	return done
 }
@@ -200,6 +220,9 @@ func (s *Server) history(r *Request) (any, error) {
 	var err error
 	if q.Filter, err = r.filter("by"); err != nil {
 		return nil, err
+	}
+	if by := q.Filter.Party; !by.IsZero() {
+		q.By, q.Filter.Party = append(r.sessionsOf(by), by), do.ID{}
 	}
 	if q.Limit, err = r.Int("limit", 100, 1, 1000); err != nil {
 		return nil, err
@@ -220,6 +243,13 @@ func (s *Server) history(r *Request) (any, error) {
 		if q.Before, err = r.stamp("before"); err != nil {
 			return nil, err
 		}
+	}
+	until, err := r.moment("until")
+	if err != nil {
+		return nil, err
+	}
+	if end := (watch.Stamp{Unix: until.UnixNano() + 1}); !until.IsZero() && (q.Before.Unix == 0 || end.Compare(q.Before) < 0) {
+		q.Before = end
 	}
 	found := r.changes(q)
 	return api.History{Oldest: found.Oldest, Now: s.now(), Changes: r.credit(found.Changes), More: found.More, Silent: found.silent}, nil

@@ -40,7 +40,8 @@ func watchSubject() Subject {
 		{"GET", "/costs", api.RoleViewer, "The fields and zones that send most.", (*Server).costs},
 		{"GET", "/ais", api.RoleViewer, "The AI processes: their objects, slow handlers, late ticks and panics.", (*Server).ais},
 		{"GET", "/sums", api.RoleViewer, "The totals in the setting `sums` over time, and whether they have jumped.", (*Server).sums},
-	}, Questions: []question{censusQuestion, dotsQuestion, trafficQuestion, traceQuestion, sumsQuestion}}
+		{"GET", "/sums/{name}/gains", api.RoleDeveloper, "The objects that have added most to a sum, by default at its last jump.", needsHistory((*Server).gains)},
+	}, Questions: []question{censusQuestion, dotsQuestion, trafficQuestion, traceQuestion, sumsQuestion, gainsQuestion}}
 }
 
 func (s *Server) startWatching() {
@@ -92,17 +93,15 @@ func (r *Request) moment(name string) (time.Time, error) {
 	return t, nil
 }
 
-// filter reads the parameters object, class, field and zone, and the one that names a session or AI.
+// filter reads the parameters object, class, field and zone, and the one that names a session, account or AI.
 func (r *Request) filter(party string) (f watch.Filter, err error) {
 	if r.Param("object") != "" {
 		if f.Object, err = r.ID("object"); err != nil {
 			return f, err
 		}
 	}
-	if text := r.Param(party); text != "" {
-		if f.Party, err = ParseID(text); err != nil {
-			return f, Errorf(http.StatusBadRequest, "%s: %.60q is not an id", party, text)
-		}
+	if f.Party, err = r.party(party); err != nil {
+		return f, err
 	}
 	if text := r.Param("zone"); text != "" {
 		parent, zone, one := strings.Cut(text, "/")
@@ -123,11 +122,11 @@ func (r *Request) filter(party string) (f watch.Filter, err error) {
 	}
 	base := schema.Class(f.Class)
 	if f.Class != "" && base == nil {
-		return f, Errorf(http.StatusNotFound, "there is no class %.60q", f.Class)
+		return f, Errorf(http.StatusNotFound, "there is no class %.60q%s", f.Class, similarClass(schema, f.Class))
 	}
-	has := func(c *do.Class) bool { return (base == nil || c.IsA(base)) && c.FieldByName(f.Field) != nil }
-	if f.Field != "" && !slices.ContainsFunc(schema.Classes(), has) {
-		return f, Errorf(http.StatusNotFound, "there is no field %.60q", strings.TrimPrefix(f.Class+"."+f.Field, "."))
+	classes := slices.DeleteFunc(slices.Clone(schema.Classes()), func(c *do.Class) bool { return base != nil && !c.IsA(base) })
+	if f.Field != "" && !slices.ContainsFunc(classes, func(c *do.Class) bool { return c.FieldByName(f.Field) != nil }) {
+		return f, Errorf(http.StatusNotFound, "there is no field %.60q%s", strings.TrimPrefix(f.Class+"."+f.Field, "."), similarField(f.Field, classes...))
 	}
 	return f, nil
 }

@@ -139,7 +139,7 @@ func (s *Server) pastObject(r *Request) (any, error) {
 		o = step.undo(o)
 	}
 	if o == nil {
-		return nil, Errorf(http.StatusNotFound, "object %s was not in memory at %s", id, at.Format(time.RFC3339))
+		return nil, Errorf(http.StatusNotFound, "object %s was not in memory at %s%s", id, at.Format(time.RFC3339), all.nearest())
 	}
 	o.Time, o.Oldest, o.Silent = at, all.Oldest, silent
 	slices.SortFunc(all.Before, compareRecorded)
@@ -151,6 +151,18 @@ func (s *Server) pastObject(r *Request) (any, error) {
 		}
 	}
 	return o, nil
+}
+
+// nearest returns the end of an error, which names a time at which an absent object was in memory. After is sorted, newest first.
+func (p *past) nearest() string {
+	text := func(unix int64) string { return time.Unix(0, unix).UTC().Format(time.RFC3339Nano) }
+	if len(p.Before) > 0 {
+		return ": it last was at " + text(slices.MaxFunc(p.Before, compareRecorded).Stamp.Unix-1)
+	}
+	if len(p.After) > 0 {
+		return ": it next was at " + text(p.After[len(p.After)-1].Stamp.Unix)
+	}
+	return ""
 }
 
 // undo returns an object as it was before the change. nil means that it is not in memory.

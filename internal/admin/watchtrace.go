@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
 	"github.com/otpd/otpd/wire"
@@ -87,6 +88,13 @@ func (s *Server) trace(r *Request) (any, error) {
 	filter, err := r.filter("session")
 	if err != nil {
 		return nil, err
+	}
+	if _, err := ParseID(r.Param("session")); err != nil && !filter.Party.IsZero() { // the name of an account
+		list := s.listSessions(r, sessionQuery{Of: filter.Party, Most: 1})
+		if len(list.Sessions) == 0 {
+			return nil, errOffline(player{name: r.Param("session")}, list.Silent)
+		}
+		filter.Party, _ = do.ParseID(list.Sessions[0].ID) // a daemon has written it
 	}
 	name, poll := rand.Text(), uint64(0)
 	if cursor := r.Param("cursor"); cursor != "" {

@@ -112,7 +112,7 @@ func (s *Server) undo(r *Request) (any, error) {
 	case body.Seen == "":
 		return nil, Errorf(http.StatusBadRequest, "seen is missing: take it from the preview")
 	case body.Seen != u.seen():
-		return nil, Errorf(http.StatusConflict, "conflict: %s has changed since the preview, so nothing was set: look at it again", u.Field)
+		return nil, Errorf(http.StatusConflict, "conflict: %s has changed since the preview, or the code is wrong, so nothing was set: look at it again", u.Field)
 	}
 	one := func(value []byte) fields.Map {
 		if value == nil {

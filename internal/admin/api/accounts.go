@@ -87,3 +87,8 @@ type AccountDeletion struct {
 	Objects []Seen  `json:"objects"`
 	Deleted bool    `json:"deleted"`
 }
+
+// AccountObjects answers GET /api/v1/accounts/{account}/objects: the account's belongings, also while its player is offline.
+type AccountObjects struct {
+	Objects []Seen `json:"objects"`
+}

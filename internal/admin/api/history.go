@@ -13,8 +13,9 @@ import (
 //	field   a name
 //	zone    PARENT/ZONE, or PARENT for all of its zones; a move counts for both of its zones
 //	cause   see Change.Cause
-//	by      the id of a session or AI
+//	by      the id of a session or AI, or the name or id of an account
 //	since   RFC 3339, or a duration before now, such as 90s
+//	until   likewise
 //	before  the id of a change: only older ones, for the next page
 //	limit   default 100, at most 1000
 type History struct {
@@ -50,7 +51,8 @@ type Author struct {
 	// Handler is "Class.Call" if the AI answered a call or reviewed a set, and "tick" for a game loop. Other handlers are not known.
 	Handler string `json:"handler,omitempty"`
 	Caller  string `json:"caller,omitempty"`  // the channel of the session or process that made the call
-	Account string `json:"account,omitempty"` // of that session
+	Account string `json:"account,omitempty"` // of that session, or of the one that has made the change itself
+	Name    string `json:"name,omitempty"`    // of the account
 	Text    string `json:"text"`              // all of this in a few words
 }
 

@@ -88,6 +88,7 @@ type Called struct {
 type Found struct {
 	Objects []Listed `json:"objects"`
 	Next    string   `json:"next,omitempty"`
+	Skipped []string `json:"skipped,omitempty"` // classes whose rows were not searched, because their Name has no index
 	Silent  []Silent `json:"silent,omitempty"`
 }
 

@@ -25,3 +25,22 @@ type SumPoint struct {
 	Value float64   `json:"value"`
 	Jump  bool      `json:"jump,omitempty"`
 }
+
+// Gains answers GET /api/v1/sums/{name}/gains: the objects whose changes in the history have added most to a sum, or taken most from it.
+//
+//	since, until  RFC 3339, or a duration before now. Without both: around the last jump, or all of the history if there was none
+//	limit         default 10, at most 1000
+type Gains struct {
+	Since   time.Time `json:"since"` // later than asked for if the history begins later
+	Until   time.Time `json:"until"`
+	Net     float64   `json:"net"`     // of all objects. What else has moved the sum has bypassed the history, as new rows do
+	Objects []Gain    `json:"objects"` // by the size of Net, largest first
+	Silent  []Silent  `json:"silent,omitempty"`
+}
+
+// Gain is what the changes of one object have added to a sum.
+type Gain struct {
+	Net     float64 `json:"net"` // negative for a loss
+	Changes int     `json:"changes"`
+	Largest Change  `json:"largest"` // it also names the object
+}

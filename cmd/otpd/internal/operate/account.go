@@ -18,6 +18,7 @@ import (
 type accountCmd struct {
 	List     accountListCmd     `cmd:"" help:"List accounts by name."`
 	Show     accountShowCmd     `cmd:"" help:"Show an account."`
+	Objects  accountObjectsCmd  `cmd:"" help:"List the stored objects that belong to an account, such as its avatar."`
 	Create   accountCreateCmd   `cmd:"" help:"Create an account, such as the first admin. The password is read from the terminal or from standard input."`
 	Ban      accountBanCmd      `cmd:"" help:"Keep an account from logging in, and end its sessions."`
 	Unban    accountUnbanCmd    `cmd:"" help:"Lift a ban."`
@@ -116,6 +117,21 @@ func (c *accountShowCmd) Run() error {
 		p.Row("password", map[bool]string{true: "set", false: "none"}[a.Password])
 		for _, d := range a.Devices {
 			p.Row("token", fmt.Sprintf("%q until %s", d.Name, d.Expires.Local().Format(time.DateTime)))
+		}
+	})
+}
+
+type accountObjectsCmd struct{ oneAccount }
+
+func (c *accountObjectsCmd) Run() error {
+	return ask(&c.oneAccount, http.MethodGet, []string{"objects"}, nil, func(p *Printer, a api.AccountObjects) {
+		if len(a.Objects) == 0 {
+			p.Linef("no objects")
+			return
+		}
+		p.Row("ID", "CLASS", "NAME")
+		for _, o := range a.Objects {
+			p.Row(o.ID, o.Class, o.Name)
 		}
 	})
 }

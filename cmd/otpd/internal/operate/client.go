@@ -64,7 +64,7 @@ func (f *Local) local() (*Client, error) {
 	for name, to := range map[string]*string{daemon.AdminFile: &c.url, daemon.AdminKeyFile: &c.token} {
 		text, err := os.ReadFile(filepath.Join(f.Data, name))
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("no daemon with an admin port runs on %s: name the data directory of one with --data", f.Data)
+			return nil, fmt.Errorf("no daemon with an admin port runs on %s: start it, or name the data directory of one with --data", f.Data)
 		}
 		if err != nil {
 			return nil, err

@@ -21,9 +21,10 @@ type historyCmd struct {
 	Class  string `help:"Only objects of this class, or of one that inherits from it."`
 	Field  string `help:"Only this field."`
 	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	By     string `placeholder:"ID" help:"Only what this session or AI has caused."`
+	By     string `placeholder:"WHO" help:"Only what this player, session or AI has caused."`
 	Cause  string `help:"Only what one request or handler changed. Traces and undo show causes."`
 	Since  string `placeholder:"TIME" help:"Only changes from this time on."`
+	Until  string `placeholder:"TIME" help:"Only changes up to this time."`
 	Before string `placeholder:"CHANGE" help:"Only changes before this one."`
 	Limit  int    `default:"50" help:"The most changes to show, the newest ones; at most 1000."`
 	Flags
@@ -31,7 +32,7 @@ type historyCmd struct {
 
 // Run prints changes, oldest first, or an object.
 func (c *historyCmd) Run() error {
-	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.By+c.Cause+c.Since+c.Before != "") {
+	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.By+c.Cause+c.Since+c.Until+c.Before != "") {
 		return errors.New("--at takes an object and no filter; for a zone as it was, use otpd map PARENT --at")
 	}
 	return c.With(func(ctx context.Context, daemon *Client) error {
@@ -41,7 +42,7 @@ func (c *historyCmd) Run() error {
 		var h api.History
 		err := daemon.Get(ctx, "/history", map[string]string{
 			"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "by": c.By, "cause": c.Cause,
-			"since": moment(c.Since, time.Now()), "before": c.Before, "limit": strconv.Itoa(c.Limit),
+			"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "before": c.Before, "limit": strconv.Itoa(c.Limit),
 		}, &h)
 		if err != nil {
 			return err

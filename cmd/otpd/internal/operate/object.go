@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/daemon"
 )
 
 // objectCmd is `otpd object`.
@@ -87,7 +86,7 @@ type objectSetCmd struct {
 func (c *objectSetCmd) Run() error {
 	for _, pair := range slices.Concat(c.Values, c.Expect) {
 		if !strings.Contains(pair, "=") {
-			return fmt.Errorf("%q is not FIELD=VALUE: %w", pair, daemon.ErrConfig)
+			return usageError("%q is not FIELD=VALUE", pair)
 		}
 	}
 	return c.With(func(ctx context.Context, d *Client) error {
@@ -182,7 +181,7 @@ type objectFindCmd struct {
 func (c *objectFindCmd) Run() error {
 	field, value, ok := strings.Cut(c.Where, "=")
 	if c.Where != "" && !ok || c.Limit < 1 {
-		return fmt.Errorf("--where takes FIELD=VALUE, and --limit a number from 1: %w", daemon.ErrConfig)
+		return usageError("--where takes FIELD=VALUE, and --limit a number from 1")
 	}
 	return c.With(func(ctx context.Context, d *Client) error {
 		found, err := list(ctx, d, "/objects", map[string]string{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
@@ -190,6 +189,9 @@ func (c *objectFindCmd) Run() error {
 			return err
 		}
 		Warn(found.Silent)
+		if len(found.Skipped) > 0 && !c.JSON {
+			defer Notef("the rows of %s were not searched, because their Name has no index: add --class", strings.Join(found.Skipped, ", "))
+		}
 		if found.Next != "" && !c.JSON {
 			defer Notef("there may be more: continue with --after='%s'", found.Next)
 		}
@@ -223,6 +225,7 @@ func list(ctx context.Context, d *Client, path string, params map[string]string,
 		if err := d.Get(ctx, path, params, &page); err != nil {
 			return all, err
 		}
+		all.Skipped = append(all.Skipped, page.Skipped...)
 		all.Objects, all.Next, params["after"] = append(all.Objects, page.Objects...), page.Next, page.Next
 		for _, s := range page.Silent {
 			if !slices.Contains(all.Silent, s) {
@@ -256,7 +259,7 @@ type node struct {
 // Run prints the tree.
 func (c *objectTreeCmd) Run() error {
 	if c.Depth < 1 || c.Limit < 1 {
-		return fmt.Errorf("--depth and --limit take a number from 1: %w", daemon.ErrConfig)
+		return usageError("--depth and --limit take a number from 1")
 	}
 	return c.With(func(ctx context.Context, d *Client) error {
 		top, err := c.read(ctx, d, c.ID, 1)

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 )
 
@@ -25,19 +24,19 @@ const passwordVariable = "OTPD_PASSWORD"
 func (f *Flags) remote() (*Client, error) {
 	u, err := url.Parse(f.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return nil, fmt.Errorf("--url takes an address such as https://admin.example.com:7180: %w", daemon.ErrConfig)
+		return nil, usageError("--url takes an address such as https://admin.example.com:7180")
 	}
 	if ip, _ := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && !ip.IsLoopback() && u.Hostname() != "localhost" {
-		return nil, fmt.Errorf("http:// would send your password unencrypted: use https://: %w", daemon.ErrConfig)
+		return nil, usageError("http:// would send your password unencrypted: use https://")
 	}
 	if f.Operator == "" {
-		return nil, fmt.Errorf("--url needs --operator, the name that you log in with: %w", daemon.ErrConfig)
+		return nil, usageError("--url needs --operator, the name that you log in with")
 	}
 	c := &Client{url: strings.TrimSuffix(u.String(), "/"), transport: &http.Transport{}}
 	if f.Pin != "" {
 		sum, err := hex.DecodeString(f.Pin)
 		if err != nil || len(sum) != 32 {
-			return nil, fmt.Errorf("--pin takes 64 hexadecimal digits: %w", daemon.ErrConfig)
+			return nil, usageError("--pin takes 64 hexadecimal digits")
 		}
 		c.transport.TLSClientConfig = link.Pinned([32]byte(sum))
 	}
@@ -70,7 +69,7 @@ func askPassword(ctx context.Context, name string) (string, error) {
 	fd := int(os.Stdin.Fd())
 	state, err := term.GetState(fd)
 	if err != nil {
-		return "", fmt.Errorf("the password of %s is missing: set %s, or run this in a terminal: %w", name, passwordVariable, daemon.ErrConfig)
+		return "", usageError("the password of %s is missing: set %s, or run this in a terminal", name, passwordVariable)
 	}
 	defer func() { _ = term.Restore(fd, state) }() // Ctrl+C must not leave the echo off
 	fmt.Fprintf(os.Stderr, "Password of %s: ", name)

@@ -36,7 +36,7 @@ func (c *mapCmd) Run() error {
 		}
 		Warn(m.Silent)
 		return c.Print(m, func(p *Printer) {
-			p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "PLAYERS")
+			p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "OWNED")
 			for _, parent := range m.Containers {
 				at, grid, owned := "", "", 0
 				if parent.Parent != "" {
@@ -67,6 +67,10 @@ func (c *mapCmd) children(ctx context.Context, daemon *Client) error {
 	}
 	Warn(m.Silent)
 	return c.Print(m, func(p *Printer) {
+		if m.Total == 0 {
+			p.Linef("No objects are in %s. otpd map lists the parents.", c.Parent)
+			return
+		}
 		p.Row("OBJECT", "ZONE", "POSITION", "SESSION")
 		for _, o := range m.Objects {
 			position := ""
@@ -83,19 +87,47 @@ func (c *mapCmd) children(ctx context.Context, daemon *Client) error {
 
 // sumsCmd is `otpd sums`.
 type sumsCmd struct {
+	Name  string `arg:"" optional:"" help:"List the objects that gained or lost most of this sum: at its last jump, or in the given time."`
 	Since string `placeholder:"TIME" help:"Compare with this time, not with the oldest count. A time is 20:14, RFC 3339, or a duration before now such as 1h."`
+	Until string `placeholder:"TIME" help:"With a name: only changes up to this time."`
+	Limit int    `default:"10" help:"With a name: the most objects to list."`
 	Flags
 }
 
 // Run prints each sum, and then the jumps.
 func (c *sumsCmd) Run() error {
+	if c.Name == "" && c.Until != "" {
+		return usageError("--until needs the name of a sum")
+	}
 	return c.With(func(ctx context.Context, daemon *Client) error {
+		if c.Name != "" {
+			return c.gains(ctx, daemon)
+		}
 		var all api.Sums
 		if err := daemon.Get(ctx, "/sums", map[string]string{"since": moment(c.Since, time.Now())}, &all); err != nil {
 			return err
 		}
 		Warn(all.Silent)
 		return c.Print(all, func(p *Printer) { printSums(p, all.Sums) })
+	})
+}
+
+func (c *sumsCmd) gains(ctx context.Context, daemon *Client) error {
+	var all api.Gains
+	params := map[string]string{"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "limit": strconv.Itoa(c.Limit)}
+	if err := daemon.Get(ctx, Path("sums", c.Name, "gains"), params, &all); err != nil {
+		return err
+	}
+	Warn(all.Silent)
+	return c.Print(all, func(p *Printer) {
+		if len(all.Objects) > 0 {
+			p.Row("NET", "CHANGES", "OBJECT", "LARGEST", "WHAT", "BY")
+		}
+		for _, g := range all.Objects {
+			l := g.Largest
+			p.Row(fmt.Sprintf("%+.16g", g.Net), g.Changes, named(l.Class, l.Object, l.Name), l.ID, describeChange(l), l.By.Text)
+		}
+		p.Linef("From %s to %s, the changes in the history add up to %+.16g.", timeOfDay(all.Since), timeOfDay(all.Until), all.Net)
 	})
 }
 
@@ -118,11 +150,16 @@ func printSums(p *Printer, sums []api.Sum) {
 		}
 	}
 	for _, s := range sums {
+		jumped := false
 		for i, point := range s.Points {
 			if point.Jump && i > 0 {
 				before := s.Points[i-1]
 				p.Linef("%s jumped from %s to %s between %s and %s.", s.Name, plain(before.Value), plain(point.Value), text(before.Time), text(point.Time))
+				jumped = true
 			}
+		}
+		if jumped {
+			p.Linef("To see who caused the last jump, run otpd sums %s.", s.Name)
 		}
 	}
 }
@@ -179,6 +216,10 @@ func (c *aisCmd) Run() error {
 }
 
 func printAIs(p *Printer, ais []api.AIProcess) {
+	if len(ais) == 0 {
+		p.Linef("No AI process has joined.")
+		return
+	}
 	p.Row("AI", "NAME", "TICKS", "LATE", "PANICS", "RUNS")
 	for _, a := range ais {
 		var runs []string
