@@ -63,6 +63,10 @@ export type AccountList = {
   next: string
 }
 
+export type AccountObjects = {
+  objects: Seen[]
+}
+
 export type Agent = {
   id: string
   address: string
@@ -93,6 +97,7 @@ export type Author = {
   handler?: string
   caller?: string
   account?: string
+  name?: string
   text: string
 }
 
@@ -201,6 +206,8 @@ export type DaemonStatus = {
   hosts: Hosts[]
   cpu: number
   release: string
+  shards?: ShardStatus[]
+  standbys?: number[]
   database?: DatabaseStatus
 }
 
@@ -250,6 +257,21 @@ export type FieldCost = {
 export type Found = {
   objects: Listed[]
   next?: string
+  skipped?: string[]
+  silent?: Silent[]
+}
+
+export type Gain = {
+  net: number
+  changes: number
+  largest: Change
+}
+
+export type Gains = {
+  since: string
+  until: string
+  net: number
+  objects: Gain[]
   silent?: Silent[]
 }
 
@@ -528,6 +550,13 @@ export type SetRequest = {
   expect?: Record<string, unknown>
 }
 
+export type ShardStatus = {
+  shard: number
+  owner?: string
+  standby?: string
+  unprotected?: string
+}
+
 export type Sighted = Seen & {
   in_view: boolean
   owned?: boolean
@@ -555,6 +584,7 @@ export type State = string
 export type Status = {
   daemons: DaemonStatus[]
   vacant: number[]
+  shards?: ShardStatus[]
   processes: Process[]
   ai_roles: AIRole[]
   database: DatabaseStatus
