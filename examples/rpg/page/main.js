@@ -22,7 +22,7 @@ const world = await connect(new URL('.', location).href, null, {
   throw error
 })
 world.closed.then(error => notice(`${error.message} Reload to play on.`, Infinity))
-world.on('Auth', { Notice: (_, text) => notice(text, 15000) }) // from otpd say
+world.on('Auth', { Notice(_, text) { notice(text, 15000) } }) // from otpd say
 
 const game = play(world)
 panels(world, game, `?player=${(Number(player) || 1) + 1}`)

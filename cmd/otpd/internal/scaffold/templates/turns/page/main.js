@@ -13,7 +13,7 @@ const world = window.world = await connect(location.origin, null, {
   },
 })
 world.closed.then(e => show(e.message))
-world.on('Auth', { Notice: (_, text) => show(text) }) // from otpd say
+world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 
 let me, chosen, from
 const table = () => world.find(chosen) ?? world.all('Table')[0]
