@@ -10,7 +10,7 @@ import { usePoll } from './poll.js'
 
 /** @type {(c: Change) => Content} */
 export function whatChanged(c) {
-  if (c.hidden) return html`${c.field} ${tag('private')}`
+  if (c.hidden) return html`${c.field} ${tag(c.hidden)}`
   if (c.old === undefined && c.new === undefined) return tag(c.kind, c.kind === 'delete' ? 'bad' : '')
   const [before, after] = c.kind === 'set' ? difference(c.old, c.new) : [shortIDs(String(c.old ?? 'none')), shortIDs(String(c.new ?? 'none'))]
   return html`${c.field || tag(c.kind)} <code title="${show(c.old)} → ${show(c.new)}"><del><bdi>${before}</bdi> → </del><ins><bdi>${after}</bdi></ins></code>`

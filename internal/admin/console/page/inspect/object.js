@@ -71,7 +71,7 @@ function PastFields({ id, at }) {
   return section(`Fields at ${Date.parse(at) ? clock(at) : at}`,
     trouble(error, data?.silent),
     html`<div>${data?.fields.map(f => html`<div class="field" title=${f.set && `Set at ${clock(f.set.time)} by ${f.set.by.text}`}>
-      <span class="cut dim">${f.field}</span>${f.hidden ? html`<span>${tag('private')}</span>` : html`<code>${show(f.value)}</code>`}
+      <span class="cut dim">${f.field}</span>${f.hidden ? html`<span>${tag(f.hidden)}</span>` : html`<code>${show(f.value)}</code>`}
     </div>`)}</div>`,
   )
 }

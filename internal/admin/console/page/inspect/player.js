@@ -35,7 +35,7 @@ export function SessionPanel({ id }) {
       section('Interests', list(data.interests.slice(0, 50).map(i => shortIDs(i.text)), 'None, so it sees only what it owns.')),
       section(`Sees ${counted(data.objects.length, 'object')} in ${counted(data.zones.length, 'zone')}`,
         buttons(...[...Map.groupBy(data.objects, o => o.class)].map(([of, all]) => tag(`${count(all.length)} ${of}`))),
-        buttons(linkButton('Messages', link('messages', { from: data.session.id, session: id })), linkButton('Changes', link('history', { by: account || id, session: id }))),
+        buttons(linkButton('Messages', link('messages', { from: data.session.id, session: id })), linkButton('Changes', link('history', { by: data.session.id, session: id }))),
       ),
     ],
   ]

@@ -56,7 +56,7 @@ function overview(status) {
 
 /** @param {{status?: Status}} props */
 export function AIsView({ status }) {
-  const { data, error } = usePoll([], api.ais, 2000)
+  const { data, error } = usePoll([], api.ais, 4000)
   const roles = status?.ai_roles ?? []
   return [
     bar('AIs'),

@@ -14,12 +14,12 @@ const kept = 5000
 /** @param {TracePart} part */
 const values = part => [
   part.step, part.location && shortIDs(part.location),
-  ...part.values.map(v => `${v.field} ${v.hidden ? '(hidden)' : v.value === undefined ? `(${v.bytes} bytes)` : show(v.value)}`),
+  ...part.values.map(v => `${v.field} ${v.hidden ? `(${v.hidden})` : v.value === undefined ? `(${v.bytes} bytes)` : show(v.value)}`),
 ].filter(Boolean).join(' ')
 
 /** @param {Row} m */
 function content(m) {
-  const text = m.parts.map(values).join('; ')
+  const text = m.parts.map(values).join('; ') + (m.omitted ? `; and ${m.omitted} more` : '')
   return m.error ? html`<span class="bad" title=${m.error}>${m.error}</span>` : html`<code title=${text}>${text}</code>`
 }
 
@@ -37,7 +37,7 @@ export function MessagesView() {
   const { of, from, class: inClass, field, zone, cause } = route.value.params
   const [paused, pause] = useState(false)
   const query = { object: of, session: from, class: inClass, field, zone }
-  const log = useMemo(() => ({ cursor: '', rows: /** @type {Row[]} */ ([]), count: 0, dropped: 0 }), [JSON.stringify(query)])
+  const log = useMemo(() => ({ cursor: '', rows: /** @type {Row[]} */ ([]), count: 0, dropped: 0, gap: '' }), [JSON.stringify(query)])
   const stopped = paused || !!cause // following a cause must not let its messages scroll out
   const { data, error } = usePoll([query, stopped], async () => {
     if (stopped) return undefined
@@ -45,6 +45,7 @@ export function MessagesView() {
     const answer = await api.trace({ ...query, cursor })
     if (log.cursor === cursor) { // else a request that overlapped with this one has brought the same messages
       log.cursor = answer.cursor
+      if (answer.gap) log.gap = clock(Date.now())
       log.dropped += answer.dropped
       log.rows = [...answer.messages.map(m => ({ ...m, n: log.count++ })).toReversed(), ...log.rows].slice(0, kept)
     }
@@ -59,6 +60,7 @@ export function MessagesView() {
       html`<button disabled=${!!cause} onClick=${() => pause(!paused)}><span class="dot ${stopped ? 'dim' : 'good'}" />${stopped ? 'Resume' : 'Pause'}</button>`,
     ),
     trouble(error, data?.silent),
+    log.gap && note('', `The trace was interrupted, so messages before ${log.gap} may be missing.`),
     log.dropped > 0 && note('', `${count(log.dropped)} messages came too fast to keep. A narrower filter shows all of its messages.`),
     h(/** @type {typeof Table<Row>} */ (Table), { key: 'table', label: 'Messages', columns, rows, id: m => m.n, empty: stopped ? 'No messages.' : 'Waiting for messages.' }),
   ]
