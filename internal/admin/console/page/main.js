@@ -6,11 +6,11 @@ import { PlacePanel } from './inspect/place.js'
 import { AccountPanel, SessionPanel } from './inspect/player.js'
 import { h, html, render, useEffect, useErrorBoundary } from './lib/preact.js'
 import { Palette } from './palette.js'
-import { dialog, note, sentence, tag, toast } from './parts.js'
+import { dialog, icon, note, sentence, tag, toast } from './parts.js'
 import { useAction, usePoll } from './poll.js'
 import { go, here, link, noInspector, route } from './route.js'
 import { theme, toggleTheme } from './theme.js'
-import { icon, views } from './views.js'
+import { views } from './views.js'
 import { online, troubled } from './views/cluster.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -112,7 +112,7 @@ function navigation(operator, status, alarm) {
       </a>`)}
     <footer><div class="row">
       <div class="label grow"><div class="cut">${operator.name}</div><div class="dim">${operator.role}</div></div>
-      <button class="quiet" aria-label="Switch between light and dark" title="Light or dark" onClick=${toggleTheme}>${icon('M8 2a6 6 0 100 12A6 6 0 008 2v12M8 5l4.8-.5M8 8h6M8 11l4.8.5')}</button>
+      <button class="quiet" aria-label="Switch between light and dark" title="Light or dark" onClick=${toggleTheme}>${icon('M13.5 9.6A5.8 5.8 0 116.4 2.5a5.2 5.2 0 007.1 7.1z')}</button>
       <button class="quiet" aria-label="Log out" title="Log out" onClick=${api.logOut}>${icon('M6.5 2.5h-4v11h4M6.5 8H14M11 5l3 3-3 3')}</button>
     </div></footer>
   </nav>`

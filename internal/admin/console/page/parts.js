@@ -11,6 +11,9 @@ import { signal } from './signal.js'
 /** @import { Silent } from './poll.js' */
 /** @typedef {'' | 'good' | 'warn' | 'bad' | 'accent'} Tone */
 
+/** @param {string} path in a square of 16 units */
+export const icon = path => html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${path} /></svg>`
+
 /** @type {(text: Content, tone?: Tone, hint?: string) => Content} */
 export const tag = (text, tone = '', hint = undefined) => html`<span class="tag ${tone}" title=${hint}>${text}</span>`
 

@@ -1,4 +1,3 @@
-import { html } from './lib/preact.js'
 import { AIsView, ClusterView } from './views/cluster.js'
 import { CostsView } from './views/costs.js'
 import { AuditView, HistoryView } from './views/history.js'
@@ -37,6 +36,3 @@ export const views = [
   { name: 'schema', title: 'Schema', key: 'e', component: SchemaView, icon: 'M5.5 4l-4 4 4 4M10.5 4l4 4-4 4' },
   { name: 'audit', title: 'Audit log', key: 'l', component: AuditView, icon: 'M3.5 2h9v12h-9zM6 5.5h4M6 8h4M6 10.5h2' },
 ]
-
-/** @param {string} path */
-export const icon = path => html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${path} /></svg>`

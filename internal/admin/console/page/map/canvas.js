@@ -1,5 +1,6 @@
 import { count, title } from '../format.js'
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib/preact.js'
+import { icon } from '../parts.js'
 import { go, inspect, route } from '../route.js'
 import { theme } from '../theme.js'
 import { draw } from './draw.js'
@@ -143,6 +144,6 @@ export function Canvas({ scene, label }) {
     <div class="zoom stack">
       <button aria-label="Zoom in" title="Zoom in (+)" onClick=${() => press('+')}>+</button>
       <button aria-label="Zoom out" title="Zoom out (-)" onClick=${() => press('-')}>−</button>
-      <button aria-label="Show the whole world" title="Show the whole world (0)" onClick=${() => press('0')}>⛶</button>
+      <button aria-label="Show the whole world" title="Show the whole world (0)" onClick=${() => press('0')}>${icon('M2.5 6V2.5H6M10 2.5h3.5V6M13.5 10v3.5H10M6 13.5H2.5V10')}</button>
     </div>`
 }

@@ -35,20 +35,21 @@ function drawPanel(pen, scene, panel) {
   pen.fillRect(x, y, w, h)
 
   const open = scene.eyes && new Set(scene.eyes.zones.filter(z => z.parent === container.id).map(z => z.zone))
-  pen.font = `10px ${font}`
-  for (const zone of panel.zones.values()) {
+  const cells = [...panel.zones.values()].flatMap(zone => {
     const cell = scene.layout.cellOf(container.id, zone.zone)
-    if (cell?.panel !== panel || !scene.shows(cell)) continue
-    const r = scene.toScreen(cell)
-    if (!scene.past && zone.updates > 0) {
-      pen.globalAlpha = (0.04 + 0.46 * zone.updates / Math.max(scene.hottest, 10)) * (open && !open.has(zone.zone) ? 0.3 : 1)
-      pen.fillStyle = colour('heat')
-      pen.fillRect(r.x, r.y, r.w, r.h)
-      pen.globalAlpha = 1
-    }
-    pen.fillStyle = colour('dim')
-    if (side > 110) pen.fillText(scene.past ? `${zone.zone}` : `${zone.zone} · ${count(zone.updates)}/s`, r.x + 5, r.y + 13)
-    if (side > 24 && !scene.listed.has(container.id)) pen.fillText(count(zone.objects), r.x + 5, r.y + r.h - 6)
+    return cell?.panel === panel && scene.shows(cell) ? { zone, r: scene.toScreen(cell) } : []
+  })
+  pen.fillStyle = colour('heat')
+  for (const { zone, r } of scene.past ? [] : cells.filter(c => c.zone.updates > 0)) {
+    pen.globalAlpha = (0.04 + 0.46 * zone.updates / scene.hottest) * (open && !open.has(zone.zone) ? 0.45 : 1)
+    pen.fillRect(r.x, r.y, r.w, r.h)
+  }
+  pen.globalAlpha = 1
+  pen.fillStyle = colour('dim')
+  pen.font = `10px ${font}`
+  for (const { zone, r } of cells) {
+    if (side > 110) pen.fillText(`zone ${zone.zone}${scene.past || !zone.updates ? '' : ` · ${count(zone.updates)}/s`}`, r.x + 5, r.y + 13)
+    if (side > 24 && !scene.past && !scene.listed.has(container.id)) pen.fillText(count(zone.objects), r.x + 5, r.y + r.h - 6)
   }
 
   pen.lineWidth = 1

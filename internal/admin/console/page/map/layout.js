@@ -31,7 +31,8 @@ export class Layout {
     this.byContainer = new Map(containers.map(c => [c.id, this.#panelsOf(c, byID.has(c.parent ?? ''))]))
     const families = Map.groupBy([...this.byContainer.values()].flat(), p => rootOf(p.container, byID))
     const blocks = [...families.values()].map(panels => {
-      panels.sort((a, b) => b.w * b.h - a.w * a.h)
+      // By zone, so that the lines to their doors cross less.
+      panels.sort((a, b) => b.w * b.h - a.w * a.h || a.container.zone - b.container.zone)
       return { panels, ...pack(panels) }
     })
     blocks.sort((a, b) => b.w * b.h - a.w * a.h)

@@ -30,8 +30,8 @@ export class Scene {
   selected = ''
   /** It shows a moment of the history, for which there is no traffic. */
   past = false
-  /** The most updates per second of any zone. */
-  hottest = 0
+  /** The most updates per second of any zone, but so many that a quiet world looks quiet. */
+  hottest = 10
 
   // The camera: the point of the plane in the middle of the canvas, and pixels per unit. It fits the world until the user moves it.
   x = 0
@@ -67,16 +67,19 @@ export class Scene {
       })
     }
     this.#movedAt = moves && !still.matches ? performance.now() : -Infinity
-    this.hottest = containers.reduce((most, c) => c.zones.reduce((m, z) => Math.max(m, z.updates), most), 0)
+    this.hottest = containers.reduce((most, c) => c.zones.reduce((m, z) => Math.max(m, z.updates), most), 10)
     this.#sort()
     if (this.fitted) this.fit()
   }
 
   #sort() {
     const groups = Map.groupBy(this.dots.values(), d => (d.object.owner ? '~' : '') + d.object.class) // players sort last, and are on top
+    // The most common class gets the first colour, which is the quietest.
+    for (const [key] of [...groups].toSorted(([, a], [, b]) => b.length - a.length)) {
+      if (!key.startsWith('~') && !this.#colours.has(key)) this.#colours.set(key, `class-${this.#colours.size % classColours}`)
+    }
     this.kinds = [...groups].toSorted(([a], [b]) => a < b ? -1 : 1).map(([key, dots]) => {
       const owned = key.startsWith('~')
-      if (!owned && !this.#colours.has(key)) this.#colours.set(key, `class-${this.#colours.size % classColours}`)
       return { name: owned ? key.slice(1) : key, owned, colour: this.#colours.get(key) ?? 'player', dots }
     })
   }

@@ -47,7 +47,7 @@ export function MapView() {
   const updates = data?.world.containers.flatMap(c => c.zones).reduce((sum, z) => sum + z.updates, 0) ?? 0
   return [
     bar('Map',
-      data && !at && html`<span class="dim">${counted(data.world.objects, 'object')} · ${count(updates)} updates/s</span>`,
+      data && !at && html`<span class="dim">${counted(data.world.objects, 'object')}${updates > 0 && ` · ${count(updates)} updates/s`}</span>`,
       spacer(),
       player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, sight.data?.session.name || short(player))}
         ${eyes && html`<span class="dim"> · sees ${count(eyes.objects.length)}</span>`}</span>`,
@@ -68,7 +68,7 @@ const legend = scene => html`<div class="legend row wrap">
   ${scene.kinds.toReversed().slice(0, 8).map(kind => html`<span class="row" title=${kind.owned ? 'Owned by a session' : undefined}>
     <span class="dot" style=${{ color: `var(--${kind.colour})` }} />${kind.name}<span class="dim">${count(kind.dots.length)}</span>
   </span>`)}
-  ${!scene.past && html`<span class="row dim" title="Updates per second in a zone">0<span class="ramp" />${count(Math.max(scene.hottest, 10))}/s</span>`}
+  ${!scene.past && html`<span class="row dim" title="Updates per second in a zone">0<span class="ramp" />${count(scene.hottest)}/s</span>`}
 </div>`
 
 /**
