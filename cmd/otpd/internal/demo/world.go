@@ -204,7 +204,8 @@ func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) er
 	if cfg.Cluster {
 		args = append(args, "--cluster", "--bus-token="+cfg.BusToken, "--migrate="+cfg.Migrate)
 	}
-	c, err := start(w.program, errs, nil, args...)
+	// Not as flags, which the earlier release of an update would refuse.
+	c, err := start(w.program, errs, []string{"OTPD_SUMS=" + cfg.Sums, fmt.Sprint("OTPD_SUMS_EVERY=", cfg.SumsEvery)}, args...)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/browser"
+)
+
+var consolePicture = flag.String("console.picture", "", "write a picture of the console to this file")
+
+// The link that the demo prints opens the console, and each view has something to show.
+func TestConsoleOfTheDemo(t *testing.T) {
+	t.Parallel()
+	b, size := browser.Start(t), []string{"--bots=8", "--hz=2"}
+	if *consolePicture != "" {
+		size = nil
+	}
+	page := openConsole(t, b, newStreet(t, size...).process)
+	page.Shows(".legend", "Tavern4")
+	page.Shows("main header", "updates/s")
+	for _, view := range []struct{ key, within, text string }{
+		{"o", "[role=row]", "The Lost Packet"},
+		{"t", "[role=row]", "Pos {X: "},
+		{"h", "[role=row]", "move"},
+		{"u", "[aria-label=gold] .uplot", "Jump"},
+		{"s", "[role=row]", "quic"},
+		{"a", "[role=row]", "online"},
+		{"d", ".card", "SQLiteok"},
+		{"i", ".card", "4 Tavern"},
+		{"c", "[aria-label=Fields]", "Avatar.Pos"},
+		{"e", "[aria-label=Avatar]", "ownsend"},
+		{"l", ".empty", "No entries"},
+	} {
+		page.Press("g", view.key)
+		page.Shows("main "+view.within, view.text)
+	}
+
+	t.Log("following a cause pauses the messages, and shows only its own")
+	page.Press("g", "t")
+	page.Click("main [role=row]", "follow")
+	page.Until(`(rows => rows.length > 0 && rows.every(a => a.href === location.href))([...document.querySelectorAll('[role=row] > :last-child a')])`)
+	page.Shows("main header", "Resume")
+
+	if *consolePicture != "" {
+		// Through the eyes of the bot in the middle of the street, with a bot beyond its sight. They log in and out, so this may take a few tries.
+		page.Until(`(async () => {
+			const {objects} = await (await import('./api.js')).mapObjects('#1000', {})
+			const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
+			location.hash = '#/map?eyes=' + near(-25, 25).owner + '&object=' + near(55, -40).id
+			await new Promise(done => setTimeout(done, 4000))
+			const panel = document.querySelector('aside').textContent
+			return document.querySelector('[data-cause=no_interest]') && panel.includes('Recent changes') && !panel.includes('Nobody') && !document.querySelector('main .note')
+		})()`)
+		require.NoError(t, os.WriteFile(*consolePicture, page.Screenshot(), 0o644))
+	}
+}
