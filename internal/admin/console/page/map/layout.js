@@ -24,11 +24,14 @@ export class Layout {
   /** @type {Map<string, {rooms: Set<number>, reach: Map<number, Rect>}>} by container */
   #known = new Map()
 
-  /** @param {Container[]} containers */
-  arrange(containers) {
+  /**
+   * @param {Container[]} containers
+   * @param {Map<string, MapObject[]>} children by parent; those of the past may be in zones that are empty now
+   */
+  arrange(containers, children) {
     const byID = new Map(containers.map(c => [c.id, c]))
     for (const id of this.#known.keys()) if (!byID.has(id)) this.#known.delete(id)
-    this.byContainer = new Map(containers.map(c => [c.id, this.#panelsOf(c, byID.has(c.parent ?? ''))]))
+    this.byContainer = new Map(containers.map(c => [c.id, this.#panelsOf(c, children.get(c.id) ?? [], byID.has(c.parent ?? ''))]))
     const families = Map.groupBy([...this.byContainer.values()].flat(), p => rootOf(p.container, byID))
     const blocks = [...families.values()].map(panels => {
       // By zone, so that the lines to their doors cross less.
@@ -42,16 +45,17 @@ export class Layout {
 
   /**
    * @param {Container} container
+   * @param {MapObject[]} children
    * @param {boolean} inner it is below another container
    * @returns {Panel[]}
    */
-  #panelsOf(container, inner) {
+  #panelsOf(container, children, inner) {
     const known = this.#known.get(container.id) ?? { rooms: new Set(), reach: new Map() }
     this.#known.set(container.id, known)
     const { grid } = container
     const zones = new Map(container.zones.map(z => [z.zone, z]))
     if (known.rooms.size > 2 * zones.size + 8) known.rooms.clear() // a game that makes a zone for each match
-    for (const zone of [...zones.keys(), ...container.doors.map(d => d.from)]) {
+    for (const zone of [...zones.keys(), ...container.doors.map(d => d.from), ...children.map(o => o.zone)]) {
       if (!grid || !inGrid(grid, zone)) known.rooms.add(zone)
     }
     const panels = []

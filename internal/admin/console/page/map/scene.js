@@ -53,7 +53,7 @@ export class Scene {
     const progress = this.progress()
     const before = this.dots
     let moves = false
-    this.layout.arrange(containers)
+    this.layout.arrange(containers, children)
     this.dots = new Map()
     this.listed = new Set(children.keys())
     for (const [parent, objects] of children) {
