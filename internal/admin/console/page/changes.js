@@ -2,7 +2,7 @@
 import * as api from './api.js'
 import { clock, difference, show, title } from './format.js'
 import { h, html } from './lib/preact.js'
-import { Ask, button, dialog, facts, note, objectLink, section, sentence, shortIDs, tag, trouble } from './parts.js'
+import { Ask, button, channel, dialog, facts, note, objectLink, section, sentence, shortIDs, tag, trouble } from './parts.js'
 import { usePoll } from './poll.js'
 
 /** @import { Content } from './lib/preact.js' */
@@ -17,7 +17,8 @@ export function whatChanged(c) {
 }
 
 /** @type {(c: Change) => Content} */
-export const who = c => html`<span title=${c.by.text}>${shortIDs(c.by.text)}</span>`
+export const who = ({ by }) =>
+  html`<span title=${by.text}>${by.handler ? [by.handler, by.caller && [', for ', channel(by.caller)]] : channel(by.text)}</span>`
 
 /** @type {(c: Change) => Content} */
 export const undoButton = c => c.kind === 'set' && button('developer', 'Put back', () => dialog.set(h(Undo, { change: c })), 'small')

@@ -47,7 +47,19 @@ export function show(value) {
   if (value === undefined) return 'unset'
   if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`
   if (!isRecord(value)) return JSON.stringify(value)
-  return `{${Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${show(v)}`).join(', ')}}`
+  return `{${entries(value).join(', ')}}`
+}
+
+/** @param {Record<string, unknown>} value */
+const entries = value => Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${show(v)}`)
+
+/**
+ * Is show, but with a line for each entry of a map or struct that does not fit into a narrow column.
+ * @param {unknown} value
+ */
+export function showLines(value) {
+  const text = show(value)
+  return text.length > 26 && isRecord(value) ? entries(value).join('\n') : text
 }
 
 /**

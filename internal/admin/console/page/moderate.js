@@ -11,7 +11,7 @@ import { Ask, button, dialog } from './parts.js'
 const textInput = (label, required) => html`<label class="stack"><span>${label}</span><input name="text" autocomplete="off" required=${required} /></label>`
 
 /** @param {Reached} r */
-const reached = r => counted(r.sessions, 'session') + (r.silent.length ? `; no answer from ${r.silent.join(', ')}.` : '.')
+const reached = r => counted(r.sessions, 'session') + (r.silent?.length ? `; no answer from ${r.silent.map(s => s.name).join(', ')}.` : '.')
 
 /** @type {(props: Parameters<typeof Ask>[0]) => () => void} */
 const ask = props => () => dialog.set(h(Ask, props))

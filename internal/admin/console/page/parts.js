@@ -8,7 +8,7 @@ import { signal } from './signal.js'
 
 /** @import { Refusal } from './api.js' */
 /** @import { Content } from './lib/preact.js' */
-/** @import { Silent } from './poll.js' */
+/** @import { Silent } from './shapes.js' */
 /** @typedef {'' | 'good' | 'warn' | 'bad' | 'accent'} Tone */
 
 /** @param {string} path in a square of 16 units */
@@ -25,12 +25,12 @@ export const sentence = text => text.replace(/^[a-z]+ /, word => word.charAt(0).
 
 /**
  * Says why data is missing or incomplete. That the daemon is away is said once for the whole page.
- * @type {(error: Refusal | undefined, silent?: Silent) => Content}
+ * @type {(error: Refusal | undefined, silent?: Silent[]) => Content}
  */
 export function trouble(error, silent) {
   if (error?.status) return note(error.status >= 500 || error.status < 0 ? 'warn' : '', sentence(error.message))
   if (!silent?.length) return null
-  return note('warn', `This is incomplete: no answer from ${silent.map(s => typeof s === 'string' ? s : s.name).join(', ')}.`)
+  return note('warn', `This is incomplete: no answer from ${silent.map(s => s.name).join(', ')}.`)
 }
 
 /** @type {(rows: [string, Content][]) => Content} Rows without content are left out. */

@@ -2,6 +2,7 @@ import { changes, refusal } from './api.js'
 import { useEffect, useRef, useState } from './lib/preact.js'
 
 /** @import { Refusal } from './api.js' */
+/** @import { Silent } from './shapes.js' */
 
 /**
  * The last answer, and the error of the last request if that failed. An error does not remove the answer before it.
@@ -66,7 +67,7 @@ export function usePoll(key, load, pause, { keep = false, delay = 0 } = {}) {
  * Loads a list page by page. The first page is polled until the user asks for more.
  * @template R
  * @param {unknown[]} key
- * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent}>} load
+ * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent[]}>} load
  * @param {number} pause
  */
 export function usePages(key, load, pause) {
@@ -82,8 +83,6 @@ export function usePages(key, load, pause) {
   const more = data?.next && data.name === name ? () => setAsked({ name, before: data }) : undefined
   return { rows: data?.rows ?? before?.rows, silent: data?.silent, error, more }
 }
-
-/** @typedef {(string | {name: string})[]} Silent The daemons whose part is missing from an answer. */
 
 /** Runs what a button or form asks for, once at a time, and keeps its error. */
 export function useAction() {

@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { ValueForm } from '../form.js'
-import { clock, same, show } from '../format.js'
+import { clock, same, show, showLines } from '../format.js'
 import { h, html, useRef, useState } from '../lib/preact.js'
 import { button, confirmDone, objectLink, section, tag } from '../parts.js'
 import { buttons } from './frame.js'
@@ -17,7 +17,7 @@ export function Fields({ object, fields, gone, changes }) {
     return html`<div class="field" key=${name} data-field=${name}>
       <span class="cut dim" title="${name}: ${field?.type?.text} ${field?.keywords.join(' ')}">${name}</span>
       ${hidden ? html`<span>${tag(hidden)}</span>` : html`<code class=${value === undefined && 'dim'} title=${set && `Set at ${clock(set.time)} by ${set.by.text}`}>
-        ${isLink ? objectLink({ id: value }) : show(value)}
+        ${isLink ? objectLink({ id: value }) : showLines(value)}
       </code>`}
       ${field && !hidden && !gone && button('developer', 'Edit', () => edit(name), 'quiet small')}
       ${editing === name && field && h(SetForm, { id: object.id, field, value, close: () => edit('') })}

@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { changeList } from '../changes.js'
-import { clock, count, show, title } from '../format.js'
+import { clock, count, showLines, title } from '../format.js'
 import { h, html } from '../lib/preact.js'
 import { channel, facts, note, objectLink, section, sentence, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
@@ -71,7 +71,7 @@ function PastFields({ id, at }) {
   return section(`Fields at ${Date.parse(at) ? clock(at) : at}`,
     trouble(error, data?.silent),
     html`<div>${data?.fields.map(f => html`<div class="field" title=${f.set && `Set at ${clock(f.set.time)} by ${f.set.by.text}`}>
-      <span class="cut dim">${f.field}</span>${f.hidden ? html`<span>${tag(f.hidden)}</span>` : html`<code>${show(f.value)}</code>`}
+      <span class="cut dim">${f.field}</span>${f.hidden ? html`<span>${tag(f.hidden)}</span>` : html`<code>${showLines(f.value)}</code>`}
     </div>`)}</div>`,
   )
 }

@@ -44,7 +44,7 @@ export function SessionPanel({ id }) {
 /** @type {(s: T.Session) => Parameters<typeof facts>[0]} */
 const connection = s => [
   ['Session', html`<code>${short(s.id)}</code>, for ${age(s.since)}`],
-  ['Connection', `${s.carrier} from ${s.address}`],
+  ['Connection', s.address ? `${s.carrier} from ${s.address}` : s.carrier],
   ['Daemon', s.daemon],
   ['Round trip', s.rtt_ms > 0 && duration(s.rtt_ms)],
   ['Out', `${bytes(s.out_rate)}/s, ${bytes(s.bytes_out)} in all`],

@@ -1,5 +1,5 @@
 import * as api from '../api.js'
-import { count, short } from '../format.js'
+import { count } from '../format.js'
 import { html, useState } from '../lib/preact.js'
 import { note, section, sessionLink, shortIDs, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
@@ -39,7 +39,7 @@ export function Viewers({ id }) {
 export function WhyNot({ player, id }) {
   const { data, error } = usePoll([player, id], () => api.why(player, id), 2000)
   const withheld = data?.fields.filter(f => f.gets !== 'all') ?? []
-  return section(`Does ${data?.session?.name || short(player)} see this?`,
+  return section(`Does ${data?.session?.name || shortIDs(player)} see this?`,
     trouble(error, data?.silent),
     data && html`<div class="stack" data-cause=${data.cause}>
       ${note(data.sees ? 'good' : 'warn', shortIDs(data.verdict))}

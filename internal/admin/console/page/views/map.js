@@ -1,9 +1,9 @@
 import * as api from '../api.js'
-import { clock, count, counted, duration, short } from '../format.js'
+import { clock, count, counted, duration } from '../format.js'
 import { h, html, useEffect, useMemo, useRef, useState } from '../lib/preact.js'
 import { Canvas } from '../map/canvas.js'
 import { Scene } from '../map/scene.js'
-import { bar, note, sessionLink, spacer, trouble, typed } from '../parts.js'
+import { bar, note, sessionLink, shortIDs, spacer, trouble, typed } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { adjust, here, link, route } from '../route.js'
 
@@ -29,6 +29,8 @@ export function MapView() {
   const sight = usePoll([player, !at], () => player && !at ? api.eyes(player) : undefined, 1000)
   const offline = sight.error?.status === 404
   const eyes = offline ? undefined : sight.data
+  // When a session ends, the map stays with its player.
+  useEffect(() => void (offline && sight.data?.session.name && adjust({ eyes: sight.data.session.name })), [offline])
 
   useMemo(() => data && scene.update(data.world.containers, new Map(data.lists.map(list => [list.parent, list.objects]))), [data])
   useMemo(() => scene.lookThrough(eyes), [eyes])
@@ -49,11 +51,11 @@ export function MapView() {
     bar('Map',
       data && !at && html`<span class="dim">${counted(data.world.objects, 'object')}${updates > 0 && ` · ${count(updates)} updates/s`}</span>`,
       spacer(),
-      player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, sight.data?.session.name || short(player))}
-        ${eyes && html`<span class="dim"> · sees ${count(eyes.objects.length)}</span>`}</span>`,
+      player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, sight.data?.session.name || shortIDs(player))}
+        <span class="dim">${eyes ? ` · sees ${count(eyes.objects.length)}` : offline && ' · offline'}</span></span>`,
       player && !at && html`<a class="button" href=${here({ eyes: '' })}>Show all</a>`,
     ),
-    offline ? note('', 'This player is offline.') : trouble(error ?? sight.error, data?.world.silent),
+    trouble(error ?? (offline ? undefined : sight.error), data?.world.silent),
     (left > 0 || !!data?.world.truncated) && note('', `Too many to draw: ${count(left)} objects and ${count(data?.world.truncated ?? 0)} containers are left out.`),
     html`<div class="map" key="map">
       ${h(Canvas, { scene, label: `Map with ${counted(listed, 'object')}${eyes ? `, of which the player sees ${count(eyes.objects.length)}` : ''}` })}

@@ -26,10 +26,10 @@ function content(m) {
 /** @type {import('../table.js').Column<Row>[]} */
 const columns = [
   { title: 'Time', width: 88, cell: m => html`${clock(m.time)}<span class="dim">.${String(Date.parse(m.time) % 1000).padStart(3, '0')}</span>` },
-  { title: 'Message', width: 128, cell: m => html`<span title=${m.sent ? 'Sent by the state server' : 'Received by the state server'}>${tag(m.sent ? 'out' : 'in', m.sent ? '' : 'accent')} ${m.type}</span>` },
+  { title: 'Message', width: 150, cell: m => html`<span title=${m.sent ? 'Sent by the state server' : 'Received by the state server'}>${tag(m.sent ? 'out' : 'in', m.sent ? '' : 'accent')} ${m.type}</span>` },
   { title: 'Object', width: 90, grow: 1, cell: ({ parts: [p] }) => p && objectLink({ ...p, id: p.object }) },
   { title: 'Content', width: 160, grow: 5, cell: content },
-  { title: 'From or to', width: 110, grow: 1, cell: m => m.sent ? html`<span title=${m.to.join('\n')}>${shortIDs(m.to.join(', '))}</span>` : channel(m.from) },
+  { title: 'From or to', width: 130, grow: 2, cell: m => m.sent ? html`<span title=${m.to.join('\n')}>${shortIDs(m.to.join(', '))}</span>` : channel(m.from) },
   { title: 'Cause', width: 46, cell: m => html`<a href=${here({ cause: m.cause })} title="Only this request, and what followed from it">follow</a>` },
 ]
 

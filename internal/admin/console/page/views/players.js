@@ -21,7 +21,7 @@ const sessionColumns = [
   { title: 'Round trip', width: 76, number: true, cell: s => s.rtt_ms > 0 && duration(s.rtt_ms), sort: s => s.rtt_ms },
   { title: 'Out', width: 70, number: true, cell: s => `${bytes(s.out_rate)}/s`, sort: s => s.out_rate },
   { title: 'In', width: 66, number: true, cell: s => `${bytes(s.in_rate)}/s`, sort: s => s.in_rate },
-  { title: 'Backlog', width: 62, number: true, cell: s => html`<span class=${s.backlog ? 'warn' : 'dim'}>${bytes(s.backlog)}</span>`, sort: s => s.backlog },
+  { title: 'Backlog', width: 62, number: true, cell: s => html`<span class=${s.backlog > 10_000 ? 'warn' : 'dim'}>${bytes(s.backlog)}</span>`, sort: s => s.backlog },
   { title: 'Sees', width: 48, number: true, cell: s => count(s.sees), sort: s => s.sees },
   { title: 'Online', width: 56, number: true, cell: s => age(s.since), sort: s => -Date.parse(s.since) },
   { title: 'Carrier', width: 90, cell: s => s.carrier, sort: s => s.carrier },
@@ -43,7 +43,7 @@ const endColumns = [
 export function SessionsView() {
   const { q, show, session } = route.value.params
   const ended = show === 'ended'
-  const online = usePoll([q, ended], () => ended ? undefined : api.sessions({ search: q, limit: 10000 }), 2000, { keep: true, delay: 150 })
+  const online = usePoll([q, ended], () => ended ? undefined : api.sessions({ search: q, sort: 'name', limit: 10000 }), 2000, { keep: true, delay: 150 })
   const ends = usePoll([ended], () => ended ? api.sessionEnds({ limit: 1000 }) : undefined, 2000)
   const list = online.data
   const common = { id: (/** @type {{id: string}} */ s) => s.id, href: (/** @type {{id: string}} */ s) => inspect('session', s.id), selected: session }
