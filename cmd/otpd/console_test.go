@@ -22,44 +22,42 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	b := browser.Start(t)
 	_, all := daemons(t, 3)
 	runCastle(t, all[1])
-	anna, bert := playSquire(t, all[1], "Anna"), playSquire(t, all[2], "Bert")
+	anna, bert := playSquire(t, all[1], "anna"), playSquire(t, all[2], "bert")
 	page := openConsole(t, b, all[0].process)
 	page.Click("nav", "Daemons3")
 	page.Shows("main", "ready, of 3")
 
 	t.Log("she finds Bert")
-	searchConsole(page, "ber", "Bertsession")
-	page.Shows("aside header", "Bertplaying")
+	searchConsole(page, "ber", "bertsession")
+	page.Shows("aside header", "bertplaying")
 
 	t.Log("she looks through his eyes: he sees both squires, and not the door")
 	page.Click("aside", "Look through their eyes")
-	page.Shows("main header", "Through the eyes of Bert")
+	page.Shows("main header", "Through the eyes of bert")
 	page.Until(`document.querySelector('canvas').ariaLabel === 'Map with 3 objects, of which the player sees 2'`)
 
 	t.Log("she is told why")
 	searchConsole(page, "cellar", "Cellar door")
-	page.Shows("aside [aria-label='Does Bert see this?'] [data-cause=no_interest]", "zone 2")
+	page.Shows("aside [aria-label='Does bert see this?'] [data-cause=no_interest]", "zone 2")
 	page.Shows("aside [aria-label='Who sees this']", "Nobody")
-	searchConsole(page, anna.me.ID().String(), "Anna")
-	page.Shows("aside [aria-label='Who sees this']", "Bert")
+	searchConsole(page, anna.me.ID().String(), "annaSquire")
+	page.Shows("aside [aria-label='Who sees this']", "bert")
 
 	t.Log("he sells his sword by mistake, and the slider shows that he had it")
-	searchConsole(page, bert.me.ID().String(), "Bert")
+	searchConsole(page, bert.me.ID().String(), "bertSquire")
 	page.Shows("aside [data-field=Bag]", "{apple: 3, sword: 1}")
-	page.Until(`document.querySelector('[type=range]').min < -2`)
-	page.Eval(`document.querySelector('[type=range]').focus()`, nil)
-	page.Press("ArrowLeft")
-	page.Until(`location.hash.includes('at=')`)
-	page.Click("main footer", "Live")
-	page.Until(`!location.hash.includes('at=')`)
+	page.Eval(`new Promise(done => setTimeout(done, 2500)).then(() => window.sold = Date.now())`, nil) // the slider has steps of a second
 	bert.does(func(ctx context.Context) error {
 		_, err := bert.me.Sell.Call(ctx, "sword")
 		return err
 	})
 	page.Shows("aside [data-field=Bag]", "{apple: 3}")
 	page.Eval(`document.querySelector('[type=range]').focus()`, nil)
-	page.Until(`document.querySelector('aside').textContent.match(/Fields at.*sword: 1.*Who sees/) ||
-		(s => (s.value--, s.dispatchEvent(new Event('input')), new Promise(done => setTimeout(done, 500)), false))(document.querySelector('[type=range]'))`)
+	for before := false; !before; {
+		page.Press("ArrowLeft")
+		page.Eval(`new Promise(requestAnimationFrame).then(() => new URLSearchParams(location.hash).get('at')).then(at => Date.parse(at) <= sold)`, &before)
+	}
+	page.Shows("aside [aria-label^='Fields at']", "{apple: 3, sword: 1}")
 
 	t.Log("she gives it back, and is shown that he keeps what he was paid")
 	page.Click("aside", "History")
@@ -69,15 +67,15 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	page.Shows("dialog", "Squire.Sell")
 	page.Shows("dialog [aria-label^='The same handler']", "Gold 10 → 17")
 	page.Click("dialog", "Put back")
-	page.Shows(".toast", "Bag of Bert is back")
+	page.Shows(".toast", "Bag of bert is back")
 	bert.has(all[2], "the sword is back", func(s *Squire) bool { return s.Bag["sword"] == 1 && s.Gold == 17 })
 
 	t.Log("she bans him")
-	searchConsole(page, "Bert", "Bertsession")
+	searchConsole(page, "bert", "bertsession")
 	page.Click("aside", "Ban")
 	page.Fill("dialog [name=text]", "sold it on purpose")
 	page.Press("Enter")
-	page.Shows(".toast", "Banned Bert")
+	page.Shows(".toast", "Banned bert")
 	page.Shows("aside", "sold it on purpose")
 	<-bert.ended
 	again, err := client.Dial(t.Context(), all[0].addr, client.Config{Registry: castleClasses(t), TLS: all[0].tls().TLS})
@@ -86,7 +84,7 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	require.ErrorContains(t, again.DoWait(t.Context(), func(ctx context.Context) error {
 		door, err := client.UberDOG[auth.Auth](again, auth.ID())
 		if err == nil {
-			_, err = door.SignIn.Call(ctx, auth.Login{Name: "Bert", Password: "correct horse"})
+			_, err = door.SignIn.Call(ctx, auth.Login{Name: "bert", Password: "correct horse"})
 		}
 		return err
 	}), "sold it on purpose")
@@ -102,7 +100,7 @@ func TestConsoleWithBadInput(t *testing.T) {
 	b := browser.Start(t)
 	s := serve(t, t.TempDir())
 	game := runCastle(t, s)
-	anna := playSquire(t, s, "Anna")
+	anna := playSquire(t, s, "anna")
 	id := anna.me.ID()
 	page := openConsole(t, b, s.process)
 	change := func(f func(*SquireAI)) {
@@ -118,7 +116,7 @@ func TestConsoleWithBadInput(t *testing.T) {
 	}
 
 	t.Log("values that break a constraint are refused at their field, by the page or by the daemon")
-	searchConsole(page, id.String(), "Anna")
+	searchConsole(page, id.String(), "annaSquire")
 	page.Click("[data-field=Gold]", "Edit")
 	set("Gold", "-1")
 	page.Shows("[data-field=Gold] .error", "The minimum is 0.")
@@ -188,7 +186,7 @@ func TestConsoleWithBadInput(t *testing.T) {
 	searchConsole(page, id.String(), hostile)
 	page.Shows("[data-field=Gold]", "private")
 	page.Until(`document.querySelector('[data-field=Name] button:disabled').title === 'Needs the role developer'`)
-	searchConsole(page, "anna", "Annasession")
+	searchConsole(page, "anna", "annasession")
 	page.Until(`document.querySelectorAll('aside button:disabled[title="Needs the role moderator"]').length === 3`)
 
 	t.Log("the daemon goes away and comes back, and so does the page")

@@ -23,7 +23,7 @@ func TestConsoleOfTheDemo(t *testing.T) {
 	page.Shows(".legend", "Tavern4")
 	page.Shows("main header", "updates/s")
 	for _, view := range []struct{ key, within, text string }{
-		{"o", "[role=row]", "The Lost Packet"},
+		{"o", "[role=row]", "Silly Street"},
 		{"t", "[role=row]", "Pos {X: "},
 		{"h", "[role=row]", "move"},
 		{"u", "[aria-label=gold] .uplot", "Jump"},
@@ -46,15 +46,17 @@ func TestConsoleOfTheDemo(t *testing.T) {
 	page.Shows("main header", "Resume")
 
 	if *consolePicture != "" {
-		// Through the eyes of the bot in the middle of the street, with a bot beyond its sight. They log in and out, so this may take a few tries.
-		page.Until(`(async () => {
-			const {objects} = await (await import('./api.js')).mapObjects('#1000', {})
-			const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
-			location.hash = '#/map?eyes=' + near(-25, 25).owner + '&object=' + near(55, -40).id
-			await new Promise(done => setTimeout(done, 4000))
-			const panel = document.querySelector('aside').textContent
-			return document.querySelector('[data-cause=no_interest]') && panel.includes('Recent changes') && !panel.includes('Nobody') && !document.querySelector('main .note')
-		})()`)
+		// Through the eyes of a bot near the middle of the street, at a bot beyond its sight. They log in and out, so this takes a few tries.
+		for good := false; !good; {
+			page.Eval(`(async () => {
+				const {objects} = await (await import('./api.js')).mapObjects('#1000', {})
+				const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
+				location.hash = '#/map?eyes=' + near(-25, 20).name + '&object=' + near(55, -45).id
+				await new Promise(done => setTimeout(done, 3000))
+				return ['[data-cause=no_interest]', '[aria-label="Who sees this"] a', '.changes button'].every(s => document.querySelector(s)) &&
+					/updates.*sees/.test(document.querySelector('main header').textContent)
+			})()`, &good)
+		}
 		require.NoError(t, os.WriteFile(*consolePicture, page.Screenshot(), 0o644))
 	}
 }

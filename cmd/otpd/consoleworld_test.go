@@ -138,7 +138,12 @@ func openConsole(t *testing.T, b *browser.Browser, p *process) *browser.Page {
 	page.Emulate(1440, 860, map[string]string{"prefers-reduced-motion": "reduce", "prefers-color-scheme": "dark"})
 	page.Shows("nav", "developer")
 	page.Eval(`addEventListener('securitypolicyviolation', e => console.error(e.violatedDirective, e.sample))`, nil)
-	t.Cleanup(func() { require.Empty(t, page.Said()) })
+	t.Cleanup(func() {
+		if text := ""; t.Failed() && page.Try(`location.hash + '\n' + document.body.innerText.replaceAll('\n', ' | ')`, &text) == nil {
+			t.Log("the console shows:", text)
+		}
+		require.Empty(t, page.Said())
+	})
 	return page
 }
 

@@ -21,11 +21,13 @@ async function search(text) {
   const sessions = online.status === 'fulfilled' ? online.value.sessions : []
   const accounts = known.status === 'fulfilled' ? known.value.accounts.filter(a => !sessions.some(s => s.account === a.id)) : []
   const objects = found.status === 'fulfilled' ? found.value.objects : []
-  return [
+  const hits = [
     ...sessions.map(s => ({ kind: 'session', name: s.name || short(s.id), detail: `${s.state}, ${s.carrier}`, href: inspect('session', s.id) })),
     ...accounts.map(a => ({ kind: 'account', name: a.name, detail: a.ban ? 'banned' : '', href: inspect('account', a.id) })),
     ...objects.map(o => ({ kind: o.class, name: title(o), detail: o.live ? (o.parent ? `zone ${o.zone}` : '') : 'in the database', href: inspect('object', o.id) })),
   ]
+  // An id finds its object first, and then the session that owns it.
+  return hits.toSorted((a, b) => Number(b.href === inspect('object', text)) - Number(a.href === inspect('object', text)))
 }
 
 export function Palette() {
@@ -45,7 +47,7 @@ export function Palette() {
     go(hit.href)
   }
 
-  useEffect(() => document.getElementById(`hit-${cursor}`)?.scrollIntoView({ block: 'nearest' }), [cursor])
+  useEffect(() => void document.getElementById(`hit-${cursor}`)?.scrollIntoView({ block: 'nearest' }), [cursor])
   useEffect(() => void (entered.current && open(hits[0])), [data]) // Enter came before the answer
 
   /** @param {KeyboardEvent} e */

@@ -119,6 +119,7 @@ export function confirmDone(text) {
 
 /** The open dialog. It belongs to the page, so it stays when the row that has opened it goes. */
 export const dialog = signal(/** @type {Content} */ (null))
+addEventListener('hashchange', () => dialog.set(null))
 
 /**
  * A modal dialog. The browser keeps the focus in it, closes it at Escape, and gives the focus back.
@@ -150,9 +151,10 @@ export function Ask({ heading, content, verb, danger, disabled, action }) {
   function onSubmit(e) {
     e.preventDefault()
     const form = new FormData(/** @type {HTMLFormElement} */ (e.currentTarget))
+    const opened = dialog.value
     run(async () => {
       confirmDone(await action(name => String(form.get(name) ?? '')))
-      dialog.set(null)
+      if (dialog.value === opened) dialog.set(null)
     })
   }
   return h(Modal, {

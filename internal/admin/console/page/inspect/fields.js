@@ -20,7 +20,7 @@ export function Fields({ object, fields, gone, changes }) {
         ${isLink ? objectLink({ id: value }) : showLines(value)}
       </code>`}
       ${field && !hidden && !gone && button('developer', 'Edit', () => edit(name), 'quiet small')}
-      ${editing === name && field && h(SetForm, { id: object.id, field, value, close: () => edit('') })}
+      ${editing === name && field && h(SetForm, { id: object.id, field, value, close: () => edit(now => now === name ? '' : now) })}
     </div>`
   })}</div>`)
 }

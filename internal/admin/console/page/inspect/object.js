@@ -31,7 +31,7 @@ export function ObjectPanel({ id, schema }) {
   const gone = error?.status === 404
   const changes = past.data?.changes.filter(c => c.kind !== 'move') ?? []
   const last = past.data?.changes[0]
-  const player = why || eyes
+  const player = !at && (why || eyes)
   return [
     heading(title(o ?? { ...last, id }), o?.name && tag(o.class), o && !gone && saved[o.saved]?.(), o?.live === false && tag('not in memory')),
     gone && (o || last) ? note('warn', `This object is gone.${o ? ' Below is what it was last.' : ''}`) : trouble(error),
@@ -39,7 +39,7 @@ export function ObjectPanel({ id, schema }) {
     player && h(WhyNot, { player, id }),
     o && html`<section class="stack">${about(o)}</section>`,
     at ? h(PastFields, { id, at }) : o && h(Fields, { object: o, fields, gone, changes }),
-    o?.live && !gone && h(Viewers, { id }),
+    o?.live && !gone && !at && h(Viewers, { id }),
     changes.length > 0 && section('Recent changes', changeList(changes.slice(0, 5), { undo: true })),
     o?.live && !gone && h(Calls, { id, fields }),
   ]
