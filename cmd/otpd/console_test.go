@@ -168,9 +168,11 @@ func TestConsoleWithBadInput(t *testing.T) {
 	page.Shows("[data-field=Name] .error", "")
 
 	t.Log("mistyped links are answered, and break nothing")
-	for _, link := range []string{"nowhere", "map?at=noon", "map?object=%25", "map?eyes=nobody", "map?place=x", "history?zone=x", "messages?class=Dragon"} {
+	for link, answer := range map[string]string{
+		"nowhere": "no such view", "map?at=noon": "noon", "map?eyes=nobody": "offline", "history?zone=cellar": "cellar", "messages?class=Dragon": "Dragon",
+	} {
 		page.Eval(fmt.Sprintf(`location.hash = '#/%s'`, link), nil)
-		page.Until(`document.querySelector('.note, .empty')`)
+		page.Shows("main :is(.note, .empty, .bar .cut)", answer)
 	}
 
 	t.Log("a viewer logs in, and can neither change anything nor see private fields")

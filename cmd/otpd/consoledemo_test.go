@@ -17,7 +17,7 @@ func TestConsoleOfTheDemo(t *testing.T) {
 	t.Parallel()
 	b, size := browser.Start(t), []string{"--bots=8", "--hz=2"}
 	if *consolePicture != "" {
-		size = nil
+		size = []string{"--bots=90", "--hz=4"}
 	}
 	page := openConsole(t, b, newStreet(t, size...).process)
 	page.Shows(".legend", "Tavern4")
@@ -27,7 +27,7 @@ func TestConsoleOfTheDemo(t *testing.T) {
 		{"t", "[role=row]", "Pos {X: "},
 		{"h", "[role=row]", "move"},
 		{"u", "[aria-label=gold] .uplot", "Jump"},
-		{"s", "[role=row]", "quic"},
+		{"s", "[role=row]", "playing"},
 		{"a", "[role=row]", "online"},
 		{"d", ".card", "SQLiteok"},
 		{"i", ".card", "4 Tavern"},

@@ -156,6 +156,9 @@ func TestLargeWorld(t *testing.T) {
 	require.Empty(t, page.Said())
 
 	formsCheckValues(t, page)
+	var shown string
+	page.Eval(`import('./format.js').then(({show}) => show({'a\u202e': ['b\u202ec']}))`, &shown)
+	require.Equal(t, `{"a\u202e": ["b\u202ec"]}`, shown, "characters that reverse a text are escaped")
 }
 
 // formsCheckValues types a text into the form of a type, and compares the JSON that would be sent, or the error.

@@ -46,12 +46,18 @@ export const title = object => object.name || `${object.class ?? ''} ${short(obj
 export function show(value) {
   if (value === undefined) return 'unset'
   if (Array.isArray(value)) return `[${value.map(show).join(', ')}]`
-  if (!isRecord(value)) return JSON.stringify(value)
+  if (!isRecord(value)) return quote(value)
   return `{${entries(value).join(', ')}}`
 }
 
+/**
+ * Returns JSON in which invisible characters are escaped, such as the one that reverses the text after it.
+ * @param {unknown} value
+ */
+const quote = value => JSON.stringify(value).replaceAll(/\p{Cf}/gu, c => c.split('').map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''))
+
 /** @param {Record<string, unknown>} value */
-const entries = value => Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${show(v)}`)
+const entries = value => Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : quote(key)}: ${show(v)}`)
 
 /**
  * Is show, but with a line for each entry of a map or struct that does not fit into a narrow column.

@@ -20,7 +20,9 @@ async function search(text) {
   if (online.status === 'rejected' && found.status === 'rejected') throw found.reason
   const sessions = online.status === 'fulfilled' ? online.value.sessions : []
   const accounts = known.status === 'fulfilled' ? known.value.accounts.filter(a => !sessions.some(s => s.account === a.id)) : []
-  const objects = found.status === 'fulfilled' ? found.value.objects : []
+  // An account is an object, too.
+  const listed = new Set([...sessions.map(s => s.account), ...accounts.map(a => a.id)])
+  const objects = found.status === 'fulfilled' ? found.value.objects.filter(o => !listed.has(o.id)) : []
   const hits = [
     ...sessions.map(s => ({ kind: 'session', name: s.name || short(s.id), detail: `${s.state}, ${s.carrier}`, href: inspect('session', s.id) })),
     ...accounts.map(a => ({ kind: 'account', name: a.name, detail: a.ban ? 'banned' : '', href: inspect('account', a.id) })),

@@ -1,6 +1,6 @@
 // Small pieces that many views use. Components are made with h, which the type checker follows, and elements with html.
 import { may } from './api.js'
-import { short, title } from './format.js'
+import { clock, short, title } from './format.js'
 import { h, html, useLayoutEffect, useRef } from './lib/preact.js'
 import { useAction } from './poll.js'
 import { adjust, inspect, route } from './route.js'
@@ -95,7 +95,7 @@ export const choice = (param, label, options) => html`<select aria-label=${label
 /** Shows a parameter that a link has set, and removes it when clicked. @type {(param: string, label: string) => Content} */
 export function chip(param, label) {
   const value = route.value.params[param]
-  return value && html`<button title="Remove this filter" onClick=${() => adjust({ [param]: '' })}><span class="dim">${label}</span>${shortIDs(value)} ×</button>`
+  return value && html`<button title="Remove this filter" onClick=${() => adjust({ [param]: '' })}><span class="dim">${label}</span>${/^\d{4}-.*T/.test(value) && Date.parse(value) ? clock(value) : shortIDs(value)} ×</button>`
 }
 
 /** @type {(name: string, ...controls: Content[]) => Content} */

@@ -28,7 +28,7 @@ export function ClusterView() {
   return [bar('Daemons'), trouble(error), data && html`<div class="scroll stack" key="cluster">${overview(data)}</div>`]
 }
 
-/** @param {Status & {shards?: {shard: number, owner: string, standby?: string, unprotected?: string}[]}} status */
+/** @param {Status} status */
 function overview(status) {
   const { daemons, database, vacant, shards } = status
   /** @param {string} [id] */

@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { undoButton, whatChanged, who } from '../changes.js'
-import { clock, counted, date, show } from '../format.js'
+import { clock, counted, date, isRecord, show } from '../format.js'
 import { h, html } from '../lib/preact.js'
 import { bar, chip, filter, more, objectLink, shortIDs, spacer, tag, trouble } from '../parts.js'
 import { usePages } from '../poll.js'
@@ -11,7 +11,7 @@ import { Table } from '../table.js'
 
 /** @type {import('../table.js').Column<Change>[]} */
 const changeColumns = [
-  { title: 'Time', width: 60, cell: c => html`<a href=${link('map', { at: c.time, object: c.object })} title="The map at this time">${clock(c.time)}</a>` },
+  { title: 'Time', width: 66, cell: c => html`<a href=${link('map', { at: c.time, object: c.object })} title="The map at this time">${clock(c.time)}</a>` },
   { title: 'Object', width: 90, grow: 1, cell: c => objectLink({ ...c, id: c.object }) },
   { title: 'Change', width: 170, grow: 4, cell: whatChanged },
   { title: 'By', width: 100, grow: 2, cell: who },
@@ -42,18 +42,28 @@ export function HistoryView() {
   ]
 }
 
+/**
+ * Replaces the {value} and {hidden} in an entry's fields with what they contain.
+ * @param {unknown} fields
+ */
+function unwrapped(fields) {
+  /** @param {unknown} v */
+  const plain = v => isRecord(v) && Object.keys(v).every(key => key === 'value' || key === 'hidden') ? (v.hidden ? `(${v.hidden})` : v.value) : v
+  return isRecord(fields) ? Object.fromEntries(Object.entries(fields).map(([name, v]) => [name, plain(v)])) : fields
+}
+
 /** @param {AuditEntry} e */
 function details(e) {
-  const text = [e.old, e.new].filter(v => v !== undefined).map(show).join(' → ')
+  const text = [e.old, e.new].filter(v => v !== undefined).map(v => show(unwrapped(v))).join(' → ')
   return html`<span title=${[e.error, text].filter(Boolean).join('\n')}>${e.error && html`<span class="bad">${e.error} </span>`}<code>${text}</code></span>`
 }
 
 /** @type {import('../table.js').Column<AuditEntry>[]} */
 const auditColumns = [
-  { title: 'Time', width: 138, cell: e => date(e.time) },
+  { title: 'Time', width: 156, cell: e => date(e.time) },
   { title: 'Operator', width: 80, grow: 1, cell: e => e.operator },
   { title: 'Action', width: 110, cell: e => e.action },
-  { title: 'Target', width: 80, grow: 1, cell: e => /^(object|history) /.test(e.action) ? objectLink({ id: e.target }) : html`<span title=${e.target}>${shortIDs(e.target)}</span>` },
+  { title: 'Target', width: 80, grow: 1, cell: e => /^(object |undo)/.test(e.action) ? objectLink({ id: e.target }) : html`<span title=${e.target}>${shortIDs(e.target)}</span>` },
   { title: 'Outcome', width: 68, cell: e => tag(e.outcome, e.outcome === 'done' ? 'good' : e.outcome === 'refused' ? 'bad' : 'warn') },
   { title: 'Old and new', width: 160, grow: 6, cell: details },
   { title: 'Address', width: 110, cell: e => html`<span class="dim">${e.address}</span>` },

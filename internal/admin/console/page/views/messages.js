@@ -25,7 +25,7 @@ function content(m) {
 
 /** @type {import('../table.js').Column<Row>[]} */
 const columns = [
-  { title: 'Time', width: 88, cell: m => html`${clock(m.time)}<span class="dim">.${String(Date.parse(m.time) % 1000).padStart(3, '0')}</span>` },
+  { title: 'Time', width: 96, cell: m => html`${clock(m.time)}<span class="dim">.${String(Date.parse(m.time) % 1000).padStart(3, '0')}</span>` },
   { title: 'Message', width: 150, cell: m => html`<span title=${m.sent ? 'Sent by the state server' : 'Received by the state server'}>${tag(m.sent ? 'out' : 'in', m.sent ? '' : 'accent')} ${m.type}</span>` },
   { title: 'Object', width: 90, grow: 1, cell: ({ parts: [p] }) => p && objectLink({ ...p, id: p.object }) },
   { title: 'Content', width: 160, grow: 5, cell: content },

@@ -31,7 +31,7 @@ const sessionColumns = [
 
 /** @type {import('../table.js').Column<SessionEnd>[]} */
 const endColumns = [
-  { title: 'Ended', width: 64, cell: e => clock(e.at) },
+  { title: 'Ended', width: 66, cell: e => clock(e.at) },
   { title: 'Account', width: 100, grow: 1, cell: name, sort: e => e.name },
   { title: 'Reason', width: 160, grow: 3, cell: endText, sort: e => e.cause },
   { title: 'Lasted', width: 60, number: true, cell: e => duration(Date.parse(e.at) - Date.parse(e.since)) },
@@ -70,7 +70,7 @@ export function SessionsView() {
 const accountColumns = [
   { title: 'Name', width: 120, grow: 1, cell: name },
   { title: 'State', width: 70, cell: a => a.ban ? tag('banned', 'bad') : a.sessions ? tag('online', 'good') : tag('offline') },
-  { title: 'Created', width: 140, cell: a => date(a.created) },
+  { title: 'Created', width: 156, cell: a => date(a.created) },
   { title: 'Roles', width: 80, grow: 1, cell: a => a.roles.join(', ') },
   { title: 'Ban', width: 80, grow: 3, cell: a => a.ban && banText(a.ban) },
 ]
