@@ -51,9 +51,12 @@ func TestConsoleOfTheDemo(t *testing.T) {
 			page.Eval(`(async () => {
 				const {objects} = await (await import('./api.js')).mapObjects('#1000', {})
 				const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
-				location.hash = '#/map?eyes=' + near(-25, 20).name + '&object=' + near(55, -45).id
+				const me = near(-25, 20).name
+				location.hash = '#/map?eyes=' + me + '&object=' + near(55, -45).id
 				await new Promise(done => setTimeout(done, 3000))
-				return ['[data-cause=no_interest]', '[aria-label="Who sees this"] a', '.changes button'].every(s => document.querySelector(s)) &&
+				const aside = document.querySelector('aside').textContent
+				const there = (await (await import('./api.js')).mapObjects('#1000', {})).objects.some(o => o.name === me)
+				return there && aside.includes('InSilly Street') && ['[data-cause=no_interest]', '[aria-label="Who sees this"] a', '.changes button'].every(s => document.querySelector(s)) &&
 					/updates.*sees/.test(document.querySelector('main header').textContent)
 			})()`, &good)
 		}

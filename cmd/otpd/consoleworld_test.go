@@ -125,13 +125,13 @@ func (p *squirePlayer) has(at *server, what string, fits func(*Squire) bool) {
 	}, "%s", what)
 }
 
-var consoleLink = regexp.MustCompile(`http://\S+/console/#token=[\w.~-]+`)
+var printedConsole = regexp.MustCompile(`http://\S+/console/#token=[\w.~-]+`)
 
 // openConsole opens the link that a process has printed. The test fails if the page reports an error or breaks its content security policy.
 func openConsole(t *testing.T, b *browser.Browser, p *process) *browser.Page {
 	var link string
 	p.until(func() bool {
-		link = consoleLink.FindString(p.out.String())
+		link = printedConsole.FindString(p.out.String())
 		return link != ""
 	}, "the link to the console")
 	page := b.Open(link)

@@ -171,7 +171,7 @@ function drawDots(pen, scene) {
 
   const radius = Math.max(1.2, Math.min(5, 0.05 * Math.sqrt(width * height / (total + 1))))
   for (const { kind, seen, unseen } of groups) {
-    pen.globalAlpha = 0.3
+    pen.globalAlpha = 0.38
     fill(pen, scene, kind, unseen, radius, total)
     pen.globalAlpha = 1
     fill(pen, scene, kind, seen, radius, total)

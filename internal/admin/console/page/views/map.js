@@ -10,6 +10,15 @@ import { adjust, here, link, route } from '../route.js'
 /** The children of so many containers are asked for in each poll. The others show how many they have. */
 const mostListed = 12
 
+/**
+ * Turns the error about a player who has left, or a container that has gone, into undefined.
+ * @param {unknown} error
+ */
+function absent(error) {
+  if (api.refusal(error).status !== 404) throw error
+  return undefined
+}
+
 export function MapView() {
   const { eyes: player, at, object, place, focus } = route.value.params
   const [scene] = useState(() => new Scene())
@@ -17,20 +26,25 @@ export function MapView() {
   scene.past = !!at
   scene.selected = object ?? place ?? ''
 
-  const { data, error } = usePoll([at], async () => {
+  const { data, error } = usePoll([at, player], async () => {
     const world = await api.map()
     if (!arranged.current) scene.update(world.containers, new Map())
     arranged.current = world.containers.length > 0
-    const lists = await Promise.all(scene.wanted(mostListed).map(id => api.mapObjects(id, { at }).catch(e => {
-      if (api.refusal(e).status !== 404) throw e // it has gone since the first request
-    })))
-    return { world, lists: lists.filter(list => !!list) }
+    // Asked together, so that the player's sight and the positions are of the same moment.
+    const [sight, lists] = await Promise.all([
+      player && !at ? api.eyes(player).catch(absent) : undefined,
+      Promise.all(scene.wanted(mostListed).map(id => api.mapObjects(id, { at }).catch(absent))),
+    ])
+    return { world, player, sight, lists: lists.filter(list => !!list) }
   }, at ? 3000 : 1000, { keep: true, delay: 60 })
-  const sight = usePoll([player, !at], () => player && !at ? api.eyes(player) : undefined, 1000)
-  const offline = sight.error?.status === 404
-  const eyes = offline ? undefined : sight.data
+  const eyes = data?.player === player ? data?.sight : undefined
+  const offline = !!player && !at && data?.player === player && !eyes
+
   // When a session ends, the map stays with its player.
-  useEffect(() => void (offline && sight.data?.session.name && adjust({ eyes: sight.data.session.name })), [offline])
+  const last = useRef({ player, name: '' })
+  if (eyes) last.current = { player, name: eyes.session.name }
+  const name = last.current.player === player ? last.current.name : ''
+  useEffect(() => void (offline && name && adjust({ eyes: name })), [offline])
 
   useMemo(() => data && scene.update(data.world.containers, new Map(data.lists.map(list => [list.parent, list.objects]))), [data])
   useMemo(() => scene.lookThrough(eyes), [eyes])
@@ -51,11 +65,11 @@ export function MapView() {
     bar('Map',
       data && !at && html`<span class="dim">${counted(data.world.objects, 'object')}${updates > 0 && ` · ${count(updates)} updates/s`}</span>`,
       spacer(),
-      player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, sight.data?.session.name || shortIDs(player))}
+      player && !at && html`<span class="cut">Through the eyes of ${sessionLink(eyes?.session.id ?? player, name || shortIDs(player))}
         <span class="dim">${eyes ? ` · sees ${count(eyes.objects.length)}` : offline && ' · offline'}</span></span>`,
       player && !at && html`<a class="button" href=${here({ eyes: '' })}>Show all</a>`,
     ),
-    trouble(error ?? (offline ? undefined : sight.error), data?.world.silent),
+    trouble(error, data?.world.silent),
     (left > 0 || !!data?.world.truncated) && note('', `Too many to draw: ${count(left)} objects and ${count(data?.world.truncated ?? 0)} containers are left out.`),
     html`<div class="map" key="map">
       ${h(Canvas, { scene, label: `Map with ${counted(listed, 'object')}${eyes ? `, of which the player sees ${count(eyes.objects.length)}` : ''}` })}
