@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -152,7 +153,8 @@ func (l *Log) Ready(now int64) (records, outputs []wire.Message) {
 	acked, beats := l.acked(), now >= l.beat
 	if beats {
 		l.beat = now + heartbeat
-		l.state.loose.beat(l.state.note, false)
+		slowest := slices.MinFunc(l.readers, func(a, b *reader) int { return cmp.Compare(a.settled, b.settled) })
+		l.state.loose.beat(l.state.note, l.number+1, slowest.settled)
 	}
 	record := l.number
 	if l.needed || l.state.unlogged.left() > 0 {
@@ -311,13 +313,14 @@ func (l *Log) AwaitsRound() bool {
 	return slices.ContainsFunc(l.readers, func(r *reader) bool { return r.settled < r.whole && r.whole <= l.sent })
 }
 
-// Stop has the next record bring the standbys up to date in latest fields, too. The State must get no more inputs until Continue.
-func (l *Log) Stop() { l.state.loose.beat(l.state.note, true) }
+// Stopped says that the State gets no more inputs until Continue, and that all of its outputs have arrived. The next record tells the
+// standbys, which then repeat none, and has all latest values.
+func (l *Log) Stopped() {
+	l.last, l.beat = true, 0
+	l.state.loose.end(l.state.note)
+}
 
-// Stopped says, after Stop, that all outputs have arrived. The next record tells the standbys, which then repeat none.
-func (l *Log) Stopped() { l.last, l.beat = true, 0 }
-
-// Continue undoes Stop and Stopped.
+// Continue undoes Stopped.
 func (l *Log) Continue() { l.last = false }
 
 // Idle reports whether all standbys have acknowledged all changes, and all outputs are sent.

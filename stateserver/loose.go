@@ -20,8 +20,9 @@ type loose struct {
 }
 
 type looseObject struct {
-	sets uint16 // since the last heartbeat
-	idle uint8  // heartbeats without a set
+	sets   uint16 // since the last heartbeat
+	idle   uint8  // heartbeats without a set
+	record uint64 // the first after its last set
 }
 
 const (
@@ -54,22 +55,31 @@ func (l *loose) passes(id do.ID) bool {
 	return true
 }
 
-// beat notes the objects that were set. With last, none stays loose.
-func (l *loose) beat(note func(do.ID), last bool) {
+// beat notes the objects that were set, for the record next. An object stays loose until the updates of its sets have arrived, as those before
+// the record settled have: a successor does not repeat them.
+func (l *loose) beat(note func(do.ID), next, settled uint64) {
 	l.order = slices.DeleteFunc(l.order, func(id do.ID) bool {
 		switch o := l.all[id]; {
-		case last || o.sets == 0 && o.idle == looseBeats:
+		case o.sets > 0:
+			note(id)
+			*o = looseObject{record: next}
+		case o.idle < looseBeats:
+			o.idle++
+		case o.record <= settled:
 			note(id)
 			delete(l.all, id)
 			return true
-		case o.sets > 0:
-			note(id)
-			*o = looseObject{}
-		default:
-			o.idle++
 		}
 		return false
 	})
+}
+
+// end has no object loose any longer.
+func (l *loose) end(note func(do.ID)) {
+	for _, id := range l.order {
+		note(id)
+	}
+	l.all, l.order = nil, nil
 }
 
 // jumpLoose moves the loose objects of the State before past every version and serial that it may have given them.

@@ -156,7 +156,7 @@ func (s *Server) pause(ctx context.Context, name do.ID) error {
 		return err
 	}
 	// The first time the State stops, and the second time the standby learns that the outputs have arrived.
-	for i, step := range []func(){func() { failed = s.take(); s.paused = true; s.log.Stop() }, func() { s.log.Stopped() }} {
+	for i, step := range []func(){func() { failed, s.paused = s.take(), true }, s.log.Stopped} {
 		idle := make(chan struct{})
 		if err := ifComplete(func() { step(); s.idle = idle }); err != nil {
 			return err

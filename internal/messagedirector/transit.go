@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -70,13 +71,18 @@ func (p *Participant) Sync(ctx context.Context) error {
 	return n.sync(ctx, &transit{})
 }
 
-// Deliver is Sync, but first waits, for one lease at most, until this node keeps nothing for sessions that move.
+// deliverTime is how long Deliver waits for sessions. Those that have ended on their way never arrive.
+const deliverTime = 200 * time.Millisecond
+
+// Deliver is Sync, but first waits a moment until this node keeps nothing for sessions that move.
 func (p *Participant) Deliver(ctx context.Context) error {
 	p.director.mu.Lock()
 	n := p.director.node
 	p.director.mu.Unlock()
 	if n != nil {
-		n.passOn(ctx)
+		moment, cancel := context.WithTimeout(ctx, deliverTime)
+		defer cancel()
+		n.passOn(moment)
 	}
 	return p.Sync(ctx)
 }

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -54,5 +55,43 @@ func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
 	second.game.says("the world stands\n")
 	require.Equal(t, rows, second.rows(now))
 	require.Contains(t, second.play(old, "flippy"), "paid 3 has 13\n")
+	second.close()
+}
+
+// A released AI process numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and compares its
+// objects with the next owner after a failover.
+func TestReleasedAIOutlivesMovesAndFailover(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	old, now := must(t, latest().built), must(t, checkout)
+	args := []string{"--cluster", "--db=" + testpg.URL(t), "--bus-token=secret", "--migrate=auto"}
+	first, second, data := &world{t: t}, &world{t: t}, t.TempDir()
+	first.serve(now, t.TempDir(), append(args, "--node-name=first"))
+	second.serve(now, data, append(args, "--node-name=second"))
+	protected := func() {
+		second.daemon.until("a standby", func() bool { return strings.Contains(second.get("/status"), `"standby":`) })
+	}
+	protected()
+	second.game = start(t, old.program("game"), "ai", second.join)
+	second.game.says("the world stands\n")
+
+	moved := make(chan error, 1)
+	go func() {
+		var err error
+		for i := 0; i < 9 && err == nil; i++ {
+			_, err = run(".", now.program("otpd"), "partitions", "move", "0", []string{"first", "second"}[i%2], "--data="+data)
+		}
+		moved <- err
+	}()
+	for i := 0; len(moved) == 0; i++ {
+		require.Contains(t, second.play(old, fmt.Sprint("player", i)), "paid 3 has 17\n")
+	}
+	require.NoError(t, <-moved)
+
+	protected()
+	require.NoError(t, first.daemon.Process.Kill())
+	second.daemon.until("the promotion", func() bool { return len(second.objects()) >= allObjects })
+	require.Contains(t, second.play(old, "flippy"), "paid 3 has 17\n")
+	require.Equal(t, 1, strings.Count(second.game.said(), "a new street\n"), "the street is in no database")
 	second.close()
 }

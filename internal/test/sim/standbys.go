@@ -232,7 +232,6 @@ func (w *world) swap(s *shard) {
 		w.flushShard(s)
 		w.when(func() bool { return !s.gone }, is, next)
 	}
-	s.log.Stop()
 	when(s.log.Idle, func() {
 		when(w.net.delivered(s.participant), func() {
 			s.log.Stopped()

@@ -128,11 +128,12 @@ func (n *network) keeps(p *participant) bool {
 	})
 }
 
-// delivered is sync, but first waits until nothing of the participant is kept.
+// delivered is sync, but first waits up to 200 ms until nothing of the participant is kept.
 func (n *network) delivered(p *participant) (arrived func() bool) {
 	var synced func() bool
+	until := n.w.now + 200*ms
 	return func() bool {
-		if synced == nil && !n.keeps(p) {
+		if synced == nil && (!n.keeps(p) || n.w.now > until) {
 			synced = n.sync(p)
 		}
 		return synced != nil && synced()

@@ -189,7 +189,6 @@ func (d *daemon) beginSwap() {
 		}
 	}
 	d.round = nil
-	d.log.Stop()
 	when(d.log.Idle, func() {
 		when(d.sync(), func() {
 			d.log.Stopped()
