@@ -28,10 +28,11 @@ type Director struct {
 
 	mu sync.Mutex
 	// Guarded by mu. So are the changes of table.
-	participants []*Participant // in the order of joining
-	transits     []*transit     // of sessions that move
-	orphans      []*orphans     // sessions of daemons that have just died
-	node         *Node          // nil if there are no other processes
+	participants []*Participant     // in the order of joining
+	transits     []*transit         // of sessions that move
+	orphans      []*orphans         // sessions of daemons that have just died
+	failed       map[string]Repeats // what participants had when their node ended, by name
+	node         *Node              // nil if there are no other processes
 }
 
 // New returns a director for the participants of this process.
@@ -45,7 +46,8 @@ func New(config Config) (*Director, error) {
 	return &Director{config: config, table: NewTable(config.Seed), gate: newGate(), start: time.Now(), part: maxSubscriptions}, nil
 }
 
-// Join adds a participant. The name is for logs and metrics.
+// Join adds a participant. The name is for logs and metrics. One that has the name of a participant which ended with its node does not get
+// the messages of shards that that one has had.
 func (d *Director) Join(name string) *Participant {
 	p := &Participant{director: d}
 	p.inbox = newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)
@@ -54,6 +56,8 @@ func (d *Director) Join(name string) *Participant {
 	defer d.mu.Unlock()
 	p.member = d.table.join(&Member{name: name, inbox: p.inbox, owner: p})
 	d.participants = append(d.participants, p)
+	p.inbox.repeats = d.failed[name]
+	delete(d.failed, name)
 	return p
 }
 
@@ -252,10 +256,15 @@ func (d *Director) route(sender *Member, messages []wire.Message) *sending {
 func (d *Director) fail(cause error) {
 	d.mu.Lock()
 	failed := d.participants
-	d.participants = nil
+	if d.participants = nil; len(failed) > 0 {
+		d.failed = map[string]Repeats{}
+	}
 	for _, p := range failed {
 		p.gone.Store(true)
 		d.table.Leave(p.member)
+		p.inbox.mu.Lock()
+		d.failed[p.member.name] = Repeats{slices.Clone(p.inbox.repeats.last)}
+		p.inbox.mu.Unlock()
 	}
 	d.mu.Unlock()
 	for _, p := range failed {

@@ -76,7 +76,7 @@ func (a *process) joinAgain(old *participant) {
 	a.isAway = false
 	w.count.Rejoined++
 	a.join()
-	a.part.skew, a.part.latest = old.skew, old.latest
+	a.part.skew, a.part.latest, a.part.repeats = old.skew, old.latest, old.repeats
 	a.rejoined, a.lostAt = w.now, w.now
 	a.run(func() { a.ai.Rejoin(w.now + a.part.skew) })
 }

@@ -1,0 +1,57 @@
+package messagedirector
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+func ofShard(to do.Channel, numbers ...int) (list []wire.Message) {
+	for _, n := range numbers {
+		m := digest(n, to)
+		m.Stamp = wire.Stamp{Sender: wire.ShardSender(1, do.WellKnown(1)), Number: uint64(n)}
+		list = append(list, m)
+	}
+	return list
+}
+
+// An AI process that has joined again would otherwise handle a call twice.
+func TestRepeatsAreDroppedAfterARejoin(t *testing.T) {
+	daemon, bus := serve(t, 10*time.Second)
+	shard, ai := daemon.Join("shard"), do.AI(do.WellKnown(7))
+	hosting(shard)
+	d, node := connect(t, bus, "ai")
+	before := d.Join("ai")
+	settled(t, before, ai)
+	shard.RouteStamped(ofShard(ai, 1, 2), false)
+	require.Equal(t, []int{1, 2}, numbers(next(t, before, 2)))
+
+	node.Abandon()
+	node, err := d.Connect(t.Context(), bus.URL(), NodeConfig{Name: "ai", Lease: 10 * time.Second, After: node.ID()})
+	require.NoError(t, err)
+	defer node.Abandon()
+	after := d.Join("ai")
+	settled(t, after, ai)
+	shard.RouteStamped(ofShard(ai, 1, 2, 3), true)
+	require.Equal(t, []int{3}, numbers(next(t, after, 1)))
+}
+
+// A peer of bus protocol 1 could neither decode a stamp nor tell a repeated message.
+func TestOldPeerGetsNoStampsAndNoRepeats(t *testing.T) {
+	daemon, bus := serve(t, 10*time.Second)
+	shard, ai := daemon.Join("shard"), do.AI(do.WellKnown(7))
+	hosting(shard)
+	d, node := connect(t, bus, "ai")
+	p := d.Join("ai")
+	settled(t, p, ai)
+	bus.locked(func() { bus.greeted(bus.named(node.ID()), &wire.BusHello{Protocol: 1, Clock: time.Now().UnixNano()}) })
+	shard.RouteStamped(ofShard(ai, 1), true)
+	shard.RouteStamped(ofShard(ai, 2), false)
+	got := next(t, p, 1)[0]
+	require.Equal(t, 2, number(got))
+	require.Zero(t, got.Stamp)
+}
