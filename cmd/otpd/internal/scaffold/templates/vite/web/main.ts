@@ -21,7 +21,6 @@ const world = await connect(location.origin, schema, {
 })
 Object.assign(window, { world }) // for the browser's console
 world.closed.then(e => show(e.message))
-world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 show('Collect the coins!')
 
 // The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
