@@ -50,12 +50,15 @@ crash:
 
 # CHAOS is how many daemons of a cluster are killed, stopped or ended, one after the other; SEED is which; FROM is the commit from which
 # a cluster is updated, none: another build of this one. SHARDS is from 1 to 9.
+# KILLS and BOTS are for the ledger.
+KILLS ?= 300
+BOTS ?= 200
 CHAOS ?= 300
 SHARDS ?= 1
 FROM ?=
 chaos:
-	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons' -count=1 -v -timeout 25h \
-		-args -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -chaos.shards=$(SHARDS) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
+	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestLedger|TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons|TestDemoInChaos' -count=1 -v -timeout 25h \
+		-args -ledger.kills=$(KILLS) -ledger.bots=$(BOTS) -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -chaos.shards=$(SHARDS) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
 
 # FOR is how long the networks of some players fail again and again; SEED is what happens when.
 FOR ?= 1h

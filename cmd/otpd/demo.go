@@ -28,6 +28,7 @@ type demoCmd struct {
 	Cluster int           `placeholder:"N" help:"N daemons that share the world, each a process, 2 to 8. This needs PostgreSQL: --db, OTPD_DB, or installed on this machine."`
 	Shards  int           `default:"1" help:"State servers that share the world."`
 	Replace time.Duration `placeholder:"INTERVAL" help:"With --cluster: restart the daemons one after the other, as in a rolling update."`
+	Chaos   bool          `help:"With --cluster: kill a daemon every ten seconds, and start it again."`
 	From    string        `type:"existingfile" placeholder:"OTPD" help:"With --replace: start the daemons from this otpd binary, to try an update from its release."`
 	Record  string        `type:"path" placeholder:"DIR" help:"Keep a recording of every core's inputs, for otpd replay."`
 }
@@ -45,6 +46,8 @@ func (c *demoCmd) Run() error {
 		return fmt.Errorf("--cluster=%d: want 2 to 8 daemons: %w", c.Cluster, daemon.ErrConfig)
 	case c.Replace < 0 || c.Replace > 0 && c.Cluster == 0:
 		return fmt.Errorf("--replace: there must be other daemons meanwhile: set --cluster: %w", daemon.ErrConfig)
+	case c.Chaos && (c.Cluster == 0 || c.Replace > 0):
+		return fmt.Errorf("--chaos: set --cluster, and not --replace: %w", daemon.ErrConfig)
 	case c.From != "" && c.Replace == 0:
 		return fmt.Errorf("--from: nothing is updated without --replace: %w", daemon.ErrConfig)
 	case c.Cluster > 0 && c.Record != "":
@@ -61,7 +64,7 @@ func (c *demoCmd) Run() error {
 	}
 	ctx := untilSignal()
 	opts := demo.Options{
-		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, JSON: c.JSON, Split: c.Split, Cluster: c.Cluster, Shards: c.Shards, Replace: c.Replace, From: c.From, Record: c.Record,
+		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, JSON: c.JSON, Split: c.Split, Cluster: c.Cluster, Shards: c.Shards, Replace: c.Replace, Chaos: c.Chaos, From: c.From, Record: c.Record,
 		Out: os.Stdout, Errs: os.Stderr, Log: logger(level, "auto"),
 	}
 	if c.JSON {

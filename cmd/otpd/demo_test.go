@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
+	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
@@ -247,4 +248,28 @@ func TestDemoKeepsTheRecordingThatIsAskedFor(t *testing.T) {
 	require.Empty(t, regexp.MustCompile(`.*\n! .*`).FindAllString(r.out.String(), -1), "refused")
 	require.Contains(t, r.out.String(), ">> stream ")
 	require.Contains(t, r.out.String(), ">> datagram ")
+}
+
+// Each daemon is killed once. A page keeps its session and its avatar, and at the end all views are the truth.
+func TestDemoInChaos(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := start(t, []string{"OTPD_DB="}, otpd(t), "demo", "--cluster=3", "--chaos", "--bots=12", "--json", "--data="+t.TempDir())
+	p.says("walk there yourself")
+	page := browser.Start(t).Open(pageAt.FindStringSubmatch(p.errs.String())[1])
+	const avatar = "world.all('Avatar').find(a => a.owned)"
+	page.Until("window.world && " + avatar)
+	page.Eval("mine = "+avatar+", void 0", nil)
+	kills := strings.Count(p.errs.String(), "is killed") + 3
+	p.until(func() bool { return strings.Count(p.errs.String(), "is back") >= kills }, "three more kills")
+	page.Eval("done = false, world.set(mine, { Asks: 7 }).then(() => { done = true }), void 0", nil)
+	page.Until("done && mine.here")
+	page.Eval("world.close()", nil)
+
+	s := summaryOf(t, p.signal(syscall.SIGINT).succeeds())
+	require.GreaterOrEqual(t, s.Killed, 3)
+	require.Zero(t, s.Diverged)
+	require.Zero(t, s.GoldLost)
+	require.Equal(t, 12, s.Sessions)
+	require.Empty(t, p.family(), "processes are left")
 }

@@ -23,10 +23,13 @@ func TestPlayerGoesOnWithAnotherDaemon(t *testing.T) {
 	require.Equal(t, 2, goOnElsewhere(t, func(one, two *server) { end(two, one.addr) }))
 }
 
-// If the daemon dies, the program goes on at another one.
+// If the daemon dies, the session goes on at the other one, and so does the hero.
 func TestPlayerOutlivesADaemon(t *testing.T) {
 	t.Parallel()
-	require.LessOrEqual(t, goOnElsewhere(t, func(_, two *server) { two.kill() }), 2)
+	require.Equal(t, 1, goOnElsewhere(t, func(one, two *server) {
+		protected(one, two)
+		two.kill()
+	}))
 }
 
 // end drains a daemon, whose players are sent to an address.

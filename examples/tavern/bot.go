@@ -68,6 +68,7 @@ type Bot struct {
 	gold  atomic.Int64 // the gold that it was told of last, plus one
 	mugs  atomic.Int64 // mugs at the first arrival, plus one
 	spent atomic.Int64 // gold for drinks
+	maybe atomic.Int64 // the same, of orders whose outcome is unknown
 
 	mu   sync.Mutex
 	repo *client.Repository // Guarded by mu. Of the living session, nil between two
@@ -201,6 +202,9 @@ func (b *Bot) Spent() int64 { return b.spent.Load() }
 
 // Gold returns the avatar's gold as the bot was last told.
 func (b *Bot) Gold() (gold int64, ok bool) { return b.gold.Load() - 1, b.gold.Load() > 0 }
+
+// MaybeSpent returns the price of the drinks that were ordered with an unknown outcome.
+func (b *Bot) MaybeSpent() int64 { return b.maybe.Load() }
 
 // hasGold notes what an arrival says, or a change.
 func (b *Bot) hasGold(gold int64, arrival bool) {

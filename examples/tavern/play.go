@@ -2,6 +2,7 @@ package tavern
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/otpd/otpd/client"
@@ -132,6 +133,8 @@ func (v *visit) buy() {
 		if err == nil {
 			v.b.Stats.Buys.Add(1)
 			v.b.spent.Add(r.Paid)
+		} else if errors.Is(err, client.CodeUnknown) {
+			v.b.maybe.Add(what.gold)
 		}
 		return nil
 	})

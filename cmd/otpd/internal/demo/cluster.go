@@ -38,7 +38,7 @@ func (w *split) toTry() string {
 	fmt.Fprintf(&b, `They are all in one street. Open the page, and once more in a private window: each comes by another daemon. Then try
     otpd status --data=%s
     kill %[2]d       ends daemon %[3]s in order: its players and objects move, and play on
-    kill -9 %[2]d    kills it: the others take over its part of the street, and its players begin anew there`,
+    kill -9 %[2]d    kills it: its players and objects go on at the others after a short pause`,
 		w.servers[0].dir, last.cmd.Process.Pid, serverName(len(w.servers)-1))
 	return b.String()
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/client"
@@ -32,6 +33,7 @@ type Options struct {
 	Cluster int
 	Shards  int           // of the world; 0: one
 	Replace time.Duration // after which another daemon of the cluster is replaced, as in an update; 0: none is
+	Chaos   bool          // one daemon of the cluster after the other is killed, and started again
 	From    string        // the program of the daemons that are replaced, an otpd of an earlier release, say; empty: this one
 	Record  string        // empty: recorded in Data while For is above 0, and kept only when the check fails
 
@@ -46,7 +48,7 @@ type demo struct {
 	world    world
 	page     *page
 	bots     []*tavern.Bot
-	players  players
+	kills    atomic.Int64 // by Options.Chaos
 	receipts *receipts
 	passing  bool // the database ends with this run
 	record   string
@@ -111,7 +113,7 @@ func run(ctx context.Context, d *demo) (Summary, error) {
 	d.stopBots()
 	d.wg.Wait()
 	remember := d.receipts.save
-	if summary.Killed > 0 || d.passing {
+	if d.passing {
 		remember = func([]*tavern.Bot) error { return d.receipts.forget() }
 	}
 	failure = errors.Join(failure, d.page.stop(), d.world.stop(), remember(d.bots))
@@ -173,7 +175,7 @@ func (d *demo) startBots() {
 		name := fmt.Sprintf("%s-%03d", d.nameOf(i%len(addrs)), i+1)
 		known := d.receipts.known(name)
 		bot := tavern.NewBot(tavern.BotConfig{
-			At: d.players.at(i, addrs, d.world), TLS: link.Pinned(d.world.pin()),
+			At: agentOf(i, addrs, d.world), TLS: link.Pinned(d.world.pin()),
 			Name: name, Password: "password of " + name, Known: known,
 			Seed: d.opts.Seed + uint64(i), Hz: d.opts.Hz, Dialer: dialer, Log: d.opts.Log,
 		})
@@ -221,7 +223,6 @@ func (d *demo) watch(ctx context.Context) {
 			if err != nil && d.opts.Cluster == 0 { // else one is about to end
 				d.opts.Log.Warn("no figures from the daemon", "err", err)
 			}
-			d.players.restart(d.bots, d.world)
 			d.say("%s", line(now.Sub(began), s, last, stats))
 			last = s
 		}
@@ -238,11 +239,6 @@ func (d *demo) finish() (Summary, error) {
 	}
 	measured, stood := time.Since(d.settled), d.stood.sum()-d.stoodBefore
 	ended, killed := d.world.gone()
-	if len(killed) > 0 {
-		s := d.sum().Summary
-		s.Bots, s.Killed, s.Seconds, s.Seed = d.opts.Bots, len(killed), measured.Seconds(), d.opts.Seed
-		return s, nil
-	}
 	schema, err := schema()
 	if err = errors.Join(d.rest(ctx), err); err != nil {
 		return Summary{}, err
@@ -256,7 +252,7 @@ func (d *demo) finish() (Summary, error) {
 	}
 	persisted, err := d.receipts.compare(d.bots)
 	s := d.summary(moving, measured, &f, persisted)
-	s.StoodStill, s.Ended = stood.Seconds(), len(ended)
+	s.StoodStill, s.Ended, s.Killed = stood.Seconds(), len(ended), len(killed)+int(d.kills.Load())
 	return s, errors.Join(err, s.judge(d.opts, measured))
 }
 

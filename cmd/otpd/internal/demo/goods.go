@@ -43,3 +43,11 @@ func owedTo(bots []*tavern.Bot) (g goods) {
 	}
 	return g
 }
+
+// inDoubt is the gold that the bots may have spent without an answer.
+func inDoubt(bots []*tavern.Bot) (gold int64) {
+	for _, b := range bots {
+		gold += b.MaybeSpent()
+	}
+	return gold
+}

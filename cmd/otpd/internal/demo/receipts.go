@@ -81,7 +81,7 @@ func (r *receipts) save(bots []*tavern.Bot) error {
 	return os.Rename(r.path+".new", r.path)
 }
 
-// forget is save for bots that will not find what they were told: the database is gone, or a killed daemon has not written it.
+// forget is save for bots that will not find what they were told: the database is gone.
 func (r *receipts) forget() error {
 	if err := os.Remove(r.path); !errors.Is(err, os.ErrNotExist) {
 		return err

@@ -35,6 +35,9 @@ func (d *demo) compare(ctx context.Context, schema *do.Schema) (f finding, err e
 	have, err := goodsOf(f.truth, schema)
 	owed := owedTo(d.bots)
 	f.lost = goods{owed.gold - have.gold, owed.mugs - have.mugs}
+	if f.lost.gold > 0 { // drinks whose outcome is unknown may have been paid
+		f.lost.gold = max(0, f.lost.gold-inDoubt(d.bots))
+	}
 	return f, err
 }
 

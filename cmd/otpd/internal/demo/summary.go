@@ -42,7 +42,7 @@ type Summary struct {
 	Panics            uint64  `json:"frame_panics"`
 	Seed              uint64  `json:"seed"`
 	Ended             int     `json:"daemons_ended"`  // in order, of a cluster. Whoever was logging in there had to do it again
-	Killed            int     `json:"daemons_killed"` // if there are some, nothing was compared
+	Killed            int     `json:"daemons_killed"` // calls that were open there have an unknown outcome
 }
 
 // sum is what all bots have done so far.
@@ -158,10 +158,10 @@ func (s *Summary) judge(opts Options, measured time.Duration) error {
 	if s.InterestsDone != s.InterestsOpened {
 		bad("%d interest operations begun, %d completed", s.InterestsOpened, s.InterestsDone)
 	}
-	if s.CallsFailed > 0 && s.Ended == 0 {
+	if s.CallsFailed > 0 && s.Ended+s.Killed == 0 {
 		bad("%d calls failed", s.CallsFailed)
 	}
-	if s.SessionsFailed > 0 && s.Ended == 0 {
+	if s.SessionsFailed > 0 && s.Ended+s.Killed == 0 {
 		bad("%d sessions ended otherwise than by a logout", s.SessionsFailed)
 	}
 	if s.Panics > 0 {
@@ -195,11 +195,9 @@ func (s *Summary) judge(opts Options, measured time.Duration) error {
 
 // Text is the summary for people.
 func (s *Summary) Text() string {
+	killed := ""
 	if s.Killed > 0 {
-		return fmt.Sprintf(`
-%d bots; %d updates, %d deliveries, %d zone changes, %d trades in %.1f s
-  killed daemons: %d. What was only in their memory is gone, so views were not compared with the truth
-`, s.Bots, s.Updates, s.Deliveries, s.ZoneChanges, s.Trades, s.Seconds, s.Killed)
+		killed = fmt.Sprintf("  %d daemons killed; only calls and logins that were under way there may have failed\n", s.Killed)
 	}
 	return fmt.Sprintf(`
 %d bots, %d sessions, %d objects in %d partitions; %.1f s measured (seed %d)
@@ -210,5 +208,5 @@ func (s *Summary) Text() string {
   this machine stood still for %.1f s; %d views repaired, %d gaps; diverged: %d
 `, s.Bots, s.Sessions, s.Objects, s.PartitionsUsed, s.Seconds, s.Seed, s.Updates, s.Deliveries, s.Datagrams, s.P50, s.P99, s.ClockErrorP99,
 		s.ZoneChanges, s.InterestsDone, s.InterestsOpened, s.MeanInView, s.Trades, s.GoldLost, s.MugsLost, s.CallsOK, s.CallsFailed, s.Relogins, s.SessionsFailed,
-		s.PersistedAccounts, s.StoodStill, s.Repairs, s.Gaps, s.Diverged)
+		s.PersistedAccounts, s.StoodStill, s.Repairs, s.Gaps, s.Diverged) + killed
 }

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/uberdog"
+)
+
+// The game of TestLedger. It restores nothing, so each loss shows.
+
+// deed is what a gladiator does in a turn.
+type deed uint8
+
+const (
+	deedPay    deed = iota + 1 // Other gets one gold
+	deedCommit                 // the same, and the answer waits for the database
+	deedStrike                 // Other gets a wound, and its player an event
+	deedDrop                   // loot appears
+	deedTake                   // the loot that was dropped in turn Other goes
+)
+
+// Turn is one request. A gladiator's turns are numbered from 1.
+type Turn struct {
+	Number int64
+	Deed   uint8
+	Other  int64
+}
+
+// Blow names a turn in which a gladiator has struck.
+type Blow struct{ By, Turn int64 }
+
+// Gladiator is a player's session object. Only Gold is stored.
+type Gladiator struct {
+	do.Object
+	Player int64                 `do:"required,db,broadcast"`
+	Gold   int64                 `do:"required,db,broadcast"`
+	Wounds int64                 `do:"required,broadcast"`
+	Last   int64                 `do:"required"` // the newest turn that was played
+	Played uint64                `do:"required"` // bit n: turn Last-n was played
+	Struck do.Event[Blow]        `do:"ownrecv"`
+	Play   do.Call[Turn, uint64] `do:"ownsend,rate=10000"`
+}
+
+// Loot lies on the ground.
+type Loot struct {
+	do.Object
+	By   int64 `do:"required,broadcast"`
+	Turn int64 `do:"required,broadcast"`
+}
+
+// Herald lets players in.
+type Herald struct {
+	do.Object
+	Enter do.Call[int64, bool] `do:"clsend"`
+}
+
+var (
+	heraldID = do.WellKnown(81)
+	pitID    = do.WellKnown(82)
+)
+
+// zoneOf is where a player stands and looks, with nine others.
+func zoneOf(player int64) do.Zone { return do.Zone(1 + player/10) }
+
+// pit is the game's process. Its loop owns it.
+type pit struct {
+	r          *ai.Repository
+	gladiators map[int64]do.ID
+	sessions   map[int64]do.Channel
+	loot       map[Blow]do.ID
+}
+
+func pitClasses(t *testing.T) *do.Registry {
+	registry := registered(t, Gladiator{}, Loot{}, Clock{})
+	require.NoError(t, registry.UberDOG(heraldID, Herald{}, true))
+	return registry
+}
+
+// newPit starts the game by way of a daemon, with a crowd of objects that nobody sees.
+func newPit(t *testing.T, by *server, crowd int) *pit {
+	p := &pit{gladiators: map[int64]do.ID{}, sessions: map[int64]do.Channel{}, loot: map[Blow]do.ID{}}
+	registry := pitClasses(t)
+	require.NoError(t, errors.Join(registry.Behave(func() *GladiatorAI { return &GladiatorAI{pit: p} }), registry.Behave(func() *HeraldUD { return &HeraldUD{} })))
+	p.r = joined(t, by.join, "pit", registry, patience)
+	require.NoError(t, uberdog.Serve(p.r, heraldID, &HeraldUD{pit: p}))
+	drive(t, p.r.Run)
+	require.NoError(t, p.r.DoWait(t.Context(), func(ctx context.Context) error { return p.r.CreateWait(ctx, do.New[Clock](), ai.Place{ID: pitID}) }))
+	for made := 0; made < crowd; made += 1000 {
+		require.NoError(t, p.r.DoWait(t.Context(), func(context.Context) (err error) {
+			for i := 0; i < min(1000, crowd-made) && err == nil; i++ {
+				err = p.r.CreateAs(do.New[Clock](), ai.Place{At: do.Location{Parent: pitID, Zone: do.Zone(1<<16 + made/1000)}})
+			}
+			return err
+		}))
+	}
+	return p
+}
+
+// HeraldUD serves the Herald.
+type HeraldUD struct {
+	Herald
+	pit *pit
+}
+
+// OnEnter gives the session its gladiator.
+func (h *HeraldUD) OnEnter(ctx context.Context, player int64) (bool, error) {
+	r, session := h.pit.r, ai.CallerOf(ctx).Channel
+	g := do.New[Gladiator]()
+	g.Player = player
+	id, err := r.CreateStored(ctx, g, ai.Place{})
+	if err != nil {
+		return false, err
+	}
+	h.pit.gladiators[player], h.pit.sessions[player] = id, session
+	if _, err := r.Activate(ctx, id, ai.Place{At: do.Location{Parent: pitID, Zone: zoneOf(player)}, Owner: session}); err != nil {
+		return false, err
+	}
+	return true, errors.Join(r.Session(session).AddObject(ctx, id), r.Session(session).Establish(ctx))
+}
+
+// GladiatorAI plays turns.
+type GladiatorAI struct {
+	Gladiator
+	pit *pit
+}
+
+// OnPlay returns which of the last turns were played, which settles those whose outcome the player does not know. It does not guard against
+// a turn that comes twice: the ledger is to notice that.
+func (g *GladiatorAI) OnPlay(ctx context.Context, turn Turn) (uint64, error) {
+	if turn.Number < g.Last {
+		return 0, errors.New("a later turn has overtaken it")
+	}
+	g.Played, g.Last = g.Played<<(turn.Number-g.Last)|1, turn.Number
+	played, r := g.Played, g.pit.r
+	switch what := deed(turn.Deed); what {
+	case deedPay, deedCommit, deedStrike:
+		other := ai.Find[GladiatorAI](r, g.pit.gladiators[turn.Other])
+		if other == nil {
+			return 0, fmt.Errorf("the gladiator of player %d is gone", turn.Other)
+		}
+		if what == deedStrike {
+			other.Wounds++
+			return played, other.Struck.Send(Blow{g.Player, turn.Number})
+		}
+		if g.Gold, other.Gold = g.Gold-1, other.Gold+1; what == deedCommit {
+			return played, g.Commit(ctx)
+		}
+	case deedDrop:
+		loot := &Loot{By: g.Player, Turn: turn.Number}
+		err := r.CreateAs(loot, ai.Place{At: g.Location()})
+		g.pit.loot[Blow{g.Player, turn.Number}] = loot.ID()
+		return played, err
+	case deedTake:
+		id := g.pit.loot[Blow{g.Player, turn.Other}]
+		loot := ai.Find[Loot](r, id)
+		if loot == nil {
+			return 0, fmt.Errorf("the loot of turn %d is gone", turn.Other)
+		}
+		return played, loot.Delete()
+	}
+	return played, nil
+}
