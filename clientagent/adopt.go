@@ -35,6 +35,9 @@ func (m *moving) adopt(b *wire.AdoptSession) {
 	i.Stream.LastAsked, i.LastCall = i.Stream.LastAsked+skipRequests, i.LastCall+skipCalls
 	t, channels := m.revive(&i)
 	t.adopted = adoptedOwned
+	for _, o := range t.owned {
+		o.owner.awaited = true // a standby that takes over repeats events and calls which the client may have heard, before the entry
+	}
 	s.listen(channels...)
 	s.tellSession(t)
 	m.resumeView(t, &i)

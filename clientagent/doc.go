@@ -15,6 +15,8 @@
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
 // permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
 //
+// In a cluster a session outlives its agent: see will.go and adopt.go.
+//
 // # Views
 //
 // The agent has one record for each object that some session sees, owns, or was told about. Its alias is

@@ -76,6 +76,12 @@ func (a *Agent) Drain(until time.Time, to string) {
 // EjectAll ends the sessions of this agent as its shutdown does, so that clients log in elsewhere. It is safe for concurrent use.
 func (a *Agent) EjectAll(text string) { a.carryOut(func() { a.ejectAll(text) }) }
 
+// CutOff says whether the agent's daemon is cut off from the others. Its clients are then sent to their heirs, and sessions without one end.
+// It is safe for concurrent use.
+func (a *Agent) CutOff(is bool) {
+	a.carryOut(func() { a.step(wire.Message{Body: &wire.CutOff{Is: is}}) })
+}
+
 // Abandon ends the agent as a crash does: its will is run, and Run returns an error. It exists for tests, and is safe for concurrent use.
 func (a *Agent) Abandon() { a.carryOut(func() { a.part.Leave() }) }
 

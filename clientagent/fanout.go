@@ -40,6 +40,9 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		return
 	}
 	writer := fo.sessions.sender(m)
+	if writer == nil && o.owner != nil && o.owner.awaited {
+		writer = o.owner.t // which is left out
+	}
 	if u.Latest {
 		fo.updateLatest(o, u, writer)
 		return
@@ -64,7 +67,7 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 		switch k := fo.objects.known(t, id); {
 		case uberdog:
 			alias = wire.UberDOGAlias(id)
-		case k != nil && k.told:
+		case k != nil && k.told && !k.awaited:
 			alias, class = k.o.alias, k.o.class
 			k.bases &^= k.o.bases.of(set)
 		default:

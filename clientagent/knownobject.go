@@ -29,6 +29,7 @@ type knownObject struct {
 	moves      int32       // unanswered moves of the client
 	auto       uint16      // handle of the interest in its auto zones; 0 if there is none
 	unshown    bool        // came into view while the client was paused, and was not shown
+	awaited    bool        // the session was adopted, and has not been sent the entry of this object that it owns
 	outdated   bool        // the client was paused, and is shown the next entry again
 }
 

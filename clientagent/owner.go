@@ -64,6 +64,7 @@ const ownerFrame = 100
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
+	k.awaited = false
 	vs.objects.clearWatched(k.t, k.o)
 	vs.objects.setWatched(k.o, e.Fields)
 	k.sentEntry(e, fields.Owns)

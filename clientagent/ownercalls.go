@@ -47,6 +47,9 @@ func (s *State) callOwner(m *wire.Message, b *wire.Call) {
 	case k == nil || !k.owned:
 		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeNoOwner, Text: "the session does not own it"})
 		return
+	case k.awaited:
+		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeUnknown, Text: "the owner's daemon has failed"})
+		return
 	case k.o.class == nil:
 		t.answerOwnerCall(&c, wire.CallReply{Field: b.Field, Code: wire.CodeNoClass, Text: "the agent does not know the class yet"})
 		return

@@ -87,9 +87,14 @@ func (s *State) loseCarrier(t *session, why string) {
 		return
 	}
 	s.cutCarrier(t)
-	t.conn.awayFrom = s.now
-	t.conn.drained(0)
 	s.stats.Away++
+}
+
+// leaveCarrier has a session wait for its client.
+func (s *State) leaveCarrier(t *session) {
+	delete(s.sessions.returned, t.conn.carrier.id)
+	t.conn.carrier.id, t.conn.awayFrom = do.ID{}, s.now
+	t.conn.drained(0)
 }
 
 // quietAfter is after how long without a word a client counts as away for the AIs of what it owns, nanoseconds: three heartbeats.
@@ -115,8 +120,7 @@ func (s *State) cutCarrier(t *session) {
 		return
 	}
 	s.output.cuts = append(s.output.cuts, Out{Session: t.conn.carrier.id, Of: t.id, Close: true, GoesOn: true})
-	delete(s.sessions.returned, t.conn.carrier.id)
-	t.conn.carrier.id = do.ID{}
+	s.leaveCarrier(t)
 }
 
 // checkAway ends a session whose client does not come back in time.
@@ -145,6 +149,10 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	if f.Anew && len(f.Schema) > 0 && string(f.Schema) != t.schema {
 		t.drop()
 		x.eject(wire.ReasonSchema, "the session had another schema")
+		return
+	}
+	if last := s.toHeir(t); last != nil {
+		s.redirect(x, t.id, last)
 		return
 	}
 	if t.adopted != adoptedNot && t.arriving {
@@ -238,8 +246,12 @@ func (s *State) sought(m *wire.Message, context uint32, addr string) {
 		x.eject(s.sessions.reasonFor(x.seeks.ask.Session))
 		return
 	}
-	there := []handedOver{{do.Session(x.seeks.ask.Session), x.conn.carrier.id}}
-	s.output.cutAll(there, wire.AppendFrame(nil, &wire.ClientMoving{To: addr}), "the session is at another agent")
+	s.redirect(x, x.seeks.ask.Session, wire.AppendFrame(nil, &wire.ClientMoving{To: addr}))
+}
+
+// redirect closes the connection of x after the frame that says where a session is.
+func (s *State) redirect(x *session, id do.ID, moving []byte) {
+	s.output.cutAll([]handedOver{{do.Session(id), x.conn.carrier.id}}, moving, "the session is at another agent")
 	s.dissolve(x)
 }
 

@@ -299,6 +299,9 @@ func (s *stage) do(cmd *scenario.Command) error {
 	case "heir": // an agent of another daemon, without sessions
 		_, err := s.nextAgent(false)
 		return err
+	case "cutoff":
+		s.give(&wire.CutOff{Is: !cmd.Has("over")})
+		return nil
 	case "crash":
 		s.crash()
 		return nil

@@ -115,6 +115,8 @@ func (s *State) step(m *wire.Message) error {
 		s.sessionDrained(b)
 	case *wire.Drain:
 		s.drain(b)
+	case *wire.CutOff:
+		s.cutOff(b.Is)
 	case *wire.MoveSessions:
 		s.moving.choose(b)
 	case *wire.SendSessions:

@@ -18,6 +18,7 @@ type wills struct {
 	heirs   []heir
 	round   uint32 // counts the changes of heirs
 	offered int64  // when this agent last offered to be an heir
+	cutOff  bool   // this daemon does not reach them
 
 	changed    []*session                // whose wills are written at the end of this Step
 	answers    []wire.Message            // to the orders of this Step
@@ -90,6 +91,29 @@ func (w *wills) heirsOf(t *session) []heir {
 	}
 	all := slices.SortedFunc(slices.Values(w.heirs), func(a, b heir) int { return cmp.Compare(rank(a), rank(b)) })
 	return all[:min(len(all), heirsMost)]
+}
+
+// cutOff sends all clients away while this daemon does not reach the others. Sessions that nobody will adopt end.
+func (s *State) cutOff(is bool) {
+	s.wills.cutOff = is
+	for _, t := range s.sessions.order {
+		switch last := s.toHeir(t); {
+		case !is:
+		case last == nil:
+			t.eject(wire.ReasonShutdown, "this server is cut off from the others")
+		case !t.conn.away():
+			s.output.cutAll([]handedOver{{t.channel, t.conn.carrier.id}}, last, "")
+			s.leaveCarrier(t)
+		}
+	}
+}
+
+// toHeir returns the frame that sends a client to its heir, or nil if it is to stay, or has none.
+func (s *State) toHeir(t *session) []byte {
+	if !s.wills.cutOff || !t.failsOver() || !t.canReturnElsewhere() || len(s.wills.heirs) == 0 {
+		return nil
+	}
+	return wire.AppendFrame(nil, &wire.ClientMoving{To: s.wills.heirsOf(t)[0].Address})
 }
 
 // failsOver reports whether the session's post-removes are part of a will.

@@ -85,3 +85,13 @@ func (m *OfferHeir) code(c *coder) {
 	c.id("daemon", &m.Daemon)
 	c.string("address", &m.Address)
 }
+
+// CutOff tells an agent's core that its daemon does not reach the others, which are about to adopt its sessions; or that it does again.
+//
+//	the shell of an agent → its core
+type CutOff struct{ Is bool }
+
+func (*CutOff) Type() Type       { return 5167 }
+func (m *CutOff) String() string { return text(m) }
+func (*CutOff) Facts() Facts     { return Facts{} }
+func (m *CutOff) code(c *coder)  { c.bool("is", &m.Is) }

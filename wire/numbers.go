@@ -219,6 +219,7 @@ var messages = specs[Type, Body]{
 	of[LogAck](),
 	of[AdoptSession](),
 	of[OfferHeir](),
+	of[CutOff](),
 	of[AskHealth](),
 	of[Health](),
 	of[TraceCommit](),

@@ -257,14 +257,13 @@ func TestDemoInChaos(t *testing.T) {
 	p := start(t, []string{"OTPD_DB="}, otpd(t), "demo", "--cluster=3", "--chaos", "--bots=12", "--json", "--data="+t.TempDir())
 	p.says("walk there yourself")
 	page := browser.Start(t).Open(pageAt.FindStringSubmatch(p.errs.String())[1])
-	const avatar = "world.all('Avatar').find(a => a.owned)"
-	page.Until("window.world && " + avatar)
-	page.Eval("mine = "+avatar+", void 0", nil)
+	page.Until("window.me")
+	page.Eval("mine = me, void 0", nil)
 	kills := strings.Count(p.errs.String(), "is killed") + 3
 	p.until(func() bool { return strings.Count(p.errs.String(), "is back") >= kills }, "three more kills")
 	page.Eval("done = false, world.set(mine, { Asks: 7 }).then(() => { done = true }), void 0", nil)
 	page.Until("done && mine.here")
-	page.Eval("world.close()", nil)
+	page.Eval("world.close(), void 0", nil)
 
 	s := summaryOf(t, p.signal(syscall.SIGINT).succeeds())
 	require.GreaterOrEqual(t, s.Killed, 3)

@@ -1,14 +1,17 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -45,8 +48,11 @@ func TestGameInTheDaemonFailsOver(t *testing.T) {
 	r, knight := enter(active, "Flippy")
 	require.NoError(t, r.DoWait(t.Context(), func(ctx context.Context) error {
 		knight.Motto = "onward"
-		return knight.Commit(ctx)
+		return knight.Save()
 	}))
+	active.until(func() bool {
+		return slices.ContainsFunc(active.truth(), func(o daemon.Object) bool { return bytes.Contains(o.Fields, []byte("onward")) })
+	}, "the motto has arrived")
 	for _, left := range []int64{7, 4} {
 		next := whole()
 		protected(active, next)

@@ -56,7 +56,7 @@ func TestLedger(t *testing.T) {
 	}
 
 	dice := rand.New(rand.NewPCG(*chaosSeed, 2))
-	var pauses []time.Duration
+	var pauses, commits []time.Duration
 	for kill := 1; kill <= *ledgerKills; kill++ {
 		owner, standby := protected(all...)
 		i := slices.Index(all, []*server{owner, standby, owner, all[dice.IntN(len(all))]}[kill%4])
@@ -65,20 +65,26 @@ func TestLedger(t *testing.T) {
 		time.Sleep(time.Duration(dice.Int64N(int64(turnEvery)))) // kill at a random moment
 		l.goesOn()
 		victim.kill()
-		pause := l.goesOn()
-		pauses = append(pauses, pause)
-		t.Logf("kill %d: daemon %d (owner: %t, standby: %t) with %d players; longest pause %v",
-			kill, i+1, victim == owner, victim == standby, exposed, pause.Round(time.Millisecond))
+		pause, commit := l.goesOn()
+		pauses, commits = append(pauses, pause), append(commits, commit)
+		t.Logf("kill %d: daemon %d (owner: %t, standby: %t) with %d players; longest pause %v, with Commit %v",
+			kill, i+1, victim == owner, victim == standby, exposed, pause.Round(time.Millisecond), commit.Round(time.Millisecond))
 		all[i] = serve(t, victim.data, inChaos(db, "--listen="+victim.addr)...)
 	}
 	l.goesOn()
 	stop()
 	l.audit(db)
-	if slices.Sort(pauses); len(pauses) > 0 {
-		at := func(percent int) time.Duration { return pauses[len(pauses)*percent/100].Round(time.Millisecond) }
-		t.Logf("%d kills, %d players, %d turns: nothing lost; %d unknown outcomes, all at a killed agent; longest pause of any player: median %v, p99 %v",
-			len(pauses), len(l.bots), l.turns, l.unknown, at(50), at(99))
+	t.Logf("%d kills, %d players, %d turns: nothing lost; %d unknown outcomes, all at a killed agent", len(pauses), len(l.bots), l.turns, l.unknown)
+	t.Logf("the longest pause of any player: %s; with Commit: %s", spreadOf(pauses), spreadOf(commits))
+}
+
+// spreadOf describes some durations.
+func spreadOf(all []time.Duration) string {
+	if len(all) == 0 {
+		return "none"
 	}
+	slices.Sort(all)
+	return fmt.Sprintf("median %v, p99 %v", all[len(all)/2].Round(time.Millisecond), all[len(all)*99/100].Round(time.Millisecond))
 }
 
 // ledger adds up the answers that players got.
@@ -112,10 +118,10 @@ type bot struct {
 	me     *GladiatorCL
 
 	// Guarded by the ledger's mu.
-	gold, wounds int64
-	answers      int
-	pause        time.Duration // the longest time without an answer, since the last look
-	exposed      map[int]bool  // rounds in which its daemon was killed
+	gold, wounds  int64
+	answers       int
+	pause, commit time.Duration // since the last look: the longest time without an answer, and the same of turns that wait for the database
+	exposed       map[int]bool  // rounds in which its daemon was killed
 }
 
 // GladiatorCL tells the ledger what its player hears.
@@ -197,7 +203,11 @@ func (b *bot) play() {
 					dropped = b.book(t, dropped)
 				}
 			}
-			b.answers, b.pause, last, open = b.answers+1, max(b.pause, time.Since(last)), time.Now(), nil
+			longest := &b.pause
+			if deed(turn.Deed) == deedCommit {
+				longest = &b.commit
+			}
+			b.answers, *longest, last, open = b.answers+1, max(*longest, time.Since(last)), time.Now(), nil
 		case !b.exposed[l.round] || !unknown && !errors.Is(err, client.CodeLinkLost) || len(open) > 8:
 			l.faults = append(l.faults, fmt.Sprintf("round %d: player %d (daemon killed: %t), turn %+v: %v", l.round, b.number, b.exposed[l.round], turn, err))
 			l.mu.Unlock()
@@ -254,8 +264,8 @@ func (l *ledger) expose(victim *server) (count int) {
 	return count
 }
 
-// goesOn waits until each player has had two more answers, and returns the longest pause of any since the last call.
-func (l *ledger) goesOn() (pause time.Duration) {
+// goesOn waits until each player has had two more answers, and returns the longest pauses of any since the last call.
+func (l *ledger) goesOn() (pause, commit time.Duration) {
 	l.t.Helper()
 	want := map[*bot]int{}
 	l.locked(func() {
@@ -273,9 +283,9 @@ func (l *ledger) goesOn() (pause time.Duration) {
 	defer l.mu.Unlock()
 	require.Empty(l.t, l.faults)
 	for _, b := range l.bots {
-		pause, b.pause = max(pause, b.pause), 0
+		pause, commit, b.pause, b.commit = max(pause, b.pause), max(commit, b.commit), 0, 0
 	}
-	return pause
+	return pause, commit
 }
 
 // audit compares the ledger with what the players see and have heard, and with the rows. They all have stopped.
@@ -296,7 +306,7 @@ func (l *ledger) audit(db string) {
 		for name, x := range l.blows {
 			require.NotNil(t, x.victim, "%+v was heard, and no answer has named it", name)
 			mayMiss := x.victim.exposed[x.round] || x.victim.exposed[x.round+1]
-			require.True(t, x.heard == 1 || x.heard == 0 && mayMiss, "%+v was heard %d times", name, x.heard)
+			require.True(t, x.heard == 1 || x.heard == 0 && mayMiss, "%+v was heard %d times by player %d, in round %d", name, x.heard, x.victim.number, x.round)
 		}
 	}, patience/4, 200*time.Millisecond)
 }

@@ -133,9 +133,7 @@ func (d *Daemon) cutOff(is bool) {
 		if d.draining.Load() == nil {
 			a.Drain(until, "")
 		}
-		if is {
-			a.EjectAll("this server is cut off from the others")
-		}
+		a.CutOff(is)
 	}
 }
 
