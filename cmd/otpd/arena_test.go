@@ -121,6 +121,7 @@ func (a *arena) visit(at *server) (r *client.Repository, leave func()) {
 // fighter is a player who hits a dummy all the time.
 type fighter struct {
 	dummy do.ID
+	at    *server // where the session began
 	stop  func()
 
 	hits    atomic.Int64 // the last answer
@@ -136,7 +137,7 @@ func (a *arena) enter(at ...*server) *arena {
 		dummy := do.New[DummyAI]()
 		a.create(dummy, ai.Place{At: do.Location{Parent: arenaID, Zone: 1}})
 		r, leave := a.visit(s)
-		f, stopped, ended := &fighter{dummy: dummy.ID()}, new(atomic.Bool), make(chan struct{})
+		f, stopped, ended := &fighter{dummy: dummy.ID(), at: s}, new(atomic.Bool), make(chan struct{})
 		f.stop = sync.OnceFunc(func() { stopped.Store(true); <-ended; leave() })
 		go func() {
 			defer close(ended)
@@ -166,7 +167,7 @@ func (f *fighter) fight(ctx context.Context, r *client.Repository, stopped *atom
 		case errors.Is(err, client.CodeUnknown):
 			f.doubts.Add(1)
 			f.unknown.Add(1)
-		case errors.Is(err, errAway) && time.Since(last) < patience/2:
+		case (errors.Is(err, errAway) || errors.Is(err, client.CodeLinkLost)) && time.Since(last) < patience/2:
 		case err != nil:
 			return fmt.Errorf("after %d hits: %w", before, err)
 		case hits <= before || hits > before+1+doubts:
@@ -200,7 +201,7 @@ func (a *arena) goesOn() (pause time.Duration) {
 	return pause
 }
 
-// audit stops the players. A new one must see what they were answered. It returns how many of their calls had an unknown outcome.
+// audit stops the players. A new one must see what they were answered. It returns how many calls had an unknown outcome at daemons that live.
 func (a *arena) audit(at *server) (unknown int64) {
 	a.t.Helper()
 	a.goesOn()
@@ -229,7 +230,9 @@ func (a *arena) recount(at *server) (unknown int64) {
 			doubts++
 		}
 		require.True(a.t, f.hits.Load() <= seen && seen <= f.hits.Load()+doubts, "player %d was told of %d hits, and there are %d", i, f.hits.Load(), seen)
-		unknown += f.unknown.Load()
+		if !f.at.ended() {
+			unknown += f.unknown.Load()
+		}
 	}
 	a.fighters = nil
 	return unknown

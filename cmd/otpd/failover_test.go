@@ -24,11 +24,11 @@ func sharing(t *testing.T, db string, count int) (all []*server) {
 	return all
 }
 
-// Two daemons are enough. A player at the other one gets each answer once, and the status says what is unprotected.
+// Two daemons are enough. Players at both go on, those at the survivor get each answer once, and the status says what is unprotected.
 func TestOwnerIsKilled(t *testing.T) {
 	t.Parallel()
 	all := sharing(t, testpg.URL(t), 2)
-	a := newArena(t, all[0], 100).enter(all[1])
+	a := newArena(t, all[0], 100).enter(all...)
 	owner, standby := protected(all...)
 	require.Equal(t, all[0], owner)
 	require.Zero(t, owner.metric("otpd_shards_unprotected"))
@@ -42,7 +42,7 @@ func TestOwnerIsKilled(t *testing.T) {
 	quiet(standby)
 }
 
-// trio is a cluster of three daemons, with a player at each one that is to survive.
+// trio is a cluster of three daemons, with a player at each one.
 type trio struct {
 	*arena
 	pg                    *testpg.Server
@@ -58,7 +58,6 @@ func TestNothingIsLostWhen(t *testing.T) {
 		time.Sleep(d) // the length of the stop is what is tested
 	}
 	replaced := func(c *trio, s *server, rest ...*server) []*server {
-		c.enter(rest...)
 		stop(s, time.Minute)
 		c.goesOn()
 		protected(rest...)
@@ -66,7 +65,6 @@ func TestNothingIsLostWhen(t *testing.T) {
 		return rest
 	}
 	restarted := func(c *trio, s *server, rest ...*server) []*server {
-		c.enter(rest...)
 		require.NoError(c.t, c.pg.Kill())
 		s.kill()
 		time.Sleep(2 * time.Second) // nobody can decide meanwhile
@@ -75,29 +73,24 @@ func TestNothingIsLostWhen(t *testing.T) {
 	}
 	for name, fail := range map[string]func(c *trio) []*server{
 		"the owner is killed": func(c *trio) []*server {
-			c.enter(c.standby, c.third)
 			c.owner.kill()
 			return []*server{c.standby, c.third}
 		},
 		"an owner that does not lead is killed": func(c *trio) []*server {
-			c.enter(c.owner, c.standby)
 			moveTo(c.t, c.third)
 			protected(c.owner, c.standby, c.third)
 			c.third.kill()
 			return []*server{c.owner, c.standby}
 		},
 		"the standby is killed": func(c *trio) []*server {
-			c.enter(c.owner, c.third)
 			c.standby.kill()
 			return []*server{c.owner, c.third}
 		},
 		"a daemon without the shard is killed": func(c *trio) []*server {
-			c.enter(c.owner, c.standby)
 			c.third.kill()
 			return []*server{c.owner, c.standby}
 		},
 		"an AI and the owner are killed": func(c *trio) []*server {
-			c.enter(c.standby, c.third)
 			before := len(c.owner.truth())
 			game := start(c.t, nil, hello(c.t), "ai", c.third.join)
 			c.owner.until(func() bool { return len(c.owner.truth()) == before+2 }, "the square and its bell")
@@ -107,20 +100,17 @@ func TestNothingIsLostWhen(t *testing.T) {
 			return []*server{c.standby, c.third}
 		},
 		"one owner after the other is killed": func(c *trio) []*server {
-			c.enter(c.third)
 			c.owner.kill()
 			protected(c.standby, c.third)
 			c.standby.kill()
 			return []*server{c.third}
 		},
 		"the standby ends without the database": func(c *trio) []*server {
-			c.enter(c.owner, c.standby, c.third)
 			require.NoError(c.t, c.pg.Kill())
 			c.standby.signal(syscall.SIGTERM).succeeds()
 			return []*server{c.owner, c.third}
 		},
 		"one owner after the other ends without the database": func(c *trio) []*server {
-			c.enter(c.third)
 			require.NoError(c.t, c.pg.Kill())
 			c.owner.signal(syscall.SIGTERM).succeeds()
 			c.standby.signal(syscall.SIGTERM).succeeds()
@@ -129,7 +119,6 @@ func TestNothingIsLostWhen(t *testing.T) {
 		"the database is restarted and the owner killed":   func(c *trio) []*server { return restarted(c, c.owner, c.standby, c.third) },
 		"the database is restarted and the standby killed": func(c *trio) []*server { return restarted(c, c.standby, c.owner, c.third) },
 		"owner and standby stop for 2 s": func(c *trio) []*server {
-			c.enter(c.third)
 			for _, s := range []*server{c.standby, c.owner} {
 				stop(s, 2*time.Second)
 				s.signal(syscall.SIGCONT)
@@ -144,7 +133,7 @@ func TestNothingIsLostWhen(t *testing.T) {
 			t.Parallel()
 			o := newDatabase(t)
 			all := sharing(t, o.URL(), 3)
-			c := &trio{arena: newArena(t, all[0], 1000), pg: o}
+			c := &trio{arena: newArena(t, all[0], 1000).enter(all...), pg: o}
 			c.owner, c.standby = protected(all...)
 			c.third = without(all, c.owner, c.standby)[0]
 			rest := fail(c)
@@ -170,7 +159,7 @@ func TestDatabaseFailsOverAndOwnerIsKilled(t *testing.T) {
 	all[0].kill()
 	owner, _ := protected(all[1:]...)
 	rest := without(all[1:], owner)
-	a.enter(rest...)
+	a.enter(all[1:]...)
 	require.NoError(t, primary.Kill())
 	owner.kill()
 	require.NoError(t, replica.Promote(t.Context()))
