@@ -179,6 +179,25 @@ func (f *fleet) disturb() {
 	}
 }
 
+// interrupt sometimes causes a trouble just when one daemon of a pair has sent an order to the other.
+func (f *fleet) interrupt(pair ...*process) {
+	if !f.rough || f.spaced || f.now > playTime || !f.chance(3) {
+		return
+	}
+	p := pair[f.rand.IntN(2)]
+	f.after(f.within(4*ms), func() {
+		if p.gone {
+			return
+		}
+		if f.chance(50) {
+			f.cut(p.machine, period{f.now, f.now + f.within(10*second)})
+			return
+		}
+		f.note("%s is killed", p.name)
+		p.die()
+	})
+}
+
 // estrange has an owner and its standby drop each other at about the same time, as when their queues overflow. Both contest the row.
 func (f *fleet) estrange(p *process) {
 	for _, s := range p.states {

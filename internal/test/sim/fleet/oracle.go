@@ -46,10 +46,26 @@ func (f *fleet) judgeContest(p *process, shard int, op placement.Op) {
 	if b := p.standbys[shard]; op == placement.TakeOver && b != nil {
 		b.of.replaced = true
 	} else if s := p.states[shard]; s != nil && s.standby != nil {
-		s.standby.void = true
+		s.standby.void, s.standby.barred = true, true
 		f.counts.Dropped++
 	}
 	f.reviewAfter(p)
+}
+
+// judgeAlone: an owner goes on alone only if its standby has not taken over, and never can.
+func (f *fleet) judgeAlone(p *process, shard int, s *state) {
+	if b := s.standby; s.replaced || b != nil && b.complete && !b.barred {
+		f.fail("%s goes on with shard %d alone, although its standby may take over", p.name, shard)
+	}
+}
+
+// judgeResignation: a complete standby gives its copy up only if the owner has allowed it, or the row is lost.
+func (f *fleet) judgeResignation(p *process, shard int) {
+	b := p.standbys[shard]
+	if b.complete && !b.void && b.row.Epoch == f.db.shards[shard].Epoch {
+		f.fail("%s gives up its complete copy of shard %d", p.name, shard)
+	}
+	b.barred = true
 }
 
 // keepers returns the daemons that have all of a shard, may go on with it, and are members of the cluster.

@@ -86,8 +86,11 @@ func (p *process) place(in placement.Input) {
 			p.offer = o
 			p.tellAll()
 		case placement.Work:
-			if o.Op == placement.Protect || o.Op == placement.Yield {
+			switch o.Op {
+			case placement.Protect, placement.Yield:
 				p.states[o.Shard].cancelled = false
+			case placement.Drop:
+				p.f.judgeResignation(p, o.Shard)
 			}
 			p.later(p.f.delay(), func() { p.work(o) })
 		case placement.Exit:
@@ -108,6 +111,7 @@ func (p *process) order(m placement.Message) {
 	}
 	if m.Order.Kind >= wire.OrderFollow {
 		p.f.note("%s -> %s: %v", p.name, q.name, m.Order)
+		p.f.interrupt(p, q.process)
 	}
 	switch s := p.states[n]; {
 	case m.Order.Kind == wire.OrderPromote:
@@ -120,7 +124,7 @@ func (p *process) order(m placement.Message) {
 		p.f.counts.ResignedWithoutDatabase++
 	}
 	p.post(q, func(from *peer) {
-		if b := q.standbys[n]; b != nil && m.Order.Kind == wire.OrderComplete && b.row.Version == m.Order.Version {
+		if b := q.standbys[n]; b != nil && m.Order.Kind == wire.OrderComplete && b.row.Version == m.Order.Version && !b.barred {
 			b.complete = true
 		}
 		q.place(placement.Message{Peer: p.id, Order: m.Order})

@@ -46,7 +46,8 @@ type standby struct {
 
 	// Known to the oracle alone.
 	complete bool // it has heard so
-	void     bool // it was dismissed, or has lost the row
+	void     bool // it was dismissed, or is barred
+	barred   bool // it cannot take over any more: it has resigned or failed, or has lost the row
 }
 
 // change lets a State take one step.
@@ -60,7 +61,7 @@ func (p *process) change(shard int, s *state) {
 
 // replicate sends the last change to the standby. Its acknowledgement releases the outputs.
 func (p *process) replicate(shard int, s *state) {
-	if s.standby == nil {
+	if s.standby == nil || !s.waits { // a part of the objects is of no use
 		return
 	}
 	b, last, q := s.standby, s.last, p.peer(s.at.id)
@@ -98,6 +99,7 @@ func (p *process) protect(shard int, at *process, done func(error)) {
 
 func (p *process) unprotect(shard int) {
 	s := p.states[shard]
+	p.f.judgeAlone(p, shard, s)
 	if s.stopped {
 		p.f.counts.Resumed++
 	}
@@ -121,7 +123,7 @@ func (p *process) promote(w placement.Work) error {
 	f, b := p.f, p.standbys[w.Shard]
 	failover := w.Row.Epoch != b.row.Epoch
 	if b.broken || !failover && f.now < playTime && f.chance(4) {
-		b.void = true
+		b.void, b.barred = true, true
 		f.reviewAfter(b.owner)
 		if b.of.yielded { // the owner may end before it hears of this
 			f.shards[w.Shard].lost = true
@@ -149,7 +151,7 @@ func (p *process) promote(w placement.Work) error {
 func (p *process) breakStandby(shard int) {
 	if b := p.standbys[shard]; b != nil && (p.f.rough || !p.indispensable()) {
 		p.f.note("the standby of shard %d at %s breaks", shard, p.name)
-		b.broken, b.void = true, true
+		b.broken, b.void, b.barred = true, true, true
 		p.f.review()
 		p.place(placement.Broken{Shard: shard, Row: b.row, Err: errRefused})
 	}
