@@ -56,6 +56,7 @@ func (p *process) query(limit time.Duration, lingers bool, transaction func(), d
 					transaction()
 				}
 			})
+			p.unanswered = p.f.now
 			fail()
 			return
 		}

@@ -18,8 +18,9 @@ type placer struct {
 	standbys []*standby
 	syncs    int
 
-	told   time.Duration // to end; 0: it was not
-	exited bool
+	unanswered time.Duration // when the answer to a query was last lost
+	told       time.Duration // to end; 0: it was not
+	exited     bool
 }
 
 const workTime = 10 * second
