@@ -23,13 +23,14 @@ type dormant struct {
 	state *State // handles the messages
 	block *block
 
-	class   *class // nil if it is not known yet
-	number  uint32 // of the class
-	row     uint64 // the row's version
-	fields  fields.Map
-	write   *wire.DBSet   // the write for the message that is being served
-	unsure  *wire.Message // a write that the State before may have done: see block.unanswered
-	failure *wire.Failed  // why the row could not be loaded; nil if it was
+	class    *class // nil if it is not known yet
+	number   uint32 // of the class
+	row      uint64 // the row's version
+	fields   fields.Map
+	write    *wire.DBSet   // the write for the message that is being served
+	unsure   *wire.Message // a write that the State before may have done: see block.unanswered
+	patience int64         // until when the row is asked for again, to find that out
+	failure  *wire.Failed  // why the row could not be loaded; nil if it was
 }
 
 // version returns the version for answers about a dormant object. It has no incarnation, and the version of the row as n.
@@ -70,7 +71,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 	if b := s.waits.blockOf(r.DO); b != nil { // resume is handling it
 		return b.dormant.serve(m, r, out)
 	}
-	d := &dormant{state: s, block: &block{ids: []do.ID{r.DO}}, unsure: s.images.unsure[r.DO]}
+	d := &dormant{state: s, block: &block{ids: []do.ID{r.DO}}, unsure: s.images.unsure[r.DO], patience: s.now + int64(s.cfg.AnswerTimeout)}
 	d.block.dormant = d
 	s.waits.blockFor(d.block, m)
 	if w := s.rows.all[r.DO]; w != nil {
@@ -311,6 +312,15 @@ func (d *dormant) written(row uint64, out *wire.Outbox) {
 func (d *dormant) refused(code wire.Code, text string, out *wire.Outbox) {
 	s, b := d.state, d.block
 	switch {
+	case b.until == untilLoaded && d.unsure != nil && passes(code) && s.now < d.patience: // the database role may have died with that State
+		if code == wire.CodeTimeout {
+			d.fetch(out)
+			return
+		}
+		pause := &dbRequest{block: b} // which nobody answers
+		s.requests.ask(pause)
+		pause.at += askAgain - int64(s.cfg.AnswerTimeout)
+		return
 	case b.until == untilLoaded:
 		d.failure = refused(code, text)
 	case code == wire.CodeConflict && d.row != 0: // somebody else wrote the row

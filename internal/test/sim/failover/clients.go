@@ -111,7 +111,11 @@ func had(gold int64) uint32 {
 func (c *client) hear(m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Failed:
-		c.w.problem("%v is refused: %v", c.self, b)
+		if b.Code != wire.CodeAway || b.Context != c.storing { // there was no database role, so nothing was written
+			c.w.problem("%v is refused: %v", c.self, b)
+		}
+		delete(c.open, b.Context)
+		c.stored, c.storing = c.stored-1, 0
 	case *wire.Done:
 		if !c.open[b.Context] && !c.lone[b.Context] {
 			c.w.problem("%v is answered twice: %v", c.self, b)

@@ -27,15 +27,15 @@ func newDatabase(w *world) *database {
 
 func (db *database) start(w *world) {
 	db.node = w.join(db.serve)
-	db.control = []wire.Body{&wire.AddChannels{Channels: []do.Channel{role}}}
-	for _, n := range w.nodes { // at once: what States do without a database role is not simulated here
-		n.apply(db.node, db.control[0])
-	}
+	db.subscribe(&wire.AddChannels{Channels: []do.Channel{role}})
 }
 
 // restart replaces the role by one that has had no message.
 func (db *database) restart() {
 	db.kill()
+	for _, n := range db.w.nodes { // a standby is promoted only after it has buried the owner's daemon
+		n.table.Leave(n.members[db.index])
+	}
 	db.start(db.w)
 }
 

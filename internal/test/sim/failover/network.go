@@ -51,7 +51,7 @@ func (w *world) join(receive func(wire.Message)) *node {
 }
 
 func (n *node) apply(of *node, change wire.Body) {
-	if _, err := n.table.Apply(n.members[of.index], change); err != nil {
+	if _, err := n.table.Apply(n.members[of.index], change); err != nil && !of.dead {
 		n.w.problem("director: %v", err)
 	}
 }
@@ -75,7 +75,11 @@ func (n *node) route(messages ...wire.Message) {
 			n.sent++
 			m.Stamp = wire.Stamp{Sender: uint64(n.index) + 1, Number: n.sent}
 		}
-		for _, member := range n.table.Receivers(&m, n.members[n.index]) {
+		found := n.table.Receivers(&m, n.members[n.index])
+		if answer, ok := messagedirector.Nobody(&m); ok && len(found) == 0 {
+			n.post(n, func() { n.receive(answer) })
+		}
+		for _, member := range found {
 			to := n.w.nodes[slices.Index(n.members, member)]
 			n.post(to, func() {
 				if !to.repeats.Drops(m.Stamp) {
