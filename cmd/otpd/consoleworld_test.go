@@ -30,11 +30,12 @@ type CellarDoor struct {
 
 type Squire struct {
 	do.Object
-	Name  string                 `do:"required,db,index,broadcast,max=24"`
-	Motto string                 `do:"ram,broadcast,ownsend,pattern='[^#]*'"`
-	Gold  int64                  `do:"required,db,ownrecv,min=0,default=10"`
-	Bag   map[string]int32       `do:"required,db,ownrecv"`
-	Sell  do.Call[string, int64] `do:"ownsend"`
+	Name    string                 `do:"required,db,index,broadcast,max=24"`
+	Motto   string                 `do:"ram,broadcast,ownsend,pattern='[^#]*'"`
+	Gold    int64                  `do:"required,db,ownrecv,min=0,default=10"`
+	Bag     map[string]int32       `do:"required,db,ownrecv"`
+	Sell    do.Call[string, int64] `do:"ownsend"`
+	Account do.ID                  `do:"required,db,index"`
 }
 
 type SquireAI struct{ Squire }
@@ -64,7 +65,7 @@ func runCastle(t *testing.T, at *server) *ai.Repository {
 	drive(t, game.Run)
 	squire := func(ctx context.Context, who auth.Identity) (_ []ai.Place, err error) {
 		s := do.New[Squire]()
-		s.Name, s.Bag = who.Name, map[string]int32{"sword": 1, "apple": 3}
+		s.Account, s.Name, s.Bag = who.Account, who.Name, map[string]int32{"sword": 1, "apple": 3}
 		place := ai.Place{At: do.Location{Parent: castleID, Zone: 1}}
 		place.ID, err = game.CreateStored(ctx, s, place)
 		return []ai.Place{place}, err

@@ -142,6 +142,8 @@ export const kick = body => change('POST', 'kick', body)
 export const accounts = query => get('accounts', query)
 /** @type {(id: string) => Promise<T.Account>} */
 export const account = id => get(`accounts/${part(id)}`)
+/** @type {(id: string) => Promise<T.AccountObjects>} */
+export const accountObjects = id => get(`accounts/${part(id)}/objects`)
 /** @type {(id: string, body: T.NewBan) => Promise<T.Account>} */
 export const ban = (id, body) => change('PUT', `accounts/${part(id)}/ban`, body)
 /** @type {(id: string) => Promise<T.Account>} */
@@ -163,6 +165,8 @@ export const undoPreview = id => get(`history/changes/${part(id)}`)
 export const undo = (id, body) => change('POST', `history/changes/${part(id)}/undo`, body)
 /** @type {(query: Query) => Promise<T.Sums>} */
 export const sums = query => get('sums', query)
+/** @type {(name: string) => Promise<T.Gains>} */
+export const gains = name => get(`sums/${part(name)}/gains`, { limit: 5 })
 /** @type {() => Promise<T.Costs>} */
 export const costs = () => get('costs')
 /** @type {() => Promise<T.AIs>} */

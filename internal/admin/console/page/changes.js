@@ -4,6 +4,7 @@ import { clock, difference, show, title } from './format.js'
 import { h, html } from './lib/preact.js'
 import { Ask, button, channel, dialog, facts, note, objectLink, section, sentence, shortIDs, tag, trouble } from './parts.js'
 import { usePoll } from './poll.js'
+import { inspect } from './route.js'
 
 /** @import { Content } from './lib/preact.js' */
 /** @import { Change } from './shapes.js' */
@@ -17,8 +18,10 @@ export function whatChanged(c) {
 }
 
 /** @type {(c: Change) => Content} */
-export const who = ({ by }) =>
-  html`<span title=${by.text}>${by.handler ? [by.handler, by.caller && [', for ', channel(by.caller)]] : channel(by.text)}</span>`
+export function who({ by }) {
+  const player = by.account && by.name && html`<a href=${inspect('account', by.account)}><bdi>${by.name}</bdi></a>`
+  return html`<span title=${by.text}>${by.handler ? [by.handler, by.caller && [', for ', player || channel(by.caller)]] : player || channel(by.text)}</span>`
+}
 
 /** @type {(c: Change) => Content} */
 export const undoButton = c => c.kind === 'set' && button('developer', 'Put back', () => dialog.set(h(Undo, { change: c })), 'small')

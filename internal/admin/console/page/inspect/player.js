@@ -68,6 +68,7 @@ export function AccountPanel({ id }) {
   const { data: a, error } = usePoll([id], () => api.account(id), 3000)
   const online = usePoll([id], () => api.sessions({ player: id }), 3000)
   const ends = usePoll([id], () => api.sessionEnds({ player: id, limit: 5 }), 3000)
+  const owned = usePoll([id], () => api.may('moderator') ? api.accountObjects(id) : undefined, 0)
   const name = a?.name || `Account ${short(id)}`
   return [
     heading(name, tag('account'), a?.ban && tag('banned', 'bad')),
@@ -87,6 +88,12 @@ export function AccountPanel({ id }) {
           ['Devices', a.devices.map(d => d.name || 'unnamed').join(', ')],
         ])}
       </section>`,
+      (owned.data || owned.error) && section('Stored objects',
+        trouble(owned.error),
+        owned.data && list(owned.data.objects.slice(0, 50).map(o => html`${objectLink(o)} <span class="dim">${o.class}</span>`), 'None.'),
+        owned.data && owned.data.objects.length > 50 && html`<p class="dim">${count(owned.data.objects.length - 50)} more: see otpd account objects.</p>`,
+        buttons(linkButton('Changes by this player', link('history', { by: a.id, account: a.id }))),
+      ),
       section('Sessions', list(online.data?.sessions.map(s => html`${sessionLink(s.id)} <span class="dim">${s.carrier}, for ${age(s.since)}</span>`) ?? [], 'Offline.')),
       section('Ended sessions', list(ends.data?.ends.map(e => html`<span class="dim">${clock(e.at)}</span> ${endText(e)}`) ?? [], 'None that the daemons remember.')),
     ],

@@ -20,8 +20,8 @@ const changeColumns = [
 ]
 
 export function HistoryView() {
-  const { of, class: inClass, field, zone, cause, by, since, paused } = route.value.params
-  const query = { object: of, class: inClass, field, zone, cause, by, since }
+  const { of, class: inClass, field, zone, cause, by, since, until, paused } = route.value.params
+  const query = { object: of, class: inClass, field, zone, cause, by, since, until }
   const pages = usePages([query], async before => {
     const { changes, more: hasMore, silent } = await api.past({ ...query, before, limit: 300 })
     return { rows: changes, next: hasMore ? changes.at(-1)?.id : undefined, silent }
@@ -29,7 +29,7 @@ export function HistoryView() {
   return [
     bar('History',
       filter('class', 'Class', 10), filter('field', 'Field', 10),
-      chip('of', 'Object'), chip('zone', 'Zone'), chip('by', 'By'), chip('cause', 'Cause'), chip('since', 'Since'),
+      chip('of', 'Object'), chip('zone', 'Zone'), chip('by', 'By'), chip('cause', 'Cause'), chip('since', 'Since'), chip('until', 'Until'),
       spacer(),
       pages.rows && html`<span class="dim">${counted(pages.rows.length, 'change')}</span>`,
       more(pages.more),

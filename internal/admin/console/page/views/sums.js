@@ -1,7 +1,8 @@
 import * as api from '../api.js'
+import { undoButton, whatChanged, who } from '../changes.js'
 import { clock, count } from '../format.js'
 import { h, html, useEffect, useRef } from '../lib/preact.js'
-import { bar, choice, note, sentence, spacer, tag, trouble } from '../parts.js'
+import { bar, choice, grid, note, objectLink, sentence, spacer, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { link, route } from '../route.js'
 import { colour, theme } from '../theme.js'
@@ -25,7 +26,8 @@ export function SumsView() {
 function sumCard(sum) {
   const jump = sum.points.findLastIndex(p => p.jump)
   const after = sum.points[jump], before = sum.points[jump - 1], last = sum.points.at(-1)
-  const [inClass, field] = sum.terms.length === 1 ? sum.terms[0]?.split('.') ?? [] : []
+  const terms = sum.terms.map(term => term.split(/[.[]/))
+  const [inClass, field] = [0, 1].map(i => terms.every(t => t[i] === terms[0]?.[i]) ? terms[0]?.[i] : undefined) // what all terms share
   return html`<section class="card stack" key=${sum.name} aria-label=${sum.name}>
     <div class="row">
       <h2>${sum.name}</h2><code class="dim cut">${sum.terms.join(' + ')}</code>${sum.alarm && tag('alarm', 'bad')}${spacer()}
@@ -34,9 +36,20 @@ function sumCard(sum) {
     <div class="figure">${last ? count(last.value) : '…'}</div>
     ${sum.error && note('warn', sentence(sum.error))}
     ${after && before && note(sum.alarm ? 'bad' : '', html`Jumped by ${count(after.value - before.value)} between ${clock(before.time)} and ${clock(after.time)}.${' '}
-      <a href=${link('history', { class: inClass, field, since: before.time })}>Changes since then</a>`)}
+      <a href=${link('history', { class: inClass, field, since: before.time, until: after.time })}>Changes in that time</a>`)}
+    ${after && sum.alarm && api.may('developer') && h(Gains, { name: sum.name, jump: after.time })}
     ${h(Chart, { key: theme.value, name: sum.name, points: sum.points })}
   </section>`
+}
+
+/**
+ * Lists who gained or lost most at the last jump.
+ * @param {{name: string, jump: string}} props
+ */
+function Gains({ name, jump }) {
+  const { data, error } = usePoll([name, jump], () => api.gains(name), 0)
+  const rows = data?.objects.map(({ net, largest: c }) => [objectLink({ ...c, id: c.object }), `${net > 0 ? '+' : ''}${count(net)}`, whatChanged(c), who(c), undoButton(c)])
+  return [trouble(error, data?.silent), rows && grid(['Object', '#Net', 'Largest change', 'By', ''], rows, 'The history has no change that explains it.')]
 }
 
 /** @param {{name: string, points: SumPoint[]}} props */
