@@ -162,11 +162,7 @@ namespace Otpd
                 case Frame.State: (gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
                 case Frame.Ground: grids.Hear(ref r); break;
                 case Frame.Refused: Refused(ref r); break;
-                case Frame.Adopted:
-                    var kept = r.Rest.ToArray();
-                    foreach (var each in View.Objects.Values) latest.FailOver(each);
-                    Requests.FailOver(() => View.FailOver(new Reader(kept)));
-                    break;
+                case Frame.Adopted: FailOver(r.Rest.ToArray()); break;
                 case Frame.CaughtUp: Requests.CaughtUp(); break;
                 case Frame.Draining:
                     var (until, to) = (r.Int(), r.String());
@@ -201,6 +197,13 @@ namespace Otpd
         {
             var (code, text) = ((int)r.Int(), r.String());
             return code == 0 ? null : new ServerException(text, code);
+        }
+
+        /// <summary>Apart from <see cref="Hear"/>, where its closure would be allocated for each frame.</summary>
+        private void FailOver(byte[] kept)
+        {
+            foreach (var o in View.Objects.Values) latest.FailOver(o);
+            Requests.FailOver(() => View.FailOver(new Reader(kept)));
         }
 
         private void Refused(ref Reader r)

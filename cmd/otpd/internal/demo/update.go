@@ -38,6 +38,7 @@ func (d *demo) update(ctx context.Context) (wait func() error) {
 			}
 			began := time.Now()
 			if err := replace(context.WithoutCancel(ctx), w, i); err != nil {
+				d.say("daemon %s is not back, so no other one is stopped: %v", serverName(i), err)
 				ended <- fmt.Errorf("daemon %s: %w", serverName(i), err)
 				return
 			}

@@ -274,7 +274,7 @@ func start(program string, errs io.Writer, env []string, args ...string) (_ *chi
 
 // wait asks until it gets an answer, or the child has ended.
 func (c *child) wait(ctx context.Context, ask func() (string, error)) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
