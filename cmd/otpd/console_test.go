@@ -25,7 +25,8 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 	anna, bert := playSquire(t, all[1], "anna"), playSquire(t, all[2], "bert")
 	page := openConsole(t, b, all[0].process)
 	page.Click("nav", "Daemons3")
-	page.Shows("main", "ready, of 3")
+	page.Shows("main", "3ready, of 3")
+	page.Shows("main [aria-label=Shards]", "protected")
 
 	t.Log("she finds Bert")
 	searchConsole(page, "ber", "bertsession")

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/test/browser"
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 var consolePicture = flag.String("console.picture", "", "write a picture of the console to this file")
@@ -15,11 +16,12 @@ var consolePicture = flag.String("console.picture", "", "write a picture of the 
 // The link that the demo prints opens the console, and each view has something to show.
 func TestConsoleOfTheDemo(t *testing.T) {
 	t.Parallel()
-	b, size := browser.Start(t), []string{"--bots=8", "--hz=2"}
-	if *consolePicture != "" {
-		size = []string{"--bots=90", "--hz=4"}
+	size := []string{"--bots=90", "--hz=4"}
+	if *consolePicture == "" {
+		tier.Long(t)
+		size = []string{"--bots=8", "--hz=2"}
 	}
-	page := openConsole(t, b, newStreet(t, size...).process)
+	page := openConsole(t, browser.Start(t), newStreet(t, size...).process)
 	page.Shows(".legend", "Tavern4")
 	page.Shows("main header", "updates/s")
 	for _, view := range []struct{ key, within, text string }{

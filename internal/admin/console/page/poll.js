@@ -48,7 +48,7 @@ export function usePoll(key, load, pause, { keep = false, delay = 0 } = {}) {
         if (pause || error.status === 0 || error.status === 503) wait = Math.max(pause, retryTime)
       }
       const took = performance.now() - start
-      if (!ended && wait) timer = setTimeout(poll, Math.max(wait - took, Math.min(2 * took, 5000)))
+      if (!ended && wait) timer = setTimeout(poll, Math.max(wait - took, Math.min(took, 3000)))
     }
 
     const resume = () => due && poll()
