@@ -49,7 +49,8 @@ func TestConsoleOfTheDemo(t *testing.T) {
 
 	if *consolePicture != "" {
 		// Through the eyes of a bot near the middle of the street, at a bot beyond its sight. They log in and out, so this takes a few tries.
-		for good := false; !good; {
+		for tries, good := 0, false; !good; tries++ {
+			require.Less(t, tries, 30, "the bots move on before the page has caught up: is the machine busy?")
 			page.Eval(`(async () => {
 				const {objects} = await (await import('./api.js')).mapObjects('#1000', {})
 				const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
