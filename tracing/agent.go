@@ -21,6 +21,7 @@ type agentSpans struct {
 type openCall struct {
 	span     trace.Span
 	deadline int64
+	secret   bool
 }
 
 // replyGrace is how long after a call's deadline the agent gives up on its reply.
@@ -44,14 +45,17 @@ func (a *agentSpans) begin(call *wire.Call) {
 	if !span.IsRecording() {
 		return
 	}
+	secret := true // unless the field is known
 	if class := a.classOf(call.DO); class != nil && class.Field(call.Field) != nil {
-		span.SetName("call " + class.Name() + "." + class.Field(call.Field).Name)
+		f := class.Field(call.Field)
+		span.SetName("call " + class.Name() + "." + f.Name)
+		secret = f.Secret
 	}
 	span.SetAttributes(attribute.Stringer("otpd.do", call.DO), attribute.Stringer("otpd.caller", call.Caller))
 	if !call.Account.IsZero() {
 		span.SetAttributes(attribute.Stringer("user.id", call.Account))
 	}
-	a.open[id] = openCall{span, call.Deadline}
+	a.open[id] = openCall{span, call.Deadline, secret}
 }
 
 // Received implements wire.Observer.
@@ -71,7 +75,7 @@ func (a *agentSpans) end(to []do.Channel, context uint32, code wire.Code, text s
 		id := callID{session, context}
 		if call, ok := a.open[id]; ok {
 			delete(a.open, id)
-			end(call.span, errorOf(code, text))
+			end(call.span, unlessSecret(errorOf(code, text), call.secret))
 		}
 	}
 }

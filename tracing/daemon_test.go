@@ -22,6 +22,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
+// voucher is a price at which the client calls Redeem instead.
+const voucher = -1
+
 // playAtDaemon has a client buy at some prices from a game in the daemon's process, or from one that joins it by the bus. Then all end.
 func playAtDaemon(t *testing.T, joins bool, prices ...int64) {
 	classes := func(r *do.Registry) error {
@@ -72,12 +75,14 @@ func playAtDaemon(t *testing.T, joins bool, prices ...int64) {
 	for _, price := range prices {
 		err := player.DoWait(ctx, func(ctx context.Context) error {
 			s, err := client.UberDOG[Shop](player, shopID)
-			if err == nil {
+			if err == nil && price == voucher {
+				_, err = s.Redeem.Call(ctx, "4711")
+			} else if err == nil {
 				_, err = s.Buy.Call(ctx, price)
 			}
 			return err
 		})
-		require.Equal(t, price == 0, err != nil, "%d: %v", price, err)
+		require.Equal(t, price <= 0, err != nil, "%d: %v", price, err)
 	}
 }
 
@@ -159,4 +164,12 @@ func TestCallWithoutReplyEndsAfterItsDeadline(t *testing.T) {
 	require.Len(t, c.paths(), 1)
 	require.Regexp(t, "^call: .*no reply has reached this agent", c.paths()[0])
 	require.Regexp(t, `"otpd".*"alpha"|"alpha".*"otpd"`, c.resource)
+}
+
+func TestNoSpanHasTheErrorOfASecretCall(t *testing.T) {
+	c := newCollector(t)
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", c.url)
+	playAtDaemon(t, false, voucher)
+	const hidden = ": the details are hidden, because the field is secret"
+	require.Equal(t, []string{"call Shop.Redeem > Shop.Redeem" + hidden, "call Shop.Redeem" + hidden}, c.paths())
 }

@@ -134,7 +134,7 @@ func traceHandlers(r *ai.Repository, tracer trace.Tracer, derives bool) {
 			if !caller.Account.IsZero() {
 				span.SetAttributes(attribute.Stringer("user.id", caller.Account))
 			}
-			repository.Observe(ctx, &run{tracer: tracer, span: span})
+			repository.Observe(ctx, &run{tracer: tracer, span: span, secret: isSecret(r.Schema(), in)})
 		}
 		return next(ctx, in.Arg)
 	})
@@ -144,6 +144,7 @@ func traceHandlers(r *ai.Repository, tracer trace.Tracer, derives bool) {
 type run struct {
 	tracer trace.Tracer
 	span   trace.Span
+	secret bool // the handler is that of a secret field
 
 	wait         trace.SpanContext // of the last commit, until Committed has used it
 	began, ended time.Time
@@ -161,7 +162,7 @@ func (r *run) Waits(ctx context.Context, what string) func(error) {
 		if verb == "commit" {
 			r.wait, r.began, r.ended = span.SpanContext(), began, time.Now()
 		}
-		end(span, err)
+		end(span, unlessSecret(err, r.secret))
 	}
 }
 
@@ -176,7 +177,23 @@ func (r *run) Committed(id do.ID) *wire.TraceCommit {
 }
 
 // Ended implements repository.Observer.
-func (r *run) Ended(err error) { end(r.span, err) }
+func (r *run) Ended(err error) { end(r.span, unlessSecret(err, r.secret)) }
+
+// isSecret reports whether the field of a handler is secret, or unknown.
+func isSecret(schema *do.Schema, in ai.Invocation) bool {
+	c := schema.Class(in.Class)
+	return c == nil || c.FieldByName(in.Field) == nil || c.FieldByName(in.Field).Secret
+}
+
+var errSecret = errors.New("the details are hidden, because the field is secret")
+
+// unlessSecret replaces the error of a secret call, which may quote its argument.
+func unlessSecret(err error, secret bool) error {
+	if err != nil && secret {
+		return errSecret
+	}
+	return err
+}
 
 func end(span trace.Span, err error, options ...trace.SpanEndOption) {
 	if err != nil {

@@ -36,7 +36,8 @@ type Purse struct {
 
 type Shop struct {
 	do.Object
-	Buy do.Call[int64, int64] `do:"clsend"`
+	Buy    do.Call[int64, int64] `do:"clsend"`
+	Redeem do.Call[string, bool] `do:"clsend,secret"`
 }
 
 var shopID = do.WellKnown(5)
@@ -63,6 +64,10 @@ func (s *ShopUD) OnBuy(ctx context.Context, price int64) (int64, error) {
 		defer own.End()
 	}
 	return purse.Gold, purse.Commit(ctx)
+}
+
+func (s *ShopUD) OnRedeem(_ context.Context, code string) (bool, error) {
+	return false, fmt.Errorf("there is no voucher %s", code)
 }
 
 // collector takes OTLP over HTTP.
