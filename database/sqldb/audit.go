@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -39,10 +40,11 @@ type AuditFilter struct {
 	Operator, Action, Target string
 	Before                   string // an id
 	Limit                    int
+	Size                     int // characters of old and new values after which no entry is added; 0: no limit
 }
 
-// Audit returns entries of the audit log, the newest first.
-func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, err error) {
+// Audit returns entries of the audit log, the newest first, and whether older ones follow these.
+func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, more bool, err error) {
 	where, args := "1 = 1", []any{}
 	for _, c := range [][2]string{{"operator =", f.Operator}, {"action =", f.Action}, {"target =", f.Target}, {"id <", f.Before}} {
 		if c[1] != "" {
@@ -50,10 +52,22 @@ func (b *Backend) Audit(ctx context.Context, f AuditFilter) (all []AuditEntry, e
 			where += fmt.Sprintf(" AND %s $%d", c[0], len(args))
 		}
 	}
-	rows, err := b.admin(ctx, reading, fmt.Sprintf("SELECT %s FROM otpd_audit WHERE %s ORDER BY id DESC LIMIT %d", auditColumns, where, f.Limit), args...)
+	// An entry can have megabytes, so the sizes are read first.
+	const query = "SELECT %s FROM otpd_audit WHERE %s ORDER BY id DESC LIMIT %d"
+	sizes, err := b.admin(ctx, reading, fmt.Sprintf(query, "id, length(old_value) + length(new_value)", where, f.Limit+1), args...)
+	if err != nil || len(sizes) == 0 {
+		return nil, false, err
+	}
+	n := 0
+	for total := 0; n < min(len(sizes), f.Limit) && (f.Size == 0 || total < f.Size); n++ {
+		size, _ := strconv.Atoi(sizes[n][1]) // it is a number
+		total += size
+	}
+	where += fmt.Sprintf(" AND id <= $%d", len(args)+1)
+	rows, err := b.admin(ctx, reading, fmt.Sprintf(query, auditColumns, where, n), append(args, sizes[0][0])...)
 	for _, r := range rows {
 		at, _ := asTime(r[1]) // it is only shown
 		all = append(all, AuditEntry{r[0], at, r[2], r[3], r[4], r[5], r[6], r[7], r[8], r[9]})
 	}
-	return all, err
+	return all, len(all) > 0 && n < len(sizes), err
 }

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -139,6 +140,8 @@ func TestWhoMayComeWhichWay(t *testing.T) {
 		{"a trusted proxy", login, proxy, "http://admin.example", proxied + ", Origin: https://admin.example", 200},
 		{"which replaces Host", login, proxy, "http://192.0.2.9:7180", proxied + ", Origin: https://admin.example", 200},
 		{"for another page", login, proxy, "http://192.0.2.9:7180", proxied + ", Origin: https://other.example", 403},
+		{"which drops the port", login, proxy, "http://admin.example", proxied + ", Origin: https://admin.example:8443, Sec-Fetch-Site: same-origin", 200},
+		{"for a page at another port", login, proxy, "http://admin.example", proxied + ", Origin: https://admin.example:7198, Sec-Fetch-Site: same-site", 403},
 		{"for plain HTTP", login, proxy, "http://admin.example", "X-Forwarded-For: 192.0.2.1, X-Forwarded-Proto: http", 403},
 		{"without headers", login, proxy, "http://admin.example", "", 403},
 		{"with the link", link, proxy, "http://localhost", "X-Forwarded-For: 127.0.0.1, X-Forwarded-Proto: https", 401},
@@ -157,6 +160,16 @@ func TestWhoMayComeWhichWay(t *testing.T) {
 		})
 		require.Equal(t, c.want, w.Code, "%s: %s", c.name, w.Body)
 		require.Contains(t, w.Header().Get("Content-Security-Policy"), "default-src 'none'")
+	}
+}
+
+func TestRedirectsKeepThePrefixOfAProxy(t *testing.T) {
+	t.Parallel()
+	s := newEmptyServer(t)
+	for _, path := range []string{"/", "/console"} {
+		to, err := (&url.URL{Path: "/otpd" + path}).Parse(s.ask("", "GET", "", nil, func(r *http.Request) { r.URL.Path = path }).Header().Get("Location"))
+		require.NoError(t, err)
+		require.Equal(t, "/otpd/console/", to.Path)
 	}
 }
 
@@ -236,7 +249,7 @@ func TestAChangeIsLoggedBeforeItIsMade(t *testing.T) {
 	t.Parallel()
 	s := newEmptyServer(t)
 	newest := func() sqldb.AuditEntry {
-		all, err := s.Database.Audit(t.Context(), sqldb.AuditFilter{Limit: 1})
+		all, _, err := s.Database.Audit(t.Context(), sqldb.AuditFilter{Limit: 1})
 		require.NoError(t, err)
 		return all[0]
 	}

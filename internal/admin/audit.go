@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/wire"
 )
@@ -186,16 +187,20 @@ func (s *Server) auditLog(r *Request) (any, error) {
 		return nil, err
 	}
 	target := r.Param("target")
-	if id, err := do.ParseID(target); err == nil && !id.IsZero() {
+	if id, err := ParseID(target); err == nil {
 		target = id.String()
+	} else if name, err := accountrow.Spelled(target); err == nil {
+		target = name
 	}
-	rows, err := s.Database.Audit(r.Context(), sqldb.AuditFilter{Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"), Limit: limit + 1})
+	rows, more, err := s.Database.Audit(r.Context(), sqldb.AuditFilter{
+		Operator: r.Param("operator"), Action: r.Param("action"), Target: target, Before: r.Param("after"), Limit: limit, Size: maxPageBytes,
+	})
 	if err != nil {
 		return nil, err
 	}
 	var out api.AuditLog
-	if len(rows) > limit {
-		rows, out.Next = rows[:limit], rows[limit-1].ID
+	if more {
+		out.Next = rows[len(rows)-1].ID
 	}
 	value := func(text string) json.RawMessage {
 		if text == "" {

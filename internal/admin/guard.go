@@ -74,6 +74,10 @@ func (a *Access) admit(r *http.Request) (visit, error) {
 			return v, Errorf(http.StatusForbidden, "the proxy must take requests by HTTPS, and send X-Forwarded-For and X-Forwarded-Proto: https")
 		}
 		v.address = client.Addr().String()
+		// nginx's $host lacks the port, so only the browser knows whether Origin is the page's own. No page can set this header.
+		if r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+			return v, nil
+		}
 	case r.TLS != nil:
 	case v.local:
 		scheme = "http"

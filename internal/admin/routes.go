@@ -55,10 +55,17 @@ func (s *Server) register() {
 		}
 	}
 	s.mux.Handle(console.Path, console.Handler())
-	s.mux.Handle("GET /{$}", http.RedirectHandler(console.Path, http.StatusFound))
+	s.mux.HandleFunc("GET /{$}", toConsole)
+	s.mux.HandleFunc("GET /console", toConsole)
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		writeError(w, Errorf(http.StatusNotFound, "this daemon has no route %s %s", r.Method, r.URL.Path))
 	})
+}
+
+// toConsole redirects by a relative address, which keeps a prefix that a proxy has removed. http.Redirect would make it absolute.
+func toConsole(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Location", "."+console.Path)
+	w.WriteHeader(http.StatusFound)
 }
 
 func daemonSubject() Subject {

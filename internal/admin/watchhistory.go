@@ -100,7 +100,7 @@ type changes struct {
 	silent  []api.Silent
 }
 
-// maxPageBytes is how many bytes of values end a page of changes early.
+// maxPageBytes is how many bytes of values end a page of changes, or of the audit log, early.
 const maxPageBytes = 4 << 20
 
 var changesQuestion = Question[changesQuery, changes]{"changes", (*Server).answerChanges}

@@ -62,7 +62,7 @@ func startAdmin(d *Daemon, addr string) (*admin, error) {
 	mux.HandleFunc("GET /debug/pprof/symbol", d.private(pprof.Symbol))
 	mux.HandleFunc("GET /debug/pprof/trace", d.private(pprof.Trace))
 	if server := d.api.Load(); server != nil {
-		for _, pattern := range []string{"/api/", "/console/", "GET /{$}"} {
+		for _, pattern := range []string{"/api/", "/console/", "GET /console", "GET /{$}"} {
 			mux.Handle(pattern, withTLS(server))
 		}
 	}
