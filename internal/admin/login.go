@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -88,6 +89,17 @@ func (l *logins) use(login sqldb.Login, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.inUse[login.Token] = usedLogin{login, at}
+}
+
+// forgetQuestion makes a daemon forget the logins of an operator who has changed. Otherwise it would accept them as they were, if its
+// database did not answer at their next use.
+var forgetQuestion = Question[string, struct{}]{"forget logins", (*Server).forgetLogins}
+
+func (s *Server) forgetLogins(_ context.Context, _ api.Role, operator string) (struct{}, error) {
+	s.logins.mu.Lock()
+	defer s.logins.mu.Unlock()
+	maps.DeleteFunc(s.logins.inUse, func(_ string, u usedLogin) bool { return u.Operator.Name == operator })
+	return struct{}{}, nil
 }
 
 func (r *Request) token() string {

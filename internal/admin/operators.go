@@ -24,7 +24,7 @@ func operatorSubject() Subject {
 		{"PATCH", "/operators/{name}", api.RoleDeveloper, "Sets `role` or `password`. A new password ends the operator's logins.", (*Server).changeOperator},
 		{"DELETE", "/operators/{name}", api.RoleDeveloper, "Removes an operator, whose logins end.", (*Server).removeOperator},
 		{"GET", "/audit", api.RoleDeveloper, "The audit log, newest first, by `operator`, `action` and `target`, page by page.", (*Server).auditLog},
-	}, Questions: []question{senderQuestion}}
+	}, Questions: []question{senderQuestion, forgetQuestion}}
 }
 
 // operatorName leaves no way to imitate another name in the log, or the names in parentheses that tokens have.
@@ -131,7 +131,9 @@ func (s *Server) changeOperator(r *Request) (any, error) {
 		change.Action, change.Old = "operator role", operatorFacts{Role: api.Role(old.Role)}
 	}
 	err = r.Audit(change, func(*Change) (err error) {
-		o, err = s.Database.ChangeOperator(r.Context(), o)
+		if o, err = s.Database.ChangeOperator(r.Context(), o); err == nil {
+			forgetQuestion.AskAll(r, old.Name)
+		}
 		return operatorError(old.Name, err)
 	})
 	return showOperator(o), err
@@ -144,6 +146,9 @@ func (s *Server) removeOperator(r *Request) (any, error) {
 	}
 	return showOperator(old), r.Audit(Change{Action: "operator remove", Target: old.Name, Old: operatorFacts{Role: api.Role(old.Role)}}, func(*Change) error {
 		_, err := s.Database.RemoveOperator(r.Context(), old.Name)
+		if err == nil {
+			forgetQuestion.AskAll(r, old.Name)
+		}
 		return operatorError(old.Name, err)
 	})
 }
