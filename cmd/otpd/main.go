@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -79,8 +80,14 @@ func parse(args []string) (*cli, *kong.Context, error) {
 	}
 	parsed, err := daemon.Parse(c, args, readsConfig(args), options...)
 	c.Run.ConfigFile, c.sources = parsed.File, parsed.Sources
+	if err != nil && notAFlag.MatchString(err.Error()) {
+		err = fmt.Errorf("%w\nan argument that begins with - must come after all flags, and after --", err)
+	}
 	return c, parsed.Context, err
 }
+
+// notAFlag matches the error for an argument such as -5.
+var notAFlag = regexp.MustCompile(`^unknown flag --?[^-a-zA-Z]`)
 
 // readsConfig reports whether the command of a command line reads the configuration file.
 func readsConfig(args []string) bool {

@@ -45,7 +45,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "busy": busy, "await": await, "sqlite": sqlite, "cut": cut, "setfrom": setFrom,
 			"player": joinPlayer, "as": asPlayer, "heard": playerHeard,
-			"capture": capture, "until": repeatUntil,
+			"capture": capture, "until": repeatUntil, "everyroute": everyRoute,
 		},
 	})
 }

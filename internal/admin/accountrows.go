@@ -10,6 +10,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
@@ -62,7 +63,7 @@ func (s *Server) loadRow(ctx context.Context, id do.ID) (*wire.DBObject, *do.Cla
 	}
 	answer, err := s.Bus.Ask(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body { return &wire.DBGet{Context: c, DO: id} })
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, unquoted(err)
 	}
 	row, ok := answer.(*wire.DBObject)
 	if !ok || schema.ByNumber(row.Class) == nil {
@@ -137,7 +138,7 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key str
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read accounts: %w", err)
+		return nil, fmt.Errorf("read accounts: %w", unquoted(err))
 	}
 	var all []account
 	if found, ok := answer.(*wire.DBFound); ok {
@@ -148,9 +149,45 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key str
 	return all, nil
 }
 
+// withPrefix returns a page of the accounts whose keys have a prefix, and the key after which more may follow. read is selectAccounts.
+//
+// The order is the database's. Many locales of PostgreSQL ignore punctuation, so that "ab" lies between "a_a" and "a_c". Therefore it reads
+// on as long as the letters and digits fit.
+func withPrefix(prefix, after string, limit int, read func(is wire.Comparison, key string, limit int) ([]account, error)) (page []account, next string, _ error) {
+	const mostReads = 5
+	letters := keyPunctuation.Replace
+	for size, reads := limit, 0; reads < mostReads; size, reads = database.MaxPage, reads+1 {
+		is, from := wire.GreaterOrEqual, prefix
+		if after != "" {
+			is, from = wire.Greater, after
+		}
+		rows, err := read(is, from, size)
+		if err != nil {
+			return nil, "", err
+		}
+		for _, a := range rows {
+			if after = a.key; !strings.HasPrefix(letters(a.key), letters(prefix)) {
+				return page, "", nil
+			}
+			if strings.HasPrefix(a.key, prefix) {
+				if page = append(page, a); len(page) == limit {
+					return page, after, nil
+				}
+			}
+		}
+		if len(rows) < size {
+			return page, "", nil
+		}
+	}
+	return page, after, nil
+}
+
+// keyPunctuation removes what the key of an account can have besides letters and digits.
+var keyPunctuation = strings.NewReplacer("-", "", "_", "", "=", "", "~", "")
+
 // findAccount finds an account by its id, by its name as a player would type it, or by ISSUER/NAME of an external login.
 func (s *Server) findAccount(ctx context.Context, text string) (account, error) {
-	if id, err := do.ParseID(text); err == nil {
+	if id, err := do.ParseID(text); err == nil && !id.IsZero() { // "none" is a name
 		return s.loadAccount(ctx, id)
 	}
 	if _, err := s.accountClass(ctx); err != nil {

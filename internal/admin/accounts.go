@@ -71,6 +71,14 @@ func (s *Server) callAuth(r *Request, name string, args []byte) ([]byte, error) 
 // countSessions completes an account.
 func (s *Server) countSessions(r *Request, a account) api.Account {
 	a.Sessions = s.listSessions(r, sessionQuery{Of: a.id}).Online
+	return a.shownTo(r.Operator.Role)
+}
+
+// shownTo hides the devices from viewers. Like an address, the name of a device says who somebody is.
+func (a account) shownTo(role api.Role) api.Account {
+	if !role.Includes(api.RoleModerator) {
+		a.Devices = []api.Device{}
+	}
 	return a.Account
 }
 
@@ -115,19 +123,13 @@ func (s *Server) accounts(r *Request) (any, error) {
 		return nil, Errorf(http.StatusBadRequest, "search and after must be UTF-8 without NUL")
 	}
 	prefix := strings.ToLower(search)
-	is, from := wire.GreaterOrEqual, prefix
-	if after != "" {
-		is, from = wire.Greater, after
-	}
-	page, err := s.selectAccounts(r.Context(), is, from, limit)
+	page, next, err := withPrefix(prefix, after, limit, func(is wire.Comparison, key string, limit int) ([]account, error) {
+		return s.selectAccounts(r.Context(), is, key, limit)
+	})
 	if err != nil {
 		return nil, err
 	}
-	page = slices.DeleteFunc(page, func(a account) bool { return !strings.HasPrefix(a.key, prefix) })
-	list := api.AccountList{Accounts: []api.Account{}}
-	if len(page) == limit {
-		list.Next = page[limit-1].key
-	}
+	list := api.AccountList{Accounts: []api.Account{}, Next: next}
 	if search != "" && after == "" { // other names are stored under a hash, so only a whole one is found
 		if a, err := s.findAccount(r.Context(), search); err == nil && !strings.HasPrefix(a.key, prefix) {
 			page = slices.Insert(page, 0, a)
@@ -142,7 +144,7 @@ func (s *Server) accounts(r *Request) (any, error) {
 		for _, counts := range answers {
 			a.Sessions += counts.Value[a.ID]
 		}
-		list.Accounts = append(list.Accounts, a.Account)
+		list.Accounts = append(list.Accounts, a.shownTo(r.Operator.Role))
 	}
 	return list, nil
 }
@@ -344,7 +346,7 @@ type belonging struct {
 func (s *Server) belongings(r *Request, a account) ([]belonging, error) {
 	result, err := s.callAuth(r, "Belongings", fields.AppendBin(nil, a.id[:]))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the belongings of %s: %w", a.Name, unquoted(err))
 	}
 	n, rest, err := fields.ReadArrayHeader(result)
 	var ids []do.ID

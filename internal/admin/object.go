@@ -97,19 +97,12 @@ func (r *Request) entry(id do.ID) (*Snapshot, error) {
 	switch {
 	case errors.Is(err, wire.CodeNoObject):
 		return nil, errNoObject(id)
-	case errors.Is(err, wire.CodeValue):
-		return nil, errUnfit(id.String())
 	case !ok:
-		return nil, fmt.Errorf("read %s: %w", id, err)
+		return nil, fmt.Errorf("read %s: %w", id, unquoted(err))
 	case schema.ByNumber(all.Entry.Class) == nil:
 		return nil, Errorf(http.StatusServiceUnavailable, "the class of %s is new, and this daemon does not know it yet: try again", id)
 	}
 	return &Snapshot{Entry: all.Entry, Class: schema.ByNumber(all.Entry.Class)}, nil
-}
-
-// errUnfit replaces the error of the database, which quotes the value and so might show a secret.
-func errUnfit(whose string) error {
-	return Errorf(http.StatusUnprocessableEntity, "a stored value of %s does not fit its field: correct it by SQL", whose)
 }
 
 // onlyInRow reports whether a field is in the database and not in memory.
@@ -144,10 +137,7 @@ func (s *Server) readRows(ctx context.Context, op database.Op) (database.Result,
 	if err != nil {
 		return database.Result{}, err
 	}
-	if errors.Is(results[0].Err, database.ErrValue) {
-		return database.Result{}, errUnfit("class " + op.Class.Name())
-	}
-	return results[0], results[0].Err
+	return results[0], unquoted(results[0].Err)
 }
 
 // value returns the value of a field, nil if it has none.

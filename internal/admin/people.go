@@ -50,6 +50,18 @@ func (s *Server) onePlayer(ctx context.Context, text string) (player, error) {
 	return s.player(ctx, text)
 }
 
+// target names a player in the audit log, by the account of their sessions if possible: the id of a session soon means nothing.
+func (s *Server) target(r *Request, p player, list api.SessionList) string {
+	if p.id.IsZero() {
+		return "(everybody)" // no account can have this name
+	}
+	if len(list.Sessions) == 0 {
+		return p.name
+	}
+	nameAll(r.Context(), s, list.Sessions, sessionName)
+	return cmp.Or(list.Sessions[0].Name, list.Sessions[0].Account, p.name)
+}
+
 func errOffline(p player, silent []api.Silent) error {
 	if len(silent) > 0 {
 		return Errorf(http.StatusServiceUnavailable, "%s is not online, unless at daemon %s, which does not answer: %s", p.name, silent[0].Name, silent[0].Reason)
@@ -97,7 +109,7 @@ func (s *Server) say(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := s.listSessions(r, sessionQuery{Of: p.id, Hearing: true})
+	list := s.listSessions(r, sessionQuery{Of: p.id, Hearing: true, Most: 1})
 	reached.Sessions, reached.Silent = list.Matched, list.Silent
 	to := []do.Channel{do.AllClients()}
 	if !p.id.IsZero() {
@@ -105,7 +117,7 @@ func (s *Server) say(r *Request) (any, error) {
 			return nil, errOffline(p, list.Silent)
 		}
 	}
-	return reached, r.Audit(Change{Action: "say", Target: cmp.Or(p.name, "everybody"), New: say.Text}, func(*Change) error {
+	return reached, r.Audit(Change{Action: "say", Target: s.target(r, p, list), New: say.Text}, func(*Change) error {
 		for _, c := range to {
 			r.Bus().Send(c, &wire.SendFields{DO: dog, Fields: fields.MapOf(fields.Pair{Number: event.Number, Value: text})})
 		}
@@ -136,7 +148,7 @@ func (s *Server) kick(r *Request) (any, error) {
 	if list.Sessions[0].ID == p.id.String() {
 		to = do.Session(p.id)
 	}
-	return api.Reached{Sessions: list.Online, Silent: list.Silent}, r.Audit(Change{Action: "kick", Target: p.name, New: kick.Text}, func(*Change) error {
+	return api.Reached{Sessions: list.Online, Silent: list.Silent}, r.Audit(Change{Action: "kick", Target: s.target(r, p, list), New: kick.Text}, func(*Change) error {
 		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
 		_, err := r.Bus().Ask(ctx, to, func(c uint32) wire.Body { return &wire.Eject{Context: c, Reason: wire.ReasonKicked, Text: kick.Text} })

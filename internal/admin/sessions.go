@@ -264,7 +264,7 @@ func (s *Server) ownEnds(ctx context.Context, role api.Role, q sessionQuery) (al
 				Since: e.Since, At: e.At, Reason: int(e.Reason), Cause: "Left", Text: e.Text,
 			}
 			if e.Reason != 0 {
-				end.Cause, end.Text = e.Reason.Name(), cmp.Or(e.Text, e.Reason.String())
+				end.Cause, end.Text = e.Reason.Name(), cmp.Or(withoutKeys(e.Text), e.Reason.String())
 			} else if !role.Includes(api.RoleModerator) {
 				end.Text = "" // an error of the network has the address
 			}

@@ -102,9 +102,10 @@ func (s *Server) ais(r *Request) (any, error) {
 			p.Objects += run.Objects
 		}
 	}
+	schema, _ := s.Schema(r.Context()) // without it, the texts of panics are left out
 	for id, h := range s.health(r.Context(), all) {
 		p := find(id)
-		p.Name, p.Report = h.Name, reportOf(h, r.Operator.Role)
+		p.Name, p.Report = h.Name, reportOf(h, r.Operator.Role, schema)
 	}
 	list := api.AIs{AIs: []api.AIProcess{}, Silent: silent}
 	for _, p := range all {
@@ -117,7 +118,7 @@ func (s *Server) ais(r *Request) (any, error) {
 	return list, nil
 }
 
-func reportOf(h *wire.Health, role api.Role) *api.AIReport {
+func reportOf(h *wire.Health, role api.Role, schema *do.Schema) *api.AIReport {
 	r := &api.AIReport{Ticks: h.Ticks, LateTicks: h.LateTicks, Panics: h.Panics, Faults: []api.AIPanic{}}
 	for _, x := range h.Slow {
 		r.Slow = append(r.Slow, api.SlowHandler{
@@ -126,11 +127,9 @@ func reportOf(h *wire.Health, role api.Role) *api.AIReport {
 	}
 	r.Slow = greatest(r.Slow, math.MaxInt, func(a, b api.SlowHandler) int { return cmp.Compare(a.Longest, b.Longest) })
 	for _, x := range slices.Backward(h.Panicked) {
-		p := api.AIPanic{Time: time.Unix(0, x.Unix), Handler: x.Handler, Class: x.Class, Object: unlessZero(x.DO)}
-		if role.Includes(api.RoleDeveloper) { // it may quote private values
-			p.Error = x.Text
-		}
-		r.Faults = append(r.Faults, p)
+		r.Faults = append(r.Faults, api.AIPanic{
+			Time: time.Unix(0, x.Unix), Handler: x.Handler, Class: x.Class, Object: unlessZero(x.DO), Error: panicText(role, schema, x),
+		})
 	}
 	return r
 }

@@ -68,7 +68,7 @@ func (r *Request) undoable() (u undoable, err error) {
 	case err != nil && errorOf(err).Status == http.StatusNotFound:
 		u.refusal = fmt.Sprintf("%s %s no longer exists", u.Class, u.Object)
 	case err != nil:
-		return u, err
+		return u, unquoted(err)
 	case !ok:
 		return u, fmt.Errorf("a request for a field was answered with %s", answer.Type())
 	case values.Version.Inc == 0 && !u.field.Keywords.Has(fields.DB):

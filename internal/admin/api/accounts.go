@@ -25,7 +25,7 @@ type Account struct {
 	Created  time.Time `json:"created"`
 	Roles    []string  `json:"roles"`    // without banned
 	Password bool      `json:"password"` // it has one
-	Devices  []Device  `json:"devices"`  // that have a valid token
+	Devices  []Device  `json:"devices"`  // that have a valid token; none for viewers
 	Ban      *Ban      `json:"ban,omitempty"`
 	Sessions int       `json:"sessions"` // how many it has now
 }
