@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -172,4 +173,16 @@ func BenchmarkFill(b *testing.B) {
 	b.ReportMetric(filling.Seconds()*1000/float64(b.N), "ms/fill")
 	b.ReportMetric(pause.Seconds()*1000, "ms-longest-pause")
 	b.ReportMetric(promoting.Seconds()*1000/float64(b.N), "ms/promotion")
+}
+
+func TestStandbyKeepsABoundedNumberOfInputs(t *testing.T) {
+	r := NewLogReader(standbyName, Config{Partitions: []do.Partition{1}})
+	r.inputs = make([]keptInput, manyInputs)
+	input := func(latest bool) error {
+		return r.Step(wire.Message{Body: &wire.SetFields{Latest: latest}, Stamp: wire.Stamp{Sender: 1, Number: 1}}, nil)
+	}
+	require.NoError(t, errors.Join(input(true), input(false)))
+	require.Len(t, r.inputs, manyInputs+1)
+	r.bytes = maxOutputBytes + 1
+	require.ErrorIs(t, input(false), errKeeps)
 }

@@ -40,9 +40,10 @@ type keptOutputs struct {
 	record  uint64
 }
 
-// The most that a standby keeps before it is Full.
+// Inputs pile up while a dead owner cannot be replaced, and outputs while a silent node holds up the rounds.
 const (
-	maxInputs      = 1 << 19
+	manyInputs     = 1 << 19 // from here on lone sets of latest fields are not kept
+	maxInputs      = 1 << 21
 	maxOutputBytes = 256 << 20
 )
 
@@ -58,6 +59,8 @@ var (
 	ErrHole       = errors.New("a part is missing")
 	ErrIncomplete = errors.New("the standby is not complete")
 )
+
+var errKeeps = errors.New("it has to keep too many messages")
 
 // NewLogReader returns the core of a standby with a new name. The Instance, Epoch and Schema of cfg come with the records. It must be started.
 func NewLogReader(name do.ID, cfg Config) *LogReader { return &LogReader{name: name, cfg: cfg} }
@@ -89,12 +92,13 @@ func (r *LogReader) Listens() { r.listens = true }
 // Complete reports whether the standby may be promoted.
 func (r *LogReader) Complete() bool { return r.complete }
 
-// Full reports whether so much is kept that the standby should get no more messages.
-func (r *LogReader) Full() bool { return len(r.inputs) > maxInputs || r.bytes > maxOutputBytes }
-
 // Step takes in a record and acknowledges it, keeps an input of the shard, or notes the time of a Tick. After an error, which may wrap
 // ErrHole, the standby is useless.
 func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
+	if len(r.inputs) > maxInputs || r.bytes > maxOutputBytes {
+		r.complete = false
+		return fmt.Errorf("stateserver: standby: %w", errKeeps)
+	}
 	keep := m.Stamp.Sender != 0 && !r.heard.has(m.Stamp) // the others were sent before this standby listened, or by an old AI process
 	switch b := m.Body.(type) {
 	case *wire.Tick:
@@ -109,6 +113,8 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		}
 		out.SendTo(m.From, recordChannel(r.name), &wire.LogAck{Number: r.number, Listens: r.listens})
 		return nil
+	case *wire.SetFields:
+		keep = keep && (!b.Latest || len(r.inputs) < manyInputs)
 	case *wire.LinkLost: // the owner hears it from its own director, unless it dies first
 		r.inputs = slices.DeleteFunc(r.inputs, func(in keptInput) bool {
 			first, shard := in.Stamp.Shard()

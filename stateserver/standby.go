@@ -59,8 +59,8 @@ func NewStandby(name do.ID, cfg Config, p *messagedirector.Participant, log *slo
 
 func (s *Standby) now() int64 { return s.participant.Director().Now().UnixNano() }
 
-// Run takes in records. It returns nil after Promote. It also returns nil when ctx ends, or an error if a record is missing or the participant
-// has ended. In these cases the participant leaves.
+// Run takes in records. It returns nil after Promote. It also returns nil when ctx ends, or an error if a record is missing, too much is kept, or the
+// participant has ended. In these cases the participant leaves.
 func (s *Standby) Run(ctx context.Context) error {
 	s.runs.Lock()
 	defer s.runs.Unlock()
@@ -87,13 +87,8 @@ func (s *Standby) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		full, err := s.read(listening)
-		if err != nil {
+		if err := s.read(listening); err != nil {
 			return err
-		}
-		if full { // the owner drops it. If that is dead, senders are held until the promotion
-			s.log.Warn("the standby keeps too many messages, and reads no more")
-			wake = nil
 		}
 		if synced == nil && s.Status().Epoch != 0 {
 			synced = make(chan error, 1)
@@ -112,17 +107,16 @@ func (s *Standby) end() {
 	}
 }
 
-func (s *Standby) read(listening bool) (full bool, err error) {
+func (s *Standby) read(listening bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.reader == nil {
-		return false, nil
+		return nil
 	}
 	if listening {
 		s.reader.Listens()
 	}
-	err = s.take()
-	return s.reader.Full(), err
+	return s.take()
 }
 
 // take steps through all messages in the inbox. Called under mu.
@@ -132,7 +126,7 @@ func (s *Standby) take() error {
 		return fmt.Errorf("stateserver: standby: %w", err)
 	}
 	defer inbox.Worked()
-	_ = s.reader.Step(wire.Message{Body: &wire.Tick{Unix: now}}, &s.out) // only a record can fail
+	_ = s.reader.Step(wire.Message{Body: &wire.Tick{Unix: now}}, &s.out) // an error comes again with the next message
 	for i := range s.batch {
 		if err := s.reader.Step(s.batch[i], &s.out); err != nil {
 			return err
@@ -189,6 +183,7 @@ func (s *Standby) promote(epoch uint32, options Options) (*Server, error) {
 	}
 	s.reader = nil
 	close(s.promoted)
+	s.log.Debug("promoted", "outputs", len(p.Again), "inputs", len(p.Inputs))
 	server := newServer(p.Log, s.participant, options)
 	if state := p.Log.State(); options.Record != nil { // a replay begins with what the standby had
 		server.recordInput(wire.Message{Body: &wire.Tick{Unix: state.now}})

@@ -125,8 +125,8 @@ func (d *daemon) flush() {
 	records, outputs := d.log.Ready(w.now)
 	for i, m := range records {
 		s, want := d.standbys[i], w.images(d.log.State())
-		if !w.calm && w.row.standby != s && w.rand.IntN(200) == 0 {
-			continue // the bus loses nothing, but a shell might
+		if !w.calm && w.row.standby != s && w.rand.IntN(200) == 0 && !m.Body.(*wire.LogRecord).Complete {
+			continue // the bus loses nothing, but a shell might. A complete standby might then fail together with its owner
 		}
 		for range w.copies() {
 			d.post(s.node, func() {
