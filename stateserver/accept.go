@@ -15,7 +15,7 @@ const choosy = fields.Limit
 
 // closed refuses all objects for a parent that autodelete is about to delete, or has just deleted.
 func (ms *moves) closed(parent do.ID) (code wire.Code, text string) {
-	if ms.state.closures.has(parent, ms.state.now) {
+	if ms.state.closures.has(parent) {
 		return wire.CodeGone, "autodelete has deleted the parent"
 	}
 	return wire.CodeOK, ""

@@ -1,7 +1,6 @@
 package stateserver
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -13,10 +12,9 @@ import (
 // autoDeletes deletes objects with do.Traits.AutoDelete, called roots here, when no player is left below them. A player is an object
 // that a session owns.
 //
-// The State of a root searches its subtree at intervals, with FindPlayers for the parts in other States. So moves cost nothing extra,
-// and a successor has nothing to take over. When the searches have found nobody for long enough, a last one closes each object that it
-// visits: see closures. It counts a child that is on its way as a player. So each move of a player into the subtree is either found or
-// refused, and only then is the root deleted.
+// The State of a root searches its subtree at intervals, with FindPlayers for the parts in other States. So moves cost nothing extra.
+// When the searches have found nobody for long enough, a last one closes each object that it visits: see closures. It counts a child
+// that is on its way as a player. So each move of a player into the subtree is either found or refused, and only then is the root deleted.
 type autoDeletes struct {
 	*world
 	waits    *waits
@@ -52,22 +50,26 @@ const (
 
 // added notes an object that was created, activated or taken over.
 func (ad *autoDeletes) added(o *object) {
-	if o.class.Traits().AutoDelete == 0 {
+	if ad.forget(o.id); o.class.Traits().AutoDelete == 0 {
 		return
-	}
-	if old := ad.roots[o.id]; old != nil {
-		ad.due.Remove(old)
 	}
 	r := &root{id: o.id}
 	ad.roots[o.id] = r
 	ad.due.Add(ad.now+interval(o), r)
 }
 
+func (ad *autoDeletes) forget(id do.ID) {
+	if r := ad.roots[id]; r != nil {
+		ad.due.Remove(r)
+		delete(ad.roots, id)
+	}
+}
+
 func interval(o *object) int64 { return int64(min(o.class.Traits().AutoDelete/4, longestInterval)) }
 
 // tick starts the searches that are due, and gives up those that take too long.
 func (ad *autoDeletes) tick(out *wire.Outbox) {
-	ad.closures.prune(ad.now)
+	ad.closures.prune()
 	for ad.due.Due(ad.now) {
 		r := ad.due.First()
 		o := ad.objects[r.id]
@@ -115,7 +117,7 @@ func (ad *autoDeletes) visit(b *wire.FindPlayers) *wire.PlayersFound {
 		}
 	}
 	slices.SortFunc(answer.Elsewhere, do.ID.Compare)
-	ad.closures.close(b.Root, visited, ad.now)
+	ad.closures.close(b.Root, visited)
 	return answer
 }
 
@@ -130,6 +132,9 @@ func (ad *autoDeletes) answered(b *wire.PlayersFound, out *wire.Outbox) {
 // advance continues a search with a result.
 func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) {
 	sr := r.search
+	if sr.closes {
+		ad.note(r.id)
+	}
 	var here []do.ID // below an object of another State
 	for part := range byPartition(slices.Clone(b.Elsewhere)) {
 		if ad.mine(part[0]) {
@@ -153,7 +158,9 @@ func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) 
 // end ends the search of a root, if there is one, and deletes the root or schedules the next search.
 func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 	sr, o := r.search, ad.objects[r.id]
-	r.search = nil
+	if r.search = nil; r.empty == found {
+		ad.note(r.id)
+	}
 	ad.due.Remove(r)
 	switch {
 	case sr == nil || !sr.closes:
@@ -192,57 +199,34 @@ func (ad *autoDeletes) linkLost(out *wire.Outbox) {
 	}
 }
 
-// closures are the objects that take no children, and no session as owner, because an ancestor is about to be deleted. They stay closed
-// after the deletion, so that a late move is refused instead of leaving its object below a parent that is gone.
-type closures struct {
-	byRoot    map[do.ID]*closure
-	byObject  map[do.ID][]*closure // roots can be nested
-	nextPrune int64
-}
-
-type closure struct{ until int64 }
-
-// closedFor is how long a closure lasts without KeepOpen.
-const closedFor = int64(time.Minute)
-
-func (cs *closures) close(root do.ID, ids []do.ID, now int64) {
-	if len(ids) == 0 {
+// appendOpen adds what a successor has to know of a root: since when it is empty, and which States a last search has asked.
+func (ad *autoDeletes) appendOpen(img *wire.Image) {
+	r := ad.roots[img.Entry.DO]
+	if r == nil || !r.empty {
 		return
 	}
-	if cs.byRoot == nil {
-		cs.byRoot, cs.byObject = make(map[do.ID]*closure), make(map[do.ID][]*closure)
-	}
-	c := cs.byRoot[root]
-	if c == nil || c.until <= now {
-		c = &closure{}
-		cs.byRoot[root] = c
-	}
-	c.until = now + closedFor
-	for _, id := range ids {
-		others := slices.DeleteFunc(cs.byObject[id], func(o *closure) bool { return o == c || o.until <= now })
-		cs.byObject[id] = append(others, c)
+	img.Open = append(img.Open, wire.Message{To: []do.Channel{ad.self}, Body: &wire.Tick{Unix: r.emptySince}})
+	if sr := r.search; sr != nil && sr.closes {
+		search := &wire.FindPlayers{Context: sr.context, Root: r.id, DOs: slices.Clone(sr.asked), Close: true}
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{ad.self}, Body: search})
 	}
 }
 
-func (cs *closures) has(id do.ID, now int64) bool {
-	return slices.ContainsFunc(cs.byObject[id], func(c *closure) bool { return c.until > now })
-}
-
-func (cs *closures) keepOpen(root do.ID) {
-	if c := cs.byRoot[root]; c != nil {
-		c.until = 0
+// goOnWith takes over what appendOpen has added, here or in closures. The next Tick gives up a last search, which opens its objects again.
+func (ad *autoDeletes) goOnWith(id do.ID, body wire.Body) {
+	r := ad.roots[id]
+	switch b := body.(type) {
+	case *wire.Tick:
+		if r != nil {
+			r.empty, r.emptySince = true, b.Unix
+		}
+	case *wire.FindPlayers:
+		if b.Context == 0 {
+			ad.closures.close(b.Root, []do.ID{id})
+		} else if r != nil {
+			r.search = &playerSearch{closes: true, asked: b.DOs}
+			ad.due.Remove(r)
+			ad.due.Add(ad.now, r)
+		}
 	}
-}
-
-// reborn opens an id for its next life.
-func (cs *closures) reborn(id do.ID) { delete(cs.byObject, id) }
-
-// prune frees the memory of closures that have ended.
-func (cs *closures) prune(now int64) {
-	if len(cs.byRoot) == 0 || now < cs.nextPrune {
-		return
-	}
-	cs.nextPrune = now + closedFor
-	maps.DeleteFunc(cs.byObject, func(id do.ID, _ []*closure) bool { return !cs.has(id, now) })
-	maps.DeleteFunc(cs.byRoot, func(_ do.ID, c *closure) bool { return c.until <= now })
 }

@@ -16,6 +16,10 @@ import (
 func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s, id := im.state, img.Entry.DO
 	s.refusals.appendOpen(img)
+	s.closures.appendOpen(img)
+	if o != nil {
+		s.autoDeletes.appendOpen(img)
+	}
 	if o != nil && o.extra != nil {
 		for _, c := range o.extra.calls {
 			img.Open = append(img.Open, c.message())
@@ -202,6 +206,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
 	case *wire.RestAI, *wire.WakeAI, *wire.SendFields, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
 		s.goOnWithRole(m)
+	case *wire.Tick, *wire.FindPlayers:
+		s.autoDeletes.goOnWith(id, b)
 	case *wire.DeleteAIObjects:
 		s.coordinator.births.all = append(s.coordinator.births.all, birth{b.AI, id, s.now})
 	case *wire.Failed:

@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -20,6 +21,7 @@ type Images struct {
 	answers waitingAnswers           // while goOnWithOpen runs
 	unsure  map[do.ID]*wire.Message  // the same: see block.unanswered
 	out     *wire.Outbox             // for subscriptions that an image needs; before Start they are not sent
+	scale   wire.Scale
 }
 
 // changes are the ids about which there is something new since the last Replica.
@@ -91,6 +93,7 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(s.moves.expected))
 	ids = slices.AppendSeq(ids, maps.Keys(s.remotes.awaited))
 	ids = slices.AppendSeq(ids, maps.Keys(s.sleepers.of))
+	ids = slices.AppendSeq(ids, maps.Keys(s.closures.byObject))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
 	ids = append(ids, s.refusals.order...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
@@ -103,24 +106,48 @@ func distinct(ids []do.ID) []do.ID {
 }
 
 func (im *Images) replica(ids []do.ID) *wire.Replica {
+	r, _ := im.replicaWithin(ids, math.MaxInt)
+	return r
+}
+
+// replicaWithin returns the images of the first ids, until they weigh so many bytes, and the other ids.
+func (im *Images) replicaWithin(ids []do.ID, bytes int) (r *wire.Replica, rest []do.ID) {
 	s := im.state
-	r := &wire.Replica{
+	r = &wire.Replica{
 		Partitions: s.cfg.Partitions, Epoch: s.cfg.Epoch, Instance: s.cfg.Instance, Asked: s.contexts, Lives: s.lives,
 		Images: make([]wire.Image, 0, len(ids)),
 	}
 	others := im.others()
 	var buf []byte // of many entries
-	for _, id := range ids {
+	for i, id := range ids {
+		if bytes <= 0 {
+			return r, ids[i:]
+		}
 		r.Images = append(r.Images, wire.Image{})
 		img := &r.Images[len(r.Images)-1]
 		buf = im.fill(img, id, buf)
 		img.Open = append(img.Open, others[id]...)
+		bytes -= im.weigh(r.Images[len(r.Images)-1:])
 		if img.Is == 0 && len(img.Row)+len(img.Open) == 0 {
 			r.Images = r.Images[:len(r.Images)-1]
 			r.Gone = append(r.Gone, id)
 		}
 	}
-	return r
+	return r, nil
+}
+
+// weigh returns about how many bytes the values and messages in some images have.
+func (im *Images) weigh(images []wire.Image) (bytes int) {
+	for i := range images {
+		img := &images[i]
+		if bytes += len(img.Entry.Fields); len(img.Row) > 0 {
+			bytes += len(img.Row[0].Fields)
+		}
+		for j := range img.Open {
+			bytes += im.scale.Weigh(img.Open[j].Body)
+		}
+	}
+	return bytes
 }
 
 // fill makes the image of an id. It appends the values to buf, and returns that.

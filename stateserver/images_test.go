@@ -63,6 +63,9 @@ func (f *follower) check(after wire.Message) {
 	for l, p := range f.first.places {
 		require.Len(f.t, f.second.places[l].members, len(p.members), "after %v", after)
 	}
+	for id := range f.second.autoDeletes.roots {
+		require.Contains(f.t, f.second.objects, id, "it gets no Tick that would free this")
+	}
 	require.Len(f.t, f.second.places, len(f.first.places))
 	require.Len(f.t, f.second.families, len(f.first.families))
 }

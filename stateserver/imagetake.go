@@ -50,6 +50,7 @@ func (im *Images) drop(id do.ID) {
 	if c := s.away[id]; c != nil {
 		s.unlist(c)
 	}
+	s.autoDeletes.forget(id)
 	delete(s.loose.all, id)
 	delete(s.rows.all, id)
 	delete(s.moves.expected, id)
@@ -161,7 +162,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 	img := &list[0]
 	w := rs.all[id]
 	if w == nil {
-		w = &rowWriter{id: id, used: rs.now}
+		w = &rowWriter{id: id}
 		rs.all[id] = w
 	}
 	w.class, w.row, w.gone, w.dirty = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete)
@@ -197,7 +198,9 @@ func (im *Images) goOn(out *wire.Outbox) {
 	s := im.state
 	var unwritten []*rowWriter
 	for _, id := range sortedIDs(s.rows.all) {
-		if w := s.rows.all[id]; len(w.dirty) > 0 {
+		w := s.rows.all[id]
+		w.used = s.now // images do not say when, since reading changes none
+		if len(w.dirty) > 0 {
 			s.rows.enqueue(w, s.now)
 			unwritten = append(unwritten, w)
 		}

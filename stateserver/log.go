@@ -33,7 +33,7 @@ type Log struct {
 
 	out      wire.Outbox // the outputs that were not sent yet
 	holds    []hold      // of out, in order
-	bytes    int         // of the outputs in records that are not acknowledged
+	bytes    int         // of the outputs and changes in records that are not acknowledged
 	released int         // how many of out Ready has returned
 	sent     uint64      // the last record whose outputs are all sent
 }
@@ -50,6 +50,7 @@ type reader struct {
 	first    uint64     // its first record
 	unfilled [][]do.ID  // what it has yet to get of what the State knew then
 	schema   *do.Schema // the last that it got
+	filling  int        // bytes of its fill that are not acknowledged
 	acked    uint64
 	unacked  []sentRecord // from acked+1 on
 
@@ -61,8 +62,8 @@ type reader struct {
 }
 
 type sentRecord struct {
-	at    int64
-	bytes int
+	at            int64
+	bytes, filled int
 }
 
 const (
@@ -72,6 +73,9 @@ const (
 	window = 2
 	// fillAtOnce is about how many objects a record has for a standby that is being filled.
 	fillAtOnce = 512
+	// fillBytes is about the most that they weigh, and fillWindow how much of a fill may be unacknowledged.
+	fillBytes  = 1 << 20
+	fillWindow = 4 * fillBytes
 	// The most that is held before the log is Full.
 	maxHeld      = 1 << 17
 	maxHeldBytes = 64 << 20
@@ -198,15 +202,18 @@ func (l *Log) acked() uint64 {
 
 // expects reports whether a standby needs a record although nothing has changed.
 func (r *reader) expects() bool {
-	return len(r.unfilled) > 0 || r.whole == 0 && r.listens || r.complete == 0 && r.whole != 0 && r.settled >= r.whole
+	return r.fills() || r.whole == 0 && r.listens && len(r.unfilled) == 0 || r.complete == 0 && r.whole != 0 && r.settled >= r.whole
 }
+
+// fills reports whether the next record has more objects for a standby.
+func (r *reader) fills() bool { return len(r.unfilled) > 0 && r.filling < fillWindow }
 
 // cut makes the next record, and returns it for each standby.
 func (l *Log) cut(now int64) (records []wire.Message) {
 	l.number++
 	s := l.state
 	changes := s.images.advance(s.unlogged, math.MaxInt)
-	heard := l.heard.news()
+	heard, bytes := l.heard.news(), len(l.outputs)+s.images.weigh(changes.Images)
 	for _, r := range l.readers {
 		b := &wire.LogRecord{
 			Number: l.number, First: l.number == r.first, Replica: *changes, Heard: heard, Out: l.outputs, Sent: l.stamp.Number,
@@ -218,9 +225,13 @@ func (l *Log) cut(now int64) (records []wire.Message) {
 		if r.schema != s.schema {
 			r.schema, b.Replica.Schema = s.schema, s.schema.Text()
 		}
-		if len(r.unfilled) > 0 {
-			more := s.images.replica(distinct(r.unfilled[0]))
-			b.Replica.Images, r.unfilled = append(more.Images, changes.Images...), r.unfilled[1:]
+		sent := sentRecord{at: now, bytes: bytes}
+		if r.fills() {
+			more, rest := s.images.replicaWithin(distinct(r.unfilled[0]), fillBytes)
+			if r.unfilled[0] = rest; len(rest) == 0 {
+				r.unfilled = r.unfilled[1:]
+			}
+			sent.filled, b.Replica.Images = s.images.weigh(more.Images), append(more.Images, changes.Images...)
 		}
 		if r.whole == 0 && r.listens && len(r.unfilled) == 0 {
 			r.whole = l.number
@@ -229,8 +240,8 @@ func (l *Log) cut(now int64) (records []wire.Message) {
 			r.complete = l.number
 		}
 		b.Complete = r.complete != 0
-		r.unacked = append(r.unacked, sentRecord{now, len(l.outputs)})
-		l.bytes += len(l.outputs)
+		r.unacked = append(r.unacked, sent)
+		l.bytes, r.filling = l.bytes+sent.bytes, r.filling+sent.filled
 		records = append(records, wire.Message{To: []do.Channel{recordChannel(r.name)}, From: ackChannel(r.name), Body: b})
 	}
 	l.outputs, l.needed = make([]byte, 0, min(len(l.outputs), 1<<16)), false
@@ -288,7 +299,7 @@ func (l *Log) Acknowledged(m *wire.Message) {
 
 func (l *Log) acknowledge(r *reader, number uint64) {
 	for _, sent := range r.unacked[:number-r.acked] {
-		l.bytes -= sent.bytes
+		l.bytes, r.filling = l.bytes-sent.bytes, r.filling-sent.filled
 	}
 	r.unacked, r.acked = slices.Delete(r.unacked, 0, int(number-r.acked)), number
 }

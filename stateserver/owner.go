@@ -22,7 +22,7 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 	if o == nil {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
-	if b.Owner.Kind == do.KindSession && s.closures.has(o.id, s.now) {
+	if b.Owner.Kind == do.KindSession && s.closures.has(o.id) {
 		return s.fail(r, wire.CodeGone, "autodelete is deleting it", out)
 	}
 	if old := o.owner(); old != b.Owner {

@@ -98,6 +98,7 @@ func New(cfg Config) (*State, error) {
 	s.images = Images{state: s}
 	s.sleepers = sleepers{state: s}
 	s.waits = waits{env: &s.env, world: &s.world, lines: make(map[do.ID]*line)}
+	s.closures = closures{env: &s.env}
 	s.autoDeletes = autoDeletes{
 		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
 	}
