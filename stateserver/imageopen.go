@@ -17,6 +17,8 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s, id := im.state, img.Entry.DO
 	s.refusals.appendOpen(img)
 	s.closures.appendOpen(img)
+	s.participant.appendOpen(img)
+	s.rewrite.appendOpen(img)
 	if o != nil {
 		s.autoDeletes.appendOpen(img)
 	}
@@ -208,6 +210,10 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		s.goOnWithRole(m)
 	case *wire.Tick, *wire.FindPlayers:
 		s.autoDeletes.goOnWith(id, b)
+	case *wire.DecisionHeard:
+		s.participant.remember(attempt{b.Coordinator, b.Context})
+	case *wire.DBWentBack:
+		s.rewrite.left = distinct(append(s.rewrite.left, id))
 	case *wire.DeleteAIObjects:
 		s.coordinator.births.all = append(s.coordinator.births.all, birth{b.AI, id, s.now})
 	case *wire.Failed:

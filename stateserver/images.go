@@ -96,6 +96,7 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(s.closures.byObject))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
 	ids = append(ids, s.refusals.order...)
+	ids = append(ids, s.participant.committed.ring...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
 }
 

@@ -2,6 +2,8 @@ package stateserver
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -75,13 +77,36 @@ func (ps *participant) newQuestion(p *part) uint32 {
 	return p.question
 }
 
+// imageID returns the id of the image that says that a transaction was committed. In that of an object, each would repeat the earlier ones.
+func (a attempt) imageID() do.ID {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32(a.coordinator.ID[:], a.context))
+	return do.ID(sum[:])
+}
+
+// remember notes a commit for those who may ask this State, or its successor.
+func (ps *participant) remember(key attempt) {
+	id := key.imageID()
+	if ps.note(id); len(ps.committed.ring) == maxRecent {
+		ps.note(ps.committed.ring[ps.committed.at]) // which makes room
+	}
+	ps.committed.add(id, key, ps.now)
+}
+
+// appendOpen adds the commit that an image is about, if there is one.
+func (ps *participant) appendOpen(img *wire.Image) {
+	if c, ok := ps.committed.all[img.Entry.DO]; ok {
+		heard := &wire.DecisionHeard{Coordinator: c.value.coordinator, Context: c.value.context, Committed: true}
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{ps.self}, Body: heard})
+	}
+}
+
 // asked tells another participant whether this State has committed a transaction whose coordinator is dead.
 func (ps *participant) asked(m *wire.Message, b *wire.AskDecision, out *wire.Outbox) {
 	key := attempt{b.Coordinator, b.Context}
 	if p := ps.open[key]; p != nil && !p.orphaned {
 		ps.orphan(p, nil, out)
 	}
-	heard := &wire.DecisionHeard{Coordinator: b.Coordinator, Context: b.Context, DOs: ps.world.addressed(m), Committed: ps.committed.has(key, ps.now)}
+	heard := &wire.DecisionHeard{Coordinator: b.Coordinator, Context: b.Context, DOs: ps.world.addressed(m), Committed: ps.committed.has(key.imageID(), ps.now)}
 	ps.post.send(heard, out, m.From)
 }
 

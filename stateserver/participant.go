@@ -31,9 +31,9 @@ type participant struct {
 
 	open      map[attempt]*part
 	due       agenda.List[*part]
-	questions map[uint32]*part          // by the context of the question to the database
-	writing   map[attempt]wire.Message  // decisions whose answers wait for rows
-	committed recent[attempt, struct{}] // what other participants may ask about
+	questions map[uint32]*part         // by the context of the question to the database
+	writing   map[attempt]wire.Message // decisions whose answers wait for rows
+	committed recent[do.ID, attempt]   // what other participants may ask about, by the id of its image
 }
 
 // attempt names an attempt at a transaction.
@@ -353,8 +353,8 @@ func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wir
 		for _, row := range rows {
 			ps.rows.wrote(row.DO, row.Row)
 		}
-	} else {
-		ps.committed.add(p.key, struct{}{}, ps.now)
+	} else if len(onePerPartition(objectsOf(&p.Prepare))) > 2 { // there may be a participant besides this one and the coordinator
+		ps.remember(p.key)
 	}
 	for i := range p.Parts {
 		ps.applyPart(&p.Parts[i], p.Writer, out)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // errWentBack says that a row has a lower version than the State has written. The database role did not notice, because it was
@@ -35,11 +36,11 @@ func (rw *rewrite) step() {
 	var writers []*rowWriter
 	rw.left = slices.DeleteFunc(rw.left, func(id do.ID) bool {
 		o := rw.world.objects[id]
-		if o == nil || o.row() == nil {
-			return true
-		}
-		if rw.waits.blockOf(id) != nil {
+		if o != nil && o.row() != nil && rw.waits.blockOf(id) != nil {
 			return false
+		}
+		if rw.world.note(id); o == nil || o.row() == nil {
+			return true
 		}
 		for slot, f := range o.class.stored {
 			if f.Keywords.Has(fields.DB) {
@@ -51,4 +52,11 @@ func (rw *rewrite) step() {
 		return true
 	})
 	tie(writers)
+}
+
+// appendOpen adds that an object has yet to be written again.
+func (rw *rewrite) appendOpen(img *wire.Image) {
+	if _, left := slices.BinarySearchFunc(rw.left, img.Entry.DO, do.ID.Compare); left {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{rw.world.self}, Body: &wire.DBWentBack{}})
+	}
 }
