@@ -78,7 +78,7 @@ func TestClaimNeedsTheRowAndTheTerm(t *testing.T) {
 	require.ErrorIs(t, heir.SaveShard(ctx, shard, ShardRow{Epoch: epoch}, []byte("old")), database.ErrEpoch)
 }
 
-func TestOneOfAPairWins(t *testing.T) {
+func TestRule139OneOfAPairWins(t *testing.T) {
 	b, shard, ctx := opened(t, newPostgres(t)), []do.Partition{0, 1}, t.Context()
 	owner, standby := entered(t, b, 1, 1), entered(t, b, 2, 1)
 	pair := func() (agreed, next ShardRow) {
