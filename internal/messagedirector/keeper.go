@@ -253,6 +253,10 @@ func (k *keeper) view() registry.View {
 		n.bound()
 		v.Hosts = n.serves != nil && len(n.info().Hosts) > 0
 		for _, p := range n.peers {
+			if probe := k.probes[p.id]; p.closed != (probe != nil && probe.refused.Load()) {
+				p.closed = !p.closed
+				n.settle()
+			}
 			v.Links[p.id], v.Synced = registry.Link{Peer: true, Stalled: p.stalled(), Will: p.synced}, v.Synced || p.synced
 		}
 		for id, left := range n.gone {

@@ -236,7 +236,7 @@ func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded, 
 // sent all its subscriptions yet may host some.
 func (n *Node) acknowledged(number uint64, daemons bool) bool {
 	for _, p := range n.peers {
-		if (p.hosts || !p.synced || daemons && p.daemon) && p.acked < number {
+		if (p.hosts || !p.synced || daemons && p.daemon && !p.closed) && p.acked < number {
 			return false
 		}
 	}

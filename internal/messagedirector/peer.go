@@ -29,6 +29,7 @@ type peer struct {
 	acked       uint64                 // the last change of this node's subscriptions that it has applied
 	told        bool                   // it has acknowledged a change, so it knows this node
 	synced      bool                   // all its subscriptions and its will have come
+	closed      bool                   // its port is: it runs no will any more, although it may not be declared dead while the database is away
 	hosts       bool                   // it hosts partitions, or is their standby
 	hosted      []do.Partition         // that it hosts, or has hosted without handing them on: a node that ends unsubscribes first
 	saved       bool                   // it was one of several daemons, and ended in order: an AI keeps its objects until the next host says what it has
