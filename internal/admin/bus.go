@@ -25,13 +25,19 @@ type Bus struct {
 	mu sync.Mutex
 	// Guarded by mu.
 	last    uint32 // context
-	waiting map[uint32]chan wire.Body
+	waiting map[uint32]asked
+}
+
+// asked is a request that waits for its answer.
+type asked struct {
+	to     do.Channel
+	answer chan wire.Body // with room for one
 }
 
 // Self returns the channel that the Bus sends from, and on which it is answered.
 func (b *Bus) Self() do.Channel {
 	b.join.Do(func() {
-		b.self, b.joined, b.waiting = do.AI(newID(b.partition)), make(chan struct{}), map[uint32]chan wire.Body{}
+		b.self, b.joined, b.waiting = do.AI(newID(b.partition)), make(chan struct{}), map[uint32]asked{}
 		b.participant, b.last = b.server.Director.Join(fmt.Sprint("admin-", b.server.buses.Add(1))), 1
 		b.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{b.self}})
 		b.server.Go(b.receive)
@@ -58,6 +64,8 @@ func (b *Bus) receive(ctx context.Context) {
 		for _, m := range got {
 			if _, ok := m.Body.(*wire.ChannelsAdded); ok {
 				joined()
+			} else if lost, ok := m.Body.(*wire.LinkLost); ok {
+				b.lose(lost)
 			} else if f := m.Body.Facts(); f.Kind == wire.Answer || f.Kind == wire.Part {
 				if to := b.forget(f.Context); to != nil {
 					to <- m.Body
@@ -72,7 +80,19 @@ func (b *Bus) forget(context uint32) chan wire.Body {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	defer delete(b.waiting, context)
-	return b.waiting[context]
+	return b.waiting[context].answer
+}
+
+// lose ends the requests that nobody will answer any more.
+func (b *Bus) lose(lost *wire.LinkLost) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for context, a := range b.waiting {
+		if lost.Ends(a.to) {
+			delete(b.waiting, context)
+			a.answer <- lost
+		}
+	}
 }
 
 // Send sends a message that has no answer.
@@ -94,14 +114,17 @@ func (b *Bus) Ask(ctx context.Context, to do.Channel, build func(context uint32)
 	b.mu.Lock()
 	b.last = max(b.last+1, 2)
 	context := b.last
-	b.waiting[context] = answer
+	b.waiting[context] = asked{to, answer}
 	b.mu.Unlock()
 	defer b.forget(context)
 	b.route(to, build(context))
 	select {
 	case body := <-answer:
-		if f, ok := body.(*wire.Failed); ok {
+		switch f := body.(type) {
+		case *wire.Failed:
 			return f, f.Code.Err(f.Text)
+		case *wire.LinkLost:
+			return nil, fmt.Errorf("the process of %s has ended without an answer, so the outcome is unknown: %w", to, wire.CodeLinkLost)
 		}
 		return body, nil
 	case <-ctx.Done():
