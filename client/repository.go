@@ -77,7 +77,8 @@ type Config struct {
 	GenerateEvery time.Duration // least time between two Deferrable objects' OnGenerate; 0: no limit
 
 	// CaughtUp runs as a handler after the game did not Poll for so long that the agent stopped sending changes, and has now sent
-	// the present view. Missed events are not sent. nil: their number is logged.
+	// the present view. Missed events are not sent. nil: their number is logged. It also runs when another daemon has adopted the session;
+	// missed is 0 then, because nobody has counted.
 	CaughtUp func(ctx context.Context, missed uint64) error
 
 	// Draining, if set, runs as a handler when the server is about to end, so that the player can finish what he does. The server waits

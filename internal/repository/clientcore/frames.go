@@ -305,7 +305,7 @@ func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
 			o.SetClass(c.ClusterSchema.Class(o.Class.Name()))
 		}
 	}
-	c.session.id, c.ready, c.moveTo, c.returnTo = f.Session, true, "", ""
+	c.session.id, c.ready, c.moveTo, c.returnTo, c.refusals = f.Session, true, "", "", 0
 	c.state, c.heirs = max(c.state, wire.StateAnonymous), nil
 	c.link.welcome(time.Duration(f.Heartbeat) * time.Millisecond)
 	if c.sessions == 0 {

@@ -25,5 +25,22 @@ func TestRefusals(t *testing.T) {
 		}
 		x.c.Connected(false, x.now)
 		x.feed(&wire.ClientWelcome{Schema: sum[:]})
+		require.Zero(t, x.c.Refusals(), "or it would wait before it dials when this session loses its connection")
 	}
+}
+
+func TestTheGameHearsOfASlowMove(t *testing.T) {
+	x := newClientTest(t)
+	token := make([]byte, wire.TokenSize)
+	x.feed(&wire.ClientToken{Token: token, Linger: 30_000})
+	x.feed(&wire.ClientMoving{To: "192.0.2.2:7198"})
+	x.tick(int64(movingUntold / 2))
+	x.c.Connected(false, x.now)
+	x.feed(&wire.ClientReturned{Token: token})
+	x.tick(int64(movingUntold))
+	require.True(t, x.c.connected)
+
+	x.feed(&wire.ClientMoving{To: "192.0.2.3:7198"})
+	x.tick(int64(movingUntold))
+	require.False(t, x.c.connected)
 }

@@ -140,6 +140,9 @@ func (c *Client) receiveReturned(f *wire.ClientReturned) error {
 // errMoving says why there was no connection for a session that has moved.
 var errMoving = errors.New("the session has moved to another agent, which does not answer")
 
+// movingUntold is how long a move may take before the game is told that there is no connection.
+const movingUntold = time.Second
+
 // receiveMoving follows the session to another agent.
 func (c *Client) receiveMoving(f *wire.ClientMoving) {
 	c.link.frames-- // receive counts this frame, which is no part of the stream
@@ -148,6 +151,12 @@ func (c *Client) receiveMoving(f *wire.ClientMoving) {
 	}
 	c.returnTo = f.To
 	c.leaveConnection(errMoving)
+	l, since := c.link, c.link.awayFrom
+	c.Timers.After(movingUntold, func() {
+		if c.failure == nil && c.link == l && l.awayFrom == since {
+			c.tellConnected(false)
+		}
+	})
 }
 
 // receiveAliases takes the aliases of another agent over.
