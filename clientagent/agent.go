@@ -491,9 +491,12 @@ func (a *Agent) deliver(o *Out) {
 		a.cut(p, o)
 		delete(a.peers, o.Session)
 		a.perAddr.Release(p.host)
-		if o.GoesOn {
+		switch {
+		case o.GoesOn:
 			a.log.Info("session without a connection", "session", o.Of)
-		} else {
+		case o.Sought && o.Reason == 0: // during a failover each client dials again about every 0.7 s
+			a.log.Debug("a client has stopped waiting for its session", "remote", p.conn.RemoteAddr())
+		default:
 			a.log.Info("session ended", "session", p.session(), "reason", uint16(o.Reason), "text", o.Text)
 		}
 	}

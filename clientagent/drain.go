@@ -82,7 +82,7 @@ func (a *Agent) CutOff(is bool) {
 	a.carryOut(func() { a.step(wire.Message{Body: &wire.CutOff{Is: is}}) })
 }
 
-// Abandon ends the agent as a crash does: its will is run, and Run returns an error. It exists for tests, and is safe for concurrent use.
+// Abandon ends the agent as a crash does: its will is run, so heirs adopt its sessions, and Run returns an error. It is safe for concurrent use.
 func (a *Agent) Abandon() { a.carryOut(func() { a.part.Leave() }) }
 
 // MoveAtOnce is how many sessions Move moves at most.

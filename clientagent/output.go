@@ -27,6 +27,8 @@ type Out struct {
 	Linger time.Duration
 	// GoesOn says that the session does not end with the connection.
 	GoesOn bool
+	// Sought says that the connection had no session of its own: its client waited for one that this agent does not have yet.
+	Sought bool
 	// Written is set by the function if it has written Stream already. Then it does not count as backlog.
 	Written bool
 }

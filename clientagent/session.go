@@ -161,6 +161,7 @@ func (s *State) end(t *session) {
 		t.conn.beginAnew() // the client has heard nothing of its session, and gets the reason alone
 	}
 	t.conn.close(&t.closing)
+	t.conn.out.Sought = t.seeks.ask != nil
 	s.sessions.rememberReason(t)
 	s.sessions.ends.add(t)
 	if t.adopted != adoptedNot {

@@ -99,6 +99,7 @@ func (s *State) cutOff(is bool) {
 	for _, t := range s.sessions.order {
 		switch last := s.toHeir(t); {
 		case !is:
+		case t.state == wire.StateNew: // its client may be waiting for a session that will be adopted, and would take an eject for its end
 		case last == nil:
 			t.eject(wire.ReasonShutdown, "this server is cut off from the others")
 		case !t.conn.away():
@@ -201,6 +202,9 @@ func (t *session) writeWill() wire.Message {
 	}
 	if round := t.env.wills.round; t.will.round != round {
 		t.will.round = round
+		if own := t.env.cfg.Address; own != "" && len(told.To) > 0 {
+			told.To = append(told.To, own) // for a client that cutOff has sent to an heir which turns out to be the dead one
+		}
 		t.conn.send(told)
 	}
 	return m

@@ -308,11 +308,23 @@ func (d *Daemon) watch() {
 	reason := <-d.failed
 	if over, ok := errors.AsType[StartOver](reason); ok {
 		d.log.Info("the game's classes have changed: restarting the world with them", "difference", over.Difference)
+	} else if d.replaced(reason) {
+		d.log.Error("the daemon is stopping because it stalled or was cut off, and the others have taken its place: restart it", "err", reason)
 	} else if reason != nil {
 		d.log.Error("the daemon is stopping because one of its parts failed: fix the cause and restart it", "err", reason)
 	}
+	if d.cluster != nil && reason != nil {
+		for _, a := range d.agents {
+			a.Abandon() // an orderly end would end the sessions, which heirs can adopt, or have adopted already
+		}
+	}
 	d.err = d.stop(reason)
 	close(d.ended)
+}
+
+// replaced reports whether the daemon ends because its cluster has gone on without it.
+func (d *Daemon) replaced(reason error) bool {
+	return d.cluster != nil && (errors.Is(reason, messagedirector.ErrEpochDead) || errors.Is(reason, database.ErrEpoch))
 }
 
 // stop ends everything that runs, in reverse order.
@@ -344,7 +356,7 @@ func (d *Daemon) stop(reason error) error {
 		cancel()
 	}
 	// Not before: as long as it is on the bus, it may claim the registry. One that was declared dead stays in the status as dead.
-	if d.cluster != nil && !errors.Is(reason, messagedirector.ErrEpochDead) && !errors.Is(reason, database.ErrEpoch) {
+	if d.cluster != nil && !d.replaced(reason) {
 		d.cluster.tell(context.Background(), d.cluster.daemons.Leave)
 	}
 	if d.backend != nil {
