@@ -120,7 +120,7 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		return nil
 	}
 	unlogged := s.unlogged
-	if s.loose.on && b.Latest && !b.Durable && !c.any.Has(fields.DB) && s.loose.passes(o.id) {
+	if s.loose.on && b.Latest && !b.Durable && !c.any.Has(fields.DB) && o.hasAll(c.found) && s.loose.passes(o.id) {
 		s.unlogged = nil
 	}
 	s.sets.apply(o, set, c, m.From, true, out)

@@ -72,6 +72,8 @@ var writer = do.Session(do.WellKnown(9))
 
 func TestLoneSetsNeedNoRecord(t *testing.T) {
 	l := newLogged(t, 1)
+	require.NoError(t, l.Step(wire.Message{From: writer, Body: l.set("Turn", "1", false)})) // a field's first value always has a record
+	l.flush()
 	l.attach()
 	turn, waited := l.set("Turn", "7", true), 0
 	l.images = 0

@@ -40,6 +40,11 @@ func (l *loose) add(id do.ID) {
 	}
 }
 
+// hasAll reports whether all fields of a set have values already. A successor could not take a first value back by announcing its own.
+func (o *object) hasAll(set []found) bool {
+	return !slices.ContainsFunc(set, func(f found) bool { return f.field.Slot < 0 || o.value(f.field.Slot) == nil })
+}
+
 // passes counts a lone set, and reports whether it needs no record.
 func (l *loose) passes(id do.ID) bool {
 	o := l.all[id]
