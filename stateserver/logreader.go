@@ -205,6 +205,7 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 			return p, err
 		}
 	}
+	p.Again = r.withoutAnsweredCalls(p.Again)
 	for _, in := range r.inputs {
 		p.Inputs = append(p.Inputs, in.Message)
 	}
@@ -214,4 +215,30 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 	p.Resign = wire.Message{To: []do.Channel{director}, From: s.self, Body: &wire.RemoveChannels{Channels: r.channels()}}
 	*r = LogReader{}
 	return p, nil
+}
+
+// withoutAnsweredCalls removes the calls to AIs that have their answer, in a record or among the inputs. The next process of the AI's role
+// could not tell that its predecessor has run them.
+func (r *LogReader) withoutAnsweredCalls(outputs []wire.Message) []wire.Message {
+	open := map[callKey]bool{}
+	for _, messages := range r.state.images.open {
+		for i := range messages {
+			if b, ok := messages[i].Body.(*wire.Call); ok {
+				open[callKey{b.Caller, b.Context}] = true
+			}
+		}
+	}
+	for _, in := range r.inputs {
+		if b, ok := in.Body.(*wire.Bundle); ok {
+			for i := range b.Ops {
+				if op := &b.Ops[i]; op.Kind == wire.OpReply {
+					delete(open, callKey{op.Caller, op.Reply.Context})
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(outputs, func(m wire.Message) bool {
+		b, ok := m.Body.(*wire.Call)
+		return ok && m.To[0].Kind == do.KindAI && !open[callKey{b.Caller, b.Context}]
+	})
 }
