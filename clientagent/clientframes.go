@@ -229,13 +229,12 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 	if !s.schema.agreeOnSchema(t, f) {
 		return
 	}
-	ours := s.schema.current.Fingerprint()
 	t.state, t.schema, t.enters, t.reads = wire.StateAnonymous, string(f.Schema), f.Enters, f.Reads
 	t.welcomed = true
 	s.sessions.welcomed++
 	s.waiting.askGame(t, f)
 	t.conn.send(&wire.ClientWelcome{
-		Session: t.id, Schema: ours[:], Partitions: s.schema.record.Partitions,
+		Session: t.id, Schema: s.schema.fingerprintFor(f), Partitions: s.schema.record.Partitions,
 		Heartbeat: uint32(max(s.cfg.Heartbeat, 0).Milliseconds()), Now: s.now,
 	})
 	t.conn.offerReturn(f.Reads)

@@ -1,8 +1,11 @@
 package clientagent
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"regexp"
+	"slices"
 
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/wire"
@@ -46,6 +49,27 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 	t.offered, t.firstSchema = true, string(f.Schema)
 	sc.tell(t, f.Reads)
 	return false
+}
+
+// laterWords match the comments of a schema's text that the second release skips, and those that the first one does.
+var laterWords = [...]*regexp.Regexp{regexp.MustCompile(` /\*(2 .*?| secret) \*/`), regexp.MustCompile(` /\*([2!] .*?| secret) \*/`)}
+
+// fingerprintFor returns the fingerprint of the cluster's schema as the client of a hello computes it. One of an earlier release
+// skips the words that it does not know, and would take the full fingerprint for that of another schema.
+func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
+	ours := sc.current.Fingerprint()
+	if string(f.Schema) == string(ours[:]) {
+		return ours[:]
+	}
+	if sc.earlier == nil {
+		for _, words := range laterWords {
+			sc.earlier = append(sc.earlier, sha256.Sum256(words.ReplaceAll(sc.current.Text(), nil)))
+		}
+	}
+	if f.Reads&wire.ReadsLonger == 0 && slices.ContainsFunc(sc.earlier, func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }) {
+		return f.Schema
+	}
+	return ours[:]
 }
 
 // tell sends the cluster's schema in the form that the client reads.

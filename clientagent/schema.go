@@ -13,7 +13,8 @@ type schemas struct {
 	*env
 	current  *do.Schema // nil until the first one comes
 	record   *wire.SchemaRecord
-	json     []byte // current for clients that read JSON; nil until one needs it
+	json     []byte     // current for clients that read JSON; nil until one needs it
+	earlier  [][32]byte // fingerprints of current as earlier releases read it; nil until a client needs them
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
 	zoned    bool  // a class has a grid, edges, or zones to open, or is private
@@ -49,7 +50,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	}
 	first := s.schema.current == nil
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
-	s.schema.json = nil
+	s.schema.json, s.schema.earlier = nil, nil
 	for _, t := range s.sessions.order {
 		s.schema.tellChange(t) // before anything that uses the new classes
 	}
