@@ -293,6 +293,9 @@ func (s *Server) route() {
 	if s.options.Keep != nil {
 		s.options.Keep(s.state.Images())
 	}
+	c := s.state.Counters() // first, so that whoever has an answer finds it counted
+	s.counters.Store(&c)
+	s.metrics.store(&c)
 	if s.log.Stamps() {
 		s.routeRecords()
 	} else {
@@ -301,7 +304,4 @@ func (s *Server) route() {
 		s.log.Advance()
 	}
 	s.unrouted = s.log.Held()
-	c := s.state.Counters()
-	s.counters.Store(&c)
-	s.metrics.store(&c)
 }
