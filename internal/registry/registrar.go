@@ -84,6 +84,8 @@ func (k *Keeper) allows(q Request) bool {
 		return false
 	case n.Daemon:
 		return k.confirmed() && k.now >= k.back
+	case !q.Certain && k.grace != 0 && k.now < k.grace+k.lease/3: // it may have to connect to another daemon first, and nothing waits for its death
+		return false
 	}
 	return k.confirmed() || k.margin(k.renews) > 0
 }
