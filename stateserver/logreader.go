@@ -33,6 +33,7 @@ type LogReader struct {
 type keptInput struct {
 	wire.Message
 	record uint64
+	will   wire.Stamp // of the will of the AI that sent it, if that came behind it
 }
 
 type keptOutputs struct {
@@ -115,6 +116,12 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		return nil
 	case *wire.SetFields:
 		keep = keep && (!b.Latest || len(r.inputs) < manyInputs)
+	case *wire.DeleteAIObjects:
+		for i := range r.inputs {
+			if r.inputs[i].From == b.AI {
+				r.inputs[i].will = m.Stamp
+			}
+		}
 	case *wire.LinkLost: // the owner hears it from its own director, unless it dies first
 		r.inputs = slices.DeleteFunc(r.inputs, func(in keptInput) bool {
 			first, shard := in.Stamp.Shard()
@@ -123,7 +130,7 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		keep = len(b.Hosts) > 0
 	}
 	if keep && (r.state == nil || m.Stamp.Sender != r.state.sender()) {
-		r.inputs = append(r.inputs, keptInput{m, r.number + 1})
+		r.inputs = append(r.inputs, keptInput{Message: m, record: r.number + 1})
 	}
 	return nil
 }
@@ -207,7 +214,9 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 	}
 	p.Again = r.withoutAnsweredCalls(p.Again)
 	for _, in := range r.inputs {
-		p.Inputs = append(p.Inputs, in.Message)
+		if in.will.Sender == 0 || !r.heard.has(in.will) { // else the owner never got it, and has deleted the AI's objects since
+			p.Inputs = append(p.Inputs, in.Message)
+		}
 	}
 	s := r.state
 	s.cfg.Epoch, s.now, s.contexts = epoch, r.now, s.contexts+contextJump

@@ -204,7 +204,7 @@ func TestStreetIsWholeAgain(t *testing.T) {
 	again := regexp.MustCompile(`(?s) objects .* 117 objects`)
 	p.until(func() bool { return again.MatchString(p.out.String()[before:]) }, "it is whole again")
 	p.signal(syscall.SIGINT).succeeds()
-	require.Contains(t, p.out.String(), "killed daemons: 1")
+	require.Contains(t, p.out.String(), "1 daemons killed")
 }
 
 // Three daemons share the street, and are replaced by another release one after the other, while the bots play and trade. No player loses

@@ -13,6 +13,7 @@ type agent struct {
 	*participant
 	w     *world
 	place int
+	born  int64
 	id    do.ID
 	ends  bool // it gives its sessions away
 	state *clientagent.State

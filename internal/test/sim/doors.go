@@ -136,7 +136,7 @@ func (d *doors) welcomes(c *conn) {
 
 // knock lets one more client come when all is quiet.
 func (d *doors) knock() {
-	if slices.ContainsFunc(d.w.agents, func(a *agent) bool { return a.gone || a.ends }) {
+	if slices.ContainsFunc(d.w.agents, func(a *agent) bool { return a.gone || a.ends || d.w.now-a.born < second }) {
 		d.w.after(second, d.knock)
 		return
 	}

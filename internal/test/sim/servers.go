@@ -240,7 +240,7 @@ func (sv *servers) buildAgent(i int) error {
 	w := sv.w
 	id := sv.newID()
 	name := w.name(id, fmt.Sprint("agent", i+1, "."))
-	a := &agent{w: w, place: i, id: id, heard: heardOf{w: w, stays: map[do.ID]heardAt{}}}
+	a := &agent{born: w.now, w: w, place: i, id: id, heard: heardOf{w: w, stays: map[do.ID]heardAt{}}}
 	var err error
 	a.state, err = clientagent.New(clientagent.Config{
 		Instance: id, Address: addr(i), Heartbeat: 4 * time.Second, OpeningTimeout: 1500 * time.Millisecond, History: 2 * time.Second,
