@@ -98,7 +98,11 @@ func (l *agentLink) stop() {
 
 // receive splits bytes of the stream, or one datagram, into frames. An error ends the session.
 func (l *agentLink) receive(b []byte, datagram bool) error {
+	unasked := l.asked == 0
 	l.heard, l.asked, l.silent, l.waiting = l.timers.Now(), 0, false, 0
+	if unasked && l.hasHeir && l.datagrams {
+		l.expect() // a client that only waits or watches must also notice that the stream has stopped
+	}
 	if l.doubtful {
 		l.doubtful = false
 		l.answers(!l.away())
