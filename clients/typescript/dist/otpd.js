@@ -219,7 +219,7 @@ length>32&&this.samples.shift()}at(e){let t=e-this.delay;for(;this.samples.lengt
 t<=s.at)return s?.v;let r=n.at-s.at>5*this.delay?n.at-this.delay:s.at;if(t<=n.at)return this.between(s.v,n.v,Math.max(0,(t-r)/(n.at-r)));let o=t-n.at,a=Math.min(
 o,this.delay,Math.max(0,6*this.delay-o));return a>0?this.between(s.v,n.v,1+a/(n.at-r)):n.v}};var Nt=500,Dt=350,ut=1e4,zt=5e3,Vt=3e4,$e=class{constructor(e,t,s,n){this.ends=n;this.search=new Ee(e,t,s,{needs:()=>this.needs,returns:()=>!!this.pass.token,dial:(r,o)=>this.
 dial(r,o),offer:(r,o)=>this.needs||o&&this.open&&r.carrier!==this.carrier?this.use(r):r.close()})}ends;clock=new ee;search;carrier="websocket";open=!1;begun=!1;link;pass={
-id:"",token:"",linger:0,beat:2e3};anew="";again=!1;over=!1;answered=!1;trial;out=new g;queued=0;sent=0;kept=[];received=0;rest=new Uint8Array;heardAt=0;beatAt=0;owed=0;doubtful=!1;doubting;leaving;timers=[];async start(){
+id:"",token:"",linger:0,beat:2e3};anew="";again=!1;over=!1;answered=!1;trial;out=new g;queued=0;sent=0;kept=[];received=0;rest=new Uint8Array;heardAt=0;beatAt=0;owed=0;doubtful=!1;probed=!1;doubting;leaving;timers=[];async start(){
 let e=this.search.ways();for(let t;!this.over&&(t=e.shift());){let s=await this.dial(...t,e.length?Q:ht).catch(r=>e.length?void 0:Promise.reject(r));if(!s)continue;
 if(this.over)return s.close();this.use(s);let n=!e.length||await new Promise(r=>{this.trial=r,this.leaving=setTimeout(r,Q)});if(this.trial=void 0,n){let r=()=>this.
 ends.fail(new u(`The server at ${s.url} does not answer.`,0));!this.over&&!this.known&&(this.leaving=setTimeout(r,Vt));return}clearTimeout(this.leaving),this.hangUp()}}resume(e,t){
@@ -234,28 +234,28 @@ frame(115,1).int(Math.round(performance.now()*1e3))}tick(e){this.datagrams?this.
 this.ping(),this.search.refresh(),this.timers[0]=setTimeout(()=>this.tick(e-1),e>0?200:5e3)}beat(){let e=this.beatAt=performance.now();if(this.datagrams&&this.owed&&
 e-this.owed>ut&&e-this.heardAt<ut)return this.search.mute(),this.hangUp(),this.lost(0,"");this.link.send(new g().array(2).int(5).int(this.received).take()),e-this.
 heardAt>1e3&&this.ping(),clearTimeout(this.timers[1]),this.timers[1]=setTimeout(()=>this.beat(),this.pass.beat)}hear(e){clearTimeout(this.doubting),this.doubting=
-void 0,this.heardAt=performance.now(),this.doubtful&&(this.doubtful=!1,this.open&&(this.search.reset(),this.ends.connected(!0)));try{e(),this.open&&this.heardAt-
-this.beatAt>1.5*this.pass.beat&&this.beat()}catch(t){console.error("otpd:",t),this.ends.fail(new u(`The server sent something that the client cannot read: ${t.message}`,
-0))}}stream(e){let{link:t}=this;if(this.answered=!0,this.owed=0,this.trial&&clearTimeout(this.leaving),this.trial?.(!0),this.rest.length){let n=new Uint8Array(this.
-rest.length+e.length);n.set(this.rest),n.set(e,this.rest.length),e=n}let s=0;for(let n;s<e.length&&(n=D(e,s))>0;s=n)if(this.received++,this.take(e.subarray(s,n)),
-this.over||this.link!==t)return;this.rest=e.slice(s)}take(e){let t=new b(e);t.array();let s=t.int();switch(s){case 2:return this.pass.id=t.id(),t.bytes(),t.int(),
-this.pass.beat=Math.min(2e3,t.int()/3||2e3),this.carry(),this.ends.hear(s,t);case 9:this.pass.token=N(t.bytes()),this.pass.linger=t.int();return;case 8:{this.received--,
-this.pass.token=N(t.bytes());let n=t.int();this.anew&&(this.sent=n),this.anew="",this.acknowledged(n);for(let r of this.kept){let o=0;for(let a=r.from;a<n;a++)o=
-D(r.b,o);this.link.send(r.b.slice(o))}return this.carry()}case 28:return this.pass.token=N(t.bytes()),this.discard(),this.sent=this.received=0,this.ends.hear(s,
-t),this.link&&this.carry();case 27:return this.search.inherit(Array.from({length:t.array()},()=>t.string()));case 24:return this.received--,this.search.moved(this.
-link.url,t.string()),this.hangUp(!0),void this.search.run();case 4:{let n=t.int();return this.ends.ended(new u(t.string(),0,n))}case 6:return this.acknowledged(
-t.int());case 116:{let[n,r,o]=[t.int()/1e3,Number(t.bigint())/1e6,Number(t.bigint())/1e6];return this.clock.sample(n,r,o,performance.now())}}this.ends.hear(s,t)}carry(){
-this.open=this.begun=!0,clearTimeout(this.leaving),this.timers[2]=this.search.found(this.link),this.beat(),this.tick(5),this.flush(),this.ends.connected(!0)}async dial(e,t,s){
-let n,r=o=>{n&&n===this.link&&!this.over&&o()};return n=await ct(e,t,{stream:o=>r(()=>this.hear(()=>this.stream(o))),datagram:o=>r(()=>this.hear(()=>{for(let a=0,
-h;this.open&&a<o.length&&(h=D(o,a))>0;a=h)this.take(o.subarray(a,h))})),closed:(o,a)=>r(()=>this.lost(o,a))},s),n}use(e){this.link?.sendDatagram&&!this.answered&&
-this.search.mute(),this.hangUp(!0),this.link=e,this.answered=!1,this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let n=new g().array(this.anew?6:4).int(
-7).id(t).bytes(T(s)).int(this.received);e.send((this.anew?n.bool(!0).bytes(T(this.anew)):n).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){
-this.drop(!!e),this.link=void 0,this.trial&&!e?this.trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new u(t,0,e)):this.search.run()}hangUp(e=!1){let{
-link:t}=this;this.link=void 0,t?.close(),this.drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=
-!1,this.owed=0,this.rest=new Uint8Array,this.open&&(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.
-ends.ended(new u("",0)),this.resumesWithin)}expect(){let e=this.search.heirs.length?Dt:Nt;this.doubting??=setTimeout(()=>{this.open&&this.ping(),this.doubting=setTimeout(
-()=>{this.doubtful=!0,this.begun&&this.ends.connected(!1),this.search.run()},e)},e)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||
-this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
+void 0,!this.probed&&this.datagrams&&this.search.heirs.length&&this.expect(),this.probed=!1,this.heardAt=performance.now(),this.doubtful&&(this.doubtful=!1,this.
+open&&(this.search.reset(),this.ends.connected(!0)));try{e(),this.open&&this.heardAt-this.beatAt>1.5*this.pass.beat&&this.beat()}catch(t){console.error("otpd:",
+t),this.ends.fail(new u(`The server sent something that the client cannot read: ${t.message}`,0))}}stream(e){let{link:t}=this;if(this.answered=!0,this.owed=0,this.
+trial&&clearTimeout(this.leaving),this.trial?.(!0),this.rest.length){let n=new Uint8Array(this.rest.length+e.length);n.set(this.rest),n.set(e,this.rest.length),
+e=n}let s=0;for(let n;s<e.length&&(n=D(e,s))>0;s=n)if(this.received++,this.take(e.subarray(s,n)),this.over||this.link!==t)return;this.rest=e.slice(s)}take(e){let t=new b(
+e);t.array();let s=t.int();switch(s){case 2:return this.pass.id=t.id(),t.bytes(),t.int(),this.pass.beat=Math.min(2e3,t.int()/3||2e3),this.carry(),this.ends.hear(
+s,t);case 9:this.pass.token=N(t.bytes()),this.pass.linger=t.int();return;case 8:{this.received--,this.pass.token=N(t.bytes());let n=t.int();this.anew&&(this.sent=
+n),this.anew="",this.acknowledged(n);for(let r of this.kept){let o=0;for(let a=r.from;a<n;a++)o=D(r.b,o);this.link.send(r.b.slice(o))}return this.carry()}case 28:
+return this.pass.token=N(t.bytes()),this.discard(),this.sent=this.received=0,this.ends.hear(s,t),this.link&&this.carry();case 27:return this.search.inherit(Array.
+from({length:t.array()},()=>t.string()));case 24:return this.received--,this.search.moved(this.link.url,t.string()),this.hangUp(!0),void this.search.run();case 4:{
+let n=t.int();return this.ends.ended(new u(t.string(),0,n))}case 6:return this.acknowledged(t.int());case 116:{let[n,r,o]=[t.int()/1e3,Number(t.bigint())/1e6,Number(
+t.bigint())/1e6];return this.clock.sample(n,r,o,performance.now())}}this.ends.hear(s,t)}carry(){this.open=this.begun=!0,clearTimeout(this.leaving),this.timers[2]=
+this.search.found(this.link),this.beat(),this.tick(5),this.flush(),this.ends.connected(!0)}async dial(e,t,s){let n,r=o=>{n&&n===this.link&&!this.over&&o()};return n=
+await ct(e,t,{stream:o=>r(()=>this.hear(()=>this.stream(o))),datagram:o=>r(()=>this.hear(()=>{for(let a=0,h;this.open&&a<o.length&&(h=D(o,a))>0;a=h)this.take(o.
+subarray(a,h))})),closed:(o,a)=>r(()=>this.lost(o,a))},s),n}use(e){this.link?.sendDatagram&&!this.answered&&this.search.mute(),this.hangUp(!0),this.link=e,this.
+answered=!1,this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let n=new g().array(this.anew?6:4).int(7).id(t).bytes(T(s)).int(this.received);e.send((this.
+anew?n.bool(!0).bytes(T(this.anew)):n).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){this.drop(!!e),this.link=void 0,this.trial&&
+!e?this.trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new u(t,0,e)):this.search.run()}hangUp(e=!1){let{link:t}=this;this.link=void 0,t?.close(),this.
+drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=!1,this.owed=0,this.rest=new Uint8Array,this.
+open&&(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.ends.ended(new u("",0)),this.resumesWithin)}expect(){
+let e=this.search.heirs.length?Dt:Nt;this.doubting??=setTimeout(()=>{this.probed=!0,this.open&&this.ping(),this.doubting=setTimeout(()=>{this.doubtful=!0,this.begun&&
+this.ends.connected(!1),this.search.run()},e)},e)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
 delete(t)}};getSnapshot=()=>this.snapshot??=Object.freeze(this.take());changed(){this.snapshot=void 0,!this.due&&(this.due=!0,queueMicrotask(()=>{this.due=!1;for(let e of Array.
 from(this.listeners))this.listeners.has(e)&&O(e.listener)}))}};var De=2**31,Oe=class{constructor(e,t){this.classes=e;this.listeners=t}classes;listeners;objects=new Map;aliases=new Map;entries=new WeakMap;members=new Map;changes=[];adopt(){
 let{schema:e,server:t}=this.classes;for(let s of this.objects.values())this.defaults(s);for(let[s,n]of Object.entries(e.uberdogs)){let r=Number(s.slice(1)),o=this.

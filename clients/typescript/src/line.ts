@@ -78,6 +78,8 @@ export class Line {
   /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
   private owed = 0
   private doubtful = false
+  /** A ping has asked for a sign of life, and nothing has come since. */
+  private probed = false
   private doubting?: ReturnType<typeof setTimeout>
   private leaving?: ReturnType<typeof setTimeout>
   private timers: (ReturnType<typeof setTimeout> | undefined)[] = []
@@ -236,6 +238,9 @@ export class Line {
   private hear(f: () => void): void {
     clearTimeout(this.doubting)
     this.doubting = undefined
+    // A player who only waits or watches must also notice that the stream has stopped.
+    if (!this.probed && this.datagrams && this.search.heirs.length) this.expect()
+    this.probed = false
     this.heardAt = performance.now()
     if (this.doubtful) {
       this.doubtful = false
@@ -420,6 +425,7 @@ export class Line {
   private expect(): void {
     const wait = this.search.heirs.length ? doubtWithHeir : doubtAfter
     this.doubting ??= setTimeout(() => {
+      this.probed = true
       if (this.open) this.ping()
       this.doubting = setTimeout(() => {
         this.doubtful = true
