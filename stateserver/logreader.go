@@ -118,7 +118,7 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		keep = keep && (!b.Latest || len(r.inputs) < manyInputs)
 	case *wire.DeleteAIObjects:
 		for i := range r.inputs {
-			if r.inputs[i].From == b.AI {
+			if m.From == b.AI && r.inputs[i].From == b.AI { // other States pass the will on for single objects
 				r.inputs[i].will = m.Stamp
 			}
 		}
