@@ -45,8 +45,8 @@ func (m *moving) adopt(b *wire.AdoptSession) {
 	s.stats.Adopted++
 }
 
-// askAdopted asks for objects that adopted sessions were given while they had no agent. States search all their objects for the answer, so
-// one question is for many sessions.
+// askAdopted asks for objects that sessions were given while they had no agent, or whose entry was lost with a shard's owner while they moved.
+// States search all their objects for the answer, so one question is for many sessions.
 func (s *State) askAdopted() {
 	if len(s.unasked) > 0 {
 		s.out.SendTo(do.Control(do.RoleStateServer), s.self, &wire.AskHeld{Owners: s.unasked})

@@ -227,7 +227,9 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 	}
 	s.listen(channels...) // all at once: then what has waited for them comes
 	for i := range b.Sessions {
-		m.resumeView(s.sessions.byID[b.Sessions[i].Session], &b.Sessions[i])
+		t := s.sessions.byID[b.Sessions[i].Session]
+		m.resumeView(t, &b.Sessions[i])
+		s.unasked = append(s.unasked, t.channel)
 	}
 	s.out.SendTo(asked.From, s.self, &wire.Done{Context: b.Context})
 }

@@ -34,7 +34,7 @@ type State struct {
 	draining wire.Drain // Until is 0 if the agent does not drain
 	moving   moving
 	seekers  []*session   // connections whose clients wait for their sessions
-	unasked  []do.Channel // sessions that were adopted since the last sweep
+	unasked  []do.Channel // sessions that were adopted or have moved here since the last sweep
 
 	sweepAt int64 // when deadlines are checked next
 	swept   int   // number of sessions that were checked in this round
