@@ -56,10 +56,10 @@ func TestConsoleOfTheDemo(t *testing.T) {
 				const near = (x, y) => objects.filter(o => o.owner && o.x).sort((a, b) => Math.hypot(a.x - x, a.y - y) - Math.hypot(b.x - x, b.y - y))[0]
 				const me = near(-25, 20).name
 				location.hash = '#/map?eyes=' + me + '&object=' + near(55, -45).id
-				await new Promise(done => setTimeout(done, 3000))
+				await new Promise(done => setTimeout(done, 2000))
 				const aside = document.querySelector('aside').textContent
 				const there = (await (await import('./api.js')).mapObjects('#1000', {})).objects.some(o => o.name === me)
-				return there && aside.includes('InSilly Street') && ['[data-cause=no_interest]', '[aria-label="Who sees this"] a', '.changes button'].every(s => document.querySelector(s)) &&
+				return there && aside.includes('InSilly Street') && aside.includes('too far') && ['[aria-label="Who sees this"] a', '.changes button'].every(s => document.querySelector(s)) &&
 					/updates.*sees/.test(document.querySelector('main header').textContent)
 			})()`, &good)
 		}
