@@ -185,7 +185,7 @@ func (b *bot) play() {
 	var dropped []int64
 	last := time.Now()
 	for number := int64(1); !l.stopped.Load() || len(open) > 0; number++ {
-		time.Sleep(turnEvery/2 + time.Duration(dice.Int64N(int64(turnEvery))))
+		time.Sleep(turnEvery/2 + time.Duration(dice.Int64N(int64(turnEvery)))) // the pace of a player
 		turn := Turn{Number: number, Deed: uint8(1 + dice.IntN(int(deedDrop))), Other: (b.number + 1 + dice.Int64N(int64(len(l.bots)-1))) % int64(len(l.bots))}
 		if deed(turn.Deed) == deedDrop && len(dropped) > 2 && len(open) == 0 {
 			turn.Deed, turn.Other = uint8(deedTake), dropped[0]

@@ -154,7 +154,7 @@ func (p *scriptPlayer) Write(b []byte) (int, error) {
 func (p *scriptPlayer) await(ts *testscript.TestScript, pattern string) []string {
 	re, err := regexp.Compile("(?m)" + pattern)
 	ts.Check(err)
-	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) { // polls
 		p.mu.Lock()
 		text := p.out.String()
 		p.mu.Unlock()

@@ -270,7 +270,7 @@ func TestTenThousandSessions(t *testing.T) {
 			}
 		}
 	}
-	during("nothing", func() { time.Sleep(time.Second) })
+	during("nothing", func() { time.Sleep(time.Second) }) // the baseline: a second without a request
 	during("10 lists of the top 100", ten("/sessions?sort=out", count+1))
 	during("the first search, which reads all names", func() {
 		w.until("all names are known", func() bool { return watchedGet[api.SessionList](w.watched, "/sessions?search=player").Matched == count })

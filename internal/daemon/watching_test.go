@@ -78,7 +78,7 @@ func (t *TraderAI) OnGive(_ context.Context, g Gift) (bool, error) {
 }
 
 func (t *TraderAI) OnDawdle(context.Context, string) (bool, error) {
-	time.Sleep(30 * time.Millisecond)
+	time.Sleep(30 * time.Millisecond) // long enough to count as a slow handler
 	return true, nil
 }
 
@@ -209,7 +209,7 @@ func watchedGet[T any](w *watched, format string, args ...any) (answer T) {
 
 func (w *watched) until(what string, ok func() bool) {
 	w.t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(20 * time.Millisecond) { // polls
 		require.True(w.t, time.Now().Before(end), what)
 	}
 }
@@ -543,7 +543,7 @@ func TestAMapOfManyObjects(t *testing.T) {
 			var waits []time.Duration
 			ctx, stop := context.WithCancel(t.Context())
 			asking.Go(func() {
-				for server := w.daemons[0].hosting.stateServers()[0]; ctx.Err() == nil; time.Sleep(100 * time.Microsecond) {
+				for server := w.daemons[0].hosting.stateServers()[0]; ctx.Err() == nil; time.Sleep(100 * time.Microsecond) { // samples how long the State is busy
 					began := time.Now()
 					_ = server.Inspect(ctx, func(*stateserver.State) {})
 					waits = append(waits, time.Since(began))
