@@ -143,7 +143,7 @@ func (w *watched) do(fn func(ctx context.Context) error) {
 func (w *watched) trader(name string, p do.Partition, bag ...string) (id do.ID) {
 	w.do(func(ctx context.Context) (err error) {
 		t := do.New[Trader]()
-		t.Name, t.Gold, t.Bag, t.Pin = name, 100, bag, "pin-4711"
+		t.Name, t.Gold, t.Bag, t.Pin = name, 100, bag, "PIN 4711"
 		id, err = w.repo.CreateStored(ctx, t, ai.Place{Partition: p})
 		return err
 	})
@@ -194,7 +194,7 @@ func (w *watched) ask(method, path string, body any) (int, string) {
 	defer answer.Body.Close()
 	text, err = io.ReadAll(answer.Body)
 	require.NoError(w.t, err)
-	require.NotContains(w.t, string(text), "pin-", "a secret")
+	require.NotContains(w.t, string(text), "PIN ", "a secret") // no id or token has a space
 	return answer.StatusCode, string(text)
 }
 
@@ -343,8 +343,8 @@ func pastValues(o api.PastObject) map[string]string {
 
 func watchAIs(w *watched) {
 	cursor := watchedGet[api.Trace](w, "/trace").Cursor
-	require.NoError(w.t, w.call(w.bob, func(ctx context.Context, t *TraderAI) (bool, error) { return t.Dawdle.Call(ctx, "pin-1234") }))
-	w.do(func(context.Context) error { ai.Find[TraderAI](w.repo, w.bob).Pin = "pin-0815"; return nil })
+	require.NoError(w.t, w.call(w.bob, func(ctx context.Context, t *TraderAI) (bool, error) { return t.Dawdle.Call(ctx, "PIN 1234") }))
+	w.do(func(context.Context) error { ai.Find[TraderAI](w.repo, w.bob).Pin = "PIN 0815"; return nil })
 	_, text := w.ask("GET", "/trace?cursor="+cursor, nil) // which looks for secrets
 	require.Contains(w.t, text, `{"field":"Dawdle","hidden":"secret","bytes":0}`)
 	require.Contains(w.t, text, `{"field":"Pin","hidden":"secret","bytes":0}`)
