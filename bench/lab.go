@@ -134,6 +134,7 @@ type trial struct {
 	row
 	dir      string
 	running  []*exec.Cmd
+	standby  *exec.Cmd // its time does not count, and it shares the generator's core
 	database *testpg.Server
 	profiles map[string]string // addresses by the name of the process
 }
@@ -145,7 +146,7 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 		return result, err
 	}
 	defer func() { err = errors.Join(err, t.stop()) }()
-	ports, err := freePorts(4)
+	ports, err := freePorts(7)
 	if err != nil {
 		return result, err
 	}
@@ -178,6 +179,9 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	for _, cmd := range t.running {
 		cfg.Processes = append(cfg.Processes, cmd.Process.Pid)
 	}
+	if t.standby != nil {
+		cfg.Beside = t.standby.Process.Pid
+	}
 	return load.Run(ctx, cfg)
 }
 
@@ -195,9 +199,7 @@ func freePorts(n int) (ports []int, err error) {
 
 func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
-	daemon := []string{
-		"--data", t.dir, "--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--listen", at(0), "--bus", at(1), "--admin", at(2),
-	}
+	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto"}
 	game := []string{
 		t.path("game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / world.GroupSize),
 		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries), fmt.Sprint("--rooms=", t.system.rooms),
@@ -205,16 +207,28 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.history > 0 {
 		daemon = append(daemon, "--history", t.history.String())
 	}
-	switch t.workload {
-	case world.Move:
+	if t.workload == world.Move {
 		daemon = append(daemon, "--flush-most", "50ms") // as long as Colyseus gathers
-	case world.Transfers:
+	}
+	if t.workload == world.Transfers || t.system.standby {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
 			return err
 		}
 		daemon = append(daemon, "--db", t.database.URL())
 	}
-	if t.profiles["daemon"] = at(2); !t.system.apart {
+	if t.system.standby {
+		daemon = append(daemon, "--cluster", "--bus-token", rand.Text())
+	}
+	second := slices.Concat([]string{t.path("otpd"), "run"}, daemon, []string{"--data", filepath.Join(t.dir, "standby"), "--listen", at(4), "--bus", at(5), "--admin", at(6)})
+	daemon = append(daemon, "--data", t.dir, "--listen", at(0), "--bus", at(1), "--admin", at(2))
+	if t.profiles["daemon"] = at(2); t.system.standby {
+		if err := t.start(ctx, "game", "READY", append(game, daemon...)...); err != nil {
+			return err
+		}
+		t.profiles["standby"] = at(6)
+		return t.startStandby(ctx, second)
+	}
+	if !t.system.apart {
 		return t.start(ctx, "game", "READY", append(game, daemon...)...)
 	}
 	if err := t.start(ctx, "daemon", "", append([]string{t.path("otpd"), "run"}, daemon...)...); err != nil {
@@ -224,26 +238,47 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	return t.start(ctx, "game", "READY", append(game, "--join", "file:"+filepath.Join(t.dir, "join.url"), "--pprof", at(3))...)
 }
 
-// start starts a process, and waits until its log has a word.
+// start starts a process of the server, and waits until its log has a word.
 func (t *trial) start(ctx context.Context, name, ready string, args ...string) error {
+	var cmd *exec.Cmd
+	if err := onServerCore(func() (err error) { cmd, err = t.spawn(name, args); return err }); err != nil {
+		return err
+	}
+	t.running = append(t.running, cmd)
+	return t.await(ctx, cmd, name, ready)
+}
+
+// startStandby starts the second daemon of a cluster, and waits until it protects the game's.
+func (t *trial) startStandby(ctx context.Context, args []string) (err error) {
+	if t.standby, err = t.spawn("standby", args); err != nil {
+		return err
+	}
+	return t.await(ctx, t.standby, "game", "a shard has a standby")
+}
+
+func (t *trial) spawn(name string, args []string) (*exec.Cmd, error) {
 	log, err := os.Create(t.path(name + ".log"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer log.Close()
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.dir, log, log
 	cmd.Env = []string{"NODE_ENV=production", "DO_NOT_TRACK=1", "BUN_ENABLE_CRASH_REPORTING=0"} // and no settings of the user
-	if err := onServerCore(cmd.Start); err != nil {
-		return err
+	if err := cmd.Start(); err != nil {
+		return nil, err
 	}
-	t.running = append(t.running, cmd)
+	return cmd, nil
+}
+
+// await waits, while cmd runs, until a log has a word.
+func (t *trial) await(ctx context.Context, cmd *exec.Cmd, log, word string) error {
 	for end := time.Now().Add(startTime); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		if text, _ := os.ReadFile(log.Name()); bytes.Contains(text, []byte(ready)) {
+		if text, _ := os.ReadFile(t.path(log + ".log")); bytes.Contains(text, []byte(word)) {
 			return nil
 		}
 		if exited(cmd) || time.Now().After(end) {
-			return fmt.Errorf("%s did not start: see %s", name, log.Name())
+			return fmt.Errorf("%s did not start: see the logs in %s", filepath.Base(cmd.Path), t.work)
 		}
 	}
 	return ctx.Err()
@@ -256,9 +291,11 @@ func exited(cmd *exec.Cmd) bool {
 }
 
 func (t *trial) stop() (err error) {
-	for _, cmd := range t.running {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+	for _, cmd := range append(t.running, t.standby) {
+		if cmd != nil {
+			_ = cmd.Process.Kill()
+			_ = cmd.Wait()
+		}
 	}
 	if t.database != nil {
 		err = t.database.Stop()

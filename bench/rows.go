@@ -16,6 +16,7 @@ type system struct {
 	protocol    load.Protocol
 	apart       bool // the game has a process of its own
 	rooms       bool // each group has a Tick of its own
+	standby     bool // a second daemon has the standby
 }
 
 var (
@@ -24,6 +25,7 @@ var (
 	otpdRooms = system{name: "rooms", title: "otpd, a `Tick` for each group", protocol: load.WebSocket, rooms: true}
 	otpdApart = system{name: "apart", title: "otpd, game apart", protocol: load.WebSocket, apart: true}
 	otpdQUIC  = system{name: "quic", title: "otpd by QUIC", protocol: load.QUIC}
+	otpdPair  = system{name: "standby", title: "otpd with a standby", protocol: load.WebSocket, standby: true}
 )
 
 // row is one line of a table.
@@ -84,6 +86,11 @@ func transferRows() []row {
 	return []row{r, hot, apart}
 }
 
+// standbyRows are for docs/operations/scaling.md, beside the same rows of a single daemon.
+func standbyRows() []row {
+	return []row{tick(otpdPair, 1000), {workload: world.Transfers, system: otpdPair, players: connections}}
+}
+
 // growth is a row beside one that has ten times as much of something.
 type growth struct {
 	what         string
@@ -105,7 +112,7 @@ func growths() (all []growth) {
 }
 
 func allRows() []row {
-	rows := slices.Concat(tickRows(), moveRows(), transferRows())
+	rows := slices.Concat(tickRows(), moveRows(), transferRows(), standbyRows())
 	for _, g := range growths() {
 		for _, r := range []row{g.small, g.large} {
 			if !slices.Contains(rows, r) {

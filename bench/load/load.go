@@ -45,6 +45,7 @@ type Config struct {
 	Port      int
 	TLS       *tls.Config
 	Processes []int // of the server, whose CPU time and memory count
+	Beside    int   // a process that shares the generator's core, and whose time counts as the generator's; 0: none
 
 	Warm, For time.Duration
 	Measuring func() // called when the measured time begins; must not block

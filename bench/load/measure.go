@@ -53,6 +53,9 @@ type usage struct {
 
 func (r *run) usage() usage {
 	u := usage{at: r.now(), own: cpuTime(os.Getpid()), deliveries: r.deliveries, bytes: r.bytes}
+	if r.Beside != 0 {
+		u.own += cpuTime(r.Beside)
+	}
 	for _, pid := range r.Processes {
 		u.server += cpuTime(pid)
 		u.memory += sumOf(fmt.Sprintf("/proc/%d/statm", pid), 1) * float64(os.Getpagesize()) / 1e6
