@@ -56,16 +56,17 @@ func (s *Server) Detach(ctx context.Context, name do.ID) error {
 	})
 }
 
-// Standbys describes the standbys that are attached. It can be called on any goroutine.
+// Standbys describes the standbys that are attached. Time in which an acknowledgement waits for this server does not count as silence.
+// It can be called on any goroutine.
 func (s *Server) Standbys() []ReaderStatus {
 	seen := s.standbys.Load()
-	if seen == nil {
+	if seen == nil || len(seen.all) == 0 {
 		return nil
 	}
-	all := slices.Clone(seen.all)
+	all, unread := slices.Clone(seen.all), seen.link.Inbox().Stats().Age
 	for i := range all {
 		if all[i].Silent > 0 {
-			all[i].Silent += time.Duration(s.options.Now().UnixNano() - seen.at)
+			all[i].Silent = max(0, all[i].Silent+time.Duration(s.options.Now().UnixNano()-seen.at)-unread)
 		}
 	}
 	return all
@@ -73,8 +74,9 @@ func (s *Server) Standbys() []ReaderStatus {
 
 // standbysAt is the result of Log.Standbys at a time.
 type standbysAt struct {
-	all []ReaderStatus
-	at  int64
+	all  []ReaderStatus
+	at   int64
+	link *messagedirector.Participant
 }
 
 // routeRecords is route for a State that has had a standby.
@@ -86,7 +88,7 @@ func (s *Server) routeRecords() {
 	}
 	s.participant.RouteStamped(outputs, false)
 	s.log.Advance()
-	s.standbys.Store(&standbysAt{s.log.Standbys(now), now})
+	s.standbys.Store(&standbysAt{s.log.Standbys(now), now, s.link})
 	if s.idle != nil && s.log.Idle() {
 		close(s.idle)
 		s.idle = nil

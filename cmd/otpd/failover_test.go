@@ -1,15 +1,19 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
@@ -40,6 +44,32 @@ func TestOwnerIsKilled(t *testing.T) {
 	require.Zero(t, standby.metric("otpd_partitions_lost_total"))
 	require.Contains(t, standby.statusText(), "unprotected: no other daemon takes shards")
 	quiet(standby)
+}
+
+// The standby's daemon lives, but it acknowledges nothing once it has 50 objects. The owner goes on alone, says why, and takes another daemon.
+func TestStuckStandbyIsReplaced(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	db, data := testpg.URL(t), t.TempDir()
+	owner := sharing(t, db, 1)[0]
+	stuck := (&server{data: data, process: start(t, []string{"OTPD_FAULT=record:50"}, faulty(t), runArgs(data, clustered(db, "--shards=1"))...)}).ready()
+	a := newArena(t, owner, 0).enter(owner, stuck)
+	protected(owner, stuck)
+	require.NoError(t, a.game.DoWait(t.Context(), func(context.Context) (err error) {
+		for i := 0; i < 50 && err == nil; i++ {
+			err = a.game.CreateAs(do.New[Clock](), ai.Place{At: do.Location{Parent: arenaID, Zone: 2}})
+		}
+		return err
+	}))
+	owner.until(func() bool { return strings.Contains(owner.statusText(), "was too slow as a standby") }, "it is dropped")
+	require.Contains(t, owner.errs.String(), "shard 0 drops its standby")
+	a.goesOn()
+
+	third := sharing(t, db, 1)[0]
+	protected(owner, third)
+	owner.kill()
+	require.Zero(t, a.audit(stuck))
+	require.EqualValues(t, 1, third.metric("otpd_failovers_total"))
 }
 
 // trio is a cluster of three daemons, with a player at each one.

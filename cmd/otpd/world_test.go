@@ -42,9 +42,11 @@ func launch(t testing.TB, data string, args ...string) *server {
 	for _, left := range leftBehind(t, data) { // a killed daemon may have left files that look like those of this one
 		require.NoError(t, os.Remove(left))
 	}
-	return &server{data: data, process: start(t, nil, otpd(t), append([]string{
-		"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
-	}, args...)...)}
+	return &server{data: data, process: start(t, nil, otpd(t), runArgs(data, args)...)}
+}
+
+func runArgs(data string, more []string) []string {
+	return append([]string{"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0"}, more...)
 }
 
 func (s *server) ready() *server {

@@ -16,6 +16,8 @@ import (
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -26,6 +28,7 @@ import (
 //	leave      the N-th ChangingLocation to the agent
 //	set        the N-th Update to the agent that is not latest
 //	datagram   every datagram with latest values to a client from the N-th on, and so each last one
+//	record     every record to a standby that has N objects
 //
 // Messages to the owner alone are lost like those to a location. With last, all later messages about the same object are lost,
 // too. With often, every N-th message is lost. With norepair no latest value is repeated.
@@ -58,7 +61,7 @@ func newFaults(log *slog.Logger) (*faults, error) {
 		return nil, fmt.Errorf("OTPD_FAULT=%s: want KIND:N: %w", text, ErrConfig)
 	}
 	switch kind {
-	case "leave", "set", "datagram":
+	case "leave", "set", "datagram", "record":
 	default:
 		return nil, fmt.Errorf("OTPD_FAULT=%s: no kind %q: %w", text, kind, ErrConfig)
 	}
@@ -128,6 +131,18 @@ func kindOf(b wire.Body) (kind string, id do.ID) {
 		return "set", b.DO
 	}
 	return "", id
+}
+
+// stall unsubscribes a standby from its records, so that it acknowledges nothing while its daemon lives.
+func stall(ctx context.Context, s *stateserver.Standby, name do.ID, p *messagedirector.Participant) {
+	f, err := newFaults(nil)
+	for ; err == nil && f.kind == "record" && ctx.Err() == nil; time.Sleep(lookFilled) {
+		if s.Status().Objects >= f.n {
+			records := []do.Channel{do.ControlOf(do.RoleStateServer, name)}
+			p.Route([]wire.Message{{To: []do.Channel{do.Control(do.RoleDirector)}, Body: &wire.RemoveChannels{Channels: records}}})
+			return
+		}
+	}
 }
 
 // listener returns l with connections that lose datagrams.

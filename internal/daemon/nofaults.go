@@ -3,10 +3,14 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -17,3 +21,5 @@ func newFaults(*slog.Logger) (faults, error)          { return faults{}, nil }
 func (faults) configure(*clientagent.Config)          {}
 func (faults) lose() func(wire.Message) bool          { return nil }
 func (faults) listener(l link.Listener) link.Listener { return l }
+
+func stall(context.Context, *stateserver.Standby, do.ID, *messagedirector.Participant) {}

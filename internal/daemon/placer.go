@@ -116,11 +116,11 @@ func (p *placer) run(ctx context.Context) (err error) {
 
 func (p *placer) view() placement.View {
 	daemons, complete := p.c.d.node.Daemons()
-	v := placement.View{Complete: complete, Term: p.c.d.node.Leads()}
+	v := placement.View{Complete: complete, Term: p.c.d.node.Leads(), Cut: p.c.d.node.Cut(), Behind: p.behind()}
 	for _, d := range daemons {
 		v.Daemons = append(v.Daemons, placement.Daemon{
 			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.Standbys),
-			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase},
+			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase}, Connected: d.Connected,
 		})
 	}
 	return v

@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -19,8 +20,9 @@ type pair struct {
 
 	// Of the standby.
 	standby *stateserver.Standby
+	part    *messagedirector.Participant
 	next    hosted // what it becomes
-	stop    func() // ends it, and waits for that
+	stop    func() // ends its Run
 }
 
 // lookFilled is the time between two looks whether a standby is complete.
@@ -48,6 +50,16 @@ func (p *placer) protect(ctx context.Context, server *hosted, w placement.Work) 
 	return nil
 }
 
+// behind returns the shards of this daemon whose standby is late with an acknowledgement.
+func (p *placer) behind() (shards []int) {
+	for _, s := range p.c.d.hosting.stateServers() {
+		if slices.ContainsFunc(s.Standbys(), func(r stateserver.ReaderStatus) bool { return r.Silent > placement.MaxLag }) {
+			shards = append(shards, p.shardsOf(s.partitions)...)
+		}
+	}
+	return shards
+}
+
 // unprotect cannot fail unless the state server has ended, which ends the daemon.
 func (p *placer) unprotect(ctx context.Context, server *hosted, w placement.Work) {
 	was := p.pairs[w.Shard]
@@ -73,17 +85,17 @@ func (p *placer) release(server *hosted, w placement.Work) {
 func (p *placer) follow(ctx context.Context, w placement.Work) error {
 	d, next := p.c.d, newHosted(p.shards[w.Shard], w.Row.Epoch)
 	cfg := stateserver.Config{Partitions: next.partitions, IdleUnload: d.cfg.IdleUnload}
-	standby := stateserver.NewStandby(standbyName(w.Row), cfg, d.director.Join(next.name), d.log.With("role", next.name))
+	part := d.director.Join(next.name)
+	standby := stateserver.NewStandby(standbyName(w.Row), cfg, part, d.log.With("role", next.name))
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	ended := make(chan struct{})
+	go stall(running, standby, standbyName(w.Row), part)
 	go func() {
-		defer close(ended)
-		if err := standby.Run(running); err != nil {
+		if err := standby.Run(running); err != nil && running.Err() == nil {
 			d.log.Warn("cluster: a standby has failed", "shard", w.Shard, "err", err)
 			p.input(running, placement.Broken{Shard: w.Shard, Row: w.Row, Err: err})
 		}
 	}()
-	p.pairs[w.Shard] = pair{standby: standby, next: next, stop: func() { cancel(); <-ended }}
+	p.pairs[w.Shard] = pair{standby: standby, part: part, next: next, stop: cancel}
 	return p.part.Sync(ctx)
 }
 
@@ -101,7 +113,8 @@ func (p *placer) promote(w placement.Work) error {
 	if h.Server, err = was.standby.Promote(h.epoch, stateserver.Options{Log: d.log.With("role", h.name), Record: rec.inputErr()}); err != nil {
 		return err
 	}
-	p.drop(w.Shard)
+	was.stop()
+	p.pairs[w.Shard] = pair{}
 	if failover {
 		p.c.failovers.Add(1)
 		d.log.Warn("the owner of a shard is gone: its standby here has taken over", "shard", w.Shard, "node", w.Peer, "objects", h.Counters().Objects)
@@ -115,9 +128,11 @@ func (p *placer) promote(w placement.Work) error {
 	return nil
 }
 
+// drop does not wait for the standby, which may be stuck: its full inbox would hold back all who send to the shard.
 func (p *placer) drop(shard int) {
-	if stop := p.pairs[shard].stop; stop != nil {
-		stop()
+	if was := p.pairs[shard]; was.standby != nil {
+		was.stop()
+		was.part.Leave()
 	}
 	p.pairs[shard] = pair{}
 }

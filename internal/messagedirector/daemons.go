@@ -22,6 +22,8 @@ type DaemonInfo struct {
 	Database bool           // it has the database role
 	// TakesDatabase says that it takes the database role if nobody has it.
 	TakesDatabase bool
+	// Connected says that this daemon has an open route to it.
+	Connected bool
 }
 
 // HostChannel is where a daemon takes over partitions from another one.
@@ -52,6 +54,14 @@ func (n *Node) Cut() bool { return time.Duration(n.silent.Load()) > n.config.Lea
 
 // Daemons returns the living daemons, this one first. complete is false while one of them has not told yet what it hosts.
 func (n *Node) Daemons() (all []DaemonInfo, complete bool) {
+	all, complete = n.daemons()
+	for i := range all {
+		all[i].Connected = n.serves != nil && n.serves.HasSubscriber(n.subject(all[i].ID))
+	}
+	return all, complete
+}
+
+func (n *Node) daemons() (all []DaemonInfo, complete bool) {
 	d := n.director
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -27,6 +27,7 @@ type Core struct {
 	out    []Output
 	shards []shard
 	offer  Offer
+	bans   map[do.ID]ban
 
 	database      bool // the role runs here
 	databaseOrder asker
@@ -66,6 +67,14 @@ type shard struct {
 
 func (s *shard) row() Row { return Row{Epoch: s.epoch, Version: s.version} }
 
+// agreed returns the version of the pair. An owner that contests has gone on to the next one, but a resignation still counts.
+func (s *shard) agreed() uint32 {
+	if s.phase == running && s.stage == contesting {
+		return s.version - 1
+	}
+	return s.version
+}
+
 // asker is the leader that waits for the answer to an order.
 type asker struct {
 	id   do.ID // zero: nobody waits
@@ -90,7 +99,7 @@ var (
 
 // New returns the core of a daemon that has nothing yet.
 func New(cfg Config) *Core {
-	c := &Core{cfg: cfg, shards: make([]shard, cfg.Shards)}
+	c := &Core{cfg: cfg, shards: make([]shard, cfg.Shards), bans: map[do.ID]ban{}}
 	for i := range c.shards {
 		c.shards[i].number = i
 	}
@@ -105,6 +114,7 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 	if c.end.over {
 		return nil
 	}
+	passed := now - c.now
 	c.now, c.view = now, view
 	switch in := in.(type) {
 	case Message:
@@ -125,6 +135,7 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 		s := &c.shards[i]
 		switch s.phase {
 		case running:
+			c.watch(s, passed)
 			c.protect(s)
 		case following:
 			c.follow(s)
@@ -217,7 +228,7 @@ func (c *Core) obey(s *shard, from asker, o *wire.Order) {
 		c.accept(s, from.id, o)
 	default:
 		switch {
-		case from.id != s.peer || o.Epoch != s.epoch || o.Version != s.version:
+		case from.id != s.peer || o.Epoch != s.epoch || o.Version != s.agreed():
 		case s.phase == running:
 			c.heard(s, o)
 		case s.phase == following:
@@ -288,7 +299,7 @@ func (c *Core) own(s *shard) {
 
 func (c *Core) owned(s *shard, d Done) {
 	switch s.owning = false; {
-	case d.Row != s.row() || s.stage == yielded || s.phase == absent || s.phase == saved:
+	case d.Row != s.row() || s.stage == yielded || s.phase == absent || s.phase == claiming || s.phase == saved:
 	case d.Deposed && s.phase == following:
 		s.parted = d.Err
 	case d.Deposed:
@@ -299,9 +310,8 @@ func (c *Core) owned(s *shard, d Done) {
 	case d.Op == TakeOver:
 		s.epoch, s.version = d.Epoch, 0
 		c.work(s, Work{Op: Promote, Peer: s.peer, Row: s.row()})
-	default:
+	case s.stage == contesting && s.parted == nil: // else the standby has resigned meanwhile
 		s.parted = errGone
-		c.work(s, Work{Op: Unprotect, Peer: s.peer})
 	}
 }
 

@@ -13,6 +13,8 @@ type View struct {
 	Daemons  []Daemon // the living ones, with this one
 	Complete bool     // all of them have told what they have
 	Term     uint64   // in which this daemon leads; 0: it does not
+	Cut      bool     // this daemon has heard nothing of the registry for a lease, and may have been declared dead
+	Behind   []int    // the shards of this daemon whose standby lags by more than MaxLag
 }
 
 // Daemon is a daemon in a View.
@@ -22,6 +24,8 @@ type Daemon struct {
 	Standbys []int // of which it is the standby, or is becoming it
 	Database bool  // it has the database role
 	Takes    Offer
+	// Connected says that its connection with this daemon is open. A silent one closes after 3 s at most.
+	Connected bool
 }
 
 // Vacant returns the shards that have neither an owner nor a standby.

@@ -16,6 +16,7 @@ type pair struct {
 	peer   do.ID
 	stage  stage
 	parted error // why this pair ends. The standby will never claim the shard
+	lag
 }
 
 // stage is how far a pair has come.
@@ -27,7 +28,7 @@ const (
 	filling          // it gets the objects
 	protected        // it is complete. From here on it may claim the shard, until it resigns or the owner wins the row
 	dismissed        // it was told to resign
-	contesting       // the other daemon is gone, and the row decides who goes on
+	contesting       // the other daemon is gone or does not resign, and the row decides who goes on
 	yielded          // the owner has stopped, and has told the standby to take over
 )
 
@@ -49,6 +50,8 @@ func (c *Core) unfit(s *shard) error {
 		return s.parted
 	case d == nil:
 		return errGone
+	case s.slow != nil:
+		return s.slow
 	case !d.Takes.Shards:
 		return errEnds
 	case s.stage == dismissed || !s.target.IsZero() && s.target != s.peer:
@@ -62,6 +65,9 @@ func (c *Core) protect(s *shard) {
 	if d := c.view.find(s.target); !s.target.IsZero() && s.stage != yielded && (d == nil || !d.Takes.Shards) {
 		c.stays(s, errNoTaker)
 	}
+	if s.stage != yielded && c.banned(s, s.target) {
+		c.stays(s, c.bans[s.target].why)
+	}
 	switch unfit, gone := c.unfit(s), c.view.find(s.peer) == nil; {
 	case s.busy:
 		if unfit != nil && s.cancels {
@@ -70,7 +76,7 @@ func (c *Core) protect(s *shard) {
 		}
 	case s.stage == alone:
 		c.invite(s)
-	case s.stage == contesting:
+	case s.stage == contesting && s.parted == nil:
 	case s.parted != nil || unfit != nil && s.stage < protected:
 		c.tell(s, wire.OrderDismiss, nil)
 		s.parted = unfit
@@ -80,6 +86,8 @@ func (c *Core) protect(s *shard) {
 			c.release(s, errGone)
 		}
 	case gone:
+		c.contest(s)
+	case s.stage == dismissed && s.behind >= lagTime:
 		c.contest(s)
 	case s.stage != protected:
 	case unfit != nil:
@@ -93,7 +101,7 @@ func (c *Core) protect(s *shard) {
 // candidates returns the other daemons that take shards, the one with the fewest copies first. Shards begin at different ones among equals,
 // since their owners choose at the same time.
 func (c *Core) candidates(s *shard) []Daemon {
-	all := slices.DeleteFunc(c.view.takers(), func(d Daemon) bool { return d.ID == c.cfg.Self })
+	all := slices.DeleteFunc(c.view.takers(), func(d Daemon) bool { return d.ID == c.cfg.Self || c.banned(s, d.ID) })
 	if len(all) > 0 {
 		all = slices.Concat(all[s.number%len(all):], all[:s.number%len(all)])
 	}
@@ -117,7 +125,7 @@ func (c *Core) invite(s *shard) {
 // heard handles an order of the standby.
 func (c *Core) heard(s *shard, o *wire.Order) {
 	switch {
-	case o.Kind == wire.OrderResigned && s.stage != contesting:
+	case o.Kind == wire.OrderResigned:
 		s.parted = fmt.Errorf("daemon %s cannot be the standby: %s", s.peer, o.Error)
 		if s.stage == dismissed {
 			s.parted = errReplaced
@@ -160,10 +168,14 @@ func (c *Core) part(s *shard) {
 	if why == errGone {
 		c.end.extend(c.now)
 	}
+	slow := s.slow != nil
+	if slow {
+		why = s.slow
+	}
 	if s.target == s.peer {
 		c.stays(s, why)
 	}
-	if s.pair, s.ownAt = (pair{}), c.now; why == errGone || why == errEnds || why == errReplaced {
+	if s.pair, s.ownAt = (pair{}), c.now; slow || why == errGone || why == errEnds || why == errReplaced {
 		return
 	}
 	if s.failures, s.failed, s.retryAt = s.failures+1, why, c.now+retryAfter; s.failures >= giveTries {
@@ -209,12 +221,17 @@ func (c *Core) Protections() (all []Protection) {
 		switch {
 		case s.phase != running:
 			continue
+		case s.slow != nil && s.stage != yielded:
+			p.Why = "its standby is too slow, and the shard waits until that has resigned or the database confirms its owner"
 		case s.stage == contesting:
 			p.Why = "its standby is gone, and the shard waits until the database confirms its owner"
 		case s.parted == nil && (s.stage == protected || s.stage == yielded):
 			p.Standby = s.peer
 		case len(c.candidates(s)) == 0:
 			p.Why = "no other daemon takes shards: start one with the role state"
+			if d := c.view.first(func(d Daemon) bool { return c.banned(s, d.ID) }); d != nil {
+				p.Why = c.bans[d.ID].why.Error()
+			}
 		case s.failed != nil:
 			p.Why = s.failed.Error()
 		default:

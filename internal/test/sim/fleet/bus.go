@@ -22,7 +22,8 @@ type peer struct {
 	has           placement.Daemon
 	queue         []func(from *peer) // packets to it, each of which runs there
 	sending       bool
-	answered      int // the last sync
+	answered      int    // the last sync
+	clogged       period // packets to it wait, although the connection is open
 }
 
 // pingTime is how long a connection outlives silence.
@@ -76,10 +77,15 @@ func (p *process) links() registry.View {
 }
 
 func (p *process) view() placement.View {
-	v := placement.View{Daemons: []placement.Daemon{p.status()}, Complete: p.listed, Term: p.keeper.Leads()}
+	v := placement.View{Daemons: []placement.Daemon{p.status()}, Complete: p.listed, Term: p.keeper.Leads(), Cut: p.keeper.Silent() > lease}
 	for _, q := range p.daemonPeers() {
-		q.has.ID = q.id
+		q.has.ID, q.has.Connected = q.id, p.connected(q.process)
 		v.Daemons, v.Complete = append(v.Daemons, q.has), v.Complete && q.synced
+	}
+	for n, s := range p.states {
+		if s != nil && s.waits && len(s.unacked) > 0 && p.f.now-s.unacked[0] > placement.MaxLag {
+			v.Behind = append(v.Behind, n)
+		}
 	}
 	return v
 }
@@ -102,7 +108,7 @@ func (p *process) flush(q *peer, after time.Duration) {
 	p.later(after, func() {
 		q.sending = false
 		from := q.peer(p.id)
-		if from == nil || !from.living() || !p.reaches(q.process) || q.stands() {
+		if from == nil || !from.living() || !p.reaches(q.process) || q.stands() || q.clogged.touches(p.f.now, p.f.now) {
 			p.flush(q, 100*ms)
 			return
 		}

@@ -29,6 +29,7 @@ type Counts struct {
 	Handovers, HandoversWithoutDatabase, Resumed, Saved, Loaded, Unsaved int
 	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
 	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
+	Slow, SlowDropped, ResignedInContest                                 int
 }
 
 // fleet is one simulated cluster.
@@ -50,6 +51,8 @@ type fleet struct {
 	troubled time.Duration // until when the last cut or stop lasts
 	buried   time.Duration // when a daemon was last declared dead
 	thin     time.Duration // until when half of the daemons or more were dead
+	banned   time.Duration // until when a daemon may be passed over as a standby
+	verdicts int           // that a standby is too slow
 	counts   *Counts
 	trace    []string
 	problem  string
@@ -90,7 +93,7 @@ func Run(seed uint64, counts *Counts) error {
 		f.startAI(i)
 	}
 	f.after(3*second, f.disturb)
-	for f.problem == "" && f.now < playTime+restTime {
+	for f.problem == "" && f.now < max(playTime+restTime, f.banned+10*second) {
 		e := f.events.First()
 		f.events.Remove(e)
 		f.now = time.Duration(f.events.At(e))
@@ -152,7 +155,9 @@ func (f *fleet) disturb() {
 		f.outage()
 	}
 	may := f.rough || f.db.away.to > lasts.to && f.db.away.from <= f.now
-	switch n := f.rand.IntN(20); {
+	switch n := f.rand.IntN(24); {
+	case n >= 20:
+		f.slowDown(p)
 	case n < 3 && f.db.away.to < f.now:
 		f.outage()
 	case n < 7:
@@ -212,6 +217,27 @@ func (f *fleet) estrange(p *process) {
 		}
 		return
 	}
+}
+
+// slowDown has the standby of one of a daemon's shards stand still for good, or holds up all packets to its daemon. Heartbeats go on.
+func (f *fleet) slowDown(p *process) {
+	i := slices.IndexFunc(p.states, func(s *state) bool { return s != nil && s.standby != nil })
+	if i < 0 || !f.rough {
+		return
+	}
+	s := p.states[i]
+	lasts := period{f.now, f.now + 3*second + f.within(14*second)}
+	if q := p.peer(s.at.id); f.chance(65) && q.clogged.to < f.now {
+		f.note("packets from %s to %s are held up until %v", p.name, q.name, lasts.to)
+		if q.clogged = lasts; f.chance(50) && f.db.away.to < f.now {
+			f.outage()
+			f.db.away.to = max(f.db.away.to, lasts.to)
+		}
+	} else {
+		f.note("a standby of %s at %s is stuck", p.name, q.name)
+		s.standby.stuck = true
+	}
+	f.troubled = max(f.troubled, lasts.to, f.now+6*second)
 }
 
 func (f *fleet) outage() {

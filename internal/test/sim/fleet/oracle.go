@@ -46,8 +46,10 @@ func (f *fleet) judgeContest(p *process, shard int, op placement.Op) {
 	if b := p.standbys[shard]; op == placement.TakeOver && b != nil {
 		b.of.replaced = true
 	} else if s := p.states[shard]; s != nil && s.standby != nil {
-		s.standby.void, s.standby.barred = true, true
-		f.counts.Dropped++
+		s.standby.void, s.standby.barred, s.standby.dropped = true, true, true
+		if f.counts.Dropped++; !s.at.gone && !s.at.declared && !s.at.estranged {
+			f.counts.SlowDropped++
+		}
 	}
 	f.reviewAfter(p)
 }
@@ -56,6 +58,21 @@ func (f *fleet) judgeContest(p *process, shard int, op placement.Op) {
 func (f *fleet) judgeAlone(p *process, shard int, s *state) {
 	if b := s.standby; s.replaced || b != nil && b.complete && !b.barred {
 		f.fail("%s goes on with shard %d alone, although its standby may take over", p.name, shard)
+	}
+}
+
+// judgeSlow: one cut or one stop, of any length, never makes an owner take its standby for slow.
+func (f *fleet) judgeSlow(p *process, what string) {
+	f.note("%s: %s", p.name, what)
+	f.counts.Slow++
+	f.banned, f.verdicts = f.now+30*second<<min(f.verdicts, 2), f.verdicts+1
+	held := func(q *peer) bool {
+		back := q.peer(p.id)
+		return q.clogged.touches(f.now-4*second, f.now) || back != nil && back.clogged.touches(f.now-4*second, f.now)
+	}
+	stuck := func(s *state) bool { return s != nil && s.standby != nil && s.standby.stuck }
+	if f.spaced && !slices.ContainsFunc(p.peers, held) && !slices.ContainsFunc(p.states, stuck) {
+		f.fail("%s drops a standby that is not slow", p.name)
 	}
 }
 
@@ -80,7 +97,7 @@ func (f *fleet) keepers(shard int) []*process {
 // protects reports whether a daemon owns a shard, and a living standby of it is complete.
 func (p *process) protects(shard int) bool {
 	s := p.states[shard]
-	return s != nil && s.waits && s.standby != nil && s.standby.complete && !s.standby.void && !s.at.gone && s.at.standbys[shard] == s.standby
+	return s != nil && s.waits && s.standby != nil && s.standby.complete && !s.standby.void && !s.standby.stuck && !s.at.gone && s.at.standbys[shard] == s.standby
 }
 
 // whole reports whether the cluster has recovered from all troubles.

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/internal/placement"
@@ -90,10 +91,16 @@ func (p *process) place(in placement.Input) {
 			switch o.Op {
 			case placement.Protect, placement.Yield:
 				p.states[o.Shard].cancelled = false
+			case placement.DropStandby:
+				p.states[o.Shard].contests = true
 			case placement.Drop:
 				p.f.judgeResignation(p, o.Shard)
 			}
 			p.later(p.f.delay(), func() { p.work(o) })
+		case placement.Trouble:
+			if errors.Is(o.Err, placement.ErrSlow) && strings.HasSuffix(o.What, "drops its standby") {
+				p.f.judgeSlow(p, o.What)
+			}
 		case placement.Exit:
 			p.f.note("%s exits: %v", p.name, o.Err)
 			p.f.judgeExit(p, o.Err)

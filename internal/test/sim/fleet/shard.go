@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"time"
+
 	"github.com/otpd/otpd/internal/placement"
 )
 
@@ -28,11 +30,13 @@ type state struct {
 	standby   *standby // that it sends its changes to
 	at        *process // of that one
 	acked     *change
-	waits     bool // outputs wait for the standby
+	unacked   []time.Duration // when the later changes were sent
+	waits     bool            // outputs wait for the standby
 	cancelled bool
 
 	// Known to the oracle alone.
 	yielded  bool // it has told its standby to take over
+	contests bool // it has asked the row to drop its standby
 	replaced bool // its standby has, or has won the row
 }
 
@@ -43,10 +47,12 @@ type standby struct {
 	of     *state
 	last   *change
 	broken bool
+	stuck  bool
 
 	// Known to the oracle alone.
 	complete bool // it has heard so
 	void     bool // it was dismissed, or is barred
+	dropped  bool // its owner has won the row
 	barred   bool // it cannot take over any more: it has resigned or failed, or has lost the row
 }
 
@@ -65,14 +71,15 @@ func (p *process) replicate(shard int, s *state) {
 		return
 	}
 	b, last, q := s.standby, s.last, p.peer(s.at.id)
+	s.unacked = append(s.unacked, p.f.now)
 	p.post(q, func(from *peer) {
-		if q.standbys[shard] != b || b.broken {
+		if q.standbys[shard] != b || b.broken || b.stuck {
 			return
 		}
 		b.last = last
 		q.post(from, func(*peer) {
 			if p.states[shard] == s && s.standby == b && !p.exited {
-				if s.acked = last; s.waits {
+				if s.acked, s.unacked = last, s.unacked[1:]; s.waits {
 					p.f.judgeRelease(p, shard, s, last)
 				}
 			}
@@ -92,7 +99,7 @@ func (p *process) protect(shard int, at *process, done func(error)) {
 			return
 		}
 		last := s.last
-		s.waits, s.acked = true, nil
+		s.waits, s.acked, s.unacked = true, nil, nil
 		p.await(s, func() bool { return s.acked.has(last) }, done)
 	})
 }
@@ -103,7 +110,10 @@ func (p *process) unprotect(shard int) {
 	if s.stopped {
 		p.f.counts.Resumed++
 	}
-	s.standby, s.waits, s.stopped, s.yielded = nil, false, false, false
+	if s.contests && s.standby != nil && !s.standby.dropped {
+		p.f.counts.ResignedInContest++
+	}
+	s.standby, s.waits, s.stopped, s.yielded, s.contests = nil, false, false, false, false
 	p.f.judgeRelease(p, shard, s, s.last)
 }
 
