@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/messagedirector"
@@ -23,7 +22,6 @@ type Standby struct {
 	promoted    chan struct{} // closed by Promote
 
 	status atomic.Pointer[StandbyStatus]
-	heard  atomic.Int64 // when the last record came, in Unix nanoseconds
 
 	runs sync.Mutex // held by Run
 
@@ -37,9 +35,8 @@ type Standby struct {
 
 // StandbyStatus describes a Standby.
 type StandbyStatus struct {
-	Complete bool          // it may be promoted
-	Silent   time.Duration // since the last record, or since NewStandby. An owner sends at least ten a second
-	Epoch    uint32        // of the owner; 0 before the first record
+	Complete bool   // it may be promoted
+	Epoch    uint32 // of the owner; 0 before the first record
 	Objects  uint64
 }
 
@@ -50,14 +47,11 @@ func NewStandby(name do.ID, cfg Config, p *messagedirector.Participant, log *slo
 		participant: p, log: cmp.Or(log, slog.New(slog.DiscardHandler)), promoted: make(chan struct{}), reader: NewLogReader(name, cfg), cfg: cfg,
 	}
 	s.status.Store(&StandbyStatus{})
-	s.heard.Store(s.now())
 	s.reader.Start(&s.out)
 	p.Route(s.out.Messages)
 	s.out.Reset()
 	return s
 }
-
-func (s *Standby) now() int64 { return s.participant.Director().Now().UnixNano() }
 
 // Run takes in records. It returns nil after Promote. It also returns nil when ctx ends, or an error if a record is missing, too much is kept, or the
 // participant has ended. In these cases the participant leaves.
@@ -121,7 +115,7 @@ func (s *Standby) read(listening bool) error {
 
 // take steps through all messages in the inbox. Called under mu.
 func (s *Standby) take() error {
-	inbox, now := s.participant.Inbox(), s.now()
+	inbox, now := s.participant.Inbox(), s.participant.Director().Now().UnixNano()
 	if _, err := inbox.Take(&s.batch); err != nil {
 		return fmt.Errorf("stateserver: standby: %w", err)
 	}
@@ -133,7 +127,6 @@ func (s *Standby) take() error {
 		}
 		if len(s.out.Messages) > 0 {
 			s.cfg = s.reader.cfg
-			s.heard.Store(now)
 			s.status.Store(&StandbyStatus{Complete: s.reader.Complete(), Epoch: s.cfg.Epoch, Objects: uint64(len(s.reader.State().objects))})
 			s.participant.Route(s.out.Messages)
 			s.out.Reset()
@@ -143,11 +136,7 @@ func (s *Standby) take() error {
 }
 
 // Status describes the standby as of its last record.
-func (s *Standby) Status() StandbyStatus {
-	status := *s.status.Load()
-	status.Silent = time.Duration(s.now() - s.heard.Load())
-	return status
-}
+func (s *Standby) Status() StandbyStatus { return *s.status.Load() }
 
 // Config returns the configuration of the shard's State as of the last record.
 func (s *Standby) Config() Config {
