@@ -62,14 +62,14 @@ func Find[T any](r *Repository, id do.ID) *T {
 // FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids.
 func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
 
-// AwaitOwn waits until the client owns an object of a type: its avatar after a login, for example, since the answer to the
+// AwaitOwn waits until the client owns an object of a type or class: its avatar after a login, for example, since the answer to the
 // login may come first. Of several it returns the one with the lowest id.
 //
 //	me, err := client.AwaitOwn[Avatar](ctx, c)
 func AwaitOwn[T any](ctx context.Context, r *Repository) (*T, error) {
 	var none T
-	x, err := r.core.AwaitOwned(ctx, fmt.Sprintf("an own %T", none), func(x any) bool { _, ok := x.(*T); return ok })
-	t, _ := x.(*T)
+	x, err := r.core.AwaitOwned(ctx, fmt.Sprintf("an own %T", none), func(x any) bool { _, ok := do.As[T](x); return ok })
+	t, _ := do.As[T](x)
 	return t, err
 }
 

@@ -274,7 +274,7 @@ func (x *explanation) paused() {
 	}
 	x.because(CausePaused, "The session is paused, because the client is not reading: %d bytes are waiting. It is shown the object when it has read them.",
 		x.t.conn.waiting())
-	x.fix("Keep polling the client while the game loads, or send it less. The setting backlog says how much may wait: %d bytes.", x.s.cfg.Backlog)
+	x.fix("Keep polling the client while the game loads, or send it less. At most %d bytes may wait for it.", x.s.cfg.Backlog)
 }
 
 // FieldSight says what a client gets of one field of an object that it sees.

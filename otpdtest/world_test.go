@@ -197,6 +197,8 @@ func TestAwaitOwnOfWhatIsDeferred(t *testing.T) {
 	w.Do(flippy, func(ctx context.Context) error {
 		mine, err := client.AwaitOwn[ShyDog](ctx, flippy)
 		require.True(t, mine.generated)
+		class, _ := client.AwaitOwn[Dog](ctx, flippy)
+		require.Same(t, &mine.Dog, class, "as Find does, it finds a behaviour by its class")
 		return err
 	})
 	require.Equal(t, before, w.Now())

@@ -53,7 +53,8 @@ func (s *Server) AdminAddr() string { return s.d.AdminAddr() }
 // JoinURL returns the URL, with its credential, by which other AI processes join, or "" if the bus is off.
 func (s *Server) JoinURL() string { return s.d.JoinURL() }
 
-// Stop ends sessions, game and daemon in order, and returns when everything is saved.
+// Stop ends sessions, game and daemon in order, and returns when everything is saved. It waits 15 s for a handler that blocks the game's loop,
+// then saves the world without that handler's changes, and returns an error. So a handler stops the server with go s.Stop().
 func (s *Server) Stop() error { return s.d.Stop() }
 
 // Wait returns when the server has ended: nil after Stop or a drain, else the reason.

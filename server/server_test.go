@@ -162,6 +162,30 @@ func TestWholeServerKeepsItsWorld(t *testing.T) {
 	}
 }
 
+func TestStuckGameDoesNotCostTheWorld(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	data, g := t.TempDir(), game()
+	var repo *ai.Repository
+	start := g.Start
+	g.Start = func(r *ai.Repository) error { repo = r; return start(r) }
+	s, err := server.Start(t.Context(), g, freePorts(data)...)
+	require.NoError(t, err)
+	enter(t, s.Addr(), client.Pinned(s.Pin()), client.QUIC)
+	stopped := make(chan error)
+	require.NoError(t, repo.Do(func(context.Context) error {
+		ai.Find[Hall](repo, do.WellKnown(2)).Came = 100
+		stopped <- s.Stop()
+		return nil
+	}))
+	require.ErrorContains(t, <-stopped, "a handler blocks its loop")
+
+	s, err = server.Start(t.Context(), game(), freePorts(data)...)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, enter(t, s.Addr(), client.Pinned(s.Pin()), client.QUIC).Came)
+	require.NoError(t, s.Stop())
+}
+
 func TestChangedClassInDevMode(t *testing.T) {
 	t.Parallel()
 	type Hall struct {

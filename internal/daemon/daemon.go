@@ -66,6 +66,7 @@ type Daemon struct {
 	changes chan change               // requests for the goroutine of keep
 
 	gameMetrics atomic.Pointer[ai.Measured] // nil: no game serves in this process
+	gameStuck   error                       // Set by runGame, and read when that has returned.
 
 	api atomic.Pointer[adminapi.Server] // nil until the agents run
 
@@ -341,6 +342,7 @@ func (d *Daemon) stop(reason error) error {
 		d.stages[i].cancel()
 		d.stages[i].wg.Wait()
 	}
+	errs = append(errs, d.gameStuck)
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}

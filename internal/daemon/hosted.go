@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -41,7 +42,7 @@ func (d *Daemon) startGame(ctx context.Context) error {
 	ready := make(chan struct{})
 	s, running := d.begin()
 	d.serve(s, running, "game", func(ctx context.Context) error {
-		return d.game.Run(ctx, d.director, func(m ai.Measured) {
+		return d.runGame(ctx, func(m ai.Measured) {
 			d.gameMetrics.Store(&m)
 			close(ready)
 		})
@@ -56,6 +57,29 @@ func (d *Daemon) startGame(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// gameStopTime is how long a game may take to stop. Its OnStop functions have 5 s of it.
+const gameStopTime = 15 * time.Second
+
+var errGameStuck = fmt.Errorf("the game has not stopped within %v, because a handler blocks its loop: the world was saved without that handler's changes", gameStopTime)
+
+// runGame runs the game until ctx ends. It leaves one behind that does not stop then, so that a stuck handler does not cost the world.
+func (d *Daemon) runGame(ctx context.Context, ready func(ai.Measured)) error {
+	ended := make(chan error, 1)
+	go func() { ended <- d.game.Run(ctx, d.director, ready) }()
+	select {
+	case err := <-ended:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-ended:
+		return err
+	case <-time.After(gameStopTime):
+		d.gameStuck = errGameStuck
+		return nil
 	}
 }
 
