@@ -76,6 +76,8 @@ const (
 	// fillBytes is about the most that they weigh, and fillWindow how much of a fill may be unacknowledged.
 	fillBytes  = 1 << 20
 	fillWindow = 4 * fillBytes
+	// keepBytes is the size of the largest buffer that is reused.
+	keepBytes = 4 << 20
 	// The most that is held before the log is Full.
 	maxHeld      = 1 << 17
 	maxHeldBytes = 64 << 20
@@ -214,9 +216,10 @@ func (l *Log) cut(now int64) (records []wire.Message) {
 	s := l.state
 	changes := s.images.advance(s.unlogged, math.MaxInt)
 	heard, bytes := l.heard.news(), len(l.outputs)+s.images.weigh(changes.Images)
+	outputs := slices.Clone(l.outputs) // records are read after this returns
 	for _, r := range l.readers {
 		b := &wire.LogRecord{
-			Number: l.number, First: l.number == r.first, Replica: *changes, Heard: heard, Out: l.outputs, Sent: l.stamp.Number,
+			Number: l.number, First: l.number == r.first, Replica: *changes, Heard: heard, Out: outputs, Sent: l.stamp.Number,
 			Settled: r.settled, Last: l.last,
 		}
 		if b.First {
@@ -244,7 +247,9 @@ func (l *Log) cut(now int64) (records []wire.Message) {
 		l.bytes, r.filling = l.bytes+sent.bytes, r.filling+sent.filled
 		records = append(records, wire.Message{To: []do.Channel{recordChannel(r.name)}, From: ackChannel(r.name), Body: b})
 	}
-	l.outputs, l.needed = make([]byte, 0, min(len(l.outputs), 1<<16)), false
+	if l.outputs, l.needed = l.outputs[:0], false; cap(l.outputs) > keepBytes {
+		l.outputs = nil
+	}
 	return records
 }
 

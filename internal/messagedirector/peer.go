@@ -25,6 +25,8 @@ type peer struct {
 	goodbyeAcked chan struct{} // closed when the peer has acknowledged this node's goodbye
 	wake         chan struct{} // capacity 1: the writer has something to do besides the queue
 
+	scratch []byte // Owned by write. Packets are encoded here, so that their bytes are allocated once.
+
 	// Guarded by the director's mu.
 	acked       uint64                 // the last change of this node's subscriptions that it has applied
 	told        bool                   // it has acknowledged a change, so it knows this node

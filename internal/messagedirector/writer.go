@@ -2,6 +2,7 @@ package messagedirector
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -182,7 +183,13 @@ func (p *peer) encode(packet wire.Packet) []byte {
 	p.mu.Lock()
 	src.Seq, src.Taken = p.line.last()+1, p.line.says()
 	p.mu.Unlock()
-	return wire.AppendPacket(nil, packet)
+	b := wire.AppendPacket(p.scratch[:0], packet)
+	if len(b) > largest { // it is cut into parts, and too large to be kept
+		p.scratch = nil
+		return b
+	}
+	p.scratch = b
+	return slices.Clone(b)
 }
 
 // keepSent appends an encoded packet to the line. After a goodbye there are no more.
