@@ -136,7 +136,8 @@ func (k *Keeper) verdict(v Verdict) {
 			k.emit(Vote{Node: k.own.Node})
 		}
 	case v.Election == 0:
-		k.keeps, k.lost = 0, max(k.lost, hold.Election)
+		k.resign()
+		k.lost = max(k.lost, hold.Election)
 		if k.refused == 0 {
 			k.refused = k.now
 		}
@@ -146,7 +147,10 @@ func (k *Keeper) verdict(v Verdict) {
 		if k.held = k.posed; k.Silent() > k.lease*5/6 || k.beaten() { // it may be dead for a majority, which needs time to take the registry back
 			k.back = k.now + k.lease
 		}
-		k.keep(max(v.Election<<deputyBits, afterDeputy(k.term)))
+		last, heard := k.find(k.holder), k.heard
+		if k.keep(max(v.Election<<deputyBits, afterDeputy(k.term))); last != nil { // it alone did not need another registrar to renew
+			last.lapses = heard + k.lease
+		}
 	}
 }
 
@@ -160,6 +164,6 @@ func (k *Keeper) yield(term uint64) bool {
 	if electionOf(term) > electionOf(k.keeps) {
 		k.lost = electionOf(k.keeps)
 	}
-	k.keeps = 0
+	k.resign()
 	return true
 }

@@ -54,6 +54,7 @@ type node struct {
 	// When it last renewed its lease, was connected, and acknowledged packets. Time in which this node could not tell counts as that.
 	seen, linked, acked time.Duration
 	voted               time.Duration // until when its Vote counts
+	lapses              time.Duration // when its lease ends, if this daemon has replaced it as the registrar, and has not heard it since; else 0
 }
 
 // NewKeeper returns the keeper of a node. Its first Tick is due at once.
@@ -127,7 +128,7 @@ func (k *Keeper) advance(now time.Duration) {
 	case passed > k.lease/4:
 		k.heard, k.grace = now, now+k.lease/2
 		for _, n := range k.nodes {
-			n.seen, n.linked, n.acked = now, now, now
+			n.seen, n.linked, n.acked, n.lapses = now, now, now, 0
 		}
 	case k.failing:
 		k.failed += passed

@@ -185,3 +185,23 @@ func TestBeatenDaemonIsPatient(t *testing.T) {
 	r.run(0)
 	require.ErrorIs(t, all[End](r.out)[0].Err, ErrCut)
 }
+
+// While nobody answers its renewals, a daemon holds no time against others. The registrar that has fallen silent is the exception.
+func TestLeaseOfASilentRegistrarDoesNotBeginAgain(t *testing.T) {
+	for _, wakes := range []bool{false, true} {
+		leader := newLeader(t)
+		old := leader.k.Own()
+		r := leader.follower(2, true)
+		r.view.Links[old.Node] = Link{Connected: true, Will: true}
+		r.registrar = nil
+		require.Empty(t, r.run(2*Silence)) // the arbiter refuses
+		r.verdict = Verdict{Election: 2}
+		require.Empty(t, r.run(lease*2/3-Silence/4))
+		if old.Revision = 1000; wakes {
+			require.True(t, r.serve(Request{Op: OpSwap, Record: &old}).Lost)
+			require.Empty(t, r.run(Silence*3/4))
+		} else {
+			require.Equal(t, []do.ID{old.Node}, r.run(Silence*3/4))
+		}
+	}
+}

@@ -74,7 +74,7 @@ func (k *Keeper) judge() {
 			k.declare(n, true)
 		case n.Daemon && unlinked > 2*routeTime && k.outranks(n): // both reach the registrar, but nothing passes between them
 			k.declare(n, true)
-		case k.now-n.seen >= k.lease:
+		case k.now-n.seen >= k.lease, k.keeps != 0 && n.State == Alive && n.lapses != 0 && k.now >= n.lapses:
 			k.expired(n, link)
 		}
 	}

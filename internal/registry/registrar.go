@@ -19,10 +19,17 @@ func (k *Keeper) keep(term uint64) {
 	k.at.Registrar, k.at.Term = k.own.Node, term
 	k.grace = k.now + k.lease*2/3 // a renewal that went to the old registrar times out, and the next is due
 	for _, n := range k.nodes {
-		k.at.Revision = max(k.at.Revision, n.Revision)
+		k.at.Revision, n.lapses = max(k.at.Revision, n.Revision), 0
 	}
 	if k.arbiter {
 		k.epoch = term << 32
+	}
+}
+
+// resign ends this node's term as the registrar. Its successor has to hear of it soon, so a renewal is due.
+func (k *Keeper) resign() {
+	if k.keeps != 0 {
+		k.keeps, k.asked = 0, k.now-k.lease
 	}
 }
 
@@ -31,6 +38,11 @@ func (k *Keeper) Serve(now time.Duration, q Request) (*Answer, []Output) {
 	k.advance(now)
 	if k.keeps == 0 || k.arbiter && q.Term > k.keeps && k.yield(q.Term) {
 		return nil, k.outputs()
+	}
+	if q.Record != nil && q.Record.State == Alive { // also if it is refused: a registrar that wakes has renewed in its own copy first
+		if n := k.find(q.Record.Node); n != nil {
+			n.lapses = 0
+		}
 	}
 	a := k.answer(q)
 	return &a, k.outputs()
