@@ -345,11 +345,23 @@ func (ws *writes) release(w *Write) {
 				ws.Settle(f.Write, nil)
 				continue
 			}
+			if f.outlived() {
+				ws.Refuse(f.Write, Refusal{Err: errOtherLife})
+				continue
+			}
 			f.Delivery = ws.s.port.Delivery(f.Lead().Channel())
 			f.Send()
 			next = append(next, f.Write)
 		}
 	}
+}
+
+// outlived reports whether an object that the write changes has gone, and another one has its ID. The State would change that one.
+func (w *Write) outlived() bool {
+	return slices.ContainsFunc(w.Ops, func(p Op) bool {
+		now := p.Object.s.Objects[p.Object.ID]
+		return p.Object.Gone && now != nil && now != p.Object
+	})
 }
 
 // dequeue ends the time for which a write is queued.
@@ -377,6 +389,9 @@ func (ws *writes) SendQueued() {
 
 // errEarlier is the refusal of a write that was built on a refused one.
 var errEarlier = clusterError{&wire.Error{Code: wire.CodeConflict, Text: wire.EarlierRefused}}
+
+// errOtherLife is the refusal of a write whose object was deleted and created again while the write was queued.
+var errOtherLife = clusterError{&wire.Error{Code: wire.CodeGone}}
 
 // errTooManyQueued is the refusal of a handler while other shards are far behind.
 var errTooManyQueued = &wire.Error{

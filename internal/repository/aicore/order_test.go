@@ -104,6 +104,23 @@ func TestCommitHoldsNobodyBackInAnotherShard(t *testing.T) {
 	require.NoError(t, *result)
 }
 
+func TestQueuedWriteDoesNotChangeTheNextObjectWithItsID(t *testing.T) {
+	x, purse, _, far := twoShards(t)
+	x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
+	first := x.one()
+	queued := x.do(func(context.Context) error {
+		if x.find(far) != far {
+			return wire.CodeGone
+		}
+		far.Gold = x.find(purse).Gold
+		return nil
+	})
+	x.step(&wire.Deleted{DO: far.ID(), Version: do.Version{Inc: 1, N: 2}})
+	x.made("Far again", Place{ID: far.ID()})
+	x.accept(first)
+	require.ErrorIs(t, *queued, wire.CodeGone)
+}
+
 // A State of the first protocol does not answer AskShard, and could not decode a bundle that names others.
 func TestStateThatHasNotAnsweredIsSentNothingNew(t *testing.T) {
 	x := newAITest(t)
