@@ -142,6 +142,8 @@ type chronicle struct {
 	stays map[do.ID][]stay
 	moved map[do.ID]do.Version // of the last stay
 	died  map[do.ID]int64      // when each object died last; what is below it is dying
+
+	pauses []*pause // ascending by death
 }
 
 type landSince struct {
@@ -331,16 +333,31 @@ func (s *steady) land(parent do.ID) land {
 // covers, in order, and closes what it covered before: that is all by which it is late.
 const heard = 100 * ms
 
+// heardUpTo returns the time before which agents have heard all that States said. The last words of an owner that has died come only
+// from its promoted standby.
+func (c *chronicle) heardUpTo() int64 {
+	at := c.w.now - heard
+	for _, p := range slices.Backward(c.pauses) {
+		if p.promoted >= at {
+			at = min(at, p.died-heard)
+		}
+	}
+	return at
+}
+
+// pause is the time between the death of a shard's owner and the promotion of its standby. Until then it has the latest time for that.
+type pause struct{ died, promoted int64 }
+
 // maySee reports whether an interest that follows an object covers a location by any state that the agent may still go by.
 func (c *chronicle) maySee(f followed, l do.Location) bool {
-	for _, at := range c.sinceAt(f.id, c.w.now-heard) {
+	for _, at := range c.sinceAt(f.id, c.heardUpTo()) {
 		if at.IsZero() {
 			continue
 		}
 		if c.mayBeAround(at.Parent, f.outer, l) {
 			return true
 		}
-		for _, here := range c.since(at.Parent, c.w.now-heard) {
+		for _, here := range c.since(at.Parent, c.heardUpTo()) {
 			if at.Parent == l.Parent && here.near(at.Zone, l.Zone) {
 				return true
 			}
@@ -356,14 +373,14 @@ func (c *chronicle) maySee(f followed, l do.Location) bool {
 
 // mayBeAround reports whether a location may be near to where a parent is, or so many above it.
 func (c *chronicle) mayBeAround(parent do.ID, outer int, l do.Location) bool {
-	return outer > 0 && slices.ContainsFunc(c.sinceAt(parent, c.w.now-heard), func(at do.Location) bool {
+	return outer > 0 && slices.ContainsFunc(c.sinceAt(parent, c.heardUpTo()), func(at do.Location) bool {
 		return !at.IsZero() && (c.mayBeNear(at, l) || c.mayBeAround(at.Parent, outer-1, l))
 	})
 }
 
 func (c *chronicle) mayBeNear(stand, l do.Location) bool {
 	return stand.Parent == l.Parent &&
-		slices.ContainsFunc(c.since(stand.Parent, c.w.now-heard), func(x land) bool { return x.near(stand.Zone, l.Zone) })
+		slices.ContainsFunc(c.since(stand.Parent, c.heardUpTo()), func(x land) bool { return x.near(stand.Zone, l.Zone) })
 }
 
 // mayGo reports whether the grids and doors let a client make a move, by any state that the agent may still go by.

@@ -166,7 +166,10 @@ func (sv *servers) failOver(s *shard) {
 	lost := w.net.lost[s.participant]
 	lost.Hosts, lost.Alone = nil, nil
 	w.net.dead(s.participant)
+	p := &pause{died: w.now, promoted: w.now + 200*ms}
+	w.told.pauses = append(w.told.pauses, p)
 	sv.again(200*ms, func() {
+		p.promoted = w.now
 		sv.takeWrites()
 		epoch, err := sv.backend.RaiseEpoch(context.Background(), sv.shards[s.place])
 		if err != nil {
