@@ -33,6 +33,7 @@ func (m *moving) adopt(b *wire.AdoptSession) {
 		return // a will may be run twice
 	}
 	i.Stream.LastAsked, i.LastCall = i.Stream.LastAsked+skipRequests, i.LastCall+skipCalls
+	i.Stream.Heard = s.heard
 	t, channels := m.revive(&i)
 	t.adopted = adoptedOwned
 	for _, o := range t.owned {

@@ -34,12 +34,24 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 	if u.Version.Compare(o.version) <= 0 {
 		return
 	}
+	writer := fo.sessions.sender(m)
+	switch {
+	case o.owner == nil:
+	case published(m):
+		if o.newToNobody(u.Version) {
+			return
+		}
+		writer = o.leftOut(u.Version, writer)
+	case u.Version.Compare(o.direct) <= 0:
+		return
+	default:
+		o.direct = u.Version
+	}
 	fo.objects.learnSet(o, u)
 	fo.stats.Updates++
 	if o.class == nil {
 		return
 	}
-	writer := fo.sessions.sender(m)
 	if writer == nil && o.owner != nil && o.owner.awaited {
 		writer = o.owner.t // which is left out
 	}

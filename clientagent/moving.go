@@ -92,7 +92,11 @@ func (m *moving) handOver() {
 		if t.ended || t.closing.set {
 			continue
 		}
-		m.sends.Sessions = append(m.sends.Sessions, m.image(t))
+		image := m.image(t)
+		if !m.readsAll() {
+			shorten(&image)
+		}
+		m.sends.Sessions = append(m.sends.Sessions, image)
 		m.handed = append(m.handed, handedOver{t.channel, t.conn.carrier.id})
 		t.conn.closed = true
 		s.forget(t)
@@ -105,6 +109,20 @@ func (m *moving) handOver() {
 		s.openings.forgetQuestions(t)
 	}
 	m.chosen = nil
+}
+
+// readsAll reports whether the other agent can decode all of an image. One of a release without heirs cannot.
+func (m *moving) readsAll() bool {
+	s := m.state
+	return s.cfg.Daemon.IsZero() || slices.ContainsFunc(s.wills.heirs, func(h heir) bool { return h.channel == m.order.To })
+}
+
+// shorten removes the optional members of an image.
+func shorten(i *wire.SessionImage) {
+	i.Stream.Epoch, i.Stream.Heard = 0, nil
+	for k := range i.Known {
+		i.Known[k].Version, i.Known[k].Direct = do.Version{}, do.Version{}
+	}
 }
 
 // taken sends the clients to the other agent, which has their sessions now.
@@ -158,11 +176,13 @@ func (m *moving) image(t *session) wire.SessionImage {
 	unread, acked := c.unread.All()
 	i := t.essence()
 	i.Asked, i.Stream.Received, i.Stream.Sent, i.Stream.Acked, i.Stream.Unread = asked, c.received, c.sent, acked, slices.Clone(unread)
+	i.Stream.Heard = t.heard
 	for _, k := range t.known.sorted() {
 		if o := k.o; k.told {
 			known := wire.KnownImage{Alias: o.alias, DO: o.id, Class: o.number, Declared: k.declared, Owned: k.owned, Seen: k.shownInView()}
+			known.Version = later(o.version, t.versions[o.id])
 			if k.owned {
-				known.Location, known.Party = o.location, o.party
+				known.Location, known.Party, known.Direct = o.location, o.party, o.direct
 			}
 			i.Known = append(i.Known, known)
 		}
@@ -239,7 +259,7 @@ func (m *moving) revive(i *wire.SessionImage) (*session, []do.Channel) {
 	s := m.state
 	t := s.newSession(i.Session)
 	t.state, t.schema, t.enters, t.reads, t.missed, t.welcomed = i.State, string(i.Schema), i.Enters, i.Reads, i.Missed, true
-	t.toldAway = i.Stream.Away
+	t.toldAway, t.heard, t.versions = i.Stream.Away, slices.Clone(i.Stream.Heard), make(map[do.ID]do.Version, len(i.Known))
 	t.hooked, t.will.epoch, t.lastAsked, t.ownerCalls.last = i.Hooked, i.Stream.Epoch+1, i.Stream.LastAsked, i.LastCall
 	t.excusedUntil = s.now + int64(s.cfg.History)
 	t.changeWill()
@@ -253,7 +273,11 @@ func (m *moving) revive(i *wire.SessionImage) (*session, []do.Channel) {
 		o := s.objects.get(x.DO, x.Class)
 		k := s.objects.know(t, o)
 		k.told, k.seen, k.declared = true, x.Seen, x.Declared
+		if !x.Version.IsZero() {
+			t.versions[x.DO] = x.Version
+		}
 		if x.Owned {
+			o.direct = later(o.direct, x.Direct)
 			if o.location.IsZero() {
 				s.zones.setLocation(o, x.Location)
 			}
@@ -372,7 +396,15 @@ func (m *moving) arrived(t *session) {
 		return
 	}
 	t.arriving = false
+	versions := t.versions
+	t.versions = nil
 	for _, k := range t.known.sorted() {
+		if v, ok := versions[k.o.id]; ok && k.owned { // its entry may still be on its way
+			if t.versions == nil {
+				t.versions = map[do.ID]do.Version{}
+			}
+			t.versions[k.o.id] = v
+		}
 		if k.seen {
 			k.seen = false
 			t.conn.leave(k.o.alias, wire.LeaveMoved)

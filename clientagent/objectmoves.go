@@ -58,11 +58,11 @@ func (vs *views) changingLocation(m *wire.Message, b *wire.ChangingLocation) {
 	if o == nil {
 		return
 	}
-	if b.Version.Compare(o.version) <= 0 {
+	if b.Version.Compare(o.version) <= 0 || o.newToNobody(b.Version) {
 		return
 	}
 	o.version = b.Version
-	vs.relocate(o, b.New, vs.sessions.sender(m))
+	vs.relocate(o, b.New, o.leftOut(b.Version, vs.sessions.sender(m)))
 	if len(o.viewers) > 0 {
 		o.entered = false
 		vs.moving = append(vs.moving, arrival{o: o, moved: vs.seq, due: vs.now + arriveWithin})
@@ -87,7 +87,7 @@ func (vs *views) enterLocation(e *wire.Entry) {
 		}
 		vs.objects.learn(o, e)
 		if o.location != e.Location {
-			vs.relocate(o, e.Location, nil)
+			vs.relocate(o, e.Location, o.leftOut(e.Version, nil))
 		}
 		o.entered = true
 	}
@@ -109,6 +109,8 @@ func (vs *views) showAll(p *place, e *wire.Entry) {
 	}
 	vs.objects.learn(o, e)
 	for _, w := range p.watches {
-		vs.addViewer(w.session, o, e, false)
+		if t := w.session; !t.arriving || !t.had(o.id, e.Version) || t.known.get(o.alias) == nil { // or else its opening brings a newer entry
+			vs.addViewer(t, o, e, false)
+		}
 	}
 }

@@ -28,6 +28,7 @@ type object struct {
 	number   uint32    // number of its class
 	class    *do.Class // nil if the schema does not have it yet
 	version  do.Version
+	direct   do.Version // the last that an owner has heard of and that did not go to the location
 	location do.Location
 	entered  bool // its State said that it has arrived at its location
 

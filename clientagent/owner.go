@@ -16,6 +16,9 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 		return
 	}
 	o := vs.objects.byID[e.DO]
+	if o.ownedBy(t) && e.Version.Compare(t.versions[e.DO]) < 0 {
+		return // it waited while the session moved, and a newer one was asked for
+	}
 	if o != nil && o.otherLife(e.Version) {
 		if e.Version.Inc < o.version.Inc {
 			return
@@ -64,7 +67,7 @@ const ownerFrame = 100
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
-	k.awaited = false
+	k.awaited, k.o.direct = false, later(k.o.direct, e.Version)
 	vs.objects.clearWatched(k.t, k.o)
 	vs.objects.setWatched(k.o, e.Fields)
 	k.sentEntry(e, fields.Owns)

@@ -29,9 +29,11 @@ type session struct {
 
 	will       will
 	adopted    adoption
-	arriving   bool                // it came from another agent, and its view is not complete
-	hookBefore *wire.AddPostRemove // lastHook of that agent
-	renamed    []renaming          // one for each ClientAliases that the client has not answered
+	arriving   bool // it came from another agent, and its view is not complete
+	heard      heard
+	versions   map[do.ID]do.Version // that it has heard of there: of what it owns, and while it is arriving of what it sees
+	hookBefore *wire.AddPostRemove  // lastHook of that agent
+	renamed    []renaming           // one for each ClientAliases that the client has not answered
 
 	hooked   bool              // the game hears what becomes of it
 	data     map[string]string // that the game keeps on it

@@ -34,6 +34,7 @@ type stage struct {
 	now     time.Duration
 	returns uint64
 	moves   int
+	kept    []wire.Message       // by a standby
 	control bool                 // print what goes to the director
 	called  map[string]wire.Call // last calls to UberDOGs and AIs, by name of the caller
 }
@@ -60,12 +61,17 @@ type relay struct {
 	added []uint32 // subscriptions without an acknowledgement
 	slow  bool
 	wills map[do.Channel]wire.Message // of sessions that fail over
+	kept  *[]wire.Message             // what a standby would send again; nil: there is none
 }
 
 func (r *relay) Step(m wire.Message, out *wire.Outbox) error {
 	if i := slices.Index(r.lose, m.Body.Type()); i >= 0 {
 		r.lose = slices.Delete(r.lose, i, i+1)
 		return nil
+	}
+	if r.kept != nil && len(m.To) > 0 && m.To[0].Kind != do.KindControl && m.Stamp.Sender == 0 {
+		m.Stamp = wire.Stamp{Sender: wire.ShardSender(1, do.WellKnown(1)), Number: uint64(len(*r.kept) + 1)}
+		*r.kept = append(*r.kept, m)
 	}
 	at := len(out.Messages)
 	if a, ok := m.Body.(*wire.ChannelsAdded); ok && a.Context == 0 {
@@ -291,6 +297,14 @@ func (s *stage) do(cmd *scenario.Command) error {
 		return nil
 	case "kill":
 		s.net.Kill(s.net.Member(cmd.Word(0)))
+		return nil
+	case "standby": // keeps what the present agent gets from now on
+		s.agent.kept = &s.kept
+		return nil
+	case "promote": // the standby sends that again
+		for _, m := range s.kept {
+			s.net.Send(m)
+		}
 		return nil
 	case "drain":
 		return s.drain(cmd)

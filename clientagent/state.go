@@ -33,6 +33,7 @@ type State struct {
 
 	draining wire.Drain // Until is 0 if the agent does not drain
 	moving   moving
+	heard    heard        // by this agent. A will has none, so an adopted session begins with it
 	seekers  []*session   // connections whose clients wait for their sessions
 	unasked  []do.Channel // sessions that were adopted or have moved here since the last sweep
 
@@ -90,6 +91,9 @@ func (s *State) Start(out *wire.Outbox) {
 // Step handles m and appends the resulting messages to out, in the order in which they must be sent. Output to clients
 // waits for Flush. An error means that m was refused and changed nothing. The error reply is already in out.
 func (s *State) Step(m wire.Message, out *wire.Outbox) error {
+	if s.repeated(&m) {
+		return nil
+	}
 	s.out = out
 	s.seq++
 	err := s.step(&m)

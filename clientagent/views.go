@@ -195,7 +195,7 @@ func (t *session) covers(l do.Location) bool {
 // deleted removes an object from all views and from its owner, and tells both (rule 121). Interests below the object
 // close (rule 123), and sessions end if it is their session object (rules 101, 102).
 func (s *State) deleted(b *wire.Deleted) {
-	if o := s.objects.byID[b.DO]; o != nil && b.Version.Inc >= o.version.Inc {
+	if o := s.objects.byID[b.DO]; o != nil && b.Version.Inc >= o.version.Inc && !o.newToNobody(b.Version) {
 		s.views.remove(o)
 	}
 	if s.needed[do.Children(b.DO)] > 0 {

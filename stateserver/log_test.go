@@ -177,6 +177,24 @@ func BenchmarkFill(b *testing.B) {
 	b.ReportMetric(promoting.Seconds()*1000/float64(b.N), "ms/promotion")
 }
 
+// The owner may have handled the death, and listed children in the new State since. Repeated, it would take them from their lists, and
+// delete objects whose parents are in the new State.
+func TestStandbyDoesNotRepeatTheDeathOfAShardThatIsBack(t *testing.T) {
+	r := NewLogReader(standbyName, Config{Partitions: []do.Partition{1}})
+	back, gone := []do.Range{do.PartitionRange(do.KindObject, 2)}, []do.Range{do.PartitionRange(do.KindObject, 3)}
+	for _, b := range []*wire.LinkLost{{Epoch: 1, Dead: true, Hosts: back}, {Epoch: 2, Dead: true, Hosts: gone}, {Epoch: 3, Hosts: back}} {
+		require.NoError(t, r.Step(wire.Message{Body: b}, nil))
+	}
+	var kept []wire.Body
+	for _, in := range r.inputs {
+		kept = append(kept, in.Body)
+	}
+	require.Equal(t, []wire.Body{
+		&wire.LinkLost{Epoch: 1, Dead: true}, &wire.LinkLost{Epoch: 1, Hosts: back},
+		&wire.LinkLost{Epoch: 2, Dead: true, Hosts: gone}, &wire.LinkLost{Epoch: 3, Hosts: back},
+	}, kept)
+}
+
 func TestStandbyKeepsABoundedNumberOfInputs(t *testing.T) {
 	r := NewLogReader(standbyName, Config{Partitions: []do.Partition{1}})
 	r.inputs = make([]keptInput, manyInputs)

@@ -48,12 +48,9 @@ const (
 	maxOutputBytes = 256 << 20
 )
 
-// What a promotion adds to the numbers of a shard's outputs, and to its contexts: more than the old owner can use after its last record.
-// If that is still alive it gets the answers, too.
-const (
-	numberJump  = 1 << 32
-	contextJump = 1 << 20
-)
+// contextJump is what a promotion adds to a shard's contexts: more than the old owner can use after its last record. If that is still
+// alive it gets the answers, too.
+const contextJump = 1 << 20
 
 // Errors of a standby.
 var (
@@ -127,12 +124,27 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 			first, shard := in.Stamp.Shard()
 			return shard && b.Dead && b.Holds(do.NewID(first, 0, 0))
 		})
-		keep = len(b.Hosts) > 0
+		if keep = len(b.Hosts) > 0; keep && !b.Dead {
+			r.succeeded(b)
+		}
 	}
 	if keep && (r.state == nil || m.Stamp.Sender != r.state.sender()) {
 		r.inputs = append(r.inputs, keptInput{Message: m, record: r.number + 1})
 	}
 	return nil
+}
+
+// succeeded notes that partitions have a State again. The owner may have handled the death of their last one, and have listed objects of the
+// new one since, which a repeated death would remove. So the kept news only has the States compare what they know.
+func (r *LogReader) succeeded(by *wire.LinkLost) {
+	for i := len(r.inputs) - 1; i >= 0; i-- {
+		b, ok := r.inputs[i].Body.(*wire.LinkLost)
+		if ok && b.Dead && slices.ContainsFunc(by.Hosts, func(h do.Range) bool { return b.Holds(h.Lo.ID) }) {
+			r.inputs = slices.Insert(r.inputs, i+1, r.inputs[i])
+			r.inputs[i].Body = &wire.LinkLost{Node: b.Node, Epoch: b.Epoch, Dead: true, Alone: b.Alone}
+			r.inputs[i+1].Body = &wire.LinkLost{Node: b.Node, Epoch: b.Epoch, Hosts: b.Hosts}
+		}
+	}
 }
 
 func (r *LogReader) take(b *wire.LogRecord, out *wire.Outbox) (err error) {
@@ -220,7 +232,7 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 	}
 	s := r.state
 	s.cfg.Epoch, s.now, s.contexts = epoch, r.now, s.contexts+contextJump
-	p.Log = &Log{state: s, heard: r.heard, stamp: wire.Stamp{Sender: s.sender(), Number: r.sent + numberJump}}
+	p.Log = &Log{state: s, heard: r.heard, stamp: wire.Stamp{Sender: s.sender(), Number: r.sent + wire.StampJump}}
 	p.Resign = wire.Message{To: []do.Channel{director}, From: s.self, Body: &wire.RemoveChannels{Channels: r.channels()}}
 	*r = LogReader{}
 	return p, nil

@@ -124,12 +124,14 @@ func (c *coder) location(name string, v *do.Location) {
 }
 
 // version visits a version: [incarnation, n, m].
-func (c *coder) version(v *do.Version) {
-	if !c.next("version") {
+func (c *coder) version(v *do.Version) { c.namedVersion("version", v) }
+
+func (c *coder) namedVersion(name string, v *do.Version) {
+	if !c.next(name) {
 		return
 	}
 	if c.mode == describing {
-		c.sink.member("version", *v)
+		c.sink.member(name, *v)
 		return
 	}
 	if c.none(v.IsZero()) {

@@ -16,6 +16,9 @@ type Stamp struct {
 	Number uint64 // grows with each message
 }
 
+// StampJump is what a promotion adds to the numbers of a shard's messages: more than the old owner can use after its last record.
+const StampJump = 1 << 32
+
 // ShardSender returns the Stamp.Sender of a State and of the standbys that succeed it. first is the first partition of its shard.
 func ShardSender(first do.Partition, instance do.ID) uint64 {
 	return 1<<63 | uint64(first)<<47 | binary.BigEndian.Uint64(instance[8:])&(1<<47-1)

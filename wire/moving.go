@@ -135,6 +135,7 @@ type StreamImage struct {
 	Away      bool            // the AIs of what it owns were told that it is away
 	LastAsked uint32          // the highest context of a request: a late answer to what has timed out is not that to another one
 	Epoch     uint64          // how many agents had the session before. A will of an earlier epoch is void
+	Heard     []Stamp         // the last of each shard's messages to the session alone
 }
 
 func (m *StreamImage) code(c *coder) {
@@ -146,7 +147,12 @@ func (m *StreamImage) code(c *coder) {
 	list(c, "renamed", &m.Renamed, 1, nest[*ClientAliases])
 	c.bool("away", &m.Away)
 	num(c, "last_asked", &m.LastAsked)
-	num(c, "epoch", &m.Epoch)
+	if c.optional(m.Epoch == 0 && len(m.Heard) == 0) {
+		num(c, "epoch", &m.Epoch)
+	}
+	if c.optional(len(m.Heard) == 0) {
+		list(c, "heard", &m.Heard, 3, nest[*Stamp])
+	}
 }
 
 // KnownImage is an object that the client was told of.
@@ -158,7 +164,9 @@ type KnownImage struct {
 	Owned    bool
 	Location do.Location // of an owned object
 	Seen     bool
-	Party    uint64 // of an owned object; 0: none
+	Party    uint64     // of an owned object; 0: none
+	Version  do.Version // the last that the agent has heard of
+	Direct   do.Version // of an owned object, the last that did not go to its location
 }
 
 func (m *KnownImage) code(c *coder) {
@@ -170,6 +178,12 @@ func (m *KnownImage) code(c *coder) {
 	c.location("location", &m.Location)
 	c.bool("seen", &m.Seen)
 	num(c, "party", &m.Party)
+	if c.optional(m.Version.IsZero() && m.Direct.IsZero()) {
+		c.version(&m.Version)
+	}
+	if c.optional(m.Direct.IsZero()) {
+		c.namedVersion("direct", &m.Direct)
+	}
 }
 
 // InterestImage is an open interest.

@@ -40,7 +40,8 @@ type Inbox struct {
 	err      error  // why the inbox has ended
 	next     *Inbox // gets everything instead, nil: this one does
 	repeats  Repeats
-	plain    bool // stamps are removed: the reader does not know them, or gets the messages out of their order
+	plain    bool // stamps are removed: the reader does not know them
+	delays   bool // later messages overtake these, so they lose the stamps for which the next inbox would drop them
 }
 
 // placed is a packet and its place: before messages[at].
@@ -132,11 +133,11 @@ func (in *Inbox) take(batch *[]wire.Message, packets []placed) (bool, []placed, 
 func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bool {
 	in.mu.Lock()
 	if m.Stamp.Sender != 0 {
-		if in.repeats.Drops(m.Stamp) {
+		if in.repeats.Drops(m) {
 			in.mu.Unlock()
 			return false
 		}
-		if in.plain {
+		if in.plain || in.delays && !LeftToSession(m) {
 			m = &wire.Message{To: m.To, From: m.From, Body: m.Body, Trace: m.Trace}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // A shard fails over to its standby without a lost or doubled message, so nobody hears LinkLost. The director's part is:
 //
 //   - Each node gives the standby a copy of what it sends to the shard, and numbers its messages by sender.
-//   - A shard numbers its own messages. A promoted standby sends some of them again, and inboxes drop those that they have had.
+//   - A shard numbers its own messages. A promoted standby sends some of them again, and inboxes or sessions drop those that they have had.
 //   - The loss of a shard's host is announced only when no standby is left.
 //
 // Nodes of bus protocol 1 do none of that. They hear LinkLost at a failover, and keep their messages during a swap.
@@ -41,9 +41,14 @@ func (p *Participant) RouteStamped(messages []wire.Message, again bool) {
 // Repeats finds the messages of shards that one receiver has had. The zero value has had none.
 type Repeats struct{ last []wire.Stamp }
 
+// LeftToSession reports whether a message is for one session alone. Inboxes pass it on with its stamp, even if it is repeated: the
+// session may have moved, and only it knows what it has had.
+func LeftToSession(m *wire.Message) bool { return len(m.To) == 1 && m.To[0].Kind == do.KindSession }
+
 // Drops reports whether a message has come before, or was overtaken by one of its sender's successor. Otherwise it notes it.
-func (r *Repeats) Drops(s wire.Stamp) bool {
-	if _, shard := s.Shard(); !shard {
+func (r *Repeats) Drops(m *wire.Message) bool {
+	s := m.Stamp
+	if _, shard := s.Shard(); !shard || LeftToSession(m) {
 		return false
 	}
 	for i := len(r.last) - 1; i >= 0; i-- { // the first ones are of shards that were lost

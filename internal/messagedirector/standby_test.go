@@ -40,6 +40,22 @@ func TestRepeatsAreDroppedAfterARejoin(t *testing.T) {
 	require.Equal(t, []int{3}, numbers(next(t, after, 1)))
 }
 
+// The next agent's inbox may have had later messages of the shard, and its session tells repeated ones by their stamps.
+func TestMessagesForOneSessionKeepTheirStampsDuringAMove(t *testing.T) {
+	all := daemons(t, 2)
+	shard, old, host := all[0].director.Join("shard"), all[0].director.Join("old host"), all[1].director.Join("next host")
+	other := do.AI(do.WellKnown(7))
+	hosting(shard)
+	settled(t, host, other)
+	old.Route([]wire.Message{subscribe(moving)})
+	require.NoError(t, old.DepartFrom(t.Context(), []do.Channel{moving}))
+	kept := ofShard(moving, 1)
+	shard.RouteStamped(append(kept, ofShard(other, 2)...), false)
+	require.Equal(t, []int{2}, numbers(next(t, host, 1)))
+	host.Route([]wire.Message{subscribe(moving)})
+	require.Equal(t, kept[0].Stamp, next(t, host, 1)[0].Stamp)
+}
+
 // A peer of bus protocol 1 could neither decode a stamp nor tell a repeated message.
 func TestOldPeerGetsNoStampsAndNoRepeats(t *testing.T) {
 	daemon, bus := serve(t, 10*time.Second)

@@ -113,7 +113,7 @@ func (d *Director) leave(m *Member, t *transit) {
 		return
 	}
 	inbox := newInbox(d.gate, d.config.HighWater, d.config.Limit, d.start)
-	inbox.plain = true
+	inbox.delays = true
 	t.member = d.table.join(&Member{name: "on the move", peer: true, moving: true, inbox: inbox})
 	for _, c := range t.channels {
 		d.table.handOverChannel(m, t.member, c)

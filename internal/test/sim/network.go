@@ -224,7 +224,7 @@ func (n *network) barrier(p *participant) (passed func() bool) {
 }
 
 func (n *network) arrive(from, to *participant, m wire.Message, encoded []byte) {
-	if to.gone || to.repeats.Drops(m.Stamp) {
+	if to.gone || to.repeats.Drops(&m) {
 		return
 	}
 	if encoded != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	core "github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -73,8 +74,10 @@ func (n *network) pass(from, to *participant, w waiting) {
 		return
 	}
 	n.w.count.Kept++
-	w.message.Stamp = wire.Stamp{} // later messages of its sender overtake it
-	w.encoded = wire.AppendMessage(nil, &w.message)
+	if !core.LeftToSession(&w.message) {
+		w.message.Stamp = wire.Stamp{} // later messages of its sender overtake it
+		w.encoded = wire.AppendMessage(nil, &w.message)
+	}
 	t.kept = append(t.kept, w)
 }
 

@@ -82,7 +82,7 @@ func (n *node) route(messages ...wire.Message) {
 		for _, member := range found {
 			to := n.w.nodes[slices.Index(n.members, member)]
 			n.post(to, func() {
-				if !to.repeats.Drops(m.Stamp) {
+				if !to.repeats.Drops(&m) {
 					to.receive(m)
 				}
 			})
