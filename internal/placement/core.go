@@ -94,6 +94,7 @@ const (
 var (
 	errEnds    = errors.New("the daemon ends")
 	errBusy    = errors.New("the shard is in use, or on the move")
+	errNew     = errors.New("the daemon has not met all others yet")
 	errNotHere = errors.New("the shard is not here")
 )
 
@@ -199,6 +200,8 @@ func (c *Core) obey(s *shard, from asker, o *wire.Order) {
 			c.answer(&from, errEnds)
 		case s.phase != absent || s.busy || !slices.Contains(c.view.Vacant(len(c.shards)), s.number):
 			c.answer(&from, errBusy)
+		case !c.view.Complete: // a daemon that does not know this one yet would take the shard for vacant if it became the leader
+			c.answer(&from, errNew)
 		default:
 			s.phase, s.order = claiming, from
 			c.work(s, Work{Op: Claim, Row: Row{Epoch: o.Epoch, Version: o.Version, Owner: o.Daemon}, Term: o.Term})

@@ -241,7 +241,8 @@ func (f *fleet) judgeExit(p *process, err error) {
 		f.counts.Unsaved++
 		taker := slices.ContainsFunc(f.daemons(), func(o *process) bool { return o.offer.Shards && o.born < p.told })
 		dead := f.buried+second > f.now || slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.gone })
-		if !f.db.missed(p, f.now-3*second) && p.unanswered < f.now-3*second && !p.disturbed(p.told) && calm && !dead || taker && calm && !dead && !p.bereaved() {
+		since := f.now - lease - second // a dead standby holds the shard up for an election and a lease after the database is back
+		if !f.db.missed(p, since) && p.unanswered < f.now-3*second && !p.disturbed(p.told) && calm && !dead || taker && calm && !dead && !p.bereaved() {
 			f.fail("%s loses shards that could be kept: %v", p.name, err)
 		}
 	case has:
