@@ -161,6 +161,9 @@ func (cs *creations) answered(o *repository.Object, err error) {
 		}
 		o.EndIfUnreferenced()
 	} else if err != nil {
+		if o.Visible && errors.Is(err, wire.CodeUnknown) { // it is in a zone, and will not enter that again
+			a.view.reopenSoon()
+		}
 		o.Runs, o.Owned, o.Visible = false, false, false
 		o.End(repository.Delete)
 		// It may be this AI's: from a Create that seemed to have failed, or from this one, of which one State had not heard yet.

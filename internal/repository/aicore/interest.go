@@ -33,6 +33,7 @@ type zoneView struct {
 	watchedBelow map[do.ID]int // number of watched locations by parent, whose children channel announces its end (rule 123)
 	openings     []*opening
 	unsubscribed bool // the director has forgotten the subscriptions
+	reopens      bool // see reopenSoon
 }
 
 // watched is a location that this AI is subscribed to.
@@ -394,6 +395,14 @@ func (v *zoneView) reopen() {
 	for _, id := range parents {
 		slices.Sort(zones[id])
 		v.open(id, zones[id], !v.unsubscribed)
+	}
+}
+
+// reopenSoon is one reopen for all calls of a Step.
+func (v *zoneView) reopenSoon() {
+	if !v.reopens {
+		v.reopens = true
+		v.a.Timers.After(0, func() { v.reopens = false; v.reopen() })
 	}
 }
 

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -262,4 +263,20 @@ func TestInterestCompletesDuringSavePoint(t *testing.T) {
 	x.step(&wire.ZonesObjects{Context: q.Context, Parent: coretest.Street, Last: true})
 	x.accept(set)
 	require.NoError(t, *waited)
+}
+
+// The object ends with the answer, although its State has it. So the zone has to bring it again.
+func TestZoneIsOpenedAgainWhenAVisibleCreationHasNoOutcome(t *testing.T) {
+	x := newAITest(t)
+	x.a.mistakes.parents[coretest.Street] = true
+	_, q := x.open(20)
+	x.step(&wire.ZonesObjects{Context: q.Context, Parent: coretest.Street, Last: true})
+	e := x.entry(1, 1, 20, "A", 1)
+	a := &coretest.AvatarAI{World: x.World}
+	a.Name = "A"
+	require.NoError(t, x.a.Create(a, Place{ID: e.DO, At: e.Location}))
+	c := x.one().(*wire.Create)
+	x.step(&wire.EnterLocation{Entry: e}, &wire.Failed{Context: c.Context, DO: c.DO, Code: wire.CodeUnknown})
+	x.tick(1)
+	require.True(t, slices.ContainsFunc(x.bodies(), func(b wire.Body) bool { _, ok := b.(*wire.GetZonesObjects); return ok }))
 }
