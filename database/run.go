@@ -119,6 +119,7 @@ func (s *Server) Run(ctx context.Context) error {
 		workers.Go(func() { s.call(calls) })
 	}
 	err := s.loop(ctx)
+	s.refuseRest()
 	cancel()
 	close(s.jobs)
 	workers.Wait()
@@ -130,6 +131,24 @@ func (s *Server) Run(ctx context.Context) error {
 		return fmt.Errorf("database: run: %w", err)
 	}
 	return nil
+}
+
+// refuseRest stops listening, and answers what has come since the last turn as the director answers from now on. The senders then ask the
+// next daemon with this role, instead of waiting for their deadlines.
+func (s *Server) refuseRest() {
+	s.out.SendTo(do.Control(do.RoleDirector), service, &wire.RemoveChannels{Channels: []do.Channel{service}})
+	s.part.Route(s.out.Messages)
+	s.out.Reset()
+	var rest []wire.Message
+	if ok, _ := s.part.Inbox().Take(&rest); !ok { // an inbox that has failed has ended the loop with its error
+		return
+	}
+	for i := range rest {
+		if answer, ok := messagedirector.Nobody(&rest[i]); ok {
+			s.out.Messages = append(s.out.Messages, answer)
+		}
+	}
+	s.part.Route(s.out.Messages)
 }
 
 // loop feeds the State until everything is answered.

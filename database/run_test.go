@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -283,6 +284,31 @@ func TestServerAnswersBeforeItEnds(t *testing.T) {
 		require.NoError(t, <-c.ended)
 		lines := c.heard()
 		require.Equal(t, "Done DBSet avatar1 row=2 context=2", lines[len(lines)-1])
+		c.asker.Leave()
+	})
+}
+
+// lateAsker is an Observer that makes a request during the last turn of a server.
+type lateAsker func()
+
+func (lateAsker) Received(wire.Message) {}
+func (a lateAsker) Sent([]wire.Message) { a() }
+
+func TestRequestDuringTheLastTurnIsAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, ServerConfig{})
+		var last atomic.Bool
+		c.server.cfg.Observer = lateAsker(func() {
+			if c.server.state.Idle() && !c.server.checking && last.Swap(false) {
+				c.ask(&wire.DBGet{Context: 2, DO: avatarID})
+			}
+		})
+		c.run()
+		c.heard()
+		last.Store(true)
+		c.stop()
+		require.NoError(t, <-c.ended)
+		require.Contains(t, strings.Join(c.heard(), "\n"), wire.NoDatabaseRole)
 		c.asker.Leave()
 	})
 }
