@@ -138,15 +138,13 @@ func (x *Polled) closing() *os.File {
 func (p *Poller) Poll() (more bool, err error) {
 	n := 0
 	if err := p.raw.Read(func(gate uintptr) bool {
-		// It never waits, so Go need not know of it.
-		got, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.sockets), uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)
-		if errno == 0 && got > 0 {
-			n = int(got)
-			return true
+		if n = p.look(); n == 0 && !p.armed {
+			_ = unix.EpollCtl(int(gate), unix.EPOLL_CTL_MOD, p.sockets, &unix.EpollEvent{Events: unix.EPOLLIN})
+			p.armed = true
+			// Arming wakes nobody for what has come just before, if the gate still lists the sockets as ready from the last time.
+			n = p.look()
 		}
-		_ = unix.EpollCtl(int(gate), unix.EPOLL_CTL_MOD, p.sockets, &unix.EpollEvent{Events: unix.EPOLLIN})
-		p.armed = true
-		return false
+		return n > 0
 	}); err != nil {
 		return false, fmt.Errorf("link: poll: %w", err)
 	}
@@ -157,6 +155,15 @@ func (p *Poller) Poll() (more bool, err error) {
 	}
 	clear(p.ready)
 	return n == len(p.events), nil
+}
+
+// look fills events, and returns their number. It never waits, so Go need not know of the system call.
+func (p *Poller) look() int {
+	got, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.sockets), uintptr(unsafe.Pointer(&p.events[0])), uintptr(len(p.events)), 0, 0, 0)
+	if errno != 0 {
+		return 0
+	}
+	return int(got)
 }
 
 // disarm keeps further packets from waking the process.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -130,4 +131,20 @@ func TestPolledPeerThatDoesNotReadHoldsNobodyUp(t *testing.T) {
 	deaf.expect(t, deaf.send(t, 1))
 	go func() { _, _ = io.Copy(io.Discard, deaf.client) }()
 	require.NoError(t, <-written)
+}
+
+// A frame that comes while the poller falls asleep must wake it: no other may follow for a long time.
+func TestPollerMissesNoFrame(t *testing.T) {
+	x := newPolledPair(t, runPoller(t), true)
+	x.expect(t, x.send(t, 1))
+	for i := range 20_000 {
+		x.send(t, 1)
+		for spins := 0; len(x.frames) == 0 && spins < 100_000; spins++ { // so that the next one comes at once
+		}
+		select {
+		case <-x.frames:
+		case <-time.After(10 * time.Second):
+			require.Fail(t, "not read", "frame %d", i)
+		}
+	}
 }
