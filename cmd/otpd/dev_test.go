@@ -47,7 +47,9 @@ func (p *project) sh(command string) *process {
 		command += " --otpd '" + checkout + "'"
 	}
 	path := "PATH=" + filepath.Dir(otpd(p.t)) + string(filepath.ListSeparator) + os.Getenv("PATH")
-	return start(p.t, []string{path}, "sh", "-c", `cd "$0" && exec env `+command, p.dir)
+	shell := start(p.t, []string{path}, "sh", "-c", `cd "$0" && exec env `+command, p.dir)
+	shell.longer = 3 * patience // it may compile all of otpd, while other tests run
+	return shell
 }
 
 var playAt = regexp.MustCompile(`Play at (\S+)`)

@@ -42,6 +42,8 @@ type process struct {
 	mark      string // an environment variable by which its children are found
 	done      chan struct{}
 	err       error // valid when done is closed
+
+	longer time.Duration // than others it may take
 }
 
 // patience is how long to wait for a process, even for something quick, because other tests use the same processors.
@@ -73,7 +75,7 @@ func start(t testing.TB, env []string, program string, args ...string) *process 
 // wait waits for the end of the process and returns its exit status.
 func (p *process) wait() int {
 	p.t.Helper()
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(patience + p.longer)
 	defer limit.Stop()
 	select {
 	case <-p.done:
@@ -122,7 +124,7 @@ func (p *process) says(text string) {
 // until waits for a condition, and fails if the process ends before.
 func (p *process) until(ok func() bool, what string, args ...any) {
 	p.t.Helper()
-	look, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(patience)
+	look, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(patience+p.longer)
 	defer look.Stop()
 	defer limit.Stop()
 	for !ok() {

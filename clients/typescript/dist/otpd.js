@@ -252,10 +252,11 @@ subarray(a,h))})),closed:(o,a)=>r(()=>this.lost(o,a))},s),n}use(e){this.link?.se
 answered=!1,this.carrier=e.carrier;let{id:t,token:s}=this.pass;if(s){let n=new g().array(this.anew?6:4).int(7).id(t).bytes(T(s)).int(this.received);e.send((this.
 anew?n.bool(!0).bytes(T(this.anew)):n).take())}else this.sent=this.received=0,this.ends.hello();this.expect()}lost(e,t){this.drop(!!e),this.link=void 0,this.trial&&
 !e?this.trial(!1):e||!(this.pass.token||this.again)?this.ends.ended(new u(t,0,e)):this.search.run()}hangUp(e=!1){let{link:t}=this;this.link=void 0,t?.close(),this.
-drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=!1,this.owed=0,this.rest=new Uint8Array,this.
-open&&(this.open=!1,!this.over&&(this.leave(),e||this.ends.connected(!1)))}leave(){this.leaving=setTimeout(()=>this.ends.ended(new u("",0)),this.resumesWithin)}expect(){
-let e=this.search.heirs.length?Dt:Nt;this.doubting??=setTimeout(()=>{this.probed=!0,this.open&&this.ping(),this.doubting=setTimeout(()=>{this.doubtful=!0,this.begun&&
-this.ends.connected(!1),this.search.run()},e)},e)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
+drop(e)}drop(e=!1){this.timers.forEach(clearTimeout),clearTimeout(this.doubting),this.doubting=void 0,this.doubtful=!1,this.owed=0,this.rest=new Uint8Array;let{
+open:t}=this;this.open=!1,!this.over&&(t&&this.leave(),!e&&this.begun&&this.ends.connected(!1))}leave(){this.leaving=setTimeout(()=>this.ends.ended(new u("",0)),
+this.resumesWithin)}expect(){let e=this.search.heirs.length?Dt:Nt;this.doubting??=setTimeout(()=>{this.probed=!0,this.open&&this.ping(),this.doubting=setTimeout(
+()=>{this.doubtful=!0,this.begun&&this.ends.connected(!1),this.search.run()},e)},e)}get needs(){return!this.over&&(!this.link||this.doubtful)&&!!(this.pass.token||
+this.again)}};var te=class{constructor(e){this.take=e}take;snapshot;listeners=new Set;due=!1;subscribe=e=>{let t={listener:e};return this.listeners.add(t),()=>{this.listeners.
 delete(t)}};getSnapshot=()=>this.snapshot??=Object.freeze(this.take());changed(){this.snapshot=void 0,!this.due&&(this.due=!0,queueMicrotask(()=>{this.due=!1;for(let e of Array.
 from(this.listeners))this.listeners.has(e)&&O(e.listener)}))}};var De=2**31,Oe=class{constructor(e,t){this.classes=e;this.listeners=t}classes;listeners;objects=new Map;aliases=new Map;entries=new WeakMap;members=new Map;changes=[];adopt(){
 let{schema:e,server:t}=this.classes;for(let s of this.objects.values())this.defaults(s);for(let[s,n]of Object.entries(e.uberdogs)){let r=Number(s.slice(1)),o=this.

@@ -409,11 +409,12 @@ export class Line {
     this.doubtful = false
     this.owed = 0
     this.rest = new Uint8Array()
-    if (!this.open) return
+    const { open } = this
     this.open = false
     if (this.over) return
-    this.leave()
-    if (!quietly) this.ends.connected(false)
+    if (open) this.leave()
+    // One that was to take the place of another is lost, too.
+    if (!quietly && this.begun) this.ends.connected(false)
   }
 
   /** Gives the session up when the agent has done so. */

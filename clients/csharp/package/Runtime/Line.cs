@@ -368,9 +368,8 @@ namespace Otpd
             link?.Dispose();
             (link, doubt, doubtAt) = (null, Doubt.None, Never);
             inbox.Clear();
-            if (!Open) return;
-            (Open, giveUpAt) = (false, loop.Now + ResumesWithin);
-            if (!quietly) user.Connected(false);
+            if (Open) (Open, giveUpAt) = (false, loop.Now + ResumesWithin);
+            if (!quietly && begun) user.Connected(false); // also if this one was to take the place of another
         }
     }
 }

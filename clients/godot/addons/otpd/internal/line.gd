@@ -387,8 +387,8 @@ func _hang_up(quietly: bool) -> void:
 	if open:
 		open = false
 		_give_up_at = Clock.local() + resumes_within()
-		if not quietly:
-			connected.emit(false)
+	if not quietly and _begun:  # also if this one was to take the place of another
+		connected.emit(false)
 
 
 func _reset() -> void:
