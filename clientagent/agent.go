@@ -362,6 +362,9 @@ func (a *Agent) takeInbox() error {
 	}
 	a.part.Inbox().Worked()
 	if a.state.Ticked() {
+		writers := messagedirector.Writers(a.cfg.Director)
+		writers.Add(1)
+		defer writers.Add(-1)
 		a.pace.exempt += a.state.Owed() - owed
 		a.route()
 		a.flushPart(&wire.Flush{Slots: 1, Ticked: true})

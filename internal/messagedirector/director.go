@@ -23,8 +23,9 @@ type Director struct {
 	start  time.Time
 	part   int // maxSubscriptions, lower in tests
 
-	time timekeeper
-	gone counters // of participants that left
+	time    timekeeper
+	gone    counters // of participants that left
+	writers atomic.Int32
 
 	mu sync.Mutex
 	// Guarded by mu. So are the changes of table.
@@ -272,3 +273,6 @@ func (d *Director) fail(cause error) {
 		d.gone.merge(&p.count)
 	}
 }
+
+// Writers counts the agents of a process that are writing the output of a tick. A game in the same process looks at it.
+func Writers(d *Director) *atomic.Int32 { return &d.writers }

@@ -38,6 +38,9 @@ type Config struct {
 	Now func() int64
 	// Stopwatch returns the real time since some moment, to find slow handlers. Only Health depends on it. nil: none are found.
 	Stopwatch func() time.Duration
+	// Writing reports whether the output of an earlier tick is still being written on the processor that the next one needs. That one then
+	// waits: otherwise ticks that nobody gets would take the time from those that somebody does. nil: never.
+	Writing func() bool
 }
 
 // State is a repository without I/O: its objects, the requests that it has sent, and the game's handlers. It reads no clock

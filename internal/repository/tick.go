@@ -73,7 +73,7 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 		return nil
 	}
 	x := s.gameTimer(t.period, t.period, func() *Activity { return &Activity{What: t.name, Task: task, tick: t, sent: true} })
-	x.keepsPhase = true
+	x.keepsPhase, x.yields = true, s.Config.Writing
 	return x
 }
 

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -13,8 +14,15 @@ type Timer struct {
 	every        int64
 	keepsPhase   bool // after a delay it fires at its former times again
 	fire         func()
+	yields       func() bool  // while this is true it is put off, by maxYield periods at most
+	due          int64        // its time before it was put off; 0: it was not
 	game         *timerOfGame // nil: it is the repository's own
 }
+
+const (
+	maxYield  = 2
+	yieldStep = int64(time.Millisecond)
+)
 
 // Timers know the repository's time, and what is to happen later.
 type Timers struct {
@@ -58,8 +66,14 @@ func (t *Timers) run() {
 	for t.list.Due(now) {
 		x := t.list.First()
 		t.list.Remove(x)
+		due := cmp.Or(x.due, t.list.At(x))
+		if x.due = 0; x.yields != nil && now-due < maxYield*x.every && x.yields() {
+			x.due = due
+			t.list.Add(now+yieldStep, x)
+			continue
+		}
 		if x.every > 0 {
-			next := t.list.At(x) + x.every
+			next := due + x.every
 			switch {
 			case next > now:
 			case x.keepsPhase:

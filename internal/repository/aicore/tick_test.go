@@ -106,6 +106,24 @@ func TestTickLosesOnlyTheObjectWithARefusedValue(t *testing.T) {
 	require.ErrorContains(t, x.reported(), "199 like it", "the log has it every 10 s")
 }
 
+func TestTickWaitsForTheWritesOfTheLastOne(t *testing.T) {
+	x, _ := crowded(t, 1)
+	writing, steps := true, []time.Duration(nil)
+	x.a.Config.Writing = func() bool { return writing }
+	x.a.StartTicks(period, func(_ context.Context, dt time.Duration) error { steps = append(steps, dt); return nil })
+	x.tick(int64(period))
+	require.Empty(t, steps)
+	writing = false
+	x.tick(int64(period / 2))
+	x.tick(int64(period / 2))
+	require.Equal(t, []time.Duration{period, period}, steps, "it keeps its phase")
+	writing = true
+	for range 3 {
+		x.tick(int64(period))
+	}
+	require.Equal(t, []time.Duration{period, period, 3 * period}, steps, "it waits for two periods at most")
+}
+
 func TestTickIsNotUndoneByItsError(t *testing.T) {
 	for want, end := range map[error]func() error{
 		errTooPoor:          func() error { return errTooPoor },
