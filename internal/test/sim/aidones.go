@@ -56,7 +56,7 @@ func (oi *openInterests) complete(x opening) {
 			continue // its schema does not have the class yet
 		}
 		p, ok := w.watch.present[id]
-		if ok && p.since < w.now-arriving && w.told.died[parent] <= p.since && p.at.Parent == parent && slices.Contains(zones, p.at.Zone) && !here[id] {
+		if ok && p.since < w.told.heardUpTo()+heard-arriving && w.told.died[parent] <= p.since && p.at.Parent == parent && slices.Contains(zones, p.at.Zone) && !here[id] {
 			w.problem("%s is told that its interest below %s is open, and does not see %s", a.name, w.nameOf(parent), w.nameOf(id))
 		}
 	}
