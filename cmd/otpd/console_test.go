@@ -169,11 +169,11 @@ func TestConsoleWithBadInput(t *testing.T) {
 	page.Shows("[data-field=Name] .error", "")
 
 	t.Log("mistyped links are answered, and break nothing")
-	for link, answer := range map[string]string{
-		"nowhere": "no such view", "map?at=noon": "noon", "map?eyes=nobody": "offline", "history?zone=cellar": "cellar", "messages?class=Dragon": "Dragon",
+	for _, c := range []struct{ link, answer string }{ // the page keeps the last one, which must not set a time
+		{"map?at=noon", "noon"}, {"map?eyes=nobody", "offline"}, {"history?zone=cellar", "cellar"}, {"messages?class=Dragon", "Dragon"}, {"nowhere", "no such view"},
 	} {
-		page.Eval(fmt.Sprintf(`location.hash = '#/%s'`, link), nil)
-		page.Shows("main :is(.note, .empty, .bar .cut)", answer)
+		page.Eval(fmt.Sprintf(`location.hash = '#/%s'`, c.link), nil)
+		page.Shows("main :is(.note, .empty, .bar .cut)", c.answer)
 	}
 
 	t.Log("a viewer logs in, and can neither change anything nor see private fields")
