@@ -131,7 +131,9 @@ func collectCoin(page *browser.Page) (gain int) {
 		const stop = world.on('Avatar', { Score(a, now, old) { if (a === me) gain ??= now - old } })
 		while (!gain) {
 			const ways = world.all('Coin').map(c => [c.Pos.X - me.Body.X, c.Pos.Y - me.Body.Y])
-			steer(...ways.sort((a, b) => Math.hypot(...a) - Math.hypot(...b))[0] ?? [0, 0])
+			// Only a step collects a coin, so one that was dropped at the avatar's feet needs a step, too.
+			const [x, y] = ways.sort((a, b) => Math.hypot(...a) - Math.hypot(...b))[0] ?? [0, 0]
+			steer(Math.max(Math.abs(x), Math.abs(y)) > .4 ? x : me.Body.X > 0 ? -1 : 1, y)
 			await new Promise(next => setTimeout(next, 20))
 		}
 		steer(0, 0)
