@@ -13,6 +13,7 @@ type env struct {
 	self     do.Channel // where replies to the agent's own requests go
 	now      int64      // Unix nanoseconds, from the last Tick
 	seq      uint64     // number of the current Step
+	stamp    wire.Stamp // of its message
 	out      *wire.Outbox
 	contexts uint32     // last context that was used
 	closing  []*session // sessions that were ejected or dropped in this Step

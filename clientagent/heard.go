@@ -31,6 +31,11 @@ func (h *heard) repeats(s wire.Stamp) bool {
 	return false
 }
 
+// passed reports whether a later message of the same shard has come.
+func (h heard) passed(s wire.Stamp) bool {
+	return slices.ContainsFunc(h, func(last wire.Stamp) bool { return last.Sender == s.Sender && last.Number > s.Number })
+}
+
 // repeated reports whether m is for one session, which has had it.
 func (s *State) repeated(m *wire.Message) bool {
 	if _, shard := m.Stamp.Shard(); !shard {
@@ -48,6 +53,12 @@ func (s *State) repeated(m *wire.Message) bool {
 func (t *session) had(id do.ID, v do.Version) bool {
 	last, ok := t.versions[id]
 	return ok && v.Compare(last) <= 0
+}
+
+// ahead reports whether an entry in the current message is too old to be shown: the session has had its version at the agent before, or
+// a later message of its shard, such as the answer to its own set. Either was before the session's opening was asked, which brings a newer entry.
+func (t *session) ahead(e *wire.Entry) bool {
+	return t.arriving && t.had(e.DO, e.Version) || t.heard.passed(t.env.stamp)
 }
 
 // ownerHad reports whether the object's owner has heard of a version at the agent before.

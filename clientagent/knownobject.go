@@ -30,6 +30,7 @@ type knownObject struct {
 	auto       uint16      // handle of the interest in its auto zones; 0 if there is none
 	unshown    bool        // came into view while the client was paused, and was not shown
 	awaited    bool        // the session was adopted, and has not been sent the entry of this object that it owns
+	lingers    bool        // the client was shown this session object, and not told that it has left the view (rule 120)
 	outdated   bool        // the client was paused, and is shown the next entry again
 }
 
@@ -76,7 +77,9 @@ func (k *knownObject) advance(in *inField, serial uint16) {
 func (k *knownObject) holds() bool { return k.view >= 0 || k.owned }
 
 // shownInView reports whether the client was told that it sees the object.
-func (k *knownObject) shownInView() bool { return k.seen || k.view >= 0 && !k.silent && !k.unshown }
+func (k *knownObject) shownInView() bool {
+	return k.seen || k.lingers || k.view >= 0 && !k.silent && !k.unshown
+}
 
 // field returns the state of a field that the client sets, and creates it if necessary.
 func (k *knownObject) field(n fields.Number) *inField {

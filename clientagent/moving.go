@@ -405,10 +405,12 @@ func (m *moving) arrived(t *session) {
 			}
 			t.versions[k.o.id] = v
 		}
-		if k.seen {
-			k.seen = false
+		if k.seen && k.owned && slices.Contains(t.objects, k.o.id) {
+			k.lingers = true
+		} else if k.seen {
 			t.conn.leave(k.o.alias, wire.LeaveMoved)
 		}
+		k.seen = false
 		s.objects.release(k, false)
 	}
 	s.requests.giveUp(t, (*request).hasReply)

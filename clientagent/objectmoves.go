@@ -25,7 +25,9 @@ func (vs *views) relocate(o *object, to do.Location, mover *session) {
 				continue
 			}
 			// An owner is always told the location (rule 55), but not that a session object left its view (rule 120).
-			k.silent = k.silent || slices.Contains(k.t.objects, o.id)
+			if slices.Contains(k.t.objects, o.id) {
+				k.lingers, k.silent = k.shownInView(), true
+			}
 		}
 		if k.t != mover {
 			k.t.conn.append(vs.enc.location, 1)
@@ -109,8 +111,9 @@ func (vs *views) showAll(p *place, e *wire.Entry) {
 	}
 	vs.objects.learn(o, e)
 	for _, w := range p.watches {
-		if t := w.session; !t.arriving || !t.had(o.id, e.Version) || t.known.get(o.alias) == nil { // or else its opening brings a newer entry
-			vs.addViewer(t, o, e, false)
+		if !w.session.ahead(e) {
+			vs.addViewer(w.session, o, e, false)
 		}
 	}
+	vs.objects.drop(o) // if all were ahead
 }

@@ -81,7 +81,11 @@ func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
 func (vs *views) changingOwner(m *wire.Message, b *wire.ChangingOwner) {
 	t := vs.sessions.addressed(m.To)
 	o := vs.objects.byID[b.DO]
-	if t == nil || !o.ownedBy(t) || b.New == t.channel || b.Version.Inc < o.version.Inc {
+	if t == nil || b.New == t.channel || o != nil && b.Version.Inc < o.version.Inc {
+		return
+	}
+	if !o.ownedBy(t) { // the session has moved here, where the new owner had the object already
+		t.disown(b.DO)
 		return
 	}
 	if b.Version.Compare(o.version) > 0 && b.Version.N == o.version.N {
@@ -94,9 +98,7 @@ func (vs *views) changingOwner(m *wire.Message, b *wire.ChangingOwner) {
 // (rule 105). If it was a session object, the session ends (rule 101).
 func (vs *views) takeOwner(k *knownObject) {
 	t, o := k.t, k.o
-	if slices.Contains(t.objects, o.id) {
-		t.eject(wire.ReasonSessionObject, "a session object got another owner")
-	}
+	t.disown(o.id)
 	vs.objects.setOwner(o, nil)
 	t.loseRight(o.id)
 	t.conn.send(&wire.ClientLeaveOwner{Alias: o.alias, Reason: wire.LeaveMoved})
@@ -104,6 +106,13 @@ func (vs *views) takeOwner(k *knownObject) {
 		vs.removeViewer(k) // the client knew the object only because it owned it
 	}
 	vs.objects.release(k, false)
+}
+
+// disown ends the session if an object that it has lost to another owner is its session object.
+func (t *session) disown(id do.ID) {
+	if slices.Contains(t.objects, id) {
+		t.eject(wire.ReasonSessionObject, "a session object got another owner")
+	}
 }
 
 // checkOwner takes an object from its owner if the entry names another one. The message that said so was lost.

@@ -277,6 +277,7 @@ func (s *State) tellSession(t *session) {
 		for i := range k.in {
 			k.in[i].hasSerial = false // the client counts from the beginning
 		}
+		k.lingers = false
 		if k.declared {
 			t.conn.send(&wire.ClientDeclare{Alias: k.o.alias, DO: k.o.id, Class: k.o.number})
 		}

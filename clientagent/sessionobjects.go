@@ -18,7 +18,7 @@ func (s *State) addSessionObject(t *session, id do.ID) {
 }
 
 // removeSessionObject undoes addSessionObject. If the client only knew that it owns the object, it now sees it like any
-// other (rule 103).
+// other (rule 103), and it learns if the object has left its view (rule 120).
 func (s *State) removeSessionObject(t *session, id do.ID) {
 	i := slices.Index(t.objects, id)
 	if i < 0 {
@@ -26,10 +26,16 @@ func (s *State) removeSessionObject(t *session, id do.ID) {
 	}
 	t.objects = slices.Delete(t.objects, i, i+1)
 	t.mirrorPostRemoves()
-	if k := s.objects.known(t, id); k != nil && k.silent {
-		k.silent = false
-		s.objects.ask(k.o)
+	k := s.objects.known(t, id)
+	if k == nil {
+		return
 	}
+	if k.silent {
+		s.objects.ask(k.o)
+	} else if k.lingers {
+		t.conn.leave(k.o.alias, wire.LeaveMoved)
+	}
+	k.silent, k.lingers = false, false
 }
 
 // mirrorPostRemoves tells the director what to send if the agent dies before the session ends.

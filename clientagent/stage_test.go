@@ -65,13 +65,13 @@ type relay struct {
 }
 
 func (r *relay) Step(m wire.Message, out *wire.Outbox) error {
-	if i := slices.Index(r.lose, m.Body.Type()); i >= 0 {
-		r.lose = slices.Delete(r.lose, i, i+1)
-		return nil
-	}
 	if r.kept != nil && len(m.To) > 0 && m.To[0].Kind != do.KindControl && m.Stamp.Sender == 0 {
 		m.Stamp = wire.Stamp{Sender: wire.ShardSender(1, do.WellKnown(1)), Number: uint64(len(*r.kept) + 1)}
 		*r.kept = append(*r.kept, m)
+	}
+	if i := slices.Index(r.lose, m.Body.Type()); i >= 0 {
+		r.lose = slices.Delete(r.lose, i, i+1)
+		return nil
 	}
 	at := len(out.Messages)
 	if a, ok := m.Body.(*wire.ChannelsAdded); ok && a.Context == 0 {
@@ -309,7 +309,7 @@ func (s *stage) do(cmd *scenario.Command) error {
 	case "drain":
 		return s.drain(cmd)
 	case "handover":
-		return s.handOver(cmd.Has("noschema"))
+		return s.handOver(cmd)
 	case "heir": // an agent of another daemon, without sessions
 		_, err := s.nextAgent(false)
 		return err
@@ -450,12 +450,15 @@ func (s *stage) crash() {
 	}
 }
 
-// handOver has another agent take the sessions over, which is the one of the scenario from then on.
-func (s *stage) handOver(noschema bool) error {
-	next, err := s.nextAgent(noschema)
-	if err != nil {
-		return err
+// handOver has another agent take the sessions over, which is the one of the scenario from then on. It is a new one, or the
+// newest with the word heir.
+func (s *stage) handOver(cmd *scenario.Command) error {
+	if !cmd.Has("heir") {
+		if _, err := s.nextAgent(cmd.Has("noschema")); err != nil {
+			return err
+		}
 	}
+	next := s.agents[fmt.Sprintf("agent%d", s.moves+1)]
 	s.give(&wire.MoveSessions{To: next.self, Addr: fmt.Sprintf("192.0.2.%d:7198", s.moves+1), Most: 10})
 	s.give(&wire.SendSessions{})
 	s.give(&wire.SendSessions{})

@@ -94,7 +94,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	if s.repeated(&m) {
 		return nil
 	}
-	s.out = out
+	s.out, s.stamp = out, m.Stamp
 	s.seq++
 	err := s.step(&m)
 	s.settleAreas()
