@@ -27,7 +27,9 @@ func (s *State) makeWork(out *wire.Outbox) {
 		}
 		w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
 		for _, r := range b.requests {
-			if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
+			if len(b.requests) == 1 && r.groups != nil {
+				w.Ops = r.groups
+			} else if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
 				w.Ops = append(w.Ops, r.op)
 				w.Ops[len(w.Ops)-1].Class = s.schema.ByNumber(r.class)
 			}

@@ -192,6 +192,11 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes, 
 			continue
 		}
 		if writes && results != nil {
+			parts := 0
+			for i := range ops {
+				parts += max(1, len(ops[i].Parts))
+			}
+			t.writes = make([]keptWrite, 0, parts)
 			for i := range results {
 				if results[i].Err == nil {
 					t.add(&ops[i])

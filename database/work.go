@@ -164,6 +164,7 @@ func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 	}
 	switch {
 	case err == nil:
+		worked.Results = slices.Grow(worked.Results, len(results))
 		for i := range results {
 			worked.Results = append(worked.Results, w.result(ctx, b, i, results[i]))
 		}
@@ -254,6 +255,7 @@ func resultOf(kind OpKind, r *Result) wire.DBResult {
 	if r.Committed {
 		out.Row = 1
 	}
+	out.Rows = slices.Grow(out.Rows, len(r.Rows))
 	for _, row := range r.Rows {
 		out.Rows = append(out.Rows, wire.DBRow{DO: row.ID, Row: row.Version, Fields: row.Fields})
 	}

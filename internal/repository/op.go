@@ -269,14 +269,14 @@ func (o *Object) checkAllowed(m fields.Map, removed []fields.Number) error {
 	return nil
 }
 
-// Emit sends ops. An AI's ops leave together as the write w. Messages to other channels among them follow when it is
+// Emit sends ops, and keeps their memory. An AI's ops leave together as the write w. Messages to other channels among them follow when it is
 // applied. A client's ops leave one by one, and are judged one by one.
 func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	if !ws.s.port.Bundles() {
 		return ws.emitSingly(ops)
 	}
 	var sends []Op
-	w.Ops = slices.Grow(w.Ops, len(ops))
+	w.Ops = ops[:0]
 	for _, p := range ops {
 		switch {
 		case p.Kind == OpSend:

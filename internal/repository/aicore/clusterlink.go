@@ -19,10 +19,13 @@ type clusterLink struct {
 // Channel returns the AI's own channel.
 func (l *clusterLink) Channel() do.Channel { return l.channel }
 
+// expectedMost limits the room that one round leaves for the messages of the next.
+const expectedMost = 4096
+
 // TakeOutput returns the messages to send, in order; they are the caller's.
 func (l *clusterLink) TakeOutput() []wire.Message {
 	out := l.out.Messages
-	l.out.Messages = nil
+	l.out.Messages = make([]wire.Message, 0, min(len(out), expectedMost)) // the next round is likely to send as many
 	l.ticks.close()
 	return out
 }
