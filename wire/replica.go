@@ -70,6 +70,10 @@ func (t *Turn) code(c *coder) {
 }
 
 func (m *Image) code(c *coder) {
+	if c.mode == weighing && len(m.Written)+len(m.Row)+len(m.Open)+len(m.Turns) == 0 { // a tick makes thousands of these
+		c.weigh(len(m.Entry.Fields))
+		return
+	}
 	c.nested("entry", &m.Entry)
 	num(c, "is", &m.Is)
 	num(c, "arrived", &m.Arrived)
