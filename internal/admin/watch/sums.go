@@ -25,7 +25,8 @@ import (
 const (
 	maxSums   = 32
 	maxPoints = 8640 // a day, at the default interval
-	// rest is how many times as long as a count has taken the next one waits, at least.
+	// rest is how many times as long as a count has taken the next one waits, at least. The quicker of the last two decides, so that one stall
+	// of the database does not switch the alarms off for minutes.
 	rest = 50
 	// countTime limits one count.
 	countTime = time.Minute
@@ -182,8 +183,8 @@ func (s *Sums) Series() []Series {
 // Run counts until ctx ends. Counts take at most about 2 % of the time of one connection, however large the tables are.
 func (s *Sums) Run(ctx context.Context) {
 	var last map[string]api.SumPoint // nil: another daemon has counted last
-	for begun := false; len(s.cfg.Sums) > 0; {
-		var took time.Duration
+	var took, tookBefore time.Duration
+	for begun := false; len(s.cfg.Sums) > 0; took, tookBefore = 0, took {
 		if !begun { // a new world has no classes until its game starts, which is no error
 			_, err := s.cfg.Schema(ctx)
 			begun = err == nil
@@ -198,7 +199,7 @@ func (s *Sums) Run(ctx context.Context) {
 			s.pause()
 		}
 		select {
-		case <-time.After(max(s.cfg.Every, rest*took)):
+		case <-time.After(max(s.cfg.Every, rest*min(took, tookBefore))):
 		case <-ctx.Done():
 			return
 		}
