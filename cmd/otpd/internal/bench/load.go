@@ -319,9 +319,10 @@ func (l *load) drain() error {
 	if l.cfg.grid != nil {
 		return l.wait(l.now() + drainTime/4)
 	}
-	until := func(end time.Duration, done func() bool) (err error) {
-		for end += l.now(); err == nil && !done() && l.now() < end; {
-			err = l.wait(l.now() + 10*time.Millisecond)
+	until := func(left time.Duration, done func() bool) (err error) {
+		const step = 10 * time.Millisecond
+		for ; err == nil && !done() && left > 0; left -= step { // time in which this process stands still does not count
+			err = l.wait(l.now() + step)
 		}
 		return err
 	}
