@@ -108,8 +108,7 @@ func TestGameThatLoadsALevelCatchesUp(t *testing.T) {
 			return nil
 		}))
 	}
-	poll(func() bool { return caughtUp })
-	require.EqualValues(t, days, seen.Day)
+	poll(func() bool { return caughtUp && seen.Day == days && seen.shouts+missed >= days*shouts }) // the agent may be behind, too
 	require.Less(t, len(seen.days), days, "what came between is over")
 	require.EqualValues(t, days, seen.days[len(seen.days)-1])
 	require.Positive(t, missed)

@@ -187,7 +187,7 @@ func TestBadNetworks(t *testing.T) {
 		b.wrong = wrong
 		require.NoError(t, game.CreateAs(b, ai.Place{ID: bellID(i), At: belfry}))
 	}
-	c.Run(game.Run)
+	c.RunAI(game)
 
 	ringers := make([]*ringer, players)
 	for i := range ringers {

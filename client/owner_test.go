@@ -99,7 +99,7 @@ func serve(t *testing.T, c *testcluster.Cluster, made chan<- *FighterAI) *ai.Rep
 		repo.CreateAs(do.New[Arena](), ai.Place{ID: arena.Parent}),
 		uberdog.Serve(repo, gateID, &GateUD{repo: repo, made: made}),
 	))
-	c.Run(repo.Run)
+	c.RunAI(repo)
 	return repo
 }
 

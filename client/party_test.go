@@ -69,7 +69,7 @@ func TestPartySeesHealth(t *testing.T) {
 	require.NoError(t, errors.Join(
 		game.CreateAs(do.New[Arena](), ai.Place{ID: arena.Parent}), uberdog.Serve(game, gateID, &HeroGateUD{repo: game}),
 	))
-	c.Run(game.Run)
+	c.RunAI(game)
 
 	heroes := map[string]do.ID{}
 	enter := func(name string) <-chan string {

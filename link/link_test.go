@@ -26,6 +26,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"golang.org/x/net/nettest"
+
+	"github.com/otpd/otpd/internal/link/linktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,7 +44,9 @@ type server struct {
 func listen(t *testing.T, cfg Config) *server {
 	conf, pin, err := DevCertificate()
 	require.NoError(t, err)
-	cfg.Addrs, cfg.TLS, cfg.Dev = []string{"tcp://127.0.0.1:0", "tls://127.0.0.1:0", "127.0.0.1:0"}, conf, true
+	if cfg.TLS, cfg.Dev = conf, true; cfg.Addrs == nil {
+		cfg.Addrs = []string{"tcp://127.0.0.1:0", "tls://127.0.0.1:0", "127.0.0.1:0"}
+	}
 	l, err := Listen(cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, l.Close()) })
@@ -334,7 +338,8 @@ func TestPanicEndsOneConnection(t *testing.T) {
 func TestServeEndsInOrder(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, carrier string) {
 		told, release := make(chan error), make(chan struct{})
-		s := listen(t, Config{Grace: time.Hour}).serve(func(_ context.Context, c *Conn) {
+		addrs := []string{"tcp://" + linktest.FreeAddr(t), "tls://" + linktest.FreeAddr(t), linktest.FreeAddr(t)}
+		s := listen(t, Config{Addrs: addrs, Grace: time.Hour}).serve(func(_ context.Context, c *Conn) {
 			_, err := io.Copy(c, c)
 			told <- err
 			<-release

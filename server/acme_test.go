@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/tier"
 )
 
@@ -47,7 +49,7 @@ func loopbackDNS(t *testing.T) string {
 // pebble starts Let's Encrypt's test server, which checks challenges at port. It returns its directory URL, a file with the certificate
 // of that URL, and the root of what it issues.
 func pebble(t *testing.T, port string) (p *program, url, trust string, roots *x509.CertPool) {
-	dir, api, management := t.TempDir(), "127.0.0.1:"+freePort(t), "127.0.0.1:"+freePort(t)
+	dir, api, management := t.TempDir(), linktest.FreeAddr(t), linktest.FreeAddr(t)
 	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
 	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
@@ -77,14 +79,14 @@ func TestCertificateByACME(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	const domain, issued = "play.example.test", "serving the renewed certificate"
-	port, data := freePort(t), t.TempDir()
-	ca, url, trust, roots := pebble(t, port)
+	addr, data := linktest.FreeAddr(t), t.TempDir()
+	ca, url, trust, roots := pebble(t, strings.TrimPrefix(addr, "127.0.0.1:"))
 	start := func(listen string) *program {
 		return runGame(t, []string{"SSL_CERT_FILE=" + trust}, freePorts(data, "--listen", listen, "--domain", domain, "--acme-url", url, "--migrate=auto")...)
 	}
 	start("127.0.0.1:0").says("no certificate: check that the domain's DNS points here").ends()
 
-	addr, verified := "127.0.0.1:"+port, &tls.Config{RootCAs: roots, ServerName: domain}
+	verified := &tls.Config{RootCAs: roots, ServerName: domain}
 	p := start(addr).says(issued)
 	enter(t, addr, verified, client.QUIC)
 	enter(t, addr, verified, client.WebSocket)

@@ -6,12 +6,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,6 +20,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/otpdtest"
@@ -130,22 +129,6 @@ func where(t *testing.T, data string) (string, *tls.Config) {
 	return strings.TrimSpace(string(addr)), client.Pinned([32]byte(pin))
 }
 
-// freePort returns a port that is free in TCP, as is the next one.
-func freePort(t *testing.T) string {
-	t.Helper()
-	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		port := l.Addr().(*net.TCPAddr).Port
-		next, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port+1))
-		require.NoError(t, l.Close())
-		if err == nil {
-			require.NoError(t, next.Close())
-			return strconv.Itoa(port)
-		}
-	}
-}
-
 // The game hears the last player leave, and the next start goes on with the world that was only in memory.
 func TestWholeServerKeepsItsWorld(t *testing.T) {
 	t.Parallel()
@@ -248,7 +231,7 @@ func TestSameProgramJoins(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Stop()) }()
 	for round := range int32(2) {
-		metrics := "127.0.0.1:" + freePort(t)
+		metrics := linktest.FreeAddr(t)
 		p := runGame(t, []string{"OTPD_JOIN=" + s.JoinURL()}, "--metrics", metrics).says("the hall stands")
 		require.Equal(t, Counts{Came: round + 1}, enter(t, s.Addr(), client.Pinned(s.Pin()), ""), "the first player has stayed")
 		require.Contains(t, get(t, http.DefaultClient, "http://"+metrics), "otpd_ai_connected 1")
@@ -276,7 +259,7 @@ func TestWholeServersFormACluster(t *testing.T) {
 	db := testpg.URL(t)
 	start := func(motto string) (*program, string) {
 		data := t.TempDir()
-		flags := freePorts(data, "--cluster", "--db", db, "--bus-token=a-token-of-this-test", "--migrate=auto", "--bus=127.0.0.1:"+freePort(t), "--motto", motto)
+		flags := freePorts(data, "--cluster", "--db", db, "--bus-token=a-token-of-this-test", "--migrate=auto", "--bus="+linktest.FreeAddr(t), "--motto", motto)
 		return runGame(t, nil, flags...).says(`"ready"`), data
 	}
 	play := func(data string) Counts {

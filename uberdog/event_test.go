@@ -52,7 +52,7 @@ func TestRule171UberDOGSpeaksToOneClient(t *testing.T) {
 	repo, err := ai.Connect(t.Context(), ai.Config{Director: c.Director, Registry: registry, Name: "herald", Log: c.Log})
 	require.NoError(t, err)
 	require.NoError(t, uberdog.Serve(repo, id, &HeraldUD{}))
-	c.Run(repo.Run)
+	c.RunAI(repo)
 
 	type listener struct {
 		tell  func(what string) (told bool)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -21,6 +20,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
@@ -94,11 +94,7 @@ func (s *stored) takes(n int64) {
 }
 
 func TestRefusedConnectionSaysSo(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := "postgres://otpd@" + l.Addr().String() + "/world"
-	require.NoError(t, l.Close())
-	_, err = Open(t.Context(), address)
+	_, err := Open(t.Context(), "postgres://otpd@"+linktest.FreeAddr(t)+"/world")
 	require.ErrorIs(t, err, database.ErrUnavailable)
 	require.ErrorContains(t, err, "connection refused")
 	require.ErrorContains(t, err, "127.0.0.1")

@@ -23,10 +23,11 @@ func (p tab) click(within, label string) {
 }
 
 func (p tab) submit(form string, fields ...string) {
+	filled := "" // in one go, because the answer to an earlier request resets the form
 	for i := 0; i < len(fields); i += 2 {
-		p.Eval(fmt.Sprintf(`document.querySelector(%q).elements[%q].value = %q`, form, fields[i], fields[i+1]), nil)
+		filled += fmt.Sprintf(`f.elements[%q].value = %q, `, fields[i], fields[i+1])
 	}
-	p.Eval(fmt.Sprintf(`document.querySelector(%q).requestSubmit()`, form), nil)
+	p.Eval(fmt.Sprintf(`(f => (%sf.requestSubmit()))(document.querySelector(%q))`, filled, form), nil)
 }
 
 func (p tab) shows(within, text string) {

@@ -43,7 +43,7 @@ func newEmptyServer(t *testing.T) emptyServer {
 	require.NoError(t, err)
 	director, err := messagedirector.New(messagedirector.Config{Log: log})
 	require.NoError(t, err)
-	s := New(Config{Log: log, Key: testKey, Database: db, Director: director, States: func() []State { return nil }, Access: Access{
+	s := New(Config{Log: log, Key: testKey, Database: db, Director: director, Patience: time.Minute, States: func() []State { return nil }, Access: Access{
 		Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}, Hosts: []string{"admin.example"}, Certified: func(host string) bool { return host == "play.example" },
 	}})
 	t.Cleanup(func() {

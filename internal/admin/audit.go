@@ -82,7 +82,7 @@ func outcomeOf(err error) api.Outcome {
 }
 
 func (s *Server) writeAudit(ctx context.Context, e sqldb.AuditEntry) error {
-	ctx, cancel := context.WithTimeout(ctx, databaseTime)
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	return s.Database.WriteAudit(ctx, e)
 }

@@ -131,7 +131,7 @@ func (s *Server) loggedIn(r *Request, token string, now time.Time) (api.Operator
 	if !inUse && !s.logins.badTokens.take(r.visit.network(), now) {
 		return api.Operator{}, errTooMany()
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), databaseTime)
+	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	login, err := s.Database.Login(ctx, token)
 	switch {

@@ -18,7 +18,6 @@ import (
 // while the database is in trouble.
 
 const (
-	namingTime = 2 * time.Second
 	// lanes is how many requests an operator has under way at once, so that those of players do not queue behind thousands.
 	lanes = 8
 	// guestNameTime is how long the name of a guest is remembered, who may sign up. Other names never change.
@@ -82,7 +81,7 @@ func nameAll[T any](ctx context.Context, s *Server, items []T, of func(*T) (acco
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, namingTime)
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	if _, err := s.accountClass(ctx); err != nil {
 		return
@@ -115,7 +114,7 @@ func (s *Server) askEntries(ctx context.Context, ids ...do.ID) (*wire.ZoneEntrie
 // objectRefs returns the classes and names of those objects that are in memory.
 func (s *Server) objectRefs(r *Request, ids []do.ID) map[do.ID]api.ObjectRef {
 	const batch = 32
-	ctx, cancel := context.WithTimeout(r.Context(), namingTime)
+	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	schema, err := s.Schema(ctx)
 	if err != nil {

@@ -118,7 +118,7 @@ func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 			op.Want = append(op.Want, f.Number)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, databaseTime)
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	row, err := s.readRows(ctx, op)
 	if err == nil {

@@ -18,8 +18,6 @@ const (
 	requestTime = 15 * time.Second
 	// writeTime is how long a browser may take to read an answer.
 	writeTime = 10 * time.Second
-	// databaseTime is how long a request waits for the database, if it can do without it.
-	databaseTime = 2 * time.Second
 	// maxBody has room for the largest value of a field as JSON, and for the one that it replaces.
 	maxBody = 8 << 20
 )

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database/sqldb"
@@ -31,6 +33,8 @@ type Config struct {
 	Status   func(context.Context) any
 	Watching Watching
 	Access   Access
+	// Patience is how long a request waits for what it can do without, such as names or the database; 0: 2 s.
+	Patience time.Duration
 	// Cluster is nil for a single daemon.
 	Cluster Cluster
 }
@@ -67,6 +71,7 @@ type Server struct {
 // New returns a Server, which the caller closes.
 func New(cfg Config) *Server {
 	s := &Server{Config: cfg, mux: http.NewServeMux(), questions: map[string]question{}, logins: newLogins()}
+	s.Patience = cmp.Or(s.Patience, 2*time.Second)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Bus = &Bus{server: s}
 	s.register()

@@ -152,7 +152,7 @@ func (s *Server) whyOnline(r *Request, all []api.Why, object do.ID) api.Why {
 
 // whyNoObject looks for an object in the database.
 func (s *Server) whyNoObject(r *Request, why *api.Why, object do.ID) {
-	ctx, cancel := context.WithTimeout(r.Context(), namingTime)
+	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	switch _, class, err := s.loadRow(ctx, object); {
 	case err == nil:
@@ -181,7 +181,7 @@ func (s *Server) whyOffline(r *Request, p player, object do.ID, silent []api.Sil
 		}
 		why.Because = append(why.Because, fmt.Sprintf("The last session ended %v ago: %s.", s.Director.Now().Sub(e.At).Round(time.Second), how))
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), namingTime)
+	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	if a, err := s.loadAccount(ctx, p.id); err == nil && a.Ban != nil {
 		why.Because = append(why.Because, "The account is banned.")

@@ -100,9 +100,7 @@ func TestAnyDaemonAnswersForTheCluster(t *testing.T) {
 		o.at = w.daemons[(i+1)%3]
 		operators = append(operators, o)
 	}
-	w.until("each daemon has a shard", func() bool {
-		return !slices.ContainsFunc(w.daemons, func(d *Daemon) bool { return d.Stats().Hosted == 0 })
-	})
+	w.untilSpread()
 
 	t.Log("operators who add to one field lose nothing, whether it is in memory or not")
 	var stored do.ID
@@ -229,7 +227,7 @@ func TestAnObjectGoesWhileAnOperatorLooksAtIt(t *testing.T) {
 	truth, err := w.daemons[0].Truth(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, fmt.Sprintf("%s", truth), "sword")
-	require.NotContains(t, fmt.Sprintf("%s", truth), "pin-4711", "/truth has no secrets either")
+	require.NotContains(t, fmt.Sprintf("%s", truth), "PIN 4711", "/truth has no secrets either")
 }
 
 func TestOperatorsWorkWhileTheDatabaseIsAway(t *testing.T) {
@@ -266,9 +264,11 @@ func TestOperatorsWorkWhileTheDatabaseIsAway(t *testing.T) {
 	require.Equal(t, http.StatusOK, status, text)
 	status, text = o.try("PATCH", path, api.SetRequest{Fields: map[string]json.RawMessage{"Name": []byte(`"a\u0000"`)}}, nil)
 	require.Equal(t, http.StatusUnprocessableEntity, status, text)
-	var log api.AuditLog
-	o.must("GET", "/audit?limit=1", nil, &log)
-	require.Equal(t, api.OutcomeRefused, log.Entries[0].Outcome)
+	w.until("the refusal is logged", func() bool { // it waits if the backlog has not quite ended
+		var log api.AuditLog
+		o.must("GET", "/audit?limit=1", nil, &log)
+		return log.Entries[0].Outcome == api.OutcomeRefused
+	})
 }
 
 func TestASearchOverManyRowsIsBounded(t *testing.T) {

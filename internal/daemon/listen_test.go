@@ -37,7 +37,13 @@ func streetGame(t *testing.T) Hosted {
 		if err := door.repo.CreateAs(do.New[Street](), ai.Place{ID: do.WellKnown(1000)}); err != nil {
 			return err
 		}
-		ready(door.repo)
+		if err := door.repo.Do(func(ctx context.Context) error {
+			defer ready(door.repo)
+			_, err := door.repo.IsActive(ctx, do.WellKnown(1000)) // all of the above is sent only when the loop runs
+			return err
+		}); err != nil {
+			return err
+		}
 		return door.repo.Run(ctx)
 	}}
 }
@@ -104,7 +110,7 @@ func TestListenTakesAList(t *testing.T) {
 	watcher.hears(`{"method":"Welcome"`)
 	watcher.says(`{"method":"Door.Knock",`).says(`"message":"Ann","id":1}` + "\r\n\n").hears(`"id":1,"message":"`)
 	watcher.says(`{"method":"AddInterest","message":{"parent":"#1000","zones":[7]}}` + "\n").hears(`{"method":"AddInterest"}`)
-	speaker.says(`{"method":"Door.Knock","message":"Bob"}` + "\n").hears("EnterOwner")
+	speaker.says(`{"method":"Door.Knock","message":"Bob","id":1}` + "\n").hears(`"id":1,"message":"`) // now Bob goes with the session
 	speaker.says("oops\n" + `{"method":"Avatar.Say","message":"two\nlines"}` + "\n").hears(`"code":25`)
 	watcher.hears(`"Say":"two\nlines"`)
 

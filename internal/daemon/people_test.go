@@ -42,6 +42,13 @@ func startPeopled(t *testing.T, daemons int) *peopled {
 	_, err = accounts.Serve(w.auth, accounts.Config{Params: accounts.Cheap(), Log: quiet})
 	require.NoError(t, err)
 	w.background(w.auth.Run)
+	w.untilSpread()
+	require.NoError(t, w.auth.DoWait(t.Context(), func(ctx context.Context) (err error) {
+		for shard := do.Partition(0); shard < 3 && err == nil; shard++ { // a daemon that answers has heard who serves Auth
+			_, err = w.auth.IsActive(ctx, do.NewID(shard, 1, 1))
+		}
+		return err
+	}))
 	w.until("all agents know Auth", func() bool {
 		return !slices.ContainsFunc(w.daemons, func(d *Daemon) bool { return !d.agents[0].Ready() || d.agents[0].Schema().Class("Auth") == nil })
 	})
@@ -178,10 +185,11 @@ func TestWhyKnowsWhatAnOlderClientLacks(t *testing.T) {
 	w.until("the agent knows Crate", func() bool { return w.daemons[0].agents[0].Schema().Class("Crate") != nil })
 	w.playAs(built, w.daemons[0], "Flippy", 100)
 
-	require.Equal(t, "client_schema", watchedGet[api.Why](w.watched, "/why?player=flippy&object=2").Cause)
-	why := watchedGet[api.Why](w.watched, "/why?player=flippy&object=%s", w.ann)
-	require.True(t, why.Sees && why.Session.OldSchema)
-	require.Len(t, why.Because, 1)
+	w.until("the client's schema explains both", func() bool { // an answer does without it if the database is slow
+		why := watchedGet[api.Why](w.watched, "/why?player=flippy&object=%s", w.ann)
+		return why.Sees && why.Session.OldSchema && len(why.Because) == 1 &&
+			watchedGet[api.Why](w.watched, "/why?player=flippy&object=2").Cause == "client_schema"
+	})
 }
 
 // addAgent gives the daemon an agent whose connections are in memory, so that there can be many.

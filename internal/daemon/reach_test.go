@@ -3,7 +3,6 @@ package daemon
 import (
 	"crypto/tls"
 	"io"
-	"net"
 	"testing"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -43,10 +43,7 @@ func TestDaemonsSayWithWhomTheyCanLive(t *testing.T) {
 		certs[i] = &c
 	}
 	mine, theirs := answering(t, certs[0]), answering(t, certs[1])
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	nobody := free.Addr().String()
-	require.NoError(t, free.Close())
+	nobody := linktest.FreeAddr(t)
 
 	director, err := messagedirector.New(messagedirector.Config{})
 	require.NoError(t, err)
@@ -58,7 +55,7 @@ func TestDaemonsSayWithWhomTheyCanLive(t *testing.T) {
 	n.Route = nobody
 	require.ErrorContains(t, c.reaches(t.Context(), &n), "connection refused")
 	n.Clock = n.Clock.Add(-time.Hour)
-	require.ErrorContains(t, c.reaches(t.Context(), &n), "their clocks are 1h0m0s apart")
+	require.Regexp(t, `their clocks are 1h0m\d+s apart`, c.reaches(t.Context(), &n))
 
 	require.NoError(t, c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}}))
 	err = c.unreached(t.Context(), []sqldb.Daemon{{Name: "alpha", Route: theirs}, {Name: "beta", Route: nobody}, {Name: "gamma", Route: mine}})

@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -110,6 +111,7 @@ func startWatched(t *testing.T, count int, change func(*Config)) *watched {
 		d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = d.Stop() })
+		d.api.Load().Patience = 10 * time.Second // a busy disk must not leave a name out, or postpone an entry of the audit log
 		w.daemons = append(w.daemons, d)
 	}
 	w.repo, w.caller = w.connect("traders"), w.connect("caller")
@@ -214,6 +216,13 @@ func (w *watched) until(what string, ok func() bool) {
 	}
 }
 
+func (w *watched) untilSpread() {
+	w.t.Helper()
+	w.until("each daemon has a shard", func() bool {
+		return !slices.ContainsFunc(w.daemons, func(d *Daemon) bool { return d.Stats().Hosted == 0 })
+	})
+}
+
 func timeParam(t time.Time) string { return url.QueryEscape(t.Format(time.RFC3339Nano)) }
 
 func TestWatchingTheWorld(t *testing.T) {
@@ -224,11 +233,7 @@ func TestWatchingTheWorld(t *testing.T) {
 			w := startWatched(t, count, func(c *Config) {
 				c.Sums, c.SumsEvery = "gold=Trader.Gold alarm 0, traders=Trader, wrong=Pebble.Name", time.Millisecond
 			})
-			if count > 1 {
-				w.until("each daemon has a shard", func() bool {
-					return !slices.ContainsFunc(w.daemons, func(d *Daemon) bool { return d.Stats().Hosted == 0 })
-				})
-			}
+			w.untilSpread()
 			for _, part := range []func(*watched){watchMap, watchATrade, watchAIs, watchAsViewer, watchSums} {
 				part(w)
 			}
@@ -241,6 +246,7 @@ func TestWatchingTheWorld(t *testing.T) {
 
 func watchMap(w *watched) {
 	var m api.WorldMap
+	var costs api.Costs
 	step := float32(0)
 	w.until("the map has traffic", func() bool {
 		w.do(func(context.Context) error {
@@ -248,8 +254,8 @@ func watchMap(w *watched) {
 			ai.Find[TraderAI](w.repo, w.ann).At = Spot{step, -15}
 			return nil
 		})
-		m = watchedGet[api.WorldMap](w, "/map")
-		return m.Objects == 3 && m.Containers[0].Zones[0].Updates > 0
+		m, costs = watchedGet[api.WorldMap](w, "/map"), watchedGet[api.Costs](w, "/costs") // both forget it within seconds
+		return m.Objects == 3 && m.Containers[0].Zones[0].Updates > 0 && len(costs.Zones) > 0
 	})
 	c := m.Containers[0]
 	require.Equal(w.t, 2, c.Zones[0].Objects)
@@ -266,7 +272,6 @@ func watchMap(w *watched) {
 	require.Equal(w.t, []int{2, 1}, []int{short.Total, len(short.Objects)})
 	require.Empty(w.t, watchedGet[api.MapObjects](w, "/map/1?zone=101").Objects)
 
-	costs := watchedGet[api.Costs](w, "/costs")
 	require.Equal(w.t, []string{"Trader", "At", "Albion"}, []string{costs.Fields[0].Class, costs.Fields[0].Field, costs.Zones[0].Name})
 	require.Empty(w.t, watchedGet[api.History](w, "/history?field=At").Changes, "latest values are not kept")
 }
@@ -383,8 +388,10 @@ func watchAsViewer(w *watched) {
 		"/trace?cursor=" + cursor: "diary", "/history": "diary", "/history/changes/" + change: "diary", "/history/objects/" + w.bob.String(): "diary",
 		"/ais": "nil pointer",
 	} {
-		_, text := w.ask("GET", path, nil)
-		require.Contains(w.t, text, private, path)
+		w.until(path+" has "+private, func() bool { // the report of an AI may be late
+			_, text := w.ask("GET", path, nil)
+			return strings.Contains(text, private)
+		})
 		status, text := viewer.ask("GET", path, nil)
 		require.Equal(w.t, http.StatusOK, status, text)
 		require.NotContains(w.t, text, private, path)

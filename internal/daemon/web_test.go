@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -48,10 +48,7 @@ func TestBrowsersFindTheirWay(t *testing.T) {
 
 // The admin port was always allowed to have the number of the agents' port, which was in UDP only.
 func TestAdminPortMayHaveTheNumberOfTheAgents(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	addr := l.Addr().String()
-	require.NoError(t, l.Close())
+	addr := linktest.FreeAddr(t)
 	cfg := Config{Listen: addr, Admin: addr, Data: t.TempDir(), Dev: true, Partitions: 4, Shards: 1, Agents: 1, Heartbeat: time.Minute}
 	d, err := Start(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)

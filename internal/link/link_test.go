@@ -222,9 +222,10 @@ func TestPinnedRefusesAnotherCertificate(t *testing.T) {
 func TestConnectionWithoutStreamEnds(t *testing.T) {
 	l, cert := serve(t, func(c *ListenConfig) { c.StreamTimeout = time.Millisecond })
 	c, err := Dial(t.Context(), l.Addr().String(), DialConfig{TLS: Pinned(Pin(cert))})
-	require.NoError(t, err)
-	defer c.Close(0, "")
-	_, err = c.Read(make([]byte, 1))
+	if err == nil { // else the end was faster than Dial
+		defer c.Close(0, "")
+		_, err = c.Read(make([]byte, 1))
+	}
 	var closed *ClosedError
 	require.ErrorAs(t, err, &closed)
 	require.Equal(t, wire.ReasonNoHello, closed.Reason)

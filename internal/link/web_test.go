@@ -16,6 +16,7 @@ import (
 	"github.com/quic-go/webtransport-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -249,7 +250,7 @@ func TestPagesAreServedBeside(t *testing.T) {
 
 // Another program may have the port in TCP, which nobody needed before there were browsers.
 func TestTakenPort(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", linktest.FreeAddr(t))
 	require.NoError(t, err)
 	defer taken.Close()
 	cert, err := DevCertificate(time.Now())

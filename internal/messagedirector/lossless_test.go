@@ -273,8 +273,12 @@ func TestWhoIsTooFarBehindIsDead(t *testing.T) {
 	q.high, q.limit = 1, 2 // the next message is too much
 	q.mu.Unlock()
 	p1.Route([]wire.Message{digest(1, zone20)})
-	until(t, p1, linkLost(n2, true))
-	until(t, p1, func(m wire.Message) bool { b, ok := m.Body.(*wire.Tick); return ok && b.Unix == 5 })
+	lost := false
+	until(t, p1, func(m wire.Message) bool { // both may be in one batch
+		lost = lost || linkLost(n2, true)(m)
+		b, ok := m.Body.(*wire.Tick)
+		return lost && ok && b.Unix == 5
+	})
 	<-n2.Done()
 	require.ErrorIs(t, n2.Err(), ErrEpochDead)
 	require.EqualValues(t, 1, n1.director.Stats().Expelled)

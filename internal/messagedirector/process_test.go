@@ -367,9 +367,9 @@ func TestRule11ProcessStoppedFor5sIsDeadAndJoinsAsANewOne(t *testing.T) {
 	w := newWorld(t, DefaultLease)
 	c := start(t, w.node)
 	w.changeFor(50 * time.Millisecond)
+	stopped := time.Now()
 	c.signal(syscall.SIGSTOP)
 	willed, lost := 0, 0
-	stopped := time.Now()
 	w.until(time.After(time.Minute), func(m wire.Message) bool {
 		switch b := m.Body.(type) {
 		case *wire.LinkLost:

@@ -54,7 +54,7 @@ func TestGameHearsOfSessions(t *testing.T) {
 	require.NoError(t, err)
 	door := &DoorUD{repo: repo, heard: make(chan any, 10)}
 	require.NoError(t, uberdog.Serve(repo, sessions.ID(), door))
-	c.Run(repo.Run)
+	c.RunAI(repo)
 	dial := func(version string) (*client.Repository, error) {
 		classes := do.NewRegistry()
 		require.NoError(t, sessions.Register(classes))

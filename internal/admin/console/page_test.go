@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -44,7 +43,7 @@ const (
 )
 
 // crowd serves the page with the answers of a large world, in which everything moves at each poll.
-type crowd struct{ requests, polls atomic.Int64 }
+type crowd struct{ polls atomic.Int64 }
 
 func (c *crowd) answer(path string) any {
 	grid := api.MapGrid{Start: 100, Cols: 32, Rows: 32, Cell: 10}
@@ -86,7 +85,6 @@ func (c *crowd) open(t *testing.T, b *browser.Browser, view string) *browser.Pag
 	mux := http.NewServeMux()
 	mux.Handle(Path, Handler())
 	mux.HandleFunc(api.Prefix+"/", func(w http.ResponseWriter, r *http.Request) {
-		c.requests.Add(1)
 		w.Header().Set("Content-Type", "application/json")
 		answer := c.answer(strings.TrimPrefix(r.URL.Path, api.Prefix))
 		if answer == nil {
@@ -111,10 +109,11 @@ func TestLargeWorld(t *testing.T) {
 	var frames []float64
 	page.Eval(`new Promise(done => {
 		const frames = []
-		new PerformanceObserver(list => frames.push(...list.getEntries().map(e => e.duration)) >= 40 && done(frames)).observe({type: 'measure'})
+		new PerformanceObserver(list => frames.push(...list.getEntries().map(e => e.duration))).observe({type: 'measure'})
 		const pan = () => {
 			document.querySelector('canvas').dispatchEvent(new KeyboardEvent('keydown', {key: frames.length % 2 ? 'ArrowLeft' : 'ArrowRight'}))
 			if (frames.length < 40) requestAnimationFrame(() => setTimeout(pan))
+			else done(frames)
 		}
 		pan()
 	})`, &frames)
@@ -147,12 +146,13 @@ func TestLargeWorld(t *testing.T) {
 	t.Log("a hidden tab does not poll, and catches up when it is shown")
 	front := b.Open("about:blank")
 	page.Until(`document.hidden`)
-	front.Eval(`new Promise(done => setTimeout(done, 500))`, nil) // for requests that were under way
-	before := world.requests.Load()
+	page.Eval(`(send => { window.sent = 0; window.fetch = (...all) => (sent++, send(...all)) })(fetch)`, nil) // the server also gets those under way
 	front.Eval(`new Promise(done => setTimeout(done, 3500))`, nil)
-	require.Equal(t, before, world.requests.Load())
+	var sent int
+	page.Eval(`sent`, &sent)
+	require.Zero(t, sent)
 	page.DevTools("Page.bringToFront", nil)
-	require.Eventually(t, func() bool { return world.requests.Load() > before }, time.Minute, 10*time.Millisecond)
+	page.Until(`sent > 0`)
 	require.Empty(t, page.Said())
 
 	formsCheckValues(t, page)

@@ -1,4 +1,4 @@
-// Package linktest has what stands between the two ends of a client link in tests of bad paths.
+// Package linktest has what stands between the two ends of a client link in tests of bad paths, and finds free addresses.
 package linktest
 
 import (

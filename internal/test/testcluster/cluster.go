@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
@@ -109,6 +110,17 @@ func (c *Cluster) Run(run ...func(context.Context) error) (stop func()) {
 		wg.Wait()
 	})
 	c.t.Cleanup(stop)
+	return stop
+}
+
+// RunAI is Run for an AI. It returns when the cluster has heard what the AI did before, such as serving an UberDOG.
+func (c *Cluster) RunAI(repo *ai.Repository) (stop func()) {
+	c.t.Helper()
+	stop = c.Run(repo.Run)
+	require.NoError(c.t, repo.DoWait(c.t.Context(), func(ctx context.Context) error {
+		_, err := repo.IsActive(ctx, do.WellKnown(1)) // any answer shows it
+		return err
+	}))
 	return stop
 }
 

@@ -70,7 +70,7 @@ func newManaged(t *testing.T, configure func(*managed) accounts.Config, classes 
 	u, err := accounts.Serve(g.repo, cfg)
 	require.NoError(t, err)
 	g.auth = &u.Auth
-	g.Run(g.repo.Run)
+	g.RunAI(g.repo)
 	return g
 }
 
