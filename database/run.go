@@ -32,7 +32,7 @@ type ServerConfig struct {
 	// SchemaTimeout is for a change of the schema, which may build an index over all rows of a table; default 10 min. All other
 	// work waits for it.
 	SchemaTimeout time.Duration
-	DrainTimeout  time.Duration // how long Run answers earlier requests after ctx has ended; default 5 s
+	DrainTimeout  time.Duration // how long earlier requests may take after Run's ctx has ended, before they fail; default 5 s
 	FirstBackoff  time.Duration // before the first question whether the database is back, then doubled; default 50 ms
 	MaxBackoff    time.Duration // default 1 s
 }
@@ -68,6 +68,7 @@ type Server struct {
 	out      wire.Outbox
 	failures int  // how many works in a row found the database away
 	checking bool // see check
+	ending   bool // new requests are refused
 	wasAway  bool
 	refused  wire.Code // Counters.Refusing when it was last logged
 	errors   uint64    // Counters.Errors when they were last logged
@@ -106,20 +107,18 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 	if cfg.Observer != nil {
 		s.out.SendTo(do.Control(do.RoleDirector), service, &wire.AddChannels{Channels: []do.Channel{wire.TraceChannel()}})
 	}
-	s.part.Route(s.out.Messages)
-	s.out.Reset()
+	s.flush()
 	return s, nil
 }
 
-// Run serves until ctx ends, then answers the earlier requests and returns nil. Other errors come from the director.
+// Run serves until ctx ends, then answers the earlier requests, refuses later ones, and returns nil. Other errors come from the director.
 func (s *Server) Run(ctx context.Context) error {
 	calls, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var workers sync.WaitGroup
 	for range cap(s.jobs) {
 		workers.Go(func() { s.call(calls) })
 	}
-	err := s.loop(ctx)
-	s.refuseRest()
+	err := s.loop(ctx, cancel)
 	cancel()
 	close(s.jobs)
 	workers.Wait()
@@ -133,34 +132,20 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-// refuseRest stops listening, and answers what has come since the last turn as the director answers from now on. The senders then ask the
-// next daemon with this role, instead of waiting for their deadlines.
-func (s *Server) refuseRest() {
-	s.out.SendTo(do.Control(do.RoleDirector), service, &wire.RemoveChannels{Channels: []do.Channel{service}})
-	s.part.Route(s.out.Messages)
-	s.out.Reset()
-	var rest []wire.Message
-	if ok, _ := s.part.Inbox().Take(&rest); !ok { // an inbox that has failed has ended the loop with its error
-		return
-	}
-	for i := range rest {
-		if answer, ok := messagedirector.Nobody(&rest[i]); ok {
-			s.out.Messages = append(s.out.Messages, answer)
-		}
-	}
-	s.part.Route(s.out.Messages)
-}
-
-// loop feeds the State until everything is answered.
-func (s *Server) loop(ctx context.Context) error {
+// loop feeds the State until ctx has ended and everything is answered. abort fails all calls of the backend.
+func (s *Server) loop(ctx context.Context, abort func()) error {
 	ticker := time.NewTicker(refresh)
 	defer ticker.Stop()
 	ending, late := ctx.Done(), (<-chan time.Time)(nil)
 	var batch []wire.Message
 	for {
 		s.turn()
-		if ending == nil && s.state.Idle() && !s.checking {
-			return nil
+		if s.ending && s.state.Idle() && !s.checking { // only now may another daemon take the role
+			s.out.SendTo(do.Control(do.RoleDirector), service, &wire.RemoveChannels{Channels: []do.Channel{service}})
+			s.flush()
+			err := s.take(&batch)
+			s.flush()
+			return err
 		}
 		wake := s.part.Inbox().Wake()
 		if c := s.Counters(); !c.Known && !c.Away {
@@ -187,11 +172,18 @@ func (s *Server) loop(ctx context.Context) error {
 			if err := s.take(&batch); err != nil {
 				return err
 			}
+			s.ending = true
 		case <-late:
 			s.cfg.Log.Error("database: requests were still unanswered at shutdown", "waiting", s.state.Counters().Waiting)
-			return nil
+			abort()
 		}
 	}
+}
+
+// flush sends what is in the outbox.
+func (s *Server) flush() {
+	s.part.Route(s.out.Messages)
+	s.out.Reset()
 }
 
 // turn gives the State a Tick after a group of inputs, sends its messages, and hands its work to the workers.
@@ -200,8 +192,7 @@ func (s *Server) turn() {
 	if s.cfg.Observer != nil {
 		s.cfg.Observer.Sent(s.out.Messages)
 	}
-	s.part.Route(s.out.Messages)
-	s.out.Reset()
+	s.flush()
 	for _, w := range s.state.Work() {
 		j := job{work: w}
 		if w.Kind == WorkReadSchema {
@@ -252,13 +243,20 @@ func (s *Server) tellErrors(c *Counters) {
 	s.errors, s.told = c.Errors, now
 }
 
-// take gives the State the messages from the director.
+// take gives the State the messages from the director. A server that is ending refuses requests as the director does when nobody has the
+// role, so that their senders ask the next daemon. Otherwise it would never be idle under load.
 func (s *Server) take(batch *[]wire.Message) error {
 	ok, err := s.part.Inbox().Take(batch)
 	if err != nil || !ok {
 		return err
 	}
 	for _, m := range *batch {
+		if s.ending {
+			if refusal, ok := messagedirector.Nobody(&m); ok {
+				s.out.Messages = append(s.out.Messages, refusal)
+				continue
+			}
+		}
 		s.step(m)
 	}
 	s.part.Inbox().Worked()

@@ -288,6 +288,40 @@ func TestServerAnswersBeforeItEnds(t *testing.T) {
 	})
 }
 
+// Under load a server is never idle, and the database may not answer at all.
+func TestServerThatEndsAnswersEveryRequest(t *testing.T) {
+	for name, want := range map[string]struct {
+		drain time.Duration
+		first string
+	}{
+		"in time":  {5 * time.Second, "Done DBCreate"},
+		"too late": {200 * time.Millisecond, wire.MaybeStored},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, ServerConfig{DrainTimeout: want.drain})
+				c.server.backend = slow{c.mem}
+				c.run()
+				c.heard()
+				c.ask(c.create())
+				synctest.Wait()
+				c.stop()
+				asked := 1
+				for ; len(c.ended) == 0; asked++ {
+					later(300 * time.Millisecond)
+					c.ask(&wire.DBGet{Context: uint32(asked + 1), DO: avatarID})
+				}
+				lines := c.heard()
+				require.Len(t, lines, asked)
+				all := strings.Join(lines, "\n")
+				require.Contains(t, all, want.first)
+				require.Equal(t, asked-1, strings.Count(all, wire.NoDatabaseRole))
+				require.NoError(t, c.end())
+			})
+		})
+	}
+}
+
 // lateAsker is an Observer that makes a request during the last turn of a server.
 type lateAsker func()
 

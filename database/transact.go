@@ -11,7 +11,8 @@ import (
 // The database role keeps nothing about a transaction. A State coordinates it, and the outcome record in the database is its decision:
 // see docs/development/consistency.md.
 
-// transact passes a transaction on to the State of its first object, which answers it.
+// transact passes a transaction on to the State of its first object, which answers it. Only AIs that do not know that State's protocol
+// send one here.
 func (s *State) transact(m *wire.Message, b *wire.DBTransact, out *wire.Outbox) error {
 	r, err := s.come(m, b.Tx, out)
 	if err != nil {

@@ -437,7 +437,7 @@ func (t *transaction) asker() request {
 	return request{From: p.Writer, Context: t.Asked, Of: wire.TypeDBTransact, DO: p.Tx}
 }
 
-// answerFailed answers with an error. A DBTransact is answered in the name of the database role, to which it was sent.
+// answerFailed answers with an error. A DBTransact is answered in the name of the database role, to which it may have been sent.
 func (c *coordinator) answerFailed(t *transaction, f *wire.Failed, out *wire.Outbox) error {
 	r := t.asker()
 	if t.isBundle() {

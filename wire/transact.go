@@ -11,8 +11,9 @@ import (
 // DBTransact asks for a transaction. Done answers it when the States have applied it. Failed names the object at fault, and with
 // CodeConflict has the present values of the compared fields. Tx is random. A transaction that is sent again has the same Tx, and
 // is done only once. If the second attempt fails, the first may still have succeeded: see DBOutcome.
+// The database role passes it on to the first object.
 //
-//	AI, UberDOG → control database → the first object
+//	AI, UberDOG → the first object, or control database
 type DBTransact struct {
 	Context uint32
 	Tx      do.ID

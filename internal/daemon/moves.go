@@ -46,6 +46,7 @@ func (p *placer) do(ctx context.Context, w placement.Work) placement.Done {
 		}
 	case placement.StopDatabase:
 		d.hosting.stopDatabase()
+		p.awaitRequests(ctx)
 	case placement.Protect:
 		r.Err = p.protect(ctx, server, w)
 	case placement.Unprotect:
@@ -97,4 +98,12 @@ func (p *placer) save(ctx context.Context, server *hosted, row sqldb.ShardRow) e
 	default:
 		return p.c.save(ctx, row, last)
 	}
+}
+
+// awaitRequests waits a moment for the requests that are on their way to a database role that has stopped, which the director refuses. A
+// process that still had some on their way when this daemon says goodbye would lose all of its open requests, those to the next role too.
+func (p *placer) awaitRequests(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = p.part.Sync(ctx) // whoever is late hears LinkLost
 }

@@ -37,7 +37,7 @@ func (d *Director) info(id do.ID, name string, hosts []do.Range, is func(*Member
 	serves := func(c do.Channel) bool { return slices.ContainsFunc(d.table.exact.lookup(c), is) }
 	return DaemonInfo{
 		ID: id, Name: name, Hosts: partitionsOf(hosts), Standbys: d.table.standsBy(is),
-		Takes: serves(HostChannel(id)), Database: serves(do.Control(do.RoleDatabase)), TakesDatabase: serves(DatabaseChannel(id)),
+		Takes: serves(HostChannel(id)), Database: serves(databaseRole), TakesDatabase: serves(DatabaseChannel(id)),
 	}
 }
 

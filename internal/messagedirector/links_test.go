@@ -226,19 +226,3 @@ func TestGoneNodeNamesWhereItWasAlone(t *testing.T) {
 		return ok && b.Dead && slices.Equal(b.Alone, []do.Channel{alone}) && len(b.Hosts) == 0
 	})
 }
-
-// A node may hear of the next database role before it hears that the last one has gone with the requests that it had.
-func TestGoneNodeEndsItsDatabaseRequests(t *testing.T) {
-	d, n1 := serve(t, longLease)
-	p1, database := d.Join("one"), do.Control(do.RoleDatabase)
-	hosting(p1)
-	settled(t, p1, database)
-	d2, n2 := connect(t, n1, "two")
-	settled(t, d2.Join("two"), database)
-	declareDead(t, n1, n2, n1.ID())
-	until(t, p1, func(m wire.Message) bool {
-		b, ok := m.Body.(*wire.LinkLost)
-		require.True(t, !ok || b.Ends(database))
-		return ok
-	})
-}

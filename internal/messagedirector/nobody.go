@@ -37,7 +37,7 @@ func Nobody(m *wire.Message) (answer wire.Message, ok bool) {
 		answer.Body = &wire.Failed{Context: b.Context, Of: b.Type(), Code: wire.CodeNoAI}
 	case do.KindControl:
 		context := m.Body.Facts().Asked()
-		if context == 0 || m.To[0] != do.Control(do.RoleDatabase) {
+		if context == 0 || m.To[0] != databaseRole {
 			return answer, false
 		}
 		answer.Body = &wire.Failed{Context: context, Of: m.Body.Type(), Code: wire.CodeAway, Text: wire.NoDatabaseRole}

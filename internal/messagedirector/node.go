@@ -306,11 +306,9 @@ func (n *Node) part(p *peer, why string) {
 		}
 		return t.from == p.id
 	})
-	database := do.Control(do.RoleDatabase)
-	hadDatabase := slices.Contains(n.director.table.exact.lookup(database), p.member) // a successor, if there is one already, lacks its requests
 	n.director.table.Leave(p.member)
 	served := func(c do.Channel) bool {
-		return len(n.director.table.exact.lookup(c)) > 0 && (c != database || !hadDatabase)
+		return len(n.director.table.exact.lookup(c)) > 0 && (c != databaseRole || p.owes == 0)
 	}
 	n.director.gate.release(&p.holds)
 	p.member.inbox.fail(ErrLeft)

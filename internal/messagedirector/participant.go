@@ -96,7 +96,7 @@ type sending struct {
 
 // deliver sends m, and handles the case that it has no receiver.
 func (s *sending) deliver(m *wire.Message, sender *Member) {
-	if len(m.To) == 1 && m.To[0].Kind == do.KindUberDOG {
+	if len(m.To) == 1 && passesOn(m.To[0]) {
 		s.router.table.serving.RLock()
 		defer s.router.table.serving.RUnlock()
 	}

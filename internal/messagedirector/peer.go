@@ -41,6 +41,7 @@ type peer struct {
 	wills       map[uint64]postRemoves // by participant: what to route if it dies
 	holds       holds                  // senders that are held here because of it
 	answered    uint64                 // the last BusSync that it has answered
+	owes        uint64                 // the BusSync that follows the last request to its database role; 0: it owes no answers of that role
 	had         uint64                 // the last packet that it had acknowledged at the last tick
 
 	pieces []byte // Owned by the reader: of a packet that comes in parts

@@ -121,6 +121,9 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 		if p.replaceable { // it has answered what it was asked, or left it to the next process
 			p.services = nil
 		}
+		if p.answered >= p.owes {
+			p.owes = 0
+		}
 		p.saved = p.daemon && n.serves == nil && len(p.hosted) > 0 && n.elsewhere.known()
 		n.part(p, "goodbye: "+q.Reason)
 		if p.daemon && n.serves == nil {
@@ -137,6 +140,7 @@ func (n *Node) subscribed(p *peer, s *wire.BusSubscribe) {
 		n.log.Error("subscription refused", "node", p.id, "err", err)
 	}
 	p.services = join(p.services, Services(s.AddChannels))
+	n.followDatabase(p, s)
 	p.synced = p.synced || s.Whole
 	p.hosts = len(n.director.table.Hosts(p.member))+len(n.director.table.standsBy(func(m *Member) bool { return m == p.member })) > 0
 	p.hosted = join(p.hosted, partitionsOf(s.AddRanges))

@@ -33,25 +33,34 @@ func (r *router) find(to []do.Channel, sender *Member) []*Member {
 		if c.IsZero() {
 			continue // rule 15
 		}
+		// A standby that is promoted subscribes to the range before it gives up its own channel, so that channel has to be read first.
+		var standbys []*Member
+		if c.Kind == do.KindObject && r.table.standbys.Load() > 0 {
+			standbys = r.table.exact.lookup(wire.StandbyChannel(c.ID.Partition()))
+		}
 		r.take(r.table.exact.lookup(c))
 		if c.Kind < kinds {
 			if s := r.table.ranges[c.Kind].Load(); s != nil {
 				r.take(s.find(c))
 			}
 		}
-		if c.Kind == do.KindObject && r.table.standbys.Load() > 0 {
-			r.take(r.table.exact.lookup(wire.StandbyChannel(c.ID.Partition())))
+		if len(standbys) > 0 {
+			r.take(standbys)
 		}
 	}
 	return r.found
 }
 
 // receivers is find for a message. A call to an UberDOG has exactly one receiver (rule 171). It is always the same for one caller
-// as long as the subscribers are the same, so that the calls stay in order.
+// as long as the subscribers are the same, so that the calls stay in order. So has a message to the database role: a refusal must not
+// come from one node while another one carries the request out.
 func (r *router) receivers(m *wire.Message, sender *Member) []*Member {
 	found := r.find(m.To, sender)
-	if len(found) < 2 || len(m.To) != 1 || m.To[0].Kind != do.KindUberDOG {
+	if len(found) < 2 || len(m.To) != 1 || !passesOn(m.To[0]) {
 		return found
+	}
+	if m.To[0] == databaseRole {
+		return found[:1]
 	}
 	call, ok := m.Body.(*wire.Call)
 	if !ok {

@@ -1,6 +1,8 @@
 package messagedirector
 
 import (
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,4 +72,42 @@ func TestOldPeerGetsNoStampsAndNoRepeats(t *testing.T) {
 	got := next(t, p, 1)[0]
 	require.Equal(t, 2, number(got))
 	require.Zero(t, got.Stamp)
+}
+
+// Senders look a shard up while its standby is promoted. They must find it as the one or the other.
+func TestPromotedStandbyMissesNoMessage(t *testing.T) {
+	type shard struct {
+		table   *Table
+		standby *Member
+	}
+	var now atomic.Pointer[shard]
+	var missed atomic.Int32
+	var senders sync.WaitGroup
+	to, role := []do.Channel{do.ObjectChannel(do.NewID(1, 1, 1))}, []do.Channel{wire.StandbyChannel(1)}
+	apply := func(s *shard, b wire.Body) {
+		_, err := s.table.Apply(s.standby, b)
+		require.NoError(t, err)
+	}
+	send := func() {
+		var r router
+		for s := now.Load(); s != nil; s = now.Load() {
+			if r.table = s.table; len(r.find(to, nil)) != 1 {
+				missed.Add(1)
+			}
+		}
+	}
+	for i := range 20_000 {
+		s := &shard{table: NewTable(1)}
+		s.standby = s.table.Join("standby")
+		apply(s, &wire.AddChannels{Channels: role})
+		now.Store(s)
+		if i < 4 {
+			senders.Go(send)
+		}
+		apply(s, &wire.AddRanges{Ranges: []do.Range{do.PartitionRange(do.KindObject, 1)}})
+		apply(s, &wire.RemoveChannels{Channels: role})
+	}
+	now.Store(nil)
+	senders.Wait()
+	require.Zero(t, missed.Load())
 }

@@ -35,8 +35,8 @@ type Table struct {
 
 	standbys atomic.Int32 // subscriptions of wire.StandbyChannel. Without any, nothing is copied or numbered
 
-	// serving is read-locked while a message to an UberDOG is routed, and locked while its subscribers change. Without it a sender could
-	// look up a process that is leaving, and deliver after that process has read its inbox for the last time.
+	// serving is read-locked while a message to a channel that passesOn is routed, and locked while its subscribers change. Without it a
+	// sender could look up a process that is leaving, and deliver after that process has read its inbox for the last time.
 	serving sync.RWMutex
 
 	// Owned by the goroutine that changes the table.
@@ -200,9 +200,14 @@ func (t *Table) remove(m *Member, c do.Channel, d *Delta) {
 	}
 }
 
+// passesOn reports whether a channel is that of a service which one process gives up, and another one continues.
+func passesOn(c do.Channel) bool {
+	return c.Kind == do.KindUberDOG || c.Kind == do.KindControl && c == databaseRole
+}
+
 // set replaces the subscribers of a channel.
 func (t *Table) set(c do.Channel, members []*Member) {
-	if c.Kind == do.KindUberDOG {
+	if passesOn(c) {
 		t.serving.Lock()
 		defer t.serving.Unlock()
 	}

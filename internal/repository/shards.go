@@ -29,6 +29,9 @@ func (s *Shards) at(p do.Partition) *partitionInfo {
 // Known reports whether the State of an object has answered AskShard, and so understands version 2 of the bus protocol.
 func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
 
+// Answered reports whether any State has answered AskShard, so that all of them understand version 2 of the bus protocol.
+func (s *Shards) Answered() bool { return s.answered }
+
 // awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
 func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
 

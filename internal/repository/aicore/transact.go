@@ -134,10 +134,15 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 
 // decide requests a transaction, and its outcome if there is no answer. CodeUnknown: there is still none.
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
-	if ts.a.Delivery(do.Control(do.RoleDatabase)) == repository.NotSent {
+	// The State of the first object answers, so the request has to end when that is lost. With bus protocol 1 the database role does.
+	to := do.ObjectChannel(t.parts[0].id)
+	if !ts.a.Shards.Answered() {
+		to = do.Control(do.RoleDatabase)
+	}
+	if ts.a.Delivery(to) == repository.NotSent {
 		return cmp.Or(ts.a.failure, errLinkLost)
 	}
-	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+	_, err := ts.a.Request(ctx, "transact "+t.tx.String(), to, func(c uint32) wire.Body {
 		b := &wire.DBTransact{Context: c, Tx: t.tx}
 		for i := range t.parts {
 			b.Parts = append(b.Parts, t.parts[i].where)

@@ -3,6 +3,7 @@ package aicore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -104,4 +105,20 @@ func TestTransactionOnlyChangesFields(t *testing.T) {
 	do1("transact", func(ctx context.Context) error {
 		return x.a.Transact(ctx, func() error { a.Gold++; return nil }, []*do.Object{&a.Object})
 	})
+}
+
+// The State that coordinates a transaction is lost, and the database role lives on. The handler does not wait for its timeout.
+func TestTransactionEndsWithItsCoordinator(t *testing.T) {
+	x := newAITest(t)
+	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{2}})
+	a, b := x.row(do.NewID(2, 1, 5), "Flippy", 10), x.row(do.NewID(2, 1, 6), "Goofy", 10)
+	x.sent()
+	result, tx := x.trade(a, b)
+	x.step(&wire.LinkLost{Dead: true, Hosts: []do.Range{do.PartitionRange(do.KindObject, 2)}})
+	out := x.sent()
+	i := slices.IndexFunc(out, func(m wire.Message) bool { return m.Body.Type() == wire.TypeDBOutcome })
+	require.NotEqual(t, -1, i, "%v", out)
+	x.step(&wire.DBDecided{Context: out[i].Body.Facts().Context, Tx: tx.Tx, Committed: true})
+	require.NoError(t, *result)
+	require.EqualValues(t, 15, b.Gold)
 }

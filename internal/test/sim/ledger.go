@@ -93,7 +93,7 @@ func (l *ledger) answers(m wire.Message, n int) {
 	takeRole := new(wire.TakeRole).Type()
 	switch b := m.Body.(type) {
 	case *wire.DBTransact: // the database role passes it on, and owes no answer
-		if m.To[0].Kind == do.KindObject {
+		if m.To[0].Kind == do.KindObject && l.open[question{m.From, b.Context}] > 0 {
 			l.book(m.From, b.Context, n)
 		}
 		return

@@ -165,7 +165,7 @@ func readPurse(class *do.Class, m fields.Map) (p Purse) {
 func (l *trades) observe(m wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.DBTransact:
-		if m.To[0].Kind != do.KindObject { // else the database role passes it on
+		if l.questions[question{m.From, b.Context}] == nil { // else the database role passes it on
 			l.ask(m, b)
 		}
 	case *wire.Done:
