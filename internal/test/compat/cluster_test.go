@@ -58,6 +58,16 @@ func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
 	second.close()
 }
 
+// Whoever rehearses a rolling upgrade from the release learns that there is none.
+func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	old, now := must(t, latest().built), must(t, checkout)
+	_, err := run(".", now.program("otpd"), "demo", "--cluster=2", "--bots=0", "--for=20s", "--replace=1s", "--from="+old.program("otpd"),
+		"--db="+testpg.URL(t), "--data="+t.TempDir())
+	require.ErrorContains(t, err, "daemons of an older release are running")
+}
+
 // A released AI process numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and compares its
 // objects with the next owner after a failover.
 func TestReleasedAIOutlivesMovesAndFailover(t *testing.T) {

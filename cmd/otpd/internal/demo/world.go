@@ -193,7 +193,7 @@ func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []s
 func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) error {
 	args := []string{
 		"run", "--dev", "--data=" + cfg.Data, "--listen=" + cfg.Listen, "--bus=" + cfg.Bus, "--admin=" + cfg.Admin,
-		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--shards=", cfg.Shards), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
+		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
 	}
 	if cfg.DB != "" {
 		args = append(args, "--db="+cfg.DB)
@@ -204,8 +204,8 @@ func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) er
 	if cfg.Cluster {
 		args = append(args, "--cluster", "--bus-token="+cfg.BusToken, "--migrate="+cfg.Migrate)
 	}
-	// Not as a flag, which the earlier release of an update would refuse.
-	c, err := start(w.program, errs, []string{"OTPD_SUMS=" + cfg.Sums}, args...)
+	// Not as flags, which the earlier release of an update would refuse.
+	c, err := start(w.program, errs, []string{"OTPD_SUMS=" + cfg.Sums, fmt.Sprint("OTPD_SHARDS=", cfg.Shards)}, args...)
 	if err != nil {
 		return err
 	}
