@@ -239,6 +239,7 @@ func (r *Repository) Metrics() []Metric {
 		{Name: "otpd_ai_rejoins_total", Help: "Times that this AI process rejoined the cluster.", Counter: true, Value: float64(r.link.joins.Load())},
 		{Name: "otpd_ai_join_failures_total", Help: "Failed attempts to rejoin the cluster.", Counter: true, Value: float64(r.link.fails.Load())},
 		{Name: "otpd_ai_objects_lost_total", Help: "Objects of this AI process that were lost with a daemon, or while the process was cut off.", Counter: true, Value: float64(r.core.ObjectsLost.Load())},
+		{Name: "otpd_ai_blocked_seconds", Help: "For how long handlers have been blocking the loop of this AI process; 0 while it is idle.", Value: r.loop.Blocked().Seconds()},
 		{Name: "otpd_ai_ticks_total", Help: "Game loop ticks that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
 		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that started at least one period late.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
 	}

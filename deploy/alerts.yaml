@@ -144,6 +144,12 @@ groups:
         annotations:
           summary: "The game at {{ $labels.instance }} has lost its daemon."
           description: "It rejoins by itself. Check its join URL and the network."
+      - alert: OtpdGameBlocked
+        expr: otpd_ai_blocked_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "The game at {{ $labels.instance }} is stuck in a handler."
+          description: "It keeps its role until it is restarted. See docs/operations/tuning.md."
       - alert: OtpdTicksLate
         expr: rate(otpd_ai_ticks_late_total[5m]) / rate(otpd_ai_ticks_total[5m]) > 0.05
         for: 5m

@@ -266,6 +266,19 @@ tests:
             exp_annotations:
               summary: "The game at a has lost its daemon."
               description: "It rejoins by itself. Check its join URL and the network."
+  - name: OtpdGameBlocked
+    interval: 1m
+    input_series:
+      - {series: 'otpd_ai_blocked_seconds{job="otpd",instance="a"}', values: '0 5 65'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdGameBlocked}
+      - eval_time: 2m
+        alertname: OtpdGameBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The game at a is stuck in a handler."
+              description: "It keeps its role until it is restarted. See docs/operations/tuning.md."
   - name: OtpdTicksLate
     interval: 1m
     input_series:

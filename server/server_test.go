@@ -145,7 +145,7 @@ func TestWholeServerKeepsItsWorld(t *testing.T) {
 	}
 }
 
-func TestStuckGameDoesNotCostTheWorld(t *testing.T) {
+func TestStuckGameIsNotReadyAndDoesNotCostTheWorld(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	data, g := t.TempDir(), game()
@@ -155,13 +155,25 @@ func TestStuckGameDoesNotCostTheWorld(t *testing.T) {
 	s, err := server.Start(t.Context(), g, freePorts(data)...)
 	require.NoError(t, err)
 	enter(t, s.Addr(), client.Pinned(s.Pin()), client.QUIC)
-	stopped := make(chan error)
+	readiness := func() string {
+		answer, err := http.Get("http://" + s.AdminAddr() + "/readyz")
+		if err != nil {
+			return err.Error()
+		}
+		defer answer.Body.Close()
+		text, _ := io.ReadAll(answer.Body) // a part of it does not match
+		return answer.Status + ": " + string(text)
+	}
+	require.Equal(t, "200 OK: ready\n", readiness())
 	require.NoError(t, repo.Do(func(context.Context) error {
 		ai.Find[Hall](repo, do.WellKnown(2)).Came = 100
-		stopped <- s.Stop()
+		<-t.Context().Done()
 		return nil
 	}))
-	require.ErrorContains(t, <-stopped, "a handler blocks its loop")
+	require.Eventually(t, func() bool {
+		return strings.HasPrefix(readiness(), "503 Service Unavailable: a handler has blocked the game's loop")
+	}, 2*time.Minute, 100*time.Millisecond)
+	require.ErrorContains(t, s.Stop(), "a handler blocks its loop")
 
 	s, err = server.Start(t.Context(), game(), freePorts(data)...)
 	require.NoError(t, err)

@@ -180,6 +180,9 @@ func (d *Daemon) Ready() error {
 			return errNoSchema
 		}
 	}
+	if err := d.gameBlocked(); err != nil {
+		return err
+	}
 	if d.director.Overloaded() {
 		return errOverloaded
 	}

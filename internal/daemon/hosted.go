@@ -60,6 +60,23 @@ func (d *Daemon) startGame(ctx context.Context) error {
 	}
 }
 
+// gameBlockTime is how long handlers may block a game's loop before its daemon is not ready.
+const gameBlockTime = 10 * time.Second
+
+// gameBlocked returns an error while the game in this process is stuck in a handler.
+func (d *Daemon) gameBlocked() error {
+	game := d.gameMetrics.Load()
+	if game == nil {
+		return nil
+	}
+	for _, m := range (*game).Metrics() {
+		if m.Name == "otpd_ai_blocked_seconds" && m.Value >= gameBlockTime.Seconds() {
+			return fmt.Errorf("a handler has blocked the game's loop for %.0f s: /debug/pprof/goroutine?debug=2 shows where", m.Value)
+		}
+	}
+	return nil
+}
+
 // gameStopTime is how long a game may take to stop. Its OnStop functions have 5 s of it.
 const gameStopTime = 15 * time.Second
 

@@ -59,8 +59,9 @@ type Loop struct {
 	slow  bool     // Owned by the loop. The warning about slow handlers was given.
 	once  sync.Once
 
-	begun    atomic.Bool // Run or Poll was called
-	expected atomic.Bool // expectRun was called
+	begun    atomic.Bool  // Run or Poll was called
+	expected atomic.Bool  // expectRun was called
+	since    atomic.Int64 // when the present round began; 0: there is none
 }
 
 // NewLoop makes a loop that Run or Poll drives.
@@ -153,10 +154,13 @@ func (l *Loop) Poll() {
 // round handles what arrived and what is queued, lets time pass, and sends. If the process is held back, it only receives
 // and sends, and returns true.
 func (l *Loop) round() (held bool) {
+	start := l.now()
+	l.since.Store(start)
+	defer l.since.Store(0)
 	if l.shell.Dev {
 		defer l.watch()()
 	} else {
-		defer l.sayIfSlow(l.now())
+		defer l.sayIfSlow(start)
 	}
 	if l.shell.Pull != nil {
 		l.shell.Pull()

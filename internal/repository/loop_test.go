@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,4 +35,17 @@ func TestDoWaitReturnsWhenAllIsSent(t *testing.T) {
 	}
 	stop()
 	<-done
+}
+
+func TestLoopIsBlockedOnlyDuringARound(t *testing.T) {
+	now := int64(1)
+	loop := repository.NewLoop(coretest.Direct{}, repository.Shell{Flush: func() {}, Now: func() int64 { return now }})
+	var during time.Duration
+	loop.Post(func() {
+		now += int64(time.Minute)
+		during = loop.Blocked()
+	})
+	loop.Poll()
+	require.Equal(t, time.Minute, during)
+	require.Zero(t, loop.Blocked())
 }

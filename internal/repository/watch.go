@@ -51,6 +51,15 @@ func (l *Loop) neglected() <-chan struct{} {
 	return c
 }
 
+// Blocked returns for how long the present round has kept the loop, 0 between two rounds. Any goroutine may call it.
+func (l *Loop) Blocked() time.Duration {
+	since := l.since.Load()
+	if since == 0 || l.shell.Host != nil { // whose clock stands still during a round
+		return 0
+	}
+	return time.Duration(l.now() - since)
+}
+
 // sayIfSlow warns once if a round took long.
 func (l *Loop) sayIfSlow(start int64) {
 	took := time.Duration(l.now() - start)
