@@ -31,7 +31,7 @@ func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (
 	if !slices.Contains(c.partitions, p) {
 		return Moved{}, fmt.Errorf("there is no partition %d: they are 0 to %d", p, slices.Max(c.partitions))
 	}
-	s := c.status(ctx)
+	s := c.patientStatus(ctx)
 	target, err := s.find(to)
 	if err != nil {
 		return Moved{}, err
@@ -62,6 +62,17 @@ func (d *Daemon) MovePartition(ctx context.Context, p do.Partition, to string) (
 		err = errors.New(done.Error)
 	}
 	return m, err
+}
+
+// patientStatus asks again, a few times, while a daemon is silent. The status has neither the address nor the roles of one that is only busy.
+func (c *cluster) patientStatus(ctx context.Context) Status {
+	const tries = 5
+	for try := 1; ; try++ {
+		s := c.status(ctx)
+		if try == tries || !slices.ContainsFunc(s.Daemons, func(d DaemonStatus) bool { return d.State == StateSilent }) {
+			return s
+		}
+	}
 }
 
 // title names a daemon for people.
