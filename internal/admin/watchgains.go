@@ -18,8 +18,8 @@ import (
 const (
 	// maxGains is the most objects that a daemon reports.
 	maxGains = 1000
-	// countSlack widens the time between two counts: a change reaches the database a little after it was made.
-	countSlack = time.Second
+	// countSlack widens the time between two counts: a change reaches the database after it was made, by seconds if the disk is busy.
+	countSlack = 5 * time.Second
 )
 
 type gainsQuery struct {

@@ -4,7 +4,7 @@ import { clock, count } from './format.js'
 import { ObjectPanel } from './inspect/object.js'
 import { PlacePanel } from './inspect/place.js'
 import { AccountPanel, SessionPanel } from './inspect/player.js'
-import { h, html, render, useEffect, useErrorBoundary } from './lib/preact.js'
+import { h, html, render, useEffect, useErrorBoundary, useLayoutEffect } from './lib/preact.js'
 import { Palette } from './palette.js'
 import { dialog, icon, note, sentence, tag, toast } from './parts.js'
 import { useAction, usePoll } from './poll.js'
@@ -37,7 +37,7 @@ function Login() {
     const form = new FormData(/** @type {HTMLFormElement} */ (e.currentTarget))
     run(() => api.logIn({ name: String(form.get('name')), password: String(form.get('password')) }))
   }
-  useEffect(() => {
+  useLayoutEffect(() => {
     dialog.set(null)
     document.querySelector('input')?.focus()
   }, [])
@@ -61,7 +61,7 @@ function Console({ operator, away }) {
   const alarm = usePoll([], () => api.sums({ since: '1s' }), 10000).data?.sums.some(s => s.alarm)
   const panel = inspector(params, schema)
   useEffect(() => void (document.title = `${view?.title ?? 'Console'} · otpd`), [view])
-  useEffect(() => {
+  useLayoutEffect(() => { // keys work as soon as the page is there
     addEventListener('keydown', onKeyDown)
     return () => removeEventListener('keydown', onKeyDown)
   }, [])
