@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,7 @@ type demo struct {
 	stoodBefore time.Duration // and how long the machine had stood still
 }
 
-// loginPhase is how long bots get to log in before figures count.
+// loginPhase is how long bots get to log in before figures count. It goes on until the last one has.
 const loginPhase = 2 * time.Second
 
 // Run shows the world and returns what happened. An error says why it could not, or was not as it should be.
@@ -213,6 +214,10 @@ func (d *demo) watch(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-settle.C:
+			if slices.ContainsFunc(d.bots, func(b *tavern.Bot) bool { return b.Stats.Logins.Load() == 0 }) {
+				settle.Reset(100 * time.Millisecond)
+				continue
+			}
 			d.settled, d.before, d.stoodBefore = time.Now(), d.sum(), d.stood.sum()
 		case now := <-second.C:
 			s := d.sum()

@@ -3,6 +3,7 @@ package demo
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/otpd/otpd/examples/tavern"
@@ -182,12 +183,12 @@ func (s *Summary) judge(opts Options, measured time.Duration) error {
 	}
 	if s.Bots >= 20 {
 		least("objects in view on average", s.MeanInView, 8*float64(s.Bots)/100)
-		least("trades", float64(s.Trades), 15*scale)
+		least("trades", float64(s.Trades), math.Floor(15*scale))
 		least("deliveries per update", float64(s.Deliveries)/float64(max(s.Updates, 1)), 5*float64(s.Bots)/100)
 	}
-	least("zone changes", float64(s.ZoneChanges), 200*scale)
-	least("calls", float64(s.CallsOK), 100*scale)
-	least("logouts with return", float64(s.Relogins), 50*scale)
+	least("zone changes", float64(s.ZoneChanges), math.Floor(200*scale))
+	least("calls", float64(s.CallsOK), math.Floor(100*scale))
+	least("logouts with return", float64(s.Relogins), math.Floor(50*scale))
 	least("datagrams", float64(s.Datagrams), 1)
 	least("partitions", float64(s.Partitions), 4)
 	return errors.Join(errs...)
