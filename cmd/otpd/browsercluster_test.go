@@ -22,7 +22,7 @@ const walkJS = `(here.x = here.y = 5, world.set(me, { Pos: { X: 5, Y: 5, At: Mat
 func TestBrowsersMeetFromDifferentDaemons(t *testing.T) {
 	t.Parallel()
 	s := newStreet(t, "--cluster=2", "--bots=0", "--db="+testpg.URL(t))
-	pages := []*browser.Page{browser.Start(t).Open(s.url), browser.Start(t).Open(s.url)}
+	pages := []*browser.Page{browser.Start(t).Open(s.url)}
 	meet := func() {
 		t.Helper()
 		require.Eventually(t, func() bool {
@@ -47,6 +47,9 @@ func TestBrowsersMeetFromDifferentDaemons(t *testing.T) {
 		}
 		return all
 	}
+	// Until the first player is counted, the second one may be sent to the same daemon.
+	s.until(func() bool { now := sessions(); return len(now) == 2 && now[0]+now[1] == 1 }, "the first one plays")
+	pages = append(pages, browser.Start(t).Open(s.url))
 	meet()
 	s.until(func() bool { return slices.Equal(sessions(), []int{1, 1}) }, "one plays at each daemon")
 	s.end("b", syscall.SIGKILL)

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -40,6 +41,21 @@ func serveWith(t testing.TB, db string) *server {
 
 func clustered(db string, more ...string) []string {
 	return append([]string{"--cluster", "--db=" + db, "--bus-token=secret", "--migrate=auto", "--partitions=8", "--shards=9"}, more...)
+}
+
+// balanced waits until no shard moves any more: each daemon has its share of the nine, and each shard has a standby.
+func balanced(all ...*server) {
+	all[0].t.Helper()
+	all[0].until(func() bool {
+		var has []int
+		sum := 0
+		for _, s := range all {
+			n := int(s.metric("otpd_partitions"))
+			has, sum = append(has, n), sum+n
+		}
+		return sum == 9 && slices.Max(has)-slices.Min(has) <= 1
+	}, "each daemon has its share")
+	protected(all...)
 }
 
 // stand waits until the square and its bell are there, wherever that is, and rings it by way of one of the daemons.
@@ -202,6 +218,8 @@ func TestTakerDiesWithWhatItTook(t *testing.T) {
 			return strings.Count(taker.errs.String(), "took over partitions from another daemon") >= taken
 		}, "it takes partitions")
 		taker.kill()
+		// Until the first daemon has heard of the move, it has all partitions, too.
+		all[0].until(func() bool { return all[0].metric("otpd_nodes_dead_total") >= float64(taken) }, "the taker is dead")
 		all[0].until(func() bool { return all[0].metric("otpd_partitions") == 9 }, "it has them again")
 		stand(all, all[0], "Duke")
 	}

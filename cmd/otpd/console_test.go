@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/browser"
 	"github.com/otpd/otpd/uberdog/auth"
 )
@@ -99,7 +100,7 @@ func TestConsoleOnAClusterOfThree(t *testing.T) {
 func TestConsoleWithBadInput(t *testing.T) {
 	t.Parallel()
 	b := browser.Start(t)
-	s := serve(t, t.TempDir())
+	s := serve(t, t.TempDir(), "--admin="+linktest.FreeAddr(t))
 	game := runCastle(t, s)
 	anna := playSquire(t, s, "anna")
 	id := anna.me.ID()

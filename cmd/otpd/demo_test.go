@@ -123,7 +123,7 @@ func TestDemoIdles(t *testing.T) {
 	data := t.TempDir()
 	p := start(t, nil, otpd(t), "demo", "--bots=0", "--data="+data)
 	p.says("world up in ")
-	p.says("   2s ")
+	p.until(func() bool { return strings.Count(p.out.String(), " sessions ") >= 2 }, "2 s") // a busy machine may skip the line of a second
 	opensConsole(t, p.out.String())
 	bytes := resident(t, p.cmd.Process.Pid)
 	t.Logf("%s; %d MB resident after 2 s", worldUp.FindString(p.out.String()), bytes>>20)

@@ -42,7 +42,9 @@ func TestOwnerIsKilled(t *testing.T) {
 	standby.until(func() bool { return standby.metric("otpd_shards_unprotected") == 1 }, "it is alone")
 	require.EqualValues(t, 1, standby.metric("otpd_failovers_total"))
 	require.Zero(t, standby.metric("otpd_partitions_lost_total"))
-	require.Contains(t, standby.statusText(), "unprotected: no other daemon takes shards")
+	standby.until(func() bool {
+		return strings.Contains(standby.statusText(), "unprotected: no other daemon takes shards")
+	}, "it says why")
 	quiet(standby)
 }
 

@@ -76,7 +76,7 @@ func TestDevModeForgives(t *testing.T) {
 				}
 				return err
 			}))
-			require.Contains(t, s.errs.String(), "set aside: Pig.Coins does not take 1 of its 1 values any more")
+			s.says("set aside: Pig.Coins does not take 1 of its 1 values any more")
 			require.Equal(t, s.addr, s.file(s.data, "client.addr"), "players find it where it was")
 			err := <-ended // of the first
 			require.ErrorIs(t, err, wire.CodeSchema)

@@ -96,7 +96,11 @@ func TestPageLeadsFromOneDaemonToACluster(t *testing.T) {
 	configure(second, strings.Replace(added, "alpha", "beta", 1)) // 5
 	beta := next(second).ready()
 	beta.until(func() bool { return beta.metric("otpd_ready") == 1 }, "it is ready")
-	require.Regexp(t, `(?s)alpha .* ready .*beta .* ready .*database: PostgreSQL, ok`, next(second).succeeds().out.String())
+	status, bothReady := commands, regexp.MustCompile(`(?s)alpha .* ready .*beta .* ready .*database: PostgreSQL, ok`)
+	beta.until(func() bool { // a daemon that takes a second to answer is shown as silent
+		commands = status
+		return bothReady.MatchString(next(second).succeeds().out.String())
+	}, "the status shows both")
 	dial := func(pinOf *server) error {
 		c, err := client.Dial(t.Context(), beta.addr, client.Config{Registry: registered(t, Porter{}), TLS: pinOf.tls().TLS, Log: slog.New(slog.DiscardHandler)})
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
@@ -27,9 +28,20 @@ func TestMetricsCountUnknownOutcomes(t *testing.T) {
 	stand([]*server{s}, s, "Flippy")
 	const unknown = `otpd_calls_unknown_total{agent="1"}`
 	require.Zero(t, s.metric(unknown))
+	w := watch(t, s) // a player who still had to connect might come after the game is dead, and be refused
 	game.signal(syscall.SIGSTOP)
-	start(t, nil, hello(t), "ring", s.pin, s.addr, "Duke")
-	s.until(func() bool { return s.metric(unknown) == 1 }, "the call has ended")
+	s.until(func() bool { // the game's threads stop one by one
+		var err error
+		w.do(func(ctx context.Context) error {
+			gate, missing := client.UberDOG[Gate](w.r, do.WellKnown(1))
+			if missing == nil {
+				_, err = gate.Enter.Call(ctx, "Duke")
+			}
+			return missing
+		})
+		return err != nil
+	}, "a call fails")
+	s.until(func() bool { return s.metric(unknown) == 1 }, "the call is counted")
 	s.until(func() bool { return s.metric("otpd_nodes_dead_total") == 1 }, "the game is declared dead")
 }
 

@@ -66,6 +66,7 @@ func TestBrowserMovesToAnotherDaemon(t *testing.T) {
 	one.host()
 	two := serveWith(t, db)
 	page := browser.Start(t).Open("http://" + two.addr + "/schema.json")
+	page.Until("location.port")
 	play := `logins = 0, import('http://` + one.addr + `/otpd.js').then(async m => {
 		world = await m.connect(location.origin, null, { login: async w => {
 			logins++

@@ -38,6 +38,7 @@ func TestPartitionsAreMovedByHand(t *testing.T) {
 	n.host()
 	player := n.visit(n.addr, "remy", n.player())
 	two := serveWith(t, db)
+	balanced(n.server, two)
 	move := func(partition, to, says string) int {
 		t.Helper()
 		p := start(t, nil, otpd(t), "partitions", "move", partition, to, "--data="+two.data)
@@ -48,13 +49,14 @@ func TestPartitionsAreMovedByHand(t *testing.T) {
 		require.Zero(t, move(partition, two.bus(), "partition "+partition+" "))
 	}
 	require.Zero(t, move("2", two.bus(), "partition 2 is on "))
+	n.until(func() bool { return n.metric("otpd_partitions_given_total") >= 7 }, "it has let go of them")
 	require.EqualValues(t, 2, n.metric("otpd_partitions"))
 	require.EqualValues(t, 7, two.metric("otpd_partitions"))
 	require.EqualValues(t, 7, n.metric("otpd_partitions_given_total"))
 	require.EqualValues(t, 7, two.metric("otpd_partitions_taken_total"))
 	player.earn(1, 5)
 
-	require.Equal(t, two.addr, n.sendsTo(), "where nobody plays")
+	n.until(func() bool { return n.sendsTo() == two.addr }, "it sends browsers where nobody plays")
 	require.Equal(t, 1, move("9", two.bus(), "there is no partition 9: they are 0 to 8"))
 	require.Equal(t, 1, move("4", "delta", "there is no daemon delta"))
 	drain := start(t, nil, otpd(t), "drain", "--data="+n.data, "--for=1h", "--to="+two.addr) // else the session would move

@@ -41,7 +41,7 @@ func TestDatabaseReadOnly(t *testing.T) {
 			b.s.metric(`otpd_database_refuses_writes{reason="ReadOnly"}`) == 1 // some connections notice it later
 	}, "readyz and the metric say what it is")
 	require.Zero(t, b.s.metric("otpd_database_away"))
-	require.Contains(t, b.s.errs.String(), "takes no writes: database is read-only")
+	b.s.says("takes no writes: database is read-only")
 
 	b.s.until(func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -65,7 +65,7 @@ func TestDatabaseReadOnly(t *testing.T) {
 	b.server("ALTER SYSTEM RESET default_transaction_read_only", "SELECT pg_reload_conf()")
 	b.progress(3)
 	b.s.until(func() bool { return b.s.readiness() == ready }, "it is ready again")
-	require.Contains(t, b.s.errs.String(), "takes writes again")
+	b.s.says("takes writes again")
 	require.NotContains(t, b.s.errs.String(), "database: away")
 	stop()
 	b.audit("after the database was read-only")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/link/linktest"
 )
 
 // rings waits until the square and its bell exist, and rings the bell for the n-th time.
@@ -28,7 +29,7 @@ func TestAIOutlivesTheDaemon(t *testing.T) {
 		t.Run(map[bool]string{false: "same address", true: "other address"}[moves], func(t *testing.T) {
 			t.Parallel()
 			data := t.TempDir()
-			s := serve(t, data)
+			s := serve(t, data, "--bus="+linktest.FreeAddr(t))
 			join, args := "file:"+filepath.Join(data, daemon.JoinFile), []string(nil)
 			if !moves {
 				u, err := url.Parse(s.join)
@@ -71,13 +72,9 @@ func TestAIThatWasDeclaredDeadJoinsAgain(t *testing.T) {
 func TestAIJoinsAtAnyAddress(t *testing.T) {
 	t.Parallel()
 	s := serve(t, t.TempDir())
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = nobody.Close() })
 	u, err := url.Parse(s.join)
 	require.NoError(t, err)
-	require.NoError(t, nobody.Close())
-	u.Host = nobody.Addr().String()
+	u.Host = linktest.FreeAddr(t) // nobody listens there
 	start(t, nil, hello(t), "ai", u.String()+","+s.join)
 	s.rings("Flippy", 1)
 	require.Regexp(t, `(?m)^otpd_node_queue_bytes\{name="hello",node="[0-9a-f-]{36}"\} \d`, s.get("http://"+s.admin+"/metrics"))
@@ -88,7 +85,7 @@ func TestAIJoinsAtAnyAddress(t *testing.T) {
 func TestPlayerOfADeadDaemonHearsOfTheNext(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	s := serve(t, data)
+	s := serve(t, data, "--listen="+linktest.FreeAddr(t))
 	player, err := link.Dial(t.Context(), s.addr, s.tls())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = player.Close(0, "") })

@@ -26,6 +26,7 @@ func TestClusterReplaysWhatItSent(t *testing.T) {
 	n.host()
 	player := n.visit(n.addr, "remy", n.player())
 	two := recording(records[1])
+	balanced(n.server, two)
 	for i, to := range []*server{n.server, two, n.server, two} {
 		for partition := range 9 {
 			start(t, nil, otpd(t), "partitions", "move", strconv.Itoa(partition), to.bus(), "--data="+to.data).succeeds()

@@ -49,11 +49,15 @@ func TestLogOfARestart(t *testing.T) {
 	tick(t, "file:"+data+"/join.url", &clock)
 	stands := func() bool { return len(s.truth()) == 3 } // the square and its bell, and the clock
 	s.until(stands, "the game has begun")
-	for _, end := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+	for i, end := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		before := s
 		s.signal(end)
 		<-s.done
 		s = serve(t, data)
+		// After SIGTERM the objects are there before their games.
+		s.until(func() bool {
+			return strings.Count(game.errs.String(), "rejoined the cluster") > i && strings.Count(clock.String(), "rejoined the cluster") > i
+		}, "both games have rejoined")
 		s.until(stands, "the game is back\n%s", &game.errs)
 		require.NotContains(t, before.errs.String(), `"level":"WARN"`)
 		require.NotContains(t, before.errs.String(), `"level":"ERROR"`)

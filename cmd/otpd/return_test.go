@@ -4,13 +4,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/link/linktest"
 )
 
 // The daemon is killed and started again while a player is connected. The player's program logs in by itself as soon as
 // possible, and gets the hero with its stored fields.
 func TestPlayerComesBackAfterARestart(t *testing.T) {
 	t.Parallel()
-	n := &inn{t: t, server: serve(t, t.TempDir())}
+	n := &inn{t: t, server: serve(t, t.TempDir(), "--listen="+linktest.FreeAddr(t))}
 	r, end := n.host()
 	player := newHero(t, n.addr, n, "remy")
 	before := player.gold

@@ -28,6 +28,7 @@ import (
 //	await d/client.addr
 //	player Flippy             signs up at the daemon of d, or of a second argument; sets $Flippy to the id of the Knight
 //	as Flippy send me.Say "hi"    a command of otpd repl
+//	as Flippy sleep 2m        the repl prints the end of its session only during a command
 //	heard Flippy 'Gold'       until the repl of the player has printed a match
 //
 // Knights are in zone 1 of the Keep #1, and players look at that zone. The Portal #2 is in zone 2.

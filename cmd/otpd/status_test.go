@@ -31,14 +31,18 @@ func (s *server) leads() bool {
 func TestClusterIsSeen(t *testing.T) {
 	t.Parallel()
 	_, all, game := square(t, 3)
-	seen := all[1].status()
+	balanced(all...)
+	var seen daemon.Status
+	all[1].until(func() bool {
+		seen = all[1].status()
+		return !slices.ContainsFunc(seen.Daemons, func(d daemon.DaemonStatus) bool { return d.State != daemon.StateReady })
+	}, "each daemon answers in time")
 	require.Len(t, seen.Daemons, 3)
 	require.Empty(t, seen.Vacant)
 	require.Len(t, seen.Processes, 1)
 	require.Equal(t, "hello", seen.Processes[0].Name)
 	partitions, objects, roles := 0, uint64(0), []string(nil)
 	for _, d := range seen.Daemons {
-		require.Equal(t, daemon.StateReady, d.State)
 		roles = append(roles, d.Roles...)
 		for _, h := range d.Hosts {
 			partitions += len(h.Partitions)
@@ -50,7 +54,9 @@ func TestClusterIsSeen(t *testing.T) {
 	require.ElementsMatch(t, []string{"agent", "agent", "agent", "state", "state", "state", daemon.RoleLeader, daemon.RoleDatabase}, roles)
 
 	states := func() (states []daemon.State) {
-		for _, d := range all[0].status().Daemons {
+		var now daemon.Status // to start otpd status may take longer than a daemon is silent before it is dead
+		require.NoError(t, json.Unmarshal([]byte(all[0].get("http://"+all[0].admin+"/status")), &now))
+		for _, d := range now.Daemons {
 			states = append(states, d.State)
 		}
 		return states
@@ -58,7 +64,7 @@ func TestClusterIsSeen(t *testing.T) {
 	game.kill()
 	all[1].until(func() bool { return len(all[1].status().Processes) == 0 }, "the game is gone")
 	all[2].signal(syscall.SIGSTOP)
-	require.Contains(t, states(), daemon.StateSilent)
+	all[0].until(func() bool { return slices.Contains(states(), daemon.StateSilent) }, "it is silent")
 	all[2].kill()
 	all[0].until(func() bool {
 		now := states()
