@@ -47,11 +47,7 @@ func RecordedCore(path string) (name string, number int) {
 
 // path returns the file for the next core with a name. Called under mu.
 func (r *recordings) path(name string) string {
-	if r.cores == nil {
-		r.cores = map[string]int{}
-	}
-	r.cores[name]++
-	if n := r.cores[name]; n > 1 {
+	if n := r.cores[name] + 1; n > 1 {
 		name += "." + strconv.Itoa(n)
 	}
 	return filepath.Join(r.dir, name+RecordingSuffix)
@@ -78,7 +74,11 @@ func (r *recordings) open(name, kind, config string) (*recording, error) {
 		return nil, errors.Join(fmt.Errorf("record: %w", err), f.Close())
 	}
 	one := &recording{recorder: rec, buffer: b, file: f}
+	if r.cores == nil {
+		r.cores = map[string]int{}
+	}
 	r.files = append(r.files, one)
+	r.cores[name]++
 	return one, nil
 }
 

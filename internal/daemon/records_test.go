@@ -21,3 +21,12 @@ func TestRecordingsAreForTheirOwner(t *testing.T) {
 		require.Equal(t, want, info.Mode().Perm(), path)
 	}
 }
+
+func TestRecordingThatCannotBeginTakesNoNumber(t *testing.T) {
+	r := recordings{dir: t.TempDir()}
+	require.NoError(t, os.Mkdir(filepath.Join(r.dir, "database"+RecordingSuffix), 0o700))
+	for range 2 {
+		_, err := r.open("database", "database", "{}")
+		require.Error(t, err)
+	}
+}
