@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/internal/test/tier"
@@ -247,12 +248,11 @@ func (p *Page) Try(js string, into any) error {
 // Until waits until an expression is true. An error is as good as false: the page may still be loading.
 func (p *Page) Until(js string) {
 	p.b.t.Helper()
-	var last error
-	require.Eventually(p.b.t, func() bool {
+	require.EventuallyWithT(p.b.t, func(t *assert.CollectT) {
 		ok := false
-		last = p.Try("!!("+js+")", &ok)
-		return ok
-	}, patience, 10*time.Millisecond, "%s: %v", js, &last)
+		err := p.Try("!!("+js+")", &ok)
+		assert.True(t, ok, "%s: %v", js, err)
+	}, patience, 10*time.Millisecond, js)
 }
 
 // Screenshot returns a PNG of the page. Only Chromium makes one.
