@@ -154,6 +154,25 @@ func TestTransactAcrossPartitionsAndProcesses(t *testing.T) {
 	require.Equal(t, []int64{16, 3, 27}, golds(t, two, ids...))
 }
 
+// A handler finds an object whose transaction has no outcome yet, and sets the same field.
+func TestHandlerRunsAgainAfterATransaction(t *testing.T) {
+	r := connect(t, testcluster.New(t), "one")
+	ids := purses(t, r, 10)
+	ended := make(chan error, 1)
+	on(t, r, func(ctx context.Context) error {
+		p, err := ai.Activate[Purse](ctx, r, ids[0], ai.Place{})
+		require.NoError(t, err)
+		require.NoError(t, r.DoThen(t.Context(), func(ctx context.Context) error {
+			p := ai.Find[Purse](r, ids[0])
+			p.Gold += 5
+			return p.Commit(ctx)
+		}, func(err error) { ended <- err }))
+		return r.Transact(ctx, func() error { p.Gold--; return nil }, &p.Object)
+	})
+	require.NoError(t, <-ended)
+	require.Equal(t, []int64{14}, golds(t, r, ids...))
+}
+
 func TestTransactRefusesWhatItCannotDo(t *testing.T) {
 	c := testcluster.New(t)
 	r := connect(t, c, "one")

@@ -56,9 +56,9 @@ func (o *Object) checkDoubt(m fields.Map, removed []fields.Number) error {
 	for _, p := range d.Transactions {
 		set := func(n fields.Number) bool { return p.Changes(o.Class, n) }
 		if bad := m.Filter(set); bad.Len() > 0 || slices.ContainsFunc(removed, set) {
-			return fmt.Errorf("repository: save %s: %w", o.ID, clusterError{&wire.Error{
+			return fmt.Errorf("repository: save %s: %w", o.ID, staleness(clusterError{&wire.Error{
 				Code: wire.CodeConflict, Text: "a transaction that sets it is under way",
-			}})
+			}}))
 		}
 	}
 	return nil
