@@ -27,6 +27,9 @@ func (s *State) makeWork(out *wire.Outbox) {
 		}
 		w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
 		for _, r := range b.requests {
+			if r.all != nil {
+				w.longer = max(w.longer, r.all.Longer)
+			}
 			if len(b.requests) == 1 && r.groups != nil {
 				w.Ops = r.groups
 			} else if w.Ops = append(w.Ops, r.groups...); r.groups == nil {

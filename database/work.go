@@ -33,7 +33,8 @@ type Work struct {
 	Manual  bool       // write: refuse changes of the tables
 	Forgive bool       // write: set aside what the new schema cannot keep
 
-	away      bool // read: the database was away, so it must also answer a write
+	longer    uint8 // batch: see wire.DBWriteAll
+	away      bool  // read: the database was away, so it must also answer a write
 	numbering numbering
 }
 
@@ -69,7 +70,7 @@ func (w *Work) chunks() int {
 	for i := range w.Ops {
 		rows += max(1, len(w.Ops[i].Parts))
 	}
-	return 1 + rows/wire.ChunkRows
+	return (1 + rows/wire.ChunkRows) << w.longer
 }
 
 func (w *Work) readSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {

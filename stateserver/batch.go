@@ -27,6 +27,7 @@ type batch struct {
 	groups   []*group
 	rows     int
 	since    int64 // time of the oldest change
+	sent     int64
 	deadline int64
 }
 
@@ -118,7 +119,7 @@ func (rs *rows) send(out *wire.Outbox) {
 	if rs.ready, rs.readySince, rs.urgent = nil, 0, false; retries && len(rs.stuck) > 0 {
 		groups, rs.stuck, rs.stuckSince = append(rs.stuck, groups...), nil, 0
 	}
-	b, all := &batch{}, &wire.DBWriteAll{Writes: make([]wire.DBWrite, 0, len(groups))}
+	b, all := &batch{sent: rs.now}, &wire.DBWriteAll{Writes: make([]wire.DBWrite, 0, len(groups)), Longer: rs.longer}
 	for _, g := range groups {
 		switch {
 		case len(g.members) == 0:
@@ -136,7 +137,7 @@ func (rs *rows) send(out *wire.Outbox) {
 		b.groups, b.since = append(b.groups, g), earlier(b.since, g.since)
 	}
 	if b.rows = len(all.Writes); b.rows > 0 {
-		b.context, b.deadline = rs.newContext(), rs.now+int64(rs.cfg.AnswerTimeout)*int64(1+b.rows/wire.ChunkRows)
+		b.context, b.deadline = rs.newContext(), rs.now+int64(rs.cfg.AnswerTimeout)*int64(1+b.rows/wire.ChunkRows)<<rs.longer
 		rs.flight, all.Context = b, b.context
 		out.SendTo(database, rs.self, all)
 	}
@@ -156,6 +157,9 @@ func errLost(id do.ID, code wire.Code, text string) error {
 // written handles the answer to the batch. The error wraps ErrLost or errWentBack.
 func (rs *rows) written(b *wire.DBWritten, out *wire.Outbox) (err error) {
 	groups, versions, refused, stuck := rs.flight.groups, b.Rows, b.Refused, false
+	if rs.now-rs.flight.sent < int64(rs.cfg.AnswerTimeout)/2 {
+		rs.longer = 0
+	}
 	rs.flight, rs.away = nil, retry{}
 	lost := make(map[do.ID]wire.DBLost, len(b.Lost))
 	for _, l := range b.Lost {
@@ -189,6 +193,10 @@ func (rs *rows) written(b *wire.DBWritten, out *wire.Outbox) (err error) {
 // failed handles a batch of which nothing was written, or whose outcome is unknown.
 func (rs *rows) failed(b *wire.Failed, out *wire.Outbox) (err error) {
 	groups := rs.flight.groups
+	// A batch that needs more time than it has, for a slow trigger or large values, would fail for ever and hold up all other rows.
+	if b.Code == wire.CodeAway && rs.now-rs.flight.sent >= rs.flight.deadline-rs.now {
+		rs.longer = min(rs.longer+1, wire.MostLonger)
+	}
 	if rs.flight = nil; passes(b.Code) && b.Code != wire.CodeConflict {
 		rs.backOff(&rs.away)
 		rs.away.refusing = refusing{b.Code, b.Text}

@@ -25,6 +25,7 @@ type rows struct {
 	stuck     []*group // those with a row that the database has refused, until it is time to try them again
 	flight    *batch   // nil: none is in flight
 	urgent    bool     // somebody waits for the next batch
+	longer    uint8    // see wire.DBWriteAll
 	nextWrite int64
 	away      retry // of whole batches
 	apart     retry // of stuck groups

@@ -20,7 +20,11 @@ const ChunkRows = 2000
 type DBWriteAll struct {
 	Context uint32
 	Writes  []DBWrite
+	Longer  uint8 // how often its time limit is doubled, because earlier attempts ran out of time; at most 5
 }
+
+// MostLonger is the limit of DBWriteAll.Longer.
+const MostLonger = 5
 
 func (*DBWriteAll) Type() Type       { return 5107 }
 func (m *DBWriteAll) String() string { return text(m) }
@@ -29,6 +33,9 @@ func (m *DBWriteAll) Facts() Facts   { return Facts{Kind: Request, Context: m.Co
 func (m *DBWriteAll) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
+	if c.optional(m.Longer == 0) {
+		enum(c, "longer", &m.Longer, 0, MostLonger)
+	}
 }
 
 // DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored.
