@@ -372,6 +372,9 @@ func (s *Server) call(ctx context.Context) {
 // Counters returns the counters after the last turn of Run. Any goroutine may call it.
 func (s *Server) Counters() Counters { return *s.counters.Load() }
 
+// LastSchema returns the cluster's schema as the role knew it, nil if it knew none. It may only be called after Run has returned.
+func (s *Server) LastSchema() *do.Schema { return s.state.Schema() }
+
 // Ready returns why the role cannot serve now, nil if it can. Any goroutine may call it.
 func (s *Server) Ready() error {
 	switch c := s.Counters(); {

@@ -87,6 +87,9 @@ func (o *Object) Save() error {
 
 // Commit is Save, and returns when the database has these and all earlier saved changes of the object. Changes that a handler has
 // made to other objects are sent, too. If these are in its bundle, by Change, the database also has their stored changes.
+//
+// If the database rejects a value for good, because of a constraint on the table for example, only the commits that wait for that write
+// fail. The value stays in memory and is logged. Later commits succeed without it.
 func (o *Object) Commit(ctx context.Context) error {
 	l, err := o.link("commit")
 	if err != nil {

@@ -221,7 +221,7 @@ func (d *draft) checkSet(step int, k *class, o *object) *wire.Failed {
 	d.review = d.review || c.any.Has(fields.Review)
 	if c.any.Has(fields.Unique|fields.DB) && o != nil && o.row() != nil {
 		if d.unique != nil && d.unique != o {
-			return refused(wire.CodeDenied, "unique values of two objects")
+			return refused(wire.CodeDenied, "a handler can set unique fields of only one object")
 		}
 		d.unique = o
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -241,4 +242,53 @@ func TestClusterBehindPgBouncer(t *testing.T) {
 	s.start(1).rings(2)
 	s.all[0].kill()
 	ringsAt(s.all[1:], 1)
+}
+
+// What a daemon cannot write before it stops is written by the next one. If it cannot keep it, it says so by its exit status.
+func TestSingleDaemonStopsWithoutItsDatabase(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	for world, payments := range map[string]int64{"end": 2, "never": 1} {
+		t.Run(world, func(t *testing.T) {
+			t.Parallel()
+			pg, data := newDatabase(t), t.TempDir()
+			s := serve(t, data, "--db="+pg.URL(), "--world="+world)
+			c := newCashier(t, s.join, []do.Partition{1, 1})
+			c.pays(t, 0, 1, true)
+			require.NoError(t, pg.Kill())
+			c.pays(t, 0, 1, false)
+			s.says("database: away")
+			if s.signal(syscall.SIGTERM); world == "end" {
+				s.succeeds()
+			} else {
+				require.Equal(t, 1, s.wait())
+				s.says("the last changes of 2 stored objects are lost")
+			}
+			require.NoError(t, pg.Restart(t.Context()))
+			serve(t, data, "--db="+pg.URL()).until(func() bool { return number(t, pg.URL(), allPayments) == payments }, "the rows are written")
+			require.EqualValues(t, 2*cofferGold, number(t, pg.URL(), allGold))
+		})
+	}
+}
+
+// One batch takes longer than its time limit, however often it is tried.
+func TestSlowBatchIsWritten(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	const coffers = 100
+	db := testpg.URL(t)
+	c := newCashier(t, serve(t, t.TempDir(), "--db="+db).join, slices.Repeat([]do.Partition{1}, coffers))
+	for i := 0; i < coffers; i += 2 {
+		c.pays(t, i, i+1, true)
+	}
+	sqlSession(t, db, "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.045); RETURN NEW; END $$",
+		`CREATE TRIGGER slow BEFORE UPDATE ON "Coffer" FOR EACH ROW EXECUTE FUNCTION slow()`)
+	require.NoError(t, c.r.DoWait(t.Context(), func(context.Context) error {
+		for _, id := range c.ids {
+			ai.Find[Coffer](c.r, id).Count = 7
+		}
+		return nil
+	}))
+	require.Eventually(t, func() bool { return number(t, db, allPayments) == 7*coffers }, patience, 100*time.Millisecond)
+	c.pays(t, 0, 1, true)
 }

@@ -346,7 +346,9 @@ func (d *Daemon) stop(reason error) error {
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}
-	d.world.save()
+	if !d.world.save() {
+		errs = append(errs, d.lostRows())
+	}
 	if d.node != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		// Everything is saved or handed over by now. A process that was connected by way of another ending daemon cannot answer.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -186,12 +187,12 @@ func (w *world) begin() {
 	}
 }
 
-// save writes all that is in memory when the States have ended.
-func (w *world) save() {
+// save writes all that is in memory when the States have ended, and reports whether the next daemon will have it.
+func (w *world) save() bool {
 	var err error
 	switch {
 	case !w.kept():
-		return
+		return false
 	case w.serves:
 		err = w.write()
 	case w.left != nil: // this daemon could not start, and the next one may
@@ -199,7 +200,7 @@ func (w *world) save() {
 	}
 	if err != nil && w.journal.file.Load() != nil {
 		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal, as after a crash", "err", err)
-		return
+		return true
 	}
 	if err != nil && w.serves && os.Remove(w.path) == nil { // the file of the daemon before: it is of no use any more, and may have the room
 		err = w.write()
@@ -207,13 +208,30 @@ func (w *world) save() {
 	if err != nil {
 		w.d.log.Error("objects in memory are lost: the next daemon will start from the database alone", "err", err)
 	}
+	return err == nil
+}
+
+// lostRows returns an error if the States of a single daemon have ended with changes that the database lacks.
+func (d *Daemon) lostRows() error {
+	var dirty uint64
+	for _, s := range d.hosting.stateServers() {
+		dirty += s.Counters().Dirty
+	}
+	if dirty == 0 || d.cluster != nil {
+		return nil
+	}
+	return fmt.Errorf("the last changes of %d stored objects are lost: they are in neither the database nor the world file", dirty)
 }
 
 func (w *world) write() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if _, err := w.schema(ctx); err != nil {
-		return err
+	if _, err := w.schema(ctx); err != nil { // the database is away, so the file is all the more needed: it has the changes that wait
+		db := w.d.hosting.db
+		if db == nil || db.LastSchema() == nil {
+			return err
+		}
+		w.header.Schema = string(db.LastSchema().Text())
 	}
 	w.header.Always = false
 	f, err := worldfile.Create(filepath.Join(w.d.cfg.Data, endWorldFile), w.epoch, w.header)
