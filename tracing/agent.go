@@ -7,6 +7,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -45,17 +46,17 @@ func (a *agentSpans) begin(call *wire.Call) {
 	if !span.IsRecording() {
 		return
 	}
-	secret := true // unless the field is known
+	hidden := true // unless the field is known
 	if class := a.classOf(call.DO); class != nil && class.Field(call.Field) != nil {
 		f := class.Field(call.Field)
 		span.SetName("call " + class.Name() + "." + f.Name)
-		secret = f.Secret
+		hidden = secret.Is(f)
 	}
 	span.SetAttributes(attribute.Stringer("otpd.do", call.DO), attribute.Stringer("otpd.caller", call.Caller))
 	if !call.Account.IsZero() {
 		span.SetAttributes(attribute.Stringer("user.id", call.Account))
 	}
-	a.open[id] = openCall{span, call.Deadline, secret}
+	a.open[id] = openCall{span, call.Deadline, hidden}
 }
 
 // Received implements wire.Observer.

@@ -32,6 +32,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -182,14 +183,14 @@ func (r *run) Ended(err error) { end(r.span, unlessSecret(err, r.secret)) }
 // isSecret reports whether the field of a handler is secret, or unknown.
 func isSecret(schema *do.Schema, in ai.Invocation) bool {
 	c := schema.Class(in.Class)
-	return c == nil || c.FieldByName(in.Field) == nil || c.FieldByName(in.Field).Secret
+	return c == nil || c.FieldByName(in.Field) == nil || secret.Is(c.FieldByName(in.Field))
 }
 
 var errSecret = errors.New("the details are hidden, because the field is secret")
 
 // unlessSecret replaces the error of a secret call, which may quote its argument.
-func unlessSecret(err error, secret bool) error {
-	if err != nil && secret {
+func unlessSecret(err error, hidden bool) error {
+	if err != nil && hidden {
 		return errSecret
 	}
 	return err

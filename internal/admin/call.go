@@ -7,6 +7,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -44,7 +45,7 @@ func (s *Server) call(r *Request) (any, error) {
 		switch {
 		case errors.Is(err, wire.CodeNoObject):
 			return Errorf(http.StatusNotFound, "object %s is gone", to.ID)
-		case IsSecret(f):
+		case secret.Is(f):
 			return withoutText(err)
 		}
 		return err

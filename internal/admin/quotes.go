@@ -8,6 +8,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -40,7 +41,7 @@ func panicText(role api.Role, schema *do.Schema, x wire.Incident) string {
 	}
 	if c := schema.Class(x.Class); c != nil {
 		for _, f := range c.Fields() {
-			if x.Handler == "On"+f.Name && IsSecret(f) {
+			if x.Handler == "On"+f.Name && secret.Is(f) {
 				return "the details are hidden, because the field is secret"
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -89,7 +90,7 @@ func parseValue(f *do.Field, text json.RawMessage) (value []byte, err error) {
 	switch {
 	case err == nil:
 		return value, nil
-	case IsSecret(f): // the error would quote the value
+	case secret.Is(f): // the error would quote the value
 		return nil, fieldError(http.StatusUnprocessableEntity, f.Name, "%s: the value does not fit the type %s", f.Name, f.Type)
 	}
 	return nil, fieldError(http.StatusUnprocessableEntity, f.Name, "%.500s", err)
@@ -164,7 +165,7 @@ func newWrite(c *do.Class, values, expect fields.Map) (*write, error) {
 		switch i := slices.IndexFunc(w.fields, func(f *do.Field) bool { return f.Number == n }); {
 		case i < 0:
 			return nil, Errorf(http.StatusBadRequest, "only a field that is set can have an expected value")
-		case IsSecret(w.fields[i]): // the answer would confirm a guess
+		case secret.Is(w.fields[i]): // the answer would confirm a guess
 			return nil, fieldError(http.StatusForbidden, w.fields[i].Name, "%s is secret, so it cannot have an expected value", w.fields[i].Name)
 		}
 	}
@@ -245,7 +246,7 @@ func (w *write) refusal(o *Snapshot, err error) error {
 	if errors.Is(err, wire.CodeNoObject) {
 		return Errorf(http.StatusNotFound, "object %s is gone", o.DO)
 	}
-	if slices.ContainsFunc(w.fields, IsSecret) {
+	if slices.ContainsFunc(w.fields, secret.Is) {
 		return withoutText(err)
 	}
 	return err

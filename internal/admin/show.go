@@ -4,6 +4,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -11,27 +12,12 @@ import (
 func Hides(role api.Role, f *do.Field) api.Hidden {
 	const stranger = fields.Views | fields.Outside
 	switch {
-	case IsSecret(f):
+	case secret.Is(f):
 		return api.Secret
 	case role.Includes(api.RoleDeveloper), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger):
 		return ""
 	}
 	return api.Private
-}
-
-// IsSecret reports whether no operator may see the values, arguments and results of a field.
-func IsSecret(f *do.Field) bool { return f.Secret || ofAuth(f) }
-
-// ofAuth reports whether a field has credentials of package auth. They are known by name, so that they are also hidden in games that
-// were built with an older release.
-func ofAuth(f *do.Field) bool {
-	switch f.Class.Name() {
-	case "Auth":
-		return f.Kind == do.FieldCall
-	case "Account":
-		return f.Name == "Hash" || f.Name == "Tokens"
-	}
-	return false
 }
 
 // Show returns the value of a field, or the argument of an event or call, as a role may see it. value is nil if there is none.

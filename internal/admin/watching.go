@@ -47,7 +47,7 @@ func watchSubject() Subject {
 func (s *Server) startWatching() {
 	w := &s.watching
 	w.Watch = watch.New(watch.Config{
-		Secret: IsSecret, Now: s.now, History: s.Watching.History, HistoryBytes: s.Watching.HistoryBytes,
+		Now: s.now, History: s.Watching.History, HistoryBytes: s.Watching.HistoryBytes,
 		States: func() (all []*stateserver.Server) {
 			if s.States != nil {
 				for _, state := range s.States() {
@@ -58,7 +58,7 @@ func (s *Server) startWatching() {
 		},
 	})
 	w.sums = watch.NewSums(watch.SumsConfig{
-		Sums: s.Watching.Sums, Every: s.Watching.SumsEvery, Log: s.Log, Database: s.Database, Secret: IsSecret, Schema: s.Schema,
+		Sums: s.Watching.Sums, Every: s.Watching.SumsEvery, Log: s.Log, Database: s.Database, Schema: s.Schema,
 		Counts: s.Watching.CountsSums, Last: s.lastSums,
 	})
 	w.Attach(s.ctx) // so that the history has all that follows the start

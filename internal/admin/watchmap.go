@@ -97,7 +97,7 @@ func (last *lastCensus) take(ctx context.Context, w *watch.Watch) error {
 			zones[at] = z
 		}
 		if class.Marks().Any(fields.Grid|fields.Edges) || s.HasChildren(o.ID()) {
-			containers = append(containers, container{w.Dot(o), slices.Clone(o.Value(class.Marked(fields.Grid))), slices.Clone(o.Value(class.Marked(fields.Edges)))})
+			containers = append(containers, container{watch.PresentDot(o), slices.Clone(o.Value(class.Marked(fields.Grid))), slices.Clone(o.Value(class.Marked(fields.Edges)))})
 		}
 	})
 	if err != nil {
@@ -219,9 +219,9 @@ var dotsQuestion = Question[dotsQuery, dots]{"dots", (*Server).answerDots}
 
 func (s *Server) answerDots(ctx context.Context, role api.Role, q dotsQuery) (a dots, err error) {
 	w, l := s.watching.Watch, s.lens(ctx, role)
-	describe := w.Dot
+	describe := watch.PresentDot
 	if !q.At.IsZero() {
-		describe, q.Limit = w.PastDot, math.MaxInt // the limit applies to what is left in the end
+		describe, q.Limit = watch.PastDot, math.MaxInt // the limit applies to what is left in the end
 	}
 	const chunk = 1024 // so that no State waits while a long list is copied
 	var found [][]watch.Dot

@@ -34,21 +34,21 @@ func (s *Server) answerPresent(ctx context.Context, role api.Role, id do.ID) (*a
 	var values fields.Map
 	err = state.Inspect(ctx, func(st *stateserver.State) {
 		if o, ok := st.Object(id); ok {
-			dot, values = s.watching.PastDot(o), s.watching.Values(o)
+			dot, values = watch.PastDot(o), watch.Values(o)
 		}
 	})
 	if err != nil || dot.Class == nil {
 		return nil, err
 	}
-	return s.lens(ctx, role).whole(s.watching.Watch, &dot, values), nil
+	return s.lens(ctx, role).whole(&dot, values), nil
 }
 
-func (l *lens) whole(w *watch.Watch, d *watch.Dot, values fields.Map) *api.PastObject {
+func (l *lens) whole(d *watch.Dot, values fields.Map) *api.PastObject {
 	o := &api.PastObject{
 		ID: d.ID.String(), Class: d.Class.Name(), Name: l.name(d), Location: unlessZero(d.Location), Owner: unlessZero(d.Owner), Fields: []api.PastField{},
 	}
 	for _, f := range d.Class.Stored() {
-		if w.Keeps(f) {
+		if watch.Keeps(f) {
 			value, _ := values.Get(f.Number)
 			v := l.show(d.Class, f, value)
 			o.Fields = append(o.Fields, api.PastField{Field: f.Name, Value: v.Value, Hidden: v.Hidden})
@@ -104,7 +104,7 @@ func (s *Server) answerPast(ctx context.Context, role api.Role, q pastQuery) (a 
 	for _, c := range after {
 		step := undoStep{recorded: l.change(c), Begins: c.Kind.Begins(), Owner: unlessZero(c.Owner)}
 		if c.Kind.Ends() {
-			step.Whole = l.whole(s.watching.Watch, &c.Dot, c.Old)
+			step.Whole = l.whole(&c.Dot, c.Old)
 		}
 		a.After = append(a.After, step)
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/otpd/otpd/fields"
-	adminapi "github.com/otpd/otpd/internal/admin"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -27,7 +27,7 @@ func (d *Daemon) Truth(ctx context.Context) ([]Object, error) {
 			state.Scan(func(o stateserver.Scanned) {
 				all = append(all, Object{
 					ID: o.ID.String(), Class: o.Class.Name(), Location: o.Location.String(), Owner: o.Owner.String(),
-					Fields: o.Fields.Filter(func(n fields.Number) bool { return !adminapi.IsSecret(o.Class.Field(n)) }),
+					Fields: o.Fields.Filter(func(n fields.Number) bool { return !secret.Is(o.Class.Field(n)) }),
 				})
 			})
 		})

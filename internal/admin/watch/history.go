@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -47,7 +48,7 @@ type Change struct {
 	Kind  Kind
 	Dot   // the object before the change; a new one as it begins
 	Field *do.Field
-	// Old and New are the values of a Set, nil for none. If the object leaves memory, Old is the result of Watch.Values.
+	// Old and New are the values of a Set, nil for none. If the object leaves memory, Old is the result of Values.
 	Old, New []byte
 	To       do.Channel // the new location of Moved, or the new owner of Given
 	Cause    Cause
@@ -84,15 +85,15 @@ func ParseStamp(text string) (s Stamp, err error) {
 }
 
 // Keeps reports whether the history has the changes of a field.
-func (w *Watch) Keeps(f *do.Field) bool {
-	return f.Kind == do.FieldState && !f.Keywords.Has(fields.Latest) && !w.cfg.Secret(f)
+func Keeps(f *do.Field) bool {
+	return f.Kind == do.FieldState && !f.Keywords.Has(fields.Latest) && !secret.Is(f)
 }
 
 // Values returns a copy of the values of an object that the history may have.
-func (w *Watch) Values(object stateserver.Object) fields.Map {
+func Values(object stateserver.Object) fields.Map {
 	var pairs []fields.Pair
 	for _, f := range object.Class().Stored() {
-		if v := object.Value(f); v != nil && w.Keeps(f) {
+		if v := object.Value(f); v != nil && Keeps(f) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: v})
 		}
 	}
@@ -100,17 +101,17 @@ func (w *Watch) Values(object stateserver.Object) fields.Map {
 }
 
 // PastDot describes an object by the fields that the history has.
-func (w *Watch) PastDot(object stateserver.Object) Dot { return dotOf(object, w.Keeps) }
+func PastDot(object stateserver.Object) Dot { return dotOf(object, Keeps) }
 
 func (o *observer) recordSet(object stateserver.Object, f *do.Field, value []byte, by do.Channel) {
 	if fields.IsNil(value) {
 		value = nil
 	}
 	old := object.Value(f)
-	if !o.watch.Keeps(f) || f.Stored() && bytes.Equal(old, value) {
+	if !Keeps(f) || f.Stored() && bytes.Equal(old, value) {
 		return
 	}
-	o.record(&Change{Kind: Set, Dot: o.watch.PastDot(object), Field: f, Old: bytes.Clone(old), New: bytes.Clone(value)}, by)
+	o.record(&Change{Kind: Set, Dot: PastDot(object), Field: f, Old: bytes.Clone(old), New: bytes.Clone(value)}, by)
 }
 
 func (o *observer) record(c *Change, by do.Channel) {

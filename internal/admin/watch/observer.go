@@ -67,13 +67,13 @@ func (o *observer) Set(object stateserver.Object, set fields.Map, by do.Channel)
 
 func (o *observer) Move(object stateserver.Object, to do.Location, by do.Channel) {
 	if o.watch.history != nil {
-		o.record(&Change{Kind: Moved, Dot: o.watch.PastDot(object), To: do.At(to)}, by)
+		o.record(&Change{Kind: Moved, Dot: PastDot(object), To: do.At(to)}, by)
 	}
 }
 
 func (o *observer) Give(object stateserver.Object, owner, by do.Channel) {
 	if o.watch.history != nil {
-		o.record(&Change{Kind: Given, Dot: o.watch.PastDot(object), To: owner}, by)
+		o.record(&Change{Kind: Given, Dot: PastDot(object), To: owner}, by)
 	}
 }
 
@@ -81,7 +81,7 @@ func (o *observer) Add(object stateserver.Object, at do.Location, by do.Channel)
 	if o.watch.history == nil {
 		return
 	}
-	c := &Change{Kind: Created, Dot: o.watch.PastDot(object)}
+	c := &Change{Kind: Created, Dot: PastDot(object)}
 	if c.Location = at; object.HasRow() {
 		c.Kind = Activated
 	}
@@ -95,7 +95,7 @@ func (o *observer) Remove(object stateserver.Object, by do.Channel) {
 	if o.watch.history == nil {
 		return
 	}
-	c := &Change{Kind: Deleted, Dot: o.watch.PastDot(object), Old: o.watch.Values(object)}
+	c := &Change{Kind: Deleted, Dot: PastDot(object), Old: Values(object)}
 	if object.HasRow() {
 		c.Kind = Unloaded
 	}

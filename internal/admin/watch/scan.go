@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -50,9 +51,9 @@ func PositionField(c *do.Class) *do.Field {
 	return cmp.Or(c.FieldByName("Pos"), c.FieldByName("Position"))
 }
 
-// Dot describes an object as it is now.
-func (w *Watch) Dot(o stateserver.Object) Dot {
-	return dotOf(o, func(f *do.Field) bool { return !w.cfg.Secret(f) })
+// PresentDot describes an object as it is now.
+func PresentDot(o stateserver.Object) Dot {
+	return dotOf(o, func(f *do.Field) bool { return !secret.Is(f) })
 }
 
 // sliceSize is how many objects are visited between two Steps. That takes some tens of microseconds.

@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
 )
 
 // Sums are counted in the database alone. It has every stored object exactly once, whether that is in memory or not, and gets all that a handler
@@ -98,7 +99,7 @@ func (s *Sum) jumps(from, to float64) bool {
 }
 
 // addends returns what the database has to add up. A class has its own table, so heirs have to be named.
-func (s *Sum) addends(schema *do.Schema, secret func(*do.Field) bool) (all []sqldb.Addend, err error) {
+func (s *Sum) addends(schema *do.Schema) (all []sqldb.Addend, err error) {
 	for _, t := range s.Terms {
 		base := schema.Class(t.Class)
 		if base == nil {
@@ -118,7 +119,7 @@ func (s *Sum) addends(schema *do.Schema, secret func(*do.Field) bool) (all []sql
 				return nil, fmt.Errorf("%s has no field %s", c, t.Field)
 			case !a.Field.Keywords.Has(fields.DB):
 				return nil, fmt.Errorf("%s lacks the keyword db: sums are counted in the database", t)
-			case secret(a.Field):
+			case secret.Is(a.Field):
 				return nil, fmt.Errorf("%s is secret", t)
 			}
 			if stored = true; !slices.Contains(all, a) { // an heir may be named beside its ancestor
@@ -138,7 +139,6 @@ type SumsConfig struct {
 	Every    time.Duration
 	Log      *slog.Logger
 	Database *sqldb.Backend
-	Secret   func(*do.Field) bool
 	Schema   func(context.Context) (*do.Schema, error)
 	// Counts reports whether this daemon is the one that counts.
 	Counts func() bool
@@ -247,7 +247,7 @@ func (s *Sums) count(ctx context.Context, sum *Sum) (total float64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	addends, err := sum.addends(schema, s.cfg.Secret)
+	addends, err := sum.addends(schema)
 	if err != nil {
 		return 0, err
 	}

@@ -72,7 +72,7 @@ func TestASumHasTheHeirsOfItsClasses(t *testing.T) {
 	} {
 		sums, err := ParseSums("x=" + text)
 		require.NoError(t, err)
-		addends, err := sums[0].addends(schema, func(f *do.Field) bool { return f.Secret })
+		addends, err := sums[0].addends(schema)
 		var got []string
 		for _, a := range addends {
 			got = append(got, a.Class.Name())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -317,12 +318,12 @@ func (o *observer) causeOfTraced(m *wire.Message, sent bool) Cause {
 func (o *observer) copyPart(p *part, size *int) Part {
 	c := Part{Step: p.step, Dot: Dot{ID: p.id, Class: p.class}, To: p.to}
 	if object, ok := o.state.Object(p.id); ok {
-		c.Dot = o.watch.Dot(object)
+		c.Dot = PresentDot(object)
 	}
 	*size += int(unsafe.Sizeof(c))
 	p.each(func(f *do.Field, value []byte) {
 		v := Value{Field: f, Result: p.result, Size: len(value)}
-		if len(value) <= MaxValue && *size < maxBytes && !o.watch.cfg.Secret(f) {
+		if len(value) <= MaxValue && *size < maxBytes && !secret.Is(f) {
 			v.Value = bytes.Clone(value)
 		}
 		c.Values, *size = append(c.Values, v), *size+int(unsafe.Sizeof(v))+len(v.Value)

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/stateserver"
 )
 
@@ -22,8 +21,6 @@ const (
 type Config struct {
 	// States returns the state servers that the daemon runs at the moment.
 	States func() []*stateserver.Server
-	// Secret reports whether the values of a field must not be kept.
-	Secret func(*do.Field) bool
 	// Now is the clock of the state servers.
 	Now func() time.Time
 	// History is how long changes are kept; 0: not at all. HistoryBytes limits their memory.

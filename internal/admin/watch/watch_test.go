@@ -52,7 +52,7 @@ func newBench(t testing.TB, things int, cfg Config) *bench {
 	require.NoError(t, err)
 	b := &bench{t: t, class: schema.Class("Thing")}
 	b.now.Store(time.Now().UnixNano())
-	cfg.Now, cfg.Secret = func() time.Time { return time.Unix(0, b.now.Load()) }, func(f *do.Field) bool { return f.Secret }
+	cfg.Now = func() time.Time { return time.Unix(0, b.now.Load()) }
 	cfg.States = func() []*stateserver.Server { return []*stateserver.Server{b.server} }
 	b.server, err = stateserver.NewServer(stateserver.Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema, NoDatabase: true},
 		director.Join("state"), stateserver.Options{Now: cfg.Now})
