@@ -150,21 +150,27 @@ func (s *Server) accounts(r *Request) (any, error) {
 }
 
 // changeAccount logs and makes a change of the request's account, and returns the account afterwards. part selects what the log shows of it.
-func (s *Server) changeAccount(r *Request, action string, part func(api.Account) any, apply func(account) error) (any, error) {
+// Until the result is known, and for good if the change fails, the log has what was asked for.
+func (s *Server) changeAccount(r *Request, action string, asked any, part func(api.Account) any, apply func(account) error) (any, error) {
 	a, err := s.findAccount(r.Context(), r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
-	err = r.Audit(Change{Action: "account " + action, Target: a.Name, Old: part(a.Account)}, func(c *Change) error {
+	var unread error // the change is done all the same
+	err = r.Audit(Change{Action: "account " + action, Target: a.Name, Old: part(a.Account), New: asked}, func(c *Change) error {
 		if err := apply(a); err != nil {
 			return err
 		}
-		a, err = s.loadAccount(r.Context(), a.id)
-		c.New = part(a.Account)
-		return err
+		if a, unread = s.loadAccount(r.Context(), a.id); unread == nil {
+			c.New = part(a.Account)
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, err
+	}
+	if unread != nil {
+		return nil, fmt.Errorf("the change was made, but its result cannot be shown: %w", unread)
 	}
 	return s.countSessions(r, a), nil
 }
@@ -206,7 +212,7 @@ func (s *Server) ban(r *Request) (any, error) {
 	if ban.Reason == "" || len(ban.Reason) > maxReason {
 		return nil, Errorf(http.StatusBadRequest, "a ban needs a reason of 1 to %d bytes, which the player is told", maxReason)
 	}
-	return s.changeAccount(r, "ban", banOf, func(a account) error {
+	return s.changeAccount(r, "ban", ban, banOf, func(a account) error {
 		args := fields.AppendString(fields.AppendString(fields.AppendArrayHeader(nil, 3), a.key), ban.Reason)
 		_, err := s.callAuth(r, "Ban", fields.AppendInt(args, int64(term)))
 		return err
@@ -214,7 +220,7 @@ func (s *Server) ban(r *Request) (any, error) {
 }
 
 func (s *Server) unban(r *Request) (any, error) {
-	return s.changeAccount(r, "unban", banOf, func(a account) error {
+	return s.changeAccount(r, "unban", nil, banOf, func(a account) error {
 		if a.Ban == nil {
 			return Errorf(http.StatusConflict, "%s is not banned", a.Name)
 		}
@@ -263,7 +269,7 @@ func (s *Server) changeRoles(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.changeAccount(r, "roles", func(a api.Account) any { return a.Roles }, func(a account) error {
+	return s.changeAccount(r, "roles", change, func(a api.Account) any { return a.Roles }, func(a account) error {
 		for {
 			roles, ban := accountrow.ReadRoles(a.column, s.Director.Now())
 			roles = slices.DeleteFunc(append(roles, change.Add...), func(role string) bool { return slices.Contains(change.Remove, role) })
@@ -327,7 +333,7 @@ func (s *Server) setAccountPassword(r *Request) (any, error) {
 	if err := r.Decode(&n); err != nil {
 		return nil, err
 	}
-	return s.changeAccount(r, "password", func(api.Account) any { return nil }, func(a account) error {
+	return s.changeAccount(r, "password", nil, func(api.Account) any { return nil }, func(a account) error {
 		login, err := loginOf(a.key, n.Password)
 		if err == nil {
 			_, err = s.callAuth(r, "SetPassword", login)
@@ -406,6 +412,9 @@ func (s *Server) exportAccount(r *Request) (any, error) {
 	return export, err
 }
 
+// errPartlyDeleted keeps the audit log from calling a failed deletion refused, which would mean that nothing has changed.
+var errPartlyDeleted = errors.New("may be banned and partly deleted")
+
 func (s *Server) deleteAccount(r *Request) (any, error) {
 	dry := r.Param("dry_run")
 	if dry != "" && dry != "true" && dry != "false" {
@@ -427,7 +436,7 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	old := map[string]any{"id": a.ID, "objects": len(all)}
 	return deletion, r.Audit(Change{Action: "account delete", Target: a.Name, Old: old}, func(*Change) error {
 		if _, err := s.callAuth(r, "DeleteAccount", fields.AppendBin(nil, a.id[:])); err != nil {
-			return fmt.Errorf("%s may be banned and partly deleted, so repeat this: %w", a.Name, err)
+			return fmt.Errorf("%s %w, so repeat this: %w", a.Name, errPartlyDeleted, err)
 		}
 		s.names.put(a.ID, "")
 		return nil

@@ -245,6 +245,35 @@ func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {
 	}
 }
 
+// unread is the connection of a browser that reads nothing: a write ends only at its deadline.
+type unread struct {
+	*httptest.ResponseRecorder
+	deadline time.Time
+	bounded  bool
+}
+
+func (u *unread) SetWriteDeadline(at time.Time) error {
+	u.deadline = at
+	return nil
+}
+
+func (u *unread) Write([]byte) (int, error) {
+	u.bounded = !u.deadline.IsZero() && time.Until(u.deadline) <= writeTime
+	return 0, os.ErrDeadlineExceeded
+}
+
+func TestABrowserThatReadsNothingIsGivenUp(t *testing.T) {
+	t.Parallel()
+	s := newEmptyServer(t)
+	for _, token := range []string{testKey, "wrong"} {
+		r, w := httptest.NewRequest("GET", "http://127.0.0.1:7180"+api.Prefix+"/me", nil), &unread{ResponseRecorder: httptest.NewRecorder()}
+		r.RemoteAddr = "127.0.0.1:4000"
+		r.Header.Set("Authorization", "Bearer "+token)
+		s.ServeHTTP(w, r)
+		require.True(t, w.bounded, "status %d", w.Code)
+	}
+}
+
 func TestAChangeIsLoggedBeforeItIsMade(t *testing.T) {
 	t.Parallel()
 	s := newEmptyServer(t)

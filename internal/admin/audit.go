@@ -72,7 +72,7 @@ func outcomeOf(err error) api.Outcome {
 	switch {
 	case err == nil:
 		return api.OutcomeDone
-	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), strings.HasSuffix(err.Error(), wire.MaybeStored):
+	case errors.Is(err, wire.CodeGone), errors.Is(err, database.ErrUnavailable), errors.Is(err, errPartlyDeleted), strings.HasSuffix(err.Error(), wire.MaybeStored):
 		return api.OutcomeUnknown
 	}
 	if status := errorOf(err).Status; status == http.StatusInternalServerError || status == http.StatusGatewayTimeout {

@@ -89,12 +89,13 @@ func (s *Server) trace(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := ParseID(r.Param("session")); err != nil && !filter.Party.IsZero() { // the name of an account
+	if !filter.Party.IsZero() { // messages name the session, not its account
 		list := s.listSessions(r, sessionQuery{Of: filter.Party, Most: 1})
-		if len(list.Sessions) == 0 {
+		if len(list.Sessions) > 0 {
+			filter.Party, _ = do.ParseID(list.Sessions[0].ID) // a daemon has written it
+		} else if _, err := ParseID(r.Param("session")); err != nil { // an id may be that of an AI
 			return nil, errOffline(player{name: r.Param("session")}, list.Silent)
 		}
-		filter.Party, _ = do.ParseID(list.Sessions[0].ID) // a daemon has written it
 	}
 	name, poll := rand.Text(), uint64(0)
 	if cursor := r.Param("cursor"); cursor != "" {

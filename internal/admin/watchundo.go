@@ -14,6 +14,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
+const deletedForGood = "a deleted object or row cannot be put back"
+
 // undoable is a change, and what its undo would overwrite.
 type undoable struct {
 	recorded
@@ -50,6 +52,8 @@ func (r *Request) undoable() (u undoable, err error) {
 		u.field = class.FieldByName(u.Field)
 	}
 	switch {
+	case u.Kind == watch.Deleted.String():
+		u.refusal = fmt.Sprintf("%s, but the history has its last values: see otpd history --at", deletedForGood)
 	case u.Kind != watch.Set.String():
 		u.refusal = fmt.Sprintf("only the value of a field can be put back, and this change is of the kind %s", u.Kind)
 	case u.Hidden != "":
@@ -65,8 +69,8 @@ func (r *Request) undoable() (u undoable, err error) {
 	})
 	values, ok := answer.(*wire.GetFieldsResp)
 	switch {
-	case err != nil && errorOf(err).Status == http.StatusNotFound:
-		u.refusal = fmt.Sprintf("%s %s no longer exists", u.Class, u.Object)
+	case isNotFound(err):
+		u.refusal = fmt.Sprintf("%s %s no longer exists, and %s", u.Class, u.Object, deletedForGood)
 	case err != nil:
 		return u, unquoted(err)
 	case !ok:

@@ -223,6 +223,11 @@ func TestAnObjectGoesWhileAnOperatorLooksAtIt(t *testing.T) {
 		w.do(func(context.Context) error { return pebble.Delete() })
 		looking.Wait()
 	}
+	for _, query := range []string{"class=Pebble", "class=Pebble&field=Name"} { // the last deletion, and the set before it
+		var preview api.UndoPreview
+		o.must("GET", "/history/changes/"+watchedGet[api.History](w, "/history?%s", query).Changes[0].ID, nil, &preview)
+		require.Contains(t, preview.Refusal, "a deleted object or row cannot be put back")
+	}
 
 	truth, err := w.daemons[0].Truth(t.Context())
 	require.NoError(t, err)

@@ -60,7 +60,7 @@ type Outcome string
 const (
 	OutcomeDone    Outcome = "done"
 	OutcomeRefused Outcome = "refused" // nothing was changed
-	OutcomeUnknown Outcome = "unknown" // it is running, no answer came, or the daemon died
+	OutcomeUnknown Outcome = "unknown" // it is running, has failed halfway or got no answer, or the daemon died
 )
 
 // AuditLog answers GET /audit?operator=&action=&target=&after=&limit=, the newest entry first.

@@ -13,7 +13,7 @@ import (
 //	class    a name; includes subclasses
 //	field    a name
 //	zone     PARENT/ZONE, or PARENT for all of its zones
-//	session  an id: what the session sends, what that causes, and what is addressed to it
+//	session  its id, or the name or id of its account: what the session sends, what that causes, and what is addressed to it
 type Trace struct {
 	Cursor   string         `json:"cursor"`
 	Messages []TraceMessage `json:"messages"` // oldest first; at most 1000 from each daemon

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -169,20 +170,27 @@ func (c *objectCallCmd) Run() error {
 
 type objectFindCmd struct {
 	Flags
-	Text  string `arg:"" optional:"" help:"An id, a class, or an object's name."`
-	Class string `help:"Only objects of this class or its heirs."`
-	Where string `placeholder:"FIELD=VALUE" help:"Only objects with this value; needs a class."`
-	In    string `enum:"memory,database," default:"" help:"Search only memory or only the database."`
-	Limit int    `default:"100" help:"The most objects to print."`
-	After string `placeholder:"NEXT" help:"Continue an earlier search."`
+	Text  string   `arg:"" optional:"" help:"An id, a class, or an object's name."`
+	Class string   `help:"Only objects of this class or its heirs."`
+	Where []string `placeholder:"FIELD=VALUE" sep:"none" help:"Only objects whose field equals this value; needs a class. There are no other comparisons."`
+	In    string   `enum:"memory,database," default:"" help:"Search only memory or only the database."`
+	Limit int      `default:"100" help:"The most objects to print."`
+	After string   `placeholder:"NEXT" help:"Continue an earlier search."`
 }
+
+// equality matches FIELD=VALUE, but not Gold>=5, Gold!=5 or Gold==5.
+var equality = regexp.MustCompile(`^[\pL\d_]+=($|[^=])`)
 
 // Run prints what it finds.
 func (c *objectFindCmd) Run() error {
-	field, value, ok := strings.Cut(c.Where, "=")
-	if c.Where != "" && !ok || c.Limit < 1 {
-		return usageError("--where takes FIELD=VALUE, and --limit a number from 1")
+	where := strings.Join(c.Where, "")
+	switch {
+	case len(c.Where) > 1, where != "" && !equality.MatchString(where):
+		return usageError("--where takes one FIELD=VALUE, and only tests for equality: for >, <, != or several conditions, use SQL")
+	case c.Limit < 1:
+		return usageError("--limit takes a number from 1")
 	}
+	field, value, _ := strings.Cut(where, "=")
 	return c.With(func(ctx context.Context, d *Client) error {
 		found, err := list(ctx, d, "/objects", map[string]string{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
 		if err != nil {

@@ -21,7 +21,7 @@ type traceCmd struct {
 	Class   string `help:"Only objects of this class, or of one that inherits from it."`
 	Field   string `help:"Only this field, event or call."`
 	Zone    string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	Session string `placeholder:"PLAYER" help:"Only what this session, or that of the account with this name, sends, what that causes, and what is addressed to it."`
+	Session string `placeholder:"PLAYER" help:"Only what this player's session sends, what that causes, and what is addressed to it."`
 	Count   uint   `help:"End after so many messages; 0: at Ctrl+C."`
 	Flags
 }

@@ -47,7 +47,7 @@ function Login() {
     <label class="stack"><span>Password</span><input name="password" type="password" autocomplete="current-password" required /></label>
     ${error && note('bad', sentence(error.message))}
     <button class="primary" aria-busy=${busy}>Log in</button>
-    <p class="dim">On the daemon's machine, the link that it prints needs no password. <code>otpd operator add</code> creates a login.</p>
+    <p class="dim">On the daemon's machine, the link that it prints needs no password. There, <code>otpd operator add</code> creates a login, and <code>otpd operator password</code> replaces a lost password.</p>
   </form></div>`
 }
 
