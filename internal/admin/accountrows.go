@@ -30,8 +30,6 @@ type account struct {
 	column []string // Roles as it is stored, with the ban
 }
 
-func isNotFound(err error) bool { return err != nil && errorOf(err).Status == http.StatusNotFound }
-
 // accountClass returns the class auth.Account of the cluster's schema.
 func (s *Server) accountClass(ctx context.Context) (*do.Class, error) {
 	schema, err := s.Schema(ctx)

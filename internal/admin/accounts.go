@@ -104,7 +104,7 @@ func (s *Server) ownOnline(ctx context.Context, _ api.Role, accounts []string) (
 			return nil, err
 		}
 		for i := range infos {
-			id := idText(infos[i].Account)
+			id := unlessZero(infos[i].Account)
 			if n, asked := counts[id]; asked {
 				counts[id] = n + 1
 			}

@@ -35,6 +35,8 @@ func errorOf(err error) *Error {
 	return &Error{Status: statusOf(err), Text: err.Error()}
 }
 
+func isNotFound(err error) bool { return err != nil && errorOf(err).Status == http.StatusNotFound }
+
 func statusOf(err error) int {
 	is := func(kinds ...error) bool {
 		for _, kind := range kinds {

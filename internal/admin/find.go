@@ -139,10 +139,9 @@ func (q *search) narrow(schema *do.Schema) error {
 // byID finds the object with an id. The text of an id that no object has may still be a name.
 func (q *search) byID(id do.ID) (found bool, err error) {
 	o, err := q.r.Read(id)
-	if err != nil {
-		if errorOf(err).Status == http.StatusNotFound {
-			err = nil
-		}
+	if isNotFound(err) {
+		return false, nil
+	} else if err != nil {
 		return false, err
 	}
 	role, rest := q.r.Operator.Role, q.filter

@@ -158,7 +158,7 @@ func (s *Server) object(r *Request) (any, error) {
 	role := r.Operator.Role
 	out := api.Object{
 		ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Saved: api.SavedYes, Row: o.Row, Zone: o.Location.Zone, Children: o.Children,
-		Owner: channelText(o.Owner), AI: channelText(o.AI), Partition: id.Partition(), Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
+		Owner: unlessZero(o.Owner), AI: unlessZero(o.AI), Partition: id.Partition(), Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
 	}
 	if !o.HasRow {
 		out.Saved = api.SavedNever
@@ -183,11 +183,4 @@ func (s *Server) object(r *Request) (any, error) {
 		}
 	}
 	return out, nil
-}
-
-func channelText(c do.Channel) string {
-	if c.IsZero() {
-		return ""
-	}
-	return c.String()
 }

@@ -20,7 +20,6 @@ import (
 type Config struct {
 	Log        *slog.Logger
 	Name       string // of this daemon
-	Dev        bool
 	Key        string // in the data directory; it has the role developer
 	Shards     int
 	Partitions uint16 // objects are in 0 to Partitions

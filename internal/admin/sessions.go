@@ -103,7 +103,7 @@ func sessionName(s *api.Session) (account string, name *string) { return s.Accou
 // session converts what an agent says. It leaves out the names.
 func (s *Server) session(role api.Role, i *clientagent.SessionInfo) api.Session {
 	one := api.Session{
-		ID: i.ID.String(), Account: idText(i.Account), Daemon: s.Name, State: sessionState(i), Carrier: i.Carrier, Address: address(role, i.Address),
+		ID: i.ID.String(), Account: unlessZero(i.Account), Daemon: s.Name, State: sessionState(i), Carrier: i.Carrier, Address: address(role, i.Address),
 		Since: i.Since, RTT: milliseconds(i.RoundTrip), Silent: milliseconds(i.Silent), Backlog: i.Backlog,
 		BytesIn: int64(i.BytesIn), BytesOut: int64(i.BytesOut), Missed: int64(i.Missed), Sees: i.Known, Zones: i.Zones, OldSchema: i.Schema != "",
 		Owns: make([]api.Seen, len(i.Owned)), OwnsCount: i.OwnedCount,
@@ -139,16 +139,8 @@ func address(role api.Role, text string) string {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// idText is empty for the zero id.
-func idText(id do.ID) string {
-	if id.IsZero() {
-		return ""
-	}
-	return id.String()
-}
-
 func seen(o clientagent.ObjectInfo) api.Seen {
-	one := api.Seen{ID: o.ID.String(), Parent: idText(o.Location.Parent), Zone: uint32(o.Location.Zone)}
+	one := api.Seen{ID: o.ID.String(), Parent: unlessZero(o.Location.Parent), Zone: uint32(o.Location.Zone)}
 	if o.Class != nil {
 		one.Class = o.Class.Name()
 	}
@@ -260,7 +252,7 @@ func (s *Server) ownEnds(ctx context.Context, role api.Role, q sessionQuery) (al
 				continue
 			}
 			end := api.SessionEnd{
-				ID: e.ID.String(), Account: idText(e.Account), Daemon: s.Name, Carrier: e.Carrier, Address: address(role, e.Address),
+				ID: e.ID.String(), Account: unlessZero(e.Account), Daemon: s.Name, Carrier: e.Carrier, Address: address(role, e.Address),
 				Since: e.Since, At: e.At, Reason: int(e.Reason), Cause: "Left", Text: e.Text,
 			}
 			if e.Reason != 0 {

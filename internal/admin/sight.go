@@ -16,7 +16,7 @@ import (
 func interestsOf(infos []clientagent.InterestInfo) []api.Interest {
 	all := make([]api.Interest, len(infos))
 	for n, i := range infos {
-		one := api.Interest{Handle: int(i.Handle), Kind: "zones", By: "client", Parent: idText(i.Parent), Follows: idText(i.Follows), Opening: i.Opening, Text: i.String()}
+		one := api.Interest{Handle: int(i.Handle), Kind: "zones", By: "client", Parent: unlessZero(i.Parent), Follows: unlessZero(i.Follows), Opening: i.Opening, Text: i.String()}
 		switch {
 		case i.Auto:
 			one.Kind = "auto"
@@ -173,7 +173,7 @@ func (s *Server) ownViewers(ctx context.Context, _ api.Role, q viewersQuery) (ap
 	list := api.Viewers{Count: len(found)}
 	for _, v := range found[:min(len(found), q.Most)] {
 		one := api.Viewer{
-			Session: v.Session.String(), Account: idText(v.Account), Daemon: s.Name, Owned: v.Owned, Watched: v.Watched, Interests: interestsOf(v.Interests),
+			Session: v.Session.String(), Account: unlessZero(v.Account), Daemon: s.Name, Owned: v.Owned, Watched: v.Watched, Interests: interestsOf(v.Interests),
 		}
 		switch {
 		case v.InView && len(one.Interests) > 0:

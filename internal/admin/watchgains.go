@@ -134,7 +134,7 @@ func (r *Request) gainsQuery() (q gainsQuery, err error) {
 	if q.Since.IsZero() && q.Until.IsZero() {
 		q.Since, q.Until = r.lastJump(name)
 	}
-	q.Since, q.Until = cmp.Or(q.Since, time.Unix(0, 0)), cmp.Or(q.Until, r.server.now())
+	q.Since, q.Until = cmp.Or(q.Since, time.Unix(0, 0)), cmp.Or(q.Until, r.server.Director.Now())
 	return q, nil
 }
 

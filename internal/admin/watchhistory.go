@@ -252,7 +252,7 @@ func (s *Server) history(r *Request) (any, error) {
 		q.Before = end
 	}
 	found := r.changes(q)
-	return api.History{Oldest: found.Oldest, Now: s.now(), Changes: r.credit(found.Changes), More: found.More, Silent: found.silent}, nil
+	return api.History{Oldest: found.Oldest, Now: s.Director.Now(), Changes: r.credit(found.Changes), More: found.More, Silent: found.silent}, nil
 }
 
 // stamp returns a Param that is the id of a change.

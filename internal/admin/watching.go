@@ -47,12 +47,10 @@ func watchSubject() Subject {
 func (s *Server) startWatching() {
 	w := &s.watching
 	w.Watch = watch.New(watch.Config{
-		Now: s.now, History: s.Watching.History, HistoryBytes: s.Watching.HistoryBytes,
+		Now: s.Director.Now, History: s.Watching.History, HistoryBytes: s.Watching.HistoryBytes,
 		States: func() (all []*stateserver.Server) {
-			if s.States != nil {
-				for _, state := range s.States() {
-					all = append(all, state.Server)
-				}
+			for _, state := range s.States() {
+				all = append(all, state.Server)
 			}
 			return all
 		},
@@ -69,14 +67,6 @@ func (s *Server) startWatching() {
 // Adopt is called before a new state server runs, so that the history has no gap when a shard moves.
 func (s *Server) Adopt(server *stateserver.Server) { s.watching.Adopt(server) }
 
-// now returns the time by the clock of the state servers.
-func (s *Server) now() time.Time {
-	if s.Director == nil {
-		return time.Now()
-	}
-	return s.Director.Now()
-}
-
 // moment returns a Param that is a time, or a duration before now. It is zero if the Param is missing.
 func (r *Request) moment(name string) (time.Time, error) {
 	text := r.Param(name)
@@ -84,7 +74,7 @@ func (r *Request) moment(name string) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-		return r.server.now().Add(-ago), nil
+		return r.server.Director.Now().Add(-ago), nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.Year() < 1970 || t.Year() > 2200 {

@@ -130,7 +130,7 @@ func (l *lens) container(c *container) api.Container {
 }
 
 func (s *Server) worldMap(r *Request) (any, error) {
-	m := api.WorldMap{Time: s.now(), Containers: []api.Container{}}
+	m := api.WorldMap{Time: s.Director.Now(), Containers: []api.Container{}}
 	var t worldTraffic
 	var measuring sync.WaitGroup
 	measuring.Go(func() { t = r.traffic() })
@@ -312,7 +312,7 @@ func (s *Server) mapObjects(r *Request) (any, error) {
 		return nil, errNoHistory
 	}
 	answers, silent := dotsQuestion.AskAll(r, q)
-	m := api.MapObjects{Time: cmp.Or(q.At, s.now()), Parent: q.Where.Parent.String(), Silent: silent}
+	m := api.MapObjects{Time: cmp.Or(q.At, s.Director.Now()), Parent: q.Where.Parent.String(), Silent: silent}
 	first := map[string]pastDot{}
 	var oldest time.Time
 	for _, a := range answers {

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -121,9 +120,9 @@ func (s *Server) pastObject(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	at = cmp.Or(at, s.now())
+	at = cmp.Or(at, s.Director.Now())
 	o, err := presentQuestion.AskHost(r, id, id) // first, so that the history has every change that it has
-	if e, ok := errors.AsType[*Error](err); err != nil && (!ok || e.Status != http.StatusNotFound) {
+	if err != nil && !isNotFound(err) {
 		return nil, err
 	}
 	answers, silent := pastQuestion.AskAll(r, pastQuery{id, at})

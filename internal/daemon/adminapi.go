@@ -11,7 +11,7 @@ import (
 // startAPI starts the admin API. A daemon without an admin port has it, too, and answers the others of its cluster.
 func (d *Daemon) startAPI() {
 	cfg := adminapi.Config{
-		Log: d.log, Name: d.cfg.name(), Dev: d.cfg.Dev, Key: d.adminKey, Shards: d.cfg.Shards, Partitions: d.cfg.Partitions,
+		Log: d.log, Name: d.cfg.name(), Key: d.adminKey, Shards: d.cfg.Shards, Partitions: d.cfg.Partitions,
 		Director: d.director, Database: d.backend, Agents: d.agents,
 		Status:   func(ctx context.Context) any { return d.Status(ctx) },
 		Watching: d.watching(),

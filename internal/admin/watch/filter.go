@@ -13,7 +13,7 @@ type Filter struct {
 	Field  string   `json:"field,omitempty"`
 	Parent do.ID    `json:"parent,omitzero"`
 	Zone   *do.Zone `json:"zone,omitempty"` // below Parent
-	Party  do.ID    `json:"party,omitzero"` // a session or AI that has sent it, has caused it, or receives it
+	Party  do.ID    `json:"party,omitzero"` // only for messages: a session or AI that has sent it, has caused it, or receives it
 }
 
 // about reports whether the filter matches an object, which is at a location or moves to one. class may be nil.
@@ -29,6 +29,5 @@ func (f *Filter) Covers(l do.Location) bool {
 
 // Matches reports whether the filter selects a change.
 func (f *Filter) Matches(c *Change) bool {
-	return f.about(c.ID, c.Class, c.Location, c.To.Location()) && (f.Field == "" || c.Field != nil && c.Field.Name == f.Field) &&
-		(f.Party.IsZero() || f.Party == c.By.Sender.ID || f.Party == c.By.Caller.ID)
+	return f.about(c.ID, c.Class, c.Location, c.To.Location()) && (f.Field == "" || c.Field != nil && c.Field.Name == f.Field)
 }

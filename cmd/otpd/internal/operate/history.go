@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
@@ -96,14 +95,6 @@ func moment(text string, now time.Time) string {
 
 func timeOfDay(t time.Time) string { return t.Local().Format("15:04:05.000") }
 
-// named returns an object for people.
-func named(class, id, name string) string {
-	if name != "" {
-		return fmt.Sprintf("%s %s %q", class, id, name)
-	}
-	return strings.TrimSpace(class + " " + id)
-}
-
 // printChanges prints a list that has the newest first, in the order of time.
 func printChanges(p *Printer, changes []api.Change) {
 	p.Row("TIME", "CHANGE", "OBJECT", "WHAT", "BY")
@@ -119,16 +110,7 @@ func describeChange(c api.Change) string {
 	case c.Old == nil && c.New == nil && c.Field == "":
 		return c.Kind
 	}
-	return fmt.Sprintf("%s: %s -> %s", cmp.Or(c.Field, c.Kind), shortValue(c.Old), shortValue(c.New))
-}
-
-// shortValue returns as much of a value as fits into a table.
-func shortValue(value []byte) string {
-	const most = 60
-	if text := []rune(string(value)); len(text) > most {
-		return string(text[:most-3]) + "..."
-	}
-	return wholeValue(value)
+	return fmt.Sprintf("%s: %s -> %s", cmp.Or(c.Field, c.Kind), shorten(wholeValue(c.Old)), shorten(wholeValue(c.New)))
 }
 
 func wholeValue(value []byte) string { return cmp.Or(string(value), "none") }

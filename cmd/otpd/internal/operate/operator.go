@@ -160,7 +160,6 @@ func (c *auditCmd) Run() error {
 
 // brief returns the old or new side of an entry as NAME=VALUE, cut to fit a table.
 func brief(side json.RawMessage) string {
-	const most = 60
 	line := string(side)
 	var members map[string]json.RawMessage
 	if json.Unmarshal(side, &members) == nil {
@@ -175,8 +174,5 @@ func brief(side json.RawMessage) string {
 		}
 		line = strings.Join(pairs, " ")
 	}
-	if letters := []rune(line); len(letters) > most {
-		return string(letters[:most]) + "..."
-	}
-	return line
+	return shorten(line)
 }

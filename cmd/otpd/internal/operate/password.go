@@ -15,22 +15,48 @@ import (
 // NewPassword asks twice for a password at the terminal, or reads the first line of standard input. On the command line, a password would be
 // in the shell's history and in the list of processes.
 func NewPassword(ctx context.Context) (string, error) {
-	fd := int(os.Stdin.Fd())
-	read := firstLine
-	if state, err := term.GetState(fd); err == nil {
-		defer func() { _ = term.Restore(fd, state) }() // Ctrl+C must not leave the echo off
-		read = func() (string, error) { return askTwice(fd) }
+	if !term.IsTerminal(int(os.Stdin.Fd())) {
+		return interruptible(ctx, firstLine)
 	}
-	var password string
+	password, err := askPassword(ctx, "New password: ")
+	if err != nil {
+		return "", err
+	}
+	again, err := askPassword(ctx, "Again: ")
+	if err == nil && again != password {
+		err = errors.New("the two passwords differ: nothing was changed")
+	}
+	return password, err
+}
+
+// askPassword reads a password from standard input, which is a terminal.
+func askPassword(ctx context.Context, prompt string) (string, error) {
+	fd := int(os.Stdin.Fd())
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = term.Restore(fd, state) }() // Ctrl+C must not leave the echo off
+	fmt.Fprint(os.Stderr, prompt)
+	defer fmt.Fprintln(os.Stderr)
+	return interruptible(ctx, func() (string, error) {
+		typed, err := term.ReadPassword(fd)
+		return string(typed), err
+	})
+}
+
+// interruptible returns the result of read, unless ctx ends first.
+func interruptible(ctx context.Context, read func() (string, error)) (string, error) {
+	var text string
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		password, err = read()
+		text, err = read()
 		done <- err
 	}()
 	select {
 	case err := <-done:
-		return password, err
+		return text, err
 	case <-ctx.Done():
 		return "", errors.New("interrupted: nothing was changed")
 	}
@@ -45,21 +71,4 @@ func firstLine() (string, error) {
 		err = errors.New("no password: pass it on standard input, or run this in a terminal")
 	}
 	return line, err
-}
-
-func askTwice(fd int) (string, error) {
-	var typed [2]string
-	for i, prompt := range []string{"New password: ", "Again: "} {
-		fmt.Fprint(os.Stderr, prompt)
-		text, err := term.ReadPassword(fd)
-		fmt.Fprintln(os.Stderr)
-		if err != nil {
-			return "", err
-		}
-		typed[i] = string(text)
-	}
-	if typed[0] != typed[1] {
-		return "", errors.New("the two passwords differ: nothing was changed")
-	}
-	return typed[0], nil
 }

@@ -55,10 +55,7 @@ func text(cell any) string {
 		}
 		return string(v.Value)
 	case api.ObjectRef:
-		if v.Name != "" {
-			return fmt.Sprintf("%s %s %q", v.Class, v.ID, v.Name)
-		}
-		return strings.TrimSpace(v.Class + " " + v.ID.String())
+		return named(v.Class, v.ID.String(), v.Name)
 	case time.Time:
 		if v.IsZero() {
 			return ""
@@ -66,6 +63,23 @@ func text(cell any) string {
 		return v.Local().Format(time.DateTime)
 	}
 	return fmt.Sprint(cell)
+}
+
+// named returns an object for people.
+func named(class, id, name string) string {
+	if name != "" {
+		return fmt.Sprintf("%s %s %q", class, id, name)
+	}
+	return strings.TrimSpace(class + " " + id)
+}
+
+// shorten returns as much of a text as fits into a table.
+func shorten(text string) string {
+	const most = 60
+	if letters := []rune(text); len(letters) > most {
+		return string(letters[:most-3]) + "..."
+	}
+	return text
 }
 
 // Warn tells the user which daemons are missing from an answer.

@@ -3,7 +3,6 @@ package operate
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -47,7 +46,10 @@ func (f *Flags) remote() (*Client, error) {
 func (c *Client) login(ctx context.Context, name string) (logout func(), err error) {
 	password := os.Getenv(passwordVariable)
 	if password == "" {
-		if password, err = askPassword(ctx, name); err != nil {
+		if !term.IsTerminal(int(os.Stdin.Fd())) { // a pipe is left to the command, which may read a new password there
+			return nil, usageError("the password of %s is missing: set %s, or run this in a terminal", name, passwordVariable)
+		}
+		if password, err = askPassword(ctx, "Password of "+name+": "); err != nil {
 			return nil, err
 		}
 	}
@@ -62,29 +64,4 @@ func (c *Client) login(ctx context.Context, name string) (logout func(), err err
 		defer cancel()
 		_ = c.Do(ctx, http.MethodPost, "/logout", nil, nil) // otherwise the login expires, and nobody has its token
 	}, nil
-}
-
-// askPassword asks at the terminal. Standard input is left to the command, which may read a new password there.
-func askPassword(ctx context.Context, name string) (string, error) {
-	fd := int(os.Stdin.Fd())
-	state, err := term.GetState(fd)
-	if err != nil {
-		return "", usageError("the password of %s is missing: set %s, or run this in a terminal", name, passwordVariable)
-	}
-	defer func() { _ = term.Restore(fd, state) }() // Ctrl+C must not leave the echo off
-	fmt.Fprintf(os.Stderr, "Password of %s: ", name)
-	defer fmt.Fprintln(os.Stderr)
-	var typed []byte
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		typed, err = term.ReadPassword(fd)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return string(typed), err
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
 }

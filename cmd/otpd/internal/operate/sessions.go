@@ -94,12 +94,7 @@ func owns(s api.Session) string {
 	return text
 }
 
-func seenText(o api.Seen) string {
-	if o.Name != "" {
-		return fmt.Sprintf("%s %s %q", o.Class, o.ID, o.Name)
-	}
-	return o.Class + " " + o.ID
-}
+func seenText(o api.Seen) string { return named(o.Class, o.ID, o.Name) }
 
 func counted(n int, noun string) string {
 	if n == 1 {
@@ -217,12 +212,7 @@ func (c *topCmd) Run() error {
 		if err := daemon.Get(ctx, "/sessions", map[string]string{"limit": "0"}, nil); err != nil {
 			return err
 		}
-		for wait := time.Second; ; wait = c.Every {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-time.After(wait):
-			}
+		for wait := time.Second; pause(ctx, wait); wait = c.Every {
 			var list api.SessionList
 			if err := daemon.Get(ctx, "/sessions", map[string]string{"sort": c.Sort, "limit": strconv.Itoa(c.Limit)}, &list); ctx.Err() != nil {
 				return nil
@@ -237,6 +227,7 @@ func (c *topCmd) Run() error {
 				return err
 			}
 		}
+		return nil
 	})
 }
 
