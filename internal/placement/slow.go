@@ -14,9 +14,11 @@ import (
 const MaxLag = time.Second
 
 const (
-	// lagTime is how long a standby may be behind without a break, and then how long it may take to resign. A connection outlives silence
+	// lagTime is how long a standby may be behind, and then how long it may take to resign. A connection outlives silence
 	// by up to 3 s. So an owner that is cut off runs out of neither time, and does not bar the standby that is to replace it.
 	lagTime = 4 * time.Second
+	// leak is how many seconds a standby has to keep up to make good one second behind.
+	leak = 10
 	// stallTime is the time between two steps after which this daemon itself may be the slow one.
 	stallTime = time.Second
 	// A daemon that was too slow gets no copy for some time, which doubles if it happens again: each attempt holds up the shard.
@@ -29,6 +31,7 @@ var ErrSlow = errors.New("too slow as a standby")
 // lag is what an owner has seen of the speed of its standby.
 type lag struct {
 	behind time.Duration // without a break
+	late   time.Duration // the sum of such times that have ended, less what has leaked away
 	slow   error         // it is being replaced for that
 }
 
@@ -38,15 +41,28 @@ type ban struct {
 	why           error
 }
 
-// watch finds a standby that holds up its shard while its daemon is connected. Whether a silent daemon is dead is left to the registry.
-func (c *Core) watch(s *shard, passed time.Duration) {
+// tooSlow measures a standby while its daemon is connected. Whether a silent daemon is dead is left to the registry. So a time behind
+// joins the sum only when the standby catches up: until then it may be this daemon that is cut off, and about to be replaced.
+func (c *Core) tooSlow(s *shard, passed time.Duration) bool {
 	d := c.view.find(s.peer)
-	waits := s.stage == dismissed || (s.stage == filling || s.stage == protected) && slices.Contains(c.view.Behind, s.number)
-	if !waits || d == nil || !d.Connected || c.view.Cut || passed >= stallTime {
+	switch copies := s.stage == filling || s.stage == protected; {
+	case passed >= stallTime:
+		s.behind, s.late = 0, 0
+	case d == nil || !d.Connected || c.view.Cut || !copies && s.stage != dismissed:
 		s.behind = 0
-		return
+	case !copies || slices.Contains(c.view.Behind, s.number):
+		s.behind += passed
+		return s.behind >= lagTime
+	default:
+		s.behind, s.late = 0, max(s.late-passed/leak, 0)+s.behind
+		return s.late >= lagTime
 	}
-	if s.behind += passed; s.behind < lagTime || s.slow != nil {
+	return false
+}
+
+// watch has a standby replaced that holds up its shard.
+func (c *Core) watch(s *shard, passed time.Duration) {
+	if !c.tooSlow(s, passed) || s.slow != nil {
 		return
 	}
 	maps.DeleteFunc(c.bans, func(_ do.ID, b ban) bool { return c.now >= b.until+mostBan })
