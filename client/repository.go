@@ -94,7 +94,8 @@ type Config struct {
 	// Login, if set, runs as a handler at the beginning of each session: the first one, and one that takes the place of a session
 	// that has ended, because the server was restarted, say, or sends its players to another one. It logs the player in, opens the
 	// interests with which the game begins, and waits for them. Then the other interests of the session before are opened again.
-	// One that is no longer allowed is closed, and its Done reports CodeDenied.
+	// One that is no longer allowed is closed, and its Done reports CodeDenied. If the parent of an interest that Login has opened is deleted, as when
+	// its shard is lost, the client asks for that interest again for a minute. Other interests close with their parent.
 	// Without it the end of a session is the end of Run. Functions given to Do do not wait for it, but their requests that need a login
 	// do. In a later session it is tried again if the cluster is not ready, or if it fails with a *net.OpError or *url.Error.
 	Login func(ctx context.Context, r *Repository) error

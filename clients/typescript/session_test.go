@@ -41,7 +41,7 @@ globalThis.WebSocket = class {
     sent.push(Buffer.from(b).toString('latin1'))
   }
 }
-const world = await otpd.connect('ws://127.0.0.1:1', input.schema, { login() {} })
+const world = await otpd.connect('ws://127.0.0.1:1', input.schema, { login: w => globalThis.login?.(w) })
 const me = await world.own('A')
 try {`+body+`} finally { world.close() }`, map[string]any{"schema": schema, "frames": encoded}, output)
 }
@@ -86,4 +86,41 @@ await turn()
 await say('reply')
 return await bought`, &got)
 	require.Equal(t, "No answer came, so the outcome is unknown (code 18).", got)
+}
+
+func TestInterestOfTheLoginWaitsForItsParent(t *testing.T) {
+	root, reopening := do.WellKnown(2), uint32(wire.ContextReopening)
+	closed := func(handle uint16) wire.Frame {
+		return &wire.ClientInterestOpened{Handle: handle, Parent: root, Zones: []do.Zone{1}, Closed: true}
+	}
+	var got []int
+	scripted(t, map[string]wire.Frame{
+		"eject": &wire.ClientEject{Reason: wire.ReasonInternal},
+		"in":    &wire.ClientState{State: wire.StateEstablished}, "out": &wire.ClientState{State: wire.StateAnonymous},
+		"done 1": &wire.ClientInterestDone{Context: 1, Handle: 1}, "closed 1": closed(1),
+		"done 2": &wire.ClientInterestDone{Context: 2, Handle: 2}, "closed 2": closed(2),
+		"missing":  &wire.ClientInterestDone{Context: reopening | 3, Handle: 1, Code: wire.CodeNoParent},
+		"restored": &wire.ClientInterestDone{Context: reopening | 4, Handle: 1},
+	}, `const due = [], later = setTimeout, got = []
+const asked = () => sent.join().split('\0'.repeat(15) + '\x02').length - 1 // how often the root was named
+globalThis.login = w => w.open('#2', 1)
+await say('eject')
+await world.own('A')
+globalThis.setTimeout = (f, ms) => (ms === 500 ? due.push(f) : later(f, ms))
+const step = async (...names) => {
+  for (const name of names) await say(name)
+  for (const f of due.splice(0)) f()
+  await turn().then(turn)
+  got.push(asked())
+}
+await step('in', 'done 1')
+const other = world.open('#2', 1)
+await step()
+await say('done 2').then(() => other)
+await step('closed 1', 'closed 2')
+await step('missing')
+await step('restored')
+await step('closed 1', 'out')
+return got`, &got)
+	require.Equal(t, []int{1, 2, 3, 4, 4, 4}, got)
 }

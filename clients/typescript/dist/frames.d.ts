@@ -15,6 +15,7 @@ export declare const enum F {
     Refused = 13,
     State = 14,
     Schema = 15,
+    InterestOpened = 16,
     Called = 17,
     Answer = 18,
     Declare = 19,

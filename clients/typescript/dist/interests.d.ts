@@ -9,7 +9,7 @@ export interface Interest {
     /** Changes what is seen; what is in both stays in view. */
     alter(parent: string, ...zones: number[]): Promise<void>;
     close(): Promise<void>;
-    /** Resolves with the error if a new session cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
+    /** Resolves with the error if the library cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
     readonly dropped: Promise<ServerError>;
 }
 /** What an interest asks for: zones below the object `id`, or what is around it. */
@@ -35,6 +35,10 @@ export declare class Interests {
     follow(who: object, o: Thing, outer: number): Promise<Interest>;
     /** Opens again what the session before had open. */
     reopen(): void;
+    /** The server has closed an interest. One that the login has opened is asked for again: a shard restarts without ending the session. */
+    closed(handle: number): Promise<void>;
+    /** Asking for an interest after a logout would end the session. */
+    loggedOut(): void;
     /** The interests that the login has opened. A resumed session needs them, and its page does not run the login. */
     ofLogin(): [string, Wish][];
     /** Opens what ofLogin has returned in the page before. */
@@ -42,6 +46,6 @@ export declare class Interests {
     private keep;
     private add;
     private ask;
-    /** Asks for an interest of an earlier session, and drops it if the server does not agree. */
+    /** Asks for an interest that the server no longer has, and drops it if the server does not agree. */
     private again;
 }

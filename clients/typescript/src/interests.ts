@@ -14,7 +14,7 @@ export interface Interest {
   /** Changes what is seen; what is in both stays in view. */
   alter(parent: string, ...zones: number[]): Promise<void>
   close(): Promise<void>
-  /** Resolves with the error if a new session cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
+  /** Resolves with the error if the library cannot reopen it: code 11 if it is no longer allowed. The interest is closed then. */
   readonly dropped: Promise<ServerError>
 }
 
@@ -29,6 +29,8 @@ interface Open {
   /** If a login has opened it: which run, and its wish as text. */
   run?: Run
   origin?: string
+  /** The server has closed it, and it waits for its parent to be restored. */
+  orphaned?: boolean
   /** See Interest.dropped. */
   dropped?: Promise<ServerError>
   drop?(why: ServerError): void
@@ -62,6 +64,22 @@ export class Interests {
   /** Opens again what the session before had open. */
   reopen(): void {
     for (const [handle, x] of this.all) if (x.wish && x.session !== this.session) void this.again(handle, x, retries)
+  }
+
+  /** The server has closed an interest. One that the login has opened is asked for again: a shard restarts without ending the session. */
+  async closed(handle: number): Promise<void> {
+    const { session } = this
+    const x = this.all.get(handle)
+    if (!x?.origin || x.orphaned) return
+    x.orphaned = true
+    await sleep(retryAfter) // the reason may be a logout, of which the server tells next
+    if (session === this.session && JSON.stringify(x.wish) === x.origin && 'zones' in x.wish!) await this.again(handle, x, retries)
+    x.orphaned = false
+  }
+
+  /** Asking for an interest after a logout would end the session. */
+  loggedOut(): void {
+    for (const x of this.all.values()) if (x.orphaned) x.wish = undefined
   }
 
   /** The interests that the login has opened. A resumed session needs them, and its page does not run the login. */
@@ -127,7 +145,7 @@ export class Interests {
     x.wish = wish
   }
 
-  /** Asks for an interest of an earlier session, and drops it if the server does not agree. */
+  /** Asks for an interest that the server no longer has, and drops it if the server does not agree. */
   private async again(handle: number, x: Open, left: number): Promise<void> {
     const { session } = this
     const { wish } = x

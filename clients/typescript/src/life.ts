@@ -126,11 +126,14 @@ export class Life {
 
   /** The server tells the state of the session. */
   state(state: number, account: string): void {
-    const { gate } = this.parts
+    const { gate, interests } = this.parts
     const lowered = gate.established && state < established
     this.account = account
     gate.established = state >= established
-    if (lowered) this.loggedIn = false
+    if (lowered) {
+      this.loggedIn = false
+      interests.loggedOut()
+    }
     if (!this.resuming || this.loggedIn) return
     if (lowered) {
       this.resuming = undefined

@@ -308,6 +308,12 @@ export class Session<G extends Game = Game> {
         const text = r.string()
         return this.requests.answer(context, code ? new ServerError(text, code) : null, r)
       }
+      case F.InterestOpened: {
+        const handle = r.int()
+        r.id()
+        r.value()
+        return r.bool() ? void this.interests.closed(handle) : undefined
+      }
       case F.Adopted: return this.requests.failOver(() => {
         this.view.hear(kind, r)
         this.latest.failOver()

@@ -51,6 +51,7 @@ type Client struct {
 	lastWords bool // see LastWords
 
 	beforeLogin beforeLogin
+	loginRun    *repository.Activity // of this session's Login, whose own requests do not wait
 	failover
 
 	// What the session sees.
@@ -89,7 +90,7 @@ func NewClient(cfg repository.Config, cc ClientConfig) *Client {
 
 // begin makes what each session has anew.
 func (c *Client) begin() {
-	c.beforeLogin, c.unanswered = beforeLogin{}, nil
+	c.beforeLogin, c.loginRun, c.unanswered = beforeLogin{}, nil, nil
 	c.latest = latestSender{c: c, departed: make(map[do.ID]*repository.Object), formerAliases: make(map[uint32]*repository.Object)}
 	c.link = &agentLink{timers: &c.Timers, take: c.takeFrame, answers: c.tellConnected, datagrams: c.cc.Datagrams, traffic: &c.traffic}
 }

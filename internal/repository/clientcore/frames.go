@@ -179,6 +179,9 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientEject:
 		c.end(&EjectError{Reason: f.Reason, Text: f.Text, To: c.moveTo})
 	case *wire.ClientState:
+		if f.State < c.state {
+			c.loggedOut()
+		}
 		if c.state, c.account = f.State, f.Account; c.state == wire.StateEstablished {
 			c.loggedIn()
 		}

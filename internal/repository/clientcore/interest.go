@@ -29,6 +29,9 @@ type Handle struct {
 	session  int    // the one that the newest operation was for: see Client.sessions
 	follows  do.ID  // the owned object that it follows, zero: none
 	outer    int    // how many of the parents above are seen around
+	ofLogin  bool   // Login has opened it, and nobody has altered it
+	granted  bool   // an operation has succeeded
+	orphaned bool   // the agent has closed it, and it waits for its parent to be restored
 }
 
 var _ repository.Interest = (*Handle)(nil)
@@ -73,6 +76,7 @@ func (hs *handles) AddInterest(parent do.ID, zones ...do.Zone) (*Handle, error) 
 	if err != nil {
 		return nil, err
 	}
+	h.ofLogin = hs.c.inLogin()
 	h.ask(parent, zones, 0)
 	return h, nil
 }
@@ -127,6 +131,7 @@ func (h *Handle) Alter(parent do.ID, zones ...do.Zone) error {
 	if err := h.alive("alter"); err != nil {
 		return err
 	}
+	h.ofLogin, h.orphaned = false, false
 	h.ask(parent, zones, 0)
 	return nil
 }
@@ -171,6 +176,9 @@ func (hs *handles) finishOp(ctx uint32, err error) {
 	h := op.h
 	h.open--
 	h.removing = h.removing && !op.remove
+	if err == nil {
+		h.granted, h.orphaned = true, false
+	}
 	dropped := ctx&wire.ContextReopening != 0 && h.newest == ctx && errors.Is(err, wire.CodeDenied)
 	if op.remove && err == nil || dropped || hs.c.failure != nil {
 		h.interest.IsClosed = true
@@ -194,12 +202,15 @@ func (h *Handle) close() {
 func (hs *handles) opened(f *wire.ClientInterestOpened) {
 	h := hs.interests[f.Handle]
 	if f.Closed {
-		if h != nil && h.open > 0 {
-			// It was closed before the agent heard of the newest operation, which opens it again.
-			return
-		}
-		if h != nil {
+		switch {
+		case h == nil:
+		case h.open > 0: // It was closed before the agent heard of the newest operation, which opens it again.
+		case !h.ofLogin || !h.granted:
 			h.close()
+		case !h.orphaned: // Login would open it after a restart. If only a shard restarts, the session goes on and Login does not run.
+			h.orphaned = true
+			h.interest.Complete(&wire.Error{Code: wire.CodeNoParent, Text: "the server has closed the interest"})
+			hs.c.awaitParent(h, restoreTries)
 		}
 		return
 	}
@@ -208,6 +219,16 @@ func (hs *handles) opened(f *wire.ClientInterestOpened) {
 		hs.interests[f.Handle] = h
 	}
 	h.interest.Parent, h.interest.Zones, h.interest.Completed = f.Parent, slices.Clone(f.Zones), false
+}
+
+// loggedOut closes the interests that wait for their parent: asking for one now would end the session. The agent closes all interests
+// just before it tells of a logout, and does not say why.
+func (hs *handles) loggedOut() {
+	for _, h := range hs.Handles() {
+		if h.orphaned {
+			h.close()
+		}
+	}
 }
 
 // Handles returns the open interests in the order of their handles.

@@ -306,7 +306,7 @@ func (c *Client) tryLogin(tries int) {
 		return
 	}
 	l := c.link
-	c.beforeLogin.run = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
+	c.loginRun = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
 		switch {
 		case c.link != l || c.failure != nil: // that session is over
 		case (c.sessions > 0 || c.failedOver) && (notReady(err) || missing(err) && tries > 0):
@@ -325,7 +325,7 @@ func (c *Client) tryLogin(tries int) {
 			c.reopen()
 		}
 	}}
-	c.Spawn(c.beforeLogin.run)
+	c.Spawn(c.loginRun)
 }
 
 // reopen opens the interests of the session before. One that followed an object which is not owned now is closed, and so is one
@@ -346,7 +346,7 @@ func (c *Client) reopen() {
 	}
 }
 
-// awaitParent opens an interest again if it is refused because its parent is not restored yet, unless the game has changed it since.
+// awaitParent opens an interest again if it is refused because its parent or its shard is not back yet, unless the game has changed it since.
 func (c *Client) awaitParent(h *Handle, tries int) {
 	l, asked := c.link, h.newest
 	c.Timers.After(loginAgain, func() {
@@ -354,7 +354,7 @@ func (c *Client) awaitParent(h *Handle, tries int) {
 		case c.link != l || c.failure != nil || h.interest.IsClosed || h.newest != asked || tries == 0:
 		case !h.interest.Completed:
 			c.awaitParent(h, tries-1)
-		case errors.Is(h.interest.Err, wire.CodeNoParent):
+		case notReady(h.interest.Err):
 			h.ask(h.interest.Parent, h.interest.Zones, wire.ContextReopening)
 			c.awaitParent(h, tries-1)
 		}
