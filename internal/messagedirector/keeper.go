@@ -28,7 +28,7 @@ type keeper struct {
 	buses    map[do.ID]string     // host:port of the living daemons
 	linked   map[do.ID]bool       // nodes whose connections a daemon watches
 	probes   map[do.ID]*probe     // of daemons that are not connected
-	failing  bool                 // the last renewal has failed
+	warned   bool                 // that renewals fail
 
 	connection context.Context // of the requests that were sent since the last reconnect
 	abandon    context.CancelFunc
@@ -130,7 +130,7 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 		case registry.Listed:
 			n.locked(func() { n.listed = true; n.settle() })
 		case registry.RunWill:
-			n.log.Warn("node declared dead", "node", o.Node, "name", o.Name, "epoch", o.Epoch)
+			k.declared(o.Record)
 			n.execute(o.Node)
 		case registry.Renewed:
 			k.renewed(o.Err)
@@ -139,6 +139,19 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 		}
 	}
 	return nil
+}
+
+// declared logs a death. A node that said goodbye is declared dead, too, if no registrar was there to record its departure.
+func (k *keeper) declared(rec registry.Record) {
+	var left bool
+	if k.node.locked(func() { left = k.node.gone[rec.Node] }); !left {
+		k.node.log.Warn("node declared dead", "node", rec.Node, "name", rec.Name, "epoch", rec.Epoch)
+	}
+}
+
+// electing reports whether a request has failed only because the leader has just left, and the next one is not elected yet.
+func electing(err error, silent, lease time.Duration) bool {
+	return errors.Is(err, nats.ErrNoResponders) && silent < lease
 }
 
 // await gives the core the result of a call that may take some time.
@@ -190,7 +203,7 @@ func (k *keeper) serve() {
 	switch k.term = term; {
 	case term == 0 || n.arbiter == nil:
 	case k.core.Leads() == 0:
-		n.log.Warn("the database is away and no daemon leads: this node keeps the registry meanwhile")
+		n.log.Warn("the database is away or locked, and no daemon leads: this node keeps the registry meanwhile")
 	default:
 		n.log.Info("this node keeps the registry", "term", k.core.Leads())
 	}
@@ -201,10 +214,13 @@ func (k *keeper) renewed(err error) {
 	if errors.Is(err, context.Canceled) {
 		return // it was sent on the old connection, and says nothing about the new one
 	}
-	if err != nil && !k.failing && n.leases.IsConnected() && !n.orphaned.Load() { // else the loss of the connection is reported elsewhere
-		n.log.Warn("lease not renewed", "err", err)
+	if err != nil && !k.warned && !electing(err, k.core.Silent(), n.config.Lease) {
+		if k.warned = true; n.leases.IsConnected() && !n.orphaned.Load() { // else the loss of the connection is reported elsewhere
+			n.log.Warn("lease not renewed", "err", err)
+		}
 	}
-	if k.failing = err != nil; !k.failing {
+	if err == nil {
+		k.warned = false
 		n.down.Store(0)
 		if n.orphaned.Load() { // the daemon that left may still answer, so only a new one counts
 			n.locked(func() { n.orphaned.Store(!n.hasDaemon()) })

@@ -1,0 +1,35 @@
+package messagedirector
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
+)
+
+func TestOnlyAnElectionExcusesAFailedRenewal(t *testing.T) {
+	const lease = 3 * time.Second
+	nobody := fmt.Errorf("swap: %w", nats.ErrNoResponders)
+	require.True(t, electing(nobody, time.Second, lease))
+	require.False(t, electing(nobody, lease, lease), "nobody gets elected")
+	require.False(t, electing(context.DeadlineExceeded, time.Second, lease), "the leader is there, and does not answer")
+}
+
+func TestNodeThatSaidGoodbyeIsNotReportedDead(t *testing.T) {
+	var log strings.Builder
+	left, dropped, silent := do.WellKnown(1), do.WellKnown(2), do.WellKnown(3)
+	k := &keeper{node: &Node{director: &Director{}, bus: bus{log: slog.New(slog.NewTextHandler(&log, nil))}, gone: map[do.ID]bool{left: true, dropped: false}}}
+	k.declared(registry.Record{Node: left})
+	require.Empty(t, log.String())
+	k.declared(registry.Record{Node: dropped})
+	k.declared(registry.Record{Node: silent})
+	require.Equal(t, 2, strings.Count(log.String(), "node declared dead"))
+}
