@@ -62,6 +62,26 @@ func exchangeAlone(ctx context.Context, tx transaction, statements []statement) 
 // ErrShards says that a daemon has another number of shards than the running ones.
 var ErrShards = errors.New("all daemons of a cluster need the same number of shards")
 
+func shardsDiffer(shards int, others []Daemon, stored int64) error {
+	return fmt.Errorf("%w: this one has %d, and %v have %d: to change it, stop all of them first", ErrShards, shards, others, stored)
+}
+
+// CheckShards returns ErrShards if Enter would, for a daemon with that number of shards. It changes nothing.
+func (b *Backend) CheckShards(ctx context.Context, shards int) error {
+	others, err := b.Daemons(ctx)
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	rows, err := b.readRows(ctx, "number of shards", "SELECT shards FROM otpd_cluster")
+	if err != nil {
+		return err
+	}
+	if stored, _ := asInt(rows[0][0]); int(stored) != shards {
+		return shardsDiffer(shards, others, stored)
+	}
+	return nil
+}
+
 // Enter adds a daemon to those of its cluster and returns the others that are alive. The first daemon sets the number of shards;
 // the others get ErrShards if they differ. For 5 s after a failover it returns ErrFailover: until then the rows do not tell who is
 // alive, and in a copy of the database they name the daemons of the original.
@@ -87,7 +107,7 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 		switch stored, _ := asInt(answers[0][0][0]); {
 		case int(stored) == shards:
 		case len(others) > 0:
-			err = fmt.Errorf("%w: this one has %d, and %v have %d: to change it, stop all of them first", ErrShards, shards, others, stored)
+			err = shardsDiffer(shards, others, stored)
 		default:
 			_, err = exchange(ctx, tx, []statement{{"UPDATE otpd_cluster SET shards = $1", []any{int64(shards)}}, {sql: "DELETE FROM otpd_shard"}})
 		}

@@ -17,8 +17,9 @@ import (
 	"github.com/otpd/otpd/internal/link"
 )
 
-// Check finds everything that Start would refuse, and changes nothing. What may be intended, or may have changed when the daemon
-// starts, is returned as notices. Errors wrap ErrConfig. With the setting user, the process becomes that user, to see what the daemon would.
+// Check finds what Start would refuse, except for what only the running daemons can tell, and changes nothing. What may be intended,
+// or may have changed when the daemon starts, is returned as notices. Errors wrap ErrConfig.
+// With the setting user, the process becomes that user, to see what the daemon would.
 func Check(ctx context.Context, cfg Config) (notices []string, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -200,10 +201,17 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 		warn("db: privileges are missing: grant the role " + strings.Join(own, "; "))
 	}
 	d := &Daemon{cfg: cfg, backend: b}
-	if cfg.Cluster {
-		err = d.openAuthority(ctx)
-	} else {
+	made, err := d.storedPartitions(ctx)
+	if err != nil {
+		return err
+	}
+	if made != int(cfg.Partitions) {
+		warn(fmt.Sprintf("%s, %d", partitionsIgnored, made))
+	}
+	if !cfg.Cluster {
 		err = d.alone(ctx)
+	} else if err = d.openAuthority(ctx); err == nil {
+		err = d.sameShards(ctx)
 	}
 	if err != nil {
 		return err

@@ -29,8 +29,8 @@ type cluster struct {
 	partitions []do.Partition   // of the cluster
 	cert       *tls.Certificate // of this daemon, for the bus
 	placer     *placer
-	joined     atomic.Bool // placer is set
-	unheard    atomic.Bool // the log has said that the database is away
+	joined     atomic.Bool  // placer is set
+	trouble    atomic.Value // string: what the log has said last about the database; empty: it works
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
 	failovers    atomic.Uint64 // shards that a standby here has taken from a dead owner
@@ -222,11 +222,22 @@ func (c *cluster) beat(ctx context.Context) error {
 func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(ctx, beatEvery)
 	defer cancel()
-	switch err := what(ctx); {
-	case err == nil && c.unheard.Swap(false):
+	err, trouble := what(ctx), ""
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		return
+	case errors.Is(err, database.ErrUnavailable):
+		trouble = "cluster: the database is away: until it returns, no daemon can join and there is no failover"
+	default: // as when a daemon has stalled with the lock on the table of daemons
+		trouble = "cluster: the database answers, but does not record this daemon: joins and failovers wait until it does"
+	}
+	switch before, _ := c.trouble.Swap(trouble).(string); {
+	case trouble == before:
+	case err == nil:
 		c.d.log.Info("cluster: the database is back")
-	case err != nil && ctx.Err() == nil && !c.unheard.Swap(true):
-		c.d.log.Warn("cluster: the database is away: until it returns, no daemon can join and there is no failover", "err", err)
+	default:
+		c.d.log.Warn(trouble, "err", err)
 	}
 }
 

@@ -9,18 +9,19 @@ import (
 	"testing"
 
 	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 )
 
 func TestOutageIsLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	c := &cluster{d: &Daemon{log: slog.New(slog.NewTextHandler(&log, nil))}}
-	away := errors.New("away")
-	for _, err := range []error{nil, away, away, away, nil, nil, away} {
+	away, locked := database.ErrUnavailable, errors.New("canceling statement due to statement timeout")
+	for _, err := range []error{nil, away, away, away, nil, nil, locked, locked, nil, locked, away} {
 		c.tell(t.Context(), func(context.Context) error { return err })
 	}
-	if strings.Count(log.String(), "is away") != 2 || strings.Count(log.String(), "is back") != 1 {
-		t.Errorf("two outages, of which one has ended:\n%s", &log)
+	if strings.Count(log.String(), "is away") != 2 || strings.Count(log.String(), "answers, but") != 2 || strings.Count(log.String(), "is back") != 2 {
+		t.Errorf("an outage, a lock, and a lock that turns into an outage:\n%s", &log)
 	}
 }
 

@@ -459,6 +459,9 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 	} else if err := d.alone(ctx); err != nil {
 		return opening, err
 	}
+	if _, err := d.storedPartitions(ctx); err != nil { // before Begin, which takes the database away from another daemon
+		return opening, err
+	}
 	opening, err = begin(ctx, d.backend, database.Cluster{
 		ID: newID(), Partitions: d.cfg.Partitions, Created: time.Now().UTC().Truncate(time.Microsecond),
 	})
@@ -466,9 +469,8 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 		return opening, fmt.Errorf("db: %w", err)
 	}
 	if made := opening.Cluster.Partitions; made != d.cfg.Partitions {
-		d.log.Info("ignoring the setting partitions: the database was created with a different number", "configured", d.cfg.Partitions, "partitions", made)
+		d.log.Info(partitionsIgnored, "configured", d.cfg.Partitions, "partitions", made)
 		d.cfg.Partitions = made
-		d.cfg.Shards = min(d.cfg.Shards, int(made)+1)
 	}
 	return opening, nil
 }
