@@ -189,6 +189,15 @@ func (k *knownObject) mark(i int) bool {
 	return k.t.conn.datagrams
 }
 
+// hearsLatest reports whether a latest value that was scheduled for the session still concerns it.
+func (k *knownObject) hearsLatest(i int) bool {
+	if k.view >= 0 || !k.owned || k.o.class == nil {
+		return k.view >= 0
+	}
+	f := k.o.class.Field(k.o.latest[i].number)
+	return f != nil && f.Keywords.Audience().Any(fields.Owns)
+}
+
 // unmark cancels the values that an entry with that serial has replaced.
 func (k *knownObject) unmark(serial uint16) {
 	for i := 0; k.marks>>i != 0; i++ {

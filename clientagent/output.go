@@ -200,7 +200,7 @@ func (q *output) writeLatest(t *session) {
 		sure := r.k.streamed&(1<<r.index) != 0
 		r.k.marks &^= 1 << r.index
 		r.k.streamed &^= 1 << r.index
-		if t.conn.closed || !marked || !r.k.holds() {
+		if t.conn.closed || !marked || !r.k.hearsLatest(int(r.index)) {
 			continue // the object left, or an entry had the value
 		}
 		lf := &r.k.o.latest[r.index]

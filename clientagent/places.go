@@ -98,7 +98,7 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	}
 	var silent []do.Channel
 	for _, w := range watches {
-		t.keepWatchedValues(w.place)
+		t.keepOwedValues(w.place)
 		w.told = len(w.place.feed.values) // the session gets no more values
 		for _, o := range slices.Clone(w.place.objects) {
 			if k := t.known.get(o.alias); k != nil && k.view >= 0 && !k.watched {
@@ -111,13 +111,13 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	return true
 }
 
-// keepWatchedValues saves the latest values of watched objects that the feed of a closing place still owes the session.
-func (t *session) keepWatchedValues(p *place) {
-	if t.watchList == nil {
+// keepOwedValues saves the latest values of watched and owned objects that the feed of a closing place still owes the session.
+func (t *session) keepOwedValues(p *place) {
+	if t.watchList == nil && len(t.owned) == 0 {
 		return
 	}
 	for _, o := range p.objects {
-		if k := t.known.get(o.alias); k != nil && k.watched && k.owedByFeed() {
+		if k := t.known.get(o.alias); k != nil && k.view >= 0 && (k.watched || k.owned) && k.owedByFeed() {
 			o.leaveFeed()
 		}
 	}

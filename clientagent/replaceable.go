@@ -57,7 +57,7 @@ func (t *session) replaceBatches(received uint64) {
 	}
 	since := t.env.now - int64(inBatchMost+t.env.cfg.Linger)
 	for _, k := range t.known.sorted() {
-		for i := 0; k.view >= 0 && i < len(k.o.latest); i++ {
+		for i := 0; k.holds() && i < len(k.o.latest); i++ {
 			lf := &k.o.latest[i]
 			if f := k.o.class.Field(lf.number); f != nil && f.Keywords.Audience().Any(fields.Views) && lf.at >= since {
 				k.mark(i)

@@ -125,6 +125,9 @@ func (vs *views) showLoaded(k *knownObject, e *wire.Entry) {
 // removeViewer ends a view without telling the client.
 func (vs *views) removeViewer(k *knownObject) {
 	o := k.o
+	if k.owned && k.owedByFeed() {
+		o.leaveFeed() // while the owner is among the viewers, because it goes on hearing of some fields
+	}
 	last := int32(len(o.viewers) - 1)
 	o.viewers[k.view] = o.viewers[last]
 	o.viewers[k.view].view = k.view
