@@ -23,7 +23,7 @@ type programs struct {
 	mu sync.Mutex
 	// Guarded by mu.
 	dir   string
-	built map[string]string // path by package and tags
+	built map[string]func() (path string, err error) // by package and tags
 }
 
 // built is a global variable because TestMain has to remove the executables of all tests.
@@ -43,25 +43,43 @@ func TestMain(m *testing.M) {
 func (p *programs) build(t testing.TB, pkg, tags string) string {
 	t.Helper()
 	tier.Integration(t)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if path, ok := p.built[pkg+" "+tags]; ok {
-		return path
-	}
-	if p.dir == "" {
-		dir, err := os.MkdirTemp("", "otpd-test-")
-		require.NoError(t, err)
-		p.dir, p.built = dir, map[string]string{}
-	}
-	path := filepath.Join(p.dir, "tags-"+tags, filepath.Base(pkg))
-	out, err := exec.Command("go", "build", "-buildvcs=false", "-tags="+tags, "-o", path, pkg).CombinedOutput()
-	require.NoError(t, err, "go build %s: %s", pkg, out)
-	p.built[pkg+" "+tags] = path
+	path, err := p.builder(t, pkg, tags)()
+	require.NoError(t, err)
 	return path
 }
 
+// builder does not hold the lock while it builds: that would stall other tests between two steps, while their daemons' deadlines pass.
+func (p *programs) builder(t testing.TB, pkg, tags string) func() (string, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dir == "" {
+		dir, err := os.MkdirTemp("", "otpd-test-")
+		require.NoError(t, err)
+		p.dir, p.built = dir, map[string]func() (string, error){}
+	}
+	key, path := pkg+" "+tags, filepath.Join(p.dir, "tags-"+tags, filepath.Base(pkg))
+	if p.built[key] == nil {
+		p.built[key] = sync.OnceValues(func() (string, error) {
+			if out, err := exec.Command("go", "build", "-buildvcs=false", "-tags="+tags, "-o", path, pkg).CombinedOutput(); err != nil {
+				return "", fmt.Errorf("go build %s: %w: %s", pkg, err, out)
+			}
+			return path, nil
+		})
+	}
+	return p.built[key]
+}
+
+// ownDaemon is the environment variable by which a test hands its otpd to a process of its own.
+const ownDaemon = "OTPD_TEST_DAEMON"
+
 // otpd is the daemon and its tools, faulty the same with the hooks of OTPD_FAULT, hello the smallest game.
-func otpd(t testing.TB) string { return built.build(t, "github.com/otpd/otpd/cmd/otpd", "") }
+func otpd(t testing.TB) string {
+	if path := os.Getenv(ownDaemon); path != "" {
+		return path
+	}
+	hello(t) // now, and not in the middle of a test
+	return built.build(t, "github.com/otpd/otpd/cmd/otpd", "")
+}
 
 func faulty(t testing.TB) string { return built.build(t, "github.com/otpd/otpd/cmd/otpd", "faults") }
 

@@ -28,14 +28,12 @@ type machines struct {
 // These variables tell a test that it runs in a network of its own, and which database and daemon it is to use.
 const (
 	ownDatabase = "OTPD_TEST_DATABASE"
-	ownDaemon   = "OTPD_TEST_DAEMON"
 )
 
 // inOwnNetwork runs the test again, in a process that has a network of its own, and returns false when that has ended.
 func inOwnNetwork(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(ownDatabase) != "" {
-		built.built = map[string]string{"github.com/otpd/otpd/cmd/otpd ": os.Getenv(ownDaemon)}
 		return true
 	}
 	args := []string{"-test.run=^" + t.Name() + "$", "-test.v=" + strconv.FormatBool(testing.Verbose()), "-test.timeout=0"}
