@@ -25,10 +25,8 @@ type machines struct {
 	pids []int // of the processes that hold the namespaces
 }
 
-// These variables tell a test that it runs in a network of its own, and which database and daemon it is to use.
-const (
-	ownDatabase = "OTPD_TEST_DATABASE"
-)
+// ownDatabase is the environment variable that tells a test that it runs in a network of its own, and which database it is to use.
+const ownDatabase = "OTPD_TEST_DATABASE"
 
 // inOwnNetwork runs the test again, in a process that has a network of its own, and returns false when that has ended.
 func inOwnNetwork(t *testing.T) bool {
