@@ -21,7 +21,7 @@ import (
 // until they are answered. So writes wait, not handlers, and what a write waits for is fixed when it is made: none starves.
 //
 // If a write is refused, so are all that depend on it, directly or not. They are undone together, and their handlers run again in
-// their order.
+// their order. A write that is refused in the queue keeps its place there, because its followers follow earlier writes only through it.
 
 // openWrites are the unanswered writes that concern an object without changing it, or in a special way. All lists are in order.
 type openWrites struct {
@@ -42,7 +42,8 @@ type order struct {
 
 	spreads   bool           // it takes a two-phase commit: it changes objects of several shards, or inserts or removes rows
 	After     []wire.Earlier // the writes that it names
-	waits     int            // for how many earlier writes it is queued
+	queued    bool           // it is neither sent nor refused
+	waits     int            // for how many earlier writes it waits, even after it was refused
 	Send      func()         // sends it, if it is queued
 	followers []follower
 	listed    []*[]*Write // the lists of openWrites that have it
@@ -69,7 +70,7 @@ type follower struct {
 const maxQueued = 16 << 10
 
 // Queued reports whether the write has to wait for earlier ones. The port then sets Send, and does not send it.
-func (w *Write) Queued() bool { return w.waits > 0 }
+func (w *Write) Queued() bool { return w.queued }
 
 // Spreads reports whether the write takes a two-phase commit.
 func (w *Write) Spreads() bool { return w.spreads }
@@ -300,6 +301,7 @@ func (ws *writes) follow(w *Write, list []earlier) {
 func (w *Write) addFollower(f follower) {
 	if f.waits {
 		f.Write.waits++
+		f.queued = true
 	}
 	if f.waits || f.depends {
 		w.followers = append(w.followers, f)
@@ -332,11 +334,15 @@ func (ws *writes) release(w *Write) {
 		x := next[0]
 		for i := range x.followers {
 			f := &x.followers[i]
-			if !f.waits || f.answer && !x.Settled || f.Settled || f.doomed {
+			if !f.waits || f.answer && !x.Settled {
 				continue
 			}
-			if f.waits = false; f.Write.waits > 1 {
-				f.Write.waits--
+			f.waits = false
+			if f.Write.waits--; f.Write.waits > 0 || f.doomed && !f.Settled {
+				continue
+			}
+			if f.Settled {
+				next = append(next, f.Write)
 				continue
 			}
 			ws.dequeue(f.Write)
@@ -367,7 +373,7 @@ func (w *Write) outlived() bool {
 // dequeue ends the time for which a write is queued.
 func (ws *writes) dequeue(w *Write) {
 	if w.Queued() {
-		w.waits = 0
+		w.queued = false
 		ws.queued--
 		if w.by != nil {
 			w.by.setBusy(false)

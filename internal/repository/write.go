@@ -375,9 +375,12 @@ func (ws *writes) Settle(w *Write, err error) {
 		run.ended(staleness(err))
 	}
 	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() }) // only now, so that the handler is ahead of them if it runs again
-	ws.release(w)
+	if w.waits == 0 {
+		ws.release(w)
+		w.followers = nil
+	}
 	clear(w.listed)
-	w.followers, w.listed, w.Send = nil, w.listed[:0], nil
+	w.listed, w.Send = w.listed[:0], nil
 }
 
 // Size returns the number of bytes of its values.

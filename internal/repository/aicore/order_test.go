@@ -90,6 +90,31 @@ func TestChangeDoesNotOvertakeAReader(t *testing.T) {
 	require.Equal(t, far.ID(), x.one().Facts().DO)
 }
 
+// The tick's write follows only the last handler, and through that one the handler before.
+func TestWriteKeepsItsPlaceWhenTheOneBeforeIsRefusedInTheQueue(t *testing.T) {
+	x, purse, door, far := twoShards(t)
+	x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
+	paid := x.one()
+	x.do(func(context.Context) error { x.find(door).HP = 1; return nil })
+	opened := x.one()
+	x.do(func(context.Context) error { x.find(far).HP = int16(x.find(purse).Gold); return nil })
+	x.do(func(context.Context) error {
+		if x.find(door).HP == 1 {
+			x.find(far).HP = 2
+		}
+		return nil
+	})
+	x.once(func(context.Context) error { far.HP = 3; return nil })
+	x.refuseWith(wire.CodeDenied, opened)
+	require.Empty(t, x.sent())
+
+	x.accept(paid)
+	sent := x.bodies()
+	require.Len(t, sent, 2)
+	x.requireSet(sent[0], far, "HP", 1)
+	x.requireSet(sent[1], far, "HP", 3)
+}
+
 // The answer to a commit waits for the database. Whoever builds on it in another shard only asks whether it was applied.
 func TestCommitHoldsNobodyBackInAnotherShard(t *testing.T) {
 	x, purse, _, far := twoShards(t)
