@@ -552,7 +552,7 @@ func TestBrowserInAHiddenTabIsNotAway(t *testing.T) {
 	p.gives("false", `return !!world.all('Lodger').find(l => l.Name === 'ann').WasAway`)
 }
 
-// A page that knows one daemon of a cluster resumes its session by way of another, and logs in there when its own dies.
+// A page that knows one daemon of a cluster resumes its session by way of another, and goes on there when its own dies.
 func TestBrowserOutlivesItsDaemon(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -572,8 +572,7 @@ func TestBrowserOutlivesItsDaemon(t *testing.T) {
 	p.gives("bob 1", `return enter('bob', {}, `+at+`)`)
 	p.Until("performance.getEntriesByName(" + at + " + '/agents').length")
 	second.kill()
-	p.Until("logins === 2")
-	p.gives("here", `return world.Desk.Echo('here')`)
+	p.gives("here 1", `for (;;) try { return await world.Desk.Echo('here') + ' ' + logins } catch (e) { if (e.code !== 18) throw e }`)
 }
 
 // A new session lacks the permissions of the one before. The library drops what it may not reopen; the game's own attempt ends the world.

@@ -240,8 +240,9 @@ func TestClusterBehindPgBouncer(t *testing.T) {
 	s.rings(1)
 	s.stop(true)
 	s.start(1).rings(2)
+	protected(s.all...)
 	s.all[0].kill()
-	ringsAt(s.all[1:], 1)
+	ringsAt(s.all[1:], 3)
 }
 
 // What a daemon cannot write before it stops is written by the next one. If it cannot keep it, it says so by its exit status.

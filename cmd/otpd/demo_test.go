@@ -213,11 +213,11 @@ func TestDemoWithSeveralDaemons(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
-	p := start(t, []string{"OTPD_DB="}, otpd(t), "demo", "--cluster=3", "--bots=12", "--for=14s", "--replace=3s", "--from="+before(t), "--json", "--data="+data).succeeds()
+	p := start(t, []string{"OTPD_DB="}, otpd(t), "demo", "--cluster=3", "--bots=12", "--replace=3s", "--from="+before(t), "--json", "--data="+data)
 	for _, name := range []string{"a", "b", "c"} {
-		require.Contains(t, p.errs.String(), "daemon "+name+" was replaced")
+		p.says("daemon " + name + " was replaced")
 	}
-	s := summaryOf(t, p)
+	s := summaryOf(t, p.signal(syscall.SIGINT).succeeds())
 	require.Equal(t, 12, s.Sessions)
 	require.Zero(t, s.SessionsFailed)
 	require.Zero(t, s.CallsFailed)
