@@ -28,7 +28,7 @@ func (s *State) makeWork(out *wire.Outbox) {
 		w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
 		for _, r := range b.requests {
 			if r.all != nil {
-				w.longer = max(w.longer, r.all.Longer)
+				w.longer = min(max(w.longer, r.all.Longer), wire.MostLonger)
 			}
 			if len(b.requests) == 1 && r.groups != nil {
 				w.Ops = r.groups

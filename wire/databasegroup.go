@@ -34,7 +34,7 @@ func (m *DBWriteAll) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
 	if c.optional(m.Longer == 0) {
-		enum(c, "longer", &m.Longer, 0, MostLonger)
+		num(c, "longer", &m.Longer)
 	}
 }
 
