@@ -103,7 +103,7 @@ const quietAfter = int64(6e9)
 // tellAway tells the AIs of what the session owns when its client goes away, and when it is back.
 func (s *State) tellAway(t *session) {
 	away := t.conn.away() || t.conn.keeps && s.now-t.conn.heard > quietAfter
-	if away == t.toldAway {
+	if away == t.toldAway || t.hooked && s.schema.current == nil { // without the schema the hook could not be sent
 		return
 	}
 	t.toldAway = away
