@@ -15,6 +15,9 @@ import (
 // publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
 // and so on.
 func (d *Daemon) publicAddr(i int, addr net.Addr) string {
+	if d.game.Heirs != nil { // also in /agents, or a client would find a way around the suite's broken links
+		return d.game.Heirs[i]
+	}
 	if url := d.cfg.publicURL(); url != "" {
 		return url
 	}
