@@ -19,7 +19,7 @@ var moves = flag.Int("moves", 30, "how often the role moves in TestNoRequestVani
 type unhurried struct{ *Memory }
 
 func (b unhurried) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
-	time.Sleep(time.Millisecond)
+	time.Sleep(time.Millisecond) // so that requests are open when the role moves
 	return b.Memory.Do(ctx, s, ops)
 }
 

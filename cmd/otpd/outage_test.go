@@ -60,7 +60,7 @@ func (o *outage) goesOn(by *server) {
 }
 
 // outlast waits for longer than any process waits for a registry.
-func outlast() { time.Sleep(4 * messagedirector.DefaultLease) }
+func outlast() { time.Sleep(4 * messagedirector.DefaultLease) } // the length of the outage is what is tested
 
 // While the database is away, the leader ends as always: another daemon takes what it had in memory.
 func TestLeaderEndsWithoutItsDatabase(t *testing.T) {
