@@ -85,11 +85,23 @@ const laterWords = ^(fields.Open<<1 - 1)
 // /*2 WORD */, like timeout="30s". Readers skip comments with a higher number than they know.
 const thirdWords = ^(fields.PartyID<<1 - 1)
 
+// fourthWords are those that the third release does not know either. They stand in /*3 WORD */.
+const fourthWords = ^(fields.Watch<<1 - 1)
+
 const (
+	fourthOpen = "/*3"
 	thirdOpen  = "/*2"
 	laterOpen  = "/*!"
 	laterClose = "*/"
 )
+
+// comment returns words in a comment that begins with open, after a space. Without words it returns "".
+func comment(open string, words []string) string {
+	if len(words) == 0 {
+		return ""
+	}
+	return " " + open + " " + strings.Join(words, " ") + " " + laterClose
+}
 
 // fieldText writes one field.
 func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
@@ -137,13 +149,12 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	if k := f.Keywords & laterWords &^ thirdWords; k != 0 {
 		b.WriteString(" " + laterOpen + " " + k.String() + " " + laterClose)
 	}
-	third := strings.Fields((f.Keywords & thirdWords).String())
+	third := strings.Fields((f.Keywords & thirdWords &^ fourthWords).String())
 	if f.Timeout != 0 {
 		third = append(third, "timeout="+strconv.Quote(f.Timeout.String()))
 	}
-	if len(third) > 0 {
-		b.WriteString(" " + thirdOpen + " " + strings.Join(third, " ") + " " + laterClose)
-	}
+	b.WriteString(comment(thirdOpen, third))
+	b.WriteString(comment(fourthOpen, strings.Fields((f.Keywords & fourthWords).String())))
 	if marks && f.Secret {
 		b.WriteString(" " + lex.SecretMark)
 	}

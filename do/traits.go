@@ -32,11 +32,7 @@ func (t Traits) String() string { return strings.Join(t.words(time.Duration.Stri
 
 // text returns the traits as they are written in a schema, behind the head of a class.
 func (t Traits) text() string {
-	if t == (Traits{}) {
-		return ""
-	}
-	words := t.words(func(d time.Duration) string { return strconv.Quote(d.String()) })
-	return " " + thirdOpen + " " + strings.Join(words, " ") + " " + laterClose
+	return comment(thirdOpen, t.words(func(d time.Duration) string { return strconv.Quote(d.String()) }))
 }
 
 func (t Traits) words(format func(time.Duration) string) (words []string) {

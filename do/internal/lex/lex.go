@@ -206,7 +206,7 @@ func (p *Parser[P]) space() error {
 		switch {
 		case strings.HasPrefix(p.rest, "//") && !strings.HasPrefix(p.rest, noteMark):
 			p.skip(p.lineEnd())
-		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "): // keywords that other readers skip
+		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "), strings.HasPrefix(p.rest, "/*3 "): // keywords that other readers skip
 			p.skip(3)
 		case strings.HasPrefix(p.rest, "*/"):
 			p.skip(2)
