@@ -51,8 +51,13 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 	return false
 }
 
-// laterWords match the comments of a schema's text that the second release skips, and those that the first one does.
-var laterWords = [...]*regexp.Regexp{regexp.MustCompile(` /\*(2 .*?| secret) \*/`), regexp.MustCompile(` /\*([2!] .*?| secret) \*/`)}
+// laterWords match the comments of a schema's text that each earlier release skips: the third, the second and the first.
+var laterWords = [...]*regexp.Regexp{commentsOf("3"), commentsOf("32"), commentsOf("32!")}
+
+// commentsOf matches the comments that begin with one of the marks, behind other text or as a line of their own.
+func commentsOf(marks string) *regexp.Regexp {
+	return regexp.MustCompile(fmt.Sprintf(`(?m)^/\*[%[1]s] .*? \*/\n| /\*([%[1]s] .*?| secret) \*/`, marks))
+}
 
 // fingerprintFor returns the fingerprint of the cluster's schema as the client of a hello computes it. One of an earlier release
 // skips the words that it does not know, and would take the full fingerprint for that of another schema.

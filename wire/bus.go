@@ -24,13 +24,13 @@ type Packet interface {
 // PacketType is a packet's number.
 type PacketType uint16
 
-// The versions of what processes say to each other. A release also understands the versions of the release before.
+// The versions of what processes say to each other.
 const (
 	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
 	// addition is sent only to a process that is known to understand it: see AskShard.
-	BusProtocol = 2
+	BusProtocol = 3
 	// DaemonProtocol is the version of the messages that only daemons exchange.
-	DaemonProtocol = 1
+	DaemonProtocol = 2
 )
 
 // packet returns the spec of a struct.
@@ -81,7 +81,7 @@ func (m *Source) code(c *coder) {
 // releases may add members, which are skipped, so that two releases that do not fit can still find that out.
 type BusHello struct {
 	Source
-	Protocol   uint64 // the node's BusProtocol
+	Protocol   uint64 // the version of the packets. It stays 2: released processes refuse a peer that is two versions ahead
 	Name       string // for people: the process and its host
 	Partitions bool   // it hosts partitions, so openings wait for its acknowledgements
 	Clock      int64  // the host's clock, unix nanoseconds

@@ -237,7 +237,7 @@ func (c *copier) prepare(ctx context.Context, target transaction, have *catalog,
 		}
 		return nil, fmt.Errorf("%w: it has the tables %s; copy into a new database", ErrNotEmpty, strings.Join(names, ", "))
 	}
-	if err := c.to.makeTables(ctx, target, format3); err != nil {
+	if err := c.to.makeTables(ctx, target, 0); err != nil {
 		return nil, err
 	}
 	more := []string{"DELETE FROM otpd_meta"} // its row is copied

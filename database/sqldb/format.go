@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -13,7 +12,7 @@ import (
 // The format is the version of otpd's own tables. A release refuses a higher one than it knows.
 const (
 	firstFormat = 3 // 4 has the same tables, and says that a cluster has used them
-	format      = 5
+	format      = 6
 )
 
 // The statements that make otpd's own tables. {id} is the type of a DoID, {time} of a time, {bool} of a bool. A conversion only
@@ -34,6 +33,10 @@ var (
 	}
 	// format5Cluster are the tables of a cluster, which needs PostgreSQL. An older database may have the first two.
 	format5Cluster = []string{daemonTable, authorityTable, clusterTable, clusterRow, shardTable, savedTable}
+	// format6 keeps out the daemons that would skip the newer words of a schema.
+	format6 = []string{
+		`UPDATE otpd_meta SET format = 6`,
+	}
 )
 
 // checkFormat checks the format of the database, makes the tables in an empty one, and converts an older one unless it is to stay
@@ -56,9 +59,9 @@ func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
 		case err != nil || got == format:
 			return err
 		case got == 0:
-			return b.makeTables(ctx, tx, format3)
+			return b.makeTables(ctx, tx, 0)
 		}
-		err = b.convert(ctx, tx)
+		err = b.convert(ctx, tx, got)
 		if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {
 			err = fmt.Errorf("run otpd migrate up as the owner of the tables: %w", err)
 		}
@@ -69,13 +72,19 @@ func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
 	})
 }
 
-// makeTables runs the given statements, and then those that lead from the first format to the present one.
-func (b *Backend) makeTables(ctx context.Context, tx transaction, first []string) error {
-	all := slices.Concat(first, format5)
-	if b.isPostgres() {
+// makeTables runs the statements that lead from a format to the present one. An empty database has the format 0.
+func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) error {
+	var all []string
+	if from < 3 {
+		all = append(all, format3...)
+	}
+	if from < 5 {
+		all = append(all, format5...)
+	}
+	if from < 5 && b.isPostgres() {
 		all = append(all, format5Cluster...)
 	}
-	return b.define(ctx, tx, all)
+	return b.define(ctx, tx, append(all, format6...))
 }
 
 // define runs statements that make otpd's own tables.
@@ -104,7 +113,7 @@ const grantsText = `SELECT format('GRANT %s ON %s TO %s', a.privilege_type, made
 		AND age(made.xmin) = 0 AND a.grantee <> made.relowner`
 
 // convert brings the tables of an older format up to date. The roles that could use the old tables can use the new ones.
-func (b *Backend) convert(ctx context.Context, tx transaction) error {
+func (b *Backend) convert(ctx context.Context, tx transaction, from int) error {
 	older, err := b.living(ctx, tx)
 	if err != nil {
 		return err
@@ -112,7 +121,7 @@ func (b *Backend) convert(ctx context.Context, tx transaction) error {
 	if len(older) > 0 {
 		return fmt.Errorf("%w %v: stop all of them first; one that was killed counts for %v", ErrOlderDaemons, older, alive)
 	}
-	if err := b.makeTables(ctx, tx, nil); err != nil || !b.isPostgres() {
+	if err := b.makeTables(ctx, tx, from); err != nil || !b.isPostgres() {
 		return err
 	}
 	rows, err := tx.query(ctx, statement{sql: grantsText})

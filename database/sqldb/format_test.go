@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,17 +12,21 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// olderFormat gives a database the tables of a single daemon (3) or a cluster (4) of an older release. internal/test/compat has the
-// same with the released programs.
+// olderFormat gives a database the tables of an older release: of a single daemon (3), a cluster (4), or both (5). internal/test/compat
+// has the same with the released programs.
 func olderFormat(t *testing.T, address string, n int) {
 	t.Helper()
 	opened(t, address)
-	for _, text := range format5 {
+	later := format6
+	if n < 5 {
+		later = slices.Concat(format5, format6)
+	}
+	for _, text := range later {
 		if name, ok := strings.CutPrefix(text, "CREATE TABLE "); ok {
 			raw(t, address, "DROP TABLE "+strings.Fields(name)[0])
 		}
 	}
-	if strings.HasPrefix(address, "postgres") {
+	if n < 5 && strings.HasPrefix(address, "postgres") {
 		raw(t, address, "DROP TABLE otpd_cluster, otpd_shard, otpd_saved")
 		if n == 3 {
 			raw(t, address, "DROP TABLE otpd_daemon, otpd_authority")
@@ -44,21 +49,27 @@ func formatOf(t *testing.T, address string) (n int) {
 }
 
 func TestOlderFormatIsConverted(t *testing.T) {
+	for _, older := range []int{3, 5} {
+		t.Run(fmt.Sprint(older), func(t *testing.T) { isConverted(t, older) })
+	}
+}
+
+func isConverted(t *testing.T, older int) {
 	both(t, func(t *testing.T, address string) {
 		s := newStored(t, address, "int32")
 		before, err := s.b.RaiseEpoch(t.Context(), []do.Partition{1})
 		require.NoError(t, err)
-		olderFormat(t, address, 3)
+		olderFormat(t, address, older)
 
 		checked, ready, err := Examine(t.Context(), address)
 		require.NoError(t, err)
 		require.True(t, ready)
 		require.NoError(t, checked.Probe(t.Context()))
 		require.NoError(t, checked.Close())
-		require.Equal(t, 3, formatOf(t, address), "neither a check nor a tool converts it")
+		require.Equal(t, older, formatOf(t, address), "neither a check nor a tool converts it")
 
 		s.b = opened(t, address)
-		require.Greater(t, formatOf(t, address), 4, "released daemons accept up to 4")
+		require.Greater(t, formatOf(t, address), 5, "released daemons accept up to 5")
 		s.has(7)
 		s.takes(8)
 		after, err := s.b.RaiseEpoch(t.Context(), []do.Partition{1})

@@ -196,7 +196,7 @@ func willOf(m *Member, key do.Channel) *wire.BusWill {
 func (n *Node) snapshot(p *peer) {
 	covered := n.director.table.Covered()
 	p.queue(&wire.BusHello{
-		Protocol: wire.BusProtocol, Name: n.config.Name, Partitions: len(covered.AddRanges) > 0, Clock: n.director.Now().UnixNano(),
+		Protocol: helloProtocol, Name: n.config.Name, Partitions: len(covered.AddRanges) > 0, Clock: n.director.Now().UnixNano(),
 		Daemon: n.daemonProtocol(),
 	})
 	for _, q := range n.director.participants {

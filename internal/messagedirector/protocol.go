@@ -10,6 +10,10 @@ import (
 // ErrProtocol says that a process and its cluster are of releases that do not understand each other.
 var ErrProtocol = errors.New("the releases are incompatible")
 
+// helloProtocol is the bus protocol that a node announces. AI binaries of version 1 refuse a peer that announces more than 2, so later
+// versions are agreed on by wire.AskShard, and the packets stay those of version 2.
+const helloProtocol = 2
+
 // speaks checks a node's version of a protocol. Each release also understands the version before its own.
 func speaks(name, protocol string, theirs, own uint64) error {
 	if theirs+1 >= own && theirs <= own+1 {
@@ -30,7 +34,7 @@ func (n *Node) daemonProtocol() uint64 {
 // greeted handles the first packet of a peer. If the two do not understand each other, the one that joined later ends. Called
 // under the director's mu.
 func (n *Node) greeted(p *peer, hello *wire.BusHello) {
-	err := speaks(p.name, "bus", hello.Protocol, wire.BusProtocol)
+	err := speaks(p.name, "bus", hello.Protocol, helloProtocol)
 	if own := n.daemonProtocol(); err == nil && own != 0 && hello.Daemon != 0 { // the database refuses daemons without a version
 		err = speaks(p.name, "daemon", hello.Daemon, own)
 	}

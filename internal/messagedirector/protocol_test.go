@@ -47,7 +47,7 @@ func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
 	daemon.greeted(&peer{name: "older"}, hello)
 	daemon.director.mu.Unlock()
 	<-daemon.Done()
-	require.ErrorContains(t, daemon.Err(), "older speaks version 3 of the daemon protocol")
+	require.ErrorContains(t, daemon.Err(), "older speaks version 4 of the daemon protocol")
 }
 
 // A process of the first release looks for the registry in JetStream. Its error quotes what it is told.
