@@ -126,14 +126,16 @@ func Activate[T any](ctx context.Context, r *Repository, id do.ID, p Place) (*T,
 	return t, nil
 }
 
-// Find returns the object with the id, as its own type or as its class, or nil if it is not here or of another type.
+// Find returns the object with the id, as its own type, its class or a base class, or nil if it is not here or of another type. See
+// [do.As].
 func Find[T any](r *Repository, id do.ID) *T {
 	t, _ := do.As[T](r.core.Find(id))
 	return t
 }
 
 // FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids. Its cost depends on the
-// number of results, not on the number of other objects.
+// number of results, not on the number of other objects. Objects of subclasses are included if the class has the word subclasses: see
+// [do.Traits].
 func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
 
 // AddInterest makes the objects in zones below a parent visible here, whatever process runs them.
@@ -166,7 +168,7 @@ func (r *Repository) Request(ctx context.Context, to do.Channel, body func(conte
 func (r *Repository) Send(to do.Channel, body wire.Body) error { return r.core.Send(to, body) }
 
 // Row is an object as the database has it. Object is a Go object outside any repository, which Transact can change and Store
-// can write. Nothing else saves its fields, not even while the object is active.
+// can write. Nothing else saves its fields, not even while the object is active. Its Class is that of the row, which may be a subclass of T.
 type Row[T any] struct {
 	ID      do.ID
 	Version uint64 // of the row
@@ -182,7 +184,7 @@ func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID,
 
 // Load reads a row as it is in the database, whether the object is active or not. Changes that a State or an AI has not
 // written yet are missing. Store and Transact compare, and so notice that. The error is [CodeNoObject] if there is no such row, and
-// wire.CodeNoClass if it is not of T's class, so id may come from a player.
+// wire.CodeNoClass if it is not of T's class or a subclass, so id may come from a player.
 func Load[T any](ctx context.Context, r *Repository, id do.ID) (Row[T], error) {
 	if err := r.core.AwaitRows(ctx, "load "+id.String(), repository.Reading{ID: id}); err != nil {
 		return Row[T]{}, err
@@ -204,10 +206,11 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	if err != nil {
 		return row, err
 	}
-	in.Attach(o.DO, r.Schema().Class(in.Object().Class().Name()), nil)
-	if c := r.Schema().ByNumber(o.Class); c == nil || !isA(c, in.Object().Class().Name()) {
-		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, in.Object().Class())
+	class, want := r.Schema().ByNumber(o.Class), r.core.Declared(in)
+	if class == nil || !repository.IsA(class, want.Name()) {
+		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, want)
 	}
+	in.Attach(o.DO, class, nil)
 	it := o.Fields.Iter()
 	for it.Next() {
 		if _, _, err := in.Apply(it.Number(), it.Value()); err != nil {
@@ -216,15 +219,6 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	}
 	r.core.NoteCopy(in, "it is a row from a query; change the object that Find returns, insert a row for its owner to collect, or use Transact or Store")
 	return row, it.Err()
-}
-
-func isA(c *do.Class, name string) bool {
-	for _, a := range c.Ancestors() {
-		if a.Name() == name {
-			return true
-		}
-	}
-	return false
 }
 
 // Query returns the rows of T's class with a value in an indexed field, in the order of their ids; limit 0 is 100.
@@ -291,12 +285,16 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 		return 0, err
 	}
 	r.core.ForgetCopy(in)
-	in.SetClass(r.Schema().Class(in.Object().Class().Name()))
+	class := r.core.Declared(in)
+	if in.Object().ID() == id { // the row may be of a subclass, with other field numbers
+		class = in.Object().Class()
+	}
+	in.SetClass(r.Schema().Class(class.Name()))
 	var build fields.MapBuilder
 	if err := in.Entry(&build); err != nil {
 		return 0, fmt.Errorf("ai: store %s: %w", id, err)
 	}
-	class := in.Object().Class()
+	class = in.Object().Class()
 	stored := func(n fields.Number) bool {
 		f := class.Field(n)
 		return f != nil && f.Keywords.Has(fields.DB)

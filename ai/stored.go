@@ -103,7 +103,7 @@ func classOf[T any](r *Repository) (*do.Class, error) {
 	if err != nil {
 		return nil, err
 	}
-	name := in.Object().Class().Name()
+	name := r.core.Declared(in).Name()
 	if class := r.Schema().Class(name); class != nil {
 		return class, nil
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -52,23 +53,28 @@ func UberDOG[T any](r *Repository, id do.ID) (*T, error) {
 	return t, nil
 }
 
-// Find returns the object with the id, as its own type or as its class, or nil if it is neither in view nor owned, or of
+// Find returns the object with the id, as its own type, its class or a base class, or nil if it is neither in view nor owned, or of
 // another type.
 func Find[T any](r *Repository, id do.ID) *T {
 	t, _ := do.As[T](r.core.Find(id))
 	return t
 }
 
-// FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids.
+// FindAll returns all objects of a type, or of a class whatever their type, in the order of their ids. Objects of subclasses are
+// included if the class has the word subclasses: see [do.Traits].
 func FindAll[T any](r *Repository) []*T { return repository.FindAll[T](&r.core.State) }
 
 // AwaitOwn waits until the client owns an object of a type or class: its avatar after a login, for example, since the answer to the
-// login may come first. Of several it returns the one with the lowest id.
+// login may come first. Of several it returns the one with the lowest id, and one of a subclass only if there is no other.
 //
 //	me, err := client.AwaitOwn[Avatar](ctx, c)
 func AwaitOwn[T any](ctx context.Context, r *Repository) (*T, error) {
 	var none T
 	x, err := r.core.AwaitOwned(ctx, fmt.Sprintf("an own %T", none), func(x any) bool { _, ok := do.As[T](x); return ok })
+	if err == nil && repository.OfSubclass[T](&r.core.State, x) {
+		exact := r.core.FindOwned(func(x any) bool { _, ok := do.As[T](x); return ok && !repository.OfSubclass[T](&r.core.State, x) })
+		x = cmp.Or(exact, x)
+	}
 	t, _ := do.As[T](x)
 	return t, err
 }

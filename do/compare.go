@@ -110,6 +110,7 @@ func Merge(cluster, offered *Schema) (*Schema, error) {
 		d := a.decl()
 		if b := offered.byName[a.name]; b != nil {
 			d.Fields = mergeFields(a.own, b.own)
+			d.Traits.Subclasses = d.Traits.Subclasses || b.ownTraits.Subclasses
 		}
 		decls = append(decls, d)
 	}

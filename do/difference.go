@@ -57,7 +57,11 @@ func (d *differences) class(a, b *Class) {
 		d.wrong("class %s has the parents %q in the old schema and %q in the new", a, pa, pb)
 	}
 	if a.ownTraits != b.ownTraits {
-		d.wrong("class %s has the traits %q in the old schema and %q in the new", a, a.ownTraits, b.ownTraits)
+		add := d.wrong
+		if a.ownTraits.enforced() == b.ownTraits.enforced() {
+			add = d.lack
+		}
+		add("class %s has the traits %q in the old schema and %q in the new", a, a.ownTraits, b.ownTraits)
 	}
 	n := min(len(a.own), len(b.own))
 	for i := range n {

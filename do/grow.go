@@ -80,18 +80,25 @@ func (p *plan) hasLongerTypes(c *Class) bool {
 }
 
 // SetClass gives the instance its class in the cluster's schema, as Attach does. If that has longer types than the Go type, all encoded
-// values that the instance takes and returns have these. A nil class changes nothing.
+// values that the instance takes and returns have these. A nil class changes nothing. If c is a subclass, the instance uses its field numbers.
 func (in *Instance) SetClass(c *Class) {
 	if c == nil || c == in.class {
 		return
 	}
-	old, wasLonger := in.class, in.longer
+	old, wasLonger, before := in.class, in.longer, in.plan
+	if in.plan = before.numberedAs(c); in.plan != before {
+		for i := range in.plan.members {
+			if m := &in.plan.members[i]; m.field.Kind != FieldState || m.input != nil {
+				(*handle)(in.pointer(i)).m = m
+			}
+		}
+	}
 	if in.class, in.longer = c, in.plan.hasLongerTypes(c); !in.longer && !wasLonger {
 		return
 	}
 	for i := range in.slots {
 		m, s := &in.plan.members[i], &in.slots[i]
-		if f := old.Field(m.field.Number); f != nil && len(s.saved) > 0 {
+		if f := old.Field(before.members[i].field.Number); f != nil && len(s.saved) > 0 {
 			s.saved = reshaped(in.declared(m), f, s.saved, nil)
 		}
 	}

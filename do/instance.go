@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
@@ -20,13 +21,14 @@ type Instance struct {
 	scratch []byte
 	used    uint32 // the number of the last input that was used
 
-	id       ID
-	class    *Class
-	longer   bool // class has longer types than the Go type. All encoded values have the shape of class
-	location Location
-	owner    Channel
-	version  Version
-	link     Link
+	id        ID
+	class     *Class
+	longer    bool // class has longer types than the Go type. All encoded values have the shape of class
+	defaulted bool // the fields were given their defaults
+	location  Location
+	owner     Channel
+	version   Version
+	link      Link
 }
 
 // slot is the state of a state field besides its Go value.
@@ -68,10 +70,11 @@ func Bind(target any) (*Instance, error) {
 // bind connects all Objects and sent members in target with one Instance.
 func (p *plan) bind(target any, base unsafe.Pointer) *Instance {
 	object := (*Object)(unsafe.Add(base, p.objects[0]))
-	if object.in != nil && object.in.object == object { // target may be the class within a behaviour: see As
+	if object.in != nil && object.in.holds(object) { // target may be the class within a behaviour, or a base class: see As
 		return object.in
 	}
 	in := &Instance{plan: p, target: target, base: base, object: object, class: p.class, slots: make([]slot, len(p.members))}
+	in.defaulted = object.in != nil && object.in.defaulted // a copy has the values of its original
 	for _, offset := range p.objects {
 		(*Object)(unsafe.Add(base, offset)).in = in
 	}
@@ -89,8 +92,14 @@ func (p *plan) bind(target any, base unsafe.Pointer) *Instance {
 	return in
 }
 
+// holds reports whether o is one of the Objects in the target, and not a copy of one.
+func (in *Instance) holds(o *Object) bool {
+	return slices.ContainsFunc(in.plan.objects, func(offset uintptr) bool { return (*Object)(unsafe.Add(in.base, offset)) == o })
+}
+
 // fillDefaults sets each state field with Go's zero value to its initial value.
 func (in *Instance) fillDefaults() {
+	in.defaulted = true
 	for i := range in.plan.members {
 		m := &in.plan.members[i]
 		if m.field.Kind == FieldState && !bytes.Equal(m.zero, m.field.initial) && bytes.Equal(in.encode(i), m.zero) {

@@ -1,6 +1,7 @@
 package do
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
@@ -11,8 +12,9 @@ import (
 // ErrOverlooked is wrapped by errors about code that compiles but has no effect. They say what to write instead.
 var ErrOverlooked = errors.New("overlooked")
 
-// As returns an object of a class or behaviour as a *T: its own type, or a behaviour or class that it embeds. ok is false if it
-// is none of these.
+// As returns an object of a class or behaviour as a *T: its own type, or a behaviour, class or base class that it embeds, at any
+// depth. ok is false if it is none of these, and for a base class with a field that the object's class hides, by redefines or shared: what
+// is assigned to that member would never be saved.
 func As[T any](target any) (t *T, ok bool) {
 	if t, ok = target.(*T); ok {
 		return t, t != nil
@@ -25,9 +27,11 @@ func As[T any](target any) (t *T, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	for _, l := range p.layers {
-		if l.rt == reflect.TypeFor[T]() {
-			return (*T)(unsafe.Add(at, l.offset)), true
+	for _, layers := range [...][]layer{p.layers, p.bases} {
+		for _, l := range layers {
+			if l.rt == reflect.TypeFor[T]() {
+				return (*T)(unsafe.Add(at, l.offset)), true
+			}
 		}
 	}
 	return nil, false
@@ -48,7 +52,7 @@ func (p *plan) added() (all []layer) {
 // Complete sets the members that a behaviour adds to its class, if they have Go's zero value, as the behaviour's function would
 // have. It is for objects that were not made by that function.
 func (b *Behaviour) Complete(in *Instance) error {
-	if b.make == nil || in.plan != b.plan {
+	if b.make == nil || in.plan.rt != b.plan.rt {
 		return nil
 	}
 	made := unsafe.Pointer(nil)
@@ -67,6 +71,17 @@ func (b *Behaviour) Complete(in *Instance) error {
 		member.Set(reflect.NewAt(l.rt, unsafe.Add(made, l.offset)).Elem())
 	}
 	return nil
+}
+
+// MissedDefaults returns the fields that have Go's zero value instead of their default, because the object was not made by New.
+func (in *Instance) MissedDefaults() (missed []*Field) {
+	for i := range in.plan.members {
+		m := &in.plan.members[i]
+		if !in.defaulted && m.field.Default != nil && !bytes.Equal(m.zero, m.field.initial) && bytes.Equal(in.narrowed(m, in.encode(i)), m.zero) {
+			missed = append(missed, m.field)
+		}
+	}
+	return missed
 }
 
 // Overlooked returns what a process of a side would not do with the objects of a behaviour although the game seems to want it:

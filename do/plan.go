@@ -3,6 +3,7 @@ package do
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"unsafe"
@@ -19,6 +20,9 @@ type plan struct {
 	objects []uintptr // offsets of Objects in rt
 	layers  []layer   // rt, the behaviours that it embeds, and the class, in this order
 	members []member  // in the order of their fields' numbers
+
+	bases      []layer // the ancestors as which an object can be used
+	renumbered bool    // see numberedAs
 }
 
 // layer is rt or a type that it embeds, with its offset.
@@ -58,13 +62,13 @@ func planOf(rt reflect.Type) (*plan, error) {
 	if p, ok := plans.Load(rt); ok {
 		return p.(planned).plan, p.(planned).err
 	}
-	p, err := makePlan(rt)
+	p, err := makePlan(rt, nil)
 	plans.Store(rt, planned{p, err})
 	return p, err
 }
 
-// makePlan reads the declarations in rt.
-func makePlan(rt reflect.Type) (*plan, error) {
+// makePlan reads the declarations in rt. subclass is nil, or a bare struct in rt that is the class.
+func makePlan(rt, subclass reflect.Type) (*plan, error) {
 	if rt.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("do: %v: %w: a class is a struct", rt, ErrSchema)
 	}
@@ -72,8 +76,12 @@ func makePlan(rt reflect.Type) (*plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("do: %v: %w", rt, err)
 	}
+	if i := slices.IndexFunc(layers, func(l layer) bool { return l.rt == subclass }); i >= 0 {
+		layers = layers[:i+1]
+	}
 	class, offset := layers[len(layers)-1].rt, layers[len(layers)-1].offset
 	w := walker{plan: &plan{rt: rt, types: make(map[string]reflect.Type), layers: layers}, at: make(map[declared]member), names: make(map[string]string)}
+	w.offsets = make(map[string]uintptr)
 	if err := w.class(class, offset); err != nil {
 		return nil, err
 	}
@@ -82,6 +90,9 @@ func makePlan(rt reflect.Type) (*plan, error) {
 		return nil, err
 	}
 	w.plan.class = s.byName[class.Name()]
+	if err := w.findBases(); err != nil {
+		return nil, err
+	}
 	return w.plan, w.compile()
 }
 

@@ -50,6 +50,9 @@ func (r *Registry) build() *Schema {
 func (r *Registry) Schema() *Schema { return r.schema() }
 
 // Class registers a class, given as a value (Avatar{}) or a pointer, and the classes that it embeds.
+//
+// A subclass needs no field of its own: type Wall struct{ Placed }. Only this call tells it from a behaviour of Placed, so it must come
+// before Behave of a type that embeds Wall. If it has handlers of its own, or its name ends in AI, UD or OV, it embeds do.Object first.
 func (r *Registry) Class(v any) error {
 	rt := structOf(v)
 	if rt == nil {
@@ -82,7 +85,7 @@ func structOf(v any) reflect.Type {
 // class registers the class rt with its ancestors and bindings. Each class is also its own behaviour, for processes that register
 // none: its own methods are the handlers then.
 func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
-	p, err := planOf(rt)
+	p, err := classPlanOf(rt)
 	if err != nil {
 		return err
 	}
@@ -98,7 +101,10 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 			continue
 		}
 		decls = append(decls, d)
-		own, err := planOf(p.types[d.Name])
+		if err := r.checkNoBehaviour(p.types[d.Name]); err != nil {
+			return err
+		}
+		own, err := classPlanOf(p.types[d.Name])
 		if err != nil {
 			return err
 		}
@@ -150,7 +156,7 @@ func (r *Registry) Behave(newBehaviour any) error {
 		r.byType[rt].guessed = true
 		return nil
 	}
-	if p, wrong := planOf(rt); wrong == nil {
+	if p, wrong := r.planOf(rt); wrong == nil {
 		if _, wrong = matchMethods(p, SideAI, nil); wrong == nil {
 			err = fmt.Errorf("%w. If it is for AIs, call it %sAI", err, name)
 		}
@@ -166,7 +172,7 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 		return fmt.Errorf("do: behaviour %T: %w: want a function like func() *AvatarAI", newBehaviour, ErrSchema)
 	}
 	rt := fn.Type().Out(0).Elem()
-	p, err := planOf(rt)
+	p, err := r.planOf(rt)
 	if err != nil {
 		return err
 	}
@@ -176,7 +182,13 @@ func (r *Registry) BehaveAs(side Side, newBehaviour any) error {
 	}
 	key := behaviourKey{p.class.name, side}
 	if o := r.behaviours[key]; o != nil && side != SideAny {
-		return fmt.Errorf("do: behaviour %s: %w: class %s has the %s behaviour %s already", rt.Name(), ErrSchema, p.class, side, o.plan.rt.Name())
+		err := fmt.Errorf("do: behaviour %s: %w: class %s has the %s behaviour %s already", rt.Name(), ErrSchema, p.class, side, o.plan.rt.Name())
+		for _, q := range []*plan{p, o.plan} {
+			if n := len(q.layers); n > 2 && bare(q.layers[n-2].rt) {
+				return fmt.Errorf("%w. If %s is a class, call Class before Behave", err, q.layers[n-2].rt.Name())
+			}
+		}
+		return err
 	}
 	if r.types[p.class.name] == nil {
 		if err := r.class(p.types[p.class.name]); err != nil {

@@ -25,14 +25,34 @@ type Traits struct {
 	// AutoDelete (autodelete=), from 1s to 1h: the state server deletes the object and everything below it when clients have owned none
 	// of these for that long. Rows stay in the database. Zero: never.
 	AutoDelete time.Duration
+
+	// Subclasses (subclasses): lists and queries of the class include the objects of its subclasses. Unlike the others it is not inherited,
+	// and each program follows its own declaration, so adding or removing it is a compatible change.
+	Subclasses bool
 }
 
 // String returns the traits as they are written in a tag.
-func (t Traits) String() string { return strings.Join(t.words(time.Duration.String), ",") }
+func (t Traits) String() string {
+	return strings.Join(append(t.words(time.Duration.String), t.fourthWords()...), ",")
+}
 
 // text returns the traits as they are written in a schema, behind the head of a class.
 func (t Traits) text() string {
-	return comment(thirdOpen, t.words(func(d time.Duration) string { return strconv.Quote(d.String()) }))
+	return comment(thirdOpen, t.words(func(d time.Duration) string { return strconv.Quote(d.String()) })) + comment(fourthOpen, t.fourthWords())
+}
+
+// fourthWords returns the words that the third release does not know.
+func (t Traits) fourthWords() (words []string) {
+	if t.Subclasses {
+		words = append(words, "subclasses")
+	}
+	return words
+}
+
+// enforced returns the traits on which all programs of a cluster must agree.
+func (t Traits) enforced() Traits {
+	t.Subclasses = false
+	return t
 }
 
 func (t Traits) words(format func(time.Duration) string) (words []string) {
@@ -48,9 +68,10 @@ func (t Traits) words(format func(time.Duration) string) (words []string) {
 	return words
 }
 
-// with adds the traits of o. If both have AutoDelete, that of t counts.
+// with adds those traits of o that are inherited. If both have AutoDelete, that of t counts.
 func (t Traits) with(o Traits) Traits {
-	return Traits{AIMove: t.AIMove || o.AIMove, Private: t.Private || o.Private, AutoDelete: cmp.Or(t.AutoDelete, o.AutoDelete)}
+	t.AIMove, t.Private, t.AutoDelete = t.AIMove || o.AIMove, t.Private || o.Private, cmp.Or(t.AutoDelete, o.AutoDelete)
+	return t
 }
 
 func (t Traits) check() error {
@@ -69,12 +90,14 @@ func parseTraits(tag string) (t Traits, err error) {
 			t.AIMove = true
 		case word == "private":
 			t.Private = true
+		case word == "subclasses":
+			t.Subclasses = true
 		case name == "autodelete":
 			if t.AutoDelete, err = time.ParseDuration(value); err != nil || t.AutoDelete == 0 {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
 			}
 		default:
-			return t, fmt.Errorf("unknown word %q: allowed are aimove, private and autodelete=", word)
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses and autodelete=", word)
 		}
 	}
 	return t, nil
@@ -86,5 +109,5 @@ func (c *Class) Traits() Traits { return c.traits }
 // OwnTraits returns the traits that the class declares itself.
 func (c *Class) OwnTraits() Traits { return c.ownTraits }
 
-// Traits returns the traits that any of the classes has.
+// Traits returns the traits that any of the classes has, except for Subclasses.
 func (s *Schema) Traits() Traits { return s.traits }

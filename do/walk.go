@@ -13,6 +13,8 @@ type walker struct {
 	at     map[declared]member
 	names  map[string]string // field name to the first class that declares it
 	shared int               // parents of the present class that share names or ancestors with earlier ones
+
+	offsets map[string]uintptr // of the first occurrence of each class
 }
 
 // declared is a field with the class that declares it, because another class may have a field of the same name.
@@ -39,10 +41,10 @@ func (w *walker) class(rt reflect.Type, base uintptr) error {
 		return fail("%v and %v have the same name", other, rt)
 	case !holdsObject(rt):
 		return fail("it does not embed do.Object, or a class that does")
-	case !declares(rt):
+	case !declares(rt) && !bare(rt):
 		return fail("it declares nothing: embed do.Object first, so that it is no behaviour of what it embeds")
 	}
-	w.plan.types[d.Name] = rt
+	w.plan.types[d.Name], w.offsets[d.Name] = rt, base
 	direct, own := false, ""
 	for i := range rt.NumField() {
 		f := rt.Field(i)

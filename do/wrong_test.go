@@ -262,7 +262,7 @@ type (
 		Object
 		Event[string]
 	}
-	marker         struct{ Named }
+	markerAI       struct{ Named }
 	generic[T any] struct {
 		Object
 		V T `do:"ram"`
@@ -348,7 +348,7 @@ func TestWrongClasses(t *testing.T) {
 		{molTwice{}, `do: class molTwice: field Walk: wrong schema: fields: parse tag "of=X|X": wrong tag: of=X|X: "X" is there twice`},
 		{molEvents{}, `do: class molEvents: field Walk: wrong schema: part A is an event, which has no value to send: declare a do.Event of a struct with the members A, B`},
 		{embedsEvent{}, `do: class embedsEvent: wrong schema: it embeds Event: give the member a name`},
-		{marker{}, `do: class marker: wrong schema: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of Named`},
+		{markerAI{}, `do: class markerAI: wrong schema: it declares nothing: embed do.Object first if it is a class, and use Behave if it is a behaviour of Named`},
 		{generic[int8]{}, `do: class generic[int8]: wrong schema: a class cannot have type parameters`},
 		{wrongFieldOnly{}, `do: class wrongFieldOnly: field S: wrong schema: fields: type of struct { inner int8 }: wrong declaration: member inner is not exported: export it, or leave it out by do:"-"`},
 		{embedsNumber{sub: 1}, `do: class embedsNumber: wrong schema: it embeds sub, which is no class`},

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/otpd/otpd/internal/repository"
 )
 
 // logs receives the logs of all repositories in a world. A warning or an error fails the test, unless it is expected.
@@ -38,15 +40,22 @@ func (w *World) Log(name string) *slog.Logger { return w.log.of(name, nil) }
 
 // fail fails the test with a message, unless that is expected.
 func (l *logs) fail(who, what string) {
+	if !l.came(what) {
+		l.t.Errorf("otpdtest: %s: %s\n(World.Expect takes such a line for a part of the test)", who, what)
+	}
+}
+
+// came reports whether a message is expected, and notes that it came.
+func (l *logs) came(what string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.expected {
 		if strings.Contains(what, e.text) {
 			e.came = true
-			return
+			return true
 		}
 	}
-	l.t.Errorf("otpdtest: %s: %s\n(World.Expect takes such a line for a part of the test)", who, what)
+	return false
 }
 
 // end fails the test if an expected message is missing.
@@ -89,7 +98,11 @@ func (h handler) Handle(ctx context.Context, r slog.Record) error {
 			fmt.Fprintf(&b, " %s", a)
 			return true
 		})
-		h.logs.fail(h.name, b.String())
+		if !repository.IsAdvice(ctx) {
+			h.logs.fail(h.name, b.String())
+		} else if !h.logs.came(b.String()) {
+			h.logs.t.Logf("otpdtest: %s: %s", h.name, b.String())
+		}
 	}
 	if h.next != nil && h.next.Enabled(ctx, r.Level) {
 		return h.next.Handle(ctx, r)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -19,24 +20,34 @@ func Serve(r *ai.Repository, id do.ID, obj any) error {
 	if err != nil {
 		return fmt.Errorf("uberdog: serve %s: %w", id, err)
 	}
-	if err := bound(r.Schema(), id, in.Object().Class()); err != nil {
+	if err := bound(r.Schema(), id, in); err != nil {
 		return fmt.Errorf("uberdog: serve %s: %w", id, err)
 	}
 	return r.Serve(id, obj)
 }
 
 // bound checks the binding of id.
-func bound(s *do.Schema, id do.ID, class *do.Class) error {
+func bound(s *do.Schema, id do.ID, in *do.Instance) error {
+	class := in.Object().Class()
 	for _, b := range s.UberDOGs() {
 		switch {
 		case b.ID != id:
-		case b.Class != class.Name():
+		case b.Class != class.Name() && !embeds(in.GoType(), b.Class):
 			return fmt.Errorf("%w: the schema has class %s there, not %s", ErrBinding, b.Class, class)
 		default:
 			return nil
 		}
 	}
 	return fmt.Errorf("%w: the schema has no UberDOG there: use Registry.UberDOG", ErrBinding)
+}
+
+// embeds reports whether a type is or embeds a struct of that name which in turn only embeds another: a subclass without fields, which
+// the Go type alone does not tell from a behaviour. Repository.Serve checks it against the registry.
+func embeds(rt reflect.Type, class string) bool {
+	if f, ok := rt.FieldByName(class); ok && f.Anonymous {
+		rt = f.Type
+	}
+	return rt.Name() == class && rt.NumField() == 1 && rt.Field(0).Type != reflect.TypeFor[do.Object]()
 }
 
 // Caller is the sender of an event or call: the channel of its session or process, and the session's account, zero before login

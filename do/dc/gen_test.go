@@ -29,7 +29,7 @@ func randomSchema(classes int, pick func(n int) int) (*do.Schema, error) {
 			d.Parents = []string{fmt.Sprintf("Class%d", pick(i))}
 		}
 		if pick(3) == 0 {
-			d.Traits = do.Traits{AIMove: pick(2) == 0, Private: pick(2) == 0, AutoDelete: time.Duration(pick(3)) * 45 * time.Second}
+			d.Traits = do.Traits{AIMove: pick(2) == 0, Private: pick(2) == 0, AutoDelete: time.Duration(pick(3)) * 45 * time.Second, Subclasses: pick(3) == 0}
 		}
 		for range pick(8) {
 			total++

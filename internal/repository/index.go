@@ -2,7 +2,6 @@ package repository
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -35,24 +34,15 @@ func (x index[K]) remove(key K, o *Object) {
 	}
 }
 
-// ofType returns the objects whose Go object do.As returns as a *T, in the order of their ids.
-func ofType[T any](byType index[reflect.Type]) []*Object {
+// ofType returns the objects that are listed as a *T, in the order of their ids.
+func ofType[T any](s *State) []*Object {
 	var list []*Object
-	for _, set := range byType {
-		if isA[T](set) {
+	for _, set := range s.byType {
+		if listed[T](s, set) {
 			list = slices.AppendSeq(list, maps.Keys(set))
 		}
 	}
 	return sortByID(list)
-}
-
-// isA reports whether do.As returns the Go objects of a set, which all have the same type, as a *T.
-func isA[T any](set objectSet) bool {
-	for o := range set {
-		_, ok := do.As[T](o.Instance.Target())
-		return ok
-	}
-	return false
 }
 
 // zoneEntry is the key of an object in State.byZone.

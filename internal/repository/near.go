@@ -116,7 +116,7 @@ func (n *near) hash(t reflect.Type, all objectSet, radius float64, zoned bool) *
 // maxRadius keeps squares of distances finite.
 const maxRadius = 1e150
 
-// Near returns the Go objects that do.As returns as a *T within a radius of x's present position, without x, the nearest first. They are
+// Near returns the Go objects that are listed as a *T within a radius of x's present position, without x, the nearest first. They are
 // in x's zone, or on the same grid if gridOf has one for its parent.
 func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.ID) (do.Grid, bool)) []*T {
 	centre := s.Objects[x.ID()]
@@ -140,7 +140,7 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	onGrid = onGrid && grid.Contains(centre.At.Zone)
 	var hits []hit
 	for t := range s.places[centre.At.Parent] {
-		if isA[T](s.byType[t]) {
+		if listed[T](s, s.byType[t]) {
 			hits = s.near.hash(t, s.byType[t], radius, !onGrid).appendWithin(hits, centre.At, cx, cy, radius)
 		}
 	}

@@ -63,7 +63,7 @@ func (p places) remove(o *Object) {
 	}
 }
 
-// In returns the Go objects in some zones below a parent, or in all if none is given, that do.As returns as a *T, in the order of their
+// In returns the Go objects in some zones below a parent, or in all if none is given, that are listed as a *T, in the order of their
 // ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	var list []*Object
@@ -73,7 +73,7 @@ func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 		}
 	}
 	for t, byZone := range s.places[parent] {
-		if !isA[T](s.byType[t]) {
+		if !listed[T](s, s.byType[t]) {
 			continue
 		}
 		for _, z := range zones {

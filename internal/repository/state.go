@@ -21,6 +21,8 @@ type Config struct {
 	Random func() uint64
 	// Report receives errors that nobody waits for: of handlers, refused sets, and malformed values.
 	Report func(err error)
+	// Advise receives the text of advice in dev mode.
+	Advise func(text string)
 	// Timeout limits calls and requests whose context has no deadline. 0: 10 s.
 	Timeout time.Duration
 	// Recover makes a panic of a game's handler the handler's error (AIs). Otherwise it is not caught.
@@ -59,6 +61,7 @@ type State struct {
 	// Indexes of objects.
 	byType    index[reflect.Type]        // those with a Go object
 	found     map[reflect.Type][]*Object // results of ofType since byType has changed, by its type
+	listings  map[listing]bool           // results of listed
 	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
 	places    places
 	near      near
@@ -78,6 +81,7 @@ type State struct {
 
 	TickCounts TickCounts
 	health     health
+	advised    map[string]bool
 
 	// What was sent.
 	Requests   requests
@@ -121,6 +125,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
 	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
+	s.listings = make(map[listing]bool)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
@@ -244,12 +249,12 @@ func (s *State) Find(id do.ID) any {
 // tests.
 func (s *State) FindAll(want func(target any) bool) []any { return useAll(s.Sorted(), want) }
 
-// FindAll returns the Go objects that do.As returns as a *T, in the order of their ids. Objects of other types cost nothing.
+// FindAll returns the Go objects that are listed as a *T, in the order of their ids. Objects of other types cost nothing.
 func FindAll[T any](s *State) []*T {
 	t := reflect.TypeFor[T]()
 	list, ok := s.found[t] // a game loop asks in each tick
 	if !ok {
-		list = ofType[T](s.byType)
+		list = ofType[T](s)
 		s.found[t] = list
 	}
 	return useAs[T](list)

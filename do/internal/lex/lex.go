@@ -142,6 +142,7 @@ type Traits struct {
 	AIMove     bool
 	Private    bool
 	AutoDelete time.Duration
+	Subclasses bool
 }
 
 // Traits parses the words between the head of a class and its fields.
@@ -152,6 +153,8 @@ func (p *Parser[P]) Traits() (t Traits) {
 			t.AIMove = true
 		case p.Accept("private"):
 			t.Private = true
+		case p.Accept("subclasses"):
+			t.Subclasses = true
 		case !p.duration("autodelete", &t.AutoDelete):
 			return t
 		}

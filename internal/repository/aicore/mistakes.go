@@ -3,8 +3,11 @@ package aicore
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -35,12 +38,35 @@ func (m *mistakes) reportOverlooked(o *repository.Object) {
 		m.warned = make(map[*do.Behaviour]bool)
 	}
 	m.warned[o.Behaviour] = true
+	m.checkSubclass(o.Behaviour)
 	side := do.SideAI
 	if o.UberDOG {
 		side = do.SideUberDOG
 	}
 	if err := m.a.Config.Registry.Overlooked(o.Behaviour, side); err != nil {
 		m.a.Report(fmt.Errorf("repository: run %s: %w", o, err))
+	}
+}
+
+// checkDefaults advises, in dev mode, against a struct literal that leaves a field with a default at zero. Of a row only db fields count.
+func (m *mistakes) checkDefaults(in *do.Instance, row bool) {
+	if !m.a.Config.Dev {
+		return
+	}
+	for _, f := range in.MissedDefaults() {
+		if !row || f.Keywords.Has(fields.DB) {
+			m.a.Advise(fmt.Sprintf("%s.%s is zero although it has default=%s: a struct literal and new ignore defaults, so make the object with do.New",
+				in.Object().Class(), f.Name, f.Type.AppendText(nil, f.Default)))
+		}
+	}
+}
+
+// checkSubclass advises, in dev mode, about a WallAI that embeds a Wall without fields which nobody has registered as a class.
+func (m *mistakes) checkSubclass(b *do.Behaviour) {
+	name, _ := strings.CutSuffix(b.GoType().Name(), "AI")
+	if f, ok := b.GoType().FieldByName(name); ok && f.Anonymous && name != b.Class().Name() && f.Type.Kind() == reflect.Struct &&
+		f.Type.NumField() == 1 && f.Type.Field(0).Name == b.Class().Name() {
+		m.a.Advise(fmt.Sprintf("a %sAI is of class %s: if %[1]s is meant as a class, call Registry.Class(%[1]s{}) before Behave", name, b.Class()))
 	}
 }
 

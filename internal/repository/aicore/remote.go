@@ -33,9 +33,9 @@ func (a *AI) Remote(ctx context.Context, id do.ID, in *do.Instance) error {
 		return absent
 	}
 	// Fields are sent by number, so in an object of another class they would be other fields.
-	class, want := a.Schema().ByNumber(e.Class), a.Schema().Class(in.Object().Class().Name())
+	class, want := a.Schema().ByNumber(e.Class), a.Schema().Class(a.Declared(in).Name())
 	if class == nil || want == nil || !class.IsA(want) {
-		return fmt.Errorf("repository: %s: %w: it is no %s", what, &wire.Error{Code: wire.CodeNoClass}, in.Object().Class())
+		return fmt.Errorf("repository: %s: %w: it is no %s", what, &wire.Error{Code: wire.CodeNoClass}, a.Declared(in))
 	}
 	in.Attach(id, class, remote{a})
 	in.SetLocation(e.Location)

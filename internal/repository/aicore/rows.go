@@ -36,6 +36,7 @@ func (cs *creations) rowOf(target any) (*do.Class, fields.Map, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	a.mistakes.checkDefaults(in, true)
 	a.Builder.Reset()
 	if err := in.Entry(&a.Builder); err != nil {
 		return nil, nil, err

@@ -16,7 +16,7 @@ type owned struct {
 // the lowest id. It is a save point.
 func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target any) bool) (found any, err error) {
 	err = ow.waiting.Until(&ow.c.State, ctx, "wait for "+what, func() bool {
-		if found = ow.find(wanted); found == nil {
+		if found = ow.FindOwned(wanted); found == nil {
 			ow.generate(wanted)
 		}
 		return found != nil
@@ -24,7 +24,8 @@ func (ow *owned) AwaitOwned(ctx context.Context, what string, wanted func(target
 	return found, err
 }
 
-func (ow *owned) find(wanted func(target any) bool) any {
+// FindOwned returns the wanted own object with the lowest id, or nil.
+func (ow *owned) FindOwned(wanted func(target any) bool) any {
 	for _, o := range ow.c.EverOwned.Sorted() {
 		if o.Owned && o.Generated && o.Instance != nil && !o.Deferred && wanted(o.Instance.Target()) {
 			return o.Instance.Target()
