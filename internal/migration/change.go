@@ -1,0 +1,245 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+// Options are what a Change knows besides its two schemas. The zero value is valid.
+type Options struct {
+	Hook  *Hook
+	World *World // the objects in memory, if any
+	// Rollback says that the database has had the new schema before.
+	Rollback bool
+	// Retired returns the columns of a table that only earlier schemas have had fields for.
+	Retired func(class string) []Column
+}
+
+// Change converts the objects of one schema to another. It is used once, by one goroutine: Class.Row for each row, then Finish.
+type Change struct {
+	From *do.Schema
+	// To is the schema to store: the offered one, with the other classes of From that still fit, and with the was= of earlier renames.
+	To      *do.Schema
+	Classes []*Class // of To, if they continue a class or a table
+
+	options Options
+	byOld   map[*do.Class]*Class
+	renamed map[string]string // the new names of classes
+	left    []string          // classes that do not fit with the others any more
+	hints   []string
+	world   worldChange
+}
+
+// Column describes stored values.
+type Column struct {
+	Name    string
+	Type    *fields.Type
+	Was     map[string]string // as do.Field.Was
+	Default []byte
+	Secret  bool
+}
+
+// ColumnOf describes the values of a state field.
+func ColumnOf(f *do.Field) Column {
+	return Column{Name: f.Name, Type: f.Type, Was: f.Was, Default: f.Default, Secret: f.Secret}
+}
+
+func (c Column) initial() []byte {
+	if c.Default != nil {
+		return c.Default
+	}
+	return c.Type.Zero()
+}
+
+// New plans the change from a cluster's schema to an offered one.
+func New(from, offered *do.Schema, o Options) (*Change, error) {
+	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
+	classes := match(classNames(from), classNames(offered), o.Rollback)
+	sources := map[string]*do.Class{}
+	for i, j := range classes.source {
+		if name := offered.Classes()[i].Name(); j >= 0 {
+			sources[name], c.renamed[from.Classes()[j].Name()] = from.Classes()[j], name
+		}
+	}
+	others, err := c.withNewNames(offered)
+	if err != nil {
+		return nil, fmt.Errorf("rename classes: %w", err)
+	}
+	next, left := do.Replace(others, offered)
+	c.left = left
+
+	// Planned twice: the first plan finds the was= that To has to keep, and the second one is about the classes of To.
+	var decls []do.ClassDecl
+	for i, class := range next.Classes() {
+		d := declOf(class)
+		if i < len(classes.was) {
+			d.Was = classes.was[i]
+		} else {
+			sources[d.Name] = from.Class(d.Name)
+		}
+		for _, t := range c.newClass(sources[d.Name], class, class).Targets {
+			if t.Field.Class == class {
+				d.Fields[t.Field.Number.Index()].Was = t.was
+			}
+		}
+		decls = append(decls, d)
+	}
+	if c.To, err = do.NewSchema(decls, next.UberDOGs()); err != nil {
+		return nil, err
+	}
+	for i, class := range c.To.Classes() {
+		if k := c.newClass(sources[class.Name()], next.Classes()[i], class); k.From != nil || len(k.Sources) > 0 {
+			c.Classes, c.byOld[k.From] = append(c.Classes, k), k
+		}
+	}
+	c.hintAtClasses(offered, classes)
+	c.world.begin(o.World)
+	return c, nil
+}
+
+func classNames(s *do.Schema) (list []named) {
+	for _, c := range s.Classes() {
+		list = append(list, named{name: c.Name(), was: c.Was()})
+	}
+	return list
+}
+
+func declOf(c *do.Class) do.ClassDecl {
+	d := do.ClassDecl{Name: c.Name(), Fields: slices.Clone(c.Own()), Traits: c.OwnTraits(), Was: c.Was()}
+	for _, p := range c.Parents() {
+		d.Parents = append(d.Parents, p.Name())
+	}
+	return d
+}
+
+// withNewNames returns From with its classes renamed, and without those whose name another class takes.
+func (c *Change) withNewNames(offered *do.Schema) (*do.Schema, error) {
+	name := func(old string) string { return cmp.Or(c.renamed[old], old) }
+	displaced := func(old string) bool { return c.renamed[old] == "" && offered.Class(old) != nil }
+	var decls []do.ClassDecl
+	for _, class := range c.From.Classes() {
+		d := declOf(class)
+		if displaced(d.Name) {
+			continue
+		}
+		if d.Name != name(d.Name) {
+			d.Name, d.Was = name(d.Name), ""
+		}
+		for i := range d.Parents {
+			d.Parents[i] = name(d.Parents[i])
+		}
+		for i, f := range d.Fields {
+			if f.Keywords.Has(fields.Limit) && f.Default != nil {
+				d.Fields[i].Default = c.renameKeys(f.Type, f.Default)
+			}
+		}
+		decls = append(decls, d)
+	}
+	uberdogs := slices.DeleteFunc(slices.Clone(c.From.UberDOGs()), func(u do.Binding) bool { return displaced(u.Class) })
+	for i := range uberdogs {
+		uberdogs[i].Class = name(uberdogs[i].Class)
+	}
+	return do.NewSchema(decls, uberdogs)
+}
+
+// renameKeys gives the classes in the value of a limit field their new names.
+func (c *Change) renameKeys(t *fields.Type, value []byte) []byte {
+	if t.Kind() != fields.KindMap {
+		return value
+	}
+	limits := map[string][]byte{}
+	for entry := range slices.Chunk(parts(t, value), 2) {
+		name, _, _ := fields.ReadString(entry[0])
+		limits[cmp.Or(c.renamed[string(name)], string(name))] = entry[1]
+	}
+	var list [][]byte
+	for _, name := range slices.Sorted(maps.Keys(limits)) {
+		list = append(list, fields.AppendString(nil, name), limits[name])
+	}
+	return whole(t, list)
+}
+
+func (c *Change) renamesClasses() bool {
+	for old, name := range c.renamed {
+		if old != name {
+			return true
+		}
+	}
+	return false
+}
+
+// hintAtClasses finds new classes with the stored fields of one that is no longer offered.
+func (c *Change) hintAtClasses(offered *do.Schema, m *matching) {
+	shape := func(class *do.Class) (text string) {
+		for _, f := range class.Fields() {
+			if f.Kind == do.FieldState && f.Keywords.Has(fields.DB) {
+				text += f.Name + " " + f.Type.Bare().String() + ";"
+			}
+		}
+		return text
+	}
+	unused := map[string]string{}
+	for j, class := range c.From.Classes() {
+		if !m.taken[j] {
+			unused[shape(class)] = class.Name()
+		}
+	}
+	delete(unused, "")
+	for i, class := range offered.Classes() {
+		if old := unused[shape(class)]; m.source[i] < 0 && old != "" {
+			c.hints = append(c.hints, hint("the class "+class.Name(), old))
+		}
+	}
+}
+
+// Class returns the conversion of a class of From, nil if To has none for it.
+func (c *Change) Class(from *do.Class) *Class { return c.byOld[from] }
+
+// Pending returns the first rename that an offered schema asks for, or rolls back. Merging the schemas would lose its values, even if
+// they are compatible.
+func Pending(have, offered *do.Schema) string {
+	if have == nil || !hasWas(have) && !hasWas(offered) {
+		return ""
+	}
+	c := &Change{}
+	for i, j := range match(classNames(have), classNames(offered), false).source {
+		if j < 0 {
+			continue
+		}
+		from, to := have.Classes()[j], offered.Classes()[i]
+		if from.Name() != to.Name() {
+			return fmt.Sprintf("class %s is renamed to %s", from, to)
+		}
+		for _, t := range c.newClass(from, to, to).Targets {
+			switch {
+			case t.Source == nil:
+			case t.Source.Name != t.Field.Name:
+				return fmt.Sprintf("class %s: field %s is renamed to %s", to, t.Source.Name, t.Field.Name)
+			case len(t.converter.renames) > 0:
+				return fmt.Sprintf("class %s: field %s: the member %s", to, t.Field.Name, t.converter.renames[0])
+			}
+		}
+	}
+	return ""
+}
+
+func hasWas(s *do.Schema) bool { return strings.Contains(string(s.Text()), `was="`) }
+
+// Hint returns a sentence for the refusal of a schema that may have a rename without was=, with ". " before it; or "".
+func Hint(have, offered *do.Schema) string {
+	c := &Change{}
+	for _, to := range offered.Classes() {
+		if from := have.Class(to.Name()); from != nil {
+			if hints := c.newClass(from, to, to).hints(); len(hints) > 0 {
+				return ". I" + hints[0][1:] + ", which keeps the values"
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,247 @@
+package migration
+
+import (
+	"bytes"
+	"cmp"
+	"strings"
+
+	"github.com/otpd/otpd/fields"
+)
+
+// Convert returns a value of the type from as one of the type to, by name and meaning, or nil if nothing of it fits. loss says what
+// the result lacks, and is empty if it lacks nothing.
+func Convert(value []byte, from, to *fields.Type) (out []byte, loss string) {
+	if from.Bare().Check(value) != nil {
+		return nil, lossUnreadable
+	}
+	return newConverter(Column{Type: from}, Column{Type: to}, false).convert(value)
+}
+
+// Why a value is set aside.
+const (
+	lossUnreadable = "unreadable"
+	lossRemoved    = "the field is removed"
+	lossDuplicate  = "a duplicate in a unique field"
+	lossStep       = "replaced by a step"
+	lossMisfit     = "does not fit"
+	lossRounded    = "rounded"
+	lossLength     = "has another length"
+)
+
+// converter converts the values of a field.
+type converter struct {
+	root     *node
+	initial  []byte            // new members take their values from it
+	was      map[string]string // of the members, as the stored schema keeps them
+	renames  []string          // of members, for people
+	hints    []string
+	from, to Column
+	rollback bool
+}
+
+// node converts a value or one of its parts.
+type node struct {
+	from, to *fields.Type
+	path     string // of members, with dots; empty for the field itself
+	same     bool   // the encoding has the same meaning in both types
+	zeroSafe bool   // a removed member that is zero would come back as it was
+	elem     *node
+	members  []*node // as those of to; nil for a new one
+	source   []int   // as members
+	removed  []int   // members of from
+}
+
+func newConverter(from, to Column, rollback bool) *converter {
+	c := &converter{from: from, to: to, rollback: rollback, was: map[string]string{}, initial: to.initial()}
+	if to.Type.Check(c.initial) != nil {
+		c.initial = nil
+	}
+	c.root = c.node(from.Type, to.Type, "", "")
+	return c
+}
+
+func join(path, name string) string { return strings.TrimPrefix(path+"."+name, ".") }
+
+func (c *converter) node(from, to *fields.Type, fromPath, path string) *node {
+	n := &node{from: from, to: to, path: path, same: from.Bare().Equal(to.Bare()), zeroSafe: c.from.Default == nil}
+	switch {
+	case !related(from.Kind(), to.Kind()):
+	case to.Elem() != nil:
+		n.elem = c.node(from.Elem(), to.Elem(), fromPath, path)
+		n.same = n.same && n.elem.same
+	case to.Kind() == fields.KindStruct:
+		c.members(n, fromPath)
+	}
+	return n
+}
+
+func (c *converter) members(n *node, fromPath string) {
+	names := func(t *fields.Type, was map[string]string, path string) (list []named) {
+		for _, m := range t.Members() {
+			list = append(list, named{name: m.Name, was: was[join(path, m.Name)]})
+		}
+		return list
+	}
+	old, next := n.from.Members(), n.to.Members()
+	m := match(names(n.from, c.from.Was, fromPath), names(n.to, c.to.Was, n.path), c.rollback)
+	n.source, n.members = m.source, make([]*node, len(next))
+	for i, j := range m.source {
+		path := join(n.path, next[i].Name)
+		if m.was[i] != "" {
+			c.was[path] = m.was[i]
+		}
+		if j >= 0 {
+			n.members[i] = c.node(old[j].Type, next[i].Type, join(fromPath, old[j].Name), path)
+		}
+		if j >= 0 && old[j].Name != next[i].Name {
+			c.renames = append(c.renames, path+" was "+old[j].Name)
+		}
+		n.same = n.same && i == j && n.members[i].same
+	}
+	for j, taken := range m.taken {
+		if taken {
+			continue
+		}
+		n.removed = append(n.removed, j)
+		for i, source := range m.source {
+			if source < 0 && next[i].Type.Bare().Equal(old[j].Type.Bare()) {
+				c.hints = append(c.hints, hint("the member "+join(n.path, next[i].Name), old[j].Name))
+				break
+			}
+		}
+	}
+}
+
+func hint(what, old string) string {
+	return "if " + what + " is " + old + " with a new name, add was=" + old + " to its tag"
+}
+
+// keeps reports whether every value stays as it is.
+func (c *converter) keeps() bool { return c.root.same && c.to.Type.Includes(c.from.Type) }
+
+// convert is Convert for a value with the form of its type.
+func (c *converter) convert(value []byte) (out []byte, loss string) {
+	out = c.root.convert(value, c.initial, &loss)
+	if out == nil || c.to.Type.Check(out) != nil { // it may have become too large
+		return nil, lossMisfit
+	}
+	return out, loss
+}
+
+// lose notes the first loss.
+func (n *node) lose(loss *string, why string) {
+	if *loss == "" && n.path != "" {
+		why = "the member " + n.path + ": " + why
+	}
+	*loss = cmp.Or(*loss, why)
+}
+
+// convert returns a valid value, or nil. initial is this part of the field's default; within lists and maps there is none.
+func (n *node) convert(b, initial []byte, loss *string) (out []byte) {
+	switch {
+	case n.same && n.to.Check(b) == nil:
+		return b
+	case !related(n.from.Kind(), n.to.Kind()):
+	case n.to.Kind() == fields.KindStruct:
+		out = n.convertStruct(b, initial, loss)
+	case n.to.Kind() == fields.KindArray:
+		out = n.convertArray(b, initial, loss)
+	case n.elem != nil:
+		out = n.convertEntries(b, loss)
+	default:
+		var exact bool
+		if out, exact = scalar(n.from, n.to, b); out == nil || n.to.Check(out) != nil {
+			out = nil
+		} else if !exact {
+			n.lose(loss, lossRounded)
+		}
+	}
+	if out == nil {
+		n.lose(loss, lossMisfit)
+	}
+	return out
+}
+
+// filler returns what a part has without a value: its default, or else its zero, or nil if that is not allowed.
+func filler(t *fields.Type, initial []byte) []byte {
+	if initial != nil {
+		return initial
+	}
+	if zero := t.Zero(); t.Check(zero) == nil {
+		return zero
+	}
+	return nil
+}
+
+func (n *node) convertStruct(b, initial []byte, loss *string) []byte {
+	old, defaults := parts(n.from, b), parts(n.to, initial)
+	list := make([][]byte, len(n.members))
+	for i, m := range n.members {
+		t := n.to.Members()[i].Type
+		if m != nil {
+			list[i] = m.convert(old[n.source[i]], at(defaults, i), loss)
+			// Better no item than another one: the zero of oneof=sword|axe would turn each bow into a sword.
+			if list[i] == nil && initial == nil && related(m.from.Kind(), t.Kind()) && !bytes.Equal(t.Zero(), t.Bare().Zero()) {
+				return nil
+			}
+		}
+		if list[i] == nil {
+			list[i] = filler(t, at(defaults, i))
+		}
+		if list[i] == nil {
+			return nil
+		}
+	}
+	for _, j := range n.removed {
+		if m := n.from.Members()[j]; *loss == "" && !(n.zeroSafe && bytes.Equal(old[j], m.Type.Zero())) {
+			*loss = "the member " + join(n.path, m.Name) + " is removed"
+		}
+	}
+	return whole(n.to, list)
+}
+
+// convertArray leaves each element in its place.
+func (n *node) convertArray(b, initial []byte, loss *string) []byte {
+	old, defaults := parts(n.from, b), parts(n.to, initial)
+	list := make([][]byte, n.to.Len())
+	if len(old) > len(list) || len(old) < len(list) && n.from.Kind() == fields.KindSlice {
+		n.lose(loss, lossLength)
+	}
+	for i := range list {
+		if i < len(old) {
+			list[i] = n.elem.convert(old[i], at(defaults, i), loss)
+		}
+		if list[i] == nil {
+			list[i] = filler(n.to.Elem(), at(defaults, i))
+		}
+		if list[i] == nil {
+			return nil
+		}
+	}
+	return whole(n.to, list)
+}
+
+// convertEntries makes a slice or a map of the entries that fit.
+func (n *node) convertEntries(b []byte, loss *string) []byte {
+	old, step := parts(n.from, b), 1
+	if n.to.Key() != nil {
+		step = 2
+	}
+	least, most := n.to.Lengths()
+	list := make([][]byte, 0, len(old))
+	for ; len(old) > 0; old = old[step:] {
+		if len(list) == most*step {
+			n.lose(loss, lossLength)
+			break
+		}
+		if step == 2 && n.to.Key().Check(old[0]) != nil {
+			n.lose(loss, "a key "+lossMisfit)
+		} else if v := n.elem.convert(old[step-1], nil, loss); v != nil {
+			list = append(append(list, old[:step-1]...), v)
+		}
+	}
+	if len(list) < least*step {
+		return nil
+	}
+	return whole(n.to, list)
+}
