@@ -124,7 +124,7 @@ func (s *Schema) add(d *ClassDecl) error {
 	if len(d.Parents) >= fields.MaxLevels {
 		return fmt.Errorf("%w: %d parents, %d are allowed", ErrSchema, len(d.Parents), fields.MaxLevels-1)
 	}
-	c := &Class{schema: s, name: d.Name, number: uint32(len(s.classes)), own: slices.Clone(d.Fields), byName: make(map[string]*Field)}
+	c := &Class{schema: s, name: d.Name, was: d.Was, number: uint32(len(s.classes)), own: slices.Clone(d.Fields), byName: make(map[string]*Field)}
 	for _, name := range d.Parents {
 		p := s.byName[name]
 		if p == nil {
@@ -146,6 +146,9 @@ func (s *Schema) add(d *ClassDecl) error {
 		c.traits = a.ownTraits.with(c.traits)
 	}
 	if err := c.checkOwn(); err != nil {
+		return err
+	}
+	if err := c.checkWas(); err != nil {
 		return err
 	}
 	if err := c.numberFields(); err != nil {
@@ -315,7 +318,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Secret: d.Secret,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Secret: d.Secret, Was: d.Was,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:

@@ -50,6 +50,9 @@ type Field struct {
 	Slot     int            // index in Class.Stored of its class, -1 if it is not stored
 	// Secret hides values, arguments and results from operators. It is no part of any fingerprint. A molecular field is secret if a part is.
 	Secret bool
+	// Was has the names before a rename (was=): that of the field under "", and those of its members under their paths, such as
+	// "Stats.Level". It is no part of any fingerprint. The caller must not change it.
+	Was map[string]string
 
 	initial []byte
 }
@@ -141,6 +144,7 @@ func (f *Field) String() string { return f.Class.name + "." + f.Name }
 type Class struct {
 	schema  *Schema
 	name    string
+	was     string
 	number  uint32
 	parents []*Class
 	linear  []*Class // itself and all ancestors, the root first: its C3 linearisation reversed

@@ -16,6 +16,7 @@ type ClassDecl struct {
 	Parents []string // declared before it, in the order for C3
 	Fields  []FieldDecl
 	Traits  Traits
+	Was     string   // see Class.Was
 	At      Position // for error messages
 }
 
@@ -29,10 +30,11 @@ type FieldDecl struct {
 	Parts    []string     // of a molecular: fields declared before it, here or in an ancestor
 	Default  []byte       // encoded
 	Rate     float64
-	Timeout  time.Duration // of a call
-	Secret   bool          // see Field.Secret
-	Gone     bool          // the field was removed, only its number is left
-	At       Position      // for error messages
+	Timeout  time.Duration     // of a call
+	Secret   bool              // see Field.Secret
+	Was      map[string]string // see Field.Was
+	Gone     bool              // the field was removed, only its number is left
+	At       Position          // for error messages
 }
 
 // Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.

@@ -101,6 +101,7 @@ func (p *parser) class() {
 		d.Parents = p.list("the name of a parent")
 	}
 	d.Traits = Traits(p.Traits())
+	d.Was = p.ClassWas()
 	p.Expect("{")
 	for p.Before("}") {
 		d.Fields = append(d.Fields, p.field())
@@ -165,7 +166,7 @@ func (p *parser) state(d *FieldDecl) {
 func (p *parser) tail(d *FieldDecl, dc, value string) {
 	for p.Tok.Kind == lex.Word {
 		d.Secret = d.Secret || p.Secret
-		if !p.Timeout(&d.Timeout) {
+		if !p.Timeout(&d.Timeout) && !p.Was(&d.Was) {
 			d.Keywords |= p.keyword("a keyword")
 		}
 	}

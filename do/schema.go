@@ -57,5 +57,5 @@ func (s *Schema) Marks() fields.Keyword { return s.marks }
 // Text returns the canonical text of the schema, which ParseSchema parses. The caller must not change it.
 func (s *Schema) Text() []byte { return s.text }
 
-// Fingerprint returns the SHA-256 of Text, without the marks of secret fields.
+// Fingerprint returns the SHA-256 of Text, without the marks of secret fields and earlier names.
 func (s *Schema) Fingerprint() [32]byte { return s.summary }

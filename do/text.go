@@ -1,7 +1,6 @@
 package do
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -25,11 +24,11 @@ import (
 // What .dc cannot express is in comments that start with //!, which other parsers skip. If the comment of a field has a type,
 // that is the type of the field, and the .dc type is only the nearest one.
 
-// schemaText returns the canonical text of s, with or without the marks of secret fields.
+// schemaText returns the canonical text of s, with or without the marks of secret fields and earlier names.
 func schemaText(s *Schema, marks bool) []byte {
 	var b strings.Builder
 	for _, c := range s.classes {
-		if marks && slices.ContainsFunc(c.own, func(f FieldDecl) bool { return f.Secret }) {
+		if marks && c.hasMarks() {
 			b.WriteString(classText(c, true))
 		} else {
 			b.WriteString(c.text)
@@ -57,7 +56,11 @@ func classText(c *Class, marks bool) string {
 		}
 		b.WriteString(p.name)
 	}
-	b.WriteString(c.ownTraits.text() + " {\n")
+	b.WriteString(c.ownTraits.text())
+	if marks {
+		b.WriteString(wasText(map[string]string{"": c.was}))
+	}
+	b.WriteString(" {\n")
 	for i := range c.own {
 		b.WriteString("  ")
 		fieldText(&b, &c.own[i], marks)
@@ -155,6 +158,9 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	}
 	b.WriteString(comment(thirdOpen, third))
 	b.WriteString(comment(fourthOpen, strings.Fields((f.Keywords & fourthWords).String())))
+	if marks {
+		b.WriteString(wasText(f.Was))
+	}
 	if marks && f.Secret {
 		b.WriteString(" " + lex.SecretMark)
 	}

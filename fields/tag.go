@@ -29,6 +29,7 @@ import (
 //	of=X|Y|Z             the parts of a molecular field
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //	secret               no operator sees the field's values, arguments or results
+//	was=                 the earlier name of a field or of a struct's member, whose stored values a migration carries over
 //
 // On an array, slice or map, words that can only mean its elements (pattern, oneof, as, scale, mod, and on an array all of them)
 // apply to the elements. On a struct of floats, only as, scale, mod, min and max are allowed, and apply to all its members.
@@ -53,10 +54,11 @@ type Tag struct {
 	Timeout    time.Duration // of a call, 0 if not given
 	Redefines  bool          // the field replaces one of an ancestor
 	Secret     bool
+	Was        string
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of= was="
 
 // ParseTag parses the text between the quotes of do:"...". Every error wraps ErrTag, names the word, and says what is allowed.
 // TypeOf checks whether the words fit the type.
@@ -208,6 +210,8 @@ func (t *Tag) setValue(word, value string, depth int) (err error) {
 		if t.Timeout, err = time.ParseDuration(value); err != nil || t.Timeout <= 0 {
 			err = fmt.Errorf("%w: timeout=%s: allowed is a time above 0 with its unit, such as 30s", ErrTag, value)
 		}
+	case "was":
+		t.Was = value
 	case "of":
 		t.Of, err = tagList(word, value)
 	}
@@ -251,6 +255,9 @@ func tagNested(word, value string, depth int) (*Tag, error) {
 	tag, err := parseTag(value, depth+1)
 	if err != nil {
 		return nil, fmt.Errorf("%s='%s': %w", word, value, err)
+	}
+	if tag.Was != "" {
+		return nil, fmt.Errorf("%w: %s='%s': was= belongs to a field or a member, which has a name", ErrTag, word, value)
 	}
 	if w := tag.fieldWord(); w != "" {
 		return nil, fmt.Errorf("%w: %s='%s': %q belongs to the whole field", ErrTag, word, value, w)

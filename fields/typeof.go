@@ -162,7 +162,7 @@ func structOf(rt reflect.Type, tag Tag, path []reflect.Type) (*Type, error) {
 			return nil, fmt.Errorf("member %s: %w", f.Name, err)
 		}
 		if word != "" {
-			if kind, _ := kindOf(f.Type); !kind.isFloat() || tagged {
+			if kind, _ := kindOf(f.Type); !kind.isFloat() || tagged && text != "was="+memberTag.Was {
 				return nil, fmt.Errorf("%w: %s= on a struct with a member (%s) that is no plain float: put it on the members", ErrDeclare, word, f.Name)
 			}
 			memberTag = tag

@@ -44,6 +44,7 @@ type class struct {
 	choice      *switchDecl // of a switch
 	parents     []*class
 	traits      do.Traits
+	was         string
 	constructor *field
 	fields      []*field
 	number      int // index in File.classes; -1 for a struct (rule 152)
@@ -90,6 +91,7 @@ type field struct {
 	keywords []keyword
 	timeout  time.Duration
 	secret   bool
+	was      map[string]string
 	def      *value                  // of an atomic field as a whole, which Astron allows
 	note     *lex.Token[do.Position] // the structured comment
 	number   int                     // over all files (rule 152)

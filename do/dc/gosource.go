@@ -102,7 +102,11 @@ func (g *generator) class(c *do.Class) {
 func (g *generator) embedded(c *do.Class) string {
 	var b strings.Builder
 	parents := c.Parents()
-	if traits := c.OwnTraits().String(); traits != "" {
+	traits := c.OwnTraits().String()
+	if c.Was() != "" {
+		traits = strings.TrimPrefix(traits+",was="+c.Was(), ",")
+	}
+	if traits != "" {
 		b.WriteString("do.Object " + goTag([]string{traits}) + "\n")
 	} else if len(parents) != 1 || len(c.Own()) == 0 {
 		b.WriteString("do.Object\n")
@@ -181,6 +185,9 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	}
 	constraints, bad := g.words(f.Type)
 	words = append(words, constraints...)
+	if f.Was[""] != "" {
+		words = append(words, "was="+f.Was[""])
+	}
 	if f.Secret {
 		words = append(words, "secret")
 	}

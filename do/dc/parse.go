@@ -178,7 +178,7 @@ var historical = map[string]uint32{
 func (p *parser) keywords(f *field) (out []keyword) {
 	for p.Tok.Kind == lex.Word {
 		f.secret = f.secret || p.Secret
-		if p.Timeout(&f.timeout) {
+		if p.Timeout(&f.timeout) || p.Was(&f.was) {
 			continue
 		}
 		k := keyword{name: p.Tok.Text, at: p.Tok.At}

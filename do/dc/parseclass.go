@@ -23,6 +23,7 @@ func (p *parser) class(listed bool) *class {
 	}
 	if !c.isStruct {
 		c.traits = do.Traits(p.Traits())
+		c.was = p.ClassWas()
 	}
 	p.enter()
 	defer p.leave()

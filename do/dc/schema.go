@@ -98,7 +98,7 @@ func memberName(f *field) string {
 }
 
 func (m *mapper) class(c *class) (do.ClassDecl, error) {
-	d := do.ClassDecl{Name: exported(c.name), Traits: c.traits, At: c.at}
+	d := do.ClassDecl{Name: exported(c.name), Traits: c.traits, Was: c.was, At: c.at}
 	for _, p := range c.parents {
 		d.Parents = append(d.Parents, exported(p.name))
 	}
@@ -155,7 +155,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		}
 		d.Keywords |= one
 	}
-	d.Timeout, d.Secret = f.timeout, f.secret
+	d.Timeout, d.Secret, d.Was = f.timeout, f.secret, f.was
 	const stored = fields.Required | fields.RAM
 	if !d.Keywords.Any(stored | fields.DB) {
 		d.Kind = do.FieldEvent

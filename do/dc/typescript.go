@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -124,7 +125,10 @@ func describe(s *do.Schema) tsSchema {
 			field := tsFieldOf(f)
 			if f.Class == c {
 				field.Line = strings.TrimSpace(lines[1+f.Number.Index()])
-				if f.Secret { // clients compare these lines
+				if len(f.Was) > 0 { // clients compare these lines
+					field.Line = wasComment.ReplaceAllString(field.Line, "")
+				}
+				if f.Secret {
 					field.Line = strings.Replace(field.Line, " "+lex.SecretMark+";", ";", 1)
 				}
 			}
@@ -370,3 +374,5 @@ func tsText(t *tsType) string {
 	}
 	return "number"
 }
+
+var wasComment = regexp.MustCompile(` /\*3( was="[^"]*")+ \*/`)

@@ -115,7 +115,9 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 }
 
 func (k *Class) findSources() {
-	add := func(c Column, f *do.Field) { k.Sources = append(k.Sources, &Source{Column: c, Index: len(k.Sources), Field: f}) }
+	add := func(c Column, f *do.Field) {
+		k.Sources = append(k.Sources, &Source{Column: c, Index: len(k.Sources), Field: f})
+	}
 	for i := 0; k.From != nil && i < len(k.From.Fields()); i++ {
 		if f := k.From.Fields()[i]; f.Kind == do.FieldState {
 			add(ColumnOf(f), f)
@@ -231,7 +233,9 @@ type object struct {
 }
 
 // holds reports whether the object has a place for a value of the field.
-func (o *object) holds(t *Target) bool { return o.hasRow && t.InRow() || o.inMemory && t.Field.Stored() }
+func (o *object) holds(t *Target) bool {
+	return o.hasRow && t.InRow() || o.inMemory && t.Field.Stored()
+}
 
 func (k *Class) convert(o *object) error {
 	row, err := k.edit(o)

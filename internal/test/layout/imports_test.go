@@ -33,7 +33,7 @@ messagedirector     : internal/messagedirector wire do  # its public names, and 
 stateserver/...     : internal/messagedirector wire do fields    # siblings meet on channels, never by import
 clientagent/...     : internal/messagedirector internal/link wire do do/dc fields            # siblings meet on channels, never by import
 database/databasetest : database internal/testpg do fields wire                     # the suite over all backends
-database/...        : internal/messagedirector wire do fields    # siblings meet on channels, never by import
+database/...        : internal/messagedirector internal/migration wire do fields    # siblings meet on channels, never by import
 ai                  : internal/repository internal/repository/aicore internal/messagedirector wire do fields            # joins the cluster's bus; no server role
 tracing             : ai internal/repository wire do    # OpenTelemetry, for otpd and the games that import it
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
