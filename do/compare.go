@@ -131,7 +131,7 @@ func Merge(cluster, offered *Schema) (*Schema, error) {
 
 // decl returns the declaration of a class.
 func (c *Class) decl() ClassDecl {
-	return ClassDecl{Name: c.name, Parents: mapped(c.parents, (*Class).Name), Fields: slices.Clone(c.own), Traits: c.ownTraits}
+	return ClassDecl{Name: c.name, Parents: mapped(c.parents, (*Class).Name), Fields: slices.Clone(c.own), Traits: c.ownTraits, Was: c.was}
 }
 
 // mergeUberDOGs returns the bindings of the first schema, and those that only the second has.

@@ -97,7 +97,7 @@ func parseTraits(tag string) (t Traits, err error) {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
 			}
 		default:
-			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses and autodelete=", word)
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, autodelete= and was=", word)
 		}
 	}
 	return t, nil

@@ -92,7 +92,10 @@ func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fai
 	tag, tagged := f.Tag.Lookup("do")
 	if tagged && f.Type == objectType {
 		var err error
-		if d.Traits, err = parseTraits(tag); err != nil {
+		if d.Was, tag, err = cutWas(tag); err == nil && (tag != "" || d.Was == "") {
+			d.Traits, err = parseTraits(tag)
+		}
+		if err != nil {
 			return fail("the tag of do.Object: %v", err)
 		}
 		tagged = false
@@ -167,6 +170,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 			return d, fmt.Errorf("%w: reply: %w", ErrSchema, err)
 		}
 	}
+	d.Was = wasOf(d.Kind, tag, m.arg, d.Type)
 	if err := setDefault(&d, tag); err != nil {
 		return d, err
 	}
