@@ -5,13 +5,20 @@ import (
 	"fmt"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
-// Order sorts rows by an index or unique field, and then by id. Rows without a value of the field are left out.
+// Order sorts rows by one or two index or unique fields, and then by id. Strings are in the order of their bytes on every database. Rows
+// without a value are left out: a field that is required or has a default always has one.
 type Order struct {
 	By   string // the field
 	Desc bool
+
+	// Then is the field that sorts the rows with the same value of By, or empty. If there are many such rows, give By the word thenby= in
+	// its tag.
+	Then     string
+	ThenDesc bool
 }
 
 // QueryBy is Query in another order, such as the ten richest members of a guild. last is the last row of the previous page,
@@ -52,21 +59,33 @@ func orderOf[T any](r *Repository, o Order, last *Row[T]) ([]wire.DBOrder, do.ID
 	if err != nil {
 		return nil, do.ID{}, fmt.Errorf("ai: order: %w", err)
 	}
-	f := class.FieldByName(o.By)
-	if f == nil {
-		return nil, do.ID{}, fmt.Errorf("ai: order by %s.%s: %w", class, o.By, do.ErrNoField)
+	var order []wire.DBOrder
+	for i, by := range []Order{o, {By: o.Then, Desc: o.ThenDesc}} {
+		if i > 0 && by == (Order{}) {
+			break
+		}
+		f := class.FieldByName(by.By)
+		if f == nil {
+			return nil, do.ID{}, fmt.Errorf("ai: order by %s.%s: %w", class, by.By, do.ErrNoField)
+		}
+		order = append(order, wire.DBOrder{Field: f.Number, Desc: by.Desc})
 	}
-	order := wire.DBOrder{Field: f.Number, Desc: o.Desc}
 	if last == nil {
-		return []wire.DBOrder{order}, do.ID{}, nil
+		return order, do.ID{}, nil
 	}
 	in, err := do.Bind(last.Object)
 	if err != nil {
-		return nil, do.ID{}, fmt.Errorf("ai: order by %s: %w", f, err)
+		return nil, do.ID{}, fmt.Errorf("ai: order by %s.%s: %w", class, o.By, err)
 	}
-	var has bool
-	if order.Value, has = in.Saved(f.Number); !has {
-		return nil, do.ID{}, fmt.Errorf("ai: order by %s: the last row, %s, has no value of it: %w", f, last.ID, do.ErrNoField)
+	for i := range order {
+		f := class.Field(order[i].Field)
+		value, has := in.Saved(f.Number)
+		if !has && !f.Keywords.Has(fields.Required) && f.Default == nil {
+			return nil, do.ID{}, fmt.Errorf("ai: order by %s: the last row, %s, has no value of it: %w", f, last.ID, do.ErrNoField)
+		} else if !has { // the row is older than the field
+			value = f.Initial()
+		}
+		order[i].Value = value
 	}
-	return []wire.DBOrder{order}, last.ID, nil
+	return order, last.ID, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Condition limits a query to some rows. [Where] makes one.
+// Condition limits a query to some rows. [Where] and [Prefix] make one.
 type Condition struct {
 	field, is string
 	value     any
@@ -23,9 +23,16 @@ type Condition struct {
 //
 //	ai.Where("Level", ">=", 10), ai.Where("Level", "<", 20)
 //
-// The value has the field's type, or is an int if that is a number. It need not be within the field's limits. A row without a value of
-// the field meets no condition. The query returns the error if something is wrong.
+// The value has the field's type, or is an int if that is a number. It need not be within the field's limits. Strings are compared by
+// their bytes. A row without a value of the field meets no condition: a field that is required or has a default always has one. The query
+// returns the error if something is wrong.
 func Where(field, is string, value any) Condition { return Condition{field, is, value} }
+
+// Prefix is met by the rows whose string in an index or unique field begins with a text, regardless of case if the field is nocase. No
+// character of the text has a special meaning. In the order of that field, a page reads only its own rows:
+//
+//	ai.Select[Hero](ctx, repo, ai.Order{By: "Name"}, nil, 10, ai.Prefix("Name", typed))
+func Prefix(field, text string) Condition { return Condition{field, wire.Prefix.String(), text} }
 
 // Select returns a page of the rows of exactly T's class that meet all conditions, active or not. The zero Order is by id. last is the last
 // row of the previous page, as it was returned, or nil. limit 0 is 100, and the most is 1000. A row that does not change between two
@@ -109,8 +116,13 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 	if err := r.core.AwaitRows(ctx, "query "+class.Name(), reading); err != nil {
 		return nil, err
 	}
+	if q, ok := ask(0).(*wire.DBSelect); ok && r.core.Shards.Before(3) && slices.ContainsFunc(q.Where, isPrefix) {
+		return nil, fmt.Errorf("ai: query: %w", &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of a release without Prefix: upgrade it"})
+	}
 	return r.Request(ctx, do.Control(do.RoleDatabase), ask)
 }
+
+func isPrefix(c wire.DBCondition) bool { return c.Is == wire.Prefix }
 
 func selectOf[T any](r *Repository, o Order, last *Row[T], where []Condition) (*wire.DBSelect, error) {
 	class, err := classOf[T](r)
@@ -139,7 +151,7 @@ func (c Condition) encode(class *do.Class) (b wire.DBCondition, err error) {
 	if f == nil || f.Kind != do.FieldState {
 		return b, do.ErrNoField
 	}
-	for is := wire.Equal; is <= wire.GreaterOrEqual; is++ {
+	for is := wire.Equal; is <= wire.Prefix; is++ {
 		if is.String() == c.is {
 			b.Field, b.Is = f.Number, is
 			b.Value, err = encodeSought(f.Type.Bare(), c.value)

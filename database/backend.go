@@ -106,6 +106,15 @@ type Backend interface {
 	Close() error
 }
 
+// Completer is a Backend that can change large tables while they are in use. It is optional.
+type Completer interface {
+	// BeginSchema is SetSchema without the slow steps that only make queries fast: building an index that is not unique, and writing
+	// [Implied] values to old rows. Queries have the right results without them.
+	BeginSchema(ctx context.Context, expect uint64, s *do.Schema) (version uint64, err error)
+	// Complete does these steps for the schema record, without holding up other calls. If it is interrupted, the next call continues.
+	Complete(ctx context.Context) error
+}
+
 // Cluster is what is fixed when a cluster is created.
 type Cluster struct {
 	ID         do.ID     // random
@@ -226,14 +235,17 @@ type Op struct {
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value
-// are left out. False comes before true, and NaN after all numbers. Texts are ordered by their bytes, unless PostgreSQL has
-// another collation. Those of a nocase field are ordered by the bytes of their keys: see Fold.
+// are left out, unless the field has an [Implied] one. False comes before true, and NaN after all numbers. Texts are ordered by their
+// bytes, whatever the locale. Those of a nocase field are ordered by the bytes of their keys: see [Key].
 type Order struct {
 	Field fields.Number
 	Desc  bool
 	// Value is that of the last row on the previous page, and Op.After is its id. It is nil for the first page. A row that does
 	// not change meanwhile is on exactly one page.
 	Value []byte
+	// Then orders the rows that have the same value by a second field, before their ids do. It has no Then of its own, and has a
+	// Value if this order has one. It is only for an [ExtendedQuerier].
+	Then *Order
 }
 
 // Result is the outcome of one operation.

@@ -54,6 +54,7 @@ type memoryTable map[string]memoryColumn
 type memoryColumn struct {
 	decl                  string
 	index, unique, nocase bool
+	byLooks               bool // nolookalike
 }
 
 // memoryKey is a value of a unique field.
@@ -273,6 +274,7 @@ func (b *Memory) create(class *do.Class, op *Op, r *Result) error {
 	if err := b.write(class, op.ID, row, values, nil, r); err != nil {
 		return err
 	}
+	row.fill(class)
 	b.objects[op.ID] = row
 	r.Version = 1
 	return nil
@@ -296,6 +298,7 @@ func (b *Memory) set(class *do.Class, row *memoryRow, op *Op, r *Result) error {
 	if err := b.write(class, op.ID, row, values, op.Unset, r); err != nil {
 		return err
 	}
+	row.fill(class)
 	row.version++
 	r.Version = row.version
 	return nil
@@ -399,7 +402,7 @@ func (b *Memory) find(class *do.Class, op *Op, r *Result) error {
 		return err
 	}
 	key := keyOf(f, value)
-	return b.page(class, op, r, func(row *memoryRow) bool { return bytes.Equal(keyOf(f, row.values[f.Name]), key) })
+	return b.page(class, op, r, func(row *memoryRow) bool { return bytes.Equal(keyOf(f, row.queried(f)), key) })
 }
 
 // page lists the rows of a class for which fits is true, in order.
@@ -408,12 +411,9 @@ func (b *Memory) page(class *do.Class, op *Op, r *Result, fits func(*memoryRow) 
 	if err != nil {
 		return err
 	}
-	after := memoryPlace{id: op.After}
-	if o := op.Order; o != nil && o.Value != nil {
-		if after.value, err = Normal(class.Field(o.Field), o.Value); err != nil {
-			return err
-		}
-		after.value = keyOf(order.field, after.value)
+	after, err := order.after(op)
+	if err != nil {
+		return err
 	}
 	compare, first := order.compare, op.Order != nil && op.Order.Value == nil
 	if op.Backward {
@@ -438,9 +438,27 @@ func (b *Memory) page(class *do.Class, op *Op, r *Result, fits func(*memoryRow) 
 	r.Rows = make([]Row, 0, min(limit, len(places)))
 	for _, p := range places[:min(limit, len(places))] {
 		row := b.objects[p.id]
-		r.Rows = append(r.Rows, Row{ID: p.id, Version: row.version, Fields: row.wanted(class, op)})
+		r.Rows = append(r.Rows, Row{ID: p.id, Version: row.version, Fields: order.shown(row).wanted(class, op)})
 	}
 	return nil
+}
+
+// queried returns the value that queries see, nil if there is none.
+func (row *memoryRow) queried(f *do.Field) []byte {
+	value := row.values[f.Name]
+	if value == nil && Implied(f) != nil {
+		value, _ = Normal(f, Implied(f)) // a schema has only valid defaults
+	}
+	return value
+}
+
+// fill writes the implied values that the row lacks, except those of unique fields.
+func (row *memoryRow) fill(class *do.Class) {
+	for _, f := range class.Fields() {
+		if Implied(f) != nil && !f.Keywords.Has(fields.Unique) {
+			row.values[f.Name] = row.queried(f)
+		}
+	}
 }
 
 // wanted returns the wanted values that are present.

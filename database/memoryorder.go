@@ -3,6 +3,7 @@ package database
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"math"
 
 	"github.com/otpd/otpd/do"
@@ -11,43 +12,76 @@ import (
 
 // memoryPlace is the place of a row in an order.
 type memoryPlace struct {
-	value []byte
-	id    do.ID
+	values [2][]byte // the keys for the fields of the order
+	id     do.ID
 }
 
-// ordering is an order of rows; without a field it is by id.
-type ordering struct {
-	field *do.Field
-	desc  bool
+// ordering is an order of rows by up to two fields, and then by id.
+type ordering []orderedField
+
+type orderedField struct {
+	*do.Field
+	desc bool
+	last []byte // Order.Value
 }
 
 // memoryOrder returns the order for a find or list.
-func memoryOrder(class *do.Class, o *Order) (ordering, error) {
-	if o == nil {
-		return ordering{}, nil
+func memoryOrder(class *do.Class, o *Order) (order ordering, err error) {
+	for ; o != nil && len(order) < 2; o = o.Then {
+		f, err := indexedField(class, o.Field)
+		if err != nil {
+			return nil, err
+		}
+		order = append(order, orderedField{f, o.Desc, o.Value})
 	}
-	f, err := indexedField(class, o.Field)
-	return ordering{f, o.Desc}, err
+	return order, nil
+}
+
+// after returns the place where the previous page has ended.
+func (o ordering) after(op *Op) (memoryPlace, error) {
+	p := memoryPlace{id: op.After}
+	for i := 0; i < len(o) && op.Order.Value != nil; i++ {
+		value, err := Normal(o[i].Field, o[i].last)
+		if err != nil {
+			return p, err
+		}
+		p.values[i] = keyOf(o[i].Field, value)
+	}
+	return p, nil
 }
 
 // place returns the place of a row. A row without a value has none.
 func (o ordering) place(id do.ID, row *memoryRow) (p memoryPlace, ok bool) {
-	if o.field == nil {
-		return memoryPlace{id: id}, true
+	p.id = id
+	for i, by := range o {
+		if p.values[i] = keyOf(by.Field, row.queried(by.Field)); p.values[i] == nil {
+			return p, false
+		}
 	}
-	value := keyOf(o.field, row.values[o.field.Name])
-	return memoryPlace{value, id}, value != nil
+	return p, true
+}
+
+// shown returns a row with the values by which it is ordered, because the next page begins after these.
+func (o ordering) shown(row *memoryRow) *memoryRow {
+	for _, by := range o {
+		if row.values[by.Name] == nil {
+			row = &memoryRow{values: maps.Clone(row.values)}
+			row.values[by.Name] = row.queried(by.Field)
+		}
+	}
+	return row
 }
 
 func (o ordering) compare(a, b memoryPlace) int {
-	c := 0
-	if o.field != nil {
-		c = compareValues(o.field.Type, a.value, b.value)
+	for i, by := range o {
+		switch c := compareValues(by.Type, a.values[i], b.values[i]); {
+		case c != 0 && by.desc:
+			return -c
+		case c != 0:
+			return c
+		}
 	}
-	if o.desc {
-		c = -c
-	}
-	return cmp.Or(c, a.id.Compare(b.id))
+	return a.id.Compare(b.id)
 }
 
 // compareValues compares two values in normal form, of a type that indexed fields can have.

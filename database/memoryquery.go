@@ -12,6 +12,9 @@ import (
 // CanQuery implements Querier.
 func (*Memory) CanQuery() bool { return true }
 
+// CanQueryExtended implements ExtendedQuerier.
+func (*Memory) CanQueryExtended() bool { return true }
+
 // query selects, counts or ranks.
 func (b *Memory) query(class *do.Class, op *Op, r *Result) error {
 	fits, err := memoryConditions(class, op.Where)
@@ -66,20 +69,18 @@ func memoryConditions(class *do.Class, where []Condition) (func(*memoryRow) bool
 		if err != nil {
 			return nil, err
 		}
-		if c.Is.String() == "" {
+		if c.Is.String() == "" || c.Is == wire.Prefix && f.Type.Kind() != fields.KindString {
 			return nil, fmt.Errorf("%w: comparison %d", ErrValue, c.Is)
 		}
-		value, err := normal(f, f.Type.Bare().Check, c.Value)
-		if err != nil {
+		if where[i].Value, err = normal(f, f.Type.Bare().Check, c.Value); err != nil {
 			return nil, err
 		}
-		where[i].Value = keyOf(f, value)
 	}
 	return func(row *memoryRow) bool {
 		return !slices.ContainsFunc(where, func(c Condition) bool {
 			f := class.Field(c.Field)
-			value := row.values[f.Name]
-			return value == nil || !holds(c.Is, compareValues(f.Type, keyOf(f, value), c.Value))
+			value := row.queried(f)
+			return value == nil || !c.Holds(f, value)
 		})
 	}, nil
 }
@@ -106,7 +107,7 @@ func indexedField(class *do.Class, n fields.Number) (*do.Field, error) {
 
 // keyOf returns what a value in normal form is compared by.
 func keyOf(f *do.Field, value []byte) []byte {
-	return memoryColumn{nocase: f.Keywords.Has(fields.NoCase)}.key(value)
+	return memoryColumn{nocase: f.Keywords.Has(fields.NoCase), byLooks: f.Keywords.Has(fields.NoLookalike)}.key(value)
 }
 
 func (c memoryColumn) key(value []byte) []byte {
@@ -114,14 +115,14 @@ func (c memoryColumn) key(value []byte) []byte {
 		return value
 	}
 	text, _, _ := fields.ReadString(value) // it was checked
-	return fields.AppendString(nil, Fold(string(text)))
+	return fields.AppendString(nil, key(string(text), c.byLooks))
 }
 
 // checkSpellings refuses a schema that makes a field with duplicates nocase.
 func (b *Memory) checkSpellings(s *do.Schema) error {
 	for _, class := range s.Classes() {
 		for _, f := range class.Fields() {
-			if had := b.tables[class.Name()][f.Name]; !f.Keywords.Has(fields.NoCase) || had.nocase || had.decl != columnOf(f).decl {
+			if had := b.tables[class.Name()][f.Name]; !f.Keywords.Has(fields.NoCase) || had == columnOf(f) || had.decl != columnOf(f).decl {
 				continue
 			}
 			var all []Spelling

@@ -66,7 +66,10 @@ func columnOf(f *do.Field) memoryColumn {
 		}
 	}
 	unique := f.Keywords.Has(fields.Unique)
-	return memoryColumn{decl: decl, unique: unique, index: f.Keywords.Has(fields.Index) && !unique, nocase: f.Keywords.Has(fields.NoCase)}
+	return memoryColumn{
+		decl: decl, unique: unique, index: f.Keywords.Has(fields.Index) && !unique,
+		nocase: f.Keywords.Has(fields.NoCase), byLooks: f.Keywords.Has(fields.NoLookalike),
+	}
 }
 
 // plan returns the changes that a schema needs.
@@ -102,11 +105,11 @@ func (b *Memory) planTable(class *do.Class, plan *Plan) {
 			add(&plan.Destructive, "ALTER TABLE %q ALTER COLUMN %q TYPE %s", class.Name(), f.Name, want.decl)
 		}
 		switch {
-		case have.unique && !want.unique, have.nocase && !want.nocase:
+		case have.unique && !want.unique, have.nocase && !want.nocase, have.byLooks && !want.byLooks:
 			add(&plan.Destructive, "DROP INDEX %q", class.Name()+"_"+f.Name)
 		case !have.unique && want.unique && b.repeated(class, f):
 			add(&plan.Destructive, "UPDATE %q SET %q = NULL", class.Name(), f.Name)
-		case want.unique && !have.unique, want.index && !have.index, want.nocase && !have.nocase:
+		case want.unique && !have.unique, want.index && !have.index, want.nocase && !have.nocase, want.byLooks && !have.byLooks:
 			add(&plan.Additive, "CREATE INDEX %q", class.Name()+"_"+f.Name)
 		}
 	}
@@ -135,6 +138,11 @@ func (b *Memory) migrate(class *do.Class) {
 		table = make(memoryTable)
 		b.tables[class.Name()] = table
 	}
+	for _, row := range b.objects {
+		if row.class == class.Name() {
+			row.fill(class)
+		}
+	}
 	for _, f := range class.Fields() {
 		if !isStored(f) {
 			continue
@@ -142,7 +150,7 @@ func (b *Memory) migrate(class *do.Class) {
 		want, had := columnOf(f), table[f.Name]
 		want.index = want.index || had.index
 		table[f.Name] = want
-		if !want.unique || had.unique && had.nocase == want.nocase {
+		if !want.unique || had.unique && had.nocase == want.nocase && had.byLooks == want.byLooks {
 			continue
 		}
 		maps.DeleteFunc(b.unique, func(k memoryKey, _ do.ID) bool { return k.class == class.Name() && k.field == f.Name })

@@ -186,8 +186,12 @@ func orderOf(class *do.Class, list []wire.DBOrder) (o *Order, code wire.Code, te
 	switch {
 	case len(list) == 0:
 		return nil, wire.CodeOK, ""
-	case len(list) > 1:
-		return nil, wire.CodeMalformed, "more than one order"
+	case len(list) > 2:
+		return nil, wire.CodeMalformed, "an order by more than two fields"
+	case len(list) == 2 && list[0].Field == list[1].Field:
+		return nil, wire.CodeMalformed, "an order by the same field twice"
+	case len(list) == 2 && (list[0].Value == nil) != (list[1].Value == nil):
+		return nil, wire.CodeMalformed, "the previous page ends with only one of the order's two values"
 	}
 	b := &list[0]
 	f, code, text := indexed(class, b.Field)
@@ -199,7 +203,8 @@ func orderOf(class *do.Class, list []wire.DBOrder) (o *Order, code wire.Code, te
 			return nil, wire.ValueCode(err), f.Name + ": " + err.Error()
 		}
 	}
-	return &Order{Field: b.Field, Desc: b.Desc, Value: b.Value}, wire.CodeOK, ""
+	then, code, text := orderOf(class, list[1:])
+	return &Order{Field: b.Field, Desc: b.Desc, Value: b.Value, Then: then}, code, text
 }
 
 // list lists the objects of exactly one class.

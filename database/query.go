@@ -2,6 +2,7 @@ package database
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/do"
@@ -16,12 +17,41 @@ type Querier interface {
 	CanQuery() bool
 }
 
+// ExtendedQuerier is a Querier that also knows [wire.Prefix], [Order.Then] and [Implied] values, and compares nocase fields by [Key]. It is
+// optional. With another backend the database role refuses such queries, and schemas with nolookalike fields.
+type ExtendedQuerier interface {
+	// CanQueryExtended reports whether it does. A backend that wraps another one can ask that.
+	CanQueryExtended() bool
+}
+
+// Implied returns the value that queries see in a row that has none of an index or unique field, because the row is older than the field or
+// than the program that made it. That is the default, or the zero of a required field. It is nil for all other fields.
+//
+// Backends write this value to such rows, unless the field is unique: any number of rows may lack a unique value.
+func Implied(f *do.Field) []byte {
+	if !f.Keywords.Any(fields.Index|fields.Unique) || !f.Keywords.Has(fields.Required) && f.Default == nil {
+		return nil
+	}
+	return f.Initial()
+}
+
 // Condition compares an index or unique field with a value, in the order that [Order] describes. The value need not be within the
-// field's limits. A row without a value meets no condition.
+// field's limits. A row without a value meets no condition, unless the field has an [Implied] one.
 type Condition struct {
 	Field fields.Number
 	Is    wire.Comparison
 	Value []byte
+}
+
+// Holds reports whether a value of the condition's field f meets it. Both values have been checked.
+func (c Condition) Holds(f *do.Field, value []byte) bool {
+	value, sought := keyOf(f, value), keyOf(f, c.Value)
+	if c.Is == wire.Prefix {
+		text, _, _ := fields.ReadString(value)
+		prefix, _, _ := fields.ReadString(sought)
+		return strings.HasPrefix(string(text), string(prefix))
+	}
+	return holds(c.Is, compareValues(f.Type, value, sought))
 }
 
 // withoutNUL returns a condition that the same rows meet, and whose text has no NUL character. PostgreSQL cannot compare with such a text, and
@@ -47,7 +77,15 @@ func (c Condition) withoutNUL(f *do.Field) Condition {
 // isQuery reports whether the operation needs a Querier.
 func (op Op) isQuery() bool { return op.Kind == OpSelect || op.Kind == OpCount || op.Kind == OpRank }
 
-var errNoQuerier = fmt.Errorf("%w: the backend is no database.Querier", ErrFailed)
+// isExtended reports whether the operation needs an ExtendedQuerier.
+func (op Op) isExtended() bool {
+	return op.Order != nil && op.Order.Then != nil || slices.ContainsFunc(op.Where, func(c Condition) bool { return c.Is == wire.Prefix })
+}
+
+var (
+	errNoQuerier         = fmt.Errorf("%w: the backend is no database.Querier", ErrFailed)
+	errNoExtendedQuerier = fmt.Errorf("%w: the backend is no database.ExtendedQuerier", ErrFailed)
+)
 
 // canQuery reports whether a backend is a Querier.
 func canQuery(b Backend) bool {
@@ -56,6 +94,15 @@ func canQuery(b Backend) bool {
 	}
 	q, ok := b.(Querier)
 	return ok && q.CanQuery()
+}
+
+// canQueryExtended reports whether a backend is an ExtendedQuerier.
+func canQueryExtended(b Backend) bool {
+	if n, ok := b.(*numbered); ok {
+		b = n.Backend
+	}
+	q, ok := b.(ExtendedQuerier)
+	return ok && q.CanQueryExtended()
 }
 
 // query selects, counts or ranks the objects of exactly one class that meet some conditions.
@@ -90,6 +137,9 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 		f, code, text := indexed(class, c.Field)
 		if code != wire.CodeOK {
 			return s.fail(r, code, text, out)
+		}
+		if c.Is == wire.Prefix && f.Type.Kind() != fields.KindString {
+			return s.fail(r, wire.CodeMalformed, f.Name+": only a string has a prefix", out)
 		}
 		if err := f.Type.Bare().Check(c.Value); err != nil {
 			return s.fail(r, wire.ValueCode(err), f.Name+": "+err.Error(), out)

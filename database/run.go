@@ -73,9 +73,11 @@ type Server struct {
 	refused  wire.Code // Counters.Refusing when it was last logged
 	errors   uint64    // Counters.Errors when they were last logged
 	told     time.Time // when the errors were logged
+	version  uint32    // of the schema record for which complete was last woken
 
 	jobs     chan job
 	outcomes chan wire.Message
+	changed  chan struct{}            // wakes complete
 	counters atomic.Pointer[Counters] // as of the last turn of run
 }
 
@@ -98,7 +100,7 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg.withDefaults(), backend: b, part: d.Join("database"), state: state}
+	s := &Server{cfg: cfg.withDefaults(), backend: b, part: d.Join("database"), state: state, changed: make(chan struct{}, 1)}
 	// Besides the batches, a reading of the schema record, a probe and a check may be running.
 	room := state.cfg.Workers + 3
 	s.jobs, s.outcomes = make(chan job, room), make(chan wire.Message, room)
@@ -117,6 +119,9 @@ func (s *Server) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	for range cap(s.jobs) {
 		workers.Go(func() { s.call(calls) })
+	}
+	if c, ok := s.backend.(Completer); ok {
+		workers.Go(func() { s.complete(calls, c) })
 	}
 	err := s.loop(ctx, cancel)
 	cancel()
@@ -199,6 +204,13 @@ func (s *Server) turn() {
 			j.delay = s.backoff()
 		}
 		s.jobs <- j // never blocks: there is room for all work of the State
+	}
+	if s.version != s.state.version {
+		s.version = s.state.version
+		select {
+		case s.changed <- struct{}{}:
+		default:
+		}
 	}
 	if r := s.state.Replacement(); r != nil && s.cfg.Replace != nil {
 		s.cfg.Replace(r)
@@ -366,6 +378,30 @@ func (s *Server) call(ctx context.Context) {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		s.outcomes <- j.work.Run(limited, s.backend) // never blocks: there is room for all running work
 		cancel()
+	}
+}
+
+// completeAgain is the time after which tables that could not be completed are tried again.
+const completeAgain = time.Minute
+
+// complete has the backend complete the tables for each new schema record, and for the first one that is read.
+func (s *Server) complete(ctx context.Context, c Completer) {
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.changed:
+		case <-again:
+		}
+		err := c.Complete(ctx)
+		if again = nil; err == nil || ctx.Err() != nil {
+			continue
+		}
+		again = time.After(completeAgain)
+		if !errors.Is(err, ErrUnavailable) { // turn logs that
+			s.cfg.Log.Warn("database: some queries are slow until the tables are complete: run otpd migrate up as their owner", "err", err)
+		}
 	}
 }
 

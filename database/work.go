@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -93,8 +94,12 @@ func (w *Work) readSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 
 func (w *Work) writeSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 	is := &wire.DBSchemaIs{Work: w.Number}
-	if f := noCaseField(w.Schema); f != nil && !canQuery(b) {
+	if f := fieldWith(w.Schema, fields.NoCase); f != nil && !canQuery(b) {
 		is.Code, is.Reason = wire.CodeSchema, fmt.Sprintf("%s is nocase: %s", f, detail(errNoQuerier))
+		return is
+	}
+	if f := fieldWith(w.Schema, fields.NoLookalike); f != nil && !canQueryExtended(b) {
+		is.Code, is.Reason = wire.CodeSchema, fmt.Sprintf("%s is nolookalike: %s", f, detail(errNoExtendedQuerier))
 		return is
 	}
 	if w.Manual {
@@ -104,7 +109,11 @@ func (w *Work) writeSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 			return is
 		}
 	}
-	version, err := b.SetSchema(ctx, w.Expect, w.Schema)
+	set := b.SetSchema
+	if c, ok := b.Backend.(Completer); ok {
+		set = c.BeginSchema // all batches wait for this work. The Server completes the tables beside them
+	}
+	version, err := set(ctx, w.Expect, w.Schema)
 	if r, ok := b.Backend.(Replacer); ok && w.Forgive && errors.Is(err, ErrDestructive) {
 		var aside []string
 		if aside, err = r.Replace(ctx, w.Schema); err == nil {
@@ -185,6 +194,9 @@ func (w *Work) batch(ctx context.Context, b Backend) *wire.DBWorked {
 func (w *Work) do(ctx context.Context, b Backend, ops []Op) ([]Result, error) {
 	if !canQuery(b) && slices.ContainsFunc(ops, Op.isQuery) {
 		return nil, errNoQuerier
+	}
+	if !canQueryExtended(b) && slices.ContainsFunc(ops, Op.isExtended) {
+		return nil, errNoExtendedQuerier
 	}
 	return b.Do(ctx, w.Schema, ops)
 }

@@ -97,6 +97,10 @@ const (
 	// Watch: the client that owns the object sees the objects that this do.ID or []do.ID names, wherever they are: the members of its
 	// party, or its friends. It needs ownrecv. See docs/games/access.md.
 	Watch
+
+	// NoLookalike: a nocase string is also unique, found and ordered regardless of characters that look alike or are invisible, as the
+	// names of accounts are: "Admin" with a Cyrillic A or a zero-width space is "Admin". ASCII characters all differ from each other.
+	NoLookalike
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -104,7 +108,7 @@ const (
 const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 
 // keywordNames is in the order of the bits.
-const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase watch"
+const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike"
 
 var allKeywords = strings.Fields(keywordNames)
 

@@ -127,7 +127,7 @@ type DBFind struct {
 	Value   []byte
 	Limit   uint32    // 0: 100
 	After   do.ID     // only ids above this one: for the next page
-	Order   []DBOrder // at most one; the member may be missing
+	Order   []DBOrder // at most two, as in DBSelect; the member may be missing
 }
 
 func (*DBFind) Type() Type       { return TypeDBFind }
@@ -172,7 +172,7 @@ type DBList struct {
 	Class   uint32
 	After   do.ID     // only ids above this one: for the next page
 	Limit   uint32    // 0: 100
-	Order   []DBOrder // at most one; the member may be missing
+	Order   []DBOrder // at most two, as in DBSelect; the member may be missing
 }
 
 func (*DBList) Type() Type       { return TypeDBList }

@@ -15,7 +15,7 @@ type DBSelect struct {
 	Context uint32
 	Class   uint32
 	Where   []DBCondition
-	Order   []DBOrder // at most one
+	Order   []DBOrder // at most two: the second orders the objects that have the same value of the first
 	After   do.ID
 	Limit   uint32 // 0: 100
 	Count   bool   // how many objects meet the conditions
@@ -51,7 +51,7 @@ type DBCondition struct {
 
 func (m *DBCondition) code(c *coder) {
 	c.field(&m.Field)
-	enum(c, "is", &m.Is, Equal, GreaterOrEqual)
+	enum(c, "is", &m.Is, Equal, Prefix)
 	c.value("value", &m.Value)
 }
 
@@ -65,14 +65,15 @@ const (
 	LessOrEqual    Comparison = 3
 	Greater        Comparison = 4
 	GreaterOrEqual Comparison = 5
+	Prefix         Comparison = 6 // the string begins with the value; since BusProtocol 3
 )
 
-// String is the operator of SQL: "=", "<", "<=", ">" or ">=". It is empty for any other number.
+// String is the operator of SQL: "=", "<", "<=", ">" or ">=". It is "prefix" for Prefix, and empty for any other number.
 func (c Comparison) String() string {
-	if c > GreaterOrEqual {
+	if c > Prefix {
 		return ""
 	}
-	return [...]string{"", "=", "<", "<=", ">", ">="}[c]
+	return [...]string{"", "=", "<", "<=", ">", ">=", "prefix"}[c]
 }
 
 // DBCounted answers a DBSelect that counts or ranks.

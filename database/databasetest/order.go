@@ -47,6 +47,11 @@ func (d *db) pages(op database.Op, between func()) (rows []database.Row) {
 		o := *op.Order
 		o.Value, _ = last.Fields.Get(o.Field)
 		require.NotEmpty(d.t, o.Value)
+		if o.Then != nil {
+			then := *o.Then
+			then.Value, _ = last.Fields.Get(then.Field)
+			o.Then = &then
+		}
 		op.Order, op.After = &o, last.ID
 		between()
 	}

@@ -336,7 +336,8 @@ func (j *job) explain(err error) error {
 	class := j.result.Class
 	for _, f := range class.Fields() {
 		if violation.column == class.Name()+"."+f.Name || violation.index == indexName(class.Name(), f.Name, true) ||
-			violation.column == class.Name()+"."+keyName(f.Name) || violation.index == keyIndexName(class.Name(), f.Name) {
+			violation.column == class.Name()+"."+keyName(f.Name) || violation.index == keyIndexName(class.Name(), f.Name) ||
+			violation.index == lookIndexName(class.Name(), f.Name) {
 			j.result.Field = f.Number
 			return &refusedError{fmt.Errorf("%w: %s", database.ErrUnique, f)}
 		}

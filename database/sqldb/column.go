@@ -36,7 +36,8 @@ func shapeOf(t *fields.Type) shape {
 type column struct {
 	field *do.Field
 	name  string // quoted
-	key   string // the quoted column by which rows are found and ordered: name, or see nocase.go
+	key   string // what rows are found and ordered by: name, with a collation if it needs one, or see nocase.go
+	equal string // what rows with one value are found by: key, or what the unique index is on
 	shape shape
 	// What surrounds the column in a select list, and its parameter in a statement. %s is the column or the placeholder.
 	read, write string
@@ -52,6 +53,12 @@ func newColumn(d dialect, f *do.Field) column {
 	c := column{field: f, name: quote(f.Name), shape: shapeOf(f.Type), read: "%s", write: "%s"}
 	if c.key = c.name; c.nocase() {
 		c.key = quote(keyName(f.Name))
+	}
+	if c.equal = c.key; !c.nocase() && f.Type.Kind() == fields.KindString {
+		c.key += d.byBytes()
+	}
+	if !f.Keywords.Has(fields.Unique) {
+		c.equal = c.key
 	}
 	d.shapeColumn(&c)
 	return c

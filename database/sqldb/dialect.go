@@ -41,6 +41,10 @@ type dialect interface {
 	timeDecl() string
 	// boolDecl is the type of a bool.
 	boolDecl() string
+	// byBytes follows a text that is to be compared by its bytes. It is empty if all texts are.
+	byBytes() string
+	// literal is the function that writes a value as SQL.
+	literal() string
 
 	// metaExists is a query with a row if otpd_meta exists.
 	metaExists() string
@@ -48,7 +52,8 @@ type dialect interface {
 	// at a time. lockSchema also limits how long the statements after it wait for a lock.
 	lockSchema() []statement
 	lockEpochs() []statement
-	// listColumns is a query for table, column and type of all columns, listIndexes one for the names of all indexes.
+	// listColumns is a query for table, column and type of all columns, listIndexes one for all indexes: the name, the
+	// table, the columns with commas between them, and a value that is NULL unless the index can be used.
 	listColumns() string
 	listIndexes() string
 	// alterType returns the statements with which a person changes the type of a column from have to the declared one.
@@ -61,6 +66,8 @@ func (postgresDialect) placeholder(n int) string { return fmt.Sprintf("$%d", n) 
 func (postgresDialect) lockRow() string          { return " FOR UPDATE" }
 func (postgresDialect) now() string              { return "clock_timestamp()" }
 func (postgresDialect) boolDecl() string         { return "boolean" }
+func (postgresDialect) byBytes() string          { return ` COLLATE "C"` }
+func (postgresDialect) literal() string          { return "quote_literal" }
 func (postgresDialect) idDecl() string           { return "uuid" }
 func (postgresDialect) timeDecl() string         { return "timestamp with time zone" }
 func (postgresDialect) id(id do.ID) any          { return [16]byte(id) }
@@ -130,7 +137,10 @@ func (postgresDialect) listColumns() string {
 }
 
 func (postgresDialect) listIndexes() string {
-	return "SELECT relname::text FROM pg_class WHERE relkind IN ('i', 'I') AND relnamespace = " + ownSchema
+	return `SELECT c.relname::text, t.relname::text, (SELECT string_agg(a.attname::text, ',' ORDER BY k.place)
+			FROM unnest(i.indkey::smallint[]) WITH ORDINALITY AS k(attnum, place) JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = k.attnum),
+		nullif(i.indisvalid, false)
+		FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid JOIN pg_class t ON t.oid = i.indrelid WHERE c.relnamespace = ` + ownSchema
 }
 
 func (postgresDialect) alterType(t *table, c *column, _ string) []string {
@@ -197,6 +207,8 @@ func (sqliteDialect) placeholder(n int) string { return fmt.Sprintf("?%d", n) }
 func (sqliteDialect) lockRow() string          { return "" } // one writer, which holds the whole database
 func (sqliteDialect) now() string              { return "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')" }
 func (sqliteDialect) boolDecl() string         { return "INTEGER" }
+func (sqliteDialect) byBytes() string          { return "" }
+func (sqliteDialect) literal() string          { return "quote" }
 func (sqliteDialect) idDecl() string           { return "TEXT" }
 func (sqliteDialect) timeDecl() string         { return "TEXT" }
 func (sqliteDialect) id(id do.ID) any          { return uuid.UUID(id).String() }
@@ -219,7 +231,8 @@ func (sqliteDialect) listColumns() string {
 }
 
 func (sqliteDialect) listIndexes() string {
-	return "SELECT name FROM sqlite_master WHERE type = 'index'"
+	return "SELECT m.name, m.tbl_name, (SELECT group_concat(name, ',' ORDER BY seqno) FROM pragma_index_info(m.name)), 1" +
+		" FROM sqlite_master m WHERE m.type = 'index'"
 }
 
 // SQLite cannot change the type of a column. The old column is renamed, and its index is dropped, because the new one has the
@@ -227,7 +240,7 @@ func (sqliteDialect) listIndexes() string {
 func (sqliteDialect) alterType(t *table, c *column, have string) []string {
 	var statements []string
 	for _, ix := range t.indexes {
-		if ix.column == c {
+		if ix.column == c || ix.second == c {
 			statements = append(statements, "DROP INDEX IF EXISTS "+quote(ix.name))
 		}
 	}

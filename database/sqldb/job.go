@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -86,12 +87,8 @@ func newJob(d dialect, t *table, op *database.Op, result *database.Result) (*job
 		err = j.set(d, t)
 	case database.OpDelete:
 		j.remove(d, t)
-	case database.OpFind:
-		err = j.find(d, t)
-	case database.OpList:
-		err = j.page(d, t, "", t.wanted(op))
-	case database.OpSelect, database.OpCount, database.OpRank:
-		err = j.query(d, t)
+	case database.OpFind, database.OpList, database.OpSelect, database.OpCount, database.OpRank:
+		err = j.search(d, t)
 	default:
 		err = fmt.Errorf("%w: kind %d", database.ErrField, op.Kind)
 	}
@@ -138,6 +135,17 @@ func (j *job) create(d dialect, t *table) error {
 	}
 	if err := it.Err(); err != nil {
 		return fmt.Errorf("%w: %w", database.ErrValue, err)
+	}
+	for i := range t.columns {
+		col := &t.columns[i]
+		if !col.filled() || slices.Contains(names, col.name) {
+			continue
+		}
+		value, err := row.value(col, database.Implied(col.field))
+		if err != nil {
+			return err
+		}
+		names, values = append(names, col.name), append(values, value)
 	}
 	row.text("INSERT INTO %s (%s) VALUES (%s) RETURNING 1", t.name, strings.Join(names, ", "), strings.Join(values, ", "))
 	j.statements = []statement{entry.statement(), row.statement()}
@@ -195,8 +203,8 @@ func (j *job) setRow(d dialect, t *table, versioned bool) error {
 			return err
 		}
 		if _, given := j.op.Fields.Get(n); !given && !unset[n] {
-			if b.text(", %s = NULL", col.name); col.nocase() {
-				b.text(", %s = NULL", col.key)
+			if err := b.unset(col); err != nil {
+				return err
 			}
 		}
 		unset[n] = true
@@ -209,6 +217,18 @@ func (j *job) setRow(d dialect, t *table, versioned bool) error {
 	j.statements = []statement{b.statement()}
 	j.finish = j.finishWrite
 	return nil
+}
+
+// unset adds the assignments that remove the value of a column.
+func (b *builder) unset(col *column) (err error) {
+	value := "NULL"
+	if col.filled() {
+		value, err = b.value(col, database.Implied(col.field))
+	}
+	if b.text(", %s = %s", col.name, value); col.nocase() {
+		b.text(", %s = NULL", col.key)
+	}
+	return err
 }
 
 // finishWrite takes the version that a write returned. Without a row there is no such object.
@@ -335,22 +355,6 @@ func (j *job) remove(d dialect, t *table) {
 	entry.text("DELETE FROM otpd_object WHERE otpd_id = %s AND class = %s RETURNING 1", entry.param(d.id(j.op.ID)), entry.param(t.class.Name()))
 	j.statements = []statement{row.statement(), entry.statement()}
 	j.finish = j.finishWrite
-}
-
-func (j *job) find(d dialect, t *table) error {
-	col, err := t.indexed(j.op.Field)
-	if err == nil && !col.nocase() { // another spelling may be outside of the limits
-		err = col.check(j.op.Value)
-	}
-	if err != nil {
-		return err
-	}
-	b := builder{d: d}
-	value, err := b.sought(col, j.op.Value)
-	if err != nil {
-		return err
-	}
-	return j.page(d, t, col.key+" = "+value, t.wanted(j.op), b.args...)
 }
 
 func readRow(row *database.Row, r sqlRow, cols []*column) (err error) {

@@ -84,9 +84,33 @@ func (b *Backend) readSchema(ctx context.Context, tx transaction) (database.Sche
 	return database.SchemaRecord{Version: uint64(version), Text: []byte(text)}, nil
 }
 
-// SetSchema implements database.Backend.
+// SetSchema implements database.Backend. The chores of large tables follow its transaction, so that a daemon can keep using them: see
+// Complete. If these fail, the schema is stored nevertheless, and the error says so.
 func (b *Backend) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (uint64, error) {
-	err := b.change(ctx, func(tx transaction) error {
+	left, err := b.setSchema(ctx, expect, s)
+	if err != nil {
+		return 0, err
+	}
+	if left {
+		err = b.Complete(ctx)
+	}
+	if err != nil { // not wrapped, because callers take the errors of this method to mean that nothing has changed
+		return 0, fmt.Errorf("database: the schema is stored, but some queries are slow until another attempt succeeds: %v", err)
+	}
+	return expect + 1, nil
+}
+
+// BeginSchema implements database.Completer.
+func (b *Backend) BeginSchema(ctx context.Context, expect uint64, s *do.Schema) (uint64, error) {
+	if _, err := b.setSchema(ctx, expect, s); err != nil {
+		return 0, err
+	}
+	return expect + 1, nil
+}
+
+// setSchema reports whether it has left chores.
+func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (left bool, err error) {
+	err = b.change(ctx, func(tx transaction) error {
 		if err := b.lockSchema(ctx, tx); err != nil {
 			return err
 		}
@@ -97,15 +121,15 @@ func (b *Backend) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (u
 		if record.Version != expect {
 			return fmt.Errorf("%w: %d, expected %d", database.ErrSchemaVersion, record.Version, expect)
 		}
-		if err := b.migrate(ctx, tx, s); err != nil {
+		if left, err = b.migrateExcept(ctx, tx, s, b.holdsUp); err != nil {
 			return err
 		}
 		return b.writeSchema(ctx, tx, record, s.Text())
 	})
 	if err != nil {
-		return 0, fmt.Errorf("database: set schema: %w", err)
+		return false, fmt.Errorf("database: set schema: %w", err)
 	}
-	return expect + 1, nil
+	return left, nil
 }
 
 // writeSchema replaces the schema record, which goes into the history.
@@ -125,10 +149,28 @@ func (b *Backend) writeSchema(ctx context.Context, tx transaction, before databa
 
 // migrate runs the additive statements of the plan for s, unless there are destructive ones.
 func (b *Backend) migrate(ctx context.Context, tx transaction, s *do.Schema) error {
-	plan, err := b.plan(ctx, tx, s)
+	_, err := b.migrateExcept(ctx, tx, s, func(chore) bool { return false })
+	return err
+}
+
+// migrateExcept is migrate without some chores. It reports whether there were such.
+func (b *Backend) migrateExcept(ctx context.Context, tx transaction, s *do.Schema, later func(chore) bool) (left bool, err error) {
+	plan, chores, err := b.planApart(ctx, tx, s)
 	if err != nil {
-		return err
+		return false, err
 	}
+	for _, c := range chores {
+		if later(c) {
+			left = true
+		} else {
+			plan.Additive = append(plan.Additive, c.text(false))
+		}
+	}
+	return left, b.carryOut(ctx, tx, s, plan)
+}
+
+// carryOut runs the plan for s.
+func (b *Backend) carryOut(ctx context.Context, tx transaction, s *do.Schema, plan database.Plan) error {
 	if len(plan.Destructive) > 0 {
 		return destructiveError(plan.Destructive)
 	}

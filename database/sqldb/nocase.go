@@ -11,7 +11,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// A nocase field has a second column with database.Fold of its value, and a unique index on that. The databases cannot compute it: SQLite
+// A nocase field has a second column with database.Key of its value, and a unique index on that. The databases cannot compute it: SQLite
 // knows only the case of ASCII, and what PostgreSQL knows depends on its release and locale.
 
 func (c *column) nocase() bool { return c.field.Keywords.Has(fields.NoCase) }
@@ -21,6 +21,17 @@ func keyName(field string) string { return shortName("otpd_nocase_"+field, field
 
 // keyIndexName returns the name of the index of that column.
 func keyIndexName(class, field string) string { return nameFor("otpd_nocase_", class, field) }
+
+// lookIndexName is keyIndexName for a nolookalike field. The name of the index is what tells which kind of keys the column has.
+func lookIndexName(class, field string) string { return nameFor("otpd_look_", class, field) }
+
+// keyIndex returns the name of the index of the column's keys.
+func (c *column) keyIndex(class string) string {
+	if c.field.Keywords.Has(fields.NoLookalike) {
+		return lookIndexName(class, c.field.Name)
+	}
+	return keyIndexName(class, c.field.Name)
+}
 
 // declareKey returns the name and type of that column. It is ordered by bytes in both databases.
 func declareKey(d dialect, col *column) string {
@@ -77,7 +88,7 @@ func (k *keyless) read(ctx context.Context, tx transaction, have *catalog) error
 		return nil
 	}
 	values := fmt.Sprintf("SELECT otpd_id, %[1]s FROM %[2]s WHERE %[1]s IS NOT NULL", col.name, t.name)
-	if have.indexes[keyIndexName(class, field)] {
+	if have.indexes[col.keyIndex(class)] {
 		rows, err := tx.query(ctx, statement{sql: values + " AND " + col.key + " IS NULL LIMIT 1"})
 		if k.complete = len(rows) == 0; err != nil || k.complete {
 			return err
@@ -109,7 +120,7 @@ func (k *keyless) write(ctx context.Context, tx transaction, d dialect) error {
 		statements := make([]statement, len(some))
 		for i, v := range some {
 			q := builder{d: d}
-			q.text("UPDATE %s SET %s = "+col.write+" WHERE otpd_id = %s", t.name, col.key, q.param(database.Fold(v.Text)), q.param(d.id(v.ID)))
+			q.text("UPDATE %s SET %s = "+col.write+" WHERE otpd_id = %s", t.name, col.key, q.param(database.Key(col.field, v.Text)), q.param(d.id(v.ID)))
 			statements[i] = q.statement()
 		}
 		_, err = exchange(ctx, tx, statements)

@@ -31,10 +31,7 @@ func wayOf(op *database.Op) way {
 
 // page lists rows, with an optional condition. args are the parameters of the condition.
 func (j *job) page(d dialect, t *table, condition string, cols []*column, args ...any) error {
-	limit := j.op.Limit
-	if limit <= 0 || limit > database.MaxPage {
-		limit = database.MaxPage
-	}
+	limit := limitOf(j.op)
 	query := func() *pageQuery {
 		return &pageQuery{builder: builder{d: d, args: slices.Clone(args)}, list: selectList(cols), table: t.name, condition: condition, limit: limit, way: wayOf(j.op)}
 	}
@@ -42,16 +39,7 @@ func (j *job) page(d dialect, t *table, condition string, cols []*column, args .
 	if err := q.write(t, j.op); err != nil {
 		return err
 	}
-	finish := func(answers [][]sqlRow) error {
-		rows := make([]database.Row, len(answers[0]))
-		for i, r := range answers[0] {
-			if err := readRow(&rows[i], r, cols); err != nil {
-				return err
-			}
-		}
-		j.result.Rows = rows
-		return nil
-	}
+	finish := func(answers [][]sqlRow) error { return j.found(answers[0], cols) }
 	if !q.sortsAllMatches() || j.op.Order == nil {
 		j.statements, j.finish = []statement{q.statement()}, finish
 		return nil
@@ -66,6 +54,26 @@ func (j *job) page(d dialect, t *table, condition string, cols []*column, args .
 		}
 		return finish([][]sqlRow{rows})
 	}
+	return nil
+}
+
+// limitOf returns the size of an operation's page.
+func limitOf(op *database.Op) int {
+	if op.Limit <= 0 {
+		return database.MaxPage
+	}
+	return min(op.Limit, database.MaxPage)
+}
+
+// found makes a page the result.
+func (j *job) found(page []sqlRow, cols []*column) error {
+	rows := make([]database.Row, len(page))
+	for i, r := range page {
+		if err := readRow(&rows[i], r, cols); err != nil {
+			return err
+		}
+	}
+	j.result.Rows = rows
 	return nil
 }
 

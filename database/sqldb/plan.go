@@ -13,11 +13,29 @@ import (
 // catalog has the existing tables.
 type catalog struct {
 	columns map[string]map[string]string // table, column, type in the form of the database
-	indexes map[string]bool
+	indexes map[string]bool              // those that can be used
+	// own has the indexes that otpd has made, including what a failed concurrent build has left.
+	own map[string]existingIndex
+}
+
+type existingIndex struct {
+	table   string
+	columns []string
+}
+
+// indexesOn returns the names of otpd's indexes that have the column of a field, or that of its keys.
+func (c *catalog) indexesOn(table, field string) (names []string) {
+	for name, ix := range c.own {
+		if ix.table == table && (slices.Contains(ix.columns, field) || slices.Contains(ix.columns, keyName(field))) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (b *Backend) readCatalog(ctx context.Context, tx transaction) (*catalog, error) {
-	c := &catalog{columns: map[string]map[string]string{}, indexes: map[string]bool{}}
+	c := &catalog{columns: map[string]map[string]string{}, indexes: map[string]bool{}, own: map[string]existingIndex{}}
 	rows, err := tx.query(ctx, statement{sql: b.d.listColumns()})
 	if err != nil {
 		return nil, err
@@ -31,7 +49,13 @@ func (b *Backend) readCatalog(ctx context.Context, tx transaction) (*catalog, er
 	}
 	rows, err = tx.query(ctx, statement{sql: b.d.listIndexes()})
 	for _, r := range rows {
-		c.indexes[fmt.Sprint(r[0])] = true
+		name := fmt.Sprint(r[0])
+		if r[3] != nil {
+			c.indexes[name] = true
+		}
+		if strings.HasPrefix(name, "otpd_") {
+			c.own[name] = existingIndex{fmt.Sprint(r[1]), strings.Split(fmt.Sprint(r[2]), ",")}
+		}
 	}
 	return c, err
 }
@@ -42,23 +66,33 @@ func (b *Backend) Plan(ctx context.Context, s *do.Schema) (database.Plan, error)
 }
 
 func (b *Backend) plan(ctx context.Context, tx transaction, s *do.Schema) (database.Plan, error) {
+	plan, chores, err := b.planApart(ctx, tx, s)
+	for _, c := range chores {
+		plan.Additive = append(plan.Additive, c.text(c.large && b.isPostgres()))
+	}
+	return plan, err
+}
+
+// planApart returns the changes without which the tables cannot be used, and those that may follow later.
+func (b *Backend) planApart(ctx context.Context, tx transaction, s *do.Schema) (database.Plan, []chore, error) {
 	var plan database.Plan
 	if err := database.CheckNames(s); err != nil {
-		return plan, err
+		return plan, nil, err
 	}
 	have, err := b.readCatalog(ctx, tx)
 	if err != nil {
-		return plan, err
+		return plan, nil, err
 	}
 	for _, class := range s.Classes() {
 		if t := b.tables.of(class); t != nil {
 			t.plan(b.d, have, &plan)
 		}
 	}
-	return plan, nil
+	chores, err := b.chores(ctx, tx, s, have)
+	return plan, chores, err
 }
 
-// plan appends the changes that the table needs.
+// plan appends the changes that the table needs, other than its chores.
 func (t *table) plan(d dialect, have *catalog, plan *database.Plan) {
 	columns, exists := have.columns[t.class.Name()]
 	switch {
@@ -72,8 +106,8 @@ func (t *table) plan(d dialect, have *catalog, plan *database.Plan) {
 		t.planColumns(d, columns, plan)
 	}
 	for _, ix := range t.indexes {
-		if !have.indexes[ix.name] {
-			plan.Additive = append(plan.Additive, t.createIndex(ix))
+		if ix.unique && !have.indexes[ix.name] {
+			plan.Additive = append(plan.Additive, t.createUnique(ix))
 		}
 	}
 	t.planUnique(have, plan)
@@ -99,13 +133,13 @@ func declare(col *column) string {
 	return strings.TrimSuffix(col.name+" "+col.decl, " ")
 }
 
-// createIndex returns the statement that makes an index. The index of a field that is not unique also has the id, because a find
-// lists by that.
-func (t *table) createIndex(ix index) string {
-	if ix.unique {
-		return fmt.Sprintf("CREATE UNIQUE INDEX %s ON %s (%s)", quote(ix.name), t.name, ix.on)
+// createUnique returns the statement that makes a unique index.
+func (t *table) createUnique(ix index) string {
+	on := ix.column.equal
+	if ix.name == indexName(t.class.Name(), ix.column.field.Name, true) { // a nocase field has this one, too
+		on = ix.column.name
 	}
-	return fmt.Sprintf("CREATE INDEX %s ON %s (%s, otpd_id)", quote(ix.name), t.name, ix.on)
+	return fmt.Sprintf("CREATE UNIQUE INDEX %s ON %s (%s)", quote(ix.name), t.name, on)
 }
 
 // planColumns adds missing columns, and reports those with another type as destructive changes.
@@ -125,12 +159,11 @@ func (t *table) planColumns(d dialect, have map[string]string, plan *database.Pl
 	}
 }
 
-// planUnique reports the unique index of a field that is not unique or not nocase any more, because it would refuse values. An index that is
-// not unique may stay.
+// planUnique reports the unique index of a field that is not unique or not nocase any more, because it would refuse values.
 func (t *table) planUnique(have *catalog, plan *database.Plan) {
 	for i := range t.columns {
 		f := t.columns[i].field
-		for _, name := range []string{indexName(t.class.Name(), f.Name, true), keyIndexName(t.class.Name(), f.Name)} {
+		for _, name := range []string{indexName(t.class.Name(), f.Name, true), keyIndexName(t.class.Name(), f.Name), lookIndexName(t.class.Name(), f.Name)} {
 			if have.indexes[name] && !slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.name == name }) {
 				plan.Destructive = append(plan.Destructive, "DROP INDEX "+quote(name))
 			}

@@ -1,29 +1,65 @@
 package sqldb
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
-var _ database.Querier = (*Backend)(nil)
+var (
+	_ database.Querier         = (*Backend)(nil)
+	_ database.ExtendedQuerier = (*Backend)(nil)
+)
 
 // CanQuery implements database.Querier.
 func (*Backend) CanQuery() bool { return true }
 
-// query selects, counts or ranks.
-func (j *job) query(d dialect, t *table) error {
-	b := builder{d: d}
-	condition, err := b.conditions(t, j.op.Where)
-	if err != nil {
-		return err
+// CanQueryExtended implements database.ExtendedQuerier.
+func (*Backend) CanQueryExtended() bool { return true }
+
+// conditionsOf returns the conditions of a find, list, select, count or rank.
+func conditionsOf(op *database.Op) []database.Condition {
+	switch op.Kind {
+	case database.OpFind:
+		return []database.Condition{{Field: op.Field, Is: wire.Equal, Value: op.Value}}
+	case database.OpList:
+		return nil
 	}
-	switch j.op.Kind {
-	case database.OpSelect:
+	return op.Where
+}
+
+// query compiles a find, list, select, count or rank. args are the parameters in the name of t: see withImplied.
+func (j *job) query(d dialect, t *table, args ...any) error {
+	if j.op.Kind == database.OpFind {
+		col, err := t.indexed(j.op.Field)
+		if err == nil && !col.nocase() { // another spelling may be outside of the limits
+			err = col.check(j.op.Value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	b, where := builder{d: d, args: args}, conditionsOf(j.op)
+	pages := j.op.Kind != database.OpCount && j.op.Kind != database.OpRank
+	if pages && j.op.Order != nil {
+		if w, err := newWalk(&b, t, j.op, where); w != nil || err != nil {
+			j.script = func(ctx context.Context, tx transaction) error { return w.page(ctx, tx, j) }
+			return err
+		}
+	}
+	condition, err := b.conditions(t, where)
+	switch {
+	case err != nil:
+		return err
+	case pages:
 		return j.page(d, t, strings.TrimPrefix(condition, " AND "), t.wanted(j.op), b.args...)
-	case database.OpCount:
+	case j.op.Kind == database.OpCount:
 		b.text("SELECT count(*) FROM %s%s", t.name, strings.Replace(condition, " AND ", " WHERE ", 1))
 	default:
 		if err := b.rank(t, j.op, condition); err != nil {
@@ -53,36 +89,69 @@ func (b *builder) conditions(t *table, where []database.Condition) (string, erro
 		if err != nil {
 			return "", err
 		}
-		if c.Is.String() == "" {
-			return "", fmt.Errorf("%w: comparison %d", database.ErrValue, c.Is)
+		if c.Is.String() == "" || c.Is == wire.Prefix && col.field.Type.Kind() != fields.KindString {
+			return "", fmt.Errorf("%w: %s: comparison %d", database.ErrValue, col.field, c.Is)
 		}
-		value, err := b.sought(col, c.Value)
+		key, err := col.keyOf(b.d, c.Value)
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&text, " AND %s %s %s", col.key, c.Is, value)
+		switch c.Is {
+		case wire.Equal:
+			fmt.Fprintf(&text, " AND %s = %s", col.equal, b.typed(col, key))
+		case wire.Prefix: // a range, because LIKE has wildcards, and uses an index only under some settings
+			fmt.Fprintf(&text, " AND %s >= %s", col.key, b.typed(col, key))
+			if end := prefixEnd(key.(string)); end != "" {
+				fmt.Fprintf(&text, " AND %s < %s", col.key, b.typed(col, end))
+			}
+		default:
+			fmt.Fprintf(&text, " AND %s %s %s", col.key, c.Is, b.typed(col, key))
+		}
 	}
 	return text.String(), nil
 }
 
-// rank counts the rows with a better value, and those with the same value up to the row itself. Each is one range of the index, which a
-// condition with OR would not be. The statement has no row if the ranked one is not in the order.
+// prefixEnd returns the first text after all those with a prefix, or "" if there is none. It counts in characters, since PostgreSQL takes only
+// valid UTF-8, whose bytes have the same order.
+func prefixEnd(prefix string) string {
+	prefix = strings.TrimRight(prefix, string(unicode.MaxRune))
+	last, size := utf8.DecodeLastRuneInString(prefix)
+	if size == 0 {
+		return ""
+	}
+	for last++; !utf8.ValidRune(last); { // surrogates
+		last++
+	}
+	return prefix[:len(prefix)-size] + string(last)
+}
+
+// rank counts the rows with a better value of the first field, then those with the same one and a better second, and then those with the
+// same values up to the row itself. Each is one range of an index, which a condition with OR would not be. The statement has no row if the
+// ranked one is not in the order.
 func (b *builder) rank(t *table, op *database.Op, condition string) error {
 	if op.Order == nil {
 		return fmt.Errorf("%w: a rank needs an order", database.ErrField)
 	}
-	col, err := t.indexed(op.Order.Field)
+	order, err := t.sortKeys(op.Order)
 	if err != nil {
 		return err
 	}
-	better := "<"
-	if op.Order.Desc {
-		better = ">"
+	for _, by := range order {
+		condition += " AND " + by.key + " IS NOT NULL"
 	}
-	b.text("SELECT (SELECT count(*) FROM %[1]s WHERE %[2]s %[3]s otpd_own.%[2]s%[4]s)"+
-		" + (SELECT count(*) FROM %[1]s WHERE %[2]s = otpd_own.%[2]s AND otpd_id <= otpd_own.otpd_id%[4]s)"+
-		" FROM %[1]s AS otpd_own WHERE otpd_id = %[5]s AND %[2]s IS NOT NULL%[4]s",
-		t.name, col.key, better, condition, b.param(b.d.id(op.ID)))
+	var counts, own, same string
+	for i, by := range order {
+		key, better := by.key, "<"
+		if by.desc {
+			better = ">"
+		}
+		counts += fmt.Sprintf("(SELECT count(*) FROM %s WHERE %s%s %s otpd_own%d%s) + ", t.name, same, key, better, i, condition)
+		same += fmt.Sprintf("%s = otpd_own%d AND ", key, i)
+		own += fmt.Sprintf(", %s AS otpd_own%d", key, i)
+	}
+	b.text("SELECT %[1]s(SELECT count(*) FROM %[2]s WHERE %[3]sotpd_id <= otpd_own_id%[4]s)"+
+		" FROM (SELECT otpd_id AS otpd_own_id%[5]s FROM %[2]s WHERE otpd_id = %[6]s%[4]s) AS otpd_own",
+		counts, t.name, same, condition, own, b.param(b.d.id(op.ID)))
 	return nil
 }
 
@@ -95,14 +164,23 @@ func (t *table) indexed(n fields.Number) (*column, error) {
 	return col, err
 }
 
-// sought adds a parameter that is compared with the key of a column. The value need not be within the limits of the field.
-func (b *builder) sought(col *column, encoded []byte) (string, error) {
-	if err := col.field.Type.Bare().Check(encoded); err != nil {
-		return "", fmt.Errorf("%w: %s: %w", database.ErrValue, col.field, err)
+// keyOf returns the parameter that is compared with the key of a column. The value need not be within the limits of the field.
+func (c *column) keyOf(d dialect, encoded []byte) (any, error) {
+	if err := c.field.Type.Bare().Check(encoded); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", database.ErrValue, c.field, err)
 	}
-	v, err := col.param(b.d, encoded)
-	if text, ok := v.(string); ok && col.nocase() {
-		v = database.Fold(text)
+	v, err := c.param(d, encoded)
+	if text, ok := v.(string); ok && c.nocase() {
+		v = database.Key(c.field, text)
 	}
-	return fmt.Sprintf(col.write, b.param(v)), err
+	return v, err
 }
+
+// sought adds the key of an encoded value as a parameter.
+func (b *builder) sought(col *column, encoded []byte) (string, error) {
+	key, err := col.keyOf(b.d, encoded)
+	return b.typed(col, key), err
+}
+
+// typed adds a parameter of a column's type.
+func (b *builder) typed(col *column, v any) string { return fmt.Sprintf(col.write, b.param(v)) }

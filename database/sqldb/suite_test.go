@@ -17,7 +17,8 @@ func newSQLite(t *testing.T) string {
 	return "sqlite:" + filepath.Join(t.TempDir(), "odd name%20?#", "otpd.db")
 }
 
-func newPostgres(t *testing.T) string { return testpg.URL(t) }
+// newPostgres has a locale, under which texts are not in the order of their bytes.
+func newPostgres(t *testing.T) string { return testpg.EnglishURL(t) }
 
 func open(ctx context.Context, address string) (database.Backend, error) { return Open(ctx, address) }
 

@@ -19,12 +19,27 @@ type table struct {
 	indexes []index
 }
 
-// index is an index over one column.
+// index is an index over one field or two.
 type index struct {
 	name   string // not quoted
 	column *column
+	second *column // or nil
 	unique bool
-	on     string // quoted: the column, or that of its keys
+}
+
+// columns returns the names of the index's columns as the catalog has them. An index that is not unique also has the id, because
+// queries list by that.
+func (ix index) columns() (names []string) {
+	for _, col := range []*column{ix.column, ix.second} {
+		switch {
+		case col == nil:
+		case col.nocase():
+			names = append(names, keyName(col.field.Name))
+		default:
+			names = append(names, col.field.Name)
+		}
+	}
+	return append(names, "otpd_id")
 }
 
 // newTable returns the table of c, nil if it has no db field (rule 140).
@@ -41,15 +56,37 @@ func newTable(d dialect, c *do.Class) *table {
 	for i := range t.columns {
 		col := &t.columns[i]
 		t.byNum[col.field.Number] = col
-		if col.field.Keywords.Any(fields.Index | fields.Unique) {
-			unique := col.field.Keywords.Has(fields.Unique)
-			t.indexes = append(t.indexes, index{indexName(c.Name(), col.field.Name, unique), col, unique, col.name})
-		}
-		if col.nocase() {
-			t.indexes = append(t.indexes, index{keyIndexName(c.Name(), col.field.Name), col, true, col.key})
-		}
+		t.addIndexes(col)
 	}
 	return t
+}
+
+// The prefixes of the names of indexes that are not unique.
+const (
+	plainIndex = "otpd_index_"
+	bytesIndex = "otpd_order_" // of a text, on a database that would order it by its locale
+	pairIndex  = "otpd_pair_"
+)
+
+// addIndexes adds the indexes that begin with a column. The unique index of a text has the collation of its column, under which equal
+// texts are still those with equal bytes. So it never has to be replaced, and another one has the order.
+func (t *table) addIndexes(col *column) {
+	class, f := t.class.Name(), col.field
+	unique := f.Keywords.Has(fields.Unique)
+	if !unique && !f.Keywords.Has(fields.Index) {
+		return
+	}
+	if unique {
+		t.indexes = append(t.indexes, index{name: indexName(class, f.Name, true), column: col, unique: true})
+	}
+	switch {
+	case col.nocase():
+		t.indexes = append(t.indexes, index{name: col.keyIndex(class), column: col, unique: true})
+	case col.key != col.name:
+		t.indexes = append(t.indexes, index{name: nameFor(bytesIndex, class, f.Name), column: col})
+	case !unique:
+		t.indexes = append(t.indexes, index{name: indexName(class, f.Name, false), column: col})
+	}
 }
 
 // maxIdentifier is the longest identifier of PostgreSQL, in bytes. It truncates longer ones.
@@ -60,7 +97,7 @@ func indexName(class, field string, unique bool) string {
 	if unique {
 		return nameFor("otpd_unique_", class, field)
 	}
-	return nameFor("otpd_index_", class, field)
+	return nameFor(plainIndex, class, field)
 }
 
 // nameFor returns the name of an index. The names of all indexes share one namespace, and are ambiguous if the class has a _ in its name.

@@ -9,10 +9,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/mtibben/confusables"
 	"golang.org/x/text/secure/precis"
-	"golang.org/x/text/unicode/norm"
 
+	"github.com/otpd/otpd/internal/lookalike"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -44,16 +43,7 @@ func Key(name string) string {
 	if plain.MatchString(name) {
 		return name
 	}
-	var b strings.Builder
-	for _, r := range norm.NFD.String(name) {
-		switch {
-		case r < utf8.RuneSelf:
-			b.WriteRune(r)
-		case !unicode.Is(unicode.Cf, r): // invisible characters
-			b.WriteString(confusables.Skeleton(string(r)))
-		}
-	}
-	look := b.String()
+	look := lookalike.Skeleton(name)
 	if plain.MatchString(look) {
 		return look
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
@@ -122,8 +121,8 @@ func (s *Server) loadAccount(ctx context.Context, id do.ID) (account, error) {
 	return accountOf(class, row, s.Director.Now()), nil
 }
 
-// selectAccounts returns accounts by key, from the first one whose key has the given relation to a text.
-func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key string, limit int) ([]account, error) {
+// selectAccounts returns accounts whose keys have the given relation to a text, by key, beginning after a key.
+func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key, after string, limit int) ([]account, error) {
 	class, err := s.accountClass(ctx)
 	if err != nil {
 		return nil, err
@@ -132,7 +131,10 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key str
 	answer, err := s.Bus.Ask(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 		return &wire.DBSelect{
 			Context: c, Class: class.Number(), Limit: uint32(limit), Order: []wire.DBOrder{{Field: name}},
-			Where: []wire.DBCondition{{Field: name, Is: is, Value: fields.AppendString(nil, key)}},
+			Where: []wire.DBCondition{
+				{Field: name, Is: is, Value: fields.AppendString(nil, key)},
+				{Field: name, Is: wire.Greater, Value: fields.AppendString(nil, after)},
+			},
 		}
 	})
 	if err != nil {
@@ -146,42 +148,6 @@ func (s *Server) selectAccounts(ctx context.Context, is wire.Comparison, key str
 	}
 	return all, nil
 }
-
-// withPrefix returns a page of the accounts whose keys have a prefix, and the key after which more may follow. read is selectAccounts.
-//
-// The order is the database's. Many locales of PostgreSQL ignore punctuation, so that "ab" lies between "a_a" and "a_c". Therefore it reads
-// on as long as the letters and digits fit.
-func withPrefix(prefix, after string, limit int, read func(is wire.Comparison, key string, limit int) ([]account, error)) (page []account, next string, _ error) {
-	const mostReads = 5
-	letters := keyPunctuation.Replace
-	for size, reads := limit, 0; reads < mostReads; size, reads = database.MaxPage, reads+1 {
-		is, from := wire.GreaterOrEqual, prefix
-		if after != "" {
-			is, from = wire.Greater, after
-		}
-		rows, err := read(is, from, size)
-		if err != nil {
-			return nil, "", err
-		}
-		for _, a := range rows {
-			if after = a.key; !strings.HasPrefix(letters(a.key), letters(prefix)) {
-				return page, "", nil
-			}
-			if strings.HasPrefix(a.key, prefix) {
-				if page = append(page, a); len(page) == limit {
-					return page, after, nil
-				}
-			}
-		}
-		if len(rows) < size {
-			return page, "", nil
-		}
-	}
-	return page, after, nil
-}
-
-// keyPunctuation removes what the key of an account can have besides letters and digits.
-var keyPunctuation = strings.NewReplacer("-", "", "_", "", "=", "", "~", "")
 
 // findAccount finds an account by its id, by its name as a player would type it, or by ISSUER/NAME of an external login.
 func (s *Server) findAccount(ctx context.Context, text string) (account, error) {
@@ -199,7 +165,7 @@ func (s *Server) findAccount(ctx context.Context, text string) (account, error) 
 		keys = append(keys, accountrow.SubjectKey(strings.Join(parts[:i], "/"), strings.Join(parts[i:], "/")))
 	}
 	for _, key := range slices.Compact(keys) {
-		if found, err := s.selectAccounts(ctx, wire.Equal, key, 1); err != nil {
+		if found, err := s.selectAccounts(ctx, wire.Equal, key, "", 1); err != nil {
 			return account{}, err
 		} else if len(found) > 0 {
 			return found[0], nil

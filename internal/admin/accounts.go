@@ -123,13 +123,14 @@ func (s *Server) accounts(r *Request) (any, error) {
 		return nil, Errorf(http.StatusBadRequest, "search and after must be UTF-8 without NUL")
 	}
 	prefix := strings.ToLower(search)
-	page, next, err := withPrefix(prefix, after, limit, func(is wire.Comparison, key string, limit int) ([]account, error) {
-		return s.selectAccounts(r.Context(), is, key, limit)
-	})
+	page, err := s.selectAccounts(r.Context(), wire.Prefix, prefix, after, limit)
 	if err != nil {
 		return nil, err
 	}
-	list := api.AccountList{Accounts: []api.Account{}, Next: next}
+	list := api.AccountList{Accounts: []api.Account{}}
+	if len(page) == limit {
+		list.Next = page[limit-1].key
+	}
 	if search != "" && after == "" { // other names are stored under a hash, so only a whole one is found
 		if a, err := s.findAccount(r.Context(), search); err == nil && !strings.HasPrefix(a.key, prefix) {
 			page = slices.Insert(page, 0, a)

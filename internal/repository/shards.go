@@ -10,6 +10,7 @@ import (
 type Shards struct {
 	Ask        func()          // sends AskShard
 	partitions []partitionInfo // by number
+	protocol   uint64          // of the last State that has answered. Daemons of different protocols form no cluster
 	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
 }
 
@@ -32,6 +33,9 @@ func (s *Shards) Known(id do.ID) bool { return s.at(id.Partition()).known }
 // Answered reports whether any State has answered AskShard, so that all of them understand version 2 of the bus protocol.
 func (s *Shards) Answered() bool { return s.answered }
 
+// Before reports whether the States have answered AskShard with a bus protocol that is older than the given one.
+func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol < protocol }
+
 // awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
 func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
 
@@ -45,7 +49,7 @@ func (s *Shards) Of(id do.ID) do.Partition {
 
 // learn takes the answer of a State.
 func (s *Shards) learn(b *wire.Shard) {
-	s.answered = true
+	s.answered, s.protocol = true, b.Protocol
 	for _, p := range b.Partitions {
 		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}
 	}

@@ -26,7 +26,11 @@ const startLimit = time.Minute
 
 // NewDatabase makes an empty database with a name and returns its address.
 func (s *Server) NewDatabase(ctx context.Context, name string) (string, error) {
-	if err := s.exec(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()); err != nil {
+	return s.newDatabase(ctx, name, "")
+}
+
+func (s *Server) newDatabase(ctx context.Context, name, options string) (string, error) {
+	if err := s.exec(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()+options); err != nil {
 		return "", fmt.Errorf("testpg: new database %s: %w", name, err)
 	}
 	return s.urlOf(name), nil
@@ -80,6 +84,17 @@ func Main(m interface{ Run() int }) int {
 // which the first call starts. If it does not start, the test fails.
 func URL(t test) string {
 	t.Helper()
+	return urlWith(t, "")
+}
+
+// EnglishURL is URL for a database that sorts texts as English does, like most servers. It needs PostgreSQL 15 with ICU.
+func EnglishURL(t test) string {
+	t.Helper()
+	return urlWith(t, " TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
+}
+
+func urlWith(t test, options string) string {
+	t.Helper()
 	tier.Integration(t)
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
@@ -87,7 +102,7 @@ func URL(t test) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	url, err := server.NewDatabase(ctx, name)
+	url, err := server.newDatabase(ctx, name, options)
 	if err != nil {
 		t.Fatal(err)
 	}
