@@ -27,7 +27,7 @@ func Grow(s, other *Schema) *Schema {
 	if err != nil {
 		return s // Compare names the difference
 	}
-	return grown
+	return grown.WithStep(s.step)
 }
 
 // grow gives f the longer types of o, and the defaults of their new parts. It reports whether there were any.

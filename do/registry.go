@@ -19,6 +19,8 @@ type Registry struct {
 	behaviours map[behaviourKey]*Behaviour
 	byType     map[reflect.Type]*Behaviour
 	clients    atomic.Bool // use it, too
+	step       int
+	steps      any
 }
 
 type behaviourKey struct {
@@ -42,7 +44,7 @@ func (r *Registry) build() *Schema {
 	if err != nil {
 		panic(err) // the draft has accepted the same declarations
 	}
-	return s
+	return s.WithStep(r.step)
 }
 
 // Schema returns the schema of the registered classes, in the order of registration. Parents that were not registered come before

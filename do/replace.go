@@ -28,13 +28,17 @@ func Replace(cluster, offered *Schema) (s *Schema, left []string) {
 			s, uberdogs = next, grown
 		}
 	}
-	return s, left
+	return s.WithStep(cluster.step), left
 }
 
 // Unbind returns a schema without the UberDOGs that another one does not have.
 func Unbind(s, other *Schema) (*Schema, error) {
-	return NewSchema(mapped(s.classes, (*Class).decl), slices.DeleteFunc(slices.Clone(s.uberdogs), func(u Binding) bool {
+	unbound, err := NewSchema(mapped(s.classes, (*Class).decl), slices.DeleteFunc(slices.Clone(s.uberdogs), func(u Binding) bool {
 		_, has := other.uberdog(u.ID)
 		return !has
 	}))
+	if err != nil {
+		return nil, err
+	}
+	return unbound.WithStep(s.step), nil
 }

@@ -14,6 +14,7 @@ type Schema struct {
 	fields   int // over all classes, inherited ones included
 	marks    fields.Keyword
 	traits   Traits
+	step     int
 	text     []byte
 	summary  [32]byte
 }

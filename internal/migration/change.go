@@ -13,7 +13,8 @@ import (
 
 // Options are what a Change knows besides its two schemas. The zero value is valid.
 type Options struct {
-	Hook  *Hook
+	Steps Steps // of the game that offers the schema
+	Hook  *Hook // New replaces it if steps are pending
 	World *World // the objects in memory, if any
 	// Rollback says that the database has had the new schema before.
 	Rollback bool
@@ -59,6 +60,11 @@ func (c Column) initial() []byte {
 
 // New plans the change from a cluster's schema to an offered one.
 func New(from, offered *do.Schema, o Options) (*Change, error) {
+	hook, err := o.Steps.hook(from, offered)
+	if err != nil {
+		return nil, err
+	}
+	o.Hook = cmp.Or(hook, o.Hook)
 	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
 	classes := match(classNames(from), classNames(offered), o.Rollback)
 	sources := map[string]*do.Class{}
@@ -93,12 +99,16 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	if c.To, err = do.NewSchema(decls, next.UberDOGs()); err != nil {
 		return nil, err
 	}
+	c.To = c.To.WithStep(max(from.Step(), offered.Step())) // it never goes back, so that no step runs twice
 	for i, class := range c.To.Classes() {
 		if k := c.newClass(sources[class.Name()], next.Classes()[i], class); k.From != nil || len(k.Sources) > 0 {
 			c.Classes, c.byOld[k.From] = append(c.Classes, k), k
 		}
 	}
 	c.hintAtClasses(offered, classes)
+	if later := LaterSteps(from, offered); later != "" {
+		c.hints = append(c.hints, later)
+	}
 	c.world.begin(o.World)
 	return c, nil
 }
@@ -201,9 +211,12 @@ func (c *Change) hintAtClasses(offered *do.Schema, m *matching) {
 // Class returns the conversion of a class of From, nil if To has none for it.
 func (c *Change) Class(from *do.Class) *Class { return c.byOld[from] }
 
-// Pending returns the first rename that an offered schema asks for, or rolls back. Merging the schemas would lose its values, even if
-// they are compatible.
+// Pending returns the steps of an offered schema that have not run, or else the first rename that it asks for, or rolls back. Merging the
+// schemas would lose values, even if they are compatible.
 func Pending(have, offered *do.Schema) string {
+	if steps := PendingSteps(have, offered); steps != "" {
+		return steps
+	}
 	if have == nil || !hasWas(have) && !hasWas(offered) {
 		return ""
 	}

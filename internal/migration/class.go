@@ -347,7 +347,7 @@ func (t *Target) fitEdited(v Value) ([]byte, error) {
 		value, loss = c.convert(v.Data)
 	}
 	if loss != "" && !strings.HasSuffix(loss, lossRounded) {
-		return nil, fmt.Errorf("a step has set %s, which is %s, to %s: %s", t.Field, t.Field.Type, shown(v.Type, v.Data, t.Field.Secret), loss)
+		return nil, fmt.Errorf("step %d has set %s, which is %s, to %s: %s", v.Step, t.Field, t.Field.Type, shown(v.Type, v.Data, t.Field.Secret), loss)
 	}
 	return value, nil
 }

@@ -30,6 +30,7 @@ type Value struct {
 	Was  string // the name under which it is stored; empty if a hook has added it
 	Type *fields.Type
 	Data []byte // never changed in place
+	Step int    // the last one that has set it, or 0
 }
 
 // Get finds a value by its new name, or else by its old one. A required field that was never set has its old default.
