@@ -21,8 +21,9 @@ type options struct {
 	ConfigFile  string      `name:"config" short:"c" placeholder:"FILE" help:"YAML file. Default: the first of OTPD_CONFIG, ./otpd.yaml, the user's configuration directory and /etc/otpd/otpd.yaml."`
 	Settings    unvalidated `embed:""`
 
-	args  []string // without the game's own flags
-	level slog.LevelVar
+	args   []string // without the game's own flags
+	level  slog.LevelVar
+	blanks []string // warnings about settings without a value
 }
 
 // unvalidated is a Config without the method Validate, which kong would call: a game that joins needs no certificate.
@@ -50,7 +51,7 @@ func parse(game Game, args []string) (*options, error) {
 	if err != nil {
 		return nil, usageError{err}
 	}
-	o.ConfigFile = parsed.File
+	o.ConfigFile, o.blanks = parsed.File, parsed.Warnings
 	o.setLevel(o.Settings.LogLevel)
 	if game.isZero() {
 		o.Join, o.PrintSchema = "", false // OTPD_JOIN is meant for the games on this machine

@@ -43,7 +43,7 @@ type cli struct {
 	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world between SQLite and PostgreSQL."`
 	Version    versionCmd    `cmd:"" help:"Print the version."`
 
-	sources daemon.Sources
+	parsed daemon.Parsed
 }
 
 func main() { os.Exit(execute(os.Args[1:])) }
@@ -57,7 +57,7 @@ func execute(args []string) int {
 		return 2
 	}
 	defer collector.Start()()
-	if err := k.Run(c.sources); err != nil {
+	if err := k.Run(c.parsed.Sources, c.parsed); err != nil {
 		printError(err)
 		return exitStatus(err)
 	}
@@ -79,7 +79,7 @@ func parse(args []string) (*cli, *kong.Context, error) {
 		kong.BindTo(os.Stderr, (*noticeWriter)(nil)),
 	}
 	parsed, err := daemon.Parse(c, args, readsConfig(args), options...)
-	c.Run.ConfigFile, c.sources = parsed.File, parsed.Sources
+	c.Run.ConfigFile, c.parsed = parsed.File, parsed
 	if err != nil && notAFlag.MatchString(err.Error()) {
 		err = fmt.Errorf("%w\nan argument that begins with - must come after all flags, and after --", err)
 	}

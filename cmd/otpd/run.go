@@ -60,15 +60,15 @@ type configCheckCmd struct {
 }
 
 // Run validates the configuration.
-func (c *configCheckCmd) Run() error {
+func (c *configCheckCmd) Run(parsed daemon.Parsed) error {
 	notices, err := daemon.Check(untilSignal(), c.Config)
-	for _, n := range notices {
+	for _, n := range append(parsed.Warnings, notices...) {
 		fmt.Fprintln(os.Stderr, printable.Lines(n))
 	}
 	if err != nil {
 		return err
 	}
-	if len(c.Warnings()) > 0 {
+	if len(c.Warnings())+len(parsed.Warnings) > 0 {
 		fmt.Println("the daemon would start, but some settings would have no effect")
 		return nil
 	}

@@ -15,11 +15,14 @@ type Parsed struct {
 	Context *kong.Context
 	File    string // the configuration file, or ""
 	Sources Sources
+	// Warnings are about settings that are named without a value.
+	Warnings []string
 }
 
 // Parse fills grammar, a struct for kong, from a command line and the environment, and withFile from the configuration file, too.
 func Parse(grammar any, args []string, withFile bool, options ...kong.Option) (p Parsed, err error) {
-	forgetEmpty()
+	empty, restore := hideEmpty()
+	defer restore()
 	options = append(options, CommandLine()...)
 	given := false
 	if withFile {
@@ -44,6 +47,7 @@ func Parse(grammar any, args []string, withFile bool, options ...kong.Option) (p
 	}
 	if p.Context, err = parser.Parse(args); err == nil {
 		p.Sources, err = Finish(p.Context, file)
+		p.Warnings = blanks(file, empty, p.Sources)
 	} else if failed, ok := errors.AsType[*kong.ParseError](err); ok && errors.Is(err, ErrConfig) {
 		sources, _ := Finish(failed.Context, file) // the first error is the one to report
 		err = sources.Locate(err)
@@ -51,11 +55,18 @@ func Parse(grammar any, args []string, withFile bool, options ...kong.Option) (p
 	return p, err
 }
 
-// forgetEmpty unsets empty environment variables, which Docker Compose and others pass for variables that are not set.
-func forgetEmpty() {
+// hideEmpty unsets empty environment variables, which Docker Compose and others pass for variables that are not set, until restore is
+// called.
+func hideEmpty() (names []string, restore func()) {
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); value == "" && strings.HasPrefix(name, "OTPD_") {
 			_ = os.Unsetenv(name) // it fails only for an empty name
+			names = append(names, name)
+		}
+	}
+	return names, func() {
+		for _, name := range names {
+			_ = os.Setenv(name, "")
 		}
 	}
 }
