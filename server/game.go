@@ -27,7 +27,7 @@ type Game struct {
 	// Restore is a handler that creates what is missing from the world. It runs after Start, and again when objects were lost with a
 	// daemon. A single whole server lets players in when its first run has returned. If it fails, the error is logged and it is repeated after a pause.
 	Restore func(ctx context.Context, repo *ai.Repository) error
-	// Page has the files that a whole server serves at its port for clients, beside /otpd.js. index.html is the page at /.
+	// Page has the files that a whole server, and otpd dev, serve at its port for clients, beside /otpd.js. index.html is the page at /.
 	Page fs.FS
 	// Flags are the game's own flags. They are parsed before Classes is called.
 	Flags *flag.FlagSet

@@ -48,7 +48,13 @@ func Run(game Game, args ...string) error {
 		if err == nil {
 			_, err = os.Stdout.Write(r.Schema().Text())
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		if err := exportPage(game.Page, os.Getenv(devPageVariable)); err != nil {
+			o.logger().Warn("Game.Page cannot be read", "err", err) // its folder may not be built yet: the game can run without it
+		}
+		return nil
 	}
 	p := &process{game: game, options: o, log: o.logger()}
 	if !game.isZero() {
@@ -119,7 +125,7 @@ func (p *process) serve() error {
 
 func (p *process) announce(d *daemon.Daemon) {
 	cfg := p.options.config()
-	for _, warning := range cfg.Warnings() {
+	for _, warning := range append(cfg.Warnings(), p.options.blanks...) {
 		p.log.Warn(warning)
 	}
 	for _, e := range d.Endpoints() {
@@ -186,6 +192,9 @@ func (p *process) reload(ctx context.Context, d *daemon.Daemon) {
 	if err != nil {
 		p.log.Error("SIGHUP: configuration not reloaded: fix it and send the signal again", "err", err)
 		return
+	}
+	for _, warning := range o.blanks {
+		p.log.Warn(warning)
 	}
 	p.log.Info("SIGHUP: configuration reloaded")
 	p.options.setLevel(o.Settings.LogLevel)

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -22,6 +23,7 @@ type build struct {
 	program  string // each build has a file of its own, because Windows cannot replace a running program
 	schema   *do.Schema
 	embedded []string // absolute patterns of go:embed
+	page     pageSource
 	took     time.Duration
 	finished time.Time // when the compiler was done
 	err      error     // for the developer to read
@@ -33,9 +35,9 @@ func compile(ctx context.Context, pkg string, number int) *build {
 	if runtime.GOOS == "windows" {
 		b.program += ".exe"
 	}
-	patterns := make(chan []string, 1)
-	go func() { patterns <- embedPatterns(ctx) }()
-	defer func() { b.embedded = <-patterns }()
+	var listed sync.WaitGroup
+	listed.Go(func() { b.embedded = embedPatterns(ctx) })
+	defer listed.Wait()
 
 	args := []string{"build", "-buildvcs=false", "-o", b.program}
 	if !strings.Contains(os.Getenv("GOFLAGS"), "-ldflags") {
@@ -48,18 +50,29 @@ func compile(ctx context.Context, pkg string, number int) *build {
 	}
 	b.finished = time.Now()
 	b.took = b.finished.Sub(began)
-	if b.schema, b.err = schemaOf(ctx, b.program); b.err != nil {
+	export := ""
+	if listed.Wait(); needsExport(b.embedded) {
+		export = b.pagePath()
+	}
+	if b.schema, b.err = schemaOf(ctx, b.program, export); b.err == nil {
+		b.page, b.err = readExport(export)
+	}
+	if b.err != nil {
 		_ = os.Remove(b.program) // else it goes with the next removeBuilds
 	}
 	return b
 }
 
-func schemaOf(ctx context.Context, program string) (*do.Schema, error) {
+// pagePath is where the game exports its page.
+func (b *build) pagePath() string { return b.program + "-page" }
+
+// schemaOf also has the game export its page, unless export is empty.
+func schemaOf(ctx context.Context, program, export string) (*do.Schema, error) {
 	ctx, cancel := context.WithTimeout(ctx, schemaTimeout)
 	defer cancel()
 	var errs bytes.Buffer
 	cmd := command(ctx, program, "--print-schema")
-	cmd.Stderr = &errs
+	cmd.Stderr, cmd.Env = &errs, append(cmd.Environ(), pageVariable+"="+export)
 	text, err := cmd.Output()
 	if err != nil && ctx.Err() == nil {
 		return nil, failure("The game compiles, but does not start", errs.Bytes(), err)
@@ -84,12 +97,12 @@ func embedPatterns(ctx context.Context) []string {
 	return strings.FieldsFunc(strings.ReplaceAll(string(out), "/all:", "/"), func(r rune) bool { return r == '\n' })
 }
 
-// removeBuilds removes all programs but those of keep, in which nil is allowed.
+// removeBuilds removes all programs and pages but those of keep, in which nil is allowed.
 func removeBuilds(keep ...*build) {
 	programs, _ := filepath.Glob(filepath.Join(buildDir, "game-*")) // the pattern is valid
 	for _, program := range programs {
-		if !slices.ContainsFunc(keep, func(b *build) bool { return b != nil && b.program == program }) {
-			_ = os.Remove(program) // the next call tries again
+		if !slices.ContainsFunc(keep, func(b *build) bool { return b != nil && (b.program == program || b.pagePath() == program) }) {
+			_ = os.RemoveAll(program) // the next call tries again
 		}
 	}
 }

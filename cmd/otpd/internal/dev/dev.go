@@ -48,7 +48,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := checkFolder(cfg); err != nil {
 		return err
 	}
-	settings, err := readSettings()
+	settings, err := readSettings(cfg.Out)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		front.close() // the daemon takes the port itself
 		settings.Listen = front.addr
 	}
-	s := &session{Config: cfg, url: "http://" + front.addr, page: newPage(), gameLogLevel: "info"}
+	s := &session{Config: cfg, url: "http://" + front.addr, page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
 	level := slog.LevelWarn
 	if settings.LogLevel == "debug" {
 		level, s.gameLogLevel = slog.LevelDebug, "debug"
@@ -121,7 +121,7 @@ func claimFolder() (unlock func() error, err error) {
 
 // readSettings returns the game's otpd.yaml without the settings of its deployment. Above all, otpd dev must never open the production
 // database: it would change the tables.
-func readSettings() (daemon.Config, error) {
+func readSettings(out io.Writer) (daemon.Config, error) {
 	type unvalidated daemon.Config
 	var options struct {
 		Config   string
@@ -134,6 +134,9 @@ func readSettings() (daemon.Config, error) {
 	parsed, err := daemon.Parse(&options, args, args != nil)
 	if err != nil {
 		return daemon.Config{}, err
+	}
+	for _, warning := range parsed.Warnings {
+		fmt.Fprintln(out, "Warning:", warning)
 	}
 	c := daemon.Config(options.Settings)
 	c.Dev, c.Data, c.DB, c.Migrate, c.Schema, c.World = true, dataDir, "", "", "", "never"

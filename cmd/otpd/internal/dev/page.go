@@ -32,14 +32,18 @@ type page struct {
 }
 
 func newPage() *page {
-	files := http.FileServer(http.Dir(pageDir))
-	return &page{problems: map[string]string{}, files: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/" && !exists(pageDir) {
-			notice(w, "The game is running. It has no folder named "+pageDir+", so there is no page to show.")
+	return &page{problems: map[string]string{}, files: folderHandler(pageDir)}
+}
+
+func folderHandler(folder string) http.Handler {
+	files := http.FileServer(http.Dir(folder))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" && !exists(folder) {
+			notice(w, "The game is running. It has neither Game.Page nor a folder named "+pageDir+", so there is no page to show.")
 			return
 		}
 		files.ServeHTTP(w, r)
-	})}
+	})
 }
 
 func (p *page) update(change func()) {

@@ -38,6 +38,7 @@ type session struct {
 	fallback *build // the last build that worked in this world; nil: none
 	newWorld bool   // pages and bots start afresh when the game is live
 
+	shown       pageSource
 	viteStarted bool
 	stopBots    context.CancelFunc // nil: there are none
 	background  sync.WaitGroup     // the compiler, Vite and bots
@@ -157,6 +158,7 @@ func (s *session) start(b *build) {
 func (s *session) joined(ctx context.Context) {
 	s.live = true
 	b := s.current
+	s.showPage(b.page)
 	if b == s.fallback {
 		return
 	}

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,7 +34,8 @@ type watcher struct {
 	events   *fsnotify.Watcher
 	changes  chan change
 	embedded atomic.Pointer[[]string]
-	folders  map[string]bool // those that are watched. Owned by run.
+	page     atomic.Pointer[string] // absolute; empty: the page is not served from the game's own files
+	folders  map[string]bool        // those that are watched. Owned by run.
 	done     chan struct{}
 }
 
@@ -44,6 +46,7 @@ func newWatcher(root string) (*watcher, error) {
 	}
 	w := &watcher{root: root, changes: make(chan change), folders: map[string]bool{}, done: make(chan struct{})}
 	w.setEmbedded(nil)
+	w.setPage(pageDir)
 	if w.events, err = fsnotify.NewWatcher(); err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
 	}
@@ -56,6 +59,14 @@ func newWatcher(root string) (*watcher, error) {
 
 // setEmbedded gives the absolute patterns of files that are compiled into the game.
 func (w *watcher) setEmbedded(patterns []string) { w.embedded.Store(&patterns) }
+
+// setPage gives the folder from which the page is served, or "" for none.
+func (w *watcher) setPage(folder string) {
+	if folder != "" && !filepath.IsAbs(folder) {
+		folder = filepath.Join(w.root, folder)
+	}
+	w.page.Store(&folder)
+}
 
 func (w *watcher) close() {
 	_ = w.events.Close() // nothing is lost if that fails
@@ -132,7 +143,7 @@ func (w *watcher) handle(e fsnotify.Event) change {
 	}
 	if w.folders[e.Name] { // removed or renamed, with whatever was in it
 		delete(w.folders, e.Name)
-		return w.classify(filepath.Join(e.Name, "any.go"))
+		return cmp.Or(w.classify(filepath.Join(e.Name, "any")), changedSource)
 	}
 	return w.classify(e.Name)
 }
@@ -151,16 +162,19 @@ func (w *watcher) ignored(path string) bool {
 
 func (w *watcher) classify(path string) change {
 	name, _ := filepath.Rel(w.root, path) // both are absolute
+	page := *w.page.Load()
 	switch {
 	case w.ignored(path), strings.HasSuffix(name, "_test.go"):
 		return 0
-	case strings.HasPrefix(name, pageDir+string(filepath.Separator)): // embedded, but served from disk here
-		return changedPage
 	case name == configFile:
 		return changedConfig
 	case name == botsFile:
 		return changedBots
-	case filepath.Ext(name) == ".go", slices.Contains([]string{"go.mod", "go.sum", "go.work"}, name), w.isEmbedded(path):
+	case filepath.Ext(name) == ".go", slices.Contains([]string{"go.mod", "go.sum", "go.work"}, name):
+		return changedSource
+	case page != "" && strings.HasPrefix(path, page+string(filepath.Separator)): // it may be embedded, but is served from disk here
+		return changedPage
+	case w.isEmbedded(path):
 		return changedSource
 	}
 	return 0

@@ -50,6 +50,13 @@ func TestWatcherNoticesWhatMatters(t *testing.T) {
 	expect(changedSource, "embedded")
 	write("page/main.js", configFile)
 	expect(changedPage|changedConfig, "page and settings")
+	w.setPage("web")
+	write("web/main.js")
+	expect(changedPage, "the folder of Game.Page")
+	w.setPage("")
+	w.setEmbedded([]string{filepath.Join(w.root, "page")})
+	write("page/dist/main.js")
+	expect(changedSource, "a page that is served as it was embedded")
 	require.NoError(t, os.Rename("rules", filepath.Join(t.TempDir(), "rules")))
 	expect(changedSource, "a folder that was moved away")
 }
