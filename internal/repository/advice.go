@@ -5,7 +5,7 @@ import (
 	"log/slog"
 )
 
-// Advice is a warning of dev mode about code that works, but probably not as its author thinks. Unlike other warnings it does not fail a
+// Advice is a warning about code that works, but probably not as its author thinks. Unlike other warnings it does not fail a
 // test in otpdtest, because the author may have meant it.
 
 type adviceKey struct{}

@@ -76,7 +76,8 @@ type Auth struct {
 	Resume do.Call[Resumption, Identity] `do:"clsend,rate=5"`
 	// Enter is Login by a ticket of another system. The first login makes the account.
 	Enter do.Call[Ticket, Identity] `do:"clsend,rate=5"`
-	// SetRoles replaces the roles of an account. Admins may, and processes of the cluster.
+	// SetRoles replaces the roles of an account. Admins may, and processes of the cluster. A ban is the role banned, so roles without
+	// it lift a ban, which is logged as a warning.
 	SetRoles do.Call[RoleChange, Identity] `do:"clsend,rate=5"`
 	// Kick ends the sessions of an account, with reason 154. Moderators may, and processes of the cluster.
 	Kick do.Call[KickRequest, Identity] `do:"clsend,rate=5"`
@@ -90,6 +91,7 @@ type Auth struct {
 
 	// Guest logs in without a name or a password. With a valid token it logs in to that token's account, and with any other
 	// secret, such as "", it makes a new guest account. The client keeps the token of the answer for its next login.
+	// A token that has expired or was revoked also gets a new guest, even if its account has a name: call Resume first to prevent that.
 	Guest do.Call[Resumption, GuestLogin] `do:"clsend,rate=5"`
 
 	// Notice is a message from an operator to one player or to all: see otpd say.
@@ -131,6 +133,9 @@ type GuestLogin struct {
 	Identity Identity
 	Token    Token
 }
+
+// IsNew reports whether the account was made for this login, given the secret that was sent. Only then the answer has another one.
+func (l GuestLogin) IsNew(sent string) bool { return l.Token.Secret != sent }
 
 // GuestPrefix begins the name of every guest, as in guest#k3x9qa. No name that a player chooses can have it.
 const GuestPrefix = "guest#"

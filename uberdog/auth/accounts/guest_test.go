@@ -74,3 +74,31 @@ func TestGuestsAreRefused(t *testing.T) {
 	_, err = newService(Config{Guests: true, TokenLife: -1})
 	require.ErrorIs(t, err, ErrConfig)
 }
+
+// The recipe of docs/games/accounts.md.
+func TestAPlayerWhoseTokenWasRevokedLearnsOfIt(t *testing.T) {
+	w := newWorld(t, withGuests)
+	first := w.guest(1, "")
+	secret := first.Token.Secret
+	require.True(t, first.IsNew(""))
+
+	w.as(2)
+	w.at = w.at.Add(time.Hour)
+	who, err := w.OnResume(t.Context(), auth.Resumption{Secret: secret})
+	require.NoError(t, err)
+	w.who.Account = who.Account
+	again, err := w.OnGuest(t.Context(), auth.Resumption{Secret: secret})
+	require.NoError(t, err)
+	require.False(t, again.IsNew(secret))
+	require.True(t, again.Token.Expires.After(first.Token.Expires), "Guest after Resume renews the token")
+
+	_, err = w.OnSignUp(t.Context(), auth.Login{Name: "Flippy", Password: "correct horse"})
+	require.NoError(t, err)
+	_, err = w.OnRevoke(t.Context(), auth.Revocation{})
+	require.NoError(t, err)
+	w.as(3)
+	_, err = w.OnResume(t.Context(), auth.Resumption{Secret: secret})
+	require.ErrorIs(t, err, wire.CodeDenied)
+	require.Len(t, w.rows.list, 1)
+	require.True(t, w.guest(4, secret).IsNew(secret))
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -86,8 +87,9 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	roles := distinct(c.Roles)
+	roles, wasBanned := distinct(c.Roles), false
 	err = s.update(ctx, a, func() error {
+		wasBanned = a.identity().Has(auth.RoleBanned)
 		a.roles = roles
 		return nil
 	})
@@ -95,6 +97,10 @@ func (s *service) OnSetRoles(ctx context.Context, c auth.RoleChange) (auth.Ident
 		return auth.Identity{}, fmt.Errorf("accounts: set roles of %s: %w", a.id, err)
 	}
 	s.log.Info("accounts: roles", "do", a.id, "name", a.displayName(), "roles", roles, "by", by.Name)
+	if wasBanned && !a.identity().Has(auth.RoleBanned) {
+		repository.LogAdvice(s.log, "accounts: SetRoles has lifted a ban: to keep one, pass the role banned with the others",
+			"do", a.id, "name", a.displayName(), "by", by.Name)
+	}
 	return a.identity(), nil
 }
 
