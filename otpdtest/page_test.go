@@ -56,9 +56,11 @@ func classes() (*do.Registry, error) {
 
 // build creates the world. The AI's main function calls it, too.
 func build(ctx context.Context, r *ai.Repository) error {
+	lamp := do.New[LampAI]()
+	lamp.repo = r
 	return errors.Join(
 		r.CreateWait(ctx, do.New[Hall](), ai.Place{ID: hall().Parent}),
-		r.CreateWait(ctx, &LampAI{repo: r}, ai.Place{At: hall()}),
+		r.CreateWait(ctx, lamp, ai.Place{At: hall()}),
 	)
 }
 

@@ -25,8 +25,8 @@ type Loot struct {
 
 // drop leaves loot where a slime has died. Its timer ends with it.
 func (g *game) drop(s *SlimeAI) error {
-	loot := &Loot{Pos: s.Pos, Goods: Goods{Gold: s.Size * (1 + g.rand.Int32N(5)), Count: min(g.rand.Int32N(2)+s.Size/4, 1)}}
-	loot.Goods.Item = []string{"jelly", "potion", "gem", "crown"}[s.Size-1]
+	loot, item := do.New[Loot](), []string{"jelly", "potion", "gem", "crown"}[s.Size-1]
+	loot.Pos, loot.Goods = s.Pos, Goods{Gold: s.Size * (1 + g.rand.Int32N(5)), Item: item, Count: min(g.rand.Int32N(2)+s.Size/4, 1)}
 	err := g.repo.Create(loot, s.Location())
 	g.repo.After(time.Minute, func(context.Context) error { return loot.Delete() }).For(&loot.Object)
 	return err

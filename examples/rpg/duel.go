@@ -43,7 +43,6 @@ func (h *HeroAI) loseDuel() error {
 	if h.Opponent = (do.ID{}); winner == nil {
 		return nil
 	}
-	winner.Opponent = do.ID{}
-	winner.Wins++
+	winner.Opponent, winner.Wins = do.ID{}, winner.Wins+1
 	return winner.goHome()
 }

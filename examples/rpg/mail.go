@@ -31,8 +31,9 @@ func (h *HeroAI) OnPost(ctx context.Context, p Parcel) (none, error) {
 	if n, err := ai.Count[Letter](ctx, h.game.repo, ai.Where("Recipient", "=", to.ID)); err != nil || n >= 50 {
 		return none{}, cmp.Or(err, errors.New("that inbox is full"))
 	}
-	_, err = ai.Insert(h.game.repo, &Letter{Recipient: to.ID, Parcel: Parcel{h.Name, p.Text, p.Goods}})
-	notice := Line{"mail", h.Name, "a letter for " + to.Object.Name}
+	letter, notice := do.New[Letter](), Line{"mail", h.Name, "a letter for " + to.Object.Name}
+	letter.Recipient, letter.Parcel = to.ID, Parcel{h.Name, p.Text, p.Goods}
+	_, err = ai.Insert(h.game.repo, letter)
 	return none{}, cmp.Or(err, h.spend(p.Goods), h.game.realm.Hear.SendTo(do.Account(to.Object.Account), notice))
 }
 

@@ -49,15 +49,12 @@ func (g *game) classes(r *do.Registry) error {
 }
 
 func (g *game) start(repo *ai.Repository) (err error) {
-	g.repo, g.rand = repo, rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
-	if g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true}); err != nil {
-		return err
-	}
+	g.repo, g.realm, g.rand = repo, do.New[RealmUD](), rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
+	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true})
 	repo.Tick(100*time.Millisecond, g.tick)
 	repo.Every(time.Second, g.spawnSlimes)
 	repo.Every(time.Second, g.matchDuels)
-	g.realm = &RealmUD{}
-	return uberdog.Serve(repo, realmID(), g.realm)
+	return errors.Join(err, uberdog.Serve(repo, realmID(), g.realm))
 }
 
 // restore creates the land, at the first start and after it was lost with a daemon.
@@ -65,5 +62,7 @@ func restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Land](repo, landID()) != nil {
 		return nil
 	}
-	return repo.CreateWait(ctx, &Land{Ground: ground}, ai.Place{ID: landID()})
+	land := do.New[Land]()
+	land.Ground = ground
+	return repo.CreateWait(ctx, land, ai.Place{ID: landID()})
 }

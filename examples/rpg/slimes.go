@@ -29,8 +29,9 @@ type SlimeAI struct {
 const village = 7
 
 func (g *game) spawn(at do.Location, pos Spot, size int32) error {
-	pos.At = g.repo.Now()
-	return g.repo.Create(&SlimeAI{Slime: Slime{Pos: pos, Size: size, HP: 20 * size * size}, heading: g.angle()}, at)
+	s := do.New[SlimeAI]()
+	s.Pos, s.Size, s.HP, s.heading = Spot{pos.X, pos.Y, g.repo.Now()}, size, 20*size*size, g.angle()
+	return g.repo.Create(s, at)
 }
 
 func (g *game) angle() float64 { return g.rand.Float64() * 2 * math.Pi }

@@ -68,7 +68,8 @@ func (p *PlayerAI) OnPlay(struct{}) (do.ID, error) {
 			return t.ID(), p.game.update(t)
 		}
 	}
-	t := &Table{Seats: [2]Seat{seat}, Board: chess.NewGame().FEN()}
+	t := do.New[Table]() // unlike &Table{}, it applies the default= of tags
+	t.Seats[0], t.Board = seat, chess.NewGame().FEN()
 	err := repo.Create(t, hall)
 	return t.ID(), err
 }
@@ -153,5 +154,5 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Club](repo, hall.Parent) != nil {
 		return nil
 	}
-	return repo.CreateWait(ctx, new(Club), ai.Place{ID: hall.Parent})
+	return repo.CreateWait(ctx, do.New[Club](), ai.Place{ID: hall.Parent})
 }

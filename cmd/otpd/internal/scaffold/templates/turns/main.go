@@ -50,7 +50,9 @@ func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 	if len(rows) > 0 {
 		place.ID = rows[0].ID
 	} else if err == nil {
-		place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account, Name: who.Name}, place)
+		player := do.New[Player]()
+		player.Account, player.Name = who.Account, who.Name
+		place.ID, err = g.repo.CreateStored(ctx, player, place)
 	}
 	return []ai.Place{place}, err
 }

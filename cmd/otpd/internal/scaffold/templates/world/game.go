@@ -86,7 +86,9 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[World](repo, worldID) != nil {
 		return nil
 	}
-	return repo.CreateWait(ctx, &World{Ground: ground}, ai.Place{ID: worldID})
+	world := do.New[World]() // unlike &World{}, it applies the default= of tags
+	world.Ground = ground
+	return repo.CreateWait(ctx, world, ai.Place{ID: worldID})
 }
 
 // scatter replaces the coins that were collected.
@@ -100,7 +102,7 @@ func (g *game) scatter(context.Context) error {
 }
 
 func (g *game) dropCoin(x, y float32) error {
-	coin := new(Coin)
+	coin := do.New[Coin]()
 	coin.Pos.X, coin.Pos.Y = x, y
 	return g.repo.Create(coin, cellAt(x, y))
 }
