@@ -69,7 +69,7 @@ func playLevel(tb testing.TB, l levelLayout, n int, measure func(verb string, ru
 	}
 	each("set", func(x *Coin) error { x.Worth++; return nil })
 	each("move", func(x *Coin) error { return x.Move(do.Location{Parent: second, Zone: 2}) })
-	each("delete", func(x *Coin) error { return x.Delete() })
+	each("delete", func(x *Coin) error { err := x.Delete(); x.Worth++; return err })
 	require.Len(tb, c.Truth(), 2)
 }
 

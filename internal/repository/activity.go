@@ -42,6 +42,7 @@ type Activity struct {
 	waited   bool      // other handlers have run since it started
 	failures uint64    // strays.failures when it last started or continued
 	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
+	outdated error     // the same, but only if it can when it returns: see Outdated
 
 	// One of the two: the On method of a field with its argument, or a function.
 	Field *do.Field
@@ -235,7 +236,7 @@ func (a *Activity) perform() {
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
 		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
-		a.waited, a.wrote, a.queried, a.copies, a.failures, a.stale = false, false, false, nil, 0, nil
+		a.waited, a.wrote, a.queried, a.copies, a.failures, a.stale, a.outdated = false, false, false, nil, 0, nil, nil
 	}
 	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
@@ -251,6 +252,8 @@ func (a *Activity) perform() {
 	}
 	if a.stale != nil {
 		err = a.stale
+	} else if a.outdated != nil && a.hasRunsLeft() && !errors.Is(err, ErrPanic) {
+		err = a.outdated
 	}
 	if a.s.Scheduler.Closed.Load() && !errors.Is(err, ErrClosed) {
 		err = errors.Join(err, ErrClosed)
@@ -553,9 +556,9 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 	return r
 }
 
-// take returns the ops and removes them.
+// take returns the ops in the order in which they leave, and removes them.
 func (a *Activity) take() []Op {
-	ops := a.ops
+	ops := deletionsOf(a.ops).setsFirst(a.ops)
 	a.ops = nil
 	a.takes++
 	return ops

@@ -80,8 +80,8 @@ func (o *Object) sendHeld() {
 	}
 }
 
-// sendHeldBefore sends the held writes that w must not overtake: those of its objects, and before a deletion all moves, which may
-// take an object out of what is deleted.
+// sendHeldBefore sends the held writes that w must not overtake: those of its objects, and before a deletion those of what it
+// deletes, and all moves, which may take an object out of that.
 func (ws *writes) sendHeldBefore(w *Write) {
 	if len(ws.held) == 0 {
 		return
@@ -90,11 +90,12 @@ func (ws *writes) sendHeldBefore(w *Write) {
 	if w.Commit != nil {
 		w.Commit.sendHeld()
 	}
-	if !w.has(OpDelete) {
+	d := deletionsOf(w.Ops)
+	if d == nil {
 		return
 	}
 	for _, o := range ws.held.Sorted() {
-		if o.held != nil && o.held.has(OpMove) {
+		if o.held != nil && (o.held.has(OpMove) || d.mayTake(o)) {
 			o.sendHeld()
 		}
 	}

@@ -228,6 +228,7 @@ func (a *Activity) finishTick(err error) {
 // sendTick sends what the tick has done so far.
 func (a *Activity) sendTick() {
 	a.findStrays()
+	a.gatherDeleted()
 	ws := &a.s.Writes
 	writes, last, messages := splitByObject(a.take())
 	writes = slices.Grow(writes, len(a.used))

@@ -80,10 +80,19 @@ const maxRuns = 3
 // errStale marks the error of a handler that used values which had changed, or may yet change.
 var errStale = errors.New("it depends on values that others are changing")
 
+// wentError is errStale for a handler whose object has gone, which this process itself may have deleted.
+type wentError struct{}
+
+func (wentError) Error() string        { return "an object that it changes was deleted or unloaded" }
+func (wentError) Is(target error) bool { return target == errStale }
+
 // staleness marks the refusal of a write that was based on old values, or on an object that went meanwhile.
 func staleness(err error) error {
-	if errors.Is(err, wire.CodeConflict) || went(err) {
+	switch {
+	case errors.Is(err, wire.CodeConflict):
 		return fmt.Errorf("%w: %w", errStale, err)
+	case went(err):
+		return fmt.Errorf("%w: %w", wentError{}, err)
 	}
 	return err
 }

@@ -151,8 +151,9 @@ func (cs *creations) newID(p Place) (do.ID, error) {
 	return do.NewID(part, a.Now()/1e6, a.Config.Random()), nil
 }
 
-// answered settles a Create. If the link was lost, the State will say whether it has the object.
-func (cs *creations) answered(o *repository.Object, err error) {
+// answered settles a Create. If the link was lost, the State will say whether it has the object. mayGo says that the same write may have
+// deleted its parent afterwards.
+func (cs *creations) answered(o *repository.Object, mayGo bool, err error) {
 	a := cs.a
 	c, entered := o.Creating, !o.Version.IsZero()
 	o.Creating = nil
@@ -176,7 +177,9 @@ func (cs *creations) answered(o *repository.Object, err error) {
 			a.reloads.askAgain() // it was not there when it was asked for
 		}
 		o.EndIfUnreferenced()
-		a.mistakes.checkParent(o)
+		if !mayGo {
+			a.mistakes.checkParent(o)
+		}
 	}
 	c.Err = err
 	c.Waiting.Wake(&a.State)

@@ -10,9 +10,14 @@ import (
 )
 
 func (a *AI) SendWrite(w *repository.Write) {
+	lastDeletion := len(w.Ops) - 1
+	for lastDeletion >= 0 && w.Ops[lastDeletion].Kind != repository.OpDelete {
+		lastDeletion--
+	}
 	for i := range w.Ops {
 		if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpCreate {
-			w.Done = append(w.Done, func(err error) { a.creations.answered(o, err) })
+			mayGo := i < lastDeletion && a.Objects[o.At.Parent] != nil
+			w.Done = append(w.Done, func(err error) { a.creations.answered(o, mayGo, err) })
 		}
 	}
 	if a.failure != nil {

@@ -133,6 +133,29 @@ func (r *relay) judge() {
 		last[l.writes] = l.run
 	}
 	r.a.soon(ms, r.leaveAndDelete)
+	r.a.soon(ms, r.lastBlow)
+}
+
+// lastBlow moves one marker below another. Then one handler changes it and deletes the parent.
+func (r *relay) lastBlow() {
+	a, w := r.a, r.a.w
+	room, boss := r.markers[1], r.markers[2]
+	a.task(func(context.Context) error { return boss.Move(do.Location{Parent: room.ID(), Zone: 1}) }, func(err error) {
+		if err != nil {
+			return
+		}
+		a.task(func(context.Context) error {
+			if err := a.ai.Change(&boss.Object); err != nil {
+				return err
+			}
+			boss.Run++
+			return room.Delete()
+		}, func(err error) {
+			if r.undisturbed() && (errors.Is(err, wire.CodeNoObject) || errors.Is(err, wire.CodeGone)) {
+				w.problem("%s was changed after the deletion of its parent, although its handler did that first: %v", w.nameOf(boss.ID()), err)
+			}
+		})
+	})
 }
 
 // leaveAndDelete moves one marker below another. Then one handler moves it out again, and the next deletes the parent.
