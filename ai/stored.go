@@ -26,9 +26,15 @@ var ErrTransaction = repository.ErrTransaction
 //		return nil
 //	}, &buyer.Object, &seller.Object)
 //
-// What fn changed must still be in the database as it is here, or nothing is done: CodeConflict. fn only changes fields, and
-// may be called again by a retry: what it would save, send, create or wait for is refused with ErrTransaction. What else
-// it relies on, but does not change, is not compared.
+// What fn changed must still be in the database as it is here, or nothing is done: CodeConflict. What else it relies on, but does
+// not change, is not compared. A handler that returns the conflict runs again as a whole, like after any other: at most three times
+// in all, and not if it has sent changes or waited for something other than a query.
+//
+// Transact sees every change of this repository's objects that was answered before, to whichever process; fields with latest are
+// excepted. If one arrives late, the handler runs again, or else fn does. So check conditions in fn. A row has the values with which
+// it was read, and the handler has to run again to get newer ones.
+//
+// fn only changes fields, and may be called twice: what it would save, send, create or wait for is refused with ErrTransaction.
 //
 // It is a save point. When it returns nil the changes are durable and broadcast; when it returns an error nothing was
 // done, and the objects are as before, except with CodeUnknown: then even the question what became of it was not

@@ -253,8 +253,8 @@ func TestHandlersWaitForATransaction(t *testing.T) {
 				x.step(&wire.Done{Context: tx.Context})
 				require.NoError(t, *result)
 			} else {
-				x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConflict})
-				require.ErrorIs(t, *result, wire.CodeConflict)
+				x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConstraint})
+				require.ErrorIs(t, *result, wire.CodeConstraint)
 			}
 			require.Equal(t, coretest.Values(t, x.class, "Gold", want), x.one().(*wire.Bundle).Ops[0].Fields)
 		})

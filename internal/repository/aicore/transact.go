@@ -36,6 +36,7 @@ type transactionPart struct {
 	late  bool               // it entered, or its values were told again, during the transaction
 	sets  []transactionSet
 	where wire.DBPart
+	news  []*do.Field // db fields that somebody else has set since fn first ran
 }
 
 // transactionSet is its effect on one field.
@@ -48,7 +49,7 @@ type transactionSet struct {
 
 // Transact lets fn change db fields of stored objects, whatever their States and whether they are active, and applies all of
 // that in one transaction of the database, or nothing. If a changed field no longer has the value known here, the error is
-// CodeConflict, and the objects are as before.
+// CodeConflict, and the objects are as before. A handler that returns it can run again. fn may be called twice: see prepare.
 //
 // It is a save point: what the handler did before is sent first, and fn only changes fields. When Transact returns nil, the
 // changes are on disk and were broadcast. If the answer does not come, the database is asked for the outcome. CodeUnknown
@@ -64,15 +65,14 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	if err := ts.begin(h, t, objects); err != nil {
 		return err
 	}
-	if err := ts.collect(t, fn); err != nil {
-		return err
-	}
 	if t.tx, err = a.newID(Place{Partition: 1}); err != nil {
 		return err
 	}
-	ts.doubt(t)
+	if err := ts.prepare(ctx, h, t, fn); err != nil {
+		return err
+	}
 	h.AwaitsTransaction = true
-	err = ts.decide(ctx, t)
+	err = h.Attempt(func() error { return ts.decide(ctx, t) })
 	h.AwaitsTransaction = false
 	if errors.Is(err, wire.CodeUnknown) {
 		if !errors.Is(err, repository.ErrClosed) {
@@ -342,6 +342,7 @@ func (ts *transactions) apply(t *transaction) {
 
 // othersSet notes which fields somebody else has set during a transaction.
 func (ts *transactions) othersSet(id do.ID, m fields.Map) {
+	ts.noteNews(id, m)
 	ts.eachSet(id, m, func(x *transactionSet, _ []byte) { x.other = true })
 }
 

@@ -58,8 +58,8 @@ func TestRowOfATransactionComesToLife(t *testing.T) {
 				require.Empty(t, other)
 				x.step(x.is(get[id], 2, "Name", "Flippy", "HP", 100, "Gold", 5))
 			} else {
-				x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConflict})
-				require.ErrorIs(t, *result, wire.CodeConflict)
+				x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConstraint})
+				require.ErrorIs(t, *result, wire.CodeConstraint)
 			}
 			require.EqualValues(t, want, row.Gold)
 			require.Equal(t, coretest.Values(t, x.class, "Gold", want-1), x.one().(*wire.Bundle).Ops[0].Fields)
@@ -88,8 +88,8 @@ func TestTransactionOnlyChangesFields(t *testing.T) {
 			require.Len(t, out, 1, "%v", out)
 			tx := out[0].Body.(*wire.DBTransact)
 			require.Len(t, tx.Parts, 2)
-			x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConflict})
-			require.ErrorIs(t, *result, wire.CodeConflict)
+			x.step(&wire.Failed{Context: tx.Context, Code: wire.CodeConstraint})
+			require.ErrorIs(t, *result, wire.CodeConstraint)
 			require.EqualValues(t, []int64{0, 0}, []int64{a.Gold, b.Gold})
 			require.Empty(t, x.sent())
 		})
