@@ -270,8 +270,7 @@ func (a *Activity) findStrays() {
 		}
 		a.involve(o)
 		if ai {
-			s.Report(fmt.Errorf("repository: %s has set %s of %s, through a pointer from outside the handler: Find it in the handler, or pass it to Change, so that it is saved with the rest",
-				a.name(), changed.Name, o))
+			s.Report(a.strayError(o, changed))
 		}
 	}
 }
