@@ -10,6 +10,8 @@
 //	err = jobs.Handle(w, "wages", jobs.Policy{}, func(ctx context.Context, t jobs.Task, a Wages) error { ... })
 //	w.Start()
 //
+// [AddAt] adds a job for later. [Move], [Schedule] and [Cancel] change one that exists, and [Repeat] makes one run periodically.
+//
 // # At least once
 //
 // To take a job, a worker writes its id and the end of its lease into the job's row, and extends the lease while the handler runs. If

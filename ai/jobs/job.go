@@ -25,13 +25,14 @@ var (
 	ErrArgs = errors.New("arguments do not fit")
 	// ErrPermanent is wrapped by a handler's error if another attempt would fail, too. The job has then failed.
 	ErrPermanent = errors.New("will not work")
-	// ErrLease is the cause of a handler's context if the job's lease could not be extended.
+	// ErrLease is the cause of a handler's context if the job's lease could not be extended, or the job was moved, replaced or cancelled.
 	ErrLease = errors.New("the lease of the job was lost")
-	// ErrConfig is wrapped by errors about a Config, a Policy or a handler.
+	// ErrConfig is wrapped by errors about a Config, a Policy, a handler, or the time or period of a job.
 	ErrConfig = errors.New("wrong configuration")
 )
 
 const (
+	maxName  = 40
 	maxKey   = 150
 	maxArgs  = 1 << 16
 	maxError = 1000
@@ -44,9 +45,9 @@ const (
 type Job struct {
 	do.Object
 	Key     string    `do:"required,db,unique,maxlen=200"` // name, slash, the key that it was added with
-	Name    string    `do:"required,db,max=40"`
-	State   string    `do:"required,db,index,max=60"` // name, slash, state; of done ones with the day
-	Args    string    `do:"required,db,maxlen=65536"` // JSON
+	Name    string    `do:"required,db,max=40"`            // of a repeating job: as much of the name as fits, slash, the period
+	State   string    `do:"required,db,index,max=60"`      // name, slash, state; of done ones with the day
+	Args    string    `do:"required,db,maxlen=65536"`      // JSON
 	Created time.Time `do:"required,db"`
 	Due     time.Time `do:"required,db"` // when it may be taken; of a taken one the end of the lease
 	Tries   uint32    `do:"required,db"` // how often it was taken
@@ -88,7 +89,7 @@ func stateOf(state string) State {
 
 // Info describes a job.
 type Info struct {
-	ID      do.ID
+	ID      do.ID // changes when the job is moved, and with each run of a repeating one
 	Name    string
 	Key     string // as it was added
 	State   State
@@ -96,14 +97,16 @@ type Info struct {
 	Created time.Time
 	Due     time.Time // when it may begin; of a running one the end of the lease; of a done one when it was done
 	Tries   int
-	Error   string // of the last failed attempt
+	Error   string        // of the last failed attempt
+	Every   time.Duration // the period of a repeating job; 0: it runs once
 }
 
 func infoOf(row ai.Row[Job]) Info {
 	o := row.Object
+	name, key, _ := strings.Cut(o.Key, "/")
 	return Info{
-		ID: row.ID, Name: o.Name, Key: strings.TrimPrefix(o.Key, o.Name+"/"), State: stateOf(o.State), Args: o.Args,
-		Created: o.Created, Due: o.Due, Tries: int(o.Tries), Error: o.Error,
+		ID: row.ID, Name: name, Key: key, State: stateOf(o.State), Args: o.Args,
+		Created: o.Created, Due: o.Due, Tries: int(o.Tries), Error: o.Error, Every: periodOf(o),
 	}
 }
 
@@ -114,6 +117,25 @@ func checkName(name string) error {
 		return fmt.Errorf("jobs: %q: %w", name, ErrName)
 	}
 	return nil
+}
+
+func checkKey(verb, name, key string) error {
+	if len(key) > maxKey {
+		return fmt.Errorf("jobs: %s %s: key of %d bytes: %w", verb, name, len(key), ErrKey)
+	}
+	return nil
+}
+
+// encode returns the value of Job.Args.
+func encode(args any) (string, error) {
+	text, err := json.Marshal(args)
+	if err == nil && len(text) > maxArgs {
+		err = fmt.Errorf("%d bytes", len(text))
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", ErrArgs, err)
+	}
+	return string(text), nil
 }
 
 // Added is the result of Add.
@@ -132,7 +154,7 @@ func Add[A any](ctx context.Context, r *ai.Repository, name, key string, args A)
 	return AddAt(ctx, r, name, key, args, r.Now())
 }
 
-// AddAt is Add for a job that must not begin before a time.
+// AddAt is Add for a job that must not begin before a time. A job that exists keeps its time: see [Move] and [Schedule].
 func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args A, at time.Time) (Added, error) {
 	if err := checkName(name); err != nil {
 		return Added{}, err
@@ -140,31 +162,27 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 	if key == "" {
 		key = do.NewID(1, r.Now().UnixMilli(), rand.Uint64()).String()
 	}
-	if len(key) > maxKey {
-		return Added{}, fmt.Errorf("jobs: add %s: key of %d bytes: %w", name, len(key), ErrKey)
-	}
-	text, err := json.Marshal(args)
-	if err == nil && len(text) > maxArgs {
-		err = fmt.Errorf("%d bytes", len(text))
-	}
-	if err != nil {
-		return Added{}, fmt.Errorf("jobs: add %s: %w: %w", name, ErrArgs, err)
-	}
-	o := do.New[Job]()
-	o.Key, o.Name, o.State, o.Args = name+"/"+key, name, Waiting.in(name), string(text)
-	o.Created, o.Due = stamp(r.Now()), stamp(at)
-	id, err := r.CreateStored(ctx, o, ai.Place{ID: jobID(at)})
-	switch {
-	case err == nil:
-		return Added{ID: id, New: true}, nil
-	case !errors.Is(err, ai.CodeUnique):
-		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
-	}
-	old, err := Find(ctx, r, name, key)
-	if err != nil {
+	if err := checkKey("add", name, key); err != nil {
 		return Added{}, err
 	}
-	return Added{ID: old.ID}, nil
+	text, err := encode(args)
+	if err != nil {
+		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
+	}
+	row := (&plan{args: text, at: at}).row(name, key, r.Now())
+	for races := 1; ; races++ {
+		_, err := r.CreateStored(ctx, row.Object, ai.Place{ID: row.ID})
+		switch {
+		case err == nil:
+			return Added{ID: row.ID, New: true}, nil
+		case !errors.Is(err, ai.CodeUnique):
+			return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
+		}
+		old, err := Find(ctx, r, name, key)
+		if !errors.Is(err, ai.CodeNoObject) || races == maxRaces { // otherwise it was cancelled just now
+			return Added{ID: old.ID}, err
+		}
+	}
 }
 
 // jobID makes the id of a job. Ids of a partition sort by time, and rows are found in the order of their ids. So the
@@ -177,14 +195,14 @@ func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }
 // Find returns the job of a name and key. ai.CodeNoObject means that there is none, or that it was done long ago and
 // removed.
 func Find(ctx context.Context, r *ai.Repository, name, key string) (Info, error) {
-	rows, err := ai.Query[Job](ctx, r, "Key", name+"/"+key, 1)
+	row, err := rowOf(ctx, r, name+"/"+key)
 	switch {
 	case err != nil:
 		return Info{}, fmt.Errorf("jobs: find %s/%s: %w", name, key, err)
-	case len(rows) == 0:
+	case row.Object == nil:
 		return Info{}, fmt.Errorf("jobs: find %s/%s: %w", name, key, &ai.Error{Code: ai.CodeNoObject})
 	}
-	return infoOf(rows[0]), nil
+	return infoOf(row), nil
 }
 
 // List returns jobs of a name in a state, at most limit (0: 100, at most 1,000), in the order in which they were due. Of the
@@ -215,7 +233,7 @@ func Retry(ctx context.Context, r *ai.Repository, id do.ID) error {
 		err = &ai.Error{Code: ai.CodeConflict, Text: "it is " + row.Object.State}
 	}
 	if err == nil {
-		row.Object.State, row.Object.Tries, row.Object.Due = Waiting.in(row.Object.Name), 0, stamp(r.Now())
+		row.Object.State, row.Object.Tries, row.Object.Due = Waiting.in(infoOf(row).Name), 0, stamp(r.Now())
 		_, err = ai.Store(ctx, r, id, row.Object, row.Version)
 	}
 	if err != nil {

@@ -22,6 +22,10 @@ type run struct {
 	until   time.Time
 	cancel  context.CancelCauseFunc // nil before the handler runs
 	pending bool                    // the lease is being prolonged
+	gone    bool                    // its row was removed: the job was moved or cancelled
+
+	replanned bool  // the handler has moved or cancelled its own job
+	next      *plan // with replanned: what follows if it succeeds; nil: nothing
 }
 
 // begin takes a job and runs it. It does not wait.
@@ -73,32 +77,56 @@ func (w *Worker) take(ctx context.Context, t *run) (mine bool, err error) {
 	return false, err // if the write was done all the same, the lease will end
 }
 
-// write stores the job with another state and time.
-func (w *Worker) write(ctx context.Context, t *run, state string, due time.Time) error {
+// write stores the job with another state and time. If that ends it and another run follows, it stores that one instead.
+func (w *Worker) write(ctx context.Context, t *run, state string, due time.Time) (err error) {
 	t.job.State, t.job.Due, t.job.Holder = state, stamp(due), w.id
-	row, err := ai.Store(ctx, w.r, t.id, t.job, t.row)
-	if err == nil {
-		t.row = row
-		if state == Failed.in(t.h.name) {
-			t.h.stats.failed.Add(1)
-			w.cfg.Log.Error("jobs: failed", "job", t.job.Key, "do", t.id, "attempts", t.job.Tries, "err", t.job.Error)
+	if p := t.following(stateOf(state), due); p != nil {
+		next := p.row(t.h.name, t.key(), due)
+		next.Object.Error = t.job.Error
+		err = replace(ctx, w.r, ai.Row[Job]{ID: t.id, Version: t.row, Object: t.job}, next)
+	} else {
+		var row uint64
+		if row, err = ai.Store(ctx, w.r, t.id, t.job, t.row); err == nil {
+			t.row = row
 		}
+	}
+	t.gone = t.gone || errors.Is(err, ai.CodeNoObject)
+	if err == nil && state == Failed.in(t.h.name) {
+		t.h.stats.failed.Add(1)
+		w.cfg.Log.Error("jobs: failed", "job", t.job.Key, "do", t.id, "attempts", t.job.Tries, "err", t.job.Error)
 	}
 	return err
 }
 
+// key returns the key that the job was added with.
+func (t *run) key() string { return strings.TrimPrefix(t.job.Key, t.h.name+"/") }
+
+// following returns the run that follows if the job gets a state now, or nil.
+func (t *run) following(s State, now time.Time) *plan {
+	switch {
+	case s == Done && t.replanned:
+		return t.next
+	case s == Done || s == Failed:
+		return planOf(t.id, t.job).following(now)
+	}
+	return nil
+}
+
 // perform runs the handler as a handler of its own, so that its failure undoes what it changed, and then stores the result.
 func (w *Worker) perform(t *run) {
-	parent, cancel := context.WithCancelCause(context.Background())
+	parent, cancel := context.WithCancelCause(context.WithValue(context.Background(), runKey{}, t))
 	limited, stop := context.WithTimeout(parent, t.h.policy.Timeout)
 	t.cancel = cancel
 	task := Task{
-		ID: t.id, Name: t.h.name, Key: strings.TrimPrefix(t.job.Key, t.h.name+"/"), Attempt: int(t.job.Tries),
+		ID: t.id, Name: t.h.name, Key: t.key(), Attempt: int(t.job.Tries),
 		Last: int(t.job.Tries) >= t.h.policy.Attempts, Created: t.job.Created,
 	}
 	args := t.job.Args
 	t.h.stats.running.Add(1)
-	err := w.r.DoThen(limited, func(ctx context.Context) error { return t.h.run(ctx, task, args) }, func(err error) {
+	err := w.r.DoThen(limited, func(ctx context.Context) error {
+		t.replanned = false // after a conflict the handler runs again
+		return t.h.run(ctx, task, args)
+	}, func(err error) {
 		if cause := context.Cause(parent); err != nil && cause != nil {
 			err = fmt.Errorf("%w: %w", cause, err)
 		}
@@ -121,6 +149,10 @@ func (w *Worker) perform(t *run) {
 
 // end stores the result of an attempt.
 func (w *Worker) end(ctx context.Context, t *run, failure error) {
+	if t.gone {
+		w.release(ctx, t)
+		return
+	}
 	now := w.r.Now()
 	state, due := doneOn(t.h.name, now), now
 	t.job.Error = ""
@@ -141,6 +173,9 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 			return
 		case errors.Is(err, ai.ErrClosed):
 			return
+		case t.gone:
+			w.release(ctx, t)
+			return
 		}
 		w.cfg.Log.Warn("jobs: could not record the outcome of an attempt", "job", t.job.Key, "do", t.id, "err", err)
 		if !passing(err) {
@@ -150,6 +185,18 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 		if w.r.Sleep(ctx, 200*time.Millisecond) != nil {
 			return
 		}
+	}
+}
+
+// release ends an attempt whose job was moved or cancelled. A moved job need not wait for the rest of the lease any more.
+func (w *Worker) release(ctx context.Context, t *run) {
+	row, err := rowOf(ctx, w.r, t.job.Key)
+	if o := row.Object; o != nil && o.Holder == w.id && o.State == Waiting.in(t.h.name) {
+		o.Holder, o.Due = do.ID{}, dueOf(row.ID).Add(time.Millisecond) // the id has the time rounded down
+		_, err = ai.Store(ctx, w.r, row.ID, o, row.Version)
+	}
+	if err != nil {
+		w.cfg.Log.Debug("jobs: could not release a job, which will wait for the end of its lease", "job", t.job.Key, "do", t.id, "err", err)
 	}
 }
 
@@ -195,6 +242,7 @@ func (w *Worker) reload(ctx context.Context, t *run) (mine bool, err error) {
 	now, err := ai.Load[Job](ctx, w.r, t.id)
 	switch {
 	case errors.Is(err, ai.CodeNoObject):
+		t.gone = true
 		return false, nil
 	case err != nil:
 		return false, err

@@ -44,6 +44,10 @@ type Task struct {
 	Created time.Time
 }
 
+// Due returns the time for which the job was scheduled, cut to milliseconds. It is the same in each attempt, so it identifies one run of
+// a repeating job. After an outage it is the first time that was missed.
+func (t Task) Due() time.Time { return dueOf(t.ID) }
+
 // handler handles the jobs of one name.
 type handler struct {
 	name   string
