@@ -1,239 +1,291 @@
 package sqldb
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
+	"maps"
+	"slices"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/migration"
 )
 
-// Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values
-// that still fit their field stay in it. If some do not, the whole old column is kept under another name. aside lists these
-// columns, and those that belong to no field or class any more. Nothing is deleted. Only duplicates in a field that becomes
-// nocase make it fail. No daemon may use the database meanwhile.
+// Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are
+// carried over by name, or by was=. One that does not fit its field completely is set aside, for otpd migrate restore. aside has a
+// line for each field with such values, and for columns and tables that belong to no field or class any more. Nothing is deleted.
+// Duplicates in a field that becomes nocase make it fail, and so does the rename of a class to a table with rows. No daemon may use
+// the database meanwhile.
 func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, err error) {
-	err = b.change(ctx, func(tx transaction) error {
-		aside = nil
-		if err := b.lockSchema(ctx, tx); err != nil {
-			return err
-		}
-		record, err := b.readSchema(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if record.Version > 0 {
-			before, err := do.ParseSchema(record.Text)
-			if err != nil {
-				return fmt.Errorf("schema record %d: %w", record.Version, err)
-			}
-			// Pages may be built from the game's own schema, whose fingerprint is not the cluster's if other classes stay.
-			if err := b.remember(ctx, tx, record.Version+1, s.Text()); err != nil {
-				return err
-			}
-			var left []string
-			s, left = do.Replace(before, s)
-			for _, class := range left {
-				aside = append(aside, fmt.Sprintf("class %s does not fit with the others any more: its objects stay in the table of this name", class))
-			}
-			r := replacement{Backend: b, tx: tx, before: before, version: record.Version + 1}
-			if err := r.tables(ctx, s); err != nil {
-				return err
-			}
-			aside = append(aside, r.aside...)
-		}
-		if err := b.migrate(ctx, tx, s); err != nil {
-			return err
-		}
-		return b.writeSchema(ctx, tx, record, s.Text())
-	})
+	result, err := b.Migrate(ctx, &migration.Job{Schema: s})
 	if err != nil {
-		return nil, fmt.Errorf("database: replace schema: %w", err)
+		return nil, err
+	}
+	if aside = result.Report.SetAside(); len(aside) > 0 {
+		aside = append(aside, result.Report.Hints...)
 	}
 	return aside, nil
 }
 
-// replacement is a Replace in its transaction.
-type replacement struct {
-	*Backend
-	tx      transaction
-	before  *do.Schema
-	version uint64 // of the new schema record
-	have    *catalog
-	aside   []string
+// Migrate is for otpd's own commands, and may change with any release. Other programs call Replace.
+func (b *Backend) Migrate(ctx context.Context, job *migration.Job) (result *migration.Result, err error) {
+	run := func(tx transaction) error {
+		r := replacement{Backend: b, tx: tx, job: job, result: &migration.Result{InMemory: -1}}
+		result = r.result
+		return r.run(ctx)
+	}
+	if job.DryRun {
+		err = b.engine.transact(ctx, reading, run)
+	} else {
+		err = b.change(ctx, run)
+	}
+	if err != nil && job.Restore != nil {
+		return nil, fmt.Errorf("database: restore: %w", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("database: replace schema: %w", err)
+	}
+	return result, nil
 }
 
-// tables changes each table so that migrate only has to add to it for the schema s.
-func (r *replacement) tables(ctx context.Context, s *do.Schema) (err error) {
+// replacement is a migration.Job in its transaction.
+type replacement struct {
+	*Backend
+	tx     transaction
+	job    *migration.Job
+	result *migration.Result
+
+	record database.SchemaRecord
+	before *do.Schema // of the record
+	have   *catalog
+	past   *past
+	epoch  uint32 // that the job has taken
+	asides int64  // the last number in asideName
+	notes  []string
+}
+
+func (r *replacement) run(ctx context.Context) (err error) {
+	if err := r.begin(ctx); err != nil {
+		return err
+	}
+	if r.before == nil {
+		return r.first(ctx)
+	}
+	world, err := r.loadWorld(ctx)
+	if err != nil {
+		return err
+	}
+	next, schema := (*migration.World)(nil), r.before
+	if r.job.Restore != nil {
+		next, err = r.restore(ctx, world)
+	} else {
+		schema, next, err = r.replace(ctx, world)
+	}
+	if err != nil || world == nil {
+		return err
+	}
+	return r.saveWorld(ctx, schema, next)
+}
+
+func (r *replacement) begin(ctx context.Context) (err error) {
+	if r.isPostgres() { // converting a page, or the world, may take longer than a daemon's transaction is allowed to pause
+		if _, err := r.tx.query(ctx, statement{sql: "SELECT set_config('idle_in_transaction_session_timeout', '10min', true)"}); err != nil {
+			return err
+		}
+	}
+	if !r.job.DryRun {
+		if err := r.lockSchema(ctx, r.tx); err != nil {
+			return err
+		}
+	}
+	if r.record, err = r.readSchema(ctx, r.tx); err != nil {
+		return err
+	}
+	if r.result.Version = r.record.Version; r.job.Expect != 0 && r.job.Expect != r.record.Version {
+		return fmt.Errorf("%w: %d, expected %d", database.ErrSchemaVersion, r.record.Version, r.job.Expect)
+	}
+	if r.record.Version == 0 {
+		return nil
+	}
+	if r.before, err = do.ParseSchema(r.record.Text); err != nil {
+		return fmt.Errorf("schema record %d: %w", r.record.Version, err)
+	}
 	if r.have, err = r.readCatalog(ctx, r.tx); err != nil {
 		return err
 	}
-	for _, class := range s.Classes() {
-		old := r.before.Class(class.Name())
-		if old == nil || r.have.columns[class.Name()] == nil {
-			continue
+	if r.past, err = r.readPast(ctx, r.tx, r.have); err != nil {
+		return err
+	}
+	return r.countAsides(ctx)
+}
+
+// first stores the schema of a database that has none.
+func (r *replacement) first(ctx context.Context) error {
+	if r.job.Restore != nil {
+		return nil
+	}
+	r.result.Report = &migration.Report{}
+	return r.store(ctx, r.job.Schema)
+}
+
+func (r *replacement) store(ctx context.Context, s *do.Schema) error {
+	if r.job.DryRun {
+		return database.CheckNames(s)
+	}
+	if err := r.migrate(ctx, r.tx, s); err != nil {
+		return err
+	}
+	r.result.Version++
+	return r.writeSchema(ctx, r.tx, r.record, s.Text())
+}
+
+// replace converts all tables and the world, and stores the schema.
+func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.Schema, *migration.World, error) {
+	offered, options := r.job.Schema, r.job.Options
+	options.World, options.Rollback = world, r.past.had(offered, r.record)
+	options.Retired = func(class string) []migration.Column { return r.retired(class, offered) }
+	change, err := migration.New(r.before, offered, options)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := r.renameTables(ctx, change); err != nil {
+		return nil, nil, err
+	}
+	for _, k := range change.Classes {
+		if err := r.convertTable(ctx, k); err != nil {
+			return nil, nil, err
 		}
-		t, before := newTable(r.d, class), newTable(r.d, old)
-		if t == nil {
-			t = &table{class: class, name: quote(class.Name())}
+	}
+	world, aside, err := change.Finish()
+	if err == nil {
+		err = r.setAside(ctx, aside)
+	}
+	// Pages may be built from the game's own schema, whose fingerprint is not the cluster's if other classes stay.
+	if err == nil && !r.job.DryRun {
+		err = r.remember(ctx, r.tx, r.record.Version+1, offered.Text())
+	}
+	s := change.To
+	if err == nil && r.job.Unbind {
+		s, err = do.Unbind(s, offered)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, u := range change.To.UberDOGs() {
+		if !slices.Contains(s.UberDOGs(), u) {
+			r.result.Unbound = append(r.result.Unbound, u.Class)
 		}
-		if before == nil {
-			before = &table{}
-		}
-		if err := r.table(ctx, t, before); err != nil {
-			return err
-		}
+	}
+	r.result.Report = change.Report()
+	r.result.Report.Notes = append(r.result.Report.Notes, r.notes...)
+	return s, world, r.store(ctx, s)
+}
+
+// hasTable reports whether a class has a table that otpd has made.
+func (r *replacement) hasTable(class string) bool {
+	return r.have.columns[class]["otpd_id"] != "" && r.have.columns[class]["otpd_version"] != ""
+}
+
+// write runs statements, unless the job is a dry run.
+func (r *replacement) write(ctx context.Context, statements ...statement) error {
+	if r.job.DryRun || len(statements) == 0 {
+		return nil
+	}
+	_, err := exchange(ctx, r.tx, statements)
+	return err
+}
+
+// alter is write for a statement without parameters, which an error may show.
+func (r *replacement) alter(ctx context.Context, format string, a ...any) error {
+	if r.job.DryRun {
+		return nil
+	}
+	text := fmt.Sprintf(format, a...)
+	if _, err := r.tx.query(ctx, statement{sql: text}); err != nil {
+		return fmt.Errorf("%s: %w", text, err)
 	}
 	return nil
 }
 
-func (r *replacement) table(ctx context.Context, t, before *table) error {
-	for i := range before.columns {
-		if f := before.columns[i].field; t.named(f.Name) == nil {
-			r.aside = append(r.aside, fmt.Sprintf("%s is no stored field any more: its values stay in the column of this name", f))
-		}
+func (r *replacement) progress(class string, done, total int64) {
+	if r.job.Progress != nil {
+		r.job.Progress(migration.Progress{Class: class, Done: done, Total: total})
 	}
-	for i := range t.columns {
-		col := &t.columns[i]
-		typ, exists := r.have.columns[t.class.Name()][col.field.Name]
-		if !exists {
-			continue
-		}
-		was := before.named(col.field.Name)
-		was = cmp.Or(was, col) // of an even earlier schema, which may be the same as the new one
-		if err := r.column(ctx, t, col, was, typ); err != nil {
-			return fmt.Errorf("%s: %w", col.field, err)
-		}
-	}
-	var plan database.Plan
-	t.planUnique(r.have, &plan)
-	return r.run(ctx, plan.Destructive...)
 }
 
-// named returns the column of a field, nil if there is none.
-func (t *table) named(field string) *column {
-	for i := range t.columns {
-		if t.columns[i].field.Name == field {
-			return &t.columns[i]
-		}
+// loadWorld takes over the partitions, and reads what their last owners had in memory.
+func (r *replacement) loadWorld(ctx context.Context) (*migration.World, error) {
+	if r.job.Keeper == nil {
+		return nil, nil
 	}
-	return nil
-}
-
-// unique reports whether no two rows may have the same value.
-func (t *table) unique(col *column) bool {
-	for _, ix := range t.indexes {
-		if ix.column == col && ix.unique {
-			return true
-		}
+	rows, err := r.tx.query(ctx, statement{sql: "SELECT cluster, partitions, created FROM otpd_meta WHERE cluster IS NOT NULL"})
+	if err != nil || len(rows) == 0 {
+		return nil, err
 	}
-	return false
-}
-
-// column gives a column the present type of its field. was is the column as it was written, typ its type in the database.
-func (r *replacement) column(ctx context.Context, t *table, col, was *column, typ string) error {
-	// Duplicates of a nocase field are not set aside: these are names, and migrate lists them for a person.
-	unique := t.unique(col) && !col.nocase() && !r.have.indexes[indexName(t.class.Name(), col.field.Name, true)]
-	same := strings.EqualFold(typ, col.decl) && was.field.Type.Bare().Equal(col.field.Type.Bare())
-	if same && was != col && col.field.Type.Includes(was.field.Type) && !unique {
-		return nil
-	}
-	var rows []sqlRow
-	readable := strings.EqualFold(typ, was.decl)
-	read := was.read
-	if !readable { // it only counts the values
-		read = "CASE WHEN %s IS NULL THEN NULL ELSE 0 END"
-	}
-	rows, err := r.tx.query(ctx, statement{sql: fmt.Sprintf("SELECT otpd_id, "+read+" FROM %s WHERE %s IS NOT NULL ORDER BY otpd_id", was.name, t.name, was.name)})
+	cluster, err := readCluster(rows)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	kept, seen := map[int][]byte{}, map[string]bool{}
-	for i, row := range rows {
-		if !readable {
-			break
-		}
-		encoded, ok := convert(col, was, row[1])
-		if !ok || unique && seen[string(encoded)] {
-			continue
-		}
-		kept[i], seen[string(encoded)] = encoded, true
+	stopped := migration.Stopped{Cluster: cluster.ID, Schema: r.before}
+	for p := range cluster.Partitions + 1 {
+		stopped.Partitions = append(stopped.Partitions, do.Partition(p))
 	}
-	if same && len(kept) == len(rows) {
-		return nil
+	var before epochs
+	if r.job.DryRun {
+		before, err = storedEpochs(ctx, r.tx, r.d, nil, stopped.Partitions)
+	} else {
+		before, r.epoch, err = r.raiseEpoch(ctx, r.tx, stopped.Partitions, 0)
 	}
-	return r.rewrite(ctx, t, col, rows, kept)
-}
-
-// convert converts a value of the column was to col: to the same value, a longer one, or one with the same text.
-func convert(col, was *column, v any) (encoded []byte, ok bool) {
-	encoded, err := was.encode(v)
+	if err == nil {
+		stopped.Snapshots, err = r.snapshots(ctx, before)
+	}
 	if err != nil {
-		return nil, false
+		return nil, err
 	}
-	if col.check(encoded) == nil {
-		return encoded, true
+	stopped.Epoch = before.highest()
+	stopped.Committed = func(tx do.ID) (bool, error) {
+		rows, err := r.tx.query(ctx, outcomeOf(r.d, tx))
+		return len(rows) > 0 && isTrue(rows[0][0]), err
 	}
-	if t := col.field.Type; was.field.Type.Grown(t).Bare().Equal(t.Bare()) {
-		encoded, err = t.Reshape(was.field.Type, encoded, nil)
-		return encoded, err == nil && col.check(encoded) == nil
-	}
-	encoded, err = col.field.Type.ParseText(was.field.Type.Text(encoded))
-	return encoded, err == nil && col.check(encoded) == nil
+	return r.job.Keeper.Load(stopped)
 }
 
-// rewrite replaces a column by one with the values that can be kept. If some cannot, the old column stays under another name.
-func (r *replacement) rewrite(ctx context.Context, t *table, col *column, rows []sqlRow, kept map[int][]byte) error {
-	columns, name := r.have.columns[t.class.Name()], col.field.Name
-	for n := r.version; columns[name] != ""; n++ {
-		suffix := fmt.Sprintf("_before_%d", n)
-		name = col.field.Name[:min(len(col.field.Name), maxIdentifier-len(suffix))] + suffix
+func isTrue(v any) bool { return v == true || v == int64(1) }
+
+// snapshots reads the saved shards that are valid for some epochs.
+func (r *replacement) snapshots(ctx context.Context, stored epochs) (list []migration.Snapshot, err error) {
+	if r.have.columns["otpd_saved"] == nil {
+		return nil, nil
 	}
-	columns[name] = "taken"
-	class, field := t.class.Name(), col.field.Name
-	for _, index := range []string{indexName(class, field, true), indexName(class, field, false), keyIndexName(class, field)} {
-		if err := r.run(ctx, "DROP INDEX IF EXISTS "+quote(index)); err != nil {
-			return err
-		}
-		delete(r.have.indexes, index)
+	valid := map[uint32][]do.Partition{}
+	for _, p := range stored.partitions() {
+		valid[stored[p]] = append(valid[stored[p]], p)
 	}
-	if err := r.run(ctx, fmt.Sprintf("ALTER TABLE %s RENAME COLUMN %s TO %s", t.name, col.name, quote(name)),
-		fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s", t.name, declare(col))); err != nil {
-		return err
-	}
-	for i, row := range rows {
-		if kept[i] == nil {
-			continue
-		}
-		id, ok := asUUID(row[0])
-		if !ok {
-			return fmt.Errorf("%w: a %T as otpd_id", database.ErrValue, row[0])
-		}
-		q := builder{d: r.d}
-		value, err := q.value(col, kept[i])
+	for _, epoch := range slices.Sorted(maps.Keys(valid)) {
+		data, err := (&Daemons{b: r.Backend}).readSaved(ctx, r.tx, epoch)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		q.text("UPDATE %s SET %s = %s WHERE otpd_id = %s", t.name, col.name, value, q.param(r.d.id(do.ID(id))))
-		if _, err := r.tx.query(ctx, q.statement()); err != nil {
-			return err
+		if len(data) > 0 {
+			list = append(list, migration.Snapshot{Partitions: valid[epoch], Data: data})
 		}
 	}
-	if len(kept) == len(rows) {
-		return r.run(ctx, fmt.Sprintf("ALTER TABLE %s DROP COLUMN %s", t.name, quote(name)))
-	}
-	r.aside = append(r.aside, fmt.Sprintf("%s does not take %d of its %d values any more: the column from before is %s now",
-		col.field, len(rows)-len(kept), len(rows), quote(name)))
-	return nil
+	return list, nil
 }
 
-func (r *replacement) run(ctx context.Context, statements ...string) error {
-	for _, text := range statements {
-		if _, err := r.tx.query(ctx, statement{sql: text}); err != nil {
-			return fmt.Errorf("%s: %w", text, err)
+func (r *replacement) saveWorld(ctx context.Context, s *do.Schema, world *migration.World) error {
+	if r.result.InMemory = len(world.Images); r.job.DryRun {
+		return nil
+	}
+	snapshot, err := r.job.Keeper.Save(r.epoch, s, world)
+	if err != nil || snapshot == nil {
+		return err
+	}
+	err = r.alter(ctx, "DELETE FROM otpd_saved")
+	for n, part := range slices.Collect(slices.Chunk(snapshot, savedPart)) {
+		if err == nil {
+			err = r.write(ctx, statement{"INSERT INTO otpd_saved VALUES ($1, $2, $3)", []any{int64(r.epoch), int64(n + 1), part}})
 		}
 	}
-	return nil
+	return err
 }

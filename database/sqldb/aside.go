@@ -1,0 +1,295 @@
+package sqldb
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/migration"
+)
+
+// The values that migrations have set aside: see migration.Aside. Types and values are text, so that a person can read them. version is
+// that of the schema that the migration made.
+const (
+	asideName  = "otpd_aside"
+	asideTable = "CREATE TABLE " + asideName + ` (n bigint PRIMARY KEY, version bigint NOT NULL, class text NOT NULL, field text NOT NULL,
+		otpd_id {id} NOT NULL, why text NOT NULL, secret {bool} NOT NULL, orphan {bool} NOT NULL, type text NOT NULL, was text, value text NOT NULL,
+		left_type text, left_was text, left_value text)`
+	asideColumns = "n, version, class, field, otpd_id, why, secret, orphan, type, was, value, left_type, left_was, left_value"
+)
+
+func (r *replacement) countAsides(ctx context.Context) error {
+	if r.have.columns[asideName] == nil { // a dry run leaves an older format as it is
+		return nil
+	}
+	rows, err := r.tx.query(ctx, statement{sql: "SELECT count(*), coalesce(max(n), 0) FROM " + asideName})
+	if err == nil {
+		r.result.Earlier, _ = asInt(rows[0][0])
+		r.asides, _ = asInt(rows[0][1])
+	}
+	return err
+}
+
+func (r *replacement) setAside(ctx context.Context, list []migration.Aside) error {
+	if r.job.DryRun || len(list) == 0 {
+		return nil
+	}
+	q := builder{d: r.d}
+	q.text("INSERT INTO %s (%s) VALUES (", asideName, asideColumns)
+	q.list(make([]any, strings.Count(asideColumns, ",")+1))
+	q.text(")")
+	for some := range slices.Chunk(list, maxPage) {
+		statements := make([]statement, len(some))
+		for i, a := range some {
+			r.asides++
+			args := []any{r.asides, int64(r.record.Version + 1), a.Class, a.Name, r.d.id(a.ID), a.Why, r.d.scalarParam(a.Secret), r.d.scalarParam(a.Orphan)}
+			statements[i] = statement{q.sql.String(), appendTyped(appendTyped(args, a.Column, a.Value), a.Left, a.LeftValue)}
+		}
+		if err := r.write(ctx, statements...); err != nil {
+			return fmt.Errorf("set values aside: %w", err)
+		}
+	}
+	return nil
+}
+
+// appendTyped appends the type, the earlier names and the text of a value.
+func appendTyped(args []any, c migration.Column, value []byte) []any {
+	if value == nil {
+		return append(args, nil, nil, nil)
+	}
+	var was any
+	if len(c.Was) > 0 {
+		text, _ := json.Marshal(c.Was) // strings always have a form in JSON
+		was = string(text)
+	}
+	return append(args, c.Type.String(), was, c.Type.Text(value))
+}
+
+// followRenames keeps the values that were set aside before with their fields.
+func (r *replacement) followRenames(ctx context.Context, k *migration.Class) error {
+	if r.result.Earlier == 0 {
+		return nil
+	}
+	var statements []statement
+	names := map[string]string{}
+	for _, s := range k.Sources {
+		if s.Target != nil && s.Target.Field.Name != s.Name {
+			names[s.Name] = s.Target.Field.Name
+		}
+	}
+	for _, name := range slices.Sorted(maps.Values(names)) {
+		if names[name] == "" { // whatever had this name is gone
+			q := builder{d: r.d}
+			q.text("UPDATE %s SET orphan = %s WHERE class = %s AND field = %s", asideName, q.param(r.d.scalarParam(true)), q.param(k.To.Name()), q.param(name))
+			statements = append(statements, q.statement())
+		}
+	}
+	if len(names) > 0 {
+		statements = append(statements, r.renaming(asideName, "field", names, k.To.Name()))
+	}
+	return r.write(ctx, statements...)
+}
+
+// restoring puts values back.
+type restoring struct {
+	*replacement
+	core  *migration.Restoring
+	types map[string]*fields.Type
+}
+
+// waiting is a value that is set aside, with the statement that removes it.
+type waiting struct {
+	migration.Aside
+	settle statement
+}
+
+func (r *replacement) restore(ctx context.Context, world *migration.World) (*migration.World, error) {
+	g := restoring{r, migration.NewRestoring(*r.job.Restore, r.before, world), map[string]*fields.Type{}}
+	if err := g.fromTable(ctx); err != nil {
+		return nil, err
+	}
+	for _, class := range r.before.Classes() {
+		if err := g.fromColumns(ctx, class); err != nil {
+			return nil, fmt.Errorf("class %s: %w", class, err)
+		}
+	}
+	world, r.result.Restored = g.core.Finish()
+	return world, nil
+}
+
+func (g *restoring) fromTable(ctx context.Context) error {
+	for limit, below, done := firstPage, g.asides+1, int64(0); done < g.result.Earlier; {
+		q := builder{d: g.d}
+		q.text("SELECT %s FROM %s WHERE n < %s ORDER BY n DESC LIMIT %s", asideColumns, asideName, q.param(below), q.param(int64(limit)))
+		rows, err := g.tx.query(ctx, q.statement())
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		var page []waiting
+		for _, row := range rows {
+			below, _ = asInt(row[0])
+			w := waiting{Aside: migration.Aside{Class: fmt.Sprint(row[2]), Why: fmt.Sprint(row[5]), Orphan: isTrue(row[7])}}
+			w.Name, w.Secret = fmt.Sprint(row[3]), isTrue(row[6])
+			if !g.core.Wants(w.Class, w.Name) {
+				continue
+			}
+			var errs [3]error
+			w.ID, errs[0] = row[4:].id()
+			w.Value, errs[1] = g.readTyped(&w.Column, row[8:11])
+			w.LeftValue, errs[2] = g.readTyped(&w.Left, row[11:14])
+			if errors.Join(errs[:]...) != nil { // their texts may have the value, which may be secret
+				return fmt.Errorf("%w: %s has no readable value where n = %d: correct or delete that row", database.ErrValue, asideName, below)
+			}
+			w.settle = statement{"DELETE FROM " + asideName + " WHERE n = " + g.d.placeholder(1), []any{below}}
+			page = append(page, w)
+		}
+		if err := g.put(ctx, page); err != nil {
+			return err
+		}
+		limit, done = nextPage(len(rows), sizeOfRows(rows)), done+int64(len(rows))
+		g.progress("", done, g.result.Earlier)
+	}
+	return nil
+}
+
+// readTyped is the inverse of appendTyped.
+func (g *restoring) readTyped(c *migration.Column, row sqlRow) (value []byte, err error) {
+	if row[2] == nil {
+		return nil, nil
+	}
+	text := fmt.Sprint(row[0])
+	if c.Type = g.types[text]; c.Type == nil {
+		if c.Type, err = fields.ParseType(text); err != nil {
+			return nil, err
+		}
+		g.types[text] = c.Type
+	}
+	if was, ok := row[1].(string); ok {
+		if err := json.Unmarshal([]byte(was), &c.Was); err != nil {
+			return nil, err
+		}
+	}
+	return c.Type.Bare().ParseText(fmt.Sprint(row[2]))
+}
+
+// fromColumns restores from the columns FIELD_before_N, in which earlier releases have set values aside. That takes the schema that the
+// database had before version N.
+func (g *restoring) fromColumns(ctx context.Context, class *do.Class) error {
+	for i, version := range g.past.versions {
+		for _, name := range slices.Sorted(maps.Keys(g.have.columns[class.Name()])) {
+			field, ok := strings.CutSuffix(name, "_before_"+strconv.FormatUint(version+1, 10))
+			if !ok || i > 0 && g.past.versions[i-1] == version || class.FieldByName(name) != nil || !g.core.Wants(class.Name(), field) {
+				continue
+			}
+			f := storedField(g.past.class(i, class.Name()), field)
+			if f == nil || !strings.EqualFold(g.have.columns[class.Name()][name], newColumn(g.d, f).decl) {
+				continue
+			}
+			if err := g.fromColumn(ctx, class, f, quote(name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (g *restoring) fromColumn(ctx context.Context, class *do.Class, f *do.Field, name string) error {
+	col, table := newColumn(g.d, f), quote(class.Name())
+	return g.scan(ctx, table, ", "+fmt.Sprintf(col.read, name), func(rows []sqlRow) error {
+		var page []waiting
+		for _, row := range rows {
+			id, err := row.id()
+			if value, _ := col.stored(row[2]); err == nil && value != nil {
+				settle := fmt.Sprintf("UPDATE %s SET %s = NULL WHERE otpd_id = %s", table, name, g.d.placeholder(1))
+				a := migration.Aside{Class: class.Name(), ID: id, Column: migration.ColumnOf(f), Value: value}
+				page = append(page, waiting{a, statement{settle, []any{row[0]}}})
+			}
+		}
+		return g.put(ctx, page)
+	})
+}
+
+// put restores a page of values.
+func (g *restoring) put(ctx context.Context, page []waiting) error {
+	columns := make([]*column, len(page))
+	var reads []statement
+	for i := range page {
+		if f := g.core.Field(&page[i].Aside); f != nil && f.Keywords.Has(fields.DB) {
+			t := g.tables.of(g.before.Class(page[i].Class))
+			columns[i] = t.byNum[f.Number]
+			q := builder{d: g.d}
+			q.text("SELECT "+columns[i].read+" FROM %s WHERE otpd_id = %s", columns[i].name, t.name, q.param(g.d.id(page[i].ID)))
+			reads = append(reads, q.statement())
+		}
+	}
+	answers, err := exchange(ctx, g.tx, reads)
+	if err != nil {
+		return err
+	}
+	type place struct {
+		id  do.ID
+		col *column
+	}
+	var writes []statement
+	written := map[place][]byte{}
+	for i, col := range columns {
+		w, table := &page[i], quote(page[i].Class)
+		var cell migration.Cell
+		if col != nil {
+			if cell.HasRow = len(answers[0]) > 0; cell.HasRow {
+				value, ok := col.stored(answers[0][0][0])
+				cell.Value, cell.Unreadable = value, !ok
+			}
+			if answers = answers[1:]; written[place{w.ID, col}] != nil {
+				cell.Value, cell.Unreadable = written[place{w.ID, col}], false
+			}
+		}
+		cell.Taken = func(value []byte) (bool, error) {
+			err := g.write(ctx, writes...)
+			if writes = nil; err != nil {
+				return false, err
+			}
+			return g.taken(ctx, table, col, w.ID, value)
+		}
+		value, settled, err := g.core.Put(&w.Aside, cell)
+		if err != nil {
+			return err
+		}
+		if value != nil {
+			q := builder{d: g.d}
+			names, values, err := q.assigned(col, value)
+			if err != nil {
+				return err
+			}
+			for j := range names {
+				names[j] += " = " + values[j]
+			}
+			q.text("UPDATE %s SET %s WHERE otpd_id = %s", table, strings.Join(names, ", "), q.param(g.d.id(w.ID)))
+			writes, written[place{w.ID, col}] = append(writes, q.statement()), value
+		}
+		if settled {
+			writes = append(writes, w.settle)
+		}
+	}
+	return g.write(ctx, writes...)
+}
+
+// taken reports whether another row has a value in a unique column.
+func (g *restoring) taken(ctx context.Context, table string, col *column, id do.ID, value []byte) (bool, error) {
+	q := builder{d: g.d}
+	sought, err := q.sought(col, value)
+	if err != nil {
+		return false, err
+	}
+	q.text("SELECT 1 FROM %s WHERE %s = %s AND otpd_id <> %s", table, col.equal, sought, q.param(g.d.id(id)))
+	rows, err := g.tx.query(ctx, q.statement())
+	return len(rows) > 0, err
+}
