@@ -1,6 +1,9 @@
 package database
 
-import "github.com/otpd/otpd/do"
+import (
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/migration"
+)
 
 // Grown returns the schema of a cluster after it has taken an offered one with longer structs or arrays: see do.Grow. It returns
 // nil if no type is longer, or if the two contradict each other in another way.
@@ -17,8 +20,12 @@ func Grown(have, offered *do.Schema) *do.Schema {
 
 // whatToDo returns what follows the first difference in the refusal of a schema.
 func whatToDo(have, offered *do.Schema) string {
+	if migration.Pending(have, offered) != "" {
+		return ". Stop the daemon and run otpd migrate up --replace with the new schema, which carries the values over"
+	}
 	if Grown(have, offered) != nil {
 		return ". Stop the daemon and run otpd migrate up --grow with the new schema, which keeps all values"
 	}
-	return ". Leave that field as it was, and append another; or stop the daemon and run otpd migrate up --replace with the new schema"
+	return ". Leave that field as it was, and append another; or stop the daemon and run otpd migrate up --replace with the new schema" +
+		migration.Hint(have, offered)
 }

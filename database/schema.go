@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -93,6 +94,9 @@ func (s *State) merge(offered *do.Schema) (merged *do.Schema, text string) {
 func merge(have, offered *do.Schema) (merged *do.Schema, text string) {
 	if have == nil {
 		return offered, ""
+	}
+	if rename := migration.Pending(have, offered); rename != "" {
+		return nil, rename
 	}
 	if c, why := do.Compare(have, offered); c == do.Incompatible {
 		return nil, why

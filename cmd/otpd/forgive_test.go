@@ -76,7 +76,7 @@ func TestDevModeForgives(t *testing.T) {
 				}
 				return err
 			}))
-			s.says("set aside: Pig.Coins does not take 1 of its 1 values any more")
+			s.says("set aside: Pig.Coins: 1 value (does not fit)")
 			require.Equal(t, s.addr, s.file(s.data, "client.addr"), "players find it where it was")
 			err := <-ended // of the first
 			require.ErrorIs(t, err, wire.CodeSchema)
@@ -84,7 +84,7 @@ func TestDevModeForgives(t *testing.T) {
 
 			// A removed field comes back with another type. Only its column contradicts that, so the world continues.
 			joined(t, s.join, "game", later, 0).Close()
-			s.says("set aside: Pig.Mood does not take 1 of its 1 values any more")
+			s.says("set aside: Pig.Mood: 1 value (does not fit)")
 			require.Equal(t, 1, strings.Count(s.errs.String(), "restarting the world"))
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/daemon"
 )
 
@@ -98,7 +99,7 @@ func TestTypesGrow(t *testing.T) {
 
 	restart(func() {
 		up := migrateUpCmd{place: place{Data: e.cfg.Data, worldDir: e.cfg.Data, Schema: e.file("longer.dc", string(longer.Schema().Text()))}}
-		require.ErrorIs(t, up.Run(io.Discard, io.Discard), errGrow)
+		require.ErrorIs(t, up.Run(io.Discard, io.Discard), migrate.ErrGrow)
 		var said strings.Builder
 		up.Grow = true
 		require.NoError(t, up.Run(&said, io.Discard))

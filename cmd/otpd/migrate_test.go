@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/daemon/migrate"
 )
 
 // The container image sets OTPD_DATA, also for daemons that use PostgreSQL.
@@ -34,6 +36,6 @@ func TestMigrateShowsNoPassword(t *testing.T) {
 		"postgres://127.0.0.1/game?password=secret": "postgres://127.0.0.1/game?password=xxxxx",
 		"sqlite:data/otpd.db":                       "sqlite:data/otpd.db",
 	} {
-		require.Equal(t, want, shown(address))
+		require.Equal(t, want, migrate.Shown(address))
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -172,7 +174,10 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	if err != nil {
 		compat, err = do.Incompatible, fmt.Errorf("schema diff: %w", err)
 	}
-	if database.Grown(older, newer) != nil {
+	if rename := migration.Pending(older, newer); rename != "" {
+		fmt.Fprintf(out, "incompatible  %s\n", rename)
+		compat, err = do.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, rename))
+	} else if database.Grown(older, newer) != nil {
 		fmt.Fprintln(out, "types have grown: otpd migrate up --grow keeps all values, and programs with the old schema keep the rest")
 	}
 	if compat == do.Same {

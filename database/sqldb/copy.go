@@ -167,6 +167,7 @@ var (
 		"otpd_operator":  {key: "name"},
 		"otpd_login":     {key: "token"},
 		"otpd_audit":     {"id", adminTables}, // which makes all three
+		asideName:        {key: "n"},
 		historyName:      {"fingerprint", []string{historyTable}},
 	}
 	// serverTables describe the daemons and the server of one database. With their rows a copy would pass for the original.
@@ -284,7 +285,7 @@ func (c *copier) plan(ctx context.Context, source transaction, have, made *catal
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(made.columns)) {
-		if slices.Contains(serverTables, name) {
+		if slices.Contains(serverTables, name) || name == asideName && have.columns[name] == nil { // an older format lacks it
 			continue
 		}
 		n, err := countOf(ctx, source, "SELECT count(*) FROM "+quote(name))

@@ -33,8 +33,9 @@ var (
 	}
 	// format5Cluster are the tables of a cluster, which needs PostgreSQL. An older database may have the first two.
 	format5Cluster = []string{daemonTable, authorityTable, clusterTable, clusterRow, shardTable, savedTable}
-	// format6 keeps out the daemons that would skip the newer words of a schema.
+	// format6 keeps out the daemons that would skip the newer words of a schema, and has a place for what migrations set aside.
 	format6 = []string{
+		asideTable,
 		`UPDATE otpd_meta SET format = 6`,
 	}
 )

@@ -50,7 +50,7 @@ func (b *Backend) addToHistory(ctx context.Context, tx transaction, version uint
 	}
 	sum := schema.Fingerprint()
 	q := builder{d: b.d}
-	q.text("INSERT INTO %s (fingerprint, version, text) VALUES (%s, %s, %s) ON CONFLICT (fingerprint) DO UPDATE SET version = excluded.version",
+	q.text("INSERT INTO %s (fingerprint, version, text) VALUES (%s, %s, %s) ON CONFLICT (fingerprint) DO UPDATE SET version = excluded.version, text = excluded.text",
 		historyName, q.param(hex.EncodeToString(sum[:])), q.param(int64(version)), q.param(string(text)))
 	if _, err := tx.query(ctx, q.statement()); err != nil {
 		return err

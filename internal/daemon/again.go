@@ -9,6 +9,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/migration"
 )
 
 // StartOver is the error of a daemon in dev mode that has ended because a game joined with classes that contradict the cluster's:
@@ -64,10 +65,13 @@ func (d *Daemon) replaceSchema(ctx context.Context, schema *do.Schema) error {
 	if err != nil {
 		return fmt.Errorf("schema record %d: %w", record.Version, err)
 	}
-	if fit, _ := do.Compare(before, schema); fit != do.Incompatible {
-		return nil
+	if migration.Pending(before, schema) == "" {
+		if fit, _ := do.Compare(before, schema); fit != do.Incompatible {
+			return nil
+		}
+		schema = cmp.Or(database.Grown(before, schema), schema)
 	}
-	aside, err := d.backend.Replace(ctx, cmp.Or(database.Grown(before, schema), schema))
+	aside, err := d.backend.Replace(ctx, schema)
 	for _, text := range aside {
 		d.log.Warn("set aside: " + text)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/worldfile"
+	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -81,6 +82,9 @@ func (w *world) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := w.adopt(schema); err != nil {
+		return err
+	}
 	c, err := w.read()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -107,7 +111,7 @@ func (w *world) load(ctx context.Context) error {
 // read reads what the last daemon has written.
 func (w *world) read() (*worldfile.Content, error) {
 	c, err := worldfile.Read(w.path)
-	newer, newErr := worldfile.Read(filepath.Join(w.d.cfg.Data, newWorldFile))
+	newer, newErr := worldfile.Read(w.beside(newWorldFile))
 	switch {
 	case newErr != nil || len(newer.Replicas) == 0:
 		return c, err
@@ -136,7 +140,7 @@ func (w *world) unfit(c *worldfile.Content, schema *do.Schema) string {
 	case c.Cluster != w.header.Cluster:
 		return "the file belongs to another database"
 	case c.Epoch+1 != w.epoch:
-		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace has run since, or the last daemon was killed or ran elsewhere")
+		return cmp.Or(changedClass(c, schema), "the file is older than the database: otpd migrate up --replace has run without it since, or the last daemon was killed or ran elsewhere")
 	case !c.Ended && (c.Boot == "" || c.Boot != w.header.Boot):
 		return "the machine has stopped, and the file may be older than the database"
 	case schema == nil:
@@ -156,6 +160,9 @@ func changedClass(c *worldfile.Content, schema *do.Schema) string {
 	}
 	if fit, difference := do.Compare(do.Grow(before, schema), schema); fit == do.Incompatible {
 		return "a class has changed: " + difference
+	}
+	if rename := migration.Pending(before, schema); rename != "" {
+		return "a class has changed: " + rename
 	}
 	return ""
 }

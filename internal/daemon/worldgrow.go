@@ -3,8 +3,6 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -12,20 +10,6 @@ import (
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
-
-// KeepWorld is called by a migration that has taken an epoch, and has only made types longer. It lets the next daemon go on with
-// the world file in a data directory, if the last daemon of that cluster has left one there. kept reports whether it has.
-func KeepWorld(data string, cluster do.ID, epoch uint32) (kept bool, err error) {
-	path := filepath.Join(data, worldFile)
-	c, err := worldfile.Read(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return false, nil
-	case err != nil || c.Cluster != cluster || c.Epoch+1 != epoch || !c.Ended:
-		return false, err
-	}
-	return true, worldfile.Restamp(path, epoch)
-}
 
 // asleep returns the objects of a file for the States of a new world. Their values have the types of schema, which may have grown.
 func asleep(remains *stateserver.Remains, c *worldfile.Content, schema *do.Schema) (*wire.Replica, error) {

@@ -1,0 +1,144 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/migration"
+)
+
+// progressEvery is the time between two lines about a long job.
+const progressEvery = 2 * time.Second
+
+// run does a job on the database and the saved world.
+func (s *session) run(ctx context.Context, job *migration.Job) (*migration.Result, error) {
+	keeper := &daemon.WorldKeeper{Data: s.Data, DryRun: job.DryRun}
+	last := time.Now()
+	job.Expect, job.Keeper = s.record.Version, keeper
+	job.Progress = func(p migration.Progress) {
+		if time.Since(last) >= progressEvery {
+			last = time.Now()
+			s.log().Info("working", "class", cmp.Or(p.Class, "all"), "done", p.Done, "of", p.Total)
+		}
+	}
+	result, err := s.backend.Migrate(ctx, job)
+	if err != nil {
+		return nil, explained(err)
+	}
+	if err := keeper.Committed(); err != nil {
+		s.log().Warn("the converted world file is not in its place yet: the next daemon will move it there", "err", err)
+	}
+	return result, nil
+}
+
+// conversion converts the stored values, or finds out what that would do, and prints the report.
+func (s *session) conversion(ctx context.Context, dryRun bool) error {
+	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: s.Options, Unbind: s.Replace, DryRun: dryRun})
+	if err != nil {
+		return err
+	}
+	if !dryRun {
+		s.log().Info("migrated", "version", result.Version, "world_kept", result.InMemory >= 0)
+	}
+	if s.state.Conversion = result; s.JSON {
+		return json.NewEncoder(s.Out).Encode(s.state)
+	}
+	lines := result.Report.Lines()
+	for _, class := range result.Unbound {
+		lines = append(lines, "no UberDOG any more: "+class)
+	}
+	if len(lines) == 0 {
+		lines = append(lines, "there are no stored values")
+	}
+	switch {
+	case result.InMemory >= 0:
+		lines = append(lines, fmt.Sprintf("the saved world is carried over: %d objects", result.InMemory))
+	case s.state.Cluster == "":
+	case s.Data == "":
+		lines = append(lines, "no saved world was found; set OTPD_DATA to the data directory if a single daemon has left its world file there")
+	default:
+		lines = append(lines, "no saved world was found; a daemon saves its objects in memory when it stops")
+	}
+	if result.Earlier > 0 || slices.ContainsFunc(result.Report.Classes, setsAside) {
+		lines = append(lines, "otpd migrate restore --dry-run lists the values that are set aside, and which of them can be put back")
+	}
+	if dryRun {
+		lines = append(lines, "nothing was changed")
+	}
+	s.print("-- ", lines)
+	return nil
+}
+
+func setsAside(c migration.ClassReport) bool {
+	return slices.ContainsFunc(c.Fields, func(f migration.FieldReport) bool { return len(f.Aside) > 0 })
+}
+
+func (s *session) print(prefix string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintln(s.Out, prefix+printable.Line(line))
+	}
+}
+
+// ErrRunning refuses a restore while objects are in memory, whose values would replace the restored ones.
+var ErrRunning = errors.New("migrate: a daemon is running: stop it first, or add --dry-run")
+
+// Restore puts values back that migrations have set aside, and prints what becomes of each field's.
+func (c *Command) Restore(ctx context.Context, r migration.Restore, dryRun bool) error {
+	if r.Overwrite && r.Discard {
+		return fmt.Errorf("migrate: --overwrite and --discard can't be used together: %w", daemon.ErrConfig)
+	}
+	// Opened as it is first, so that a wrong path makes no database.
+	err := c.with(ctx, false, func(s *session) error {
+		if dryRun {
+			return s.restore(ctx, r, true)
+		}
+		running, err := s.backend.Daemons(ctx)
+		if err == nil && (len(running) > 0 || (&daemon.WorldKeeper{Data: c.Data}).Running()) {
+			err = ErrRunning
+		}
+		return err
+	})
+	if err != nil || dryRun {
+		return err
+	}
+	return c.with(ctx, true, func(s *session) error { return s.restore(ctx, r, false) })
+}
+
+func (s *session) restore(ctx context.Context, r migration.Restore, dryRun bool) error {
+	result, err := s.run(ctx, &migration.Job{Restore: &r, DryRun: dryRun})
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return json.NewEncoder(s.Out).Encode(result)
+	}
+	var lines []string
+	for _, o := range result.Restored {
+		lines = append(lines, o.Lines()...)
+	}
+	happened := func(outcome string) bool {
+		return slices.ContainsFunc(result.Restored, func(o migration.Outcome) bool { return o.Why == outcome })
+	}
+	if len(lines) == 0 {
+		lines = append(lines, strings.TrimSuffix("no values are set aside for "+r.Only, " for "))
+	}
+	if happened(migration.Changed) {
+		lines = append(lines, "--overwrite also restores the values whose fields have changed since, and loses these changes")
+	}
+	if happened(migration.Misfit) || happened(migration.NoField) {
+		lines = append(lines, "values that do not fit stay set aside: migrate to a schema that takes them first")
+	}
+	if dryRun {
+		lines = append(lines, "nothing was changed")
+	}
+	s.print("", lines)
+	return nil
+}

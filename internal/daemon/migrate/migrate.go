@@ -1,0 +1,290 @@
+// Package migrate is the commands migrate status, plan, up and restore, for otpd and for a game's own program.
+//
+// A compatible schema is merged with the database's, beside running daemons. Anything else is a conversion (package migration) of the
+// rows and of the saved world, in one transaction, which ends the daemons that still run.
+package migrate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/migration"
+)
+
+// Command is what the commands are given.
+type Command struct {
+	DB   string // the address of the database; without one it is the SQLite file in Data
+	Data string // the daemon's data directory, which has the world file; empty if it is not known
+
+	Schema  *do.Schema        // the game's, or nil
+	Options migration.Options // with a Hook, even a compatible schema is a conversion
+	Replace bool              // accept an incompatible schema
+	Grow    bool              // accept longer structs and arrays
+
+	JSON         bool
+	Out, Notices io.Writer
+}
+
+// Errors that a person has to decide about.
+var (
+	ErrLossy   = errors.New("migrate: some statements could lose data: run them yourself when you are sure")
+	ErrGrow    = errors.New("stop the daemon and run otpd migrate up --grow, which keeps all values")
+	ErrReplace = errors.New("leave that field as it was, and append another; or stop the daemon and run otpd migrate up --replace, which otpd migrate plan --replace shows beforehand")
+	ErrRename  = errors.New("stop the daemon and run otpd migrate up --replace, which carries the values over")
+)
+
+// timeout limits opening and planning. Reading or converting a large table may take as long as it needs.
+const timeout = time.Minute
+
+// state is what a database has, and what it needs.
+type state struct {
+	Address       string    `json:"address"`
+	Cluster       string    `json:"cluster,omitempty"`
+	Partitions    uint16    `json:"partitions,omitempty"`
+	Created       time.Time `json:"created,omitzero"`
+	SchemaVersion uint64    `json:"schema_version"`
+	Classes       int       `json:"classes"`
+	NewVersion    bool      `json:"new_version"` // the schema record lacks something of the schema
+	Additive      []string  `json:"additive"`
+	Destructive   []string  `json:"destructive"`
+
+	Conversion *migration.Result `json:"conversion,omitempty"`
+}
+
+// session is a command with its open database.
+type session struct {
+	*Command
+	backend *sqldb.Backend
+	state   state
+	record  database.SchemaRecord
+	schema  *do.Schema // the future schema, nil if neither the game nor the database has one
+	convert bool       // it takes a conversion
+}
+
+// with opens the database for f. Only if makes is true does it create a missing SQLite file, or convert an older format.
+func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) (err error) {
+	address := c.DB
+	if address == "" && c.Data == "" {
+		return fmt.Errorf("migrate: name the database by --db or --data: %w", daemon.ErrConfig)
+	}
+	if address == "" {
+		address = "sqlite:" + filepath.Join(c.Data, daemon.DatabaseFile)
+		if _, err := os.Stat(filepath.Join(c.Data, daemon.DatabaseFile)); err != nil && !makes {
+			return fmt.Errorf("migrate: no database there yet: %w", err)
+		}
+	}
+	if c.Schema == nil && c.Replace {
+		return fmt.Errorf("migrate: name the schema that should replace the current one: %w", daemon.ErrConfig)
+	}
+	if c.Schema == nil && c.Grow {
+		return fmt.Errorf("migrate: name the schema with the longer types: %w", daemon.ErrConfig)
+	}
+	opening, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	open := sqldb.OpenAsIs
+	if makes {
+		open = sqldb.Open
+	}
+	b, err := open(opening, address)
+	if err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
+	defer func() { err = errors.Join(err, b.Close()) }()
+	s := &session{Command: c, backend: b, state: state{Address: Shown(address)}}
+	if err := s.read(opening); err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
+	return f(s)
+}
+
+// Shown returns an address without its password.
+func Shown(address string) string {
+	if strings.HasPrefix(address, "sqlite:") {
+		return address
+	}
+	address = daemon.WithoutPassword(address)
+	before, after, ok := strings.Cut(address, "@")
+	scheme, who, okWho := strings.Cut(before, "://")
+	if !ok || !okWho {
+		return address
+	}
+	user, _, _ := strings.Cut(who, ":")
+	return scheme + "://" + user + "@" + after
+}
+
+func (s *session) read(ctx context.Context) (err error) {
+	cluster, made, err := s.backend.ReadCluster(ctx)
+	if err != nil {
+		return err
+	}
+	if made {
+		s.state.Cluster, s.state.Partitions, s.state.Created = cluster.ID.String(), cluster.Partitions, cluster.Created
+	}
+	if s.record, err = s.backend.Schema(ctx); err != nil {
+		return err
+	}
+	s.state.SchemaVersion, s.schema = s.record.Version, s.Schema
+	if s.record.Version > 0 {
+		have, err := do.ParseSchema(s.record.Text)
+		if err != nil {
+			return fmt.Errorf("schema record %d: %w", s.record.Version, err)
+		}
+		if s.schema, s.convert, err = s.future(have); err != nil {
+			return err
+		}
+	}
+	if s.schema == nil {
+		return nil
+	}
+	s.state.Classes, s.state.NewVersion = len(s.schema.Classes()), s.convert || string(s.schema.Text()) != string(s.record.Text)
+	if s.convert {
+		return nil
+	}
+	plan, err := s.backend.Plan(ctx, s.schema)
+	s.state.Additive, s.state.Destructive = plan.Additive, plan.Destructive
+	return err
+}
+
+// future returns the schema that the database is to get, and whether that takes a conversion.
+func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error) {
+	switch {
+	case c.Schema == nil:
+		return have, false, nil
+	case c.Replace:
+		return c.Schema, true, nil
+	}
+	if rename := migration.Pending(have, c.Schema); rename != "" {
+		return nil, false, fmt.Errorf("%s: %w", rename, ErrRename)
+	}
+	offered := do.Grow(c.Schema, have)
+	fit, why := do.Compare(have, offered)
+	switch grown := database.Grown(have, offered); {
+	case grown != nil && c.Grow:
+		return grown, true, nil
+	case grown != nil:
+		return nil, false, fmt.Errorf("the database has shorter types: %s: %w", why, ErrGrow)
+	case fit == do.Incompatible:
+		return nil, false, fmt.Errorf("the database has an incompatible schema: %s: %w%s", why, ErrReplace, migration.Hint(have, offered))
+	}
+	s, err = do.Merge(have, offered)
+	return s, c.Options.Hook != nil, err
+}
+
+func (c *Command) log() *slog.Logger { return slog.New(slog.NewTextHandler(c.Notices, nil)) }
+
+// Status prints what the database contains, and whether it matches the schema.
+func (c *Command) Status(ctx context.Context) error {
+	return c.with(ctx, false, func(m *session) error {
+		s, out := &m.state, c.Out
+		if c.JSON {
+			return json.NewEncoder(out).Encode(s)
+		}
+		fmt.Fprintf(out, "database    %s\n", s.Address)
+		if s.Cluster == "" {
+			fmt.Fprintln(out, "cluster     none yet")
+		} else {
+			fmt.Fprintf(out, "cluster     %s, %d partitions, made %s\n", s.Cluster, s.Partitions, s.Created.Format(time.RFC3339))
+		}
+		if s.SchemaVersion == 0 {
+			fmt.Fprintln(out, "schema      none yet")
+		} else {
+			fmt.Fprintf(out, "schema      version %d\n", s.SchemaVersion)
+		}
+		switch {
+		case m.schema == nil:
+		case m.convert:
+			fmt.Fprintln(out, "tables      have values to convert, see migrate plan")
+		case len(s.Destructive) > 0:
+			fmt.Fprintf(out, "tables      need a manual migration: %d statements, see otpd migrate plan\n", len(s.Destructive))
+		case len(s.Additive) > 0 || s.NewVersion:
+			fmt.Fprintf(out, "tables      %d statements to run, see otpd migrate plan\n", len(s.Additive))
+		default:
+			fmt.Fprintf(out, "tables      up to date, %d classes\n", s.Classes)
+		}
+		return nil
+	})
+}
+
+// Plan prints what Up would do, and changes nothing.
+func (c *Command) Plan(ctx context.Context) error {
+	return c.with(ctx, false, func(s *session) error {
+		if s.convert {
+			return s.conversion(ctx, true)
+		}
+		return s.printStatements()
+	})
+}
+
+// printStatements prints the plan of a compatible schema. It returns ErrLossy if that cannot be run.
+func (s *session) printStatements() error {
+	switch {
+	case s.JSON:
+		if err := json.NewEncoder(s.Out).Encode(s.state); err != nil {
+			return err
+		}
+	case s.schema == nil:
+		return fmt.Errorf("migrate: the database has no schema yet: name the game's: %w", daemon.ErrConfig)
+	case len(s.state.Additive)+len(s.state.Destructive) == 0:
+		fmt.Fprintln(s.Out, "-- nothing to do")
+	default:
+		for _, text := range s.state.Additive {
+			fmt.Fprintf(s.Out, "%s;\n", text)
+		}
+		for _, text := range s.state.Destructive {
+			fmt.Fprintf(s.Out, "-- could lose data: %s;\n", text)
+		}
+	}
+	if len(s.state.Destructive) > 0 {
+		return ErrLossy
+	}
+	return nil
+}
+
+// Up gives the database the schema.
+func (c *Command) Up(ctx context.Context) error {
+	return c.with(ctx, true, func(s *session) error {
+		if !s.convert {
+			if err := s.printStatements(); err != nil {
+				return err
+			}
+		}
+		if err := s.backend.MakeAdminTables(ctx); err != nil { // a daemon may not be allowed to
+			c.log().Warn("cannot create the tables of the admin API", "err", err)
+		}
+		if s.convert {
+			return s.conversion(ctx, false)
+		}
+		if len(s.state.Additive) == 0 && !s.state.NewVersion {
+			return nil
+		}
+		version, err := s.backend.SetSchema(ctx, s.record.Version, s.schema)
+		if err != nil {
+			return explained(err)
+		}
+		c.log().Info("migrated", "version", version)
+		return nil
+	})
+}
+
+// explained adds what to do to the error of a change.
+func explained(err error) error {
+	switch {
+	case errors.Is(err, database.ErrLocked):
+		return fmt.Errorf("migrate: nothing was changed; run it again when the lock is released: %w", err)
+	case errors.Is(err, database.ErrSchemaVersion):
+		return fmt.Errorf("migrate: another process has changed the schema in the meantime; check the plan again: %w", err)
+	}
+	return fmt.Errorf("migrate: %w", err)
+}
