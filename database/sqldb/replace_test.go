@@ -52,10 +52,10 @@ func TestReplaceKeepsWhatFits(t *testing.T) {
 		require.Equal(t, `Speed=1.5 HP=15 Name="flippy" Team="red"`, written(t, b, second, ids[0]))
 		require.Equal(t, `Speed=2 Name="duke"`, written(t, b, second, ids[1]))
 		require.Equal(t, []string{
+			"Avatar.HP: 1 value (does not fit): see otpd migrate restore",
+			"Avatar.Team: 1 value (a duplicate in a unique field): see otpd migrate restore",
+			"Avatar.Mood: 2 values (does not fit): see otpd migrate restore",
 			"Avatar.Old is no stored field any more: its values stay in the column of this name",
-			`Avatar.HP does not take 1 of its 2 values any more: the column from before is "HP_before_2" now`,
-			`Avatar.Team does not take 1 of its 2 values any more: the column from before is "Team_before_2" now`,
-			`Avatar.Mood does not take 2 of its 2 values any more: the column from before is "Mood_before_2" now`,
 		}, aside)
 
 		// A field that comes back has its values again; and the tables are as if they had always been so.

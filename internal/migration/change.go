@@ -13,8 +13,8 @@ import (
 
 // Options are what a Change knows besides its two schemas. The zero value is valid.
 type Options struct {
-	Steps Steps // of the game that offers the schema
-	Hook  *Hook // New replaces it if steps are pending
+	Steps Steps  // of the game that offers the schema
+	Hook  *Hook  // New replaces it if steps are pending
 	World *World // the objects in memory, if any
 	// Rollback says that the database has had the new schema before.
 	Rollback bool

@@ -43,7 +43,8 @@ type Target struct {
 	Source *Source // nil for a new field
 
 	converter *converter
-	// late is the retired column that a was= names which was added after the rename. It fills in where the field has no value.
+	// late is a retired column that fills in where the field has no value: the one that a was= names which was added after the rename, or
+	// the field's own from before a time without db.
 	late          *Source
 	lateConverter *converter
 	was           map[string]string
@@ -65,11 +66,14 @@ func (t *Target) InRow() bool { return t.Field.Keywords.Has(fields.DB) }
 
 // Keeps reports whether each value of the source is valid as it is.
 func (t *Target) Keeps() bool {
-	return t.Source != nil && t.converter.keeps() && t.seen == nil && t.late == nil
+	return t.Source != nil && t.converter.keeps && t.seen == nil && t.late == nil
 }
 
 // Moves reports whether the field's column takes over the values of another.
 func (t *Target) Moves() bool { return t.InRow() && t.Source != nil && t.Source.InRow() }
+
+// formerColumn comes before the name of a retired column whose field is now only in memory.
+const formerColumn = "column "
 
 // newClass plans a conversion. declared is the class as it was offered, and to the same one in the schema to store.
 func (c *Change) newClass(from, declared, to *do.Class) *Class {
@@ -78,7 +82,11 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 	k.findSources()
 	var old, next []named
 	for _, s := range k.Sources {
-		old = append(old, named{s.Name, s.Was[""], s.Field == nil})
+		name := s.Name
+		if s.Field == nil && k.From != nil && k.From.FieldByName(name) != nil && k.From.FieldByName(name).Kind == do.FieldState {
+			name = formerColumn + name
+		}
+		old = append(old, named{name, s.Was[""], s.Field == nil})
 	}
 	for _, f := range declared.Fields() {
 		if f.Kind == do.FieldState {
@@ -93,7 +101,11 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 			t.converter = newConverter(t.Source.Column, column, c.options.Rollback)
 			maps.Copy(t.was, t.converter.was)
 		}
-		if j, ok := m.oldAt[n.was]; ok && old[j].retired && !m.taken[j] && !m.has(n) {
+		j, late := m.oldAt[n.was]
+		if late = late && old[j].retired && !m.taken[j] && !m.has(n); !late && t.InRow() && t.Source != nil {
+			j, late = m.oldAt[formerColumn+t.Source.Name]
+		}
+		if late {
 			t.late, t.lateConverter = k.Sources[j], newConverter(k.Sources[j].Column, column, false)
 		}
 		if maps.Copy(t.was, column.Was); m.was[i] != "" {
@@ -287,8 +299,9 @@ func (k *Class) fit(o *object, t *Target, row *Row) error {
 	before := old
 	if t.late != nil && o.old[t.late.Index] != nil && (old == nil || bytes.Equal(old, s.initial())) {
 		s, c, old = t.late, t.lateConverter, o.old[t.late.Index]
+		o.old[s.Index] = nil
 	}
-	if old != nil {
+	if value = old; old != nil && !c.keeps { // a value that somebody has written beyond its limits is no business of this migration
 		value, loss = c.convert(old)
 	}
 	if value != nil && k.namesClasses(t) {

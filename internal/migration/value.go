@@ -37,6 +37,7 @@ type converter struct {
 	hints    []string
 	from, to Column
 	rollback bool
+	keeps    bool // every value stays as it is
 }
 
 // node converts a value or one of its parts.
@@ -57,6 +58,7 @@ func newConverter(from, to Column, rollback bool) *converter {
 		c.initial = nil
 	}
 	c.root = c.node(from.Type, to.Type, "", "")
+	c.keeps = c.root.same && to.Type.Includes(from.Type)
 	return c
 }
 
@@ -115,9 +117,6 @@ func (c *converter) members(n *node, fromPath string) {
 func hint(what, old string) string {
 	return "if " + what + " is " + old + " with a new name, add was=" + old + " to its tag"
 }
-
-// keeps reports whether every value stays as it is.
-func (c *converter) keeps() bool { return c.root.same && c.to.Type.Includes(c.from.Type) }
 
 // convert is Convert for a value with the form of its type.
 func (c *converter) convert(value []byte) (out []byte, loss string) {

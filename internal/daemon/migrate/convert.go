@@ -41,7 +41,7 @@ func (s *session) run(ctx context.Context, job *migration.Job) (*migration.Resul
 
 // conversion converts the stored values, or finds out what that would do, and prints the report.
 func (s *session) conversion(ctx context.Context, dryRun bool) error {
-	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: s.Options, Unbind: s.Replace, DryRun: dryRun})
+	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: migration.Options{Steps: s.Steps}, Unbind: s.Replace, DryRun: dryRun})
 	if err != nil {
 		return err
 	}
