@@ -245,3 +245,65 @@ func TestDeletionKeepsTheOrderOfOtherChanges(t *testing.T) {
 	})
 	require.Regexp(t, `(?s)enters.*Gold 100 -> 0`, w.Saw("watcher"))
 }
+
+// While a State is slow, a tick's values are held back.
+func TestHeldValuesOfATickCountBeforeItsDeletion(t *testing.T) {
+	t.Parallel()
+	w := newCellar(t)
+	w.SetLink("game", Link{RoundTrip: 2 * time.Second})
+	w.game.Tick(50*time.Millisecond, func(context.Context, time.Duration) error {
+		crate := w.find(w.crate)
+		if crate == nil {
+			return nil
+		}
+		if crate.Wear++; crate.Wear < 10 {
+			return nil
+		}
+		return w.room.Delete()
+	})
+	var row ai.Row[Crate]
+	reader := w.AI("reader")
+	w.Advance(1700 * time.Millisecond) // the game has not heard of the deletion yet
+	w.Do(reader, func(ctx context.Context) (err error) {
+		row, err = ai.Load[Crate](ctx, reader, w.crate.ID())
+		return err
+	})
+	require.EqualValues(t, 10, row.Object.Wear)
+}
+
+type Dragon struct {
+	do.Object
+	HP  int32                 `do:"required,broadcast"`
+	Hit do.Call[int32, int32] `do:"clsend"`
+}
+
+type DragonAI struct {
+	Dragon
+	lair *Crate
+}
+
+func (d *DragonAI) OnHit(damage int32) (int32, error) {
+	d.HP -= damage
+	return d.HP, d.lair.Delete()
+}
+
+func TestLastBlowIsSeenAndAnswered(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		r, lair := do.NewRegistry(), do.New[Crate]()
+		require.NoError(t, errors.Join(r.Class(Crate{}), r.Class(Dragon{}), r.Behave(func() *DragonAI { return &DragonAI{lair: lair} })))
+		w, dragon := New(t, r, shards), &DragonAI{Dragon: Dragon{HP: 5}, lair: lair}
+		w.AI("game", func(ctx context.Context, r *ai.Repository) error {
+			require.NoError(t, r.CreateWait(ctx, lair, ai.Place{Partition: 1}))
+			return r.CreateWait(ctx, dragon, ai.Place{At: within(lair), Partition: 2})
+		})
+		knight := w.AI("knight", func(_ context.Context, r *ai.Repository) error {
+			_, err := r.AddInterest(lair.ID(), 1)
+			return err
+		})
+		w.Saw("knight")
+		left, err := Call(knight, &ai.Find[Dragon](knight, dragon.ID()).Hit, 7)
+		require.NoError(t, err)
+		require.EqualValues(t, -2, left)
+		require.Equal(t, "Dragon.HP 5 -> -2\nDragon leaves\n", w.Saw("knight"))
+	})
+}

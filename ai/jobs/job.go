@@ -170,19 +170,18 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
 	}
 	row := (&plan{args: text, at: at}).row(name, key, r.Now())
-	for races := 1; ; races++ {
-		_, err := r.CreateStored(ctx, row.Object, ai.Place{ID: row.ID})
-		switch {
-		case err == nil:
-			return Added{ID: row.ID, New: true}, nil
-		case !errors.Is(err, ai.CodeUnique):
-			return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
-		}
-		old, err := Find(ctx, r, name, key)
-		if !errors.Is(err, ai.CodeNoObject) || races == maxRaces { // otherwise it was cancelled just now
-			return Added{ID: old.ID}, err
-		}
+	id, err := r.CreateStored(ctx, row.Object, ai.Place{ID: row.ID})
+	switch {
+	case err == nil:
+		return Added{ID: id, New: true}, nil
+	case !errors.Is(err, ai.CodeUnique):
+		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
 	}
+	old, err := Find(ctx, r, name, key)
+	if err != nil {
+		return Added{}, err
+	}
+	return Added{ID: old.ID}, nil
 }
 
 // jobID makes the id of a job. Ids of a partition sort by time, and rows are found in the order of their ids. So the

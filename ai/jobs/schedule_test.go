@@ -29,7 +29,7 @@ type office struct {
 
 func newOffice(t *testing.T, options ...otpdtest.Option) *office {
 	registry := do.NewRegistry()
-	require.NoError(t, jobs.Register(registry))
+	require.NoError(t, errors.Join(jobs.Register(registry), registry.Class(Sign{})))
 	o := &office{World: otpdtest.New(t, registry, options...), t: t}
 	o.clerk = o.AI("clerk")
 	o.start = o.Now().Truncate(time.Millisecond)
@@ -367,4 +367,44 @@ func TestSchedulesThatAreRefused(t *testing.T) {
 		require.Equal(t, []any{name, every}, []any{i.Name, i.Every})
 		return err
 	})
+}
+
+type Sign struct {
+	do.Object
+	Text string `do:"db,ram,unique,max=20"`
+	Seen int32  `do:"required,db"`
+}
+
+// The calls are save points. A refusal of what the handler did before must not be taken for a race for the job.
+func TestRefusedChangesOfTheHandlerChangeNoJob(t *testing.T) {
+	o := newOffice(t)
+	other := o.AI("other")
+	var sign *Sign
+	o.Do(o.clerk, func(ctx context.Context) error {
+		_, err := o.clerk.CreateStored(ctx, &Sign{Text: "taken"}, ai.Place{})
+		require.NoError(t, err)
+		id, err := o.clerk.CreateStored(ctx, &Sign{Text: "mine"}, ai.Place{})
+		require.NoError(t, err)
+		sign, err = ai.Activate[Sign](ctx, o.clerk, id, ai.Place{})
+		return err
+	})
+	require.Error(t, o.clerk.DoWait(t.Context(), func(ctx context.Context) error {
+		ai.Find[Sign](o.clerk, sign.ID()).Text = "taken"
+		_, err := jobs.Add(ctx, o.clerk, "bell", "k", "a")
+		return err
+	}))
+	require.Empty(t, o.cancel())
+
+	o.SetLink("clerk", otpdtest.Link{RoundTrip: time.Second})
+	require.NoError(t, other.DoWait(t.Context(), func(ctx context.Context) error {
+		row, err := ai.Load[Sign](ctx, other, sign.ID())
+		require.NoError(t, err)
+		return other.Transact(ctx, func() error { row.Object.Seen++; return nil }, &row.Object.Object)
+	}))
+	require.NoError(t, o.clerk.DoWait(t.Context(), func(ctx context.Context) error {
+		ai.Find[Sign](o.clerk, sign.ID()).Seen += 10
+		_, err := jobs.Schedule(ctx, o.clerk, "bell", "k", "a", o.second(60))
+		return err
+	}))
+	require.EqualValues(t, 11, sign.Seen, "the handler has run again")
 }
