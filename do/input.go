@@ -19,6 +19,8 @@ import (
 // A class has at most one of each. The predicted field is a struct with a member Input uint32, in which the library keeps the number of
 // the last input that was used. The AI gets inputs by a handler, func([ctx,] in T) [error], or else by [Input.Take].
 //
+// With idle in its tag, the AI also makes the steps for which no input comes, with the zero T, until one of them changes nothing.
+//
 // On the wire it is a latest value with the members below. Games do not set them.
 type Input[T any] struct {
 	handle `do:"-"`
@@ -90,10 +92,13 @@ const (
 const usedMember = "Input"
 
 // addInputWords completes the keywords in the tag of a member of type rt.
-func addInputWords(k fields.Keyword, rt reflect.Type) (fields.Keyword, error) {
+func addInputWords(tag fields.Tag, rt reflect.Type) (fields.Keyword, error) {
+	k := tag.Keywords
 	switch {
 	case inputTypeOf(rt) != nil:
 		return k | inputWords, nil
+	case tag.Idle:
+		return k, fmt.Errorf("%w: idle is for a member of the type do.Input", ErrSchema)
 	case k.Has(fields.Input):
 		return k, fmt.Errorf("%w: input is for a member of the type do.Input", ErrSchema)
 	case k.Has(fields.Predicted):
@@ -203,6 +208,19 @@ func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
 		arg, b = b[:length], b[length:]
 	}
 	return uint32(first) + uint32(k), arg, true
+}
+
+// IdleInput returns the input of zero values, if the tag of the object's Input has the word idle.
+func (in *Instance) IdleInput() (arg []byte, ok bool) {
+	f := in.plan.class.input
+	if f == nil {
+		return nil, false
+	}
+	m := &in.plan.members[in.plan.find(f.Number)]
+	if !m.idle {
+		return nil, false
+	}
+	return m.input.Append(nil, reflect.New(inputTypeOf(m.rt)).UnsafePointer()), true
 }
 
 // UseInput marks the inputs up to a number as used. It also rounds the predicted field to what its type can hold, because that is the

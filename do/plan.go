@@ -43,6 +43,7 @@ type member struct {
 	parts  []int         // of a molecular field: indexes in plan.members
 	zero   []byte        // encoding of the Go zero value of a state field
 	input  *fields.Codec // of an Input: for one input
+	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
 }
 

@@ -142,10 +142,10 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	if err != nil {
 		return d, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
-	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type}
+	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle}
 	s, isSent := sentOf(f.Type)
 	d.Rate, d.Timeout, d.Secret = tag.Rate, tag.Timeout, tag.Secret
-	if d.Keywords, err = addInputWords(tag.Keywords, f.Type); err != nil {
+	if d.Keywords, err = addInputWords(tag, f.Type); err != nil {
 		return d, err
 	}
 	if isSent {

@@ -29,6 +29,7 @@ import (
 //	of=X|Y|Z             the parts of a molecular field
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //	secret               no operator sees the field's values, arguments or results
+//	idle                 of a do.Input: the AI also makes the steps for which no input comes
 //	was=                 the earlier name of a field or of a struct's member, whose stored values a migration carries over
 //
 // On an array, slice or map, words that can only mean its elements (pattern, oneof, as, scale, mod, and on an array all of them)
@@ -54,6 +55,7 @@ type Tag struct {
 	Timeout    time.Duration // of a call, 0 if not given
 	Redefines  bool          // the field replaces one of an ancestor
 	Secret     bool
+	Idle       bool
 	Was        string
 }
 
@@ -152,12 +154,16 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 		t.Redefines = true
 		return nil
 	}
+	if word == "idle" && !hasValue {
+		t.Idle = true
+		return nil
+	}
 	if word == "secret" && !hasValue {
 		t.Secret = true
 		return nil
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
-		return fmt.Errorf("%w: unknown word %q: allowed are %s secret redefines, and %s", ErrTag, word, keywordNames, tagWords)
+		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s", ErrTag, word, keywordNames, tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)
@@ -280,6 +286,8 @@ func (t *Tag) fieldWord() string {
 		return "of"
 	case t.Redefines:
 		return "redefines"
+	case t.Idle:
+		return "idle"
 	case t.Secret:
 		return "secret"
 	}
