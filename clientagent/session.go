@@ -169,6 +169,9 @@ func (s *State) end(t *session) {
 	if t.adopted != adoptedNot {
 		s.admitSeekers(t)
 	}
+	for _, m := range t.lastInputs() {
+		s.out.Send(m.To, m.From, m.Body)
+	}
 	s.forget(t)
 	t.abandonOwnerCalls("the owner's session ended")
 	s.deletions.deleteAll(t)

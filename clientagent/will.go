@@ -183,7 +183,7 @@ func (s *State) confirmed(context uint32) {
 
 // writeWill returns the will, and tells the client of new heirs.
 func (t *session) writeWill() wire.Message {
-	b := &wire.AdoptSession{Session: t.essence(), Otherwise: t.lastMessages()}
+	b := &wire.AdoptSession{Session: t.essence(), Otherwise: append(t.lastInputs(), t.lastMessages()...)}
 	for _, slot := range t.known.slots { // sorting a large view would cost more than all the rest
 		if k := slot.known; k != nil && (k.owned || k.declared) {
 			b.Session.Known = append(b.Session.Known, wire.KnownImage{DO: k.o.id, Class: k.o.number, Declared: k.declared, Owned: k.owned})

@@ -22,6 +22,11 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if s.refusals.dooms(m.From, b.After, s.waits.lines) {
 		return s.fail(r, wire.CodeConflict, wire.EarlierRefused, out)
 	}
+	for i := 0; i < len(b.Ops) && m.From.Kind == do.KindSession; i++ {
+		if s.sets.hasLateInputs(s.objects[b.Ops[i].DO], m.From, b.Ops[i].Fields) {
+			return s.fail(r, wire.CodeDenied, lateInputs, out)
+		}
+	}
 	asked := *m // participants apply the patches when they hold the objects
 	b, refusal := s.wholeBundle(b)
 	if m.Body = b; refusal != nil {

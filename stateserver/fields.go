@@ -13,7 +13,8 @@ import (
 type fieldSets struct {
 	*env
 	rows    *rows
-	scratch []found // see checked
+	scratch []found                     // see checked
+	drivers recent[ownership, struct{}] // former owners of objects with inputs
 }
 
 // checked is the result of checking a valid set.
@@ -77,6 +78,9 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 	o := s.objects[b.DO]
 	if o == nil {
 		return s.dormants.ask(m, requestOf(m), out)
+	}
+	if s.sets.hasLateInputs(o, m.From, b.Fields) {
+		return s.fail(requestOf(m), wire.CodeDenied, lateInputs, out)
 	}
 	b, refusal := o.wholeSet(m, b)
 	if refusal != nil {
@@ -287,6 +291,11 @@ func (s *State) deleteFields(m *wire.Message, b *wire.DeleteFields, out *wire.Ou
 		return s.dormants.ask(m, r, out)
 	}
 	switch {
+	case endsSession(m, b, o):
+		if m.From == o.owner() {
+			s.sets.endInputs(o, out)
+		}
+		return nil
 	case len(b.Fields) == 0:
 		return s.fail(r, wire.CodeMalformed, "no fields", out)
 	case b.Row != 0:

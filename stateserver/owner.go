@@ -26,6 +26,7 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 		return s.fail(r, wire.CodeGone, "autodelete is deleting it", out)
 	}
 	if old := o.owner(); old != b.Owner {
+		s.sets.changeDriver(o, out)
 		if s.observer != nil {
 			s.observer.Give(Object{o}, b.Owner, m.From)
 		}
