@@ -71,10 +71,10 @@ func (c *cut) encode(o *object, u *wire.Update, r fields.Relation) {
 		return
 	case 1:
 		c.frames = wire.AppendClientUpdate(c.frames, o.alias, c.first, c.value)
+		c.n = 1
 	default:
-		c.frames = wire.AppendClientUpdates(c.frames, o.alias, c.fields.Map())
+		c.frames, c.n = appendUpdates(c.frames, o.alias, c.fields.Map())
 	}
-	c.n = 1
 	if c.latest {
 		c.repeatLatest(o, u.Serial)
 	}

@@ -104,7 +104,7 @@ type Config struct {
 	// Frames and Bytes limit what a client may send per second. It may save up two seconds' worth (reason 347).
 	// Defaults 1,000 and 256 KiB.
 	Frames, Bytes int
-	// Backlog is how many bytes may wait for a client that does not read. Entries of new interests and of repairs do
+	// Backlog is how many bytes may wait for a client that does not read. Large frames and entries of new interests do
 	// not count. Above the limit the session is paused, and is shown the present state of its view when the client
 	// reads again. Default 1 MiB.
 	Backlog int

@@ -21,21 +21,21 @@ import (
 type connection struct {
 	// The fields that each delivery uses come first, so that they share cache lines.
 
-	closed    bool    // nothing is sent any more
-	dirty     bool    // in output.dirty
-	unwritten bool    // in output.unwritten
-	paused    bool    // the client does not read: see pause.go
-	pending   int     // bytes that were flushed and are not known to be written
-	allowed   int     // bytes of pending and out.Stream that do not count as backlog
-	acks      int     // bytes of out.Stream that acknowledge latest values, or wait for a tick
-	sent      uint64  // frames appended to the stream since the session began
-	output    *output // gathers what is to be flushed
-	out       Out     // begins with Stream
+	closed    bool       // nothing is sent any more
+	dirty     bool       // in output.dirty
+	unwritten bool       // in output.unwritten
+	paused    bool       // the client does not read: see pause.go
+	pending   int        // bytes that were flushed and are not known to be written
+	allowed   int        // bytes of pending and out.Stream that do not count as backlog: see backlog.go
+	acks      int        // bytes of out.Stream that acknowledge latest values, or wait for a tick
+	sent      uint64     // frames appended to the stream since the session began
+	output    *output    // gathers what is to be flushed
+	charged   *allowance // in which the frames count that are being sent; nil: they are backlog, unless they are large
+	out       Out        // begins with Stream
 	session   *session
-	loading   allowance         // bytes from openings
-	repaired  allowance         // bytes from repairs
 	entering  wire.EntersWriter // the ClientEnters frame at the end of out.Stream
 
+	allowances
 	carrier
 	returning
 
@@ -104,8 +104,9 @@ func (c *connection) enter(e *wire.ClientEnter) {
 	if c.closed {
 		return
 	}
-	var begun bool
-	if c.out.Stream, begun = c.entering.Append(c.out.Stream, e); begun {
+	stream, begun := c.entering.Append(c.out.Stream, e)
+	c.grew(len(stream) - len(c.out.Stream))
+	if c.out.Stream = stream; begun {
 		c.sent++
 		c.markDirty()
 	}
@@ -154,6 +155,7 @@ func (c *connection) extend(stream []byte) {
 	if c.closed {
 		return
 	}
+	c.grew(len(stream) - len(c.out.Stream))
 	c.out.Stream = stream
 	c.sent++
 	c.markDirty()
@@ -167,6 +169,7 @@ func (c *connection) append(frames []byte, n int) {
 	}
 	c.out.Stream = append(c.out.Stream, frames...)
 	c.sent += uint64(n)
+	c.grew(len(frames))
 	c.markDirty()
 }
 
@@ -181,6 +184,7 @@ func (c *connection) sendLatest(frames []byte, n int, mayLose bool) {
 	}
 	c.out.Stream = append(c.out.Stream, frames...)
 	c.sent += uint64(n)
+	c.grew(len(frames))
 }
 
 // beginAnew forgets the output: the client has none of it, and counts from the beginning.
@@ -190,7 +194,7 @@ func (c *connection) beginAnew() {
 	c.entering.Reset()
 	c.acks = 0
 	c.sent, c.unread, c.resent, c.replaceable = 0, resend.Buffer{}, nil, replaceable{}
-	c.loading, c.repaired, c.allowed = allowance{}, allowance{}, 0
+	c.allowances, c.allowed = allowances{}, 0
 }
 
 // flush passes the output to deliver. Until the carrier has written it, it is pending.
@@ -207,7 +211,7 @@ func (c *connection) flush(deliver func(*Out)) {
 	c.output.stats.DatagramsOut += uint64(len(o.Ends))
 	if deliver(o); o.Written {
 		o.Written = false
-		c.written(n)
+		c.written(n, c.pending)
 	} else if c.pending += n; !c.unwritten {
 		c.unwritten = true
 		c.output.unwritten = append(c.output.unwritten, c.session)
@@ -230,65 +234,14 @@ func (c *connection) markDirty() {
 	}
 }
 
-// mustHear is how many bytes may wait on a paused connection in addition to Backlog. They are refusals, calls, owned
-// objects, and objects that left.
-const mustHear = 1 << 20
-
-// overflow pauses a connection. If it is paused already, the session ends (reason 346).
-func (c *connection) overflow(waits int) {
-	switch {
-	case !c.paused:
-		c.paused = true
-		c.output.stats.Pauses++
-	case waits > c.output.cfg.Backlog+mustHear:
-		c.session.eject(wire.ReasonSlow, fmt.Sprintf("the client is not reading: more than %d bytes are waiting", c.output.cfg.Backlog+mustHear))
-	}
-}
-
-// allowance counts output that is not backlog, because the session asked for it or a loss made it necessary. It is
-// never larger than what the agent keeps of these objects anyway.
-type allowance struct {
-	bytes  int // not known to be written
-	before int // bytes from before the last round; see again
-}
-
-// again begins a new round, for example when the session closes an interest. Until the output of the last round is
-// written, new output counts as backlog. This keeps a client from opening and closing interests again and again without
-// reading.
-func (a *allowance) again() { a.before = a.bytes }
-
-func (a *allowance) written(n int) { a.bytes, a.before = max(0, a.bytes-n), max(0, a.before-n) }
-
-// loaded tells that an opening has produced the last n bytes of output.
-func (c *connection) loaded(n int) {
-	c.output.loaded += n
-	c.allow(&c.loading, n)
-}
-
-// allow excludes n bytes of out.Stream from the backlog, unless output of the last round is left in a.
-func (c *connection) allow(a *allowance, n int) {
-	if a.before == 0 {
-		a.bytes += n
-		c.allowed += n
-	}
-}
-
-// written notes that the oldest n bytes were written.
-func (c *connection) written(n int) {
-	if n > 0 {
-		c.loading.written(n)
-		c.repaired.written(n)
-		c.allowed = c.loading.bytes + c.repaired.bytes
-	}
-}
-
 // drained notes how many bytes are not written yet.
 func (c *connection) drained(pending int) {
 	if pending < c.pending || pending == 0 {
 		c.progress = c.output.now
 	}
-	c.written(c.pending - pending)
+	n := max(0, c.pending-pending)
 	c.pending = pending
+	c.written(n, c.waiting())
 }
 
 // waiting returns how many bytes of the stream wait to be flushed or written.

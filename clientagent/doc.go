@@ -63,7 +63,8 @@
 // newer value replaces the older one. A flush copies the part of the feed that a session has not been sent, into a datagram
 // if the connection has them. A session that is behind has to wait for them, and its output does not grow. If a value
 // stands for 200 ms, it is repeated on the stream, because the last datagram may have been lost. If a client does not read
-// at all, its connection is paused. When the client reads again, it is shown the present state of its view.
+// at all, its connection is paused. When the client reads again, it is shown the present state of its view. backlog.go says which
+// output counts for that, and oversize.go how an object travels that is larger than a frame.
 //
 // The shell decides when to flush: at the end of a game's tick (ticks.go), and otherwise at an interval that follows the load (pace.go).
 package clientagent

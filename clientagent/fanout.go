@@ -52,6 +52,9 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 	if o.class == nil {
 		return
 	}
+	if writer == nil {
+		o.notePosition(u.Fields)
+	}
 	if writer == nil && o.owner != nil && o.owner.awaited {
 		writer = o.owner.t // which is left out
 	}
@@ -89,7 +92,8 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 			t.miss(eventsOf(class, set))
 			continue
 		}
-		t.conn.send(directedFrame(alias, set))
+		first, rest := fitting(set)
+		t.conn.sendWith(directedFrame(alias, first), alias, rest)
 		fo.stats.Deliveries++
 	}
 }

@@ -31,6 +31,7 @@ type knownObject struct {
 	unshown    bool        // came into view while the client was paused, and was not shown
 	awaited    bool        // the session was adopted, and has not been sent the entry of this object that it owns
 	lingers    bool        // the client was shown this session object, and not told that it has left the view (rule 120)
+	heavy      bool        // its entry has counted in allowances.entered
 	outdated   bool        // the client was paused, and is shown the next entry again
 }
 

@@ -3,6 +3,7 @@ package clientagent
 import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/offgrid"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -61,6 +62,7 @@ func (pm *permissions) checkRoute(to *target, l do.Location, set fields.Map) ver
 	case !there.grid.Fits(l.Zone, x, y):
 		return excuse(wire.CodePlace, "the position is not in "+l.String())
 	}
+	to.k.o.x, to.k.o.y = x, y
 	return verdict{}
 }
 
@@ -84,7 +86,7 @@ func (pm *permissions) checkPosition(to *target, set fields.Map) verdict {
 		return verdict{}
 	}
 	if x, y, ok := to.class.PositionIn(set); ok {
-		return pm.checkCell(to.k.destination(), x, y)
+		return pm.checkCell(to.k, x, y)
 	}
 	return verdict{}
 }
@@ -95,7 +97,7 @@ func (pm *permissions) checkPositionOf(to *target, n fields.Number, value []byte
 		return verdict{}
 	}
 	if x, y, ok := to.class.Field(n).PositionIn(value); ok {
-		return pm.checkCell(to.k.destination(), x, y)
+		return pm.checkCell(to.k, x, y)
 	}
 	return verdict{}
 }
@@ -105,11 +107,25 @@ func (pm *permissions) hasPosition(to *target) bool {
 	return pm.schema.zoned && to.k != nil && to.k.owned && to.class.Marks().Has(fields.Position)
 }
 
-// checkCell checks that a position is in the cell of a location. Locations that are not on a grid have no cell.
-func (pm *permissions) checkCell(l do.Location, x, y float64) verdict {
-	r := pm.zones.byParent[l.Parent]
-	if r == nil || !r.grid.Contains(l.Zone) || r.grid.Fits(l.Zone, x, y) {
-		return verdict{}
+// checkCell checks that a position is in the object's cell, or on the way back from outside of the grid, where the game may have put it.
+// Locations that are not on a grid have no cell.
+func (pm *permissions) checkCell(k *knownObject, x, y float64) verdict {
+	l, o := k.destination(), k.o
+	if r := pm.zones.byParent[l.Parent]; r != nil && r.grid.Contains(l.Zone) && !r.grid.Fits(l.Zone, x, y) {
+		if _, inside := r.grid.ZoneAt(x, y); inside || !offgrid.Returns(r.grid, l.Zone, o.x, o.y, x, y) {
+			return excuse(wire.CodePlace, "the position is not in "+l.String())
+		}
 	}
-	return excuse(wire.CodePlace, "the position is not in "+l.String())
+	o.x, o.y = x, y
+	return verdict{}
+}
+
+// notePosition keeps the position among some values of an object that a client owns.
+func (o *object) notePosition(values fields.Map) {
+	if o.owner == nil || o.class == nil || !o.class.Marks().Has(fields.Position) {
+		return
+	}
+	if x, y, ok := o.class.PositionIn(values); ok {
+		o.x, o.y = x, y
+	}
 }

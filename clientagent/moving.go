@@ -49,7 +49,8 @@ func (m *moving) choose(b *wire.MoveSessions) {
 	s := m.state
 	m.order, m.chosen = *b, nil
 	for _, t := range s.sessions.order {
-		if t.canReturnElsewhere() && t.adopted == adoptedNot && len(m.chosen) < int(b.Most) {
+		fits := t.conn.unread.Len()+len(t.conn.out.Stream) <= frameFields // into one member of its image
+		if fits && t.canReturnElsewhere() && t.adopted == adoptedNot && len(m.chosen) < int(b.Most) {
 			m.chosen = append(m.chosen, t)
 		}
 	}

@@ -48,6 +48,8 @@ type object struct {
 
 	bases patchBases
 
+	x, y float64 // the position that its owner last had: see checkCell
+
 	latest  []latestField
 	moved   uint64 // Step in which it came to its location
 	listed  uint32 // context of the last repair that listed it
@@ -114,6 +116,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	}
 	if old != nil {
 		old.owned, old.bases = false, 0
+		old.t.conn.entered.again()
 		ob.clearWatched(old.t, o)
 		i := slices.Index(old.t.owned, o)
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)

@@ -232,7 +232,7 @@ func (ld *openings) loadEntry(o *opening, e *wire.Entry) {
 	ld.objects.learn(known, e)
 	had := o.t.conn.waiting()
 	ld.views.addViewer(o.t, known, e, true)
-	o.t.conn.loaded(o.t.conn.waiting() - had)
+	o.t.conn.output.loaded += o.t.conn.waiting() - had
 }
 
 // Loaded returns how many bytes openings have produced since the last flush.

@@ -44,10 +44,11 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 		vs.askOwner(o, t.channel) // one of the two has got it since
 		return
 	}
+	var charged *allowance
 	if o.ownedBy(t) {
 		// The message is repeated because the values may have changed. They are no backlog, or a session that has just
 		// resumed would be paused again.
-		t.conn.allow(&t.conn.repaired, len(e.Fields)+ownerFrame)
+		charged = &t.conn.repaired
 	} else {
 		k := vs.objects.know(t, o) // first, so that the object is not dropped with the old owner
 		if o.owner != nil {
@@ -55,26 +56,30 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 		}
 		k.told = true
 		vs.objects.setOwner(o, k)
+		if len(e.Fields) >= largeFrame {
+			charged = &t.conn.entered
+		}
 	}
+	t.conn.charged = charged
 	vs.showOwner(o.owner, e)
+	t.conn.charged = nil
 	if old { // what followed is not taken for new when it comes
 		vs.askOwner(o)
 	}
 }
 
-// ownerFrame is the maximum size of a ClientEnterOwner without its fields.
-const ownerFrame = 100
-
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
 	k.awaited, k.o.direct = false, later(k.o.direct, e.Version)
+	k.o.notePosition(e.Fields)
 	vs.objects.clearWatched(k.t, k.o)
 	vs.objects.setWatched(k.o, e.Fields)
 	k.sentEntry(e, fields.Owns)
-	k.t.conn.send(&wire.ClientEnterOwner{
+	first, rest := fitting(k.shown(e))
+	k.t.conn.sendWith(&wire.ClientEnterOwner{
 		Alias: k.o.alias, DO: e.DO, Class: e.Class, Location: e.Location, Serial: e.Serial, Version: e.Version,
-		Fields: k.shown(e),
-	})
+		Fields: first,
+	}, k.o.alias, rest)
 }
 
 // changingOwner takes an object from its old owner (rule 52).

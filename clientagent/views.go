@@ -17,12 +17,14 @@ type views struct {
 	places    map[do.Location]*place
 	moving    []arrival // ascending by time
 	repairing bool      // the current entry is part of a repair
+	watched   bool      // the current entry is shown to the sessions that watch its object
 	enc       entryFrames
 }
 
 // entryFrames has frames that are sent to several sessions.
 type entryFrames struct {
 	enter      []byte // the last ClientEnter, and what it was made of
+	updates    int    // frames that follow it in enter: see fitting
 	entry      *wire.Entry
 	entryAlias uint32
 	entryTo    fields.Relation
@@ -75,22 +77,33 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 	if k.t.conn.paused {
 		return
 	}
+	c := &k.t.conn
+	switch {
+	case loaded:
+		c.charged = &c.loading
+	case vs.repairing:
+		c.charged = &c.repaired
+	case (vs.watched || len(e.Fields) >= largeFrame) && (!k.heavy || k.outdated):
+		c.charged, k.heavy = &c.entered, true
+	}
 	k.outdated = false
 	k.sentEntry(e, fields.Views)
 	switch {
 	case k.silent:
 		k.sendValues(e)
-	case loaded && k.t.enters && !k.owned:
+	case loaded && k.t.enters && !k.owned && len(e.Fields) <= frameFields:
 		vs.showLoaded(k, e)
 	default:
 		vs.showEntry(k, e)
 	}
+	c.charged = nil
 }
 
 // sendValues sends the values of an entry to the owner of a session object. The owner did not get what was set while it
 // did not watch the object's location.
 func (k *knownObject) sendValues(e *wire.Entry) {
-	k.t.conn.send(&wire.ClientValues{Alias: k.o.alias, Serial: e.Serial, Fields: k.shown(e)})
+	first, rest := fitting(k.shown(e))
+	k.t.conn.sendWith(&wire.ClientValues{Alias: k.o.alias, Serial: e.Serial, Fields: first}, k.o.alias, rest)
 	k.unmark(e.Serial)
 }
 
@@ -99,16 +112,15 @@ func (k *knownObject) sendValues(e *wire.Entry) {
 func (vs *views) showEntry(k *knownObject, e *wire.Entry) {
 	if to := k.relation(); vs.enc.entry != e || vs.enc.entryAlias != k.o.alias || vs.enc.entryTo != to || vs.enc.entrySeq != vs.seq {
 		vs.enc.entry, vs.enc.entryAlias, vs.enc.entryTo, vs.enc.entrySeq = e, k.o.alias, to, vs.seq
+		first, rest := fitting(k.shown(e))
 		vs.enc.enter = wire.AppendClientEnter(vs.enc.enter[:0], &wire.ClientEnter{
 			Alias: k.o.alias, DO: e.DO, Class: e.Class, Location: e.Location, Serial: e.Serial, Owned: k.owned,
-			Version: e.Version, Fields: k.shown(e),
+			Version: e.Version, Fields: first,
 		})
+		vs.enc.enter, vs.enc.updates = appendUpdates(vs.enc.enter, k.o.alias, rest)
 	}
 	k.told = true
-	k.t.conn.append(vs.enc.enter, 1)
-	if vs.repairing && !k.t.ended {
-		k.t.conn.allow(&k.t.conn.repaired, len(vs.enc.enter))
-	}
+	k.t.conn.append(vs.enc.enter, 1+vs.enc.updates)
 	k.unmark(e.Serial)
 }
 
@@ -136,6 +148,10 @@ func (vs *views) removeViewer(k *knownObject) {
 	o.watchers[k.view], o.watchers[last] = o.watchers[last], nil
 	o.watchers = o.watchers[:last]
 	k.view, k.silent, k.unshown, k.outdated = -1, false, false, false
+	if k.heavy {
+		k.heavy = false
+		k.t.conn.entered.again()
+	}
 	if k.watched {
 		k.unwatch()
 	}

@@ -138,6 +138,8 @@ func (ws *watching) show(w *watchedObject, e *wire.Entry, entered bool) {
 		o.moved, o.entered = ws.seq, entered
 	}
 	ws.objects.learn(o, e)
+	ws.views.watched = true
+	defer func() { ws.views.watched = false }()
 	for _, t := range w.sessions {
 		ws.views.addViewer(t, o, e, false)
 		if k := t.known.get(o.alias); !k.watched {
@@ -206,6 +208,7 @@ func (ws *watching) askAll(lost bool) {
 		if o := ws.objects.byID[id]; o != nil && lost {
 			for _, k := range o.watchedBy {
 				k.outdated = true
+				k.t.conn.entered.again()
 			}
 		}
 		ws.zones.askAfter(ws.byID[id].rules)

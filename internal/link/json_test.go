@@ -139,3 +139,20 @@ func TestJSONClientKeepsAShortHeartbeat(t *testing.T) {
 	client.CloseRead(t.Context())
 	<-pinged
 }
+
+func TestLargeFrameInPiecesIsOneMessageInJSON(t *testing.T) {
+	s := newJSONSession(t, "?version=1.2")
+	s.client.SetReadLimit(-1)
+	text := strings.Repeat("x", 60_000)
+	stream := wire.AppendFrame(nil, &wire.ClientEject{Reason: wire.ReasonShutdown, Text: text})
+	written := make(chan error, 1)
+	go func() {
+		var err error
+		for ; len(stream) > 0 && err == nil; stream = stream[min(700, len(stream)):] {
+			_, err = s.server.Write(stream[:min(700, len(stream))])
+		}
+		written <- err
+	}()
+	require.Contains(t, s.hears(), text)
+	require.NoError(t, <-written)
+}

@@ -39,7 +39,8 @@ type translator struct {
 
 	frames []byte // Owned by the reader. To be read
 
-	part    []byte        // Owned by the writer. A frame whose end comes with the next write
+	given   given         // Owned by the writer. What whole has not read of a write
+	whole   *Reader       // Owned by the writer. It keeps a frame whose end comes with a later write
 	written atomic.Uint64 // frames
 	ejected atomic.Bool   // one of them was an Eject
 
@@ -50,6 +51,7 @@ type translator struct {
 // begin starts a session. The options are the game's version, the route tag, and resume, with which the client sends the first message itself.
 func (t *translator) begin(to messenger, options url.Values, web *WebConfig) {
 	t.to, t.schema, t.every, t.tag = to, web.Schema, beatEvery, options.Get("tag")
+	t.whole = NewReader(&t.given, wire.MaxFrame)
 	t.json = wire.JSON{Schema: web.Schema(), NoRelocate: web.NoRelocate}
 	if options.Has("resume") {
 		t.json.AwaitHello()
@@ -113,16 +115,41 @@ func (t *translator) message(dst, text []byte) []byte {
 	return t.to.appendMessage(dst, text)
 }
 
+// given is bytes for a Reader, of which more may come later.
+type given []byte
+
+func (g *given) Read(p []byte) (int, error) {
+	if len(*g) == 0 {
+		return 0, errNothing
+	}
+	n := copy(p, *g)
+	*g = (*g)[n:]
+	return n, nil
+}
+
 // write sends a message for each frame that the client has a use for. A frame may come in parts.
 func (t *translator) write(p []byte) (int, error) {
-	rest, frames := append(t.part, p...), uint64(0)
-	var out, text []byte
+	var rest, out, text []byte
+	var frames uint64
+	for t.given = p; ; {
+		b, err := t.whole.Next()
+		if err != nil {
+			return 0, err
+		}
+		if b == nil {
+			break
+		}
+		rest = append(rest, b...)
+	}
+	if len(t.whole.buf) == 0 && cap(t.whole.buf) > readChunk {
+		t.whole.buf = nil // an idle session keeps no memory of a large frame
+	}
 	t.mu.Lock()
 	t.json.Schema = t.schema()
 	for {
 		f, n, err := wire.NextFrame(rest)
 		if err != nil {
-			break // the end comes with the next write
+			break // there are no more
 		}
 		kind := f.FrameType()
 		switch kind {
@@ -141,7 +168,6 @@ func (t *translator) write(p []byte) (int, error) {
 		}
 	}
 	t.mu.Unlock()
-	t.part = bytes.Clone(rest)
 	if err := t.to.send(out); err != nil {
 		return 0, err
 	}
