@@ -1,6 +1,7 @@
 package ai
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -79,7 +80,8 @@ func orderOf[T any](r *Repository, o Order, last *Row[T]) ([]wire.DBOrder, do.ID
 	}
 	for i := range order {
 		f := class.Field(order[i].Field)
-		value, has := in.Saved(f.Number)
+		own := cmp.Or(in.Object().Class().FieldByName(f.Name), f) // a row of a subclass may have other numbers
+		value, has := in.Saved(own.Number)
 		if !has && !f.Keywords.Has(fields.Required) && f.Default == nil {
 			return nil, do.ID{}, fmt.Errorf("ai: order by %s: the last row, %s, has no value of it: %w", f, last.ID, do.ErrNoField)
 		} else if !has { // the row is older than the field

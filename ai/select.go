@@ -34,12 +34,14 @@ func Where(field, is string, value any) Condition { return Condition{field, is, 
 //	ai.Select[Hero](ctx, repo, ai.Order{By: "Name"}, nil, 10, ai.Prefix("Name", typed))
 func Prefix(field, text string) Condition { return Condition{field, wire.Prefix.String(), text} }
 
-// Select returns a page of the rows of exactly T's class that meet all conditions, active or not. The zero Order is by id. last is the last
+// Select returns a page of the rows of T's class that meet all conditions, active or not. The zero Order is by id. last is the last
 // row of the previous page, as it was returned, or nil. limit 0 is 100, and the most is 1000. A row that does not change between two
 // requests is on exactly one page.
 //
 // Select, [Count] and [Rank] wait, and read the database. They find what earlier handlers of this process have inserted and removed. Values
 // of active objects are written up to 10 ms after they were set, or when Commit is called.
+//
+// All queries include the rows of subclasses if the class has the word subclasses: see [do.Traits]. They then ask for each class in turn.
 func Select[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int, where ...Condition) ([]Row[T], error) {
 	return selectPage(ctx, r, o, last, limit, where, false)
 }
@@ -65,7 +67,7 @@ func selectPage[T any](ctx context.Context, r *Repository, o Order, from *Row[T]
 	})
 }
 
-// Count returns the number of rows of exactly T's class that meet all conditions.
+// Count returns the number of rows of T's class that meet all conditions.
 func Count[T any](ctx context.Context, r *Repository, where ...Condition) (int, error) {
 	q, err := selectOf[T](r, Order{}, nil, where)
 	if err != nil {
@@ -106,18 +108,37 @@ func counted[T any](ctx context.Context, r *Repository, q *wire.DBSelect) (int, 
 	return int(n.Count), nil
 }
 
-// askRows asks the database about the rows of T's class, after those that earlier handlers insert or remove.
+// askRows asks the database about the rows of T's class, and of its subclasses if it has the word for that.
 func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32) wire.Body) (wire.Body, error) {
 	class, err := classOf[T](r)
 	if err != nil {
 		return nil, fmt.Errorf("ai: query: %w", err)
 	}
+	in, _ := do.Bind(new(T)) // classOf has done the same
+	classes := storedClasses(class, r.Schema())
+	switch {
+	case len(classes) == 0 || len(classes) == 1 && classes[0] == class:
+	case r.core.Declared(in).Traits().Subclasses:
+		return (&family{r: r, base: class, classes: classes}).ask(ctx, ask(0))
+	case r.dev:
+		if err := r.adviseSubclasses(ctx, class, classes); err != nil {
+			return nil, err
+		}
+	}
+	return r.askClass(ctx, class, ask)
+}
+
+// askClass asks the database about the rows of exactly one class, after those that earlier handlers insert or remove.
+func (r *Repository) askClass(ctx context.Context, class *do.Class, ask func(context uint32) wire.Body) (wire.Body, error) {
 	reading := repository.Reading{Class: class, New: ask(0).Type() == wire.TypeDBSelect}
 	if err := r.core.AwaitRows(ctx, "query "+class.Name(), reading); err != nil {
 		return nil, err
 	}
 	if q, ok := ask(0).(*wire.DBSelect); ok && r.core.Shards.Before(3) && slices.ContainsFunc(q.Where, isPrefix) {
 		return nil, fmt.Errorf("ai: query: %w", &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of a release without Prefix: upgrade it"})
+	}
+	if q, ok := ask(0).(*wire.DBSelect); ok && r.core.Shards.Before(3) && q.Keyed {
+		return nil, fmt.Errorf("ai: query: %w", &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of a release that cannot order subclasses by a nocase field: upgrade it"})
 	}
 	return r.Request(ctx, do.Control(do.RoleDatabase), ask)
 }

@@ -173,6 +173,9 @@ func (s *State) answer(r *request, res *wire.DBResult, out *wire.Outbox) {
 		found := &wire.DBFound{Context: r.Context}
 		for _, row := range res.Rows {
 			found.Objects = append(found.Objects, wire.DBObject{DO: row.DO, Class: r.class, Row: row.Row, Fields: row.Fields})
+			if r.keyed {
+				found.Keys = appendKeys(found.Keys, s.schema.ByNumber(r.class), r.op.Order, row.Fields)
+			}
 		}
 		out.SendTo(r.From, service, found)
 		return

@@ -1,13 +1,10 @@
 package database
 
 import (
-	"bytes"
-	"cmp"
 	"maps"
-	"math"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/valueorder"
 )
 
 // memoryPlace is the place of a row in an order.
@@ -74,7 +71,7 @@ func (o ordering) shown(row *memoryRow) *memoryRow {
 
 func (o ordering) compare(a, b memoryPlace) int {
 	for i, by := range o {
-		switch c := compareValues(by.Type, a.values[i], b.values[i]); {
+		switch c := valueorder.Compare(by.Type, a.values[i], b.values[i]); {
 		case c != 0 && by.desc:
 			return -c
 		case c != 0:
@@ -82,55 +79,4 @@ func (o ordering) compare(a, b memoryPlace) int {
 		}
 	}
 	return a.id.Compare(b.id)
-}
-
-// compareValues compares two values in normal form, of a type that indexed fields can have.
-func compareValues(t *fields.Type, a, b []byte) int {
-	switch t.Kind() {
-	case fields.KindBool:
-		x, _, _ := fields.ReadBool(a)
-		y, _, _ := fields.ReadBool(b)
-		return cmp.Compare(boolInt(x), boolInt(y))
-	case fields.KindUint64:
-		return by(fields.ReadUint, a, b)
-	case fields.KindFloat32:
-		x, _, _ := fields.ReadFloat32(a)
-		y, _, _ := fields.ReadFloat32(b)
-		return compareFloats(float64(x), float64(y))
-	case fields.KindFloat64:
-		x, _, _ := fields.ReadFloat64(a)
-		y, _, _ := fields.ReadFloat64(b)
-		return compareFloats(x, y)
-	case fields.KindString:
-		x, _, _ := fields.ReadString(a)
-		y, _, _ := fields.ReadString(b)
-		return bytes.Compare([]byte(x), []byte(y))
-	case fields.KindID:
-		x, _, _ := fields.ReadBin(a)
-		y, _, _ := fields.ReadBin(b)
-		return bytes.Compare(x, y)
-	}
-	return by(fields.ReadInt, a, b)
-}
-
-// by compares two checked values after decoding them with read.
-func by[T cmp.Ordered](read func([]byte) (T, []byte, error), a, b []byte) int {
-	x, _, _ := read(a)
-	y, _, _ := read(b)
-	return cmp.Compare(x, y)
-}
-
-func boolInt(v bool) int {
-	if v {
-		return 1
-	}
-	return 0
-}
-
-// compareFloats orders NaN after all numbers.
-func compareFloats(a, b float64) int {
-	if x, y := math.IsNaN(a), math.IsNaN(b); x || y {
-		return cmp.Compare(boolInt(x), boolInt(y))
-	}
-	return cmp.Compare(a, b)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/valueorder"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -51,7 +52,7 @@ func (c Condition) Holds(f *do.Field, value []byte) bool {
 		prefix, _, _ := fields.ReadString(sought)
 		return strings.HasPrefix(string(text), string(prefix))
 	}
-	return holds(c.Is, compareValues(f.Type, value, sought))
+	return holds(c.Is, valueorder.Compare(f.Type, value, sought))
 }
 
 // withoutNUL returns a condition that the same rows meet, and whose text has no NUL character. PostgreSQL cannot compare with such a text, and
@@ -127,6 +128,7 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 		return s.fail(r, code, text, out)
 	}
 	r.class, r.op = b.Class, Op{Kind: OpSelect, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order, Backward: b.Backward}
+	r.keyed = b.Keyed
 	switch {
 	case b.Count:
 		r.op = Op{Kind: OpCount}
@@ -148,6 +150,22 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 	}
 	s.queue.add(r)
 	return nil
+}
+
+// appendKeys appends what a row is ordered by.
+func appendKeys(keys []wire.DBKey, class *do.Class, order *Order, row fields.Map) []wire.DBKey {
+	for ; order != nil; order = order.Then {
+		var key []byte
+		if f := class.Field(order.Field); f != nil { // otherwise it was removed since the query began
+			value, has := row.Get(f.Number)
+			if !has {
+				value = Implied(f)
+			}
+			key = keyOf(f, value)
+		}
+		keys = append(keys, wire.DBKey{Value: key})
+	}
+	return keys
 }
 
 // indexed returns a field by which objects can be found and ordered, or why it is none.

@@ -13,6 +13,7 @@ type request struct {
 	// op is what the backend is asked. Its class is found by number when the batch is made: the schema may have grown by then.
 	op    Op
 	class uint32 // of a create or find, else wire.AnyClass
+	keyed bool   // of a select: see wire.DBSelect
 
 	set        *wire.DBSet // of a set
 	asks       bool        // op only asks for the class of the object

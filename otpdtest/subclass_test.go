@@ -23,7 +23,7 @@ type (
 	Placed struct {
 		do.Object `do:"subclasses"`
 		Chunk     int32  `do:"required,db,index,broadcast"`
-		Label     string `do:"required,db,index"`
+		Label     string `do:"required,db,unique,nocase"`
 		At        Spot   `do:"required,broadcast,position"`
 	}
 	Fuel struct {

@@ -193,7 +193,15 @@ func (m *DBList) code(c *coder) {
 type DBFound struct {
 	Context uint32
 	Objects []DBObject
+	// Keys has, for each object and each field of the order, what it is ordered by: its value, or the key of a nocase one. The member is
+	// missing unless DBSelect.Keyed asks for it.
+	Keys []DBKey
 }
+
+// DBKey is what an object is ordered by in one field.
+type DBKey struct{ Value []byte }
+
+func (m *DBKey) code(c *coder) { c.value("value", &m.Value) }
 
 func (*DBFound) Type() Type       { return 5101 }
 func (m *DBFound) String() string { return text(m) }
@@ -202,6 +210,9 @@ func (m *DBFound) Facts() Facts   { return Facts{Kind: Answer, Context: m.Contex
 func (m *DBFound) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "objects", &m.Objects, 6, nest[*DBObject])
+	if c.optional(len(m.Keys) == 0) {
+		list(c, "keys", &m.Keys, 2, nest[*DBKey])
+	}
 }
 
 // DBChanged is announced on the object's record channel after a write. Its sender is the writer.

@@ -23,6 +23,8 @@ type DBSelect struct {
 
 	// Backward reverses the whole order, that of ids included, for the page before After. Without After it gives the last page.
 	Backward bool
+	// Keyed asks for DBFound.Keys. The member may be missing; since BusProtocol 3.
+	Keyed bool
 }
 
 func (*DBSelect) Type() Type       { return TypeDBSelect }
@@ -39,6 +41,9 @@ func (m *DBSelect) code(c *coder) {
 	c.bool("count", &m.Count)
 	c.id("rank", &m.Rank)
 	c.bool("backward", &m.Backward)
+	if c.optional(!m.Keyed) {
+		c.bool("keyed", &m.Keyed)
+	}
 }
 
 // DBCondition compares an index or unique field with a value, which need not be within the field's limits. An object without a value

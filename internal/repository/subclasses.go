@@ -70,6 +70,11 @@ func OfSubclass[T any](s *State, target any) bool {
 }
 
 // AdviseSubclasses says that a list or query has left out the objects of a subclass.
-func (s *State) AdviseSubclasses(base, sub *do.Class) {
-	s.Advise(fmt.Sprintf("lists and queries of %s leave out its subclass %s: to include subclasses, give the do.Object of %[1]s the tag `do:\"subclasses\"`", base, sub))
+func (s *State) AdviseSubclasses(base, sub *do.Class) { s.Advise(leftOut(base, sub)) }
+
+// AdvisedSubclasses reports whether AdviseSubclasses has said so.
+func (s *State) AdvisedSubclasses(base, sub *do.Class) bool { return s.advised[leftOut(base, sub)] }
+
+func leftOut(base, sub *do.Class) string {
+	return fmt.Sprintf("lists and queries of %s leave out its subclass %s: to include subclasses, give the do.Object of %[1]s the tag `do:\"subclasses\"`", base, sub)
 }
