@@ -1,7 +1,6 @@
 package sqldb
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -54,17 +53,17 @@ func (p *past) class(i int, name string) *do.Class {
 	return p.schemas[i].Class(name)
 }
 
-// had reports whether the database had all classes of a schema at some time before a rename.
-func (p *past) had(s *do.Schema, present database.SchemaRecord) bool {
-	for i := 0; i < len(p.texts) && bytes.Contains(present.Text, []byte(`was="`)); i++ {
+// like returns the last schema before the present one that had all classes of s, or nil.
+func (p *past) like(s *do.Schema, present database.SchemaRecord) *do.Schema {
+	for i := range p.texts {
 		if p.versions[i] < present.Version && !slices.ContainsFunc(s.Classes(), func(c *do.Class) bool {
 			earlier := p.class(i, c.Name())
 			return earlier == nil || earlier.Fingerprint() != c.Fingerprint()
 		}) {
-			return true
+			return p.schemas[i]
 		}
 	}
-	return false
+	return nil
 }
 
 // field returns the newest db field with a name that a class has had, under its present name or its earlier one.

@@ -142,7 +142,7 @@ func (r *replacement) store(ctx context.Context, s *do.Schema) error {
 // replace converts all tables and the world, and stores the schema.
 func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.Schema, *migration.World, error) {
 	offered, options := r.job.Schema, r.job.Options
-	options.World, options.Rollback = world, r.past.had(offered, r.record)
+	options.World, options.Earlier = world, r.past.like(offered, r.record)
 	options.Retired = func(class string) []migration.Column { return r.retired(class, offered) }
 	change, err := migration.New(r.before, offered, options)
 	if err != nil {

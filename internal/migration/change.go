@@ -16,8 +16,8 @@ type Options struct {
 	Steps Steps  // of the game that offers the schema
 	Hook  *Hook  // New replaces it if steps are pending
 	World *World // the objects in memory, if any
-	// Rollback says that the database has had the new schema before.
-	Rollback bool
+	// Earlier is the last stored schema that had the offered classes, if they are rolled back to. It knows which renames they had been through.
+	Earlier *do.Schema
 	// Retired returns the columns of a table that only earlier schemas have had fields for.
 	Retired func(class string) []Column
 }
@@ -66,7 +66,8 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	}
 	o.Hook = cmp.Or(hook, o.Hook)
 	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
-	classes := match(classNames(from), classNames(offered), o.Rollback)
+	offered = withEarlierNames(offered, o.Earlier)
+	classes := match(classNames(from), classNames(offered), o.Earlier != nil)
 	sources := map[string]*do.Class{}
 	for i, j := range classes.source {
 		if name := offered.Classes()[i].Name(); j >= 0 {
@@ -111,6 +112,30 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	}
 	c.world.begin(o.World)
 	return c, nil
+}
+
+// withEarlierNames returns s with the was= of a schema that has the same classes, and may be nil.
+func withEarlierNames(s, earlier *do.Schema) *do.Schema {
+	if earlier == nil {
+		return s
+	}
+	var decls []do.ClassDecl
+	for _, class := range s.Classes() {
+		d, before := declOf(class), earlier.Class(class.Name())
+		d.Was = cmp.Or(d.Was, before.Was())
+		for i, f := range before.Own() {
+			if len(f.Was) > 0 {
+				d.Fields[i].Was = maps.Clone(f.Was)
+				maps.Copy(d.Fields[i].Was, class.Own()[i].Was)
+			}
+		}
+		decls = append(decls, d)
+	}
+	with, err := do.NewSchema(decls, s.UberDOGs())
+	if err != nil { // the tags have been rewritten since, and count
+		return s
+	}
+	return with.WithStep(s.Step())
 }
 
 func classNames(s *do.Schema) (list []named) {

@@ -93,12 +93,12 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 			next = append(next, named{name: f.Name, was: f.Was[""]})
 		}
 	}
-	m := match(old, next, c.options.Rollback)
+	m := match(old, next, c.options.Earlier != nil)
 	for i, n := range next {
 		t, column := &Target{Index: i, Field: to.FieldByName(n.name), was: map[string]string{}}, ColumnOf(declared.FieldByName(n.name))
 		if j := m.source[i]; j >= 0 {
 			t.Source, k.Sources[j].Target = k.Sources[j], t
-			t.converter = newConverter(t.Source.Column, column, c.options.Rollback)
+			t.converter = newConverter(t.Source.Column, column, c.options.Earlier != nil)
 			maps.Copy(t.was, t.converter.was)
 		}
 		j, late := m.oldAt[n.was]

@@ -4,7 +4,7 @@ import "github.com/otpd/otpd/do"
 
 // Job is a migration or a restore, for sqldb.Backend.Migrate. It is done in one transaction.
 type Job struct {
-	// Schema is the offered schema. The database sets World, Rollback and Retired of the Options.
+	// Schema is the offered schema. The database sets World, Earlier and Retired of the Options.
 	Schema *do.Schema
 	Options
 	// Unbind drops the UberDOGs that Schema does not have: clients would wait for their answers.

@@ -1,9 +1,6 @@
 package migration
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // named is a class, a field or a member.
 type named struct {
@@ -25,13 +22,13 @@ type matching struct {
 	taken  []bool   // for each of old
 }
 
-// match pairs two lists. rollback says that the database has had the schema of next before.
+// match pairs two lists. rollback says that next is from an earlier schema of the database, with the was= that that had.
 func match(old, next []named, rollback bool) *matching {
 	m := &matching{
 		old: old, next: next, oldAt: indexOf(old), nextAt: indexOf(next),
 		source: slices.Repeat([]int{-1}, len(next)), was: make([]string, len(next)), taken: make([]bool, len(old)),
 	}
-	forgotten := m.undoRenames(rollback)
+	m.undoRenames(rollback)
 	for i, n := range next {
 		j, ok := m.oldAt[n.was]
 		k, had := m.oldAt[n.name]
@@ -41,8 +38,9 @@ func match(old, next []named, rollback bool) *matching {
 	}
 	for i, n := range next {
 		m.was[i] = n.was
-		if j, ok := m.oldAt[n.name]; ok && m.pair(i, j) && !forgotten[j] {
-			m.was[i] = cmp.Or(n.was, old[j].was)
+		if j, ok := m.oldAt[n.name]; ok && m.pair(i, j) && n.was == "" &&
+			!slices.ContainsFunc(next, func(o named) bool { return o.was == old[j].was }) {
+			m.was[i] = old[j].was
 		}
 	}
 	return m
@@ -80,8 +78,8 @@ func (m *matching) has(n named) bool {
 	return ok && m.old[j].was == n.was
 }
 
-// undoRenames pairs what is rolled back to its earlier name. It returns those of old whose was= must not be kept.
-func (m *matching) undoRenames(rollback bool) (forgotten map[int]bool) {
+// undoRenames pairs what is rolled back to its earlier name.
+func (m *matching) undoRenames(rollback bool) {
 	for again := true; again; {
 		again = false
 		for j, o := range m.old {
@@ -98,29 +96,19 @@ func (m *matching) undoRenames(rollback bool) (forgotten map[int]bool) {
 			again = m.pair(m.nextAt[o.was], j) || again
 		}
 	}
-	// After a swap, a rollback and a release without the tags have the same names. They differ in their order.
-	forgotten = map[int]bool{}
-	for j := range m.old {
-		ring := m.ring(j)
-		inOrder := func(name func(named) string) bool {
-			return slices.IsSortedFunc(ring, func(a, b int) int { return m.nextAt[name(m.old[a])] - m.nextAt[name(m.old[b])] })
-		}
-		undo := rollback && inOrder(func(o named) string { return o.was })
-		for _, k := range ring {
-			if forgotten[k] = !inOrder(func(o named) string { return o.name }); undo {
-				m.pair(m.nextAt[m.old[k].was], k)
-			}
+	// After a swap, a rollback and a release without the tags have the same names.
+	for j := 0; rollback && j < len(m.old); j++ {
+		for _, k := range m.ring(j) {
+			m.pair(m.nextAt[m.old[k].was], k)
 		}
 	}
-	return forgotten
 }
 
-// ring returns, in ascending order, those of old that have exchanged their names with old[j] and could be rolled back.
+// ring returns those of old that have exchanged their names with old[j] and could be rolled back.
 func (m *matching) ring(j int) (ring []int) {
 	for k, ok := j, true; ok && !m.taken[k] && m.mayUndo(k) && len(ring) < len(m.old); {
 		ring = append(ring, k)
 		if k, ok = m.oldAt[m.old[k].was]; ok && k == j {
-			slices.Sort(ring)
 			return ring
 		}
 	}
