@@ -20,7 +20,7 @@ import (
 // story runs a test on each kind of database, which has the first schema and a row for each text such as A=1|B="x".
 func story(t *testing.T, first string, rows []string, test func(*testing.T, *evolution)) {
 	both(t, func(t *testing.T, address string) {
-		e := &evolution{t: t, ctx: t.Context(), b: opened(t, address)}
+		e := &evolution{t: t, ctx: t.Context(), b: opened(t, address), keeper: memoryKeeper{&migration.World{}}}
 		e.release(first)
 		for n, row := range rows {
 			e.do(database.Op{Kind: database.OpCreate, ID: nth(n), Class: e.schema.Classes()[0], Fields: e.parsed(row)})
