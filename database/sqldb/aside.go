@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -17,7 +16,7 @@ import (
 )
 
 // The values that migrations have set aside: see migration.Aside. Types and values are text, so that a person can read them. version is
-// that of the schema that the migration made.
+// that of the schema that the migration made. Rows with a negative n describe a wholeColumn.
 const (
 	asideName  = "otpd_aside"
 	asideTable = "CREATE TABLE " + asideName + ` (n bigint PRIMARY KEY, version bigint NOT NULL, class text NOT NULL, field text NOT NULL,
@@ -30,7 +29,7 @@ func (r *replacement) countAsides(ctx context.Context) error {
 	if r.have.columns[asideName] == nil { // a dry run leaves an older format as it is
 		return nil
 	}
-	rows, err := r.tx.query(ctx, statement{sql: "SELECT count(*), coalesce(max(n), 0) FROM " + asideName})
+	rows, err := r.tx.query(ctx, statement{sql: "SELECT count(*), coalesce(max(n), 0) FROM " + asideName + " WHERE n > 0"})
 	if err == nil {
 		r.result.Earlier, _ = asInt(rows[0][0])
 		r.asides, _ = asInt(rows[0][1])
@@ -75,8 +74,13 @@ func appendTyped(args []any, c migration.Column, value []byte) []any {
 
 // followRenames keeps the values that were set aside before with their fields.
 func (r *replacement) followRenames(ctx context.Context, k *migration.Class) error {
-	if r.result.Earlier == 0 {
+	if r.result.Earlier == 0 && len(r.whole) == 0 {
 		return nil
+	}
+	orphan := func(name string, is bool) statement {
+		q := builder{d: r.d}
+		q.text("UPDATE %s SET orphan = %s WHERE class = %s AND field = %s", asideName, q.param(r.d.scalarParam(is)), q.param(k.To.Name()), q.param(name))
+		return q.statement()
 	}
 	var statements []statement
 	names := map[string]string{}
@@ -87,13 +91,16 @@ func (r *replacement) followRenames(ctx context.Context, k *migration.Class) err
 	}
 	for _, name := range slices.Sorted(maps.Values(names)) {
 		if names[name] == "" { // whatever had this name is gone
-			q := builder{d: r.d}
-			q.text("UPDATE %s SET orphan = %s WHERE class = %s AND field = %s", asideName, q.param(r.d.scalarParam(true)), q.param(k.To.Name()), q.param(name))
-			statements = append(statements, q.statement())
+			statements = append(statements, orphan(name, true))
 		}
 	}
 	if len(names) > 0 {
 		statements = append(statements, r.renaming(asideName, "field", names, k.To.Name()))
+	}
+	for _, t := range k.Targets {
+		if t.Source == nil {
+			statements = append(statements, orphan(t.Field.Name, false))
+		}
 	}
 	return r.write(ctx, statements...)
 }
@@ -116,9 +123,9 @@ func (r *replacement) restore(ctx context.Context, world *migration.World) (*mig
 	if err := g.fromTable(ctx); err != nil {
 		return nil, err
 	}
-	for _, class := range r.before.Classes() {
-		if err := g.fromColumns(ctx, class); err != nil {
-			return nil, fmt.Errorf("class %s: %w", class, err)
+	for _, c := range r.whole {
+		if err := g.fromColumn(ctx, c); err != nil {
+			return nil, fmt.Errorf("column %s.%s: %w", c.class, c.name, err)
 		}
 	}
 	world, r.result.Restored = g.core.Finish()
@@ -128,7 +135,7 @@ func (r *replacement) restore(ctx context.Context, world *migration.World) (*mig
 func (g *restoring) fromTable(ctx context.Context) error {
 	for limit, below, done := firstPage, g.asides+1, int64(0); done < g.result.Earlier; {
 		q := builder{d: g.d}
-		q.text("SELECT %s FROM %s WHERE n < %s ORDER BY n DESC LIMIT %s", asideColumns, asideName, q.param(below), q.param(int64(limit)))
+		q.text("SELECT %s FROM %s WHERE n > 0 AND n < %s ORDER BY n DESC LIMIT %s", asideColumns, asideName, q.param(below), q.param(int64(limit)))
 		rows, err := g.tx.query(ctx, q.statement())
 		if err != nil || len(rows) == 0 {
 			return err
@@ -178,43 +185,6 @@ func (g *restoring) readTyped(c *migration.Column, row sqlRow) (value []byte, er
 		}
 	}
 	return c.Type.Bare().ParseText(fmt.Sprint(row[2]))
-}
-
-// fromColumns restores from the columns FIELD_before_N, in which earlier releases have set values aside. That takes the schema that the
-// database had before version N.
-func (g *restoring) fromColumns(ctx context.Context, class *do.Class) error {
-	for i, version := range g.past.versions {
-		for _, name := range slices.Sorted(maps.Keys(g.have.columns[class.Name()])) {
-			field, ok := strings.CutSuffix(name, "_before_"+strconv.FormatUint(version+1, 10))
-			if !ok || i > 0 && g.past.versions[i-1] == version || class.FieldByName(name) != nil || !g.core.Wants(class.Name(), field) {
-				continue
-			}
-			f := storedField(g.past.class(i, class.Name()), field)
-			if f == nil || !strings.EqualFold(g.have.columns[class.Name()][name], newColumn(g.d, f).decl) {
-				continue
-			}
-			if err := g.fromColumn(ctx, class, f, quote(name)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (g *restoring) fromColumn(ctx context.Context, class *do.Class, f *do.Field, name string) error {
-	col, table := newColumn(g.d, f), quote(class.Name())
-	return g.scan(ctx, table, ", "+fmt.Sprintf(col.read, name), func(rows []sqlRow) error {
-		var page []waiting
-		for _, row := range rows {
-			id, err := row.id()
-			if value, _ := col.stored(row[2]); err == nil && value != nil {
-				settle := fmt.Sprintf("UPDATE %s SET %s = NULL WHERE otpd_id = %s", table, name, g.d.placeholder(1))
-				a := migration.Aside{Class: class.Name(), ID: id, Column: migration.ColumnOf(f), Value: value}
-				page = append(page, waiting{a, statement{settle, []any{row[0]}}})
-			}
-		}
-		return g.put(ctx, page)
-	})
 }
 
 // put restores a page of values.

@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -126,6 +128,10 @@ func (e *evolution) values(id do.ID, place int) map[string]string {
 // Random classes with random data get a random release, twice, and are rolled back. After the release each value is equal by name, or
 // listed as set aside. After the rollback and a restore, all are as they were.
 func TestValuesSurviveReleases(t *testing.T) {
+	if checks := flag.Lookup("rapid.checks"); !tier.All() && checks.Value.String() == checks.DefValue {
+		require.NoError(t, checks.Value.Set("25"))
+		defer func() { require.NoError(t, checks.Value.Set(checks.DefValue)) }()
+	}
 	both(t, func(t *testing.T, address string) {
 		b := opened(t, address)
 		_, err := database.Begin(t.Context(), b, database.Cluster{ID: do.NewID(1, 0, 99), Partitions: 1, Created: time.Now()})

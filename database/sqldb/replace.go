@@ -62,6 +62,7 @@ type replacement struct {
 	epoch  uint32 // that the job has taken
 	asides int64  // the last number in asideName
 	notes  []string
+	whole  []wholeColumn
 }
 
 func (r *replacement) run(ctx context.Context) (err error) {
@@ -114,6 +115,9 @@ func (r *replacement) begin(ctx context.Context) (err error) {
 		return err
 	}
 	if r.past, err = r.readPast(ctx, r.tx, r.have); err != nil {
+		return err
+	}
+	if err := r.findWholeColumns(ctx); err != nil {
 		return err
 	}
 	return r.countAsides(ctx)

@@ -150,7 +150,7 @@ func TestASwapHappensOnce(t *testing.T) {
 	const (
 		first   = "dclass Hero { int32 A db; int32 B db; };"
 		swapped = `dclass Hero { int32 B db /*3 was="A" */; int32 A db /*3 was="B" */; };`
-		cleaned = "dclass Hero { bool C db; int32 A db; int32 B db; };"
+		cleaned = "dclass Hero { int8 C db; int32 A db; int32 B db; };"
 	)
 	story(t, first, []string{"A=1|B=2"}, func(t *testing.T, e *evolution) {
 		for _, text := range []string{swapped, swapped, cleaned, swapped, cleaned} {
@@ -165,23 +165,27 @@ func TestASwapHappensOnce(t *testing.T) {
 func TestANameIsUsedAgain(t *testing.T) {
 	const first = "dclass Hero { int32 A db; int32 B db; };"
 	story(t, first, []string{"A=1|B=2"}, func(t *testing.T, e *evolution) {
-		e.release(`dclass Hero { int32 B db /*3 was="A" */; int32 A db; };`)
+		const reused = `dclass Hero { int32 B db /*3 was="A" */; int32 A db; };`
+		e.release(reused)
 		e.has("B:1")
 		e.set(0, "A=5")
 		e.restores(migration.Restore{Overwrite: true}, "Hero.B: 1 value: no such field")
 		e.release(first)
-		e.restores(migration.Restore{}, "Hero.B: 1 value: restored", "Hero.A: 1 value: changed since")
+		e.restores(migration.Restore{}, "Hero.B: 1 value: restored", "Hero.A: 1 value: no such field")
 		e.has("A:1 B:2")
+		e.release(reused)
+		e.restores(migration.Restore{}, "Hero.A: 1 value: restored", "Hero.B: 1 value: no such field")
+		e.has("A:5 B:1")
 	})
 }
 
 // Both are a bigint.
 func TestARemovedFieldDoesNotComeBackWithAnotherMeaning(t *testing.T) {
-	story(t, "dclass Hero { bool On db; int64 Ban db; };", []string{"Ban=30"}, func(t *testing.T, e *evolution) {
-		e.release("dclass Hero { bool On db; };")
-		const again = "dclass Hero { bool On db; blob Ban db; //! type=\"duration\"\n};"
+	story(t, "dclass Hero { int8 On db; int64 Ban db; };", []string{"Ban=30"}, func(t *testing.T, e *evolution) {
+		e.release("dclass Hero { int8 On db; };")
+		const again = "dclass Hero { int8 On db; blob Ban db; //! type=\"duration\"\n};"
 		require.ErrorIs(t, e.offer(again), database.ErrDestructive)
-		require.ErrorIs(t, e.offer(`dclass Hero { bool On db; int64 Days db /*3 was="Ban" */; };`), database.ErrDestructive)
+		require.ErrorIs(t, e.offer(`dclass Hero { int8 On db; int64 Days db /*3 was="Ban" */; };`), database.ErrDestructive)
 		e.release(again)
 		e.has("")
 		e.restores(migration.Restore{}, "Hero.Ban: 1 value: does not fit the field")

@@ -10,7 +10,7 @@ type Aside struct {
 	Column
 	Value []byte
 	Why   string
-	// Orphan says that no field has continued the old one. Later renames of a field with that name are not about this value.
+	// Orphan says that another field has taken the name. The value waits until a migration makes a new field with it.
 	Orphan bool
 
 	// What the migration has left in the field, so that a later change can be told from it. LeftValue is nil if it left nothing.

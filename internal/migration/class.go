@@ -383,7 +383,7 @@ func (t *Target) isDuplicate(value []byte) bool {
 
 // setAside keeps an old value. t is the field that has what is left of it, nil if there is none.
 func (k *Class) setAside(o *object, tally *tally, s *Source, t *Target, old []byte, why string) {
-	a := Aside{Class: k.To.Name(), ID: o.id, Column: s.Column, Value: old, Why: why, Orphan: s.Target == nil}
+	a := Aside{Class: k.To.Name(), ID: o.id, Column: s.Column, Value: old, Why: why, Orphan: s.Target == nil && k.nameOf(s) == ""}
 	if s.Target != nil {
 		a.Name = s.Target.Field.Name
 	}

@@ -78,7 +78,7 @@ func (m *matching) has(n named) bool {
 	return ok && m.old[j].was == n.was
 }
 
-// undoRenames pairs what is rolled back to its earlier name.
+// undoRenames pairs what is rolled back to its earlier name. Unless it is known to be a rollback, only the names can tell.
 func (m *matching) undoRenames(rollback bool) {
 	for again := true; again; {
 		again = false
@@ -86,31 +86,13 @@ func (m *matching) undoRenames(rollback bool) {
 			if m.taken[j] || !m.mayUndo(j) {
 				continue
 			}
-			if i, stays := m.nextAt[o.name]; stays && m.source[i] < 0 {
-				continue // only the tag was removed
+			i, stays := m.nextAt[o.name]
+			k, used := m.oldAt[o.was]
+			tagRemoved := stays && m.source[i] < 0
+			fieldRemoved := used && !m.old[k].retired && !m.mayUndo(k) // and its earlier name is that of another one
+			if rollback && !o.retired || !tagRemoved && !fieldRemoved {
+				again = m.pair(m.nextAt[o.was], j) || again
 			}
-			// If the earlier name is in use again, next may as well have removed o.
-			if k, used := m.oldAt[o.was]; used && !m.old[k].retired && !m.mayUndo(k) && (o.retired || !rollback) {
-				continue
-			}
-			again = m.pair(m.nextAt[o.was], j) || again
 		}
 	}
-	// After a swap, a rollback and a release without the tags have the same names.
-	for j := 0; rollback && j < len(m.old); j++ {
-		for _, k := range m.ring(j) {
-			m.pair(m.nextAt[m.old[k].was], k)
-		}
-	}
-}
-
-// ring returns those of old that have exchanged their names with old[j] and could be rolled back.
-func (m *matching) ring(j int) (ring []int) {
-	for k, ok := j, true; ok && !m.taken[k] && m.mayUndo(k) && len(ring) < len(m.old); {
-		ring = append(ring, k)
-		if k, ok = m.oldAt[m.old[k].was]; ok && k == j {
-			return ring
-		}
-	}
-	return nil
 }

@@ -65,7 +65,7 @@ func (g *Restoring) Field(a *Aside) *do.Field {
 		return nil
 	}
 	f := class.FieldByName(a.Name)
-	if f == nil || f.Kind != do.FieldState || a.Orphan && f.Was[""] != a.Was[""] { // another field has taken its name
+	if f == nil || f.Kind != do.FieldState || a.Orphan {
 		return nil
 	}
 	return f

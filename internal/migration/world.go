@@ -124,7 +124,7 @@ func (c *Change) drop(class *do.Class, img *wire.Image) (aside []Aside) {
 	}
 	for it := values.Iter(); class != nil && it.Next(); {
 		if f := class.Field(it.Number()); f != nil && f.Kind == do.FieldState {
-			aside = append(aside, Aside{Class: class.Name(), ID: img.Entry.DO, Column: ColumnOf(f), Value: it.Value(), Why: "the class is removed", Orphan: true})
+			aside = append(aside, Aside{Class: class.Name(), ID: img.Entry.DO, Column: ColumnOf(f), Value: it.Value(), Why: "the class is removed"})
 		}
 	}
 	img.Is, img.Row = 0, nil
