@@ -82,7 +82,7 @@ func (l *link) open(ctx context.Context, r *Repository, cfg *Config) (err error)
 		address, err := l.address()
 		if err == nil {
 			l.at = address
-			l.node, err = r.director.Connect(ctx, address, messagedirector.NodeConfig{Name: r.name, Replaceable: l.role != "", Role: l.role})
+			l.node, err = r.director.Connect(ctx, address, messagedirector.NodeConfig{Name: r.name, Replaceable: l.role != "", Role: l.role, Program: r.program})
 		}
 		if err == nil {
 			l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -183,7 +183,7 @@ func (l *link) joinAgain(r *Repository, before *messagedirector.Node) (node *mes
 	for wait := againFirst; ; wait = min(2*wait, againMost) {
 		address, err := l.address()
 		if err == nil {
-			cfg := messagedirector.NodeConfig{Name: r.name, After: before.ID(), Replaceable: l.role != "", Role: l.role}
+			cfg := messagedirector.NodeConfig{Name: r.name, After: before.ID(), Replaceable: l.role != "", Role: l.role, Program: r.program}
 			if node, err = r.director.Connect(l.ctx, before.Elsewhere(address), cfg); err == nil {
 				return node, address
 			}

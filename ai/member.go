@@ -20,14 +20,14 @@ func (p participant) Wake() <-chan struct{}                    { return p.Inbox(
 
 // join makes the repository a member of the cluster.
 func (r *Repository) join() {
+	channels := []do.Channel{wire.SchemaChannel()}
 	if r.host != nil {
 		r.member = r.host.Join(r.loop, r.Close)
-		return
+	} else {
+		r.member, channels = participant{r.director.Join(r.name)}, append(channels, wire.HealthChannel())
 	}
-	p := r.director.Join(r.name)
-	r.member = participant{p}
-	p.Route([]wire.Message{{
-		To: []do.Channel{do.Control(do.RoleDirector)}, From: r.core.Channel(), Body: &wire.AddChannels{Channels: []do.Channel{wire.HealthChannel()}},
+	r.member.Route([]wire.Message{{
+		To: []do.Channel{do.Control(do.RoleDirector)}, From: r.core.Channel(), Body: &wire.AddChannels{Channels: channels},
 	}})
 }
 
@@ -35,6 +35,16 @@ func (r *Repository) join() {
 func (r *Repository) tellHealth(to do.Channel, now int64) {
 	r.core.Advance(now)
 	h := r.core.Health()
-	h.Name = strings.ToValidUTF8(r.name, "?")
+	h.Name, h.Program = strings.ToValidUTF8(r.name, "?"), r.core.Program()
 	r.member.Route([]wire.Message{{To: []do.Channel{to}, From: r.core.Channel(), Body: h}})
+}
+
+// logDifference logs where the cluster differs from what the game declares. That is usual after an update, so it is no warning.
+func (r *Repository) logDifference(text string) {
+	r.log.Info("ai: the cluster's schema differs from this program's", "difference", text)
+}
+
+// logRefusals logs what clients have sent beyond the game's limits since the last entry for the field.
+func (r *Repository) logRefusals(f *do.Field, count int, err error) {
+	r.log.Info("ai: refused what a client sent beyond this program's limits", "field", f.String(), "times", count, "err", err)
 }

@@ -70,6 +70,10 @@ type Config struct {
 	Keep    bool          // keep the objects when this process ends, so that another can adopt them
 	Dev     bool          // report mistakes that otherwise have no visible effect: see the package's doc
 
+	// Build names this release of the game in otpd status and otpd ais, in at most 100 bytes. Empty: the version and revision that the Go
+	// command has recorded, or else the time of the program's file.
+	Build string
+
 	// Role names what this process does. One process at a time has a role. When it ends, its objects stay, and the next process
 	// with the same Role gets them: see the package's doc. Without a role, objects are deleted when their process ends.
 	Role  string
@@ -122,6 +126,7 @@ type Repository struct {
 	loop     *repository.Loop
 	log      *slog.Logger
 	name     string
+	program  wire.Program
 	dev      bool
 	director *messagedirector.Director // nil with a host
 	host     repository.Host           // of a test's world; nil: none
@@ -185,6 +190,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{log: cfg.Log, name: cfg.Name, dev: cfg.Dev, director: cfg.Director, host: host}
+	r.program = aicore.ProgramOf(cfg.Registry.Schema(), cmp.Or(cfg.Role, cfg.Name), cfg.Build)
 	if r.director == nil && host == nil {
 		if err := r.link.open(ctx, r, &cfg); err != nil {
 			return nil, fmt.Errorf("ai: connect: %w", err)
@@ -219,7 +225,9 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
+		Program: r.program, Differs: r.logDifference,
 	})
+	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
 	r.join()
 	if r.link.node != nil {

@@ -84,7 +84,7 @@ func (sc *schemas) tell(t *session, reads wire.Reads) {
 		return
 	}
 	if sc.json == nil {
-		sc.json, _ = dc.BrowserSchema(sc.current) // a schema has only finite numbers, so it always marshals
+		sc.json, _ = dc.BrowserSchema(sc.declared) // a schema has only finite numbers, so it always marshals
 	}
 	t.conn.send(&wire.ClientSchema{Text: sc.json})
 }

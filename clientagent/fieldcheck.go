@@ -43,8 +43,8 @@ func (pm *permissions) checkSet(t *session, to *target, set fields.Map) verdict 
 func (pm *permissions) checkField(t *session, to *target, n fields.Number, value []byte, call bool) verdict {
 	f := to.class.Field(n)
 	switch {
-	case f != nil:
-	case removed(to.class, n):
+	case f != nil && (f.Settable() || !f.Retired()):
+	case f != nil, removed(to.class, n):
 		return excuse(wire.CodeNoField, fmt.Sprintf("field %s of %s was removed", n, to.class))
 	default:
 		return fault(wire.ReasonForbiddenField, "%s has no field %s", to.class, n)

@@ -12,6 +12,7 @@ import (
 type schemas struct {
 	*env
 	current  *do.Schema // nil until the first one comes
+	declared *do.Schema // current with the keywords of its retired fields, which clients compare with theirs
 	record   *wire.SchemaRecord
 	json     []byte     // current for clients that read JSON; nil until one needs it
 	earlier  [][32]byte // fingerprints of current as earlier releases read it; nil until a client needs them
@@ -48,6 +49,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	if err != nil {
 		return fmt.Errorf("clientagent: schema record %d: %w", r.Version, err)
 	}
+	s.schema.declared, schema = schema, schema.Enforced()
 	first := s.schema.current == nil
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
 	s.schema.json, s.schema.earlier = nil, nil

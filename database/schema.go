@@ -1,6 +1,7 @@
 package database
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -13,7 +14,8 @@ import (
 // offer is a schema to merge into the cluster's.
 type offer struct {
 	request
-	schema *do.Schema
+	schema  *do.Schema
+	standby bool // see wire.StandbyOffer
 }
 
 // lockedTables remembers that the tables could not be changed because of somebody else's lock.
@@ -48,7 +50,7 @@ func (s *State) unready() wire.Code {
 // schemaSet merges a schema into the cluster's. A refusal names the first difference.
 func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) error {
 	s.counters.Requests++
-	o := offer{request: request{Asker: wire.AskerOf(m), at: s.now}}
+	o := offer{request: request{Asker: wire.AskerOf(m), at: s.now}, standby: bytes.HasPrefix(b.Text, []byte(wire.StandbyOffer))}
 	if !s.known || s.away {
 		return s.fail(&o.request, s.unready(), "", out)
 	}
@@ -60,7 +62,7 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 		return s.fail(&o.request, wire.CodeMalformed, "a schema without classes", out)
 	}
 	// The cluster's schema only grows, so what contradicts it now always will.
-	merged, text := s.merge(o.schema)
+	merged, text := s.merge(&o)
 	switch {
 	case text != "" && s.cfg.Replace:
 		s.replacement = &Replacement{o.schema, text}
@@ -87,8 +89,13 @@ func (s *State) Replacement() *Replacement { return s.replacement }
 
 // merge returns the cluster's schema merged with another, which is the same one if there is nothing to add, or the first
 // difference.
-func (s *State) merge(offered *do.Schema) (merged *do.Schema, text string) {
-	return merge(s.schema, offered)
+func (s *State) merge(o *offer) (merged *do.Schema, text string) {
+	if o.standby && s.schema != nil {
+		if merged, err := do.Extend(s.schema, o.schema); err == nil {
+			return merged, ""
+		}
+	}
+	return merge(s.schema, o.schema)
 }
 
 func merge(have, offered *do.Schema) (merged *do.Schema, text string) {
@@ -141,7 +148,7 @@ func (s *State) offerSchema(out *wire.Outbox) bool {
 			return true
 		}
 		o := &s.offers[0]
-		merged, text := s.merge(o.schema)
+		merged, text := s.merge(o)
 		if text == "" && (merged != s.schema || s.version == 0) {
 			s.writing = s.number()
 			s.work = append(s.work, Work{Number: s.writing, Kind: WorkWriteSchema, Schema: merged, Expect: uint64(s.version), Manual: s.cfg.Manual, Forgive: s.cfg.Replace})
@@ -238,7 +245,7 @@ func (s *State) learn(b *wire.DBSchemaIs, out *wire.Outbox) error {
 	}
 	s.known, s.away = true, false
 	if changed {
-		out.Send([]do.Channel{do.Control(do.RoleStateServer), do.Control(do.RoleClientAgent)}, service, s.record())
+		out.Send([]do.Channel{do.Control(do.RoleStateServer), do.Control(do.RoleClientAgent), wire.SchemaChannel()}, service, s.record())
 	}
 	return nil
 }

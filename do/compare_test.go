@@ -34,13 +34,13 @@ func TestCompareAndMerge(t *testing.T) {
 		{"class appended", "dclass U {", "dclass V {\n}\ndclass U {", Compatible, "class V is missing in the old schema", "dclass V"},
 		{"field appended", "int8 Y ram;", "int8 Y ram;\n  int8 Z ram;", Compatible, "class A: field 2 (Z) is missing in the old schema", "Z"},
 		{"field lacking", "  int8 Y ram;\n", "", Compatible, "class A: field 1 (Y) is missing in the new schema", ""},
-		{"field gone", "int8 X ram;", "//! gone;", Compatible, "class A: field 0 (X) is gone in the new schema", "//! gone;"},
+		{"field gone", "int8 X ram;", "//! gone;", Compatible, "class A: field 0 (X) is gone in the new schema", "int8 X ram /*3 retired */;"},
 		{"class lacking", "dclass U {\n  Go(int8) clsend;\n}\n//! uberdog #5 U;\n", "", Compatible, "class U is missing in the new schema", ""},
 		{"binding lacking", "//! uberdog #5 U;\n", "", Compatible, "uberdog #5 is missing in the new schema", ""},
 		{"binding added", "#5 U;", "#5 U;\n//! uberdog #4 U;", Compatible, "uberdog #4 is missing in the old schema", "#4 U"},
 		{"appended to a parent", "string N required;", "string N required;\n  int8 M ram;", Compatible, "class P: field 1 (M) is missing in the old schema", "int8 M"},
 		{"type", "int8 X", "int16 X", Incompatible, "class A: field 0 is int8 X ram; in the old schema and int16 X ram; in the new", ""},
-		{"tighter limit", "int8 X", "int8(0-5) X", Compatible, "class A: field 0 is int8 X ram; in the old schema and int8(0-5) X ram; in the new", ""},
+		{"tighter limit", "int8 X", "int8(0-5) X", Compatible, "class A: field 0 is int8 X ram; in the old schema and int8(0-5) X ram; in the new: a tighter limit; stored values, and those that AIs set, may exceed it", ""},
 		{"keyword", "X ram", "X required", Incompatible, "class A: field 0 is int8 X ram; in the old schema and int8 X required; in the new", ""},
 		{"name", "int8 X", "int8 W", Incompatible, "class A: field 0 is int8 X ram; in the old schema and int8 W ram; in the new", ""},
 		{"default", "X ram", "X = 3 ram", Incompatible, "class A: field 0 is int8 X ram; in the old schema and int8 X = 3 ram; in the new", ""},
@@ -149,8 +149,9 @@ func TestMergeOfTwoGames(t *testing.T) {
 	require.Same(t, m, again, "a process that comes back changes nothing")
 	_, err = Merge(m, parse(t, "dclass Tavern { }"))
 	require.EqualError(t, err, `do: merge: incompatible schema: class Tavern has the parents ["Base"] in the old schema and [] in the new`)
-	_, err = Merge(parse(t, "dclass A {\n float32 X ram;\n float32 Y ram; W : X, Y; }"), parse(t, "dclass A {\n float32 X ram;\n //! gone;\n}"))
-	require.ErrorContains(t, err, "field W: wrong schema: part Y is not declared before it")
+	m, err = Merge(parse(t, "dclass A {\n float32 X ram;\n float32 Y ram; W : X, Y; }"), parse(t, "dclass A {\n float32 X ram;\n //! gone;\n}"))
+	require.NoError(t, err)
+	require.True(t, m.Class("A").FieldByName("W").Retired(), "with its part")
 }
 
 func TestMergeIsASuperset(t *testing.T) {

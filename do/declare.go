@@ -33,6 +33,7 @@ type FieldDecl struct {
 	Timeout  time.Duration     // of a call
 	Secret   bool              // see Field.Secret
 	Was      map[string]string // see Field.Was
+	Retired  bool              // see Field.Retired; not of a molecular
 	Gone     bool              // the field was removed, only its number is left
 	At       Position          // for error messages
 }
@@ -118,7 +119,7 @@ func checkMolecular(f *FieldDecl) error {
 	switch {
 	case len(f.Parts) == 0:
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
-	case f.Keywords != 0 || f.Secret:
+	case f.Keywords != 0 || f.Secret || f.Retired:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
 	case f.Default != nil || f.Rate != 0 || f.Timeout != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)

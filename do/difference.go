@@ -1,15 +1,24 @@
 package do
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/fields"
 )
 
 // Difference is one difference between two schemas.
 type Difference struct {
-	Compatible bool // one side has added or removed something, or has looser limits
+	Compatible bool // one side has added or removed something, or has other limits
 	Text       string
 }
+
+const tighterLimit = ": a tighter limit; "
+
+// Tighter reports whether the new schema refuses values or rates that the old one allows. Text then says who enforces that.
+func (d Difference) Tighter() bool { return d.Compatible && strings.Contains(d.Text, tighterLimit) }
 
 // Differences returns all differences that Compare looks for, in the order of old, followed by additions in new. The schemas are
 // compatible if all of these are, and equal if there are none.
@@ -41,11 +50,11 @@ func Differences(old, new *Schema) []Difference {
 type differences []Difference
 
 func (d *differences) lack(format string, args ...any) {
-	*d = append(*d, Difference{true, fmt.Sprintf(format, args...)})
+	*d = append(*d, Difference{Compatible: true, Text: fmt.Sprintf(format, args...)})
 }
 
 func (d *differences) wrong(format string, args ...any) {
-	*d = append(*d, Difference{false, fmt.Sprintf(format, args...)})
+	*d = append(*d, Difference{Text: fmt.Sprintf(format, args...)})
 }
 
 // class compares what two classes of the same name declare themselves.
@@ -86,12 +95,43 @@ func (d *differences) class(a, b *Class) {
 
 // field compares two different fields with the same index in class a.
 func (d *differences) field(a *Class, i int, old, new *FieldDecl) {
-	add := d.wrong
-	if _, ok := joined(old, new); ok {
-		add = d.lack
+	both, ok := joined(old, new)
+	x := Difference{Compatible: ok, Text: fmt.Sprintf("class %s: field %d is %s in the old schema and %s in the new", a, i, fieldLine(old), fieldLine(new))}
+	switch {
+	case ok && (!new.Type.Includes(old.Type) || !new.Reply.Includes(old.Reply) || new.Rate != both.Rate):
+		x.Text += tighterLimit + enforcement(old, new)
+	case !ok && old.Kind == FieldState && new.Kind == FieldState && old.Default == nil && new.Default == nil && old.Name == new.Name &&
+		old.Type.Union(new.Type) != nil && !bytes.Equal(old.initial(), new.initial()):
+		x.Text += fmt.Sprintf(": its limits change the initial value from %s to %s", old.Type.Text(old.initial()), new.Type.Text(new.initial()))
 	}
-	add("class %s: field %d is %s in the old schema and %s in the new", a, i, fieldLine(old), fieldLine(new))
+	*d = append(*d, x)
 }
+
+// enforcement says who enforces the tighter limit of a field. The cluster keeps the looser one, for stored values and older programs.
+func enforcement(old, new *FieldDecl) string {
+	const byAI = "the new release's AI refuses what clients send beyond it"
+	k := new.Keywords
+	switch {
+	case new.ownerAnswers() && new.Reply.Includes(old.Reply), !new.ownerAnswers() && new.Type.Includes(old.Type) && new.Rate == old.Rate:
+		return "only AIs send this, and they are not checked"
+	case new.ownerAnswers():
+		return "the new release's AI refuses answers of clients beyond it"
+	case !k.Any(clients) && new.Kind == FieldState:
+		return "stored values, and those that AIs set, may exceed it"
+	case !k.Any(clients):
+		return "AIs may exceed it"
+	case !new.reachesClients() && (new.Kind != FieldState || k.Any(fields.Review|fields.Input)):
+		return byAI
+	case k.Any(fields.Required | fields.RAM):
+		return "the new release's AI sets back what clients set beyond it, but other clients may see it first"
+	case k.Has(fields.AIRecv):
+		return byAI + ", but other clients still receive it until otpd migrate up --replace has run"
+	}
+	return "the field does not pass the AI, so nobody enforces it until otpd migrate up --replace has run"
+}
+
+// ownerAnswers reports whether the field is a call to the object's owner.
+func (f *FieldDecl) ownerAnswers() bool { return f.Kind == FieldCall && f.Keywords.Has(fields.OwnRecv) }
 
 // ownName returns the name of a declaration for messages.
 func ownName(f *FieldDecl) string {

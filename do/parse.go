@@ -24,7 +24,11 @@ func ParseSchema(text []byte) (*Schema, error) {
 	if p.Err != nil {
 		return nil, p.Err
 	}
-	return NewSchema(p.classes, p.uberdogs)
+	s, err := NewSchema(p.classes, p.uberdogs)
+	if err != nil {
+		return nil, err
+	}
+	return s.WithStep(p.step), nil
 }
 
 func wrongText(at Position, format string, args ...any) error {
@@ -36,6 +40,7 @@ type parser struct {
 	lex.Parser[Position]
 	classes  []ClassDecl
 	uberdogs []Binding
+	step     int
 }
 
 // word returns the next token, which must be a word.
@@ -62,6 +67,8 @@ func (p *parser) top() {
 	switch {
 	case p.Accept("dclass"):
 		p.class()
+	case p.Accept("step"):
+		p.step = max(p.step, p.Step())
 	case p.Accept("keyword"):
 		p.keyword("a keyword")
 		p.Expect(";")
@@ -166,7 +173,9 @@ func (p *parser) state(d *FieldDecl) {
 func (p *parser) tail(d *FieldDecl, dc, value string) {
 	for p.Tok.Kind == lex.Word {
 		d.Secret = d.Secret || p.Secret
-		if !p.Timeout(&d.Timeout) && !p.Was(&d.Was) {
+		if p.Accept(lex.Retired) {
+			d.Retired = true
+		} else if !p.Timeout(&d.Timeout) && !p.Was(&d.Was) {
 			d.Keywords |= p.keyword("a keyword")
 		}
 	}

@@ -24,7 +24,7 @@ import (
 // What .dc cannot express is in comments that start with //!, which other parsers skip. If the comment of a field has a type,
 // that is the type of the field, and the .dc type is only the nearest one.
 
-// schemaText returns the canonical text of s, with or without the marks of secret fields and earlier names.
+// schemaText returns the canonical text of s, with or without the marks of secret and retired fields and earlier names.
 func schemaText(s *Schema, marks bool) []byte {
 	var b strings.Builder
 	for _, c := range s.classes {
@@ -160,6 +160,9 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	b.WriteString(comment(fourthOpen, strings.Fields((f.Keywords & fourthWords).String())))
 	if marks {
 		b.WriteString(wasText(f.Was))
+	}
+	if marks && f.Retired {
+		b.WriteString(" " + lex.RetiredMark)
 	}
 	if marks && f.Secret {
 		b.WriteString(" " + lex.SecretMark)

@@ -115,6 +115,7 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, err error) {
 		return h, err
 	}
 	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
+	h.Build, h.Guest = g.AI.Build, g.AI.Guest
 	h.Run = func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 		cfg.Director = director
 		return g.run(ctx, cfg, ready)

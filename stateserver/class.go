@@ -27,6 +27,7 @@ type class struct {
 	stored []storedField    // by slot
 	seen   [audiences][]int // the slots that an audience may see, in the order of field numbers
 
+	retires   bool // it has a retired field
 	watchable bool // some class of the schema has a field with the keyword watch
 }
 
@@ -38,7 +39,7 @@ type storedField struct {
 }
 
 func newClass(c *do.Class) *class {
-	k := &class{Class: c, number: c.Number()}
+	k := &class{Class: c, number: c.Number(), retires: slices.ContainsFunc(c.Stored(), (*do.Field).Retired)}
 	for slot, f := range c.Stored() {
 		sf := storedField{Field: f, key: fields.AppendUint(nil, uint64(f.Number))}
 		if f.Keywords.Has(fields.Required) {
@@ -92,6 +93,7 @@ func (ss *schemas) isA(number uint32, kind *do.Class) bool {
 // learn replaces the schema. Objects keep their values. Fields that were added to their classes are unset, and required ones have
 // their initial value.
 func (ss *schemas) learn(schema *do.Schema) {
+	schema = schema.Enforced()
 	ss.schema = schema
 	ss.classes = make([]*class, len(schema.Classes()))
 	for i, c := range schema.Classes() {

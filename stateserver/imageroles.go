@@ -39,7 +39,7 @@ func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
 		}
 		add(ai.ID, wire.Message{To: to, From: x.process, Body: &wire.TakeRole{Role: ai, Turn: x.turn, Joins: x.joins}})
 		for _, r := range x.next {
-			add(ai.ID, wire.Message{To: to, From: r.From, Body: &wire.TakeRole{Role: ai, Context: r.Context, Joins: r.joins}})
+			add(ai.ID, wire.Message{To: to, From: r.From, Body: &wire.TakeRole{Role: ai, Context: r.Context, Joins: r.joins, Rank: r.rank}})
 		}
 	}
 	for id, d := range s.roles.uberdogs {
@@ -71,7 +71,7 @@ func (s *State) goOnWithRole(m *wire.Message) {
 		if x := rs.of(b.Role); x.process.IsZero() {
 			x.process, x.turn, x.joins = m.From, b.Turn, b.Joins
 		} else {
-			x.next = append(x.next, candidate{requestOf(m), b.Joins})
+			x.next = append(x.next, candidate{requestOf(m), b.Joins, b.Rank})
 		}
 	case *wire.LeaveRole:
 		x := rs.of(b.Role)

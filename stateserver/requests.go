@@ -21,8 +21,9 @@ type requests struct {
 
 // dbRequest is an unanswered request to the database.
 type dbRequest struct {
-	at    int64
-	block *block // a load, a dormant set, a unique value, or a deletion
+	at      int64
+	block   *block   // a load, a dormant set, a unique value, or a deletion
+	revival *revival // or this
 }
 
 // ask registers a request and returns its context.
@@ -74,6 +75,8 @@ func (s *State) databaseLost(out *wire.Outbox) {
 func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
 	switch r := s.requests.answered(b.Context); {
 	case r == nil:
+	case r.revival != nil:
+		s.revivals.loaded(r.revival, b.Fields, out)
 	case r.block.until == untilLoaded:
 		s.rows.away = retry{}
 		r.block.dormant.loaded(b, out)
@@ -83,7 +86,7 @@ func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
 // databaseDone handles the answer to a DBSet or DBDelete.
 func (s *State) databaseDone(b *wire.Done, out *wire.Outbox) {
 	r := s.requests.answered(b.Context)
-	if r == nil {
+	if r == nil || r.block == nil {
 		return
 	}
 	s.rows.away = retry{}
@@ -131,6 +134,8 @@ func (s *State) unlessDeposed(err error, out *wire.Outbox) error {
 func (s *State) requestRefused(context uint32, code wire.Code, text string, out *wire.Outbox) {
 	switch r := s.requests.answered(context); {
 	case r == nil:
+	case r.revival != nil:
+		s.revivals.refused(r.revival, code, out)
 	case r.block.erase != nil:
 		r.block.erase.refused(code, text, out)
 	case r.block.dormant != nil:

@@ -72,8 +72,8 @@ func (s *State) aiGone(ai do.Channel, out *wire.Outbox) {
 
 // wakeAI sends the new process of an AI its objects, then the kept messages, and then the answer that this was all.
 func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
-	if late := s.sleepers.late(b.AI); len(late) > 0 {
-		s.waits.queue(m, late, false)
+	if late := append(s.sleepers.late(b.AI), s.revivals.late(b.AI)...); len(late) > 0 {
+		s.waits.queue(m, distinct(late), false)
 		return
 	}
 	if b.Turn > s.awake[b.AI] {

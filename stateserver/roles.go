@@ -35,6 +35,7 @@ type roleState struct {
 type candidate struct {
 	request
 	joins uint32
+	rank  string // see wire.Program
 }
 
 // take gives the role to the sender, at once or when its turn comes.
@@ -44,7 +45,7 @@ func (rs *roles) take(m *wire.Message, b *wire.TakeRole, out *wire.Outbox) error
 		return rs.state.fail(r, wire.CodeMalformed, "no role", out)
 	}
 	rs.state.note(b.Role.ID)
-	x, by := rs.of(b.Role), candidate{r, b.Joins}
+	x, by := rs.of(b.Role), candidate{r, b.Joins, b.Rank}
 	if x.process == m.From || x.process.IsZero() && (x.vacant || b.Again && !b.Back) {
 		rs.give(x, by, out)
 		return nil
@@ -94,9 +95,16 @@ func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
 	to.Done(rs.state.self, out).Version.Inc = do.Incarnation(x.turn)
 }
 
+// giveNext gives the role to the waiting process with the newest release, and of several to the one that has waited longest.
 func (rs *roles) giveNext(x *roleState, out *wire.Outbox) {
-	next := x.next[0]
-	x.next = x.next[1:]
+	newest := 0
+	for i := range x.next {
+		if x.next[i].rank > x.next[newest].rank {
+			newest = i
+		}
+	}
+	next := x.next[newest]
+	x.next = slices.Delete(x.next, newest, newest+1)
 	rs.give(x, next, out)
 }
 

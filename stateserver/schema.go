@@ -65,7 +65,7 @@ func (ss *schemas) noClass() wire.Code {
 
 // schemaRecord handles a schema, requested or announced, and continues with the messages that waited for one.
 func (ss *schemas) schemaRecord(b *wire.SchemaRecord, out *wire.Outbox) error {
-	err := ss.newSchema(b)
+	err := ss.newSchema(b, out)
 	if b.Context != 0 && b.Context == ss.asked {
 		ss.asked = 0
 	}
@@ -99,7 +99,7 @@ func (ss *schemas) createAgain(p *block, out *wire.Outbox) {
 }
 
 // newSchema applies a schema record if it is newer than the current one.
-func (ss *schemas) newSchema(b *wire.SchemaRecord) error {
+func (ss *schemas) newSchema(b *wire.SchemaRecord, out *wire.Outbox) error {
 	if b.Version <= ss.schemaVersion {
 		return nil
 	}
@@ -108,15 +108,24 @@ func (ss *schemas) newSchema(b *wire.SchemaRecord) error {
 		return fmt.Errorf("stateserver: schema version %d: %w", b.Version, err)
 	}
 	if ss.schema != nil {
-		both, err := do.Merge(ss.schema, schema)
-		if err != nil {
-			return fmt.Errorf("stateserver: schema version %d: %w", b.Version, err)
+		if fit, why := do.Compare(ss.schema, schema); fit == do.Incompatible {
+			return fmt.Errorf("stateserver: schema version %d: %w: %s", b.Version, do.ErrIncompatible, why)
 		}
-		if both.Fingerprint() != schema.Fingerprint() {
+		if slices.ContainsFunc(ss.classes, func(k *class) bool { return !covers(schema.ByNumber(k.number), k.Class) }) {
 			return fmt.Errorf("stateserver: schema version %d lacks what living objects have: %w", b.Version, do.ErrIncompatible)
 		}
 	}
+	before := ss.classes
 	ss.learn(schema)
 	ss.schemaVersion = b.Version
+	ss.state.revivals.begin(before, out)
 	return nil
+}
+
+// covers reports whether the objects of a class are valid in its next version, which may be nil.
+func covers(next, c *do.Class) bool {
+	return next != nil && next.Name() == c.Name() && !slices.ContainsFunc(c.Fields(), func(f *do.Field) bool {
+		g := next.Field(f.Number)
+		return !next.Declares(f.Number) || g != nil && !g.Type.Includes(f.Type)
+	})
 }

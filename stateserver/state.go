@@ -25,6 +25,7 @@ type State struct {
 	rows     rows      // what is written to the database
 	requests requests  // what else is asked of the database
 	rewrite  rewrite   // rows that the database may have lost
+	revivals revivals  // active objects that lack the values of fields that have come back
 	dormants dormants  // stored objects that are not in memory
 	sets     fieldSets // changes of fields
 	bundles  bundles   // changes of several objects
@@ -102,6 +103,7 @@ func New(cfg Config) (*State, error) {
 	s.autoDeletes = autoDeletes{
 		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
 	}
+	s.revivals.state = s
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
 	}
@@ -149,6 +151,10 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	}
 	err := s.step(&m, out)
 	s.goOn(out)
+	if len(s.revivals.left) > 0 && !s.deposed {
+		s.revivals.step(out)
+		s.goOn(out)
+	}
 	if len(s.rewrite.left) > 0 && !s.deposed {
 		s.rewrite.step()
 	}

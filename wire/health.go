@@ -28,6 +28,7 @@ type Health struct {
 	Panics    uint64
 	Slow      []Incident // the slowest run of each slow handler
 	Panicked  []Incident // the last ones, oldest first
+	Program   Program    // only for a daemon of BusProtocol 3 or later
 }
 
 func (*Health) Type() Type       { return 5186 }
@@ -41,6 +42,9 @@ func (m *Health) code(c *coder) {
 	num(c, "panics", &m.Panics)
 	list(c, "slow", &m.Slow, 7, nest[*Incident])
 	list(c, "panicked", &m.Panicked, 7, nest[*Incident])
+	if c.optional(m.Program == Program{}) {
+		c.nested("program", &m.Program)
+	}
 }
 
 // Incident is a run of a handler that was slow, or has panicked.

@@ -24,6 +24,7 @@ type TakeRole struct {
 	Turn    uint64     // of the sender, if it has the role; only between State and State
 	Joins   uint32     // how often the process has joined the cluster again
 	Back    bool       // with Again: it was cut off since, so a State that does not know the role asks who has it
+	Rank    string     // see Program: the waiting process with the greatest is next. Only for a State of BusProtocol 3 or later
 }
 
 func (*TakeRole) Type() Type       { return 5030 }
@@ -37,6 +38,9 @@ func (m *TakeRole) code(c *coder) {
 	num(c, "turn", &m.Turn)
 	num(c, "joins", &m.Joins)
 	c.bool("back", &m.Back)
+	if c.optional(m.Rank == "") {
+		c.string("rank", &m.Rank)
+	}
 }
 
 // LeaveRole says that the sender is gone, and that the next process may have the role. If none comes in time, the objects of the AI

@@ -146,6 +146,23 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 		}
 		fmt.Fprintf(out, "AI role %s: %s; %s\n", printable.Lines(r.Role), active, waiting)
 	}
+	all := slices.Clone(s.Processes)
+	for _, r := range s.AIRoles { // games in a daemon's own process are only here
+		if r.Active != nil {
+			all = append(all, *r.Active)
+		}
+		all = append(all, r.Waiting...)
+	}
+	for i, p := range all {
+		if p.Schema == "" || slices.Contains(all[:i], p) {
+			continue
+		}
+		age := "older"
+		if p.Newest {
+			age = "newest"
+		}
+		fmt.Fprintf(out, "AI %s: build %s, schema %s (%s)\n", names(p), printable.Lines(p.Build), printable.Lines(p.Schema), age)
+	}
 }
 
 // listed returns partitions with commas between them.

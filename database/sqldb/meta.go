@@ -121,6 +121,9 @@ func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (l
 		if record.Version != expect {
 			return fmt.Errorf("%w: %d, expected %d", database.ErrSchemaVersion, record.Version, expect)
 		}
+		if err := b.checkRevived(ctx, tx, record, s); err != nil {
+			return err
+		}
 		if left, err = b.migrateExcept(ctx, tx, s, b.holdsUp); err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ type File struct {
 	switches []*class        // declared by name
 	typedefs []*typedef
 	bindings []do.Binding
+	step     int
 
 	byName map[string]any // *class or *typedef
 	fields int            // numbers assigned so far (rule 152)
@@ -91,6 +92,7 @@ type field struct {
 	keywords []keyword
 	timeout  time.Duration
 	secret   bool
+	retired  bool
 	was      map[string]string
 	def      *value                  // of an atomic field as a whole, which Astron allows
 	note     *lex.Token[do.Position] // the structured comment

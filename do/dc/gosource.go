@@ -89,7 +89,7 @@ func (g *generator) class(c *do.Class) {
 	var body strings.Builder
 	body.WriteString(g.embedded(c))
 	for _, f := range c.Own() {
-		if f.Gone {
+		if f.Gone || f.Retired {
 			body.WriteString("_ do.Gone\n")
 			continue
 		}

@@ -82,6 +82,8 @@ func (p *parser) top() {
 		p.class(true)
 	case p.Accept("keyword"):
 		p.keywordDecl()
+	case p.Accept("step"):
+		p.file.step = max(p.file.step, p.Step())
 	case p.Accept("typedef"):
 		p.typedef()
 	case p.Is("import"), p.Is("from"):
@@ -178,6 +180,10 @@ var historical = map[string]uint32{
 func (p *parser) keywords(f *field) (out []keyword) {
 	for p.Tok.Kind == lex.Word {
 		f.secret = f.secret || p.Secret
+		if !p.file.keywords[lex.Retired] && p.Accept(lex.Retired) {
+			f.retired = true
+			continue
+		}
 		if p.Timeout(&f.timeout) || p.Was(&f.was) {
 			continue
 		}

@@ -33,7 +33,10 @@ func (f *File) Schema() (*do.Schema, []Notice, error) {
 		decls = append(decls, d)
 	}
 	s, err := do.NewSchema(decls, f.bindings)
-	return s, m.notices, err
+	if err != nil {
+		return nil, m.notices, err
+	}
+	return s.WithStep(f.step), m.notices, nil
 }
 
 // TypeNames returns the names that the files give to structs, by the canonical text of the type: see GoSource.
@@ -155,7 +158,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		}
 		d.Keywords |= one
 	}
-	d.Timeout, d.Secret, d.Was = f.timeout, f.secret, f.was
+	d.Timeout, d.Secret, d.Was, d.Retired = f.timeout, f.secret, f.was, f.retired
 	const stored = fields.Required | fields.RAM
 	if !d.Keywords.Any(stored | fields.DB) {
 		d.Kind = do.FieldEvent

@@ -128,6 +128,7 @@ func describe(s *do.Schema) tsSchema {
 				if len(f.Was) > 0 { // clients compare these lines
 					field.Line = wasComment.ReplaceAllString(field.Line, "")
 				}
+				field.Line = strings.Replace(field.Line, " "+lex.RetiredMark, "", 1)
 				if f.Secret {
 					field.Line = strings.Replace(field.Line, " "+lex.SecretMark+";", ";", 1)
 				}

@@ -103,8 +103,14 @@ func (s *Server) ais(r *Request) (any, error) {
 		}
 	}
 	schema, _ := s.Schema(r.Context()) // without it, the texts of panics are left out
-	for id, h := range s.health(r.Context(), all) {
+	reports := s.health(r.Context(), all)
+	var programs []wire.Program
+	for _, h := range reports {
+		programs = append(programs, h.Program)
+	}
+	for id, h := range reports {
 		p := find(id)
+		p.Build, p.Schema, p.Newest = h.Program.Build, h.Program.Schema, h.Program.NewestAmong(programs)
 		p.Name, p.Report = h.Name, reportOf(h, r.Operator.Role, schema)
 	}
 	list := api.AIs{AIs: []api.AIProcess{}, Silent: silent}

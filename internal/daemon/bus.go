@@ -57,6 +57,7 @@ func (d *Daemon) startBus(ctx context.Context, more messagedirector.BusConfig) e
 		return fmt.Errorf("bus: port %q: %w", portText, ErrConfig)
 	}
 	more.Name, more.Host, more.Port, more.Role = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.game.Role
+	more.Program = d.game.release
 	if more.Certificate == nil && !local(host) {
 		d.log.Warn("the bus is not encrypted, and listens beyond this machine: keep it in a private network. Daemons of a cluster encrypt it", "bus", d.cfg.Bus)
 	}

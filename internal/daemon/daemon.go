@@ -266,7 +266,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	d.readSuperseded(ctx)
 	d.hosting.prepare(d)
 	if d.cfg.Cluster {
-		if err := d.fits(ctx, schema); err != nil {
+		if err := errors.Join(d.fits(ctx, schema), d.gameFits(ctx)); err != nil {
 			return err
 		}
 		if err := d.join(ctx, opening); err != nil {

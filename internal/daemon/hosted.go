@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/wire"
 )
 
 // Hosted is what a daemon has of a game in its own process. Every part is optional.
@@ -20,10 +23,34 @@ type Hosted struct {
 	Schema *do.Schema
 	// Role is the role of the game's AI, for the status.
 	Role string
+	// Build and Guest are those of the game's ai.Config.
+	Build string
+	Guest bool
 	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
 	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
 	Heirs []string
+
+	release wire.Program // set by StartWith; zero without a game
+}
+
+// gameFits returns an error if the cluster would refuse the game's classes, so that a daemon whose migration was forgotten does not join.
+func (d *Daemon) gameFits(ctx context.Context) error {
+	if d.game.Run == nil || d.game.Schema == nil || d.game.Guest || d.cfg.forgives() {
+		return nil
+	}
+	record, err := d.backend.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	schema := d.game.Schema
+	if have, err := do.ParseSchema(record.Text); err == nil {
+		schema = do.Grow(schema, have)
+	}
+	if err := database.Fits(ctx, d.backend, schema, d.cfg.manual()); err != nil {
+		return fmt.Errorf("game: %w", err)
+	}
+	return nil
 }
 
 // Crash ends one of the agents of Hosted.Heirs as the death of a daemon would.
@@ -31,6 +58,9 @@ func (d *Daemon) Crash(agent int) { d.agents[agent].Abandon() }
 
 // StartWith is Start for a daemon with a game in its process.
 func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (*Daemon, error) {
+	if game.Run != nil && game.Schema != nil {
+		game.release = aicore.ProgramOf(game.Schema, game.Role, game.Build)
+	}
 	return start(ctx, cfg, log, origin{game: game, schema: game.Schema})
 }
 

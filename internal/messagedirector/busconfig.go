@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // DefaultLease is how long a node may be silent before its peers declare it dead.
@@ -29,6 +30,8 @@ type NodeConfig struct {
 	Replaceable bool
 	// Role is the role that the AI in this process has or waits for. It is only shown to operators.
 	Role string
+	// Program says which release of a game this process runs. It is only shown to operators.
+	Program wire.Program
 }
 
 func (c *NodeConfig) validate() error {

@@ -49,6 +49,7 @@ func (n *Node) enter(ctx context.Context) error {
 func (n *Node) register(ctx context.Context, election uint64) (*keeper, error) {
 	cfg := registry.Config{Lease: n.config.Lease, Arbiter: n.arbiter != nil, Election: election, Own: registry.Record{
 		Node: n.id, Name: n.config.Name, State: registry.Alive, Replaceable: n.config.Replaceable, Daemon: n.serves != nil, Role: n.config.Role,
+		Program: registry.Program(n.config.Program),
 	}}
 	if n.serves != nil {
 		cfg.Own.Bus = n.to.hosts

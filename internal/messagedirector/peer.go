@@ -18,7 +18,8 @@ type peer struct {
 	epoch        uint64
 	name         string
 	role         string // see NodeConfig
-	daemon       bool   // it serves a bus
+	program      wire.Program
+	daemon       bool // it serves a bus
 	subject      string
 	member       *Member
 	stop         chan struct{} // closed when the writer must end
@@ -60,10 +61,12 @@ type PeerStats struct {
 	Epoch uint64
 	Queue InboxStats // including packets that are not acknowledged
 	Lost  uint64     // how often something had to be sent again
+
+	Program wire.Program // see NodeConfig
 }
 
 func (p *peer) stats() PeerStats {
-	s := PeerStats{Node: p.id, Name: p.name, Role: p.role, Epoch: p.epoch, Queue: p.member.inbox.Stats()}
+	s := PeerStats{Node: p.id, Name: p.name, Role: p.role, Program: p.program, Epoch: p.epoch, Queue: p.member.inbox.Stats()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Queue.Bytes += p.line.bytes

@@ -27,7 +27,17 @@ type Record struct {
 	Hosts       bool   `json:"hosts,omitempty"`       // it has a shard
 	Role        string `json:"role,omitempty"`        // of its AI, for operators
 
+	Program Program `json:"program,omitzero"` // of its AI, for operators
+
 	Revision uint64 `json:"revision"` // for the next compare-and-set; 0: there is no record
+}
+
+// Program says which release of a game a node runs: see wire.Program.
+type Program struct {
+	Of     string `json:"of,omitempty"`
+	Build  string `json:"build,omitempty"`
+	Schema string `json:"schema,omitempty"`
+	Rank   string `json:"rank,omitempty"`
 }
 
 // Request is what a node asks the registrar.

@@ -86,12 +86,17 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	if _, arg, ok = o.takeInput(); ok {
+	for {
+		if _, arg, ok = o.takeInput(); !ok {
+			return nil, false
+		}
 		if a, err := s.Scheduler.Handler(); err == nil {
 			a.involve(o)
 		}
+		if o.admitsInput(arg) {
+			return arg, true
+		}
 	}
-	return arg, ok
 }
 
 // inputsChanged is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
@@ -151,7 +156,7 @@ func (r *inputRun) run(ctx context.Context) error {
 	if r.number, arg, r.took = o.takeInput(); !r.took {
 		return nil
 	}
-	if x.failed && x.skip == r.number {
+	if x.failed && x.skip == r.number || !o.admitsInput(arg) {
 		return nil // it counts as used, without an effect
 	}
 	f, predicted := o.Class.Inputs()

@@ -227,6 +227,9 @@ func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []by
 		return nil, err
 	}
 	b, _ := reply.([]byte)
+	if err := o.admitAnswer(f, b); err != nil {
+		return nil, fmt.Errorf("repository: %s: %w", what, err)
+	}
 	return b, nil
 }
 

@@ -55,6 +55,7 @@ type State struct {
 	port          port
 	ClusterSchema *do.Schema
 	Objects       map[do.ID]*Object
+	Limits        Limits // an AI's
 	Builder       fields.MapBuilder
 	ordinary      []FieldValue // of Builder: see splitOrdinary
 

@@ -50,6 +50,10 @@ type AIProcess struct {
 	Objects int          `json:"objects"`
 	Classes []ClassCount `json:"classes"` // of these objects, most first
 	Report  *AIReport    `json:"report,omitempty"`
+
+	Build  string `json:"build,omitempty"`  // of the game: see ai.Config.Build
+	Schema string `json:"schema,omitempty"` // the beginning of its fingerprint
+	Newest bool   `json:"newest,omitempty"` // no process with its role, or else its name, has a newer schema
 }
 
 // ClassCount is how many objects there are of a class.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,10 @@ type AIConfig struct {
 	// Restore puts back what is missing after objects of the AI were lost with a State, or while it was cut off. It is a
 	// handler, and run again until it returns nil. nil: nobody does.
 	Restore func(ctx context.Context) error
+	// Program says which release this process runs.
+	Program wire.Program
+	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
+	Differs func(text string)
 }
 
 // AI is the repository of an AI process, a participant of a director: it exchanges messages with States, agents and the
@@ -36,7 +41,8 @@ type AI struct {
 	repository.State
 	clusterLink
 	ac      AIConfig
-	ready   bool // the schema is known
+	ready   bool   // the schema is known
+	bus     uint64 // the BusProtocol of the States; 0 until one has told
 	failure error
 	onReady []func()
 
@@ -115,6 +121,24 @@ func (a *AI) enterCluster(channels []do.Channel) {
 // askShards asks the States which partitions they have.
 func (a *AI) askShards() { a.send(wire.ShardsChannel(), &wire.AskShard{Protocol: wire.BusProtocol}) }
 
+// learnShard takes the answer of a State.
+func (a *AI) learnShard(b *wire.Shard) {
+	before := a.Program()
+	a.bus = b.Protocol
+	a.LearnShard(b)
+	if a.Program() != before && a.role.asked > 0 && !a.role.taken && !a.role.loaded {
+		a.role.join(false) // with its rank
+	}
+}
+
+// Program returns which release this process runs, or zero unless the daemons are known to understand that.
+func (a *AI) Program() wire.Program {
+	if a.bus < 3 {
+		return wire.Program{}
+	}
+	return a.ac.Program
+}
+
 // Ready reports whether the cluster's schema is known, so that objects can be made, and the AI has those of its role.
 func (a *AI) Ready() bool { return a.ready && (a.role.loaded || !a.role.wanted()) }
 
@@ -189,7 +213,7 @@ func (a *AI) Step(m wire.Message, now int64) {
 // dispatch handles a message, or keeps it until it can be understood and is in order.
 func (a *AI) dispatch(m wire.Message) {
 	if b, ok := m.Body.(*wire.Shard); ok {
-		a.LearnShard(b)
+		a.learnShard(b)
 		return
 	}
 	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {
@@ -212,6 +236,10 @@ func (a *AI) handle(m wire.Message) {
 		a.Advance(b.Unix)
 		a.RunDue()
 	case *wire.SchemaRecord:
+		if slices.Contains(m.To, wire.SchemaChannel()) {
+			a.schemas.changed(b)
+			return
+		}
 		a.schemas.receive(b)
 	case *wire.Done:
 		a.receiveDone(b)
@@ -306,6 +334,9 @@ func (a *AI) receiveDone(b *wire.Done) {
 	case serving:
 		a.Requests.Remove(b.Context)
 		a.role.serves(r.id)
+	case *setBack:
+		a.Requests.Remove(b.Context)
+		a.wasSetBack(r)
 	case *objectWrites:
 		a.lastWrites.answered(r, b.Version.N, nil)
 	case *repository.Write:
@@ -368,9 +399,11 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 	case roleQuestion, roleClaim:
 		a.role.refused(b)
 	case schemaRequest:
-		if !a.schemas.joined && (b.Code == wire.CodeSchema || b.Code == wire.CodeDenied) {
+		if b.Code == wire.CodeSchema || b.Code == wire.CodeDenied {
 			a.schemas.refused(b.Code, fmt.Errorf("repository: offer schema: %w", err))
 		}
+	case *setBack: // the fields were set again
+		a.Requests.Remove(b.Context)
 	case *opening:
 		a.view.opened(r, err)
 	case *objectWrites:
@@ -417,7 +450,7 @@ func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
 		o.ApplyOwn(b.Fields)
 	} else {
 		a.transactions.othersSet(b.DO, b.Fields)
-		o.ApplySets(b.Fields, repository.Caller{Channel: m.From})
+		o.ApplySets(a.admitted(o, b.Fields, m.From), repository.Caller{Channel: m.From})
 	}
 }
 
@@ -426,6 +459,11 @@ func (a *AI) receiveCall(b *wire.Call) {
 	in := &repository.Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field, Deadline: b.Deadline}
 	o := a.Objects[b.DO]
 	code, text := a.Answerable(o, b.Field, b.Args, b.Deadline)
+	if code == wire.CodeOK {
+		if refusal := o.Admit(b.Field, b.Args, b.Caller); refusal != nil {
+			code, text = refusal.Code, refusal.Text
+		}
+	}
 	if code != wire.CodeOK {
 		reply := wire.CallReply{Context: b.Context, DO: b.DO, Field: b.Field, Code: code, Text: text}
 		switch {

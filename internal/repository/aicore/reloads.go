@@ -1,6 +1,7 @@
 package aicore
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -26,6 +27,10 @@ func (l *reloads) doubtLinks(b *wire.LinkLost) {
 			l.a.Requests.Remove(r.context)
 		}
 	}
+	maps.DeleteFunc(l.a.Requests.Open, func(_ uint32, r any) bool {
+		x, ok := r.(*setBack)
+		return ok && b.Holds(x.o.ID)
+	})
 	for _, o := range l.a.Objects {
 		if (o.Runs || o.Owned) && !o.UberDOG && b.Holds(o.ID) {
 			known := o.Doubt == nil || o.Doubt.Brought

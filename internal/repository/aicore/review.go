@@ -19,9 +19,9 @@ func (a *AI) receiveSent(m wire.Message, b *wire.SendFields) {
 		a.send(m.From, &wire.Failed{Context: b.Context, Of: b.Type(), DO: b.DO, Code: wire.CodeNoObject})
 	case o == nil:
 	case !o.UberDOG:
-		o.Update(b.Fields, repository.Caller{Channel: m.From})
+		o.Update(a.admitted(o, b.Fields, m.From), repository.Caller{Channel: m.From})
 	default:
-		for it := b.Fields.Iter(); it.Next(); {
+		for it := a.admitted(o, b.Fields, m.From).Iter(); it.Next(); {
 			if f := o.Class.Field(it.Number()); f != nil && f.Kind == do.FieldEvent {
 				o.Event(f, it.Value(), repository.Caller{Channel: m.From})
 			}
@@ -43,6 +43,10 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 	}
 	if o.Behaviour == nil {
 		a.answerReview(o, in, nil, &wire.Error{Code: wire.CodeNoAI, Text: "no handler"})
+		return
+	}
+	if refusal := a.admitAll(o, b.Fields, m.From); refusal != nil {
+		a.answerReview(o, in, nil, refusal)
 		return
 	}
 	set := slices.Clone(b.Fields)

@@ -95,7 +95,7 @@ func (r *role) join(again bool) {
 	r.asked, r.pause = 0, roleAgain
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
-		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins}
+		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins, Rank: r.a.Program().Rank}
 	})
 }
 
@@ -134,6 +134,7 @@ func (r *role) take(turn uint64) {
 	} else {
 		r.a.channel = r.ai
 		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
+		r.a.schemas.claim()
 	}
 	r.askStates(func(context uint32) wire.Body { return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn} })
 }

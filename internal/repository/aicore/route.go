@@ -60,6 +60,9 @@ func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
 	if code, _ := a.Answerable(o, b.Field, b.Args, b.Deadline); code != wire.CodeOK {
 		return false
 	}
+	if o.Exceeds(b.Field, b.Args, b.Caller) { // the game's choice must not see it either
+		return false
+	}
 	call, f, name := *b, o.Class.Field(b.Field), ""
 	call.Args = bytes.Clone(b.Args)
 	choose := repository.Middleware(func(ctx context.Context, in repository.Invocation, _ repository.Next) (_ any, err error) {

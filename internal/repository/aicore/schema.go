@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -23,28 +24,96 @@ type schemaSync struct {
 	timer     *repository.Timer // repeats the offer
 	longer    *do.Schema        // the game's schema with the longer types of the cluster's; nil: there are none, or that is not known yet
 	refusal   error             // of the game's own schema
+	claims    bool              // the offer is repeated by a process that has just got its role
+
+	newest        *do.Schema // of the cluster. ClusterSchema follows only when this process needs a new class
+	newestVersion uint32
+	told          []string // the differences from newest
 }
 
 // offer sends the game's schema to the cluster, and repeats it each second until there is an answer, since the database may
 // be starting. An AI that joins again first asks for the present schema: it may have new classes, and only a process that
 // was started later may change them.
 func (y *schemaSync) offer() {
-	if y.joined || y.a.failure != nil {
+	if y.joined && !y.claims || y.a.failure != nil {
 		return
 	}
 	y.newRequest()
 	var m wire.Body = &wire.SchemaGet{Context: y.context}
 	if !y.asksFirst && !y.a.ac.Guest && y.a.Config.Registry != nil {
-		m = &wire.SchemaSet{Context: y.context, Text: cmp.Or(y.longer, y.a.Config.Registry.Schema()).Text()}
+		text := y.known().Text()
+		if y.a.role.wanted() && !y.a.role.taken {
+			text = append([]byte(wire.StandbyOffer), text...)
+		}
+		m = &wire.SchemaSet{Context: y.context, Text: text}
 	}
 	y.a.send(do.Control(do.RoleDatabase), m)
 	y.a.Timers.Stop(y.timer)
 	y.timer = y.a.Timers.After(time.Second, y.offer)
 }
 
+// known returns the game's schema in the shape of the cluster's.
+func (y *schemaSync) known() *do.Schema { return cmp.Or(y.longer, y.a.Config.Registry.Schema()) }
+
+// claim is called when this process gets its role. From now on its schema says which fields are in use.
+func (y *schemaSync) claim() {
+	if y.newest == nil || y.a.ac.Guest {
+		return
+	}
+	if both, err := do.Merge(y.newest, y.known()); err == nil && both != y.newest {
+		y.claims, y.asksFirst = true, false
+		y.offer()
+		return
+	}
+	y.tell()
+}
+
+// changed takes in a schema that the cluster has announced.
+func (y *schemaSync) changed(b *wire.SchemaRecord) {
+	if b.Version <= y.newestVersion || !y.joined {
+		return
+	}
+	if s, err := do.ParseSchema(bytes.Clone(b.Text)); err == nil {
+		y.compare(s, b.Version)
+	}
+}
+
+// compare makes the game's limits count where they are tighter than those of a schema of the cluster, and tells the differences.
+func (y *schemaSync) compare(cluster *do.Schema, version uint32) {
+	if y.a.Config.Registry == nil {
+		return
+	}
+	y.newest, y.newestVersion = cluster, version
+	y.a.Limits.Compare(y.a.Config.Registry.Schema(), y.known(), cluster)
+	y.tell()
+}
+
+// tell passes on the differences that are new. Which fields are in use is not settled before the process has its role.
+func (y *schemaSync) tell() {
+	if y.a.ac.Differs == nil {
+		return
+	}
+	runs := !y.claims && (y.a.role.taken || !y.a.role.wanted())
+	all := differences(y.a.Config.Registry.Schema(), y.known(), y.newest, runs)
+	for _, text := range all {
+		if !slices.Contains(y.told, text) {
+			y.a.ac.Differs(text)
+		}
+	}
+	y.told = all
+}
+
 // refused handles the refusal of an offer. The cluster may only have longer types than the game, whose rest this process keeps. So it
 // looks at the cluster's schema before it gives up.
 func (y *schemaSync) refused(code wire.Code, err error) {
+	if y.joined {
+		if y.claims {
+			y.claims = false
+			y.a.Report(err)
+			y.tell()
+		}
+		return
+	}
 	if code != wire.CodeSchema || y.refusal != nil || y.longer != nil {
 		y.a.fail(err)
 		return
@@ -113,6 +182,12 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 		y.asksFirst = false
 		y.offer()
 	}
+	if y.claims && y.joined && b.Context == y.context { // the classes that this process uses are the same
+		y.claims = false
+		y.changed(b)
+		y.tell()
+		return
+	}
 	if b.Version == 0 || y.joined && b.Version <= y.version {
 		return
 	}
@@ -131,6 +206,10 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 		y.asksFirst = false
 		y.offer()
 		return
+	}
+	if !y.joined || b.Version > y.newestVersion {
+		y.claims = y.claims && y.joined
+		y.compare(s, b.Version)
 	}
 	y.refusal = nil
 	grown := y.joined || y.outdated

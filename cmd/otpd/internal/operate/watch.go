@@ -220,16 +220,22 @@ func printAIs(p *Printer, ais []api.AIProcess) {
 		p.Linef("No AI process has joined.")
 		return
 	}
-	p.Row("AI", "NAME", "TICKS", "LATE", "PANICS", "RUNS")
+	p.Row("AI", "NAME", "TICKS", "LATE", "PANICS", "BUILD", "SCHEMA", "RUNS")
 	for _, a := range ais {
 		var runs []string
 		for _, c := range a.Classes {
 			runs = append(runs, fmt.Sprintf("%d %s", c.Objects, c.Class))
 		}
+		schema := a.Schema
+		if a.Newest {
+			schema += " (newest)"
+		} else if schema != "" {
+			schema += " (older)"
+		}
 		if r := a.Report; r != nil {
-			p.Row(a.ID, a.Name, r.Ticks, r.LateTicks, r.Panics, strings.Join(runs, ", "))
+			p.Row(a.ID, a.Name, r.Ticks, r.LateTicks, r.Panics, a.Build, schema, strings.Join(runs, ", "))
 		} else {
-			p.Row(a.ID, "(no report)", "", "", "", strings.Join(runs, ", "))
+			p.Row(a.ID, "(no report)", "", "", "", "", "", strings.Join(runs, ", "))
 		}
 	}
 	ais = slices.DeleteFunc(slices.Clone(ais), func(a api.AIProcess) bool { return a.Report == nil })

@@ -83,6 +83,8 @@ function process(ai) {
     </div>
     ${facts([
       ['Runs', html`<div class="row wrap">${counted(ai.objects, 'object')}${ai.classes.map(c => html`<a href=${link('objects', { class: c.class, in: 'memory' })}>${count(c.objects)} ${c.class}</a>`)}</div>`],
+      ['Build', ai.build],
+      ['Schema', ai.schema && html`<code>${ai.schema}</code> ${ai.newest ? 'newest' : tag('older', 'warn')}`],
       ['Ticks', !!report?.ticks && `${count(report.ticks)}, of which ${count(report.late_ticks)} began late`],
     ])}
     ${report ? grid(['Slow handler', 'Object of the slowest run', '#Slow runs', '#Longest', '#Last'], report.slow.map(s => [
