@@ -19,7 +19,7 @@ func (b *Backend) checkRevived(ctx context.Context, tx transaction, record datab
 	var history []sqlRow
 	for _, class := range s.Classes() {
 		for i, f := range class.Own() {
-			if was := declared(before, class, i); f.Gone || was == nil || !was.Gone {
+			if was := declAt(before, class, i); f.Gone || was == nil || !was.Gone {
 				continue
 			}
 			if history == nil {
@@ -45,8 +45,8 @@ func (b *Backend) history(ctx context.Context, tx transaction) ([]sqlRow, error)
 	return tx.query(ctx, statement{sql: "SELECT text FROM " + historyName + " ORDER BY version DESC"})
 }
 
-// declared returns what the class of that name in s declares at an index, or nil.
-func declared(s *do.Schema, class *do.Class, i int) *do.FieldDecl {
+// declAt returns what the class of that name in s declares at an index, or nil.
+func declAt(s *do.Schema, class *do.Class, i int) *do.FieldDecl {
 	if c := s.Class(class.Name()); c != nil && i < len(c.Own()) {
 		return &c.Own()[i]
 	}
@@ -58,7 +58,7 @@ func lastDeclared(history []sqlRow, class *do.Class, i int) *do.FieldDecl {
 	for _, row := range history {
 		text, _ := row[0].(string)
 		if s, err := do.ParseSchema([]byte(text)); err == nil {
-			if f := declared(s, class, i); f != nil && !f.Gone {
+			if f := declAt(s, class, i); f != nil && !f.Gone {
 				return f
 			}
 		}
