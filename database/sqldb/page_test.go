@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -98,13 +97,7 @@ func TestPageAmongEqualsReadsFewRows(t *testing.T) {
 		b, s := opened(t, address), declared(t, "Hero", "Level db,index int32", "Guild db,index int32", "Gold db int32")
 		_, err := b.SetSchema(t.Context(), 0, s)
 		require.NoError(t, err)
-		const rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 25000) " +
-			`INSERT INTO "Hero" SELECT %s, 1, %[2]s, %[2]s, CASE WHEN i > 12500 THEN 60 ELSE 1 END, CASE WHEN i %% 2 = 0 THEN 0 ELSE i %% 1000 END, i FROM n`
-		if strings.HasPrefix(address, "sqlite:") {
-			raw(t, address, fmt.Sprintf(rows, "printf('00000000-0000-0000-0000-%012x', i)", "''"))
-		} else {
-			raw(t, address, fmt.Sprintf(rows, "lpad(to_hex(i), 32, '0')::uuid", "now()"), `ANALYZE "Hero"`)
-		}
+		insertHeroes(t, address, 25000, `"Level", "Guild", "Gold"`, "CASE WHEN i > 12500 THEN 60 ELSE 1 END, CASE WHEN i % 2 = 0 THEN 0 ELSE i % 1000 END, i")
 		var queries []statement
 		b.engine = watched{b.engine, &queries}
 		class := s.Class("Hero")

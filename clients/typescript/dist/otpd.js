@@ -103,10 +103,10 @@ if(!i)continue;let[o,a]=[n,i].map(h=>`[${(t?h.parents:h.is.slice(0,-1))??""}]`);
 let c=h.line&&i.fields.find(l=>l.n===h.n);if(c&&!xt(h,c,t))return s(`class ${n.name}: field ${h.n>>4&960|h.n&63} is`,h.line,c.line??c.name)}}for(let[n,i]of Object.
 entries(r.uberdogs)){let o=e.uberdogs[n];if(o&&i!==o)return s(`uberdog ${n} is a`,i,`a ${o}`);if(o&&t&&r.anonymous.includes(n)!==e.anonymous.includes(n))return`\
 uberdog ${n} is anonymous in only one of the schemas`}}function xt(r,e,t){return r.line===e.line?!0:["name","kind","parts","zero","send","latest","position","in\
-put"].every(s=>`${r[s]}`==`${e[s]}`)&&(!t||r.keywords===e.keywords)&&["type","reply"].every(s=>!r[s]||Fe(r[s],e[s],t)||Fe(e[s],r[s],t))}function Fe(r,e,t){let s=l=>`${[
-t?l.kind??l.is:l.is.replace("big",""),l.as,l.scale,l.mod,l.is==="struct"&&Object.keys(l.of)]}`,n=l=>l.is==="struct"?Object.values(l.of):l.of?[l.of,l.key??{is:"s\
-tring"}]:[];if(s(r)!==s(e)||!n(r).every((l,d)=>Fe(l,n(e)[d],t)))return!1;if(!t)return!0;let i=C(e);try{i?.forEach(l=>E(new g,r,l))}catch{return!1}let[o=-1/0,a=1/0]=L(
-r),[h=-1/0,c=1/0]=L(e);return!!i||!r.one&&(!r.source||r.source===e.source)&&o<=h&&c<=a}var pe=class{constructor(e,t,s){this.schema=e;this.follows=t;this.invoke=s;this.adopt(this.server=e)}schema;follows;invoke;kinds=[];server;known=new Map;named(e){
+put"].every(s=>`${r[s]}`==`${e[s]}`)&&(!t||r.keywords?.replace(" index","")===e.keywords?.replace(" index",""))&&["type","reply"].every(s=>!r[s]||Fe(r[s],e[s],t)||
+Fe(e[s],r[s],t))}function Fe(r,e,t){let s=l=>`${[t?l.kind??l.is:l.is.replace("big",""),l.as,l.scale,l.mod,l.is==="struct"&&Object.keys(l.of)]}`,n=l=>l.is==="str\
+uct"?Object.values(l.of):l.of?[l.of,l.key??{is:"string"}]:[];if(s(r)!==s(e)||!n(r).every((l,d)=>Fe(l,n(e)[d],t)))return!1;if(!t)return!0;let i=C(e);try{i?.forEach(
+l=>E(new g,r,l))}catch{return!1}let[o=-1/0,a=1/0]=L(r),[h=-1/0,c=1/0]=L(e);return!!i||!r.one&&(!r.source||r.source===e.source)&&o<=h&&c<=a}var pe=class{constructor(e,t,s){this.schema=e;this.follows=t;this.invoke=s;this.adopt(this.server=e)}schema;follows;invoke;kinds=[];server;known=new Map;named(e){
 return this.known.get(e)}adopt(e){let t=e===this.schema||this.follows?this.schema:Ye(this.schema,e),s=e===t?void 0:Le(e,t);if(this.follows)this.schema=e;else if(s)
 return s;this.server=e;for(let n of(this.follows?e:t).classes)this.update(n,!s);for(let n of this.known.values())n.served=new Map(e.classes.find(i=>i.name===n.name)?.
 fields.map(i=>[i.n,i]));return this.number(e.classes.map(n=>n.name)),s}number(e){this.kinds=e.map(t=>this.named(t))}update(e,t){let s=this.named(e.name)??{make:{

@@ -30,11 +30,11 @@ export function difference(server: Schema<unknown>, own: Schema<unknown>): strin
   }
 }
 
-/** Whether two fields differ in nothing but limits. */
+/** Whether two fields differ in nothing but limits and the index. */
 function fit(x: Field, y: Field, exact: boolean): boolean {
   if (x.line === y.line) return true
   return (['name', 'kind', 'parts', 'zero', 'send', 'latest', 'position', 'input'] as const).every(k => `${x[k]}` === `${y[k]}`)
-    && (!exact || x.keywords === y.keywords)
+    && (!exact || x.keywords?.replace(' index', '') === y.keywords?.replace(' index', ''))
     && (['type', 'reply'] as const).every(k => !x[k] || includes(x[k], y[k]!, exact) || includes(y[k]!, x[k], exact))
 }
 

@@ -75,7 +75,8 @@ namespace Otpd
             (Rate, Timeout) = (j["input"]?.Number ?? 0, j["timeout"]?.Number);
             Keywords = (j["keywords"]?.Text ?? "").Split(' ', ',', '|');
             HasEntries = j["kind"] == null && Type?.Is is "list" or "map";
-            Meaning = $"{Name} {j["kind"]?.Text} {string.Join(",", Schema.Texts(j["parts"]))} {Send} {Rate} {j["keywords"]?.Text}";
+            var compared = j["keywords"]?.Text?.Replace(" index", ""); // an index matters only to the database
+            Meaning = $"{Name} {j["kind"]?.Text} {string.Join(",", Schema.Texts(j["parts"]))} {Send} {Rate} {compared}";
         }
 
         /// <summary>Its place in <see cref="ClassSpec.Fields"/>.</summary>

@@ -58,9 +58,12 @@ static func _longer(served: Dictionary, own: Dictionary) -> bool:
 static func _fit(served: Dictionary, own: Dictionary) -> bool:
 	if served.line == own.get("line"):
 		return true
-	for k: String in ["name", "kind", "parts", "send", "latest", "position", "input", "keywords"]:
+	for k: String in ["name", "kind", "parts", "send", "latest", "position", "input"]:
 		if served.get(k) != own.get(k):
 			return false
+	# An index matters only to the database.
+	if str(served.get("keywords", "")).replace(" index", "") != str(own.get("keywords", "")).replace(" index", ""):
+		return false
 	if served.get("zero") != own.get("zero") and not is_longer(served, own):
 		return false
 	for k: String in ["type", "reply"]:
