@@ -2,6 +2,7 @@ package database_test
 
 import (
 	"context"
+	"database/sql"
 	"path/filepath"
 	"testing"
 	"time"
@@ -58,6 +59,30 @@ func TestServerOverSQLite(t *testing.T) {
 	second.ask(&wire.DBSet{Context: 4, DO: do.NewID(1, 1, 0), Epoch: first.opening.Epoch, Fields: value(9)})
 	require.Equal(t, wire.CodeEpoch, second.next().(*wire.Failed).Code)
 	second.end()
+}
+
+// The release before has left rows without a value.
+func TestServerFillsOldRowsByItself(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "otpd.db")
+	schema, err := do.ParseSchema([]byte("dclass Hero {\nint32 Rating = 1000 required db; //! index\n};"))
+	require.NoError(t, err)
+	first := serve(t, "sqlite:"+path)
+	first.ask(&wire.SchemaSet{Context: 1, Text: schema.Text()})
+	first.next()
+	first.ask(&wire.DBCreate{Context: 2, DO: do.NewID(1, 1, 1)})
+	require.IsType(t, &wire.Done{}, first.next())
+	first.end()
+	db, err := sql.Open("sqlite", path)
+	require.NoError(t, err)
+	defer db.Close()
+	_, err = db.Exec(`UPDATE "Hero" SET "Rating" = NULL`)
+	require.NoError(t, err)
+
+	defer serve(t, "sqlite:"+path).end()
+	require.Eventually(t, func() bool {
+		var rating int
+		return db.QueryRow(`SELECT "Rating" FROM "Hero"`).Scan(&rating) == nil && rating == 1000
+	}, 20*time.Second, 5*time.Millisecond)
 }
 
 // served is a Server with a database, and a client of it.

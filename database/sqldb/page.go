@@ -146,6 +146,11 @@ func (q *pageQuery) write(t *table, op *database.Op) error {
 	return nil
 }
 
+// unique reports whether no two rows may have the same value.
+func (t *table) unique(col *column) bool {
+	return slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.column == col && ix.unique })
+}
+
 // rows returns a select of at most one page.
 func (q *pageQuery) rows(where, order string) string {
 	if q.condition != "" {

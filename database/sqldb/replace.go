@@ -293,8 +293,3 @@ func (r *replacement) saveWorld(ctx context.Context, s *do.Schema, world *migrat
 	}
 	return err
 }
-
-// unique reports whether no two rows may have the same value.
-func (t *table) unique(col *column) bool {
-	return slices.ContainsFunc(t.indexes, func(ix index) bool { return ix.column == col && ix.unique })
-}

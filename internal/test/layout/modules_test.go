@@ -27,7 +27,7 @@ func TestGamesLinkOnlyTheirModules(t *testing.T) {
 		"./ai/... ./uberdog ./uberdog/auth ./uberdog/sessions": busModules,
 		"./uberdog/...": slices.Concat(busModules, accountModules),
 		"./client":      clientModules,
-		"./otpdtest":    slices.Concat(busModules, clientModules),
+		"./otpdtest":    slices.Concat(busModules, clientModules, accountModules),
 	} {
 		list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}")
 		list.Args, list.Dir = append(list.Args, strings.Fields(imports)...), root(t)
