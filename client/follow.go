@@ -18,7 +18,7 @@ func (r *Repository) Follow(obj *do.Object, outer int) (Interest, error) {
 
 // Walk is Save for an object with a position that is followed on a grid. If the position has left its cell by more than the
 // hysteresis, the object also moves to the new cell, in the same bundle. If the position is outside the grid, nothing is
-// sent, and the error wraps ErrOffGrid.
+// sent, and the error wraps ErrOffGrid, unless the game has put the object there and the step leads no further out.
 func (r *Repository) Walk(obj *do.Object) error { return r.core.Walk(obj) }
 
 // GridOf returns the grid below a parent, which is known while an object there is followed. Otherwise ok is false.

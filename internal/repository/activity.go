@@ -300,7 +300,7 @@ func (s *State) guarded(fn func() error) (err error) {
 // finish sends what the handler did, or undoes it.
 func (a *Activity) finish(reply []byte, err error) {
 	if err == nil {
-		err = a.gatherAll()
+		err = a.gatherToSend()
 	}
 	if err == nil {
 		a.reportChangedCopy()
@@ -575,7 +575,7 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 	if err := a.s.OnlyFields(); err != nil {
 		return fmt.Errorf("repository: wait: %w", err)
 	}
-	if err := a.gatherAll(); err != nil {
+	if err := a.gatherToSend(); err != nil {
 		return err
 	}
 	if err := a.checkQueue(); err != nil {

@@ -97,6 +97,7 @@ func (o *Object) UpdateField(n fields.Number, value []byte, from Caller) {
 		o.Event(f, value, from)
 	case f.Slot >= 0 && !o.outdated(n):
 		o.ApplyRemote(f, value, Live)
+		o.noteSender(f, from.Channel)
 	}
 }
 

@@ -30,7 +30,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 		return a.allOrNothing(func() error { return fn(ctx) }, func() error { return nil })
 	}
 	a.sendTick()
-	if err := a.allOrNothing(func() error { return fn(ctx) }, a.checkDecided); err != nil {
+	if err := a.allOrNothing(func() error { return fn(ctx) }, a.checkInTick); err != nil {
 		return err
 	}
 	s.Writes.Emit(a.take(), &Write{tick: a.tick, order: order{by: a}})
@@ -62,6 +62,14 @@ func (a *Activity) allOrNothing(fn, check func() error) error {
 	}
 	done = err == nil
 	return err
+}
+
+// checkInTick completes and checks what Atomic has done in a tick.
+func (a *Activity) checkInTick() error {
+	if err := a.followPositions(); err != nil {
+		return err
+	}
+	return a.checkDecided()
 }
 
 // checkDecided refuses changes of objects in doubt, for which a handler would have waited.

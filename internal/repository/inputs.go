@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -27,6 +28,9 @@ type inputs struct {
 	timer  *Timer // for the next one
 	failed bool   // the handler of input number skip has failed
 	skip   uint32
+
+	sender do.Channel // of the inputs; zero: they came in an entry, which names the owner
+	idle   *idling    // nil: it has made no steps without input
 }
 
 // maxOwed limits inputs.owed.
@@ -39,6 +43,8 @@ func (o *Object) StartInputs() {
 			o.inputs = new(inputs)
 		}
 		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.now-period), 0
+		o.wake()
+		o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
 	}
 }
 
@@ -58,17 +64,32 @@ func (x *inputs) dueAt(number uint32) int64 {
 	return x.next
 }
 
+// step is an input that was taken.
+type step struct {
+	arg    []byte
+	number uint32
+	idle   bool // nobody has sent it, and it has no number
+}
+
 // takeInput marks the next input as used and returns it, if it is due.
-func (o *Object) takeInput() (number uint32, arg []byte, ok bool) {
+func (o *Object) takeInput() (_ step, ok bool) {
 	x := o.inputs
 	if x == nil || !o.Runs {
-		return 0, nil, false
+		return step{}, false
 	}
-	number, arg, ok = o.Instance.NextInput()
+	number, arg, ok := o.Instance.NextInput()
+	if !ok {
+		arg, ok = o.takeIdle()
+		return step{arg: arg, idle: true}, ok
+	}
 	at := x.dueAt(number)
-	if !ok || at > o.s.now {
-		return 0, nil, false
+	if at > o.s.now {
+		return step{}, false
 	}
+	if o.wake(); x.idle != nil {
+		x.idle.on = false
+	}
+	o.recoverPosition()
 	if at != 0 {
 		if number != x.paid+1 {
 			x.owed = 0
@@ -77,7 +98,7 @@ func (o *Object) takeInput() (number uint32, arg []byte, ok bool) {
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
 	}
 	o.Instance.UseInput(number)
-	return number, arg, true
+	return step{arg: arg, number: number}, true
 }
 
 // TakeInput is behind do.Input.Take.
@@ -87,14 +108,15 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 		return nil, false
 	}
 	for {
-		if _, arg, ok = o.takeInput(); !ok {
+		taken, ok := o.takeInput()
+		if !ok {
 			return nil, false
 		}
 		if a, err := s.Scheduler.Handler(); err == nil {
 			a.involve(o)
 		}
-		if o.admitsInput(arg) {
-			return arg, true
+		if taken.idle || o.admitsInput(taken.arg) {
+			return taken.arg, true
 		}
 	}
 }
@@ -104,27 +126,39 @@ func (o *Object) inputsChanged(f *do.Field) bool {
 	if o.inputs != nil && f.Keywords.Any(fields.Input|fields.Predicted) {
 		o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
 	}
+	o.noteSender(f, do.Channel{})
 	return f.Keywords.Has(fields.Input)
+}
+
+// noteSender is told who has set a field. The AI is not told when an object gets another owner, so this is how it knows whose inputs it has.
+func (o *Object) noteSender(f *do.Field, from do.Channel) {
+	if o.inputs != nil && f.Keywords.Has(fields.Input) {
+		o.inputs.sender = from
+	}
 }
 
 // scheduleInput has the handler of the input field run when the next input is due.
 func (o *Object) scheduleInput() {
 	x := o.inputs
 	f, _ := o.Class.Inputs()
-	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil || !o.Behaviour.Handles(f.Number) {
+	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
+		return
+	}
+	if !o.Behaviour.Handles(f.Number) {
+		o.idles() // it notices a change that is taken back before the next Take
 		return
 	}
 	number, _, ok := o.Instance.NextInput()
-	if !ok {
+	if !ok && !o.scheduleIdle() {
 		return
 	}
-	if at := x.dueAt(number); at > o.s.now {
+	if at := x.dueAt(number); ok && at > o.s.now {
 		o.scheduleInputAt(at)
 		return
 	}
 	x.queued = true
 	r := &inputRun{o: o}
-	r.a = Activity{What: "On" + f.Name, Object: o, Task: r.run, After: r.ended, From: Caller{Channel: o.Owner}}
+	r.a = Activity{What: "On" + f.Name, Object: o, Task: r.run, After: r.ended}
 	o.runHandler(&r.a)
 }
 
@@ -143,24 +177,28 @@ type inputRun struct {
 	o       *Object
 	started bool
 	took    bool
-	number  uint32
+	step
 }
 
 func (r *inputRun) run(ctx context.Context) error {
 	o, x := r.o, r.o.inputs
 	if !r.started {
 		r.started, x.queued = true, false
+	} else {
+		o.wake() // the run before was undone, which says nothing about rest
 	}
 	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
-	var arg []byte
-	if r.number, arg, r.took = o.takeInput(); !r.took {
+	if r.step, r.took = o.takeInput(); !r.took {
 		return nil
 	}
-	if x.failed && x.skip == r.number || !o.admitsInput(arg) {
-		return nil // it counts as used, without an effect
+	if r.a.From = (Caller{}); !r.idle {
+		if x.failed && x.skip == r.number || !o.admitsInput(r.arg) {
+			return nil // it counts as used, without an effect
+		}
+		r.a.From.Channel = cmp.Or(x.sender, o.Owner)
 	}
 	f, predicted := o.Class.Inputs()
-	if _, err := o.Behaviour.Handle(ctx, o.Instance, f.Number, arg); err != nil {
+	if _, err := o.Behaviour.Handle(ctx, o.Instance, f.Number, r.arg); err != nil {
 		return err
 	}
 	if !predicted.Keywords.Has(fields.Position) || o.Gone || o.isDeleting() {
@@ -179,11 +217,16 @@ func (r *inputRun) ended(err error) {
 		return
 	}
 	if !r.took || errors.Is(err, errStale) || errors.Is(err, wire.CodeLinkLost) {
+		o.wake()
 		o.scheduleInputAt(o.s.now + o.inputPeriod()) // the predicted field will say whether it counted
 		return
 	}
-	if !errors.Is(err, ErrOffGrid) { // the edge of the grid is a wall
+	if !errors.Is(err, ErrOffGrid) || errors.Is(err, errNotFinite) { // the edge of the grid is a wall
 		o.s.Report(r.a.failed(err))
+	}
+	if r.idle {
+		o.rest()
+		return
 	}
 	if x.failed && x.skip == r.number {
 		o.scheduleInputAt(o.s.now + o.inputPeriod()) // not even its number could be set

@@ -59,7 +59,7 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, errTickWaits)
 	}
 	a.involve(o)
-	if err := a.gatherAll(); err != nil {
+	if err := a.gatherToSend(); err != nil {
 		return err
 	}
 	if err := a.checkQueue(); err != nil {

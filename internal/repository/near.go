@@ -51,6 +51,7 @@ func (o *Object) valueChanged(f *do.Field) {
 	if f.Keywords.Has(fields.Position) {
 		o.s.near.changed(o)
 	}
+	o.stir(f)
 }
 
 func (n *near) update(o *Object) {

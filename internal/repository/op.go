@@ -39,6 +39,7 @@ type Op struct {
 	rowOnly []rowValue      // OpSet: the same of fields that only the row has
 	To      do.Location     // OpMove, OpCreate
 	from    do.Location
+	walked  bool       // OpMove: to the cell of its position, which the game has not named
 	Send    func()     // OpSend: sends it
 	Channel do.Channel // OpSend: where to
 }

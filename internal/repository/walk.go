@@ -1,15 +1,29 @@
 package repository
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"math"
+	"reflect"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/offgrid"
 )
 
+// An object on a grid is in the cell of its position. A step (WalkOn) cannot leave the grid. A position that an AI's handler just sets may
+// be outside, and the object is then in the nearest cell.
+
+// ErrOffGrid is wrapped by errors about a position outside of the object's grid.
+var ErrOffGrid = errors.New("outside of the grid")
+
+// errNotFinite is the ErrOffGrid that is always a mistake of the game.
+var errNotFinite = fmt.Errorf("%w: a position must be finite; look for a division by zero", ErrOffGrid)
+
 // WalkOn saves an object, and moves it in the same bundle if its position has left its grid cell by more than the hysteresis
-// (rule 169). Outside the grid nothing is sent.
+// (rule 169). Outside the grid nothing is sent, unless the object was there before and has not gone further out.
 func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) error {
 	o, err := s.Record(x, "walk")
 	if err != nil {
@@ -26,19 +40,183 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 	}
 	px, py, _ := f.Position(value)
 	zone, ok := g.Next(o.At.Zone, px, py)
-	switch {
-	case !ok:
-		return fmt.Errorf("repository: walk %s: %w: %g, %g", o.ID, ErrOffGrid, px, py)
-	case zone == o.At.Zone:
+	if !ok {
+		if !finite(px, py) {
+			return fmt.Errorf("repository: walk %s: %s is %g, %g: %w", o.ID, f, px, py, errNotFinite)
+		}
+		before := o.valueBefore(f)
+		if bx, by, had := f.Position(before); !had || bytes.Equal(before, value) || !offgrid.Returns(g, o.At.Zone, bx, by, px, py) {
+			return fmt.Errorf("repository: walk %s: %w: %g, %g", o.ID, ErrOffGrid, px, py)
+		}
+		if zone = o.At.Zone; s.port.Bundles() { // agents let a client move only to the cell that has its position
+			zone = offgrid.Nearest(g, zone, px, py)
+		}
+	}
+	if zone == o.At.Zone {
 		return s.Save(x)
 	}
 	// The move is checked by the position, so that has to be sent even if it has not changed.
 	o.Instance.Touch(f.Number)
-	return s.Move(x, do.Location{Parent: o.At.Parent, Zone: zone})
+	if err := s.Move(x, do.Location{Parent: o.At.Parent, Zone: zone}); err != nil {
+		return err
+	}
+	if a := s.running(); a != nil && len(a.ops) > 0 && a.ops[len(a.ops)-1].Kind == OpMove {
+		a.ops[len(a.ops)-1].walked = true
+	}
+	return nil
 }
 
-// ErrOffGrid is wrapped by errors about a position outside of the object's grid.
-var ErrOffGrid = errors.New("outside of the grid")
+func finite(x, y float64) bool { return x-x == 0 && y-y == 0 }
+
+// valueBefore returns the value that a field had before the running handler's unsent ops.
+func (o *Object) valueBefore(f *do.Field) []byte {
+	if a := o.s.running(); a != nil {
+		for i := range a.ops {
+			if p := &a.ops[i]; p.Object == o {
+				if old, ok := p.replaces(f); ok {
+					return old
+				}
+			}
+		}
+	}
+	return o.Values[f.Slot]
+}
+
+// replaces returns the value that a field had before the op, if the op changes it.
+func (p *Op) replaces(f *do.Field) (old []byte, ok bool) {
+	for _, x := range p.Old {
+		if x.Field.Number == f.Number {
+			return x.Value, true
+		}
+	}
+	return nil, false
+}
+
+// gatherToSend is gatherAll for ops that leave next.
+func (a *Activity) gatherToSend() error {
+	if err := a.gatherAll(); err != nil {
+		return err
+	}
+	return a.followPositions()
+}
+
+// followPositions adds a move for each object whose position the ops have taken out of its cell, unless the handler has moved it itself.
+func (a *Activity) followPositions() error {
+	if !a.s.port.Bundles() {
+		return nil
+	}
+	var done objectSet // moved by the handler, or looked at; made for the first object that is out of its cell
+	for i := range len(a.ops) {
+		p := &a.ops[i]
+		if p.Kind != OpSet && p.Kind != OpUnset && p.Kind != OpCreate {
+			continue
+		}
+		o := p.Object
+		f := o.Class.Marked(fields.Position)
+		if f == nil || o.At.IsZero() {
+			continue
+		}
+		if p.Kind == OpCreate {
+			if err := o.checkFirstPosition(f, p.Fields); err != nil {
+				return err
+			}
+			continue
+		}
+		old, sets := p.replaces(f)
+		x, y, has := f.Position(o.Values[f.Slot])
+		oldX, oldY, had := f.Position(old)
+		if !sets || !has || had && same(x, oldX) && same(y, oldY) {
+			continue
+		}
+		g, _ := a.s.gridAround(o)
+		if !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || o.Gone || o.isDeleting() {
+			continue
+		}
+		if !finite(x, y) {
+			return fmt.Errorf("repository: save %s of %s: %g, %g: %w", f, o.ID, x, y, errNotFinite)
+		}
+		if done == nil {
+			done = a.movedByGame()
+		}
+		if _, is := done[o]; is {
+			continue
+		}
+		done[o] = struct{}{}
+		if to := (do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}); to != o.At {
+			a.ops = append(a.ops, o.walkTo(to))
+		}
+	}
+	return nil
+}
+
+// checkFirstPosition checks the position among the values with which an object is created. It stays in the location that the game has named.
+func (o *Object) checkFirstPosition(f *do.Field, values fields.Map) error {
+	first, _ := values.Get(f.Number)
+	x, y, has := f.Position(first)
+	if g, _ := o.s.GridBelow(o.At.Parent); !has || !g.Contains(o.At.Zone) || g.Fits(o.At.Zone, x, y) || !bytes.Equal(first, o.Values[f.Slot]) {
+		return nil
+	}
+	if !finite(x, y) {
+		return fmt.Errorf("repository: create %s: %s is %g, %g: %w", o.ID, f, x, y, errNotFinite)
+	}
+	o.s.Advise(fmt.Sprintf("an object was created in another cell than that of its position %s: find the cell with Grid.ZoneAt", f))
+	return nil
+}
+
+// same is == for which NaN equals itself.
+func same(a, b float64) bool { return a == b || math.IsNaN(a) && math.IsNaN(b) }
+
+// movedByGame returns the objects that the ops move to a location which the game has named.
+func (a *Activity) movedByGame() objectSet {
+	moved := objectSet{}
+	for i := range a.ops {
+		if p := &a.ops[i]; p.Kind == OpMove && !p.walked {
+			moved[p.Object] = struct{}{}
+		}
+	}
+	return moved
+}
+
+// walkTo moves the object on this side, and returns the op for that.
+func (o *Object) walkTo(to do.Location) Op {
+	p := Op{Kind: OpMove, Object: o, To: to, from: o.At, walked: true}
+	o.At = to
+	o.UpdateTarget()
+	return p
+}
+
+// FollowPosition moves an object to the cell of its saved position, in a handler of its own. It is for a position that could not take the
+// move along.
+func (o *Object) FollowPosition() {
+	at := o.At
+	o.s.Spawn(&Activity{What: "walk", Object: o, Task: func(context.Context) error {
+		if o.Gone || o.At != at || o.isDeleting() {
+			return nil
+		}
+		f := o.Class.Marked(fields.Position)
+		x, y, ok := f.Position(o.Values[f.Slot])
+		if g, _ := o.s.gridAround(o); ok && finite(x, y) && g.Contains(at.Zone) {
+			if zone := offgrid.Nearest(g, at.Zone, x, y); zone != at.Zone {
+				o.s.AddOps(o, o.walkTo(do.Location{Parent: at.Parent, Zone: zone}))
+			}
+		}
+		return nil
+	}})
+}
+
+// farGrids is the port of an AI.
+type farGrids interface {
+	// FarGrid returns what is known of the grid of o's parent, which is not here. If it learns better, it calls o.FollowPosition.
+	FarGrid(o *Object) (g do.Grid, ok bool)
+}
+
+// gridAround returns the grid of an object's parent, or the zero Grid.
+func (s *State) gridAround(o *Object) (do.Grid, bool) {
+	if far, ok := s.port.(farGrids); ok && s.Objects[o.At.Parent] == nil {
+		return far.FarGrid(o)
+	}
+	return s.GridBelow(o.At.Parent)
+}
 
 // GridBelow returns the grid of an object that is here.
 func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
@@ -52,4 +230,33 @@ func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 	}
 	g, err := do.ParseGrid(o.Values[f.Slot])
 	return g, err == nil // a grid may have no size
+}
+
+// recoverPosition replaces coordinates of a predicted position that are not finite, since no step leads away from those. They may come
+// from a tick, a creation or an old row.
+func (o *Object) recoverPosition() {
+	_, f := o.Class.Inputs()
+	if !f.Keywords.Has(fields.Position) {
+		return
+	}
+	x, y, ok := f.Position(o.Values[f.Slot])
+	if !ok || finite(x, y) {
+		return
+	}
+	g, _ := o.s.gridAround(o)
+	value := reflect.ValueOf(o.Instance.Target()).Elem().FieldByName(f.Name)
+	if !g.Contains(o.At.Zone) || value.Kind() != reflect.Struct {
+		return
+	}
+	cx, cy := g.Centre(o.At.Zone)
+	replaced := false
+	for i, centre := range [...]float64{cx, cy} {
+		if v := value.FieldByName("XY"[i : i+1]); v.CanFloat() && v.CanSet() && !finite(v.Float(), 0) {
+			v.SetFloat(centre)
+			replaced = true
+		}
+	}
+	if replaced {
+		o.s.Report(fmt.Errorf("repository: %s of %s was %g, %g, so it continues from the middle of its cell: %w", f, o.ID, x, y, errNotFinite))
+	}
 }

@@ -61,6 +61,7 @@ type AI struct {
 	lastWrites lastWrites
 	restorer   restorer
 	mistakes   mistakes
+	farGrids   farGrids
 }
 
 // NewAI makes an AI. Start makes it join.

@@ -129,6 +129,10 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 		}
 		p.o.Doubt.Transactions = slices.DeleteFunc(p.o.Doubt.Transactions, func(x repository.OpenTransaction) bool { return x == p })
 		p.o.Doubt.Settle()
+		f := p.o.Class.Marked(fields.Position)
+		if committed && f != nil && slices.ContainsFunc(p.sets, func(x transactionSet) bool { return x.Number == f.Number }) {
+			p.o.FollowPosition()
+		}
 	}
 }
 
