@@ -129,7 +129,9 @@ func (l *agentLink) receive(b []byte, datagram bool) error {
 			if len(b) > wire.MaxFrame {
 				return fmt.Errorf("frame of more than %d bytes: %w", wire.MaxFrame, fields.ErrLength)
 			}
-			l.partial = append(l.partial[:0], b...)
+			if len(b) != len(l.partial) { // else it is there already, and a large frame would be copied again for each piece
+				l.partial = append(l.partial[:0], b...)
+			}
 			return nil
 		}
 		if err != nil {
