@@ -99,3 +99,20 @@ func TestSlowClientCatchesUpWithALargeViewAfterOnePause(t *testing.T) {
 	require.EqualValues(t, 1, g.s.Stats().Pauses)
 	require.Zero(t, g.u.conn.allowed)
 }
+
+func TestClientCanComeBackToAViewAboveWhatIsKeptOtherwise(t *testing.T) {
+	g := newGallery(t)
+	g.u.conn.keeps = true
+	for i := range 10 {
+		g.step(&wire.EnterLocation{Entry: g.entry(1+i, 2e6)})
+	}
+	g.read(g.u.conn.pending)
+	g.update(10)
+	require.True(t, g.u.conn.keeps)
+
+	for range 20 {
+		g.update(1e6)
+		g.read(g.u.conn.pending)
+	}
+	require.False(t, g.u.conn.keeps, "it never acknowledges")
+}

@@ -21,6 +21,7 @@ import (
 type returning struct {
 	keeps    bool          // frames are kept until the client acknowledges them: it can come back
 	unread   resend.Buffer // these frames
+	extra    int           // bytes that it may have beyond keptMost, for a large view
 	resent   []byte        // frames to be sent first on a new carrier, before the rest of the stream
 	awayFrom int64         // when the carrier was lost; 0: there is one
 	tokens   tokens
@@ -28,8 +29,8 @@ type returning struct {
 	replaceable replaceable
 }
 
-// keptMost bounds the bytes that are kept for a client which reads but does not acknowledge. Beyond it the client cannot come
-// back.
+// keptMost bounds the bytes that are kept for a client which reads but does not acknowledge, besides those that are no backlog.
+// Beyond it the client cannot come back.
 const keptMost = 16 << 20
 
 // tokens are the hashes of the two tokens that a client may return with: the newest, and the one before it, because the frame
@@ -64,11 +65,15 @@ func (c *connection) keep() {
 	if !c.keeps {
 		return
 	}
+	if c.unread.Len() <= keptMost/2 {
+		c.extra = 0
+	}
+	c.extra = max(c.extra, c.allowed)
 	c.keepStream()
 	if len(c.resent) > 0 {
 		c.out.Stream, c.resent = append(c.resent, c.out.Stream...), nil
 	}
-	if c.unread.Len() > keptMost {
+	if c.unread.Len() > keptMost+c.extra {
 		c.returning = returning{}
 	}
 }
