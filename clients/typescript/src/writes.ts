@@ -20,7 +20,8 @@ export class Writes {
   put(o: Thing, values: object, to?: Place): Promise<void> {
     const e = this.view.of(o)
     const list = Object.entries(plain(values, 'The argument with the values')).map(([name, v]) => encode(e, name, v)).sort((a, b) => a.f.n - b.f.n)
-    to = to ? { parent: checkParent(to.parent), zone: checkZone(to.zone) } : this.grids.step(e, list.find(x => x.f.position)?.v)
+    const position = list.find(x => x.f.position)
+    to = to ? { parent: checkParent(to.parent), zone: checkZone(to.zone) } : this.grids.step(e, position?.v, position && e.o[position.f.name])
     if (to?.parent === o.id) refuse('The parent', o.id, 'be another object than the one that moves')
     if (to && !e.owned) throw new ServerError(`This client may not move a ${o.type} that it does not own.`, 11)
     // The location takes up to 24 bytes, and the number of each further field 3.

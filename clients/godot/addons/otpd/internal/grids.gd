@@ -50,3 +50,14 @@ func next_zone(parent: String, zone: int, x: float, y: float) -> int:
 	if not (col >= 0 and col < g.cols and row >= 0 and row < g.rows):
 		return OUTSIDE
 	return g.start + floori(row) * g.cols + floori(col)
+
+
+## Whether a step that ends outside of the grid counts: the game has put the object there, and the step leads no further out.
+func returns(parent: String, zone: int, from_x: float, from_y: float, x: float, y: float) -> bool:
+	var g: Grid = by_parent[parent]
+	return next_zone(parent, zone, from_x, from_y) == OUTSIDE and is_finite(x + y) and _beyond(g, x, y) <= _beyond(g, from_x, from_y)
+
+
+## The square of the distance from the grid.
+static func _beyond(g: Grid, x: float, y: float) -> float:
+	return maxf(0, absf(x) - g.cols * g.cell / 2) ** 2 + maxf(0, absf(y) - g.rows * g.cell / 2) ** 2

@@ -59,7 +59,12 @@ func _step(e: Entry, list: Array[Encoded]) -> Array:
 		if x.field.position:
 			var names := x.field.type.names
 			var members := (x.value as OtpdStruct)._all()
-			var zone := _grids.next_zone(e.parent, e.zone, members[names.find("X")], members[names.find("Y")])
+			var i := names.find("X")
+			var j := names.find("Y")
+			var zone := _grids.next_zone(e.parent, e.zone, members[i], members[j])
+			var was: OtpdStruct = e.values.get(x.field.name)
+			if zone == Grids.OUTSIDE and was and _grids.returns(e.parent, e.zone, was._all()[i], was._all()[j], members[i], members[j]):
+				return []
 			if zone != e.zone:
 				return [e.parent, zone]
 	return []
