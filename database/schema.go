@@ -69,7 +69,7 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	case text != "":
 		return s.fail(&o.request, wire.CodeSchema, text+whatToDo(s.schema, o.schema), out)
 	case merged == s.schema && s.version > 0:
-		s.tellSchema(&o.request, out)
+		s.accept(&o, out)
 	case s.now < s.locked.until:
 		return s.fail(&o.request, wire.CodeNotReady, s.locked.reason, out)
 	default:
@@ -115,10 +115,29 @@ func merge(have, offered *do.Schema) (merged *do.Schema, text string) {
 	return merged, ""
 }
 
+// maxPrograms limits State.programs, because the State does not learn when a program ends.
+const maxPrograms = 256
+
+// accept answers an offer that is part of the cluster's schema. It remembers a program that needs a text of its own, since that may ask
+// again. The others never will need one: how the cluster's schema shows an index does not change.
+func (s *State) accept(o *offer, out *wire.Outbox) {
+	delete(s.programs, o.From)
+	if !bytes.Equal(s.schema.TextFor(o.schema), s.schema.Text()) {
+		if s.programs == nil || len(s.programs) >= maxPrograms {
+			s.programs = map[do.Channel]*do.Schema{}
+		}
+		s.programs[o.From] = o.schema
+	}
+	s.tellSchema(&o.request, out)
+}
+
 // tellSchema answers with the schema record.
 func (s *State) tellSchema(r *request, out *wire.Outbox) {
 	record := s.record()
 	record.Context = r.Context
+	if s.schema != nil {
+		record.Text = s.schema.TextFor(s.programs[r.From])
+	}
 	out.SendTo(r.From, service, record)
 }
 
@@ -167,7 +186,7 @@ func (s *State) endOffer(code wire.Code, text string, out *wire.Outbox) {
 	o := s.offers[0]
 	s.offers = s.offers[1:]
 	if text == "" {
-		s.tellSchema(&o.request, out)
+		s.accept(&o, out)
 		return
 	}
 	_ = s.fail(&o.request, code, text, out)

@@ -29,15 +29,16 @@ type State struct {
 	work        []Work // made and not taken yet
 	log         *txLog // for the workers
 	batches     map[uint32]*batch
-	reading     uint32       // number of the work that reads the schema record, or 0
-	late        bool         // the record was changed since that began: the result may be old
-	writing     uint32       // number of the work that changes it, or 0
-	offers      []offer      // schemas to merge; the first may be under way
-	locked      lockedTables // why offers are refused for now
-	replacement *Replacement // see Config.Replace
-	away        bool         // the backend failed, and nothing has succeeded since
-	reason      string       // why it is away
-	refusal     refusal      // whether the database takes writes
+	reading     uint32                    // number of the work that reads the schema record, or 0
+	late        bool                      // the record was changed since that began: the result may be old
+	writing     uint32                    // number of the work that changes it, or 0
+	offers      []offer                   // schemas to merge; the first may be under way
+	programs    map[do.Channel]*do.Schema // the schemas of those that need a text of their own: see accept
+	locked      lockedTables              // why offers are refused for now
+	replacement *Replacement              // see Config.Replace
+	away        bool                      // the backend failed, and nothing has succeeded since
+	reason      string                    // why it is away
+	refusal     refusal                   // whether the database takes writes
 
 	counters Counters
 }

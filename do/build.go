@@ -307,6 +307,9 @@ func (c *Class) numberFields() error {
 	if err := c.setInputs(); err != nil {
 		return err
 	}
+	if err := c.checkThenBy(); err != nil {
+		return err
+	}
 	return c.checkColumns()
 }
 
@@ -318,7 +321,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Secret: d.Secret, Was: d.Was,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Indexes: d.Indexes, Secret: d.Secret, Was: d.Was,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:

@@ -52,7 +52,8 @@ type Field struct {
 	Secret bool
 	// Was has the names before a rename (was=): that of the field under "", and those of its members under their paths, such as
 	// "Stats.Level". It is no part of any fingerprint. The caller must not change it.
-	Was map[string]string
+	Was     map[string]string
+	Indexes Indexes
 
 	initial []byte
 }

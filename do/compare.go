@@ -43,7 +43,7 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 // more than limits: those of the type, of the reply, the rate and the timeout.
 func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	f = *a
-	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || a.Keywords != b.Keywords || !slices.Equal(a.Parts, b.Parts) {
+	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || (a.Keywords^b.Keywords)&^fields.Index != 0 || !slices.Equal(a.Parts, b.Parts) {
 		return f, false
 	}
 	if f.Type, ok = looser(a.Type, b.Type); !ok || a.reachesClients() && dropsPattern(f.Type, a.Type, b.Type) {
@@ -59,6 +59,7 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	if f.Rate = max(a.Rate, b.Rate); min(a.Rate, b.Rate) == 0 {
 		f.Rate = 0 // no limit
 	}
+	f.Keywords, f.Indexes = a.Keywords|b.Keywords, joinedIndexes(a, b)
 	if f.Default == nil {
 		f.Default = b.Default
 	}

@@ -34,8 +34,9 @@ type FieldDecl struct {
 	Secret   bool              // see Field.Secret
 	Was      map[string]string // see Field.Was
 	Retired  bool              // see Field.Retired; not of a molecular
-	Gone     bool              // the field was removed, only its number is left
-	At       Position          // for error messages
+	Indexes  Indexes
+	Gone     bool     // the field was removed, only its number is left
+	At       Position // for error messages
 }
 
 // Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.
@@ -119,7 +120,7 @@ func checkMolecular(f *FieldDecl) error {
 	switch {
 	case len(f.Parts) == 0:
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
-	case f.Keywords != 0 || f.Secret || f.Retired:
+	case f.Keywords != 0 || f.Indexes.text() != "" || f.Secret || f.Retired:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
 	case f.Default != nil || f.Rate != 0 || f.Timeout != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
@@ -190,6 +191,8 @@ var keywordRules = []keywordRule{
 	{inState | inEvent | inCall, func(f *FieldDecl) bool {
 		return f.Keywords.Has(fields.NoCase) && (!f.Keywords.Has(fields.Unique) || f.Type.Kind() != fields.KindString)
 	}, "nocase needs unique and a string"},
+	{inState | inEvent | inCall, without(fields.NoLookalike, fields.NoCase), "nolookalike needs unique and nocase"},
+	{inState | inEvent | inCall, func(f *FieldDecl) bool { return f.Indexes.text() != "" && !f.Keywords.Any(indexed) }, "thenby needs index or unique"},
 	{inState, without(fields.ClRecv, fields.Required|fields.RAM), "clrecv needs required or ram: other fields are in no entry"},
 	{inState, without(fields.Latest, fields.Required|fields.RAM), "latest needs required or ram: the newest value is the one in memory"},
 	{inState, without(fields.Latest, fields.Broadcast|fields.OwnRecv|fields.AIRecv|fields.Party|clients), "latest is about how updates travel, and nobody sends or hears this field"},

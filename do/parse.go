@@ -175,11 +175,12 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 		d.Secret = d.Secret || p.Secret
 		if p.Accept(lex.Retired) {
 			d.Retired = true
-		} else if !p.Timeout(&d.Timeout) && !p.Was(&d.Was) {
+		} else if !p.Timeout(&d.Timeout) && !p.Was(&d.Was) && !p.Indexes(&d.Indexes.Added, &d.Indexes.ThenBy) {
 			d.Keywords |= p.keyword("a keyword")
 		}
 	}
 	d.Secret = d.Secret || p.Secret
+	d.Keywords |= d.Indexes.hidden()
 	p.Expect(";")
 	var n note
 	if p.Tok.Kind == lex.Note && p.Tok.At.Line == p.Last.Line && p.Tok.Text != "gone;" {

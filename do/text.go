@@ -117,7 +117,7 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 		return
 	}
 	var extra []string
-	if k := f.Keywords &^ (dcWords | laterWords); k != 0 {
+	if k := f.Keywords &^ (dcWords | laterWords | f.Indexes.hidden()); k != 0 {
 		extra = append(extra, k.String())
 	}
 	if f.Rate != 0 {
@@ -157,6 +157,7 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 		third = append(third, "timeout="+strconv.Quote(f.Timeout.String()))
 	}
 	b.WriteString(comment(thirdOpen, third))
+	b.WriteString(f.Indexes.text())
 	b.WriteString(comment(fourthOpen, strings.Fields((f.Keywords & fourthWords).String())))
 	if marks {
 		b.WriteString(wasText(f.Was))

@@ -170,6 +170,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 			return d, fmt.Errorf("%w: reply: %w", ErrSchema, err)
 		}
 	}
+	d.Indexes.ThenBy = tag.ThenBy
 	d.Was = wasOf(d.Kind, tag, m.arg, d.Type)
 	if err := setDefault(&d, tag); err != nil {
 		return d, err

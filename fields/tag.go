@@ -27,6 +27,7 @@ import (
 //	rate=                how many updates per second one client may send
 //	timeout=             how long a call may take, such as 30s; the default is 10s
 //	of=X|Y|Z             the parts of a molecular field
+//	thenby=X|Y           an index over this field and X, and one over it and Y; all of them are index or unique
 //	redefines            the field takes the place of the one of that name that an ancestor has
 //	secret               no operator sees the field's values, arguments or results
 //	idle                 of a do.Input: the AI also makes the steps for which no input comes
@@ -52,6 +53,7 @@ type Tag struct {
 	HasDefault bool
 	Rate       float64 // updates per second, 0 if not given
 	Of         []string
+	ThenBy     []string
 	Timeout    time.Duration // of a call, 0 if not given
 	Redefines  bool          // the field replaces one of an ancestor
 	Secret     bool
@@ -60,7 +62,7 @@ type Tag struct {
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of= was="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of= thenby= was="
 
 // ParseTag parses the text between the quotes of do:"...". Every error wraps ErrTag, names the word, and says what is allowed.
 // TypeOf checks whether the words fit the type.
@@ -218,6 +220,8 @@ func (t *Tag) setValue(word, value string, depth int) (err error) {
 		}
 	case "was":
 		t.Was = value
+	case "thenby":
+		t.ThenBy, err = tagList(word, value)
 	case "of":
 		t.Of, err = tagList(word, value)
 	}
@@ -284,6 +288,8 @@ func (t *Tag) fieldWord() string {
 		return "timeout"
 	case t.Of != nil:
 		return "of"
+	case t.ThenBy != nil:
+		return "thenby"
 	case t.Redefines:
 		return "redefines"
 	case t.Idle:

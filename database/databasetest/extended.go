@@ -92,6 +92,7 @@ func (s *suite) texts(t *testing.T) {
 func (s *suite) twoFields(t *testing.T) {
 	names := []string{"A", "B", "C"}
 	class := do.ClassDecl{Name: "Score", Fields: []do.FieldDecl{field(t, "A", "int16", "db index"), field(t, "B", "string", "db index"), field(t, "C", "uint64", "db index")}}
+	class.Fields[0].Indexes.ThenBy, class.Fields[1].Indexes.ThenBy = []string{"B", "C"}, []string{"C"}
 	d := s.openWith(t, class).extended()
 	value := func(i, v int) string {
 		return [][]string{{"-7", "0", "5", "9"}, {"B", "Z", "a", "b"}, {"0", "1", "9", "18446744073709551615"}}[i][v]

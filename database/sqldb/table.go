@@ -3,6 +3,7 @@ package sqldb
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/database"
@@ -86,6 +87,13 @@ func (t *table) addIndexes(col *column) {
 		t.indexes = append(t.indexes, index{name: nameFor(bytesIndex, class, f.Name), column: col})
 	case !unique:
 		t.indexes = append(t.indexes, index{name: indexName(class, f.Name, false), column: col})
+	}
+	for i := range t.columns {
+		if second := &t.columns[i]; slices.Contains(f.Indexes.ThenBy, second.field.Name) {
+			both := f.Name + "_" + second.field.Name
+			name := shortName(pairIndex+class+"_"+both, class+"."+f.Name+"."+second.field.Name, strings.Contains(class+f.Name, "_"))
+			t.indexes = append(t.indexes, index{name: name, column: col, second: second})
+		}
 	}
 }
 

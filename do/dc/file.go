@@ -92,6 +92,7 @@ type field struct {
 	keywords []keyword
 	timeout  time.Duration
 	secret   bool
+	indexes  do.Indexes
 	retired  bool
 	was      map[string]string
 	def      *value                  // of an atomic field as a whole, which Astron allows

@@ -191,6 +191,9 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	if f.Secret {
 		words = append(words, "secret")
 	}
+	if f.Indexes.ThenBy != nil {
+		words = append(words, "thenby="+strings.Join(f.Indexes.ThenBy, "|"))
+	}
 	if f.Rate != 0 {
 		words = append(words, "rate="+strconv.FormatFloat(f.Rate, 'g', -1, 64))
 	}

@@ -159,6 +159,9 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		d.Keywords |= one
 	}
 	d.Timeout, d.Secret, d.Was, d.Retired = f.timeout, f.secret, f.was, f.retired
+	if d.Indexes = f.indexes; d.Indexes.Added {
+		d.Keywords |= fields.Index
+	}
 	const stored = fields.Required | fields.RAM
 	if !d.Keywords.Any(stored | fields.DB) {
 		d.Kind = do.FieldEvent

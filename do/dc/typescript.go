@@ -129,6 +129,7 @@ func describe(s *do.Schema) tsSchema {
 					field.Line = wasComment.ReplaceAllString(field.Line, "")
 				}
 				field.Line = strings.Replace(field.Line, " "+lex.RetiredMark, "", 1)
+				field.Line = indexComment.ReplaceAllString(field.Line, "")
 				if f.Secret {
 					field.Line = strings.Replace(field.Line, " "+lex.SecretMark+";", ";", 1)
 				}
@@ -160,6 +161,9 @@ func tsFieldOf(f *do.Field) tsField {
 	}
 	if f.Kind != do.FieldMolecular {
 		out.Keywords = f.Keywords.String()
+	}
+	if f.Indexes.Added { // released clients would take it for an incompatible change
+		out.Keywords = (f.Keywords &^ fields.Index).String()
 	}
 	switch {
 	case f.Kind != do.FieldState || alwaysShown(f, fields.Views):
@@ -375,5 +379,7 @@ func tsText(t *tsType) string {
 	}
 	return "number"
 }
+
+var indexComment = regexp.MustCompile(` /\*3 (addedindex|thenby=)[^*]*\*/`)
 
 var wasComment = regexp.MustCompile(` /\*3( was="[^"]*")+ \*/`)
