@@ -342,3 +342,12 @@ type Safe struct {
 	Pin    string                `do:"required,db,secret"`
 	Unlock do.Call[string, bool] `do:"ownsend,secret"`
 }
+
+// docs/games/concepts.md
+
+type Placed struct {
+	do.Object `do:"subclasses"`
+	Chunk     int32 `do:"required,db,index"`
+}
+
+type Wall struct{ Placed }
