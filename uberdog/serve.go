@@ -20,25 +20,34 @@ func Serve(r *ai.Repository, id do.ID, obj any) error {
 	if err != nil {
 		return fmt.Errorf("uberdog: serve %s: %w", id, err)
 	}
-	if err := bound(r.Schema(), id, in); err != nil {
+	if err := bound(r.Schema(), id, declared(r.Schema(), id, in)); err != nil {
 		return fmt.Errorf("uberdog: serve %s: %w", id, err)
 	}
 	return r.Serve(id, obj)
 }
 
 // bound checks the binding of id.
-func bound(s *do.Schema, id do.ID, in *do.Instance) error {
-	class := in.Object().Class()
+func bound(s *do.Schema, id do.ID, class *do.Class) error {
 	for _, b := range s.UberDOGs() {
 		switch {
 		case b.ID != id:
-		case b.Class != class.Name() && !embeds(in.GoType(), b.Class):
+		case b.Class != class.Name():
 			return fmt.Errorf("%w: the schema has class %s there, not %s", ErrBinding, b.Class, class)
 		default:
 			return nil
 		}
 	}
 	return fmt.Errorf("%w: the schema has no UberDOG there: use Registry.UberDOG", ErrBinding)
+}
+
+// declared returns the class of an object that is to serve id.
+func declared(s *do.Schema, id do.ID, in *do.Instance) *do.Class {
+	for _, b := range s.UberDOGs() {
+		if b.ID == id && embeds(in.GoType(), b.Class) {
+			return s.Class(b.Class)
+		}
+	}
+	return in.Object().Class()
 }
 
 // embeds reports whether a type is or embeds a struct of that name which in turn only embeds another: a subclass without fields, which
