@@ -190,7 +190,7 @@ func (a *author) part(depth int) *part {
 	return &part{uid: a.uids, name: fmt.Sprint("N", a.uids), words: []string{"required db", "ram db", "ram"}[a.n(3)], form: a.form(depth)}
 }
 
-// value is never zero, which a migration may drop with its member.
+// value is never zero or empty, which a migration may drop with its member.
 func (a *author) value(f *form) any {
 	switch f.kind {
 	case "string":
@@ -200,7 +200,7 @@ func (a *author) value(f *form) any {
 	case "list", "array":
 		list := make([]any, f.limit)
 		if f.kind == "list" {
-			list = make([]any, a.n(4))
+			list = make([]any, 1+a.n(3))
 		}
 		for i := range list {
 			list[i] = a.value(f.elem)
@@ -208,7 +208,7 @@ func (a *author) value(f *form) any {
 		return list
 	case "map":
 		entries := map[string]any{}
-		for i := range a.n(4) {
+		for i := range 1 + a.n(3) {
 			entries[fmt.Sprint("k ", i)] = a.value(f.elem)
 		}
 		return entries

@@ -124,6 +124,9 @@ func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (l
 		if err := b.checkRevived(ctx, tx, record, s); err != nil {
 			return err
 		}
+		if err := b.checkRetired(ctx, tx, record, s); err != nil {
+			return err
+		}
 		if left, err = b.migrateExcept(ctx, tx, s, b.holdsUp); err != nil {
 			return err
 		}
