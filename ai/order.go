@@ -82,7 +82,7 @@ func orderOf[T any](r *Repository, o Order, last *Row[T]) ([]wire.DBOrder, do.ID
 		f := class.Field(order[i].Field)
 		own := cmp.Or(in.Object().Class().FieldByName(f.Name), f) // a row of a subclass may have other numbers
 		value, has := in.Saved(own.Number)
-		if !has && !f.Keywords.Has(fields.Required) && f.Default == nil {
+		if !has && (last.ID.IsZero() || !f.Keywords.Has(fields.Required) && f.Default == nil) {
 			return nil, do.ID{}, fmt.Errorf("ai: order by %s: the last row, %s, has no value of it: %w", f, last.ID, do.ErrNoField)
 		} else if !has { // the row is older than the field
 			value = f.Initial()
