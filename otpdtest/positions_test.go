@@ -16,8 +16,8 @@ import (
 
 type Point struct{ X, Y float64 }
 
-// Crate is moved by the game, or by its owner.
-type Crate struct {
+// Barrel is moved by the game, or by its owner.
+type Barrel struct {
 	do.Object
 	Pos  Point              `do:"required,db,broadcast,ownsend,position"`
 	Thud do.Event[struct{}] `do:"broadcast"`
@@ -55,7 +55,7 @@ func (g *gliderAI) OnStick(in Stick) error {
 	return g.y.fails
 }
 
-// airfield is an arena with crates and gliders.
+// airfield is an arena with barrels and gliders.
 type airfield struct {
 	*World
 	t     *testing.T
@@ -67,7 +67,7 @@ type airfield struct {
 func newAirfield(t *testing.T, options ...Option) *airfield {
 	y := &airfield{t: t}
 	classes, err := arenaClasses(func() *gliderAI { return &gliderAI{y: y} })
-	require.NoError(t, errors.Join(err, classes.Class(Crate{})))
+	require.NoError(t, errors.Join(err, classes.Class(Barrel{})))
 	y.World = New(t, classes, options...)
 	y.game = y.AI("game", buildArena)
 	return y
@@ -78,13 +78,13 @@ func cellAt(x, y float64) do.Location {
 	return do.Location{Parent: arenaID(), Zone: zone}
 }
 
-// crate has an AI activate a stored crate in the middle.
-func (y *airfield) crate(r *ai.Repository) (c *Crate) {
+// barrel has an AI activate a stored barrel in the middle.
+func (y *airfield) barrel(r *ai.Repository) (c *Barrel) {
 	y.Do(r, func(ctx context.Context) error {
-		id, err := r.CreateStored(ctx, do.New[Crate](), ai.Place{})
+		id, err := r.CreateStored(ctx, do.New[Barrel](), ai.Place{})
 		require.NoError(y.t, err)
 		_, err = r.Activate(ctx, id, ai.Place{At: cellAt(0, 0)})
-		c = ai.Find[Crate](r, id)
+		c = ai.Find[Barrel](r, id)
 		return err
 	})
 	return c
@@ -126,68 +126,68 @@ func TestSettingAPositionMovesTheObject(t *testing.T) {
 	undone := errors.New("undone")
 	y := newAirfield(t, Shards(3))
 	for name, c := range map[string]struct {
-		handler func(ctx context.Context, c *Crate) error
+		handler func(ctx context.Context, c *Barrel) error
 		want    do.Location
 	}{
-		"far":                   {func(_ context.Context, c *Crate) error { c.Pos.X = 55; return nil }, far},
-		"within the hysteresis": {func(_ context.Context, c *Crate) error { c.Pos.X = 10.5; return nil }, start},
-		"off the grid":          {func(_ context.Context, c *Crate) error { c.Pos.X = 300; return nil }, cellAt(99, 0)},
-		"saved":                 {func(_ context.Context, c *Crate) error { c.Pos.X = 55; return c.Save() }, far},
-		"with an event":         {func(_ context.Context, c *Crate) error { c.Pos.X = 55; return c.Thud.Send(struct{}{}) }, far},
-		"committed":             {func(ctx context.Context, c *Crate) error { c.Pos.X = 55; return c.Commit(ctx) }, far},
-		"before a wait":         {func(ctx context.Context, c *Crate) error { c.Pos.X = 55; return y.game.Sleep(ctx, time.Second) }, far},
-		"and moved":             {func(_ context.Context, c *Crate) error { c.Pos.X = 55; return c.Move(cellAt(-55, 0)) }, cellAt(-55, 0)},
-		"after a move": {func(_ context.Context, c *Crate) error {
+		"far":                   {func(_ context.Context, c *Barrel) error { c.Pos.X = 55; return nil }, far},
+		"within the hysteresis": {func(_ context.Context, c *Barrel) error { c.Pos.X = 10.5; return nil }, start},
+		"off the grid":          {func(_ context.Context, c *Barrel) error { c.Pos.X = 300; return nil }, cellAt(99, 0)},
+		"saved":                 {func(_ context.Context, c *Barrel) error { c.Pos.X = 55; return c.Save() }, far},
+		"with an event":         {func(_ context.Context, c *Barrel) error { c.Pos.X = 55; return c.Thud.Send(struct{}{}) }, far},
+		"committed":             {func(ctx context.Context, c *Barrel) error { c.Pos.X = 55; return c.Commit(ctx) }, far},
+		"before a wait":         {func(ctx context.Context, c *Barrel) error { c.Pos.X = 55; return y.game.Sleep(ctx, time.Second) }, far},
+		"and moved":             {func(_ context.Context, c *Barrel) error { c.Pos.X = 55; return c.Move(cellAt(-55, 0)) }, cellAt(-55, 0)},
+		"after a move": {func(_ context.Context, c *Barrel) error {
 			err := c.Move(cellAt(-55, 0))
 			c.Pos.X = 55
 			return err
 		}, cellAt(-55, 0)},
-		"after a walk": {func(_ context.Context, c *Crate) error {
+		"after a walk": {func(_ context.Context, c *Barrel) error {
 			c.Pos.X = -55
 			err := y.game.Walk(&c.Object)
 			c.Pos.X = 55
 			return err
 		}, far},
-		"in a zone that is no cell": {func(ctx context.Context, c *Crate) error {
+		"in a zone that is no cell": {func(ctx context.Context, c *Barrel) error {
 			err := errors.Join(c.Move(room), c.Commit(ctx))
 			c.Pos.X = 55
 			return err
 		}, room},
-		"in Atomic": {func(ctx context.Context, c *Crate) error {
+		"in Atomic": {func(ctx context.Context, c *Barrel) error {
 			return ai.Atomic(ctx, func(context.Context) error { c.Pos.X = 55; return nil })
 		}, far},
-		"undone": {func(ctx context.Context, c *Crate) error {
+		"undone": {func(ctx context.Context, c *Barrel) error {
 			require.ErrorIs(t, ai.Atomic(ctx, func(context.Context) error { c.Pos.X = 55; return undone }), undone)
 			return nil
 		}, start},
-		"in Transact": {func(ctx context.Context, c *Crate) error {
+		"in Transact": {func(ctx context.Context, c *Barrel) error {
 			return y.game.Transact(ctx, func() error { c.Pos.X = 55; return nil }, &c.Object)
 		}, far},
 	} {
-		crate := y.crate(y.game)
-		y.Do(y.game, func(ctx context.Context) error { return c.handler(ctx, ai.Find[Crate](y.game, crate.ID())) })
-		if at := y.where(crate.ID()); at != c.want {
+		barrel := y.barrel(y.game)
+		y.Do(y.game, func(ctx context.Context) error { return c.handler(ctx, ai.Find[Barrel](y.game, barrel.ID())) })
+		if at := y.where(barrel.ID()); at != c.want {
 			t.Errorf("%s: it is in %s, want %s", name, at, c.want)
 		}
 	}
 
-	created := do.New[Crate]()
+	created := do.New[Barrel]()
 	y.Do(y.game, func(context.Context) error {
 		err := y.game.Create(created, start)
 		created.Pos.X = 55
 		return err
 	})
 	require.Equal(t, far, y.where(created.ID()))
-	y.Do(y.game, func(context.Context) error { ai.Find[Crate](y.game, created.ID()).Pos.X = 0; return created.Delete() })
+	y.Do(y.game, func(context.Context) error { ai.Find[Barrel](y.game, created.ID()).Pos.X = 0; return created.Delete() })
 }
 
 func TestTickMovesOnlyInAtomic(t *testing.T) {
 	t.Parallel()
 	y := newAirfield(t)
-	atomic := y.crate(y.game)
+	atomic := y.barrel(y.game)
 	y.game.Tick(50*time.Millisecond, func(ctx context.Context, _ time.Duration) error {
 		ai.FindAll[gliderAI](y.game)[0].Body.X = 55
-		return ai.Atomic(ctx, func(context.Context) error { ai.Find[Crate](y.game, atomic.ID()).Pos.X = 55; return nil })
+		return ai.Atomic(ctx, func(context.Context) error { ai.Find[Barrel](y.game, atomic.ID()).Pos.X = 55; return nil })
 	})
 	g := y.glider(Flight{})
 	y.Advance(100 * time.Millisecond)
@@ -200,34 +200,34 @@ func TestPositionMovesTheObjectOnTheGridOfAnotherProcess(t *testing.T) {
 	t.Parallel()
 	y := newAirfield(t)
 	other := y.AI("other")
-	crate := y.crate(other)
+	barrel := y.barrel(other)
 	put := func(x float64) {
-		y.Do(other, func(context.Context) error { ai.Find[Crate](other, crate.ID()).Pos.X = x; return nil })
+		y.Do(other, func(context.Context) error { ai.Find[Barrel](other, barrel.ID()).Pos.X = x; return nil })
 	}
 	for _, x := range []float64{55, -55} {
 		put(x)
-		require.Equal(t, cellAt(x, 0), y.where(crate.ID()))
+		require.Equal(t, cellAt(x, 0), y.where(barrel.ID()))
 	}
 
 	y.Do(y.game, func(context.Context) error { ai.Find[Arena](y.game, arenaID()).Ground.Start += 1000; return nil })
 	y.Do(other, func(context.Context) error {
-		return ai.Find[Crate](other, crate.ID()).Move(do.Location{Parent: arenaID(), Zone: cellAt(-55, 0).Zone + 1000})
+		return ai.Find[Barrel](other, barrel.ID()).Move(do.Location{Parent: arenaID(), Zone: cellAt(-55, 0).Zone + 1000})
 	})
 	y.Advance(time.Minute)
 	put(55)
-	require.Equal(t, cellAt(55, 0).Zone+1000, y.where(crate.ID()).Zone, "it has learned of the new grid")
+	require.Equal(t, cellAt(55, 0).Zone+1000, y.where(barrel.ID()).Zone, "it has learned of the new grid")
 }
 
 func TestPositionOnAGridMustBeFinite(t *testing.T) {
 	t.Parallel()
 	y := newAirfield(t)
-	crate := y.crate(y.game)
+	barrel := y.barrel(y.game)
 	for _, x := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
-		err := y.game.DoWait(context.Background(), func(context.Context) error { ai.Find[Crate](y.game, crate.ID()).Pos.Y = x; return nil })
+		err := y.game.DoWait(context.Background(), func(context.Context) error { ai.Find[Barrel](y.game, barrel.ID()).Pos.Y = x; return nil })
 		require.ErrorIs(t, err, ai.ErrOffGrid)
-		require.ErrorContains(t, err, "Crate.Pos")
-		require.Zero(t, crate.Pos)
-		err = y.game.DoWait(context.Background(), func(context.Context) error { return y.game.Create(&Crate{Pos: Point{X: x}}, cellAt(0, 0)) })
+		require.ErrorContains(t, err, "Barrel.Pos")
+		require.Zero(t, barrel.Pos)
+		err = y.game.DoWait(context.Background(), func(context.Context) error { return y.game.Create(&Barrel{Pos: Point{X: x}}, cellAt(0, 0)) })
 		require.ErrorIs(t, err, ai.ErrOffGrid)
 	}
 }
@@ -286,21 +286,21 @@ func TestOwnerWalksBackOntoTheGrid(t *testing.T) {
 	t.Parallel()
 	y := newAirfield(t)
 	y.Expect("position is not in")
-	crate := y.crate(y.game)
-	c, me := give[Crate](y, crate.ID(), Link{})
-	y.Do(y.game, func(context.Context) error { ai.Find[Crate](y.game, crate.ID()).Pos.X = 105; return nil })
+	barrel := y.barrel(y.game)
+	c, me := give[Barrel](y, barrel.ID(), Link{})
+	y.Do(y.game, func(context.Context) error { ai.Find[Barrel](y.game, barrel.ID()).Pos.X = 105; return nil })
 	y.Advance(time.Second)
 	for x := 104.0; x > 85; x-- {
 		me.Pos = Point{X: x, Y: 3 * (105 - x)}
 		require.NoError(t, c.Walk(&me.Object))
 		y.Advance(100 * time.Millisecond)
-		require.Equal(t, x, crate.Pos.X)
+		require.Equal(t, x, barrel.Pos.X)
 
 		me.Pos.X = max(x, 101) + 0.5
 		require.ErrorIs(t, c.Walk(&me.Object), client.ErrOffGrid)
 		require.NoError(t, me.Save())
 		y.Advance(100 * time.Millisecond)
-		require.Equal(t, x, crate.Pos.X, "the agent refuses a step outwards")
+		require.Equal(t, x, barrel.Pos.X, "the agent refuses a step outwards")
 	}
-	require.Equal(t, cellAt(86, 57), y.where(crate.ID()))
+	require.Equal(t, cellAt(86, 57), y.where(barrel.ID()))
 }
