@@ -14,7 +14,9 @@ import (
 
 func TestSetRolesSaysThatItLiftsABan(t *testing.T) {
 	var log strings.Builder
-	w := newWorld(t, withGuests, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})) })
+	w := newWorld(t, withGuests, func(c *Config) {
+		c.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	})
 	name := w.guest(1, "").Identity.Name
 	w.who = uberdog.Caller{Channel: do.AI(do.WellKnown(1))}
 	set := func(roles ...string) auth.Identity {
