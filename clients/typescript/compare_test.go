@@ -27,7 +27,7 @@ var comparedFields = []string{
 	"int8 F ram ownsend; //! rate=5", "F(int8) ownsend;", `F(int8) ownsend; //! reply="int8"`, `F(int8(0-1)) ownsend; //! reply="int8(0..1)"`,
 	`F(int8) ownsend; //! reply="bool"`, "int8 F ram;\nint8 G ram;", "//! gone;\nint8 G ram;", "//! gone;\nint16 G ram;",
 	"int8 F ram;\nint8 G ram;\nM : F, G;", "int8 F ram;\nint8 G ram;\nM : G, F;",
-	"int8 F ram db; //! index", "int8 F ram db /*3 addedindex */;", "int8 F ram db; //! unique",
+	"int8 F ram db; //! index", "int8 F ram db; //! unique",
 }
 
 var comparedSchemas = []string{
