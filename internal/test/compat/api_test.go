@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,7 +24,7 @@ import (
 
 // imported is what games and tools import, "..." with what is below it, and what programs put a cluster together from.
 var imported = []string{
-	"./ai/...", "./client/...", "./uberdog/...", "./do/...", "./fields/...", "./otpdtest/...",
+	"./ai/...", "./client/...", "./uberdog/...", "./do/...", "./fields/...", "./otpdtest/...", "./server", "./link", "./tracing",
 	"./clientagent", "./database/...", "./messagedirector", "./stateserver",
 }
 
@@ -61,6 +62,17 @@ func TestAPIHasWhatItHad(t *testing.T) {
 	})
 }
 
+// A package that programs can import is promised with the next release, so it has to be in one of the lists.
+func TestEveryPublicPackageIsCompared(t *testing.T) {
+	tier.Integration(t)
+	out, err := run("../../..", "go", "list", "-f", `{{if ne .Name "main"}}{{.ImportPath}}{{end}}`, "./...")
+	require.NoError(t, err)
+	notForImport := regexp.MustCompile(`/internal(/|$)|^` + module + `/(examples|bench|clients|cmd)/`)
+	public := slices.DeleteFunc(strings.Fields(string(out)), notForImport.MatchString)
+	require.Contains(t, public, module+"/server")
+	require.Empty(t, missing(public, slices.Collect(maps.Keys(must(t, presentAPI)))), "add them to the list imported")
+}
+
 // accepted reports whether a change since a release is one of the known exceptions. There are none for later releases.
 func accepted(commit, change string) bool {
 	if commit != firstRelease {
@@ -94,7 +106,7 @@ func load(dir string, flags []string) (map[string]*types.Package, error) {
 			return nil, fmt.Errorf("%s: %v", p.PkgPath, p.Errors)
 		}
 		found[p.PkgPath] = p.Types
-		if core := p.Imports[module+"/internal/"+p.Name]; core != nil {
+		if core := p.Imports[module+"/internal/messagedirector"]; core != nil && p.Name == "messagedirector" {
 			found[p.PkgPath] = asOnePackage(p.Types, core.Types)
 		}
 		for _, path := range cores {

@@ -14,9 +14,15 @@ import (
 
 // The step of the CHANGELOG: stop all daemons of a released cluster, and start today's. The two never run on one database.
 func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
-	tier.Long(t)
 	t.Parallel()
-	old, now := must(t, latest().built), must(t, checkout)
+	eachSinceSecond(t, upgradedByStopping)
+}
+
+func upgradedByStopping(t *testing.T, r *release) {
+	if r != latest() {
+		tier.Long(t)
+	}
+	old, now := must(t, r.built), must(t, checkout)
 	db := "--db=" + testpg.URL(t)
 	args := []string{"--cluster", db, "--bus-token=secret", "--migrate=auto"}
 	refusal := func(s side, more ...string) string {
@@ -43,7 +49,7 @@ func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
 	first, second := &world{t: t}, &world{t: t}
 	first.serve(now, t.TempDir(), args)
 	second.serve(now, t.TempDir(), args)
-	require.Contains(t, refusal(old), "database has a newer format: 5, and this release knows up to 4: use a newer otpd")
+	require.Contains(t, refusal(old), "database has a newer format: 6, and this release knows up to")
 
 	// A released AI binary starts with the join.url of a daemon that is down.
 	first.daemon.until("both daemons in join.url", func() bool {
@@ -58,6 +64,31 @@ func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
 	second.close()
 }
 
+// A cluster that is stopped saves its objects in the database, and today's daemons go on with them. The game's process keeps running.
+func TestClusterKeepsItsWorldThroughTheUpgrade(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	old, now := must(t, latest().built), must(t, checkout)
+	args, data := []string{"--cluster", "--db=" + testpg.URL(t), "--bus-token=secret", "--migrate=auto", "--shards=2"}, t.TempDir()
+	w, other := open(t, old, data, args), &world{t: t}
+	other.serve(old, t.TempDir(), args)
+	require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
+	rows := w.rows(old)
+	other.daemon.end()
+	w.daemon.until("all objects", func() bool { return len(w.objects()) == allObjects })
+	want := w.objects()
+	w.daemon.end()
+
+	w.serve(now, data, args)
+	w.daemon.until("all objects", func() bool { return len(w.objects()) >= allObjects })
+	require.ElementsMatch(t, want, w.objects())
+	other.serve(now, t.TempDir(), args)
+	require.Equal(t, rows, w.rows(now))
+	require.Contains(t, other.play(old, "flippy"), "paid 3 has 13\n")
+	require.Equal(t, 1, strings.Count(w.game.said(), "a new street\n"), "the street has no row")
+	w.close()
+}
+
 // Whoever rehearses a rolling upgrade from the release learns that there is none.
 func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
 	tier.Long(t)
@@ -68,12 +99,16 @@ func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
 	require.ErrorContains(t, err, "daemons of an older release are running")
 }
 
-// A released AI process numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and compares its
-// objects with the next owner after a failover.
+// An AI process of the second release numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and
+// compares its objects with the next owner after a failover.
 func TestReleasedAIOutlivesMovesAndFailover(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	old, now := must(t, latest().built), must(t, checkout)
+	eachSinceSecond(t, outlivesMovesAndFailover)
+}
+
+func outlivesMovesAndFailover(t *testing.T, r *release) {
+	old, now := must(t, r.built), must(t, checkout)
 	args := []string{"--cluster", "--db=" + testpg.URL(t), "--bus-token=secret", "--migrate=auto"}
 	first, second, data := &world{t: t}, &world{t: t}, t.TempDir()
 	first.serve(now, t.TempDir(), append(args, "--node-name=first"))

@@ -1,14 +1,17 @@
 // Package compat checks that what was released keeps working. Its tests compare the checkout with each commit in released.txt:
 //
-//   - The exported API of what games and tools import has everything that it had (api_test.go).
+//   - The exported API of every public package has everything that it had (api_test.go).
 //   - So have the command line, the configuration, the HTTP routes and the metrics (surface_test.go).
 //   - A released client binary plays on today's daemon, with databases that the released daemon wrote. The world is run by an AI
 //     that was written against the released API and is built with today's packages (world_test.go). The program is package game.
-//   - An AI binary of the latest release joins today's daemon, which opens the world file of that release.
+//   - An AI binary of each release but the first joins today's daemon, which opens the world file of that release.
+//   - A released cluster is stopped, and today's daemons go on with its world (cluster_test.go).
 //   - Recordings of a released daemon print.
 //   - The messages of AI processes are only extended, and BusProtocol rises when they are. DaemonProtocol rises when those among
 //     daemons change (bus_test.go).
 //   - A program that puts a cluster together from the packages of the roles still compiles and runs: package roles.
+//
+// The released client libraries play their own conformance suite on today's daemon: see cmd/otpd/internal/conform/released_test.go.
 //
 // It also checks that HEAD could be released: the README's commands fetch it as a module and make a game (install_test.go).
 //

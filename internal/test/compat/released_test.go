@@ -27,8 +27,11 @@ const module = "github.com/otpd/otpd"
 //go:embed released.txt
 var releasedText string
 
-// firstRelease is the commit that some exceptions are limited to.
-const firstRelease = "f83dee3336dd2b08cdce4364465953fb8121ea52"
+// The commits that some exceptions are limited to.
+const (
+	firstRelease  = "f83dee3336dd2b08cdce4364465953fb8121ea52"
+	secondRelease = "ca94e5aaf2d37b3acdc78fec1d2cedca13ef3306"
+)
 
 // release is a released commit. Its source and its programs are made when a test first needs them.
 type release struct {
@@ -71,7 +74,7 @@ func TestMain(m *testing.M) {
 
 func (r *release) String() string { return r.commit[:8] }
 
-// latest is the release that AI processes and other daemons of a cluster may still run.
+// latest is the newest release.
 func latest() *release { return releases[len(releases)-1] }
 
 // eachRelease runs a subtest for each release.
@@ -79,6 +82,14 @@ func eachRelease(t *testing.T, test func(*testing.T, *release)) {
 	tier.Integration(t)
 	for _, r := range releases {
 		t.Run(r.String(), func(t *testing.T) { test(t, r) })
+	}
+}
+
+// eachSinceSecond is eachRelease without the first, which had no world file and no cluster, and whose AI binaries are refused.
+func eachSinceSecond(t *testing.T, test func(*testing.T, *release)) {
+	tier.Integration(t)
+	for _, r := range releases[1:] {
+		t.Run(r.String(), func(t *testing.T) { t.Parallel(); test(t, r) })
 	}
 }
 

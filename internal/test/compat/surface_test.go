@@ -85,6 +85,24 @@ func hasConfiguration(t *testing.T, r *release) {
 	require.Empty(t, missing(was, variable.FindAllString(string(present), -1)), "environment variables")
 }
 
+var routeInPage = regexp.MustCompile("(?m)^\\| `([A-Z]+ /[^`]*)` \\| (\\w+) \\|")
+
+// Each route of the admin API is still there, for the same role. The page is generated from the daemon's table.
+func TestAdminAPIHasWhatItHad(t *testing.T) {
+	routes := func(t *testing.T, src string) []string {
+		page, err := os.ReadFile(filepath.Join(src, "docs/operations/admin-api.md"))
+		require.NoError(t, err)
+		all := routeInPage.FindAllString(string(page), -1)
+		require.Greater(t, len(all), 40)
+		return all
+	}
+	eachSinceSecond(t, func(t *testing.T, r *release) {
+		if r.commit != secondRelease { // it had no admin API
+			require.Empty(t, missing(routes(t, must(t, r.source)), routes(t, "../../..")))
+		}
+	})
+}
+
 var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"`)
 
 // firstOf returns the first of the paths that a source tree has: files move between releases.

@@ -61,11 +61,14 @@ func onEachDatabase(t *testing.T, test func(t *testing.T, args ...string)) {
 // allObjects are the street, its two chests and the lanes.
 const allObjects = 3 + 16
 
-// The world file that the four States of the latest release wrote opens whole in one, and each file with any other number of shards.
+// The world file of a release opens whole, and so does each file with any other number of shards.
 func TestWorldFileOpensWithAnyNumberOfShards(t *testing.T) {
-	tier.Integration(t)
 	t.Parallel()
-	old, now, data := must(t, latest().built), must(t, checkout), t.TempDir()
+	eachSinceSecond(t, opensWithAnyNumberOfShards)
+}
+
+func opensWithAnyNumberOfShards(t *testing.T, r *release) {
+	old, now, data := must(t, r.built), must(t, checkout), t.TempDir()
 	w := open(t, old, data, nil)
 	want := w.objects()
 	require.Len(t, want, allObjects)
@@ -79,13 +82,16 @@ func TestWorldFileOpensWithAnyNumberOfShards(t *testing.T) {
 	w.close()
 }
 
-// An operator replaces the daemon alone. The AI binary of the latest release keeps running, joins today's daemon, and gets its objects
+// An operator replaces the daemon alone. The AI binary of a release keeps running, joins today's daemon, and gets its objects
 // back from the world file that the released daemon wrote.
 func TestReleasedAIOutlivesItsDaemon(t *testing.T) {
-	tier.Integration(t)
 	t.Parallel()
+	eachSinceSecond(t, outlivesItsDaemon)
+}
+
+func outlivesItsDaemon(t *testing.T, r *release) {
 	upgrade := func(t *testing.T, stop syscall.Signal, args ...string) {
-		old, now := must(t, latest().built), must(t, checkout)
+		old, now := must(t, r.built), must(t, checkout)
 		data := t.TempDir()
 		w := open(t, old, data, args)
 		first := w.play(old, "flippy")
@@ -140,12 +146,25 @@ func TestReleasedRecordingsPrint(t *testing.T) {
 		for _, line := range []string{`(?m)^< .*SessionOpened`, `(?m)^< .*SessionClosed`, `(?m)^< .*under the lid`} {
 			require.True(t, regexp.MustCompile(line).MatchString(text), line)
 		}
-		if r == latest() {
+		if r.commit != firstRelease {
 			for _, skipped := range regexp.MustCompile(`(?m)^! skipped: .*`).FindAllString(text, -1) {
 				// Freeze, Thaw and their answers only ever passed between the roles of daemons.
 				require.Regexp(t, `release: \[504[0-3] `, skipped, "today's daemon has to understand all that AIs and clients say")
 			}
 		}
+	})
+}
+
+// Released clients and AI binaries skip the words of a schema that they do not know, and play beside classes that have them.
+func TestReleasedProgramsSkipNewerWords(t *testing.T) {
+	t.Parallel()
+	eachSinceSecond(t, func(t *testing.T, r *release) {
+		old, w := must(t, r.built), &world{t: t}
+		w.serve(must(t, checkout), t.TempDir(), []string{"--schema=testdata/newer.dc"})
+		w.game = start(t, old.program("game"), "ai", w.join)
+		w.game.says("the world stands\n")
+		require.Contains(t, w.play(old, "flippy"), "paid 3 has 17\n")
+		w.close()
 	})
 }
 

@@ -31,6 +31,11 @@ func playAll(t *testing.T, s *Suite, udp bool) {
 	t.Helper()
 	scenarios, err := Scenarios("")
 	require.NoError(t, err)
+	playEach(t, s, scenarios, udp)
+}
+
+func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
+	t.Helper()
 	var work sync.WaitGroup
 	for _, sc := range scenarios {
 		next := make(chan error, 2)

@@ -46,13 +46,13 @@ func launchDriver(t *testing.T, s *Suite, command ...string) {
 	})
 }
 
-// godotDriver makes a Godot project with the driver, and returns the command that runs it.
-func godotDriver(t *testing.T, otpd, schema string) []string {
+// godotDriver makes a Godot project with the driver of a source tree, and returns the command that runs it.
+func godotDriver(t *testing.T, tree, otpd, schema string) []string {
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "addons"), os.DirFS(checkout+"clients/godot/addons")))
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "addons"), os.DirFS(tree+"clients/godot/addons")))
 	files := map[string]string{"project.godot": "config_version=5", "game.gd": output(t, otpd, "schema", "gd", schema)}
 	for _, name := range []string{"conform.gd", "play.gd", "form.gd"} {
-		text, err := os.ReadFile(checkout + "clients/godot/test/" + name)
+		text, err := os.ReadFile(tree + "clients/godot/test/" + name)
 		require.NoError(t, err)
 		files[name] = string(text)
 	}
@@ -106,7 +106,7 @@ func TestFourClientsMeet(t *testing.T) {
 	output(t, "go", "build", "-o", otpd, checkout+"cmd/otpd")
 	output(t, "bash", checkout+"scripts/csharp.sh", "build", otpd, dir)
 	csharp := []string{output(t, "bash", checkout+"scripts/csharp.sh", "dotnet"), filepath.Join(dir, "bin/Otpd.Tests.dll")}
-	godot := godotDriver(t, otpd, filepath.Join(dir, "suite/game.dc"))
+	godot := godotDriver(t, checkout, otpd, filepath.Join(dir, "suite/game.dc"))
 
 	var all []*visitor
 	invite := func(name string, start func(*Suite)) {

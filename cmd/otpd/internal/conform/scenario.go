@@ -36,12 +36,15 @@ type step struct {
 }
 
 // Scenarios returns the embedded scenarios whose names match a regular expression, in the order of their names.
-func Scenarios(pattern string) ([]*Scenario, error) {
+func Scenarios(pattern string) ([]*Scenario, error) { return scenariosIn(files, pattern) }
+
+// scenariosIn is Scenarios for the folder testdata of dir.
+func scenariosIn(dir fs.FS, pattern string) ([]*Scenario, error) {
 	match, err := regexp.Compile(pattern)
 	if err != nil {
 		return nil, err
 	}
-	paths, err := fs.Glob(files, "testdata/*.txt")
+	paths, err := fs.Glob(dir, "testdata/*.txt")
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +54,7 @@ func Scenarios(pattern string) ([]*Scenario, error) {
 		if !match.MatchString(name) {
 			continue
 		}
-		text, err := files.ReadFile(p)
+		text, err := fs.ReadFile(dir, p)
 		if err != nil {
 			return nil, err
 		}
