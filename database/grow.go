@@ -20,6 +20,9 @@ func Grown(have, offered *do.Schema) *do.Schema {
 
 // whatToDo returns what follows the first difference in the refusal of a schema.
 func whatToDo(have, offered *do.Schema) string {
+	if migration.PendingSteps(have, offered) != "" {
+		return ". Stop the daemon and run the game's own program with its --data or --db, as in: mygame migrate up --replace --data otpd-data"
+	}
 	if migration.Pending(have, offered) != "" {
 		return ". Stop the daemon and run otpd migrate up --replace with the new schema, which carries the values over"
 	}

@@ -33,6 +33,7 @@ type memoryData struct {
 	epochs  map[do.Partition]uint32
 	epoch   uint32 // the last one given
 	record  SchemaRecord
+	schemas []*do.Schema // all that it has had, the present one last
 	tables  map[string]memoryTable
 	objects map[do.ID]*memoryRow
 	unique  map[memoryKey]do.ID

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/do"
@@ -37,23 +38,30 @@ func (b *Memory) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (ui
 	if b.record.Version != expect {
 		return 0, fmt.Errorf("database: set schema: %w: %d, expected %d", ErrSchemaVersion, b.record.Version, expect)
 	}
+	if err := b.setSchema(s); err != nil {
+		return 0, fmt.Errorf("database: set schema: %w", err)
+	}
+	return expect + 1, nil
+}
+
+func (b *Memory) setSchema(s *do.Schema) error {
 	plan, err := b.plan(s)
 	if err == nil {
 		err = b.checkSpellings(s)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("database: set schema: %w", err)
+		return err
 	}
 	if len(plan.Destructive) > 0 {
-		return 0, fmt.Errorf("database: set schema: %w:\n\t%s", ErrDestructive, strings.Join(plan.Destructive, ";\n\t"))
+		return fmt.Errorf("%w:\n\t%s", ErrDestructive, strings.Join(plan.Destructive, ";\n\t"))
 	}
 	for _, class := range s.Classes() {
 		if stores(class) {
 			b.migrate(class)
 		}
 	}
-	b.record = SchemaRecord{Version: expect + 1, Text: s.Text()}
-	return expect + 1, nil
+	b.record, b.schemas = SchemaRecord{Version: b.record.Version + 1, Text: s.Text()}, append(slices.Clip(b.schemas), s)
+	return nil
 }
 
 // columnOf returns the column that a field needs.

@@ -32,6 +32,11 @@
 // Warnings about code that may be intended are only logged: a literal that misses a default, or a list that leaves out subclasses.
 // A failed test logs what all AIs and clients heard.
 //
+// # The next release
+//
+// [World.Upgrade] takes a world that the old release has filled to a new one, with the code that converts data in production.
+// [CheckDeployment] says what a deployment needs.
+//
 // # Whole programs
 //
 // [World.Start] runs a whole program like its main function does. With a [World.Context], ai.Connect and client.Dial join the

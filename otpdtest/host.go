@@ -1,6 +1,7 @@
 package otpdtest
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -19,6 +20,15 @@ type host struct {
 	link  Link
 	heard []line
 	told  int // lines that Saw returned
+
+	ctx    context.Context // of its programs
+	cancel context.CancelFunc
+}
+
+// renew tells the programs with this name to end. The name can be used again.
+func (s *host) renew() {
+	s.cancel()
+	s.ctx, s.cancel = context.WithCancel(s.w.ctx)
 }
 
 var _ repository.Host = (*host)(nil)

@@ -17,6 +17,7 @@ import (
 type program struct {
 	w    *World
 	name string
+	ctx  context.Context
 	id   uint64        // of its goroutine
 	turn chan struct{} // starts its turn
 	back chan struct{} // ends its turn: it waits for something in the world, or has returned
@@ -42,7 +43,7 @@ func (w *World) Start(name string, f func(ctx context.Context) error) {
 	w.t.Helper()
 	ctx := w.Context(name)
 	defer w.take()()
-	p := &program{w: w, name: name, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { return true }}
+	p := &program{w: w, name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { return true }}
 	known := make(chan struct{})
 	go func() {
 		p.id = repository.GoroutineID()
@@ -140,7 +141,7 @@ func (w *World) finished(p *program) {
 	if p.failed {
 		w.t.FailNow()
 	}
-	if p.err != nil && !(w.ctx.Err() != nil && errors.Is(p.err, context.Canceled)) {
+	if p.err != nil && !(p.ctx.Err() != nil && errors.Is(p.err, context.Canceled)) {
 		w.log.fail(p.name, "ended: "+p.err.Error())
 	}
 }

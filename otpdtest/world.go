@@ -24,7 +24,6 @@ import (
 type World struct {
 	// Set by New, then read-only.
 	t        testing.TB
-	registry *do.Registry
 	ctx      context.Context // ends with the test
 	cancel   context.CancelFunc
 	log      *logs
@@ -36,6 +35,7 @@ type World struct {
 	handling atomic.Pointer[repository.Loop] // whose round it is
 	known    sync.Map                        // *program by goroutine
 
+	registry *do.Registry // of the present release
 	cfg      config
 	rand     *rand.Rand
 	chance   *rand.Rand // for links, so that they do not change the IDs
@@ -94,17 +94,17 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))
 	w.chance = rand.New(rand.NewPCG(w.cfg.seed, 2))
 	w.log.now = func() time.Duration { return time.Duration(w.cluster.Now() - begins.UnixNano()) }
-	if err := w.start(begins); err != nil {
+	if err := w.start(begins, nil); err != nil {
 		t.Fatalf("otpdtest: %v", err)
 	}
 	t.Cleanup(w.end)
 	return w
 }
 
-// start starts the daemon's roles.
-func (w *World) start(now time.Time) (err error) {
+// start starts the daemon's roles. saved has the objects that the daemon before has left, or is nil.
+func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 	cfg := cluster.Config{
-		Now: now, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
+		Now: now, World: saved, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
 		ID: func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
 	}
 	if w.cfg.seed != 0 {
@@ -121,7 +121,8 @@ func (w *World) start(now time.Time) (err error) {
 // this world under the given name, whatever address they are given.
 func (w *World) Context(name string) context.Context {
 	defer w.take()()
-	return repository.WithHost(w.ctx, w.host(name))
+	s := w.host(name)
+	return repository.WithHost(s.ctx, s)
 }
 
 // AI starts an AI process and runs setup as handlers, one after the other. These are usually the functions with which the real
@@ -268,7 +269,7 @@ func (w *World) RestartDaemon() {
 		m.cut()
 		m.part = nil
 	}
-	if err := w.start(time.Unix(0, w.cluster.Now())); err != nil {
+	if err := w.start(time.Unix(0, w.cluster.Now()), nil); err != nil {
 		w.t.Fatalf("otpdtest: restart the daemon: %v", err)
 	}
 	w.settle()
@@ -294,6 +295,7 @@ func (w *World) host(name string) *host {
 		return w.hosts[i]
 	}
 	s := &host{w: w, name: name}
+	s.ctx, s.cancel = context.WithCancel(w.ctx)
 	w.hosts = append(w.hosts, s)
 	return s
 }

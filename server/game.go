@@ -20,7 +20,7 @@ import (
 type Game struct {
 	// Name appears in logs, and is the game's role: the world's objects stay while the program restarts or is updated.
 	Name string
-	// Classes registers classes, UberDOGs and behaviours.
+	// Classes registers classes, UberDOGs, behaviours, and the steps of package migrate.
 	Classes func(r *do.Registry) error
 	// Start runs after the program has joined and before any handler. It serves UberDOGs and starts ticks, and cannot wait for answers.
 	Start func(repo *ai.Repository) error
@@ -99,8 +99,8 @@ func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 	return repo.Run(ctx)
 }
 
-// hosted returns the game as a daemon runs it.
-func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, err error) {
+// hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game.
+func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, _ *do.Registry, err error) {
 	if g.Page != nil {
 		files := http.FileServerFS(g.Page)
 		h.Page = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -109,10 +109,10 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, err error) {
 		})
 	}
 	if g.isZero() {
-		return h, nil
+		return h, nil, nil
 	}
 	if cfg.Registry, err = g.registry(); err != nil {
-		return h, err
+		return h, nil, err
 	}
 	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
 	h.Build, h.Guest = g.AI.Build, g.AI.Guest
@@ -120,5 +120,5 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, err error) {
 		cfg.Director = director
 		return g.run(ctx, cfg, ready)
 	}
-	return h, nil
+	return h, cfg.Registry, nil
 }

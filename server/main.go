@@ -22,7 +22,8 @@ import (
 )
 
 // Main runs the game as the command line says, and exits: with 0 after SIGINT or SIGTERM, 1 after a failure, and 2 for a wrong command
-// line or configuration. --help lists the flags.
+// line or configuration. --help lists the flags. With "migrate" as its first argument, the program is otpd migrate for its own classes
+// and steps.
 func Main(game Game) {
 	collector.Start()
 	err := Run(game, os.Args[1:]...)
@@ -39,6 +40,9 @@ func Main(game Game) {
 // Run is Main with the given arguments, and returns instead of exiting. It handles the signals of the process, and sets slog's default
 // logger. A whole server ends at once on SIGINT, lets its players leave first on SIGTERM, and reads its configuration again on SIGHUP.
 func Run(game Game, args ...string) error {
+	if len(args) > 0 && args[0] == "migrate" && !game.isZero() {
+		return game.migrate(args[1:])
+	}
 	o, err := parse(game, args)
 	if err != nil {
 		return err

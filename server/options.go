@@ -40,6 +40,9 @@ func parse(game Game, args []string) (*options, error) {
 	o := &options{args: args}
 	help := func(h kong.HelpOptions, k *kong.Context) error {
 		err := kong.DefaultHelpPrinter(h, k)
+		if !game.isZero() {
+			fmt.Fprintf(k.Stdout, "\nTo migrate a database to this release, see: %s migrate --help\n", game.Name)
+		}
 		if game.Flags != nil {
 			fmt.Fprintln(k.Stdout, "\nFlags of the game:")
 			game.Flags.SetOutput(k.Stdout)

@@ -34,7 +34,10 @@ func Start(ctx context.Context, game Game, flags ...string) (*Server, error) {
 }
 
 func start(ctx context.Context, game Game, o *options, log *slog.Logger) (*daemon.Daemon, error) {
-	hosted, err := game.hosted(ai.Config{Log: log, Dev: o.Settings.Dev})
+	hosted, registry, err := game.hosted(ai.Config{Log: log, Dev: o.Settings.Dev})
+	if err == nil {
+		err = runSteps(ctx, registry, o.config(), log)
+	}
 	if err != nil {
 		return nil, err
 	}

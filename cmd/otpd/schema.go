@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/rollout"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -30,7 +31,7 @@ type schemaCmd struct {
 	TS     schemaTSCmd     `cmd:"" name:"ts" help:"Print the TypeScript types of a schema, for clients in browsers."`
 	CS     schemaCSCmd     `cmd:"" name:"cs" help:"Print the C# classes of a schema, for clients in Unity and .NET."`
 	GD     schemaGDCmd     `cmd:"" name:"gd" help:"Print the GDScript classes of a schema, for clients in Godot."`
-	Diff   schemaDiffCmd   `cmd:"" help:"Show how two schemas differ; exit status 1 if they are incompatible."`
+	Diff   schemaDiffCmd   `cmd:"" help:"Show how two schemas differ, and what it takes to deploy the new one; exit status 1 if they are incompatible."`
 	Hash   schemaHashCmd   `cmd:"" help:"Print the fingerprints of a schema, and the 32-bit hashes of Panda3D and Astron."`
 }
 
@@ -174,11 +175,15 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	if err != nil {
 		compat, err = do.Incompatible, fmt.Errorf("schema diff: %w", err)
 	}
-	if rename := migration.Pending(older, newer); rename != "" {
-		fmt.Fprintf(out, "incompatible  %s\n", rename)
-		compat, err = do.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, rename))
+	if pending := migration.Pending(older, newer); pending != "" {
+		fmt.Fprintf(out, "incompatible  %s\n", pending)
+		compat, err = do.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, pending))
 	} else if database.Grown(older, newer) != nil {
 		fmt.Fprintln(out, "types have grown: otpd migrate up --grow keeps all values, and programs with the old schema keep the rest")
+	}
+	// A schema that no database takes gets no advice, but can be compared.
+	if advice, err := rollout.Advise(older, newer); err == nil && (compat != do.Same || len(advice.Notes) > 0) {
+		fmt.Fprintln(notices, strings.Join(advice.Lines(), "\n"))
 	}
 	if compat == do.Same {
 		fmt.Fprintln(out, "the schemas are the same")

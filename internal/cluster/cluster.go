@@ -17,7 +17,7 @@ import (
 // Stride is the longest time for which no role looks at the clock.
 const Stride = 25 * time.Millisecond
 
-// Config says what a cluster consists of. All but Nodes, Pick, Sent and Carried is needed.
+// Config says what a cluster consists of. All but World, Nodes, Pick, Sent and Carried is needed.
 type Config struct {
 	Now        time.Time // when it begins
 	Backend    database.Backend
@@ -25,6 +25,8 @@ type Config struct {
 	Shards     int                     // States: see do.Shards
 	ID         func(name string) do.ID // of a process or role: "state1", "agent1"
 
+	// World has the objects that the cluster before has left, as stateserver.Remains.Asleep returns them.
+	World *wire.Replica
 	// Nodes carry the messages between the parts, over the bus of a real cluster. Without them a table does.
 	Nodes []*messagedirector.Director
 	// Pick chooses which of n messages is delivered next, where they are between different pairs and so may overtake
@@ -42,6 +44,7 @@ type Cluster struct {
 	now   int64 // unix nanoseconds
 	table *messagedirector.Table
 	parts []*Part
+	shard []*stateserver.State
 	queue []delivery
 	agent *Part
 	state *clientagent.State // the agent's
@@ -82,7 +85,8 @@ func New(cfg Config) (*Cluster, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.take(name, s, nil)
+		c.shard = append(c.shard, s)
+		c.restore(c.take(name, s, nil), parts)
 	}
 	if c.state, err = clientagent.New(clientagent.Config{Instance: cfg.ID("agent1")}); err != nil {
 		return nil, err

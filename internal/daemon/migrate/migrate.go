@@ -29,7 +29,7 @@ type Command struct {
 	Data string // the daemon's data directory, which has the world file; empty if it is not known
 
 	Schema  *do.Schema      // the game's, or nil
-	Steps   migration.Steps // of the game; if some have not run, even a compatible schema is a conversion
+	Steps   migration.Steps // of the game; those that have not run need Replace
 	Replace bool            // accept an incompatible schema
 	Grow    bool            // accept longer structs and arrays
 
@@ -165,24 +165,24 @@ func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error
 	case c.Replace:
 		return c.Schema, true, nil
 	}
-	step := max(have.Step(), c.Schema.Step())
-	if rename := migration.Pending(have.WithStep(step), c.Schema); rename != "" {
+	if steps := migration.PendingSteps(have, c.Schema); steps != "" { // without a flag, up never ends a daemon
+		return nil, false, fmt.Errorf("%s: %w", steps, ErrSteps)
+	}
+	if rename := migration.Pending(have, c.Schema); rename != "" {
 		return nil, false, fmt.Errorf("%s: %w", rename, ErrRename)
 	}
 	offered := do.Grow(c.Schema, have)
 	fit, why := do.Compare(have, offered)
 	switch grown := database.Grown(have, offered); {
 	case grown != nil && c.Grow:
-		return grown.WithStep(step), true, nil
+		return grown, true, nil
 	case grown != nil:
 		return nil, false, fmt.Errorf("the database has shorter types: %s: %w", why, ErrGrow)
 	case fit == do.Incompatible:
 		return nil, false, fmt.Errorf("the database has an incompatible schema: %s: %w%s", why, ErrReplace, migration.Hint(have, offered))
 	}
-	if s, err = do.Merge(have, offered); err != nil {
-		return nil, false, err
-	}
-	return s.WithStep(step), step > have.Step(), nil
+	s, err = do.Merge(have, offered)
+	return s, false, err
 }
 
 func (c *Command) log() *slog.Logger { return slog.New(slog.NewTextHandler(c.Notices, nil)) }

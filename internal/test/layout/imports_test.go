@@ -42,9 +42,11 @@ client              : internal/repository internal/repository/clientcore interna
 uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
-examples/...        : link server do ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
+examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
 internal/cluster    : stateserver clientagent database internal/messagedirector wire do # a daemon's cores in one goroutine, for tests
-otpdtest            : ai client database internal/cluster internal/repository/... wire do fields # a world in a game's test: every role
+migrate             : internal/migration do             # a game's steps: links no database
+internal/rollout    : database internal/migration do    # what a deployment needs, from the code that decides it
+otpdtest            : ai client database stateserver internal/cluster internal/rollout internal/repository/... wire do fields # a world in a game's test: every role
 internal/testpg     :                                   # starts a PostgreSQL for tests and the demo: exempt, no role's dependency
 internal/testpg/cmd/... : internal/testpg               # runs a command beside one
 internal/test/sim/...    : *                                 # simulates the whole cluster in one goroutine

@@ -28,6 +28,7 @@ type session struct {
 
 	// Owned by loop.
 	daemon   *daemon.Daemon
+	ended    <-chan error // of daemon
 	builds   int
 	building bool
 	stale    bool // the source has changed since the last build began
@@ -70,7 +71,8 @@ func (s *session) run(ctx context.Context) error {
 func (s *session) loop(ctx context.Context) error {
 	s.stale, s.newWorld = true, true
 	s.say("Compiling the game for %s. The first time can take a minute or two.", s.url)
-	built, daemonEnded := make(chan *build, 1), ended(s.daemon)
+	built := make(chan *build, 1)
+	s.ended = ended(s.daemon)
 	for {
 		if s.stale && !s.building {
 			s.stale, s.building = false, true
@@ -90,18 +92,20 @@ func (s *session) loop(ctx context.Context) error {
 		case c := <-s.watcher.changes:
 			s.changed(ctx, c)
 		case b := <-built:
-			if s.building = false; ctx.Err() == nil {
-				s.compiled(b)
+			if s.building = false; ctx.Err() != nil {
+				return nil
+			}
+			if err := s.compiled(ctx, b); err != nil {
+				return err
 			}
 		case <-joined:
 			s.joined(ctx)
 		case <-exited:
 			s.exited()
-		case err := <-daemonEnded:
+		case err := <-s.ended:
 			if err := s.startOver(ctx, err); err != nil {
 				return err
 			}
-			daemonEnded = ended(s.daemon)
 		}
 	}
 }
@@ -125,7 +129,7 @@ func (s *session) changed(ctx context.Context, c change) {
 	}
 }
 
-func (s *session) compiled(b *build) {
+func (s *session) compiled(ctx context.Context, b *build) error {
 	s.watcher.setEmbedded(b.embedded)
 	if b.err != nil {
 		text := b.err.Error()
@@ -133,7 +137,7 @@ func (s *session) compiled(b *build) {
 			text += "\n\nThe previous version keeps running."
 		}
 		s.report(fromGame, text)
-		return
+		return nil
 	}
 	s.page.setProblem(fromGame, "")
 	if s.game != nil {
@@ -144,7 +148,11 @@ func (s *session) compiled(b *build) {
 		}
 	}
 	removeBuilds(b, s.fallback)
-	s.start(b)
+	ok, err := s.runSteps(ctx, b)
+	if ok && err == nil {
+		s.start(b)
+	}
+	return err
 }
 
 func (s *session) start(b *build) {
@@ -217,9 +225,14 @@ func (s *session) startOver(ctx context.Context, reason error) error {
 	}
 	s.fallback, s.newWorld = nil, true
 	s.page.setLive(false)
+	return s.again(ctx, over)
+}
+
+// again starts the next daemon, at the addresses of the one that has ended.
+func (s *session) again(ctx context.Context, over daemon.StartOver) error {
 	next, err := s.daemon.Again(context.WithoutCancel(ctx), over)
 	if err == nil {
-		s.daemon = next
+		s.daemon, s.ended = next, ended(next)
 	}
 	return err
 }

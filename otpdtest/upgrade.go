@@ -1,0 +1,176 @@
+package otpdtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/internal/rollout"
+	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
+)
+
+// Report says what [World.Upgrade] has done.
+type Report struct {
+	Need Need
+	// Converted and SetAside count values by their fields, such as "Hero.Gold". Fields without such values are left out.
+	Converted, SetAside map[string]int
+	// Text is the report as migrate up prints it, with examples.
+	Text string
+}
+
+// Upgrade deploys another release of the game, as [CheckDeployment] advises. That can be an earlier one, for a rollback. It shuts all AIs down
+// cleanly, and from then on [World.AI] and [World.Client] use the new registry. The test starts the new release's programs itself.
+//
+// If the release needs no stop, clients stay connected. Otherwise their sessions end, the daemon stops, rows and objects in memory are
+// converted as by migrate up --replace, including the game's steps, and the daemon starts again. Either way, only an AI with a role leaves its
+// objects in memory for the next one.
+//
+// After an error, such as that of a step, the daemon runs again with the old release's data and registry.
+func (w *World) Upgrade(next *do.Registry) (Report, error) {
+	w.t.Helper()
+	defer w.take()()
+	w.settle()
+	report, err := w.upgrade(next)
+	if err != nil {
+		return Report{}, fmt.Errorf("otpdtest: upgrade: %w", err)
+	}
+	next.Clients()
+	w.registry = next
+	return report, nil
+}
+
+// migrator is a database that can be converted.
+type migrator interface {
+	Migrate(ctx context.Context, job *migration.Job) (*migration.Result, error)
+}
+
+func (w *World) upgrade(next *do.Registry) (Report, error) {
+	record, err := w.cfg.data.Schema(w.ctx)
+	if err != nil {
+		return Report{}, err
+	}
+	if record.Version == 0 {
+		return Report{}, errors.New("no release has run yet: start an AI first")
+	}
+	deployed, err := do.ParseSchema(record.Text)
+	if err != nil {
+		return Report{}, err
+	}
+	advice, err := rollout.Advise(deployed, next.Schema())
+	if err != nil {
+		return Report{}, err
+	}
+	if advice.Need < rollout.Stop { // the tables follow when the new release joins
+		w.stopAIs()
+		return Report{Need: Need(advice.Need)}, nil
+	}
+	db, ok := w.cfg.data.(migrator)
+	if !ok {
+		return Report{}, fmt.Errorf("a %T cannot be migrated: use the default database, or one of package sqldb", w.cfg.data)
+	}
+	saved := w.stopDaemon(deployed)
+	kept := &worldFile{before: &migration.World{Images: saved.Images}}
+	result, failed := db.Migrate(w.ctx, &migration.Job{
+		Schema: advice.Schema, Options: migration.Options{Steps: migration.StepsOf(next)}, Unbind: true, Keeper: kept,
+	})
+	if failed == nil {
+		saved.Images = kept.after.Images
+	}
+	if err := w.start(time.Unix(0, w.cluster.Now()), saved); err != nil {
+		w.t.Fatalf("otpdtest: restart the daemon: %v", err)
+	}
+	w.settle()
+	if failed != nil {
+		return Report{}, failed
+	}
+	return reportOf(Need(advice.Need), result.Report), nil
+}
+
+// stopAIs ends all AIs as SIGTERM does.
+func (w *World) stopAIs() {
+	var stopped []string
+	for _, m := range w.members {
+		if m.part != nil {
+			stopped = append(stopped, m.host.name)
+			m.host.renew()
+		}
+	}
+	runs := func(p *program) bool { return slices.Contains(stopped, p.name) }
+	for end := w.cluster.Now() + int64(time.Minute); ; w.pass(time.Second) {
+		w.settle()
+		i := slices.IndexFunc(w.programs, runs)
+		if i < 0 {
+			break
+		}
+		if w.cluster.Now() > end {
+			w.t.Fatalf("otpdtest: %s did not return when its context ended:\n%s", w.programs[i].name, stack(w.programs[i].id))
+		}
+	}
+	for _, m := range slices.Clone(w.members) {
+		if m.part != nil {
+			m.end()
+			w.settle()
+		}
+	}
+}
+
+// stopDaemon ends sessions and AIs in the order of a daemon, and returns the objects of its world file.
+func (w *World) stopDaemon(schema *do.Schema) *wire.Replica {
+	w.cutClients()
+	w.stopAIs()
+	w.cutClients() // that have reconnected meanwhile
+	var remains stateserver.Remains
+	for _, r := range w.cluster.Last() {
+		remains.Add(r)
+	}
+	saved, err := remains.Asleep(schema, false)
+	if err != nil {
+		w.t.Fatalf("otpdtest: save the world: %v", err)
+	}
+	return saved
+}
+
+func (w *World) cutClients() {
+	for _, m := range slices.Clone(w.members) {
+		if m.lost != nil {
+			m.cut()
+		}
+	}
+	w.settle()
+}
+
+// worldFile is the migration.Keeper of a world that has no data directory.
+type worldFile struct{ before, after *migration.World }
+
+func (k *worldFile) Load(migration.Stopped) (*migration.World, error) { return k.before, nil }
+
+func (k *worldFile) Save(_ uint32, _ *do.Schema, world *migration.World) ([]byte, error) {
+	k.after = world
+	return nil, nil
+}
+
+func reportOf(need Need, all *migration.Report) Report {
+	r := Report{Need: need, Converted: map[string]int{}, SetAside: map[string]int{}, Text: strings.Join(all.Lines(), "\n")}
+	add := func(counts map[string]int, field string, n int64) {
+		if n > 0 {
+			counts[field] += int(n)
+		}
+	}
+	for _, class := range all.Classes {
+		for _, f := range class.Fields {
+			name := class.Name + "." + f.Name
+			add(r.Converted, name, f.Converted.Count)
+			add(r.SetAside, name, f.Unused)
+			for _, g := range f.Aside {
+				add(r.SetAside, name, g.Count)
+			}
+		}
+	}
+	return r
+}
