@@ -64,7 +64,7 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 	// The cluster's schema only grows, so what contradicts it now always will.
 	merged, text := s.merge(&o)
 	switch {
-	case text != "" && s.cfg.Replace:
+	case text != "" && s.cfg.Replace && migration.PendingSteps(s.schema, o.schema) == "": // the daemon lacks their code
 		s.replacement = &Replacement{o.schema, text}
 	case text != "":
 		return s.fail(&o.request, wire.CodeSchema, text+whatToDo(s.schema, o.schema), out)
@@ -90,7 +90,7 @@ func (s *State) Replacement() *Replacement { return s.replacement }
 // merge returns the cluster's schema merged with another, which is the same one if there is nothing to add, or the first
 // difference.
 func (s *State) merge(o *offer) (merged *do.Schema, text string) {
-	if o.standby && s.schema != nil {
+	if o.standby && s.schema != nil && migration.Pending(s.schema, o.schema) == "" {
 		if merged, err := do.Extend(s.schema, o.schema); err == nil {
 			return merged, ""
 		}

@@ -23,11 +23,11 @@ import (
 // during calls of its methods, and of methods of its repositories that wait.
 type World struct {
 	// Set by New, then read-only.
-	t        testing.TB
-	ctx      context.Context // ends with the test
-	cancel   context.CancelFunc
-	log      *logs
-	home     uint64 // the goroutine of the test
+	t      testing.TB
+	ctx    context.Context // ends with the test
+	cancel context.CancelFunc
+	log    *logs
+	home   uint64 // the goroutine of the test
 
 	// driving is held by the goroutine that drives the world. It owns everything below.
 	driving  chan struct{}

@@ -103,5 +103,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asGame) != "" {
 		server.Main(game())
 	}
+	if number := os.Getenv(asRelease); number != "" {
+		server.Main(release(number))
+	}
 	os.Exit(testpg.Main(m))
 }

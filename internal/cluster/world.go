@@ -22,5 +22,6 @@ func (c *Cluster) restore(state *Part, partitions []do.Partition) {
 	}
 	mine := *c.cfg.World
 	mine.Images = slices.DeleteFunc(slices.Clone(mine.Images), func(img wire.Image) bool { return !slices.Contains(partitions, img.Entry.DO.Partition()) })
+	c.Route(state, state.step(wire.Message{Body: &wire.Tick{Unix: c.now}})) // the objects wait for their AIs from now on
 	c.Route(state, state.step(wire.Message{Body: &mine}))
 }

@@ -133,6 +133,9 @@ func (y *schemaSync) fit(cluster *do.Schema) (adds bool, err error) {
 		known = held // this process has values of the shorter types, and has to start again
 	}
 	fit, why := do.Compare(cluster, known)
+	if own.Step() > cluster.Step() { // also when it joins again, after the database was restored from a backup
+		fit, why = do.Incompatible, fmt.Sprintf("step %d has not run yet. Stop the daemon and run the game's own program, as in: mygame migrate up --replace", cluster.Step()+1)
+	}
 	switch {
 	case y.refusal != nil && !y.joined && (fit == do.Incompatible || y.longer == nil):
 		return false, y.refusal

@@ -18,10 +18,11 @@ func TestTemplatesAreCompleteAndShort(t *testing.T) {
 	for _, name := range Names() {
 		files, err := templateFiles(name)
 		require.NoError(t, err)
-		for _, file := range []string{"main.go", "game_test.go", "bots.otpd", "otpd.yaml", "Dockerfile", "README.md", "AGENTS.md", ".gitignore"} {
+		for _, file := range []string{"main.go", "game_test.go", "deployed.dc", "bots.otpd", "otpd.yaml", "Dockerfile", "README.md", "AGENTS.md", ".gitignore"} {
 			require.Contains(t, files, file, name)
 		}
 		require.NotContains(t, files, manifestFile)
+		require.NotContains(t, files, ownTestFile)
 		require.Contains(t, List(), name)
 		lines := 0
 		for file, text := range files {

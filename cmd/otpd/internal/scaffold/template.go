@@ -18,6 +18,7 @@ var templates embed.FS
 
 const (
 	manifestFile = "template.yaml"
+	ownTestFile  = "template_test.go" // tests the template, not the game
 	commonFolder = "_common"
 	placeholder  = "mygame"
 )
@@ -76,7 +77,7 @@ func templateFiles(name string) (map[string][]byte, error) {
 	}
 	folder := "templates/" + name
 	err := fs.WalkDir(templates, folder, func(file string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && entry.Name() != manifestFile {
+		if err == nil && !entry.IsDir() && entry.Name() != manifestFile && entry.Name() != ownTestFile {
 			files[strings.TrimPrefix(file, folder+"/")], err = templates.ReadFile(file)
 		}
 		return err

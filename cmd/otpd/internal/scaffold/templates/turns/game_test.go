@@ -43,3 +43,10 @@ func TestTurnsAndClock(t *testing.T) {
 	w.Advance(2 * time.Second)
 	require.EqualValues(t, 1, ann.Wins)
 }
+
+// TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a migration.
+func TestDeployment(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, new(game).classes(classes))
+	otpdtest.CheckDeployment(t, "deployed.dc", classes, otpdtest.NeedsMigration)
+}

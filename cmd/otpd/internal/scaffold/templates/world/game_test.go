@@ -46,3 +46,10 @@ func TestCoinsAreCollectedAndKept(t *testing.T) {
 	_, again := join("tomorrow")
 	require.Equal(t, me.Score, again.Score)
 }
+
+// TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a migration.
+func TestDeployment(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, new(game).classes(classes))
+	otpdtest.CheckDeployment(t, "deployed.dc", classes, otpdtest.NeedsMigration)
+}

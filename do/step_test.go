@@ -1,0 +1,56 @@
+package do_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/do/dc"
+)
+
+func schemaAt(t *testing.T, text string) *do.Schema {
+	t.Helper()
+	s, err := do.ParseSchema([]byte(text))
+	require.NoError(t, err)
+	return s
+}
+
+func TestStepTravelsWithTheTextButIsInNoFingerprint(t *testing.T) {
+	const class = "dclass Hero {\n  int32 Gold required db;\n};\n"
+	plain := schemaAt(t, class)
+	s := plain.WithStep(3).WithStep(12)
+	require.Equal(t, class+"/*3 step 12; */\n", string(s.Text()))
+	require.Equal(t, plain.Fingerprint(), s.Fingerprint())
+	require.Equal(t, class, string(s.WithStep(0).Text()))
+	require.Equal(t, 12, schemaAt(t, string(s.Text())).Step())
+
+	file, err := dc.Read(dc.Source{Name: "game.dc", Text: s.Text()}, dc.Source{Name: "more.dc", Text: []byte("/*3 step 2; */")})
+	require.NoError(t, err)
+	read, _, err := file.Schema()
+	require.NoError(t, err)
+	require.Equal(t, s.Text(), read.Text())
+
+	for _, wrong := range []string{"step;", "step -1;", "step 1.5;", `step "1";`, "step 2147483648;", "step 1"} {
+		_, err := do.ParseSchema([]byte(class + "/*3 " + wrong + " */"))
+		require.ErrorIs(t, err, do.ErrSchema, wrong)
+	}
+}
+
+func TestOnlyAMigrationChangesTheStepOfACluster(t *testing.T) {
+	cluster := schemaAt(t, "dclass Hero { int8[2] Bag required db; }; /*3 step 2; */")
+	for _, step := range []int{0, 2, 5} {
+		merged, err := do.Merge(cluster, schemaAt(t, "dclass Pet {};").WithStep(step))
+		require.NoError(t, err)
+		longer := schemaAt(t, "dclass Hero { int8[3] Bag required db; };").WithStep(step)
+		replaced, _ := do.Replace(cluster, longer)
+		unbound, err := do.Unbind(cluster, longer)
+		require.NoError(t, err)
+		for _, s := range []*do.Schema{merged, replaced, unbound, do.Grow(cluster, longer)} {
+			require.Equal(t, 2, s.Step())
+		}
+		same, err := do.Merge(cluster, cluster.WithStep(step))
+		require.NoError(t, err)
+		require.Same(t, cluster, same)
+	}
+}
