@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // Notice is a class with limits that looserNotice raises.
@@ -49,7 +52,7 @@ func looserNotice(t *testing.T) (r *do.Registry, write func(c *client.Repository
 }
 
 // Older programs continue to work when limits are raised: their clients and AIs see, hear and change values beyond their own
-// limits.
+// limits, which the newer AI sets. What clients send beyond those limits, the older AI refuses.
 func TestLooserLimits(t *testing.T) {
 	older := registered(t, Notice{})
 	heard := make(chan string, 4)
@@ -73,7 +76,11 @@ func TestLooserLimits(t *testing.T) {
 	late := e.dial(older, first)
 	modern := e.dial(newer, first)
 	title, speech := strings.Repeat("x", 20), strings.Repeat("y", 400)
-	require.NoError(t, e.on(modern, func() error { return write(modern, notice, title, 150, speech) }))
+	set := fields.MapOf(fields.Pair{Number: 0, Value: fields.AppendString(nil, title)}, fields.Pair{Number: 1, Value: fields.AppendInt(nil, 150)},
+		fields.Pair{Number: 2, Value: fields.AppendString(nil, speech)})
+	require.NoError(t, second.DoWait(t.Context(), func(context.Context) error {
+		return second.Send(do.ObjectChannel(notice), &wire.SetFields{DO: notice, Fields: set})
+	}))
 	for _, c := range []*client.Repository{early, late, modern} {
 		e.shows(c, notice, map[string]string{"Title": `"` + title + `"`, "Votes": "150"})
 	}
@@ -83,6 +90,12 @@ func TestLooserLimits(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("the older AI did not hear the longer text")
 	}
+
+	require.NoError(t, e.on(modern, func() error {
+		return errors.Join(write(modern, notice, title+"!", 150, speech), write(modern, notice, title+"!", 150, "hi"))
+	}))
+	require.Equal(t, "hi", <-heard)
+	e.shows(modern, notice, map[string]string{"Title": `"` + title + `"`, "Votes": "150"})
 
 	// The older AI increments a value that its own declaration does not allow.
 	require.NoError(t, first.DoWait(t.Context(), func(context.Context) error {

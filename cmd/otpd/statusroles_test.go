@@ -34,7 +34,7 @@ func takeRole(t *testing.T, s *server, name string) (stop func()) {
 	require.NoError(t, registry.Class(Square{}))
 	go func() {
 		defer close(done)
-		if r, err := ai.Connect(ctx, ai.Config{URL: s.join, Registry: registry, Name: name, Role: "tavern", Log: slog.New(slog.DiscardHandler)}); err == nil {
+		if r, err := ai.Connect(ctx, ai.Config{URL: s.join, Registry: registry, Name: name, Role: "tavern", Build: name + "-1.0", Log: slog.New(slog.DiscardHandler)}); err == nil {
 			_ = r.Run(ctx) // the status tells whether it ran
 		}
 	}()
@@ -58,6 +58,8 @@ func TestStatusShowsWhoHasARoleAndWhoWaits(t *testing.T) {
 	stopSecond := takeRole(t, s, "east")
 	has(1, 1)
 	require.Contains(t, s.statusText(), "AI processes: east, west\nAI role tavern: west is active; standby: east\n")
+	require.Regexp(t, `AI east: build east-1.0, schema [0-9a-f]{8} \(newest\)\nAI west: build west-1.0`, s.statusText())
+	require.Regexp(t, `west-1.0 +[0-9a-f]{8} \(newest\)`, start(t, nil, otpd(t), "ais", "--data="+s.data).succeeds().out.String())
 	stopFirst()
 	has(1, 0)
 	require.Contains(t, s.statusText(), "AI role tavern: east is active; no standby\n")

@@ -17,8 +17,8 @@ func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *repositor
 		o.ReindexZone()
 		return o
 	}
-	if o := a.Objects[e.DO]; o != nil && o.Runs && o.Version.Inc == e.Version.Inc && as != fields.Runs {
-		as = 0 // its AI is told of all values, so none is unset because viewers or the owner are not shown it: a retired field
+	if o := a.Objects[e.DO]; o != nil && o.Runs && as != fields.Runs && a.schemas.retires(e.Class) {
+		as = 0 // the entry lacks the retired fields, which are not unset
 	}
 	o, err := a.Enter(repository.Entry{
 		ID: e.DO, Class: e.Class, At: e.Location, AI: e.AI, Owner: e.Owner, Version: e.Version, Serial: e.Serial,

@@ -55,6 +55,15 @@ func (y *schemaSync) offer() {
 // known returns the game's schema in the shape of the cluster's.
 func (y *schemaSync) known() *do.Schema { return cmp.Or(y.longer, y.a.Config.Registry.Schema()) }
 
+// retires reports whether the class with a number has a retired field in the cluster.
+func (y *schemaSync) retires(class uint32) bool {
+	if y.newest == nil {
+		return false
+	}
+	c := y.newest.ByNumber(class)
+	return c != nil && slices.ContainsFunc(c.Stored(), (*do.Field).Retired)
+}
+
 // claim is called when this process gets its role. From now on its schema says which fields are in use.
 func (y *schemaSync) claim() {
 	if y.newest == nil || y.a.ac.Guest {

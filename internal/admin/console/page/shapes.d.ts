@@ -14,6 +14,9 @@ export type AIProcess = {
   objects: number
   classes: ClassCount[]
   report?: AIReport
+  build?: string
+  schema?: string
+  newest?: boolean
 }
 
 export type AIReport = {
@@ -458,6 +461,9 @@ export type PastObject = {
 export type Process = {
   id: string
   name: string
+  build?: string
+  schema?: string
+  newest?: boolean
 }
 
 export type Reached = {
