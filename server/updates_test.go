@@ -37,7 +37,7 @@ dclass Pet {};
 		"only code":                           {"", ""},
 		"append a call":                       {"Mail required db;", "Mail required db; int8 Mood ram; Wave();"},
 		"loosen a limit":                      {"(0-100)", "(0-200)"},
-		"tighten a limit":                     {"(0-100)", "(1-50)"},
+		"tighten a limit":                     {"(0-100)", "(0-50)"},
 		"replace a field by":                  {"string Mail required db;", "//! gone;"},
 		"remove a class":                      {"dclass Pet {};", ""},
 		"drop `index`":                        {"db index", "db"},
