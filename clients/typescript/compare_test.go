@@ -37,7 +37,8 @@ var comparedSchemas = []string{
 	"dclass A { };\n//! uberdog #2 A;", "dclass B { };\n//! uberdog #1 B;",
 }
 
-// For every pair of schemas the library finds the difference that do.Compare finds, or none.
+// For every pair of schemas the library finds the difference that do.Compare finds, or none. Where neither's limits include the other's, it
+// waits for the release to be deployed: then the cluster has limits that include both.
 func TestSchemasAreComparedAsInGo(t *testing.T) {
 	t.Parallel()
 	var texts []string
@@ -56,16 +57,26 @@ func TestSchemasAreComparedAsInGo(t *testing.T) {
 	var got [][]string
 	inNode(t, Client, "return input.map(server => input.map(own => otpd.difference(server, own) ?? ''))", input, &got)
 	words := strings.NewReplacer("in the old schema", "on the server", "in the new", "in this client")
+	var deployed [][3]json.RawMessage // the cluster, and the clients of both releases
 	for i, server := range schemas {
 		for j, own := range schemas {
 			fit, why := do.Compare(server, own)
 			if fit != do.Incompatible {
 				why = ""
 			}
+			if both, err := do.Merge(server, own); err == nil && got[i][j] != "" && both != server && both.Fingerprint() != own.Fingerprint() {
+				_, b := described(t, string(both.Text()))
+				deployed = append(deployed, [3]json.RawMessage{b, input[i], input[j]})
+				continue
+			}
+			why, _, _ = strings.Cut(why, ": its limits change")
 			if strings.Contains(why, "has the parents") {
 				why = strings.NewReplacer(`" "`, ",", `"`, "").Replace(why)
 			}
 			require.Equal(t, words.Replace(why), got[i][j], "the server has\n%sand the client\n%s", server.Text(), own.Text())
 		}
 	}
+	var refusals []string
+	inNode(t, Client, "return input.flatMap(([server, ...clients]) => clients.flatMap(own => otpd.difference(server, own) ?? []))", deployed, &refusals)
+	require.Empty(t, refusals)
 }
