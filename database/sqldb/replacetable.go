@@ -390,10 +390,7 @@ func (c *column) stored(v any) (encoded []byte, ok bool) {
 // convertRow returns the statement that writes what changes in a row, if anything does. The row keeps its version, which the objects in
 // the world file know.
 func (t *tableChange) convertRow(row sqlRow) (update statement, aside []migration.Aside, err error) {
-	id, err := row.id()
-	if err != nil {
-		return update, nil, err
-	}
+	id, _ := row.id() // a row that a person has made with a wrong id must not hold up all others
 	version, _ := row.version()
 	old, cleared := make([][]byte, len(t.from)), make([]bool, len(t.from))
 	for i, s := range t.k.Sources {
