@@ -104,6 +104,9 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 		j, late := m.oldAt[n.was]
 		if late = late && old[j].retired && !m.taken[j] && !m.has(n); !late && t.InRow() && t.Source != nil {
 			j, late = m.oldAt[formerColumn+t.Source.Name]
+			if own, ok := m.oldAt[n.name]; !late && ok && !t.Source.InRow() { // it has had another name meanwhile
+				j, late = own, old[own].retired && !m.taken[own]
+			}
 		}
 		if late {
 			t.late, t.lateConverter = k.Sources[j], newConverter(k.Sources[j].Column, column, false)
