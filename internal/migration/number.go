@@ -33,7 +33,10 @@ func scalar(from, to *fields.Type, b []byte) (out []byte, exact bool) {
 		if out == nil {
 			return nil, false
 		}
-		return out, sameNumber(from, b, number(to, from, out))
+		// The way back alone is no proof: 0.25 is 0.3 in tenths, which is 0.25 in quarters. A float32 is 0.1 only to its last bit.
+		v := float(from, b)
+		differs := math.Abs(float(to, out)-v) > math.Abs(v)*0x1p-23
+		return out, !differs && sameNumber(from, b, number(to, from, out))
 	case f == t:
 		return b, true
 	case f == fields.KindBytes:

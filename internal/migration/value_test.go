@@ -14,6 +14,7 @@ func TestValuesKeepTheirMeaning(t *testing.T) {
 		{"int32", "500", "float64 as int32/100", "500", ""},
 		{"float64 as int32/100", "1.25", "float64 as int32/1000", "1.25", ""},
 		{"float64 as int32/100", "1.25", "float64 as int32/10", "1.3", "rounded"},
+		{"float32 as int16/4", "0.25", "float64 as uint8/10", "0.3", "rounded"},
 		{"float32", "0.1", "float32 as int16/10", "0.1", ""},
 		{"float64", "0.1", "float32", "0.1", "rounded"},
 		{"float64", "-90", "float64 as uint16%360", "270", "rounded"},

@@ -48,7 +48,7 @@ func TestSavedShardsAreCarriedOver(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	s := up(`dclass Post {}; dclass Lamp { bool On ram; float64 Glow ram /*3 was="Light" */; };`)
+	s := up(`dclass Post {}; dclass Lamp { int8 On ram; float64 Glow ram /*3 was="Light" */; };`)
 	var data []byte
 	require.NoError(t, conn.QueryRow(ctx, "SELECT data FROM otpd_saved WHERE epoch = ALL (SELECT epoch FROM otpd_partition)").Scan(&data))
 	saved, err := worldfile.Decode(data)
