@@ -38,11 +38,11 @@ func TestStepTravelsWithTheTextButIsInNoFingerprint(t *testing.T) {
 }
 
 func TestOnlyAMigrationChangesTheStepOfACluster(t *testing.T) {
-	cluster := schemaAt(t, "dclass Hero { int8[2] Bag required db; }; /*3 step 2; */")
+	cluster := schemaAt(t, "dclass Hero { blob Bag required db; //! type=\"[2]int8\"\n}; /*3 step 2; */")
 	for _, step := range []int{0, 2, 5} {
 		merged, err := do.Merge(cluster, schemaAt(t, "dclass Pet {};").WithStep(step))
 		require.NoError(t, err)
-		longer := schemaAt(t, "dclass Hero { int8[3] Bag required db; };").WithStep(step)
+		longer := schemaAt(t, "dclass Hero { blob Bag required db; //! type=\"[3]int8\"\n};").WithStep(step)
 		replaced, _ := do.Replace(cluster, longer)
 		unbound, err := do.Unbind(cluster, longer)
 		require.NoError(t, err)
