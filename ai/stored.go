@@ -31,8 +31,8 @@ var ErrTransaction = repository.ErrTransaction
 // in all, and not if it has sent changes or waited for something other than a query.
 //
 // Transact sees every change of this repository's objects that was answered before, to whichever process; fields with latest are
-// excepted. If one arrives late, the handler runs again, or else fn does. So check conditions in fn. A row has the values with which
-// it was read, and the handler has to run again to get newer ones.
+// excepted. If one arrives late, fn runs again. If fn changes that field, that is a conflict, since the handler may have checked the old
+// value: it runs again if it can, whatever it returns. A row has the values with which it was read.
 //
 // fn only changes fields, and may be called twice: what it would save, send, create or wait for is refused with ErrTransaction.
 //

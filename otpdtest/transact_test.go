@@ -44,12 +44,9 @@ func behind(t *testing.T, shards Option, gold int64) *cellar {
 func TestTransactSeesWhatWasAnswered(t *testing.T) {
 	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
 		for _, price := range []int64{1, 300} { // with the old value, the second is refused
-			for _, handler := range []string{"returns the error", "drops the error", "cannot run again"} {
+			for _, handler := range []string{"returns the error", "drops the error"} {
 				w := behind(t, shards, 500)
 				require.NoError(t, w.game.DoWait(t.Context(), func(ctx context.Context) error {
-					if handler == "cannot run again" {
-						require.NoError(t, w.game.Sleep(ctx, time.Millisecond))
-					}
 					err := w.game.Transact(ctx, func() error {
 						w.room.Gold += price
 						return spend(price)(w.hero)
@@ -86,6 +83,18 @@ func TestChecksBeforeTransactRunAgain(t *testing.T) {
 		}
 		return w.game.Transact(ctx, func() error { w.hero.Gold -= 80; return nil }, &w.hero.Object)
 	}), errPoor)
+	require.EqualValues(t, 40, w.hero.Gold)
+}
+
+// Calling the function again would pay what the handler's check has not seen.
+func TestChecksOfAHandlerThatCannotRunAgainAreNotBypassed(t *testing.T) {
+	t.Parallel()
+	w := behind(t, Shards(1), -60)
+	require.ErrorIs(t, w.game.DoWait(t.Context(), func(ctx context.Context) error {
+		require.NoError(t, w.game.Sleep(ctx, time.Millisecond))
+		require.GreaterOrEqual(t, w.find(w.hero).Gold, int64(80))
+		return w.game.Transact(ctx, func() error { w.hero.Gold -= 80; return nil }, &w.hero.Object)
+	}), ai.CodeConflict)
 	require.EqualValues(t, 40, w.hero.Gold)
 }
 

@@ -138,7 +138,11 @@ func (o *Object) admitsInput(arg []byte) bool {
 // admitAnswer returns why the answer of an object's owner to a call is refused, or nil.
 func (o *Object) admitAnswer(f *do.Field, result []byte) error {
 	l := &o.s.Limits
-	if x := l.tighter[limitKey{o.Class.Name(), f.Number}]; x != nil && x.reply && f.OwnerAnswers() {
+	if l.tighter == nil || !f.OwnerAnswers() {
+		return nil
+	}
+	// By the declaring class, because an object from Remote has none.
+	if x := l.tighter[limitKey{f.Class.Name(), f.Class.FieldByName(f.Name).Number}]; x != nil && x.reply {
 		if err := x.field.Reply.Check(result); err != nil {
 			return l.refuse(x, wire.ValueCode(err), fmt.Errorf("the answer: %w", err), o.s.now)
 		}

@@ -60,6 +60,7 @@ type state struct {
 	Additive      []string  `json:"additive"`
 	Destructive   []string  `json:"destructive"`
 
+	Tighter    []string          `json:"tighter_limits,omitempty"` // each with who enforces it
 	Conversion *migration.Result `json:"conversion,omitempty"`
 }
 
@@ -144,6 +145,9 @@ func (s *session) read(ctx context.Context) (err error) {
 		if s.schema, s.convert, err = s.future(have); err != nil {
 			return err
 		}
+		if s.Schema != nil && !s.convert {
+			s.state.Tighter = tighterLimits(have, s.Schema)
+		}
 	}
 	if s.schema == nil {
 		return nil
@@ -183,6 +187,16 @@ func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error
 	}
 	s, err = do.Merge(have, offered)
 	return s, false, err
+}
+
+// tighterLimits describes the limits that a compatible schema tightens. They need no statement, so a plan would be silent about them.
+func tighterLimits(have, offered *do.Schema) (texts []string) {
+	for _, d := range do.Differences(have, do.Grow(offered, have)) {
+		if d.Tighter() {
+			texts = append(texts, d.Text)
+		}
+	}
+	return texts
 }
 
 func (c *Command) log() *slog.Logger { return slog.New(slog.NewTextHandler(c.Notices, nil)) }
@@ -248,6 +262,9 @@ func (s *session) printStatements() error {
 		for _, text := range s.state.Destructive {
 			fmt.Fprintf(s.Out, "-- could lose data: %s;\n", text)
 		}
+	}
+	if !s.JSON {
+		s.print("-- ", s.state.Tighter)
 	}
 	if len(s.state.Destructive) > 0 {
 		return ErrLossy

@@ -49,13 +49,13 @@ func awaitDoubts(h *repository.Activity, err error) error {
 }
 
 // collectAgain runs fn on the values that have arrived. If it changes one of them, the handler may have checked the old value before it
-// called Transact. So a handler that can run again does that.
+// called Transact. So that is a conflict, after which the handler runs again if it can.
 func (ts *transactions) collectAgain(h *repository.Activity, t *transaction, fn func() error) error {
 	for i := range t.parts {
 		p := &t.parts[i]
 		*p = transactionPart{in: p.in, id: p.id, where: wire.DBPart{DO: p.id}, news: p.news}
 	}
-	if err := ts.collect(t, fn); err != nil || !h.Repeatable() {
+	if err := ts.collect(t, fn); err != nil {
 		return err
 	}
 	for _, p := range t.parts {
