@@ -72,8 +72,16 @@ func (t *Target) Keeps() bool {
 // Moves reports whether the field's column takes over the values of another.
 func (t *Target) Moves() bool { return t.InRow() && t.Source != nil && t.Source.InRow() }
 
-// formerColumn comes before the name of a retired column whose field is now only in memory.
-const formerColumn = "column "
+// formerColumn returns the index of the retired column that a field had before it lost db, or -1. It may have been renamed since.
+func (k *Class) formerColumn(s *Source) int {
+	find := func(name string) int {
+		return slices.IndexFunc(k.Sources, func(o *Source) bool { return o.Field == nil && o.Name == name })
+	}
+	if i := find(s.Was[""]); i >= 0 || slices.ContainsFunc(k.Sources, func(o *Source) bool { return o.Was[""] == s.Name }) {
+		return i
+	}
+	return find(s.Name)
+}
 
 // newClass plans a conversion. declared is the class as it was offered, and to the same one in the schema to store.
 func (c *Change) newClass(from, declared, to *do.Class) *Class {
@@ -84,7 +92,7 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 	for _, s := range k.Sources {
 		name := s.Name
 		if s.Field == nil && k.From != nil && k.From.FieldByName(name) != nil && k.From.FieldByName(name).Kind == do.FieldState {
-			name = formerColumn + name
+			name = "column " + name // its field is only in memory now, and comes first
 		}
 		old = append(old, named{name, s.Was[""], s.Field == nil})
 	}
@@ -102,11 +110,9 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 			maps.Copy(t.was, t.converter.was)
 		}
 		j, late := m.oldAt[n.was]
-		if late = late && old[j].retired && !m.taken[j] && !m.has(n); !late && t.InRow() && t.Source != nil {
-			j, late = m.oldAt[formerColumn+t.Source.Name]
-			if own, ok := m.oldAt[n.name]; !late && ok && !t.Source.InRow() { // it has had another name meanwhile
-				j, late = own, old[own].retired && !m.taken[own]
-			}
+		if late = late && old[j].retired && !m.taken[j] && !m.has(n); !late && t.InRow() && t.Source != nil && !t.Source.InRow() {
+			j = k.formerColumn(t.Source)
+			late = j >= 0 && !m.taken[j]
 		}
 		if late {
 			t.late, t.lateConverter = k.Sources[j], newConverter(k.Sources[j].Column, column, false)
