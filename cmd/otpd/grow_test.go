@@ -13,8 +13,8 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/daemon/migrate"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/daemon/migrate"
 )
 
 // Stack and Porter are the first version of a game.
