@@ -43,6 +43,7 @@ type Backend struct {
 	tables tables
 
 	hasAdminTables atomic.Bool
+	depart         func() // ends Attend; nil without it
 }
 
 var _ database.Backend = (*Backend)(nil)
@@ -84,6 +85,9 @@ func newBackend(ctx context.Context, d dialect, e engine, of use) (*Backend, err
 
 // Close implements database.Backend.
 func (b *Backend) Close() error {
+	if b.depart != nil {
+		b.depart()
+	}
 	if err := b.engine.close(); err != nil {
 		return fmt.Errorf("database: close: %w", err)
 	}

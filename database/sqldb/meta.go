@@ -26,6 +26,9 @@ func (b *Backend) lockSchema(ctx context.Context, tx transaction) error {
 func (b *Backend) Cluster(ctx context.Context, want database.Cluster) (database.Cluster, error) {
 	got := database.Cluster{}
 	err := b.change(ctx, func(tx transaction) error {
+		if err := b.awaitConversion(ctx, tx); err != nil { // a daemon begins here, and reads the schema next
+			return err
+		}
 		q := builder{d: b.d}
 		q.text("UPDATE otpd_meta SET cluster = %s, partitions = %s, created = %s WHERE cluster IS NULL RETURNING 1",
 			q.param(b.d.id(want.ID)), q.param(int64(want.Partitions)), q.param(b.d.scalarParam(wholeMicros(want.Created.UTC()))))

@@ -108,6 +108,11 @@ func (r *replacement) begin(ctx context.Context) (err error) {
 	if r.record.Version == 0 {
 		return nil
 	}
+	if !r.job.DryRun && r.job.Keeper != nil {
+		if err := r.excludeDaemons(ctx, r.tx); err != nil {
+			return err
+		}
+	}
 	if r.before, err = do.ParseSchema(r.record.Text); err != nil {
 		return fmt.Errorf("schema record %d: %w", r.record.Version, err)
 	}

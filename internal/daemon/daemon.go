@@ -456,8 +456,11 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 	begin := database.Begin
 	if d.cfg.Cluster {
 		begin = database.Read
-	} else if err := d.alone(ctx); err != nil {
-		return opening, err
+	} else {
+		if err := d.alone(ctx); err != nil {
+			return opening, err
+		}
+		backend.Attend(ctx, newID())
 	}
 	if _, err := d.storedPartitions(ctx); err != nil { // before Begin, which takes the database away from another daemon
 		return opening, err

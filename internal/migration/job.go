@@ -15,7 +15,7 @@ type Job struct {
 
 	Expect uint64 // the version of the schema record, 0 for any
 	DryRun bool   // only read, beside running daemons
-	// Keeper has the objects that were in memory. With one, the job takes over all partitions, so that a running daemon ends.
+	// Keeper has the objects that were in memory. With one, the job is refused while a daemon runs, and takes over all partitions.
 	Keeper   Keeper
 	Progress func(Progress) // is called after each page of rows; may be nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
 	"github.com/otpd/otpd/internal/migration"
@@ -20,9 +21,12 @@ const progressEvery = 2 * time.Second
 
 // run does a job on the database and the saved world.
 func (s *session) run(ctx context.Context, job *migration.Job) (*migration.Result, error) {
-	keeper := &daemon.WorldKeeper{Data: s.Data, DryRun: job.DryRun}
+	keeper := &daemon.WorldKeeper{Data: s.dataDir(), DryRun: job.DryRun}
 	last := time.Now()
 	job.Expect, job.Keeper = s.record.Version, keeper
+	if !job.DryRun {
+		job.Keeper = guardedKeeper{keeper, s.Command}
+	}
 	job.Progress = func(p migration.Progress) {
 		if time.Since(last) >= progressEvery {
 			last = time.Now()
@@ -42,6 +46,11 @@ func (s *session) run(ctx context.Context, job *migration.Job) (*migration.Resul
 // conversion converts the stored values, or finds out what that would do, and prints the report.
 func (s *session) conversion(ctx context.Context, dryRun bool) error {
 	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: migration.Options{Steps: s.Steps}, Unbind: s.Replace, DryRun: dryRun})
+	if errors.Is(err, database.ErrSchemaVersion) {
+		if done := s.doneMeanwhile(ctx); done != nil {
+			return done.printStatements()
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -62,7 +71,7 @@ func (s *session) conversion(ctx context.Context, dryRun bool) error {
 	case result.InMemory >= 0:
 		lines = append(lines, fmt.Sprintf("the saved world is carried over: %d objects", result.InMemory))
 	case s.state.Cluster == "":
-	case s.Data == "":
+	case s.dataDir() == "":
 		lines = append(lines, "no saved world was found; set OTPD_DATA to the data directory if a single daemon has left its world file there")
 	default:
 		lines = append(lines, "no saved world was found; a daemon saves its objects in memory when it stops")
@@ -77,6 +86,17 @@ func (s *session) conversion(ctx context.Context, dryRun bool) error {
 	return nil
 }
 
+// doneMeanwhile reads the database again. It returns nil unless another process has given it the schema.
+func (s *session) doneMeanwhile(ctx context.Context) *session {
+	plain := *s.Command
+	plain.Replace, plain.Grow = false, false
+	now := &session{Command: &plain, backend: s.backend, state: state{Address: s.state.Address}}
+	if now.read(ctx) != nil || now.state.NewVersion || len(now.state.Tighter)+len(now.state.Additive)+len(now.state.Destructive) > 0 {
+		return nil
+	}
+	return now
+}
+
 func setsAside(c migration.ClassReport) bool {
 	return slices.ContainsFunc(c.Fields, func(f migration.FieldReport) bool { return len(f.Aside) > 0 })
 }
@@ -86,9 +106,6 @@ func (s *session) print(prefix string, lines []string) {
 		fmt.Fprintln(s.Out, prefix+printable.Line(line))
 	}
 }
-
-// ErrRunning refuses a restore while objects are in memory, whose values would replace the restored ones.
-var ErrRunning = errors.New("migrate: a daemon is running: stop it first, or add --dry-run")
 
 // Restore puts values back that migrations have set aside, and prints what becomes of each field's.
 func (c *Command) Restore(ctx context.Context, r migration.Restore, dryRun bool) error {
@@ -100,12 +117,11 @@ func (c *Command) Restore(ctx context.Context, r migration.Restore, dryRun bool)
 		if dryRun {
 			return s.restore(ctx, r, true)
 		}
-		running, err := s.backend.Daemons(ctx)
-		if err == nil && (len(running) > 0 || (&daemon.WorldKeeper{Data: c.Data}).Running()) {
-			err = ErrRunning
-		}
-		return err
+		return nil
 	})
+	if err == nil && !dryRun {
+		err = c.stopped(ctx)
+	}
 	if err != nil || dryRun {
 		return err
 	}
@@ -122,6 +138,9 @@ func (s *session) restore(ctx context.Context, r migration.Restore, dryRun bool)
 	}
 	var lines []string
 	for _, o := range result.Restored {
+		if dryRun && (o.Why == migration.Restored || o.Why == migration.Discarded) {
+			o.Why = "would be " + o.Why
+		}
 		lines = append(lines, o.Lines()...)
 	}
 	happened := func(outcome string) bool {

@@ -1,7 +1,7 @@
 // Package migrate is the commands migrate status, plan, up and restore, for otpd and for a game's own program.
 //
 // A compatible schema is merged with the database's, beside running daemons. Anything else is a conversion (package migration) of the
-// rows and of the saved world, in one transaction, which ends the daemons that still run.
+// rows and of the saved world, in one transaction, which is refused while a daemon runs.
 package migrate
 
 import (
@@ -35,6 +35,8 @@ type Command struct {
 
 	JSON         bool
 	Out, Notices io.Writer
+
+	hasLock bool // of Data
 }
 
 // Errors that a person has to decide about.
@@ -169,7 +171,7 @@ func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error
 	case c.Replace:
 		return c.Schema, true, nil
 	}
-	if steps := migration.PendingSteps(have, c.Schema); steps != "" { // without a flag, up never ends a daemon
+	if steps := migration.PendingSteps(have, c.Schema); steps != "" {
 		return nil, false, fmt.Errorf("%s: %w", steps, ErrSteps)
 	}
 	if rename := migration.Pending(have, c.Schema); rename != "" {
@@ -274,6 +276,15 @@ func (s *session) printStatements() error {
 
 // Up gives the database the schema.
 func (c *Command) Up(ctx context.Context) error {
+	converts := c.Replace
+	if c.Grow && !converts { // an error is returned below
+		_ = c.with(ctx, false, func(s *session) error { converts = s.convert; return nil })
+	}
+	if converts {
+		if err := c.stopped(ctx); err != nil {
+			return err
+		}
+	}
 	return c.with(ctx, true, func(s *session) error {
 		if !s.convert {
 			if err := s.printStatements(); err != nil {
@@ -301,6 +312,8 @@ func (c *Command) Up(ctx context.Context) error {
 // explained adds what to do to the error of a change.
 func explained(err error) error {
 	switch {
+	case errors.Is(err, sqldb.ErrInUse):
+		return fmt.Errorf("%w (%w)", ErrRunning, err)
 	case errors.Is(err, database.ErrLocked):
 		return fmt.Errorf("migrate: nothing was changed; run it again when the lock is released: %w", err)
 	case errors.Is(err, database.ErrSchemaVersion):

@@ -23,7 +23,7 @@ func (c Command) RunSteps(ctx context.Context) error {
 		return nil
 	}
 	pending := false
-	c.Replace = true
+	c.Replace, c.hasLock = true, true
 	_ = c.with(ctx, false, func(s *session) error {
 		have, err := do.ParseSchema(s.record.Text)
 		pending = err == nil && s.record.Version > 0 && migration.PendingSteps(have, c.Schema) != ""
