@@ -35,7 +35,8 @@ func Register(r *do.Registry, steps ...Step) error {
 }
 
 // Row has the values of one object by the names of their fields: those of the old release, with the changes of earlier steps. A field that
-// was renamed by was= can be called by either name. A Row is valid until Run returns.
+// was renamed by was= can be called by either name. A name that passes from one field to another in the same migration, as in a swap, is
+// an error: "new.Gold" names the field that is Gold in the present class. A Row is valid until Run returns.
 type Row struct{ row *migration.StepRow }
 
 // ID returns the object's id.

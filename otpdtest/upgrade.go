@@ -31,6 +31,8 @@ type Report struct {
 // converted as by migrate up --replace, including the game's steps, and the daemon starts again. Either way, only an AI with a role leaves its
 // objects in memory for the next one.
 //
+// Values that are set aside are counted, but not kept. So a rollback here lacks its second command, migrate restore.
+//
 // After an error, such as that of a step, the daemon runs again with the old release's data and registry.
 func (w *World) Upgrade(next *do.Registry) (Report, error) {
 	w.t.Helper()

@@ -97,6 +97,12 @@ func (r *replacement) followRenames(ctx context.Context, k *migration.Class) err
 	if len(names) > 0 {
 		statements = append(statements, r.renaming(asideName, "field", names, k.To.Name()))
 	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		// The name is free again, also for a field that comes back without a conversion.
+		if !slices.ContainsFunc(k.Targets, func(t *migration.Target) bool { return strings.EqualFold(t.Field.Name, name) }) {
+			statements = append(statements, orphan(name, false))
+		}
+	}
 	for _, t := range k.Targets {
 		if t.Source == nil {
 			statements = append(statements, orphan(t.Field.Name, false))

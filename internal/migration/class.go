@@ -47,6 +47,7 @@ type Target struct {
 	// the field's own from before a time without db.
 	late          *Source
 	lateConverter *converter
+	oldDefault    []byte // what the game has seen in rows without a value, if it would see something else now
 	was           map[string]string
 	seen          map[[16]byte]struct{} // hashes of the values of a unique field, if they may be duplicates
 	edited        map[string]*converter // by the text of a type that a hook has set
@@ -71,6 +72,20 @@ func (t *Target) Keeps() bool {
 
 // Moves reports whether the field's column takes over the values of another.
 func (t *Target) Moves() bool { return t.InRow() && t.Source != nil && t.Source.InRow() }
+
+// changedDefault returns the value for oldDefault, or nil. Rows cannot share a value in a unique field, so there they stay without one.
+func (t *Target) changedDefault() []byte {
+	s := t.Source
+	if !t.Moves() || s.Field == nil || !s.Field.Keywords.Has(fields.Required) || t.Field.Keywords.Has(fields.Unique) {
+		return nil
+	}
+	old := s.Field.Initial()
+	value, _ := t.converter.convert(old)
+	if value == nil && s.Default == nil || t.Field.Keywords.Has(fields.Required) && bytes.Equal(value, t.Field.Initial()) {
+		return nil
+	}
+	return old
+}
 
 // formerColumn returns the index of the retired column that a field had before it lost db, or -1. It may have been renamed since.
 func (k *Class) formerColumn(s *Source) int {
@@ -108,6 +123,7 @@ func (c *Change) newClass(from, declared, to *do.Class) *Class {
 			t.Source, k.Sources[j].Target = k.Sources[j], t
 			t.converter = newConverter(t.Source.Column, column, c.options.Earlier != nil)
 			maps.Copy(t.was, t.converter.was)
+			t.oldDefault = t.changedDefault()
 		}
 		j, late := m.oldAt[n.was]
 		if late = late && old[j].retired && !m.taken[j] && !m.has(n); !late && t.InRow() && t.Source != nil && !t.Source.InRow() {
@@ -169,7 +185,7 @@ func (k *Class) nameOf(s *Source) string {
 func (k *Class) ReadsRows() bool {
 	return k.hooked || slices.ContainsFunc(k.Sources, func(s *Source) bool { return s.InRow() && s.displaced && s.Target == nil }) ||
 		slices.ContainsFunc(k.Targets, func(t *Target) bool {
-			return t.late != nil || t.Source != nil && (t.InRow() != t.Source.InRow() || t.InRow() && (!t.Keeps() || k.namesClasses(t)))
+			return t.late != nil || t.oldDefault != nil || t.Source != nil && (t.InRow() != t.Source.InRow() || t.InRow() && (!t.Keeps() || k.namesClasses(t)))
 		})
 }
 
@@ -259,6 +275,13 @@ func (o *object) holds(t *Target) bool {
 }
 
 func (k *Class) convert(o *object) error {
+	for _, t := range k.Targets {
+		if o.hasRow && t.oldDefault != nil && o.old[t.Source.Index] == nil {
+			o.old = slices.Clone(o.old) // the caller compares with its own
+			o.old[t.Source.Index] = t.oldDefault
+			t.tally.oldDefault++
+		}
+	}
 	row, err := k.edit(o)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", k.To, o.id, err)

@@ -34,6 +34,8 @@ type FieldReport struct {
 	To      string   `json:"to,omitempty"`      // the new type; empty for a removed field
 	Members []string `json:"members,omitempty"` // renames
 	Kept    int64    `json:"kept"`
+	// OldDefault counts the objects that had no value of their own, and keep the old default as their value.
+	OldDefault int64 `json:"old_default,omitempty"`
 	// Unused values stay in the column of a removed field.
 	Unused    int64   `json:"unused,omitempty"`
 	Converted Group   `json:"converted,omitzero"`
@@ -61,6 +63,7 @@ const (
 
 type tally struct {
 	kept, stay int64
+	oldDefault int64
 	groups     []Group // converted values have no Why
 }
 
@@ -106,7 +109,7 @@ func shown(t *fields.Type, value []byte, secret bool) string {
 }
 
 func (t *tally) into(f FieldReport) FieldReport {
-	f.Kept, f.Unused = t.kept, t.stay
+	f.Kept, f.Unused, f.OldDefault = t.kept, t.stay, t.oldDefault
 	for _, g := range t.groups {
 		if g.Why == "" {
 			f.Converted = g
@@ -229,7 +232,7 @@ func (f *FieldReport) lines() []string {
 		head += ": removed"
 	case f.From != f.To:
 		head += ": " + f.From + " -> " + f.To
-	case f.Was == "" && f.Converted.Count == 0 && len(f.Aside)+len(f.Members) == 0:
+	case f.Was == "" && f.Converted.Count+f.OldDefault == 0 && len(f.Aside)+len(f.Members) == 0:
 		return nil
 	}
 	lines := []string{head}
@@ -238,6 +241,9 @@ func (f *FieldReport) lines() []string {
 	}
 	if f.Kept > 0 {
 		lines = append(lines, "    kept: "+count(f.Kept, "value"))
+	}
+	if f.OldDefault > 0 {
+		lines = append(lines, "    the old default is now stored for "+count(f.OldDefault, "object")+" without a value")
 	}
 	if f.Converted.Count > 0 {
 		lines = append(lines, f.Converted.lines("converted")...)
@@ -253,7 +259,9 @@ func (f *FieldReport) lines() []string {
 
 func (g *Group) lines(verb string) []string {
 	lines := []string{"    " + verb + ": " + count(g.Count, "value")}
-	if g.Why != "" {
+	if g.Why == lossStep {
+		lines[0] = "    " + lossStep + ": " + count(g.Count, "value") + " (the old ones are kept in case of a rollback; otpd migrate restore --discard deletes them)"
+	} else if g.Why != "" {
 		lines[0] += " (" + g.Why + ")"
 	}
 	for _, e := range g.Examples {

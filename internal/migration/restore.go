@@ -44,11 +44,24 @@ type Restoring struct {
 	world      worldChange
 	converters map[string]*converter
 	outcomes   []Outcome
+	newer      map[place]*newerValue
+}
+
+type place struct {
+	id    do.ID
+	field *do.Field
+}
+
+// newerValue is the oldest value so far that stays set aside in a place. It shows what the field had before that migration.
+type newerValue struct {
+	Column
+	value   []byte
+	changed bool // between its migration and a still newer one
 }
 
 // NewRestoring begins a restore into the present schema. world may be nil.
 func NewRestoring(r Restore, schema *do.Schema, world *World) *Restoring {
-	g := &Restoring{Restore: r, schema: schema, converters: map[string]*converter{}}
+	g := &Restoring{Restore: r, schema: schema, converters: map[string]*converter{}, newer: map[place]*newerValue{}}
 	g.world.begin(world)
 	return g
 }
@@ -65,6 +78,11 @@ func (g *Restoring) Field(a *Aside) *do.Field {
 		return nil
 	}
 	f := class.FieldByName(a.Name)
+	for i, all := 0, class.Fields(); f == nil && i < len(all); i++ { // a forgotten was= finds no column if only the case differs
+		if all[i].Was[""] == a.Name && strings.EqualFold(all[i].Name, a.Name) {
+			f = all[i]
+		}
+	}
 	if f == nil || f.Kind != do.FieldState || a.Orphan {
 		return nil
 	}
@@ -118,7 +136,30 @@ func (g *Restoring) Put(a *Aside, cell Cell) (write []byte, settled bool, err er
 		outcome = NoObject
 	}
 	g.note(a, f, present, outcome)
+	switch at := (place{a.ID, f}); outcome {
+	case Changed, Misfit, Taken:
+		g.newer[at] = &newerValue{a.Column, a.Value, g.changedBetween(a, f)}
+	case Restored, InPlace:
+		delete(g.newer, at)
+	}
 	return write, outcome == Restored || outcome == InPlace || outcome == Discarded, nil
+}
+
+// changedBetween reports whether a later migration has found something else in the field than that of a has left, and has set it aside.
+// The field itself cannot tell then: it has been reset.
+func (g *Restoring) changedBetween(a *Aside, f *do.Field) bool {
+	n := g.newer[place{a.ID, f}]
+	if n == nil {
+		return false
+	}
+	if n.changed || a.LeftValue == nil {
+		return true
+	}
+	left, loss := a.LeftValue, ""
+	if !a.Left.Type.Bare().Equal(n.Type.Bare()) {
+		left, loss = g.converter(a.Left, n.Column).convert(left)
+	}
+	return loss != "" || !bytes.Equal(n.Type.AppendCanonical(nil, left), n.Type.AppendCanonical(nil, n.value))
 }
 
 func (g *Restoring) image(a *Aside) *wire.Image {
@@ -140,14 +181,16 @@ func valueIn(values fields.Map, f *do.Field) []byte {
 
 // decide returns the value to put back, if that loses neither a part of it nor a later change.
 func (g *Restoring) decide(a *Aside, f *do.Field, present []byte, unreadable bool) (value []byte, outcome string) {
-	value, loss := g.converter(a.Column, f).convert(a.Value)
+	value, loss := g.converter(a.Column, ColumnOf(f)).convert(a.Value)
 	if loss != "" || a.Why == lossUnreadable {
 		return nil, Misfit
 	}
 	var left []byte
 	if a.LeftValue != nil {
-		left, _ = g.converter(a.Left, f).convert(a.LeftValue)
+		left, _ = g.converter(a.Left, ColumnOf(f)).convert(a.LeftValue)
 	}
+	// What was left does not fit the field, so it would have been set aside if it had still been there.
+	gone := a.LeftValue != nil && left == nil && g.newer[place{a.ID, f}] == nil
 	canonical := func(v []byte) []byte {
 		if v == nil {
 			v = f.Initial()
@@ -157,17 +200,17 @@ func (g *Restoring) decide(a *Aside, f *do.Field, present []byte, unreadable boo
 	switch {
 	case present != nil && bytes.Equal(canonical(present), canonical(value)):
 		return nil, InPlace
-	case g.Overwrite || !unreadable && bytes.Equal(canonical(present), canonical(left)):
+	case g.Overwrite || !unreadable && !gone && !g.changedBetween(a, f) && bytes.Equal(canonical(present), canonical(left)):
 		return value, Restored
 	}
 	return nil, Changed
 }
 
-func (g *Restoring) converter(from Column, f *do.Field) *converter {
-	key := fmt.Sprint(f, from.Type, from.Was)
+func (g *Restoring) converter(from, to Column) *converter {
+	key := fmt.Sprint(from.Type, from.Was, to.Type, to.Was, to.Default)
 	if g.converters[key] == nil {
 		from.Default = from.Type.Zero() // it is not known, so no removed member counts as worthless
-		g.converters[key] = newConverter(from, ColumnOf(f), true)
+		g.converters[key] = newConverter(from, to, true)
 	}
 	return g.converters[key]
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -17,7 +18,7 @@ type StepRow struct {
 	types  *goTypes
 	step   int      // the number of the one that runs
 	unread []string // fields that a step has set, and no later one has got
-	failed error    // the first one of Set, which counts even if the step ignores it
+	failed error    // the first one of Set or of a name, which counts even if the step ignores it
 }
 
 // ID is migrate.Row.ID.
@@ -27,10 +28,47 @@ func (r *StepRow) ID() do.ID { return r.row.ID }
 func (r *StepRow) Class() string { return r.row.To.Name() }
 
 // Has is migrate.Row.Has.
-func (r *StepRow) Has(field string) bool { return field != "" && r.row.index(field) >= 0 }
+func (r *StepRow) Has(field string) bool {
+	field, err := r.name(field)
+	return err == nil && field != "" && r.row.index(field) >= 0
+}
 
 // Delete is migrate.Row.Delete.
-func (r *StepRow) Delete(field string) { r.row.Delete(field) }
+func (r *StepRow) Delete(field string) {
+	if field, err := r.name(field); err == nil {
+		r.row.Delete(field)
+	}
+}
+
+// presentPrefix marks a name as that of a field of the new class.
+const presentPrefix = "new."
+
+// name returns the name of a field for the Row. It refuses one that passes from one field to another in this migration: the step may be
+// from a release before that, or after.
+func (r *StepRow) name(field string) (string, error) {
+	k := r.row.class
+	if name, ok := strings.CutPrefix(field, presentPrefix); ok && k.To.FieldByName(name) != nil {
+		return name, nil
+	}
+	if k.To.FieldByName(field) == nil {
+		return field, nil
+	}
+	var other *Target
+	if i := slices.IndexFunc(k.Sources, func(s *Source) bool { return s.Field != nil && s.Name == field && k.nameOf(s) != field }); i >= 0 {
+		other = k.Sources[i].Target
+	} else if i := slices.IndexFunc(k.Targets, func(t *Target) bool { return t.Source == nil && t.Field.Was[""] == field }); i >= 0 {
+		other = k.Targets[i]
+	} else {
+		return field, nil
+	}
+	earlier := "For the earlier one, which is removed, first migrate with the release that brought the step"
+	if other != nil {
+		earlier = fmt.Sprintf("For the earlier one, write %q", presentPrefix+other.Field.Name)
+	}
+	err := fmt.Errorf("the name %s has passed from one field to another. For the field that has it now, write %q. %s", field, presentPrefix+field, earlier)
+	r.failed = cmp.Or(r.failed, err)
+	return "", err
+}
 
 // Get is migrate.Row.Get.
 func (r *StepRow) Get(field string, v any) error {
@@ -43,6 +81,10 @@ func (r *StepRow) Get(field string, v any) error {
 func (r *StepRow) get(field string, p reflect.Value) error {
 	if p.Kind() != reflect.Pointer || p.IsNil() {
 		return errors.New("pass a pointer to a variable")
+	}
+	field, err := r.name(field)
+	if err != nil {
+		return err
 	}
 	t, err := r.types.of(p.Type().Elem())
 	if err != nil {
@@ -100,6 +142,10 @@ func (r *StepRow) set(field string, v any) error {
 		return errors.New("nil is no value: use Delete")
 	case int: // as an untyped constant is
 		v = int64(n)
+	}
+	field, err := r.name(field)
+	if err != nil {
+		return err
 	}
 	t, err := r.types.of(reflect.TypeOf(v))
 	if err != nil {

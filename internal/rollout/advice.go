@@ -7,6 +7,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
 )
 
@@ -48,6 +49,8 @@ func Advise(deployed, next *do.Schema) (Advice, error) {
 	}
 	if a.Flag == " --replace" {
 		a.Schema, a.Notes = next, append(a.Notes, atRisk(deployed, next)...)
+	} else {
+		a.Notes = append(a.Notes, tightened(deployed, next)...)
 	}
 	return a, nil
 }
@@ -75,6 +78,22 @@ func need(deployed, next *do.Schema) (Advice, error) {
 		return Advice{Need: Migration}, nil
 	}
 	return Advice{}, nil
+}
+
+// tightened warns of stored fields with a tighter limit. Once it is deployed, no comparison of schemas shows it any more.
+func tightened(deployed, next *do.Schema) (notes []string) {
+	for _, class := range next.Classes() {
+		before := deployed.Class(class.Name())
+		for _, f := range class.Fields() {
+			if before == nil || f.Class != class || f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
+				continue
+			}
+			if old := before.FieldByName(f.Name); old != nil && old.Kind == do.FieldState && old.Type.Bare().Equal(f.Type.Bare()) && !f.Type.Includes(old.Type) {
+				notes = append(notes, fmt.Sprintf("%s has a tighter limit: the next `migrate up --replace` resets the stored values beyond it, unless a step clamps them", f))
+			}
+		}
+	}
+	return notes
 }
 
 // atRisk names the fields whose values a migration sets aside, or may.
