@@ -44,7 +44,9 @@ func (pm *permissions) checkField(t *session, to *target, n fields.Number, value
 	f := to.class.Field(n)
 	switch {
 	case f != nil && (f.Settable() || !f.Retired()):
-	case f != nil, removed(to.class, n):
+	case f != nil:
+		return excuse(wire.CodeNoField, fmt.Sprintf("field %s was removed", f))
+	case removed(to.class, n):
 		return excuse(wire.CodeNoField, fmt.Sprintf("field %s of %s was removed", n, to.class))
 	default:
 		return fault(wire.ReasonForbiddenField, "%s has no field %s", to.class, n)

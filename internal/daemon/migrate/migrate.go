@@ -187,7 +187,7 @@ func (c *Command) future(have *do.Schema) (s *do.Schema, convert bool, err error
 	case fit == do.Incompatible:
 		return nil, false, fmt.Errorf("the database has an incompatible schema: %s: %w%s", why, ErrReplace, migration.Hint(have, offered))
 	}
-	s, err = do.Merge(have, offered)
+	s, err = do.Extend(have, offered) // only a release that runs retires a field, or puts it back in use
 	return s, false, err
 }
 
