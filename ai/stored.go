@@ -34,7 +34,9 @@ var ErrTransaction = repository.ErrTransaction
 // excepted. If one arrives late, fn runs again. If fn changes that field, that is a conflict, since the handler may have checked the old
 // value: it runs again if it can, whatever it returns. A row has the values with which it was read.
 //
-// fn only changes fields, and may be called twice: what it would save, send, create or wait for is refused with ErrTransaction.
+// fn only changes fields, and may be called twice: what it would save, send, create or wait for is refused with ErrTransaction. So is a
+// change of a row that is not among the objects, if it is one of the last 128 that the handler has read. The change of another object of
+// this repository is saved on its own, even if the transaction then fails; dev mode warns of that.
 //
 // It is a save point. When it returns nil the changes are durable and broadcast; when it returns an error nothing was
 // done, and the objects are as before, except with CodeUnknown: then even the question what became of it was not

@@ -33,9 +33,9 @@ type Activity struct {
 	sent      bool          // something that it did has left: it cannot run again
 	wrote     bool          // it has sent changes before a wait
 	queried   bool          // it has read the database: see newWrite
-	copies    []handlerCopy // in dev mode
-	runs      int           // number of runs before, which used values that had changed
-	Call      *Incoming     // the call that it answers
+	copies    []handlerCopy
+	runs      int       // number of runs before, which used values that had changed
+	Call      *Incoming // the call that it answers
 	From      Caller
 
 	usedSet  objectSet // the same as used, once it has waited: see uses

@@ -10,58 +10,122 @@ import (
 )
 
 // A row that was read or inserted, and the result of Remote, look like objects, but nothing saves their fields. A handler that pays into
-// such a copy takes the gold from its own object and gives it to nobody. Dev mode reports that.
+// such a copy takes the gold from its own object and gives it to nobody. Dev mode reports that, and Transact refuses it.
 
 // handlerCopy is a copy that a handler holds, with the values that it had.
 type handlerCopy struct {
 	in     *do.Instance
 	advice string
-	values []fields.Pair
+	values []fields.Pair // only in dev mode, until the handler writes the copy
+}
+
+// valuesOf returns the values of all state fields, with nil for those that are unset.
+func valuesOf(in *do.Instance) (values []fields.Pair) {
+	for _, f := range in.Object().Class().Fields() {
+		if f.Kind == do.FieldState {
+			value, _ := in.Value(f.Number)
+			values = append(values, fields.Pair{Number: f.Number, Value: bytes.Clone(value)})
+		}
+	}
+	return values
+}
+
+// changed returns the fields that no longer have the copy's values, with those values.
+func (c handlerCopy) changed(s *State) (before []fields.Pair) {
+	x := c.in.Object()
+	if o := s.Objects[x.ID()]; o != nil && o.Instance != nil && o.Instance.Object() == x {
+		return nil // it was created since
+	}
+	for _, p := range c.values {
+		if now, _ := c.in.Value(p.Number); !bytes.Equal(now, p.Value) {
+			before = append(before, p)
+		}
+	}
+	return before
+}
+
+// name returns the name of a field, with the copy's class.
+func (c handlerCopy) name(n fields.Number) string {
+	class := c.in.Object().Class()
+	return class.Name() + "." + class.Field(n).Name
 }
 
 // maxCopies is how many copies of one handler are compared: the newest.
 const maxCopies = 128
 
-// NoteCopy has a copy compared when the running handler ends, in dev mode. advice says what it is, and what to do instead.
+// NoteCopy has a copy compared around the functions of the running handler's transactions, and in dev mode when the handler ends.
+// advice says what it is, and what to do instead.
 func (s *State) NoteCopy(in *do.Instance, advice string) {
 	a := s.running()
-	if !s.Config.Dev || a == nil {
+	if a == nil {
 		return
 	}
-	s.ForgetCopy(in)
+	a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return c.in.Object() == in.Object() })
 	c := handlerCopy{in: in, advice: advice}
-	for _, f := range in.Object().Class().Fields() {
-		if value, ok := in.Value(f.Number); ok {
-			c.values = append(c.values, fields.Pair{Number: f.Number, Value: bytes.Clone(value)})
-		}
+	if s.Config.Dev {
+		c.values = valuesOf(in)
 	}
 	a.copies = append(a.copies[max(0, len(a.copies)+1-maxCopies):], c)
 }
 
-// ForgetCopy reverts NoteCopy, for a copy whose values the handler writes.
+// ForgetCopy is for a copy whose values the handler writes. It is not compared when the handler ends.
 func (s *State) ForgetCopy(in *do.Instance) {
 	if a := s.running(); a != nil {
-		a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return c.in.Object() == in.Object() })
+		for i := range a.copies {
+			if c := &a.copies[i]; c.in.Object() == in.Object() {
+				c.values = nil
+			}
+		}
 	}
 }
 
-// reportChangedCopy reports the first changed copy of a handler that has other changes. A handler that changes nothing else may
-// well use a copy as scratch space.
-func (a *Activity) reportChangedCopy() {
-	if len(a.ops) == 0 && !a.wrote {
-		return
-	}
+// OnlyChanging runs the function of a transaction. If that changes one of the handler's copies that is not listed, it undoes the change
+// and returns an error. The change of an unlisted object is not lost, so games may rely on it, and it only gets advice.
+func (a *Activity) OnlyChanging(listed func(*do.Object) bool, fn func() error) error {
+	var others []handlerCopy
 	for _, c := range a.copies {
-		x := c.in.Object()
-		if o := a.s.Objects[x.ID()]; o != nil && o.Instance != nil && o.Instance.Object() == x {
-			continue // it was created since
+		if !listed(c.in.Object()) {
+			others = append(others, handlerCopy{in: c.in, values: valuesOf(c.in)})
 		}
-		for _, before := range c.values {
-			if now, _ := c.in.Value(before.Number); !bytes.Equal(now, before.Value) {
-				a.s.Report(fmt.Errorf("repository: %s has set %s.%s of a copy, so that change is lost while its others are saved: %s",
-					a.name(), x.Class(), x.Class().Field(before.Number).Name, c.advice))
-				return
+	}
+	err, forgotten := fn(), ""
+	for _, c := range others {
+		for _, before := range c.changed(a.s) {
+			if forgotten = c.name(before.Number); before.Value == nil {
+				c.in.UndoField(before.Number)
+			} else {
+				_, _, _ = c.in.Apply(before.Number, before.Value) // it has had that value
 			}
 		}
+	}
+	for o := range a.involved() {
+		if !a.s.Config.Dev || err != nil || o.Instance == nil || listed(o.Instance.Object()) {
+			continue
+		}
+		if f := o.changedField(); f != nil {
+			a.s.Advise(fmt.Sprintf("the function of Transact has set %s of an object that was not passed to it: that change is saved first, "+
+				"and stays if the transaction fails", f))
+		}
+	}
+	if err == nil && forgotten != "" {
+		return fmt.Errorf("repository: transact: %w: its function has set %s of a row that was not passed to Transact", ErrTransaction, forgotten)
+	}
+	return err
+}
+
+// reportChangedCopy reports the first changed copy of a handler. It is only advice if the handler has changed nothing else, since that may
+// well use a copy as scratch space.
+func (a *Activity) reportChangedCopy() {
+	for _, c := range a.copies {
+		changed := c.changed(a.s)
+		if len(changed) == 0 {
+			continue
+		}
+		if field := c.name(changed[0].Number); len(a.ops) == 0 && !a.wrote {
+			a.s.Advise(fmt.Sprintf("a handler has set %s of a copy, which saves nothing: %s", field, c.advice))
+		} else {
+			a.s.Report(fmt.Errorf("repository: %s has set %s of a copy, so that change is lost while its others are saved: %s", a.name(), field, c.advice))
+		}
+		return
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // prepare runs fn on current values. Unless it fails, t has the changes afterwards, and its objects are in doubt.
 func (ts *transactions) prepare(ctx context.Context, h *repository.Activity, t *transaction, fn func() error) error {
-	refused := ts.collect(t, fn)
+	refused := ts.collect(h, t, fn)
 	// A wait would send what fn has changed of objects that are not in the transaction.
 	if ts.a.Shards.Answered() && !h.HasChanges() {
 		ts.doubt(t)
@@ -55,7 +55,7 @@ func (ts *transactions) collectAgain(h *repository.Activity, t *transaction, fn 
 		p := &t.parts[i]
 		*p = transactionPart{in: p.in, id: p.id, where: wire.DBPart{DO: p.id}, news: p.news}
 	}
-	if err := ts.collect(t, fn); err != nil {
+	if err := ts.collect(h, t, fn); err != nil {
 		return err
 	}
 	for _, p := range t.parts {

@@ -187,7 +187,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 }
 
 // collect runs fn and takes what it changed. The objects are afterwards as they were, whatever happens.
-func (ts *transactions) collect(t *transaction, fn func() error) error {
+func (ts *transactions) collect(h *repository.Activity, t *transaction, fn func() error) error {
 	ts.a.InTransaction = true
 	defer func() {
 		ts.a.InTransaction = false
@@ -195,7 +195,10 @@ func (ts *transactions) collect(t *transaction, fn func() error) error {
 			t.parts[i].in.Undo()
 		}
 	}()
-	if err := fn(); err != nil {
+	listed := func(x *do.Object) bool {
+		return slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.in.Object() == x })
+	}
+	if err := h.OnlyChanging(listed, fn); err != nil {
 		return err
 	}
 	return t.gather()
