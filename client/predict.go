@@ -70,7 +70,8 @@ func Predict[V, T any](r *Repository, input *do.Input[T], step func(V, T) V) (*P
 }
 
 // Due returns how many inputs the rate allows now. Call it in each frame. A game need not use them: while nothing is pressed and nothing
-// moves, it can send no input, and then the next one is due at once. Due is 0 while the inputs of a second are not confirmed.
+// moves, it can send no input, and then the next one is due at once. Due is 0 while the inputs of a second are not confirmed, and
+// when the object has left or is not owned.
 func (p *Predictor[V, T]) Due() int {
 	now := p.reconcile()
 	if p.credit >= 1 {
@@ -79,6 +80,9 @@ func (p *Predictor[V, T]) Due() int {
 		p.credit += p.stepsUntil(now)
 	}
 	p.at = now
+	if !p.r.Owned(p.object) {
+		return 0
+	}
 	if p.state.Unused() > 0 && now-p.sent >= int64(resendInputs) {
 		p.sent = now
 		_ = p.state.Send() // the next Input reports what is wrong

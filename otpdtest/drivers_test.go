@@ -100,3 +100,23 @@ func TestInputsEndWithTheirSendersRight(t *testing.T) {
 		})
 	}
 }
+
+// A warning would fail the test.
+func TestDriverLosesTheVehicleQuietly(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(context.Context, *airfield, do.ID) error{
+		"to nobody": func(ctx context.Context, y *airfield, id do.ID) error { return y.game.SetOwner(ctx, id, do.Channel{}) },
+		"deleted":   func(_ context.Context, y *airfield, id do.ID) error { return ai.Find[Glider](y.game, id).Delete() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			y := newAirfield(t)
+			g := y.glider(Flight{})
+			p, _ := y.pilot(&g.Glider, Link{})
+			y.SetLink("flippy", Link{RoundTrip: 200 * time.Millisecond})
+			y.steer(p, Stick{X: 1})
+			require.NoError(t, y.game.DoWait(t.Context(), func(ctx context.Context) error { return lose(ctx, y, g.ID()) }))
+			y.steer(p, Stick{X: 1})
+			require.Zero(t, p.Due())
+		})
+	}
+}

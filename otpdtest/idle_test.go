@@ -1,8 +1,10 @@
 package otpdtest
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,7 +73,8 @@ func TestIdleStepsKeepTheRateWhateverTheOwnerSends(t *testing.T) {
 			}
 			y.Advance(frame)
 		}
-		require.InDelta(t, 300, 1000-g.Body.Height, 9, "an input every %d frames", every)
+		require.LessOrEqual(t, int(1000-g.Body.Height), 309, "an input every %d frames", every)
+		require.GreaterOrEqual(t, int(1000-g.Body.Height), 300-16, "an input every %d frames: half a second of steps may be to come", every)
 	}
 }
 
@@ -113,4 +116,37 @@ func TestIdleIsOnlyForInputs(t *testing.T) {
 		On bool `do:"required,idle"`
 	}
 	require.ErrorContains(t, do.NewRegistry().Class(Lamp{}), "idle is for a member of the type do.Input")
+}
+
+func TestIdleStepsBeginHalfASecondAfterTheLastInput(t *testing.T) {
+	t.Parallel()
+	for _, height := range []uint16{0, 1000} { // it has rested, or was falling
+		y := newAirfield(t)
+		g := y.glider(Flight{Height: height})
+		p, _ := y.pilot(&g.Glider, Link{})
+		y.steer(p, Stick{X: 1})
+		y.lift(g.ID(), 1000)
+		y.Advance(450 * time.Millisecond)
+		require.EqualValues(t, 1000, g.Body.Height)
+		y.Advance(100 * time.Millisecond)
+		require.Less(t, g.Body.Height, uint16(1000))
+	}
+}
+
+func TestStepsThatKeepLeavingTheGridGetAdvice(t *testing.T) {
+	t.Parallel()
+	y := newAirfield(t)
+	g := y.glider(Flight{})
+	var log *bytes.Buffer
+	y.game, log = advised(t, y.World, "other")
+	y.Do(y.game, func(ctx context.Context) error { return y.game.TakeOver(ctx, arenaID()) })
+	y.Do(y.game, func(ctx context.Context) error { return y.game.TakeOver(ctx, g.ID()) })
+	p, _ := y.pilot(&g.Glider, Link{})
+	y.Do(y.game, func(context.Context) error { ai.Find[Glider](y.game, g.ID()).Body.X = 95; return nil })
+	y.steer(p, Stick{X: 1})
+	require.Empty(t, log.String(), "it has only touched the edge")
+	for range 3 {
+		y.steer(p, Stick{X: 1})
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "steps of a Glider"), log.String())
 }

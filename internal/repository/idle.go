@@ -21,13 +21,25 @@ type idling struct {
 	timer  *Timer
 }
 
-// idleAt returns when the next step without input is due. The first one waits for as long as inputs may be late. Those after it keep half
-// of that distance, which leaves the other half for the jitter of the inputs that follow.
+// idleLag is how far steps without input stay behind the clock. It leaves room for the jitter of the inputs that follow.
+const idleLag = int64(InputBurst) / 2
+
+// burst returns for how long unused steps are saved up. Inputs that follow steps without input begin idleLag behind, and may be as late as
+// any others.
+func (x *inputs) burst() int64 {
+	if x.idle != nil {
+		return int64(InputBurst) + idleLag
+	}
+	return int64(InputBurst)
+}
+
+// idleAt returns when the next step without input is due. The first one waits for as long as inputs may be late, but not until steps are
+// lost: a player could then slow a fall by sending few inputs.
 func (x *inputs) idleAt() int64 {
 	if x.idle.on {
-		return x.next + int64(InputBurst)/2
+		return x.next + idleLag
 	}
-	return x.next + int64(InputBurst)
+	return min(max(x.next, x.usedAt)+int64(InputBurst), x.next+x.burst())
 }
 
 // idles reports whether the object makes steps without input, and does not rest.
@@ -38,7 +50,7 @@ func (o *Object) idles() bool {
 		if !ok {
 			return false
 		}
-		x.idle = &idling{input: input, on: true}
+		x.idle = &idling{input: input, on: x.usedAt == 0}
 	}
 	if len(x.idle.before) == 0 {
 		return true
@@ -59,7 +71,7 @@ func (o *Object) wake() {
 		return
 	}
 	if x.idle.rests {
-		x.next = max(x.next, o.s.now-int64(InputBurst)/2)
+		x.next = max(x.next, o.s.now-idleLag)
 	}
 	x.idle.before, x.idle.rests = x.idle.before[:0], false
 }
@@ -82,7 +94,7 @@ func (o *Object) takeIdle() (arg []byte, ok bool) {
 		return nil, false
 	}
 	o.recoverPosition()
-	x.next, x.idle.on = max(x.next, o.s.now-int64(InputBurst))+o.inputPeriod(), true
+	x.next, x.idle.on = max(x.next, o.s.now-x.burst())+o.inputPeriod(), true
 	o.rest()
 	return x.idle.input, true
 }

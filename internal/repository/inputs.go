@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -23,6 +24,9 @@ type inputs struct {
 	next int64  // the earliest time for the next input, as in the generic cell rate algorithm
 	paid uint32 // the last input that counted against the rate
 	owed int    // how many up to that one follow each other; they do not count again if they are undone
+
+	usedAt  int64 // when the last input counted against the rate
+	offGrid int   // how many steps in a row were undone for leaving the grid
 
 	queued bool   // a handler is about to run
 	timer  *Timer // for the next one
@@ -94,7 +98,7 @@ func (o *Object) takeInput() (_ step, ok bool) {
 		if number != x.paid+1 {
 			x.owed = 0
 		}
-		x.next = max(x.next, o.s.now-int64(InputBurst)) + o.inputPeriod()
+		x.next, x.usedAt = max(x.next, o.s.now-x.burst())+o.inputPeriod(), o.s.now
 		x.paid, x.owed = number, min(x.owed+1, maxOwed)
 	}
 	o.Instance.UseInput(number)
@@ -204,7 +208,29 @@ func (r *inputRun) run(ctx context.Context) error {
 	if !predicted.Keywords.Has(fields.Position) || o.Gone || o.isDeleting() {
 		return nil
 	}
-	return o.s.WalkOn(o.Instance.Object(), o.s.GridBelow)
+	err := o.s.WalkOn(o.Instance.Object(), o.s.GridBelow)
+	if !errors.Is(err, ErrOffGrid) {
+		x.offGrid = 0
+	} else if x.offGrid++; float64(x.offGrid) > f.Rate {
+		o.s.Advise(fmt.Sprintf("the steps of a %s keep ending outside of the grid, so each is undone as a whole, with any velocity in %s: "+
+			"clamp the position in On%s", o.Class, predicted, f.Name))
+	}
+	return err
+}
+
+// lateInput reports whether a client's write has only inputs, and was refused because the client no longer has the object. That is how
+// any change of drivers ends.
+func (w *Write) lateInput(err error) bool {
+	if len(w.Ops) != 1 || w.Ops[0].Kind != OpSet || w.Ops[0].Object.s.port.Bundles() {
+		return false
+	}
+	p := &w.Ops[0]
+	for it := p.Fields.Iter(); it.Next(); {
+		if f := p.Object.Class.Field(it.Number()); f == nil || !f.Keywords.Has(fields.Input) {
+			return false
+		}
+	}
+	return p.Object.Gone || errors.Is(err, wire.CodeDenied) || errors.Is(err, wire.CodeNoObject) || errors.Is(err, errEarlier)
 }
 
 // ended decides what becomes of an input whose handler was undone.
