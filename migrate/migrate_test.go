@@ -103,7 +103,7 @@ func clamp(row *migrate.Row) error {
 
 func TestStepsRunInTurnForSubclassesToo(t *testing.T) {
 	tax := func(row *migrate.Row) error { // written when the field had its old name
-		var gold int32
+		var gold int
 		return errors.Join(row.Get("Gold", &gold), row.Set("Gold", gold/10))
 	}
 	rate := migrate.Step{Number: 4, Class: "Mage", Run: func(row *migrate.Row) error {

@@ -82,6 +82,17 @@ func (r *StepRow) get(field string, p reflect.Value) error {
 	if p.Kind() != reflect.Pointer || p.IsNil() {
 		return errors.New("pass a pointer to a variable")
 	}
+	if n, ok := p.Interface().(*int); ok { // no field has that type, but Set takes it too
+		var wide int64
+		if err := r.get(field, reflect.ValueOf(&wide)); err != nil {
+			return err
+		}
+		if int64(int(wide)) != wide {
+			return fmt.Errorf("%d is no int", wide)
+		}
+		*n = int(wide)
+		return nil
+	}
 	field, err := r.name(field)
 	if err != nil {
 		return err
