@@ -255,6 +255,9 @@ func findOf[T any](r *Repository, field string, value any, limit int) (*wire.DBF
 	}
 	enc, err := encode(t, value)
 	if err != nil {
+		enc, err = encodeSought(t, value)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("ai: query %s: %w", f, err)
 	}
 	return &wire.DBFind{Class: class.Number(), Field: f.Number, Value: enc, Limit: uint32(max(0, limit))}, nil

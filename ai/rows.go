@@ -33,8 +33,8 @@ func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
 //	hero.Gold += letter.Object.Gold
 //	return ai.Remove(repo, letter)
 //
-// A Row with only an ID stands for any version of a row of exactly T's class. The row of an active object is refused with [CodeActive]:
-// unload the object first, or use [Repository.DeleteDisk].
+// A Row with only an ID stands for any version of a row of T's class, or of a subclass if T has the word subclasses. The row of an active
+// object is refused with [CodeActive]: unload the object first, or use [Repository.DeleteDisk].
 func Remove[T any](r *Repository, row Row[T]) error {
 	class, err := classOf[T](r)
 	if err == nil {

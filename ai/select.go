@@ -41,7 +41,8 @@ func Prefix(field, text string) Condition { return Condition{field, wire.Prefix.
 // Select, [Count] and [Rank] wait, and read the database. They find what earlier handlers of this process have inserted and removed. Values
 // of active objects are written up to 10 ms after they were set, or when Commit is called.
 //
-// All queries include the rows of subclasses if the class has the word subclasses: see [do.Traits]. They then ask for each class in turn.
+// All queries include the rows of registered subclasses if the class has the word subclasses: see [do.Traits].
+// They then ask for each class in turn.
 func Select[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int, where ...Condition) ([]Row[T], error) {
 	return selectPage(ctx, r, o, last, limit, where, false)
 }
@@ -119,6 +120,9 @@ func askRows[T any](ctx context.Context, r *Repository, ask func(context uint32)
 	switch {
 	case len(classes) == 0 || len(classes) == 1 && classes[0] == class:
 	case r.core.Declared(in).Traits().Subclasses:
+		if classes, err = r.registered(ctx, class, classes); err != nil {
+			return nil, err
+		}
 		return (&family{r: r, base: class, classes: classes}).ask(ctx, ask(0))
 	case r.dev:
 		if err := r.adviseSubclasses(ctx, class, classes); err != nil {

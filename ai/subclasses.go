@@ -27,17 +27,43 @@ func storedClasses(base *do.Class, s *do.Schema) (classes []*do.Class) {
 	return classes
 }
 
+// registered leaves out the classes that only the cluster has: those of a later release, and those that the game has removed. This program
+// could not activate their rows. Dev mode warns of each that has rows.
+func (r *Repository) registered(ctx context.Context, base *do.Class, classes []*do.Class) (known []*do.Class, err error) {
+	game := r.core.Config.Registry
+	for _, class := range classes {
+		if class == base || game == nil || game.Schema().Class(class.Name()) != nil {
+			known = append(known, class)
+		} else if r.dev {
+			has, err := r.hasRows(ctx, class)
+			if err != nil {
+				return nil, err
+			}
+			if has {
+				r.core.Advise(fmt.Sprintf("queries of %s leave out the rows of %s, because this program has not registered that class", base, class))
+			}
+		}
+	}
+	return known, nil
+}
+
+func (r *Repository) hasRows(ctx context.Context, class *do.Class) (bool, error) {
+	b, err := r.askClass(ctx, class, func(c uint32) wire.Body { return &wire.DBList{Context: c, Class: class.Number(), Limit: 1} })
+	found, ok := b.(*wire.DBFound)
+	return ok && len(found.Objects) > 0, err
+}
+
 // adviseSubclasses warns of each subclass that has rows, which a query of base leaves out.
 func (r *Repository) adviseSubclasses(ctx context.Context, base *do.Class, classes []*do.Class) error {
 	for _, class := range classes {
 		if class == base || r.core.AdvisedSubclasses(base, class) {
 			continue
 		}
-		b, err := r.askClass(ctx, class, func(c uint32) wire.Body { return &wire.DBList{Context: c, Class: class.Number(), Limit: 1} })
+		has, err := r.hasRows(ctx, class)
 		if err != nil {
 			return err
 		}
-		if found, ok := b.(*wire.DBFound); ok && len(found.Objects) > 0 {
+		if has {
 			r.core.AdviseSubclasses(base, class)
 		}
 	}

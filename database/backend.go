@@ -142,7 +142,7 @@ const (
 	OpGet      OpKind = iota // reads an object, or only checks that it exists if no fields are wanted
 	OpCreate                 // stores a new object
 	OpSet                    // sets and removes fields, under conditions
-	OpDelete                 // removes an object
+	OpDelete                 // removes an object; it may be of a subclass if Class has the word subclasses
 	OpFind                   // lists the objects of a class that have a value in an indexed field
 	OpList                   // lists the objects of a class
 	OpTransact               // does all its Parts or none, once

@@ -226,6 +226,11 @@ func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
 
 // classOf returns the class of an operation's object.
 func (b *Memory) classOf(s *do.Schema, op *Op) (*do.Class, error) {
+	if row := b.objects[op.ID]; op.Kind == OpDelete && row != nil && s != nil && op.Class != nil && op.Class.Traits().Subclasses {
+		if c := s.Class(row.class); c != nil && c.IsA(s.Class(op.Class.Name())) {
+			return c, nil
+		}
+	}
 	if op.Class != nil {
 		return op.Class, nil
 	}

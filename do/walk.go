@@ -101,8 +101,11 @@ func (w *walker) embedded(d *ClassDecl, f reflect.StructField, base uintptr, fai
 		tagged = false
 	}
 	switch {
-	case tagged && (tag != "shared" || len(d.Parents) == 0):
-		return fail("%s is embedded and has the tag do:%q: only a parent behind another has one, which is shared", f.Name, tag)
+	case tagged && tag != "shared":
+		return fail("%s is embedded and has the tag do:%q: words about a subclass go on a do.Object of its own, as in struct{ do.Object `do:\"was=Old\"`; %s }",
+			f.Name, tag, f.Name)
+	case tagged && len(d.Parents) == 0:
+		return fail(`%s is embedded and has the tag do:"shared", which is only for a parent that follows another`, f.Name)
 	case f.Type == objectType:
 		w.plan.objects = append(w.plan.objects, base+f.Offset)
 		return nil

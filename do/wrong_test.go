@@ -291,7 +291,8 @@ func TestWrongClasses(t *testing.T) {
 		{objectMember{}, `do: class objectMember: wrong schema: it does not embed do.Object, or a class that does`},
 		{objectPointer{}, `do: class objectPointer: wrong schema: it does not embed do.Object, or a class that does`},
 		{parentPointer{}, `do: class parentPointer: wrong schema: it embeds Named by pointer: embed it by value`},
-		{parentTag{}, `do: class parentTag: wrong schema: Named is embedded and has the tag do:"ram": only a parent behind another has one, which is shared`},
+		{parentTag{}, `do: class parentTag: wrong schema: Named is embedded and has the tag do:"ram": words about a subclass go on a do.Object of its own, as in ` +
+			"struct{ do.Object `do:\"was=Old\"`; Named }"},
 		{parentLate{}, `do: class parentLate: wrong schema: Named is embedded after the member HP: what is embedded comes first`},
 		{parentNoClass{}, `do: class testVec2: wrong schema: it does not embed do.Object, or a class that does`},
 		{noTag{}, `do: class noTag: field HP: wrong schema: it has no do tag: write where it lives, like do:"required,broadcast", or do:"-" to leave it out`},

@@ -1,8 +1,10 @@
 package otpdtest_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -125,4 +127,39 @@ func TestQueriesWithoutTheWordWarnOfRowsThatTheyLeaveOut(t *testing.T) {
 	w.Do(r, count)
 	require.Contains(t, log.String(), "lists and queries of Fuel leave out its subclass Bonfire")
 	require.Equal(t, 1, strings.Count(log.String(), "\n"))
+}
+
+func TestRowOfASubclassIsRemovedByItsID(t *testing.T) {
+	w, r, _ := sandbox(t)
+	var id do.ID
+	w.Do(r, func(context.Context) (err error) { id, err = ai.Insert(r, do.New[Brazier]()); return err })
+	require.ErrorIs(t, r.DoWait(t.Context(), func(context.Context) error { return ai.Remove(r, ai.Row[Wall]{ID: id}) }), ai.CodeConflict)
+	w.Do(r, func(context.Context) error { return ai.Remove(r, ai.Row[Placed]{ID: id}) })
+	w.Do(r, func(ctx context.Context) error {
+		rows, err := ai.Query[Placed](ctx, r, "Chunk", 0, 0) // an untyped constant
+		require.Empty(t, rows)
+		return err
+	})
+}
+
+func TestQueriesLeaveOutASubclassThatTheProgramLacks(t *testing.T) {
+	w, r, _ := sandbox(t)
+	var id do.ID
+	w.Do(r, func(context.Context) (err error) { id, err = ai.Insert(r, do.New[Brazier]()); return err })
+	reg, log := do.NewRegistry(), new(bytes.Buffer)
+	require.NoError(t, reg.Class(Wall{}))
+	next, err := ai.Connect(w.Context("next"), ai.Config{Registry: reg, Name: "next", Log: slog.New(slog.NewTextHandler(log, nil))})
+	require.NoError(t, err)
+	w.Do(next, func(ctx context.Context) error {
+		rows, err := ai.ListPage[Placed](ctx, next, do.ID{}, 0)
+		require.Empty(t, rows)
+		return err
+	})
+	require.Contains(t, log.String(), "leave out the rows of Brazier")
+	err = next.DoWait(t.Context(), func(ctx context.Context) error {
+		_, err := ai.Activate[Placed](ctx, next, id, ai.Place{At: yard})
+		return err
+	})
+	require.ErrorIs(t, err, ai.ErrNoObject)
+	require.ErrorContains(t, err, "has not registered its class Brazier")
 }

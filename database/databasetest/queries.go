@@ -216,6 +216,19 @@ func (s *suite) noCaseMigration(t *testing.T) {
 	require.ErrorIs(t, err, database.ErrDestructive, "the index would go on refusing names")
 }
 
+func (s *suite) deleteByBaseClass(t *testing.T) {
+	item := do.ClassDecl{Name: "Item", Fields: []do.FieldDecl{field(t, "Worth", "int32", "db")}, Traits: do.Traits{Subclasses: true}}
+	d := s.openWith(t, item, do.ClassDecl{Name: "Cone", Parents: []string{"Item"}}, avatar(t)).extended()
+	d.do(d.create(id(1), "Cone", "Worth", "1"), d.create(id(2), "Item", "Worth", "1"), d.create(id(3), "Avatar", "Name", "a"))
+	remove := func(n uint64, class string) database.Op {
+		return database.Op{Kind: database.OpTransact, ID: id(10 + n), Parts: []database.Op{{Kind: database.OpDelete, ID: id(n), Class: d.class(class)}}}
+	}
+	d.fails(database.ErrNotFound, remove(2, "Cone"))
+	d.fails(database.ErrNotFound, remove(3, "Item"))
+	d.must(remove(1, "Item"))
+	require.Empty(t, d.must(database.Op{Kind: database.OpList, Class: d.class("Cone")}).Rows)
+}
+
 // rowsInTransaction does what a handler that inserts and removes rows asks for.
 func (s *suite) rowsInTransaction(t *testing.T) {
 	d := s.openWith(t, avatar(t))

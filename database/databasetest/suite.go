@@ -56,6 +56,7 @@ func Run(t *testing.T, newAddress New, open Open) {
 		"OldRowsHaveTheZeroOfEveryType":            (*suite).newFieldTypes,
 		"LookalikeNamesAreOne":                     (*suite).lookalikes,
 		"TransactionCreatesAndDeletesRows":         (*suite).rowsInTransaction,
+		"DeleteByABaseClass":                       (*suite).deleteByBaseClass,
 		"ClassIsKnownFromTheRow":                   (*suite).classFromRow,
 		"HeirHasItsOwnTable":                       (*suite).heirs,
 		"HostileNamesAndValues":                    (*suite).hostile,

@@ -166,6 +166,11 @@ func (b *batch) job(op *database.Op, result *database.Result, classes map[do.ID]
 
 // classOf returns the class of an operation's object.
 func (b *batch) classOf(op *database.Op, classes map[do.ID]string) (*do.Class, error) {
+	if deletesHeirs(op) && b.schema != nil {
+		if c := b.schema.Class(classes[op.ID]); c != nil && c.IsA(b.schema.Class(op.Class.Name())) {
+			return c, nil
+		}
+	}
 	if op.Class != nil {
 		return op.Class, nil
 	}
@@ -186,12 +191,17 @@ func (b *batch) classOf(op *database.Op, classes map[do.ID]string) (*do.Class, e
 	return class, nil
 }
 
+// deletesHeirs reports whether an operation deletes a row that may be of a subclass of the class that it names.
+func deletesHeirs(op *database.Op) bool {
+	return op.Kind == database.OpDelete && op.Class != nil && op.Class.Traits().Subclasses
+}
+
 // readClasses reads the classes that operations leave out.
 func (b *batch) readClasses(ctx context.Context, tx transaction) (map[do.ID]string, error) {
 	classes := map[do.ID]string{}
 	var ids []any
 	b.each(func(op *database.Op) {
-		if op.Class == nil {
+		if op.Class == nil || deletesHeirs(op) {
 			ids = append(ids, b.d.id(op.ID))
 		}
 	})

@@ -158,5 +158,8 @@ func (a *AI) Arrived(ctx context.Context, id do.ID) (any, error) {
 	if x := a.Find(id); x != nil {
 		return x, nil
 	}
+	if o, game := a.Objects[id], a.Config.Registry; o != nil && game != nil && game.Schema().Class(o.Class.Name()) == nil {
+		return nil, fmt.Errorf("repository: await %s: %w: this program has not registered its class %s", id, repository.ErrNoObject, o.Class)
+	}
 	return nil, fmt.Errorf("repository: await %s: %w", id, repository.ErrNoObject)
 }
