@@ -111,7 +111,11 @@ func TestDriverLosesTheVehicleQuietly(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			y := newAirfield(t)
 			g := y.glider(Flight{})
-			p, _ := y.pilot(&g.Glider, Link{})
+			c, me := give[Glider](y, g.ID(), Link{})
+			_, err := c.AddInterest(arenaID(), cellAt(0, 0).Zone) // it goes on seeing the vehicle
+			require.NoError(t, err)
+			p, err := client.Predict(c, &me.Stick, fly)
+			require.NoError(t, err)
 			y.SetLink("flippy", Link{RoundTrip: 200 * time.Millisecond})
 			y.steer(p, Stick{X: 1})
 			require.NoError(t, y.game.DoWait(t.Context(), func(ctx context.Context) error { return lose(ctx, y, g.ID()) }))

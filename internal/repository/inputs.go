@@ -218,21 +218,6 @@ func (r *inputRun) run(ctx context.Context) error {
 	return err
 }
 
-// lateInput reports whether a client's write has only inputs, and was refused because the client no longer has the object. That is how
-// any change of drivers ends.
-func (w *Write) lateInput(err error) bool {
-	if len(w.Ops) != 1 || w.Ops[0].Kind != OpSet || w.Ops[0].Object.s.port.Bundles() {
-		return false
-	}
-	p := &w.Ops[0]
-	for it := p.Fields.Iter(); it.Next(); {
-		if f := p.Object.Class.Field(it.Number()); f == nil || !f.Keywords.Has(fields.Input) {
-			return false
-		}
-	}
-	return p.Object.Gone || errors.Is(err, wire.CodeDenied) || errors.Is(err, wire.CodeNoObject) || errors.Is(err, errEarlier)
-}
-
 // ended decides what becomes of an input whose handler was undone.
 func (r *inputRun) ended(err error) {
 	o, x := r.o, r.o.inputs

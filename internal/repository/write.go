@@ -268,7 +268,7 @@ func (ws *writes) refuse(w *Write, r Refusal) {
 	}
 	if w.tick != nil {
 		w.tick.refused(w, r)
-	} else if w.Run == nil && !w.Waited && !w.lateInput(r.Err) {
+	} else if w.Run == nil && !w.Waited {
 		ws.s.Report(fmt.Errorf("repository: %s: %w", w.describe(), r.Err))
 	}
 	ws.Settle(w, r.Err)

@@ -270,6 +270,9 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 		o := c.latest.objectOfAlias(f.Alias)
 		if o != nil {
 			c.latest.refused(o, f)
+			if lateInput(o, f) {
+				return
+			}
 		}
 		c.Report(fmt.Errorf("repository: set latest: %w", repository.RequestError(f.Code, f.Text)))
 		return

@@ -237,6 +237,15 @@ func (l *latestSender) refused(o *repository.Object, r *wire.ClientRefused) {
 	l.endWrite(o, x.Field)
 }
 
+// lateInput reports whether a refusal is of an input that was under way when the client lost the object, as in any change of drivers.
+func lateInput(o *repository.Object, r *wire.ClientRefused) bool {
+	input, _ := o.Class.Inputs()
+	other := slices.ContainsFunc(o.LatestOut.Sent, func(x repository.SentLatest) bool {
+		return x.Serial == r.Serial && !x.Field.Keywords.Has(fields.Input)
+	})
+	return input != nil && !other && (o.Gone || r.Code == wire.CodeDenied || r.Code == wire.CodeNoObject)
+}
+
 func (l *latestSender) endWrite(o *repository.Object, f *do.Field) {
 	if truth, last := o.Pending.End(f.Number); last && !repository.Equal(truth, o.Values[f.Slot]) {
 		o.Apply(f, truth, repository.Live)
