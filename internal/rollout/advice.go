@@ -7,7 +7,6 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
 )
 
@@ -82,13 +81,14 @@ func need(deployed, next *do.Schema) (Advice, error) {
 
 // tightened warns of stored fields with a tighter limit. Once it is deployed, no comparison of schemas shows it any more.
 func tightened(deployed, next *do.Schema) (notes []string) {
-	for _, class := range next.Classes() {
-		before := deployed.Class(class.Name())
-		for _, f := range class.Fields() {
-			if before == nil || f.Class != class || f.Kind != do.FieldState || !f.Keywords.Has(fields.DB) {
-				continue
-			}
-			if old := before.FieldByName(f.Name); old != nil && old.Kind == do.FieldState && old.Type.Bare().Equal(f.Type.Bare()) && !f.Type.Includes(old.Type) {
+	change, err := migration.New(deployed, next.WithStep(0), migration.Options{})
+	if err != nil {
+		return []string{err.Error()}
+	}
+	for _, class := range change.Classes {
+		for _, t := range class.Targets {
+			f := t.Field
+			if t.Moves() && f.Class == class.To && t.Source.Type.Bare().Equal(f.Type.Bare()) && !f.Type.Includes(t.Source.Type) {
 				notes = append(notes, fmt.Sprintf("%s has a tighter limit: the next `migrate up --replace` resets the stored values beyond it, unless a step clamps them", f))
 			}
 		}
