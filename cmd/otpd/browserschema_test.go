@@ -278,10 +278,10 @@ func TestBrowserLearnsOfLooserLimits(t *testing.T) {
 	}
 	joined(t, s.join, "looser", stallClasses(t, Stall{}), 0).Close()
 	s.until(func() bool { return text(p.Page, "(() => {"+sell+"})()") != "RangeError" }, "the page has the new limit")
-	p.gives("sold a long sword", sell)
+	p.gives("ServerError", sell) // The page sends it now. The AI still runs with the old limit, and enforces that.
 
 	require.NoError(t, p.Try("void setTimeout(() => location.reload())", nil))
 	p.Until("!window.world && document.readyState === 'complete'")
 	p.gives("0", enter)
-	p.gives("sold a long sword", sell)
+	p.gives("ServerError", sell)
 }

@@ -103,7 +103,7 @@ func TestAdminAPIHasWhatItHad(t *testing.T) {
 	})
 }
 
-var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"`)
+var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"|"(/[^" ]*\.js)":`)
 
 // firstOf returns the first of the paths that a source tree has: files move between releases.
 func firstOf(t *testing.T, src string, paths ...string) string {
@@ -126,7 +126,7 @@ func paths(t *testing.T, src string) (all []string) {
 		}
 		text, err := os.ReadFile(path)
 		for _, m := range pathInSource.FindAllSubmatch(text, -1) {
-			all = append(all, string(m[1]))
+			all = append(all, string(m[1])+string(m[2]))
 		}
 		return err
 	}))
