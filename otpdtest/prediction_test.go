@@ -420,7 +420,6 @@ func TestShotHitsWhatTheShooterSaw(t *testing.T) {
 func TestInputsOfAFormerOwnerAreForgotten(t *testing.T) {
 	t.Parallel()
 	a := newArena(t)
-	a.Expect("may no longer be set")
 	players := []*runner{a.join("ann", 0, 0, badLink()), a.join("bob", 0, 0, badLink())}
 	car := do.New[ruledAI]()
 	a.Do(a.game, func(ctx context.Context) error {

@@ -247,10 +247,12 @@ func TestWatchingTheWorld(t *testing.T) {
 func watchMap(w *watched) {
 	var m api.WorldMap
 	var costs api.Costs
-	step := float32(0)
+	step := float32(-19)
 	w.until("the map has traffic", func() bool {
 		w.do(func(context.Context) error {
-			step++
+			if step++; step > -12 { // she stays in her cell
+				step = -19
+			}
 			ai.Find[TraderAI](w.repo, w.ann).At = Spot{step, -15}
 			return nil
 		})
