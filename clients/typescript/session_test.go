@@ -107,6 +107,8 @@ globalThis.login = w => w.open('#2', 1)
 await say('eject')
 await world.own('A')
 globalThis.setTimeout = (f, ms) => (ms === 500 ? due.push(f) : later(f, ms))
+// That also fires the timers by which the client doubts its connection. A new one would begin the count again.
+globalThis.WebSocket = undefined
 const step = async (...names) => {
   for (const name of names) await say(name)
   for (const f of due.splice(0)) f()
