@@ -47,10 +47,11 @@ func (s *State) unloadIdle(out *wire.Outbox) {
 	}
 }
 
-// removeUnused removes an object by the State's own decision. One with a row is unloaded.
+// removeUnused removes an object by the State's own decision. One with a row is unloaded. The sender is the State: an AI takes a
+// deletion that comes from an object for a loss (see stateDied).
 func (s *State) removeUnused(o *object, out *wire.Outbox) {
 	w := o.row()
-	s.remove(o, o.channel(), removal{tellParent: true, unloaded: w != nil}, out)
+	s.remove(o, s.self, removal{tellParent: true, unloaded: w != nil}, out)
 	if w != nil {
 		s.rows.hurry(w)
 	}

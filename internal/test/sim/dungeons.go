@@ -116,13 +116,15 @@ func (w *world) observeDungeons(m wire.Message) {
 			w.problem("a client has moved %s into the private %s", w.nameOf(b.DO), w.nameOf(b.New.Parent))
 		}
 	case *wire.Deleted:
-		d := w.dungeonOf(m.From.ID)
-		if d != nil && d.id == b.DO {
+		if m.From != do.ControlOf(do.RoleStateServer, m.From.ID) { // else a State has decided it
+			return
+		}
+		if d := w.dungeonOf(b.DO); d != nil {
 			d.deleted = true
 			w.count.DungeonsDeleted++
 		}
-		if d != nil && d.deleted && slices.ContainsFunc(m.To, func(c do.Channel) bool { return c.Kind == do.KindSession }) {
-			w.problem("the player %s was deleted with %s", w.nameOf(b.DO), w.nameOf(d.id))
+		if slices.ContainsFunc(m.To, func(c do.Channel) bool { return c.Kind == do.KindSession }) {
+			w.problem("the player %s was deleted with %s", w.nameOf(b.DO), w.nameOf(b.Location.Parent))
 		}
 	case *wire.Failed:
 		if b.Code == wire.CodeGone && len(w.dungeons) > 0 && (b.Of == new(wire.Bundle).Type() || b.Of == new(wire.SetLocation).Type()) {
