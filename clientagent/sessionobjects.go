@@ -10,11 +10,25 @@ import (
 // addSessionObject ties an object and a session to each other: one ends with the other (rule 101). If the whole agent
 // dies, the director deletes the object.
 func (s *State) addSessionObject(t *session, id do.ID) {
-	if slices.Contains(t.objects, id) {
+	i := t.ownedDeletion(id)
+	if i >= 0 { // it has stood in for the tie, and must not outlast removeSessionObject
+		t.postRemoves = slices.Delete(t.postRemoves, i, i+1)
+	}
+	if !slices.Contains(t.objects, id) {
+		t.objects = append(t.objects, id)
+	} else if i < 0 {
 		return
 	}
-	t.objects = append(t.objects, id)
 	t.mirrorPostRemoves()
+}
+
+// ownedDeletion returns the index of the post-remove that deletes an object if the session owns it, or -1. A login leaves one before it
+// activates the object, when it cannot tie that to the session yet.
+func (t *session) ownedDeletion(id do.ID) int {
+	return slices.IndexFunc(t.postRemoves, func(m wire.Message) bool {
+		b, ok := m.Body.(*wire.DeleteRAM)
+		return ok && b.Owned && b.DO == id && m.From == t.channel
+	})
 }
 
 // removeSessionObject undoes addSessionObject. If the client only knew that it owns the object, it now sees it like any
@@ -72,6 +86,9 @@ func (t *session) lastHook() *wire.AddPostRemove {
 }
 
 func (t *session) addPostRemove(m wire.Message) {
+	if b, ok := m.Body.(*wire.DeleteRAM); ok && b.Owned && m.From == t.channel && t.ownedDeletion(b.DO) >= 0 {
+		return
+	}
 	t.postRemoves = append(t.postRemoves, m)
 	if !t.failsOver() {
 		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})

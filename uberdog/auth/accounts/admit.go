@@ -58,7 +58,9 @@ func (s *service) admit(ctx context.Context, a *account, from loginAttempt) (aut
 		err = s.admitOnly(ctx, a, from.session)
 	}
 	if err != nil {
-		return auth.Identity{}, fmt.Errorf("accounts: admit %s: %w", a.name, err)
+		err = fmt.Errorf("accounts: admit %s: %w", a.name, err)
+		s.logFailure(ctx, "accounts: a login failed", from.session, err)
+		return auth.Identity{}, err
 	}
 	s.counts.admitted.Add(1)
 	return a.identity(), nil
@@ -101,23 +103,26 @@ func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel)
 			return err
 		}
 	}
-	var before do.ID
 	err := s.update(ctx, a, func() error {
 		if err := s.checkBanned(a); err != nil { // it may have been banned since; a later kick finds the holder
 			return err
 		}
-		before = a.holder
-		if s.cfg.Sessions == RefuseNew && !before.IsZero() && before != session.ID && s.sessions.alive(ctx, do.Session(before)) {
+		before := a.holder
+		if s.cfg.Sessions == RefuseNew && !before.IsZero() && before != session.ID && s.sessions.alive(ctx, do.Session(before), a.id) {
 			s.counts.refusedNew.Add(1)
 			return refused(wire.CodeExists, "the account is logged in elsewhere")
 		}
 		a.holder = session.ID
-		return nil
+		if before.IsZero() || before == session.ID {
+			return nil
+		}
+		// It is ended before the row forgets it. If its login was interrupted, it may own the objects, and only the row names it.
+		return s.sessions.kick(do.Session(before), wire.ReasonLoggedInElsewhere, "")
 	})
 	if err != nil {
 		return err
 	}
-	if err := s.startSession(ctx, a, session, before); err != nil {
+	if err := s.startSession(ctx, a, session); err != nil {
 		// This wait also sends what the error must not undo.
 		if late := s.sessions.clearHolder(ctx, session, a.id); late != nil && !errors.Is(late, wire.CodeConflict) {
 			err = errors.Join(err, late)
@@ -127,13 +132,8 @@ func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel)
 	return nil
 }
 
-// startSession ends the previous session, activates the account's objects, and binds the new session.
-func (s *service) startSession(ctx context.Context, a *account, session do.Channel, before do.ID) error {
-	if !before.IsZero() && before != session.ID {
-		if err := s.sessions.kick(do.Session(before), wire.ReasonLoggedInElsewhere, ""); err != nil {
-			return err
-		}
-	}
+// startSession activates the account's objects, and binds the new session.
+func (s *service) startSession(ctx context.Context, a *account, session do.Channel) error {
 	if err := s.sessions.clearHolderAtEnd(ctx, session, a.id); err != nil {
 		return err
 	}

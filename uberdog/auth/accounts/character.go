@@ -19,6 +19,7 @@ const characterKey = "otpd.character"
 //
 // A session plays one character at a time: the one of an earlier Play leaves the world first, as at a logout. If that is the same one, nothing
 // happens. If an earlier session still has the character, Play waits for it to go, up to Config.ObjectsTime or the call's deadline.
+// If that session has ended and left it behind, Play removes it first.
 //
 // A caller without an account is refused with the code Denied. Play waits for logins of the account, so Config.Objects cannot call it.
 func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
@@ -36,19 +37,23 @@ func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 		err = u.play(ctx, p)
 	}
 	if err != nil {
-		return fmt.Errorf("accounts: play %s: %w", p.ID, err)
+		err = fmt.Errorf("accounts: play %s: %w", p.ID, err)
+		u.logFailure(ctx, "accounts: a character could not enter the world", who.Channel, err)
 	}
-	return nil
+	return err
 }
 
 func (u *AuthUD) play(ctx context.Context, p ai.Place) error {
 	session := u.repo.Session(p.Owner)
 	old, err := u.character(ctx, session)
-	if err != nil || old == p.ID {
+	if err != nil {
 		return err
 	}
+	if old == p.ID { // the process that activated it may have died before this step
+		return u.sessions.deleteWithSession(ctx, p.Owner, old)
+	}
 	if !old.IsZero() {
-		if err := session.RemoveObject(ctx, old); err != nil { // or the session would end with it
+		if err := (&clusterSessions{u.repo}).release(ctx, p.Owner, old); err != nil {
 			return err
 		}
 		// It leaves with the next wait, also if the session has ended meanwhile.

@@ -95,8 +95,8 @@ func (s *clusterSessions) address(ctx context.Context, session do.Channel) (stri
 const silence = 2500 * time.Millisecond
 
 // alive reports whether a session has a client that is there. One whose game has just crashed looks connected, so the client has to
-// send something first.
-func (s *clusterSessions) alive(ctx context.Context, session do.Channel) bool {
+// send something first. A session whose login was interrupted is the holder without having the account.
+func (s *clusterSessions) alive(ctx context.Context, session do.Channel, account do.ID) bool {
 	ctx, cancel := context.WithTimeout(ctx, agentTime+silence)
 	defer cancel()
 	for waited := time.Duration(0); ; waited += silence / 10 {
@@ -105,7 +105,8 @@ func (s *clusterSessions) alive(ctx context.Context, session do.Channel) bool {
 		case err != nil || !p.Connected || p.Silent >= silence:
 			return false
 		case p.Silent < waited:
-			return true
+			offline, _ := s.r.Offline(ctx, account) // without an answer the holder stays
+			return len(offline) == 0
 		}
 		if s.r.Sleep(ctx, silence/10) != nil {
 			return false
@@ -121,11 +122,15 @@ func (s *clusterSessions) kick(to do.Channel, reason wire.Reason, text string) e
 func (s *clusterSessions) bind(ctx context.Context, session do.Channel, id do.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, agentTime)
 	defer cancel()
-	to := s.r.Session(session)
-	if err := to.SetClientID(ctx, id); err != nil {
+	// Both leave together. If this process died in between, the session could neither play nor log in again.
+	err := s.r.Send(session, &wire.SetClientID{Account: id})
+	if err == nil {
+		err = s.r.Session(session).Establish(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("bind session %s: %w", session, err)
 	}
-	return to.SetState(ctx, wire.StateEstablished)
+	return nil
 }
 
 // errNoHolder means that the cluster's schema is older than this program.

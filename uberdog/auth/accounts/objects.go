@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -22,7 +23,8 @@ import (
 //
 // The objects are activated in order before the login is answered. This process is their AI, and the session their owner.
 // When the session ends, for whatever reason, OnDelete runs and changed db fields are written. The account's next login waits
-// for that, up to Config.ObjectsTime, even if another process ran the objects.
+// for that, up to Config.ObjectsTime, even if another process ran the objects. An object that is still owned by a session which has
+// ended is removed in the same way by the next login.
 type Objects func(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 
 // ErrObjects is wrapped by errors about a place that Objects must not return.
@@ -35,6 +37,10 @@ const (
 	firstLook = 10 * time.Millisecond
 	lastLook  = 200 * time.Millisecond
 )
+
+// orphanTime is how long the owner of an object has to be gone before a login removes the object. Until then the agent's own deletion
+// may be on its way, and would hit the object's next life; or another agent may be adopting the session.
+const orphanTime = time.Second
 
 // activateObjects activates the account's objects for a session: all of them, or none.
 func (s *service) activateObjects(ctx context.Context, a *account, session do.Channel) ([]ai.Place, error) {
@@ -62,25 +68,14 @@ func (s *service) activateObjects(ctx context.Context, a *account, session do.Ch
 	return places, nil
 }
 
-// activateObject activates one object and makes it end with the session. If it is still active, its previous session is ending.
+// activateObject activates one object and makes it end with the session. This process may die after any step, so the session's agent
+// is told first what to clean up.
 func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.Place, end time.Time) error {
-	for pause := firstLook; ; pause = min(2*pause, lastLook) {
-		err := s.sessions.activate(ctx, p)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, wire.CodeActive) {
-			if outcomeUnknown(err) {
-				s.unloadObjects(ctx, session, []ai.Place{p})
-			}
-			return err
-		}
-		if !s.now().Before(end) {
-			return refused(wire.CodeExists, "the account's objects from its last session are still in the world")
-		}
-		if err := s.sleep(ctx, pause); err != nil {
-			return err
-		}
+	if err := s.sessions.deleteIfOwnedAtEnd(ctx, session, p.ID); err != nil {
+		return err
+	}
+	if err := s.acquire(ctx, session, p, end); err != nil {
+		return err
 	}
 	err := s.sessions.deleteWithSession(ctx, session, p.ID)
 	if err != nil {
@@ -89,18 +84,84 @@ func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.P
 	return err
 }
 
+// tenure says who has an active object.
+type tenure struct {
+	owner do.Channel
+	ended bool // the owner is another session, and no agent has it
+	here  bool // the owner is the session that asks, and this process is the AI
+}
+
+// acquire activates an object for a session. If it is still active, its previous session is ending, or a login was interrupted.
+func (s *service) acquire(ctx context.Context, session do.Channel, p ai.Place, end time.Time) error {
+	if due, ok := ctx.Deadline(); ok && due.After(s.now()) {
+		if last := due.Add(-due.Sub(s.now()) / 10); last.Before(end) { // so that the caller hears the reason
+			end = last
+		}
+	}
+	var last tenure
+	var since time.Time
+	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+		err := s.sessions.activate(ctx, p)
+		if !errors.Is(err, wire.CodeActive) {
+			if outcomeUnknown(err) {
+				s.unloadObjects(ctx, session, []ai.Place{p})
+			}
+			return err
+		}
+		t, err := s.sessions.tenureOf(ctx, session, p.ID)
+		if t != last {
+			last, since = t, s.now()
+		}
+		switch {
+		case err != nil:
+		case t.here:
+			return nil
+		case t.owner == session:
+			err = s.sessions.unload(ctx, session, p.ID)
+		case t.ended && s.now().Sub(since) >= orphanTime:
+			s.log.Info("accounts: removing an object that an ended session has left in the world", "do", p.ID, "session", t.owner)
+			err = s.sessions.deleteOrphan(ctx, t.owner, p.ID)
+		}
+		if err != nil && !errors.Is(err, wire.CodeNoObject) {
+			return err
+		}
+		if !s.now().Before(end) {
+			return fmt.Errorf("%w, owned by %s", errStillActive, t.owner)
+		}
+		if err := s.sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+var errStillActive = refused(wire.CodeExists, "the account's objects from its last session are still in the world")
+
+// logFailure logs why a player who has proved who they are cannot play. It is a warning unless somebody has refused that on purpose,
+// the player has left, or this process is ending.
+func (s *service) logFailure(ctx context.Context, text string, session do.Channel, err error) {
+	level := slog.LevelInfo
+	switch {
+	case errors.Is(err, ai.ErrClosed):
+	case errors.Is(err, errStillActive), errors.Is(err, wire.CodeTimeout), errors.Is(err, wire.CodeAway),
+		errors.Is(err, ai.ErrUnanswered), errors.Is(err, context.DeadlineExceeded):
+		level = slog.LevelWarn
+	}
+	s.log.Log(ctx, level, text, "session", session, "err", err)
+}
+
 // outcomeUnknown reports whether the request may have been done in spite of its error.
 func outcomeUnknown(err error) bool {
 	return errors.Is(err, ai.ErrUnanswered) || errors.Is(err, wire.CodeUnknown) || errors.Is(err, wire.CodeLinkLost) ||
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// unloadObjects unloads the objects of a login that failed. The login's own deadline may have passed.
+// unloadObjects unloads the objects of a login that failed. The login's own deadline may have passed. If this process is
+// ending, they go with the session.
 func (s *service) unloadObjects(ctx context.Context, session do.Channel, places []ai.Place) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*agentTime)
 	defer cancel()
 	for _, p := range places {
-		if err := s.sessions.unload(ctx, session, p.ID); err != nil {
+		if err := s.sessions.unload(ctx, session, p.ID); err != nil && !errors.Is(err, ai.ErrClosed) {
 			s.log.Warn("accounts: could not unload the objects of a login", "do", p.ID, "session", session, "err", err)
 		}
 	}
@@ -124,12 +185,56 @@ func (s *clusterSessions) deleteWithSession(ctx context.Context, session do.Chan
 	return refused(wire.CodeGone, "it went at once")
 }
 
-// unload first removes the object from the session, which would otherwise end with it.
-func (s *clusterSessions) unload(ctx context.Context, session do.Channel, id do.ID) error {
-	limited, cancel := context.WithTimeout(ctx, agentTime)
+// deleteIfOwnedAtEnd is safe for an object that another session has. deleteWithSession replaces it.
+func (s *clusterSessions) deleteIfOwnedAtEnd(ctx context.Context, session do.Channel, id do.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, agentTime)
 	defer cancel()
-	late := s.r.Session(session).RemoveObject(limited, id)
-	if err := s.r.Unload(ctx, id); err != nil && !errors.Is(err, wire.CodeNoObject) {
+	m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: session, Body: &wire.DeleteRAM{DO: id, Owned: true}}
+	_, err := s.r.Request(ctx, session, func(c uint32) wire.Body { return &wire.SessionPostRemove{Context: c, Message: m} })
+	return err
+}
+
+func (s *clusterSessions) tenureOf(ctx context.Context, session do.Channel, id do.ID) (tenure, error) {
+	owner, err := s.r.OwnerOf(ctx, id)
+	switch {
+	case err != nil || owner.Kind != do.KindSession:
+		return tenure{owner: owner}, err
+	case owner == session:
+		runs, err := s.r.AIOf(ctx, id)
+		return tenure{owner: owner, here: runs == s.r.Channel()}, err
+	}
+	_, err = s.address(ctx, owner)
+	return tenure{owner: owner, ended: errors.Is(err, wire.CodeGone)}, nil // an agent that is silent may still have it
+}
+
+// deleteOrphan does what the end of the owner's session would have done. It looks once more, since another process may have been faster.
+func (s *clusterSessions) deleteOrphan(ctx context.Context, owner do.Channel, id do.ID) error {
+	now, err := s.r.OwnerOf(ctx, id)
+	if err != nil || now != owner {
+		return err
+	}
+	_, err = s.r.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: id} })
+	return err
+}
+
+// release lets a session outlive an object. The object still ends with the session.
+func (s *clusterSessions) release(ctx context.Context, session do.Channel, id do.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, agentTime)
+	defer cancel()
+	if err := s.deleteIfOwnedAtEnd(ctx, session, id); err != nil {
+		return err
+	}
+	return s.r.Session(session).RemoveObject(ctx, id)
+}
+
+// unload leaves an object of another session alone: an activation without an answer may have been refused.
+func (s *clusterSessions) unload(ctx context.Context, session do.Channel, id do.ID) error {
+	late := s.release(ctx, session, id)
+	owner, err := s.r.OwnerOf(ctx, id)
+	if err == nil && (owner == session || owner.Kind != do.KindSession) {
+		err = s.r.Unload(ctx, id)
+	}
+	if err != nil && !errors.Is(err, wire.CodeNoObject) {
 		return errors.Join(err, late)
 	}
 	return nil

@@ -57,8 +57,8 @@ type store interface {
 type sessionControl interface {
 	// address returns the network address of a session's client.
 	address(ctx context.Context, session do.Channel) (string, error)
-	// alive reports whether the session exists.
-	alive(ctx context.Context, session do.Channel) bool
+	// alive reports whether the session exists, and the account is logged in.
+	alive(ctx context.Context, session do.Channel, account do.ID) bool
 	// kick ends the sessions of an account, or one session, by channel. It is sent with the next wait.
 	kick(to do.Channel, reason wire.Reason, text string) error
 	// bind gives a session its account and establishes it.
@@ -72,6 +72,11 @@ type sessionControl interface {
 	activate(ctx context.Context, p ai.Place) error
 	deleteWithSession(ctx context.Context, session do.Channel, id do.ID) error
 	unload(ctx context.Context, session do.Channel, id do.ID) error
+	// deleteIfOwnedAtEnd makes the session's agent delete an object when the session ends, if the session owns it then.
+	deleteIfOwnedAtEnd(ctx context.Context, session do.Channel, id do.ID) error
+	// tenureOf says who has an object that a session wants. deleteOrphan deletes it from memory if it still has that owner.
+	tenureOf(ctx context.Context, session do.Channel, id do.ID) (tenure, error)
+	deleteOrphan(ctx context.Context, owner do.Channel, id do.ID) error
 }
 
 // service implements the calls of Auth. Its methods run as handlers on the repository's loop, which owns it.

@@ -120,7 +120,14 @@ func (w *world) deleteWithSession(_ context.Context, session do.Channel, id do.I
 
 func (w *world) address(context.Context, do.Channel) (string, error) { return w.from, nil }
 
-func (w *world) alive(_ context.Context, session do.Channel) bool { return !w.dead[session] }
+func (w *world) deleteIfOwnedAtEnd(context.Context, do.Channel, do.ID) error { return nil }
+
+// The objects that live here belong to sessions that do, too. Package otpdtest has the tests of those that were left behind.
+func (w *world) tenureOf(context.Context, do.Channel, do.ID) (tenure, error) { return tenure{}, nil }
+
+func (w *world) deleteOrphan(context.Context, do.Channel, do.ID) error { return errors.ErrUnsupported }
+
+func (w *world) alive(_ context.Context, session do.Channel, _ do.ID) bool { return !w.dead[session] }
 
 func (w *world) kick(to do.Channel, reason wire.Reason, text string) error {
 	w.rows.log = append(w.rows.log, strings.TrimSpace(fmt.Sprintf("kick %s %d %s", to, reason, text)))
