@@ -362,6 +362,20 @@ func TestGroupsLeaveNoRowsBehind(t *testing.T) {
 	}
 }
 
+func TestMemberOfAGroupThatIsGoneIsRemoved(t *testing.T) {
+	w := newRealm(t)
+	w.Do(w.first, func(ctx context.Context) error {
+		_, err := w.first.CreateStored(ctx, &groups.GroupMember{Key: "left", GroupID: do.NewID(1, 1, 1), Account: do.WellKnown(1)}, ai.Place{})
+		require.NoError(t, err)
+		list, err := groups.Of(ctx, w.first, do.WellKnown(1))
+		require.NoError(t, err)
+		require.Empty(t, list)
+		members, err := ai.ListPage[groups.GroupMember](ctx, w.first, do.ID{}, 0)
+		require.Empty(t, members)
+		return err
+	})
+}
+
 func TestGroupOfSeveralPages(t *testing.T) {
 	w := newRealm(t)
 	g := groups.Named(w.first, "all")

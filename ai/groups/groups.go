@@ -183,10 +183,12 @@ func Of(ctx context.Context, r *ai.Repository, account do.ID) ([]Group, error) {
 	var list []Group
 	for _, m := range rows {
 		row, err := ai.Load[AccountGroup](ctx, r, m.Object.GroupID)
-		if ignore(err, ai.CodeNoObject) != nil {
+		switch {
+		case errors.Is(err, ai.CodeNoObject): // no sweep finds the row of an Add whose process died while the group was deleted
+			_ = r.DeleteDisk(ctx, m.ID) // or the next call does it
+		case err != nil:
 			return nil, err
-		}
-		if err == nil && !expired(r, row) {
+		case !expired(r, row):
 			list = append(list, Named(r, row.Object.Name))
 		}
 	}
