@@ -22,6 +22,7 @@ func objectSubject() Subject {
 		{"GET", "/objects/{id}", api.RoleViewer, "A live or stored object: its fields, location, owner, AI and shard, and whether it is saved.", (*Server).object},
 		{"PATCH", "/objects/{id}", api.RoleDeveloper, "Sets `fields`, all or none, if they still have the values in `expect`.", (*Server).set},
 		{"POST", "/objects/{id}/calls", api.RoleDeveloper, "Calls `field` of an object or UberDOG with `args`, or sends it as an event.", (*Server).call},
+		{"POST", "/objects/{id}/unload", api.RoleDeveloper, "Saves a stored object, and removes it and everything below it from memory.", (*Server).unload},
 		{"GET", "/schema", api.RoleViewer, "The classes, with the types, constraints and keywords of their fields.", (*Server).describeSchema},
 		{"GET", "/schema/clients", api.RoleViewer, "How many sessions have which schema.", (*Server).clientSchemas},
 	}, Questions: []question{lookQuestion, scanQuestion, liveQuestion, clientSchemaQuestion}}

@@ -6,7 +6,7 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// ObjectRef names an object for people.
+// ObjectRef names an object for people. It also answers POST /objects/{id}/unload.
 type ObjectRef struct {
 	ID    do.ID  `json:"id"`
 	Class string `json:"class"`

@@ -17,11 +17,12 @@ import (
 
 // objectCmd is `otpd object`.
 type objectCmd struct {
-	Get  objectGetCmd  `cmd:"" help:"Show a live or stored object."`
-	Set  objectSetCmd  `cmd:"" help:"Set fields of a live or stored object."`
-	Call objectCallCmd `cmd:"" help:"Call an object or UberDOG, or send it an event."`
-	Find objectFindCmd `cmd:"" help:"Search objects in memory and in the database."`
-	Tree objectTreeCmd `cmd:"" help:"Show the objects in memory below their parents."`
+	Get    objectGetCmd    `cmd:"" help:"Show a live or stored object."`
+	Set    objectSetCmd    `cmd:"" help:"Set fields of a live or stored object."`
+	Call   objectCallCmd   `cmd:"" help:"Call an object or UberDOG, or send it an event."`
+	Unload objectUnloadCmd `cmd:"" help:"Save a stored object, and remove it and everything below it from memory."`
+	Find   objectFindCmd   `cmd:"" help:"Search objects in memory and in the database."`
+	Tree   objectTreeCmd   `cmd:"" help:"Show the objects in memory below their parents."`
 }
 
 type objectGetCmd struct {
@@ -165,6 +166,22 @@ func (c *objectCallCmd) Run() error {
 			return err
 		}
 		return c.Print(called, func(p *Printer) { p.Linef("%s", cmp.Or(text(called.Result), "sent")) })
+	})
+}
+
+type objectUnloadCmd struct {
+	Flags
+	ID string `arg:"" name:"id" help:"The object's id; 7 for the well-known id #7."`
+}
+
+// Run unloads the object.
+func (c *objectUnloadCmd) Run() error {
+	return c.With(func(ctx context.Context, d *Client) error {
+		var o api.ObjectRef
+		if err := d.Do(ctx, http.MethodPost, Path("objects", c.ID, "unload"), nil, &o); err != nil {
+			return err
+		}
+		return c.Print(o, func(p *Printer) { p.Linef("unloaded %s", text(o)) })
 	})
 }
 
