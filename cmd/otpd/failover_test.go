@@ -211,6 +211,7 @@ func TestOwnerAndStandbyAreKilled(t *testing.T) {
 	rest := without(o.all, owner, standby)
 	ringsAt(rest, 1)
 	require.EqualValues(t, 9, rest[0].metric("otpd_partitions_lost_total"))
+	require.Contains(t, rest[0].errs.String(), `"level":"WARN","msg":"objects in memory are lost`)
 }
 
 // TestFailoverTimes prints the longest pause of any player in a large world, with a player at each daemon. It needs an idle machine:

@@ -89,6 +89,10 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 	defer cancel()
 	epoch, saved, err := c.daemons.ClaimShard(reading, partitions, seen, term)
 	if err != nil || len(saved) == 0 || schema == nil || !c.d.cfg.keepsWorld() {
+		if err == nil && seen.Epoch > 0 && schema != nil {
+			c.d.log.Warn("objects in memory are lost: no daemon had a copy of this shard or had saved it, so it starts from the database alone",
+				"shard", partitions[0], "partitions", partitions, "lost", lostMemory)
+		}
 		return epoch, nil, err
 	}
 	remains := &stateserver.Remains{Outcome: func(tx do.ID) (bool, error) {
@@ -97,7 +101,7 @@ func (c *cluster) claim(ctx context.Context, partitions []do.Partition, seen sql
 		return c.d.remains(ctx, schema).Outcome(tx)
 	}}
 	if world, err = load(remains, saved, schema); err != nil {
-		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "err", err)
+		c.d.log.Warn(beginsAnew+": cannot read the saved objects", "shard", partitions[0], "lost", lostMemory, "err", err)
 		return epoch, nil, nil
 	}
 	c.d.log.Info(goesOn, "shard", partitions[0], "objects", len(world.Images))

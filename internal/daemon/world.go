@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,9 @@ const (
 	endWorldFile = "world.end" // is written at an orderly end, and replaces worldFile
 )
 
+// runningFile exists from the start of a single daemon to its orderly end, so the next one can tell a crash.
+const runningFile = "running"
+
 // Values of Config.World. Without one nothing is kept.
 const (
 	worldEnd    = "end"
@@ -38,6 +42,10 @@ const (
 const (
 	beginsAnew = "starting the world from the database alone"
 	goesOn     = "world restored: objects wait for the AI processes that ran them"
+	crashed    = "the last daemon crashed or was killed"
+
+	lostMemory  = "objects without a row, ram fields, locations, and changes to db fields that were not written yet"
+	lostPlayers = "sessions, and what the objects of players had only in memory"
 )
 
 // world keeps the objects in memory for the next daemon, and has those of the one before.
@@ -56,16 +64,32 @@ type world struct {
 func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) error {
 	w.d, w.path, w.epoch = d, filepath.Join(d.cfg.Data, worldFile), opening.Epoch
 	w.header = worldfile.Header{Cluster: opening.Cluster.ID, Always: true, Boot: worldfile.BootID()}
-	if !w.kept() {
-		return nil
+	if w.kept() {
+		if err := w.load(ctx); err != nil {
+			return err
+		}
 	}
-	if err := w.load(ctx); err != nil {
-		return err
-	}
+	w.reportCrash()
 	if w.journals() {
 		w.journal.open(w)
 	}
 	return nil
+}
+
+// reportCrash says what was lost if the daemon before this one did not end in order.
+func (w *world) reportCrash() {
+	d, path := w.d, w.beside(runningFile)
+	switch _, err := os.Stat(path); {
+	case err != nil:
+	case w.left == nil:
+		d.log.Warn(crashed+": objects in memory are lost", "lost", "sessions, "+lostMemory)
+	default:
+		d.log.Warn(crashed+": the world file has its objects", "lost", lostPlayers)
+	}
+	d.written = append(d.written, path)
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		d.log.Warn("the next daemon will not be able to report a crash of this one", "err", err)
+	}
 }
 
 func (c *Config) keepsWorld() bool { return c.World == worldEnd || c.World == worldAlways }
@@ -98,10 +122,14 @@ func (w *world) load(ctx context.Context) error {
 	}
 	switch aside := w.path + ".old"; {
 	case err != nil:
-		d.log.Warn(beginsAnew+": cannot read the saved objects", "file", aside, "err", err)
+		d.log.Warn(beginsAnew+": cannot read the saved objects", "file", aside, "lost", lostMemory, "err", err)
 		return os.Rename(w.path, aside)
 	case why != "":
-		d.log.Info(beginsAnew+": "+why, "file", aside)
+		level := slog.LevelWarn
+		if d.cfg.Dev { // classes change all the time there
+			level = slog.LevelInfo
+		}
+		d.log.Log(ctx, level, beginsAnew+": "+why, "file", aside, "lost", lostMemory)
 		return os.Rename(w.path, aside)
 	}
 	d.log.Info(goesOn, "objects", len(w.left.Images))
