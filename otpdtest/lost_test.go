@@ -51,7 +51,9 @@ func TestDeletedObjectsAreNotLost(t *testing.T) {
 	}
 	dig()
 	emptied, deleted := dig(), dig()
-	w.Do(burrows, func(ctx context.Context) error { return errors.Join(burrows.DeleteChildren(ctx, emptied.ID()), deleted.Delete()) })
+	w.Do(burrows, func(ctx context.Context) error {
+		return errors.Join(burrows.DeleteChildren(ctx, emptied.ID()), deleted.Delete())
+	})
 	w.Advance(5 * time.Second)
 	require.Empty(t, ai.FindAll[Mole](moles))
 	require.Zero(t, lost(burrows)+lost(moles))
