@@ -29,8 +29,12 @@ const (
 // adopt takes over the session of a dead agent.
 func (m *moving) adopt(b *wire.AdoptSession) {
 	s, i := m.state, b.Session
-	if s.sessions.byID[i.Session] != nil {
-		return // a will may be run twice
+	if s.sessions.byID[i.Session] != nil || m.onItsWay(i.Session) {
+		return // a will may be run twice, and that of a session which was taken back is void
+	}
+	if s.leaves() && len(s.wills.heirs) > 0 { // the session would end here
+		s.out.SendTo(s.wills.heirsOf(i.Session)[0].channel, do.Session(i.Session), b)
+		return
 	}
 	i.Stream.LastAsked, i.LastCall = i.Stream.LastAsked+skipRequests, i.LastCall+skipCalls
 	i.Stream.Heard = s.heard

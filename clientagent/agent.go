@@ -78,6 +78,7 @@ type Agent struct {
 	latency Histogram
 	wg      sync.WaitGroup
 	cutting sync.WaitGroup // see cut
+	moves   sync.Mutex     // held for a move of sessions
 
 	// Owned by run.
 	state   *State
@@ -173,6 +174,8 @@ func (a *Agent) Run(ctx context.Context) error {
 // loop is the one goroutine that owns the State.
 func (a *Agent) loop(ctx context.Context) error {
 	defer close(a.ended)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	flush := time.NewTimer(time.Hour)
@@ -189,6 +192,7 @@ func (a *Agent) loop(ctx context.Context) error {
 			a.tick(time.Now())
 			a.drained(0)
 			a.publish()
+			a.moveClaimed(ctx)
 		case <-flush.C:
 		case err := <-a.closed:
 			return fmt.Errorf("clientagent: %s: accept: %w", a.cfg.Name, err)
@@ -576,6 +580,7 @@ func (a *Agent) shutdown() {
 		}
 	}
 	a.ejectAll("shutting down")
+	a.state.moving.letGo()
 	a.state.Flush(a.deliver)
 	a.cutting.Wait()
 	a.publishNow()

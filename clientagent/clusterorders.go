@@ -134,6 +134,9 @@ func (s *State) networkAddress(m *wire.Message, b *wire.GetNetworkAddress) {
 		return
 	}
 	t := all[0]
+	if !t.claim.by.IsZero() && m.From.Kind == do.KindSession {
+		return // its client asks, and is let in where it is when the session has arrived
+	}
 	answer := &wire.NetworkAddress{
 		Context: b.Context, Remote: t.conn.remote, Local: t.conn.local, Away: t.toldAway, Silent: uint32((s.now - t.conn.heard) / 1e6),
 	}

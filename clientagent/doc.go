@@ -15,7 +15,7 @@
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
 // permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
 //
-// In a cluster a session outlives its agent: see will.go and adopt.go.
+// In a cluster a session outlives its agent: see will.go and adopt.go. It moves to an agent that its client can reach: see claims.go.
 //
 // # Views
 //

@@ -1,7 +1,9 @@
 package clientagent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,7 +18,7 @@ func (s *State) drain(b *wire.Drain) {
 	if s.draining == *b {
 		return
 	}
-	s.draining = *b
+	s.draining, s.moving.leavesUntil = *b, 0
 	s.offer()
 	for _, t := range s.sessions.order {
 		if t.reads&(wire.ReadsDraining|wire.ReadsTo) != 0 {
@@ -92,37 +94,54 @@ const MoveAtOnce = 500
 func (a *Agent) ID() do.ID { return a.cfg.Instance }
 
 // Move hands sessions whose clients can follow over to another agent, which clients reach at addr: some of them, at most MoveAtOnce. It
-// returns how many, when that agent has them. After an error those that are not there go on here, or end with this agent. It is safe for
-// concurrent use with everything but itself.
+// returns how many, when that agent has them. In a cluster, the sessions stay here if that agent dies or refuses them, and Move returns an
+// error. If ctx ends first, the move goes on without the caller. This agent takes no sessions of others for the next 10 s, or until a drain
+// is revoked. It is safe for concurrent use.
 func (a *Agent) Move(ctx context.Context, to do.ID, addr string, most int) (int, error) {
-	order := &wire.MoveSessions{To: do.ControlOf(do.RoleClientAgent, to), Addr: addr, Most: uint32(min(most, MoveAtOnce))}
-	var channels []do.Channel
-	moving := 0
-	a.carryOut(func() {
-		a.step(wire.Message{Body: order})
-		channels, moving = a.state.Departing(), len(a.state.moving.chosen)
-	})
-	if moving == 0 {
+	if most <= 0 {
 		return 0, nil
 	}
-	err := a.part.DepartFrom(ctx, channels)
-	if err == nil {
-		err = a.handOver(ctx)
+	a.moves.Lock()
+	defer a.moves.Unlock()
+	order := &wire.MoveSessions{To: do.ControlOf(do.RoleClientAgent, to), Addr: addr, Most: uint32(min(most, MoveAtOnce))}
+	n, err := a.move(ctx, order)
+	arriving := false
+	if n == 0 && err == nil && a.carryOut(func() { arriving = len(a.state.moving.unconfirmed) > 0 }) && arriving {
+		if err = a.await(ctx, func() bool { return len(a.state.moving.unconfirmed) == 0 }); err == nil {
+			n, err = a.move(ctx, order)
+		}
 	}
 	if err != nil {
 		return 0, fmt.Errorf("clientagent: %s: move sessions: %w", a.cfg.Name, err)
 	}
-	return moving, nil
+	return n, nil
+}
+
+// move carries out one order. The caller holds a.moves.
+func (a *Agent) move(ctx context.Context, order *wire.MoveSessions) (n int, err error) {
+	var channels []do.Channel
+	a.carryOut(func() {
+		a.step(wire.Message{Body: order})
+		channels, n, err = a.state.Departing(), len(a.state.moving.chosen), a.state.moving.failure
+	})
+	if n == 0 {
+		return 0, err
+	}
+	if err := a.part.DepartFrom(ctx, channels); err != nil {
+		return 0, err
+	}
+	return n, a.handOver(ctx)
 }
 
 // arriveTime is how long other nodes may take to receive what sessions have said before they moved.
 const arriveTime = 2 * time.Second
 
-// handOver hands the chosen sessions over, and waits until the other agent has them.
+// handOver hands the chosen sessions over, and waits until the other agent has them, or they are back.
 func (a *Agent) handOver(ctx context.Context) (err error) {
 	a.carryOut(func() {
 		if err = a.takeInbox(); err == nil { // what was sent to them until now
 			a.step(wire.Message{Body: &wire.SendSessions{}})
+			a.route() // before Sync
 		}
 	})
 	if err != nil {
@@ -132,11 +151,26 @@ func (a *Agent) handOver(ctx context.Context) (err error) {
 	defer cancel()
 	_ = a.part.Sync(arriving) // a node that does not answer is about to be declared dead
 	a.carryOut(func() { a.step(wire.Message{Body: &wire.SendSessions{}}) })
+	var failure error
+	err = a.await(ctx, func() bool {
+		failure = a.state.moving.failure
+		return !a.state.HandsOver()
+	})
+	return cmp.Or(err, failure)
+}
+
+var errEnded = errors.New("the agent has ended")
+
+// await returns when is reports true, which runs on the agent's goroutine.
+func (a *Agent) await(ctx context.Context, is func() bool) error {
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
-	for waits := true; waits; {
-		if !a.carryOut(func() { waits = a.state.HandsOver() }) {
-			break
+	for done := false; ; {
+		if !a.carryOut(func() { done = is() }) {
+			return errEnded
+		}
+		if done {
+			return nil
 		}
 		select {
 		case <-look.C:
@@ -144,5 +178,4 @@ func (a *Agent) handOver(ctx context.Context) (err error) {
 			return ctx.Err()
 		}
 	}
-	return nil
 }

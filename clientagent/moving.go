@@ -2,6 +2,7 @@ package clientagent
 
 import (
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -15,17 +16,44 @@ import (
 // messagedirector.Participant.DepartFrom). Then nothing more is said in their name here, and once all that was said has arrived, their
 // images go to the next agent, which loads again what they see. When it has them, the clients are sent there, and come back as after a
 // lost connection.
+//
+// In a cluster either agent may die at any step, and the session still has exactly one:
+//
+//  1. The old agent makes the next one the first heir, and sends the images. It keeps them, and the clients' connections.
+//  2. The next agent makes the old one the first heir, and answers when all daemons have these wills. It lets no client in yet.
+//  3. The old agent confirms the answer, and sends the clients on. The next agent lets them in, and names its usual heirs.
+//
+// Before step 3 the old agent takes the sessions back if the next one refuses them or has ended. It never does so because of silence,
+// since the next agent may have them: a daemon that stays silent is declared dead.
 
 // moving are the sessions that are on their way to another agent.
 type moving struct {
-	state    *State
+	state *State
+	batch
+
+	failure     error        // why the last batch has not moved
+	held        []handedOver // connections of sessions that were taken back, and may move on in a moment
+	heldUntil   int64
+	leavesUntil int64      // until when this agent counts as leaving, because it was told to give sessions away
+	unconfirmed []*session // that have moved here, and that the old agent may still take back
+	claimed     []*session // that are to move to where their clients arrive
+}
+
+// batch is the sessions that move together.
+type batch struct {
 	order    wire.MoveSessions
 	chosen   []*session         // until they are handed over
-	sends    *wire.TakeSessions // until all that the sessions have said has arrived
-	context  uint32             // of TakeSessions; 0: nothing is on its way
+	sends    *wire.TakeSessions // until the other agent has them
+	sent     bool
+	context  uint32 // of TakeSessions; 0: nothing is on its way
 	handed   []handedOver
 	deadline int64
 }
+
+var (
+	errTakesNone = errors.New("the other agent is gone, or is shutting down")
+	errNoAnswer  = errors.New("the other agent has not answered")
+)
 
 // handedOver is a session that another agent has, or will have, and the connection that its client still has here.
 type handedOver struct {
@@ -33,8 +61,14 @@ type handedOver struct {
 	carrier do.ID
 }
 
-// takeWithin is how long the other agent may take to answer, nanoseconds. After that the sessions end with this agent.
-const takeWithin = int64(5e9)
+const (
+	// takeWithin is how long the other agent may take to answer outside of a cluster, nanoseconds. After that the sessions end with this agent.
+	takeWithin = int64(5e9)
+	// holdFor is how long the clients of sessions that were taken back wait for another move, before they are told to return here.
+	holdFor = int64(1e9)
+	// leaveFor is how long an agent takes no sessions after it was told to give its own away.
+	leaveFor = int64(10e9)
+)
 
 // followWithin is how long a client may take to read where its session is.
 const followWithin = 10 * time.Second
@@ -47,13 +81,48 @@ func (t *session) canReturnElsewhere() bool {
 // choose chooses the next sessions to move.
 func (m *moving) choose(b *wire.MoveSessions) {
 	s := m.state
-	m.order, m.chosen = *b, nil
-	for _, t := range s.sessions.order {
-		fits := t.conn.unread.Len()+len(t.conn.out.Stream) <= frameFields // into one member of its image
-		if fits && t.canReturnElsewhere() && t.adopted == adoptedNot && len(m.chosen) < int(b.Most) {
+	if m.context != 0 { // the last caller has stopped waiting
+		m.failure = errNoAnswer
+		return
+	}
+	m.order, m.chosen, m.failure = *b, nil, nil
+	from, most := s.sessions.order, int(b.Most)
+	if most == 0 {
+		from, most = m.takeClaimed(b.To), MoveAtOnce
+	} else {
+		m.leave()
+	}
+	for _, t := range from {
+		if t.canMove() && len(m.chosen) < most {
 			m.chosen = append(m.chosen, t)
 		}
 	}
+	if len(m.chosen) > 0 && !m.welcome() {
+		m.chosen, m.failure = nil, errTakesNone
+	}
+}
+
+func (t *session) canMove() bool {
+	fits := t.conn.unread.Len()+len(t.conn.out.Stream) <= frameFields // into one member of its image
+	return fits && t.canReturnElsewhere() && t.adopted == adoptedNot && t.will.first.IsZero()
+}
+
+// leave withdraws this agent as an heir, so that the sessions which it gives away do not come back when the next agent dies.
+func (m *moving) leave() {
+	s := m.state
+	left := s.leaves()
+	if m.leavesUntil = s.now + leaveFor; !left {
+		s.offer()
+	}
+}
+
+// leaves reports whether this agent is about to end, and so takes no sessions.
+func (s *State) leaves() bool { return s.draining.Until != 0 || s.now < s.moving.leavesUntil }
+
+// welcome reports whether the other agent takes sessions, as far as is known here.
+func (m *moving) welcome() bool {
+	_, offers := m.state.wills.heirAt(m.order.To)
+	return offers || !m.state.inCluster()
 }
 
 // channels returns the channels of the chosen sessions, and of their accounts if no other session needs them.
@@ -80,9 +149,14 @@ func (m *moving) handOver() {
 	s := m.state
 	m.deadline = s.now + takeWithin
 	switch {
+	case m.sent:
+		return
+	case m.sends != nil && !m.welcome():
+		m.takeBack()
+		return
 	case m.sends != nil:
 		s.out.SendTo(m.order.To, s.self, m.sends)
-		m.sends = nil
+		m.sent = true
 		return
 	case len(m.chosen) == 0:
 		return // it was given up
@@ -93,12 +167,12 @@ func (m *moving) handOver() {
 		if t.ended || t.closing.set {
 			continue
 		}
-		image := m.image(t)
-		if !m.readsAll() {
-			shorten(&image)
+		if t.failsOver() {
+			t.will.first = m.order.To
+			s.control(&wire.AddPostRemove{Key: t.channel, Message: t.writeWill()})
 		}
-		m.sends.Sessions = append(m.sends.Sessions, image)
-		m.handed = append(m.handed, handedOver{t.channel, t.conn.carrier.id})
+		m.sends.Sessions = append(m.sends.Sessions, m.image(t))
+		m.handed = append(m.handed, handedOver{t.channel, m.carrierOf(t)})
 		t.conn.closed = true
 		s.forget(t)
 		for _, h := range t.handles {
@@ -112,34 +186,102 @@ func (m *moving) handOver() {
 	m.chosen = nil
 }
 
-// readsAll reports whether the other agent can decode all of an image. One of a release without heirs cannot.
-func (m *moving) readsAll() bool {
-	s := m.state
-	return s.cfg.Daemon.IsZero() || slices.ContainsFunc(s.wills.heirs, func(h heir) bool { return h.channel == m.order.To })
+// carrierOf returns the connection on which the client of a session that moves is told where to go. Zero: there is none.
+func (m *moving) carrierOf(t *session) do.ID {
+	i := slices.IndexFunc(m.held, func(h handedOver) bool { return h.channel == t.channel })
+	if i < 0 || !t.conn.away() {
+		return t.conn.carrier.id
+	}
+	id := m.held[i].carrier
+	m.held = slices.Delete(m.held, i, i+1)
+	return id
 }
 
-// shorten removes the optional members of an image.
-func shorten(i *wire.SessionImage) {
-	i.Stream.Epoch, i.Stream.Heard = 0, nil
-	for k := range i.Known {
-		i.Known[k].Version, i.Known[k].Direct = do.Version{}, do.Version{}
-	}
+// answers reports whether a message is the other agent's answer to TakeSessions.
+func (m *moving) answers(answer *wire.Message, context uint32) bool {
+	return m.sent && context == m.context && slices.Contains(answer.To, m.state.self)
 }
 
 // taken sends the clients to the other agent, which has their sessions now.
 func (m *moving) taken() {
 	s := m.state
-	s.output.cutAll(m.handed, wire.AppendFrame(nil, &wire.ClientMoving{To: m.order.Addr}), refusal(&s.draining))
-	*m = moving{state: s}
+	if s.inCluster() {
+		s.out.SendTo(m.order.To, s.self, &wire.Done{Context: m.context, Of: m.sends.Type()})
+	}
+	m.sendOn(m.handed, m.order.Addr)
+	m.batch, m.failure = batch{}, nil
 }
 
-// sweep gives up sessions that the other agent does not take. They end with this agent.
+func (m *moving) sendOn(all []handedOver, addr string) {
+	s := m.state
+	s.output.cutAll(all, wire.AppendFrame(nil, &wire.ClientMoving{To: addr}), refusal(&s.draining))
+}
+
+// takeBack goes on with the sessions that the other agent does not have, and will never have.
+func (m *moving) takeBack() {
+	s, images := m.state, m.sends.Sessions
+	m.held, m.heldUntil = append(m.held, m.handed...), s.now+holdFor
+	m.batch, m.failure = batch{}, errTakesNone
+	for i := range images {
+		images[i].Stream.Epoch++ // past that of a will which the other agent has left
+		if images[i].Reads&wire.ReadsHeirs == 0 {
+			s.control(&wire.ClearPostRemoves{Key: do.Session(images[i].Session)}) // its orders add them again
+		}
+	}
+	for _, t := range m.reviveAll(images) {
+		s.admitSeekers(t)
+	}
+}
+
+// agentEnded settles the moves to and from another agent that has ended.
+func (m *moving) agentEnded(agent do.Channel) {
+	if m.sends != nil && m.order.To == agent {
+		m.takeBack()
+	}
+	m.confirm(agent)
+}
+
+// confirm lets the clients of the sessions in that an agent has given up for good.
+func (m *moving) confirm(old do.Channel) {
+	var confirmed []*session
+	m.unconfirmed = slices.DeleteFunc(m.unconfirmed, func(t *session) bool {
+		if t.will.first == old && !t.ended {
+			confirmed = append(confirmed, t)
+		}
+		return t.will.first == old
+	})
+	for _, t := range confirmed {
+		t.will.first = do.Channel{}
+		t.changeWill()
+		m.state.admitSeekers(t)
+	}
+}
+
+// onItsWay reports whether a session is among those that this agent may still take back.
+func (m *moving) onItsWay(id do.ID) bool {
+	return slices.ContainsFunc(m.handed, func(h handedOver) bool { return h.channel.ID == id })
+}
+
+// sweep calls the clients of sessions that were taken back. Outside of a cluster nobody says that an agent has ended, so there it gives up
+// sessions that the other agent does not take. They end with this agent.
 func (m *moving) sweep() {
 	s := m.state
-	if m.context != 0 && s.now > m.deadline {
-		s.output.cutAll(m.handed, nil, refusal(&s.draining))
-		*m = moving{state: s}
+	if len(m.held) > 0 && s.now > m.heldUntil {
+		m.sendOn(m.held, s.cfg.Address)
+		m.held = nil
 	}
+	if m.context != 0 && s.now > m.deadline && !s.inCluster() {
+		s.output.cutAll(m.handed, nil, refusal(&s.draining))
+		m.batch, m.failure = batch{}, errNoAnswer
+	}
+}
+
+// letGo closes the connections that wait for a move, because this agent ends. The wills give what is on its way to the other agent.
+func (m *moving) letGo() {
+	s := m.state
+	m.sendOn(m.handed, m.order.Addr)
+	s.output.cutAll(m.held, nil, refusal(&s.draining))
+	m.batch, m.held = batch{}, nil
 }
 
 // cutAll closes the connections of sessions that were handed over, after a last frame.
@@ -240,19 +382,38 @@ func (t *session) orders() (all []wire.Message) {
 // take takes over sessions of another agent.
 func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 	s := m.state
+	done := &wire.Done{Context: b.Context}
+	switch {
+	case !s.inCluster():
+		m.reviveAll(b.Sessions)
+		s.out.SendTo(asked.From, s.self, done)
+	case s.leaves():
+		s.out.SendTo(asked.From, s.self, &wire.Failed{Context: b.Context, Of: b.Type(), Code: wire.CodeAway, Text: "shutting down"})
+	case slices.Contains(s.wills.ended, asked.From): // its wills have overtaken this message
+	default:
+		for _, t := range m.reviveAll(b.Sessions) {
+			t.will.first = asked.From
+			m.unconfirmed = append(m.unconfirmed, t)
+		}
+		s.wills.answers = append(s.wills.answers, wire.Message{To: []do.Channel{asked.From}, From: s.self, Body: done})
+	}
+}
+
+// reviveAll makes sessions from their images, and loads their views.
+func (m *moving) reviveAll(images []wire.SessionImage) (all []*session) {
+	s := m.state
 	var channels []do.Channel
-	for i := range b.Sessions {
-		t, own := m.revive(&b.Sessions[i])
-		m.reviveStream(t, &b.Sessions[i])
-		channels = append(channels, own...)
+	for i := range images {
+		t, own := m.revive(&images[i])
+		m.reviveStream(t, &images[i])
+		all, channels = append(all, t), append(channels, own...)
 	}
 	s.listen(channels...) // all at once: then what has waited for them comes
-	for i := range b.Sessions {
-		t := s.sessions.byID[b.Sessions[i].Session]
-		m.resumeView(t, &b.Sessions[i])
+	for i, t := range all {
+		m.resumeView(t, &images[i])
 		s.unasked = append(s.unasked, t.channel)
 	}
-	s.out.SendTo(asked.From, s.self, &wire.Done{Context: b.Context})
+	return all
 }
 
 // revive makes a session from its image, and returns the channels to which it listens.

@@ -160,7 +160,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 		s.redirect(x, t.id, last)
 		return
 	}
-	if t.adopted != adoptedNot && t.arriving {
+	if t.adopted != adoptedNot && t.arriving || !t.will.first.IsZero() {
 		s.await(x, f)
 		return
 	}
@@ -182,6 +182,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	s.cutCarrier(t)
 	c := &t.conn
 	c.tokens.issue(x.conn.token)
+	t.claim = claim{}
 	t.changeWill()
 	c.resent = append(wire.AppendFrame(nil, answer), missed...)
 	c.drained(0)
@@ -210,6 +211,10 @@ func (s *State) seek(x *session, f *wire.ClientReturn) bool {
 		return false
 	}
 	s.await(x, f)
+	if s.inCluster() && !s.leaves() {
+		sum := sha256.Sum256(f.Token)
+		s.out.SendTo(do.Session(f.Session), s.self, &wire.ClaimSession{Token: sum[:]})
+	}
 	s.askWhere(x)
 	return true
 }

@@ -24,6 +24,7 @@ type session struct {
 	lowered  int64 // until when frames that need a login are excused (rule 105)
 	offered  bool  // the client was sent the schema, and may say Hello again
 	seeks    seeks
+	claim    claim
 	account  do.ID
 	closing  closing
 
@@ -166,7 +167,7 @@ func (s *State) end(t *session) {
 	t.conn.out.Sought = t.seeks.ask != nil
 	s.sessions.rememberReason(t)
 	s.sessions.ends.add(t)
-	if t.adopted != adoptedNot {
+	if t.adopted != adoptedNot || !t.will.first.IsZero() {
 		s.admitSeekers(t)
 	}
 	for _, m := range t.lastInputs() {

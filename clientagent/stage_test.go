@@ -3,6 +3,7 @@ package clientagent
 import (
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -60,6 +61,7 @@ type relay struct {
 	lose  []wire.Type
 	added []uint32 // subscriptions without an acknowledgement
 	slow  bool
+	dead  bool
 	wills map[do.Channel]wire.Message // of sessions that fail over
 	kept  *[]wire.Message             // what a standby would send again; nil: there is none
 }
@@ -293,7 +295,11 @@ func (s *stage) do(cmd *scenario.Command) error {
 		s.control = cmd.Has("control")
 		return nil
 	case "lose":
-		s.agent.lose = append(s.agent.lose, typeOf(cmd.Word(0)))
+		r := s.agent
+		if name, ok := cmd.Get("at"); ok {
+			r = s.agents[name]
+		}
+		r.lose = append(r.lose, typeOf(cmd.Word(0)))
 		return nil
 	case "kill":
 		s.net.Kill(s.net.Member(cmd.Word(0)))
@@ -310,6 +316,30 @@ func (s *stage) do(cmd *scenario.Command) error {
 		return s.drain(cmd)
 	case "handover":
 		return s.handOver(cmd)
+	case "give": // give agent2 [claimed]: the agent begins to hand sessions over, and stays the one of the scenario
+		order := s.agent.moving.nextClaim()
+		if !cmd.Has("claimed") {
+			to := s.agents[cmd.Word(0)]
+			order = &wire.MoveSessions{To: to.self, Addr: to.cfg.Address, Most: 10}
+		}
+		if order == nil {
+			s.out.Line("nothing is claimed")
+			return nil
+		}
+		s.give(order)
+		s.give(&wire.SendSessions{})
+		s.give(&wire.SendSessions{})
+		return nil
+	case "where": // where client1: the living agents that have its session, and how the last move of this one has failed
+		for _, name := range slices.Sorted(maps.Keys(s.agents)) {
+			if r := s.agents[name]; !r.dead && r.sessions.byID[s.clients[cmd.Word(0)].session] != nil {
+				s.out.Line(cmd.Word(0) + " is at " + name)
+			}
+		}
+		if err := s.agent.moving.failure; err != nil {
+			s.out.Line("failed: " + err.Error())
+		}
+		return nil
 	case "heir": // an agent of another daemon, without sessions
 		_, err := s.nextAgent(false)
 		return err
@@ -317,7 +347,7 @@ func (s *stage) do(cmd *scenario.Command) error {
 		s.give(&wire.CutOff{Is: !cmd.Has("over")})
 		return nil
 	case "crash":
-		s.crash()
+		s.crash(cmd)
 		return nil
 	case "at": // at agent1: clients go there from now on
 		s.agent = s.agents[cmd.Word(0)]
@@ -437,15 +467,27 @@ func (s *stage) nextAgent(noschema bool) (*relay, error) {
 	return next, nil
 }
 
-// crash kills the agent, and runs its wills as a director does. The newest agent is the one of the scenario from then on.
-func (s *stage) crash() {
+// crash kills the agent, and runs its wills as a director does. The newest agent is the one of the scenario from then on, unless the
+// command names another one that dies.
+func (s *stage) crash(cmd *scenario.Command) {
 	dead := s.agent
+	if named := s.agents[cmd.Word(0)]; named != nil {
+		dead = named
+	} else {
+		s.agent = s.agents[fmt.Sprintf("agent%d", s.moves+1)]
+	}
+	dead.dead = true
 	s.net.Kill(s.net.Member(strings.TrimSuffix(s.world.Printer.Names[dead.cfg.Instance], "1")))
-	s.agent = s.agents[fmt.Sprintf("agent%d", s.moves+1)]
 	s.give(&wire.LinkLost{Node: dead.cfg.Daemon, Dead: true})
+	s.net.Send(wire.Message{To: []do.Channel{do.Control(do.RoleClientAgent)}, From: dead.self, Body: &wire.OfferHeir{}})
 	for _, c := range s.order {
-		if m, ok := dead.wills[do.Session(c.session)]; ok {
-			s.net.Send(m)
+		m := dead.wills[do.Session(c.session)]
+		for _, heir := range m.To {
+			if !s.agents[s.world.Printer.Names[heir.ID]].dead {
+				m.To = []do.Channel{heir}
+				s.net.Send(m)
+				break
+			}
 		}
 	}
 }

@@ -3,7 +3,6 @@ package clientagent
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -84,6 +83,7 @@ func (s *State) Start(out *wire.Outbox) {
 	s.out = out
 	s.listen(s.self, do.Control(do.RoleClientAgent), do.AllClients())
 	s.schema.ask()
+	s.writeOwnWill()
 	s.offer()
 	s.out = nil
 }
@@ -133,6 +133,8 @@ func (s *State) step(m *wire.Message) error {
 		s.moving.adopt(b)
 	case *wire.OfferHeir:
 		s.offered(m.From, b)
+	case *wire.ClaimSession:
+		s.moving.claim(m, b)
 
 	// From the director and the database.
 	case *wire.ChannelsAdded:
@@ -172,12 +174,19 @@ func (s *State) step(m *wire.Message) error {
 
 	// Replies to requests of clients.
 	case *wire.Done:
-		if s.moving.context != 0 && b.Context == s.moving.context && slices.Contains(m.To, s.self) {
+		switch {
+		case b.Of == (*wire.TakeSessions)(nil).Type():
+			s.moving.confirm(m.From)
+		case s.moving.answers(m, b.Context):
 			s.moving.taken()
+		default:
+			s.requests.answeredDone(m, b)
+		}
+	case *wire.Failed:
+		if s.moving.answers(m, b.Context) {
+			s.moving.takeBack()
 			return nil
 		}
-		s.requests.answeredDone(m, b)
-	case *wire.Failed:
 		s.failed(m, b)
 	case *wire.NetworkAddress:
 		s.sought(m, b.Context, b.Agent)

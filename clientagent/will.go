@@ -20,6 +20,8 @@ type wills struct {
 	offered int64  // when this agent last offered to be an heir
 	cutOff  bool   // this daemon does not reach them
 
+	ended []do.Channel // the last agents whose wills were run
+
 	changed    []*session                // whose wills are written at the end of this Step
 	answers    []wire.Message            // to the orders of this Step
 	confirming map[uint32][]wire.Message // the same until all daemons have the wills, by the context of that question
@@ -38,24 +40,38 @@ type will struct {
 	changed bool   // it is among wills.changed
 	late    bool   // it is written by the next sweep
 	rate    bucket
+	first   do.Channel // the other agent of a move that is not complete, which inherits before all heirs
 }
 
 const (
 	// heirsMost is how many heirs a will names.
 	heirsMost = 3
+	// endedMost is how many agents are remembered that have ended.
+	endedMost = 16
 	// offerEvery is how often an agent offers to be an heir, in nanoseconds.
 	offerEvery = int64(1e9)
 	// willsEachSecond limits how often a client has its will written by changing interests. Beyond it the will is up to a second old.
 	willsEachSecond = 20
 )
 
+func (e *env) inCluster() bool { return !e.cfg.Daemon.IsZero() }
+
+// writeOwnWill has the other agents told when this one has ended, ahead of the wills of its sessions. The key is that of a session, because
+// AI processes get no copy of these.
+func (s *State) writeOwnWill() {
+	if s.inCluster() {
+		last := wire.Message{To: []do.Channel{do.Control(do.RoleClientAgent)}, From: s.self, Body: &wire.OfferHeir{}}
+		s.control(&wire.AddPostRemove{Key: do.Session(s.cfg.Instance), Message: last})
+	}
+}
+
 // offer tells the other agents whether this one adopts sessions.
 func (s *State) offer() {
-	if s.cfg.Daemon.IsZero() {
+	if !s.inCluster() {
 		return
 	}
 	b := &wire.OfferHeir{Daemon: s.cfg.Daemon}
-	if s.draining.Until == 0 {
+	if !s.leaves() {
 		b.Address = s.cfg.Address
 	}
 	s.wills.offered = s.now
@@ -65,10 +81,14 @@ func (s *State) offer() {
 // offered takes in the offer of another agent, and answers one that is new.
 func (s *State) offered(from do.Channel, b *wire.OfferHeir) {
 	h := heir{*b, from}
-	if s.cfg.Daemon.IsZero() || b.Daemon == s.cfg.Daemon || slices.Contains(s.wills.heirs, h) {
+	if !s.inCluster() || b.Daemon == s.cfg.Daemon || slices.Contains(s.wills.heirs, h) || slices.Contains(s.wills.ended, from) {
 		return
 	}
 	s.wills.disinherit(func(h heir) bool { return h.channel == from })
+	if b.Daemon.IsZero() {
+		s.wills.ended = append(s.wills.ended[max(0, len(s.wills.ended)+1-endedMost):], from)
+		s.moving.agentEnded(from)
+	}
 	if b.Address != "" {
 		s.wills.heirs = append(s.wills.heirs, h)
 		s.wills.round++
@@ -83,10 +103,17 @@ func (w *wills) disinherit(gone func(heir) bool) {
 	}
 }
 
+func (w *wills) heirAt(agent do.Channel) (heir, bool) {
+	if i := slices.IndexFunc(w.heirs, func(h heir) bool { return h.channel == agent }); i >= 0 {
+		return w.heirs[i], true
+	}
+	return heir{}, false
+}
+
 // heirsOf returns the heirs of a session. Each session has its own order, so that those of a dead agent are spread over all others.
-func (w *wills) heirsOf(t *session) []heir {
+func (w *wills) heirsOf(session do.ID) []heir {
 	rank := func(h heir) uint64 {
-		hi, lo := bits.Mul64(binary.LittleEndian.Uint64(t.id[8:])^binary.LittleEndian.Uint64(h.channel.ID[8:]), 0xa0761d6478bd642f)
+		hi, lo := bits.Mul64(binary.LittleEndian.Uint64(session[8:])^binary.LittleEndian.Uint64(h.channel.ID[8:]), 0xa0761d6478bd642f)
 		return hi ^ lo
 	}
 	all := slices.SortedFunc(slices.Values(w.heirs), func(a, b heir) int { return cmp.Compare(rank(a), rank(b)) })
@@ -114,11 +141,11 @@ func (s *State) toHeir(t *session) []byte {
 	if !s.wills.cutOff || !t.failsOver() || !t.canReturnElsewhere() || len(s.wills.heirs) == 0 {
 		return nil
 	}
-	return wire.AppendFrame(nil, &wire.ClientMoving{To: s.wills.heirsOf(t)[0].Address})
+	return wire.AppendFrame(nil, &wire.ClientMoving{To: s.wills.heirsOf(t.id)[0].Address})
 }
 
 // failsOver reports whether the session's post-removes are part of a will.
-func (t *session) failsOver() bool { return t.reads&wire.ReadsHeirs != 0 && !t.env.cfg.Daemon.IsZero() }
+func (t *session) failsOver() bool { return t.reads&wire.ReadsHeirs != 0 && t.env.inCluster() }
 
 // changeWill has the will written at the end of the Step.
 func (t *session) changeWill() {
@@ -197,8 +224,11 @@ func (t *session) writeWill() wire.Message {
 		return m
 	}
 	told := &wire.ClientHeirs{}
-	for _, h := range t.env.wills.heirsOf(t) {
+	for _, h := range t.env.wills.heirsOf(t.id) {
 		m.To, told.To = slices.Insert(m.To, len(told.To), h.channel), append(told.To, h.Address)
+	}
+	if !t.will.first.IsZero() {
+		m.To = slices.Insert(m.To, 0, t.will.first)
 	}
 	if round := t.env.wills.round; t.will.round != round {
 		t.will.round = round

@@ -69,7 +69,8 @@ func (m *AdoptSession) code(c *coder) {
 	list(c, "otherwise", &m.Otherwise, 1, plainMessage)
 }
 
-// OfferHeir says that an agent adopts the sessions of other daemons. It is repeated every second.
+// OfferHeir says that an agent adopts the sessions of other daemons. It is repeated every second. An agent's will has a last one, without
+// a Daemon, which says that the agent has ended.
 //
 //	agent → control clientagent
 type OfferHeir struct {
@@ -85,6 +86,19 @@ func (m *OfferHeir) code(c *coder) {
 	c.id("daemon", &m.Daemon)
 	c.string("address", &m.Address)
 }
+
+// ClaimSession says that the client of a session has come to the sender, which does not have it. If that happens again and the client
+// has not returned in between, the session moves to the sender.
+//
+//	agent → session
+type ClaimSession struct {
+	Token []byte // the SHA-256 hash of the one in ClientReturn
+}
+
+func (*ClaimSession) Type() Type       { return 5168 }
+func (m *ClaimSession) String() string { return text(m) }
+func (*ClaimSession) Facts() Facts     { return Facts{} }
+func (m *ClaimSession) code(c *coder)  { c.bytes("token", &m.Token) }
 
 // CutOff tells an agent's core that its daemon does not reach the others, which are about to adopt its sessions; or that it does again.
 //

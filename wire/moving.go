@@ -44,7 +44,7 @@ func plainAlias(c *coder, v *uint32) { num(c, "alias", v) }
 type MoveSessions struct {
 	To   do.Channel // the other agent
 	Addr string     // where clients reach it
-	Most uint32
+	Most uint32     // 0: the sessions that the other agent has claimed
 }
 
 func (*MoveSessions) Type() Type       { return 5407 }
@@ -69,7 +69,8 @@ func (*SendSessions) Facts() Facts     { return Facts{} }
 
 func (m *SendSessions) code(*coder) {}
 
-// TakeSessions hands sessions over. They are answered by Done when the other agent has them.
+// TakeSessions hands sessions over. They are answered by Done when the other agent has them, or by Failed if it takes none. In a cluster
+// the sender confirms that Done with one of its own.
 //
 //	agent → the next agent
 type TakeSessions struct {

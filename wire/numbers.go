@@ -220,6 +220,7 @@ var messages = specs[Type, Body]{
 	of[AdoptSession](),
 	of[OfferHeir](),
 	of[CutOff](),
+	of[ClaimSession](),
 	of[AskHealth](),
 	of[Health](),
 	of[TraceCommit](),

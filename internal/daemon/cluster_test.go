@@ -29,6 +29,7 @@ func TestOutageIsLoggedOnce(t *testing.T) {
 type leavingAgent struct {
 	sessions int
 	moved    func(addr string)
+	refuses  func(addr string) bool // may be nil
 }
 
 func (a *leavingAgent) Stats() clientagent.Stats { return clientagent.Stats{} }
@@ -37,9 +38,30 @@ func (a *leavingAgent) Move(_ context.Context, _ do.ID, addr string, _ int) (int
 	if a.sessions == 0 {
 		return 0, nil
 	}
+	if a.refuses != nil && a.refuses(addr) {
+		return 0, errors.New("it is gone")
+	}
 	a.sessions--
 	a.moved(addr)
 	return 1, nil
+}
+
+func TestSessionsThatOneDaemonDoesNotTakeGoToAnother(t *testing.T) {
+	var log strings.Builder
+	var got []string
+	tries := 0
+	a := &leavingAgent{
+		sessions: 2, moved: func(addr string) { got = append(got, addr) },
+		refuses: func(addr string) bool { tries++; return addr == "beta" || tries == 2 }, // gamma only at first
+	}
+	to := spreadSessions(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), []*leavingAgent{a},
+		func(context.Context) []Agent { return []Agent{{Address: "beta"}, {Address: "gamma", Sessions: 9}} }, func() int { return 3 })
+	if !slices.Equal(got, []string{"gamma", "gamma"}) || to != "gamma" {
+		t.Errorf("sessions went to %v, and other players are sent to %q", got, to)
+	}
+	if text := log.String(); strings.Count(text, "to=beta") != 1 || strings.Contains(text, `have moved" to=beta`) {
+		t.Errorf("want one warning about beta:\n%s", text)
+	}
 }
 
 func TestNoSessionsGoToADaemonThatHasEnded(t *testing.T) {

@@ -81,32 +81,48 @@ type sessionMover interface {
 	Move(ctx context.Context, to do.ID, addr string, most int) (int, error)
 }
 
-// spreadSessions moves the sessions of some agents to those that find returns. It asks again when the number of daemons has changed:
-// they may all be ending, and sessions that are sent to one that has gone stand still for seconds, and then end.
+// spreadSessions moves the sessions of some agents to those that find returns. After a failure it tries the others. It asks again when
+// all have failed, or when the number of daemons has changed: they may all be ending.
 func spreadSessions[A sessionMover](ctx context.Context, log *slog.Logger, agents []A, find func(context.Context) []Agent, daemons func() int) string {
 	known, others := daemons(), find(ctx)
 	if len(others) == 0 {
 		return ""
 	}
+	failed := map[Agent]bool{} // to log each once
 	for _, a := range agents {
 		share := a.Stats().Sessions/len(others) + 1
 		for {
-			if now := daemons(); now != known {
+			if now := daemons(); now != known || len(others) == 0 {
 				if known, others = now, find(ctx); len(others) == 0 {
 					return ""
 				}
 			}
 			to := least(others)
 			n, err := a.Move(ctx, to.ID, to.Address, share)
-			if err != nil {
+			if err == nil && n == 0 {
+				break
+			}
+			if err == nil {
+				to.Sessions += n
+				log.Info("sessions have moved", "to", to.Address, "sessions", n)
+				continue
+			}
+			if ctx.Err() != nil {
 				log.Error("cluster: sessions have not moved", "to", to.Address, "err", err)
 				return to.Address
 			}
-			if n == 0 {
-				break
+			bad := Agent{ID: to.ID, Address: to.Address}
+			if !failed[bad] {
+				failed[bad] = true
+				log.Warn("cluster: a daemon has not taken sessions, so they stay here until another one does", "to", to.Address, "err", err)
 			}
-			to.Sessions += n
-			log.Info("sessions have moved", "to", to.Address, "sessions", n)
+			if others = slices.DeleteFunc(others, func(o Agent) bool { return o.ID == bad.ID && o.Address == bad.Address }); len(others) == 0 {
+				select {
+				case <-time.After(askAgainAfter):
+				case <-ctx.Done():
+					return ""
+				}
+			}
 		}
 	}
 	return least(others).Address
