@@ -278,7 +278,13 @@ func (c *webSocketConn) send(b []byte) error {
 // writeOnce is how much is given to TLS at once: what one of its records holds.
 const writeOnce = 16 << 10
 
+// largestPiece is how much of the stream one binary message holds at most. Some clients reserve memory for the largest message.
+const largestPiece = 1 << 20
+
 func (c *webSocketConn) appendFrame(b []byte, kind byte, p []byte) []byte {
+	for ; kind == wsBinary && len(p) > largestPiece; p = p[largestPiece:] {
+		b = c.appendFrame(b, kind, p[:largestPiece])
+	}
 	var mask *[4]byte
 	if c.client {
 		mask = new([4]byte)

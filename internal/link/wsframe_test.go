@@ -178,3 +178,12 @@ func FuzzWebSocketFrames(f *testing.F) {
 		}
 	})
 }
+
+// A binary message is a piece of the stream, and can be cut. A text message is one JSON value.
+func TestOnlyBinaryMessagesAreCut(t *testing.T) {
+	var c webSocketConn
+	p := append(bytes.Repeat([]byte("a"), largestPiece), 'b')
+	want := appendWSFrame(appendWSFrame(nil, wsBinary, p[:largestPiece], nil), wsBinary, []byte("b"), nil)
+	require.True(t, bytes.Equal(want, c.appendFrame(nil, wsBinary, p)))
+	require.True(t, bytes.Equal(appendWSFrame(nil, wsText, p, nil), c.appendFrame(nil, wsText, p)))
+}
