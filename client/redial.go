@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/url"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,13 +19,14 @@ import (
 
 // A client dials again when its connection is lost, and beside it when the agent does not answer. For dialHard it begins to dial
 // each dialEvery, without waiting for what it began before: on a bad network the newest attempt is often the first to get through.
-// After that it begins less and less often, up to each dialRarely.
+// After that it begins less and less often, up to each dialRarely. docs/games/writing-a-client.md has these rules for all clients.
 const (
 	dialEvery  = 250 * time.Millisecond
 	dialHard   = 5 * time.Second
 	dialRarely = 2 * time.Second
 	dialHeir   = 50 * time.Millisecond // after which the session is also sought where it goes on if its daemon has died
 	dialTime   = 10 * time.Second      // that one attempt may take
+	dialMost   = 4                     // attempts at once
 )
 
 // dialFunc connects to the agent at addr.
@@ -70,11 +73,26 @@ func (r *Repository) stayConnected() {
 		case <-ctx.Done():
 			return
 		}
-		conn, addr := dialAgain(ctx, r.dial, &r.addresses, second)
+		conn, addr := dialAgain(ctx, reportingPin(r.dial, r.log), &r.addresses, second)
 		if conn != nil && !r.loop.Post(func() { r.connected(ctx, conn, addr) }) {
 			_ = conn.Close(0, "")
 		}
 	})
+}
+
+// reportingPin logs the first attempt that fails because the server's certificate is not the pinned one. Unlike other failures, that does
+// not pass by itself.
+func reportingPin(dial dialFunc, log *slog.Logger) dialFunc {
+	var once sync.Once
+	return func(ctx context.Context, addr string) (link.Conn, error) {
+		conn, err := dial(ctx, addr)
+		if errors.Is(err, link.ErrPin) {
+			once.Do(func() {
+				log.Warn("client: cannot reconnect, because the server's certificate has changed; dial again with its new pin", "addr", addr, "err", err)
+			})
+		}
+		return conn, err
+	}
 }
 
 // where returns the addresses to dial, the best one first. A session is where it was, where it has moved, or with an heir. A new one can begin where the
@@ -143,28 +161,52 @@ func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, 
 	return conn, at, nil
 }
 
+// attempt is a dial that has neither ended nor been given up.
+type attempt struct {
+	addr   string
+	cancel context.CancelFunc
+}
+
+// expendable returns the index of the attempt that makes room for a new one; open is in order of age. The oldest attempt to each address
+// is kept if possible, so that a slow handshake can complete.
+func expendable(open []*attempt) int {
+	for i, a := range open {
+		if slices.ContainsFunc(open[:i], func(older *attempt) bool { return older.addr == a.addr }) {
+			return i
+		}
+	}
+	return 0
+}
+
 // dialAgain dials the addresses in turn until a connection is made, or ctx ends: then it is nil. second is about when the second attempt begins.
 func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]string], second time.Duration) (link.Conn, string) {
 	type result struct {
+		*attempt
 		conn link.Conn
-		addr string
 	}
 	all, cancel := context.WithCancel(ctx)
 	made := make(chan result)
 	begun, attempts := 0, 0
-	attempt := func() {
+	var open []*attempt
+	begin := func() {
+		if len(open) == dialMost {
+			i := expendable(open)
+			open[i].cancel()
+			open = slices.Delete(open, i, i+1)
+		}
 		to := *addresses.Load()
-		addr := to[begun%len(to)]
+		ctx, cancel := context.WithTimeout(all, dialTime)
+		a := &attempt{to[begun%len(to)], cancel}
+		open = append(open, a)
 		begun++
 		attempts++
 		go func() {
-			ctx, cancel := context.WithTimeout(all, dialTime)
 			defer cancel()
-			conn, err := dial(ctx, addr)
+			conn, err := dial(ctx, a.addr)
 			if err != nil {
 				conn = nil // why it failed is told by the one that follows
 			}
-			made <- result{conn, addr}
+			made <- result{a, conn}
 		}()
 	}
 	defer func() {
@@ -177,7 +219,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 	}()
 	began, wait := time.Now(), second
 	for {
-		attempt()
+		begin()
 		next := time.NewTimer(wait/2 + rand.N(wait))
 		for waits := true; waits; {
 			select {
@@ -186,6 +228,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 					next.Stop()
 					return first.conn, first.addr
 				}
+				open = slices.DeleteFunc(open, func(a *attempt) bool { return a == first.attempt })
 			case <-next.C:
 				waits = false
 			case <-ctx.Done():

@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,5 +169,85 @@ func TestClosedConnectionIsNoAnswer(t *testing.T) {
 		go func() { <-back; stop() }()
 		require.NoError(t, r.Run(ctx))
 		agents.Wait()
+	})
+}
+
+// Whatever is silent or slow, few attempts are open at once, and the server that answers is found.
+func TestFewAttemptsFindTheServer(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		addresses                  []string
+		silence, handshake, within time.Duration // of the address "up"; the others are silent for ever
+	}{
+		"slow":                {[]string{"up"}, 0, 9 * s, 9 * s},
+		"slow heir":           {[]string{"a", "b", "up"}, 0, 9 * s, 10 * s},
+		"slow among many":     {[]string{"a", "b", "c", "d", "e", "up"}, 0, 3 * s, 30 * s},
+		"short silence":       {[]string{"up"}, 3 * s, s / 4, 4 * s},
+		"long silence":        {[]string{"up"}, 60 * s, s / 4, 64 * s},
+		"silent, then slow":   {[]string{"up"}, 3 * s, 9 * s, 40 * s},
+		"heir, silent itself": {[]string{"a", "up"}, 3 * s, s / 5, 4 * s},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				var open atomic.Int32
+				dial := func(ctx context.Context, addr string) (link.Conn, error) {
+					var done <-chan time.Time
+					if addr == "up" && time.Since(began) >= c.silence {
+						done = time.After(c.handshake)
+					}
+					open.Add(1)
+					defer open.Add(-1)
+					select {
+					case <-done:
+						here, _ := link.Pipe(link.PipeConfig{})
+						return here, nil
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+				}
+				ctx, stop := context.WithTimeout(t.Context(), c.within+time.Millisecond)
+				defer stop()
+				var addresses atomic.Pointer[[]string]
+				addresses.Store(&c.addresses)
+				var found link.Conn
+				go func() {
+					found, _ = dialAgain(ctx, dial, &addresses, dialEvery)
+					stop()
+				}()
+				for synctest.Wait(); ctx.Err() == nil; synctest.Wait() {
+					require.LessOrEqual(t, int(open.Load()), dialMost)
+					time.Sleep(dialEvery / 4) // of this bubble
+				}
+				require.NotNil(t, found)
+				require.Zero(t, open.Load())
+				require.NoError(t, found.Close(0, ""))
+			})
+		})
+	}
+}
+
+func TestChangedPinIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := link.Pipe(link.PipeConfig{})
+		go func() {
+			a := &agent{t: t, conn: there}
+			a.welcome()
+			a.send(&wire.ClientToken{Token: []byte("one"), Linger: 30_000})
+			time.Sleep(time.Second) // of this bubble
+			_ = there.Close(0, "")
+		}()
+		again := func(context.Context, string) (link.Conn, error) {
+			return nil, fmt.Errorf("link: dial: %w", link.ErrPin)
+		}
+		var log strings.Builder
+		cfg := config(t)
+		cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+		ctx, stop := context.WithTimeout(t.Context(), 10*time.Second)
+		defer stop()
+		r, err := open(ctx, here, again, nil, cfg)
+		require.NoError(t, err)
+		require.NoError(t, r.Run(ctx))
+		require.Equal(t, 1, strings.Count(log.String(), "certificate has changed"))
 	})
 }

@@ -16,6 +16,8 @@ namespace Otpd.Tests
     /// <summary>Plays one scenario of docs/games/client-suite.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
+        private static readonly string[] Cancel = { "cancel" };
+
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
         private readonly BlockingCollection<string> said = new();
@@ -47,7 +49,8 @@ namespace Otpd.Tests
             suite.Options.Proxy = null;
             await suite.ConnectAsync(url, default);
             new Thread(Speak) { IsBackground = true }.Start();
-            Say(new { can = Array.Empty<string>() });
+            // Mono's ClientWebSocket cannot end a handshake that waits for its answer.
+            Say(new { can = Type.GetType("Mono.Runtime") == null ? Cancel : Array.Empty<string>() });
             byte[] buffer = new byte[1 << 20];
             for (int n = 0; ;)
             {

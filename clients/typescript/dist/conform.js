@@ -55,7 +55,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === "webtransport" ? ["udp"] : [] }));
+    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === "webtransport" ? ["cancel", "udp"] : ["cancel"] }));
     socket.onmessage = (m) => {
       const c = JSON.parse(m.data);
       if (c.do === "exit") resolve(false);

@@ -5,7 +5,7 @@ interface Seeker {
     needs(): boolean;
     /** Whether it has a session to return to. */
     returns(): boolean;
-    dial(url: string, carrier: Carrier): Promise<Link>;
+    dial(url: string, carrier: Carrier, signal: AbortSignal): Promise<Link>;
     /** Offers a connection, which the line uses or closes. `better`: it replaces one that works. */
     offer(link: Link, better: boolean): void;
 }
@@ -30,6 +30,8 @@ export declare class Search {
     private turn;
     /** The address of the last attempt. */
     private last?;
+    /** The open attempts, the oldest first, with their address and carrier. */
+    private open;
     private running;
     private began;
     private wait;
@@ -49,6 +51,8 @@ export declare class Search {
     found(link: Link): ReturnType<typeof setTimeout> | undefined;
     /** The daemon answers again, so the next search starts afresh. */
     reset(): void;
+    /** Gives up all open attempts. */
+    abandon(): void;
     /** Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies. */
     refresh(): void;
     /** The daemon at `from` says that the session is at another one. */

@@ -37,10 +37,10 @@ export function beside(base: string, to: string): string {
 }
 
 /** Fetches one of the JSON files that a daemon serves. The error has the HTTP `status` if the server answered. */
-export async function fetchJSON(base: string, name: string): Promise<any> {
+export async function fetchJSON(base: string, name: string, signal = AbortSignal.timeout(fetchTimeout)): Promise<any> {
   let status = 0
   try {
-    const answer = await fetch(base + name, { signal: AbortSignal.timeout(fetchTimeout) })
+    const answer = await fetch(base + name, { signal })
     status = answer.status
     return await (answer.ok ? answer.json() : Promise.reject(await answer.text()))
   } catch (cause) {

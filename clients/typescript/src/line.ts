@@ -89,7 +89,7 @@ export class Line {
     this.search = new Search(addresses, only, roams, {
       needs: () => this.needs,
       returns: () => !!this.pass.token,
-      dial: (url, carrier) => this.dial(url, carrier),
+      dial: (url, carrier, signal) => this.dial(url, carrier, signal),
       offer: (link, better) => (this.needs || (better && this.open && link.carrier !== this.carrier) ? this.use(link) : link.close()),
     })
   }
@@ -98,7 +98,7 @@ export class Line {
   async start(): Promise<void> {
     const ways = this.search.ways()
     for (let way; !this.over && (way = ways.shift());) {
-      const link = await this.dial(...way, ways.length ? patience : lastPatience).catch(error => (ways.length ? undefined : Promise.reject(error)))
+      const link = await this.dial(...way, undefined, ways.length ? patience : lastPatience).catch(error => (ways.length ? undefined : Promise.reject(error)))
       if (!link) continue
       if (this.over) return link.close()
       this.use(link)
@@ -141,6 +141,7 @@ export class Line {
   close(): void {
     this.flush()
     this.over = true
+    this.search.abandon()
     this.trial?.(true)
     this.hangUp()
     clearTimeout(this.leaving)
@@ -351,7 +352,7 @@ export class Line {
     this.ends.connected(true)
   }
 
-  private async dial(url: string, carrier: Carrier, timeout?: number): Promise<Link> {
+  private async dial(url: string, carrier: Carrier, signal?: AbortSignal, timeout?: number): Promise<Link> {
     let link: Link | undefined
     const mine = (f: () => void) => {
       if (link && link === this.link && !this.over) f()
@@ -363,7 +364,7 @@ export class Line {
         for (let at = 0, end; this.open && at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
       })),
       closed: (reason, text) => mine(() => this.lost(reason, text)),
-    }, timeout)
+    }, signal, timeout)
     return link
   }
 
@@ -371,6 +372,7 @@ export class Line {
   private use(link: Link): void {
     if (this.link?.sendDatagram && !this.answered) this.search.mute()
     this.hangUp(true)
+    this.search.abandon()
     this.link = link
     this.answered = false
     this.carrier = link.carrier

@@ -2,6 +2,7 @@
 
 import { fetchJSON } from './address.js'
 import { unhex } from './codec.js'
+import { abortable } from './requests.js'
 
 export type Carrier = 'webtransport' | 'websocket'
 
@@ -32,9 +33,9 @@ interface Info {
   url?: string
 }
 
-/** How long it may take to connect. A firewall that drops UDP does not say so: then WebSocket is tried. */
+/** How long one way to make a first connection may take. A firewall that drops UDP does not say so: then WebSocket is tried. */
 export const patience = 3000
-/** The same for the last way to make a first connection. To give that up is to fail, so a slow network or machine gets more time. */
+/** The same for the last way. To give that up is to fail, so a slow network or machine gets more time. */
 export const lastPatience = 15000
 
 /** The carriers to try for an address, the best one first. */
@@ -48,27 +49,27 @@ export function carriers(url: string, only?: Carrier): Carrier[] {
   return webKit || new URL(url).pathname !== '/' ? ['websocket'] : ['webtransport', 'websocket']
 }
 
-/** Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. */
-export async function dial(url: string, carrier: Carrier, ears: Ears, timeout = patience): Promise<Link> {
+/**
+ * Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. The attempt
+ * is given up when `signal` is aborted. Without a signal, the handshake may take `timeout`.
+ */
+export async function dial(url: string, carrier: Carrier, ears: Ears, signal?: AbortSignal, timeout = patience): Promise<Link> {
   const { protocol, host, hostname, pathname } = new URL(url)
   const plain = protocol === 'http:'
-  const info: Info = plain && pathname === '/' ? await fetchJSON(url, 'client.json') : { addr: host }
+  const info: Info = plain && pathname === '/' ? await fetchJSON(url, 'client.json', signal) : { addr: host }
   if (info.url || info.addr === hostname) info.addr = host // a proxy, which may have removed the port
-  return carrier === 'webtransport' ? webTransport(url, info, ears, timeout) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears, timeout)
+  signal ??= AbortSignal.timeout(timeout)
+  return carrier === 'webtransport' ? webTransport(url, info, ears, signal) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears, signal)
 }
 
-async function webTransport(url: string, info: Info, ears: Ears, timeout: number): Promise<Link> {
+async function webTransport(url: string, info: Info, ears: Ears, signal: AbortSignal): Promise<Link> {
   const pinned = info.pin && { serverCertificateHashes: [{ algorithm: 'sha-256', value: unhex(info.pin) }] }
   const session = new WebTransport(`https://${info.addr}/`, pinned || {})
   session.closed.catch(() => {}) // told by ready, or below
-  let late: ReturnType<typeof setTimeout>
-  const stream = await new Promise<WebTransportBidirectionalStream>((resolve, reject) => {
-    late = setTimeout(reject, timeout)
-    session.ready.then(() => session.createBidirectionalStream()).then(resolve, reject)
-  }).catch(cause => {
+  const stream = await abortable(signal, session.ready.then(() => session.createBidirectionalStream())).catch(cause => {
     session.close()
     throw new Error(`The server at ${url} does not answer by WebTransport.`, { cause })
-  }).finally(() => clearTimeout(late))
+  })
   const out = stream.writable.getWriter()
   const { datagrams } = session
   // The newer standard has a function where the older one has a stream.
@@ -101,23 +102,20 @@ async function webTransport(url: string, info: Info, ears: Ears, timeout: number
 /** Close codes of WebSockets from here on are reasons of an eject. */
 const closeCode = 4000
 
-function webSocket(url: string, at: string, ears: Ears, timeout: number): Promise<Link> {
+function webSocket(url: string, at: string, ears: Ears, signal: AbortSignal): Promise<Link> {
   return new Promise((resolve, reject) => {
     if (!globalThis.WebSocket) throw new Error('This runtime has no WebSocket. Use Node.js 22, or Node.js 20 with --experimental-websocket.')
     const socket = new WebSocket(at)
     socket.binaryType = 'arraybuffer'
     socket.onmessage = m => ears.stream(new Uint8Array(m.data))
     const fail = () => {
-      clearTimeout(late)
-      socket.onerror = null
+      signal.onabort = socket.onerror = null
       socket.close()
       reject(new Error(`The server at ${at} does not answer.`))
     }
-    const late = setTimeout(fail, timeout)
-    socket.onerror = fail
+    signal.onabort = socket.onerror = fail
     socket.onopen = () => {
-      clearTimeout(late)
-      socket.onerror = null
+      signal.onabort = socket.onerror = null
       resolve({ url, carrier: 'websocket', send: b => socket.send(b), close: () => socket.close() })
     }
     socket.onclose = e => ears.closed(Math.max(0, e.code - closeCode), e.reason)

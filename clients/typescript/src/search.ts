@@ -9,6 +9,9 @@ import { carriers, type Carrier, type Link } from './link.js'
 const dialEvery = 250
 const dialHard = 5000
 const dialRarely = 2000
+/** How long one attempt may take, and how many are open at once. */
+const dialTime = 10000
+const dialMost = 4
 /** How soon after the first attempt the session is also sought where it goes on if its daemon has died. */
 const dialHeir = 50
 /**
@@ -29,7 +32,7 @@ interface Seeker {
   needs(): boolean
   /** Whether it has a session to return to. */
   returns(): boolean
-  dial(url: string, carrier: Carrier): Promise<Link>
+  dial(url: string, carrier: Carrier, signal: AbortSignal): Promise<Link>
   /** Offers a connection, which the line uses or closes. `better`: it replaces one that works. */
   offer(link: Link, better: boolean): void
 }
@@ -52,6 +55,8 @@ export class Search {
   private turn = 0
   /** The address of the last attempt. */
   private last?: string
+  /** The open attempts, the oldest first, with their address and carrier. */
+  private open = new Map<AbortController, string>()
   private running = false
   private began = 0
   private wait = dialEvery
@@ -106,8 +111,14 @@ export class Search {
 
   /** The daemon answers again, so the next search starts afresh. */
   reset(): void {
+    this.abandon()
     this.began = this.tries = 0
     this.wait = dialEvery
+  }
+
+  /** Gives up all open attempts. */
+  abandon(): void {
+    for (const [stop] of this.open) stop.abort()
   }
 
   /** Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies. */
@@ -167,10 +178,22 @@ export class Search {
     const carrier = carriers(url, this.only).find(c => (c === 'websocket' ? !better : allowed))
     if (!carrier) return
     if (carrier === 'webtransport') this.transport = now + transportEvery
+    if (this.open.size >= dialMost) {
+      // The oldest attempt of each way is kept if possible, so that a slow handshake can complete.
+      const ways = [...this.open.values()]
+      const old = [...this.open.keys()][Math.max(0, ways.findIndex((way, i) => ways.indexOf(way) < i))]!
+      this.open.delete(old)
+      old.abort()
+    }
+    const stop = new AbortController()
+    const late = setTimeout(() => stop.abort(), dialTime)
+    this.open.set(stop, carrier + url)
     try {
-      this.line.offer(await this.line.dial(url, carrier), better)
+      this.line.offer(await this.line.dial(url, carrier, stop.signal), better)
     } catch {
       // the next attempt may get through
     }
+    clearTimeout(late)
+    this.open.delete(stop)
   }
 }

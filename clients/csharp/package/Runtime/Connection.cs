@@ -45,6 +45,8 @@ namespace Otpd
         public const int Lingers = 3000;
 
         private readonly ClientWebSocket socket = new();
+        /// <summary>Ends the handshake, which disposing of the socket does not. Mono ignores it once the request is sent.</summary>
+        private readonly CancellationTokenSource dialing = new();
         private readonly object mutex = new();
         // Guarded by mutex.
         private readonly Writer unread = new();
@@ -83,7 +85,13 @@ namespace Otpd
         {
             lock (mutex) disposed = true;
             if (state == ConnectionState.Open) StartPump();
-            _ = Task.Delay(state == ConnectionState.Open ? Lingers : 0).ContinueWith(_ => socket.Dispose(), TaskScheduler.Default);
+            _ = Task.Delay(state == ConnectionState.Open ? Lingers : 0).ContinueWith(_ => Abort(), TaskScheduler.Default);
+        }
+
+        private void Abort()
+        {
+            dialing.Cancel();
+            socket.Dispose();
         }
 
         private async Task Read(Uri url)
@@ -92,7 +100,7 @@ namespace Otpd
             {
                 if (url.IsLoopback) socket.Options.Proxy = null;
                 socket.Options.KeepAliveInterval = TimeSpan.Zero; // the session has its own heartbeat
-                await socket.ConnectAsync(url, CancellationToken.None).ConfigureAwait(false);
+                await socket.ConnectAsync(url, dialing.Token).ConfigureAwait(false);
                 state = ConnectionState.Open;
                 byte[] chunk = new byte[32 << 10];
                 while (true)

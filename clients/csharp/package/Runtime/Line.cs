@@ -31,8 +31,10 @@ namespace Otpd
     internal sealed class Line
     {
         private const double Never = double.PositiveInfinity;
-        /// <summary>How long it may take to connect, and how long for the last address of a first connection.</summary>
+        /// <summary>How long an address may take for the first connection, and how long the last one.</summary>
         private const double Patience = 3000, LastPatience = 15_000;
+        /// <summary>How long an attempt to reconnect may take, and how many are open at once.</summary>
+        private const double DialTime = 10_000, DialMost = 4;
         /// <summary>How long the first session may take to begin. It is generous, because the server may be busy.</summary>
         private const double WelcomeWithin = 30_000;
         /// <summary>How long an answer may take before the agent is asked for a sign of life, and then that.</summary>
@@ -294,7 +296,7 @@ namespace Otpd
         {
             bool needs = (link == null || doubt == Doubt.Silent) && (token != null || again);
             if (Known && !needs) Abandon();
-            if (needs && Search.Due(token != null) is { } to) attempts.Add((dial(to), to, loop.Now + Patience));
+            if (needs && Search.Due(token != null) is { } to) Attempt(to);
             for (int i = attempts.Count - 1; i >= 0; i--)
             {
                 var (candidate, address, deadline) = attempts[i];
@@ -311,6 +313,18 @@ namespace Otpd
                 candidate.Dispose();
                 if (!Known) NextWay(state == ConnectionState.Closed ? candidate.Closure.Text : "");
             }
+        }
+
+        /// <summary>Dials. If it has to make room, it keeps the oldest attempt to each address if possible, so that a slow handshake can complete.</summary>
+        private void Attempt(Uri to)
+        {
+            if (attempts.Count >= DialMost)
+            {
+                int old = Math.Max(0, attempts.FindIndex(a => a.Link != attempts.Find(oldest => oldest.Url == a.Url).Link));
+                attempts[old].Link.Dispose();
+                attempts.RemoveAt(old);
+            }
+            attempts.Add((dial(to), to, loop.Now + DialTime));
         }
 
         /// <summary>Tries the next address for the first session, after the last one has failed for a cause.</summary>

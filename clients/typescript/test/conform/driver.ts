@@ -38,7 +38,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === 'webtransport' ? ['udp'] : [] }))
+    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === 'webtransport' ? ['cancel', 'udp'] : ['cancel'] }))
     socket.onmessage = m => {
       const c: Command = JSON.parse(m.data)
       if (c.do === 'exit') resolve(false)

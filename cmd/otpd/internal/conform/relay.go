@@ -1,6 +1,7 @@
 package conform
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -37,6 +38,9 @@ type relay struct {
 	blocked bool // UDP is dropped
 	held    [2]bool
 	delay   time.Duration
+	slow    time.Duration                   // added to each handshake in TCP
+	silent  bool                            // new TCP connections are never answered, and UDP is dropped
+	waiting int                             // how many of those the client has used and not closed
 	conns   map[net.Conn]bool               // both ends of each TCP connection
 	flows   map[netip.AddrPort]*net.UDPConn // the socket towards the daemon, by the client's address
 	dead    map[[4]byte]bool                // the QUIC connection ids seen so far, by their first bytes; true: from before a cut
@@ -98,13 +102,13 @@ func (r *relay) cut() {
 	})
 }
 
-// mend ends a cut, a block and a hold, and delivers what was held.
+// mend ends a cut, a block, a silence and a hold, and delivers what was held.
 func (r *relay) mend() {
 	r.change(func() {
 		for _, send := range r.parked {
 			send()
 		}
-		r.isCut, r.blocked, r.held, r.parked = false, false, [2]bool{}, nil
+		r.isCut, r.blocked, r.silent, r.held, r.parked = false, false, false, [2]bool{}, nil
 	})
 }
 
@@ -122,11 +126,15 @@ func (r *relay) accept() {
 func (r *relay) connect(near net.Conn) {
 	defer near.Close()
 	r.mu.Lock()
-	daemon, isCut := r.daemon, r.isCut
+	daemon, isCut, silent := r.daemon, r.isCut, r.silent
 	r.conns[near] = true
 	r.mu.Unlock()
 	defer r.change(func() { delete(r.conns, near) })
 	if isCut || !daemon.IsValid() {
+		return
+	}
+	if silent {
+		r.ignore(near)
 		return
 	}
 	far, err := net.Dial("tcp4", daemon.String())
@@ -148,17 +156,37 @@ func (r *relay) connect(near net.Conn) {
 	other.Wait()
 }
 
+// ignore reads a connection until it is closed. A browser also opens spare connections, which count only once it uses them.
+func (r *relay) ignore(near net.Conn) {
+	if _, err := near.Read(make([]byte, 1)); err != nil {
+		return
+	}
+	r.change(func() { r.waiting++ })
+	defer r.change(func() { r.waiting-- })
+	_, _ = io.Copy(io.Discard, near)
+}
+
+// beginsHandshake reports whether a client's bytes are a TLS ClientHello, or ask for a WebSocket. The latter may follow other requests on
+// the same connection.
+func beginsHandshake(b []byte, first bool) bool {
+	const handshakeRecord = 22 // RFC 8446, 5.1
+	return first && len(b) > 0 && b[0] == handshakeRecord || bytes.Contains(bytes.ToLower(b), []byte("sec-websocket-key:"))
+}
+
 // stream copies one direction of a TCP connection. It reads to the end even if it cannot write: closing a socket with unread bytes
 // would reset the connection, and lose the last bytes of the other direction.
 func (r *relay) stream(d direction, to, from net.Conn) {
 	defer func() { _ = to.(*net.TCPConn).CloseWrite() }()
-	for b := make([]byte, 32<<10); ; {
+	for b, first := make([]byte, 32<<10), true; ; first = false {
 		n, err := from.Read(b)
 		r.mu.Lock()
 		for r.held[d] && r.conns[from] {
 			r.changed.Wait()
 		}
 		delay := r.delay
+		if r.slow > 0 && d == up && beginsHandshake(b[:n], first) {
+			delay += r.slow
+		}
 		r.mu.Unlock()
 		if err != nil {
 			return
@@ -229,7 +257,7 @@ func (r *relay) pass(d direction, by *net.UDPConn, packet []byte, to netip.AddrP
 	packet = slices.Clone(packet)
 	send := func() { _, _ = by.WriteToUDPAddrPort(packet, to) }
 	switch {
-	case r.blocked:
+	case r.blocked || r.silent:
 	case r.held[d]:
 		if len(r.parked) < maxParked {
 			r.parked = append(r.parked, send)

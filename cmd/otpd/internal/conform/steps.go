@@ -70,6 +70,7 @@ var verbs = map[string]verb{
 	"offline":  {do: connection(true)},
 	"online":   {do: connection(false)},
 	"closed":   {do: (*play).expectClosed},
+	"attempts": {args: 2, do: (*play).attempts},
 	"finish":   {do: (*play).finish},
 	"settle":   {do: (*play).settle},
 
@@ -215,6 +216,32 @@ func (p *play) crash(context.Context, []string) error {
 	return nil
 }
 
+// attempts waits for a time, and then checks how many connections the client keeps open to a silent link. The relay may see a new
+// connection before the end of the one that it replaces, so the count has a moment to fall.
+func (p *play) attempts(ctx context.Context, args []string) error {
+	most, err := strconv.Atoi(args[0])
+	if err != nil {
+		return err
+	}
+	wait, err := time.ParseDuration(args[1])
+	if err != nil {
+		return err
+	}
+	r, open := p.world.relays[0], 0
+	for range 100 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if r.change(func() { open = r.waiting }); open <= most {
+			return nil
+		}
+		wait = 20 * time.Millisecond
+	}
+	return fmt.Errorf("%d attempts to connect are open, want at most %d", open, most)
+}
+
 // link changes the relay with that index.
 func link(i int) func(*play, context.Context, []string) error {
 	return func(p *play, ctx context.Context, args []string) error {
@@ -230,6 +257,9 @@ func link(i int) func(*play, context.Context, []string) error {
 			r.change(func() { r.held[down] = true })
 		case "block udp":
 			r.change(func() { r.blocked = true })
+		case "silent":
+			r.cut()
+			r.change(func() { r.isCut, r.silent = false, true })
 		case "overtake":
 			return p.eventually(ctx, func(context.Context) (err error) {
 				r.change(func() {
@@ -242,11 +272,13 @@ func link(i int) func(*play, context.Context, []string) error {
 				return err
 			})
 		default:
-			delay, err := time.ParseDuration(strings.TrimPrefix(what, "delay "))
-			if err != nil {
-				return errors.New("want cut, mend, hold up, hold down, block udp, overtake or delay DURATION")
+			name, word, _ := strings.Cut(what, " ")
+			setting := map[string]*time.Duration{"delay": &r.delay, "slow": &r.slow}[name]
+			d, err := time.ParseDuration(word)
+			if setting == nil || err != nil {
+				return errors.New("want cut, mend, hold up, hold down, block udp, silent, overtake, delay DURATION or slow DURATION")
 			}
-			r.change(func() { r.delay = delay })
+			r.change(func() { *setting = d })
 		}
 		return nil
 	}

@@ -7,11 +7,13 @@ const DIAL_HARD = 5.0
 const DIAL_RARELY = 2.0
 ## How soon after the first attempt the session is also sought where it goes on if its daemon has died.
 const DIAL_HEIR = 0.05
+## How long one attempt may take, and how many are open at once.
 const PATIENCE = 10.0
+const DIAL_MOST = 4
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
-## WebSocketPeer closes a connection for a message that its buffer cannot hold, and a frame of the server can have 16 MiB.
-const BUFFER = (1 << 25) - 1
+## Holds what arrives between two polls; the server's messages have at most 1 MiB. On the web each attempt allocates twice this.
+const BUFFER = (1 << 24) - 1
 const QUEUED_MESSAGES = 1 << 15
 
 
@@ -92,10 +94,11 @@ func poll(now: float, returns: bool) -> Link:
 	for link: Link in _attempts.duplicate():
 		link.poll()
 		var state := link.get_ready_state()
-		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
-			_attempts.erase(link)
 		if state == WebSocketPeer.STATE_OPEN:
+			_attempts.erase(link)
 			return link
+		if state != WebSocketPeer.STATE_CONNECTING or now > link.deadline:
+			_give_up(link)
 	if now >= _next and not (_once and _untried.is_empty()):
 		_began = _began if _began else now
 		if now - _began > DIAL_HARD:
@@ -124,7 +127,34 @@ func stop() -> void:
 	_wait = DIAL_EVERY
 
 
+## Returns the host of an address, as the engine looks it up.
+static func host_of(url: String) -> String:
+	return url.get_slice("/", 2).get_slice(":", 0).to_lower()
+
+
+## The name may have another address by now, and the engine would keep the old one until the process ends.
+func _give_up(link: Link) -> void:
+	_attempts.erase(link)
+	link.close(-1)
+	IP.clear_cache(host_of(link.url))
+
+
+## Gives up one attempt. The oldest one to each address is kept if possible, so that a slow handshake can complete.
+func _make_room() -> void:
+	var urls := _attempts.map(func(link: Link) -> String: return link.url)
+	var old := 0
+	for i in urls.size():
+		if urls.find(urls[i]) < i:
+			old = i
+			break
+	if _once:
+		_untried.push_front(urls[old]) # it has not had its time
+	_give_up(_attempts[old])
+
+
 func _dial(url: String, now: float) -> void:
+	if _attempts.size() >= DIAL_MOST:
+		_make_room()
 	var link := Link.new()
 	link.url = url
 	link.deadline = now + PATIENCE
@@ -133,6 +163,8 @@ func _dial(url: String, now: float) -> void:
 	link.max_queued_packets = QUEUED_MESSAGES
 	if link.connect_to_url(url, tls) == OK:
 		_attempts.append(link)
+	else:
+		_give_up(link)
 
 
 func _where(now: float, returns: bool) -> String:

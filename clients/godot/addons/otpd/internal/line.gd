@@ -363,7 +363,8 @@ func _carry() -> void:
 func _use(link: Dialer.Link) -> void:
 	_hang_up(true)
 	_link = link
-	link.set_no_delay(true)
+	if not OS.has_feature("web"): # where it only prints an error
+		link.set_no_delay(true)
 	if _token:
 		_send(Writer.new().array(4).integer(F.RETURN).id(_session).bytes(_token).integer(_received).take())
 	elif _begun: # the session cannot be resumed

@@ -94,7 +94,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	d := &driver{ctx: ctx, ws: ws, carrier: carrier, interests: map[string]client.Interest{}}
 	defer d.work.Wait()
 	defer cancel()
-	can := []string{}
+	can := []string{"cancel"}
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
