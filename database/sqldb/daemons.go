@@ -50,10 +50,16 @@ func (ds *Daemons) insertMe() statement {
 	}
 }
 
-// exchangeAlone is exchange for one daemon at a time. The lock does not wait for readers. It is sent first, because preparing the
-// statements takes weaker locks, and two transactions that upgrade theirs would deadlock.
+// lockDaemons admits one transaction at a time, and no beat beside it. It is not a lock on the table, which would wait for VACUUM and
+// REINDEX CONCURRENTLY, and so for any long query that these wait for.
+var (
+	lockDaemons  = statement{sql: fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %d)::text", fenceLock, fences+1)}
+	shareDaemons = statement{sql: fmt.Sprintf("SELECT pg_advisory_xact_lock_shared(%d, %d)::text", fenceLock, fences+1)}
+)
+
+// exchangeAlone is exchange for one daemon at a time.
 func exchangeAlone(ctx context.Context, tx transaction, statements []statement) ([][]sqlRow, error) {
-	if _, err := tx.query(ctx, statement{sql: "LOCK TABLE otpd_daemon IN SHARE ROW EXCLUSIVE MODE"}); err != nil {
+	if _, err := tx.query(ctx, lockDaemons); err != nil {
 		return nil, err
 	}
 	return exchange(ctx, tx, statements)
@@ -194,6 +200,7 @@ func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
 	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
 		_, err := exchange(ctx, tx, []statement{
 			{sql: noticeFailover},
+			shareDaemons,
 			ds.insertMe(),
 			{"UPDATE otpd_cluster SET shards = $1 WHERE shards <> $1", []any{int64(max(ds.me.Shards, 1))}},
 			{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}},

@@ -153,3 +153,23 @@ func TestSQLiteHasNoCluster(t *testing.T) {
 	require.ErrorIs(t, err, database.ErrAddress)
 	require.ErrorContains(t, err, "only PostgreSQL can have several daemons")
 }
+
+// VACUUM, ANALYZE and everything CONCURRENTLY hold this lock, for as long as they wait for other queries.
+func TestElectionDoesNotWaitForMaintenance(t *testing.T) {
+	address := newPostgres(t)
+	b := opened(t, address+"&lock_timeout=1") // any wait is an error
+	holding(t, address, "LOCK TABLE otpd_daemon IN SHARE UPDATE EXCLUSIVE MODE")
+	ds, _, err := b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, 1)})
+	require.NoError(t, err)
+	term, err := ds.Claim(t.Context(), time.Hour, false)
+	require.NoError(t, err)
+	held, err := ds.Hold(t.Context(), term)
+	require.NoError(t, err)
+	require.True(t, held)
+
+	holding(t, address, lockDaemons.sql)
+	_, err = ds.Claim(t.Context(), time.Hour, true)
+	require.ErrorIs(t, err, database.ErrLocked, "it does wait for another election")
+	_, err = ds.Beat(t.Context())
+	require.ErrorIs(t, err, database.ErrLocked)
+}
