@@ -24,9 +24,16 @@ func parseAddress(address string) (*pgxpool.Config, error) {
 		return nil, errAmbiguous
 	}
 	config, err := pgxpool.ParseConfig(address)
+	if err == nil {
+		dialer, err := keepAlive(config.ConnConfig.RuntimeParams)
+		if dialer != nil {
+			config.ConnConfig.DialFunc = dialer.DialContext
+		}
+		return config, err
+	}
 	parse, ok := errors.AsType[*pgconn.ParseConfigError](err)
 	if !ok {
-		return config, err
+		return nil, err
 	}
 	bare := *parse
 	bare.ConnString = ""

@@ -20,20 +20,21 @@ const execMode = "default_query_exec_mode"
 // errPooled ends the first connection that turns out to use a pooler.
 var errPooled = errors.New("the connection goes through a pooler")
 
-// heedPooler lets the connections of a pool find out whether they use a pooler.
+// heedPooler lets the connections of a pool find out whether they use a pooler. config has a BeforeConnect.
 func heedPooler(config *pgxpool.Config, address string) {
 	if strings.Contains(address, execMode) {
 		return
 	}
 	var pooled atomic.Bool
-	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+	before := config.BeforeConnect
+	config.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
 		if pooled.Load() {
 			c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		}
-		return nil
+		return before(ctx, c)
 	}
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		if pooled.Load() {
+		if conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe { // not the flag, which may be newer than the connection
 			return nil
 		}
 		// A pooler sends clients a process id of its own instead of that of the server process.

@@ -1,12 +1,11 @@
 package sqldb
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,8 +16,8 @@ import (
 	"github.com/otpd/otpd/database"
 )
 
-// connectTimeout limits the time for one connection, unless the address has connect_timeout.
-const connectTimeout = 10 * time.Second
+// leastConns is the least default size of the pool. Expensive queries may occupy two connections, on top of the driver's four.
+const leastConns = 6
 
 // OpenPostgres opens a PostgreSQL database by its URL: see Open.
 func OpenPostgres(ctx context.Context, url string) (*Backend, error) {
@@ -30,7 +29,12 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("database: open: %w: %w", database.ErrAddress, err)
 	}
-	config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, connectTimeout)
+	config.ConnConfig.ConnectTimeout = connectTimeout(&config.ConnConfig.Config)
+	if !strings.Contains(url, "pool_max_conns") {
+		config.MaxConns = max(config.MaxConns, leastConns)
+	}
+	// The pool would keep the place of a connection whose ping gets no answer for 15 s. BEGIN does as well: see transact.
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "otpd"
 	}
@@ -39,6 +43,11 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	}
 	config.ConnConfig.OnNotice = noteUnreplicated
 	seekPrimary(&config.ConnConfig.Config, url)
+	var last lastHost
+	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+		last.first(&c.Config)
+		return nil
+	}
 	heedPooler(config, url)
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
@@ -47,26 +56,19 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	return newBackend(ctx, postgresDialect{}, &postgres{pool: pool}, of)
 }
 
-// seekPrimary makes an address with several hosts lead to the primary, unless it sets target_session_attrs. The driver's default
-// is the first host that answers, and after a failover that is a standby.
-func seekPrimary(c *pgconn.Config, address string) {
-	several := slices.ContainsFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != c.Host || f.Port != c.Port })
-	if several && c.ValidateConnect == nil && !strings.Contains(address, "target_session_attrs") {
-		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
-	}
-}
-
 // postgres is the engine on a pool of connections.
 type postgres struct {
 	pool      *pgxpool.Pool
 	lastReset atomic.Pointer[time.Time] // of the pool; nil: never
+	lastEnd   atomic.Pointer[time.Time] // of a transaction whose connection survived it; nil: never
+	closing   sync.WaitGroup            // connections that have left the pool: see release
 }
 
-// resetEvery limits how often the connections are replaced while the server stays read-only.
+// resetEvery limits how often the connections are replaced while the server stays read-only or silent.
 const resetEvery = time.Second
 
-// reconnect replaces all connections after one of them was refused a write. After a failover they lead to a standby, and the pool
-// would keep them for an hour, although the address already leads to the new primary.
+// reconnect replaces all connections after one of them was refused a write, or got no answer. After a failover they lead to a standby
+// or to a lost machine, and the pool would keep them, although the address already leads to the new primary.
 func (p *postgres) reconnect() {
 	last, now := p.lastReset.Load(), time.Now()
 	if (last == nil || now.Sub(*last) >= resetEvery) && p.lastReset.CompareAndSwap(last, &now) {
@@ -82,6 +84,7 @@ func (p *postgres) close() error {
 	go func() {
 		defer close(closed)
 		p.pool.Close()
+		p.closing.Wait()
 	}()
 	select {
 	case <-closed:
@@ -91,27 +94,62 @@ func (p *postgres) close() error {
 }
 
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
-	err := attempts(ctx, func() (err error) {
-		conn, err := p.pool.Acquire(ctx)
-		if err != nil {
-			return postgresError(err)
+	err := attempts(ctx, func() error {
+		stale, err := p.attempt(ctx, mode, f)
+		if stale { // as after a restart of the server, so the others probably are, too
+			p.pool.Reset()
+			_, err = p.attempt(ctx, mode, f)
 		}
-		defer conn.Release()
-		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
-		if err != nil {
-			return postgresError(err)
-		}
-		// Also if f panics, so that the connection can be used again.
-		defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
-		if err := f(&postgresTx{tx}); err != nil {
-			return err
-		}
-		return commit(ctx, tx)
+		return err
 	})
 	if errors.Is(err, database.ErrReadOnly) {
 		p.reconnect()
 	}
 	return err
+}
+
+// attempt runs a transaction once. stale reports that the connection was lost before the transaction began.
+func (p *postgres) attempt(ctx context.Context, mode mode, f func(tx transaction) error) (stale bool, err error) {
+	conn, err := p.pool.Acquire(ctx)
+	if err != nil {
+		if _, named := errors.AsType[*pgconn.ConnectError](err); !named && errors.Is(err, context.DeadlineExceeded) {
+			err = fmt.Errorf("no connection to %s: %w", strings.Join(hostsOf(&p.pool.Config().ConnConfig.Config), " or "), err)
+		}
+		return false, postgresError(err)
+	}
+	defer p.release(ctx, conn, time.Now())
+	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+	if err != nil {
+		return ctx.Err() == nil && conn.Conn().IsClosed(), postgresError(err)
+	}
+	// Also if f panics, so that the connection can be used again.
+	defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
+	if err := f(&postgresTx{tx}); err != nil {
+		return false, err
+	}
+	return false, commit(ctx, tx)
+}
+
+// silence is how long no transaction must have ended for a timeout to count against the server, and not only against its own transaction.
+const silence = 500 * time.Millisecond
+
+// release gives back a connection that was acquired at a time. One whose answer was not awaited leaves the pool at once, because the driver
+// takes up to 15 s to close it. If the server is silent, the other connections go too: each would cost a timeout of its own.
+func (p *postgres) release(ctx context.Context, conn *pgxpool.Conn, acquired time.Time) {
+	now := time.Now()
+	if !conn.Conn().IsClosed() {
+		p.lastEnd.Store(&now)
+	}
+	if !conn.Conn().IsClosed() || ctx.Err() == nil {
+		conn.Release()
+		return
+	}
+	if last := p.lastEnd.Load(); now.Sub(acquired) >= silence && (last == nil || now.Sub(*last) >= silence) {
+		p.reconnect()
+	}
+	closed := conn.Conn().PgConn().CleanupDone()
+	p.closing.Go(func() { <-closed })
+	conn.Hijack()
 }
 
 // errUnreplicated ends a commit whose wait for a synchronous replica was canceled, as by pg_cancel_backend. PostgreSQL only warns and
@@ -168,7 +206,7 @@ func statementLimit(ctx context.Context, share time.Duration) string {
 
 // rollback ends a transaction unless it has ended, even after the end of ctx. A lost connection has been reported already.
 func rollback(ctx context.Context, tx pgx.Tx) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), idleLimit)
 	defer cancel()
 	err := tx.Rollback(ctx)
 	if err == nil || errors.Is(err, pgx.ErrTxClosed) || tx.Conn().IsClosed() {

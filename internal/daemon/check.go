@@ -177,7 +177,7 @@ func checkDatabase(ctx context.Context, cfg Config, schema *do.Schema, warn func
 		}
 		address = "sqlite:" + path
 	}
-	ctx, cancel := context.WithTimeout(ctx, examineTime)
+	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(address)+examineTime)
 	defer cancel()
 	b, ready, err := sqldb.Examine(ctx, address)
 	if err != nil {

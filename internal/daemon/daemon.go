@@ -446,7 +446,7 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 			_ = f.Close()
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(address)+10*time.Second)
 	defer cancel()
 	backend, err := sqldb.Open(ctx, address)
 	if err != nil {

@@ -1,0 +1,143 @@
+package sqldb
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// A machine that is lost neither refuses nor closes a connection. It only costs time.
+
+// The time for a connection to one host, unless the address has connect_timeout.
+const (
+	onlyHostTimeout = 5 * time.Second
+	hostTimeout     = 3 * time.Second // of several
+)
+
+// ConnectTime returns how long [Open] may need to connect if it has to wait for each host of an address in turn. A deadline for Open
+// should allow for that. It is 0 for SQLite and for a malformed address.
+func ConnectTime(address string) time.Duration {
+	if !strings.HasPrefix(address, "postgres") {
+		return 0
+	}
+	config, err := parseAddress(address)
+	if err != nil {
+		return 0
+	}
+	c := &config.ConnConfig.Config
+	return time.Duration(len(hostsOf(c))) * connectTimeout(c)
+}
+
+func connectTimeout(c *pgconn.Config) time.Duration {
+	if len(hostsOf(c)) > 1 {
+		return cmp.Or(c.ConnectTimeout, hostTimeout)
+	}
+	return cmp.Or(c.ConnectTimeout, onlyHostTimeout)
+}
+
+// targetsOf returns what the driver tries, in order. A host may be there twice: with TLS and without.
+func targetsOf(c *pgconn.Config) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+}
+
+// hostPort returns host:port, or the path of a socket.
+func hostPort(host string, port uint16) string {
+	_, address := pgconn.NetworkAddress(host, port)
+	return address
+}
+
+// hostsOf returns the hosts of an address, with their ports.
+func hostsOf(c *pgconn.Config) (hosts []string) {
+	for _, t := range targetsOf(c) {
+		hosts = append(hosts, hostPort(t.Host, t.Port))
+	}
+	return slices.Compact(hosts)
+}
+
+// seekPrimary makes an address with several hosts lead to the primary, unless it sets target_session_attrs. The driver's default
+// is the first host that answers, and after a failover that is a standby.
+func seekPrimary(c *pgconn.Config, address string) {
+	if len(hostsOf(c)) > 1 && c.ValidateConnect == nil && !strings.Contains(address, "target_session_attrs") {
+		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
+	}
+}
+
+// lastHost is the host to which the last connection was made, as hostsOf has it.
+type lastHost struct{ atomic.Value }
+
+// first changes the configuration of one connection, so that it tries that host first, and notes the one that it gets. An address
+// that accepts any server keeps its order, which is its only way back from a standby.
+func (l *lastHost) first(c *pgconn.Config) {
+	if c.ValidateConnect == nil {
+		return
+	}
+	var targets, others []*pgconn.FallbackConfig
+	last := l.Load()
+	for _, t := range targetsOf(c) {
+		if hostPort(t.Host, t.Port) == last {
+			targets = append(targets, t)
+		} else {
+			others = append(others, t)
+		}
+	}
+	targets = append(targets, others...)
+	c.Host, c.Port, c.TLSConfig, c.Fallbacks = targets[0].Host, targets[0].Port, targets[0].TLSConfig, targets[1:]
+
+	// The driver does not say which host it has chosen. It is the one whose address was dialed last.
+	var dialed atomic.Value // requests to cancel a statement dial, too
+	lookup, dial, ips := c.LookupFunc, c.DialFunc, map[string][]string{}
+	c.LookupFunc = func(ctx context.Context, host string) (_ []string, err error) {
+		ips[host], err = lookup(ctx, host)
+		return ips[host], err
+	}
+	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dialed.Store(address)
+		return dial(ctx, network, address)
+	}
+	c.AfterConnect = func(context.Context, *pgconn.PgConn) error {
+		for _, t := range targets {
+			isDialed := func(host string) bool { return hostPort(host, t.Port) == dialed.Load() }
+			if isDialed(t.Host) || slices.ContainsFunc(ips[t.Host], isDialed) {
+				l.Store(hostPort(t.Host, t.Port))
+				break
+			}
+		}
+		return nil
+	}
+}
+
+// keepAlive takes libpq's parameters for TCP keepalives out of those for the server, which would refuse them, and returns a dialer
+// that heeds them. It returns nil if there are none.
+func keepAlive(params map[string]string) (*net.Dialer, error) {
+	given := map[string]int{}
+	for _, name := range []string{"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count"} {
+		text, ok := params[name]
+		if !ok {
+			continue
+		}
+		n, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return nil, fmt.Errorf("%s: want a whole number, 0 or more", name)
+		}
+		given[name] = int(n)
+		delete(params, name)
+	}
+	if len(given) == 0 {
+		return nil, nil
+	}
+	if on, ok := given["keepalives"]; ok && on == 0 {
+		return &net.Dialer{KeepAlive: -1}, nil
+	}
+	return &net.Dialer{KeepAliveConfig: net.KeepAliveConfig{
+		Enable: true, Count: given["keepalives_count"],
+		Idle: time.Duration(given["keepalives_idle"]) * time.Second, Interval: time.Duration(given["keepalives_interval"]) * time.Second,
+	}}, nil
+}
