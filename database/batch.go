@@ -20,26 +20,33 @@ func (s *State) makeWork(out *wire.Outbox) {
 		return
 	}
 	s.probe()
-	for len(s.batches) < s.cfg.Workers {
+	for len(s.batches)-s.lane.running < s.cfg.Workers {
 		b := s.queue.take(s.cfg.Batch)
 		if len(b.requests) == 0 {
-			return
+			s.enterLane(b.queries, out)
+			break
 		}
-		w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema}
-		for _, r := range b.requests {
-			if r.all != nil {
-				w.longer = min(max(w.longer, r.all.Longer), wire.MostLonger)
-			}
-			if len(b.requests) == 1 && r.groups != nil {
-				w.Ops = r.groups
-			} else if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
-				w.Ops = append(w.Ops, r.op)
-				w.Ops[len(w.Ops)-1].Class = s.schema.ByNumber(r.class)
-			}
-		}
-		b.ops = len(w.Ops)
-		s.batches[w.Number], s.work = b, append(s.work, w)
+		s.start(b)
 	}
+	s.runQueries(out)
+}
+
+// start makes the work for a batch.
+func (s *State) start(b *batch) {
+	w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema, inLane: b.line != nil}
+	for _, r := range b.requests {
+		if r.all != nil {
+			w.longer = min(max(w.longer, r.all.Longer), wire.MostLonger)
+		}
+		if len(b.requests) == 1 && r.groups != nil {
+			w.Ops = r.groups
+		} else if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
+			w.Ops = append(w.Ops, r.op)
+			w.Ops[len(w.Ops)-1].Class = s.schema.ByNumber(r.class)
+		}
+	}
+	b.ops = len(w.Ops)
+	s.batches[w.Number], s.work = b, append(s.work, w)
 }
 
 // wentBack handles what a work has found about the numbers.
@@ -70,6 +77,7 @@ func (s *State) giveUp(text string, out *wire.Outbox) {
 			_ = s.fail(r, wire.CodeAway, text, out)
 		}
 	}
+	s.refuseQueries(s.now, wire.CodeAway, text, out)
 	writing := 0
 	if s.writing != 0 {
 		writing = 1 // the first is being written: its outcome comes
@@ -125,6 +133,11 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 		}
 	}
 	s.queue.end(done)
+	s.enterLane(done.queries, out)
+	if done.line != nil {
+		done.line.ended = done
+		s.lane.running--
+	}
 	if s.away {
 		if text == "" { // this batch was done
 			text = s.reason

@@ -15,7 +15,8 @@ type Config struct {
 	// Batch is the most operations in one transaction of the backend; default 100.
 	Batch int `json:"batch"`
 	// Workers is the most batches that run at once; default 1. Batches about the same object always run one after the other, and
-	// so do the writing transactions of a database that can go back: see Numberer.
+	// so do the writing transactions of a database that can go back: see Numberer. Half as many batches of expensive queries, and at
+	// least one, run beside them.
 	Workers int `json:"workers"`
 	// Waiting is the most requests that may wait. Further ones are refused with
 	// CodeOverload. Default 65536.

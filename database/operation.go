@@ -177,6 +177,7 @@ func (s *State) find(m *wire.Message, b *wire.DBFind, out *wire.Outbox) error {
 	}
 	r.class = b.Class
 	r.op = Op{Kind: OpFind, Field: b.Field, Value: b.Value, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order}
+	r.expensive = expensive(class, &r.op)
 	s.queue.add(r)
 	return nil
 }
@@ -226,6 +227,7 @@ func (s *State) list(m *wire.Message, b *wire.DBList, out *wire.Outbox) error {
 	}
 	r.class = b.Class
 	r.op = Op{Kind: OpList, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order}
+	r.expensive = expensive(class, &r.op)
 	s.queue.add(r)
 	return nil
 }

@@ -148,6 +148,7 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 		}
 		r.op.Where = append(r.op.Where, Condition(c).withoutNUL(f))
 	}
+	r.expensive = expensive(class, &r.op)
 	s.queue.add(r)
 	return nil
 }

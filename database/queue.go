@@ -21,6 +21,10 @@ type batch struct {
 	ops      int        // a request has one, or one for each of its groups
 	size     int        // rows, at least
 	again    []*request // those that go back to the queue when the batch ends
+	queries  []*request // those that enter the lane when the batch ends
+
+	line  *line // of a batch of the lane, else nil
+	began int64 // of such a batch
 }
 
 // with yields each request with its results.
@@ -69,6 +73,10 @@ func (q *queue) take(size int) *batch {
 	n := 0
 	for ; n < len(q.waiting) && b.size < size; n++ {
 		r := q.waiting[n]
+		if r.expensive {
+			b.queries, taken[r] = append(b.queries, r), struct{}{}
+			continue
+		}
 		// The batches of States share a transaction only with each other: other requests wait for locks.
 		free := !q.runs(r) && (len(b.requests) == 0 || (r.all == nil) == (b.requests[0].all == nil))
 		for id := range r.objects {

@@ -15,6 +15,8 @@ type request struct {
 	class uint32 // of a create or find, else wire.AnyClass
 	keyed bool   // of a select: see wire.DBSelect
 
+	expensive bool // it is a query for the lane
+
 	set        *wire.DBSet // of a set
 	asks       bool        // op only asks for the class of the object
 	understood bool        // op was made of set with the class known

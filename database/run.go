@@ -71,6 +71,8 @@ type Server struct {
 	ending   bool // new requests are refused
 	wasAway  bool
 	refused  wire.Code // Counters.Refusing when it was last logged
+	full     time.Time // when the disk was last seen to be full
+	relapsed bool      // it was full again soon after it had room
 	errors   uint64    // Counters.Errors when they were last logged
 	told     time.Time // when the errors were logged
 	version  uint32    // of the schema record for which complete was last woken
@@ -102,7 +104,7 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 	}
 	s := &Server{cfg: cfg.withDefaults(), backend: b, part: d.Join("database"), state: state, changed: make(chan struct{}, 1)}
 	// Besides the batches, a reading of the schema record, a probe and a check may be running.
-	room := state.cfg.Workers + 3
+	room := state.cfg.Workers + state.cfg.laneWidth() + 3
 	s.jobs, s.outcomes = make(chan job, room), make(chan wire.Message, room)
 	s.counters.Store(&Counters{})
 	state.Start(&s.out)
@@ -227,13 +229,25 @@ func (s *Server) turn() {
 		}
 	}
 	s.tellErrors(&c)
-	if c.Refusing != s.refused {
-		s.refused = c.Refusing
-		if c.Refusing != wire.CodeOK {
-			s.cfg.Log.Error("database: takes no writes: "+c.Refusing.String(), "err", c.Reason)
-		} else {
-			s.cfg.Log.Info("database: takes writes again")
-		}
+	s.tellRefusal(&c)
+}
+
+// tellRefusal logs whether the database takes writes. A full disk may take small ones, such as the probe, between those that it refuses.
+// Once it has done so, it has to take all of them for errorsEvery.
+func (s *Server) tellRefusal(c *Counters) {
+	now := s.part.Director().Now()
+	wasFull := now.Sub(s.full) < errorsEvery
+	if c.Refusing == wire.CodeDiskFull {
+		s.full = now
+	}
+	switch {
+	case c.Refusing == s.refused:
+	case c.Refusing != wire.CodeOK:
+		s.refused, s.relapsed = c.Refusing, wasFull && c.Refusing == wire.CodeDiskFull
+		s.cfg.Log.Error("database: takes no writes: "+c.Refusing.String(), "err", c.Reason)
+	case !s.relapsed || !wasFull:
+		s.refused = wire.CodeOK
+		s.cfg.Log.Info("database: takes writes again")
 	}
 }
 

@@ -494,3 +494,28 @@ func TestWrongConfig(t *testing.T) {
 	_, err := ParseConfig("{")
 	require.ErrorIs(t, err, ErrConfig)
 }
+
+// nearlyFull is a backend that has room for the probe, even if it has none for a row.
+type nearlyFull struct{ *Memory }
+
+func (nearlyFull) Probe(context.Context) error { return nil }
+
+func TestFullDiskIsNotLoggedEverySecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		c := newCluster(t, ServerConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
+		c.server.backend = nearlyFull{c.mem}
+		c.run()
+		defer func() { require.NoError(t, c.end()) }()
+		synctest.Wait()
+		c.mem.Refuse(ErrFull)
+		for range 20 {
+			c.ask(c.create())
+			later(3 * time.Second)
+		}
+		require.Equal(t, 2, strings.Count(log.String(), "takes no writes"))
+		require.Equal(t, 1, strings.Count(log.String(), "takes writes again"))
+		later(errorsEvery)
+		require.Equal(t, 2, strings.Count(log.String(), "takes writes again"))
+	})
+}

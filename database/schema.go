@@ -163,12 +163,15 @@ func (s *State) readSchema() {
 // operations always fit the tables.
 func (s *State) offerSchema(out *wire.Outbox) bool {
 	for len(s.offers) > 0 {
-		if len(s.batches) > 0 {
+		if len(s.batches) > s.lane.running {
 			return true
 		}
 		o := &s.offers[0]
 		merged, text := s.merge(o)
 		if text == "" && (merged != s.schema || s.version == 0) {
+			if s.lane.running > 0 { // only a change waits for queries, since all other requests wait with it
+				return true
+			}
 			s.writing = s.number()
 			s.work = append(s.work, Work{Number: s.writing, Kind: WorkWriteSchema, Schema: merged, Expect: uint64(s.version), Manual: s.cfg.Manual, Forgive: s.cfg.Replace})
 			return true

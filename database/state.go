@@ -23,6 +23,7 @@ type State struct {
 	schema  *do.Schema // nil if there is none yet
 
 	queue queue
+	lane  lane
 
 	// What the backend works on.
 	works       uint32 // the last number given
@@ -54,7 +55,7 @@ type Counters struct {
 	Failures     uint64 // works that found the database away
 	Waiting      uint64 // requests that are in no batch yet
 	UnderWay     uint64 // batches
-	Lag          int64  // nanoseconds: roughly the age of the oldest unanswered request
+	Lag          int64  // nanoseconds: roughly the age of the oldest unanswered request, apart from expensive queries
 	Refusals     uint64 // writes that the database refused because it was read-only or its disk full
 	Errors       uint64 // operations that failed for a reason of their row or table
 	LastError    string // the last such reason, with the object
@@ -155,7 +156,7 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+len(s.batches)+len(s.offers) == 0
+	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.
@@ -164,7 +165,7 @@ func (s *State) Schema() *do.Schema { return s.schema }
 // Counters returns the present counts.
 func (s *State) Counters() Counters {
 	c := s.counters
-	c.Waiting, c.UnderWay, c.Known, c.Away = uint64(len(s.queue.waiting)), uint64(len(s.batches)), s.known, s.away
+	c.Waiting, c.UnderWay, c.Known, c.Away = uint64(len(s.queue.waiting)+s.lane.waiting), uint64(len(s.batches)), s.known, s.away
 	c.Refusing, c.Reason = s.refusal.code, s.refusal.text
 	if s.tableRefused() {
 		c.Refusing, c.Reason = wire.CodeReadOnly, s.refusal.table
@@ -174,7 +175,9 @@ func (s *State) Counters() Counters {
 	}
 	oldest := s.now
 	for _, b := range s.batches {
-		oldest = min(oldest, b.requests[0].at)
+		if b.line == nil {
+			oldest = min(oldest, b.requests[0].at)
+		}
 	}
 	if len(s.queue.waiting) > 0 {
 		oldest = min(oldest, s.queue.waiting[0].at)

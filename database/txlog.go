@@ -104,7 +104,8 @@ func (l *txLog) restart(number uint64) {
 type numbered struct {
 	Backend
 	numbering
-	back []wire.DBBack // what was found
+	inLane bool          // the work has expensive queries
+	back   []wire.DBBack // what was found
 }
 
 // numbering is what a Work needs to number its transactions.
@@ -174,6 +175,12 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes, 
 	if !writes && len(ops) > 0 { // reads do not wait for a writer
 		if results, err := b.do(ctx, s, ops, Op{Expect: l.last.Load()}); !errors.As(err, new(*NumberError)) {
 			return results, err
+		}
+		if b.inLane { // writers must not wait for it, so the numbers are compared just before it, and not in its transaction
+			if _, err := b.inOrder(ctx, s, nil, false, false); err != nil {
+				return nil, err
+			}
+			return b.Backend.Do(ctx, s, ops)
 		}
 	}
 	l.mu.Lock()

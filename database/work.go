@@ -35,6 +35,7 @@ type Work struct {
 	Forgive bool       // write: set aside what the new schema cannot keep
 
 	longer    uint8 // batch: see wire.DBWriteAll
+	inLane    bool  // batch: of expensive queries
 	away      bool  // read: the database was away, so it must also answer a write
 	numbering numbering
 }
@@ -47,7 +48,7 @@ type Replacer interface {
 
 // Run does the work with a backend and returns the outcome, which is an input for the State. Errors are part of the outcome.
 func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
-	b := &numbered{Backend: backend, numbering: w.numbering}
+	b := &numbered{Backend: backend, numbering: w.numbering, inLane: w.inLane}
 	var is *wire.DBSchemaIs
 	switch w.Kind {
 	case WorkReadSchema:
@@ -57,7 +58,11 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 	case WorkProbe:
 		return wire.Message{From: service, Body: w.probe(ctx, b)}
 	default:
-		worked := w.batch(ctx, b)
+		run := w.batch
+		if w.inLane {
+			run = w.queries
+		}
+		worked := run(ctx, b)
 		worked.Back = b.back
 		return wire.Message{From: service, Body: worked}
 	}
@@ -67,6 +72,9 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 
 // chunks returns how many times the work may take as long as a small one.
 func (w *Work) chunks() int {
+	if w.inLane {
+		return 2 // see queries
+	}
 	rows := 0
 	for i := range w.Ops {
 		rows += max(1, len(w.Ops[i].Parts))
