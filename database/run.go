@@ -116,6 +116,7 @@ func NewServer(d *messagedirector.Director, b Backend, cfg ServerConfig) (*Serve
 }
 
 // Run serves until ctx ends, then answers the earlier requests, refuses later ones, and returns nil. Other errors come from the director.
+// If the cause of ctx's end is ErrUnavailable, it does not wait for the database: the earlier requests fail as in an outage.
 func (s *Server) Run(ctx context.Context) error {
 	calls, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var workers sync.WaitGroup
@@ -172,6 +173,9 @@ func (s *Server) loop(ctx context.Context, abort func()) error {
 			}
 		case <-ending:
 			ending = nil
+			if errors.Is(context.Cause(ctx), ErrUnavailable) {
+				abort()
+			}
 			s.check()
 			timer := time.NewTimer(s.cfg.DrainTimeout)
 			defer timer.Stop()

@@ -288,6 +288,25 @@ func TestServerAnswersBeforeItEnds(t *testing.T) {
 	})
 }
 
+func TestServerThatHasLostTheDatabaseEndsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, ServerConfig{})
+		c.server.backend = slow{c.mem}
+		ctx, stop := context.WithCancelCause(t.Context())
+		ended := make(chan error)
+		go func() { ended <- c.server.Run(ctx) }()
+		synctest.Wait()
+		c.ask(c.create())
+		synctest.Wait()
+		stop(ErrUnavailable)
+		require.NoError(t, <-ended)
+		lines := c.heard()
+		require.Contains(t, lines[len(lines)-1], "Failed DBCreate avatar1 Away")
+		require.Contains(t, lines[len(lines)-1], wire.MaybeStored)
+		c.asker.Leave()
+	})
+}
+
 // Under load a server is never idle, and the database may not answer at all.
 func TestServerThatEndsAnswersEveryRequest(t *testing.T) {
 	for name, want := range map[string]struct {

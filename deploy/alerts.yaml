@@ -76,7 +76,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach the database."
-          description: "Changes wait in memory. Do not stop the daemons until it is back."
+          description: "otpd status says which daemons reach it. If some do, they take over: check this machine's route to it. If none does, changes wait in memory: do not stop the daemons until it is back."
       - alert: OtpdDatabaseRefusesWrites
         expr: otpd_database_refuses_writes == 1
         for: 1m

@@ -144,7 +144,7 @@ tests:
           - exp_labels: {severity: critical, job: "otpd", instance: "a"}
             exp_annotations:
               summary: "a cannot reach the database."
-              description: "Changes wait in memory. Do not stop the daemons until it is back."
+              description: "otpd status says which daemons reach it. If some do, they take over: check this machine's route to it. If none does, changes wait in memory: do not stop the daemons until it is back."
   - name: OtpdDatabaseRefusesWrites
     interval: 1m
     input_series:

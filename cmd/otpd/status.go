@@ -70,6 +70,7 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 	}
 	printShards(out, s)
 	printDatabase(out, s.Database)
+	printReach(out, s)
 	printProcesses(out, s)
 	if len(s.Vacant) > 0 {
 		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
@@ -118,6 +119,24 @@ func printDatabase(out io.Writer, db daemon.DatabaseStatus) {
 		line += ": " + strings.Join(strings.Fields(db.Reason), " ")
 	}
 	fmt.Fprintln(out, printable.Lines(line))
+}
+
+// printReach prints which daemons reach the database, if some do not.
+func printReach(out io.Writer, s *daemon.Status) {
+	var reached []string
+	missed := false
+	for i := range s.Daemons {
+		d := &s.Daemons[i]
+		if name := strings.TrimSpace(d.Name + " " + d.Bus); d.ReachesDatabase() {
+			reached = append(reached, name)
+		} else if d.NoDatabase != "" {
+			missed = true
+			fmt.Fprintln(out, printable.Lines(name+" cannot reach the database: "+strings.Join(strings.Fields(d.NoDatabase), " ")))
+		}
+	}
+	if missed {
+		fmt.Fprintln(out, printable.Lines("the database is reached by: "+cmp.Or(strings.Join(reached, ", "), "no daemon")))
+	}
 }
 
 // printProcesses prints the AI processes, and who has each role. Names that are not unique get the end of the process's id.

@@ -29,8 +29,10 @@ type cluster struct {
 	partitions []do.Partition   // of the cluster
 	cert       *tls.Certificate // of this daemon, for the bus
 	placer     *placer
-	joined     atomic.Bool  // placer is set
-	trouble    atomic.Value // string: what the log has said last about the database; empty: it works
+	pinger     pinger
+	abdicated  atomic.Uint64 // see arbiter
+	joined     atomic.Bool   // placer is set
+	trouble    atomic.Value  // string: what the log has said last about the database; empty: it works
 
 	given, taken atomic.Uint64 // partitions that moved away from here, and here
 	failovers    atomic.Uint64 // shards that a standby here has taken from a dead owner
@@ -85,8 +87,8 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	for _, o := range others {
 		routes = append(routes, o.Route)
 	}
-	bus := messagedirector.BusConfig{ID: me.ID, Certificate: cert, Arbiter: c.daemons, RoutePort: port, Routes: routes, Answer: c.answer}
-	bus.Name = me.Name
+	bus := messagedirector.BusConfig{ID: me.ID, Certificate: cert, RoutePort: port, Routes: routes, Answer: c.answer}
+	bus.Name, bus.Arbiter = me.Name, arbiter{c.daemons, &c.abdicated}
 	if err := d.startBus(ctx, bus); err != nil {
 		return errors.Join(err, c.unreached(ctx, others), d.tokenAdvice())
 	}
@@ -99,9 +101,10 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 	if _, err := c.daemons.Beat(ctx); err != nil { // from now on it knows the other processes, and no new daemon leads
 		return err
 	}
+	c.pinger.note(nil, false)
 	d.cluster, c.placer = c, newPlacer(c)
 	c.joined.Store(true)
-	for _, run := range []func(context.Context) error{c.beat, c.placer.run} { // the daemon beats until its shards are gone
+	for _, run := range []func(context.Context) error{c.beat, c.ping, c.placer.run} { // the daemon beats until its shards are gone
 		s, sctx := d.begin()
 		d.serve(s, sctx, "cluster", run)
 	}
@@ -228,7 +231,7 @@ func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 	case ctx.Err() != nil:
 		return
 	case errors.Is(err, database.ErrUnavailable):
-		trouble = "cluster: the database is away: until it returns, no daemon can join and there is no failover"
+		trouble = "cluster: the database is away for this daemon: while no daemon reaches it, none can join and there is no failover"
 	default: // as when a daemon has stalled with the lock on the table of daemons
 		trouble = "cluster: the database answers, but does not record this daemon: joins and failovers wait until it does"
 	}

@@ -21,7 +21,7 @@ type hosting struct {
 	// Guarded by mu.
 	servers  []hosted
 	db       *database.Server // nil: it is in another process
-	cancelDB context.CancelFunc
+	cancelDB context.CancelCauseFunc
 }
 
 // hosted is a state server and what it has.
@@ -101,7 +101,7 @@ func (d *Daemon) startDatabase() error {
 		return err
 	}
 	h := &d.hosting
-	ctx, cancel := context.WithCancel(h.databaseCtx)
+	ctx, cancel := context.WithCancelCause(h.databaseCtx)
 	h.mu.Lock()
 	h.db, h.cancelDB = db, cancel
 	h.mu.Unlock()
@@ -109,10 +109,10 @@ func (d *Daemon) startDatabase() error {
 	return nil
 }
 
-// stopDatabase ends the database role, so that another daemon can have it.
-func (h *hosting) stopDatabase() {
+// stopDatabase ends the database role, so that another daemon can have it. See database.Server.Run for the cause.
+func (h *hosting) stopDatabase(cause error) {
 	h.mu.Lock()
-	h.cancelDB()
+	h.cancelDB(cause)
 	h.db = nil
 	h.mu.Unlock()
 	h.database.wg.Wait()

@@ -135,7 +135,8 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	count("partitions_taken_total", "Partitions that moved from another daemon to this one.", taken, nil)
 	count("database_operations_total", "Operations sent to the database.", stats.Database.Operations, nil)
 	gauge("draining", "1 while the daemon is draining and accepts no new players.", one[m.d.draining.Load() != nil], nil)
-	gauge("database_away", "1 while the database is unreachable.", one[stats.Database.Away], nil)
+	away := stats.Database.Away || m.d.cluster != nil && m.d.cluster.pinger.lost() != nil
+	gauge("database_away", "1 while the database is unreachable from this daemon.", one[away], nil)
 	for _, reason := range []wire.Code{wire.CodeReadOnly, wire.CodeDiskFull} {
 		gauge("database_refuses_writes", "1 while the database can be read but refuses writes.", one[stats.Database.Refusing == reason], prometheus.Labels{"reason": reason.Name()})
 	}

@@ -45,7 +45,7 @@ func (p *placer) do(ctx context.Context, w placement.Work) placement.Done {
 			r.Err = d.startDatabase()
 		}
 	case placement.StopDatabase:
-		d.hosting.stopDatabase()
+		d.hosting.stopDatabase(c.pinger.lost())
 		p.awaitRequests(ctx)
 	case placement.Protect:
 		r.Err = p.protect(ctx, server, w)

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,7 @@ type placer struct {
 	works   sync.WaitGroup
 	cancels []context.CancelFunc // by shard: of the last Protect or Yield
 	trouble map[string]time.Time // when each was last logged
+	doubts  bool                 // doubtChannel is subscribed
 }
 
 const (
@@ -79,6 +81,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 	var batch []wire.Message
 	inputs := []placement.Input{nil}
 	for start, stop := time.Now(), ctx.Done(); ; {
+		p.doubt()
 		for _, in := range inputs {
 			for _, o := range p.core.Step(time.Since(start), p.view(), in) {
 				if exit, ok := o.(placement.Exit); ok {
@@ -117,10 +120,15 @@ func (p *placer) run(ctx context.Context) (err error) {
 func (p *placer) view() placement.View {
 	daemons, complete := p.c.d.node.Daemons()
 	v := placement.View{Complete: complete, Term: p.c.d.node.Leads(), Cut: p.c.d.node.Cut(), Behind: p.behind()}
+	doubters, _ := p.c.d.director.Subscribers(doubtChannel)
+	if p.doubts {
+		doubters = append(doubters, p.c.d.node.ID())
+	}
 	for _, d := range daemons {
 		v.Daemons = append(v.Daemons, placement.Daemon{
 			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.Standbys),
 			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase}, Connected: d.Connected,
+			Doubts: slices.Contains(doubters, d.ID),
 		})
 	}
 	return v
@@ -158,6 +166,10 @@ func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 		if waits, ok := p.moves.Load(o.Move); ok {
 			waits.(chan error) <- o.Err
 		}
+	case placement.Reach:
+		p.tellReach(o)
+	case placement.Abdicate:
+		p.c.abdicated.Store(o.Term)
 	case placement.Trouble:
 		if time.Since(p.trouble[o.What]) >= sayAgain {
 			p.trouble[o.What] = time.Now()

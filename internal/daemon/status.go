@@ -43,6 +43,8 @@ type DaemonStatus struct {
 	Shards   []ShardStatus   `json:"shards,omitempty"`   // that it owns
 	Standbys []int           `json:"standbys,omitempty"` // the shards of which it is the complete standby
 	Database *DatabaseStatus `json:"database,omitempty"` // of the daemon with that role
+	// NoDatabase says why this daemon of a cluster does not reach the database. It is empty if it does.
+	NoDatabase string `json:"no_database,omitempty"`
 }
 
 // Agent is where players connect.
@@ -87,7 +89,7 @@ func (d *Daemon) Status(ctx context.Context) Status {
 	if d.cluster != nil {
 		s = d.cluster.status(ctx)
 	} else {
-		s.sumUpDatabase(d.cfg.engine(), nil)
+		s.sumUpDatabase(d.cfg.engine())
 	}
 	s.Processes, s.AIRoles = d.processes()
 	return s
@@ -128,6 +130,9 @@ func (d *Daemon) own() DaemonStatus {
 	}
 	if s.Database = d.ownDatabase(); d.cluster != nil {
 		s.Shards = d.cluster.ownShards()
+		if err := d.cluster.pinger.trouble(); err != nil {
+			s.NoDatabase = err.Error()
+		}
 	}
 	slices.SortFunc(s.Hosts, func(a, b Hosts) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
 	return s
@@ -151,11 +156,15 @@ func (c *cluster) status(ctx context.Context) Status {
 	for i, d := range daemons {
 		asked.Go(func() { s.Daemons[i] = c.statusOf(ctx, d) })
 	}
+	began := time.Now()
 	seen, err := c.daemons.Seen(ctx)
 	asked.Wait()
+	if err != nil && c.pinger.silence() > time.Since(began) { // it has only just gone. A database that is slow still answers pings
+		s.Daemons[0].missesDatabase(err)
+	}
 	s.remember(seen)
 	s.sumUpShards(c.d.cfg.Shards)
-	s.sumUpDatabase(c.d.cfg.engine(), err)
+	s.sumUpDatabase(c.d.cfg.engine())
 	slices.SortFunc(s.Daemons, func(a, b DaemonStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Bus, b.Bus), a.ID.Compare(b.ID))
 	})

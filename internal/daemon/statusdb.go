@@ -58,22 +58,39 @@ func (d *Daemon) ownDatabase() *DatabaseStatus {
 	return s
 }
 
-// sumUpDatabase sets Database from what the daemons say. asked is the error of a query just now: an idle database role has not
-// noticed an outage yet.
-func (s *Status) sumUpDatabase(engine string, asked error) {
+// missesDatabase notes the error of a query just now.
+func (d *DaemonStatus) missesDatabase(err error) {
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("it has not answered within %v", statusTime)
+	}
+	d.NoDatabase = cmp.Or(d.NoDatabase, err.Error())
+}
+
+// sumUpDatabase sets Database from what the daemons say. It is unreachable if the daemon with the role does not reach it, which an idle role
+// has not noticed yet, or if none does.
+func (s *Status) sumUpDatabase(engine string) {
 	all, unwritten := DatabaseStatus{State: DatabaseUnknown, Reason: "no daemon reports on the database role"}, uint64(0)
+	missed, reached := "", false
 	for i := range s.Daemons {
-		all = *cmp.Or(s.Daemons[i].Database, &all)
-		for _, h := range s.Daemons[i].Hosts {
+		d := &s.Daemons[i]
+		missed, reached = cmp.Or(missed, d.NoDatabase), reached || d.ReachesDatabase()
+		if d.Database != nil {
+			if all = *d.Database; d.NoDatabase != "" && all.State != DatabaseAway {
+				all.State, all.Reason = DatabaseAway, d.NoDatabase
+			}
+		}
+		for _, h := range d.Hosts {
 			unwritten += h.Unwritten
 		}
 	}
-	if errors.Is(asked, context.DeadlineExceeded) {
-		asked = fmt.Errorf("it has not answered within %v", statusTime)
-	}
-	if asked != nil && all.State != DatabaseAway {
-		all.State, all.Reason = DatabaseAway, asked.Error()
+	if missed != "" && !reached && all.State != DatabaseAway {
+		all.State, all.Reason = DatabaseAway, missed
 	}
 	all.Engine, all.Unwritten = engine, unwritten
 	s.Database = all
+}
+
+// ReachesDatabase reports whether a daemon of a cluster runs, and says that it reaches the database.
+func (d *DaemonStatus) ReachesDatabase() bool {
+	return d.NoDatabase == "" && (d.State == StateReady || d.State == StateUnready || d.State == StateDraining)
 }

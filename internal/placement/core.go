@@ -33,6 +33,7 @@ type Core struct {
 	databaseOrder asker
 	databaseBusy  bool // it starts or stops
 
+	reach  reach
 	leader leader
 	end    ending
 }
@@ -100,7 +101,7 @@ var (
 
 // New returns the core of a daemon that has nothing yet.
 func New(cfg Config) *Core {
-	c := &Core{cfg: cfg, shards: make([]shard, cfg.Shards), bans: map[do.ID]ban{}}
+	c := &Core{cfg: cfg, shards: make([]shard, cfg.Shards), bans: map[do.ID]ban{}, reach: reach{seen: map[do.ID]doubt{}}}
 	for i := range c.shards {
 		c.shards[i].number = i
 	}
@@ -117,6 +118,7 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 	}
 	passed := now - c.now
 	c.now, c.view = now, view
+	c.noteDoubts(passed)
 	switch in := in.(type) {
 	case Message:
 		c.receive(in.Peer, in.Order)
@@ -150,6 +152,7 @@ func (c *Core) Step(now time.Duration, view View, in Input) (out []Output) {
 	if c.database && slices.ContainsFunc(view.Daemons, func(d Daemon) bool { return d.Database && d.ID.Compare(c.cfg.Self) < 0 }) {
 		c.stopDatabase() // two leaders have each chosen one
 	}
+	c.withoutDatabase()
 	c.lead()
 	c.leave()
 	out, c.out = c.out, nil

@@ -4,5 +4,6 @@
 // The leader gives one order at a time (lead.go). The owner of a shard finds a standby and hands over to it (owner.go), a standby takes over
 // from an owner that is gone (standby.go), and a daemon ends without losing a shard (end.go). Orders travel on the bus, where a link is
 // lossless or dead: each gets its answer, or its receiver disappears from the [View]. So nothing is repeated and nothing times out.
+// A daemon that loses the database leaves its role and the lead to one that has not (reach.go).
 // docs/development/consistency.md has the steps.
 package placement

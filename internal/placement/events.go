@@ -26,6 +26,8 @@ type Daemon struct {
 	Takes    Offer
 	// Connected says that its connection with this daemon is open. A silent one closes after 3 s at most.
 	Connected bool
+	// Doubts says that the database has not answered it for DoubtTime.
+	Doubts bool
 }
 
 // Vacant returns the shards that have neither an owner nor a standby.
@@ -72,7 +74,7 @@ func (v View) takers() []Daemon {
 // Input is a Message, a Done, a Broken, a *Move or End.
 type Input any
 
-// Output is a Message, a Work, a Cancel, an Offer, a Moved, a Trouble or Exit. Outputs must be carried out in their order.
+// Output is a Message, a Work, a Cancel, an Offer, a Moved, a Trouble, a Reach, Abdicate or Exit. Outputs must be carried out in their order.
 type Output any
 
 type (
@@ -107,6 +109,10 @@ type (
 		What string
 		Err  error
 	}
+	// Reach reports a change of the daemons that have lost the database. One that has only begun to doubt is in neither list.
+	Reach struct{ Lost, Reached []do.ID }
+	// Abdicate asks the registry to end this daemon's term as the leader.
+	Abdicate struct{ Term uint64 }
 	// End begins the orderly end of the daemon.
 	End struct{}
 	// Exit is the last output. Without an error it follows End, and no shard is lost.

@@ -53,10 +53,7 @@ func (c *Core) lead() {
 		return
 	}
 	takers, vacant := v.takers(), v.Vacant(len(c.shards))
-	database := v.first(func(d Daemon) bool { return d.Takes.Database && d.Takes.Shards }) // which does not end
-	if database == nil {
-		database = v.first(func(d Daemon) bool { return d.Takes.Database })
-	}
+	database := c.databaseTaker()
 	switch {
 	case database != nil && v.first(func(d Daemon) bool { return d.Database }) == nil:
 		c.order(database.ID, wire.Order{Kind: wire.OrderDatabase})

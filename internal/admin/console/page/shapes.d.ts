@@ -212,6 +212,7 @@ export type DaemonStatus = {
   shards?: ShardStatus[]
   standbys?: number[]
   database?: DatabaseStatus
+  no_database?: string
 }
 
 export type DatabaseState = string

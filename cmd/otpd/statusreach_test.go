@@ -1,0 +1,24 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/daemon"
+)
+
+func TestStatusSaysWhoReachesTheDatabase(t *testing.T) {
+	s := daemon.Status{Daemons: []daemon.DaemonStatus{
+		{Name: "alpha", Bus: "10.0.0.1:7199", State: daemon.StateReady},
+		{Name: "beta", Bus: "10.0.0.2:7199", State: daemon.StateReady},
+		{Name: "gamma", State: daemon.StateDead},
+	}}
+	var text strings.Builder
+	require.NoError(t, printStatus(&text, &s))
+	require.NotContains(t, text.String(), "reach")
+	s.Daemons[0].NoDatabase = "connection\n\trefused"
+	require.NoError(t, printStatus(&text, &s))
+	require.Contains(t, text.String(), "alpha 10.0.0.1:7199 cannot reach the database: connection refused\nthe database is reached by: beta 10.0.0.2:7199\n")
+}

@@ -1,0 +1,148 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/placement"
+)
+
+// pingEvery is the pause between two pings of the database.
+const pingEvery = placement.DoubtTime / 4
+
+// doubtChannel is subscribed by the daemons that the database does not answer: see placement.Daemon.Doubts. Nothing is sent there.
+var doubtChannel = do.ControlOf(do.RoleDatabase, do.WellKnown(1<<16+5063))
+
+// pinger finds out whether this daemon of a cluster reaches the database. The beat cannot tell: it also waits for locks, for the disk and for
+// a free connection.
+type pinger struct {
+	mu sync.Mutex
+	// Guarded by mu.
+	answered time.Time // when the database last did
+	err      error     // of a fresh connection since then, unless that has timed out
+}
+
+// run pings on the pool's connections, and on fresh ones while those are late.
+func (p *pinger) run(ctx context.Context, ping func(ctx context.Context, fresh bool) error) {
+	var both sync.WaitGroup
+	for _, fresh := range []bool{false, true} {
+		both.Go(func() {
+			for ctx.Err() == nil {
+				if !fresh || p.silence() > 3*pingEvery/2 {
+					limited, cancel := context.WithTimeout(ctx, placement.LostTime)
+					p.note(ping(limited, fresh), fresh && limited.Err() == nil)
+					cancel()
+				}
+				select {
+				case <-time.After(pingEvery):
+				case <-ctx.Done():
+				}
+			}
+		})
+	}
+	both.Wait()
+}
+
+// note takes the result of a ping. explains says that its error is worth showing.
+func (p *pinger) note(err error, explains bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err == nil {
+		p.answered, p.err = time.Now(), nil
+	} else if explains {
+		p.err = err
+	}
+}
+
+// silence returns for how long the database has not answered.
+func (p *pinger) silence() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.answered)
+}
+
+// lost returns database.ErrUnavailable if the database has not answered for placement.LostTime, else nil.
+func (p *pinger) lost() error {
+	if p.silence() >= placement.LostTime {
+		return database.ErrUnavailable
+	}
+	return nil
+}
+
+// trouble returns why this daemon does not reach the database, nil if it does.
+func (p *pinger) trouble() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if silence := time.Since(p.answered); p.err == nil && silence >= placement.LostTime {
+		return fmt.Errorf("it has not answered for %v", silence.Round(time.Second))
+	}
+	return p.err
+}
+
+// ping runs the pinger.
+func (c *cluster) ping(ctx context.Context) error {
+	c.pinger.run(ctx, c.daemons.Ping)
+	return nil
+}
+
+// arbiter is the database as the registry sees it. It lets a leader that has lost the database step down, since that could declare no
+// daemon dead.
+type arbiter struct {
+	*sqldb.Daemons
+	abdicated *atomic.Uint64 // the term of the last placement.Abdicate
+}
+
+func (a arbiter) Hold(ctx context.Context, term uint64) (bool, error) {
+	if a.abdicated.Load() == term {
+		return false, nil
+	}
+	return a.Daemons.Hold(ctx, term)
+}
+
+// doubt tells the other daemons whether the database answers this one.
+func (p *placer) doubt() {
+	if is := p.c.pinger.silence() >= placement.DoubtTime; is != p.doubts {
+		p.doubts = is
+		p.subscribe(doubtChannel, is)
+	}
+}
+
+func (p *placer) tellReach(r placement.Reach) {
+	daemons, _ := p.c.d.node.Daemons()
+	names := map[do.ID]string{}
+	for _, d := range daemons {
+		names[d.ID] = d.Name
+	}
+	logReach(p.c.d.log, r, names, p.c.pinger.trouble())
+}
+
+// logReach logs which daemons reach the database. own is why this one does not, or nil.
+func logReach(log *slog.Logger, r placement.Reach, names map[do.ID]string, own error) {
+	named := func(ids []do.ID) (all []string) {
+		for _, id := range ids {
+			all = append(all, names[id])
+		}
+		slices.Sort(all)
+		return all
+	}
+	attrs := []any{"unreachable_from", named(r.Lost), "reachable_from", named(r.Reached)}
+	if own != nil {
+		attrs = append(attrs, "err", own)
+	}
+	switch {
+	case len(r.Lost) == 0:
+		log.Info("cluster: all daemons reach the database")
+	case len(r.Reached) == 0:
+		log.Warn("cluster: no daemon reaches the database", attrs...)
+	default:
+		log.Warn("cluster: some daemons cannot reach the database: check the network and pg_hba.conf for their machines", attrs...)
+	}
+}

@@ -1,0 +1,161 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+)
+
+// trio is three cores without shards to place, on a perfect bus. The first one leads, and has the database role.
+type trio struct {
+	now      time.Duration
+	cores    []*Core
+	daemons  []Daemon
+	answered []time.Duration // when the database last answered each
+	leader   int
+	term     uint64
+	starts   []int // the daemons that have started the role since the beginning
+	reports  []Reach
+}
+
+// answers says whether the database answers a daemon at a time since the beginning of a run.
+type answers func(daemon int, at time.Duration) bool
+
+func allBut(lost ...int) answers {
+	return func(daemon int, _ time.Duration) bool { return !slices.Contains(lost, daemon) }
+}
+
+func newTrio(t *testing.T, takesRole ...bool) *trio {
+	w := &trio{term: 1, answered: make([]time.Duration, 3)}
+	for i := range 3 {
+		id := do.WellKnown(uint64(i + 1))
+		w.cores = append(w.cores, New(Config{Self: id, Shards: 1, Database: len(takesRole) == 0 || takesRole[i]}))
+		w.daemons = append(w.daemons, Daemon{ID: id, Connected: true})
+	}
+	w.run(time.Minute, allBut())
+	require.Equal(t, []int{0}, w.starts)
+	w.starts = nil
+	return w
+}
+
+func (w *trio) run(lasts time.Duration, answers answers) {
+	for began := w.now; w.now < began+lasts; {
+		w.now += TickEvery
+		for i := range w.daemons {
+			if answers(i, w.now-began) {
+				w.answered[i] = w.now
+			}
+			w.daemons[i].Doubts = w.now-w.answered[i] >= DoubtTime
+		}
+		for i := range w.cores {
+			w.step(i, nil)
+		}
+	}
+}
+
+func (w *trio) step(i int, in Input) {
+	v := View{Daemons: slices.Clone(w.daemons), Complete: true}
+	if i == w.leader {
+		v.Term = w.term
+	}
+	for _, o := range w.cores[i].Step(w.now, v, in) {
+		switch o := o.(type) {
+		case Offer:
+			w.daemons[i].Takes = o
+		case Message:
+			w.step(slices.IndexFunc(w.daemons, func(d Daemon) bool { return d.ID == o.Peer }), Message{w.daemons[i].ID, o.Order})
+		case Work:
+			if w.daemons[i].Database = o.Op == StartDatabase; o.Op == StartDatabase {
+				w.starts = append(w.starts, i)
+			}
+			w.step(i, Done{Work: o})
+		case Abdicate:
+			w.leader, w.term = slices.IndexFunc(w.daemons, func(d Daemon) bool { return !d.Doubts }), w.term+1
+		case Reach:
+			if i == 2 {
+				w.reports = append(w.reports, o)
+			}
+		}
+	}
+}
+
+func (w *trio) holder() int {
+	return slices.IndexFunc(w.daemons, func(d Daemon) bool { return d.Database })
+}
+
+func TestRoleAndLeadLeaveADaemonThatLosesTheDatabase(t *testing.T) {
+	for name, c := range map[string]struct {
+		lost               []int
+		leader             int
+		holder, nextLeader int
+	}{
+		"the holder":             {lost: []int{0}, leader: 2, holder: 1, nextLeader: 2},
+		"the holder, that leads": {lost: []int{0}, holder: 1, nextLeader: 1},
+		"the next one, too":      {lost: []int{0, 1}, holder: 2, nextLeader: 2},
+		"only the leader":        {lost: []int{1}, leader: 1},
+		"a daemon with neither":  {lost: []int{1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrio(t)
+			w.leader = c.leader
+			w.run(LostTime-TickEvery, allBut(c.lost...))
+			require.Equal(t, []int{0, c.leader}, []int{w.holder(), w.leader}, "too early")
+			w.run(4*TickEvery, allBut(c.lost...))
+			require.Equal(t, []int{c.holder, c.nextLeader}, []int{w.holder(), w.leader})
+			w.run(time.Minute, allBut(c.lost...))
+			w.run(time.Minute, allBut())
+			require.Equal(t, []int{c.holder, c.nextLeader}, []int{w.holder(), w.leader}, "nothing moves back")
+			require.LessOrEqual(t, len(w.starts), 1)
+			require.Len(t, w.reports, 2)
+			require.Equal(t, []int{len(c.lost), 3 - len(c.lost), 0}, []int{len(w.reports[0].Lost), len(w.reports[0].Reached), len(w.reports[1].Lost)})
+		})
+	}
+}
+
+func TestNothingMovesUnlessAnotherDaemonDoesBetter(t *testing.T) {
+	const s = time.Second
+	for name, answers := range map[string]answers{
+		"away for all":                allBut(0, 1, 2),
+		"away for the holder first":   func(d int, at time.Duration) bool { return d != 0 && at < 2*s },
+		"back for the holder last":    func(d int, at time.Duration) bool { return at > 25*s || d != 0 && at > 20*s },
+		"slow for the holder":         func(d int, at time.Duration) bool { return d != 0 || at%(3500*ms) == 0 },
+		"slow, and worst for it":      func(d int, at time.Duration) bool { return at%(10*s) == 0 || d != 0 && at%(1500*ms) == 0 },
+		"the others' routes flap too": func(d int, at time.Duration) bool { return d != 0 && at%(6*s) > 4*s },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrio(t)
+			w.run(time.Minute, answers)
+			require.Empty(t, w.starts)
+			require.Equal(t, []int{0, 0}, []int{w.holder(), w.leader})
+		})
+	}
+}
+
+func TestRoleMovesIfTheDatabaseIsBackOnlyForOthers(t *testing.T) {
+	w := newTrio(t)
+	w.run(time.Minute, allBut(0, 1, 2))
+	require.Len(t, w.reports, 1)
+	require.Empty(t, w.reports[0].Reached)
+	w.run(steadyTime+4*TickEvery, allBut(0, 1))
+	require.Equal(t, []int{2}, w.starts)
+}
+
+func TestRoleStaysWithoutASuccessor(t *testing.T) {
+	w := newTrio(t, true, false, true)
+	w.daemons[2].Connected = false // what it has said last may be out of date
+	w.run(time.Minute, allBut(0))
+	require.Empty(t, w.starts)
+	require.Equal(t, []int{0, 1}, []int{w.holder(), w.leader})
+}
+
+func TestStalledDaemonKeepsTheRole(t *testing.T) {
+	w := newTrio(t)
+	w.run(2*time.Second, allBut(0))
+	w.now += 10 * time.Second
+	w.run(time.Second, allBut(0))
+	require.Empty(t, w.starts)
+}
