@@ -43,7 +43,8 @@ type Backend struct {
 	tables tables
 
 	hasAdminTables atomic.Bool
-	depart         func() // ends Attend; nil without it
+	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
+	depart         func()       // ends Attend; nil without it
 }
 
 var _ database.Backend = (*Backend)(nil)
@@ -183,7 +184,7 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 	if len(ops) == 0 {
 		return nil, nil
 	}
-	work := &batch{d: b.d, tables: &b.tables, schema: s}
+	work := &batch{d: b.d, tables: &b.tables, schema: s, pruned: b.pruned.Load()}
 	var err error
 	if work.ops, work.number, err = database.CutNumber(ops); err != nil {
 		return nil, err
@@ -212,6 +213,9 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		err = b.stopped(ctx, work.results[i].Err)
 	}
 	if err == nil {
+		if work.prunes {
+			b.pruned.Store(int64(work.number.Expect))
+		}
 		return work.results[:len(ops)], nil
 	}
 	if err = fmt.Errorf("database: do %d operations: %w", len(work.ops), err); committing && work.number != nil {

@@ -59,6 +59,8 @@ type batch struct {
 	jobs    []*job // to be run, in the order of ops
 	defers  bool   // it runs apart, and the database has constraints that are only checked at the commit
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
+	pruned  int64  // see Backend.pruned
+	prunes  bool   // this attempt deletes old numbers
 }
 
 // isWrite reports whether an operation changes anything.

@@ -120,13 +120,18 @@ func TestSilentFailoverCostsOneTimeout(t *testing.T) {
 	}
 }
 
+// terminateAll has the server close the connections of all backends.
+func terminateAll(t *testing.T, address string) {
+	const others = " FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'otpd'"
+	raw(t, address, "SELECT pg_terminate_backend(pid)"+others)
+	require.Eventually(t, func() bool { return count(t, address, "SELECT count(*)"+others) == 0 }, time.Minute, 10*time.Millisecond)
+}
+
 func TestClosedConnectionsAreReplacedWithoutAnError(t *testing.T) {
 	address := newPostgres(t)
 	b := opened(t, address)
 	fill(t, b, 4)
-	const others = " FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'otpd'"
-	raw(t, address, "SELECT pg_terminate_backend(pid)"+others)
-	require.Eventually(t, func() bool { return count(t, address, "SELECT count(*)"+others) == 0 }, time.Minute, 10*time.Millisecond)
+	terminateAll(t, address)
 	require.NoError(t, b.Probe(t.Context()))
 }
 
@@ -154,4 +159,33 @@ func TestKeepalivesOfLibpq(t *testing.T) {
 	dialer, err := keepAlive(map[string]string{"keepalives_idle": "5", "keepalives_interval": "2", "keepalives_count": "3"})
 	require.NoError(t, err)
 	require.Equal(t, net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}, dialer.KeepAliveConfig)
+}
+
+func TestPingTakesThePathOfTransactions(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	address := newPostgres(t)
+	db1, _ := newMachine(t, address)
+	db2, name := newMachine(t, address)
+	db1.lostUpTo.Store(forEver)
+	b := opened(t, fmt.Sprintf("postgres://postgres@%s,%s/%s?sslmode=disable&pool_max_conns=4", db1.addr, db2.addr, name))
+	ds := &Daemons{b: b}
+
+	t.Run("a fresh connection goes to the host that answered last", func(t *testing.T) {
+		before := db1.accepted.Load()
+		require.NoError(t, ds.Ping(t.Context(), true))
+		require.Equal(t, before, db1.accepted.Load())
+	})
+	t.Run("closed connections are replaced", func(t *testing.T) {
+		fill(t, b, 4)
+		terminateAll(t, address)
+		require.NoError(t, ds.Ping(t.Context(), false))
+	})
+	t.Run("silent connections cost one timeout", func(t *testing.T) {
+		fill(t, b, 4)
+		db2.lostUpTo.Store(db2.accepted.Load() + 1) // and the request to cancel the statement
+		require.ErrorIs(t, ds.Ping(within(t, 3*silence), false), database.ErrUnavailable)
+		require.Eventually(t, func() bool { return db2.accepted.Load() == db2.lostUpTo.Load() }, time.Minute, time.Millisecond)
+		require.NoError(t, ds.Ping(within(t, 10*time.Second), false))
+	})
 }

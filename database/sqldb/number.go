@@ -35,8 +35,8 @@ func (b *batch) checkNumber(ctx context.Context, tx transaction) error {
 			{"INSERT INTO otpd_transaction VALUES ($1, $2) ON CONFLICT DO NOTHING RETURNING 1", []any{expect, next}},
 			{last, []any{expect}},
 		}
-		if rand.N(pruneEvery) == 0 {
-			statements = append(statements, statement{"DELETE FROM otpd_transaction WHERE previous < $1", []any{expect}})
+		if b.prunes = rand.N(pruneEvery) == 0; b.prunes { // without the lower bound it would visit all deleted rows that a backup keeps alive
+			statements = append(statements, statement{"DELETE FROM otpd_transaction WHERE previous >= $1 AND previous < $2", []any{b.pruned, expect}})
 		}
 	}
 	if rows := len(b.named); rows > wire.ChunkRows {

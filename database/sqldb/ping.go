@@ -14,21 +14,28 @@ func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
 	if !ok {
 		return nil
 	}
-	ping := p.pool.Ping
+	use := p.use
 	if fresh {
-		ping = p.pingFresh
+		use = p.useFresh
 	}
-	if err := ping(ctx); err != nil {
-		return fmt.Errorf("database: ping: %w", postgresError(err))
+	// Also on a fresh connection, since a pooler accepts those without its server.
+	if err := use(ctx, func(conn *pgx.Conn) (bool, error) { return false, postgresError(conn.Ping(ctx)) }); err != nil {
+		return fmt.Errorf("database: ping: %w", err)
 	}
 	return nil
 }
 
-func (p *postgres) pingFresh(ctx context.Context) error {
-	conn, err := pgx.ConnectConfig(ctx, p.pool.Config().ConnConfig)
-	if err != nil {
+// useFresh calls f with a connection outside of the pool, which is made as the pool makes its own.
+func (p *postgres) useFresh(ctx context.Context, f func(*pgx.Conn) (bool, error)) error {
+	config := p.pool.Config()
+	if err := config.BeforeConnect(ctx, config.ConnConfig); err != nil {
 		return err
 	}
+	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
+	if err != nil {
+		return postgresError(err)
+	}
 	defer func() { _ = conn.Close(ctx) }()
-	return conn.Ping(ctx) // a pooler accepts connections without its server
+	_, err = f(conn)
+	return err
 }

@@ -33,7 +33,7 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = max(config.MaxConns, leastConns)
 	}
-	// The pool would keep the place of a connection whose ping gets no answer for 15 s. BEGIN does as well: see transact.
+	// The pool would keep the place of a connection whose ping gets no answer for 15 s. BEGIN does as well: see use.
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "otpd"
@@ -95,12 +95,18 @@ func (p *postgres) close() error {
 
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
 	err := attempts(ctx, func() error {
-		stale, err := p.attempt(ctx, mode, f)
-		if stale { // as after a restart of the server, so the others probably are, too
-			p.pool.Reset()
-			_, err = p.attempt(ctx, mode, f)
-		}
-		return err
+		return p.use(ctx, func(conn *pgx.Conn) (begun bool, err error) {
+			tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+			if err != nil {
+				return false, postgresError(err)
+			}
+			// Also if f panics, so that the connection can be used again.
+			defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
+			if err := f(&postgresTx{tx}); err != nil {
+				return true, err
+			}
+			return true, commit(ctx, tx)
+		})
 	})
 	if errors.Is(err, database.ErrReadOnly) {
 		p.reconnect()
@@ -108,8 +114,17 @@ func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transactio
 	return err
 }
 
-// attempt runs a transaction once. stale reports that the connection was lost before the transaction began.
-func (p *postgres) attempt(ctx context.Context, mode mode, f func(tx transaction) error) (stale bool, err error) {
+// use calls f with a connection of the pool. If that turns out to be lost before f has begun anything, f gets a new one.
+func (p *postgres) use(ctx context.Context, f func(*pgx.Conn) (begun bool, err error)) error {
+	stale, err := p.useOnce(ctx, f)
+	if stale { // as after a restart of the server, so the others probably are, too
+		p.pool.Reset()
+		_, err = p.useOnce(ctx, f)
+	}
+	return err
+}
+
+func (p *postgres) useOnce(ctx context.Context, f func(*pgx.Conn) (begun bool, err error)) (stale bool, err error) {
 	conn, err := p.pool.Acquire(ctx)
 	if err != nil {
 		if _, named := errors.AsType[*pgconn.ConnectError](err); !named && errors.Is(err, context.DeadlineExceeded) {
@@ -118,16 +133,8 @@ func (p *postgres) attempt(ctx context.Context, mode mode, f func(tx transaction
 		return false, postgresError(err)
 	}
 	defer p.release(ctx, conn, time.Now())
-	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
-	if err != nil {
-		return ctx.Err() == nil && conn.Conn().IsClosed(), postgresError(err)
-	}
-	// Also if f panics, so that the connection can be used again.
-	defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
-	if err := f(&postgresTx{tx}); err != nil {
-		return false, err
-	}
-	return false, commit(ctx, tx)
+	begun, err := f(conn.Conn())
+	return err != nil && !begun && ctx.Err() == nil && conn.Conn().IsClosed(), err
 }
 
 // silence is how long no transaction must have ended for a timeout to count against the server, and not only against its own transaction.
