@@ -21,9 +21,15 @@ func (newCmd) Help() string { return "Templates:\n\n" + scaffold.List() }
 
 // Run writes the game.
 func (c newCmd) Run(out io.Writer, notices noticeWriter) error {
-	dir, err := scaffold.New(daemon.UntilSignal(), scaffold.Config{Name: c.Name, Template: c.Template, Checkout: c.Otpd, Progress: notices})
+	ctx := daemon.UntilSignal()
+	dir, err := scaffold.New(ctx, scaffold.Config{Name: c.Name, Template: c.Template, Checkout: c.Otpd, Progress: notices})
 	if err != nil {
 		return fmt.Errorf("new: %w", err)
+	}
+	var use string
+	if work := scaffold.ForeignWorkspace(ctx, dir); work != "" {
+		use = "    go work use .\n"
+		fmt.Fprintf(notices, "The game is below %s, and Go builds it only if that file lists it, or with GOWORK=off.\n", work)
 	}
 	if strings.ContainsAny(dir, " &()';") {
 		dir = `"` + dir + `"`
@@ -32,6 +38,6 @@ func (c newCmd) Run(out io.Writer, notices noticeWriter) error {
 	if dir == "." {
 		dir, cd = "a game in this folder", ""
 	}
-	_, err = fmt.Fprintf(out, "Created %s from the template %s. To play it:\n\n%s    otpd dev\n", dir, c.Template, cd)
+	_, err = fmt.Fprintf(out, "Created %s from the template %s. To play it:\n\n%s%s    otpd dev\n", dir, c.Template, cd, use)
 	return err
 }

@@ -85,3 +85,18 @@ func TestRefusalsLeaveNothingBehind(t *testing.T) {
 	t.Setenv("PATH", "")
 	refuses(t.Context(), Config{Name: "fun", Template: "world"}, "install Go")
 }
+
+func TestAWorkspaceThatLacksTheGameIsNoticed(t *testing.T) {
+	t.Setenv("GOWORK", "")
+	t.Chdir(t.TempDir())
+	_, err := write(".", map[string][]byte{
+		"work/go.work": []byte("go 1.22\nuse ./listed"), "work/listed/go.mod": []byte("module a"), "work/games/fun/go.mod": []byte("module b"),
+		"alone/go.mod": []byte("module c"),
+	})
+	require.NoError(t, err)
+	require.Contains(t, ForeignWorkspace(t.Context(), "work/games/fun"), filepath.Join("work", "go.work"))
+	require.Empty(t, ForeignWorkspace(t.Context(), "work/listed"))
+	require.Empty(t, ForeignWorkspace(t.Context(), "alone"))
+	t.Setenv("GOWORK", "off")
+	require.Empty(t, ForeignWorkspace(t.Context(), "work/games/fun"))
+}
