@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/dev"
 	"github.com/otpd/otpd/do"
@@ -19,11 +22,30 @@ import (
 // devCmd is `otpd dev`.
 type devCmd struct {
 	Port    uint16        `default:"7198" help:"Port on 127.0.0.1 for the page and for players; 0: a free one."`
+	LAN     lanFlag       `name:"lan" help:"Let phones and other devices in your network play, without TLS. --lan=ADDRESS chooses among this machine's addresses."`
 	Latency time.Duration `help:"Round-trip time to add for players, such as 100ms; at most 2s."`
 	Loss    percentage    `placeholder:"N%" help:"Packets to lose in each direction, such as 2%."`
 	Bots    int           `help:"Number of bots that run the script bots.otpd."`
 	Package string        `default:"." help:"The game's main package, such as ./cmd/server."`
 	Args    []string      `arg:"" optional:"" help:"Flags for the game, after --."`
+}
+
+// lanFlag is a switch that may have an address after an equals sign.
+type lanFlag dev.LAN
+
+// IsBool tells kong that the value is optional.
+func (*lanFlag) IsBool() bool { return true }
+
+// Decode is called by kong.
+func (l *lanFlag) Decode(ctx *kong.DecodeContext) error {
+	if l.On = true; ctx.Scan.Peek().Type != kong.FlagValueToken {
+		return nil
+	}
+	text := ctx.Scan.Pop().String()
+	if l.Addr, _ = netip.ParseAddr(text); !l.Addr.Is4() {
+		return fmt.Errorf("%q is not an IPv4 address of this machine, such as 192.168.1.20", text)
+	}
+	return nil
 }
 
 // percentage is a fraction from 0 to 1 that is written with a percent sign. Without the sign, 0.5 could mean two things.
@@ -55,7 +77,7 @@ func (c devCmd) Run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	err := dev.Run(ctx, dev.Config{
-		Package: c.Package, Args: c.Args, Port: c.Port, Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
+		Package: c.Package, Args: c.Args, Port: c.Port, LAN: dev.LAN(c.LAN), Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
 		TypeScript: func(s *do.Schema) ([]byte, error) { return schemaTSCmd{Strict: true}.module(s, nil) },
 		GDScript:   func(s *do.Schema) ([]byte, error) { return gdScript(s, dc.GDScriptOptions{}) },
 	})

@@ -74,11 +74,11 @@ type event struct {
 	Params  json.RawMessage `json:"params"`
 }
 
-// Start starts a browser.
-func Start(t *testing.T) *Browser {
+// Start starts a browser. Chromium reaches only 127.0.0.1, and the given addresses of the test's own network.
+func Start(t *testing.T, addresses ...string) *Browser {
 	t.Helper()
 	tier.Integration(t)
-	b := &Browser{t: t, maker: chromium{}, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
+	b := &Browser{t: t, maker: chromium{addresses}, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
 	if path := os.Getenv("OTPD_FIREFOX"); path != "" {
 		b.maker = firefox{path}
 	}

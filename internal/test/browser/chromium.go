@@ -10,7 +10,7 @@ import (
 )
 
 // chromium speaks the DevTools protocol.
-type chromium struct{}
+type chromium struct{ addresses []string }
 
 func (chromium) program() (string, error) {
 	names := []string{os.Getenv("OTPD_CHROMIUM"), "chromium", "chromium-browser", "google-chrome"}
@@ -22,10 +22,11 @@ func (chromium) program() (string, error) {
 	return "", fmt.Errorf("none of %v is installed: scripts/need.sh does that", names[1:])
 }
 
-func (chromium) prepare(profile string) ([]string, error) {
+func (c chromium) prepare(profile string) ([]string, error) {
+	reached := strings.Join(append([]string{"127.0.0.1"}, c.addresses...), ", EXCLUDE ")
 	args := []string{
 		"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--user-data-dir=" + profile, "--remote-debugging-port=0", "--window-size=1000,700",
+		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE " + reached, "--user-data-dir=" + profile, "--remote-debugging-port=0", "--window-size=1000,700",
 	}
 	if os.Getuid() == 0 {
 		args = append(args, "--no-sandbox")

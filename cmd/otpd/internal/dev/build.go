@@ -22,7 +22,7 @@ const schemaTimeout = 20 * time.Second
 type build struct {
 	program  string // each build has a file of its own, because Windows cannot replace a running program
 	schema   *do.Schema
-	embedded []string // absolute patterns of go:embed
+	embedded []string // absolute patterns of go:embed, and of the Go files of each package
 	page     pageSource
 	took     time.Duration
 	finished time.Time // when the compiler was done
@@ -91,9 +91,10 @@ func failure(what string, output []byte, err error) error {
 	return fmt.Errorf("%s:\n\n%s", what, output)
 }
 
-// embedPatterns returns what the module's packages embed. If the go command fails, the build says why.
+// embedPatterns returns what the module's packages embed, and their own files. If the go command fails, the build says why.
 func embedPatterns(ctx context.Context) []string {
-	out, _ := command(ctx, "go", "list", "-e", "-find", "-f", `{{range .EmbedPatterns}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`, "./...").Output()
+	const format = `{{.Dir}}/*.go{{"\n"}}{{range .EmbedPatterns}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}`
+	out, _ := command(ctx, "go", "list", "-e", "-find", "-f", format, "./...").Output()
 	return strings.FieldsFunc(strings.ReplaceAll(string(out), "/all:", "/"), func(r rune) bool { return r == '\n' })
 }
 

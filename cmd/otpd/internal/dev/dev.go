@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
@@ -34,6 +34,7 @@ type Config struct {
 	Package string   // the game's main package, as go build takes it
 	Args    []string // for the game
 	Port    uint16   // on loopback, for players and the page; 0: a free one
+	LAN     LAN      // the same port, for other devices
 	Latency time.Duration
 	Loss    float64 // 0 to 1, in each direction
 	Bots    int
@@ -58,33 +59,50 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 
-	front, err := listen(cfg.Port)
+	front, err := listen(localhost, cfg.Port)
 	if err != nil {
 		return fmt.Errorf("port %d is not available: stop the program that uses it, or choose another one with --port: %w", cfg.Port, err)
 	}
 	defer front.close()
-	lags := cfg.Latency > 0 || cfg.Loss > 0
-	if !lags {
-		front.close() // the daemon takes the port itself
-		settings.Listen = front.addr
+	s := &session{Config: cfg, url: "http://" + front.addr.String(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
+	fronts, hosted := []*port{front}, daemon.Hosted{Page: s.page}
+	if cfg.LAN.On {
+		lan, notice, err := openLAN(cfg.LAN, front.addr.Port())
+		if err != nil {
+			return err
+		}
+		defer lan.close()
+		s.lan, fronts, hosted.Page = lan.addr, append(fronts, lan), byAddress(s.page)
+		admit(&settings, lan.addr.Addr())
+		s.say("%s", notice)
 	}
-	s := &session{Config: cfg, url: "http://" + front.addr, page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
+	lags := cfg.Latency > 0 || cfg.Loss > 0
+	if !lags { // the daemon takes the ports itself
+		var addrs []string
+		for _, p := range fronts {
+			p.close()
+			addrs = append(addrs, p.addr.String())
+		}
+		settings.Listen = strings.Join(addrs, ",")
+	}
 	level := slog.LevelWarn
 	if settings.LogLevel == "debug" {
 		level, s.gameLogLevel = slog.LevelDebug, "debug"
 	}
-	if s.watcher, err = newWatcher("."); err != nil {
+	if s.watcher, err = newWatcher(".", cfg.Out); err != nil {
 		return err
 	}
 	defer s.watcher.close()
-	if s.daemon, err = daemon.StartWith(ctx, settings, logging.New(level, "text"), daemon.Hosted{Page: s.page}); err != nil {
+	if s.daemon, err = daemon.StartWith(ctx, settings, logging.New(level, "text"), hosted); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
 		return err
 	}
 	if lags {
-		front.relay(s.daemon.Addrs()[0].String(), badLink{cfg.Latency, cfg.Loss})
+		for _, p := range fronts {
+			p.relay(s.daemon.Addrs()[0].String(), badLink{cfg.Latency, cfg.Loss})
+		}
 		s.say("Players have a round trip of %v, and lose %.3g%% of their packets.", cfg.Latency, 100*cfg.Loss)
 	}
 	return s.run(ctx)
@@ -140,13 +158,14 @@ func readSettings(out io.Writer) (daemon.Config, error) {
 	}
 	c := daemon.Config(options.Settings)
 	c.Dev, c.Data, c.DB, c.Migrate, c.Schema, c.World = true, dataDir, "", "", "", "never"
-	c.Listen, c.Bus, c.Admin, c.Agents = loopback(0), loopback(0), loopback(0), 1
+	free := netip.AddrPortFrom(localhost, 0).String()
+	c.Listen, c.Bus, c.Admin, c.Agents = free, free, free, 1
 	c.Cert, c.Key, c.Domain, c.Public, c.Proxies, c.DrainTo, c.PerAddress = "", "", "", "", "", "", 0
 	c.Cluster, c.Roles, c.BusToken, c.User = false, "", "", ""
 	return c, parsed.Sources.Locate(c.Validate())
 }
 
-func loopback(port uint16) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))) }
+var localhost = netip.MustParseAddr("127.0.0.1")
 
 func exists(path string) bool {
 	_, err := os.Stat(filepath.FromSlash(path))

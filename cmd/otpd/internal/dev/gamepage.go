@@ -24,7 +24,7 @@ type pageSource struct {
 func needsExport(embedded []string) bool {
 	folder, _ := filepath.Abs(pageDir) // if it fails, nothing matches
 	embedsFolder := slices.ContainsFunc(embedded, func(pattern string) bool {
-		return strings.HasPrefix(filepath.Clean(pattern)+string(filepath.Separator), folder+string(filepath.Separator))
+		return filepath.Ext(pattern) != ".go" && strings.HasPrefix(filepath.Clean(pattern)+string(filepath.Separator), folder+string(filepath.Separator))
 	})
 	return !usesVite() && (!embedsFolder || !exists(pageDir+"/index.html"))
 }

@@ -26,9 +26,9 @@ const (
 	fastestResend = 20 * time.Millisecond
 )
 
-// port is one port number on loopback, in TCP and UDP.
+// port is one port of an address, in TCP and UDP.
 type port struct {
-	addr    string
+	addr    netip.AddrPort
 	tcp     net.Listener
 	udp     *net.UDPConn
 	ctx     context.Context // ends with close
@@ -37,14 +37,14 @@ type port struct {
 }
 
 // listen takes a port; 0 is one that is free in both protocols.
-func listen(number uint16) (*port, error) {
+func listen(at netip.Addr, number uint16) (*port, error) {
 	for tries := 1; ; tries++ {
-		tcp, err := net.Listen("tcp", loopback(number))
+		tcp, err := net.Listen("tcp", netip.AddrPortFrom(at, number).String())
 		if err != nil {
 			return nil, err
 		}
-		addr := tcp.Addr().String()
-		udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr)))
+		addr := netip.AddrPortFrom(at, tcp.Addr().(*net.TCPAddr).AddrPort().Port())
+		udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(addr))
 		if err == nil {
 			ctx, cancel := context.WithCancel(context.Background())
 			return &port{addr: addr, tcp: tcp, udp: udp, ctx: ctx, cancel: cancel}, nil

@@ -13,7 +13,7 @@ import (
 
 // echoBehind returns the address of a relay in front of an echo server.
 func echoBehind(t *testing.T, l badLink) string {
-	echo, err := listen(0)
+	echo, err := listen(localhost, 0)
 	require.NoError(t, err)
 	t.Cleanup(echo.close)
 	echo.running.Go(func() {
@@ -31,11 +31,11 @@ func echoBehind(t *testing.T, l badLink) string {
 			_, _ = echo.udp.WriteToUDPAddrPort(buf[:n], from)
 		}
 	})
-	front, err := listen(0)
+	front, err := listen(localhost, 0)
 	require.NoError(t, err)
 	t.Cleanup(front.close)
-	front.relay(echo.addr, l)
-	return front.addr
+	front.relay(echo.addr.String(), l)
+	return front.addr.String()
 }
 
 func dial(t *testing.T, network, addr string) net.Conn {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"path/filepath"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ type session struct {
 	// Set before run, then read-only.
 	Config
 	url          string
+	lan          netip.AddrPort // where other devices play; zero: none may
 	gameLogLevel string
 	page         *page
 	watcher      *watcher
@@ -181,7 +183,7 @@ func (s *session) joined(ctx context.Context) {
 		s.viteStarted = true
 		s.page.setFiles(nil)
 		s.background.Go(func() {
-			if err := runVite(ctx, s.page, s.Out); ctx.Err() == nil {
+			if err := runVite(ctx, s.page, s.Out, s.LAN.On); ctx.Err() == nil {
 				s.report(fromVite, err.Error()+"\n\nFix that, and restart otpd dev.")
 			}
 		})
@@ -190,7 +192,11 @@ func (s *session) joined(ctx context.Context) {
 		s.newWorld = false
 		s.page.setLive(true)
 		s.restartBots(ctx)
-		s.say("\n    Play at %s\n    Console at %s\n", s.url, s.daemon.ConsoleLink())
+		var phones string
+		if s.LAN.On {
+			phones = fmt.Sprintf("\n    On a phone, open http://%s, or connect a build to ws://%[1]s", s.lan)
+		}
+		s.say("\n    Play at %s%s\n    Console at %s\n", s.url, phones, s.daemon.ConsoleLink())
 	}
 }
 

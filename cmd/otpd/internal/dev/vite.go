@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"time"
 )
 
@@ -21,8 +23,9 @@ func usesVite() bool {
 	return len(configs) > 0
 }
 
-// runVite runs Vite's development server behind the page, until ctx ends or it fails. It always returns an error.
-func runVite(ctx context.Context, p *page, out io.Writer) error {
+// runVite runs Vite's development server behind the page, until ctx ends or it fails. It always returns an error. shared says that other
+// devices get the page, too.
+func runVite(ctx context.Context, p *page, out io.Writer, shared bool) error {
 	if _, err := exec.LookPath("node"); err != nil {
 		return errors.New("this game's page needs Node.js: install it from https://nodejs.org")
 	}
@@ -32,12 +35,16 @@ func runVite(ctx context.Context, p *page, out io.Writer) error {
 			return failure("npm install has failed", output, err)
 		}
 	}
-	free, err := listen(0)
+	if shared {
+		return buildByVite(ctx, p, out)
+	}
+	free, err := listen(localhost, 0)
 	if err != nil {
 		return err
 	}
 	free.close()
-	host, port, _ := net.SplitHostPort(free.addr)
+	addr := free.addr.String()
+	host, port, _ := net.SplitHostPort(addr)
 	cmd := command(ctx, "node", viteProgram, "--host", host, "--port", port, "--strictPort", "--logLevel", "warn", "--clearScreen", "false")
 	cmd.Env = append(cmd.Environ(), "VITE_PORT="+port)
 	if _, err := cmd.StdinPipe(); err != nil { // Vite exits when its input ends
@@ -51,14 +58,52 @@ func runVite(ctx context.Context, p *page, out io.Writer) error {
 		case <-vite.done:
 			return failure("Vite has exited", []byte(vite.output()), vite.err)
 		case <-look.C:
-			if conn, err := net.Dial("tcp", free.addr); err == nil {
+			if conn, err := net.Dial("tcp", addr); err == nil {
 				_ = conn.Close() // it has carried nothing
 				look.Stop()
-				p.setFiles(proxyTo(free.addr))
+				p.setFiles(proxyTo(addr))
 				fmt.Fprintln(out, "Vite is running.")
 			}
 		}
 	}
+}
+
+// buildByVite has Vite build the page after each change, and serves the result. Vite's server must not be shared: it hands out any file of
+// the game's folder, such as the keys in otpd-data, and starts an editor on request.
+func buildByVite(ctx context.Context, p *page, out io.Writer) error {
+	folder, err := filepath.Abs(filepath.Join(buildDir, "vite"))
+	if err != nil {
+		return err
+	}
+	cmd := command(ctx, "node", viteProgram, "build", "--watch", "--mode", "development", "--minify", "false",
+		"--outDir", folder, "--emptyOutDir", "--logLevel", "info", "--clearScreen", "false")
+	cmd.Env = append(cmd.Environ(), "NODE_ENV=development", "NO_COLOR=1")
+	vite := startChild(cmd, viteLog{out, p, folderHandler(folder)}, "")
+	<-vite.done
+	return failure("Vite has exited", []byte(vite.output()), vite.err)
+}
+
+// viteLog takes the lines of Vite's builds, and shows the page when one is complete.
+type viteLog struct {
+	out   io.Writer
+	page  *page
+	files http.Handler
+}
+
+// viteProgress matches the lines that every build has.
+var viteProgress = regexp.MustCompile(`^(\s*$|vite v|watching for|build started|transforming|rendering chunks|computing gzip|✓ \d+ modules|\S*otpd-data)`)
+
+func (l viteLog) Write(line []byte) (int, error) {
+	switch {
+	case viteProgress.Match(line):
+		return len(line), nil
+	case bytes.Contains(line, []byte("built in ")):
+		l.page.setFiles(l.files)
+		l.page.reload()
+		_, err := fmt.Fprintln(l.out, "Vite has built the page.")
+		return len(line), err
+	}
+	return l.out.Write(line)
 }
 
 func proxyTo(addr string) http.Handler {

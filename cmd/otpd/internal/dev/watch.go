@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -32,40 +36,58 @@ const settleTime = 50 * time.Millisecond
 type watcher struct {
 	root     string // absolute
 	events   *fsnotify.Watcher
+	begin    func(folder string) error // events.Add, except in tests
 	changes  chan change
 	embedded atomic.Pointer[[]string]
 	page     atomic.Pointer[string] // absolute; empty: the page is not served from the game's own files
-	folders  map[string]bool        // those that are watched. Owned by run.
+	rescan   chan struct{}          // other folders may be needed
+	out      io.Writer
 	done     chan struct{}
+
+	// Owned by run.
+	folders map[string]bool // those that are watched
+	warned  bool            // that some are not
 }
 
-func newWatcher(root string) (*watcher, error) {
+func newWatcher(root string, out io.Writer) (*watcher, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return nil, err
 	}
-	w := &watcher{root: root, changes: make(chan change), folders: map[string]bool{}, done: make(chan struct{})}
-	w.setEmbedded(nil)
-	w.setPage(pageDir)
+	w := &watcher{root: root, changes: make(chan change), rescan: make(chan struct{}, 1), out: out, folders: map[string]bool{}, done: make(chan struct{})}
+	w.embedded.Store(new([]string))
+	w.page.Store(new(filepath.Join(root, pageDir)))
 	if w.events, err = fsnotify.NewWatcher(); err != nil {
-		return nil, fmt.Errorf("watch files: %w", err)
+		return nil, fmt.Errorf("watch files: %w", nameLimit(err))
 	}
-	if _, err := w.add(root); err != nil {
-		return nil, errors.Join(err, w.events.Close())
-	}
+	w.begin = w.events.Add
+	w.add(root)
 	go w.run()
 	return w, nil
 }
 
 // setEmbedded gives the absolute patterns of files that are compiled into the game.
-func (w *watcher) setEmbedded(patterns []string) { w.embedded.Store(&patterns) }
+func (w *watcher) setEmbedded(patterns []string) {
+	if !slices.Equal(*w.embedded.Swap(&patterns), patterns) {
+		w.scanAgain()
+	}
+}
 
 // setPage gives the folder from which the page is served, or "" for none.
 func (w *watcher) setPage(folder string) {
 	if folder != "" && !filepath.IsAbs(folder) {
 		folder = filepath.Join(w.root, folder)
 	}
-	w.page.Store(&folder)
+	if *w.page.Swap(&folder) != folder {
+		w.scanAgain()
+	}
+}
+
+func (w *watcher) scanAgain() {
+	select {
+	case w.rescan <- struct{}{}:
+	default:
+	}
 }
 
 func (w *watcher) close() {
@@ -74,25 +96,87 @@ func (w *watcher) close() {
 }
 
 // add watches a folder and those below it, and returns the kinds of files that are there already.
-func (w *watcher) add(folder string) (found change, err error) {
+func (w *watcher) add(folder string) (found change) {
+	rules, missed := ignores{}, map[string]error{}
+	used := map[string]bool{} // folders with files of the game in or below them
+	var spare []string        // watched folders, whose watch a used one may take unless they are used, too
 	// The separator makes WalkDir enter a folder that is a symbolic link.
-	err = filepath.WalkDir(folder+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(folder+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error { // it returns no error
 		path = filepath.Clean(path)
 		switch {
 		case err != nil: // gone meanwhile, or unreadable for the compiler, too
 		case !entry.IsDir():
-			found |= w.classify(path)
-		case w.ignored(path):
-			return filepath.SkipDir
-		default:
-			if err := w.events.Add(path); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-				return fmt.Errorf("watch %s: %w", path, err)
+			kind, folder := w.classify(path), filepath.Dir(path)
+			if found |= kind; kind == 0 {
+				break
 			}
-			w.folders[path] = true
+			for f := folder; len(f) > len(w.root) && !used[f]; f = filepath.Dir(f) {
+				used[f] = true
+			}
+			for len(spare) > 0 && used[spare[len(spare)-1]] {
+				spare = spare[:len(spare)-1]
+			}
+			if err := missed[folder]; err != nil && len(spare) > 0 { // at the limit, the game's own files come first
+				last := spare[len(spare)-1]
+				_ = w.events.Remove(last) // it may be gone
+				delete(w.folders, last)
+				spare, missed[last] = spare[:len(spare)-1], err
+				w.watch(folder, missed)
+			}
+		case w.ignored(path), rules.has(w.root, w.names(path)) && !w.needed(path):
+			return filepath.SkipDir
+		case w.watch(path, missed) && path != w.root:
+			spare = append(spare, path)
 		}
 		return nil
 	})
-	return found, err
+	if len(missed) > 0 && !w.warned {
+		w.warned = true
+		first := slices.Min(slices.Collect(maps.Keys(missed)))
+		fmt.Fprintf(w.out, "Warning: changes in %d folders, such as %s, will be missed: %v.\nList the folders that the game does not need in %s.\n",
+			len(missed), first, nameLimit(missed[first]), ignoreFile)
+	}
+	return found
+}
+
+// watch watches one folder, or notes in missed why it cannot.
+func (w *watcher) watch(folder string, missed map[string]error) bool {
+	delete(missed, folder)
+	err := w.begin(folder)
+	if err == nil {
+		w.folders[folder] = true
+	} else if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		missed[folder] = err
+	}
+	return err == nil
+}
+
+// nameLimit says which of the system's limits an error of watching means.
+func nameLimit(err error) error {
+	switch {
+	case errors.Is(err, syscall.ENOSPC):
+		return errors.New("the limit of watches is reached (sysctl fs.inotify.max_user_watches)")
+	case errors.Is(err, syscall.EMFILE) && runtime.GOOS == "linux":
+		return errors.New("the limit of programs that watch files is reached (sysctl fs.inotify.max_user_instances)")
+	case errors.Is(err, syscall.EMFILE):
+		return errors.New("the limit of open files is reached (ulimit -n)")
+	}
+	return err
+}
+
+// names splits a path below the root.
+func (w *watcher) names(path string) []string {
+	return strings.FieldsFunc(filepath.ToSlash(strings.TrimPrefix(filepath.FromSlash(path), w.root)), func(r rune) bool { return r == '/' })
+}
+
+// needed reports whether a folder has, or leads to, files of the game or of its page. Generated ones are often ignored by git.
+func (w *watcher) needed(folder string) bool {
+	names := w.names(folder)
+	return slices.ContainsFunc(append([]string{*w.page.Load()}, *w.embedded.Load()...), func(pattern string) bool {
+		want := w.names(pattern)
+		n := min(len(want), len(names))
+		return pattern != "" && slices.EqualFunc(want[:n], names[:n], matchName)
+	})
 }
 
 func (w *watcher) run() {
@@ -114,8 +198,9 @@ func (w *watcher) run() {
 			if !ok {
 				return
 			}
-			c, _ = w.add(w.root)
-			c &= changedSource | changedPage
+			c = w.add(w.root) & (changedSource | changedPage)
+		case <-w.rescan:
+			w.add(w.root)
 		case <-settled:
 			out = w.changes
 		case out <- pending:
@@ -128,6 +213,9 @@ func (w *watcher) run() {
 }
 
 func (w *watcher) handle(e fsnotify.Event) change {
+	if filepath.Base(e.Name) == ignoreFile {
+		w.scanAgain()
+	}
 	if e.Op == fsnotify.Chmod || w.ignored(e.Name) {
 		return 0
 	}
@@ -135,11 +223,7 @@ func (w *watcher) handle(e fsnotify.Event) change {
 		if !e.Has(fsnotify.Create) {
 			return 0
 		}
-		found, err := w.add(e.Name)
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "Changes in this folder will be missed:", err)
-		}
-		return found
+		return w.add(e.Name)
 	}
 	if w.folders[e.Name] { // removed or renamed, with whatever was in it
 		delete(w.folders, e.Name)

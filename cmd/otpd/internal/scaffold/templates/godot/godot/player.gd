@@ -26,6 +26,8 @@ func _process(_delta: float) -> void:
 		position = smoother.at(game.now())
 		return
 	var stick := Vector2i(Input.get_vector("ui_left", "ui_right", "ui_up", "ui_down").sign())
+	if Input.is_mouse_button_pressed(MOUSE_BUTTON_LEFT): # or a finger
+		stick = Vector2i(get_local_mouse_position() / (PIXELS / 2)).sign()
 	for i in predictor.due():
 		if stick:
 			predictor.input(Game.AvatarStickInputsItem.new(stick.x, stick.y))

@@ -51,7 +51,11 @@ document.forms[0].onsubmit = async e => {
   location.reload()
 }
 
-const pen = document.querySelector('canvas').getContext('2d')
+const canvas = document.querySelector('canvas'), pen = canvas.getContext('2d')
+let finger // the avatar walks to it
+const metres = offset => (offset / canvas.clientWidth * 600 - 300) / 14
+const toward = axis => finger && mine ? Math.sign(Math.trunc(2 * (finger[axis] - mine.shown[axis]))) : 0
+onpointerdown = onpointermove = onpointerup = e => void (finger = e.buttons && e.target === canvas ? { X: metres(e.offsetX), Y: metres(e.offsetY) } : null)
 function dot({ X, Y }, radius, colour, label = '') {
   Object.assign(pen, { fillStyle: colour, textAlign: 'center', font: '13px system-ui' }).beginPath()
   pen.arc(300 + X * 14, 300 + Y * 14, radius, 0, 2 * Math.PI)
@@ -60,7 +64,7 @@ function dot({ X, Y }, radius, colour, label = '') {
 }
 
 requestAnimationFrame(function frame() {
-  const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW')
+  const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA') || toward('X'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
   for (let n = mine?.due(); n > 0 && (X || Y); n--) mine.input({ X, Y })
   pen.clearRect(0, 0, 600, 600)
   for (const coin of world.all('Coin')) dot(coin.Pos, 5, 'gold')
