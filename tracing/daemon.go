@@ -21,11 +21,8 @@ type daemon struct {
 }
 
 func startDaemon(name string, log *slog.Logger) (observe.Daemon, error) {
-	if on, err := wanted(); !on {
-		return nil, err
-	}
 	provider, err := newProvider(attribute.String("service.name", "otpd"), attribute.String("service.instance.id", name))
-	if err != nil {
+	if provider == nil {
 		return nil, err
 	}
 	return daemon{provider, log}, nil

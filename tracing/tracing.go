@@ -17,7 +17,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,18 +39,19 @@ import (
 )
 
 // Start sends traces by OTLP over HTTP, as OpenTelemetry's environment variables say. Without OTEL_EXPORTER_OTLP_ENDPOINT or
-// OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, with OTEL_SDK_DISABLED=true or with OTEL_TRACES_EXPORTER=none, it does nothing at all. Another protocol
-// or exporter is an error.
+// OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, with OTEL_SDK_DISABLED=true or with OTEL_TRACES_EXPORTER=none, it does nothing at all. With another
+// protocol or exporter it logs a warning to slog's default and sends nothing: platforms set these variables for all programs, and they
+// must not keep a game from starting. So the error is always nil.
 //
 // It sets OpenTelemetry's global tracer provider, and sends the last spans when Run ends. Call it before Run, and before Use and OnStop, so
 // that the spans include the game's middleware and the last spans are not missed.
 func Start(r *ai.Repository) error {
-	if on, err := wanted(); !on {
-		return err
-	}
 	provider, err := newProvider()
 	if err != nil {
-		return err
+		slog.Warn("the game sends no traces", "err", err)
+	}
+	if provider == nil {
+		return nil
 	}
 	otel.SetTracerProvider(provider)
 	traceHandlers(r, provider.Tracer(scope), true)
@@ -66,8 +69,12 @@ func Start(r *ai.Repository) error {
 // scope names this package in spans.
 const scope = "github.com/otpd/otpd/tracing"
 
-// newProvider returns a provider that exports as the environment says. The environment overrides the given attributes of its resource.
+// newProvider returns a provider that exports as the environment says, or nil if that asks for no traces. The environment overrides the
+// given attributes of its resource.
 func newProvider(attributes ...attribute.KeyValue) (*sdk.TracerProvider, error) {
+	if on, err := wanted(); !on {
+		return nil, err
+	}
 	exporter, err := otlptracehttp.New(context.Background())
 	if err != nil {
 		return nil, fmt.Errorf("tracing: %w", err)
@@ -92,14 +99,15 @@ const flushTime = 2 * time.Second
 
 // wanted reports whether the environment asks for traces.
 func wanted() (bool, error) {
+	env := func(name string) string { return strings.ToLower(strings.TrimSpace(os.Getenv(name))) }
 	otlp := func(setting string) string {
-		return cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_"+setting), os.Getenv("OTEL_EXPORTER_OTLP_"+setting))
+		return cmp.Or(env("OTEL_EXPORTER_OTLP_TRACES_"+setting), env("OTEL_EXPORTER_OTLP_"+setting))
 	}
-	exporter, protocol := cmp.Or(os.Getenv("OTEL_TRACES_EXPORTER"), "otlp"), cmp.Or(otlp("PROTOCOL"), "http/protobuf")
+	exporter, protocol := cmp.Or(env("OTEL_TRACES_EXPORTER"), "otlp"), cmp.Or(otlp("PROTOCOL"), "http/protobuf")
 	switch endpoint := otlp("ENDPOINT"); {
-	case strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true"), exporter == "none":
+	case env("OTEL_SDK_DISABLED") == "true", exporter == "none":
 		return false, nil
-	case exporter != "otlp":
+	case !slices.Contains(strings.Fields(strings.ReplaceAll(exporter, ",", " ")), "otlp"): // it may be a list
 		return false, fmt.Errorf("tracing: OTEL_TRACES_EXPORTER is %q: want otlp or none, or give your own provider to tracing.Use", exporter)
 	case endpoint == "":
 		return false, nil

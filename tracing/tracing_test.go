@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -201,7 +202,29 @@ func TestNothingIsAddedWhenOff(t *testing.T) {
 	}
 }
 
-func TestSettingsThatCannotWorkAreErrors(t *testing.T) {
+func TestSettingsIgnoreCase(t *testing.T) {
+	log := defaultLog(t)
+	c := newCollector(t)
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", strings.ToUpper(c.url))
+	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "HTTP/Protobuf")
+	t.Setenv("OTEL_TRACES_EXPORTER", "NONE ")
+	require.NoError(t, tracing.Start(nil))
+	require.Empty(t, log.String())
+	t.Setenv("OTEL_TRACES_EXPORTER", "console, OTLP")
+	play(t, 3)
+	require.NotEmpty(t, c.paths())
+}
+
+// defaultLog returns what is written to slog's default during the test.
+func defaultLog(t *testing.T) *strings.Builder {
+	var text strings.Builder
+	before := log.Writer()
+	log.SetOutput(&text)
+	t.Cleanup(func() { log.SetOutput(before) })
+	return &text
+}
+
+func TestSettingsThatCannotWorkAreWarnings(t *testing.T) {
 	for want, wrong := range map[string][2]string{
 		"want otlp or none":  {"OTEL_TRACES_EXPORTER", "zipkin"},
 		"want http/protobuf": {"OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"},
@@ -210,7 +233,9 @@ func TestSettingsThatCannotWorkAreErrors(t *testing.T) {
 		t.Run(wrong[0], func(t *testing.T) {
 			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", newCollector(t).url)
 			t.Setenv(wrong[0], wrong[1])
-			require.ErrorContains(t, tracing.Start(nil), want)
+			log := defaultLog(t)
+			require.NoError(t, tracing.Start(nil))
+			require.Regexp(t, "WARN the game sends no traces.*"+want, log.String())
 		})
 	}
 }
