@@ -2,6 +2,7 @@ package logging
 
 import (
 	"encoding"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,9 +19,26 @@ import (
 // put control characters into the log.
 func logHandler(w io.Writer, l slog.Leveler, format string, terminal bool) slog.Handler {
 	if format == "json" || format == "auto" && !terminal {
-		return slog.NewJSONHandler(jsonLines{w}, &slog.HandlerOptions{Level: l})
+		return slog.NewJSONHandler(jsonLines{w}, &slog.HandlerOptions{Level: l, ReplaceAttr: addText})
 	}
 	return tint.NewTextHandler(w, &tint.Options{Level: l, TimeFormat: time.TimeOnly, NoColor: !terminal, ReplaceAttr: escapeAttr})
+}
+
+// addText puts KEY_text beside a value that has a text of its own, but is a number or a structure in JSON: a duration, an address, a reason.
+// KEY keeps its type, because queries rely on it, and log stores refuse a line in which a key has another type than before.
+func addText(_ []string, a slog.Attr) slog.Attr {
+	if kind := a.Value.Kind(); kind != slog.KindDuration && kind != slog.KindAny {
+		return a
+	}
+	switch v := a.Value.Any(); v.(type) {
+	case error, json.Marshaler, encoding.TextMarshaler:
+	case fmt.Stringer:
+		if reflect.TypeOf(v).Kind() != reflect.String {
+			// A pointer to the interface is encoded as the value is, and has no methods that would bring it here again.
+			return slog.Group("", slog.Any(a.Key, &v), slog.String(a.Key+"_text", fmt.Sprint(v)))
+		}
+	}
+	return a
 }
 
 // jsonLines escapes what slog's JSON handler leaves raw, such as the C1 controls. The handler writes whole lines.

@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"net"
+	"net/netip"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
@@ -39,4 +42,16 @@ func TestLogsShowAClientsTextAsText(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestJSONHasTheTextOfAValueBesideIt(t *testing.T) {
+	var out bytes.Buffer
+	at := netip.MustParseAddrPort("192.0.2.1:7198")
+	log := slog.New(logHandler(&out, slog.LevelInfo, "json", false)).With("limit", time.Minute)
+	log.Info("m", "took", 132339915*time.Nanosecond, "remote", net.UDPAddrFromAddrPort(at), "none", (*net.TCPAddr)(nil), "text", at,
+		"err", errors.New("no"), "n", 1, slog.Group("g", "month", time.May))
+	_, line, _ := strings.Cut(out.String(), ",") // the time
+	require.JSONEq(t, `{"level": "INFO", "msg": "m", "limit": 60000000000, "limit_text": "1m0s", "took": 132339915, "took_text": "132.339915ms",
+		"remote": {"IP": "192.0.2.1", "Port": 7198, "Zone": ""}, "remote_text": "192.0.2.1:7198", "none": null, "none_text": "<nil>",
+		"text": "192.0.2.1:7198", "err": "no", "n": 1, "g": {"month": 5, "month_text": "May"}}`, "{"+line)
 }
