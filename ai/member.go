@@ -24,7 +24,9 @@ func (r *Repository) join() {
 	if r.host != nil {
 		r.member = r.host.Join(r.loop, r.Close)
 	} else {
-		r.member, channels = participant{r.director.Join(r.name)}, append(channels, wire.HealthChannel())
+		p := r.director.Join(r.name)
+		r.member, channels = participant{p}, append(channels, wire.HealthChannel())
+		r.watchdog.seat.Store(&seat{p, r.link.node})
 	}
 	r.member.Route([]wire.Message{{
 		To: []do.Channel{do.Control(do.RoleDirector)}, From: r.core.Channel(), Body: &wire.AddChannels{Channels: channels},

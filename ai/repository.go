@@ -37,6 +37,8 @@ var (
 	ErrConfig = errors.New("wrong configuration")
 	// ErrRole is wrapped by the error of Run when this process was cut off, and another one has taken its role.
 	ErrRole = aicore.ErrRole
+	// ErrHung is wrapped by the error of Run and Poll when the loop was stuck for Config.HangTimeout.
+	ErrHung = errors.New("the game's loop hangs")
 )
 
 // goodbyeTime is how long Close waits for the peers to hear of it.
@@ -85,6 +87,14 @@ type Config struct {
 	Restore func(ctx context.Context, r *Repository) error
 	// RestoreAtStart also runs Restore when the process begins, so that one function builds the world and repairs it.
 	RestoreAtStart bool
+
+	// HangTimeout is how long one handler may block the loop. After that the process logs the handler's stack and leaves the cluster as
+	// if it had crashed, so a standby takes its role. Run returns ErrHung, and the program should exit. If the handler ever returns, its
+	// changes are dropped. 0: no limit. Dev mode has none either.
+	//
+	// A long queue of handlers does not count, nor does time in which the process is stopped, nor the time before Run. With a limit, Run
+	// drives the loop on another goroutine. A game that uses Poll must call it that often, and gets ErrHung only if it wakes.
+	HangTimeout time.Duration
 }
 
 func (c *Config) validate(host repository.Host) error {
@@ -97,6 +107,9 @@ func (c *Config) validate(host repository.Host) error {
 	if c.Role != "" && !c.Instance.IsZero() {
 		return fmt.Errorf("ai: connect: %w: give either Role or Instance", ErrConfig)
 	}
+	if c.HangTimeout < 0 {
+		return fmt.Errorf("ai: connect: %w: HangTimeout is negative: use 0 for no limit", ErrConfig)
+	}
 	c.Grace = cmp.Or(c.Grace, defaultGrace)
 	if c.Keep {
 		c.Grace = -1
@@ -105,6 +118,9 @@ func (c *Config) validate(host repository.Host) error {
 	c.Wait = cmp.Or(c.Wait, defaultWait)
 	if host != nil {
 		c.Log, c.Dev = host.Log(c.Log), true
+	}
+	if c.Dev {
+		c.HangTimeout = 0
 	}
 	c.Log = cmp.Or(c.Log, slog.Default())
 	return nil
@@ -138,7 +154,8 @@ type Repository struct {
 	activated map[*do.Class]bool // classes that warnRowOnly has reported
 	rowless   map[*do.Class]bool // classes that noteRowless has looked at
 
-	closed atomic.Bool
+	closed   atomic.Bool
+	watchdog watchdog // unused with a host
 
 	link link // unused in the director's own process
 }
@@ -225,13 +242,16 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	r.core = aicore.NewAI(core, aicore.AIConfig{
 		Instance: cfg.Instance, Guest: cfg.Guest, Keep: cfg.Keep, Restore: restore, Role: cfg.Role, Grace: cfg.Grace,
-		Program: r.program, Differs: r.logDifference,
+		Program: r.program, Differs: r.logDifference, Nearness: aicore.NearnessOf(ctx),
 	})
 	r.core.Limits.Log = r.logRefusals
 	r.loop = repository.NewLoop(r.core, shell)
 	r.join()
 	if r.link.node != nil {
 		r.link.watch(r)
+	}
+	if host == nil {
+		r.watchdog.start(r, &cfg)
 	}
 	r.core.Start(r.loop.Now())
 	told := false
@@ -370,6 +390,13 @@ func (r *Repository) flush() {
 // schema does not fit any more, say. After a lost link it joins again. At its end it runs the functions of OnStop, saves
 // changed objects and leaves the cluster, which deletes the objects that this process runs unless Config.Keep is set.
 func (r *Repository) Run(ctx context.Context) error {
+	if r.watchdog.limit > 0 {
+		return r.watchdog.guard(r, func() error { return r.run(ctx) })
+	}
+	return r.run(ctx)
+}
+
+func (r *Repository) run(ctx context.Context) error {
 	var err error
 	finish := func() {
 		err = cmp.Or(r.core.Err(), err)
@@ -383,7 +410,12 @@ func (r *Repository) Run(ctx context.Context) error {
 		})
 		return err
 	}
+	defer r.watchdog.stop() // also if a handler ends this goroutine
 	r.loop.Run(ctx)
+	if r.loop.Halted() {
+		r.loop.Close() // the watchdog has done the rest
+		return nil
+	}
 	err = r.stop()
 	limited, cancel := context.WithTimeout(context.Background(), lastCalls)
 	defer cancel()
@@ -411,6 +443,10 @@ func (r *Repository) Poll() error {
 	if !r.closed.Load() {
 		r.loop.Poll()
 	}
+	if err := r.watchdog.err(r); err != nil {
+		r.loop.Close()
+		return err
+	}
 	if err := r.core.Err(); err != nil || !r.closed.Load() {
 		return err
 	}
@@ -424,6 +460,7 @@ func (r *Repository) Close() {
 		return // a handler that ends because of it may call it again
 	}
 	r.loop.Close()
+	r.watchdog.stop()
 	r.link.close(r)
 }
 

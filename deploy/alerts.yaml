@@ -46,6 +46,20 @@ groups:
         annotations:
           summary: "A shard of {{ $labels.job }} has no standby."
           description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
+      - alert: OtpdProcessStutters
+        expr: max by (job, name) (otpd_node_paused_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The process {{ $labels.name }} pauses again and again."
+          description: "Players wait each time. Check its machine for CPU limits, overload and swapping, or stop it."
+      - alert: OtpdStandbySlow
+        expr: max by (job, name) (otpd_standby_delay_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.name }} holds up its shard."
+          description: "Every answer waits for it. Check its machine and its network, or stop it."
       - alert: OtpdObjectsLost
         expr: |-
           sum by (job) (increase(otpd_partitions_lost_total[10m])) > 0
@@ -145,11 +159,14 @@ groups:
           summary: "The game at {{ $labels.instance }} has lost its daemon."
           description: "It rejoins by itself. Check its join URL and the network."
       - alert: OtpdGameBlocked
-        expr: otpd_ai_blocked_seconds > 30
+        # The second half is for games of an earlier release, and for a daemon without a bus.
+        expr: |-
+          max by (job, name) (otpd_node_blocked_seconds) > 30
+          or (otpd_ai_blocked_seconds > 30 unless on (job) otpd_node_blocked_seconds > 0)
         labels: {severity: critical}
         annotations:
-          summary: "The game at {{ $labels.instance }} is stuck in a handler."
-          description: "It keeps its role until it is restarted. See docs/operations/tuning.md."
+          summary: "The game at {{ or $labels.name $labels.instance }} is stuck in a handler."
+          description: "Its log says where. Without ai.Config.HangTimeout it keeps its role until you restart it."
       - alert: OtpdTicksLate
         expr: rate(otpd_ai_ticks_late_total[5m]) / rate(otpd_ai_ticks_total[5m]) > 0.05
         for: 5m

@@ -278,7 +278,50 @@ tests:
           - exp_labels: {severity: critical, job: "otpd", instance: "a"}
             exp_annotations:
               summary: "The game at a is stuck in a handler."
-              description: "It keeps its role until it is restarted. See docs/operations/tuning.md."
+              description: "Its log says where. Without ai.Config.HangTimeout it keeps its role until you restart it."
+  - name: OtpdGameBlocked, as the daemons report it
+    interval: 1m
+    input_series:
+      - {series: 'otpd_ai_blocked_seconds{job="otpd",instance="g"}', values: '0 5 65'}
+      - {series: 'otpd_node_blocked_seconds{job="otpd",instance="a",name="tavern"}', values: '0 5 65'}
+      - {series: 'otpd_node_blocked_seconds{job="otpd",instance="b",name="tavern"}', values: '0 5 65'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OtpdGameBlocked}
+      - eval_time: 2m
+        alertname: OtpdGameBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "otpd", name: "tavern"}
+            exp_annotations:
+              summary: "The game at tavern is stuck in a handler."
+              description: "Its log says where. Without ai.Config.HangTimeout it keeps its role until you restart it."
+  - name: OtpdProcessStutters
+    interval: 1m
+    input_series:
+      - {series: 'otpd_node_paused_seconds{job="otpd",instance="a",name="beta"}', values: '0 3 0 12x3'}
+      - {series: 'otpd_node_paused_seconds{job="otpd",instance="a",name="alpha"}', values: '0x6'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdProcessStutters}
+      - eval_time: 4m
+        alertname: OtpdProcessStutters
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", name: "beta"}
+            exp_annotations:
+              summary: "The process beta pauses again and again."
+              description: "Players wait each time. Check its machine for CPU limits, overload and swapping, or stop it."
+  - name: OtpdStandbySlow
+    interval: 1m
+    input_series:
+      - {series: 'otpd_standby_delay_seconds{job="otpd",instance="a",name="beta"}', values: '0 3 0 12x3'}
+      - {series: 'otpd_standby_delay_seconds{job="otpd",instance="a",name="alpha"}', values: '0x6'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdStandbySlow}
+      - eval_time: 4m
+        alertname: OtpdStandbySlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", name: "beta"}
+            exp_annotations:
+              summary: "The standby beta holds up its shard."
+              description: "Every answer waits for it. Check its machine and its network, or stop it."
   - name: OtpdTicksLate
     interval: 1m
     input_series:

@@ -72,6 +72,7 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 	printDatabase(out, s.Database)
 	printReach(out, s)
 	printProcesses(out, s)
+	printStalling(out, s)
 	if len(s.Vacant) > 0 {
 		fmt.Fprintf(out, "no daemon hosts these partitions right now: %s\n", listed(s.Vacant))
 	}
@@ -100,6 +101,9 @@ func printShards(out io.Writer, s *daemon.Status) {
 			fmt.Fprintf(out, "shard %d: %s owns it; unprotected: %s\n", one.Shard, name(one.Owner), one.Unprotected)
 		default:
 			fmt.Fprintf(out, "shard %d: %s owns it; standby: %s\n", one.Shard, name(one.Owner), name(one.Standby))
+			if one.StandbyDelay > 0 {
+				fmt.Fprintf(out, "%s is a slow standby: shard %d has waited for it for %.1f s of the last 30 s\n", name(one.Standby), one.Shard, one.StandbyDelay)
+			}
 		}
 	}
 }
@@ -139,16 +143,12 @@ func printReach(out io.Writer, s *daemon.Status) {
 	}
 }
 
-// printProcesses prints the AI processes, and who has each role. Names that are not unique get the end of the process's id.
+// printProcesses prints the AI processes, and who has each role.
 func printProcesses(out io.Writer, s *daemon.Status) {
 	names := func(list ...daemon.Process) string {
 		var all []string
 		for _, p := range list {
-			name, id := cmp.Or(p.Name, p.ID.String()), p.ID.String()
-			if slices.ContainsFunc(s.Processes, func(o daemon.Process) bool { return o.Name == p.Name && o.ID != p.ID }) {
-				name += " (" + id[len(id)-6:] + ")"
-			}
-			all = append(all, name)
+			all = append(all, processName(s, p))
 		}
 		return printable.Lines(strings.Join(all, ", "))
 	}
@@ -182,6 +182,33 @@ func printProcesses(out io.Writer, s *daemon.Status) {
 		}
 		fmt.Fprintf(out, "AI %s: build %s, schema %s (%s)\n", names(p), printable.Lines(p.Build), printable.Lines(p.Schema), age)
 	}
+}
+
+// printStalling prints the processes that hold up players although they are alive.
+func printStalling(out io.Writer, s *daemon.Status) {
+	for _, p := range s.Stalling {
+		name := p.Name
+		if i := slices.IndexFunc(s.Daemons, func(d daemon.DaemonStatus) bool { return d.ID == p.ID }); i >= 0 {
+			name = strings.TrimSpace(name + " " + s.Daemons[i].Bus)
+		} else {
+			name = processName(s, daemon.Process{ID: p.ID, Name: name})
+		}
+		if name = printable.Lines(name); p.Pauses > 0 {
+			fmt.Fprintf(out, "%s stutters: its process has paused %d times, for %.1f s of the last 30 s\n", name, p.Pauses, p.Paused)
+		}
+		if p.Blocked > 0 {
+			fmt.Fprintf(out, "%s is stuck: its game's loop has been blocked for %.0f s, and its log says where\n", name, p.Blocked)
+		}
+	}
+}
+
+// processName returns the name of an AI process, with the end of its id if that is not unique.
+func processName(s *daemon.Status, p daemon.Process) string {
+	name, id := cmp.Or(p.Name, p.ID.String()), p.ID.String()
+	if slices.ContainsFunc(s.Processes, func(o daemon.Process) bool { return o.Name == p.Name && o.ID != p.ID }) {
+		name += " (" + id[len(id)-6:] + ")"
+	}
+	return name
 }
 
 // listed returns partitions with commas between them.

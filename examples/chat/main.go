@@ -7,6 +7,7 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
@@ -81,5 +82,5 @@ var page embed.FS
 
 func main() {
 	joinByArgument()
-	server.Main(server.Game{Name: "chat", Page: page, Classes: classes, Start: start, Restore: furnish})
+	server.Main(server.Game{Name: "chat", Page: page, Classes: classes, Start: start, Restore: furnish, AI: ai.Config{HangTimeout: 5 * time.Second}})
 }

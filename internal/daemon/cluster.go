@@ -248,6 +248,7 @@ func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 type order struct {
 	Move     *placement.Move `json:"move,omitempty"`     // you lead: move a shard
 	Status   bool            `json:"status,omitempty"`   // say how you are
+	Yield    bool            `json:"yield,omitempty"`    // give up the game's role
 	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
 	Admin    json.RawMessage `json:"admin,omitempty"`    // answer this question of the admin API
 }
@@ -270,6 +271,8 @@ func (c *cluster) answer(request []byte) []byte {
 		done.Admin = c.d.answerAPI(o.Admin)
 	case o.Status:
 		done.Status = new(c.d.own())
+	case o.Yield:
+		err = c.d.yield()
 	case o.Newcomer != nil:
 		err = c.accept(c.d.hosting.stateCtx, o.Newcomer)
 	case o.Move != nil && c.joined.Load():

@@ -65,8 +65,9 @@ type Daemon struct {
 	cert    atomic.Pointer[certified] // the present certificate
 	changes chan change               // requests for the goroutine of keep
 
-	gameMetrics atomic.Pointer[ai.Measured] // nil: no game serves in this process
-	gameStuck   error                       // Set by runGame, and read when that has returned.
+	gameMetrics atomic.Pointer[ai.Measured]        // nil: no game serves in this process
+	yieldRole   atomic.Pointer[context.CancelFunc] // has the game give up its role; nil: it cannot now
+	gameStuck   error                              // Set by runGame, and read when that has returned.
 
 	api atomic.Pointer[adminapi.Server] // nil until the agents run
 
@@ -272,6 +273,9 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 		if err := d.join(ctx, opening); err != nil {
 			return err
 		}
+		if d.followsCrash() {
+			d.log.Warn(crashed+" on this data directory: the logs of the other daemons say what has taken over, and any shard that was lost", "lost", lostAgent)
+		}
 		return d.offerConfigured(ctx, schema)
 	}
 	if err := d.world.open(ctx, d, opening); err != nil {
@@ -307,6 +311,15 @@ func (d *Daemon) Wait() error {
 // nobody.
 func (d *Daemon) watch() {
 	reason := <-d.failed
+	if errors.Is(reason, ai.ErrHung) { // nothing is wrong with the rest, which can save or hand over what it has
+		d.log.Error("the daemon is stopping because its game hangs: restart it", "err", reason)
+		if d.cluster != nil {
+			d.Drain(Drain{})
+		}
+		d.err = errors.Join(reason, d.stop(nil))
+		close(d.ended)
+		return
+	}
 	if over, ok := errors.AsType[StartOver](reason); ok {
 		d.log.Info("the game's classes have changed: restarting the world with them", "difference", over.Difference)
 	} else if d.replaced(reason) {

@@ -2,9 +2,11 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -26,8 +28,11 @@ type Hosted struct {
 	// Build and Guest are those of the game's ai.Config.
 	Build string
 	Guest bool
-	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
+	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends. In a cluster it
+	// is called again after the role has moved to the owner of the world: see nearOwner.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
+	// Once says that Run must not be called again, so the game never gives its role away.
+	Once bool
 	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
 	Heirs []string
 
@@ -72,10 +77,7 @@ func (d *Daemon) startGame(ctx context.Context) error {
 	ready := make(chan struct{})
 	s, running := d.begin()
 	d.serve(s, running, "game", func(ctx context.Context) error {
-		return d.runGame(ctx, func(m ai.Measured) {
-			d.gameMetrics.Store(&m)
-			close(ready)
-		})
+		return d.runGame(ctx, sync.OnceFunc(func() { close(ready) }))
 	})
 	if d.cluster != nil { // another daemon may have the game's role, for as long as it lives
 		return nil
@@ -113,9 +115,9 @@ const gameStopTime = 15 * time.Second
 var errGameStuck = fmt.Errorf("the game has not stopped within %v, because a handler blocks its loop: the world was saved without that handler's changes", gameStopTime)
 
 // runGame runs the game until ctx ends. It leaves one behind that does not stop then, so that a stuck handler does not cost the world.
-func (d *Daemon) runGame(ctx context.Context, ready func(ai.Measured)) error {
+func (d *Daemon) runGame(ctx context.Context, ready func()) error {
 	ended := make(chan error, 1)
-	go func() { ended <- d.game.Run(ctx, d.director, ready) }()
+	go func() { ended <- d.nearOwner(ctx, ready) }()
 	select {
 	case err := <-ended:
 		return err
@@ -123,6 +125,9 @@ func (d *Daemon) runGame(ctx context.Context, ready func(ai.Measured)) error {
 	}
 	select {
 	case err := <-ended:
+		if errors.Is(err, ai.ErrHung) { // the daemon is ending already, and takes no other reason
+			d.gameStuck, err = fmt.Errorf("game: %w", err), nil
+		}
 		return err
 	case <-time.After(gameStopTime):
 		d.gameStuck = errGameStuck

@@ -39,6 +39,8 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 		describe("failovers_total", "Shards that a standby in this daemon took over from a dead owner, with their objects.", nil), prometheus.CounterValue, float64(failovers))
 	gauge("certificate_expiry_timestamp_seconds", "Unix time at which the certificate for clients expires.", int(d.cert.Load().until.Unix()), nil)
 
+	h.collectStalls(ch)
+
 	processes, roles := d.processes()
 	gauge("processes", "AI processes and tools that have joined by the bus.", len(processes), nil)
 	for _, r := range roles {

@@ -26,8 +26,8 @@ type placer struct {
 	err     error       // why that has failed. Valid once ended is closed
 	moves   sync.Map    // *placement.Move to the chan error that waits for it
 
-	pairs       []pair                                 // by shard. Owned by the shard's open Work
-	protections atomic.Pointer[[]placement.Protection] // as of the last step
+	pairs       []pair                        // by shard. Owned by the shard's open Work
+	protections atomic.Pointer[[]ShardStatus] // of the shards here, as of the last step
 
 	// Owned by run.
 	core    *placement.Core
@@ -35,6 +35,7 @@ type placer struct {
 	works   sync.WaitGroup
 	cancels []context.CancelFunc // by shard: of the last Protect or Yield
 	trouble map[string]time.Time // when each was last logged
+	delays  []delay              // by shard
 	doubts  bool                 // doubtChannel is subscribed
 }
 
@@ -52,7 +53,8 @@ func newPlacer(c *cluster) *placer {
 		part: d.director.Join("cluster"), trouble: map[string]time.Time{},
 	}
 	p.pairs, p.cancels = make([]pair, len(p.shards)), make([]context.CancelFunc, len(p.shards))
-	p.protections.Store(new([]placement.Protection))
+	p.delays = make([]delay, len(p.shards))
+	p.protections.Store(new([]ShardStatus))
 	p.core = placement.New(placement.Config{
 		Self: d.node.ID(), Shards: len(p.shards), State: d.cfg.has(roleState), Database: d.cfg.has(RoleDatabase),
 		EndTime: max(d.cfg.DBWait, leastEndTime),
@@ -90,7 +92,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 				p.carryOut(working, o)
 			}
 		}
-		p.protections.Store(new(p.core.Protections()))
+		p.protections.Store(new(p.describe(time.Since(start))))
 		inputs = inputs[:0]
 		select {
 		case <-tick.C:

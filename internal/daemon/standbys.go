@@ -143,15 +143,12 @@ type ShardStatus struct {
 	Owner       do.ID  `json:"owner,omitzero"`
 	Standby     do.ID  `json:"standby,omitzero"`      // it is complete
 	Unprotected string `json:"unprotected,omitempty"` // why there is none
+	// StandbyDelay is for how many of the last 30 seconds the shard has waited for a standby that stutters or is slow; 0 for a healthy one.
+	StandbyDelay float64 `json:"standby_delay,omitempty"`
 }
 
 // ownShards describes the shards that this daemon owns.
-func (c *cluster) ownShards() (all []ShardStatus) {
-	for _, p := range *c.placer.protections.Load() {
-		all = append(all, ShardStatus{Shard: p.Shard, Owner: c.d.node.ID(), Standby: p.Standby, Unprotected: p.Why})
-	}
-	return all
-}
+func (c *cluster) ownShards() []ShardStatus { return *c.placer.protections.Load() }
 
 // sumUpShards collects what the owners say of their shards.
 func (s *Status) sumUpShards(shards int) {

@@ -25,6 +25,8 @@ type Status struct {
 	// AIRoles are the roles that have a process, including games in a daemon's own process.
 	AIRoles  []AIRole       `json:"ai_roles"`
 	Database DatabaseStatus `json:"database"`
+	// Stalling are the daemons and AI processes that stutter, or whose game is stuck.
+	Stalling []Stalling `json:"stalling,omitempty"`
 }
 
 // DaemonStatus is what a daemon says of itself, or what the others know of it if it says nothing.
@@ -92,6 +94,7 @@ func (d *Daemon) Status(ctx context.Context) Status {
 		s.sumUpDatabase(d.cfg.engine())
 	}
 	s.Processes, s.AIRoles = d.processes()
+	s.Stalling = slices.DeleteFunc(d.stalling(), func(s Stalling) bool { return s.Pauses == 0 && s.Blocked == 0 })
 	return s
 }
 

@@ -29,7 +29,7 @@ const (
 	endWorldFile = "world.end" // is written at an orderly end, and replaces worldFile
 )
 
-// runningFile exists from the start of a single daemon to its orderly end, so the next one can tell a crash.
+// runningFile exists from the start of a daemon to its orderly end, so the next one can tell a crash.
 const runningFile = "running"
 
 // Values of Config.World. Without one nothing is kept.
@@ -46,6 +46,7 @@ const (
 
 	lostMemory  = "objects without a row, ram fields, locations, and changes to db fields that were not written yet"
 	lostPlayers = "sessions, and what the objects of players had only in memory"
+	lostAgent   = "the outcome of its players' open calls, and sessions that no other daemon has adopted"
 )
 
 // world keeps the objects in memory for the next daemon, and has those of the one before.
@@ -78,18 +79,24 @@ func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) e
 
 // reportCrash says what was lost if the daemon before this one did not end in order.
 func (w *world) reportCrash() {
-	d, path := w.d, w.beside(runningFile)
-	switch _, err := os.Stat(path); {
-	case err != nil:
+	switch d := w.d; {
+	case !d.followsCrash():
 	case w.left == nil:
 		d.log.Warn(crashed+": objects in memory are lost", "lost", "sessions, "+lostMemory)
 	default:
 		d.log.Warn(crashed+": the world file has its objects", "lost", lostPlayers)
 	}
+}
+
+// followsCrash reports whether the last daemon with this data directory did not end in order, and lets the next one tell.
+func (d *Daemon) followsCrash() bool {
+	path := filepath.Join(d.cfg.Data, runningFile)
+	_, missing := os.Stat(path)
 	d.written = append(d.written, path)
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		d.log.Warn("the next daemon will not be able to report a crash of this one", "err", err)
 	}
+	return missing == nil
 }
 
 func (c *Config) keepsWorld() bool { return c.World == worldEnd || c.World == worldAlways }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/registry"
+	"github.com/otpd/otpd/internal/stalls"
 )
 
 // keeper connects a node's registry.Keeper, which makes all decisions, with the bus, the arbiter and the director. It is owned by one
@@ -29,6 +30,8 @@ type keeper struct {
 	linked   map[do.ID]bool       // nodes whose connections a daemon watches
 	probes   map[do.ID]*probe     // of daemons that are not connected
 	warned   bool                 // that renewals fail
+	ticked   time.Duration        // when it last did
+	pauses   stalls.Window        // of this process
 
 	connection context.Context // of the requests that were sent since the last reconnect
 	abandon    context.CancelFunc
@@ -60,6 +63,7 @@ func (k *keeper) run(ctx context.Context) error {
 		select {
 		case <-tick.C:
 			view := k.view()
+			view.Vitals = k.measure(time.Since(k.start))
 			err = k.carryOut(k.core.Tick(time.Since(k.start), view))
 			k.node.tellCredit()
 		case m := <-k.messages:
@@ -255,6 +259,8 @@ func (k *keeper) seen(rec registry.Record) {
 		n.meet(&rec)
 	case rec.State == registry.Dead && p != nil:
 		n.bury(p, "declared dead")
+	case p != nil:
+		n.noteVitals(p, rec.Vitals)
 	}
 	if rec.State == registry.Left || rec.Done {
 		delete(n.estates, rec.Node)

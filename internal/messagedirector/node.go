@@ -81,6 +81,7 @@ type Node struct {
 	swaps     map[*Member]*wire.BusSync        // shards that are about to be swapped, and what old peers are told of that
 	deaths    uint64                           // how many nodes were declared dead
 	expels    uint64                           // how many nodes were too far behind
+	vitals    registry.Vitals                  // of this node
 }
 
 // wait is an answer that is sent once every node that hosts partitions has acknowledged a change of subscriptions.

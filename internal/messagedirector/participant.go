@@ -20,6 +20,8 @@ type Participant struct {
 
 	gone    atomic.Bool // its messages are not routed any more
 	routing sync.Mutex  // held while a batch is routed, so that the post-removes come after it
+
+	blocked atomic.Int64 // see ReportBlocked
 }
 
 // Name is what Join was given.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/registry"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -44,6 +45,7 @@ type peer struct {
 	answered    uint64                 // the last BusSync that it has answered
 	owes        uint64                 // the BusSync that follows the last request to its database role; 0: it owes no answers of that role
 	had         uint64                 // the last packet that it had acknowledged at the last tick
+	vitals      registry.Vitals        // as it has last reported them
 
 	pieces []byte // Owned by the reader: of a packet that comes in parts
 

@@ -16,8 +16,9 @@ var (
 // View is what a node's director knows at a tick.
 type View struct {
 	Links  map[do.ID]Link
-	Hosts  bool // this node has a shard
-	Synced bool // some other node has sent all of its subscriptions
+	Hosts  bool   // this node has a shard
+	Synced bool   // some other node has sent all of its subscriptions
+	Vitals Vitals // of this node
 }
 
 // Link is what the director knows of another node.

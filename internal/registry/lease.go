@@ -24,7 +24,7 @@ func (k *Keeper) renew() {
 	}
 	k.own.busy, k.asked = true, k.now
 	rec := k.own.Record
-	rec.Beat, rec.Hosts = rec.Beat+1, k.view.Hosts
+	rec.Beat, rec.Hosts, rec.Vitals = rec.Beat+1, k.view.Hosts, k.view.Vitals
 	k.ask(Request{Op: OpSwap, Record: &rec})
 }
 

@@ -1,6 +1,11 @@
 package registry
 
-import "github.com/otpd/otpd/do"
+import (
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/stalls"
+)
 
 // The types of this file travel as JSON. Released AI processes send and read them.
 
@@ -28,6 +33,7 @@ type Record struct {
 	Role        string `json:"role,omitempty"`        // of its AI, for operators
 
 	Program Program `json:"program,omitzero"` // of its AI, for operators
+	Vitals  Vitals  `json:"vitals,omitzero"`  // as of its last renewal, for operators
 
 	Revision uint64 `json:"revision"` // for the next compare-and-set; 0: there is no record
 }
@@ -38,6 +44,12 @@ type Program struct {
 	Build  string `json:"build,omitempty"`
 	Schema string `json:"schema,omitempty"`
 	Rank   string `json:"rank,omitempty"`
+}
+
+// Vitals say how a node is that renews its lease, and may hold up players all the same. They are zero for a healthy one.
+type Vitals struct {
+	Pauses  stalls.Sum    `json:"pauses,omitzero"`   // of the whole process
+	Blocked time.Duration `json:"blocked,omitempty"` // for how long the loop of its AI has been stuck
 }
 
 // Request is what a node asks the registrar.

@@ -13,7 +13,8 @@ type coroutine struct {
 	stop  func()
 	yield func(struct{}) bool
 	Run   *Activity // nil: idle
-	gid   uint64    // its goroutine, in dev mode
+	gid   uint64    // its goroutine
+	piece uint64    // in which it ran last
 	again bool      // its handler has failed, and runs again at once
 	dead  bool      // stopped: waiting fails at once
 }
@@ -33,11 +34,17 @@ type scheduler struct {
 	current  *coroutine
 	draining bool
 	Closed   atomic.Bool // also read by contexts on other goroutines
-	dev      bool
-	Paused   bool // no handler runs: all wait in held
+	Paused   bool        // no handler runs: all wait in held
 	held     []Runnable
 	HoldBack func(r Runnable) bool // takes what must not run now; nil: nothing
-	running  atomic.Uint64         // dev mode: the goroutine of the running coroutine; 0: the loop itself
+	running  atomic.Uint64         // the goroutine of the running coroutine; 0: the loop itself
+
+	// For Loop.Stuck. A piece of work is an input with all that it causes.
+	Following  bool        // handlers run for messages that the repository has sent to itself, which belong to the present piece
+	piece      uint64      // its number
+	spawned    uint64      // the last handler from before it
+	progressed atomic.Bool // set by the loop, cleared by Loop.Stuck
+	halted     atomic.Bool // see Loop.Halt
 }
 
 // Runnable is one of: a handler to start, a coroutine to resume, a step of the loop itself.
@@ -57,24 +64,41 @@ func (d *scheduler) Drain() {
 	}
 	d.draining = true
 	defer func() { d.draining = false }()
+	if !d.Following {
+		d.piece, d.spawned = d.piece+1, d.health.s.handlers
+		d.progress()
+	}
 	for i := 0; i < len(d.ready); i++ {
 		r := d.ready[i]
 		d.ready[i] = Runnable{}
 		switch {
-		case d.Paused && r.Step == nil:
+		case (d.Paused || d.halted.Load()) && r.Step == nil:
 			d.held = append(d.held, r)
 		case d.HoldBack != nil && d.HoldBack(r):
 		case r.Step != nil:
 			r.Step()
 		case r.start != nil:
+			if r.start.number <= d.spawned { // newer ones may cause each other without end
+				d.progress()
+			}
 			c := d.take()
 			c.Run = r.start
 			d.enter(c)
 		case r.resume != nil: // none is set in the entries before a handler that called Goexit, as a failing test does
+			if r.resume.piece != d.piece {
+				d.progress()
+			}
 			d.enter(r.resume)
 		}
 	}
 	d.ready = d.ready[:0]
+}
+
+// progress notes that the loop has come to another piece of work, or to a handler that had waited for its turn.
+func (d *scheduler) progress() {
+	if !d.progressed.Load() {
+		d.progressed.Store(true)
+	}
 }
 
 // Release ends a pause. What waited runs first, in its order.
@@ -89,7 +113,7 @@ func (d *scheduler) enter(c *coroutine) {
 		return
 	}
 	delete(d.Waiting, c)
-	d.current = c
+	d.current, c.piece = c, d.piece
 	d.running.Store(c.gid)
 	defer func() {
 		d.current = nil
@@ -117,10 +141,8 @@ func (d *scheduler) take() *coroutine {
 	c := &coroutine{}
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
-		if d.dev {
-			c.gid = goroutineID()
-			d.running.Store(c.gid)
-		}
+		c.gid = goroutineID()
+		d.running.Store(c.gid)
 		for {
 			for c.again = true; c.again; {
 				c.again = false

@@ -29,12 +29,10 @@ func goroutineID() uint64 {
 	return n
 }
 
-// OwnLoop makes the calling goroutine the loop, in dev mode.
-func (l *loopOwner) OwnLoop() {
-	if l.dev {
-		l.ownLoop(goroutineID())
-	}
-}
+// OwnLoop makes the calling goroutine the loop.
+func (l *loopOwner) OwnLoop() { l.ownLoop(goroutineID()) }
+
+func (l *loopOwner) owner() *loopOwner { return l }
 
 // ownLoop makes a goroutine the loop; 0: there is none.
 func (l *loopOwner) ownLoop(goroutine uint64) { l.goroutine.Store(goroutine) }
@@ -68,8 +66,11 @@ func (l *loopOwner) handlerStack() []byte {
 
 // stackOf is the stack of a goroutine.
 func stackOf(id uint64) []byte {
-	buf := make([]byte, 1<<20)
-	buf = buf[:runtime.Stack(buf, true)]
+	var buf []byte
+	for size := 1 << 20; len(buf) == cap(buf) && size <= 64<<20; size *= 8 { // a busy process has thousands of goroutines
+		buf = make([]byte, size)
+		buf = buf[:runtime.Stack(buf, true)]
+	}
 	head := []byte("goroutine " + strconv.FormatUint(id, 10) + " ")
 	for part := range bytes.SplitSeq(buf, []byte("\n\n")) {
 		if bytes.HasPrefix(part, head) {

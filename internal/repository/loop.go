@@ -45,10 +45,12 @@ type Shell struct {
 type Loop struct {
 	// Set by NewLoop, then read-only.
 	driver Driver
+	owner  *loopOwner // the driver's
 	shell  Shell
 	now    func() int64
 	wake   chan struct{}
 	dead   chan struct{} // closed when Run's goroutine ended in a handler
+	halted chan struct{} // closed by Halt
 
 	mu     sync.Mutex
 	queue  []func() // Guarded by mu.
@@ -60,6 +62,7 @@ type Loop struct {
 	once  sync.Once
 
 	begun    atomic.Bool  // Run or Poll was called
+	polled   atomic.Bool  // Poll was
 	expected atomic.Bool  // expectRun was called
 	since    atomic.Int64 // when the present round began; 0: there is none
 }
@@ -69,7 +72,11 @@ func NewLoop(d Driver, s Shell) *Loop {
 	if s.Now == nil {
 		s.Now = monotonic()
 	}
-	return &Loop{driver: d, shell: s, now: s.Now, wake: make(chan struct{}, 1), dead: make(chan struct{})}
+	owner := &loopOwner{sched: new(scheduler)} // for a driver without handlers
+	if s, ok := d.(interface{ owner() *loopOwner }); ok {
+		owner = s.owner()
+	}
+	return &Loop{driver: d, owner: owner, shell: s, now: s.Now, wake: make(chan struct{}, 1), dead: make(chan struct{}), halted: make(chan struct{})}
 }
 
 // monotonic returns a clock that begins at the wall clock's time and never jumps, in unix nanoseconds.
@@ -133,6 +140,11 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 	select {
 	case err := <-result:
 		return err
+	case <-l.halted:
+		if claimed.Swap(true) {
+			return OutcomeUnknown(ErrClosed)
+		}
+		return ErrClosed
 	case <-l.neglected():
 		return ErrNotRun
 	case <-l.dead:
@@ -148,6 +160,7 @@ func (l *Loop) DoWait(ctx context.Context, fn func(ctx context.Context) error) e
 // Poll handles what has come since the last time, once per frame on the game's own thread.
 func (l *Loop) Poll() {
 	l.begin()
+	l.polled.Store(true)
 	l.round()
 }
 
@@ -166,6 +179,7 @@ func (l *Loop) round() (held bool) {
 		l.shell.Pull()
 	}
 	if l.shell.Held != nil && l.shell.Held() {
+		l.owner.sched.progress()
 		l.flush()
 		return true
 	}
@@ -187,7 +201,13 @@ func (l *Loop) round() (held bool) {
 
 // flush sends, and then releases the callers of DoWait whose handlers caused it.
 func (l *Loop) flush() {
+	if l.Halted() {
+		return
+	}
 	l.shell.Flush()
+	if l.Halted() { // it may have been too late
+		return
+	}
 	for i, tell := range l.ended {
 		tell()
 		l.ended[i] = nil
@@ -248,6 +268,7 @@ func (l *Loop) Until(ctx context.Context, done func() bool) {
 // Close ends the repository: waits fail, and nothing can be queued any more. It is called on the loop, or when nothing
 // drives it.
 func (l *Loop) Close() {
+	defer l.since.Store(l.since.Swap(l.now())) // handlers run until they return
 	l.mu.Lock()
 	l.closed = true
 	queue := l.queue

@@ -131,7 +131,6 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
 	s.Scheduler.Waiting = make(map[*coroutine]struct{})
-	s.Scheduler.dev = cfg.Dev
 	s.health.s, s.Scheduler.health = s, &s.health
 	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
 	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler

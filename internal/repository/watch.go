@@ -60,6 +60,27 @@ func (l *Loop) Blocked() time.Duration {
 	return time.Duration(l.now() - since)
 }
 
+// Stuck reports whether the loop is busy with the same work as at the last call: one handler, and those that it
+// causes in this process. So a long queue is not stuck. With polls, neither may the game stop calling Poll. One goroutine calls it.
+func (l *Loop) Stuck(polls bool) bool {
+	return !l.owner.sched.progressed.Swap(false) && (l.since.Load() != 0 || polls && l.polled.Load())
+}
+
+// Stack returns the stack of the running handler, or of the loop itself. Any goroutine may call it.
+func (l *Loop) Stack() string { return string(l.owner.handlerStack()) }
+
+// Halt ends a loop that is stuck, from another goroutine, once. If it wakes, it runs no other handler and sends nothing.
+func (l *Loop) Halt() {
+	l.owner.sched.halted.Store(true)
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	close(l.halted)
+}
+
+// Halted reports whether Halt was called.
+func (l *Loop) Halted() bool { return l.owner.sched.halted.Load() }
+
 // sayIfSlow warns once if a round took long.
 func (l *Loop) sayIfSlow(start int64) {
 	took := time.Duration(l.now() - start)
@@ -72,13 +93,12 @@ func (l *Loop) sayIfSlow(start int64) {
 
 // watch warns, in dev mode, while a round takes long because a handler blocks the loop. done is called at its end.
 func (l *Loop) watch() (done func()) {
-	d, ok := l.driver.(interface{ handlerStack() []byte })
-	if l.shell.Warn == nil || !ok {
+	if l.shell.Warn == nil {
 		return func() {}
 	}
 	t := time.AfterFunc(LoopPatience, func() {
 		l.shell.Warn(fmt.Sprintf("a handler has blocked the loop for %s, and everything else in this process is waiting: use Offload for slow or blocking work, "+
-			"and Sleep, After or Every to wait\n%s", LoopPatience, d.handlerStack()))
+			"and Sleep, After or Every to wait\n%s", LoopPatience, l.Stack()))
 	})
 	return func() { t.Stop() }
 }

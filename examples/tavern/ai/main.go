@@ -52,6 +52,8 @@ func run() error {
 		URL: *join, Registry: registry, Name: "tavern",
 		Role:    "tavern", // the street stays while a process with newer code takes this one's place
 		Restore: func(ctx context.Context, _ *ai.Repository) error { return world.Restore(ctx) },
+
+		HangTimeout: 5 * time.Second,
 	})
 	if err != nil {
 		return err

@@ -30,6 +30,9 @@ type AIConfig struct {
 	Restore func(ctx context.Context) error
 	// Program says which release this process runs.
 	Program wire.Program
+	// Nearness is called each time that the process asks for its role, once a second while it waits. Of the waiting processes with the
+	// newest release, the one with the greatest text gets the role. It may be nil.
+	Nearness func() string
 	// Differs is told once of each difference between the cluster's schema and the game's that changes what the game can rely on. It may be nil.
 	Differs func(text string)
 }
@@ -193,13 +196,15 @@ func (a *AI) Tick(now int64) {
 
 // settleLocal handles the messages that the AI has sent to itself.
 func (a *AI) settleLocal() {
+	was := a.Scheduler.Following
+	a.Scheduler.Following = true
 	for len(a.local) > 0 {
 		m := a.local[0]
 		a.local = a.local[1:]
 		a.dispatch(m)
 		a.Scheduler.Drain()
 	}
-	a.local = nil
+	a.local, a.Scheduler.Following = nil, was
 }
 
 // Step handles one message that arrived at now.

@@ -1,6 +1,7 @@
 package aicore
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -21,6 +22,19 @@ var ErrRole = errors.New("another process has the role now")
 func RoleChannel(name string) do.Channel {
 	sum := sha256.Sum256([]byte("otpd role " + name))
 	return do.AI(do.NewID(0, int64(binary.BigEndian.Uint64(sum[:])), binary.BigEndian.Uint64(sum[8:])))
+}
+
+type nearnessKey struct{}
+
+// WithNearness returns a context that carries AIConfig.Nearness from a daemon to the game in its process.
+func WithNearness(ctx context.Context, nearness func() string) context.Context {
+	return context.WithValue(ctx, nearnessKey{}, nearness)
+}
+
+// NearnessOf returns what WithNearness was given, or nil.
+func NearnessOf(ctx context.Context) func() string {
+	nearness, _ := ctx.Value(nearnessKey{}).(func() string)
+	return nearness
 }
 
 // role makes this process the AI of a role. Until it is its turn, the process is an AI of its own that runs nothing. Then it takes
@@ -95,7 +109,11 @@ func (r *role) join(again bool) {
 	r.asked, r.pause = 0, roleAgain
 	r.ask(do.ObjectChannel(r.ai.ID), func(context uint32) wire.Body {
 		r.asked++
-		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins, Rank: r.a.Program().Rank}
+		rank := r.a.Program().Rank
+		if near := r.a.ac.Nearness; near != nil && rank != "" {
+			rank += near() // all ranks have the same length
+		}
+		return &wire.TakeRole{Context: context, Role: r.ai, Again: again, Back: again, Joins: r.joins, Rank: rank}
 	})
 }
 

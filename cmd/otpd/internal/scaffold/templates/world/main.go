@@ -25,7 +25,10 @@ type game struct{ repo *ai.Repository }
 
 func (g *game) server() server.Game {
 	page, _ := fs.Sub(files, "page") // fails only for a malformed name
-	return server.Game{Name: "mygame", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore}
+	return server.Game{
+		Name: "mygame", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore,
+		AI: ai.Config{HangTimeout: 5 * time.Second}, // outside of dev mode, a handler that blocks for longer ends the program
+	}
 }
 
 func (g *game) classes(r *do.Registry) error {
