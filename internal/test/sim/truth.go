@@ -256,8 +256,8 @@ func (t truth) judgeClient(c *player) {
 		for _, handle := range slices.Sorted(maps.Keys(v.open)) {
 			t.coverAsked(c, covered, v.adds[v.open[handle]])
 		}
-		t.coverAutos(c, covered)
 	}
+	t.coverAutos(c, covered) // also below what the game shows to a session that has not logged in
 	t.judgeView(&c.actor, covered, me, func(stateserver.Scanned) bool { return false })
 }
 
