@@ -66,6 +66,17 @@ func (s *service) admit(ctx context.Context, a *account, from loginAttempt) (aut
 	return a.identity(), nil
 }
 
+// admitAgain answers a login to the account that the session has already: the answer was lost, or the client's Login has failed at a later
+// step. If the process of the first login has died in bind, the session is not established yet.
+func (s *service) admitAgain(ctx context.Context, a *account) (auth.Identity, error) {
+	if !a.identity().Has(auth.RoleBanned) {
+		if err := s.sessions.bind(ctx, s.caller(ctx).Channel, a.id); err != nil {
+			return auth.Identity{}, fmt.Errorf("accounts: admit %s: %w", a.name, err)
+		}
+	}
+	return a.identity(), nil
+}
+
 // checkBanned refuses an account that was banned when it was read.
 func (s *service) checkBanned(a *account) error {
 	if !a.identity().Has(auth.RoleBanned) {

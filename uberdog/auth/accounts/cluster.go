@@ -122,7 +122,7 @@ func (s *clusterSessions) kick(to do.Channel, reason wire.Reason, text string) e
 func (s *clusterSessions) bind(ctx context.Context, session do.Channel, id do.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, agentTime)
 	defer cancel()
-	// Both leave together. If this process died in between, the session could neither play nor log in again.
+	// Both leave together, but the bus may cut a batch in two: see admitAgain.
 	err := s.r.Send(session, &wire.SetClientID{Account: id})
 	if err == nil {
 		err = s.r.Session(session).Establish(ctx)

@@ -19,8 +19,12 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 		return auth.GuestLogin{}, refused(wire.CodeDenied, "this game has no guest login")
 	}
 	token := parseToken(r.Secret)
-	// The client's Login may run again because a later step failed, or because this call's answer was lost.
-	if a, err := s.callersAccount(ctx); err == nil && (a.identity().IsGuest() || s.findToken(a, token) != nil) {
+	if a, err := s.accountSoFar(ctx); err != nil {
+		return auth.GuestLogin{}, err
+	} else if a != nil && (a.identity().IsGuest() || s.findToken(a, token) != nil) {
+		if _, err := s.admitAgain(ctx, a); err != nil {
+			return auth.GuestLogin{}, err
+		}
 		return s.guestLogin(ctx, a, r.Secret)
 	}
 	from, end, err := s.beginLogin(ctx)

@@ -107,6 +107,8 @@ func refused(code wire.Code, text string) error { return &wire.Error{Code: code,
 
 func wrongPassword() error { return refused(wire.CodeDenied, "the name or the password is wrong") }
 
+func loggedIn() error { return refused(wire.CodeDenied, "this session is already logged in") }
+
 func nameTaken() error {
 	return refused(wire.CodeUnique, "the name is taken, or looks too much like one that is")
 }
@@ -125,7 +127,7 @@ func (s *service) beginLogin(ctx context.Context) (c loginAttempt, end func(), e
 	case who.Channel.Kind != do.KindSession:
 		return loginAttempt{}, nil, refused(wire.CodeDenied, "only client sessions can log in")
 	case !who.Account.IsZero():
-		return loginAttempt{}, nil, refused(wire.CodeDenied, "this session is already logged in")
+		return loginAttempt{}, nil, loggedIn()
 	case s.loggingIn[who.Channel]:
 		return loginAttempt{}, nil, refused(wire.CodeNotReady, "this session is already logging in")
 	}
@@ -170,7 +172,9 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 	if s.cfg.NoPasswords {
 		return auth.Identity{}, refused(wire.CodeDenied, "sign-up is disabled")
 	}
-	if a, err := s.callersAccount(ctx); err == nil && a.identity().IsGuest() {
+	if a, err := s.accountSoFar(ctx); err != nil {
+		return auth.Identity{}, err
+	} else if a != nil && a.identity().IsGuest() {
 		return s.signUpGuest(ctx, a, c)
 	}
 	from, end, err := s.beginLogin(ctx)
@@ -215,9 +219,11 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 	if s.cfg.NoPasswords {
 		return auth.Identity{}, errNoPasswords()
 	}
-	if a, err := s.callersAccount(ctx); err == nil {
+	if a, err := s.accountSoFar(ctx); err != nil {
+		return auth.Identity{}, err
+	} else if a != nil {
 		if name, err := accountrow.Spelled(c.Name); err == nil && accountrow.Key(name) == a.name {
-			return a.identity(), nil // the answer to its login was lost, and it asks again
+			return s.admitAgain(ctx, a)
 		}
 	}
 	from, end, err := s.beginLogin(ctx)
@@ -315,6 +321,16 @@ func (s *service) callersAccount(ctx context.Context) (*account, error) {
 		return nil, fmt.Errorf("accounts: load %s: %w", who.Account, err)
 	}
 	return a, nil
+}
+
+// accountSoFar returns the account that the caller of a login has already, or nil. If the database is away, the caller is told that, and
+// tries again: it would take "already logged in" for final.
+func (s *service) accountSoFar(ctx context.Context) (*account, error) {
+	a, err := s.callersAccount(ctx)
+	if errors.Is(err, wire.CodeDenied) || errors.Is(err, wire.CodeNoObject) {
+		return nil, nil
+	}
+	return a, err
 }
 
 // updateTries is how often update repeats a change after a conflict with another process.

@@ -297,7 +297,7 @@ func TestSessionRepeatsItsLogin(t *testing.T) {
 	again, err := w.OnLogin(ctx, flippy)
 	require.NoError(t, err)
 	require.Equal(t, who, again)
-	require.Empty(t, w.heard())
+	require.Equal(t, []string{"bind " + w.who.Channel.String() + " " + who.Account.String()}, w.heard())
 	_, err = w.OnLogin(ctx, auth.Credentials{Name: "lefty", Password: flippy.Password})
 	require.ErrorIs(t, err, wire.CodeDenied)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -54,15 +55,52 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 	if s.cfg.Authenticator == nil {
 		return auth.Identity{}, refused(wire.CodeDenied, "ticket login is disabled")
 	}
+	if a, err := s.accountSoFar(ctx); err != nil {
+		return auth.Identity{}, err
+	} else if a != nil {
+		return s.enterAgain(ctx, a, t)
+	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
 		return auth.Identity{}, err
 	}
 	defer end()
+	who, err := s.authenticate(ctx, from.session, t)
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	a, err := s.accountOfSubject(ctx, who)
+	if err != nil {
+		return auth.Identity{}, fmt.Errorf("accounts: enter as %q of %q: %w", who.Name, who.Issuer, err)
+	}
+	s.addresses.giveBack(from.network)
+	return s.admit(ctx, a, from)
+}
+
+// enterAgain accepts a ticket for the account that the session has already.
+func (s *service) enterAgain(ctx context.Context, a *account, t auth.Ticket) (auth.Identity, error) {
+	session := s.caller(ctx).Channel
+	network, err := s.countAddress(ctx, session)
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	who, err := s.authenticate(ctx, session, t)
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	if accountrow.SubjectKey(who.Issuer, who.Name) != a.name {
+		return auth.Identity{}, loggedIn()
+	}
+	s.addresses.giveBack(network)
+	return s.admitAgain(ctx, a)
+}
+
+// authenticate asks the Authenticator. Its errors are for the client.
+func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.Ticket) (Subject, error) {
 	limited, cancel := context.WithTimeout(context.Background(), s.cfg.AuthenticatorTime)
 	defer cancel()
 	var who Subject
-	err = s.offloadQueued(ctx, s.authenticating, from.session, 0, "ask the authenticator", func() (err error) {
+	err := s.offloadQueued(ctx, s.authenticating, session, 0, "ask the authenticator", func() (err error) {
 		who, err = s.cfg.Authenticator.Authenticate(limited, t)
 		if err == nil && who.Name == "" {
 			err = errors.New("the authenticator gave no name")
@@ -72,19 +110,14 @@ func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, er
 	switch {
 	case errors.Is(err, ErrTicket):
 		s.counts.denied.Add(1)
-		return auth.Identity{}, refused(wire.CodeDenied, ErrTicket.Error())
+		return Subject{}, refused(wire.CodeDenied, ErrTicket.Error())
 	case errors.Is(err, wire.CodeOverload):
-		return auth.Identity{}, err
+		return Subject{}, err
 	case err != nil:
-		s.log.Warn("accounts: authenticator", "session", from.session, "err", err)
-		return auth.Identity{}, refused(wire.CodeAway, "the login provider is unavailable, try again")
+		s.log.Warn("accounts: authenticator", "session", session, "err", err)
+		return Subject{}, refused(wire.CodeAway, "the login provider is unavailable, try again")
 	}
-	a, err := s.accountOfSubject(ctx, who)
-	if err != nil {
-		return auth.Identity{}, fmt.Errorf("accounts: enter as %q of %q: %w", who.Name, who.Issuer, err)
-	}
-	s.addresses.giveBack(from.network)
-	return s.admit(ctx, a, from)
+	return who, nil
 }
 
 // accountOfSubject returns the account of a subject, and makes it at the first login. If two processes make it at once, the

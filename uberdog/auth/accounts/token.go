@@ -82,8 +82,10 @@ func (s *service) dropExpired(a *account) {
 // OnResume logs a session in by a token.
 func (s *service) OnResume(ctx context.Context, r auth.Resumption) (auth.Identity, error) {
 	token := parseToken(r.Secret)
-	if a, err := s.callersAccount(ctx); err == nil && a.id == token.account {
-		return a.identity(), nil // the client's Login failed at a later step, and runs again
+	if a, err := s.accountSoFar(ctx); err != nil {
+		return auth.Identity{}, err
+	} else if a != nil && a.id == token.account {
+		return s.admitAgain(ctx, a)
 	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
