@@ -13,6 +13,29 @@ func (rq *requests) linkLost(b *wire.LinkLost) {
 	}
 }
 
+// agentEnded settles the moves to and from an agent that has ended. Answers for their sessions may have gone there, or have been dropped
+// while they waited for it. The clients are told now, and not at their deadlines.
+func (s *State) agentEnded(agent do.Channel) {
+	m := &s.moving
+	var doubtful []do.ID
+	if m.sent && m.order.To == agent {
+		for _, h := range m.handed {
+			doubtful = append(doubtful, h.channel.ID)
+		}
+	}
+	for _, t := range m.unconfirmed {
+		if t.will.first == agent {
+			doubtful = append(doubtful, t.id)
+		}
+	}
+	m.agentEnded(agent)
+	for _, id := range doubtful {
+		if t := s.sessions.byID[id]; t != nil {
+			s.requests.giveUp(t, func(*request) bool { return true })
+		}
+	}
+}
+
 // linkLostLatest refuses the unacknowledged latest values of objects whose State was lost, each field by its newest
 // serial.
 func (rq *requests) linkLostLatest(b *wire.LinkLost) {

@@ -87,7 +87,7 @@ func (s *State) offered(from do.Channel, b *wire.OfferHeir) {
 	s.wills.disinherit(func(h heir) bool { return h.channel == from })
 	if b.Daemon.IsZero() {
 		s.wills.ended = append(s.wills.ended[max(0, len(s.wills.ended)+1-endedMost):], from)
-		s.moving.agentEnded(from)
+		s.agentEnded(from)
 	}
 	if b.Address != "" {
 		s.wills.heirs = append(s.wills.heirs, h)
