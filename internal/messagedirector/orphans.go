@@ -83,15 +83,24 @@ func (n *Node) orphan(p *peer) {
 	if n.serves == nil { // only daemons have the wills, so this node also waits for sessions that nobody adopts
 		patience /= 3
 	}
-	for _, c := range p.member.sorted() {
-		if _, adopted := p.adopters[c]; adopted || c.Kind == do.KindSession && n.serves == nil { // the will of one that is adopted is gone
-			o.had[c] = true
-		}
-		if o.had[c] || c.Kind == do.KindAccount {
-			d.table.handOverChannel(p.member, o.member, c)
+	takeOver := func(m *Member) {
+		for _, c := range m.sorted() {
+			if _, adopted := p.adopters[c]; adopted || c.Kind == do.KindSession && n.serves == nil { // the will of one that is adopted is gone
+				o.had[c] = true
+			}
+			if o.had[c] || c.Kind == do.KindAccount {
+				d.table.handOverChannel(m, o.member, c)
+			}
 		}
 	}
+	takeOver(p.member)
 	o.keep(p.unacknowledged())
+	for _, t := range d.transits {
+		if t.from == p.id { // these sessions were about to move
+			takeOver(t.member)
+			o.collect(t.member)
+		}
+	}
 	for session, by := range p.adopters {
 		o.give(session, by)
 	}
@@ -139,10 +148,10 @@ func (o *orphans) keep(messages []wire.Message) {
 	}
 }
 
-// collect takes what was sent since the last time.
-func (o *orphans) collect() {
+// collect takes what was sent to a member since the last time.
+func (o *orphans) collect(m *Member) {
 	var batch []wire.Message
-	_, _ = o.member.inbox.Take(&batch) // an overflow was logged
+	_, _ = m.inbox.Take(&batch) // an overflow was logged
 	o.keep(batch)
 }
 
@@ -183,7 +192,7 @@ func (o *orphans) give(session do.Channel, to adopter) {
 	if !o.had[session] {
 		return
 	}
-	o.collect()
+	o.collect(o.member)
 	delete(o.had, session)
 	for _, order := range slices.Concat(o.orders[session], o.orders[to.account]) {
 		order.To = []do.Channel{session}
@@ -197,7 +206,7 @@ func (d *Director) abandon(o *orphans) {
 	d.mu.Lock()
 	d.orphans = slices.DeleteFunc(d.orphans, func(x *orphans) bool { return x == o })
 	d.table.Leave(o.member)
-	o.collect()
+	o.collect(o.member)
 	for _, c := range slices.SortedFunc(maps.Keys(o.had), do.Channel.Compare) {
 		for _, m := range o.orders[c] {
 			if answer, ok := Nobody(&m); ok {
