@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"regexp"
 	"strings"
 	"time"
@@ -160,7 +159,7 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 		return Added{}, err
 	}
 	if key == "" {
-		key = do.NewID(1, r.Now().UnixMilli(), rand.Uint64()).String()
+		key = do.NewID(1, r.Now().UnixMilli(), random().Uint64()).String()
 	}
 	if err := checkKey("add", name, key); err != nil {
 		return Added{}, err
@@ -186,7 +185,7 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 
 // jobID makes the id of a job. Ids of a partition sort by time, and rows are found in the order of their ids. So the
 // database returns the waiting jobs that are due first, and a job that is due in a year delays none.
-func jobID(due time.Time) do.ID { return do.NewID(1, max(1, due.UnixMilli()), rand.Uint64()) }
+func jobID(due time.Time) do.ID { return do.NewID(1, max(1, due.UnixMilli()), random().Uint64()) }
 
 // stamp is a time as the database keeps it.
 func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }

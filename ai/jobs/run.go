@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -160,7 +161,7 @@ func (w *Worker) end(ctx context.Context, t *run, failure error) {
 		t.job.Error = cut(failure.Error(), maxError)
 		state = Failed.in(t.h.name)
 		if int(t.job.Tries) < t.h.policy.Attempts && !errors.Is(failure, ErrPermanent) {
-			pause := t.h.policy.pause(int(t.job.Tries), rand.Float64())
+			pause := t.h.policy.pause(int(t.job.Tries), random().Float64())
 			state, due = Retried.in(t.h.name), now.Add(pause)
 			w.cfg.Log.Warn("jobs: attempt failed", "job", t.job.Key, "do", t.id, "attempt", t.job.Tries, "again_in", pause, "err", failure)
 		}
@@ -256,7 +257,8 @@ func (w *Worker) reload(ctx context.Context, t *run) (mine bool, err error) {
 
 // prolong renews the leases of the running jobs, each in a handler of its own.
 func (w *Worker) prolong(context.Context) error {
-	for _, t := range w.running {
+	for _, id := range slices.SortedFunc(maps.Keys(w.running), do.ID.Compare) {
+		t := w.running[id]
 		if t.cancel == nil || t.pending {
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -88,7 +87,7 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 		return nil, fmt.Errorf("jobs: %w: a setting is negative", ErrConfig)
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
-	return &Worker{r: r, cfg: cfg, id: do.NewID(0, r.Now().UnixMilli(), rand.Uint64()), running: make(map[do.ID]*run)}, nil
+	return &Worker{r: r, cfg: cfg, id: do.NewID(0, r.Now().UnixMilli(), random().Uint64()), running: make(map[do.ID]*run)}, nil
 }
 
 // Handle sets the function for the jobs of a name. f runs as a handler on the repository's loop. Its context ends at the
@@ -223,7 +222,7 @@ func (w *Worker) lookAt(ctx context.Context, h *handler, s State) error {
 		w.full = w.full || found == limit && len(rows) == found
 	}
 	// Each worker begins at another job, since several look at once.
-	rand.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+	random().Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
 	for _, row := range rows {
 		w.found = append(w.found, &run{h: h, id: row.ID, row: row.Version, job: row.Object})
 	}
