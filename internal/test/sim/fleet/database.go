@@ -74,6 +74,24 @@ func (p *process) beat() {
 	})
 }
 
+// ping asks the database several times a second.
+func (p *process) ping() {
+	p.answered = p.f.now
+	p.every(placement.DoubtTime/4, func() {
+		if p.f.db.reached(p) {
+			p.later(p.f.delay(), func() { p.answered = p.f.now })
+		}
+	})
+}
+
+// doubt tells the other daemons whether the database answers this one.
+func (p *process) doubt() {
+	if is := p.f.now-p.answered >= placement.DoubtTime; is != p.doubts {
+		p.doubts = is
+		p.tellAll()
+	}
+}
+
 // allSilent reports whether no daemon counts as alive, and some have not left.
 func (db *database) allSilent(now time.Duration) bool {
 	var last time.Duration

@@ -20,8 +20,10 @@ const (
 	lease      = 3 * second
 	reportTime = 2500 * ms
 	endTime    = 8 * second
-	playTime   = 60 * second
-	restTime   = 40 * second // without troubles, before the end is judged
+	// recoveryTime is the promise: after one fault the cluster works again within this time.
+	recoveryTime = 10 * second
+	playTime     = 60 * second
+	restTime     = 40 * second // without troubles, before the end is judged
 )
 
 // Counts say what runs have met.
@@ -30,6 +32,7 @@ type Counts struct {
 	Failovers, Dropped, Outrun, ResignedWithoutDatabase, LateRows        int
 	Elections, Deputies, DeclaredDead, Takeovers, Deposed                int
 	Slow, SlowDropped, ResignedInContest                                 int
+	RoutesLost, RolesGivenUp, Abdications                                int
 }
 
 // fleet is one simulated cluster.
@@ -49,6 +52,7 @@ type fleet struct {
 
 	last     time.Duration // when the last trouble began
 	troubled time.Duration // until when the last cut or stop lasts
+	alone    time.Duration // until when no other trouble begins
 	buried   time.Duration // when a daemon was last declared dead
 	thin     time.Duration // until when half of the daemons or more were dead
 	banned   time.Duration // until when a daemon may be passed over as a standby
@@ -144,12 +148,16 @@ func (f *fleet) disturb() {
 	}
 	f.after(f.within([]time.Duration{200 * ms, 3 * second, 12 * second}[f.rand.IntN(3)]), f.disturb)
 	all := f.daemons()
-	if len(all) == 0 || f.spaced && (!f.whole() || f.now < f.last+lease) {
+	if len(all) == 0 || f.now <= f.alone || f.spaced && (!f.whole() || f.now < f.last+lease) {
 		return
 	}
 	p, lasts := all[f.rand.IntN(len(all))], period{f.now, f.now + f.within(10*second)}
 	if i := slices.IndexFunc(all, func(p *process) bool { return p.keeper.Keeps() != 0 }); i >= 0 && f.chance(30) {
 		p = all[i]
+	}
+	if f.chance(15) && f.whole() {
+		f.loseRoute()
+		return
 	}
 	if f.last = f.now; f.spaced && f.chance(25) { // and the database at the same time
 		f.outage()
@@ -186,7 +194,7 @@ func (f *fleet) disturb() {
 
 // interrupt sometimes causes a trouble just when one daemon of a pair has sent an order to the other.
 func (f *fleet) interrupt(pair ...*process) {
-	if !f.rough || f.spaced || f.now > playTime || !f.chance(3) {
+	if !f.rough || f.spaced || f.now > playTime || f.now <= f.alone || !f.chance(3) {
 		return
 	}
 	p := pair[f.rand.IntN(2)]
@@ -238,6 +246,21 @@ func (f *fleet) slowDown(p *process) {
 		s.standby.stuck = true
 	}
 	f.troubled = max(f.troubled, lasts.to, f.now+6*second)
+}
+
+// loseRoute cuts one machine off from the database alone, mostly the one with the database role.
+func (f *fleet) loseRoute() {
+	all := f.daemons()
+	p := all[f.rand.IntN(len(all))]
+	if i := slices.IndexFunc(all, func(p *process) bool { return p.database }); i >= 0 && f.chance(70) {
+		p = all[i]
+	}
+	began := f.now
+	f.counts.RoutesLost++
+	p.machine.noDB = period{began, began + recoveryTime + second + f.within(5*second)}
+	f.note("machine %d loses its route to the database until %v", p.machine.index, p.machine.noDB.to)
+	f.last, f.troubled, f.alone = began, max(f.troubled, p.machine.noDB.to), began+recoveryTime
+	f.after(recoveryTime, func() { f.judgeRecovery(p) })
 }
 
 func (f *fleet) outage() {

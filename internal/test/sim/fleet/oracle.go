@@ -274,6 +274,37 @@ func (f *fleet) noteThinning() {
 	}
 }
 
+// judgeRecovery: while one daemon cannot reach the database, the database role and the lead are with others.
+func (f *fleet) judgeRecovery(lost *process) {
+	others := slices.DeleteFunc(f.daemons(), func(p *process) bool { return p == lost })
+	if lost.database || !slices.ContainsFunc(others, func(p *process) bool { return p.database }) {
+		f.fail("%s has lost the database, and the database role is not with another daemon", lost.name)
+	}
+	if lost.keeper.Keeps() != 0 || !slices.ContainsFunc(others, func(p *process) bool { return p.keeper.Leads() != 0 }) {
+		f.fail("%s has lost the database, and no other daemon leads", lost.name)
+	}
+}
+
+// judgeStop: a daemon stops the database role if it ends, if another one has the role, too, or to give way.
+func (f *fleet) judgeStop(p *process) {
+	if p.told == 0 && !slices.ContainsFunc(p.daemonPeers(), func(q *peer) bool { return q.has.Database }) {
+		f.counts.RolesGivenUp++
+		f.judgeGivingWay(p, "the database role")
+	}
+}
+
+// judgeGivingWay: a daemon gives way only if it has lost its own route. A database that is away for all moves nothing.
+func (f *fleet) judgeGivingWay(p *process, what string) {
+	since := f.now - placement.LostTime
+	unheard := slices.ContainsFunc(p.peers, func(q *peer) bool { // its doubt may not have arrived
+		back := q.peer(p.id)
+		return back != nil && back.clogged.touches(since, f.now)
+	})
+	if !p.machine.noDB.touches(since, f.now) && (f.spaced && !unheard && !p.disturbed(since) || !f.db.missed(p, since)) {
+		f.fail("%s gives up %s, although it reaches the database as well as the others", p.name, what)
+	}
+}
+
 // judgeEnd: after a time without troubles one daemon leads, one has the database role, and each shard runs once and is protected.
 func (f *fleet) judgeEnd() {
 	var leaders, databases int

@@ -19,6 +19,10 @@ type placer struct {
 	standbys []*standby
 	syncs    int
 
+	answered  time.Duration // when the database last answered a ping
+	doubts    bool          // as the other daemons were told
+	abdicated uint64        // the term of the last placement.Abdicate
+
 	unanswered time.Duration // when the answer to a query was last lost
 	told       time.Duration // to end; 0: it was not
 	exited     bool
@@ -35,7 +39,7 @@ func newPlacer(p *process) *placer {
 
 // status is what a daemon's subscriptions say.
 func (p *process) status() placement.Daemon {
-	d := placement.Daemon{ID: p.id, Database: p.database, Takes: p.offer}
+	d := placement.Daemon{ID: p.id, Database: p.database, Takes: p.offer, Doubts: p.doubts}
 	for n, s := range p.states {
 		if s != nil && !s.hidden {
 			d.Shards = append(d.Shards, n)
@@ -64,6 +68,7 @@ func (p *process) tick() {
 			p.change(n, s)
 		}
 	}
+	p.doubt()
 	p.place(nil)
 }
 
@@ -93,10 +98,16 @@ func (p *process) place(in placement.Input) {
 				p.states[o.Shard].cancelled = false
 			case placement.DropStandby:
 				p.states[o.Shard].contests = true
+			case placement.StopDatabase:
+				p.f.judgeStop(p)
 			case placement.Drop:
 				p.f.judgeResignation(p, o.Shard)
 			}
 			p.later(p.f.delay(), func() { p.work(o) })
+		case placement.Abdicate:
+			p.abdicated = o.Term
+			p.f.counts.Abdications++
+			p.f.judgeGivingWay(p, "the lead")
 		case placement.Trouble:
 			if errors.Is(o.Err, placement.ErrSlow) && strings.HasSuffix(o.What, "drops its standby") {
 				p.f.judgeSlow(p, o.What)

@@ -71,6 +71,7 @@ func (f *fleet) boot(m *machine, after time.Duration, waited bool) {
 		m.daemon = p
 		f.db.daemons = append(f.db.daemons, &p.row)
 		p.beat()
+		p.ping()
 		p.every(placement.TickEvery, p.tick)
 	})
 }
@@ -154,6 +155,10 @@ func (p *process) keep(outputs []registry.Output) {
 		case registry.Claim:
 			p.askArbiter(func() uint64 { return f.db.claim(p, o.Patience, o.New) })
 		case registry.Hold:
+			if p.abdicated == o.Election {
+				p.later(0, func() { p.step(registry.Verdict{}) })
+				continue
+			}
 			p.askArbiter(func() uint64 { return f.db.hold(p, o.Election) })
 		case registry.Seen:
 			p.seen(o.Record)
