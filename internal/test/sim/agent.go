@@ -21,6 +21,11 @@ type agent struct {
 	conns map[do.ID]*conn // by session; only looked up
 	lines map[do.ID]*line // only looked up
 	heard heardOf
+
+	// In a town.
+	cables      map[do.ID]*cable // only looked up
+	moves       bool             // sessions that another agent has claimed
+	unreachable int64            // until when no player reaches it
 }
 
 // conn is a session of a client with an agent. It may use several connections, one after the other.
@@ -77,6 +82,8 @@ func (a *agent) flush() {
 	write := func(o *clientagent.Out) {
 		if l := a.lines[o.Session]; l != nil {
 			l.write(o)
+		} else if c := a.cables[o.Session]; c != nil {
+			c.write(o)
 		}
 	}
 	if a.state.Ticked() {

@@ -109,6 +109,9 @@ func (d *diaries) lastPage(a *process) uint64 {
 // noteUnwritten notes the diaries for which a dying State has values that are not in their rows. What an AI has built on them is lost,
 // too: the next State does not know of last writes that the database has not taken, and does not wait for them.
 func (d *diaries) noteUnwritten(s *shard) {
+	if d.w.town != nil {
+		return
+	}
 	for place, b := range d.w.ais {
 		if b == nil {
 			continue

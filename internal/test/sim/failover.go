@@ -24,7 +24,7 @@ func (f *failover) sure(d *databaseRole, knows bool) {
 // perhaps is called before a batch.
 func (f *failover) perhaps(sv *servers, d *databaseRole) {
 	switch w := sv.w; {
-	case w.mild || f.role != d || !w.chance(12):
+	case !sv.unreliable() || f.role != d || !w.chance(12):
 	case f.behind != d:
 		f.behind, f.replica = d, sv.backend.Snapshot()
 	default:

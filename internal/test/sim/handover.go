@@ -15,7 +15,9 @@ import (
 type handover struct {
 	w       *world
 	old     *agent
-	daemons int // that had died when it began
+	daemons int   // that had died when it began
+	until   int64 // in a town: until when it waits for sessions that cannot move yet
+	spared  bool  // there is no more trouble
 }
 
 // addr is where clients reach the agent at a place.
@@ -30,15 +32,20 @@ func (w *world) endAgent(i int) {
 	a.ends = true
 	w.count.AgentsEnded++
 	w.record("is to end", a.name, "", wire.Message{})
-	(&handover{w: w, old: a, daemons: w.count.DaemonsDied}).move(false)
+	h := &handover{w: w, old: a, daemons: w.count.DaemonsDied, until: w.now + 6*second}
+	h.when(func() bool { return !a.moves }, func() { h.move(false) })
 }
 
 // next returns an agent that takes sessions, or nil.
 func (h *handover) next() *agent {
-	if i := slices.IndexFunc(h.w.agents, func(a *agent) bool { return !a.gone && !a.ends }); i >= 0 {
-		return h.w.agents[i]
+	switch takers := slices.DeleteFunc(slices.Clone(h.w.agents), func(a *agent) bool { return a.gone || a.ends }); len(takers) {
+	case 0:
+		return nil
+	case 1:
+		return takers[0]
+	default:
+		return pick(h.w, takers)
 	}
-	return nil
 }
 
 // move gives some sessions away, and then the others. When none is left, nobody is let in any more, and those go that came meanwhile.
@@ -51,6 +58,10 @@ func (h *handover) move(drained bool) {
 	h.old.step(wire.Message{Body: &wire.MoveSessions{To: do.ControlOf(do.RoleClientAgent, next.id), Addr: addr(next.place), Most: 1 + w.rand.Uint32N(5)}})
 	channels := h.old.state.Departing()
 	switch {
+	case len(channels) == 0 && drained && w.town != nil && h.old.state.Stats().Sessions > 0 && w.now < h.until: // it was refused, or they have just come
+		again := w.now + 100*ms
+		h.when(func() bool { return w.now >= again }, func() { h.move(true) })
+		return
 	case len(channels) == 0 && drained:
 		h.end()
 		return
@@ -59,6 +70,12 @@ func (h *handover) move(drained bool) {
 		h.move(true)
 		return
 	}
+	h.send(next, channels, func() { h.move(drained) })
+}
+
+// send hands the sessions over that were chosen, and calls done when the next agent has them, or they are back.
+func (h *handover) send(next *agent, channels []do.Channel, done func()) {
+	w := h.w
 	h.trouble(next)
 	began := w.now
 	t := w.net.departFrom(h.old.participant, channels)
@@ -72,8 +89,32 @@ func (h *handover) move(drained bool) {
 		h.old.step(wire.Message{Body: &wire.SendSessions{}})
 		h.when(w.net.sync(h.old.participant), func() {
 			h.old.step(wire.Message{Body: &wire.SendSessions{}})
-			h.when(func() bool { return !h.old.state.HandsOver() }, func() { h.move(drained) })
+			if w.town != nil {
+				h.trouble(next)
+			}
+			h.when(func() bool { return !h.old.state.HandsOver() }, done)
 		})
+	})
+}
+
+// noteClaim moves the sessions that another agent has claimed because their clients arrive there, as the agent's shell does.
+func (a *agent) noteClaim(m wire.Message) {
+	if _, ok := m.Body.(*wire.ClaimSession); !ok {
+		return
+	}
+	w := a.w
+	h := &handover{w: w, old: a, daemons: w.count.DaemonsDied, spared: !w.town.rough}
+	h.when(func() bool { return !a.moves && !a.ends }, func() {
+		i := slices.IndexFunc(w.agents, func(b *agent) bool { return b.id == m.From.ID })
+		if i < 0 {
+			return
+		}
+		a.step(wire.Message{Body: &wire.MoveSessions{To: m.From, Addr: addr(i)}})
+		if channels := a.state.Departing(); len(channels) > 0 {
+			a.moves = true
+			w.town.met.Claims++
+			h.send(w.agents[i], channels, func() { a.moves = false })
+		}
 	})
 }
 
@@ -85,9 +126,14 @@ func (h *handover) when(is func() bool, next func()) {
 // trouble lets one of the agents die now and then, or be cut off for a while.
 func (h *handover) trouble(next *agent) {
 	w := h.w
-	if w.opts.Calm || !w.playing || !w.chance(15) {
+	percent := 15
+	if w.town != nil {
+		percent = 40
+	}
+	if w.opts.Calm || !w.playing || h.spared || !w.chance(percent) {
 		return
 	}
+	h.spared = w.town != nil && !w.town.rough
 	a := pick(w, []*agent{h.old, next})
 	w.after(w.within(8*ms), func() {
 		switch {

@@ -32,6 +32,7 @@ type participant struct {
 	repeats  core.Repeats
 	standsBy bool     // it is a standby, which the oracles do not see
 	history  *history // of the shard that it owns
+	estate   *estate  // of an agent whose sessions have heirs
 }
 
 // link carries messages from one participant to another, in order.
@@ -50,6 +51,7 @@ type network struct {
 	buf   []byte
 
 	transits []*transit
+	orphans  []*orphans
 
 	lost map[*participant]*wire.LinkLost // the announcement of each participant that is gone; only looked up
 }
@@ -85,11 +87,7 @@ func (n *network) route(from *participant, messages []wire.Message) {
 func (n *network) control(from *participant, m wire.Message) {
 	n.w.record("control", from.name, "director", m)
 	if b, ok := m.Body.(*wire.AddPostRemove); ok && b.Key.Kind == do.KindSession {
-		for _, a := range n.w.everyAgent { // the session may have come from another one
-			if a.participant != from && n.lost[a.participant] == nil {
-				n.subscribe(a.participant, &wire.ClearPostRemoves{Key: b.Key})
-			}
-		}
+		n.supersede(from, b)
 	}
 	if _, err := n.table.Apply(from.member, m.Body); err != nil {
 		n.w.problem("director: %v", err)
@@ -101,6 +99,7 @@ func (n *network) control(from *participant, m wire.Message) {
 		context = b.Context
 		if len(b.Channels) > 0 && b.Channels[0].Kind == do.KindSession {
 			n.hosts(from)
+			n.adopted(from, b.Channels)
 		}
 	case *wire.AddRanges:
 		context = b.Context
@@ -122,6 +121,9 @@ func (n *network) send(from *participant, m wire.Message) {
 		n.w.problem("%s sent a message to nobody: %v", from.name, m)
 		return
 	}
+	if kept, ok := n.table.Unserved(&m); ok && n.w.town != nil { // only there does a role serve an UberDOG
+		m = kept
+	}
 	fresh := true // else the last owner of a shard has sent it, and the oracles have seen it
 	if _, shard := m.Stamp.Shard(); shard && from.history != nil {
 		fresh = m.Stamp.Number > from.history.sent
@@ -136,7 +138,9 @@ func (n *network) send(from *participant, m wire.Message) {
 	encoded := bytes.Clone(n.buf)
 	n.w.hash.Write(encoded)
 	found := slices.Clone(n.memberships(m, from))
-	if fresh {
+	if fresh && n.w.town != nil {
+		n.w.town.observe(from, m)
+	} else if fresh {
 		n.w.observeSent(from, m)
 		n.w.asks.tellsMood(m, found)
 	}
@@ -181,7 +185,13 @@ func (n *network) carry(from, to *participant, m wire.Message, encoded []byte) {
 		n.w.record("lost", from.name, to.name, m)
 		return
 	}
-	n.book(l, n.w.now, func() { n.arrive(from, to, m, encoded) })
+	received := to.estate.expect(from, m)
+	n.book(l, n.w.now, func() {
+		if !to.gone {
+			received()
+		}
+		n.arrive(from, to, m, encoded)
+	})
 }
 
 // book calls arrive at the other end of a link, after everything that was sent there before.
@@ -253,6 +263,7 @@ func (n *network) arrive(from, to *participant, m wire.Message, encoded []byte) 
 // leave removes a participant: it receives nothing more, and its post-removes are routed (rule 12).
 func (n *network) leave(p *participant) {
 	n.takeOut(p)
+	n.orphan(p, p.will)
 	n.strand(p)
 	n.runWill(p)
 	n.dead(p)
@@ -273,11 +284,11 @@ func (n *network) loseSome(p *participant) {
 }
 
 // dies removes a participant of which others hear late: by then, what it has sent has arrived.
-func (n *network) dies(p *participant) {
+func (n *network) dies(p *participant, unnoticed int64) {
 	n.loseSome(p)
 	p.gone = true
 	daemons := n.w.count.DaemonsDied
-	n.w.at(n.arrived(p), func() {
+	n.w.at(max(n.arrived(p), n.w.now+unnoticed), func() {
 		if daemons == n.w.count.DaemonsDied {
 			n.leave(p)
 		}
@@ -296,7 +307,7 @@ func (n *network) takeOut(p *participant) {
 
 // runWill routes the post-removes of a participant, once.
 func (n *network) runWill(p *participant) {
-	will := p.will
+	will := n.bequeath(p.will)
 	p.will = nil
 	for _, m := range will {
 		if n.stamp(p, &m); m.Stamp.Sender != 0 {
@@ -402,8 +413,11 @@ func (n *network) hold(l *link, until int64) {
 
 // linkLost returns the message with which a director announces the loss of a participant, as if that were a node.
 func linkLost(p *participant, hosts []do.Range) *wire.LinkLost {
-	return &wire.LinkLost{Node: do.NewID(0, epoch/ms, uint64(p.index)+1), Epoch: 1, Hosts: hosts}
+	return &wire.LinkLost{Node: nodeOf(p.index), Epoch: 1, Hosts: hosts}
 }
+
+// nodeOf returns the node of the participant with an index.
+func nodeOf(index int) do.ID { return do.NewID(0, epoch/ms, uint64(index)+1) }
 
 // tell sends a participant a message of its own director, behind all that a link carries.
 func (n *network) tell(l *link, to *participant, b *wire.LinkLost) {

@@ -114,10 +114,13 @@ func (sv *servers) flushDatabase(d *databaseRole) {
 	w.net.route(d.participant, d.out.Messages)
 	d.out.Reset()
 	for _, work := range d.state.Work() {
-		w.after(w.delay()+w.within(8*ms), func() {
+		takes, unanswered := w.town.strain(&work)
+		w.after(takes+w.delay()+w.within(8*ms), func() {
 			ctx := context.Background()
-			fails := !w.mild && w.rand.IntN(40) == 0
-			if fails && w.rand.IntN(4) == 0 {
+			fails := unanswered || sv.unreliable() && w.rand.IntN(40) == 0
+			if unanswered {
+				sv.backend.Fail(database.ErrUnavailable)
+			} else if fails && w.rand.IntN(4) == 0 {
 				sv.backend.losesCommit = true
 			} else if fails {
 				w.count.DatabaseAway++
@@ -155,10 +158,13 @@ func (sv *servers) flushDatabase(d *databaseRole) {
 	}
 }
 
+// unreliable reports whether the database fails at random.
+func (sv *servers) unreliable() bool { return !sv.w.mild && (sv.w.town == nil || sv.w.town.rough) }
+
 // refuseWrites sometimes makes the database read-only for a while.
 func (sv *servers) refuseWrites() {
 	w := sv.w
-	if w.mild || sv.refusing || w.rand.IntN(150) != 0 {
+	if !sv.unreliable() || sv.refusing || w.rand.IntN(150) != 0 {
 		return
 	}
 	w.count.DatabaseRefuses++
@@ -241,23 +247,34 @@ func (sv *servers) buildAgent(i int) error {
 	id := sv.newID()
 	name := w.name(id, fmt.Sprint("agent", i+1, "."))
 	a := &agent{born: w.now, w: w, place: i, id: id, heard: heardOf{w: w, stays: map[do.ID]heardAt{}}}
-	var err error
-	a.state, err = clientagent.New(clientagent.Config{
+	cfg := clientagent.Config{
 		Instance: id, Address: addr(i), Heartbeat: 4 * time.Second, OpeningTimeout: 1500 * time.Millisecond, History: 2 * time.Second,
 		AliasRest: 300 * time.Millisecond, Interests: w.policy, RequestTimeout: 3 * time.Second, CallTimeout: 2 * time.Second,
 		WriteStall: 2 * time.Second, Linger: 1500 * time.Millisecond, Behind: 4 << 10, Backlog: 2 << 10,
-	})
-	if err != nil {
+	}
+	if w.town != nil {
+		cfg = clientagent.Config{Instance: id, Address: addr(i), Daemon: nodeOf(len(w.net.all)), Linger: time.Duration(linger)}
+	}
+	var err error
+	if a.state, err = clientagent.New(cfg); err != nil {
 		return err
 	}
 	a.conns, a.lines = map[do.ID]*conn{}, map[do.ID]*line{}
 	a.participant = w.net.join(name, true, func(m wire.Message) {
+		if w.town != nil {
+			a.step(m)
+			a.noteClaim(m)
+			return
+		}
 		a.heard.observe(m)
 		a.takes(m)
 		judge := a.passesOn(m)
 		a.step(m)
 		judge()
 	})
+	if w.town != nil {
+		a.estate, a.cables = &estate{epochs: map[do.Channel]uint64{}}, map[do.ID]*cable{}
+	}
 	sv.agents[i], sv.everyAgent = a, append(sv.everyAgent, a)
 	a.state.Start(&a.out)
 	a.tick()
@@ -299,7 +316,7 @@ func (sv *servers) killAgent(i int) {
 		return
 	}
 	w.count.AgentsDied++
-	w.net.dies(a.participant)
+	w.net.dies(a.participant, w.town.killed(a))
 	for _, c := range w.clients {
 		if c.line != nil && c.line.agent == a {
 			c.line.breakDown()
@@ -420,7 +437,7 @@ func (sv *servers) killDaemon() {
 	for _, s := range sv.states {
 		w.diaries.noteUnwritten(s)
 	}
-	w.net.table, w.net.transits = messagedirector.NewTable(w.rand.Uint64()), nil
+	w.net.table, w.net.transits, w.net.orphans = messagedirector.NewTable(w.rand.Uint64()), nil, nil
 	for _, id := range slices.Concat(w.ids, w.posts) {
 		w.told.gone(id)
 		delete(w.watch.present, id)

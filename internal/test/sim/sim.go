@@ -59,7 +59,6 @@ type Report struct {
 // Run simulates one cluster. An error wraps ErrInvariant and has the problems; the report is there in any case.
 func Run(seed uint64, opts Options) (Report, error) {
 	opts.Steps = cmp.Or(opts.Steps, 2500)
-	opts.Tail = cmp.Or(opts.Tail, 60)
 	opts.Rough = max(opts.Rough, 1)
 	w, err := newWorld(seed, opts)
 	if err != nil {
@@ -69,11 +68,15 @@ func Run(seed uint64, opts Options) (Report, error) {
 	w.play()
 	w.calm()
 	w.judge()
+	return w.report(seed)
+}
+
+func (w *world) report(seed uint64) (Report, error) {
 	r := Report{Seed: seed, Steps: w.steps, Counters: w.counters(), Problems: w.problems}
 	w.hash.Sum(r.Hash[:0])
 	if len(r.Problems) == 0 {
 		return r, nil
 	}
-	r.Trace = w.trace.lines(opts.Tail, opts.Only)
+	r.Trace = w.trace.lines(cmp.Or(w.opts.Tail, 60), w.opts.Only)
 	return r, fmt.Errorf("sim: seed %d: %w: %s", seed, ErrInvariant, strings.Join(r.Problems, "; "))
 }

@@ -17,6 +17,7 @@ import (
 
 // world is one simulated cluster.
 type world struct {
+	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
 	befriended map[tie]bool // the objects that each session was ever meant to watch
 
@@ -84,7 +85,8 @@ const (
 	agentCount = 2
 )
 
-func newWorld(seed uint64, opts Options) (*world, error) {
+// emptyWorld returns a world without a game and without servers.
+func emptyWorld(seed uint64, opts Options) *world {
 	w := &world{
 		opts: opts, dice: dice{rand: rand.New(rand.NewPCG(seed, 0x6f747064))}, playing: true,
 		tied:   map[tie]bool{},
@@ -102,6 +104,11 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.erasing = map[do.ID]bool{}
 	w.trades = trades{w: w, byTx: map[do.ID]*trade{}, byNumber: map[uint64]*trade{}, questions: map[question]*trade{}}
 	w.tool = tool{world: w, wild: map[string][]wild{}, wildClass: map[do.ID]string{}}
+	return w
+}
+
+func newWorld(seed uint64, opts Options) (*world, error) {
+	w := emptyWorld(seed, opts)
 	var err error
 	if w.game, err = w.registry(); err != nil {
 		return nil, err
