@@ -89,8 +89,7 @@ func (c *connection) written(n, left int) {
 func (c *connection) overflow(waits int) {
 	switch {
 	case !c.paused:
-		c.paused = true
-		c.output.stats.Pauses++
+		c.pause()
 	case waits > c.output.cfg.Backlog+mustHear:
 		c.session.eject(wire.ReasonSlow, fmt.Sprintf("the client is not reading: more than %d bytes are waiting", c.output.cfg.Backlog+mustHear))
 	}

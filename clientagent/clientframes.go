@@ -113,7 +113,10 @@ func (s *State) clientOther(t *session, f wire.Frame) {
 	case *wire.ClientDisconnect:
 		t.drop()
 	case *wire.ClientHeartbeat:
-		s.objects.acknowledged(t, f.Frames)
+		if s.objects.acknowledged(t, f.Frames); f.Frames > 0 {
+			t.conn.beat()
+		}
+		s.interests.resume(t)
 	case *wire.ClientAliasesTaken:
 		t.renamed = t.renamed[min(1, len(t.renamed)):]
 	case *wire.ClientMove:

@@ -38,6 +38,7 @@ type connection struct {
 	allowances
 	carrier
 	returning
+	overdue overdue
 
 	bytesIn, bytesOut uint64 // since the session came to this agent
 
@@ -205,6 +206,7 @@ func (c *connection) flush(deliver func(*Out)) {
 	}
 	c.flushed = c.output.now
 	c.keep()
+	c.countOverdue(len(o.Stream))
 	n := len(o.Stream) + len(o.Datagrams)
 	c.bytesOut += uint64(n)
 	c.output.stats.BytesOut += uint64(n)
@@ -248,12 +250,14 @@ func (c *connection) drained(pending int) {
 func (c *connection) waiting() int { return c.pending + len(c.resent) + len(c.out.Stream) }
 
 // behind reports whether latest values have to wait.
-func (c *connection) behind() bool { return c.pending > c.output.cfg.Behind }
+func (c *connection) behind() bool { return c.pending > c.output.cfg.Behind || c.held() }
 
 // hear notes that n bytes came from the client, and ejects a client that sends too many.
 func (c *connection) hear(n int) {
 	cfg, now := &c.output.cfg, c.output.now
-	c.heard = now
+	if c.heard = now; n > 0 {
+		c.spoke()
+	}
 	c.bytesIn += uint64(n)
 	if !c.bytes.take(float64(n), float64(cfg.Bytes), float64(2*cfg.Bytes), now) {
 		c.session.eject(wire.ReasonRate, fmt.Sprintf("more than %d bytes a second", cfg.Bytes))

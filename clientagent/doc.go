@@ -64,7 +64,7 @@
 // if the connection has them. A session that is behind has to wait for them, and its output does not grow. If a value
 // stands for 200 ms, it is repeated on the stream, because the last datagram may have been lost. If a client does not read
 // at all, its connection is paused. When the client reads again, it is shown the present state of its view. backlog.go says which
-// output counts for that, and oversize.go how an object travels that is larger than a frame.
+// output counts for that, stopped.go how a client is noticed that reads but does not run, and oversize.go how an object travels that is larger than a frame.
 //
 // The shell decides when to flush: at the end of a game's tick (ticks.go), and otherwise at an interval that follows the load (pace.go).
 package clientagent

@@ -161,6 +161,8 @@ func (x *explanation) seen(k *knownObject) {
 	switch {
 	case t.conn.away():
 		x.note("The client lost its connection %v ago. It gets what has changed when it reconnects.", x.ago(t.conn.awayFrom))
+	case t.conn.overdue.stopped:
+		x.note("The session is paused, because the client has sent no heartbeat for %v. It gets no updates or events until it does.", x.ago(t.conn.overdue.spoke))
 	case t.conn.paused:
 		x.note("The session is paused, because %d bytes are waiting for the client. It gets no updates or events until it has read them.", t.conn.waiting())
 	}
@@ -270,6 +272,11 @@ func (x *explanation) covered(w *placeWatch) {
 func (x *explanation) paused() {
 	if c := &x.t.conn; c.away() {
 		x.because(CausePaused, "The client lost its connection %v ago, and its session is paused. It is shown the object when it reconnects.", x.ago(c.awayFrom))
+		return
+	}
+	if o := &x.t.conn.overdue; o.stopped {
+		x.because(CausePaused, "The session is paused, because the client has sent no heartbeat for %v, as in a hidden tab. It is shown the object when it runs again.",
+			x.ago(o.spoke))
 		return
 	}
 	x.because(CausePaused, "The session is paused, because the client is not reading: %d bytes are waiting. It is shown the object when it has read them.",

@@ -15,6 +15,14 @@ import (
 // it. Events are lost, and counted. Interests that the client has opened meanwhile are done when the view was shown, and calls
 // are answered then, or at their deadline.
 
+// pause has the connection drop what is sent about its session's view.
+func (c *connection) pause() {
+	if !c.paused {
+		c.paused = true
+		c.output.stats.Pauses++
+	}
+}
+
 // sessionDrained handles how much output of a session is not written yet.
 func (s *State) sessionDrained(b *wire.SessionDrained) {
 	if t := s.sessions.byConnection(b.Session); t != nil {
@@ -25,7 +33,7 @@ func (s *State) sessionDrained(b *wire.SessionDrained) {
 
 // resume shows a paused session the present state of its view, if the client has read all output.
 func (in *interests) resume(t *session) {
-	if !t.conn.paused || t.conn.waiting() > 0 || t.conn.away() || t.ended || t.closing.set {
+	if !t.conn.paused || t.conn.overdue.stopped || t.conn.waiting() > 0 || t.conn.away() || t.ended || t.closing.set {
 		return
 	}
 	in.showAgain(t)

@@ -188,6 +188,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	c.drained(0)
 	c.allow(&c.repaired, len(c.resent))
 	c.heard, c.progress, c.awayFrom = s.now, s.now, 0
+	c.spoke()
 	s.objects.acknowledged(t, frames)
 	s.dissolve(x)
 	s.carry(t, x.conn.carrier)

@@ -60,6 +60,7 @@ func (s *State) sweepSession(t *session) {
 	if t.unacked.len() > s.cfg.Backlog/leastLeave {
 		t.eject(wire.ReasonSlow, fmt.Sprintf("the client is not acknowledging objects that left: more than %d objects", s.cfg.Backlog/leastLeave))
 	}
+	t.conn.checkHeld()
 	s.interests.resume(t)
 	if !t.conn.away() {
 		t.conn.acknowledge(lateHeartbeat)

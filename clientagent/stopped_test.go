@@ -1,0 +1,107 @@
+package clientagent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/wire"
+)
+
+// tab is a gallery whose client is in a browser, which reads everything at once and answers pings.
+type tab struct {
+	*gallery
+	move func() wire.Message
+}
+
+// newTab returns one whose client has acknowledged twice, with so much time in between.
+func newTab(t *testing.T, pace time.Duration) *tab {
+	b := &tab{gallery: newGallery(t)}
+	b.move = movement(b.s, true)
+	b.beat()
+	b.run(pace, time.Second, nil)
+	b.beat()
+	return b
+}
+
+func (b *tab) beat() []wire.Message {
+	return b.step(&wire.SessionFrames{Session: b.u.id, Bytes: wire.AppendFrame(nil, &wire.ClientHeartbeat{Frames: b.u.conn.sent})})
+}
+
+// run lets time pass in steps, in each of which f changes the world. It returns how many messages the client got.
+func (b *tab) run(d, step time.Duration, f func()) (messages int) {
+	for ; d > 0; d -= step {
+		before := b.u.conn.bytesOut
+		b.step(&wire.Tick{Unix: b.s.now + int64(step)})
+		b.step(&wire.SessionFrames{Session: b.u.id})
+		if f != nil {
+			f()
+		}
+		if b.u.conn.bytesOut > before {
+			messages++
+		}
+		b.read(b.u.conn.pending)
+	}
+	return messages
+}
+
+func (b *tab) walk() {
+	require.NoError(b.t, b.s.Step(b.move(), new(wire.Outbox)))
+	b.s.Flush(func(*Out) {})
+}
+
+func (b *tab) talk() {
+	b.version = b.s.objects.byID[avatarID(0)].version.N
+	b.update(10)
+}
+
+func TestClientThatStopsAcknowledgingIsPaused(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*tab)
+		most   int // messages, of which 300 come before the client is overdue
+	}{
+		"positions":    {(*tab).walk, 300 + overdueHold},
+		"small values": {(*tab).talk, 300 + overduePause},
+		"large values": {func(b *tab) { b.update(50_000) }, 300 + 21},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newTab(t, 2*time.Second)
+			change := func() { c.change(b) }
+			require.Equal(t, c.most, b.run(time.Minute, 20*time.Millisecond, change))
+			require.Zero(t, b.run(10*time.Minute, time.Second, change))
+			require.True(t, b.u.conn.paused)
+			require.False(t, b.u.closing.set || b.u.ended, "the session goes on")
+			require.Equal(t, uint64(1), b.s.stats.Pauses)
+
+			asked := b.beat()
+			require.False(t, b.u.conn.paused)
+			require.Len(t, asked, 1)
+			require.IsType(t, new(wire.GetZonesObjects), asked[0].Body, "the view is shown again")
+		})
+	}
+}
+
+func TestGameThatLoadsALevelMissesNothing(t *testing.T) {
+	b := newTab(t, 2*time.Second)
+	b.run(25*time.Second, 50*time.Millisecond, b.walk)
+	require.Zero(t, b.run(time.Second, 50*time.Millisecond, b.walk))
+	require.Equal(t, 1, b.run(time.Second, time.Second, b.talk))
+	before := b.u.conn.bytesOut
+	b.beat()
+	require.Greater(t, b.u.conn.bytesOut, before, "the newest position")
+	require.Zero(t, b.s.stats.Pauses)
+}
+
+func TestClientThatAcknowledgesRarelyIsNotPaused(t *testing.T) {
+	b := newTab(t, time.Minute)
+	require.Equal(t, 1200, b.run(time.Minute, 50*time.Millisecond, b.walk))
+
+	b = newTab(t, 2*time.Second) // and then its timers stop, but it answers what arrives
+	for range 3 {
+		b.run(5*time.Minute, time.Second, nil)
+		require.Equal(t, 10, b.run(500*time.Millisecond, 50*time.Millisecond, b.talk))
+		b.beat()
+	}
+	require.Zero(t, b.s.stats.Pauses)
+}
