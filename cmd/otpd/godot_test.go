@@ -122,6 +122,15 @@ func TestGodotConnectsAfterALongFrame(t *testing.T) {
 	require.Contains(t, out, "connected [true, true, true]\n")
 }
 
+func TestGodotWithAScriptedServer(t *testing.T) {
+	g := newGodotProject(t)
+	require.NoError(t, os.CopyFS(filepath.Join(g.dir, "street"), os.DirFS(godotSource+"/street")))
+	g.check("scripted.gd")
+	out := g.run(g.command("-s", "scripted.gd")...).out.String()
+	require.Contains(t, out, "\nmessages: returns after 9 frames\nbytes: returns after 4 frames\n")
+	require.Contains(t, out, "\nthe game waits: true\nthe login waits: false\nthe game waits: true\nthe login waits: false\nsame interest: true\n")
+}
+
 func TestGodotTemplateHasTwoPlayers(t *testing.T) {
 	g, p := newGodotProject(t), newProject(t, "godot")
 	p.develop("otpd dev")

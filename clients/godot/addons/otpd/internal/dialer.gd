@@ -12,14 +12,31 @@ const PATIENCE = 10.0
 const DIAL_MOST = 4
 ## How long a session dials only its own daemon before it also asks the others.
 const ELSEWHERE_AFTER = 3.0
-## Holds what arrives between two polls; the server's messages have at most 1 MiB. On the web each attempt allocates twice this.
+## Holds what arrives between two polls, which may be the largest frame. On the web each attempt allocates twice this.
 const BUFFER = (1 << 24) - 1
 const QUEUED_MESSAGES = 1 << 15
+const LARGEST_MESSAGE = 1 << 20
 
 
 class Link extends WebSocketPeer:
 	var url: String
 	var deadline: float
+	## The engine drops messages that do not fit into its queue. Other than on the web it stops reading.
+	var drops := OS.has_feature("web")
+	## A message may be missing after those that were taken, so the connection is of no more use.
+	var overflowed := false
+
+	## Appends the messages that have arrived, up to the first one that may have found no room. Returns whether there were any.
+	func take(stream: PackedByteArray) -> bool:
+		var count := get_available_packet_count()
+		var full := stream.size() + inbound_buffer_size - LARGEST_MESSAGE
+		overflowed = overflowed or (drops and count >= max_queued_packets - 1)
+		for i in count:
+			stream.append_array(get_packet())
+			if drops and stream.size() >= full:
+				overflowed = true
+				break
+		return count > 0
 
 
 var given: Array[String]

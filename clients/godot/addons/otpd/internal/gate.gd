@@ -16,13 +16,25 @@ var established := false
 var current: Requests.Login
 
 var _held: Dictionary[Requests.Request, Callable]
+var _requests: Requests
+
+
+func _init(requests: Requests) -> void:
+	_requests = requests
 
 
 ## Whether a request may be sent now. [param anonymous]: it is to an UberDOG that needs no login.
 func admits(request: Requests.Request, anonymous := false) -> bool:
 	if current and anonymous and not established:
 		request.login = current # a login that has waited for something else, such as an HTTPRequest, goes on with this
+	if closed and not request.login and login_is_elsewhere():
+		open() # the request may be the login's, which would wait for itself
 	return not closed or (current != null and request.login == current)
+
+
+## Whether the login has established the session, and now awaits something other than otpd. Its next request cannot be told from the game's.
+func login_is_elsewhere() -> bool:
+	return current != null and established and not _requests.inside and not _requests.awaited_by(current)
 
 
 ## Calls [param send] with the request when the login is done.

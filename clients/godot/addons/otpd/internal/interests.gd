@@ -100,7 +100,9 @@ func clear() -> void:
 
 ## Each run of the login opens the same interests. It gets those of the run before, or else they would pile up.
 func _slot_for(wish: Dictionary) -> Slot:
-	var login := _requests.inside if _requests.inside or _gate.closed else _gate.current
+	var login := _requests.inside
+	if not login and (not _gate.closed or _gate.login_is_elsewhere()):
+		login = _gate.current
 	if login:
 		for earlier: Slot in _slots.values():
 			if earlier.origin == wish and earlier.login != login:

@@ -233,9 +233,7 @@ func _doubt(now: float) -> void:
 func _receive() -> void:
 	var link := _link
 	link.poll()
-	if link.get_available_packet_count() > 0:
-		while link.get_available_packet_count() > 0:
-			_rest.append_array(link.get_packet())
+	if link.take(_rest):
 		_heard_at = Clock.local()
 		var doubted := _doubts > 1
 		_doubts = 0
@@ -245,7 +243,7 @@ func _receive() -> void:
 			connected.emit(true)
 		_take_frames(link)
 	# Godot discards the messages that arrive together with the close, so the Eject may be missing. The close code says the same.
-	if link == _link and link.get_ready_state() != WebSocketPeer.STATE_OPEN:
+	if link == _link and (link.overflowed or link.get_ready_state() != WebSocketPeer.STATE_OPEN):
 		var reason := maxi(0, link.get_close_code() - CLOSE_CODES)
 		_hang_up(reason != 0)
 		if _running and (reason or (_begun and _token.is_empty())) and not _starts_over():

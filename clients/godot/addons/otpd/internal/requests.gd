@@ -76,6 +76,14 @@ func idle() -> bool:
 	return _sent.is_empty()
 
 
+## Whether a request of a login is not finished.
+func awaited_by(login: Login) -> bool:
+	for request in _open:
+		if request.login == login:
+			return true
+	return false
+
+
 ## Reads the code and the text of an answer, and finishes its request.
 func answer(context: int, r: Reader) -> void:
 	var code := r.integer()

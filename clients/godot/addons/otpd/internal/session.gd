@@ -48,7 +48,7 @@ const LOGIN_IDLE = 3.0
 
 var line := Line.new()
 var requests := Requests.new()
-var gate := Gate.new()
+var gate := Gate.new(requests)
 var grids := Grids.new()
 var schema: Schema
 var view: View
@@ -299,7 +299,7 @@ func _call_login(run: OtpdRequest) -> void:
 	run.finished.emit()
 
 
-## Lets all requests pass if the login seems to wait for one of them. That happens when it has awaited something else in between.
+## Lets all requests pass if the login seems to wait for one of them. That happens when it has awaited something else beside a request.
 func _watch_login(login: Requests.Login) -> void:
 	while gate.current == login and gate.closed:
 		var last := requests.last

@@ -1,0 +1,150 @@
+extends SceneTree
+## What a daemon and the desktop's engine seldom do, with a scripted server on loopback.
+
+const F = preload("res://addons/otpd/internal/frames.gd")
+const Reader = preload("res://addons/otpd/internal/reader.gd")
+const Writer = preload("res://addons/otpd/internal/writer.gd")
+
+signal resume
+
+var _server := TCPServer.new()
+var _peer: WebSocketPeer
+## What the client has sent, and the script has not read.
+var _rest: PackedByteArray
+var _game: Game
+var _interests: Array[OtpdInterest]
+
+
+func _initialize() -> void:
+	await process_frame
+	_server.listen(0, "127.0.0.1")
+	process_frame.connect(_keep_calm)
+	await _overflow("messages", 7, 1)
+	await _overflow("bytes", 2, 1 << 19)
+	await _log_in_twice()
+	quit()
+
+
+## Fills the queue as far as the web's engine could have dropped a message. The client must take what is safe, and ask for the rest.
+func _overflow(what: String, messages: int, size: int) -> void:
+	await _connect(Callable())
+	var link := _game._session.line._link
+	_game.process_mode = Node.PROCESS_MODE_DISABLED
+	var padding := PackedByteArray()
+	padding.resize(size)
+	for i in messages:
+		_peer.send(Writer.new().array(2).integer(99).bytes(padding).take())
+	while link.get_available_packet_count() < messages:
+		_peer.poll()
+		link.poll()
+	# The engine has made its buffers already, so these only change what the client believes.
+	link.drops = true
+	link.max_queued_packets = 8
+	link.inbound_buffer_size = 2 << 20
+	_game.process_mode = Node.PROCESS_MODE_ALWAYS
+	await process_frame
+	await process_frame
+	if _game._session.line._link != link:
+		await _accept()
+		var r := await _next(F.RETURN)
+		r.skip()
+		r.skip()
+		print("%s: returns after %d frames" % [what, r.integer()])
+	_game.free()
+
+
+func _login() -> OtpdError:
+	await _game.open("#2", [1])
+	await resume
+	_interests.append(await _game.open("#2", [2]))
+	return null
+
+
+## A login that awaits a signal between its requests, in two sessions.
+func _log_in_twice() -> void:
+	await _connect(_login)
+	for session in 2:
+		var first := (await _next(F.ADD_INTEREST)).integer()
+		var requests := _game._session.requests
+		var last := requests.last
+		_game.open("#2", [3])
+		print("the game waits: ", requests.last == last)
+		_peer.send(Writer.new().array(5).integer(F.INTEREST_DONE).integer(first).integer(1).integer(0).text("").take())
+		while not requests.idle():
+			await process_frame
+		resume.emit()
+		print("the login waits: ", requests.last == last)
+		for i in 2:
+			var context := (await _next(F.ADD_INTEREST)).integer()
+			_peer.send(Writer.new().array(5).integer(F.INTEREST_DONE).integer(context).integer(1).integer(0).text("").take())
+		if session == 0:
+			while _interests.is_empty():
+				await process_frame
+			_peer.send(Writer.new().array(3).integer(F.EJECT).integer(348).text("").take())
+			await _welcome()
+	while _interests.size() < 2:
+		await process_frame
+	print("same interest: ", _interests[0] == _interests[1])
+	_interests.clear()
+	_game.free()
+
+
+func _connect(login: Callable) -> void:
+	_game = Game.new()
+	_game.address = "127.0.0.1:%d" % _server.get_local_port()
+	_game.login = login
+	root.add_child(_game)
+	_game.connect_to_server()
+	_game._session.line.dialer.roams = false # or it would ask the script for its cluster
+	await _welcome()
+
+
+func _welcome() -> void:
+	await _accept()
+	await _next(F.HELLO)
+	var w := Writer.new().array(6).integer(F.WELCOME).id("#1").bytes([]).integer(1).integer(0).integer(0)
+	w.array(3).integer(F.TOKEN).bytes([1]).integer(30000)
+	if _game.login.is_valid():
+		w.array(3).integer(F.STATE).integer(2).id("#3")
+	_peer.send(w.take())
+	while not _game.online:
+		await process_frame
+
+
+## The script answers no pings, and takes one connection at a time, however busy the machine is.
+func _keep_calm() -> void:
+	if is_instance_valid(_game) and _game._session:
+		var line := _game._session.line
+		line._doubt_at = INF
+		line.dialer._next = INF if line.dialer._attempts else 0.0
+
+
+func _accept() -> void:
+	while not _server.is_connection_available():
+		await process_frame
+	var peer := WebSocketPeer.new()
+	peer.outbound_buffer_size = 1 << 22
+	peer.accept_stream(_server.take_connection())
+	while peer.get_ready_state() != WebSocketPeer.STATE_OPEN:
+		await process_frame
+		peer.poll()
+	_peer = peer
+	_rest.clear()
+
+
+## Returns a reader at the first member of the client's next frame of a kind.
+func _next(kind: int) -> Reader:
+	while true:
+		var end := Reader.end_of(_rest, 0)
+		if end == Reader.INCOMPLETE:
+			await process_frame
+			_peer.poll()
+			while _peer.get_available_packet_count() > 0:
+				_rest.append_array(_peer.get_packet())
+			continue
+		var r := Reader.new(_rest.slice(0, end))
+		_rest = _rest.slice(end)
+		r.array()
+		if r.integer() == kind:
+			return r
+	return null
