@@ -16,14 +16,12 @@ export interface Ears {
     /** Once. The reason is the agent's, 0 if it gave none. */
     closed(reason: number, text: string): void;
 }
-/** How long one way to make a first connection may take. A firewall that drops UDP does not say so: then WebSocket is tried. */
+/** How long a first connection by WebTransport is waited for before WebSocket is tried. A firewall that drops UDP does not say so. */
 export declare const patience = 3000;
-/** The same for the last way. To give that up is to fail, so a slow network or machine gets more time. */
-export declare const lastPatience = 15000;
 /** The carriers to try for an address, the best one first. */
 export declare function carriers(url: string, only?: Carrier): Carrier[];
 /**
  * Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. The attempt
- * is given up when `signal` is aborted. Without a signal, the handshake may take `timeout`.
+ * is given up when `signal` is aborted.
  */
-export declare function dial(url: string, carrier: Carrier, ears: Ears, signal?: AbortSignal, timeout?: number): Promise<Link>;
+export declare function dial(url: string, carrier: Carrier, ears: Ears, signal: AbortSignal): Promise<Link>;

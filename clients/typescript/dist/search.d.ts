@@ -32,6 +32,8 @@ export declare class Search {
     private last?;
     /** The open attempts, the oldest first, with their address and carrier. */
     private open;
+    /** Ends the race for a first connection. */
+    private racing?;
     private running;
     private began;
     private wait;
@@ -45,14 +47,19 @@ export declare class Search {
     constructor(given: string[], only: Carrier | undefined, roams: boolean, line: Seeker);
     /** The ways to try for the first connection, in order. */
     ways(): [string, Carrier][];
+    /**
+     * Makes a first connection. Each way is tried once, without waiting for those before it to fail. It removes the ways that have failed or
+     * succeeded, and rejects if none is left. It returns nothing if it is abandoned.
+     */
+    race(ways: [string, Carrier][]): Promise<Link | undefined>;
     /** Dials until the line has a connection that answers. */
     run(): Promise<void>;
     /** Ends the search: the session is on this link. Returns the timer that moves it back to WebTransport, if it had to leave that. */
     found(link: Link): ReturnType<typeof setTimeout> | undefined;
     /** The daemon answers again, so the next search starts afresh. */
     reset(): void;
-    /** Gives up all open attempts. */
-    abandon(): void;
+    /** Gives up all open attempts. A race ends with `winner`. */
+    abandon(winner?: Link): void;
     /** Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies. */
     refresh(): void;
     /** The daemon at `from` says that the session is at another one. */
@@ -67,5 +74,6 @@ export declare class Search {
     mute(): void;
     private where;
     private attempt;
+    private dial;
 }
 export {};

@@ -4,7 +4,7 @@
 import { Reader, Writer, hex, skip, unhex } from './codec.js'
 import { ServerError } from './errors.js'
 import { F } from './frames.js'
-import { dial, lastPatience, patience, type Carrier, type Link } from './link.js'
+import { dial, patience, type Carrier, type Link } from './link.js'
 import { Search } from './search.js'
 import { Clock } from './time.js'
 
@@ -97,10 +97,9 @@ export class Line {
   /** Makes the first connection. One that opens and then carries nothing counts as failed: soon, if there is another way to try. */
   async start(): Promise<void> {
     const ways = this.search.ways()
-    for (let way; !this.over && (way = ways.shift());) {
-      const link = await this.dial(...way, undefined, ways.length ? patience : lastPatience).catch(error => (ways.length ? undefined : Promise.reject(error)))
-      if (!link) continue
-      if (this.over) return link.close()
+    while (!this.over) {
+      const link = await this.search.race(ways)
+      if (!link || this.over) return link?.close()
       this.use(link)
       const works = !ways.length || await new Promise(resolve => {
         this.trial = resolve
@@ -352,7 +351,7 @@ export class Line {
     this.ends.connected(true)
   }
 
-  private async dial(url: string, carrier: Carrier, signal?: AbortSignal, timeout?: number): Promise<Link> {
+  private async dial(url: string, carrier: Carrier, signal: AbortSignal): Promise<Link> {
     let link: Link | undefined
     const mine = (f: () => void) => {
       if (link && link === this.link && !this.over) f()
@@ -364,7 +363,7 @@ export class Line {
         for (let at = 0, end; this.open && at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
       })),
       closed: (reason, text) => mine(() => this.lost(reason, text)),
-    }, signal, timeout)
+    }, signal)
     return link
   }
 

@@ -33,10 +33,8 @@ interface Info {
   url?: string
 }
 
-/** How long one way to make a first connection may take. A firewall that drops UDP does not say so: then WebSocket is tried. */
+/** How long a first connection by WebTransport is waited for before WebSocket is tried. A firewall that drops UDP does not say so. */
 export const patience = 3000
-/** The same for the last way. To give that up is to fail, so a slow network or machine gets more time. */
-export const lastPatience = 15000
 
 /** The carriers to try for an address, the best one first. */
 export function carriers(url: string, only?: Carrier): Carrier[] {
@@ -51,14 +49,13 @@ export function carriers(url: string, only?: Carrier): Carrier[] {
 
 /**
  * Connects to an agent. Over http:, which is for development, the server is asked first for its address and its certificate. The attempt
- * is given up when `signal` is aborted. Without a signal, the handshake may take `timeout`.
+ * is given up when `signal` is aborted.
  */
-export async function dial(url: string, carrier: Carrier, ears: Ears, signal?: AbortSignal, timeout = patience): Promise<Link> {
+export async function dial(url: string, carrier: Carrier, ears: Ears, signal: AbortSignal): Promise<Link> {
   const { protocol, host, hostname, pathname } = new URL(url)
   const plain = protocol === 'http:'
   const info: Info = plain && pathname === '/' ? await fetchJSON(url, 'client.json', signal) : { addr: host }
   if (info.url || info.addr === hostname) info.addr = host // a proxy, which may have removed the port
-  signal ??= AbortSignal.timeout(timeout)
   return carrier === 'webtransport' ? webTransport(url, info, ears, signal) : webSocket(url, `${plain ? 'ws' : 'wss'}://${info.addr}${pathname}`, ears, signal)
 }
 

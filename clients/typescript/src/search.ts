@@ -1,7 +1,7 @@
 // Where, when and by which carrier a session dials.
 
 import { beside, cluster, shuffled } from './address.js'
-import { carriers, type Carrier, type Link } from './link.js'
+import { carriers, patience, type Carrier, type Link } from './link.js'
 
 // All times are milliseconds.
 
@@ -57,6 +57,8 @@ export class Search {
   private last?: string
   /** The open attempts, the oldest first, with their address and carrier. */
   private open = new Map<AbortController, string>()
+  /** Ends the race for a first connection. */
+  private racing?: (winner?: Link) => void
   private running = false
   private began = 0
   private wait = dialEvery
@@ -75,6 +77,40 @@ export class Search {
   /** The ways to try for the first connection, in order. */
   ways(): [string, Carrier][] {
     return this.given.flatMap(url => carriers(url, this.only).map(carrier => [url, carrier] as [string, Carrier]))
+  }
+
+  /**
+   * Makes a first connection. Each way is tried once, without waiting for those before it to fail. It removes the ways that have failed or
+   * succeeded, and rejects if none is left. It returns nothing if it is abandoned.
+   */
+  race(ways: [string, Carrier][]): Promise<Link | undefined> {
+    return new Promise((resolve, reject) => {
+      const left = [...ways]
+      let timer: ReturnType<typeof setTimeout>
+      let over = false
+      this.racing = link => {
+        over = true
+        clearTimeout(timer)
+        resolve(link)
+      }
+      const next = () => {
+        clearTimeout(timer)
+        const way = this.open.size < dialMost && left.shift()
+        if (!way) return
+        timer = setTimeout(next, way[1] === 'websocket' ? dialEvery : patience)
+        this.dial(...way).then(link => {
+          if (over) return link.close()
+          ways.splice(ways.indexOf(way), 1)
+          this.abandon(link)
+        }, error => {
+          if (over) return
+          ways.splice(ways.indexOf(way), 1)
+          if (ways.length) next()
+          else reject(error)
+        })
+      }
+      next()
+    })
   }
 
   /** Dials until the line has a connection that answers. */
@@ -116,8 +152,9 @@ export class Search {
     this.wait = dialEvery
   }
 
-  /** Gives up all open attempts. */
-  abandon(): void {
+  /** Gives up all open attempts. A race ends with `winner`. */
+  abandon(winner?: Link): void {
+    this.racing?.(winner)
     for (const [stop] of this.open) stop.abort()
   }
 
@@ -185,15 +222,20 @@ export class Search {
       this.open.delete(old)
       old.abort()
     }
-    const stop = new AbortController()
-    const late = setTimeout(() => stop.abort(), dialTime)
-    this.open.set(stop, carrier + url)
     try {
-      this.line.offer(await this.line.dial(url, carrier, stop.signal), better)
+      this.line.offer(await this.dial(url, carrier), better)
     } catch {
       // the next attempt may get through
     }
-    clearTimeout(late)
-    this.open.delete(stop)
+  }
+
+  private dial(url: string, carrier: Carrier): Promise<Link> {
+    const stop = new AbortController()
+    const late = setTimeout(() => stop.abort(), dialTime)
+    this.open.set(stop, carrier + url)
+    return this.line.dial(url, carrier, stop.signal).finally(() => {
+      clearTimeout(late)
+      this.open.delete(stop)
+    })
   }
 }
