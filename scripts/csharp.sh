@@ -56,6 +56,11 @@ build() {
 	"$dotnet" build "$dir/src/test" --configuration Release --output "$dir/bin" --source "$dir/packages" --disable-build-servers --verbosity quiet
 }
 
+# After build: the library as Unity compiles it for WebGL, with its own tests.
+build_webgl() {
+	"$(find_dotnet)" build "$1/src/webgl" --configuration Release --output "$1/webgl" --source "$1/packages" --disable-build-servers --verbosity quiet
+}
+
 run_tests() {
 	local runtime runtimes=()
 	runtimes+=("$(find_dotnet)")
@@ -64,6 +69,8 @@ run_tests() {
 	trap 'rm -rf "$work"' EXIT
 	go -C "$root" build -o "$work/otpd" ./cmd/otpd
 	build "$work/otpd" "$work"
+	build_webgl "$work"
+	"${runtimes[0]}" "$work/webgl/Otpd.WebGL.Tests.dll"
 	for runtime in "${runtimes[@]}"; do
 		echo "$runtime"
 		"$runtime" "$work/bin/Otpd.Tests.dll"

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Usage: scripts/need.sh
+# Usage: scripts/need.sh [--long]
 #
 # Sees to it that the machine has what the tests need besides Go: a C compiler for the race detector, the server programs of
 # PostgreSQL (initdb, postgres) and PgBouncer, nginx, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/testpg starts its own, in a temporary directory.
+# --long adds what only the long tests need: Emscripten, which links the C# client's .jslib.
 set -euo pipefail
 
 # The one that the go command would take, which must find the headers of the C library, too.
@@ -111,3 +112,7 @@ command -v ip >/dev/null || install iproute2 iproute2
 echo "iproute2: $(command -v ip)"
 command -v systemd-analyze >/dev/null || install systemd-analyze systemd
 systemd-analyze --version | head -1
+if [ "${1:-}" = --long ]; then
+	command -v emcc >/dev/null || install Emscripten emscripten
+	echo "Emscripten: $(command -v emcc)"
+fi

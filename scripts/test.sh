@@ -77,11 +77,12 @@ stage_godot() {
 stage_deploy() { go -C internal/test/deploycheck run . && bash scripts/alerts.sh; }
 
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
-# The console's page is checked with the same tools.
+# The console's page and the C# client's .jslib are checked with the same tools.
 stage_typescript() {
 	local out
 	out=$(mktemp -d)
 	cp -r clients/typescript/{src,test,*.json} "$out"
+	cp clients/csharp/package/Runtime/Otpd.jslib "$out/test/jslib.js" # the linter goes by the extension
 	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint) ||
 		! bash scripts/console.sh "$out/node_modules"; then
 		rm -rf "$out"
@@ -103,8 +104,12 @@ stage_panda3d() {
 	OTPD_TEST_ALL=1 go_test -count=1 -run Panda3D ./cmd/otpd
 }
 
-# The client for C#, on .NET and on Mono.
-stage_csharp() { bash scripts/csharp.sh test; }
+# The client for C#, on .NET and on Mono, and its .jslib in Chromium.
+stage_csharp() {
+	bash scripts/csharp.sh test
+	bash scripts/need.sh --long
+	OTPD_TEST_ALL=1 go_test -count=1 -run CSharpJslib ./cmd/otpd
+}
 
 # The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. Not part of make test: it measures.
 stage_bench() { go run ./internal/test/benchcheck; }
@@ -122,7 +127,7 @@ packages() {
 stage_tests() { go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
 
 # All tests, the long ones too, with the race detector.
-stage_race() { OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }
+stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.

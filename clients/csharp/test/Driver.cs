@@ -49,8 +49,7 @@ namespace Otpd.Tests
             suite.Options.Proxy = null;
             await suite.ConnectAsync(url, default);
             new Thread(Speak) { IsBackground = true }.Start();
-            // Mono's ClientWebSocket cannot end a handshake that waits for its answer.
-            Say(new { can = Type.GetType("Mono.Runtime") == null ? Cancel : Array.Empty<string>() });
+            Say(new { can = Cancel });
             byte[] buffer = new byte[1 << 20];
             for (int n = 0; ;)
             {

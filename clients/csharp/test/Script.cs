@@ -16,7 +16,7 @@ namespace Otpd.Tests
             Client.OnError = Errors.Add;
             Client.Dial = url =>
             {
-                Links.Add(new Link(url));
+                Links.Add(new Link(url) { State = Begins });
                 return Links[^1];
             };
         }
@@ -25,6 +25,9 @@ namespace Otpd.Tests
 
         /// <summary>In milliseconds.</summary>
         public double Now { get; set; }
+
+        /// <summary>The state of new connections.</summary>
+        public ConnectionState Begins { get; set; } = ConnectionState.Open;
 
         public List<Exception> Errors { get; } = new();
 

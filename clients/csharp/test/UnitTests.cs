@@ -21,7 +21,8 @@ namespace Otpd.Tests
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,
                 PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere, DrainingNamesTheNextServer, ForbiddenInterestIsDropped,
-                LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal,
+                LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal, SlowAddressIsNotGivenUp, LoginTests.WithoutItsContextItIsAsQuick,
+                LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked,
             };
             int failed = 0;
             foreach (var test in tests)
@@ -42,7 +43,7 @@ namespace Otpd.Tests
 
         public static void Check(bool holds, [CallerLineNumber] int line = 0) => Equal(true, holds, line);
 
-        private static void Equal<T>(T want, T got, [CallerLineNumber] int line = 0)
+        public static void Equal<T>(T want, T got, [CallerLineNumber] int line = 0)
         {
             if (!Equals(want, got)) throw new InvalidOperationException($"line {line}: got {got}, want {want}");
         }
@@ -334,6 +335,39 @@ namespace Otpd.Tests
             connected = cancelled.Client.Connect("127.0.0.1:1", new CancellationToken(true));
             cancelled.Client.Poll();
             Equal((TaskStatus.Canceled, ConnectionState.Closed), (connected.Status, cancelled.Links[0].State));
+        }
+
+        private static void SlowAddressIsNotGivenUp()
+        {
+            using var s = new Script { Begins = ConnectionState.Connecting };
+            var connected = s.Client.Connect(string.Join(",", Enumerable.Range(1, 5).Select(port => $"127.0.0.1:{port}")));
+            for (; s.Now < 9000; s.Now += 50) s.Client.Poll();
+            Equal((4, 4), (s.Links.Count, s.Links.Count(link => link.State == ConnectionState.Connecting)));
+            s.Links[1].State = ConnectionState.Closed;
+            s.Client.Poll();
+            Equal(5, s.Links.Count);
+            s.Links[0].State = ConnectionState.Open;
+            s.Client.Poll();
+            s.Links[0].Down.Raw(Script.Encode(Frame.Welcome, DoId.WellKnown(99), new byte[32], 1, 90_000, 0));
+            s.Client.Poll();
+            Equal((true, 4), (connected.IsCompletedSuccessfully, s.Links.Count(link => link.State == ConnectionState.Closed)));
+        }
+
+        private static void HandshakeIsChecked()
+        {
+            // The key is that of RFC 6455.
+            const string Good = "HTTP/1.1 101 Switching Protocols\r\nsec-websocket-accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n\r\n";
+            static string Outcome(string answer) => Thrown(() =>
+            {
+                var stream = new MemoryStream(System.Text.Encoding.ASCII.GetBytes(answer + "x"));
+                Handshake.Check(Handshake.ReadAnswer(stream, default).GetAwaiter().GetResult(), "dGhlIHNhbXBsZSBub25jZQ==");
+                Equal('x', stream.ReadByte());
+            });
+            Equal("nothing was thrown", Outcome(Good));
+            Equal("The server opens no WebSocket: HTTP/1.1 404 Not Found", Outcome("HTTP/1.1 404 Not Found\r\n\r\n"));
+            Equal("The server has not accepted the WebSocket's key.", Outcome(Good.Replace("s3p", "S3P")));
+            for (int i = 0; i < Good.Length; i++) Equal("The server's answer is not HTTP.", Outcome(Good.Substring(0, i)));
+            Equal("The server's answer is not HTTP.", Outcome(new string('a', 20_000) + Good));
         }
 
         private static void AddressesAreNormalized()

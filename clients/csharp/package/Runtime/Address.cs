@@ -9,7 +9,7 @@ namespace Otpd
     /// <summary>The addresses of servers. Inside the library each is a ws: or wss: URL that ends with a slash.</summary>
     internal static class Address
     {
-        /// <summary>Normalizes a URL or a <c>host:port</c>. Only a development server has no certificate, and it serves only its own machine.</summary>
+        /// <summary>Normalizes a URL or a <c>host:port</c>. Only a development server has no certificate, and on another machine it needs <c>ws://</c>.</summary>
         public static Uri Parse(string text)
         {
             bool hasScheme = text.Contains("://");
@@ -24,6 +24,7 @@ namespace Otpd
         /// <summary>Resolves an address that a server has named. A <c>host:port</c> keeps the scheme and the path of that server.</summary>
         public static Uri Beside(Uri server, string to) => Parse(to.Contains('/') ? new Uri(server, to).AbsoluteUri : $"{server.Scheme}://{to}{server.AbsolutePath}");
 
+#if !UNITY_WEBGL || UNITY_EDITOR
         /// <summary>Asks a daemon for the addresses of its cluster. There are none if it does not tell.</summary>
         public static async Task<Uri[]> Cluster(Uri server)
         {
@@ -38,5 +39,6 @@ namespace Otpd
                 return Array.Empty<Uri>();
             }
         }
+#endif
     }
 }

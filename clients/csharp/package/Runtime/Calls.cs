@@ -25,9 +25,10 @@ namespace Otpd
         {
             if (timeout <= TimeSpan.Zero) throw new ArgumentOutOfRangeException(nameof(timeout), "The timeout must be above 0.");
             var result = new TaskCompletionSource<T>();
+            bool anonymous = f.Object.Ref < 0 && classes.Own.Anonymous.Contains(f.Object.Id);
             if (f.Object.Ref >= 0) Send();
-            else gate.Pass(Send, Fail, DefaultTimeout, classes.Own.Anonymous.Contains(f.Object.Id), cancel);
-            return result.Task;
+            else gate.Pass(Send, Fail, DefaultTimeout, anonymous, cancel);
+            return gate.Track(result.Task, anonymous);
 
             void Fail(Exception error) => loop.Complete(result, default!, error);
 

@@ -47,7 +47,7 @@ namespace Otpd
         /// <summary>Gets the exceptions of handlers, and the server's refusals of writes. The default prints to standard error.</summary>
         public Action<Exception> OnError { get; set; } = error => Console.Error.WriteLine($"otpd: {error}");
 
-        /// <summary>Opens a WebSocket to a URL, in place of ClientWebSocket. The client then does not ask the daemon for the other addresses of its cluster.</summary>
+        /// <summary>Opens a WebSocket to a URL, in place of the runtime's, or in a WebGL build the browser's. The client then does not ask the daemon for the other addresses of its cluster.</summary>
         public Func<Uri, IConnection>? Dial { get; set; }
 
         /// <summary>The client has a session, on a connection that answers.</summary>
@@ -79,10 +79,13 @@ namespace Otpd
 
         /// <summary>
         /// For programs without a game loop, such as bots and tests: polls until a function is done, and then closes the client. Its awaits resume
-        /// on the calling thread, as they do in an engine.
+        /// on the calling thread, as they do in an engine. It throws in a WebGL build, where nothing arrives while a thread waits.
         /// </summary>
         public void Run(Func<Task> game)
         {
+#if UNITY_WEBGL && !UNITY_EDITOR
+            throw new PlatformNotSupportedException("Run would freeze the page. Call Poll in each frame instead.");
+#else
             var (outer, context) = (SynchronizationContext.Current, new PolledContext());
             SynchronizationContext.SetSynchronizationContext(context);
             try
@@ -102,6 +105,7 @@ namespace Otpd
                 // The program may exit now, which would lose the last frames.
                 SpinWait.SpinUntil(() => Session.Line.Last is not WebSocketConnection { State: ConnectionState.Open }, WebSocketConnection.Lingers);
             }
+#endif
         }
 
         /// <summary>
@@ -128,7 +132,7 @@ namespace Otpd
             void Done() => Session.Loop.Complete(result, mine!, cancel.IsCancellationRequested ? new OperationCanceledException(cancel) : Session.Requests.Over);
             if (Ready()) Done();
             else Session.Loop.When(Ready, Done);
-            return result.Task;
+            return Session.Gate.Track(result.Task);
         }
 
         /// <summary>Shows what is in some zones. The task completes when all that is there has entered.</summary>

@@ -76,7 +76,7 @@ namespace Otpd
 
         public Task<Interest> Add(Wish wish)
         {
-            var run = gate.Caller;
+            var run = gate.LikelyCaller;
             string? text = run == null ? null : wish.ToString();
             // Each run of the login opens the same interests. It gets those of the run before, or else they would pile up.
             var x = open.Values.FirstOrDefault(x => run != null && x.Origin.Wish == text && x.Origin.Run != run) ?? New();
@@ -95,7 +95,7 @@ namespace Otpd
             {
                 Done(e);
             }
-            return result.Task;
+            return gate.Track(result.Task);
 
             void Done(Exception? error)
             {
@@ -110,7 +110,7 @@ namespace Otpd
             if (!IsOpen(x) || !open.Remove(x.Handle) || x.Session != session) return Task.CompletedTask;
             var result = new TaskCompletionSource<bool>();
             Send(requests.Ask((error, _) => loop.Complete(result, true, session == gate.Sessions ? error : null), Send));
-            return result.Task;
+            return gate.Track(result.Task);
 
             void Send(uint context) => line.Send(line.Begin(Frame.RemoveInterest, 2).Int(context).Int(x.Handle));
         }

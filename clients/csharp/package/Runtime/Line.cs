@@ -31,9 +31,9 @@ namespace Otpd
     internal sealed class Line
     {
         private const double Never = double.PositiveInfinity;
-        /// <summary>How long an address may take for the first connection, and how long the last one.</summary>
-        private const double Patience = 3000, LastPatience = 15_000;
-        /// <summary>How long an attempt to reconnect may take, and how many are open at once.</summary>
+        /// <summary>How long a first connection that has opened may stay silent, if there are other addresses.</summary>
+        private const double Patience = 3000;
+        /// <summary>How long an attempt to connect may take, and how many are open at once.</summary>
         private const double DialTime = 10_000, DialMost = 4;
         /// <summary>How long the first session may take to begin. It is generous, because the server may be busy.</summary>
         private const double WelcomeWithin = 30_000;
@@ -74,7 +74,7 @@ namespace Otpd
         /// <summary>There was a long frame since <see cref="Start"/>.</summary>
         private bool stalled;
         private int quickPings, restarts;
-        private double polledAt, heardAt, beatAt, pingAt, doubtAt = Never, giveUpAt = Never;
+        private double polledAt, heardAt, beatAt, pingAt, nextWayAt, doubtAt = Never, giveUpAt = Never;
 
         public Line(Loop loop, ILineUser user) => (this.loop, this.user, Clock) = (loop, user, new Clock(loop.Now));
 
@@ -111,6 +111,7 @@ namespace Otpd
         {
             Search.Restart(refused || link == null ? null : url);
             Search.Heirs.Clear();
+            ways.Clear();
             HangUp(true);
             (token, begun, again, giveUpAt) = (null, false, Known, Never);
             kept.Clear();
@@ -297,6 +298,7 @@ namespace Otpd
             bool needs = (link == null || doubt == Doubt.Silent) && (token != null || again);
             if (Known && !needs) Abandon();
             if (needs && Search.Due(token != null) is { } to) Attempt(to);
+            if (!Known && ways.Count > 0 && attempts.Count > 0 && attempts.Count < DialMost && loop.Now >= nextWayAt) NextWay("");
             for (int i = attempts.Count - 1; i >= 0; i--)
             {
                 var (candidate, address, deadline) = attempts[i];
@@ -327,13 +329,14 @@ namespace Otpd
             attempts.Add((dial(to), to, loop.Now + DialTime));
         }
 
-        /// <summary>Tries the next address for the first session, after the last one has failed for a cause.</summary>
+        /// <summary>Tries the next address for the first session, after one has failed for a cause, or beside those that are slow.</summary>
         private void NextWay(string cause)
         {
             HangUp(true);
             giveUpAt = Never;
-            if (ways.TryDequeue(out var way)) attempts.Add((dial(way), way, loop.Now + (ways.Count > 0 ? Patience : LastPatience)));
-            else if (!StartsOver()) user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
+            nextWayAt = loop.Now + Search.DialEvery;
+            if (ways.TryDequeue(out var way)) Attempt(way);
+            else if (attempts.Count == 0 && !StartsOver()) user.Fail(new ServerException($"The server at {url} does not answer. {cause}".TrimEnd(), 0));
         }
 
         /// <summary>Tries again if a long frame may be why the first session has not begun.</summary>
@@ -354,6 +357,7 @@ namespace Otpd
         private void Use(IConnection next, Uri address)
         {
             HangUp(true);
+            if (!Known) attempts.ForEach(other => ways.Enqueue(other.Url)); // in case this one stays silent
             Abandon();
             (link, url) = (next, address);
             if (!Known) giveUpAt = loop.Now + (ways.Count > 0 ? Patience : WelcomeWithin);

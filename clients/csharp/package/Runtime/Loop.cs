@@ -11,7 +11,7 @@ namespace Otpd
     {
         private readonly Action<Exception> report;
         private readonly List<(Func<bool> Ready, Action Run)> watches = new();
-        private readonly Queue<Action> completions = new();
+        private readonly Queue<(Task Task, Action Complete)> completions = new();
 
         public Loop(Action<Exception> report)
         {
@@ -29,6 +29,9 @@ namespace Otpd
         /// <summary>The library is at work, so the game's awaits must not resume yet.</summary>
         public bool Busy { get; set; }
 
+        /// <summary>Runs the action that completes a task.</summary>
+        public Action<Task, Action> Completing { get; set; } = (_, complete) => complete();
+
         public Random Random { get; } = new(Guid.NewGuid().GetHashCode());
 
         /// <summary>Runs an action in the first poll in which a condition holds.</summary>
@@ -43,18 +46,18 @@ namespace Otpd
         /// <summary>Completes a task once the present frame is applied, because that may resume the game's code at once.</summary>
         public void Complete<T>(TaskCompletionSource<T> source, T result, Exception? error)
         {
-            completions.Enqueue(() =>
+            completions.Enqueue((source.Task, () =>
             {
                 _ = error == null ? source.TrySetResult(result)
                     : error is OperationCanceledException c ? source.TrySetCanceled(c.CancellationToken) : source.TrySetException(error);
                 _ = source.Task.Exception; // a write that nobody awaits is no unobserved exception
-            });
+            }));
             if (!Busy) Resume();
         }
 
         public void Resume()
         {
-            while (completions.TryDequeue(out var complete)) complete();
+            while (completions.TryDequeue(out var next)) Completing(next.Task, next.Complete);
         }
 
         /// <summary>Runs the actions whose conditions hold.</summary>

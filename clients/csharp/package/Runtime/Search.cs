@@ -9,8 +9,10 @@ namespace Otpd
     /// <summary>Where and when a session dials again.</summary>
     internal sealed class Search
     {
-        /// <summary>Attempts start this often, without waiting for earlier ones. After DialHard the interval grows to DialRarely.</summary>
-        private const double DialEvery = 250, DialHard = 5000, DialRarely = 2000;
+        /// <summary>Attempts start this often, without waiting for earlier ones.</summary>
+        public const double DialEvery = 250;
+        /// <summary>After DialHard the interval grows to DialRarely.</summary>
+        private const double DialHard = 5000, DialRarely = 2000;
         /// <summary>How soon after the first attempt the session is also sought where it goes on if its daemon has died.</summary>
         private const double DialHeir = 50;
         /// <summary>How long a session dials only its own daemon before it also asks the others.</summary>
@@ -93,8 +95,10 @@ namespace Otpd
         private void Fetch(Uri from)
         {
             refreshed = loop.Now;
+#if !UNITY_WEBGL || UNITY_EDITOR // a page has neither threads nor HttpClient
             var list = Task.Run(() => Address.Cluster(from));
             loop.When(() => list.IsCompleted, () => others = list.Result.Length > 0 ? list.Result : others);
+#endif
         }
 
         private Uri Any()

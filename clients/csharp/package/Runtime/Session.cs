@@ -25,7 +25,6 @@ namespace Otpd
         private const int Established = 2;
 
         private readonly Client game;
-        private readonly Gate gate;
         private readonly Grids grids = new();
         private readonly Latest latest;
         private TaskCompletionSource<bool>? ready;
@@ -38,14 +37,16 @@ namespace Otpd
             Loop = new Loop(error => game.OnError(error));
             Line = new Line(Loop, this);
             Classes = new Classes(schema);
-            gate = new Gate(Loop);
+            Gate = new Gate(Loop);
             latest = new Latest(Line);
             View = new View(Classes, Loop, (bound, id) => make(new Origin(this, bound, id)));
-            Writes = new Writes(Line, Loop, Requests, gate, grids, latest);
-            Calls = new Calls(Line, Loop, Requests, gate, Classes);
-            Interests = new Interests(Line, Loop, Requests, gate, View);
+            Writes = new Writes(Line, Loop, Requests, Gate, grids, latest);
+            Calls = new Calls(Line, Loop, Requests, Gate, Classes);
+            Interests = new Interests(Line, Loop, Requests, Gate, View);
             View.BindUberDogs();
         }
+
+        public Gate Gate { get; }
 
         public Classes Classes { get; }
 
@@ -75,7 +76,11 @@ namespace Otpd
             if (ready != null || Requests.Over != null) throw new InvalidOperationException("A client connects once. Make a new one.");
             var result = ready = new TaskCompletionSource<bool>();
             var search = new Search(Loop, addresses, game.Login != null, game.Dial == null);
+#if UNITY_WEBGL && !UNITY_EDITOR
+            start = () => Line.Start(search, game.Dial ?? (url => new BrowserConnection(url)));
+#else
             start = () => Line.Start(search, game.Dial ?? (url => new WebSocketConnection(url)));
+#endif
             start();
             Loop.When(() => result.Task.IsCompleted || cancel.IsCancellationRequested, () =>
             {
@@ -111,7 +116,7 @@ namespace Otpd
             Line.Close();
             if (ready != null) Loop.Complete(ready, false, why);
             Lose(why);
-            gate.Open(); // what has waited fails now
+            Gate.Open(); // what has waited fails now
             game.TellClosed(why);
             if (!polling) Loop.Settle(); // the game may never poll again
             Loop.Busy = polling;
@@ -140,7 +145,7 @@ namespace Otpd
                 refusedWait *= 2;
                 return;
             }
-            bool tooEarly = gate.Sessions > 0 && gate.Current != null && why.Reason is Reasons.BadType or Reasons.Denied;
+            bool tooEarly = Gate.Sessions > 0 && Gate.Current != null && why.Reason is Reasons.BadType or Reasons.Denied;
             if (game.Login == null || !Line.Known || !(why.Passes || tooEarly))
             {
                 Close(why);
@@ -157,9 +162,9 @@ namespace Otpd
         {
             switch (frame)
             {
-                case Frame.Welcome: LogIn(gate.Sessions, 1); break;
+                case Frame.Welcome: LogIn(Gate.Sessions, 1); break;
                 case Frame.Schema: HearSchema(Encoding.UTF8.GetString(r.Bytes())); break;
-                case Frame.State: (gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
+                case Frame.State: (Gate.Established, Account) = (r.Int() >= Established, r.Id()); break;
                 case Frame.Ground: grids.Hear(ref r); break;
                 case Frame.Refused: Refused(ref r); break;
                 case Frame.Adopted: FailOver(r.Rest.ToArray()); break;
@@ -247,14 +252,14 @@ namespace Otpd
         /// <summary>A session has started: logs the player in, and opens the interests of the session before.</summary>
         private void LogIn(int session, int attempt)
         {
-            if (session != gate.Sessions) return;
-            gate.Login(game.Login, error =>
+            if (session != Gate.Sessions) return;
+            Gate.Login(game.Login, error =>
             {
-                if (session != gate.Sessions) return;
+                if (session != Gate.Sessions) return;
                 if (error == null)
                 {
                     Interests.Reopen();
-                    gate.Open();
+                    Gate.Open();
                     Loop.Complete(ready!, true, null);
                 }
                 else if (Retries(error, session, attempt))
@@ -263,7 +268,7 @@ namespace Otpd
                 }
                 else Refuse(error, error as ServerException ?? new ServerException($"The login failed: {error.Message}", 0, 0, error));
             });
-            WatchLogin(gate.Current);
+            WatchLogin(Gate.Current);
         }
 
         private bool Retries(Exception error, int session, int attempt)
@@ -282,11 +287,11 @@ namespace Otpd
         /// <summary>Lets other requests pass if the login seems to wait for one of them.</summary>
         private void WatchLogin(Gate.Run? run)
         {
-            if (run == null || run != gate.Current) return;
-            var (idle, context) = (gate.Established && Requests.Idle, Requests.Context);
+            if (run == null || run != Gate.Current) return;
+            var (idle, context) = (Gate.Established && Requests.Idle, Requests.Context);
             Loop.After(LoginIdle, () =>
             {
-                if (run == gate.Current && idle && context == Requests.Context) gate.Open();
+                if (run == Gate.Current && idle && context == Requests.Context) Gate.Open();
                 else WatchLogin(run);
             });
         }
@@ -302,7 +307,7 @@ namespace Otpd
         private void Lose(ServerException why)
         {
             Account = default;
-            gate.Close(why);
+            Gate.Close(why);
             grids.Clear();
             Requests.Lose(why);
             View.Clear();

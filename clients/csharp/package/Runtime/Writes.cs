@@ -43,7 +43,7 @@ namespace Otpd
             var result = new TaskCompletionSource<bool>();
             if (o.Ref >= 0) Send(o, values, to, Done);
             else gate.Pass(() => Send(o, values, to, Done), Done, Calls.DefaultTimeout); // other objects have left with the old session
-            return result.Task;
+            return gate.Track(result.Task);
 
             void Done(Exception? error)
             {
