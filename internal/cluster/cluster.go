@@ -132,9 +132,20 @@ func (c *Cluster) addDatabase(partitions uint16) error {
 		_ = s.Step(wire.Message{Body: &wire.Tick{Unix: c.now}}, out)
 		return s.Work()
 	}
+	// A database that is away is asked again only when time has passed, or the cluster would never settle.
+	var postponed []database.Work
+	var asked int64
 	c.take("database", s, func(out *wire.Outbox) {
-		for work := tick(out); len(work) > 0; work = tick(out) {
+		work := append(postponed, tick(out)...)
+		for postponed = nil; len(work) > 0; work = tick(out) {
 			for _, w := range work {
+				if w.Kind == database.WorkReadSchema && s.Counters().Away {
+					if asked == c.now {
+						postponed = append(postponed, w)
+						continue
+					}
+					asked = c.now
+				}
 				_ = s.Step(w.Run(context.Background(), c.cfg.Backend), out)
 			}
 		}
