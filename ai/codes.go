@@ -27,4 +27,5 @@ const (
 	CodeNoAI     = wire.CodeNoAI
 	CodeActive   = wire.CodeActive
 	CodeLinkLost = wire.CodeLinkLost
+	CodeTimeout  = wire.CodeTimeout
 )

@@ -149,6 +149,7 @@ type Repository struct {
 
 	// Owned by the loop.
 	batch     []wire.Message
+	behind    int64 // how long the last batch took, nanoseconds
 	onStop    []func(context.Context) error
 	member    repository.Member  // nil: cut off
 	activated map[*do.Class]bool // classes that warnRowOnly has reported
@@ -366,17 +367,7 @@ func (r *Repository) pull() {
 		r.core.Lost(err, r.loop.Now())
 		return
 	}
-	now := r.loop.Now()
-	for i := range r.batch {
-		if _, ok := r.batch[i].Body.(*wire.AskHealth); ok && r.member != nil {
-			r.tellHealth(r.batch[i].From, now)
-			continue
-		}
-		r.core.Step(r.batch[i], now)
-	}
-	if len(r.batch) > 0 {
-		r.member.Worked()
-	}
+	r.handleBatch()
 }
 
 // flush sends the core's output. While the process is cut off, the output is dropped.
