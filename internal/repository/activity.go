@@ -66,6 +66,10 @@ type Activity struct {
 	blameless int          // runs that do not count either, because they built on a write that was refused
 	spared    int          // runs that do not count towards maxRuns, because an object went
 
+	arrival     uint64 // its number in its first run
+	turn        *turn  // what it waits for before it starts; nil: nothing
+	withdrawals int    // how often it has given way to writes that were then accepted
+
 	replied  bool // its caller has been sent its error
 	reusable bool // the game cannot have kept it
 	forAI    bool // it handles an event that this side was sent as the object's AI
@@ -97,7 +101,7 @@ const maxSpare = 256
 // recycle keeps a run for reuse.
 func (a *Activity) recycle() {
 	s := a.s
-	if a.reusable && len(s.Spare) < maxSpare {
+	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Activity{Arg: a.Arg[:0]}
 		s.Spare = append(s.Spare, a)
 	}
@@ -232,11 +236,24 @@ func (c handlerContext) Value(key any) any {
 // perform runs the handler on the current coroutine.
 func (a *Activity) perform() {
 	a.co = a.s.Scheduler.current
-	if a.runs > 0 { // it will use the same objects
+	if a.runs == 0 {
+		a.arrival = a.number
+	}
+	waited, err := a.awaitTurn()
+	if err != nil {
+		a.setBusy(false)
+		a.ended(err)
+		return
+	}
+	if (a.runs > 0 || waited) && !a.expired() { // it will use the same objects
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
 		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
 		a.waited, a.wrote, a.queried, a.copies, a.failures, a.stale, a.outdated = false, false, false, nil, 0, nil, nil
+	}
+	if a.leaveLine(); a.expired() {
+		a.reject(&wire.Error{Code: wire.CodeTimeout})
+		return
 	}
 	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
@@ -259,6 +276,11 @@ func (a *Activity) perform() {
 		err = errors.Join(err, ErrClosed)
 	}
 	a.finish(reply, err)
+}
+
+// expired reports whether the handler answers a call that nobody waits for any more. To run it would keep a full process full.
+func (a *Activity) expired() bool {
+	return a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= a.s.now
 }
 
 // invoke calls the game's code. If Config.Recover is set, a panic is the handler's error. Otherwise it ends the process,
@@ -323,9 +345,12 @@ func (a *Activity) finish(reply []byte, err error) {
 	a.send(reply)
 }
 
-// checkQueue refuses changes while too many writes are queued.
+// checkQueue refuses changes that would follow queued writes while there are too many of those.
 func (a *Activity) checkQueue() error {
-	if len(a.ops) > 0 && a.s.Writes.queued >= maxQueued {
+	if len(a.ops) == 0 || a.s.Writes.queued < maxQueued {
+		return nil
+	}
+	if slices.ContainsFunc(a.s.Writes.predecessorsOf(&Write{Ops: a.ops, order: order{by: a}}), earlier.Queued) {
 		return errTooManyQueued
 	}
 	return nil
@@ -334,9 +359,12 @@ func (a *Activity) checkQueue() error {
 // newWrite returns a write that builds on what the handler has used. One that cannot run again and has nothing left to do builds on
 // nothing: an error would only deny what it has done. The same goes for one that has queried: it is repeated only where it would fail.
 func (a *Activity) newWrite(does bool) *Write {
-	w := &Write{}
-	if w.repeats = a.repeatable() && !a.queried; w.repeats || does {
-		w.by = a
+	w, repeatable := &Write{}, a.repeatable()
+	if w.repeats = repeatable && !a.queried; w.repeats || does {
+		w.by, w.restarts = a, repeatable && a.tick == nil
+	}
+	if w.restarts && a.Call != nil {
+		w.expires = a.Call.Deadline
 	}
 	return w
 }
@@ -391,7 +419,11 @@ func (a *Activity) awaitDoomed() {
 // handler again if that had used old values.
 func (a *Activity) ended(err error) {
 	a.endObserver(err)
-	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() || err != nil && a.runAgain(err) {
+	if (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) && a.passOn() {
+		a.leaveLine()
+		return
+	}
+	if err != nil && a.runAgain(err) {
 		return
 	}
 	if err != nil && !a.timer.orphaned() {
@@ -607,6 +639,7 @@ func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
 	wait.delivery = w.Delivery
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
+	w.restarts = false // if it is still queued, the handler goes on without it
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it

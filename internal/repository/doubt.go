@@ -83,7 +83,7 @@ func (s *State) HoldBack(r Runnable) bool {
 	if r.resume != nil {
 		a = r.resume.Run
 	}
-	if a == nil || a.AwaitsTransaction || a.tick != nil {
+	if a == nil || a.AwaitsTransaction || a.tick != nil || a.turn != nil { // after its turn a handler awaits doubts by itself
 		return false
 	}
 	o := a.objectInDoubt()
@@ -134,10 +134,6 @@ func (d *doubt) Settle() {
 	o.s.Doubts--
 	o.checkHeld()
 	for _, r := range d.queue {
-		if a := r.start; a != nil && a.Call != nil && a.Call.Deadline != 0 && a.Call.Deadline <= o.s.now {
-			a.reject(&wire.Error{Code: wire.CodeTimeout})
-			continue
-		}
 		o.s.Scheduler.Enqueue(r)
 	}
 }

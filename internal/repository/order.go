@@ -22,6 +22,7 @@ import (
 //
 // If a write is refused, so are all that depend on it, directly or not. They are undone together, and their handlers run again in
 // their order. A write that is refused in the queue keeps its place there, because its followers follow earlier writes only through it.
+// A write that waits for long may be withdrawn: see withdraw.go.
 
 // openWrites are the unanswered writes that concern an object without changing it, or in a special way. All lists are in order.
 type openWrites struct {
@@ -39,6 +40,11 @@ type order struct {
 	about   *Object   // a request about this object follows it; nil: none
 	reads   *Reading  // a request about these rows follows it; nil: none
 	probes  bool      // it only asks a State whether earlier writes were applied
+
+	restarts   bool  // a refusal runs the handler again. Unlike repeats, that holds after a query, too
+	expires    int64 // the deadline of the call that it is all of; 0: none
+	releasedAt int64 // when it has left the queue
+	putsOff    bool  // withdrawn handlers wait for its answer
 
 	spreads   bool           // it takes a two-phase commit: it changes objects of several shards, or inserts or removes rows
 	After     []wire.Earlier // the writes that it names
@@ -275,7 +281,8 @@ func (ws *writes) follow(w *Write, list []earlier) {
 	for _, e := range list {
 		f := follower{Write: w, depends: e.depends}
 		switch {
-		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)):
+		case ws.sameShard(w, e.Write) && !(inDoubt && w.by != nil) && !(e.depends && ws.s.Shards.awaited(lead.ID)) &&
+			!(w.by != nil && ws.locked(e.Lead()) && w.usesSeveral()): // what waits in the State cannot be withdrawn
 			if f.named = ws.s.Shards.Known(lead.ID) && (e.depends || !e.behind); f.named {
 				w.After = append(w.After, wire.Earlier{DO: e.Lead().ID})
 				if e.depends {
@@ -333,33 +340,36 @@ func (ws *writes) release(w *Write) {
 	for next := []*Write{w}; len(next) > 0; next = next[1:] {
 		x := next[0]
 		for i := range x.followers {
-			f := &x.followers[i]
-			if !f.waits || f.answer && !x.Settled {
-				continue
-			}
-			f.waits = false
-			if f.Write.waits--; f.Write.waits > 0 || f.doomed && !f.Settled {
-				continue
-			}
-			if f.Settled {
+			if f := &x.followers[i]; f.waits && (!f.answer || x.Settled) && ws.letGo(f) {
 				next = append(next, f.Write)
-				continue
 			}
-			ws.dequeue(f.Write)
-			if f.Lead() == nil {
-				ws.s.Requests.Remove(f.Context)
-				ws.Settle(f.Write, nil)
-				continue
-			}
-			if f.outlived() {
-				ws.Refuse(f.Write, Refusal{Err: errOtherLife})
-				continue
-			}
-			f.Delivery = ws.s.port.Delivery(f.Lead().Channel())
-			f.Send()
-			next = append(next, f.Write)
 		}
 	}
+}
+
+// letGo ends one wait of a follower. It reports whether that is now out of the way of its own followers, and has to release them.
+func (ws *writes) letGo(f *follower) bool {
+	w := f.Write
+	f.waits = false
+	if w.waits--; w.waits > 0 || w.doomed && !w.Settled {
+		return false
+	}
+	if w.Settled {
+		return true
+	}
+	ws.dequeue(w)
+	switch {
+	case w.Lead() == nil:
+		ws.s.Requests.Remove(w.Context)
+		ws.Settle(w, nil)
+	case w.outlived():
+		ws.Refuse(w, Refusal{Err: errOtherLife})
+	case !ws.dropExpired(w):
+		w.Delivery, w.releasedAt = ws.s.port.Delivery(w.Lead().Channel()), ws.s.now
+		w.Send()
+		return true
+	}
+	return false
 }
 
 // outlived reports whether an object that the write changes has gone, and another one has its ID. The State would change that one.

@@ -122,7 +122,7 @@ func (a *Activity) runAgain(err error) bool {
 	}
 	a.ops, a.co = nil, nil
 	switch c := a.s.Scheduler.current; {
-	case behind != nil: // ahead of the handlers that came later, and have not run yet
+	case behind != nil && a.turn == nil: // ahead of the handlers that came later, and have not run yet
 		queue := behind.Doubt.queue
 		i := slices.IndexFunc(queue, func(r Runnable) bool { return r.start != nil && r.start.runs == 0 && r.start.number > a.number })
 		if i < 0 {
@@ -151,11 +151,14 @@ func (a *Activity) usedWhatWent() bool {
 }
 
 // repeatable reports whether the handler could be undone and run again now.
-func (a *Activity) repeatable() bool {
+func (a *Activity) repeatable() bool { return !a.sent && a.wanted() }
+
+// wanted reports whether there is still a reason and a way to run the handler here.
+func (a *Activity) wanted() bool {
 	if a.Object != nil && a.Object.Gone || a.isReplaced() {
 		return false
 	}
-	return a.s.port.Bundles() && !a.sent && !a.s.Scheduler.Closed.Load() && (a.parent == nil || a.parent.Err() == nil)
+	return a.s.port.Bundles() && !a.s.Scheduler.Closed.Load() && (a.parent == nil || a.parent.Err() == nil)
 }
 
 // use adds the object to those of the running handler, whose changes leave together.

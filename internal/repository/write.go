@@ -23,6 +23,8 @@ type writes struct {
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
 	spare   []*Write  // see tickSet
+	sweeper sweeper
+	turns   turns
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -105,8 +107,11 @@ func (ws *writes) post(w *Write) *Write {
 	}
 	if !w.Queued() {
 		w.Delivery = ws.s.port.Delivery(w.Lead().Channel())
-	} else if ws.queued, w.Delivery = ws.queued+1, Queued; w.by != nil {
-		w.by.setBusy(true)
+	} else {
+		ws.queued, w.Delivery = ws.queued+1, Queued
+		if ws.sweepLater(); w.by != nil {
+			w.by.setBusy(true)
+		}
 	}
 	if w.Lead() != nil {
 		ws.s.port.SendWrite(w)
@@ -136,6 +141,7 @@ next:
 // values.
 func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, others []wire.Applied) {
 	ws.s.Requests.Remove(w.Context)
+	ws.sweeper.noteAnswer(w)
 	var versions map[do.ID]do.Version
 	if len(others) > 0 {
 		versions = make(map[do.ID]do.Version, len(others))
