@@ -20,6 +20,8 @@
 // message changes nothing; an alias means one object; gold is neither made nor lost by bundles; what is forbidden to
 // clients reaches no State.
 //
+// [RunTown] checks liveness instead: that the players of a game with real accounts, jobs and groups play on after each fault.
+//
 // Each run gives a hash of everything that happened, so that two runs of a seed can be compared, and counts the
 // situations that it met: over many seeds none of them may be missing.
 package sim

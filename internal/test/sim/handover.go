@@ -126,9 +126,9 @@ func (h *handover) when(is func() bool, next func()) {
 // trouble lets one of the agents die now and then, or be cut off for a while.
 func (h *handover) trouble(next *agent) {
 	w := h.w
-	percent := 15
+	percent, deadly := 15, 50
 	if w.town != nil {
-		percent = 40
+		percent, deadly = 40, 85
 	}
 	if w.opts.Calm || !w.playing || h.spared || !w.chance(percent) {
 		return
@@ -138,7 +138,7 @@ func (h *handover) trouble(next *agent) {
 	w.after(w.within(8*ms), func() {
 		switch {
 		case a.gone:
-		case w.chance(50):
+		case w.chance(deadly):
 			w.count.MoversDied++
 			w.killAgent(a.place)
 		default:

@@ -165,7 +165,7 @@ func (t *town) play() {
 	t.fault = "the start"
 	t.recover()
 	if !t.rough {
-		for range 6 {
+		for range 8 {
 			t.disturb()
 			t.recover()
 		}

@@ -18,19 +18,19 @@ type townFault struct {
 }
 
 var townFaults = []townFault{
-	{"the game dies during a login", 5, false, (*town).cutLogin},
-	{"the clerk dies while it adds a member", 1, false, (*town).cutJoin},
+	{"the game dies during a login", 8, false, (*town).cutLogin},
+	{"the clerk dies while it adds a member", 2, false, (*town).cutJoin},
 	{"the game dies", 1, false, func(t *town, g *program) { g.kill(t.unnoticed()) }},
 	{"the game is cut off", 1, false, func(_ *town, g *program) { g.cutOff() }},
 	{"the game is updated", 1, false, func(_ *town, g *program) { g.stop() }},
 	{"the clerk dies", 1, false, func(t *town, _ *program) { t.programs[2].kill(t.unnoticed()) }},
 	{"an agent dies", 2, false, func(t *town, _ *program) { t.w.killAgent(t.busyAgent().place) }},
-	{"an agent is updated", 5, false, func(t *town, _ *program) { t.w.endAgent(t.busyAgent().place) }},
+	{"an agent is updated", 7, false, func(t *town, _ *program) { t.w.endAgent(t.busyAgent().place) }},
 	{"players cannot reach an agent", 2, false, (*town).hideAgent},
 	{"a shard's owner dies", 1, false, (*town).killOwner},
 	{"the database role dies", 1, false, func(t *town, _ *program) { t.w.killDatabase() }},
 	{"the database is silent", 2, false, func(t *town, _ *program) { t.burden(true, &t.met.Outages) }},
-	{"ranks are slow", 1, false, func(t *town, _ *program) { t.burden(false, &t.met.SlowQueries) }},
+	{"ranks are slow", 2, false, func(t *town, _ *program) { t.burden(false, &t.met.SlowQueries) }},
 	{"a shard is lost", 1, true, func(t *town, _ *program) { t.w.killState(t.w.rand.IntN(len(t.w.states))) }},
 	{"all daemons die", 1, true, func(t *town, _ *program) { t.w.killDaemon() }},
 }
@@ -104,16 +104,11 @@ func (t *town) cutLogin(g *program) {
 	if r := pick(w, t.residents); r.client != nil {
 		r.leave(w.chance(70))
 	}
-	steps := 1 + w.rand.IntN(6)
-	t.lieInWait(func(from *participant, m wire.Message) bool {
-		switch m.Body.(type) {
-		case *wire.Eject, *wire.SessionPostRemove, *wire.Activate, *wire.AddSessionObject, *wire.SetClientID:
-			if from == g.part {
-				steps--
-			}
-		}
-		return steps == 0
-	}, func() {
+	step := pick(w, []wire.Body{
+		&wire.Eject{}, &wire.SessionPostRemove{}, &wire.Activate{}, &wire.Activate{}, &wire.Activate{}, &wire.Activate{},
+		&wire.AddSessionObject{}, &wire.SetClientID{}, &wire.SetClientID{}, &wire.SetClientID{},
+	}).Type()
+	t.lieInWait(func(from *participant, m wire.Message) bool { return from == g.part && m.Body.Type() == step }, func() {
 		t.met.LoginsCut++
 		w.after(w.within(2*ms), func() { g.kill(t.unnoticed()) })
 	})
