@@ -19,10 +19,11 @@ type Counters struct {
 	ChildrenFirst        int `count:"children before their parents"`  // children that were made before their parent
 	Relays               int `count:"sequences of handlers"`          // whose order was judged
 	RanAgain             int `count:"handlers that ran again"`        // among them
-	WildSets             int `count:"sets of random fields"`          // sets of fields that were drawn at random
-	Declared             int `count:"declared objects"`               // objects that were declared to a client
-	Granted              int `count:"granted fields"`                 // fields that were granted to a client
-	Reviewed             int `count:"reviewed values"`                // values of clients that an AI reviewed
+	GaveWay              int `count:"sequences in which a handler gave way,rare"`
+	WildSets             int `count:"sets of random fields"` // sets of fields that were drawn at random
+	Declared             int `count:"declared objects"`      // objects that were declared to a client
+	Granted              int `count:"granted fields"`        // fields that were granted to a client
+	Reviewed             int `count:"reviewed values"`       // values of clients that an AI reviewed
 	AliasesReused        int `count:"aliases used again"`
 	DatagramsLost        int `count:"lost datagrams"`
 	LinksCut             int `count:"cut links"`

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -37,6 +38,7 @@ type relay struct {
 // leg is one handler of a relay.
 type leg struct {
 	reads, writes int      // markers
+	posts         bool     // it also inserts a row
 	run           uint64   // its last run
 	saw           []uint64 // the runs whose changes that one has read
 	err           error
@@ -65,8 +67,14 @@ func (a *process) runRelay() {
 func (r *relay) start() {
 	w := r.a.w
 	r.disturb()
-	for range 6 {
+	if w.opts.Silences && w.now > w.silence+500*ms {
+		w.silence = w.now + 1300*ms + w.within(500*ms)
+	}
+	for i := range 6 {
 		l := &leg{reads: w.rand.IntN(3), writes: w.rand.IntN(3)}
+		if l.posts = i == 0 && w.now < w.silence; l.posts {
+			l.reads = l.writes
+		}
 		r.legs, r.open = append(r.legs, l), r.open+1
 		r.a.task(func(context.Context) error { return r.runLeg(l) }, func(err error) {
 			l.err = err
@@ -99,7 +107,13 @@ func (r *relay) runLeg(l *leg) error {
 	r.runs++
 	l.run, l.saw = r.runs, []uint64{read.Run, written.Run}
 	written.Run, written.Noise = l.run, l.run
-	return nil
+	if !l.posts {
+		return nil
+	}
+	letter := do.New[Letter]()
+	letter.Box = written.ID()
+	_, err := r.a.ai.Insert(letter)
+	return err
 }
 
 // undisturbed reports whether the AI and all States have lived since the relay began. Otherwise outcomes may be unknown.
@@ -115,6 +129,10 @@ func (r *relay) judge() {
 		return
 	}
 	w.count.Relays++
+	if byRun := func(a, b *leg) int { return cmp.Compare(a.run, b.run) }; r.legs[0].posts && w.now-r.began > second && !slices.IsSortedFunc(r.legs, byRun) {
+		w.count.GaveWay++ // such a handler takes a later place in the order
+		slices.SortFunc(r.legs, byRun)
+	}
 	var last [3]uint64 // what each marker has if the applied handlers ran one after the other
 	for i, l := range r.legs {
 		if l.err != nil {

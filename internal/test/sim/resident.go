@@ -33,6 +33,8 @@ type resident struct {
 	next     int64 // when it makes the next one
 	session  do.ID // in which it has played
 	played   int64 // when it last did. The time in which it stays away by choice does not count
+	made     int   // calls
+	cheer    cheer // the last one that was answered
 	logins   int   // after which it has played
 }
 
@@ -122,7 +124,7 @@ func (r *resident) keepsSession(now do.ID, why error) {
 func (r *resident) leave(goodbye bool) {
 	w, c := r.t.w, r.client
 	r.client, r.session = nil, do.ID{}
-	r.cable.left = true
+	r.cable.abandon()
 	if goodbye {
 		r.cable.close(true)
 	}
@@ -182,8 +184,10 @@ func (r *resident) act(h *Hero) {
 		r.call("cheer", &h.Cheer, true)
 	case n < 55:
 		r.call("post", &h.Post, true)
-	case n < 70 && w.now > t.strained:
-		r.call("who", &h.Who, true)
+	case n < 70:
+		if r.call("who", &h.Who, false); r.client != nil {
+			r.call("cheer", &h.Cheer, true)
+		}
 	case n < 80:
 		r.call("work", &h.Work, true)
 	default:
@@ -195,10 +199,13 @@ func (r *resident) act(h *Hero) {
 func (r *resident) call(name string, c *do.Call[struct{}, uint32], waits bool) {
 	r.calls++
 	r.errand = waits
-	client := r.client
+	r.made++
+	client, made := r.client, cheer{number: r.made, session: r.client.Session()}
 	r.run(func() {
-		client.Do(context.Background(), func(ctx context.Context) error {
-			_, err := c.Call(ctx, struct{}{})
+		client.Do(context.Background(), func(ctx context.Context) (err error) {
+			if made.count, err = c.Call(ctx, struct{}{}); err == nil && (name == "who" || name == "cheer") {
+				r.cheered(made)
+			}
 			return err
 		}, func(err error) {
 			r.calls--
@@ -215,6 +222,21 @@ func (r *resident) call(name string, c *do.Call[struct{}, uint32], waits bool) {
 			r.played = r.t.w.now
 		})
 	})
+}
+
+// cheer is a call that has raised the hero's count.
+type cheer struct {
+	number  int // among the resident's calls
+	count   uint32
+	session do.ID
+}
+
+// cheered checks that a player's calls take effect in their order, also if one has given way to a stuck handler.
+func (r *resident) cheered(c cheer) {
+	if last := r.cheer; last.session == c.session && (last.count == c.count || last.number < c.number != (last.count < c.count)) {
+		r.t.w.problem("call %d of %s has made the count %d, and call %d has made it %d", last.number, r.name, last.count, c.number, c.count)
+	}
+	r.cheer = c
 }
 
 // dialEvery and stayConnected follow client/redial.go.
@@ -239,7 +261,8 @@ func (r *resident) stayConnected() {
 			w.after(dialEvery/2+w.within(dialEvery), func() { attempt(n + 1) })
 			return
 		}
-		r.dialling, r.cable.left = false, true
+		r.dialling = false
+		r.cable.abandon()
 		r.cable.close(false)
 		r.run(func() {
 			c.Lost(errSilent, w.now)
@@ -328,6 +351,19 @@ func (c *cable) send(stream []byte) {
 
 func (c *cable) close(goodbye bool) {
 	c.toAgent(&wire.SessionClosed{Session: c.id, Reason: errClosed.Error(), Goodbye: goodbye})
+}
+
+// idleTime is after how long the transport closes a connection on which nothing arrives.
+const idleTime = 9 * second
+
+// abandon has the client stop using the connection.
+func (c *cable) abandon() {
+	c.left = true
+	c.agent.w.after(idleTime, func() {
+		if !c.agent.gone {
+			c.agent.step(wire.Message{Body: &wire.SessionClosed{Session: c.id, Reason: errSilent.Error()}})
+		}
+	})
 }
 
 func (c *cable) write(o *clientagent.Out) {

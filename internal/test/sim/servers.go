@@ -25,6 +25,7 @@ type servers struct {
 	db         *databaseRole
 	backend    *witness // outlives the database role
 	refusing   bool     // the backend takes no writes
+	silence    int64    // until when it does not answer: see Options.Silences
 	failover   failover
 	down       bool   // there are no servers
 	made       uint64 // States and agents
@@ -115,7 +116,7 @@ func (sv *servers) flushDatabase(d *databaseRole) {
 	d.out.Reset()
 	for _, work := range d.state.Work() {
 		takes, unanswered := w.town.strain(&work)
-		w.after(takes+w.delay()+w.within(8*ms), func() {
+		w.after(max(takes, sv.silence-w.now)+w.delay()+w.within(8*ms), func() {
 			ctx := context.Background()
 			fails := unanswered || sv.unreliable() && w.rand.IntN(40) == 0
 			if unanswered {

@@ -26,6 +26,8 @@ type Options struct {
 	Payments bool
 	// Dungeons is a world in which players enter and leave private parents with autodelete, and watch single objects.
 	Dungeons bool
+	// Silences has the database fall silent for more than a second while handlers wait for it, so that others give way.
+	Silences bool
 }
 
 // Flags adds the options to a command line.
@@ -39,6 +41,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Calm, "calm", false, "lose and end nothing")
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
+	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }

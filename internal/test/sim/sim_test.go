@@ -77,6 +77,19 @@ func TestOrderOfHandlers(t *testing.T) {
 	require.Greater(t, sum.RanAgain, 12)
 }
 
+// TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
+func TestHandlersGiveWay(t *testing.T) {
+	tier.Integration(t)
+	var sum Counters
+	for s, end := *seed, *seed+uint64(*seeds/4); s < end || sum.GaveWay == 0 && s < end+20; s++ {
+		r, err := Run(s, Options{Silences: true, Calm: s%2 == 1, Steps: 4000})
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -silences -calm=%t -steps 4000 -seed %d", s%2 == 1, s)
+		sum.Add(r.Counters)
+	}
+	t.Logf("%d of %d sequences", sum.GaveWay, sum.Relays)
+	require.NotZero(t, sum.GaveWay)
+}
+
 // TestPayments simulates worlds in which whole machines die while gold is paid: rule 169.
 func TestPayments(t *testing.T) {
 	tier.Integration(t)

@@ -311,7 +311,7 @@ func (t *town) judge() {
 			r.leave(true)
 		}
 	}
-	t.await("no session and no object is left", linger+longestPause, func() bool {
+	t.await("no session and no object is left", idleTime+linger+second, func() bool {
 		return len(w.scan().ids) == 1 && !slices.ContainsFunc(w.agents, func(a *agent) bool { return a.state.Stats().Sessions > 0 })
 	})
 	t.await("all jobs have run", longestPause, func() bool {

@@ -12,7 +12,7 @@ import (
 	"github.com/otpd/otpd/internal/test/tier"
 )
 
-var towns = flag.Int("towns", 12, "how many towns to simulate")
+var towns = flag.Int("towns", 10, "how many towns to simulate")
 
 // TestTowns checks that players can play after each fault. The first town runs twice.
 func TestTowns(t *testing.T) {

@@ -73,10 +73,12 @@ func (h *heroAI) OnDig(struct{}) (uint32, error) {
 	return 0, h.g.repo.Create(do.New[Cellar](), inSquare)
 }
 
-// OnWho reads all heroes.
+// OnWho is OnCheer after reading all heroes.
 func (h *heroAI) OnWho(struct{}) (uint32, error) {
-	h.Cheers++
-	return uint32(len(ai.FindAll[Hero](h.g.repo))), nil
+	if len(ai.FindAll[Hero](h.g.repo)) == 0 {
+		return 0, errNo
+	}
+	return h.OnCheer(struct{}{})
 }
 
 // OnPost holds the hero until the database has answered.
