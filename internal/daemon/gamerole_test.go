@@ -185,6 +185,25 @@ func TestSingleDaemonWhoseGameHangsSavesItsWorld(t *testing.T) {
 	require.EqualValues(t, 2, startTally(t, o).count(t))
 }
 
+// A process that has joined by the bus says goodbye, although its loop cannot.
+func TestHungProcessLeavesItsRoleToAStandby(t *testing.T) {
+	t.Parallel()
+	s := startTally(t, tallyOptions{})
+	connect := func(limit time.Duration) *ai.Repository {
+		registry := do.NewRegistry()
+		require.NoError(t, registry.Class(Tally{}))
+		repo, err := ai.Connect(t.Context(), ai.Config{URL: s.JoinURL(), Registry: registry, Role: "other", HangTimeout: limit, Log: slog.New(slog.DiscardHandler)})
+		require.NoError(t, err)
+		return repo
+	}
+	first, ended := connect(time.Second), make(chan error, 1)
+	require.NoError(t, first.Do(func(context.Context) error { <-t.Context().Done(); return nil }))
+	go func() { ended <- first.Run(context.Background()) }()
+	connect(0).Close()
+	require.ErrorIs(t, <-ended, ai.ErrHung)
+	eventually(t, "both have left", func() bool { return len(s.Status(t.Context()).Processes) == 0 })
+}
+
 func TestOtherDaemonsNameAGameThatIsStuck(t *testing.T) {
 	t.Parallel()
 	db := testpg.URL(t)
@@ -222,6 +241,13 @@ func TestRoleFollowsTheOwner(t *testing.T) {
 	alpha.moveWorld(t, alpha)
 	require.EqualValues(t, 3, alpha.count(t))
 	require.Equal(t, []int32{2, 0, 1}, []int32{alpha.starts.Load(), beta.starts.Load(), gamma.starts.Load()})
+
+	alpha.awaitStandby(t)
+	require.NoError(t, alpha.Stop())
+	if beta.hosting.hostOf(0) == nil {
+		beta = gamma
+	}
+	require.EqualValues(t, 4, beta.count(t), "a rolling update")
 }
 
 func TestRoleDoesNotFollowTheOwner(t *testing.T) {
