@@ -23,7 +23,6 @@ type Game struct {
 	// Classes registers classes, UberDOGs, behaviours, and the steps of package migrate.
 	Classes func(r *do.Registry) error
 	// Start runs after the program has joined and before any handler. It serves UberDOGs and starts ticks, and cannot wait for answers.
-	// In a cluster it runs again, with a new Repository, each time that the role comes back to this process: see StartOnce.
 	Start func(repo *ai.Repository) error
 	// Restore is a handler that creates what is missing from the world. It runs after Start, and again when objects were lost with a
 	// daemon. A single whole server lets players in when its first run has returned. If it fails, the error is logged and it is repeated after a pause.
@@ -34,9 +33,9 @@ type Game struct {
 	Flags *flag.FlagSet
 	// AI has further settings. Its Registry, Restore, URL, Director and Log are set by this package.
 	AI ai.Config
-	// StartOnce keeps the role in a whole server until that stops, for a game whose Start cannot run twice in one process. By default
-	// the role follows the world's shard to its daemon, which saves each call a round trip.
-	StartOnce bool
+	// Restartable says that Start may run again in the same process, with a new Repository, after the last one has stopped. In a cluster
+	// of whole servers, the role then follows the world's shard to its daemon, which saves each call a round trip.
+	Restartable bool
 }
 
 // Run runs only the game until ctx ends. cfg says where it joins: only its URL, Director, Name, Log and Dev are used. In a test, otpdtest's
@@ -119,7 +118,7 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, _ *do.Registry, err error)
 		return h, nil, err
 	}
 	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
-	h.Build, h.Guest, h.Once = g.AI.Build, g.AI.Guest, g.StartOnce
+	h.Build, h.Guest, h.Restartable = g.AI.Build, g.AI.Guest, g.Restartable
 	h.Run = func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 		cfg.Director = director
 		return g.run(ctx, cfg, ready)

@@ -82,5 +82,8 @@ var page embed.FS
 
 func main() {
 	joinByArgument()
-	server.Main(server.Game{Name: "chat", Page: page, Classes: classes, Start: start, Restore: furnish, AI: ai.Config{HangTimeout: 5 * time.Second}})
+	server.Main(server.Game{
+		Name: "chat", Page: page, Classes: classes, Start: start, Restore: furnish,
+		AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true,
+	})
 }

@@ -15,7 +15,8 @@ import (
 // How a game that runs in the daemons of a cluster stays with the owner of its world. Elsewhere each call would cost another round trip.
 //
 // A waiting game asks for its role once a second, and says how near its daemon is to shard 0. That decides between equal releases when
-// the role is free. If it is not, the owner asks the daemon that has it to give it up.
+// the role is free. If it is not, the owner asks the daemon that has it to give it up, which only a
+// Restartable game does.
 
 // The values of aicore.AIConfig.Nearness. The standby is the next owner, after a failover and after a shutdown.
 const (
@@ -46,7 +47,7 @@ func (d *Daemon) nearOwner(ctx context.Context, ready func()) error {
 			attracting.Go(func() { c.attractRole(turn, asks) })
 		}
 		err := d.game.Run(turn, d.director, func(m ai.Measured) {
-			if d.gameMetrics.Store(&m); !d.game.Once {
+			if d.gameMetrics.Store(&m); d.game.Restartable {
 				d.yieldRole.Store(&yield)
 			}
 			ready()

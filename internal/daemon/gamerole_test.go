@@ -98,7 +98,7 @@ func tryTally(t *testing.T, o tallyOptions) (s *wholeServer, err error) {
 	s.Daemon, err = StartWith(t.Context(), Config{
 		NodeName: o.name, Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: o.data, Dev: true, Migrate: "auto", Partitions: 4, Shards: 1, Agents: 1,
 		DB: o.db, Cluster: o.db != "", BusToken: "secret", World: worldEnd,
-	}, log, Hosted{Schema: registry.Schema(), Role: "tally", Once: o.once, Run: run})
+	}, log, Hosted{Schema: registry.Schema(), Role: "tally", Restartable: !o.once, Run: run})
 	if err == nil {
 		t.Cleanup(func() {
 			if _ = s.Stop(); t.Failed() {
@@ -252,7 +252,7 @@ func TestRoleFollowsTheOwner(t *testing.T) {
 
 func TestRoleDoesNotFollowTheOwner(t *testing.T) {
 	t.Parallel()
-	for why, holder := range map[string]tallyOptions{"to an older release": {newer: true}, "of a game that starts once": {once: true}} {
+	for why, holder := range map[string]tallyOptions{"to an older release": {newer: true}, "of a game that is not restartable": {once: true}} {
 		t.Run(why, func(t *testing.T) {
 			t.Parallel()
 			holder.name, holder.db = "alpha", testpg.URL(t)

@@ -28,11 +28,10 @@ type Hosted struct {
 	// Build and Guest are those of the game's ai.Config.
 	Build string
 	Guest bool
-	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends. In a cluster it
-	// is called again after the role has moved to the owner of the world: see nearOwner.
+	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
 	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
-	// Once says that Run must not be called again, so the game never gives its role away.
-	Once bool
+	// Restartable says that Run may be called again, so the game can give its role to the owner of the world: see nearOwner.
+	Restartable bool
 	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
 	Heirs []string
 

@@ -27,7 +27,8 @@ func (g *game) server() server.Game {
 	page, _ := fs.Sub(files, "page") // fails only for a malformed name
 	return server.Game{
 		Name: "mygame", Page: page, Classes: g.classes, Start: g.start, Restore: g.restore,
-		AI: ai.Config{HangTimeout: 5 * time.Second}, // outside of dev mode, a handler that blocks for longer ends the program
+		AI:          ai.Config{HangTimeout: 5 * time.Second}, // outside of dev mode, a handler that blocks for longer ends the program
+		Restartable: true,                                    // in a cluster, start may run again in this process: set up all variables there
 	}
 }
 
