@@ -165,12 +165,13 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 	return overflow
 }
 
-// forward gives everything to another inbox, now and from now on.
-func (in *Inbox) forward(next *Inbox) {
+// forward gives everything to another inbox, now and from now on. readdress may change the messages that have waited.
+func (in *Inbox) forward(next *Inbox, readdress func(*wire.Message)) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	scale, now := wire.Scale{}, new(clock)
 	for i := range in.messages {
+		readdress(&in.messages[i])
 		next.put(&in.messages[i], weight(&scale, &in.messages[i]), now, nil)
 	}
 	in.end(nil)

@@ -41,3 +41,20 @@ func TestOrdersForASessionOnTheMoveReachItsHeir(t *testing.T) {
 	heir.Route([]wire.Message{subscribe(session)})
 	await(kick.Type())
 }
+
+// A login kicks its account while the old session moves, and is complete before that has arrived.
+func TestAKickThatHasWaitedSparesTheNextLogin(t *testing.T) {
+	all := daemons(t, 2)
+	session, account := do.Session(do.NewID(0, 1, 1)), do.Account(do.NewID(1, 1, 2))
+	game, next, old := all[0].director.Join("game"), all[0].director.Join("next"), all[1].director.Join("old")
+	old.Route([]wire.Message{subscribe(session, account)})
+	require.NoError(t, old.Sync(t.Context()))
+	require.NoError(t, old.DepartFrom(t.Context(), []do.Channel{session, account}))
+	game.Route([]wire.Message{{To: []do.Channel{account}, From: do.AI(do.WellKnown(2)), Body: &wire.Eject{Reason: wire.ReasonLoggedInElsewhere}}})
+	next.Route([]wire.Message{subscribe(account), subscribe(session)})
+
+	got := received(t, next)
+	i := slices.IndexFunc(got, func(m wire.Message) bool { return m.Body.Type() == new(wire.Eject).Type() })
+	require.GreaterOrEqual(t, i, 0)
+	require.Equal(t, []do.Channel{session}, got[i].To)
+}

@@ -31,6 +31,20 @@ func (t *transit) here(channels []do.Channel) bool {
 	return slices.ContainsFunc(channels, func(c do.Channel) bool { return c.Kind == do.KindSession && slices.Contains(t.channels, c) })
 }
 
+// spareLogin addresses a kick of an account to the session that has moved, if another session has got the account meanwhile: that may
+// be the login which has caused the kick. An agent names each session before its account.
+func (t *transit) spareLogin(m *wire.Message) {
+	if _, kick := m.Body.(*wire.Eject); !kick || len(m.To) != 1 || m.To[0].Kind != do.KindAccount {
+		return
+	}
+	if _, kept := t.member.channels[m.To[0]]; kept {
+		return
+	}
+	if i := slices.Index(t.channels, m.To[0]); i > 0 {
+		m.To = []do.Channel{t.channels[i-1]}
+	}
+}
+
 // ErrAlone says that there is no other node to which sessions could move.
 var ErrAlone = errors.New("there is no other node")
 
@@ -145,7 +159,7 @@ func (d *Director) change(m *Member, body wire.Body) (Delta, error) {
 			return false
 		}
 		arrived = append(arrived, t)
-		t.member.inbox.forward(m.inbox)
+		t.member.inbox.forward(m.inbox, t.spareLogin)
 		return true
 	})
 	delta, err := d.table.Apply(m, body) // which takes the place of the transits
