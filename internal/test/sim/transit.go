@@ -106,6 +106,7 @@ func (n *network) hosts(p *participant) {
 			return false
 		}
 		n.table.Leave(t.member)
+		t.spareLogins()
 		for _, q := range n.all {
 			if !q.gone && q != p {
 				l := n.link(q, p)
@@ -122,6 +123,17 @@ func (n *network) hosts(p *participant) {
 		}
 		return true
 	})
+}
+
+// spareLogins addresses the kicks of an account to the session that has moved, so that they miss a later login.
+func (t *transit) spareLogins() {
+	for i := range t.kept {
+		k := &t.kept[i]
+		if _, kick := k.message.Body.(*wire.Eject); kick && k.message.To[0].Kind == do.KindAccount {
+			k.message.To = []do.Channel{t.sessions[slices.Index(t.sessions, k.message.To[0])-1]}
+			k.encoded = wire.AppendMessage(nil, &k.message)
+		}
+	}
 }
 
 // keeps reports whether something that a participant has sent waits for sessions that move.

@@ -67,6 +67,9 @@ func (n *network) bequeath(posts []wire.Message) (out []wire.Message) {
 		case i < 0:
 			out = append(out, will.Otherwise...)
 		default:
+			heir, key := n.agentOf(m.To[i]), do.Session(will.Session.Session) // it may be dead, too, so the will is among its own for now
+			heir.estate.epochs[key] = will.Session.Stream.Epoch
+			n.subscribe(heir.participant, &wire.AddPostRemove{Key: key, Message: m})
 			m.To = []do.Channel{m.To[i]}
 			out = append(out, m)
 		}
