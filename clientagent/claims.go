@@ -69,6 +69,9 @@ func (m *moving) takeClaimed(by do.Channel) (all []*session) {
 	return all
 }
 
+// unreachable is Stats.Unreachable. One player's trouble passes with the next word of any other.
+func (m *moving) unreachable() bool { return m.unreached > m.state.stats.BytesIn }
+
 // moveClaimed begins to move sessions that other agents have claimed, unless a move is under way.
 func (a *Agent) moveClaimed(ctx context.Context) {
 	order := a.state.moving.nextClaim()

@@ -37,6 +37,7 @@ type moving struct {
 	leavesUntil int64      // until when this agent counts as leaving, because it was told to give sessions away
 	unconfirmed []*session // that have moved here, and that the old agent may still take back
 	claimed     []*session // that are to move to where their clients arrive
+	unreached   uint64     // 1 + Stats.BytesIn when such sessions last moved
 }
 
 // batch is the sessions that move together.
@@ -207,6 +208,9 @@ func (m *moving) taken() {
 	s := m.state
 	if s.inCluster() {
 		s.out.SendTo(m.order.To, s.self, &wire.Done{Context: m.context, Of: m.sends.Type()})
+	}
+	if m.order.Most == 0 {
+		m.unreached = 1 + s.stats.BytesIn
 	}
 	m.sendOn(m.handed, m.order.Addr)
 	m.batch, m.failure = batch{}, nil

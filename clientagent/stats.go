@@ -25,6 +25,9 @@ type Stats struct {
 	AliasesReused                  uint64
 	Panics                         uint64 // panics while a client's frame was decoded or checked
 	LastPanic                      string
+
+	// Unreachable says that sessions have moved away because their clients did not reach this agent, and that no client has since.
+	Unreachable bool
 }
 
 // Ejects is the number of sessions that ended for one reason.
@@ -49,7 +52,7 @@ func (s *State) Stats() Stats {
 	c := s.stats
 	c.Ejects = append([]Ejects(nil), c.Ejects...)
 	c.Sessions, c.Objects, c.Places = len(s.sessions.byID), len(s.objects.byID), len(s.views.places)
-	c.Left = s.left()
+	c.Left, c.Unreachable = s.left(), s.moving.unreachable()
 	c.AliasesReused = s.objects.aliases.reused
 	return c
 }

@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: "The standby {{ $labels.name }} holds up its shard."
           description: "Every answer waits for it. Check its machine and its network, or stop it."
+      - alert: OtpdPlayersCannotReach
+        expr: max by (job, instance) (otpd_agent_unreachable) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Players cannot reach {{ $labels.instance }}."
+          description: "They play on other daemons. Check the route to its public address."
       - alert: OtpdObjectsLost
         expr: |-
           sum by (job) (increase(otpd_partitions_lost_total[10m])) > 0

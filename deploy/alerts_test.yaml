@@ -90,6 +90,19 @@ tests:
             exp_annotations:
               summary: "A shard of otpd has no standby."
               description: "If its daemon dies now, the objects in its memory are lost. otpd status gives the reason."
+  - name: OtpdPlayersCannotReach
+    interval: 1m
+    input_series:
+      - {series: 'otpd_agent_unreachable{job="otpd",instance="a",agent="1"}', values: '1 0 1x5'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: OtpdPlayersCannotReach}
+      - eval_time: 4m
+        alertname: OtpdPlayersCannotReach
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "Players cannot reach a."
+              description: "They play on other daemons. Check the route to its public address."
   - name: OtpdObjectsLost
     interval: 1m
     input_series:

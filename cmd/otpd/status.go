@@ -67,6 +67,11 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 		if d.Reason != "" {
 			fmt.Fprintf(out, "%s is %s: %s\n", strings.TrimSpace(d.Name+" "+d.Bus), d.State, d.Reason)
 		}
+		for _, a := range d.Agents {
+			if a.Unreachable {
+				fmt.Fprintf(out, "players cannot reach %s at %s: their sessions have moved to other daemons\n", d.Name, a.Address)
+			}
+		}
 	}
 	printShards(out, s)
 	printDatabase(out, s.Database)
@@ -125,7 +130,7 @@ func printDatabase(out io.Writer, db daemon.DatabaseStatus) {
 	fmt.Fprintln(out, printable.Lines(line))
 }
 
-// printReach prints which daemons reach the database, if some do not.
+// printReach prints which daemons reach the database, if some do not, and which reach it slowly.
 func printReach(out io.Writer, s *daemon.Status) {
 	var reached []string
 	missed := false
@@ -133,6 +138,9 @@ func printReach(out io.Writer, s *daemon.Status) {
 		d := &s.Daemons[i]
 		if name := strings.TrimSpace(d.Name + " " + d.Bus); d.ReachesDatabase() {
 			reached = append(reached, name)
+			if d.SlowDatabase > 0 {
+				fmt.Fprintf(out, "%s is %.0f ms away from the database\n", printable.Lines(name), 1000*d.SlowDatabase)
+			}
 		} else if d.NoDatabase != "" {
 			missed = true
 			fmt.Fprintln(out, printable.Lines(name+" cannot reach the database: "+strings.Join(strings.Fields(d.NoDatabase), " ")))

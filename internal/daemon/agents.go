@@ -114,17 +114,18 @@ func (d *Daemon) wayTo(address string, r *http.Request) string {
 func (d *Daemon) ownAgents() []Agent {
 	all := make([]Agent, len(d.agents))
 	for i, a := range d.agents {
-		all[i] = Agent{ID: a.ID(), Address: d.publicAddr(i, a.Addr()), Sessions: a.Stats().Sessions}
+		stats := a.Stats()
+		all[i] = Agent{ID: a.ID(), Address: d.publicAddr(i, a.Addr()), Sessions: stats.Sessions, Unreachable: stats.Unreachable}
 	}
 	return all
 }
 
-// least returns the agent with the fewest sessions.
+// least returns the agent with the fewest sessions. One that players do not reach has none, and is the last choice.
 func least(agents []Agent) *Agent {
 	found := &agents[0]
 	for i := range agents {
-		if agents[i].Sessions < found.Sessions {
-			found = &agents[i]
+		if a := &agents[i]; found.Unreachable && !a.Unreachable || found.Unreachable == a.Unreachable && a.Sessions < found.Sessions {
+			found = a
 		}
 	}
 	return found

@@ -21,3 +21,10 @@ func TestLeastLoadedAgent(t *testing.T) {
 	_, ok := d.leastLoaded(t.Context())
 	require.False(t, ok)
 }
+
+func TestUnreachableAgentIsTheLastChoice(t *testing.T) {
+	lost, full := Agent{Address: "lost", Unreachable: true}, Agent{Address: "full", Sessions: 1000}
+	require.Equal(t, full, *least([]Agent{lost, full}))
+	require.Equal(t, full, *least([]Agent{full, lost}))
+	require.Equal(t, lost, *least([]Agent{lost}))
+}

@@ -338,7 +338,8 @@ func (d *Daemon) watch() {
 
 // replaced reports whether the daemon ends because its cluster has gone on without it.
 func (d *Daemon) replaced(reason error) bool {
-	return d.cluster != nil && (errors.Is(reason, messagedirector.ErrEpochDead) || errors.Is(reason, database.ErrEpoch))
+	return d.cluster != nil && (errors.Is(reason, messagedirector.ErrEpochDead) || errors.Is(reason, messagedirector.ErrCut) ||
+		errors.Is(reason, database.ErrEpoch))
 }
 
 // stop ends everything that runs, in reverse order.

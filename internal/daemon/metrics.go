@@ -121,6 +121,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		count("sessions_away_total", "Sessions that lost their connection and waited for the client to reconnect.", c.Away, agent)
 		count("sessions_returned_total", "Sessions resumed by their client.", c.Returns, agent)
 		count("sessions_adopted_total", "Sessions taken over from a daemon that has died.", c.Adopted, agent)
+		gauge("agent_unreachable", "1 if its players have had to go to other daemons, and none has reached it since.", one[c.Unreachable], agent)
 		count("pauses_total", "Times that a session was paused because its client did not read.", c.Pauses, agent)
 		count("missed_events_total", "Events that paused sessions missed.", c.Missed, agent)
 		count("frame_panics_total", "Panics recovered while checking a client's frame; anything but 0 is a bug in otpd.", c.Panics, agent)

@@ -24,6 +24,8 @@ var doubtChannel = do.ControlOf(do.RoleDatabase, do.WellKnown(1<<16+5063))
 // pinger finds out whether this daemon of a cluster reaches the database. The beat cannot tell: it also waits for locks, for the disk and for
 // a free connection.
 type pinger struct {
+	latency latency // of the pings on the pool's connections
+
 	mu sync.Mutex
 	// Guarded by mu.
 	answered time.Time // when the database last did
@@ -89,7 +91,14 @@ func (p *pinger) trouble() error {
 
 // ping runs the pinger.
 func (c *cluster) ping(ctx context.Context) error {
-	c.pinger.run(ctx, c.daemons.Ping)
+	c.pinger.run(ctx, func(ctx context.Context, fresh bool) error {
+		began := time.Now()
+		err := c.daemons.Ping(ctx, fresh)
+		if err == nil && !fresh {
+			c.pinger.latency.note(c.d.log, time.Since(began))
+		}
+		return err
+	})
 	return nil
 }
 

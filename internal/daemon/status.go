@@ -47,6 +47,8 @@ type DaemonStatus struct {
 	Database *DatabaseStatus `json:"database,omitempty"` // of the daemon with that role
 	// NoDatabase says why this daemon of a cluster does not reach the database. It is empty if it does.
 	NoDatabase string `json:"no_database,omitempty"`
+	// SlowDatabase is the round trip to the database, in seconds, if that has been 25 ms or more for several seconds.
+	SlowDatabase float64 `json:"slow_database,omitempty"`
 }
 
 // Agent is where players connect.
@@ -54,6 +56,8 @@ type Agent struct {
 	ID       do.ID  `json:"id"`
 	Address  string `json:"address"` // host:port where players reach it
 	Sessions int    `json:"sessions"`
+	// Unreachable says that its players have had to go to other daemons, and that none has reached it since.
+	Unreachable bool `json:"unreachable,omitempty"`
 }
 
 // Hosts is a state server.
@@ -135,6 +139,8 @@ func (d *Daemon) own() DaemonStatus {
 		s.Shards = d.cluster.ownShards()
 		if err := d.cluster.pinger.trouble(); err != nil {
 			s.NoDatabase = err.Error()
+		} else {
+			s.SlowDatabase = time.Duration(d.cluster.pinger.latency.slow.Load()).Seconds()
 		}
 	}
 	slices.SortFunc(s.Hosts, func(a, b Hosts) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
