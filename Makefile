@@ -57,8 +57,8 @@ CHAOS ?= 300
 SHARDS ?= 1
 FROM ?=
 chaos:
-	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestLedger|TestClusterInChaos|TestClusterWithCutLinks|TestDemoWithSeveralDaemons|TestDemoInChaos' -count=1 -v -timeout 25h \
-		-args -ledger.kills=$(KILLS) -ledger.bots=$(BOTS) -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -chaos.shards=$(SHARDS) -cut.for=1s,5s,30s, -cut.only=o -update.from=$(FROM)
+	OTPD_TEST_ALL=1 go test ./cmd/otpd -run 'TestLedger|TestClusterInChaos|TestFaults|TestDemoWithSeveralDaemons|TestDemoInChaos' -count=1 -v -timeout 25h \
+		-args -ledger.kills=$(KILLS) -ledger.bots=$(BOTS) -chaos.rounds=$(CHAOS) -chaos.seed=$(SEED) -chaos.shards=$(SHARDS) -update.from=$(FROM)
 
 # FOR is how long the networks of some players fail again and again; SEED is what happens when.
 FOR ?= 1h

@@ -205,12 +205,6 @@ func (a *arena) goesOn() (pause time.Duration) {
 func (a *arena) audit(at *server) (unknown int64) {
 	a.t.Helper()
 	a.goesOn()
-	return a.recount(at)
-}
-
-// recount is audit for players some of whom may have lost their sessions.
-func (a *arena) recount(at *server) (unknown int64) {
-	a.t.Helper()
 	for _, f := range a.fighters {
 		f.stop()
 	}

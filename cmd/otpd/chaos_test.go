@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
@@ -24,7 +25,7 @@ import (
 
 var (
 	chaosRounds = flag.Int("chaos.rounds", 3, "how often TestClusterInChaos takes a daemon away")
-	chaosShards = flag.Int("chaos.shards", 1, "of the clusters in TestClusterInChaos and TestClusterWithCutLinks")
+	chaosShards = flag.Int("chaos.shards", 1, "of the clusters in TestClusterInChaos and TestLedger")
 	chaosSeed   = flag.Uint64("chaos.seed", 1, "which daemon, and how")
 )
 
@@ -106,6 +107,29 @@ func shared(all []*server) {
 		}
 		return partitions == 9 && hosts == min(len(all), *chaosShards)
 	}, "the daemons have their shares")
+}
+
+// goesOn waits for more trades, and activates what a partition has lost.
+func (b *bank) goesOn() {
+	b.t.Helper()
+	commits, trades := b.counts()
+	var err error
+	require.Eventually(b.t, func() bool {
+		err = b.r.DoWait(b.t.Context(), func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+			defer cancel()
+			var errs []error
+			for _, id := range b.ids[:cofferCount/2] {
+				if ai.Find[Coffer](b.r, id) == nil {
+					_, err := b.r.Activate(ctx, id, ai.Place{})
+					errs = append(errs, err)
+				}
+			}
+			return errors.Join(errs...)
+		})
+		c, t := b.counts()
+		return c >= commits+3 && t >= trades+3
+	}, patience, 50*time.Millisecond, "the load does not go on: %v", err)
 }
 
 // hero is a player who logs in again whenever that is necessary.

@@ -89,13 +89,6 @@ func TestNothingIsLostWhen(t *testing.T) {
 		s.signal(syscall.SIGSTOP)
 		time.Sleep(d) // the length of the stop is what is tested
 	}
-	replaced := func(c *trio, s *server, rest ...*server) []*server {
-		stop(s, time.Minute)
-		c.goesOn()
-		protected(rest...)
-		require.Equal(c.t, 1, s.signal(syscall.SIGCONT).wait())
-		return rest
-	}
 	restarted := func(c *trio, s *server, rest ...*server) []*server {
 		require.NoError(c.t, c.pg.Kill())
 		s.kill()
@@ -104,21 +97,9 @@ func TestNothingIsLostWhen(t *testing.T) {
 		return rest
 	}
 	for name, fail := range map[string]func(c *trio) []*server{
-		"the owner is killed": func(c *trio) []*server {
-			c.owner.kill()
-			return []*server{c.standby, c.third}
-		},
 		"an owner that does not lead is killed": func(c *trio) []*server {
 			moveTo(c.t, c.third)
 			protected(c.owner, c.standby, c.third)
-			c.third.kill()
-			return []*server{c.owner, c.standby}
-		},
-		"the standby is killed": func(c *trio) []*server {
-			c.standby.kill()
-			return []*server{c.owner, c.third}
-		},
-		"a daemon without the shard is killed": func(c *trio) []*server {
 			c.third.kill()
 			return []*server{c.owner, c.standby}
 		},
@@ -158,8 +139,6 @@ func TestNothingIsLostWhen(t *testing.T) {
 			}
 			return []*server{c.owner, c.standby, c.third}
 		},
-		"the owner stops for 60 s":   func(c *trio) []*server { return replaced(c, c.owner, c.standby, c.third) },
-		"the standby stops for 60 s": func(c *trio) []*server { return replaced(c, c.standby, c.owner, c.third) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

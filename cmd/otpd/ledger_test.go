@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
@@ -44,16 +43,12 @@ func TestLedger(t *testing.T) {
 	for range 3 {
 		all = append(all, serve(t, t.TempDir(), inChaos(db)...))
 	}
-	l := &ledger{t: t, pit: newPit(t, all[0], *ledgerCrowd), blows: map[Blow]blow{}, loot: map[Blow]bool{}}
+	began := time.Now()
+	l := newLedger(t, newPit(t, ai.Config{URL: all[0].join, Name: "pit"}, *ledgerCrowd), func() time.Duration { return time.Since(began) })
 	for i := range *ledgerBots {
-		l.enter(all[i%len(all)])
+		l.enter(all[i%len(all)], all[i%len(all)].addr)
 	}
-	var playing sync.WaitGroup
-	stop := sync.OnceFunc(func() { l.stopped.Store(true); playing.Wait() })
-	defer stop()
-	for _, b := range l.bots {
-		playing.Go(b.play)
-	}
+	l.play()
 
 	dice := rand.New(rand.NewPCG(*chaosSeed, 2))
 	var pauses, commits []time.Duration
@@ -72,7 +67,7 @@ func TestLedger(t *testing.T) {
 		all[i] = serve(t, victim.data, inChaos(db, "--listen="+victim.addr)...)
 	}
 	l.goesOn()
-	stop()
+	l.stop()
 	l.audit(db)
 	t.Logf("%d kills, %d players, %d turns: nothing lost; %d unknown outcomes, all at a killed agent", len(pauses), len(l.bots), l.turns, l.unknown)
 	t.Logf("the longest pause of any player: %s; with Commit: %s", spreadOf(pauses), spreadOf(commits))
@@ -89,10 +84,15 @@ func spreadOf(all []time.Duration) string {
 
 // ledger adds up the answers that players got.
 type ledger struct {
-	t       *testing.T
-	pit     *pit
-	bots    []*bot
-	stopped atomic.Bool
+	t        *testing.T
+	pit      *pit
+	bots     []*bot
+	visitors []*visitor
+	now      func() time.Duration // by which pauses are measured
+	pace     time.Duration        // between two turns of a player, on average
+	dialer   *client.Dialer       // of all players; nil: each has a socket
+	playing  sync.WaitGroup
+	stopped  atomic.Bool
 
 	mu sync.Mutex
 	// Guarded by mu, as are the accounts of the bots.
@@ -101,6 +101,28 @@ type ledger struct {
 	blows          map[Blow]blow
 	loot           map[Blow]bool
 	faults         []string
+}
+
+func newLedger(t *testing.T, p *pit, now func() time.Duration) *ledger {
+	return &ledger{t: t, pit: p, now: now, pace: turnEvery, blows: map[Blow]blow{}, loot: map[Blow]bool{}}
+}
+
+// play has all players play until stop.
+func (l *ledger) play() {
+	l.t.Cleanup(l.stop)
+	for _, b := range l.bots {
+		b.last = l.now()
+		l.playing.Go(b.play)
+	}
+	for _, v := range l.visitors {
+		v.last = l.now()
+		l.playing.Go(v.play)
+	}
+}
+
+func (l *ledger) stop() {
+	l.stopped.Store(true)
+	l.playing.Wait()
 }
 
 // blow is what the ledger knows of one.
@@ -120,8 +142,9 @@ type bot struct {
 	// Guarded by the ledger's mu.
 	gold, wounds  int64
 	answers       int
+	last          time.Duration // when the last answer came
 	pause, commit time.Duration // since the last look: the longest time without an answer, and the same of turns that wait for the database
-	exposed       map[int]bool  // rounds in which its daemon was killed
+	exposed       map[int]bool  // rounds in which it may miss an answer or an event
 }
 
 // GladiatorCL tells the ledger what its player hears.
@@ -145,23 +168,20 @@ func (l *ledger) locked(f func()) {
 	f()
 }
 
-// enter adds a player who knows only one daemon. Every other one comes by WebSocket.
-func (l *ledger) enter(at *server) {
+// enter adds a player who knows only one daemon, at addr. Every other one comes by WebSocket.
+func (l *ledger) enter(at *server, addr string) {
 	b := &bot{l: l, number: int64(len(l.bots)), exposed: map[int]bool{}}
 	registry := pitClasses(l.t)
 	require.NoError(l.t, registry.Behave(func() *GladiatorCL { return &GladiatorCL{l: l} }))
 	var err error
-	b.r, err = client.Dial(l.t.Context(), at.addr, client.Config{
-		Registry: registry, TLS: at.tls().TLS, Log: slog.New(slog.DiscardHandler), Timeout: patience,
+	b.r, err = client.Dial(l.t.Context(), addr, client.Config{
+		Registry: registry, TLS: at.tls().TLS, Log: slog.New(slog.DiscardHandler), Timeout: patience, Dialer: l.dialer,
 		Carrier: []client.Carrier{client.QUIC, client.WebSocket}[b.number%2],
 	})
 	require.NoError(l.t, err)
 	drive(l.t, b.r.Run)
 	require.NoError(l.t, b.r.DoWait(l.t.Context(), func(ctx context.Context) error {
-		herald, err := client.UberDOG[Herald](b.r, heraldID)
-		if err == nil {
-			_, err = herald.Enter.Call(ctx, b.number)
-		}
+		err := login(ctx, b.r, fmt.Sprint("player-", b.number))
 		if err == nil {
 			b.me, err = client.AwaitOwn[GladiatorCL](ctx, b.r)
 		}
@@ -183,9 +203,8 @@ func (b *bot) play() {
 	dice := rand.New(rand.NewPCG(*chaosSeed, uint64(b.number)+3))
 	var open []Turn // without an answer
 	var dropped []int64
-	last := time.Now()
 	for number := int64(1); !l.stopped.Load() || len(open) > 0; number++ {
-		time.Sleep(turnEvery/2 + time.Duration(dice.Int64N(int64(turnEvery)))) // the pace of a player
+		time.Sleep(l.pace/2 + time.Duration(dice.Int64N(int64(l.pace)))) // the pace of a player
 		turn := Turn{Number: number, Deed: uint8(1 + dice.IntN(int(deedDrop))), Other: (b.number + 1 + dice.Int64N(int64(len(l.bots)-1))) % int64(len(l.bots))}
 		if deed(turn.Deed) == deedDrop && len(dropped) > 2 && len(open) == 0 {
 			turn.Deed, turn.Other = uint8(deedTake), dropped[0]
@@ -207,9 +226,9 @@ func (b *bot) play() {
 			if deed(turn.Deed) == deedCommit {
 				longest = &b.commit
 			}
-			b.answers, *longest, last, open = b.answers+1, max(*longest, time.Since(last)), time.Now(), nil
+			b.answers, *longest, b.last, open = b.answers+1, max(*longest, l.now()-b.last), l.now(), nil
 		case !b.exposed[l.round] || !unknown && !errors.Is(err, client.CodeLinkLost) || len(open) > 8:
-			l.faults = append(l.faults, fmt.Sprintf("round %d: player %d (daemon killed: %t), turn %+v: %v", l.round, b.number, b.exposed[l.round], turn, err))
+			l.faults = append(l.faults, fmt.Sprintf("round %d: player %d (exposed: %t), turn %+v: %v", l.round, b.number, b.exposed[l.round], turn, err))
 			l.mu.Unlock()
 			return
 		case unknown:
@@ -243,18 +262,17 @@ func (b *bot) book(turn Turn, dropped []int64) []int64 {
 	return dropped
 }
 
-// expose begins a round, and notes the players of the daemon that is to be killed. It returns their number.
-func (l *ledger) expose(victim *server) (count int) {
+// expose begins a round, and notes the players of the daemons that are to fail. It returns their number.
+func (l *ledger) expose(victims ...*server) (count int) {
 	l.goesOn()
 	l.locked(func() { l.round++ })
-	_, port, _ := net.SplitHostPort(victim.addr)
 	require.NoError(l.t, l.pit.r.DoWait(l.t.Context(), func(ctx context.Context) error {
 		for _, b := range l.bots {
-			_, local, err := l.pit.r.Session(l.pit.sessions[b.number]).Address(ctx)
+			_, local, err := l.pit.r.Session(ai.Find[GladiatorAI](l.pit.r, l.pit.gladiators[b.number]).Owner()).Address(ctx)
 			if err != nil {
 				return fmt.Errorf("the session of player %d: %w", b.number, err)
 			}
-			if strings.HasSuffix(local, ":"+port) {
+			if slices.ContainsFunc(victims, func(s *server) bool { return s.addr == local }) {
 				l.locked(func() { b.exposed[l.round] = true })
 				count++
 			}
@@ -300,6 +318,9 @@ func (l *ledger) audit(db string) {
 			var gold int64
 			require.NoError(t, conn.QueryRow(l.t.Context(), `SELECT "Gold" FROM "Gladiator" WHERE "Player" = $1`, b.number).Scan(&gold))
 			require.Equal(t, b.gold, gold, "the row of player %d", b.number)
+		}
+		for _, v := range l.visitors {
+			v.audit(t, conn)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()

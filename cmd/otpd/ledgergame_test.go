@@ -4,16 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/uberdog"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-// The game of TestLedger. It restores nothing, so each loss shows.
+// The game of TestLedger and TestFaults. It restores nothing, so each loss shows.
 
 // deed is what a gladiator does in a turn.
 type deed uint8
@@ -36,7 +38,7 @@ type Turn struct {
 // Blow names a turn in which a gladiator has struck.
 type Blow struct{ By, Turn int64 }
 
-// Gladiator is a player's session object. Only Gold is stored.
+// Gladiator is the object of a player's account. Only Gold is stored.
 type Gladiator struct {
 	do.Object
 	Player int64                 `do:"required,db,broadcast"`
@@ -55,41 +57,48 @@ type Loot struct {
 	Turn int64 `do:"required,broadcast"`
 }
 
-// Herald lets players in.
-type Herald struct {
-	do.Object
-	Enter do.Call[int64, bool] `do:"clsend"`
-}
-
-var (
-	heraldID = do.WellKnown(81)
-	pitID    = do.WellKnown(82)
-)
+var pitID = do.WellKnown(82)
 
 // zoneOf is where a player stands and looks, with nine others.
 func zoneOf(player int64) do.Zone { return do.Zone(1 + player/10) }
 
-// pit is the game's process. Its loop owns it.
+// pit is one process of the game. Its loop owns it.
 type pit struct {
 	r          *ai.Repository
 	gladiators map[int64]do.ID
-	sessions   map[int64]do.Channel
 	loot       map[Blow]do.ID
 }
 
 func pitClasses(t *testing.T) *do.Registry {
-	registry := registered(t, Gladiator{}, Loot{}, Clock{})
-	require.NoError(t, registry.UberDOG(heraldID, Herald{}, true))
+	registry := registered(t, Gladiator{}, Loot{}, Clock{}, Hero{})
+	require.NoError(t, auth.Register(registry))
 	return registry
 }
 
-// newPit starts the game by way of a daemon, with a crowd of objects that nobody sees.
-func newPit(t *testing.T, by *server, crowd int) *pit {
-	p := &pit{gladiators: map[int64]do.ID{}, sessions: map[int64]do.Channel{}, loot: map[Blow]do.ID{}}
-	registry := pitClasses(t)
-	require.NoError(t, errors.Join(registry.Behave(func() *GladiatorAI { return &GladiatorAI{pit: p} }), registry.Behave(func() *HeraldUD { return &HeraldUD{} })))
-	p.r = joined(t, by.join, "pit", registry, patience)
-	require.NoError(t, uberdog.Serve(p.r, heraldID, &HeraldUD{pit: p}))
+// joinPit returns the function that starts a process of the game. That waits while another process has the role.
+func joinPit(t *testing.T, cfg ai.Config) func(context.Context) (*pit, error) {
+	p := &pit{gladiators: map[int64]do.ID{}, loot: map[Blow]do.ID{}}
+	cfg.Registry, cfg.Timeout = pitClasses(t), patience
+	require.NoError(t, errors.Join(accounts.Register(cfg.Registry),
+		cfg.Registry.Behave(func() *GladiatorAI { return &GladiatorAI{pit: p} }), cfg.Registry.Behave(func() *HeroAI { return &HeroAI{r: p.r} })))
+	return func(ctx context.Context) (_ *pit, err error) {
+		if p.r, err = ai.Connect(ctx, cfg); err != nil {
+			return nil, err
+		}
+		_, err = accounts.Serve(p.r, accounts.Config{
+			Params: accounts.Cheap(), AddressBurst: -1, Burst: 1000, Log: cfg.Log, ObjectsTime: patience, Objects: p.objects,
+		})
+		return p, err
+	}
+}
+
+// newPit starts the game, with a crowd of objects that nobody sees.
+func newPit(t *testing.T, cfg ai.Config, crowd int) *pit {
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	p, err := joinPit(t, cfg)(t.Context())
+	require.NoError(t, err)
 	drive(t, p.r.Run)
 	require.NoError(t, p.r.DoWait(t.Context(), func(ctx context.Context) error { return p.r.CreateWait(ctx, do.New[Clock](), ai.Place{ID: pitID}) }))
 	for made := 0; made < crowd; made += 1000 {
@@ -103,26 +112,28 @@ func newPit(t *testing.T, by *server, crowd int) *pit {
 	return p
 }
 
-// HeraldUD serves the Herald.
-type HeraldUD struct {
-	Herald
-	pit *pit
+// objects gives a player, who logs in once, a gladiator. All other accounts have a hero.
+func (p *pit) objects(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
+	g := do.New[Gladiator]()
+	if _, err := fmt.Sscanf(who.Name, "player-%d", &g.Player); err != nil {
+		return heroOf(ctx, p.r, who)
+	}
+	id, err := p.r.CreateStored(ctx, g, ai.Place{})
+	p.gladiators[g.Player] = id
+	return []ai.Place{{ID: id, At: do.Location{Parent: pitID, Zone: zoneOf(g.Player)}}}, err
 }
 
-// OnEnter gives the session its gladiator.
-func (h *HeraldUD) OnEnter(ctx context.Context, player int64) (bool, error) {
-	r, session := h.pit.r, ai.CallerOf(ctx).Channel
-	g := do.New[Gladiator]()
-	g.Player = player
-	id, err := r.CreateStored(ctx, g, ai.Place{})
-	if err != nil {
-		return false, err
+// index finds the objects that this process has got with its role.
+func (p *pit) index() {
+	if len(p.gladiators) > 0 {
+		return
 	}
-	h.pit.gladiators[player], h.pit.sessions[player] = id, session
-	if _, err := r.Activate(ctx, id, ai.Place{At: do.Location{Parent: pitID, Zone: zoneOf(player)}, Owner: session}); err != nil {
-		return false, err
+	for _, g := range ai.FindAll[GladiatorAI](p.r) {
+		p.gladiators[g.Player] = g.ID()
 	}
-	return true, errors.Join(r.Session(session).AddObject(ctx, id), r.Session(session).Establish(ctx))
+	for _, loot := range ai.FindAll[Loot](p.r) {
+		p.loot[Blow{loot.By, loot.Turn}] = loot.ID()
+	}
 }
 
 // GladiatorAI plays turns.
@@ -139,6 +150,7 @@ func (g *GladiatorAI) OnPlay(ctx context.Context, turn Turn) (uint64, error) {
 	}
 	g.Played, g.Last = g.Played<<(turn.Number-g.Last)|1, turn.Number
 	played, r := g.Played, g.pit.r
+	g.pit.index()
 	switch what := deed(turn.Deed); what {
 	case deedPay, deedCommit, deedStrike:
 		other := ai.Find[GladiatorAI](r, g.pit.gladiators[turn.Other])

@@ -23,15 +23,6 @@ func TestPlayerGoesOnWithAnotherDaemon(t *testing.T) {
 	require.Equal(t, 2, goOnElsewhere(t, func(one, two *server) { end(two, one.addr) }))
 }
 
-// If the daemon dies, the session goes on at the other one, and so does the hero.
-func TestPlayerOutlivesADaemon(t *testing.T) {
-	t.Parallel()
-	require.Equal(t, 1, goOnElsewhere(t, func(one, two *server) {
-		protected(one, two)
-		two.kill()
-	}))
-}
-
 // end drains a daemon, whose players are sent to an address.
 func end(s *server, to string) {
 	start(s.t, nil, otpd(s.t), "drain", "--data="+s.data, "--for=0s", "--to="+to).succeeds()

@@ -2,12 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"net"
-	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,8 +14,7 @@ import (
 	"github.com/otpd/otpd/internal/testpg"
 )
 
-// machines are network namespaces, one for each daemon, with the test as the router between them: so it can cut any link in either
-// direction. PostgreSQL is behind the router, too.
+// machines are network namespaces, with the test as the router between them.
 type machines struct {
 	t    *testing.T
 	pids []int // of the processes that hold the namespaces
@@ -35,11 +30,6 @@ func inOwnNetwork(t *testing.T) bool {
 		return true
 	}
 	args := []string{"-test.run=^" + t.Name() + "$", "-test.v=" + strconv.FormatBool(testing.Verbose()), "-test.timeout=0"}
-	for i, a := range os.Args {
-		if strings.HasPrefix(a, "-cut.") || strings.HasPrefix(a, "-chaos.") {
-			args = append(args, os.Args[i])
-		}
-	}
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env = append(os.Environ(), ownDatabase+"="+testpg.URL(t), ownDaemon+"="+otpd(t))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
@@ -60,16 +50,11 @@ func inOwnNetwork(t *testing.T) bool {
 	return false
 }
 
-const databaseHost = "10.77.0.1" // and machine i is 10.77.i.1
-
 func machine(i int) string { return fmt.Sprintf("10.77.%d.1", i+1) }
 
 func newMachines(t *testing.T, count int) *machines {
 	m := &machines{t: t}
 	m.ip("link set lo up")
-	m.ip("addr add " + databaseHost + "/32 dev lo")
-	m.ip("rule add pref 100 lookup local") // behind the rules that cut links
-	m.ip("rule del pref 0")
 	require.NoError(t, os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0))
 	for i := range count {
 		holder := exec.Command("cat") // until its input ends, with this process at the latest
@@ -101,56 +86,4 @@ func (m *machines) run(command ...string) {
 // on returns the command that runs a program on a machine.
 func (m *machines) on(i int, program ...string) []string {
 	return append([]string{"nsenter", "--net", "--target", strconv.Itoa(m.pids[i])}, program...)
-}
-
-// serve starts a daemon of the cluster on a machine.
-func (m *machines) serve(i int, data, db string) *server {
-	at := machine(i)
-	command := m.on(i, append([]string{
-		otpd(m.t), "run", "--dev", "--data=" + data, "--listen=" + at + ":7198", "--bus=" + at + ":7199", "--admin=" + at + ":7190",
-	}, inChaos(db)...)...)
-	for _, left := range leftBehind(m.t, data) {
-		require.NoError(m.t, os.Remove(left))
-	}
-	return &server{data: data, process: start(m.t, nil, command[0], command[1:]...)}
-}
-
-// cut drops everything that one address sends to another, until mend.
-func (m *machines) cut(from, to string) {
-	m.ip("rule add pref 10 from " + from + " to " + to + " blackhole")
-}
-
-func (m *machines) mend() {
-	for exec.Command("ip", "rule", "del", "pref", "10").Run() == nil {
-	}
-}
-
-// database makes the database reachable from the machines, and returns its address there.
-func (m *machines) database(address string) string {
-	u, err := url.Parse(address)
-	require.NoError(m.t, err)
-	socket := filepath.Join(u.Query().Get("host"), ".s.PGSQL.5432")
-	l, err := net.Listen("tcp", databaseHost+":5432")
-	require.NoError(m.t, err)
-	m.t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for {
-			front, err := l.Accept()
-			if err != nil {
-				return
-			}
-			back, err := net.Dial("unix", socket)
-			if err != nil {
-				_ = front.Close()
-				continue
-			}
-			for _, way := range [][2]net.Conn{{front, back}, {back, front}} {
-				go func() {
-					_, _ = io.Copy(way[0], way[1])
-					_, _ = way[0].Close(), way[1].Close()
-				}()
-			}
-		}
-	}()
-	return "postgres://postgres@" + databaseHost + u.Path + "?sslmode=disable"
 }

@@ -67,23 +67,26 @@ func (n *inn) host() (r *ai.Repository, end func()) {
 	r = joined(n.t, n.join, "inn", registry, 0)
 	_, err := accounts.Serve(r, accounts.Config{
 		Params: accounts.Cheap(), AddressBurst: -1, Burst: 1000, Log: slog.New(slog.DiscardHandler), ObjectsTime: patience,
-		Objects: func(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
-			rows, err := ai.Query[Hero](ctx, r, "Account", who.Account, 1)
-			if err != nil {
-				return nil, err
-			}
-			if len(rows) > 0 {
-				return []ai.Place{{ID: rows[0].ID}}, nil
-			}
-			h := do.New[Hero]()
-			h.Account = who.Account
-			id, err := r.CreateStored(ctx, h, ai.Place{})
-			return []ai.Place{{ID: id}}, err
-		},
+		Objects: func(ctx context.Context, who auth.Identity) ([]ai.Place, error) { return heroOf(ctx, r, who) },
 	})
 	require.NoError(n.t, err)
 	end, _ = drive(n.t, r.Run)
 	return r, end
+}
+
+// heroOf returns the hero of an account, which it creates the first time.
+func heroOf(ctx context.Context, r *ai.Repository, who auth.Identity) ([]ai.Place, error) {
+	rows, err := ai.Query[Hero](ctx, r, "Account", who.Account, 1)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) > 0 {
+		return []ai.Place{{ID: rows[0].ID}}, nil
+	}
+	h := do.New[Hero]()
+	h.Account = who.Account
+	id, err := r.CreateStored(ctx, h, ai.Place{})
+	return []ai.Place{{ID: id}}, err
 }
 
 // stores waits until the database has the gold of a hero, which would be lost with a killed daemon.

@@ -24,11 +24,10 @@ type Relay struct {
 	far    *net.UDPConn // Guarded by mu. What the server sees as the client
 	client *net.UDPAddr // Guarded by mu.
 	server *net.UDPAddr // Guarded by mu.
-	cut    bool         // Guarded by mu. Nothing passes
+	fault  Fault        // Guarded by mu.
 	lost   func() bool  // Guarded by mu. Whether the next packet is; nil: none is
 
-	slow chan delayed // Guarded by mu. Packets under way; nil: they arrive at once
-	late time.Duration
+	slow chan delayed // Guarded by mu. Packets under way; nil: there has never been a delay
 }
 
 // delayed is a packet that arrives later.
@@ -88,8 +87,17 @@ func (r *Relay) Worsen(delay time.Duration, loss float64, seed uint64) {
 	defer r.mu.Unlock()
 	random := rand.New(rand.NewPCG(seed, 0))
 	r.lost = func() bool { return random.Float64() < loss }
+	r.fault.Delay = delay
+	r.queue()
+}
+
+// queue has packets go through a queue from now on. It is called with mu locked.
+func (r *Relay) queue() {
+	if r.slow != nil {
+		return
+	}
 	slow := make(chan delayed, underWay)
-	r.slow, r.late = slow, delay
+	r.slow = slow
 	r.work.Go(func() {
 		for p := range slow {
 			time.Sleep(time.Until(p.at))
@@ -101,13 +109,13 @@ func (r *Relay) Worsen(delay time.Duration, loss float64, seed uint64) {
 // pass sends a packet on. It is called with mu locked.
 func (r *Relay) pass(from *net.UDPConn, b []byte, to *net.UDPAddr) {
 	switch {
-	case !r.fits(len(b)) || r.cut || r.lost != nil && r.lost():
+	case !r.fits(len(b)) || r.fault.Closed || r.fault.silent(from != r.near) || r.lost != nil && r.lost():
 	case r.slow == nil:
 		_, _ = from.WriteToUDP(b, to)
 	default:
 		b = slices.Clone(b)
 		select {
-		case r.slow <- delayed{time.Now().Add(r.late), func() { _, _ = from.WriteToUDP(b, to) }}:
+		case r.slow <- delayed{time.Now().Add(r.fault.Delay), func() { _, _ = from.WriteToUDP(b, to) }}:
 		default: // the path is full
 		}
 	}
@@ -117,7 +125,16 @@ func (r *Relay) pass(from *net.UDPConn, b []byte, to *net.UDPAddr) {
 func (r *Relay) Cut(cut bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cut = cut
+	r.fault.Closed = cut
+}
+
+// Set replaces the fault of the path.
+func (r *Relay) Set(f Fault) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.fault = f; f.Delay > 0 {
+		r.queue()
+	}
 }
 
 // Lead leads to another listener from now on.
