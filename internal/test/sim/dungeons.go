@@ -108,6 +108,8 @@ func (c *player) tryDungeons() {
 	}
 }
 
+func byState(m wire.Message) bool { return m.From == do.ControlOf(do.RoleStateServer, m.From.ID) }
+
 // observeDungeons checks the moves and deletions that States announce.
 func (w *world) observeDungeons(m wire.Message) {
 	switch b := m.Body.(type) {
@@ -115,8 +117,12 @@ func (w *world) observeDungeons(m wire.Message) {
 		if m.From.Kind == do.KindSession && b.New.Parent != b.Old.Parent && w.dungeonOf(b.New.Parent) != nil {
 			w.problem("a client has moved %s into the private %s", w.nameOf(b.DO), w.nameOf(b.New.Parent))
 		}
+	case *wire.DeleteAIObjects:
+		if byState(m) {
+			w.sweptAI = w.now
+		}
 	case *wire.Deleted:
-		if m.From != do.ControlOf(do.RoleStateServer, m.From.ID) { // else a State has decided it
+		if !byState(m) || w.now < w.sweptAI+second { // else it is autodelete
 			return
 		}
 		if d := w.dungeonOf(b.DO); d != nil {

@@ -19,6 +19,7 @@ import (
 type world struct {
 	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
+	sweptAI    int64        // when a State last had others delete what a dead AI has created
 	befriended map[tie]bool // the objects that each session was ever meant to watch
 
 	calendar
