@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is overloaded."
           description: "Messages wait for more than a second. See docs/operations/scaling.md."
+      - alert: OtpdCertificateNotRenewed
+        expr: otpd_certificate_renewal_overdue == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} is not being renewed."
+          description: "otpd status says when it expires, and what the certificate authority reports."
       - alert: OtpdCertificateExpiring
         expr: otpd_certificate_expiry_timestamp_seconds - time() < 2 * 86400
         for: 15m

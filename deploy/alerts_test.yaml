@@ -131,6 +131,20 @@ tests:
             exp_annotations:
               summary: "a is overloaded."
               description: "Messages wait for more than a second. See docs/operations/scaling.md."
+  - name: OtpdCertificateNotRenewed
+    interval: 1m
+    input_series:
+      - {series: 'otpd_certificate_renewal_overdue{job="otpd",instance="a"}', values: '0x4 1x20 0x5'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: OtpdCertificateNotRenewed}
+      - eval_time: 20m
+        alertname: OtpdCertificateNotRenewed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "otpd", instance: "a"}
+            exp_annotations:
+              summary: "The certificate of a is not being renewed."
+              description: "otpd status says when it expires, and what the certificate authority reports."
+      - {eval_time: 27m, alertname: OtpdCertificateNotRenewed}
   - name: OtpdCertificateExpiring
     interval: 1m
     input_series:

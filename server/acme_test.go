@@ -2,6 +2,9 @@ package server_test
 
 import (
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -75,16 +78,39 @@ func pebble(t *testing.T, port string) (p *program, url, trust string, roots *x5
 	return p, "https://" + api + "/dir", trust, roots
 }
 
+// agedCertificate returns a key and a certificate as the daemon stores them, with 20 of 90 days left.
+func agedCertificate(t *testing.T, domain string) []byte {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	require.NoError(t, err)
+	leaf := &x509.Certificate{DNSNames: []string{domain}, NotBefore: time.Now().AddDate(0, 0, -70), NotAfter: time.Now().AddDate(0, 0, 20)}
+	cert, err := x509.CreateCertificate(rand.Reader, leaf, leaf, key.Public(), key)
+	require.NoError(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	require.NoError(t, err)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})...)
+}
+
 func TestCertificateByACME(t *testing.T) {
 	tier.Integration(t)
 	t.Parallel()
 	const domain, issued = "play.example.test", "serving the renewed certificate"
 	addr, data := linktest.FreeAddr(t), t.TempDir()
 	ca, url, trust, roots := pebble(t, strings.TrimPrefix(addr, "127.0.0.1:"))
+	admin := linktest.FreeAddr(t)
 	start := func(listen string) *program {
-		return runGame(t, []string{"SSL_CERT_FILE=" + trust}, freePorts(data, "--listen", listen, "--domain", domain, "--acme-url", url, "--migrate=auto")...)
+		flags := freePorts(data, "--listen", listen, "--admin", admin, "--domain", domain, "--acme-url", url, "--migrate=auto")
+		return runGame(t, []string{"SSL_CERT_FILE=" + trust}, flags...)
 	}
-	start("127.0.0.1:0").says("no certificate: check that the domain's DNS points here").ends()
+	const refused = "Failed to connect to " // as Pebble words it
+	start("127.0.0.1:0").says("no certificate: check that the domain's DNS points here").says(refused).ends()
+
+	cached := filepath.Join(data, "acme", "127.0.0.1", domain)
+	require.NoError(t, os.WriteFile(cached, agedCertificate(t, domain), 0o600))
+	stuck := start("127.0.0.1:0").says("the certificate is not being renewed")
+	require.Regexp(t, `"not_renewed": ?"it is valid until .*`+refused, get(t, http.DefaultClient, "http://"+admin+"/status"))
+	require.Contains(t, get(t, http.DefaultClient, "http://"+admin+"/metrics"), "otpd_certificate_renewal_overdue 1")
+	stuck.ends()
+	require.NoError(t, os.Remove(cached))
 
 	verified := &tls.Config{RootCAs: roots, ServerName: domain}
 	p := start(addr).says(issued)
@@ -96,6 +122,8 @@ func TestCertificateByACME(t *testing.T) {
 	}}
 	require.Equal(t, "the hall", get(t, browser, "https://"+domain))
 	require.NotContains(t, get(t, browser, "https://"+domain+"/client.json"), "pin")
+	require.Contains(t, get(t, http.DefaultClient, "http://"+admin+"/metrics"), "otpd_certificate_renewal_overdue 0")
+	require.NotContains(t, p.output(), "reports a problem")
 	p.ends()
 
 	require.NoError(t, ca.cmd.Process.Kill())

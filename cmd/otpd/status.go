@@ -64,6 +64,9 @@ func printStatus(out io.Writer, s *daemon.Status) error {
 		return err
 	}
 	for _, d := range s.Daemons {
+		if d.NotRenewed != "" {
+			fmt.Fprintln(out, printable.Line("the certificate of "+strings.TrimSpace(d.Name+" "+d.Bus)+" has not been renewed: "+d.NotRenewed))
+		}
 		if d.Reason != "" {
 			fmt.Fprintf(out, "%s is %s: %s\n", strings.TrimSpace(d.Name+" "+d.Bus), d.State, d.Reason)
 		}

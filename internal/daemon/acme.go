@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -44,17 +46,35 @@ func (c *Config) checkACME() (key string, err error) {
 	return "", nil
 }
 
-// newACME returns what orders and renews the certificate of the domain, or nil if there is none.
-func newACME(cfg Config) *autocert.Manager {
+// acmeManager orders and renews the certificate of the domain.
+type acmeManager struct {
+	autocert.Manager
+	trouble *acmeTrouble
+}
+
+// newACME returns nil if there is no domain.
+func newACME(cfg Config, log *slog.Logger) *acmeManager {
 	if cfg.Domain == "" {
 		return nil
 	}
 	ca, _ := url.Parse(cfg.ACMEURL) // Validate has seen it
-	return &autocert.Manager{
-		Prompt: autocert.AcceptTOS, Email: cfg.ACMEEmail, Client: &acme.Client{DirectoryURL: cfg.ACMEURL},
+	t := &acmeTrouble{
 		// A folder for each CA, or a certificate of a staging CA would outlive the switch to the real one.
-		Cache: autocert.DirCache(filepath.Join(cfg.Data, acmeFolder, ca.Hostname())),
+		DirCache: autocert.DirCache(filepath.Join(cfg.Data, acmeFolder, ca.Hostname())),
+		log:      log.With("domain", cfg.Domain), failed: make(chan struct{}, 1),
 	}
+	return &acmeManager{trouble: t, Manager: autocert.Manager{
+		Prompt: autocert.AcceptTOS, Email: cfg.ACMEEmail, Cache: t,
+		Client: &acme.Client{DirectoryURL: cfg.ACMEURL, HTTPClient: &http.Client{Transport: t}},
+	}}
+}
+
+// renewalOverdue says what is known of a certificate that should have been renewed by now. It is empty if all is well.
+func (d *Daemon) renewalOverdue() string {
+	if d.acme == nil {
+		return ""
+	}
+	return d.acme.trouble.overdue()
 }
 
 // challenge answers the CA's check (TLS-ALPN-01), and leaves all other handshakes alone. No client can start an order by it.
@@ -68,9 +88,10 @@ func (d *Daemon) challenge(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 // followACME shows clients the newest certificate of the domain. Until the first has come, they see a self-signed one.
 func (d *Daemon) followACME(ctx context.Context) error {
 	for retry := lookEvery; ; {
+		var failed <-chan struct{} // not after an error, or each failed order would start the next
 		pause := lookEvery
 		if err := d.lookACME(ctx); err == nil {
-			retry = lookEvery
+			retry, failed = lookEvery, d.acme.trouble.failed
 		} else if ctx.Err() == nil {
 			retry = min(2*retry, acmeRetryMost)
 			pause = retry
@@ -79,6 +100,7 @@ func (d *Daemon) followACME(ctx context.Context) error {
 		}
 		select {
 		case <-time.After(pause):
+		case <-failed:
 		case <-ctx.Done():
 			return nil
 		}
@@ -104,6 +126,7 @@ func (d *Daemon) lookACME(ctx context.Context) error {
 			return err
 		}
 	}
+	d.acme.trouble.check(time.Now(), cert.Leaf)
 	fresh := &certified{*cert, cert.Leaf.NotAfter}
 	if fresh.same(d.cert.Load()) {
 		return fresh.expired()

@@ -30,6 +30,7 @@ type cluster struct {
 	cert       *tls.Certificate // of this daemon, for the bus
 	placer     *placer
 	pinger     pinger
+	names      names
 	abdicated  atomic.Uint64 // see arbiter
 	joined     atomic.Bool   // placer is set
 	trouble    atomic.Value  // string: what the log has said last about the database; empty: it works

@@ -17,8 +17,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/crypto/acme/autocert"
-
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/database"
@@ -43,7 +41,7 @@ type Daemon struct {
 	hosting    hosting
 	world      world
 	game       Hosted
-	acme       *autocert.Manager    // nil without a domain
+	acme       *acmeManager         // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
 	authority  *authority.Authority // of the cluster, or nil
 	resealing  bool                 // the authority is sealed with a token other than the first
@@ -156,7 +154,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		return nil, err
 	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
-	d.game, d.acme = from.game, newACME(cfg)
+	d.game, d.acme = from.game, newACME(cfg, log)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.stop(nil))
@@ -310,7 +308,7 @@ func (d *Daemon) Wait() error {
 // watch ends the daemon when it is asked to, or when one of its roles ends on its own, because an incomplete daemon serves
 // nobody.
 func (d *Daemon) watch() {
-	reason := <-d.failed
+	reason := d.cause(<-d.failed)
 	if errors.Is(reason, ai.ErrHung) { // nothing is wrong with the rest, which can save or hand over what it has
 		d.log.Error("the daemon is stopping because its game hangs: restart it", "err", reason)
 		if d.cluster != nil {
@@ -324,6 +322,8 @@ func (d *Daemon) watch() {
 		d.log.Info("the game's classes have changed: restarting the world with them", "difference", over.Difference)
 	} else if d.replaced(reason) {
 		d.log.Error("the daemon is stopping because it stalled or was cut off, and the others have taken its place: restart it", "err", reason)
+	} else if d.cluster != nil && errors.Is(reason, messagedirector.ErrCut) {
+		d.log.Error("the daemon is stopping because it is cut off from the others: check the network, and restart it", "err", reason)
 	} else if reason != nil {
 		d.log.Error("the daemon is stopping because one of its parts failed: fix the cause and restart it", "err", reason)
 	}
@@ -334,6 +334,17 @@ func (d *Daemon) watch() {
 	}
 	d.err = d.stop(reason)
 	close(d.ended)
+}
+
+// cause returns why a part has failed. All parts fail with the daemon's node, and the first that notices it is not to blame.
+func (d *Daemon) cause(reason error) error {
+	if reason == nil || d.cluster == nil {
+		return reason
+	}
+	if err := d.node.Err(); errors.Is(err, messagedirector.ErrCut) || errors.Is(err, messagedirector.ErrEpochDead) {
+		return fmt.Errorf("cluster: %w", err)
+	}
+	return reason
 }
 
 // replaced reports whether the daemon ends because its cluster has gone on without it.

@@ -37,6 +37,7 @@ func (h health) Collect(ch chan<- prometheus.Metric) {
 	gauge("shards_unprotected", "Shards that this daemon of a cluster owns, and that have no complete standby.", unprotected, nil)
 	ch <- prometheus.MustNewConstMetric(
 		describe("failovers_total", "Shards that a standby in this daemon took over from a dead owner, with their objects.", nil), prometheus.CounterValue, float64(failovers))
+	gauge("certificate_renewal_overdue", "1 while the certificate of the setting domain should have been renewed, and is not.", one[d.renewalOverdue() != ""], nil)
 	gauge("certificate_expiry_timestamp_seconds", "Unix time at which the certificate for clients expires.", int(d.cert.Load().until.Unix()), nil)
 
 	h.collectStalls(ch)

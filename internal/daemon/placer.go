@@ -87,7 +87,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 		for _, in := range inputs {
 			for _, o := range p.core.Step(time.Since(start), p.view(), in) {
 				if exit, ok := o.(placement.Exit); ok {
-					return exit.Err
+					return p.c.names.inError(exit.Err)
 				}
 				p.carryOut(working, o)
 			}
@@ -121,6 +121,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 
 func (p *placer) view() placement.View {
 	daemons, complete := p.c.d.node.Daemons()
+	p.c.names.learn(daemons)
 	v := placement.View{Complete: complete, Term: p.c.d.node.Leads(), Cut: p.c.d.node.Cut(), Behind: p.behind()}
 	doubters, _ := p.c.d.director.Subscribers(doubtChannel)
 	if p.doubts {
@@ -166,7 +167,7 @@ func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 		p.cancels[o.Shard]()
 	case placement.Moved:
 		if waits, ok := p.moves.Load(o.Move); ok {
-			waits.(chan error) <- o.Err
+			waits.(chan error) <- p.c.names.inError(o.Err)
 		}
 	case placement.Reach:
 		p.tellReach(o)
@@ -175,7 +176,7 @@ func (p *placer) carryOut(ctx context.Context, o placement.Output) {
 	case placement.Trouble:
 		if time.Since(p.trouble[o.What]) >= sayAgain {
 			p.trouble[o.What] = time.Now()
-			p.c.d.log.Warn("cluster: "+o.What, "err", o.Err)
+			p.c.d.log.Warn("cluster: "+o.What, "err", p.c.names.inError(o.Err))
 		}
 	}
 }

@@ -45,7 +45,10 @@ func (c *cluster) otherAgents(ctx context.Context) (all []Agent) {
 			switch {
 			case d.ID == c.d.node.ID():
 			case d.State == StateReady:
-				all = append(all, d.Agents...)
+				for _, a := range d.Agents {
+					a.daemon = d.Name
+					all = append(all, a)
+				}
 			case d.State == StateSilent, d.State == StateStarting, d.State == StateUnready && len(d.Agents) > 0:
 				soon = true
 			}
@@ -104,17 +107,17 @@ func spreadSessions[A sessionMover](ctx context.Context, log *slog.Logger, agent
 			}
 			if err == nil {
 				to.Sessions += n
-				log.Info("sessions have moved", "to", to.Address, "sessions", n)
+				log.Info("sessions have moved", "to", to.Address, "name", to.daemon, "sessions", n)
 				continue
 			}
 			if ctx.Err() != nil {
-				log.Error("cluster: sessions have not moved", "to", to.Address, "err", err)
+				log.Error("cluster: sessions have not moved", "to", to.Address, "name", to.daemon, "err", err)
 				return to.Address
 			}
 			bad := Agent{ID: to.ID, Address: to.Address}
 			if !failed[bad] {
 				failed[bad] = true
-				log.Warn("cluster: a daemon has not taken sessions, so they stay here until another one does", "to", to.Address, "err", err)
+				log.Warn("cluster: a daemon has not taken sessions, so they stay here until another one does", "to", to.Address, "name", to.daemon, "err", err)
 			}
 			if others = slices.DeleteFunc(others, func(o Agent) bool { return o.ID == bad.ID && o.Address == bad.Address }); len(others) == 0 {
 				select {

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -91,21 +90,12 @@ func (p *placer) describe(now time.Duration) (all []ShardStatus) {
 			switch m.sample(now, silent); {
 			case was.Count == 0 && m.sum.Count > 0:
 				d.log.Warn("a slow standby holds up its shard: check its machine and its network, or stop it",
-					"shard", s.Shard, "node", s.Standby, "name", d.nameOf(s.Standby), "waited", m.sum.String())
+					"shard", s.Shard, "node", s.Standby, "name", p.c.names.of(s.Standby), "waited", m.sum.String())
 			case was.Count > 0 && m.sum.Count == 0:
-				d.log.Info("a slow standby keeps up again", "shard", s.Shard, "node", s.Standby, "name", d.nameOf(s.Standby))
+				d.log.Info("a slow standby keeps up again", "shard", s.Shard, "node", s.Standby, "name", p.c.names.of(s.Standby))
 			}
 		}
-		all = append(all, ShardStatus{Shard: s.Shard, Owner: d.node.ID(), Standby: s.Standby, Unprotected: s.Why, StandbyDelay: m.sum.Total.Seconds()})
+		all = append(all, ShardStatus{Shard: s.Shard, Owner: d.node.ID(), Standby: s.Standby, Unprotected: p.c.names.in(s.Why), StandbyDelay: m.sum.Total.Seconds()})
 	}
 	return all
-}
-
-// nameOf returns the name of a living node, or "".
-func (d *Daemon) nameOf(node do.ID) string {
-	all := d.stalling()
-	if i := slices.IndexFunc(all, func(s Stalling) bool { return s.ID == node }); i >= 0 {
-		return all[i].Name
-	}
-	return ""
 }

@@ -46,7 +46,8 @@ func (p *placer) protect(ctx context.Context, server *hosted, w placement.Work) 
 			return ctx.Err()
 		}
 	}
-	p.c.d.log.Info("a shard has a standby", "shard", w.Shard, "node", w.Peer, "objects", server.Counters().Objects, "took", time.Since(began))
+	p.c.d.log.Info("a shard has a standby", "shard", w.Shard, "node", w.Peer, "name", p.c.names.of(w.Peer),
+		"objects", server.Counters().Objects, "took", time.Since(began))
 	return nil
 }
 
@@ -68,7 +69,7 @@ func (p *placer) unprotect(ctx context.Context, server *hosted, w placement.Work
 	}
 	if !was.attached.IsZero() {
 		_ = server.Detach(ctx, was.attached)
-		p.c.d.log.Info("a shard goes on without its standby", "shard", w.Shard, "node", w.Peer)
+		p.c.d.log.Info("a shard goes on without its standby", "shard", w.Shard, "node", w.Peer, "name", p.c.names.of(w.Peer))
 	}
 }
 
@@ -77,7 +78,7 @@ func (p *placer) release(server *hosted, w placement.Work) {
 	server.Retire()
 	p.c.d.hosting.remove(server)
 	p.c.given.Add(uint64(len(server.partitions)))
-	p.c.d.log.Info("a shard has moved", "shard", w.Shard, "to", w.Peer, "objects", server.Counters().Objects)
+	p.c.d.log.Info("a shard has moved", "shard", w.Shard, "to", w.Peer, "name", p.c.names.of(w.Peer), "objects", server.Counters().Objects)
 }
 
 // follow starts a standby. All nodes have to know of it before it counts: they keep a copy of their messages there, and the leader must not
@@ -117,10 +118,12 @@ func (p *placer) promote(w placement.Work) error {
 	p.pairs[w.Shard] = pair{}
 	if failover {
 		p.c.failovers.Add(1)
-		d.log.Warn("the owner of a shard is gone: its standby here has taken over", "shard", w.Shard, "node", w.Peer, "objects", h.Counters().Objects)
+		d.log.Warn("the owner of a shard is gone: its standby here has taken over", "shard", w.Shard, "node", w.Peer, "name", p.c.names.of(w.Peer),
+			"objects", h.Counters().Objects)
 	} else {
 		p.c.taken.Add(uint64(len(h.partitions)))
-		d.log.Info("took over partitions from another daemon", "shard", w.Shard, "partitions", h.partitions, "objects", h.Counters().Objects)
+		d.log.Info("took over partitions from another daemon", "shard", w.Shard, "partitions", h.partitions, "node", w.Peer, "name", p.c.names.of(w.Peer),
+			"objects", h.Counters().Objects)
 	}
 	if err := d.runStates(h); err != nil && !errors.Is(err, context.Canceled) { // it may have served, so the old owner must not go on
 		d.fail("cluster", err)

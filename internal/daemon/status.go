@@ -41,6 +41,8 @@ type DaemonStatus struct {
 	Hosts   []Hosts  `json:"hosts"`
 	CPU     float64  `json:"cpu"` // the part of its processors that it uses, from 0 to 1
 	Release string   `json:"release"`
+	// NotRenewed says until when the certificate of its domain is valid, and the last problem, if that should have been renewed by now.
+	NotRenewed string `json:"not_renewed,omitempty"`
 
 	Shards   []ShardStatus   `json:"shards,omitempty"`   // that it owns
 	Standbys []int           `json:"standbys,omitempty"` // the shards of which it is the complete standby
@@ -53,6 +55,8 @@ type DaemonStatus struct {
 
 // Agent is where players connect.
 type Agent struct {
+	daemon string // its name, for the log
+
 	ID       do.ID  `json:"id"`
 	Address  string `json:"address"` // host:port where players reach it
 	Sessions int    `json:"sessions"`
@@ -109,6 +113,7 @@ func (d *Daemon) own() DaemonStatus {
 		return s
 	}
 	s.State, s.Reason, s.Bus, s.Agents, s.CPU = StateReady, "", d.BusAddr(), d.ownAgents(), d.load.Load()
+	s.NotRenewed = d.renewalOverdue()
 	if d.node != nil {
 		s.ID = d.node.ID()
 	}

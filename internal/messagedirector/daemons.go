@@ -95,18 +95,32 @@ func (n *Node) askSubject(node do.ID) string { return n.subject(node) + ".ask" }
 
 // Ask asks a daemon, which may be this one, and waits for the answer. Both are JSON. See BusConfig.Answer.
 func (n *Node) Ask(ctx context.Context, node do.ID, request, answer any) error {
+	var m *nats.Msg
 	b, err := json.Marshal(request)
-	if err != nil {
-		return fmt.Errorf("messagedirector: ask node %s: %w", node, err)
+	if err == nil {
+		m, err = n.conn.RequestWithContext(ctx, n.askSubject(node), b)
 	}
-	m, err := n.conn.RequestWithContext(ctx, n.askSubject(node), b)
-	if err != nil {
-		return fmt.Errorf("messagedirector: ask node %s: %w", node, err)
+	if err == nil {
+		err = json.Unmarshal(m.Data, answer)
 	}
-	if err := json.Unmarshal(m.Data, answer); err != nil {
-		return fmt.Errorf("messagedirector: ask node %s: %w", node, err)
+	if err == nil {
+		return nil
 	}
-	return nil
+	var name string
+	n.locked(func() {
+		if p := n.named(node); p != nil {
+			name = p.name
+		}
+	})
+	return fmt.Errorf("messagedirector: ask node %s: %w", label(name, node), err)
+}
+
+// label names a node in an error. Names need not be unique.
+func label(name string, node do.ID) string {
+	if name == "" {
+		return node.String()
+	}
+	return name + " (" + node.String() + ")"
 }
 
 // answers begins to answer other daemons.

@@ -30,7 +30,8 @@ type keeper struct {
 	linked   map[do.ID]bool       // nodes whose connections a daemon watches
 	probes   map[do.ID]*probe     // of daemons that are not connected
 	warned   bool                 // that renewals fail
-	ticked   time.Duration        // when it last did
+	renewal  time.Duration        // when the last one succeeded, since start
+	ticked   time.Duration        // when run last ticked, since start
 	pauses   stalls.Window        // of this process
 
 	connection context.Context // of the requests that were sent since the last reconnect
@@ -135,11 +136,11 @@ func (k *keeper) carryOut(outputs []registry.Output) error {
 			n.locked(func() { n.listed = true; n.settle() })
 		case registry.RunWill:
 			k.declared(o.Record)
-			n.execute(o.Node)
+			n.execute(o.Node, o.Name)
 		case registry.Renewed:
 			k.renewed(o.Err)
 		case registry.End:
-			return fmt.Errorf("messagedirector: node %s epoch %d: %w", n.id, n.epoch, o.Err)
+			return fmt.Errorf("messagedirector: node %s epoch %d: %w", label(n.config.Name, n.id), n.epoch, o.Err)
 		}
 	}
 	return nil
@@ -153,9 +154,10 @@ func (k *keeper) declared(rec registry.Record) {
 	}
 }
 
-// electing reports whether a request has failed only because the leader has just left, and the next one is not elected yet.
-func electing(err error, silent, lease time.Duration) bool {
-	return errors.Is(err, nats.ErrNoResponders) && silent < lease
+// electing reports whether renewals may be failing only because the leader is gone, and the next one is not elected yet. That is no trouble
+// of this node. A leader that falls silent is replaced after little more than a lease.
+func electing(err error, failing, lease time.Duration) bool {
+	return (errors.Is(err, nats.ErrNoResponders) || errors.Is(err, context.DeadlineExceeded)) && failing < 2*lease
 }
 
 // await gives the core the result of a call that may take some time.
@@ -218,13 +220,13 @@ func (k *keeper) renewed(err error) {
 	if errors.Is(err, context.Canceled) {
 		return // it was sent on the old connection, and says nothing about the new one
 	}
-	if err != nil && !k.warned && !electing(err, k.core.Silent(), n.config.Lease) {
+	if failing := time.Since(k.start) - k.renewal; err != nil && !k.warned && !electing(err, failing, n.config.Lease) {
 		if k.warned = true; n.leases.IsConnected() && !n.orphaned.Load() { // else the loss of the connection is reported elsewhere
-			n.log.Warn("lease not renewed", "err", err)
+			n.log.Warn("lease not renewed", "for", failing.Round(time.Second), "err", err)
 		}
 	}
 	if err == nil {
-		k.warned = false
+		k.warned, k.renewal = false, time.Since(k.start)
 		n.down.Store(0)
 		if n.orphaned.Load() { // the daemon that left may still answer, so only a new one counts
 			n.locked(func() { n.orphaned.Store(!n.hasDaemon()) })

@@ -19,8 +19,10 @@ func TestOnlyAnElectionExcusesAFailedRenewal(t *testing.T) {
 	const lease = 3 * time.Second
 	nobody := fmt.Errorf("swap: %w", nats.ErrNoResponders)
 	require.True(t, electing(nobody, time.Second, lease))
-	require.False(t, electing(nobody, lease, lease), "nobody gets elected")
-	require.False(t, electing(context.DeadlineExceeded, time.Second, lease), "the leader is there, and does not answer")
+	require.False(t, electing(nobody, 2*lease, lease), "nobody gets elected")
+	require.True(t, electing(context.DeadlineExceeded, lease+time.Second, lease), "the leader's machine is gone")
+	require.False(t, electing(context.DeadlineExceeded, 2*lease, lease), "the leader stays, and does not answer")
+	require.False(t, electing(nats.ErrMaxPayload, 0, lease))
 }
 
 func TestNodeThatSaidGoodbyeIsNotReportedDead(t *testing.T) {

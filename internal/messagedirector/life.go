@@ -156,7 +156,7 @@ func (n *Node) Close(ctx context.Context) error {
 	}
 	d.mu.Lock()
 	if n.err == nil {
-		n.err = fmt.Errorf("messagedirector: node %s: %w", n.id, ErrClosed)
+		n.err = fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), ErrClosed)
 		n.left = err == nil
 	}
 	d.mu.Unlock()

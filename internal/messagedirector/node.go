@@ -348,7 +348,7 @@ func (n *Node) bury(p *peer, why string) {
 }
 
 // execute runs the will of a dead node: the post-removes of its participants, in the order in which they joined.
-func (n *Node) execute(node do.ID) {
+func (n *Node) execute(node do.ID, name string) {
 	d := n.director
 	d.mu.Lock()
 	wills, ok := n.estates[node]
@@ -359,11 +359,11 @@ func (n *Node) execute(node do.ID) {
 	}
 	d.mu.Unlock()
 	if !ok {
-		n.log.Error("the cleanup actions of a dead process are unknown: delete its objects if they still exist", "node", node)
+		n.log.Error("the cleanup actions of a dead process are unknown: delete its objects if they still exist", "node", node, "name", name)
 	}
 	sent := d.route(nil, messages)
 	d.gone.merge(&sent.count)
-	n.log.Info("will run", "node", node, "messages", len(messages))
+	n.log.Info("will run", "node", node, "name", name, "messages", len(messages))
 }
 
 // locked calls f under the director's mu.

@@ -41,7 +41,7 @@ func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 	if err != nil {
 		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)
 		if p.epoch < n.epoch {
-			n.end(fmt.Errorf("messagedirector: node %s: %w", n.id, err))
+			n.end(fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), err))
 		}
 		return
 	}

@@ -137,7 +137,7 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 // subscribed applies a peer's change of subscriptions and acknowledges it.
 func (n *Node) subscribed(p *peer, s *wire.BusSubscribe) {
 	if err := p.subscribe(n.director, s); err != nil {
-		n.log.Error("subscription refused", "node", p.id, "err", err)
+		n.log.Error("subscription refused", "node", p.id, "name", p.name, "err", err)
 	}
 	p.services = join(p.services, Services(s.AddChannels))
 	n.followDatabase(p, s)

@@ -43,7 +43,7 @@ func (n *Node) Abandon() {
 	d := n.director
 	d.mu.Lock()
 	if n.err == nil {
-		n.err = fmt.Errorf("messagedirector: node %s: %w", n.id, ErrCut)
+		n.err = fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), ErrCut)
 	}
 	d.mu.Unlock()
 	n.cancel()
