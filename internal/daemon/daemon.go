@@ -322,8 +322,6 @@ func (d *Daemon) watch() {
 		d.log.Info("the game's classes have changed: restarting the world with them", "difference", over.Difference)
 	} else if d.replaced(reason) {
 		d.log.Error("the daemon is stopping because it stalled or was cut off, and the others have taken its place: restart it", "err", reason)
-	} else if d.cluster != nil && errors.Is(reason, messagedirector.ErrCut) {
-		d.log.Error("the daemon is stopping because it is cut off from the others: check the network, and restart it", "err", reason)
 	} else if reason != nil {
 		d.log.Error("the daemon is stopping because one of its parts failed: fix the cause and restart it", "err", reason)
 	}

@@ -45,7 +45,7 @@ func TestTheLogOfAFailoverNamesDaemonsAndTheCause(t *testing.T) {
 
 	alpha.node.Abandon()
 	require.ErrorIs(t, alpha.Wait(), messagedirector.ErrCut)
-	require.Regexp(t, `stopping because it is cut off.* err="cluster: messagedirector: node alpha `, ofAlpha())
+	require.Regexp(t, `stopping because it stalled or was cut off.* err="cluster: messagedirector: node alpha `, ofAlpha())
 	w.until("beta takes over", func() bool { return strings.Contains(ofBeta(), "its standby here has taken over") })
 	require.NotContains(t, ofBeta(), "lease not renewed")
 	for log, other := range map[string]string{ofAlpha(): "beta", ofBeta(): "alpha"} {
