@@ -137,11 +137,8 @@ func (b *Backend) fill(ctx context.Context, c chore) error {
 
 // alone runs a statement outside of a transaction. It may take long, so it gets a connection that is not of the pool.
 func (p *postgres) alone(ctx context.Context, text string) error {
-	conn, err := pgx.ConnectConfig(ctx, p.pool.Config().ConnConfig)
-	if err != nil {
-		return postgresError(err)
-	}
-	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, text)
-	return postgresError(err)
+	return p.useFresh(ctx, func(conn *pgx.Conn) (bool, error) {
+		_, err := conn.Exec(ctx, text)
+		return true, postgresError(err)
+	})
 }

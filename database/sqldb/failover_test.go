@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -45,4 +46,36 @@ func TestAddressWithSeveralHostsLeadsToThePrimary(t *testing.T) {
 	newStored(t, address, "int32").takes(9)
 	_, err = Open(t.Context(), address+"&target_session_attrs=any")
 	require.ErrorIs(t, err, errStandby, "what the address says is respected")
+}
+
+// In a switchover the former primary is made read-only, but is no standby yet.
+func TestAddressWithSeveralHostsLeavesAReadOnlyPrimary(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	ctx, former := t.Context(), testpg.Own(t)
+	newStored(t, former.URL(), "int32")
+	next := former.Replica(t)
+	first, err := pgx.ParseConfig(former.URL())
+	require.NoError(t, err)
+	second, err := pgx.ParseConfig(next.URL())
+	require.NoError(t, err)
+	address := fmt.Sprintf("postgres:///postgres?user=postgres&host=%s,%s&port=%d,%d", first.Host, second.Host, first.Port, second.Port)
+	running := opened(t, address)
+	require.NoError(t, running.Probe(ctx))
+
+	raw(t, former.URL(), "ALTER SYSTEM SET default_transaction_read_only = on")
+	raw(t, former.URL(), "SELECT pg_reload_conf()")
+	require.Eventually(t, func() bool { return errors.Is(running.Probe(ctx), database.ErrReadOnly) }, time.Minute, 20*time.Millisecond)
+	early := opened(t, address)
+	for _, b := range []*Backend{running, early} {
+		_, err = b.Schema(ctx)
+		require.NoError(t, err, "while no host accepts writes, the former primary serves reads")
+	}
+
+	require.NoError(t, next.Promote(ctx))
+	require.NoError(t, opened(t, address).Probe(ctx), "a new pool goes to the new primary at once")
+	for _, b := range []*Backend{running, early} {
+		require.Eventually(t, func() bool { return b.Probe(ctx) == nil }, 20*time.Second, 20*time.Millisecond)
+		require.NoError(t, b.engine.(*postgres).alone(ctx, "DELETE FROM otpd_outcome"), "as do connections outside of the pool")
+	}
 }

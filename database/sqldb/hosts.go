@@ -3,6 +3,7 @@ package sqldb
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -62,12 +63,50 @@ func hostsOf(c *pgconn.Config) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// seekPrimary makes an address with several hosts lead to the primary, unless it sets target_session_attrs. The driver's default
-// is the first host that answers, and after a failover that is a standby.
-func seekPrimary(c *pgconn.Config, address string) {
-	if len(hostsOf(c)) > 1 && c.ValidateConnect == nil && !strings.Contains(address, "target_session_attrs") {
+// seekPrimary makes an address with several hosts lead to the primary, unless it sets target_session_attrs, and reports whether it did.
+// The driver's default is the first host that answers, and after a failover that is a standby.
+func seekPrimary(c *pgconn.Config, address string) bool {
+	seeks := len(hostsOf(c)) > 1 && c.ValidateConnect == nil && !strings.Contains(address, "target_session_attrs")
+	if seeks {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	}
+	return seeks
+}
+
+// preferWritable returns the validation for one connection that takes the first host that accepts writes, or else the first primary.
+func preferWritable() pgconn.ValidateConnectFunc {
+	var readOnly string // the address of that primary
+	return func(ctx context.Context, conn *pgconn.PgConn) error {
+		err := pgconn.ValidateConnectTargetSessionAttrsReadWrite(ctx, conn)
+		address := conn.Conn().RemoteAddr().String()
+		if !errors.Is(err, pgconn.ErrReadOnlyConnection) || readOnly != "" && readOnly != address {
+			return err
+		}
+		// Only this function can make the error by which the driver comes back to a host. It returns one for a primary.
+		if err = pgconn.ValidateConnectTargetSessionAttrsPreferStandby(ctx, conn); err == nil {
+			return pgconn.ErrStandbyConnection
+		}
+		readOnly = address
+		return err
+	}
+}
+
+// seekWritable looks for a host that accepts writes, after the last one has refused one, and moves the pool there. It does so in the
+// background: if each new connection did, a silent host would hold up the reads that the last one still serves.
+func (p *postgres) seekWritable() {
+	if p.seekUntil == nil || !p.seeking.CompareAndSwap(false, true) {
+		return
+	}
+	go func() {
+		defer p.seeking.Store(false)
+		c := &p.pool.Config().ConnConfig.Config
+		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+		p.last.first(c)
+		if conn, err := pgconn.ConnectConfig(p.seekUntil, c); err == nil {
+			_ = conn.Close(p.seekUntil)
+			p.pool.Reset()
+		}
+	}()
 }
 
 // lastHost is the host to which the last connection was made, as hostsOf has it.
@@ -106,7 +145,7 @@ func (l *lastHost) first(c *pgconn.Config) {
 		for _, t := range targets {
 			isDialed := func(host string) bool { return hostPort(host, t.Port) == dialed.Load() }
 			if isDialed(t.Host) || slices.ContainsFunc(ips[t.Host], isDialed) {
-				l.Store(hostPort(t.Host, t.Port))
+				l.CompareAndSwap(last, hostPort(t.Host, t.Port)) // unless a better one was found meanwhile
 				break
 			}
 		}

@@ -42,18 +42,22 @@ func openPostgres(ctx context.Context, url string, of use) (*Backend, error) {
 		config.ConnConfig.RuntimeParams["application_name"] += copySuffix
 	}
 	config.ConnConfig.OnNotice = noteUnreplicated
-	seekPrimary(&config.ConnConfig.Config, url)
-	var last lastHost
+	p, seeks := &postgres{}, seekPrimary(&config.ConnConfig.Config, url)
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
-		last.first(&c.Config)
+		if seeks && p.last.Load() == nil {
+			c.ValidateConnect = preferWritable()
+		}
+		p.last.first(&c.Config)
 		return nil
 	}
 	heedPooler(config, url)
-	pool, err := pgxpool.NewWithConfig(ctx, config)
-	if err != nil {
+	if p.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return nil, fmt.Errorf("database: open: %w", postgresError(err))
 	}
-	return newBackend(ctx, postgresDialect{}, &postgres{pool: pool}, of)
+	if seeks {
+		p.seekUntil, p.stopSeeking = context.WithCancel(context.WithoutCancel(ctx))
+	}
+	return newBackend(ctx, postgresDialect{}, p, of)
 }
 
 // postgres is the engine on a pool of connections.
@@ -62,6 +66,11 @@ type postgres struct {
 	lastReset atomic.Pointer[time.Time] // of the pool; nil: never
 	lastEnd   atomic.Pointer[time.Time] // of a transaction whose connection survived it; nil: never
 	closing   sync.WaitGroup            // connections that have left the pool: see release
+
+	last        lastHost
+	seeking     atomic.Bool     // see seekWritable
+	seekUntil   context.Context // ends with close; nil: the address leaves no choice of hosts
+	stopSeeking context.CancelFunc
 }
 
 // resetEvery limits how often the connections are replaced while the server stays read-only or silent.
@@ -69,17 +78,23 @@ const resetEvery = time.Second
 
 // reconnect replaces all connections after one of them was refused a write, or got no answer. After a failover they lead to a standby
 // or to a lost machine, and the pool would keep them, although the address already leads to the new primary.
-func (p *postgres) reconnect() {
+// It reports whether it did.
+func (p *postgres) reconnect() bool {
 	last, now := p.lastReset.Load(), time.Now()
-	if (last == nil || now.Sub(*last) >= resetEvery) && p.lastReset.CompareAndSwap(last, &now) {
+	due := (last == nil || now.Sub(*last) >= resetEvery) && p.lastReset.CompareAndSwap(last, &now)
+	if due {
 		p.pool.Reset()
 	}
+	return due
 }
 
 // closeTimeout is how long close waits for the server. For a connection on which a query was given up, pgx would wait 15 s.
 const closeTimeout = time.Second
 
 func (p *postgres) close() error {
+	if p.stopSeeking != nil {
+		p.stopSeeking()
+	}
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
@@ -108,8 +123,8 @@ func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transactio
 			return true, commit(ctx, tx)
 		})
 	})
-	if errors.Is(err, database.ErrReadOnly) {
-		p.reconnect()
+	if errors.Is(err, database.ErrReadOnly) && p.reconnect() {
+		p.seekWritable()
 	}
 	return err
 }
