@@ -27,6 +27,6 @@ export class ServerError extends Error {
  * process that serves logins, and that is there before the objects of the world.
  */
 export function notReady(error: unknown): boolean {
-  // Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly
-  return error instanceof ServerError && [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33].includes(error.code)
+  // Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly, DiskFull, DBError
+  return error instanceof ServerError && [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33, 34, 35].includes(error.code)
 }

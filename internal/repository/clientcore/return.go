@@ -287,7 +287,7 @@ const restoreTries = int(time.Minute / loginAgain)
 func notReady(err error) bool {
 	return slices.ContainsFunc([]wire.Code{
 		wire.CodeNoAI, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload, wire.CodeLinkLost, wire.CodeRate, wire.CodeGone, wire.CodeUnknown,
-		wire.CodeNoParent, wire.CodeClosed, wire.CodeTimeout, wire.CodeReadOnly,
+		wire.CodeNoParent, wire.CodeClosed, wire.CodeTimeout, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
 	}, func(code wire.Code) bool { return errors.Is(err, code) })
 }
 

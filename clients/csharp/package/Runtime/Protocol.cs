@@ -24,7 +24,7 @@ namespace Otpd
     internal static class Codes
     {
         public const int NoObject = 1, NoField = 4, Denied = 11, Away = 15, Timeout = 16, Gone = 17, Unknown = 18, NotReady = 19, Overload = 21,
-            Handler = 22, NoAI = 23, LinkLost = 24, NoParent = 28, Rate = 29, Closed = 30, ReadOnly = 33;
+            Handler = 22, NoAI = 23, LinkLost = 24, NoParent = 28, Rate = 29, Closed = 30, ReadOnly = 33, DiskFull = 34, DBError = 35;
     }
 
     /// <summary>The reasons that the library acts on.</summary>

@@ -29,7 +29,7 @@ namespace Otpd
         /// serves logins, and that is there before the objects of the world.
         /// </summary>
         internal bool NotReady => OutcomeUnknown || Code is Codes.Away or Codes.Timeout or Codes.NotReady or Codes.Overload or Codes.NoAI
-            or Codes.NoParent or Codes.Rate or Codes.Closed or Codes.ReadOnly;
+            or Codes.NoParent or Codes.Rate or Codes.Closed or Codes.ReadOnly or Codes.DiskFull or Codes.DBError;
 
         /// <summary>The daemon takes no players at the moment.</summary>
         internal bool Refuses => Reason is Reasons.Full or Reasons.NotReady or Reasons.Shutdown;

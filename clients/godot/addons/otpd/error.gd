@@ -49,8 +49,8 @@ func is_unknown() -> bool:
 
 ## Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the game.
 func _not_ready() -> bool:
-	# Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly
-	return code in [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33]
+	# Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly, DiskFull, DBError
+	return code in [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33, 34, 35]
 
 
 func _to_string() -> String:

@@ -26,6 +26,7 @@ type logic struct {
 	session do.Channel    // that logged in last
 	held    chan struct{} // calls are answered when it is closed; nil: at once
 	refuses bool          // logins
+	fails   []ai.Code     // the next logins
 }
 
 func (l *logic) player() do.Channel {
@@ -39,6 +40,27 @@ func (l *logic) lock() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.refuses = true
+}
+
+// databaseErrors makes the next two logins fail as if the database had refused them.
+func (l *logic) databaseErrors() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.fails = []ai.Code{ai.CodeDBError, ai.CodeDiskFull}
+}
+
+// refusal returns why a session's login fails, or nil.
+func (l *logic) refusal(session do.Channel) (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.session = session
+	if l.refuses {
+		return errors.New("wrong password")
+	}
+	if len(l.fails) > 0 {
+		err, l.fails = l.fails[0].Err(""), l.fails[1:]
+	}
+	return err
 }
 
 func (l *logic) hold() {
@@ -87,12 +109,8 @@ func (g *gateUD) OnLogin(ctx context.Context, name string) (bool, error) {
 			return false, err
 		}
 	}
-	l.mu.Lock()
-	refuses := l.refuses
-	l.session = session
-	l.mu.Unlock()
-	if refuses {
-		return false, errors.New("wrong password")
+	if err := l.refusal(session); err != nil {
+		return false, err
 	}
 	if err := l.repo.Session(session).Establish(ctx); err != nil {
 		return false, err

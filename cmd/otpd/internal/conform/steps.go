@@ -57,6 +57,8 @@ var verbs = map[string]verb{
 	"game expect":  {args: 2, do: func(p *play, ctx context.Context, args []string) error { return p.expect(ctx, &p.server, args) }},
 	"game has":     {args: 2, do: (*play).gameHas},
 
+	"game database-errors": {do: withLogic((*logic).databaseErrors)},
+
 	"daemon restart": {do: (*play).restart},
 	"daemon crash":   {do: (*play).crash},
 	"link":           {args: 1, do: link(0)},
