@@ -6,8 +6,12 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// answerEvery is how long answers may wait for the rest of a batch, in nanoseconds.
-const answerEvery = int64(20 * time.Millisecond)
+const (
+	// answerEvery is how long answers may wait for the rest of a batch, in nanoseconds.
+	answerEvery = int64(20 * time.Millisecond)
+	// clockEvery is for how many messages other than calls the clock is read once.
+	clockEvery = 16
+)
 
 // handleBatch handles the messages that pull has taken. Under overload they are a backlog of seconds, so it keeps an eye on the clock.
 func (r *Repository) handleBatch() {
@@ -17,23 +21,24 @@ func (r *Repository) handleBatch() {
 	}
 	began := r.loop.Now()
 	now, flushed := began, began
-	for _, m := range r.batch {
-		switch b := m.Body.(type) {
-		case *wire.AskHealth:
-			if r.member != nil {
-				r.tellHealth(m.From, now)
-				continue
-			}
-		case *wire.Call:
-			if now = r.loop.Now(); now-flushed >= answerEvery {
-				r.flush()
-				flushed = now
-			}
-			// Without a margin each call of a backlog would start just before its deadline, and be answered just after it.
-			if margin := max(r.behind, now-began) / 8; b.Deadline > now && b.Deadline <= now+margin {
-				late := *b
-				late.Deadline, m.Body = now, &late
-			}
+	for i, m := range r.batch {
+		if _, ok := m.Body.(*wire.AskHealth); ok && r.member != nil {
+			r.tellHealth(m.From, now)
+			continue
+		}
+		call, isCall := m.Body.(*wire.Call)
+		if isCall || i%clockEvery == clockEvery-1 {
+			now = r.loop.Now()
+		}
+		if now-flushed >= answerEvery {
+			r.flush()
+			r.loop.NotBlocked()
+			flushed = now
+		}
+		// Without a margin each call of a backlog would start just before its deadline, and be answered just after it.
+		if isCall && call.Deadline > now && call.Deadline <= now+max(r.behind, now-began)/8 {
+			late := *call
+			late.Deadline, m.Body = now, &late
 		}
 		r.core.Step(m, now)
 	}

@@ -61,6 +61,7 @@ func TestAnOverloadedProcessStillAnswersInTime(t *testing.T) {
 		inTime := 0
 		for answers := 0; answers < calls; {
 			if reply, ok := (<-c.heard).Body.(*wire.CallReply); ok {
+				require.Less(t, r.loop.Blocked(), 100*time.Millisecond, "a backlog is not a blocked loop")
 				if answers++; reply.Code == wire.CodeOK && time.Now().Before(deadline(reply.Context)) {
 					inTime++
 				}

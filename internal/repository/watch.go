@@ -60,6 +60,9 @@ func (l *Loop) Blocked() time.Duration {
 	return time.Duration(l.now() - since)
 }
 
+// NotBlocked is called on the loop, between the messages of a long round, so that Blocked does not take a backlog for one handler.
+func (l *Loop) NotBlocked() { l.since.Store(l.now()) }
+
 // Stuck reports whether the loop is busy with the same work as at the last call: one handler, and those that it
 // causes in this process. So a long queue is not stuck. With polls, neither may the game stop calling Poll. One goroutine calls it.
 func (l *Loop) Stuck(polls bool) bool {
