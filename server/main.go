@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
+	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
@@ -30,7 +31,7 @@ func Main(game Game) {
 	if err == nil {
 		os.Exit(0)
 	}
-	fmt.Fprintf(os.Stderr, "%s: %s\n", cmp.Or(game.Name, "otpd"), printable.Lines(err.Error()))
+	logging.Flush(os.Stderr, fmt.Sprintf("%s: %s\n", cmp.Or(game.Name, "otpd"), printable.Lines(err.Error())))
 	if errors.Is(err, ErrConfig) {
 		os.Exit(2)
 	}
@@ -40,6 +41,7 @@ func Main(game Game) {
 // Run is Main with the given arguments, and returns instead of exiting. It handles the signals of the process, and sets slog's default
 // logger. A whole server ends at once on SIGINT, lets its players leave first on SIGTERM, and reads its configuration again on SIGHUP.
 func Run(game Game, args ...string) error {
+	defer logging.Flush(os.Stderr, "")
 	if len(args) > 0 && args[0] == "migrate" && !game.isZero() {
 		return game.migrate(args[1:])
 	}
@@ -64,7 +66,7 @@ func Run(game Game, args ...string) error {
 	if !game.isZero() {
 		slog.SetDefault(p.log)
 	}
-	if o.Join != "" {
+	if daemon.OutliveLogReader(); o.Join != "" {
 		return p.join(daemon.UntilSignal())
 	}
 	return p.serve()

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/operate"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/collector"
+	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
@@ -50,6 +51,7 @@ func main() { os.Exit(execute(os.Args[1:])) }
 
 // execute runs one command line and returns the exit status: 0, 1 for a failure, 2 for a wrong command line or configuration.
 func execute(args []string) int {
+	defer logging.Flush(os.Stderr, "")
 	args = habits(args)
 	c, k, err := parse(args)
 	if err != nil {
@@ -65,7 +67,7 @@ func execute(args []string) int {
 }
 
 // printError prints the error that ends a command. It may quote what players have stored.
-func printError(err error) { fmt.Fprintln(os.Stderr, "otpd:", printable.Lines(err.Error())) }
+func printError(err error) { logging.Flush(os.Stderr, "otpd: "+printable.Lines(err.Error())+"\n") }
 
 // parse parses a command line, with the configuration file of its command.
 func parse(args []string) (*cli, *kong.Context, error) {

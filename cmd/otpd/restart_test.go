@@ -1,8 +1,12 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"log/slog"
+	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -67,4 +71,18 @@ func TestLogOfARestart(t *testing.T) {
 	require.NotContains(t, clock.String(), "level=ERROR")
 	require.Equal(t, 1, strings.Count(clock.String(), "level=WARN"), "only for the kill:\n%s", &clock)
 	require.Equal(t, 1, strings.Count(game.errs.String(), " WARN "), "only for the kill:\n%s", &game.errs)
+}
+
+func TestADaemonOutlivesTheReaderOfItsLog(t *testing.T) {
+	t.Parallel()
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	cmd := exec.CommandContext(t.Context(), otpd(t), "run", "--dev", "--data", t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0")
+	cmd.Stderr = w
+	require.NoError(t, errors.Join(cmd.Start(), w.Close()))
+	for lines := bufio.NewScanner(r); !strings.Contains(lines.Text(), `"msg":"ready"`); {
+		require.True(t, lines.Scan(), "the daemon has not started")
+	}
+	require.NoError(t, errors.Join(r.Close(), cmd.Process.Signal(os.Interrupt))) // it logs that it stops
+	require.NoError(t, cmd.Wait())
 }

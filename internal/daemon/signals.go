@@ -20,6 +20,10 @@ func UntilSignal() context.Context {
 	return ctx
 }
 
+// OutliveLogReader keeps the process running when the program that reads its output has exited. It catches SIGPIPE instead of ignoring
+// it, which child processes would inherit.
+func OutliveLogReader() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
 // UntilTerminated returns two contexts for a daemon. One ends with SIGINT or SIGTERM. The other ends when the daemon is to wait for
 // nobody: with SIGINT, or with a second signal, a moment after SIGTERM. The next one ends the process at once.
 func UntilTerminated() (told, hurried context.Context) {
