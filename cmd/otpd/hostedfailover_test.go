@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -56,6 +57,12 @@ func TestGameInTheDaemonFailsOver(t *testing.T) {
 	for _, left := range []int64{7, 4} {
 		next := whole()
 		protected(active, next)
+		// An agent tells its clients of a new daemon at its next sweep, within 50 ms. The answer to a later call arrives behind that.
+		require.NoError(t, r.DoWait(t.Context(), func(ctx context.Context) error {
+			err := r.Sleep(ctx, 100*time.Millisecond)
+			_, _ = knight.Unlock.Call(ctx, "")
+			return err
+		}))
 		active.kill()
 		active = next
 		var gold int64

@@ -35,10 +35,7 @@ type game struct {
 
 func (g *game) program() server.Game {
 	page, _ := fs.Sub(files, "page") // the name is valid
-	return server.Game{
-		Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page,
-		AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true,
-	}
+	return server.Game{Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page, AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true}
 }
 
 func (g *game) classes(r *do.Registry) error {

@@ -74,6 +74,7 @@ export type Agent = {
   id: string
   address: string
   sessions: number
+  unreachable?: boolean
 }
 
 export type AuditEntry = {
@@ -209,10 +210,12 @@ export type DaemonStatus = {
   hosts: Hosts[]
   cpu: number
   release: string
+  not_renewed?: string
   shards?: ShardStatus[]
   standbys?: number[]
   database?: DatabaseStatus
   no_database?: string
+  slow_database?: number
 }
 
 export type DatabaseState = string
@@ -562,6 +565,7 @@ export type ShardStatus = {
   owner?: string
   standby?: string
   unprotected?: string
+  standby_delay?: number
 }
 
 export type Sighted = Seen & {
@@ -586,6 +590,14 @@ export type SlowHandler = {
   last: string
 }
 
+export type Stalling = {
+  id: string
+  name: string
+  pauses?: number
+  paused?: number
+  blocked?: number
+}
+
 export type State = string
 
 export type Status = {
@@ -595,6 +607,7 @@ export type Status = {
   processes: Process[]
   ai_roles: AIRole[]
   database: DatabaseStatus
+  stalling?: Stalling[]
 }
 
 export type Sum = {
