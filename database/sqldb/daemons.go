@@ -37,7 +37,8 @@ type Daemons struct {
 const alive = 5 * time.Second
 
 // daemonTable has a row for each daemon of a cluster. A single daemon has no use for it. term is that of the registry, 0 for a daemon
-// that never had it. joined says that it has met the others, asked when it last heard nothing of the registry.
+// that never had it. joined says that it has met the others, asked when it last heard nothing of the registry. If asked is in the future,
+// the daemon is barred from elections until then.
 const daemonTable = `CREATE TABLE IF NOT EXISTS otpd_daemon (id uuid PRIMARY KEY, name text NOT NULL, route text NOT NULL, clients text NOT NULL,
 	term bigint NOT NULL DEFAULT 0, held timestamp with time zone, seen timestamp with time zone NOT NULL, joined boolean NOT NULL DEFAULT false,
 	asked timestamp with time zone)`
@@ -224,15 +225,15 @@ func (ds *Daemons) Leave(ctx context.Context) error {
 }
 
 // askText says that this daemon hears nothing of the registry.
-const askText = `UPDATE otpd_daemon SET asked = statement_timestamp() WHERE id = $1`
+const askText = `UPDATE otpd_daemon SET asked = greatest(asked, statement_timestamp()) WHERE id = $1`
 
 // claimText gives this daemon the next term unless another one has held the registry lately. If most daemons hear nothing of that one, it is
 // cut off from them, and does not count. Daemons ask four times a second. An older question must not help a leader that has just lost.
 const claimText = `UPDATE otpd_daemon SET term = (SELECT greatest(max(term), $2) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
-	WHERE id = $1 AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
+	WHERE id = $1 AND (asked > statement_timestamp()) IS NOT TRUE AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
 			WHERE id <> $1 AND term = (SELECT max(term) FROM otpd_daemon) AND held > statement_timestamp() - interval '%[1]d ms')
-		OR (SELECT 2 * count(*) FILTER (WHERE asked > statement_timestamp() - interval '750 ms') > count(*) FROM otpd_daemon
-			WHERE joined AND seen > statement_timestamp() - interval '%[2]d ms'))`
+		OR (SELECT 2 * count(*) FILTER (WHERE asked BETWEEN statement_timestamp() - interval '750 ms' AND statement_timestamp()) > count(*)
+			FROM otpd_daemon WHERE joined AND seen > statement_timestamp() - interval '%[2]d ms'))`
 
 // wonText begins the count of who hears nothing anew if a claim succeeds.
 const wonText = `WITH won AS (%s RETURNING term), heard AS (UPDATE otpd_daemon SET asked = NULL WHERE id <> $1 AND EXISTS (SELECT 1 FROM won))
@@ -262,8 +263,24 @@ func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool
 
 // Hold keeps the registry, and restores a term that the database has lost. It returns false if another daemon has a higher term.
 func (ds *Daemons) Hold(ctx context.Context, term uint64) (bool, error) {
-	held, err := ds.one(ctx, "hold the registry", `UPDATE otpd_daemon SET term = $2, held = statement_timestamp(), seen = statement_timestamp()
-		WHERE id = $1 AND term <= $2 AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND term >= $2) RETURNING term`, int64(term))
+	return ds.HoldAgainst(ctx, term, nil)
+}
+
+// holdText leaves the rows of daemons alone that have not been heard of for long: they are named for an hour, four times a second.
+const holdText = `WITH kept AS (UPDATE otpd_daemon SET term = $2, held = statement_timestamp(), seen = statement_timestamp()
+		WHERE id = $1 AND term <= $2 AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND term >= $2) RETURNING term),
+	barred AS (UPDATE otpd_daemon SET asked = statement_timestamp() + interval '%d ms'
+		WHERE id <> $1 AND id = ANY($3::uuid[]) AND seen > statement_timestamp() - interval '1 minute' AND EXISTS (SELECT 1 FROM kept))
+	SELECT term FROM kept`
+
+// HoldAgainst is Hold for a leader that takes some daemons for dead. If it succeeds they are barred for 3 s, or until the next election:
+// a Claim of theirs fails, and helps no other daemon to a majority.
+func (ds *Daemons) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) (bool, error) {
+	ids := make([][16]byte, len(daemons))
+	for i, id := range daemons {
+		ids[i] = id
+	}
+	held, err := ds.one(ctx, "hold the registry", fmt.Sprintf(holdText, lease.Milliseconds()), int64(term), ids)
 	return held == term, err
 }
 

@@ -135,6 +135,43 @@ func TestMostDaemonsDecideWhoKeepsTheRegistry(t *testing.T) {
 	require.Zero(t, claim(all[0]), "nobody else asks any more")
 }
 
+// Of a leader that declares a daemon dead and a majority with that daemon, only the first one succeeds.
+func TestBarredDaemonHasNoVote(t *testing.T) {
+	b := opened(t, newPostgres(t))
+	var all []*Daemons
+	for i := range uint64(3) {
+		ds, _, err := b.Enter(t.Context(), Daemon{ID: do.NewID(0, 1, i)})
+		require.NoError(t, err)
+		_, err = ds.Beat(t.Context())
+		require.NoError(t, err)
+		all = append(all, ds)
+	}
+	claim := func(ds *Daemons, patience time.Duration) uint64 {
+		term, err := ds.Claim(t.Context(), patience, false)
+		require.NoError(t, err)
+		return term
+	}
+	bars := func(ds *Daemons, term uint64, other *Daemons) bool {
+		held, err := ds.HoldAgainst(t.Context(), term, []do.ID{other.me.ID})
+		require.NoError(t, err)
+		return held
+	}
+	require.Equal(t, uint64(1), claim(all[0], 0))
+	require.Zero(t, claim(all[1], time.Hour))
+	require.True(t, bars(all[0], 1, all[1]))
+	require.Zero(t, claim(all[1], 0), "it does not win, even if the leader is late")
+	require.Zero(t, claim(all[2], time.Hour), "it makes no majority")
+
+	require.Equal(t, uint64(2), claim(all[2], 0))
+	require.False(t, bars(all[0], 1, all[1]))
+	require.Equal(t, uint64(3), claim(all[1], 0), "an election ends the bar, and a former leader sets none")
+
+	require.True(t, bars(all[1], 3, all[0]))
+	_, err := all[0].one(t.Context(), "let time pass", "UPDATE otpd_daemon SET asked = asked - interval '3 s' WHERE id = $1")
+	require.NoError(t, err)
+	require.Equal(t, uint64(4), claim(all[0], 0), "a bar runs out")
+}
+
 func TestOneAuthorityIsStored(t *testing.T) {
 	b := opened(t, newPostgres(t))
 	for _, text := range []string{"first", "second"} {

@@ -110,10 +110,14 @@ type arbiter struct {
 }
 
 func (a arbiter) Hold(ctx context.Context, term uint64) (bool, error) {
+	return a.HoldAgainst(ctx, term, nil)
+}
+
+func (a arbiter) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) (bool, error) {
 	if a.abdicated.Load() == term {
 		return false, nil
 	}
-	return a.Daemons.Hold(ctx, term)
+	return a.Daemons.HoldAgainst(ctx, term, daemons)
 }
 
 // doubt tells the other daemons whether the database answers this one.

@@ -182,7 +182,12 @@ func (n *Node) askArbiter(ctx context.Context, question registry.Output) (v regi
 		v.Election, v.Err = n.arbiter.Claim(ctx, q.Patience, q.New)
 	case registry.Hold:
 		var held bool
-		if held, v.Err = n.arbiter.Hold(ctx, q.Election); held {
+		if a, bars := n.arbiter.(barring); bars && len(q.Bars) > 0 {
+			held, v.Err = a.HoldAgainst(ctx, q.Election, q.Bars)
+		} else {
+			held, v.Err = n.arbiter.Hold(ctx, q.Election)
+		}
+		if held {
 			v.Election = q.Election
 		}
 	}

@@ -24,6 +24,12 @@ type Arbiter interface {
 	Hold(ctx context.Context, term uint64) (bool, error)
 }
 
+// barring is an Arbiter that carries out all of a registry.Hold. With any other, a leader and the daemons that it is cut off from can
+// declare each other dead if these are late with their claims.
+type barring interface {
+	HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) (bool, error)
+}
+
 // errLost says that a compare-and-set found another revision.
 var errLost = errors.New("compare-and-set lost")
 

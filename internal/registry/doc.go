@@ -10,7 +10,9 @@
 //     arbiter has elected is the leader. The others get time to renew their leases with it, but that of its predecessor counts from when it fell silent.
 //   - If the arbiter is away, too, the daemons tell each other so, and the oldest of a majority continues the registry as a deputy. A
 //     deputy does not lead. It keeps leases alive, so that the world goes on.
-//   - No daemon is declared dead unless the arbiter confirms the registrar: nobody could take over what it has.
+//   - No daemon is declared dead unless the arbiter confirms the registrar: nobody could take over what it has. The arbiter first bars it
+//     from elections, so that it cannot replace the leader that has declared it dead.
+//   - A registrar that has lost touch with most daemons declares nobody dead until they have had time to replace it.
 //   - A registrar that hears neither the arbiter nor a majority resigns. A daemon without a registrar waits, however long it takes,
 //     unless it hosts nothing and the arbiter knows of a leader. Any other process gives up after three leases.
 package registry

@@ -109,20 +109,21 @@ func (k *Keeper) elect() {
 	}
 	switch since := k.now - k.posed; {
 	case k.question != nil:
-		return
 	case k.Leads() != 0 && since >= holdEvery:
-		k.question = Hold{k.Leads()}
+		k.pose(k.hold())
 	case k.Leads() != 0 || since < claimEvery && !closed || since < claimEvery/3 || !silent && !isDeputy(k.term):
-		return
 	case k.beaten():
-		k.question = Claim{Patience: patienceBeaten}
+		k.pose(Claim{Patience: patienceBeaten})
 	case closed:
-		k.question = Claim{patienceClosed, !k.listed}
+		k.pose(Claim{patienceClosed, !k.listed})
 	default:
-		k.question = Claim{Patience, !k.listed}
+		k.pose(Claim{Patience, !k.listed})
 	}
-	k.posed = k.now
-	k.emit(k.question)
+}
+
+func (k *Keeper) pose(question Output) {
+	k.question, k.posed = question, k.now
+	k.emit(question)
 }
 
 func (k *Keeper) verdict(v Verdict) {
@@ -143,6 +144,7 @@ func (k *Keeper) verdict(v Verdict) {
 		}
 	case holds:
 		k.held = k.posed
+		k.bar(hold.Bars)
 	case v.Election >= electionOf(k.term): // else the arbiter has gone back, or this answer is late
 		if k.held = k.posed; k.Silent() > k.lease*5/6 || k.beaten() { // it may be dead for a majority, which needs time to take the registry back
 			k.back = k.now + k.lease

@@ -61,7 +61,10 @@ type (
 		New      bool // this daemon knows no other node yet, so it is refused if another daemon is alive
 	}
 	// Hold tells the arbiter that the winner of an election lives.
-	Hold struct{ Election uint64 }
+	Hold struct {
+		Election uint64
+		Bars     []do.ID // if it succeeds, the claims of these daemons neither win nor count, for longer than Patience or until the next election
+	}
 	// Seen reports the present record of another node.
 	Seen struct{ Record }
 	// Listed says that all nodes that were in the registry at the start have been Seen.

@@ -43,6 +43,7 @@ type Keeper struct {
 
 	registrar
 	election
+	minority
 }
 
 // node is a record, and what this node has observed of it.
@@ -55,6 +56,8 @@ type node struct {
 	seen, linked, acked time.Duration
 	voted               time.Duration // until when its Vote counts
 	lapses              time.Duration // when its lease ends, if this daemon has replaced it as the registrar, and has not heard it since; else 0
+	accused             bool          // it is to be declared dead, and the next Hold names it
+	barred              time.Duration // until when it is certain that the arbiter keeps it from elections
 }
 
 // NewKeeper returns the keeper of a node. Its first Tick is due at once.
@@ -87,6 +90,7 @@ func (k *Keeper) Every() time.Duration {
 func (k *Keeper) Tick(now time.Duration, view View) []Output {
 	k.advance(now)
 	k.view = view
+	k.noteMinority()
 	k.elect()
 	k.list()
 	k.renew()

@@ -205,3 +205,38 @@ func TestLeaseOfASilentRegistrarDoesNotBeginAgain(t *testing.T) {
 		}
 	}
 }
+
+// A leader that is cut off from most daemons lets them replace it first. If they do not, they have died, and it goes on alone.
+func TestLeaderOfAMinorityWaitsForAnElection(t *testing.T) {
+	for name, deaf := range map[string]time.Duration{"closed": 0, "deaf": lease} {
+		t.Run(name, func(t *testing.T) {
+			r := newLeader(t)
+			one, other, ai := r.enter(2, true), r.enter(3, true), r.enter(4, false)
+			require.Empty(t, r.run(deaf), "the others hear it until the connections close")
+			r.view.Links[one.Node], r.view.Links[other.Node] = Link{Will: true}, Link{Will: true}
+			require.Empty(t, r.run(Silence+ArbiterTime))
+			require.ElementsMatch(t, []do.ID{one.Node, other.Node, ai.Node}, r.run(lease/2))
+		})
+	}
+}
+
+func TestDaemonIsBarredBeforeItIsDeclaredDead(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		r := newLeader(t)
+		other := r.enter(2, true).Node
+		r.run(holdEvery / 2)
+		if r.view.Links[other] = (Link{Will: true, Closed: true}); replaced { // since the last Hold
+			r.verdict = Verdict{}
+		}
+		dead := r.run(r.k.Every())
+		require.Contains(t, all[Hold](r.out), Hold{1, []do.ID{other}})
+		if replaced {
+			require.Empty(t, append(dead, r.run(lease/2)...))
+			continue
+		}
+		require.Equal(t, []do.ID{other}, dead, "half of the daemons are no minority")
+		delete(r.view.Links, other)
+		r.run(holdEvery)
+		require.Equal(t, []do.ID{other}, all[Hold](r.out)[0].Bars, "it stays barred")
+	}
+}

@@ -19,7 +19,7 @@ func (k *Keeper) keep(term uint64) {
 	k.at.Registrar, k.at.Term = k.own.Node, term
 	k.grace = k.now + k.lease*2/3 // a renewal that went to the old registrar times out, and the next is due
 	for _, n := range k.nodes {
-		k.at.Revision, n.lapses = max(k.at.Revision, n.Revision), 0
+		k.at.Revision, n.lapses, n.accused, n.barred = max(k.at.Revision, n.Revision), 0, false, 0
 	}
 	if k.arbiter {
 		k.epoch = term << 32
@@ -92,10 +92,10 @@ func (k *Keeper) allows(q Request) bool {
 		return false
 	case n.State != Alive || q.Record.State != Dead:
 		return true
-	case by != nil && by.State != Alive, !q.Certain && k.now < k.grace:
+	case by != nil && by.State != Alive, !q.Certain && k.now < k.grace, k.mayBeOutvoted():
 		return false
 	case n.Daemon:
-		return k.confirmed() && k.now >= k.back
+		return k.confirmed() && k.now >= k.back && k.barred(n)
 	case !q.Certain && k.grace != 0 && k.now < k.grace+k.lease/3: // it may have to connect to another daemon first, and nothing waits for its death
 		return false
 	}

@@ -42,7 +42,11 @@ func (p *process) peer(id do.ID) *peer {
 func (p *process) connected(o *process) bool {
 	now := p.f.now
 	broken := func(x period) bool { return x.from+pingTime < now && now < x.to+x.to%second } // it takes a while to make a new one
-	return !o.gone && o.machine.daemon != nil && p.machine.daemon != nil && !broken(p.machine.cuts[o.machine.index]) && !broken(o.stop)
+	cut := p.machine.cuts[o.machine.index]
+	if cut.from = min(cut.from, o.machine.cuts[p.machine.index].from); p.f.resets {
+		cut.from -= pingTime
+	}
+	return !o.gone && o.machine.daemon != nil && p.machine.daemon != nil && !broken(cut) && !broken(o.stop)
 }
 
 // closed reports whether the port of another daemon refuses connections: its process has ended, or a firewall says so.

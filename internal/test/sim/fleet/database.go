@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/registry"
 )
 
 // database decides as package sqldb does.
@@ -18,8 +19,8 @@ type database struct {
 	epoch   uint32 // the last one given
 }
 
-// daemonRow has the times until which a daemon counts as alive, and at which it has held and asked for the registry; 0: never.
-type daemonRow struct{ alive, held, asked time.Duration }
+// daemonRow has the times until which a daemon counts as alive and is barred, and at which it has held and asked for the registry; 0: never.
+type daemonRow struct{ alive, barred, held, asked time.Duration }
 
 const askTime = 750 * ms
 
@@ -110,6 +111,9 @@ func (db *database) leave(p *process) {
 func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64 {
 	now := p.f.now
 	lately := func(t time.Duration) bool { return t != 0 && now-t < patience }
+	if now < p.row.barred {
+		return 0
+	}
 	p.row.asked = now
 	living := slices.DeleteFunc(slices.Clone(db.daemons), func(r *daemonRow) bool { return r.alive <= now })
 	asked := slices.DeleteFunc(slices.Clone(living), func(r *daemonRow) bool { return r.asked == 0 || now-r.asked >= askTime })
@@ -118,7 +122,7 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 	}
 	p.f.note("%s wins election %d: %d of %d have asked", p.name, db.term+1, len(asked), len(living))
 	for _, r := range db.daemons {
-		r.asked = 0
+		r.asked, r.barred = 0, 0
 	}
 	db.term, db.leader, p.row.held, p.row.asked = db.term+1, &p.row, now, 0
 	if p.f.counts.Elections++; isNew {
@@ -127,10 +131,14 @@ func (db *database) claim(p *process, patience time.Duration, isNew bool) uint64
 	return db.term
 }
 
-func (db *database) hold(p *process, term uint64) uint64 {
-	if term != db.term {
+func (db *database) hold(p *process, h registry.Hold) uint64 {
+	if h.Election != db.term {
 		return 0
 	}
 	p.row.held = p.f.now
-	return term
+	for _, id := range h.Bars {
+		r := &p.f.find(id).row
+		r.asked, r.barred = 0, p.f.now+lease
+	}
+	return h.Election
 }

@@ -43,6 +43,7 @@ type fleet struct {
 	rough   bool // links are cut and daemons stand still while the database is there, too
 	spaced  bool // each trouble waits until the cluster is whole again, so no shard may be lost
 	rejects bool // a cut is a firewall that refuses connections
+	resets  bool // a cut closes the open connections at once
 
 	machines []*machine
 	ais      []*process
@@ -72,7 +73,7 @@ type machine struct {
 	index  int
 	state  bool // its daemons have this role
 	daemon *process
-	// The last cuts between it and each other machine, and the database.
+	// The last cuts of its way to each other machine, and to the database.
 	cuts []period
 	noDB period
 }
@@ -87,7 +88,7 @@ func Run(seed uint64, counts *Counts) error {
 	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts}
 	f.rough, f.shards = f.chance(50), make([]truth, 1+f.rand.IntN(2)*f.rand.IntN(5))
 	f.spaced = f.rough && f.chance(50)
-	f.rejects, f.db.shards = f.chance(30), make([]row, len(f.shards))
+	f.rejects, f.resets, f.db.shards = f.chance(30), f.chance(30), make([]row, len(f.shards))
 	for i, n := 0, 2+f.rand.IntN(4); i < n; i++ {
 		f.machines = append(f.machines, &machine{index: i, state: i < 2 || f.chance(80), cuts: make([]period, n)})
 		f.boot(f.machines[i], f.within(second), false)
@@ -171,6 +172,7 @@ func (f *fleet) disturb() {
 	case n < 7:
 		p.end()
 	case n < 8 && !f.spaced:
+		f.troubled = max(f.troubled, f.now+300*ms) // the cluster is not whole, although no daemon has been told yet
 		for _, p := range all {
 			f.after(f.within(300*ms), p.end)
 		}
@@ -268,9 +270,14 @@ func (f *fleet) outage() {
 	f.note("the database is away until %v", f.db.away.to)
 }
 
-// cut cuts a machine off from one other or from all, and perhaps from the database.
+// cut cuts a machine off from one other or from all, and perhaps from the database. If it is only deaf, it is heard until its connections close.
 func (f *fleet) cut(m *machine, lasts period) {
 	f.troubled = max(f.troubled, lasts.to)
+	unheard := lasts
+	if !f.resets && f.chance(30) {
+		unheard.from = min(lasts.from+pingTime, lasts.to)
+		f.note("machine %d is heard until %v", m.index, unheard.from)
+	}
 	others := f.machines
 	if i := f.rand.IntN(len(others)); f.chance(30) {
 		others = others[i : i+1]
@@ -278,7 +285,7 @@ func (f *fleet) cut(m *machine, lasts period) {
 	for _, o := range others {
 		if o != m && m.cuts[o.index].to < f.now {
 			f.note("machines %d and %d are cut until %v", m.index, o.index, lasts.to)
-			m.cuts[o.index], o.cuts[m.index] = lasts, lasts
+			m.cuts[o.index], o.cuts[m.index] = unheard, lasts
 		}
 	}
 	if f.chance(50) && m.noDB.to < f.now {

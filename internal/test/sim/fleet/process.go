@@ -159,7 +159,7 @@ func (p *process) keep(outputs []registry.Output) {
 				p.later(0, func() { p.step(registry.Verdict{}) })
 				continue
 			}
-			p.askArbiter(func() uint64 { return f.db.hold(p, o.Election) })
+			p.askArbiter(func() uint64 { return f.db.hold(p, o) })
 		case registry.Seen:
 			p.seen(o.Record)
 		case registry.Forget:
