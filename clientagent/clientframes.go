@@ -115,6 +115,8 @@ func (s *State) clientOther(t *session, f wire.Frame) {
 	case *wire.ClientHeartbeat:
 		if s.objects.acknowledged(t, f.Frames); f.Frames > 0 {
 			t.conn.beat()
+		} else if t.state != wire.StateNew {
+			t.conn.answerPart()
 		}
 		s.interests.resume(t)
 	case *wire.ClientAliasesTaken:

@@ -205,6 +205,7 @@ func (c *connection) flush(deliver func(*Out)) {
 		c.progress = c.output.now
 	}
 	c.flushed = c.output.now
+	c.checkUnheard()
 	c.keep()
 	c.countOverdue(len(o.Stream))
 	n := len(o.Stream) + len(o.Datagrams)
@@ -250,12 +251,14 @@ func (c *connection) drained(pending int) {
 func (c *connection) waiting() int { return c.pending + len(c.resent) + len(c.out.Stream) }
 
 // behind reports whether latest values have to wait.
-func (c *connection) behind() bool { return c.pending > c.output.cfg.Behind || c.held() }
+func (c *connection) behind() bool {
+	return c.pending > c.output.cfg.Behind || c.held() || c.withheld()
+}
 
 // hear notes that n bytes came from the client, and ejects a client that sends too many.
 func (c *connection) hear(n int) {
 	cfg, now := &c.output.cfg, c.output.now
-	if c.heard = now; n > 0 {
+	if c.heard, c.overdue.unheard = now, false; n > 0 {
 		c.spoke()
 	}
 	c.bytesIn += uint64(n)
@@ -305,9 +308,13 @@ const (
 func (c *connection) acknowledge(waited int64) {
 	now := c.output.now
 	if c.received > c.acknowledged && now-c.receivedAt >= waited && now-c.ackedAt >= serverHeartbeat {
-		c.acknowledged, c.ackedAt = c.received, now
-		c.send(&wire.ServerHeartbeat{Frames: c.received})
+		c.sendHeartbeat()
 	}
+}
+
+func (c *connection) sendHeartbeat() {
+	c.acknowledged, c.ackedAt = c.received, c.output.now
+	c.send(&wire.ServerHeartbeat{Frames: c.received})
 }
 
 // silent reports whether the client was not heard for too long.

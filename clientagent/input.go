@@ -132,7 +132,12 @@ func (p *peer) startReading() {
 func (p *peer) takePolled(polled *link.Polled, frames []byte, err error) {
 	q := &p.a.polling
 	if len(frames) > 0 {
+		p.framed = true
 		p.pingPage(frames)
+	} else if err == nil {
+		frames = p.partFrames()
+	}
+	if len(frames) > 0 {
 		q.addFrames(p.id, frames)
 	}
 	if err != nil {

@@ -162,9 +162,9 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 			keep = append(keep, t)
 			continue
 		}
-		if t.conn.away() || t.waiting.asked != 0 && !t.conn.closed {
+		if t.conn.away() || t.conn.withheld() || t.waiting.asked != 0 && !t.conn.closed {
 			if !t.conn.closed {
-				keep = append(keep, t) // until its client is back, or let in
+				keep = append(keep, t) // until its client is back, heard, or let in
 			}
 			continue
 		}

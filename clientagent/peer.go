@@ -33,6 +33,8 @@ type peer struct {
 	closed context.CancelFunc
 	reads  chan struct{} // closed when the reader of the stream has ended
 	pinged bool          // Owned by the reader of the stream. See pingPage.
+	framed bool          // Owned by the reader of the stream. A whole frame has come.
+	partAt time.Time     // Owned by the reader of the stream. See partFrames.
 	paused atomic.Bool   // the poller does not read it until there is credit
 
 	returned atomic.Pointer[do.ID] // the session that its client came back to
@@ -61,8 +63,14 @@ func (p *peer) session() do.ID {
 func (p *peer) read() {
 	defer close(p.reads)
 	r := link.NewReader(p.conn, p.a.cfg.maxFrame())
+	r.Part = func() {
+		if b := p.partFrames(); b != nil {
+			p.post(&wire.SessionFrames{Session: p.id, Bytes: b})
+		}
+	}
 	for {
 		b, err := r.Next()
+		p.framed = true
 		p.pingPage(b)
 		if len(b) > 0 && !p.post(&wire.SessionFrames{Session: p.id, Bytes: b}) {
 			return
@@ -304,7 +312,7 @@ func (p *peer) write() {
 			return
 		}
 		for piece := range slices.Chunk(stream, writeOnce) {
-			_, _ = p.conn.Write(piece) // after an error the reader ends, too, and tells the State
+			_ = link.WritePart(p.conn, piece, len(stream)) // after an error the reader ends, too, and tells the State
 			p.w.unwritten.Add(-int64(len(piece)))
 		}
 		stream = again(stream)

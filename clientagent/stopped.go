@@ -20,13 +20,14 @@ type overdue struct {
 	spoke         int64 // when the client last sent a frame; unlike for connection.heard, pongs do not count
 	beatAt        int64 // when it last acknowledged
 	regular       bool  // it acknowledges often, so its silence means something
+	unheard       bool  // output waits until anything comes from the client: see unheard.go
 	stopped       bool  // the session stays paused until the client speaks
 }
 
 // spoke notes that the client runs.
 func (c *connection) spoke() {
 	o := &c.overdue
-	o.flushes, o.size, o.spoke, o.stopped = 0, 0, c.output.now, false
+	o.flushes, o.size, o.spoke, o.stopped, o.unheard = 0, 0, c.output.now, false, false
 }
 
 // beat notes a heartbeat that acknowledges frames. A client that cannot come back to its session may send them as rarely as Config.Heartbeat

@@ -13,6 +13,7 @@ import (
 type tab struct {
 	*gallery
 	move func() wire.Message
+	mute bool // not even pongs arrive
 }
 
 // newTab returns one whose client has acknowledged twice, with so much time in between.
@@ -34,7 +35,9 @@ func (b *tab) run(d, step time.Duration, f func()) (messages int) {
 	for ; d > 0; d -= step {
 		before := b.u.conn.bytesOut
 		b.step(&wire.Tick{Unix: b.s.now + int64(step)})
-		b.step(&wire.SessionFrames{Session: b.u.id})
+		if !b.mute {
+			b.step(&wire.SessionFrames{Session: b.u.id})
+		}
 		if f != nil {
 			f()
 		}
@@ -104,4 +107,65 @@ func TestClientThatAcknowledgesRarelyIsNotPaused(t *testing.T) {
 		b.beat()
 	}
 	require.Zero(t, b.s.stats.Pauses)
+}
+
+// newMute returns a client that can return to its session, and is not heard from now on.
+func newMute(t *testing.T) *tab {
+	b := newTab(t, 2*time.Second)
+	b.u.conn.keeps, b.mute = true, true
+	b.s.cfg.Linger = time.Second
+	return b
+}
+
+func TestClientThatIsNotHeardHearsNothing(t *testing.T) {
+	const step = 100 * time.Millisecond
+	for name, change := range map[string]func(*tab){
+		"values":    (*tab).talk,
+		"positions": (*tab).walk,
+		"datagrams": func(b *tab) { b.u.conn.datagrams = true; b.walk() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newMute(t)
+			change := func() { change(b) }
+			require.Equal(t, 35, b.run(3500*time.Millisecond, step, change))
+			sent := b.u.conn.sent
+			require.Equal(t, 1, b.run(step, step, change))
+			require.Greater(t, b.u.conn.sent, sent, "the last output is on the stream, and a hidden tab answers it")
+			require.Zero(t, b.run(25*time.Second, step, change))
+
+			before := b.u.conn.bytesOut // it was loading a level
+			b.beat()
+			require.Greater(t, b.u.conn.bytesOut, before)
+			require.Zero(t, b.u.conn.waiting()-b.u.conn.pending)
+			require.Zero(t, b.s.stats.Pauses+b.s.stats.Away+b.s.stats.Missed)
+			require.Equal(t, 10, b.run(time.Second, step, change))
+		})
+	}
+}
+
+func TestOutputWaitsForAnUnheardClientOnlyIfThatIsHarmless(t *testing.T) {
+	b := newMute(t)
+	b.run(time.Minute, time.Second, nil)
+	require.Equal(t, 3, b.run(3*time.Second, time.Second, b.talk), "after a long silence")
+
+	b = newMute(t)
+	b.u.conn.keeps = false
+	require.Equal(t, 10, b.run(10*time.Second, time.Second, b.talk), "it cannot return")
+
+	b = newMute(t)
+	b.run(4*time.Second, time.Second, b.talk)
+	require.Equal(t, 1, b.run(time.Second, 100*time.Millisecond, func() { b.update(60_000) }), "half of the backlog")
+	require.False(t, b.u.conn.paused)
+
+	b = newMute(t)
+	b.run(5*time.Second, time.Second, b.talk)
+	require.Equal(t, 1, b.run(time.Second, time.Second, func() { b.step(&wire.SessionFrames{Session: b.u.id}) }), "a browser answers a ping")
+}
+
+func TestFrameThatArrivesSlowlyIsAnswered(t *testing.T) {
+	b := newMute(t)
+	part := func() {
+		b.step(&wire.SessionFrames{Session: b.u.id, Bytes: wire.AppendFrame(nil, &wire.ClientHeartbeat{})})
+	}
+	require.Equal(t, 50, b.run(10*time.Second, 100*time.Millisecond, part))
 }

@@ -254,8 +254,8 @@ func (m *ClientPong) code(c *coder) {
 	c.int("t3", &m.T3)
 }
 
-// ServerHeartbeat acknowledges the client's frames on the stream except heartbeats, cumulatively. It is sent only while some are
-// unacknowledged: with other output, at most once a second, or alone after 5 s. So it is no sign of life: ClientPing asks for one.
+// ServerHeartbeat acknowledges the client's frames on the stream except heartbeats, cumulatively. While some are unacknowledged, it is sent with other
+// output, at most once a second, or alone after 5 s. It also answers parts of a large frame. It is not regular: ClientPing asks for a sign of life.
 type ServerHeartbeat struct{ Frames uint64 }
 
 func (*ServerHeartbeat) FrameType() FrameType { return FrameServerHeartbeat }

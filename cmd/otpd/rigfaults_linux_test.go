@@ -82,9 +82,6 @@ func TestFaults(t *testing.T) {
 
 func (row faultRow) runAll(t *testing.T, faults []linkFault) {
 	for _, f := range faults {
-		if strings.HasPrefix(row.name, "players") && f.name == "mute" {
-			continue // a client that still hears its daemon stays there: see Limits in cluster.md
-		}
 		t.Run(row.name+"/"+f.name, func(t *testing.T) {
 			if row.name != "players to owner" || f.name != "silent" {
 				tier.Long(t)

@@ -66,7 +66,8 @@ func NewPoller() (*Poller, error) {
 }
 
 // Add takes over the reading of a connection that a Listener has accepted and nobody has used yet. Poll passes to take what Reader.Next
-// would return, until that is an error. take must not block. Add returns nil if the connection has to be read in the usual way.
+// would return, until that is an error, and neither frames nor an error when only a part of a frame or of a TLS record has come. take must
+// not block. Add returns nil if the connection has to be read in the usual way.
 func (p *Poller) Add(c Conn, limit int, take func(frames []byte, err error)) *Polled {
 	ws, ok := c.(*webSocketConn)
 	if !ok || ws.prompt == nil {
@@ -194,9 +195,13 @@ func (p *Poller) findReady(events []unix.EpollEvent) {
 // read reads the socket once, and passes all frames on that TLS and the Reader have then.
 func (x *Polled) read() {
 	x.conn.prompt.readable = pollMost
-	for x.take != nil {
+	x.conn.controlled = false
+	for first := true; x.take != nil; first = false {
 		frames, err := x.reader.Next()
 		if frames == nil && err == nil {
+			if first && x.conn.prompt.readable < pollMost && !x.conn.controlled {
+				x.take(nil, nil)
+			}
 			return
 		}
 		if x.take(frames, err); err != nil {

@@ -148,3 +148,12 @@ func TestPollerMissesNoFrame(t *testing.T) {
 		}
 	}
 }
+
+// A browser sends TLS records of 16 KiB, of which TLS shows nothing before their end.
+func TestPollerReportsPartsOfARecord(t *testing.T) {
+	x := newPolledPair(t, runPoller(t), false)
+	x.expect(t, x.send(t, 1))
+	_, err := x.client.(*webSocketConn).below.Write([]byte{23, 3, 3, 0x40, 0, 1, 2, 3}) // RFC 8446, 5.2
+	require.NoError(t, err)
+	require.Nil(t, <-x.frames)
+}

@@ -25,6 +25,7 @@ type promptWrites struct {
 	rest []byte // what the system had no room for
 	err  error  // the first one
 
+	corked bool // Write only keeps
 	closed bool
 	file   *os.File // of a detached socket that was attached again
 
@@ -87,7 +88,7 @@ func (w *promptWrites) Write(p []byte) (int, error) {
 	all := len(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.rest) == 0 {
+	if len(w.rest) == 0 && !w.corked {
 		p = w.some(p)
 	}
 	if w.err == nil && len(w.rest)+len(p) > restMost {
@@ -98,6 +99,20 @@ func (w *promptWrites) Write(p []byte) (int, error) {
 	}
 	w.rest = append(w.rest, p...)
 	return all, nil
+}
+
+// cork has writes kept until uncork, so that they need one system call.
+func (w *promptWrites) cork() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.corked = true
+}
+
+func (w *promptWrites) uncork() {
+	w.mu.Lock()
+	w.corked = false
+	w.mu.Unlock()
+	w.drain(0)
 }
 
 // flushed reports whether the system has everything.

@@ -11,6 +11,9 @@ import (
 // Reader splits a stream into whole frames. It only looks for the ends of values, and reads each byte once, even if the data
 // comes in small pieces.
 type Reader struct {
+	// Part, unless it is nil, is called by Next before it waits for the rest of a frame.
+	Part func()
+
 	src io.Reader
 	max int // longest frame
 
@@ -45,6 +48,9 @@ func (r *Reader) Next() ([]byte, error) {
 		}
 		if r.err != nil {
 			return r.last()
+		}
+		if r.Part != nil && len(r.buf) > 0 {
+			r.Part()
 		}
 		if !r.fill() {
 			return nil, nil

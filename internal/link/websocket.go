@@ -47,8 +47,9 @@ type webSocketConn struct {
 	polled  atomic.Pointer[Polled] // nil: Read waits
 	ponging atomic.Bool            // a goroutine is sending the pong of a polled connection
 
-	in    wsReader // Owned by the reader
-	early []byte   // Owned by the reader. What came behind the handshake
+	in         wsReader // Owned by the reader
+	controlled bool     // Owned by the reader. A control frame has come
+	early      []byte   // Owned by the reader. What came behind the handshake
 
 	page  bool       // the client is a web page
 	pings *pagePings // Owned by the reader. nil: see PingPage
@@ -184,6 +185,7 @@ func (c *webSocketConn) take(p []byte) (n int) {
 	for rest := p; len(rest) > 0; {
 		stream, more, kind, err := c.in.take(rest)
 		n += copy(p[n:], stream)
+		c.controlled = c.controlled || kind != 0
 		if c.pings != nil {
 			c.pings.heard(len(stream), kind)
 		}
@@ -234,8 +236,14 @@ func closedByPeer(p []byte) *ClosedError {
 	return closed
 }
 
-func (c *webSocketConn) Write(p []byte) (int, error) {
-	if err := c.frame(wsBinary, p); err != nil {
+func (c *webSocketConn) Write(p []byte) (int, error) { return c.writePieces(p, pieceSize(len(p))) }
+
+// writePieces writes p as binary messages of at most size bytes.
+func (c *webSocketConn) writePieces(p []byte, size int) (int, error) {
+	buf := wsBuffers.Get().(*[]byte)
+	defer wsBuffers.Put(buf)
+	*buf = c.appendPieces((*buf)[:0], p, size)
+	if err := c.sendRecords(*buf, size+wsHeaderMax); err != nil {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			_ = c.below.Close() // a part of the frame may have left, so the peer would take the next frame for its rest
 		}
@@ -259,11 +267,14 @@ func (c *webSocketConn) frame(kind byte, p []byte) error {
 }
 
 // send writes whole frames.
-func (c *webSocketConn) send(b []byte) error {
+func (c *webSocketConn) send(b []byte) error { return c.sendRecords(b, writeOnce) }
+
+// sendRecords is send with TLS records of at most size bytes.
+func (c *webSocketConn) sendRecords(b []byte, size int) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	for piece := range slices.Chunk(b, writeOnce) {
-		if _, err := c.conn.Write(piece); err != nil {
+		if err := c.writeRecords(piece, size); err != nil {
 			return err
 		}
 		if c.prompt != nil {
@@ -278,13 +289,7 @@ func (c *webSocketConn) send(b []byte) error {
 // writeOnce is how much is given to TLS at once: what one of its records holds.
 const writeOnce = 16 << 10
 
-// largestPiece is how much of the stream one binary message holds at most. Some clients reserve memory for the largest message.
-const largestPiece = 1 << 20
-
 func (c *webSocketConn) appendFrame(b []byte, kind byte, p []byte) []byte {
-	for ; kind == wsBinary && len(p) > largestPiece; p = p[largestPiece:] {
-		b = c.appendFrame(b, kind, p[:largestPiece])
-	}
 	var mask *[4]byte
 	if c.client {
 		mask = new([4]byte)
@@ -309,8 +314,12 @@ func (c *webSocketConn) tryFrame(kind byte, p []byte) bool {
 	}
 	buf := wsBuffers.Get().(*[]byte)
 	defer wsBuffers.Put(buf)
-	*buf = c.appendFrame((*buf)[:0], kind, p)
-	_, _ = c.conn.Write(*buf) // after an error Read ends, too
+	if kind == wsBinary {
+		*buf = c.appendPieces((*buf)[:0], p, smallestPiece)
+	} else {
+		*buf = c.appendFrame((*buf)[:0], kind, p)
+	}
+	_ = c.writeRecords(*buf, smallestPiece+wsHeaderMax) // after an error Read ends, too
 	if !c.prompt.flushed() {
 		go func() {
 			c.writing.Lock()

@@ -39,6 +39,8 @@ type relay struct {
 	held    [2]bool
 	delay   time.Duration
 	slow    time.Duration                   // added to each handshake in TCP
+	rate    int                             // bytes a second in each direction of a TCP connection; 0: no limit
+	lump    int                             // with a rate: how many bytes at most arrive together
 	silent  bool                            // new TCP connections are never answered, and UDP is dropped
 	waiting int                             // how many of those the client has used and not closed
 	conns   map[net.Conn]bool               // both ends of each TCP connection
@@ -192,11 +194,30 @@ func (r *relay) stream(d direction, to, from net.Conn) {
 			return
 		}
 		time.Sleep(delay)
-		if _, err := to.Write(b[:n]); err != nil {
+		if err := r.write(to, b[:n]); err != nil {
 			_, _ = io.Copy(io.Discard, from)
 			return
 		}
 	}
+}
+
+// write passes bytes on at the link's rate.
+func (r *relay) write(to net.Conn, b []byte) error {
+	for len(b) > 0 {
+		r.mu.Lock()
+		rate, lump := r.rate, r.lump
+		r.mu.Unlock()
+		n := len(b)
+		if rate > 0 {
+			n = min(n, lump)
+			time.Sleep(time.Duration(n) * time.Second / time.Duration(rate))
+		}
+		if _, err := to.Write(b[:n]); err != nil {
+			return err
+		}
+		b = b[n:]
+	}
+	return nil
 }
 
 func (r *relay) packetsUp() {

@@ -274,11 +274,16 @@ func link(i int) func(*play, context.Context, []string) error {
 				return err
 			})
 		default:
+			var rate, lump int
+			if _, err := fmt.Sscanf(what, "rate %d by %d", &rate, &lump); err == nil && rate > 0 && lump > 0 {
+				r.change(func() { r.rate, r.lump = rate, lump })
+				return nil
+			}
 			name, word, _ := strings.Cut(what, " ")
 			setting := map[string]*time.Duration{"delay": &r.delay, "slow": &r.slow}[name]
 			d, err := time.ParseDuration(word)
 			if setting == nil || err != nil {
-				return errors.New("want cut, mend, hold up, hold down, block udp, silent, overtake, delay DURATION or slow DURATION")
+				return errors.New("want cut, mend, hold up, hold down, block udp, silent, overtake, delay DURATION, slow DURATION or rate BYTES by BYTES")
 			}
 			r.change(func() { *setting = d })
 		}
