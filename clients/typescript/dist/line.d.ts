@@ -59,6 +59,8 @@ export declare class Line {
     /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
     private owed;
     private doubtful;
+    /** Doubles with each silent connection that is replaced, until a pong comes. */
+    private slack;
     /** A ping has asked for a sign of life, and nothing has come since. */
     private probed;
     private doubting?;

@@ -38,6 +38,8 @@ export interface Pass {
 const doubtAfter = 500
 /** The same if the session has an heir: WebTransport does not tell that a daemon has died, and the player would wait for nothing else. */
 const doubtWithHeir = 350
+/** Both grow by up to this factor: a slow link may deliver nothing until a large TLS record is complete, on each new connection. */
+const mostSlack = 4
 /** How long the stream may stay silent although datagrams arrive. The agent acknowledges every frame within about 5 s. */
 const stalledAfter = 10000
 /** How much longer than the agent a client believes in its session: their clocks begin at different times. */
@@ -78,6 +80,8 @@ export class Line {
   /** When the first frame was sent after which nothing has come on the stream; 0: there is none. */
   private owed = 0
   private doubtful = false
+  /** Doubles with each silent connection that is replaced, until a pong comes. */
+  private slack = 1
   /** A ping has asked for a sign of life, and nothing has come since. */
   private probed = false
   private doubting?: ReturnType<typeof setTimeout>
@@ -331,6 +335,7 @@ export class Line {
       }
       case F.Acknowledged: return this.acknowledged(r.int())
       case F.Pong: {
+        this.slack = 1
         const [t1, t2, t3] = [r.int() / 1000, Number(r.bigint()) / 1e6, Number(r.bigint()) / 1e6]
         return this.clock.sample(t1, t2, t3, performance.now())
       }
@@ -370,6 +375,7 @@ export class Line {
   /** Moves to another connection, and asks for the session there. */
   private use(link: Link): void {
     if (this.link?.sendDatagram && !this.answered) this.search.mute()
+    if (this.doubtful) this.slack = Math.min(2 * this.slack, mostSlack)
     this.hangUp(true)
     this.search.abandon()
     this.link = link
@@ -425,7 +431,7 @@ export class Line {
 
   /** Notes that something was sent which the agent answers. */
   private expect(): void {
-    const wait = this.search.heirs.length ? doubtWithHeir : doubtAfter
+    const wait = this.slack * (this.search.heirs.length ? doubtWithHeir : doubtAfter)
     this.doubting ??= setTimeout(() => {
       this.probed = true
       if (this.open) this.ping()

@@ -38,9 +38,10 @@ type agentLink struct {
 	pings  int
 	pinged int64 // T1 of the ping without an answer; 0: none
 
-	waiting  int64 // when something was sent that the agent answers, since anything last arrived; 0: nothing was
-	hasHeir  bool  // another agent takes the session if this one is dead
-	doubtful bool  // it is not answered: the connection may be dead
+	waiting   int64 // when something was sent that the agent answers, since anything last arrived; 0: nothing was
+	hasHeir   bool  // another agent takes the session if this one is dead
+	doubtful  bool  // it is not answered: the connection may be dead
+	doublings int   // of its patience: how many doubtful connections it has left since the last pong
 
 	beating, checking, pinging, doubting *repository.Timer // they run while there is a connection
 }
@@ -211,15 +212,19 @@ const (
 	askSoon = int64(500e6)
 	// doubtAfter is how long that may take before the connection is doubtful.
 	doubtAfter = int64(1e9)
+	// mostDoublings limits how patient a client becomes. A slow link may deliver nothing until a large TLS record is complete, and would do
+	// the same on each new connection.
+	mostDoublings = 2
 )
 
 // patience returns askSoon and doubtAfter. With an heir they are shorter: QUIC does not tell that a daemon has died, and the player would
 // wait for nothing else.
 func (l *agentLink) patience() (ask, doubt int64) {
+	ask, doubt = askSoon<<l.doublings, doubtAfter<<l.doublings
 	if l.hasHeir {
-		return askSoon * 7 / 10, doubtAfter * 7 / 10
+		return ask * 7 / 10, doubt * 7 / 10
 	}
-	return askSoon, doubtAfter
+	return ask, doubt
 }
 
 // expect notes that something was sent which the agent answers.
@@ -281,6 +286,6 @@ func (l *agentLink) ping() {
 
 // pong takes in the answer to a ping.
 func (l *agentLink) pong(f *wire.ClientPong) {
-	l.pinged = 0
+	l.pinged, l.doublings = 0, 0
 	l.clock.Sample(f.T1, f.T2, f.T3, l.timers.Now())
 }

@@ -42,6 +42,9 @@ func (l *agentLink) lose() {
 	if !l.away() {
 		l.awayFrom = l.timers.Now()
 	}
+	if l.doubtful {
+		l.doublings = min(l.doublings+1, mostDoublings)
+	}
 	l.stop()
 	l.wakeForElsewhere()
 	l.asks, l.doubtful = false, false

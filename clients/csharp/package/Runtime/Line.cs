@@ -39,6 +39,8 @@ namespace Otpd
         private const double WelcomeWithin = 30_000;
         /// <summary>How long an answer may take before the agent is asked for a sign of life, and then that.</summary>
         private const double DoubtAfter = 500;
+        /// <summary>How far that grows: a slow link may deliver nothing until a large TLS record is complete, on each new connection.</summary>
+        private const double DoubtAtMost = 2000;
         /// <summary>How much longer than the agent a client believes in its session: their clocks begin at different times.</summary>
         private const double Grace = 5000;
         /// <summary>
@@ -71,6 +73,8 @@ namespace Otpd
         private bool begun, again, over;
 
         private Doubt doubt;
+        /// <summary>Doubles with each silent connection that is replaced, until a pong comes.</summary>
+        private double doubtAfter = DoubtAfter;
         /// <summary>There was a long frame since <see cref="Start"/>.</summary>
         private bool stalled;
         private int quickPings, restarts;
@@ -162,7 +166,7 @@ namespace Otpd
             }
             if (now >= doubtAt)
             {
-                doubtAt = ++doubt == Doubt.Pinged ? now + DoubtAfter : Never;
+                doubtAt = ++doubt == Doubt.Pinged ? now + doubtAfter : Never;
                 if (doubt == Doubt.Pinged && Open) Ping();
                 if (doubt == Doubt.Silent && begun) user.Connected(false);
             }
@@ -255,7 +259,10 @@ namespace Otpd
                     if (!StartsOver()) user.Ended(new ServerException(r.String(), 0, reason));
                     break;
                 case Frame.Acknowledged: Acknowledge(r.Int()); break;
-                case Frame.Pong: Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now); break;
+                case Frame.Pong:
+                    doubtAfter = DoubtAfter;
+                    Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now);
+                    break;
                 default: user.Hear(kind, ref r); break;
             }
         }
@@ -290,7 +297,7 @@ namespace Otpd
         /// <summary>Notes that something was sent which the agent answers.</summary>
         private void Expect()
         {
-            if (doubt == Doubt.None) (doubt, doubtAt) = (Doubt.Expecting, loop.Now + DoubtAfter);
+            if (doubt == Doubt.None) (doubt, doubtAt) = (Doubt.Expecting, loop.Now + doubtAfter);
         }
 
         private void Dial()
@@ -356,6 +363,7 @@ namespace Otpd
         /// <summary>Moves to another connection, and asks for the session there.</summary>
         private void Use(IConnection next, Uri address)
         {
+            if (doubt == Doubt.Silent) doubtAfter = Math.Min(2 * doubtAfter, DoubtAtMost);
             HangUp(true);
             if (!Known) attempts.ForEach(other => ways.Enqueue(other.Url)); // in case this one stays silent
             Abandon();

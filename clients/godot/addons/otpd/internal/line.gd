@@ -22,6 +22,8 @@ const Writer = preload("writer.gd")
 
 ## How long an answer may take before the agent is asked for a sign of life, and then that.
 const DOUBT_AFTER = 0.5
+## How far that grows: a slow link may deliver nothing until a large TLS record is complete, on each new connection.
+const DOUBT_AT_MOST = 2.0
 ## How much longer than the agent a client believes in its session: their clocks begin at different times.
 const GRACE = 5.0
 const WELCOME_WITHIN = 30.0
@@ -78,6 +80,8 @@ var _pings := 0
 ## When the next step of doubt is due, and how many were taken: one pings, two dial.
 var _doubt_at := INF
 var _doubts := 0
+## Doubles with each silent connection that is replaced, until a pong comes.
+var _doubt_after := DOUBT_AFTER
 var _give_up_at := INF
 var _polled_at := 0.0
 ## There was a long frame since [method start].
@@ -218,12 +222,12 @@ func _keep_alive(now: float) -> void:
 ## Notes that something was sent which the agent answers.
 func _expect() -> void:
 	if _doubts == 0:
-		_doubt_at = minf(_doubt_at, Clock.local() + DOUBT_AFTER)
+		_doubt_at = minf(_doubt_at, Clock.local() + _doubt_after)
 
 
 func _doubt(now: float) -> void:
 	_doubts += 1
-	_doubt_at = now + DOUBT_AFTER if _doubts == 1 else INF
+	_doubt_at = now + _doubt_after if _doubts == 1 else INF
 	if _doubts == 1 and open:
 		_ping()
 	elif _doubts > 1 and _begun:
@@ -341,6 +345,7 @@ func _on_acknowledged(r: Reader) -> int:
 
 
 func _on_pong(r: Reader) -> void:
+	_doubt_after = DOUBT_AFTER
 	clock.sample(r.integer() * 1e-6, r.integer() * 1e-9, r.integer() * 1e-9, _heard_at)
 
 
@@ -359,6 +364,8 @@ func _carry() -> void:
 
 ## Moves to another connection, and asks for the session there.
 func _use(link: Dialer.Link) -> void:
+	if _doubts > 1:
+		_doubt_after = minf(2 * _doubt_after, DOUBT_AT_MOST)
 	_hang_up(true)
 	_link = link
 	if not OS.has_feature("web"): # where it only prints an error
