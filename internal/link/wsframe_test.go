@@ -83,14 +83,19 @@ func TestWebSocketFramesThatAreRefused(t *testing.T) {
 
 // A server of another library echoes, pings, and closes with a reason.
 func TestWebSocketToAnotherServer(t *testing.T) {
+	long := bytes.Repeat([]byte{7}, 30_000)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ws, err := websocket.Accept(w, r, nil)
 		if err != nil {
 			return
 		}
-		kind, b, err := ws.Read(r.Context())
+		var all, b []byte
+		for len(all) < len(long) && err == nil {
+			_, b, err = ws.Read(r.Context())
+			all = append(all, b...)
+		}
 		if err == nil {
-			err = ws.Write(r.Context(), kind, b)
+			err = ws.Write(r.Context(), websocket.MessageBinary, all)
 		}
 		if err == nil {
 			err = ws.Ping(ws.CloseRead(r.Context()))
@@ -103,7 +108,6 @@ func TestWebSocketToAnotherServer(t *testing.T) {
 	defer other.Close()
 	c, err := DialWebSocket(t.Context(), "ws"+strings.TrimPrefix(other.URL, "http"), nil)
 	require.NoError(t, err)
-	long := bytes.Repeat([]byte{7}, 30_000)
 	_, err = c.Write(long)
 	require.NoError(t, err)
 	got := make([]byte, len(long))
