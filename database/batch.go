@@ -20,8 +20,9 @@ func (s *State) makeWork(out *wire.Outbox) {
 		return
 	}
 	s.probe()
+	s.queue.hurry(s.now)
 	for len(s.batches)-s.lane.running < s.cfg.Workers {
-		b := s.queue.take(s.cfg.Batch)
+		b := s.queue.take(s.cfg.Batch, s.now)
 		if len(b.requests) == 0 {
 			s.enterLane(b.queries, out)
 			break
@@ -33,7 +34,7 @@ func (s *State) makeWork(out *wire.Outbox) {
 
 // start makes the work for a batch.
 func (s *State) start(b *batch) {
-	w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema, inLane: b.line != nil}
+	w := Work{Number: s.number(), Kind: WorkBatch, Schema: s.schema, inLane: b.line != nil, marksLocks: b.requests[0].all == nil}
 	for _, r := range b.requests {
 		if r.all != nil {
 			w.longer = min(max(w.longer, r.all.Longer), wire.MostLonger)
@@ -123,11 +124,18 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 		s.counters.Batches++
 		s.counters.LastBatch = uint64(done.size)
 		s.counters.Operations += uint64(done.size)
-		s.heedRefusals(done, b.Results)
-		for r, results := range done.with(b.Results) {
-			if r.groups != nil {
+		all := b.Results
+		if done.requests[0].all == nil {
+			all = s.postpone(done, all)
+		}
+		s.heedRefusals(done, all)
+		for r, results := range done.with(all) {
+			switch {
+			case r.postponed:
+				r.postponed, done.again = false, append(done.again, r)
+			case r.groups != nil:
 				s.wroteAll(r, results, out)
-			} else {
+			default:
 				s.result(done, r, &results[0], out)
 			}
 		}

@@ -10,8 +10,8 @@ import "fmt"
 // number to it. With Op.All, the error of any operation is that of the whole batch. If the commit fails, so that the outcome is
 // unknown, Do returns the results together with the error.
 //
-// Numbered transactions run one after the other, so an operation should fail with ErrLocked rather than wait for another program's
-// lock. With Op.Patient that is the error of the whole batch, which is then tried again.
+// An operation of such a batch should fail with ErrLocked rather than wait for another program's lock: the role tries it again, and
+// serves others meanwhile. With Op.Patient that is the error of the whole batch.
 type Numberer interface {
 	// CanGoBack reports whether the database can lose committed transactions while it is open, as in a failover. If it cannot, it
 	// need not compare or store numbers.

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 type queue struct {
 	waiting []*request
 	busy    map[do.ID]struct{} // objects that a running batch is about
+	due     int64              // when a postponed request may be tried: after a take, the first one. 0: none
 }
 
 // batch is what the backend does in one transaction.
@@ -66,19 +68,23 @@ func (q *queue) runs(r *request) bool {
 }
 
 // take takes a batch of about size rows.
-func (q *queue) take(size int) *batch {
+func (q *queue) take(size int, now int64) *batch {
 	b := &batch{}
+	q.due = 0
 	blocked := map[do.ID]bool{} // objects whose later requests have to wait
 	taken := map[*request]struct{}{}
 	n := 0
 	for ; n < len(q.waiting) && b.size < size; n++ {
 		r := q.waiting[n]
-		if r.expensive {
+		early := r.due > now
+		if early {
+			q.due = min(cmp.Or(q.due, r.due), r.due)
+		} else if r.expensive {
 			b.queries, taken[r] = append(b.queries, r), struct{}{}
 			continue
 		}
-		// The batches of States share a transaction only with each other: other requests wait for locks.
-		free := !q.runs(r) && (len(b.requests) == 0 || (r.all == nil) == (b.requests[0].all == nil))
+		// The batches of States share a transaction only with each other: other requests are postponed by locks.
+		free := !early && !q.runs(r) && (len(b.requests) == 0 || (r.all == nil) == (b.requests[0].all == nil))
 		for id := range r.objects {
 			free = free && !blocked[id]
 		}

@@ -51,6 +51,7 @@ func (s *State) heedRefusals(b *batch, results []wire.DBResult) {
 	for r, results := range b.with(results) {
 		for i := range results {
 			switch res := &results[i]; {
+			case r.postponed:
 			case res.Code == wire.CodeReadOnly && res.Class != wire.AnyClass:
 				s.counters.Refusals++
 				s.refusal.table, s.refusal.tableAt = res.Text, s.now

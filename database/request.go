@@ -17,6 +17,11 @@ type request struct {
 
 	expensive bool // it is a query for the lane
 
+	// See postpone.
+	postponed    bool  // its last result does not count
+	due          int64 // it is not tried before then
+	patientUntil int64 // 0: it has met no lock
+
 	set        *wire.DBSet // of a set
 	asks       bool        // op only asks for the class of the object
 	understood bool        // op was made of set with the class known

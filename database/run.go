@@ -159,7 +159,12 @@ func (s *Server) loop(ctx context.Context, abort func()) error {
 		if c := s.Counters(); !c.Known && !c.Away {
 			wake = nil // requests at the start wait, instead of being refused as not ready
 		}
+		var due <-chan time.Time
+		if wait := s.state.queue.due - s.state.now; wait > 0 {
+			due = time.After(time.Duration(wait))
+		}
 		select {
+		case <-due:
 		case <-wake:
 			if err := s.take(&batch); err != nil {
 				return err

@@ -120,7 +120,7 @@ type numbering struct {
 func (b *numbered) Do(ctx context.Context, s *do.Schema, ops []Op) (results []Result, err error) {
 	switch n, ok := b.Backend.(Numberer); {
 	case b.keeps():
-		return b.patiently(ctx, s, ops)
+		return b.checked(ctx, s, ops)
 	case ok && !n.CanGoBack() && len(ops) > MaxBatch:
 		return b.do(ctx, s, ops, Op{})
 	}
@@ -150,39 +150,33 @@ func (b *numbered) do(ctx context.Context, s *do.Schema, ops []Op, number Op) ([
 	return results[:min(len(results), len(ops))], err
 }
 
-// patiently waits for the locks of other programs for half of the time that ctx has left, and lets other transactions pass meanwhile.
-// Groups do not wait: their States send them again.
-func (b *numbered) patiently(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
-	deadline, patient := ctx.Deadline()
-	left := time.Until(deadline) / 2
-	for pause := 20 * time.Millisecond; ; pause *= 2 {
-		patient = patient && left > pause && len(ops) > 0 && ops[0].Kind != OpGroup
-		results, err := b.inOrder(ctx, s, ops, writes(ops), patient)
-		if !patient || !errors.Is(err, ErrLocked) {
-			return results, err
-		}
-		select {
-		case <-time.After(pause):
-			left -= pause
-		case <-ctx.Done():
-		}
+// checked runs operations once the database has all earlier transactions.
+func (b *numbered) checked(ctx context.Context, s *do.Schema, ops []Op) ([]Result, error) {
+	if writes := writes(ops); writes || len(ops) == 0 {
+		return b.inOrder(ctx, s, ops, writes)
 	}
+	// Reads do not wait for a writer.
+	if results, err := b.do(ctx, s, ops, Op{Expect: b.log.last.Load()}); !errors.As(err, new(*NumberError)) {
+		return results, err
+	}
+	if !b.inLane {
+		return b.inOrder(ctx, s, ops, false)
+	}
+	// Writers must not wait for the queries, so the numbers are compared just before them. Without a number they would wait for a lock on
+	// their table, which a cheap read finds.
+	probe, err := b.inOrder(ctx, s, []Op{{Kind: OpGet, Class: ops[0].Class}}, false)
+	if err != nil {
+		return nil, err
+	}
+	if errors.Is(probe[0].Err, ErrLocked) {
+		return slices.Repeat(probe, len(ops)), nil
+	}
+	return b.Backend.Do(ctx, s, ops)
 }
 
-// inOrder runs operations once the database has all earlier transactions.
-func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes, patient bool) ([]Result, error) {
+// inOrder runs operations while no other transaction writes, and first repairs a database that has gone back.
+func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes bool) ([]Result, error) {
 	l := b.log
-	if !writes && len(ops) > 0 { // reads do not wait for a writer
-		if results, err := b.do(ctx, s, ops, Op{Expect: l.last.Load()}); !errors.As(err, new(*NumberError)) {
-			return results, err
-		}
-		if b.inLane { // writers must not wait for it, so the numbers are compared just before it, and not in its transaction
-			if _, err := b.inOrder(ctx, s, nil, false, false); err != nil {
-				return nil, err
-			}
-			return b.Backend.Do(ctx, s, ops)
-		}
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
@@ -191,7 +185,7 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes, 
 			l.given = max(l.given+1, t.previous+1, uint64(b.now))
 			t.number = l.given
 		}
-		results, err := b.do(ctx, s, ops, Op{Expect: t.previous, Next: t.number, Patient: patient})
+		results, err := b.do(ctx, s, ops, Op{Expect: t.previous, Next: t.number})
 		if other, ok := errors.AsType[*NumberError](err); ok {
 			if err := b.reconcile(ctx, other.Found); err != nil {
 				return nil, fmt.Errorf("%w: it has gone back: %s", ErrUnavailable, err.Error())

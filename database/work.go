@@ -38,6 +38,8 @@ type Work struct {
 	inLane    bool  // batch: of expensive queries
 	away      bool  // read: the database was away, so it must also answer a write
 	numbering numbering
+
+	marksLocks bool // batch: an operation that meets a lock gets codeLocked
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -131,7 +133,7 @@ func (w *Work) writeSchema(ctx context.Context, b *numbered) *wire.DBSchemaIs {
 	switch {
 	case err == nil:
 		if b.schema, b.version = w.Schema, version; b.keeps() {
-			_, _ = b.inOrder(ctx, nil, nil, true, false) // a number, so that the loss of the change is noticed. The next batch has one, too
+			_, _ = b.inOrder(ctx, nil, nil, true) // a number, so that the loss of the change is noticed. The next batch has one, too
 		}
 		is.Version, is.Text = uint32(version), w.Schema.Text()
 		return is
@@ -261,6 +263,9 @@ func (w *Work) result(ctx context.Context, b Backend, i int, r Result) wire.DBRe
 	}
 	out := resultOf(kind, &r)
 	out.Lost = lost
+	if w.marksLocks && errors.Is(r.Err, ErrLocked) {
+		out.Code = codeLocked
+	}
 	return out
 }
 

@@ -128,52 +128,122 @@ func inSavepoint(ctx context.Context, tx transaction, f func() error) error {
 	return err
 }
 
-// impatient reports whether the batch does not wait for the locks of other programs, because all numbered transactions wait for it.
+// impatient reports whether the batch does not wait for the locks of other programs, because other requests would wait with it.
 func (b *batch) impatient() bool {
 	_, locksRows := b.d.(postgresDialect)
-	return locksRows && b.number != nil && b.number.Next != 0 && !b.number.All
+	return locksRows && b.number != nil && !b.number.All
 }
 
 // shortWait is long enough for the locks that PostgreSQL takes by itself, as when it extends a file.
 var shortWait = statement{sql: "SELECT set_config('lock_timeout', '10ms', true)"}
 
-// failBlocked fails the groups with a row that is locked or has another version, or whose table takes no writes. It asks once for
-// each table, where attempts would wait once for each group.
+// failBlocked fails the jobs that would wait for a lock, and the groups with a row that has another version or whose table takes no
+// writes. It asks once for each table, where attempts would wait once for each job.
 func (b *batch) failBlocked(ctx context.Context, tx transaction) error {
-	var classes []*do.Class
-	parts := map[*do.Class][]*job{}
-	for _, g := range b.jobs {
-		for _, p := range g.parts {
-			c := p.result.Class
-			if parts[c] = append(parts[c], p); len(parts[c]) == 1 {
-				classes = append(classes, c)
+	type use struct {
+		class  *do.Class
+		writes bool
+	}
+	var uses []use
+	users := map[use][]*job{}
+	for _, j := range b.jobs {
+		for _, p := range j.onTables() {
+			u := use{p.result.Class, isWrite(p.op)}
+			if users[u] = append(users[u], p); len(users[u]) == 1 {
+				uses = append(uses, u)
 			}
 		}
 	}
-	blocked := map[do.ID]error{}
-	for _, c := range classes {
-		if err := b.findBlocked(ctx, tx, b.tables.of(c), parts[c], blocked); err != nil {
+	blocked := map[*job]error{}
+	for _, u := range uses {
+		find := b.findUnreadable
+		if u.writes {
+			find = b.findBlocked
+		}
+		if err := find(ctx, tx, b.tables.of(u.class), users[u], blocked); err != nil {
 			return err
 		}
 	}
-	b.jobs = slices.DeleteFunc(b.jobs, func(g *job) bool {
-		i := slices.IndexFunc(g.parts, func(p *job) bool { return blocked[p.op.ID] != nil })
-		if i >= 0 {
-			p := g.parts[i]
-			fail(g.op, g.result, blame(g.result, p.op, p.result, blocked[p.op.ID]))
+	b.jobs = slices.DeleteFunc(b.jobs, func(j *job) bool {
+		for _, p := range j.onTables() {
+			err := blocked[p]
+			if err == nil || !p.grouped && !errors.Is(err, database.ErrLocked) {
+				continue
+			}
+			if p != j {
+				err = blame(j.result, p.op, p.result, err)
+			}
+			fail(j.op, j.result, err)
+			return true
 		}
-		return i >= 0
+		return false
 	})
 	return nil
 }
 
-var errRowLocked = fmt.Errorf("%w: another session has locked the row", database.ErrFailed)
+// onTables returns the job or its parts, whichever are about the table of a class.
+func (j *job) onTables() []*job {
+	switch {
+	case j.parts != nil:
+		return j.parts
+	case j.script != nil || j.result.Class == nil:
+		return j.scripted
+	}
+	return []*job{j}
+}
+
+// findUnreadable notes why reads of one table would fail or wait.
+func (b *batch) findUnreadable(ctx context.Context, tx transaction, t *table, reads []*job, blocked map[*job]error) error {
+	err := inSavepoint(ctx, tx, func() error {
+		_, err := tx.query(ctx, statement{sql: "SELECT FROM " + t.name + " WHERE false"})
+		return err
+	})
+	return blockAll(ctx, tx, t, reads, err, blocked)
+}
+
+// blockAll notes a table's refusal of a statement for jobs, and returns any other error.
+func blockAll(ctx context.Context, tx transaction, t *table, jobs []*job, err error, blocked map[*job]error) error {
+	if _, ok := errors.AsType[*refusedError](err); !ok {
+		return err
+	}
+	if errors.Is(err, database.ErrLocked) {
+		err = fmt.Errorf("%w %s%s", database.ErrLocked, t.name, lockHolder(ctx, tx, t))
+	}
+	for _, j := range jobs {
+		blocked[j] = err
+	}
+	return nil
+}
+
+// lockHolder describes a session whose lock stops writes to a table, or returns "". One that still waits for its lock does that, too.
+func lockHolder(ctx context.Context, tx transaction, t *table) (text string) {
+	const holder = `SELECT format(' (pid %s %s %s)', pid, CASE WHEN granted THEN 'holds' ELSE 'waits for' END, mode) FROM pg_locks
+		WHERE relation = to_regclass($1) AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND pid IS NOT NULL
+		AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') ORDER BY granted DESC LIMIT 1`
+	_ = inSavepoint(ctx, tx, func() error { // if the connection is lost, the next statement says so
+		rows, err := tx.query(ctx, statement{holder, []any{t.name}})
+		if len(rows) > 0 {
+			text, _ = rows[0][0].(string)
+		}
+		return err
+	})
+	return text
+}
+
+// rowLockedError is a database.ErrLocked about one row of a table.
+type rowLockedError struct{ table string }
+
+func (e rowLockedError) Error() string {
+	return database.ErrFailed.Error() + ": another session has locked the row in " + e.table
+}
+
+func (rowLockedError) Unwrap() error { return database.ErrLocked }
 
 // findBlocked notes why writes to one table would fail or wait.
-func (b *batch) findBlocked(ctx context.Context, tx transaction, t *table, parts []*job, blocked map[do.ID]error) error {
-	ids, byID := make([][16]byte, len(parts)), make(map[do.ID]*job, len(parts))
+func (b *batch) findBlocked(ctx context.Context, tx transaction, t *table, parts []*job, blocked map[*job]error) error {
+	ids, byID := make([][16]byte, len(parts)), make(map[do.ID][]*job, len(parts))
 	for i, p := range parts {
-		ids[i], byID[p.op.ID] = p.op.ID, p
+		ids[i], byID[p.op.ID] = p.op.ID, append(byID[p.op.ID], p)
 	}
 	var answers [][]sqlRow
 	err := inSavepoint(ctx, tx, func() (err error) {
@@ -183,24 +253,20 @@ func (b *batch) findBlocked(ctx context.Context, tx transaction, t *table, parts
 		}})
 		return err
 	})
-	if _, ok := errors.AsType[*refusedError](err); ok {
-		for id := range byID {
-			blocked[id] = err
-		}
-		return nil
-	}
 	if err != nil {
-		return err
+		return blockAll(ctx, tx, t, parts, err, blocked)
 	}
 	for _, row := range answers[1] {
 		id, err := row.id()
 		if err != nil {
 			return err
 		}
-		if row[2] == nil {
-			blocked[id] = errRowLocked
-		} else if b.named[id] == 1 {
-			blocked[id] = byID[id].judgeVersion([]sqlRow{row})
+		for _, p := range byID[id] {
+			if row[2] == nil {
+				blocked[p] = rowLockedError{t.name}
+			} else if p.grouped && b.named[id] == 1 {
+				blocked[p] = p.judgeVersion([]sqlRow{row})
+			}
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package sqldb
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/wire"
 )
 
 // counting is an engine that counts transactions and exchanges with the database. In SQLite each statement is one.
@@ -152,55 +150,4 @@ func TestLockedRowsDelayNobodyElse(t *testing.T) {
 		_, err = conn.Exec(t.Context(), "ROLLBACK")
 		require.NoError(t, err)
 	}
-}
-
-// A request other than a batch waits for another program's lock. Batches pass it, although writing transactions run one at a time.
-func TestRequestWaitsForALockAndBatchesPass(t *testing.T) {
-	p := newPurses(t, newPostgres(t), 1)
-	p.b.engine = p.count.engine
-	role, err := database.New(database.Config{Partitions: 1, Workers: 2})
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	workFor := func(body wire.Body) database.Work {
-		require.NoError(t, role.Step(wire.Message{Body: body}, new(wire.Outbox)))
-		require.NoError(t, role.Step(wire.Message{Body: &wire.Tick{Unix: 1}}, new(wire.Outbox)))
-		return role.Work()[0]
-	}
-	read := workFor(&wire.Tick{})
-	require.NoError(t, role.Step(read.Run(ctx, p.b), new(wire.Outbox)))
-	conn, err := pgx.Connect(ctx, p.address)
-	require.NoError(t, err)
-	defer conn.Close(context.Background())
-	_, err = conn.Exec(ctx, `BEGIN; SELECT FROM "Thing" WHERE "A" = 7 FOR UPDATE`)
-	require.NoError(t, err)
-
-	set, watched, outcome := workFor(&wire.DBSet{DO: p.id, Fields: p.values(8)}), &lockWatcher{p.b, make(chan struct{}, 1)}, make(chan wire.Message)
-	go func() { outcome <- set.Run(ctx, watched) }()
-	select {
-	case <-watched.met:
-	case m := <-outcome:
-		require.Fail(t, "it did not wait", "%v", m.Body)
-	}
-	batch := workFor(&wire.DBWriteAll{Writes: []wire.DBWrite{{Kind: wire.DBWriteSet, DO: p.ids[0], Class: p.schema.Class("Thing").Number(), Fields: p.values(1)}}})
-	batch.Run(ctx, p.b)
-	require.EqualValues(t, 2, p.version(0))
-	_, err = conn.Exec(ctx, "ROLLBACK")
-	require.NoError(t, err)
-	<-outcome
-	p.has(8)
-}
-
-// lockWatcher tells when a batch has met a lock.
-type lockWatcher struct {
-	*Backend
-	met chan struct{}
-}
-
-func (w *lockWatcher) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]database.Result, error) {
-	results, err := w.Backend.Do(ctx, s, ops)
-	if errors.Is(err, database.ErrLocked) && len(w.met) == 0 {
-		w.met <- struct{}{}
-	}
-	return results, err
 }

@@ -40,7 +40,7 @@ func (b *batch) compileTransaction(op *database.Op, result *database.Result, epo
 		}
 		t.parts = append(t.parts, j)
 	}
-	b.jobs = append(b.jobs, &job{op: op, result: result, script: t.run})
+	b.jobs = append(b.jobs, &job{op: op, result: result, script: t.run, scripted: t.parts})
 	return nil
 }
 
