@@ -74,6 +74,12 @@ func TestRequestThatMeetsALock(t *testing.T) {
 		}, c.heard())
 		require.Zero(t, c.server.Counters().Errors)
 	})
+	run("is not passed by a read in its batch", 1, func(t *testing.T, c *cluster, _ *lockedAvatar) {
+		c.ask(&wire.DBDelete{Context: 2, DO: avatarID}, get)
+		require.Empty(t, c.heard())
+		later(lockPause)
+		require.Contains(t, c.heard()[2], "Failed DBGet avatar1 NoObject")
+	})
 	run("gives up after a few attempts", 1000, func(t *testing.T, c *cluster, b *lockedAvatar) {
 		c.ask(set(c, 2, 7), get)
 		later(lockWait - time.Millisecond)
