@@ -10,7 +10,6 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
-	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -25,11 +24,8 @@ const (
 type healthAsker struct {
 	mu sync.Mutex // held during a round
 	// Guarded by mu.
-	participant *messagedirector.Participant // nil until the first round
-	self        do.Channel
-	subscribed  bool
-	ended       time.Time // of the last round
-	last        map[do.ID]*wire.Health
+	ended time.Time // of the last round
+	last  map[do.ID]*wire.Health
 }
 
 // health returns the reports of the AIs. It waits longer for the expected ones, and for those that answered last time.
@@ -40,17 +36,13 @@ func (s *Server) health(ctx context.Context, expected map[do.ID]*api.AIProcess) 
 	if h.ended.After(asked) { // the round of another request
 		return h.last
 	}
+	// It joins for one round, or a late report would age in its inbox, and look like overload.
+	p, self, subscribed := s.Director.Join("admin-health"), do.AI(newID(0)), false
+	defer p.Leave()
 	send := func(to do.Channel, body wire.Body) {
-		h.participant.Route([]wire.Message{{To: []do.Channel{to}, From: h.self, Body: body}})
+		p.Route([]wire.Message{{To: []do.Channel{to}, From: self, Body: body}})
 	}
-	if h.participant == nil {
-		h.participant, h.self = s.Director.Join("admin-health"), do.AI(newID(0))
-		context.AfterFunc(s.ctx, h.participant.Leave)
-		send(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{h.self}})
-	}
-	if h.subscribed {
-		send(wire.HealthChannel(), &wire.AskHealth{})
-	}
+	send(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{self}})
 	reports, missing := map[do.ID]*wire.Health{}, map[do.ID]bool{}
 	for id := range expected {
 		missing[id] = true
@@ -58,13 +50,13 @@ func (s *Server) health(ctx context.Context, expected map[do.ID]*api.AIProcess) 
 	for id := range h.last {
 		missing[id] = true
 	}
-	for began, batch := time.Now(), []wire.Message(nil); ; h.participant.Inbox().Worked() {
+	for began, batch := time.Now(), []wire.Message(nil); ; p.Inbox().Worked() {
 		patience := healthTime
-		if h.subscribed && len(missing) == 0 {
+		if subscribed && len(missing) == 0 {
 			patience = strangerTime
 		}
 		limited, cancel := context.WithDeadline(ctx, began.Add(patience))
-		got, err := h.participant.Inbox().Wait(limited, &batch)
+		got, err := p.Inbox().Wait(limited, &batch)
 		if cancel(); err != nil {
 			h.last, h.ended = reports, time.Now()
 			return reports
@@ -72,7 +64,7 @@ func (s *Server) health(ctx context.Context, expected map[do.ID]*api.AIProcess) 
 		for _, m := range got {
 			switch b := m.Body.(type) {
 			case *wire.ChannelsAdded:
-				h.subscribed, began = true, time.Now()
+				subscribed, began = true, time.Now()
 				send(wire.HealthChannel(), &wire.AskHealth{})
 			case *wire.Health:
 				reports[m.From.ID] = b

@@ -364,6 +364,11 @@ func watchAIs(w *watched) {
 		return len(all) == 2 && all[0].Report != nil && all[1].Report != nil
 	})
 	require.Equal(w.t, []string{"caller", "traders"}, []string{all[0].Name, all[1].Name})
+	for _, d := range w.daemons {
+		for _, p := range d.director.Stats().Participants {
+			require.NotEqual(w.t, "admin-health", p.Name, "a late report would age in its inbox")
+		}
+	}
 	require.Equal(w.t, []api.ClassCount{{Class: "Trader", Objects: 2}, {Class: "Realm", Objects: 1}}, all[1].Classes)
 	r := all[1].Report
 	require.True(w.t, slices.ContainsFunc(r.Slow, func(h api.SlowHandler) bool {
