@@ -35,8 +35,7 @@ func (r *Repository) handleBatch() {
 			r.loop.NotBlocked()
 			flushed = now
 		}
-		// Without a margin each call of a backlog would start just before its deadline, and be answered just after it.
-		if isCall && call.Deadline > now && call.Deadline <= now+max(r.behind, now-began)/8 {
+		if isCall && call.Deadline != 0 && r.core.TooLate(call.Deadline, now, now-began, r.behind) {
 			late := *call
 			late.Deadline, m.Body = now, &late
 		}

@@ -67,6 +67,7 @@ type Activity struct {
 	spared    int          // runs that do not count towards maxRuns, because an object went
 
 	arrival     uint64 // its number in its first run
+	queuedAt    int64  // when a write of it was first queued; 0: never
 	turn        *turn  // what it waits for before it starts; nil: nothing
 	withdrawals int    // how often it has given way to writes that were then accepted
 
@@ -345,13 +346,16 @@ func (a *Activity) finish(reply []byte, err error) {
 	a.send(reply)
 }
 
-// checkQueue refuses changes that would follow queued writes while there are too many of those.
+// checkQueue refuses changes that would follow queued writes while there are too many of those, or they wait for too long.
 func (a *Activity) checkQueue() error {
-	if len(a.ops) == 0 || a.s.Writes.queued < maxQueued {
-		return nil
-	}
-	if slices.ContainsFunc(a.s.Writes.predecessorsOf(&Write{Ops: a.ops, order: order{by: a}}), earlier.Queued) {
+	full := a.s.Writes.queued >= maxQueued
+	switch {
+	case len(a.ops) == 0 || !full && !a.shedsWrite():
+	case !slices.ContainsFunc(a.s.Writes.predecessorsOf(&Write{Ops: a.ops, order: order{by: a}}), earlier.Queued):
+	case full:
 		return errTooManyQueued
+	case a.s.sheds(shedAfter, false, contended):
+		return errShed
 	}
 	return nil
 }
@@ -378,7 +382,7 @@ func (a *Activity) answersByState() bool {
 func (a *Activity) fail(err error) {
 	w := a.newWrite(false)
 	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
-	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) ||
+	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) ||
 		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
 		a.ended(err)
 		return
@@ -556,8 +560,12 @@ func (a *Activity) refuse(err error) (concealed bool) {
 		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
 			reply, concealed = PublicReply(a.Call, err)
 		}
+		owner := a.Object
+		if isShed(err) && a.answersByState() {
+			owner = a.s.Absent(owner.ID) // or the answer would join the queue
+		}
 		if !a.replied {
-			a.s.Writes.EmitReply(nil, a.Call, reply, a.Object)
+			a.s.Writes.EmitReply(nil, a.Call, reply, owner)
 		}
 	case a.Refused != nil:
 		a.Refused(err)

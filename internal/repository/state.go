@@ -82,6 +82,7 @@ type State struct {
 
 	TickCounts TickCounts
 	health     health
+	overload   overload
 	advised    map[string]bool
 
 	// What was sent.

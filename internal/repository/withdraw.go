@@ -85,10 +85,14 @@ func (w *Write) usesSeveral() bool {
 
 // sweep withdraws the bound writes that hold up others.
 func (ws *writes) sweep() {
-	if ws.queued+ws.turns.waiting == 0 {
+	oldest := &ws.s.overload.oldest
+	if *oldest = 0; ws.queued+ws.turns.waiting == 0 {
 		return
 	}
 	stuck := slices.DeleteFunc(RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
+		if w.Queued() && w.expires != 0 {
+			*oldest = min(cmp.Or(*oldest, ws.s.now), w.by.queuedAt)
+		}
 		return w.Settled || w.Queued() || ws.age(w) < maxHeld || !w.awaited() && !w.putsOff
 	})
 	if len(stuck) == 0 {
@@ -240,7 +244,10 @@ func (ws *writes) warnOfStuck(w *Write) {
 
 // dropExpired refuses a write whose turn has come after its call has expired, so that a long queue clears quickly.
 func (ws *writes) dropExpired(w *Write) bool {
-	if !w.expired(ws.s.now) || len(w.followers) > 0 && ws.s.now < ws.sweeper.nextDrop {
+	if !w.expired(ws.s.now) {
+		return false
+	}
+	if ws.s.sheds(ws.s.now-w.by.queuedAt, true, contended); len(w.followers) > 0 && ws.s.now < ws.sweeper.nextDrop {
 		return false
 	}
 	if len(w.followers) > 0 {

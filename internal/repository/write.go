@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -111,6 +112,7 @@ func (ws *writes) post(w *Write) *Write {
 		ws.queued, w.Delivery = ws.queued+1, Queued
 		if ws.sweepLater(); w.by != nil {
 			w.by.setBusy(true)
+			w.by.queuedAt = cmp.Or(w.by.queuedAt, ws.s.now)
 		}
 	}
 	if w.Lead() != nil {
