@@ -85,6 +85,11 @@ func (p period) touches(from, to time.Duration) bool { return p.from <= to && fr
 
 // Run simulates one cluster, and adds what it has met to counts. The error has the end of the trace.
 func Run(seed uint64, counts *Counts) error {
+	return run(seed, counts, func(f *fleet) { f.after(3*second, f.disturb) })
+}
+
+// run calls troubles before the first daemon starts.
+func run(seed uint64, counts *Counts, troubles func(*fleet)) error {
 	f := &fleet{rand: rand.New(rand.NewPCG(seed, 0x666c6565)), counts: counts}
 	f.rough, f.shards = f.chance(50), make([]truth, 1+f.rand.IntN(2)*f.rand.IntN(5))
 	f.spaced = f.rough && f.chance(50)
@@ -97,7 +102,7 @@ func Run(seed uint64, counts *Counts) error {
 	for i := range f.ais {
 		f.startAI(i)
 	}
-	f.after(3*second, f.disturb)
+	troubles(f)
 	for f.problem == "" && f.now < max(playTime+restTime, f.banned+10*second) {
 		e := f.events.First()
 		f.events.Remove(e)

@@ -3,6 +3,7 @@ package fleet
 import (
 	"flag"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,6 +25,29 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%+v", counts)
 	for field, n := range reflect.ValueOf(counts).Fields() {
 		require.True(t, *seeds < 100 || n.Int() > 0, "no %s in %d seeds", field.Name, *seeds)
+	}
+}
+
+// The leader and the others can both reach the database, so they race to declare each other dead. Random troubles seldom come to that.
+func TestLeaderIsCutOff(t *testing.T) {
+	for s := range uint64(16) {
+		require.NoError(t, run(s, new(Counts), func(f *fleet) {
+			f.rough, f.spaced, f.resets = true, true, s%2 == 0
+			f.after(15*second+f.within(second), func() {
+				all := f.daemons()
+				m := all[slices.IndexFunc(all, func(p *process) bool { return p.keeper.Leads() != 0 })].machine
+				deaf := period{f.now, f.now + recoveryTime}
+				unheard := deaf
+				if f.troubled = deaf.to; !f.resets {
+					unheard.from += pingTime
+				}
+				for _, o := range f.machines {
+					if o != m {
+						m.cuts[o.index], o.cuts[m.index] = unheard, deaf
+					}
+				}
+			})
+		}))
 	}
 }
 
