@@ -28,7 +28,7 @@ type ServerConfig struct {
 	// Replace is called once, if State.Replace is set and the world has to start over. It must not block.
 	Replace func(*Replacement)
 
-	CallTimeout time.Duration // for one work of the backend, or for each wire.ChunkRows rows of it; default 4 s
+	CallTimeout time.Duration // for one work of the backend, or for each wire.ChunkRows rows of it; default 4 s, and more if PostgreSQL is far away
 	// SchemaTimeout is for a change of the schema, which may build an index over all rows of a table; default 10 min. All other
 	// work waits for it.
 	SchemaTimeout time.Duration
@@ -383,6 +383,10 @@ func (s *Server) backoff() time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
+// workTrips is how many round trips to the database a work may take on top of CallTimeout. A write that is refused takes up to 40, and waits
+// for those of other workers. With a fixed timeout it would begin again and again on a slow link.
+const workTrips = 100
+
 // call is a worker.
 func (s *Server) call(ctx context.Context) {
 	for j := range s.jobs {
@@ -394,7 +398,11 @@ func (s *Server) call(ctx context.Context) {
 				timer.Stop()
 			}
 		}
-		timeout := s.cfg.CallTimeout * time.Duration(j.work.chunks())
+		timeout := s.cfg.CallTimeout
+		if far, ok := s.backend.(interface{ RoundTrip() time.Duration }); ok {
+			timeout += workTrips * far.RoundTrip()
+		}
+		timeout *= time.Duration(j.work.chunks())
 		if j.work.Kind == WorkWriteSchema {
 			timeout = s.cfg.SchemaTimeout
 		}

@@ -103,6 +103,7 @@ func (s *State) databaseDone(b *wire.Done, out *wire.Outbox) {
 // databaseWrote handles the answer to a batch.
 func (s *State) databaseWrote(b *wire.DBWritten, out *wire.Outbox) error {
 	if !s.rows.flies(b.Context) || len(b.Rows) != s.rows.flight.rows {
+		s.rows.longer = min(s.rows.longer+1, wire.MostLonger) // it was late, not lost. On a slow link each attempt would be
 		return nil
 	}
 	err := s.rows.written(b, out)

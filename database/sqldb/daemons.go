@@ -27,6 +27,7 @@ func (d Daemon) String() string { return d.Name + " at " + d.Route }
 // bus: it is a messagedirector.Arbiter. All times are those of the database server.
 type Daemons struct {
 	b  *Backend
+	p  *postgres // its engine
 	me Daemon
 
 	inDoubt *sync.Map     // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
@@ -58,14 +59,6 @@ var (
 	shareDaemons = statement{sql: fmt.Sprintf("SELECT pg_advisory_xact_lock_shared(%d, %d)::text", fenceLock, fences+1)}
 )
 
-// exchangeAlone is exchange for one daemon at a time.
-func exchangeAlone(ctx context.Context, tx transaction, statements []statement) ([][]sqlRow, error) {
-	if _, err := tx.query(ctx, lockDaemons); err != nil {
-		return nil, err
-	}
-	return exchange(ctx, tx, statements)
-}
-
 // ErrShards says that a daemon has another number of shards than the running ones.
 var ErrShards = errors.New("all daemons of a cluster need the same number of shards")
 
@@ -95,12 +88,14 @@ func (b *Backend) CheckShards(ctx context.Context, shards int) error {
 //
 // Rows of daemons that ended a day ago are removed, except that with the highest term.
 func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []Daemon, err error) {
-	if !b.isPostgres() {
+	p, ok := b.engine.(*postgres)
+	if !ok {
 		return nil, nil, fmt.Errorf("database: cluster: %w: only PostgreSQL can have several daemons", database.ErrAddress)
 	}
-	ds, shards := &Daemons{b: b, me: me, inDoubt: new(sync.Map)}, max(me.Shards, 1)
+	ds, shards := &Daemons{b: b, p: p, me: me, inDoubt: new(sync.Map)}, max(me.Shards, 1)
 	err = b.decide(ctx, alive, func(tx transaction, _ uint32) error {
-		answers, err := exchangeAlone(ctx, tx, []statement{
+		answers, err := exchange(ctx, tx, []statement{
+			lockDaemons,
 			{sql: "SELECT shards FROM otpd_cluster"},
 			{sql: "DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)"},
 			ds.insertMe(),
@@ -111,7 +106,7 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 		if err != nil {
 			return err
 		}
-		switch stored, _ := asInt(answers[0][0][0]); {
+		switch stored, _ := asInt(answers[1][0][0]); {
 		case int(stored) == shards:
 		case len(others) > 0:
 			err = shardsDiffer(shards, others, stored)
@@ -143,15 +138,23 @@ func (b *Backend) living(ctx context.Context, tx transaction) ([]Daemon, error) 
 }
 
 // others reads all daemons but this one that are alive.
-func (ds *Daemons) others(ctx context.Context, tx transaction) (found []Daemon, err error) {
-	rows, err := tx.query(ctx, statement{
+func (ds *Daemons) others(ctx context.Context, tx transaction) ([]Daemon, error) {
+	rows, err := tx.query(ctx, ds.selectOthers())
+	return daemonsOf(rows), err
+}
+
+func (ds *Daemons) selectOthers() statement {
+	return statement{
 		fmt.Sprintf("SELECT id, name, route, clients FROM otpd_daemon WHERE id <> $1 AND seen > statement_timestamp() - interval '%d ms' ORDER BY id", alive.Milliseconds()),
 		[]any{ds.b.d.id(ds.me.ID)},
-	})
+	}
+}
+
+func daemonsOf(rows []sqlRow) (found []Daemon) {
 	for _, row := range rows {
 		found = append(found, daemonOf(row))
 	}
-	return found, err
+	return found
 }
 
 // Entered reports whether a daemon has entered in this database, and not in a copy.
@@ -198,24 +201,18 @@ func daemonOf(row sqlRow) (d Daemon) {
 // Beat says that this daemon lives and has joined the others, which it returns. It restores its row and the number of shards, if the
 // database has lost them.
 func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
-	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
-		_, err := exchange(ctx, tx, []statement{
-			{sql: noticeFailover},
-			shareDaemons,
-			ds.insertMe(),
-			{"UPDATE otpd_cluster SET shards = $1 WHERE shards <> $1", []any{int64(max(ds.me.Shards, 1))}},
-			{"UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1", []any{ds.b.d.id(ds.me.ID)}},
-		})
-		if err != nil {
-			return err
-		}
-		others, err = ds.others(ctx, tx)
-		return err
-	})
+	answers, err := ds.p.atOnce(ctx,
+		statement{sql: noticeFailover},
+		shareDaemons,
+		ds.insertMe(),
+		statement{"UPDATE otpd_cluster SET shards = $1 WHERE shards <> $1", []any{int64(max(ds.me.Shards, 1))}},
+		ds.about("UPDATE otpd_daemon SET seen = statement_timestamp(), joined = true WHERE id = $1"),
+		ds.selectOthers(),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("database: beat: %w", err)
 	}
-	return others, nil
+	return daemonsOf(answers[len(answers)-1]), nil
 }
 
 // Leave says that this daemon has ended, so that nobody waits for it.
@@ -229,8 +226,8 @@ const askText = `UPDATE otpd_daemon SET asked = greatest(asked, statement_timest
 
 // claimText gives this daemon the next term unless another one has held the registry lately. If most daemons hear nothing of that one, it is
 // cut off from them, and does not count. Daemons ask four times a second. An older question must not help a leader that has just lost.
-const claimText = `UPDATE otpd_daemon SET term = (SELECT greatest(max(term), $2) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
-	WHERE id = $1 AND (asked > statement_timestamp()) IS NOT TRUE AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
+const claimText = `UPDATE otpd_daemon SET term = (SELECT greatest(max(term), (%[3]s)) + 1 FROM otpd_daemon), held = statement_timestamp(), asked = NULL
+	WHERE id = $1 AND EXISTS (%[3]s) AND (asked > statement_timestamp()) IS NOT TRUE AND (NOT EXISTS (SELECT 1 FROM otpd_daemon
 			WHERE id <> $1 AND term = (SELECT max(term) FROM otpd_daemon) AND held > statement_timestamp() - interval '%[1]d ms')
 		OR (SELECT 2 * count(*) FILTER (WHERE asked BETWEEN statement_timestamp() - interval '750 ms' AND statement_timestamp()) > count(*)
 			FROM otpd_daemon WHERE joined AND seen > statement_timestamp() - interval '%[2]d ms'))`
@@ -245,18 +242,20 @@ const newText = ` AND NOT EXISTS (SELECT 1 FROM otpd_daemon WHERE id <> $1 AND j
 // Claim gives this daemon the registry of the cluster, unless another one has held it within patience, and most daemons hear of that. A daemon
 // that is new gets it only if no other one is alive. Claim returns the new term, or 0; for 3 s after a failover, ErrFailover.
 func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool) (term uint64, err error) {
-	text := fmt.Sprintf(claimText, patience.Milliseconds(), alive.Milliseconds())
+	floor := settledFloor(lease)
+	text := fmt.Sprintf(claimText, patience.Milliseconds(), alive.Milliseconds(), floor.sql)
+	statements := []statement{{sql: noticeFailover}, floor, lockDaemons, ds.insertMe()}
 	if isNew {
 		text += fmt.Sprintf(newText, alive.Milliseconds())
-	} else if _, err := ds.one(ctx, "ask for the registry", askText); err != nil {
-		return 0, err
+	} else {
+		statements = append(statements, ds.about(askText))
 	}
-	err = ds.b.decide(ctx, lease, func(tx transaction, floor uint32) error {
-		term, err = ds.update(ctx, tx, fmt.Sprintf(wonText, text), int64(floor))
-		return err
-	})
+	answers, err := ds.p.atOnce(ctx, append(statements, ds.about(fmt.Sprintf(wonText, text)))...)
+	if term = lastNumber(answers); err == nil && term == 0 && len(answers[1]) == 0 {
+		err = ErrFailover
+	}
 	if err != nil {
-		return 0, fmt.Errorf("database: claim the registry: %w", err)
+		return 0, fmt.Errorf("database: claim the registry: %w", ds.b.standby(ctx, err))
 	}
 	return term, nil
 }
@@ -303,25 +302,25 @@ func leads(ctx context.Context, tx transaction, term uint64) error {
 	return nil
 }
 
-// one is update in a transaction of its own.
-func (ds *Daemons) one(ctx context.Context, what, text string, args ...any) (number uint64, err error) {
-	err = ds.b.engine.transact(ctx, writing, func(tx transaction) error {
-		number, err = ds.update(ctx, tx, text, args...)
-		return err
-	})
+// one runs a statement about this daemon's row, one daemon at a time. It returns the number that the statement returns, or 0.
+func (ds *Daemons) one(ctx context.Context, what, text string, args ...any) (uint64, error) {
+	answers, err := ds.p.atOnce(ctx, lockDaemons, ds.insertMe(), ds.about(text, args...))
 	if err != nil {
 		return 0, fmt.Errorf("database: %s: %w", what, err)
 	}
-	return number, nil
+	return lastNumber(answers), nil
 }
 
-// update runs a statement about this daemon's row, whose id is $1, one daemon at a time. It returns the number that the statement
-// returns, or 0.
-func (ds *Daemons) update(ctx context.Context, tx transaction, text string, args ...any) (uint64, error) {
-	answers, err := exchangeAlone(ctx, tx, []statement{ds.insertMe(), {text, append([]any{ds.b.d.id(ds.me.ID)}, args...)}})
-	if err != nil || len(answers[1]) == 0 {
-		return 0, err
+// about returns a statement in which $1 is this daemon's id.
+func (ds *Daemons) about(text string, args ...any) statement {
+	return statement{text, append([]any{ds.b.d.id(ds.me.ID)}, args...)}
+}
+
+// lastNumber returns the number that the last statement has returned, or 0.
+func lastNumber(answers [][]sqlRow) uint64 {
+	if len(answers) == 0 || len(answers[len(answers)-1]) == 0 {
+		return 0
 	}
-	number, _ := asInt(answers[1][0][0])
-	return uint64(number), nil
+	number, _ := asInt(answers[len(answers)-1][0][0])
+	return uint64(number)
 }

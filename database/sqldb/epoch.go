@@ -121,13 +121,16 @@ func storedEpochs(ctx context.Context, tx transaction, d dialect, locks []statem
 
 // writeEpochs stores epochs. It never lowers one.
 func writeEpochs(ctx context.Context, tx transaction, d dialect, e epochs) error {
+	if len(e) == 0 {
+		return nil
+	}
+	var statements []statement
 	for _, p := range e.partitions() {
 		q := builder{d: d}
 		q.text("INSERT INTO otpd_partition (partition, epoch) VALUES (%s, %s)", q.param(int64(p)), q.param(int64(e[p])))
 		q.text(" ON CONFLICT (partition) DO UPDATE SET epoch = excluded.epoch WHERE otpd_partition.epoch < excluded.epoch")
-		if _, err := tx.query(ctx, q.statement()); err != nil {
-			return err
-		}
+		statements = append(statements, q.statement())
 	}
-	return nil
+	_, err := exchange(ctx, tx, statements)
+	return err
 }

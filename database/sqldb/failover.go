@@ -38,14 +38,16 @@ const noticeFailover = `UPDATE otpd_cluster SET server = ` + thisServer + `, sin
 			+ greatest(0, extract(epoch FROM statement_timestamp() - since))::bigint
 	WHERE server <> ` + thisServer
 
+// settledFloor reads the floor, or no row if the server has changed within wait.
+func settledFloor(wait time.Duration) statement {
+	return statement{sql: fmt.Sprintf("SELECT floor FROM otpd_cluster WHERE since < statement_timestamp() - interval '%d ms'", wait.Milliseconds())}
+}
+
 // decide runs a transaction that claims something, or returns ErrFailover if the server has changed within wait.
 func (b *Backend) decide(ctx context.Context, wait time.Duration, f func(tx transaction, floor uint32) error) error {
 	settled := false
 	err := b.change(ctx, func(tx transaction) error {
-		answers, err := exchange(ctx, tx, []statement{
-			{sql: noticeFailover},
-			{sql: fmt.Sprintf("SELECT floor FROM otpd_cluster WHERE since < statement_timestamp() - interval '%d ms'", wait.Milliseconds())},
-		})
+		answers, err := exchange(ctx, tx, []statement{{sql: noticeFailover}, settledFloor(wait)})
 		if settled = err == nil && len(answers[1]) > 0; !settled {
 			return err // what was noticed has to be committed
 		}

@@ -36,14 +36,17 @@ func (ds *Daemons) TakeOver(ctx context.Context, partitions []do.Partition, row 
 		if err != nil {
 			return err
 		}
-		now, err := readShard(ctx, tx, partitions[0], stored)
-		if epoch = now.Epoch; err != nil || now.Epoch > row.Epoch && now.Owner == ds.me.ID { // the answer to an earlier attempt was lost
+		if epoch = stored.highest(); epoch > row.Epoch {
+			now, err := readShard(ctx, tx, partitions[0], stored)
+			if err != nil || now.Owner == ds.me.ID { // the answer to an earlier attempt was lost
+				return err
+			}
+			return fmt.Errorf("%w: daemon %v has it with epoch %d", database.ErrEpoch, now.Owner, epoch)
+		}
+		if err = ds.enterPair(ctx, tx, partitions[0], row, do.ID{}); err != nil {
 			return err
 		}
-		if err = ds.own(ctx, tx, partitions, row, do.ID{}); err != nil {
-			return err
-		}
-		if _, epoch, err = ds.b.raiseEpoch(ctx, tx, partitions, floor); err != nil {
+		if _, epoch, err = ds.b.raiseEpoch(ctx, tx, partitions, max(floor, row.Epoch)); err != nil { // the database may have gone back
 			return err
 		}
 		return ds.enterPair(ctx, tx, partitions[0], ShardRow{Epoch: epoch}, do.ID{})
@@ -72,13 +75,13 @@ const pairText = `INSERT INTO otpd_shard AS s VALUES ($1, $2, $3, $4, nullif($5:
 		OR (s.epoch, s.version, s.owner) = (excluded.epoch, excluded.version, excluded.owner) AND s.standby IS DISTINCT FROM excluded.standby`
 
 func (ds *Daemons) enterPair(ctx context.Context, tx transaction, shard do.Partition, row ShardRow, standby do.ID) error {
-	_, err := tx.query(ctx, statement{pairText, []any{int64(shard), int64(row.Epoch), int64(row.Version), ds.b.d.id(ds.me.ID), ds.b.d.id(standby)}})
+	enter := statement{pairText, []any{int64(shard), int64(row.Epoch), int64(row.Version), ds.b.d.id(ds.me.ID), ds.b.d.id(standby)}}
+	answers, err := exchange(ctx, tx, []statement{enter, selectShard(shard)})
 	if err != nil {
 		return err
 	}
-	now, err := readShard(ctx, tx, shard, nil)
-	if err == nil && (now.Version != row.Version || now.Owner != ds.me.ID) {
-		err = fmt.Errorf("%w: daemon %v has it with version %d", database.ErrEpoch, now.Owner, now.Version)
+	if now := shardOf(answers[1], nil); now.Version != row.Version || now.Owner != ds.me.ID {
+		return fmt.Errorf("%w: daemon %v has it with version %d", database.ErrEpoch, now.Owner, now.Version)
 	}
-	return err
+	return nil
 }

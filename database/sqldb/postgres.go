@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -66,6 +67,8 @@ type postgres struct {
 	lastReset atomic.Pointer[time.Time] // of the pool; nil: never
 	lastEnd   atomic.Pointer[time.Time] // of a transaction whose connection survived it; nil: never
 	closing   sync.WaitGroup            // connections that have left the pool: see release
+	trips     [3]atomic.Int64           // see RoundTrip
+	tripCount atomic.Uint64
 
 	last        lastHost
 	seeking     atomic.Bool     // see seekWritable
@@ -109,20 +112,49 @@ func (p *postgres) close() error {
 }
 
 func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
-	err := attempts(ctx, func() error {
-		return p.use(ctx, func(conn *pgx.Conn) (begun bool, err error) {
-			tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
-			if err != nil {
-				return false, postgresError(err)
-			}
-			// Also if f panics, so that the connection can be used again.
-			defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
-			if err := f(&postgresTx{tx}); err != nil {
-				return true, err
-			}
-			return true, commit(ctx, tx)
-		})
+	return p.try(ctx, func(conn *pgx.Conn) (begun bool, err error) {
+		began := time.Now()
+		tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: beginSQL(ctx, mode)})
+		if err != nil {
+			return false, postgresError(err)
+		}
+		p.noteTrip(began)
+		// Also if f panics, so that the connection can be used again.
+		defer func() { err = errors.Join(err, rollback(ctx, tx)) }()
+		if err := f(&postgresTx{tx}); err != nil {
+			return true, err
+		}
+		return true, commit(ctx, tx)
 	})
+}
+
+// atOnce runs a whole transaction in one round trip, or two if the connection has not prepared it yet. The server never waits for this
+// process in between, so a slow link does not make it hold locks for longer. It must be safe to repeat.
+func (p *postgres) atOnce(ctx context.Context, statements ...statement) (answers [][]sqlRow, err error) {
+	err = p.try(ctx, func(conn *pgx.Conn) (bool, error) {
+		limit := statement{"SELECT set_config('statement_timeout', $1, true)", []any{"0"}}
+		if deadline, ok := ctx.Deadline(); ok {
+			limit.args[0] = fmt.Sprint(max(1, time.Until(deadline).Milliseconds()/2))
+		}
+		data, begin := conn.PgConn().CustomData(), []statement{{sql: "BEGIN ISOLATION LEVEL READ COMMITTED"}, limit}
+		delete(data, unreplicated)
+		all, err := sendBatch(ctx, conn.SendBatch, slices.Concat(begin, statements, []statement{{sql: "COMMIT"}}))
+		switch {
+		case err == nil && data[unreplicated] != nil:
+			err = errUnreplicated
+		case err == nil:
+			answers = all[len(begin) : len(all)-1]
+		case conn.PgConn().TxStatus() == 'E':
+			_, _ = conn.Exec(ctx, "ROLLBACK") // or else the pool closes the connection
+		}
+		return false, err
+	})
+	return answers, err
+}
+
+// try is use for a transaction, which is repeated if the database gives up on it.
+func (p *postgres) try(ctx context.Context, f func(*pgx.Conn) (begun bool, err error)) error {
+	err := attempts(ctx, func() error { return p.use(ctx, f) })
 	if errors.Is(err, database.ErrReadOnly) && p.reconnect() {
 		p.seekWritable()
 	}
@@ -280,12 +312,16 @@ func (t *postgresTx) exec(ctx context.Context, sql string) error {
 }
 
 // exchange implements exchanger.
-func (t *postgresTx) exchange(ctx context.Context, statements []statement) (read [][]sqlRow, err error) {
+func (t *postgresTx) exchange(ctx context.Context, statements []statement) ([][]sqlRow, error) {
+	return sendBatch(ctx, t.tx.SendBatch, statements)
+}
+
+func sendBatch(ctx context.Context, send func(context.Context, *pgx.Batch) pgx.BatchResults, statements []statement) (read [][]sqlRow, err error) {
 	var queue pgx.Batch
 	for _, s := range statements {
 		queue.Queue(s.sql, s.args...)
 	}
-	answers := t.tx.SendBatch(ctx, &queue)
+	answers := send(ctx, &queue)
 	defer func() {
 		if closeErr := postgresError(answers.Close()); err == nil && closeErr != nil {
 			err = closeErr

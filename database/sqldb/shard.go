@@ -45,14 +45,22 @@ func (ds *Daemons) Row(ctx context.Context, partitions []do.Partition) (ShardRow
 }
 
 func readShard(ctx context.Context, tx transaction, shard do.Partition, stored epochs) (ShardRow, error) {
+	rows, err := tx.query(ctx, selectShard(shard))
+	return shardOf(rows, stored), err
+}
+
+func selectShard(shard do.Partition) statement {
+	return statement{"SELECT owner, version FROM otpd_shard WHERE shard = $1", []any{int64(shard)}}
+}
+
+func shardOf(rows []sqlRow, stored epochs) ShardRow {
 	row := ShardRow{Epoch: stored.highest()}
-	rows, err := tx.query(ctx, statement{"SELECT owner, version FROM otpd_shard WHERE shard = $1", []any{int64(shard)}})
 	if len(rows) > 0 {
 		owner, _ := asUUID(rows[0][0])
 		version, _ := asInt(rows[0][1])
 		row.Owner, row.Version = do.ID(owner), uint32(version)
 	}
-	return row, err
+	return row
 }
 
 // ClaimShard makes this daemon the owner of a shard, with an epoch that was never given before. It returns what was saved of the shard,
