@@ -86,7 +86,7 @@ func (a *Agent) moveClaimed(ctx context.Context) {
 		case err != nil:
 			a.log.Warn("players cannot reach this daemon, and their sessions have not moved", "address", a.cfg.Address, "to", order.Addr, "err", err)
 		case n > 0:
-			a.log.Warn("players cannot reach this daemon, so their sessions go to one that they reach: check the route to its public address",
+			a.log.Warn("players cannot reach this daemon, so their sessions go to one that they reach: either it has stalled, or the route to its public address is broken",
 				"address", a.cfg.Address, "to", order.Addr, "sessions", n)
 		}
 	})

@@ -176,7 +176,7 @@ func daemonTo(from int, daemons ...int) rigLink {
 
 func databaseOf(daemon int) rigLink {
 	return func(s *rig, f linktest.Fault) {
-		f.Delay = min(f.Delay, 20*time.Millisecond) // at 50 ms, a write that the database refuses times out: see Limits in cluster.md
+		f.Delay = min(f.Delay, 20*time.Millisecond) // too little to move the role: see TestFaultsOfDistance
 		s.daemons[daemon].database.Set(f)
 	}
 }

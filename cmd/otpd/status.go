@@ -149,7 +149,7 @@ func printReach(out io.Writer, s *daemon.Status) {
 			fmt.Fprintln(out, printable.Lines(name+" cannot reach the database: "+strings.Join(strings.Fields(d.NoDatabase), " ")))
 		}
 	}
-	if missed {
+	if missed || s.Database.State == daemon.DatabaseAway && len(s.Daemons) > 1 {
 		fmt.Fprintln(out, printable.Lines("the database is reached by: "+cmp.Or(strings.Join(reached, ", "), "no daemon")))
 	}
 }

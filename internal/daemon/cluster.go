@@ -32,6 +32,7 @@ type cluster struct {
 	pinger     pinger
 	names      names
 	abdicated  atomic.Uint64 // see arbiter
+	tooFar     atomic.Bool   // the same
 	joined     atomic.Bool   // placer is set
 	trouble    atomic.Value  // string: what the log has said last about the database; empty: it works
 
@@ -89,7 +90,7 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 		routes = append(routes, o.Route)
 	}
 	bus := messagedirector.BusConfig{ID: me.ID, Certificate: cert, RoutePort: port, Routes: routes, Answer: c.answer}
-	bus.Name, bus.Arbiter = me.Name, arbiter{c.daemons, &c.abdicated}
+	bus.Name, bus.Arbiter = me.Name, arbiter{c.daemons, &c.abdicated, &c.tooFar}
 	if err := d.startBus(ctx, bus); err != nil {
 		return errors.Join(err, c.unreached(ctx, others), d.tokenAdvice())
 	}

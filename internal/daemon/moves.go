@@ -12,8 +12,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// rowTime is how long the database may take to read or confirm the row of a shard.
-const rowTime = 2 * time.Second
+// The database may take rowTime to read or confirm the row of a shard. Each operation with a limit also gets rowTrips round trips to it,
+// twice what a takeover needs on a new connection.
+const rowTime, rowTrips = 2 * time.Second, 40
 
 var errUnwritten = errors.New("rows are not written, and world is never")
 
@@ -21,7 +22,7 @@ var errUnwritten = errors.New("rows are not written, and world is never")
 func (p *placer) do(ctx context.Context, w placement.Work) placement.Done {
 	if limit := limits[w.Op]; limit != 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
+		ctx, cancel = context.WithTimeout(ctx, limit+rowTrips*p.c.d.backend.RoundTrip())
 		defer cancel()
 	}
 	c, d, partitions := p.c, p.c.d, p.shards[w.Shard]
@@ -45,7 +46,12 @@ func (p *placer) do(ctx context.Context, w placement.Work) placement.Done {
 			r.Err = d.startDatabase()
 		}
 	case placement.StopDatabase:
-		d.hosting.stopDatabase(c.pinger.lost())
+		cause := c.pinger.lost()
+		if far := d.backend.RoundTrip(); far >= 4*slowPing && !p.orderly.Load() { // its open requests would take longer than they do elsewhere
+			cause = database.ErrUnavailable
+			d.log.Warn("cluster: this daemon is far from the database, and gives up the database role", "round_trip", far)
+		}
+		d.hosting.stopDatabase(cause)
 		p.awaitRequests(ctx)
 	case placement.Protect:
 		r.Err = p.protect(ctx, server, w)

@@ -30,13 +30,14 @@ type placer struct {
 	protections atomic.Pointer[[]ShardStatus] // of the shards here, as of the last step
 
 	// Owned by run.
-	core    *placement.Core
-	part    *messagedirector.Participant
-	works   sync.WaitGroup
-	cancels []context.CancelFunc // by shard: of the last Protect or Yield
-	trouble map[string]time.Time // when each was last logged
-	delays  []delay              // by shard
-	doubts  bool                 // doubtChannel is subscribed
+	core     *placement.Core
+	part     *messagedirector.Participant
+	works    sync.WaitGroup
+	cancels  []context.CancelFunc // by shard: of the last Protect or Yield
+	trouble  map[string]time.Time // when each was last logged
+	delays   []delay              // by shard
+	doubts   bool                 // doubtChannel is subscribed
+	distance int                  // that the other daemons were told
 }
 
 const (
@@ -92,6 +93,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 				p.carryOut(working, o)
 			}
 		}
+		p.c.tooFar.Store(p.core.TooFar())
 		p.protections.Store(new(p.describe(time.Since(start))))
 		inputs = inputs[:0]
 		select {
@@ -127,11 +129,12 @@ func (p *placer) view() placement.View {
 	if p.doubts {
 		doubters = append(doubters, p.c.d.node.ID())
 	}
+	distances := p.distances()
 	for _, d := range daemons {
 		v.Daemons = append(v.Daemons, placement.Daemon{
 			ID: d.ID, Shards: p.shardsOf(d.Hosts), Standbys: p.shardsOf(d.Standbys),
 			Database: d.Database, Takes: placement.Offer{Shards: d.Takes, Database: d.TakesDatabase}, Connected: d.Connected,
-			Doubts: slices.Contains(doubters, d.ID),
+			Doubts: slices.Contains(doubters, d.ID), Distance: distances[d.ID],
 		})
 	}
 	return v

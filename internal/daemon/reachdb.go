@@ -21,6 +21,11 @@ const pingEvery = placement.DoubtTime / 4
 // doubtChannel is subscribed by the daemons that the database does not answer: see placement.Daemon.Doubts. Nothing is sent there.
 var doubtChannel = do.ControlOf(do.RoleDatabase, do.WellKnown(1<<16+5063))
 
+// distanceChannel is subscribed by the daemons with that placement.Daemon.Distance, which is 0 by default. Nothing is sent there either.
+func distanceChannel(distance int) do.Channel {
+	return do.ControlOf(do.RoleDatabase, do.WellKnown(uint64(2+distance)<<16+5063))
+}
+
 // pinger finds out whether this daemon of a cluster reaches the database. The beat cannot tell: it also waits for locks, for the disk and for
 // a free connection.
 type pinger struct {
@@ -92,10 +97,9 @@ func (p *pinger) trouble() error {
 // ping runs the pinger.
 func (c *cluster) ping(ctx context.Context) error {
 	c.pinger.run(ctx, func(ctx context.Context, fresh bool) error {
-		began := time.Now()
 		err := c.daemons.Ping(ctx, fresh)
 		if err == nil && !fresh {
-			c.pinger.latency.note(c.d.log, time.Since(began))
+			c.pinger.latency.note(c.d.log, c.d.backend.RoundTrip())
 		}
 		return err
 	})
@@ -107,6 +111,14 @@ func (c *cluster) ping(ctx context.Context) error {
 type arbiter struct {
 	*sqldb.Daemons
 	abdicated *atomic.Uint64 // the term of the last placement.Abdicate
+	tooFar    *atomic.Bool   // see placement.Core.TooFar
+}
+
+func (a arbiter) Claim(ctx context.Context, patience time.Duration, isNew bool) (uint64, error) {
+	if a.tooFar.Load() { // it would step down again
+		return 0, database.ErrUnavailable
+	}
+	return a.Daemons.Claim(ctx, patience, isNew)
 }
 
 func (a arbiter) Hold(ctx context.Context, term uint64) (bool, error) {
@@ -120,12 +132,29 @@ func (a arbiter) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) 
 	return a.Daemons.HoldAgainst(ctx, term, daemons)
 }
 
-// doubt tells the other daemons whether the database answers this one.
+// doubt tells the other daemons whether the database answers this one, and how quickly.
 func (p *placer) doubt() {
 	if is := p.c.pinger.silence() >= placement.DoubtTime; is != p.doubts {
 		p.doubts = is
 		p.subscribe(doubtChannel, is)
 	}
+	if is := placement.Distance(p.c.d.backend.RoundTrip()); is != p.distance {
+		p.subscribe(distanceChannel(is), true)
+		p.subscribe(distanceChannel(p.distance), false)
+		p.distance = is
+	}
+}
+
+// distances returns what the daemons have said of their distance from the database.
+func (p *placer) distances() map[do.ID]int {
+	all := map[do.ID]int{p.c.d.node.ID(): p.distance}
+	for distance := 1; distance <= placement.MaxDistance; distance++ {
+		daemons, _ := p.c.d.director.Subscribers(distanceChannel(distance))
+		for _, id := range daemons {
+			all[id] = distance
+		}
+	}
+	return all
 }
 
 func (p *placer) tellReach(r placement.Reach) {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// slowPing is the round trip from which the database counts as slow. A write that it refuses takes up to 40, and has 4 s.
+// slowPing is the round trip from which the database counts as slow. A write takes 6, or up to 40 if it is refused.
 const slowPing = 25 * time.Millisecond
 
 // latency notices a database that answers all pings late. Load delays some of them, so only the fastest of several seconds counts.
@@ -28,7 +28,7 @@ func (l *latency) note(log *slog.Logger, took time.Duration) {
 	}
 	switch before := l.slow.Swap(int64(fastest)); {
 	case before == 0 && fastest != 0:
-		log.Warn("cluster: the database answers this daemon slowly: check the network between them, or stop this daemon if others are nearer", "round_trip", fastest)
+		log.Warn("cluster: the database answers this daemon slowly: check the network between them", "round_trip", fastest)
 	case before != 0 && fastest == 0:
 		log.Info("cluster: the database answers quickly again")
 	}

@@ -310,6 +310,8 @@ func (c *Core) owned(s *shard, d Done) {
 		s.parted = d.Err
 	case d.Deposed:
 		c.exit(fmt.Errorf("another daemon has shard %d now: %w", s.number, d.Err))
+	case d.Err != nil && d.Op != Own:
+		c.emit(Trouble{fmt.Sprintf("shard %d stands still until the database confirms that this daemon has it", s.number), d.Err})
 	case d.Err != nil:
 	case d.Op == Own:
 		s.ownedTo = c.now + retryAfter

@@ -28,6 +28,8 @@ type Daemon struct {
 	Connected bool
 	// Doubts says that the database has not answered it for DoubtTime.
 	Doubts bool
+	// Distance is the [Distance] of its round trip to the database.
+	Distance int
 }
 
 // Vacant returns the shards that have neither an owner nor a standby.

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"math/bits"
 	"slices"
 	"time"
 
@@ -17,7 +18,16 @@ const (
 	// steadyTime is how long a successor must have had no doubt. After an outage it gives the role time to find the database again: only
 	// that role can repair a replica that is behind.
 	steadyTime = 6 * time.Second
+	// farTime is how long another daemon must have been much nearer to the database. One that becomes slow for all is noticed by all sooner.
+	farTime = 3 * time.Second
+	// MaxDistance is the highest Distance: from 400 ms, at which a question of the leader may not be answered in time.
+	MaxDistance = 5
 )
+
+// Distance classifies a round trip to the database: 0 below 25 ms, and one more each time that doubles.
+func Distance(roundTrip time.Duration) int {
+	return min(bits.Len64(uint64(roundTrip/(25*time.Millisecond))), MaxDistance)
+}
 
 // reach is what a daemon has seen of Daemon.Doubts.
 type reach struct {
@@ -25,6 +35,7 @@ type reach struct {
 	lost      []do.ID
 	tellAt    time.Duration // when a Reach is due; 0: none is
 	abdicated uint64        // the term of the last Abdicate
+	near      time.Duration // when this daemon was last not outdone
 }
 
 type doubt struct {
@@ -43,6 +54,17 @@ func (c *Core) steady(d Daemon) bool {
 	return d.Connected && !d.Doubts && c.now-c.reach.seen[d.ID].since >= steadyTime
 }
 
+// outdone reports whether a daemon that could have the database role is much nearer to the database than d. Two steps of Distance are
+// more than a factor of two, so daemons on both sides of one step do not pass the role back and forth.
+func (c *Core) outdone(d Daemon) bool {
+	return c.view.first(func(o Daemon) bool { return o.Distance+2 <= d.Distance && o.Takes.Database && c.steady(o) }) != nil
+}
+
+// TooFar reports whether this daemon leaves the lead to nearer ones. Below MaxDistance it can lead, which is cheaper than an election.
+func (c *Core) TooFar() bool {
+	return c.now-c.reach.near >= farTime && c.view.find(c.cfg.Self).Distance == MaxDistance
+}
+
 // noteDoubts follows who reaches the database. After a stall this daemon cannot tell what has happened meanwhile, and begins again.
 func (c *Core) noteDoubts(passed time.Duration) {
 	r, v := &c.reach, c.view
@@ -56,13 +78,16 @@ func (c *Core) noteDoubts(passed time.Duration) {
 			r.seen[d.ID] = doubt{d.Doubts, c.now}
 		}
 	}
+	if self := v.find(c.cfg.Self); self == nil || !c.outdone(*self) || passed >= stallTime {
+		r.near = c.now
+	}
 	c.tellReach()
 }
 
-// withoutDatabase gives up what this daemon cannot do because it has lost the database.
+// withoutDatabase gives up what this daemon cannot do because it has lost the database, or is much farther from it than another.
 func (c *Core) withoutDatabase() {
 	r, v := &c.reach, c.view
-	if !c.lost(c.cfg.Self) || v.Cut || !v.Complete {
+	if !c.lost(c.cfg.Self) && c.now-r.near < farTime || v.Cut || !v.Complete {
 		return
 	}
 	if c.database && v.first(func(d Daemon) bool { return c.steady(d) && d.Takes.Database }) != nil {
@@ -70,7 +95,7 @@ func (c *Core) withoutDatabase() {
 	}
 	// The role comes first, since an election takes a second.
 	placed := !c.databaseBusy && c.leader.awaits.IsZero() && v.first(func(d Daemon) bool { return d.Database }) != nil
-	if placed && v.Term > r.abdicated && v.first(c.steady) != nil {
+	if placed && (c.lost(c.cfg.Self) || c.TooFar()) && v.Term > r.abdicated && v.first(c.steady) != nil {
 		r.abdicated = v.Term
 		c.emit(Abdicate{v.Term})
 	}
@@ -82,6 +107,7 @@ func (c *Core) tellReach() {
 	var now Reach
 	for _, d := range c.view.Daemons {
 		switch {
+		case !d.Connected && d.ID != c.cfg.Self: // it may be dead, and its successor of the same name among the others
 		case !d.Doubts:
 			now.Reached = append(now.Reached, d.ID)
 		case c.lost(d.ID) || slices.Contains(c.reach.lost, d.ID):
@@ -106,7 +132,7 @@ func (c *Core) databaseTaker() *Daemon {
 		func(d Daemon) bool { return !c.lost(d.ID) && d.Takes.Shards },
 		func(d Daemon) bool { return !c.lost(d.ID) },
 	} {
-		if d := c.view.first(func(d Daemon) bool { return d.Takes.Database && suits(d) }); d != nil {
+		if d := c.view.first(func(d Daemon) bool { return d.Takes.Database && suits(d) && !c.outdone(d) }); d != nil {
 			return d
 		}
 	}

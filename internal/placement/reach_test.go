@@ -74,7 +74,8 @@ func (w *trio) step(i int, in Input) {
 			}
 			w.step(i, Done{Work: o})
 		case Abdicate:
-			w.leader, w.term = slices.IndexFunc(w.daemons, func(d Daemon) bool { return !d.Doubts }), w.term+1
+			next := func(d Daemon) bool { return !d.Doubts && d.Distance <= w.daemons[w.holder()].Distance }
+			w.leader, w.term = slices.IndexFunc(w.daemons, next), w.term+1
 		case Reach:
 			if i == 2 {
 				w.reports = append(w.reports, o)
@@ -158,4 +159,57 @@ func TestStalledDaemonKeepsTheRole(t *testing.T) {
 	w.now += 10 * time.Second
 	w.run(time.Second, allBut(0))
 	require.Empty(t, w.starts)
+}
+
+// away runs with the daemons at some round trips from the database, in milliseconds.
+func (w *trio) away(lasts time.Duration, trips ...time.Duration) {
+	for i, trip := range trips {
+		w.daemons[i].Distance = Distance(trip * ms)
+	}
+	w.run(lasts, allBut())
+}
+
+func TestRoleGoesToADaemonThatIsMuchNearer(t *testing.T) {
+	for holder, all := range map[int][][]time.Duration{
+		0: {{1, 1, 300}, {45, 1, 1}, {300, 300, 300}, {200, 199, 100}, {2000, 300, 300}},
+		1: {{50, 24, 1}, {399, 1, 1}, {400, 1, 1}, {300, 90, 90}},
+		2: {{300, 300, 1}, {400, 400, 1}, {300, 60, 1}},
+	} {
+		for _, trips := range all {
+			w := newTrio(t)
+			w.away(farTime-TickEvery, trips...)
+			require.Empty(t, w.starts, "too early: %d", trips)
+			w.away(4*TickEvery, trips...)
+			require.Equal(t, holder, w.holder(), "%d", trips)
+			w.away(time.Minute, trips...)
+			w.away(time.Minute, 1, 1, 1)
+			leader := 0
+			if trips[0] >= 400 {
+				leader = holder
+			}
+			require.Equal(t, []int{holder, leader}, []int{w.holder(), w.leader}, "%d", trips)
+			require.LessOrEqual(t, len(w.starts), 1, "%d", trips)
+		}
+	}
+}
+
+func TestRoleStaysWhileDistancesWaver(t *testing.T) {
+	w := newTrio(t)
+	for range 10 { // the holder is the first to notice that the database is slow, and the last that it is quick
+		w.away(2*time.Second, 300, 1, 1)
+		w.away(2*time.Second, 300, 300, 300)
+		w.away(2*time.Second, 300, 1, 1)
+		w.away(time.Second, 1, 1, 1)
+	}
+	w.daemons[0].Distance = MaxDistance
+	w.run(time.Minute, allBut(1, 2)) // they were near when it last answered them
+	require.Empty(t, w.starts)
+}
+
+func TestDaemonThatMayBeDeadIsInNoReport(t *testing.T) {
+	w := newTrio(t)
+	w.run(time.Minute, allBut(0, 1, 2))
+	w.daemons[1].Connected = false
+	w.run(time.Minute, allBut(1))
+	require.Empty(t, w.reports[len(w.reports)-1].Lost)
 }
