@@ -107,9 +107,9 @@ func (c *Core) tellReach() {
 	var now Reach
 	for _, d := range c.view.Daemons {
 		switch {
-		case !d.Connected && d.ID != c.cfg.Self: // it may be dead, and its successor of the same name among the others
 		case !d.Doubts:
 			now.Reached = append(now.Reached, d.ID)
+		case !d.Connected && d.ID != c.cfg.Self: // it may be dead, and its successor of the same name may reach the database
 		case c.lost(d.ID) || slices.Contains(c.reach.lost, d.ID):
 			now.Lost = append(now.Lost, d.ID)
 		}

@@ -206,7 +206,7 @@ func TestRoleStaysWhileDistancesWaver(t *testing.T) {
 	require.Empty(t, w.starts)
 }
 
-func TestDaemonThatMayBeDeadIsInNoReport(t *testing.T) {
+func TestDaemonThatMayBeDeadIsNotReportedAsLost(t *testing.T) {
 	w := newTrio(t)
 	w.run(time.Minute, allBut(0, 1, 2))
 	w.daemons[1].Connected = false
