@@ -27,7 +27,6 @@ func (d Daemon) String() string { return d.Name + " at " + d.Route }
 // bus: it is a messagedirector.Arbiter. All times are those of the database server.
 type Daemons struct {
 	b  *Backend
-	p  *postgres // its engine
 	me Daemon
 
 	inDoubt *sync.Map     // the []Saved that a claim has read, by the ShardRow that it writes, until its commit is acknowledged
@@ -88,11 +87,10 @@ func (b *Backend) CheckShards(ctx context.Context, shards int) error {
 //
 // Rows of daemons that ended a day ago are removed, except that with the highest term.
 func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []Daemon, err error) {
-	p, ok := b.engine.(*postgres)
-	if !ok {
+	if !b.isPostgres() {
 		return nil, nil, fmt.Errorf("database: cluster: %w: only PostgreSQL can have several daemons", database.ErrAddress)
 	}
-	ds, shards := &Daemons{b: b, p: p, me: me, inDoubt: new(sync.Map)}, max(me.Shards, 1)
+	ds, shards := &Daemons{b: b, me: me, inDoubt: new(sync.Map)}, max(me.Shards, 1)
 	err = b.decide(ctx, alive, func(tx transaction, _ uint32) error {
 		answers, err := exchange(ctx, tx, []statement{
 			lockDaemons,
@@ -136,6 +134,8 @@ func (b *Backend) living(ctx context.Context, tx transaction) ([]Daemon, error) 
 	}
 	return (&Daemons{b: b}).others(ctx, tx)
 }
+
+func (ds *Daemons) server() *postgres { return ds.b.engine.(*postgres) }
 
 // others reads all daemons but this one that are alive.
 func (ds *Daemons) others(ctx context.Context, tx transaction) ([]Daemon, error) {
@@ -201,7 +201,7 @@ func daemonOf(row sqlRow) (d Daemon) {
 // Beat says that this daemon lives and has joined the others, which it returns. It restores its row and the number of shards, if the
 // database has lost them.
 func (ds *Daemons) Beat(ctx context.Context) (others []Daemon, err error) {
-	answers, err := ds.p.atOnce(ctx,
+	answers, err := ds.server().atOnce(ctx,
 		statement{sql: noticeFailover},
 		shareDaemons,
 		ds.insertMe(),
@@ -250,7 +250,7 @@ func (ds *Daemons) Claim(ctx context.Context, patience time.Duration, isNew bool
 	} else {
 		statements = append(statements, ds.about(askText))
 	}
-	answers, err := ds.p.atOnce(ctx, append(statements, ds.about(fmt.Sprintf(wonText, text)))...)
+	answers, err := ds.server().atOnce(ctx, append(statements, ds.about(fmt.Sprintf(wonText, text)))...)
 	if term = lastNumber(answers); err == nil && term == 0 && len(answers[1]) == 0 {
 		err = ErrFailover
 	}
@@ -304,7 +304,7 @@ func leads(ctx context.Context, tx transaction, term uint64) error {
 
 // one runs a statement about this daemon's row, one daemon at a time. It returns the number that the statement returns, or 0.
 func (ds *Daemons) one(ctx context.Context, what, text string, args ...any) (uint64, error) {
-	answers, err := ds.p.atOnce(ctx, lockDaemons, ds.insertMe(), ds.about(text, args...))
+	answers, err := ds.server().atOnce(ctx, lockDaemons, ds.insertMe(), ds.about(text, args...))
 	if err != nil {
 		return 0, fmt.Errorf("database: %s: %w", what, err)
 	}

@@ -11,16 +11,16 @@ import (
 // Ping is for otpd's own daemon, and may change with any release. It returns nil if the server answers, and waits for no lock. With fresh
 // it opens a connection of its own, which tells a pool that is busy from a server that is out of reach.
 func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
-	use := ds.p.use
+	use := ds.server().use
 	if fresh {
-		use = ds.p.useFresh
+		use = ds.server().useFresh
 	}
 	// Also on a fresh connection, since a pooler accepts those without its server.
 	if err := use(ctx, func(conn *pgx.Conn) (bool, error) {
 		began := time.Now()
 		err := conn.Ping(ctx)
 		if err == nil {
-			ds.p.noteTrip(began)
+			ds.server().noteTrip(began)
 		}
 		return false, postgresError(err)
 	}); err != nil {
