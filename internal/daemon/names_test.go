@@ -40,8 +40,11 @@ func TestTheLogOfAFailoverNamesDaemonsAndTheCause(t *testing.T) {
 		_, err := ai.Connect(ctx, ai.Config{Director: director, Registry: do.NewRegistry(), Guest: true, Log: slog.New(slog.DiscardHandler)})
 		return err
 	}})
-	_, ofBeta := start("beta", Hosted{})
-	w.until("the shard has a standby", func() bool { return strings.Contains(ofAlpha(), "a shard has a standby") })
+	beta, ofBeta := start("beta", Hosted{})
+	w.until("the shard has a standby", func() bool { // the owner logs that before the standby knows
+		shards := alpha.own().Shards
+		return len(shards) > 0 && !shards[0].Standby.IsZero() && len(beta.own().Standbys) > 0
+	})
 
 	alpha.node.Abandon()
 	require.ErrorIs(t, alpha.Wait(), messagedirector.ErrCut)
