@@ -40,10 +40,10 @@ func TestTheLogOfAFailoverNamesDaemonsAndTheCause(t *testing.T) {
 		_, err := ai.Connect(ctx, ai.Config{Director: director, Registry: do.NewRegistry(), Guest: true, Log: slog.New(slog.DiscardHandler)})
 		return err
 	}})
-	beta, ofBeta := start("beta", Hosted{})
-	w.until("the shard has a standby", func() bool { // the owner logs that before the standby knows
-		shards := alpha.own().Shards
-		return len(shards) > 0 && !shards[0].Standby.IsZero() && len(beta.own().Standbys) > 0
+	_, ofBeta := start("beta", Hosted{})
+	w.until("the shard has a standby", func() bool { // the log says so a moment before it counts
+		shards := alpha.Status(t.Context()).Shards
+		return len(shards) > 0 && !shards[0].Standby.IsZero()
 	})
 
 	alpha.node.Abandon()
