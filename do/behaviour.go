@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"unsafe"
 
 	"github.com/otpd/otpd/fields"
 )
@@ -50,9 +51,11 @@ type Behaviour struct {
 	back     *handler
 }
 
-// handler is one method. It is called by reflection; codecs encode and decode its argument and results.
+// handler is one method. Its argument and its reply are passed by pointers, which codecs decode to and encode from.
 type handler struct {
 	fn      reflect.Value // of the method, with the receiver as first argument
+	direct  directCall    // nil: fn is called by reflection
+	on      reflect.Type  // the receiver
 	ctx     bool
 	arg     reflect.Type // nil: it has no argument
 	fails   bool         // the last result is an error
@@ -168,7 +171,7 @@ func (b *Behaviour) HandleThrough(ctx context.Context, in *Instance, n fields.Nu
 		}
 		return nil, nil
 	}
-	var out []reflect.Value
+	var out unsafe.Pointer
 	if around == nil {
 		out, err = h.call(ctx, in, m, arg)
 	} else {
@@ -177,7 +180,7 @@ func (b *Behaviour) HandleThrough(ctx context.Context, in *Instance, n fields.Nu
 	if err != nil || !h.answers {
 		return nil, err
 	}
-	if reply = m.reply.Append(nil, box(out[0]).UnsafePointer()); in.longer {
+	if reply = m.reply.Append(nil, out); in.longer {
 		reply = reshaped(in.declared(m).Reply, m.field.Reply, reply, nil)
 	}
 	if err := in.declared(m).Reply.Check(reply); err != nil {
@@ -201,7 +204,7 @@ func (b *Behaviour) Review(ctx context.Context, in *Instance, n fields.Number, v
 		if err != nil {
 			return nil, err
 		}
-		value = in.widened(m, m.codec.Append(nil, box(out[0]).UnsafePointer()), value)
+		value = in.widened(m, m.codec.Append(nil, out), value)
 		if err := in.declared(m).Type.Check(value); err != nil {
 			return nil, fmt.Errorf("do: review %s of %s: cleaned: %w", m.field, in.id, err)
 		}
@@ -223,8 +226,8 @@ func (h *handler) lifecycle(ctx context.Context, in *Instance) error {
 	return err
 }
 
-// call decodes the argument, calls the method and returns its error separately.
-func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte) ([]reflect.Value, error) {
+// call decodes the argument, calls the method and returns its reply, or nil if it has none.
+func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte) (unsafe.Pointer, error) {
 	v, err := h.decode(in, m, arg)
 	if err != nil {
 		return nil, err
@@ -232,28 +235,32 @@ func (h *handler) call(ctx context.Context, in *Instance, m *member, arg []byte)
 	return h.invoke(ctx, in, v)
 }
 
-// callThrough is call with a function around the method. Of the results it returns only the reply.
-func (h *handler) callThrough(ctx context.Context, in *Instance, m *member, arg []byte, around Around) ([]reflect.Value, error) {
+// callThrough is call with a function around the method.
+func (h *handler) callThrough(ctx context.Context, in *Instance, m *member, arg []byte, around Around) (unsafe.Pointer, error) {
 	v, err := h.decode(in, m, arg)
 	if err != nil {
 		return nil, err
 	}
 	var given any
 	if h.arg != nil {
-		given = v.Interface()
+		given = reflect.NewAt(h.arg, v).Elem().Interface()
 	}
 	wrong := func(what string, is any, want reflect.Type) error {
 		return fmt.Errorf("do: handle %s of %s: middleware: the %s has type %T, want %s", m.field, in.id, what, is, want)
 	}
 	reply, err := around(ctx, given, func(ctx context.Context, arg any) (any, error) {
-		if h.arg != nil && reflect.TypeOf(arg) != h.arg {
-			return nil, wrong("argument", arg, h.arg)
+		var p unsafe.Pointer
+		if h.arg != nil {
+			if reflect.TypeOf(arg) != h.arg {
+				return nil, wrong("argument", arg, h.arg)
+			}
+			p = box(reflect.ValueOf(arg))
 		}
-		out, err := h.invoke(ctx, in, reflect.ValueOf(arg))
+		out, err := h.invoke(ctx, in, p)
 		if err != nil || !h.answers {
 			return nil, err
 		}
-		return out[0].Interface(), nil
+		return reflect.NewAt(h.fn.Type().Out(0), out).Elem().Interface(), nil
 	})
 	if err != nil || !h.answers {
 		return nil, err
@@ -261,37 +268,40 @@ func (h *handler) callThrough(ctx context.Context, in *Instance, m *member, arg 
 	if want := h.fn.Type().Out(0); reflect.TypeOf(reply) != want {
 		return nil, wrong("reply", reply, want)
 	}
-	return []reflect.Value{reflect.ValueOf(reply)}, nil
+	return box(reflect.ValueOf(reply)), nil
 }
 
-// decode returns the method's argument, or the zero Value if it has none.
-func (h *handler) decode(in *Instance, m *member, arg []byte) (reflect.Value, error) {
+// decode returns the method's argument, or nil if it has none.
+func (h *handler) decode(in *Instance, m *member, arg []byte) (unsafe.Pointer, error) {
 	if h.arg == nil {
-		return reflect.Value{}, nil
+		return nil, nil
 	}
-	v := reflect.New(h.arg)
+	v := reflect.New(h.arg).UnsafePointer()
 	if m.input == nil { // NextInput has narrowed an input
 		arg = in.narrowed(m, arg)
 	}
-	rest, err := cmp.Or(m.input, m.codec).Decode(v.UnsafePointer(), arg)
+	rest, err := cmp.Or(m.input, m.codec).Decode(v, arg)
 	if err == nil && len(rest) > 0 {
 		err = fields.ErrTrailing
 	}
 	if err != nil {
-		return v, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
+		return nil, fmt.Errorf("do: handle %s of %s: %w", m.field, in.id, err)
 	}
-	return v.Elem(), nil
+	return v, nil
 }
 
 // invoke is call with a decoded argument.
-func (h *handler) invoke(ctx context.Context, in *Instance, arg reflect.Value) ([]reflect.Value, error) {
-	args := make([]reflect.Value, 1, 3)
-	args[0] = reflect.ValueOf(in.target)
+func (h *handler) invoke(ctx context.Context, in *Instance, arg unsafe.Pointer) (unsafe.Pointer, error) {
+	target := reflect.ValueOf(in.target)
+	if h.direct != nil && target.Type() == h.on {
+		return h.direct(ctx, target.UnsafePointer(), arg)
+	}
+	args := append(make([]reflect.Value, 0, 3), target)
 	if h.ctx {
 		args = append(args, reflect.ValueOf(ctx))
 	}
 	if h.arg != nil {
-		args = append(args, arg)
+		args = append(args, reflect.NewAt(h.arg, arg).Elem())
 	}
 	out := h.fn.Call(args)
 	if h.fails {
@@ -299,12 +309,15 @@ func (h *handler) invoke(ctx context.Context, in *Instance, arg reflect.Value) (
 			return nil, err
 		}
 	}
-	return out, nil
+	if !h.answers {
+		return nil, nil
+	}
+	return box(out[0]), nil
 }
 
 // box returns a pointer to a copy of v.
-func box(v reflect.Value) reflect.Value {
+func box(v reflect.Value) unsafe.Pointer {
 	p := reflect.New(v.Type())
 	p.Elem().Set(v)
-	return p
+	return p.UnsafePointer()
 }

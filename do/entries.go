@@ -84,7 +84,7 @@ func (b *Behaviour) HandleEntries(ctx context.Context, in *Instance, n fields.Nu
 		if err != nil {
 			return fmt.Errorf("do: handle an entry of %s of %s: %w", m.field, in.id, err)
 		}
-		if _, err := h.invoke(ctx, in, arg); err != nil {
+		if _, err := h.invoke(ctx, in, arg.Addr().UnsafePointer()); err != nil {
 			return err
 		}
 	}

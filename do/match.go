@@ -74,7 +74,7 @@ func (b *Behaviour) match(method reflect.Method) error {
 	}
 	switch verb {
 	case "On":
-		b.on[i] = h
+		b.on[i], h.direct = h, directOf(m.rt, h)
 		return b.audience(f)
 	case "Clean":
 		b.clean[i] = h
@@ -104,7 +104,7 @@ func (b *Behaviour) handlerOf(verb string, method reflect.Method, m *member) (*h
 // newHandler checks a method's signature: func([ctx,] arg) (res, error). arg and res may be nil for none. The error is optional
 // unless fails is true.
 func newHandler(method reflect.Method, arg, res reflect.Type, fails bool) (*handler, error) {
-	h := &handler{fn: method.Func, arg: arg, answers: res != nil}
+	h := &handler{fn: method.Func, on: method.Type.In(0), arg: arg, answers: res != nil}
 	ft := method.Type
 	in := 1 // after the receiver
 	if in < ft.NumIn() && ft.In(in) == contextType && arg != contextType {
