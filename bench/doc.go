@@ -1,7 +1,8 @@
-// Command bench measures otpd beside Colyseus with a game running, and writes the tables and the drawing of docs/performance.md.
+// Command bench measures otpd beside Colyseus with a game running, and writes the tables of docs/performance.md.
 //
 //	go run ./bench -list                          # the rows
-//	go run ./bench -rows 'tick.*-1000$' -for 5s -runs 1
+//	go run ./bench -rows grid -for 5s -runs 1
+//	go run ./bench -rows groups-tick -before HEAD~10  # in turns with an earlier commit
 //	go run ./bench -page docs/performance.md      # all rows, as make performance does
 //
 // It needs Linux on x86-64 with two cores that nothing else uses, npm for Colyseus and Bun, and PostgreSQL's programs for transfers. It runs
@@ -10,5 +11,6 @@
 //	world/     the classes
 //	game/      otpd's side
 //	colyseus/  the same game for Colyseus
+//	floor/     a server that does nothing but read and write
 //	load/      the generator
 package main

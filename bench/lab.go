@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -29,6 +30,7 @@ import (
 
 	"github.com/otpd/otpd/bench/load"
 	"github.com/otpd/otpd/bench/world"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -69,27 +71,6 @@ func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
 	}
 	runtime.GOMAXPROCS(1)
 	return l, err
-}
-
-func (l *lab) build(ctx context.Context, rows []row) error {
-	run := func(dir string, args ...string) error {
-		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("%v: %w\n%s", args, err, out)
-		}
-		return nil
-	}
-	if err := run("", "go", "build", "-o", l.work, "./bench/game", "./cmd/otpd"); err != nil {
-		return fmt.Errorf("in the root of a checkout: %w", err)
-	}
-	if !slices.ContainsFunc(rows, func(r row) bool { return r.system == colyseus }) {
-		return nil
-	}
-	if err := run("bench/colyseus", "cp", "package.json", "server.mjs", l.path("colyseus")); err != nil {
-		return err
-	}
-	return run(l.path("colyseus"), "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts")
 }
 
 // certify writes a self-signed certificate, which the generator trusts.
@@ -141,6 +122,7 @@ type trial struct {
 
 // measure runs one row once.
 func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error) {
+	r.group = min(cmp.Or(r.group, r.players), r.players)
 	t := &trial{lab: l, row: r, profiles: map[string]string{}}
 	if t.dir, err = os.MkdirTemp(l.work, "run"); err != nil {
 		return result, err
@@ -150,23 +132,30 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if err != nil {
 		return result, err
 	}
-	if r.system == colyseus {
+	switch r.program() {
+	case "colyseus":
 		err = t.start(ctx, "colyseus", "READY", l.path("colyseus/node_modules/@oven/bun-linux-x64/bin/bun"), "--no-install",
-			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures))
-	} else {
+			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures), strconv.Itoa(r.group))
+	case "floor":
+		err = t.startFloor(ctx, ports[0])
+	default:
 		err = t.startOTPD(ctx, ports)
 	}
 	if err != nil {
 		return result, err
 	}
-	if l.console && r.system != colyseus {
+	schema, err := t.schema(ctx)
+	if err != nil {
+		return result, err
+	}
+	if l.console && r.program() == "game" {
 		stop := t.watch(ctx)
 		defer func() { err = errors.Join(err, stop()) }()
 	}
 	var profiling sync.WaitGroup
 	defer profiling.Wait()
 	cfg := load.Config{
-		Protocol: r.system.protocol, Workload: r.workload, Players: r.players, Creatures: r.creatures, Hot: r.hot,
+		Protocol: r.system.protocol, Workload: r.workload, Schema: schema, Players: r.players, Group: r.group, Creatures: r.creatures, Hot: r.hot,
 		Port: ports[0], TLS: l.trust, Warm: l.warm, For: l.time,
 		Measuring: func() {
 			for name, addr := range t.profiles {
@@ -185,6 +174,18 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	return load.Run(ctx, cfg)
 }
 
+// schema returns the classes that the generator speaks of. The floor has none, and gets those of the game that it stands beside.
+func (t *trial) schema(ctx context.Context) (*do.Schema, error) {
+	if t.system == colyseus {
+		return nil, nil
+	}
+	text, err := exec.CommandContext(ctx, t.path(t.commit, t.on(otpd, 0).program()), "--print-schema").Output()
+	if err != nil {
+		return nil, fmt.Errorf("--print-schema: %w", err)
+	}
+	return do.ParseSchema(text)
+}
+
 func freePorts(n int) (ports []int, err error) {
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -197,13 +198,20 @@ func freePorts(n int) (ports []int, err error) {
 	return ports, nil
 }
 
+func (t *trial) startFloor(ctx context.Context, port int) error {
+	more := map[world.Workload][]string{
+		world.Grid:     {fmt.Sprint("-area=", world.GridArea)},
+		world.Template: {fmt.Sprint("-area=", world.TemplateArea), fmt.Sprint("-rate=", world.TemplateRate)},
+	}
+	return t.start(ctx, "floor", "READY", append([]string{
+		t.path("floor"), "-listen", fmt.Sprint("127.0.0.1:", port), "-cert", t.path("cert.pem"), "-key", t.path("key.pem"), "-creatures", strconv.Itoa(t.creatures),
+	}, more[t.workload]...)...)
+}
+
 func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto"}
-	game := []string{
-		t.path("game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / world.GroupSize),
-		"--creatures", strconv.Itoa(t.creatures), "--entries", strconv.Itoa(t.entries), fmt.Sprint("--rooms=", t.system.rooms),
-	}
+	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
 	if t.history > 0 {
 		daemon = append(daemon, "--history", t.history.String())
 	}
@@ -219,7 +227,7 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.system.standby {
 		daemon = append(daemon, "--cluster", "--bus-token", rand.Text())
 	}
-	second := slices.Concat([]string{t.path("otpd"), "run"}, daemon, []string{"--data", filepath.Join(t.dir, "standby"), "--listen", at(4), "--bus", at(5), "--admin", at(6)})
+	second := slices.Concat([]string{t.path(t.commit, "otpd"), "run"}, daemon, []string{"--data", filepath.Join(t.dir, "standby"), "--listen", at(4), "--bus", at(5), "--admin", at(6)})
 	daemon = append(daemon, "--data", t.dir, "--listen", at(0), "--bus", at(1), "--admin", at(2))
 	if t.profiles["daemon"] = at(2); t.system.standby {
 		if err := t.start(ctx, "game", "READY", append(game, daemon...)...); err != nil {
@@ -228,10 +236,13 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 		t.profiles["standby"] = at(6)
 		return t.startStandby(ctx, second)
 	}
+	if t.workload == world.Template {
+		return t.start(ctx, "template", "ready", append([]string{t.path(t.commit, "template")}, daemon...)...)
+	}
 	if !t.system.apart {
 		return t.start(ctx, "game", "READY", append(game, daemon...)...)
 	}
-	if err := t.start(ctx, "daemon", "", append([]string{t.path("otpd"), "run"}, daemon...)...); err != nil {
+	if err := t.start(ctx, "daemon", "", append([]string{t.path(t.commit, "otpd"), "run"}, daemon...)...); err != nil {
 		return err
 	}
 	t.profiles["game"] = at(3)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,17 +15,18 @@ import (
 	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
 
 type options struct {
-	rows, page, work     string
-	warm, time           time.Duration
-	runs                 int
-	list, built, profile bool
-	console              bool
-	history              time.Duration
+	rows, page, work, before string
+	warm, time               time.Duration
+	runs, players            int
+	list, built, profile     bool
+	console                  bool
+	history                  time.Duration
 }
 
 func main() {
@@ -33,11 +35,13 @@ func main() {
 	flag.StringVar(&o.rows, "rows", "", "regular expression for the names of the rows to measure; empty: all")
 	flag.BoolVar(&o.list, "list", false, "print the names of these rows, and exit")
 	flag.DurationVar(&o.warm, "warm", 2*time.Second, "time under load that is not counted")
-	flag.DurationVar(&o.time, "for", 20*time.Second, "measured time of each run")
-	flag.IntVar(&o.runs, "runs", 3, "how often the rows are measured in turn; those about growth only once")
+	flag.DurationVar(&o.time, "for", 10*time.Second, "measured time of each run")
+	flag.IntVar(&o.runs, "runs", 5, "how often the leading rows are measured in turn; the others three times or once")
+	flag.IntVar(&o.players, "players", 0, "number of players in the place of each row's own: a multiple of ten")
+	flag.StringVar(&o.before, "before", "", "earlier commits, with commas: each of otpd's rows is there for them, too, as ROW@COMMIT")
 	flag.StringVar(&o.page, "page", "", "Markdown file in which the tables are replaced whose rows were all measured")
 	flag.StringVar(&o.work, "work", filepath.Join(cache, "otpd-bench"), "directory for programs, Colyseus, logs and profiles")
-	flag.BoolVar(&o.built, "built", false, "use the programs that are in the work directory, such as those of another commit")
+	flag.BoolVar(&o.built, "built", false, "use the programs that are in the work directory")
 	flag.BoolVar(&o.profile, "profile", false, "write CPU and heap profiles of otpd's processes into the work directory")
 	flag.BoolVar(&o.console, "console", false, "poll otpd's admin API meanwhile, as a console does that shows the map, the costs and a trace")
 	flag.DurationVar(&o.history, "history", 0, "otpd's setting history")
@@ -55,12 +59,19 @@ func (o *options) run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("-rows: %w", err)
 	}
-	rows := slices.DeleteFunc(allRows(), func(r row) bool { return !wanted.MatchString(r.name()) })
+	rows := slices.DeleteFunc(allRows(strings.Fields(strings.ReplaceAll(o.before, ",", " "))...), func(r row) bool { return !wanted.MatchString(r.name()) })
+	for i := range rows {
+		rows[i].players = cmp.Or(o.players, rows[i].players)
+	}
+	rows = slices.Compact(rows)
 	if len(rows) == 0 {
 		return fmt.Errorf("no row matches %q: see -list", o.rows)
 	}
-	if o.page != "" && (o.console || o.history > 0) {
-		return errors.New("-page is for the default settings: leave out -console and -history")
+	if o.players < 0 || o.players%10 != 0 {
+		return fmt.Errorf("-players %d: use a multiple of ten", o.players)
+	}
+	if o.page != "" && (o.console || o.history > 0 || o.players > 0) {
+		return errors.New("-page is for the default settings: leave out -console, -history and -players")
 	}
 	if o.list {
 		for _, r := range rows {
@@ -78,7 +89,7 @@ func (o *options) run(ctx context.Context) error {
 	fmt.Println(lineHeader)
 	for n := range o.runs {
 		for _, r := range rows {
-			if n > 0 && r.once {
+			if r.runs > 0 && n >= r.runs {
 				continue
 			}
 			result, err := lab.measure(ctx, r)
@@ -92,6 +103,14 @@ func (o *options) run(ctx context.Context) error {
 			}
 			fmt.Println(line(r, result))
 			results[r.name()] = append(results[r.name()], result)
+		}
+	}
+	for i, r := range rows {
+		if i == 0 && o.runs > 1 {
+			fmt.Println("medians")
+		}
+		if o.runs > 1 && results.have(r) {
+			fmt.Println(line(r, results.median(r)))
 		}
 	}
 	if o.page == "" {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,8 +19,8 @@ import (
 type results map[string][]load.Result
 
 const (
-	lineFormat = "%-32s %8v %6v %6v %6v %6v %6v %6v %6v %6v %5v %s"
-	lineHeader = "row                                  /s came %  cores    s/M p50 ms    p99  p99.9  bytes     MB   gen"
+	lineFormat = "%-32s %9v %6v %6v %6v %6v %6v %6v %6v %6v %5v %s"
+	lineHeader = "row                                   /s came %  cores    s/M p50 ms    p99  p99.9  bytes     MB   gen"
 )
 
 // line is one run in the terminal. s/M are seconds of CPU time for a million deliveries, and gen is the generator's part of its core.
@@ -99,113 +98,64 @@ func newTable(head ...string) *table {
 func (t *table) add(cells ...string) { t.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
 
 func (all results) players(rows []row) *table {
-	t := newTable("players", "server", "cores", "s/M", "CPU against Colyseus", "p50", "p99", "p99.9", "bytes", "MB")
+	t := newTable("players", "server", "cores", "s/M", "CPU against Colyseus", "p50", "p99", "p99.9", "bytes", "MB", "runs")
 	for _, r := range rows {
 		x, peer, ratio := all.median(r), r, ""
-		if peer.system = colyseus; r != peer && all.have(peer) {
+		if peer.system = colyseus; r.system != colyseus && all.have(peer) {
 			ratio = "**" + figure(cost(x)/cost(all.median(peer)), 2) + "**"
 		}
 		t.add(figure(float64(r.players), 0), title(r, x), figure(x.Cores, 2), figure(cost(x), 2), ratio,
-			figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0), figure(x.Bytes, 1), figure(x.Memory, 0))
+			figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0), figure(x.Bytes, 1), figure(x.Memory, 0), strconv.Itoa(len(all[r.name()])))
 	}
 	return t
 }
 
 func (all results) transfers(rows []row) *table {
-	t := newTable("accounts", "server", "transfers a second", "p50", "p99", "p99.9")
+	t := newTable("accounts", "server", "transfers a second", "p50", "p99", "p99.9", "runs")
 	for _, r := range rows {
 		x, accounts := all.median(r), "any two"
 		if r.hot {
 			accounts = "always the same one, and any other"
 		}
-		t.add(accounts, title(r, x), figure(x.Rate, 0), figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0))
+		t.add(accounts, title(r, x), figure(x.Rate, 0), figure(x.P50, 0), figure(x.P99, 0), figure(x.P999, 0), strconv.Itoa(len(all[r.name()])))
 	}
 	return t
 }
 
-func (all results) growth([]row) *table {
-	t := newTable("what grows", "server", "cores before", "cores after", "times", "p99 after")
-	for _, g := range growths() {
-		a, b := all.median(g.small), all.median(g.large)
-		t.add(g.what, title(g.large, b), figure(a.Cores, 2), figure(b.Cores, 2), figure(b.Cores/a.Cores, 1), figure(b.P99, 0))
-	}
-	return t
-}
-
-// writePage replaces what is between <!-- NAME --> and <!-- end --> for each table whose rows were measured. The drawing is beside the page.
+// writePage replaces what is between <!-- NAME --> and <!-- end --> for each table whose rows were all measured.
 func (all results) writePage(o *options) error {
 	page, err := os.ReadFile(o.page)
 	if err != nil {
 		return err
 	}
-	var grown []row
-	for _, g := range growths() {
-		grown = append(grown, g.small, g.large)
+	tables := map[string][]row{}
+	for _, r := range allRows() {
+		tables[r.table] = append(tables[r.table], r)
 	}
-	for _, part := range []struct {
-		name  string
-		rows  []row
-		table func([]row) *table
-	}{{"tick", tickRows(), all.players}, {"move", moveRows(), all.players}, {"transfers", transferRows(), all.transfers}, {"growth", grown, all.growth}} {
-		if !all.have(part.rows...) {
+	for name, rows := range tables {
+		if !all.have(rows...) {
 			continue
 		}
-		begin := "<!-- " + part.name + " -->\n"
+		begin, table := "<!-- "+name+" -->\n", all.players
 		between := regexp.MustCompile(`(?s)` + begin + `.*?<!-- end -->`)
 		if !between.Match(page) {
 			return fmt.Errorf("%s has no %q with its end", o.page, begin)
 		}
-		text := begin + part.table(part.rows).String() + "\n" + o.conditions(len(all[part.rows[0].name()]))
-		if part.name == "tick" {
-			drawing := strings.TrimSuffix(o.page, ".md") + ".svg"
-			if err := os.WriteFile(drawing, all.drawing(), 0o644); err != nil {
-				return err
-			}
-			text += "\n\n![Cores in use over the number of players](" + filepath.Base(drawing) + ")"
+		if name == "transfers" {
+			table = all.transfers
 		}
-		page = between.ReplaceAllLiteral(page, []byte(text+"\n<!-- end -->"))
+		page = between.ReplaceAllLiteral(page, []byte(begin+table(rows).String()+"\n"+o.conditions()+" <!-- end -->"))
 	}
 	return os.WriteFile(o.page, page, 0o644)
 }
 
 // conditions is the line below a table.
-func (o *options) conditions(runs int) string {
+func (o *options) conditions() string {
 	commit, _ := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
 	info, _ := os.ReadFile("/proc/cpuinfo")
 	cpu := "an unknown processor"
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
 		cpu = string(m[1])
 	}
-	how := "One run"
-	if runs > 1 {
-		how = fmt.Sprintf("Medians of %d runs", runs)
-	}
-	return fmt.Sprintf("%s of %.0f s at commit %s, on %s.", how, o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
-}
-
-// drawing shows the cores of the usual game over the number of players.
-func (all results) drawing() []byte {
-	const left, bottom, width, height, mostPlayers = 50, 250, 440, 220, 2000
-	x := func(players int) int { return left + players*width/mostPlayers }
-	y := func(cores float64) int { return bottom - int(cores*height) }
-	svg := []byte(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 640 290" width="640" font-family="sans-serif" font-size="12">` +
-		"\n" + `<rect width="640" height="290" fill="white"/><text x="10" y="16">cores in use</text><text x="250" y="284">players</text>` + "\n")
-	for i := range 5 {
-		cores, players := float64(i)/4, i*mostPlayers/4
-		svg = fmt.Appendf(svg, `<path d="M%d %dh%d" stroke="#ddd"/><text x="%d" y="%d" text-anchor="end">%.2f</text><text x="%d" y="%d" text-anchor="middle">%d</text>`+"\n",
-			left, y(cores), width, left-6, y(cores)+4, cores, x(players), bottom+16, players)
-	}
-	for i, s := range []system{otpdQUIC, otpdApart, otpd, colyseus} {
-		colour, points := []string{"#8a4fbf", "#2a9d8f", "#1f6fd0", "#d9730d"}[i], ""
-		for _, players := range []int{200, 500, 1000, 1500, 2000} {
-			if r := tick(s, players); all.have(r) {
-				cx, cy := x(players), y(all.median(r).Cores)
-				points += fmt.Sprintf("%d,%d ", cx, cy)
-				svg = fmt.Appendf(svg, `<circle cx="%d" cy="%d" r="3" fill="%s"/>`, cx, cy, colour)
-			}
-		}
-		svg = fmt.Appendf(svg, `<polyline points="%s" fill="none" stroke="%s" stroke-width="2"/><text x="%d" y="%d" fill="%[2]s">%[5]s</text>`+"\n",
-			points, colour, left+width+16, 60+20*i, s.title)
-	}
-	return append(svg, "</svg>\n"...)
+	return fmt.Sprintf("Medians of runs of %.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
 }

@@ -15,107 +15,90 @@ type system struct {
 	name, title string
 	protocol    load.Protocol
 	apart       bool // the game has a process of its own
-	rooms       bool // each group has a Tick of its own
 	standby     bool // a second daemon has the standby
+	bare        bool // bench/floor
 }
 
 var (
 	colyseus  = system{name: "colyseus", title: "Colyseus", protocol: load.Colyseus}
-	otpd      = system{name: "otpd", title: "otpd", protocol: load.WebSocket}
-	otpdRooms = system{name: "rooms", title: "otpd, a `Tick` for each group", protocol: load.WebSocket, rooms: true}
-	otpdApart = system{name: "apart", title: "otpd, game apart", protocol: load.WebSocket, apart: true}
-	otpdQUIC  = system{name: "quic", title: "otpd by QUIC", protocol: load.QUIC}
-	otpdPair  = system{name: "standby", title: "otpd with a standby", protocol: load.WebSocket, standby: true}
+	otpd      = system{name: "otpd", title: "otpd"}
+	otpdTick  = system{name: "tick", title: "otpd, events and one `Tick`"}
+	otpdApart = system{name: "apart", title: "otpd, game apart", apart: true}
+	otpdPair  = system{name: "standby", title: "otpd with a standby", standby: true}
+	otpdQUIC  = system{name: "otpd", title: "otpd by QUIC", protocol: load.QUIC}
+	floor     = system{name: "floor", title: "the floor", bare: true}
+	floorQUIC = system{name: "floor", title: "the floor by QUIC", protocol: load.QUIC, bare: true}
 )
 
 // row is one line of a table.
 type row struct {
-	workload           world.Workload
-	system             system
-	players            int
-	creatures, entries int
-	hot                bool
-	once               bool // it is not repeated
+	table                     string
+	workload                  world.Workload
+	system                    system
+	players, group, creatures int
+	hot                       bool
+	runs                      int    // at most; 0: no limit
+	commit                    string // of its programs; empty: this checkout
 }
-
-const (
-	usualCreatures = 5
-	connections    = 64 // for transfers
-	growthPlayers  = 500
-)
 
 func (r row) name() string {
-	name := fmt.Sprintf("%s-%s", r.workload, r.system.name)
+	name := fmt.Sprintf("%s-%s-%d", r.table, r.system.name, r.players)
+	if r.hot {
+		name += "-hot"
+	}
+	if r.commit != "" {
+		name += "@" + r.commit
+	}
+	return name
+}
+
+// program returns the name of what players connect to, unless the game is apart.
+func (r row) program() string {
 	switch {
-	case r.hot:
-		return name + "-hot"
-	case r.workload == world.Transfers:
-		return name
-	case r.entries > 0:
-		name += fmt.Sprint("-entries", r.entries)
-	case r.creatures > usualCreatures:
-		name += fmt.Sprint("-creatures", r.creatures)
+	case r.system == colyseus:
+		return "colyseus"
+	case r.system.bare:
+		return "floor"
+	case r.workload == world.Template:
+		return "template"
 	}
-	return fmt.Sprintf("%s-%d", name, r.players)
+	return "game"
 }
 
-func tick(s system, players int) row {
-	return row{workload: world.Tick, system: s, players: players, creatures: usualCreatures, once: players < 1000}
+// on returns the row for a system, with a limit for its runs.
+func (r row) on(s system, runs int) row {
+	r.system, r.runs = s, runs
+	return r
 }
 
-func tickRows() []row {
-	return []row{
-		tick(colyseus, 1000), tick(otpd, 1000), tick(otpdRooms, 1000), tick(otpdApart, 1000), tick(otpdQUIC, 1000), tick(otpdQUIC, 1500),
-		tick(colyseus, 2000), tick(otpd, 2000), tick(otpdApart, 2000),
-	}
+// with returns the row for another number of players.
+func (r row) with(players int) row {
+	r.players = players
+	return r
 }
 
-func moveRows() (rows []row) {
-	for _, players := range []int{1000, 2000} {
-		for _, s := range []system{colyseus, otpd} {
-			rows = append(rows, row{workload: world.Move, system: s, players: players})
-		}
-	}
-	return rows
-}
-
-func transferRows() []row {
-	r := row{workload: world.Transfers, system: otpd, players: connections}
-	hot, apart := r, r
-	hot.hot, apart.system = true, otpdApart
-	return []row{r, hot, apart}
-}
-
-// standbyRows are for docs/operations/scaling.md, beside the same rows of a single daemon.
-func standbyRows() []row {
-	return []row{tick(otpdPair, 1000), {workload: world.Transfers, system: otpdPair, players: connections}}
-}
-
-// growth is a row beside one that has ten times as much of something.
-type growth struct {
-	what         string
-	small, large row
-}
-
-func growths() (all []growth) {
-	for _, s := range []system{colyseus, otpd} {
-		all = append(all, growth{"200 to 2,000 players", tick(s, 200), tick(s, 2000)})
-	}
-	for _, s := range []system{colyseus, otpd} {
-		many := tick(s, growthPlayers)
-		many.creatures *= 10
-		all = append(all, growth{"5 to 50 creatures in each group", tick(s, growthPlayers), many})
-	}
-	few, many := tick(otpd, growthPlayers), tick(otpd, growthPlayers)
-	few.entries, many.entries = 10, 100
-	return append(all, growth{"10 to 100 entries in each avatar's map", few, many})
-}
-
-func allRows() []row {
-	rows := slices.Concat(tickRows(), moveRows(), transferRows(), standbyRows())
-	for _, g := range growths() {
-		for _, r := range []row{g.small, g.large} {
-			if !slices.Contains(rows, r) {
+// allRows returns the rows of all tables. Each of otpd's is followed by itself at the earlier commits.
+func allRows(commits ...string) (rows []row) {
+	grid := row{table: "grid", workload: world.Grid, players: 1000}
+	groups := row{table: "groups", workload: world.Groups, players: 1000, group: 10, creatures: 5}
+	crowd := row{table: "crowd", workload: world.Groups, players: 300, group: 300}
+	template := row{table: "template", workload: world.Template, system: otpd, players: 400, runs: 1}
+	move := row{table: "move", workload: world.Move, players: 1000, group: 10}
+	transfers := row{table: "transfers", workload: world.Transfers, players: 64}
+	tick, quic, hot := groups, groups.with(600), transfers
+	tick.workload, quic.table, hot.hot = world.Tick, "quic", true
+	for _, r := range slices.Concat(
+		[]row{grid.on(colyseus, 0), grid.on(otpd, 0), grid.on(floor, 1)},
+		[]row{groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 0), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1)},
+		[]row{quic.on(otpdQUIC, 3), quic.on(floorQUIC, 3)},
+		[]row{template.with(200), template, template.with(700), template.with(1000), template.with(1000).on(floor, 1)},
+		[]row{crowd.on(colyseus, 1), crowd.on(otpd, 1), crowd.on(floor, 1)},
+		[]row{move.on(colyseus, 1), move.on(otpd, 1)},
+		[]row{transfers.on(otpd, 3), hot.on(otpd, 1), transfers.on(otpdApart, 1), transfers.on(otpdPair, 1)},
+	) {
+		rows = append(rows, r)
+		for _, r.commit = range commits {
+			if r.system != colyseus && !r.system.bare {
 				rows = append(rows, r)
 			}
 		}

@@ -1,4 +1,4 @@
-// Command game is otpd's side of the benchmark, as a newcomer would write it: one root, a zone for each group, and one Tick. It is a whole
+// Command game is otpd's side of the benchmark, as a newcomer would write it: one root, with a grid or a zone for each group. It is a whole
 // server, or joins a daemon with --join. It prints READY when the world is there.
 package main
 
@@ -21,52 +21,49 @@ import (
 )
 
 func main() {
-	g, flags := &gateAI{ticking: map[uint32]bool{}}, flag.NewFlagSet("game", flag.ContinueOnError)
-	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "tick, move or transfers")
+	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
+	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick, move or transfers")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
-	flags.IntVar(&g.entries, "entries", 0, "entries in the map of each avatar, of which one changes each second")
-	flags.BoolVar(&g.rooms, "rooms", false, "give each group a Tick of its own, which starts with its first player")
 	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
 	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
 }
 
 type gateAI struct {
 	world.Gate
-	workload                   world.Workload
-	groups, creatures, entries int
-	rooms                      bool
-	pprof                      string
+	workload          world.Workload
+	groups, creatures int
+	pprof             string
 
 	repo     *ai.Repository
 	playing  bool // nothing moves before the first input, so that all can come in however many they are; the same in Colyseus
 	accounts []do.ID
-	ticking  map[uint32]bool // the groups that have a Tick
+	heroes   int
 }
 
 type avatarAI struct {
 	world.Avatar
-	gate   *gateAI
-	steer  world.State
-	inputs int
+	gate  *gateAI
+	steer world.State
 }
 
 func (a *avatarAI) OnSteer(s world.State) {
 	a.steer, a.gate.playing = s, true
-	if a.inputs++; a.inputs%10 == 0 && len(a.Items) > 0 {
-		a.Items[item(a.inputs/10%len(a.Items))]++
-	}
 }
-
-func item(n int) string { return fmt.Sprint("item", n) }
 
 type creatureAI struct {
 	world.Creature
 	angle float64
 }
 
+func (c *creatureAI) circle(dt time.Duration) {
+	c.angle += dt.Seconds()
+	c.At = world.State{X: float32(10 * math.Cos(c.angle)), Y: float32(10 * math.Sin(c.angle))}
+}
+
 func (g *gateAI) classes(r *do.Registry) error {
 	return errors.Join(world.Classes(r), r.Behave(func() *avatarAI { return &avatarAI{gate: g} }),
+		r.Behave(func() *runnerAI { return &runnerAI{} }), r.Behave(func() *heroAI { return &heroAI{} }),
 		r.Behave(func() *creatureAI { return &creatureAI{} }), r.Behave(func() *gateAI { return &gateAI{} }))
 }
 
@@ -74,8 +71,15 @@ func (g *gateAI) start(repo *ai.Repository) error {
 	if g.pprof != "" {
 		go func() { log.Print(http.ListenAndServe(g.pprof, nil)) }()
 	}
-	if g.repo = repo; g.workload == world.Tick && !g.rooms {
-		repo.Tick(time.Second/world.TickRate, func(_ context.Context, dt time.Duration) error {
+	const period = time.Second / world.TickRate
+	switch g.repo = repo; g.workload {
+	case world.Grid:
+		tickEach(repo, period, g.tickHero)
+	case world.Groups:
+		tickEach(repo, period, g.tickRunner)
+		tickEach(repo, period, g.tickCreature)
+	case world.Tick:
+		repo.Tick(period, func(_ context.Context, dt time.Duration) error {
 			g.move(ai.FindAll[avatarAI](repo), ai.FindAll[creatureAI](repo), dt)
 			return nil
 		})
@@ -84,13 +88,17 @@ func (g *gateAI) start(repo *ai.Repository) error {
 }
 
 func (g *gateAI) restore(ctx context.Context, repo *ai.Repository) error {
-	if err := repo.CreateWait(ctx, do.New[world.World](), ai.Place{ID: world.ID()}); err != nil {
+	var root any = do.New[world.World]()
+	if g.workload == world.Grid {
+		root = &world.Land{Ground: world.Ground()}
+	}
+	if err := repo.CreateWait(ctx, root, ai.Place{ID: world.ID()}); err != nil {
 		return err
 	}
 	if g.workload == world.Transfers {
 		return g.openAccounts()
 	}
-	for i := 0; i < g.groups*g.creatures && g.workload == world.Tick; i++ {
+	for i := range g.groups * g.creatures {
 		c := do.New[creatureAI]()
 		c.angle = float64(i)
 		if err := repo.CreateWait(ctx, c, ai.Place{At: zone(uint32(1 + i/g.creatures))}); err != nil {
@@ -103,15 +111,6 @@ func (g *gateAI) restore(ctx context.Context, repo *ai.Repository) error {
 
 func zone(n uint32) do.Location { return do.Location{Parent: world.ID(), Zone: do.Zone(n)} }
 
-// startRoom starts the Tick of one group.
-func (g *gateAI) startRoom(group uint32) {
-	g.ticking[group] = true
-	g.repo.Tick(time.Second/world.TickRate, func(_ context.Context, dt time.Duration) error {
-		g.move(ai.In[avatarAI](g.repo, world.ID(), do.Zone(group)), ai.In[creatureAI](g.repo, world.ID(), do.Zone(group)), dt)
-		return nil
-	})
-}
-
 func (g *gateAI) move(avatars []*avatarAI, creatures []*creatureAI, dt time.Duration) {
 	if !g.playing {
 		return
@@ -121,8 +120,7 @@ func (g *gateAI) move(avatars []*avatarAI, creatures []*creatureAI, dt time.Dura
 		a.At = world.State{X: a.At.X + a.steer.X*s, Y: a.At.Y + a.steer.Y*s, Ack: a.steer.Ack}
 	}
 	for _, c := range creatures {
-		c.angle += dt.Seconds()
-		c.At = world.State{X: float32(10 * math.Cos(c.angle)), Y: float32(10 * math.Sin(c.angle))}
+		c.circle(dt)
 	}
 }
 
@@ -132,15 +130,14 @@ func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
 		return true, err
 	}
 	var body interface{ ID() do.ID } = do.New[world.Walker]()
-	if g.workload == world.Tick {
+	switch g.workload {
+	case world.Grid:
+		return true, g.enterLand(ctx, s)
+	case world.Groups:
+		body = do.New[runnerAI]()
+	case world.Tick:
 		a := do.New[avatarAI]()
-		a.gate, a.steer = g, world.State{X: 1, Y: 1}
-		for i := range g.entries {
-			a.Items[item(i)] = 1
-		}
-		if body = a; g.rooms && !g.ticking[group] {
-			g.startRoom(group)
-		}
+		a.gate, a.steer, body = g, world.State{X: 1, Y: 1}, a
 	}
 	if err := g.repo.CreateWait(ctx, body, ai.Place{At: zone(group), Owner: s.Channel()}); err != nil {
 		return false, err

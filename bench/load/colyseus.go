@@ -3,6 +3,7 @@
 package load
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -10,8 +11,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/otpd/otpd/bench/world"
 )
 
 // What the messages of Colyseus start with.
@@ -27,7 +26,7 @@ type seat struct{ RoomID, ProcessID, SessionID string }
 
 // joinColyseus reserves a seat by HTTP, and opens its WebSocket.
 func (r *run) joinColyseus(ctx context.Context, p *player) error {
-	group, path := p.i/world.GroupSize, "/matchmake/create/"+string(r.Workload)
+	group, path := p.i/r.Group, "/matchmake/create/"+string(r.Workload)
 	if id, ok := r.rooms.Load(group); ok {
 		path = fmt.Sprint("/matchmake/joinById/", id)
 	}
@@ -37,8 +36,8 @@ func (r *run) joinColyseus(ctx context.Context, p *player) error {
 	}
 	r.rooms.Store(group, s.RoomID)
 	return r.dial(fmt.Sprintf("/%s/%s?sessionId=%s", s.ProcessID, s.RoomID, s.SessionID), func(c *webSocket) {
-		p.send = func(s world.State) {
-			r.scratch = appendState(append(r.scratch[:0], colyseusData, 1), s)
+		p.send = func(n int) {
+			r.scratch = r.state(p, n).Append(append(r.scratch[:0], colyseusData, 1))
 			c.write(r.scratch)
 		}
 		c.take = func(b []byte, at time.Duration) {
@@ -47,7 +46,9 @@ func (r *run) joinColyseus(ctx context.Context, p *player) error {
 				c.write([]byte{colyseusJoin})
 			case b[0] == colyseusState:
 				r.entered(p)
-			case b[0] != colyseusPatch, r.begin != 0 && !r.patch(p, b[1:], at) && at >= r.from:
+			case b[0] == colyseusPatch:
+				r.patch(p, b[1:], at)
+			case r.begin != 0:
 				r.fail("unexpected message %x", b)
 			}
 		}
@@ -71,27 +72,24 @@ func (r *run) reserve(ctx context.Context, path string) (s seat, err error) {
 	return s, json.NewDecoder(answer.Body).Decode(&s)
 }
 
-// patch reads a patch. Once all players are in, that has nothing but fields of entities, of four bytes each. Otherwise it returns false.
-func (r *run) patch(p *player, b []byte, at time.Duration) bool {
-	const ackField = 2
-	for len(b) > 0 {
-		if len(b) < 2 || b[0] != colyseusNext {
-			return false
+// patch finds the entities in a patch that have a new x and y, and perhaps a new ack. Each of these fields has its index and four bytes.
+// Whatever else is between them, such as an entity that enters a view, is skipped.
+func (r *run) patch(p *player, b []byte, at time.Duration) {
+	for r.begin != 0 {
+		if _, b, _ = bytes.Cut(b, []byte{colyseusNext}); len(b) == 0 {
+			return
 		}
-		skip := 2
-		if b[1] >= 0xcc {
-			skip += 1 << (b[1] - 0xcc)
+		skip := 1
+		if b[0] == 0xcc || b[0] == 0xcd { // a number of one or two further bytes
+			skip += 1 + int(b[0]-0xcc)
+		}
+		if b = b[min(skip, len(b)):]; len(b) < 10 || b[0]&0x7f != 0 || b[5]&0x7f != 1 {
+			continue
 		}
 		ack := uint32(0)
-		for b = b[min(skip, len(b)):]; len(b) > 0 && b[0] != colyseusNext; b = b[5:] {
-			if len(b) < 5 || b[0]&0x3f > ackField {
-				return false
-			}
-			if b[0]&0x3f == ackField {
-				ack = binary.LittleEndian.Uint32(b[1:])
-			}
+		if b = b[10:]; len(b) >= 5 && b[0]&0x7f == 2 {
+			ack, b = binary.LittleEndian.Uint32(b[1:]), b[5:]
 		}
 		r.saw(p, ack, at)
 	}
-	return true
 }

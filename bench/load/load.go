@@ -21,7 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/otpd/otpd/bench/world"
-	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/do"
 )
 
 // Protocol is how players talk to the server.
@@ -38,9 +38,11 @@ const (
 type Config struct {
 	Protocol  Protocol
 	Workload  world.Workload
-	Players   int  // a multiple of world.GroupSize; for transfers, connections
-	Creatures int  // in each group
-	Hot       bool // transfers: one account is a side of each
+	Schema    *do.Schema // of the server; nil for Colyseus
+	Players   int        // a multiple of Group; for transfers, connections
+	Group     int        // players in a zone or room; on a grid, all
+	Creatures int        // in each group
+	Hot       bool       // transfers: one account is a side of each
 
 	Port      int
 	TLS       *tls.Config
@@ -64,7 +66,6 @@ type Result struct {
 }
 
 const (
-	sendEvery = 100 * time.Millisecond
 	pollEvery = 500 * time.Microsecond
 	beatEvery = 2 * time.Second
 	joinTime  = time.Minute
@@ -75,6 +76,8 @@ const (
 type run struct {
 	Config
 	zero      time.Time
+	sendEvery time.Duration
+	onGrid    bool // who sees whom is not known, so latency is that of a player's own avatar
 	metronome *os.File
 	quic      quicNet
 	rooms     sync.Map // ids of Colyseus, by group
@@ -87,7 +90,7 @@ type run struct {
 	begin, from, to   time.Duration // of the timetable, and of the measured time
 	latency           histogram
 	deliveries, exact int // exact: those of the measured time that were not replaced
-	bytes             int
+	own, bytes        int // own: deliveries of avatars to their players
 	scratch           []byte
 	err               error
 }
@@ -96,23 +99,26 @@ type player struct {
 	i     int
 	phase time.Duration
 	in    bool
-	send  func(world.State)
-	beat  func()               // nil: its real client sends no heartbeats
-	last  [world.GroupSize]int // the newest number seen of each in the group
+	send  func(n int) // its n-th value
+	beat  func()      // nil: its real client sends no heartbeats
+	last  []int       // the newest number seen of each in the group
 
 	session *session // nil for Colyseus
 }
 
 // Run plays one run. The server must be fresh.
 func Run(ctx context.Context, cfg Config) (Result, error) {
-	r := &run{Config: cfg, zero: time.Now(), from: math.MaxInt64, to: math.MaxInt64}
+	r := &run{Config: cfg, zero: time.Now(), sendEvery: time.Second / 10, from: math.MaxInt64, to: math.MaxInt64}
+	if r.onGrid = cfg.Workload == world.Grid || cfg.Workload == world.Template; cfg.Workload == world.Template {
+		r.sendEvery = time.Second / world.TemplateRate
+	}
 	defer r.close()
 	if err := r.open(); err != nil {
 		return Result{}, err
 	}
 	byPhase := make([]*player, cfg.Players)
 	for i, at := range rand.New(rand.NewPCG(1, 2)).Perm(cfg.Players) {
-		byPhase[at] = &player{i: i, phase: sendEvery * time.Duration(at) / time.Duration(cfg.Players)}
+		byPhase[at] = &player{i: i, last: make([]int, cfg.Group), phase: r.sendEvery * time.Duration(at) / time.Duration(cfg.Players)}
 		r.players = append(r.players, byPhase[at])
 	}
 	if err := r.joinAll(ctx); err != nil {
@@ -188,8 +194,8 @@ func (r *run) joinAll(ctx context.Context) error {
 		join = r.joinColyseus
 	}
 	var order []*player
-	for seat := range world.GroupSize {
-		for i := seat; i < len(r.players); i += world.GroupSize {
+	for seat := range r.Group {
+		for i := seat; i < len(r.players); i += r.Group {
 			order = append(order, r.players[i])
 		}
 	}
@@ -197,7 +203,7 @@ func (r *run) joinAll(ctx context.Context) error {
 	done, err := r.until(ctx, r.now()+joinTime, func() bool {
 		for ; next < len(order) && next-r.inside < joinMost; next++ {
 			p := order[next]
-			if first := r.players[p.i-p.i%world.GroupSize]; first != p && !first.in {
+			if first := r.players[p.i-p.i%r.Group]; first != p && !first.in {
 				break
 			}
 			go func() {
@@ -225,7 +231,13 @@ func (r *run) entered(p *player) {
 
 // due returns when a player's n-th value is meant to be sent.
 func (r *run) due(p *player, n int) time.Duration {
-	return r.begin + p.phase + time.Duration(n-1)*sendEvery
+	return r.begin + p.phase + time.Duration(n-1)*r.sendEvery
+}
+
+// state returns a player's n-th value. As a velocity it leads round a circle, at 3 m/s.
+func (r *run) state(p *player, n int) world.State {
+	sin, cos := math.Sincos(float64(n)*r.sendEvery.Seconds() + float64(p.i)*0.1 + 0.05)
+	return world.State{X: float32(3 * cos), Y: float32(3 * sin), Ack: uint32(p.i+1)<<16 | uint32(n)}
 }
 
 // saw counts that p has read one new state of one thing.
@@ -234,14 +246,16 @@ func (r *run) saw(p *player, ack uint32, at time.Duration) {
 	if who == p.i && r.Workload == world.Move {
 		return // an echo
 	}
-	if r.deliveries++; who < 0 {
+	if r.deliveries++; who == p.i {
+		r.own++
+	} else if who < 0 || r.onGrid {
 		return
 	}
-	if who/world.GroupSize != p.i/world.GroupSize {
+	if who/r.Group != p.i/r.Group {
 		r.fail("player %d saw player %d", p.i, who)
 		return
 	}
-	last := &p.last[who%world.GroupSize]
+	last := &p.last[who%r.Group]
 	for ; *last < n; *last++ {
 		if due := r.due(r.players[who], *last+1); due >= r.from && due < r.to {
 			if r.latency.add(at - due); *last+1 == n {
@@ -253,9 +267,11 @@ func (r *run) saw(p *player, ack uint32, at time.Duration) {
 
 // play sends positions or inputs by the timetable. Players go on while the last measured values are under way.
 func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
-	viewers := world.GroupSize
+	viewers := r.Group
 	if r.Workload == world.Move {
 		viewers--
+	} else if r.onGrid {
+		viewers = 1
 	}
 	var a, b usage
 	sent, expected := 0, 0
@@ -277,8 +293,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 			if due >= r.from && due < r.to {
 				expected += viewers
 			}
-			sin, cos := math.Sincos(float64(n+p.i)*0.1 + 0.05)
-			p.send(world.State{X: float32(3 * cos), Y: float32(3 * sin), Ack: uint32(p.i+1)<<16 | uint32(n)})
+			p.send(n)
 		}
 		return b.at != 0 && r.latency.n >= expected
 	})
@@ -288,13 +303,13 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	result := r.result(a, b, expected)
-	if result.Came = float64(r.exact) / float64(expected); r.Workload == world.Tick {
-		result.Came = result.Rate / float64(r.Players*(world.GroupSize+r.Creatures)*world.TickRate)
+	switch r.Workload {
+	case world.Grid:
+		result.Came = float64(b.avatars-a.avatars) / (b.at - a.at).Seconds() / float64(r.Players*world.TickRate)
+	case world.Groups, world.Tick:
+		result.Came = result.Rate / float64(r.Players*(r.Group+r.Creatures)*world.TickRate)
+	default:
+		result.Came = float64(r.exact) / float64(expected)
 	}
 	return result, err
-}
-
-// appendState appends a state as MessagePack.
-func appendState(b []byte, s world.State) []byte {
-	return fields.AppendUint(fields.AppendFloat32(fields.AppendFloat32(fields.AppendArrayHeader(b, 3), s.X), s.Y), uint64(s.Ack))
 }

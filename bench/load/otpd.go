@@ -4,27 +4,23 @@ package load
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+	"math"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/leanlink"
+	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
 
-var schema = sync.OnceValue(func() *do.Schema {
-	r := do.NewRegistry()
-	if err := world.Classes(r); err != nil {
-		panic(err)
-	}
-	return r.Schema()
-})
-
-func field(class, name string) fields.Number { return schema().Class(class).FieldByName(name).Number }
+func (r *run) field(class, name string) fields.Number {
+	return r.Schema.Class(class).FieldByName(name).Number
+}
 
 // quicNet has the UDP sockets of a run by QUIC, and is zero otherwise.
 type quicNet struct {
@@ -53,7 +49,7 @@ func (q *quicNet) close() {
 }
 
 // session is a client that keeps no objects. As the libraries do, it asks for a token to return with, so that the agent keeps what it has
-// sent. It sends heartbeats and pings, and by QUIC its positions and pings travel in datagrams.
+// sent. It sends heartbeats and pings, and by QUIC its positions, inputs and pings travel in datagrams.
 type session struct {
 	r                *run
 	p                *player
@@ -61,6 +57,7 @@ type session struct {
 	rest             []byte
 	frames           uint64 // received on the stream
 	own              uint32 // alias
+	admitted, asked  bool   // the first call was answered; it has asked for its interest
 	open             bool   // its interest
 	replied          func(*wire.ClientReply, time.Duration)
 }
@@ -110,27 +107,59 @@ func call(id uint32, field fields.Number, args []byte) *wire.ClientCall {
 }
 
 func (s *session) start() {
-	steer, beats := field("Avatar", "Steer"), s.p.i
-	latest, set := wire.ClientSetLatest{Field: field("Walker", "At")}, wire.ClientSet{}
-	s.p.session = s
-	s.p.send = func(state world.State) {
-		if s.r.Workload == world.Move {
-			latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, appendState(latest.Value[:0], state)
-			s.say(s.datagram, &latest)
-			return
-		}
-		set.Ref, set.Context = wire.AliasRef(s.own), set.Context+1
-		set.Fields = appendState(fields.AppendUint(fields.AppendMapHeader(set.Fields[:0], 1), uint64(steer)), state)
-		s.say(s.stream, &set)
-	}
+	beats := s.p.i
+	s.p.session, s.p.send = s, s.sender()
 	s.p.beat = func() {
 		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.frames})
 		if beats++; beats%5%2 == 1 { // twice in ten seconds
 			s.say(s.datagram, &wire.ClientPing{T1: int64(s.r.now())})
 		}
 	}
-	sum := schema().Fingerprint()
+	sum := s.r.Schema.Fingerprint()
 	s.say(s.stream, &wire.ClientHello{Schema: sum[:], Enters: true, Reads: wire.ReadsAll | wire.ReadsToken | wire.ReadsPatches | wire.ReadsLatestBatch})
+}
+
+// sender returns the function that sends the player's n-th value.
+func (s *session) sender() func(n int) {
+	r, latest, set := s.r, wire.ClientSetLatest{}, wire.ClientSet{}
+	if r.Workload == world.Tick {
+		steer := r.field("Avatar", "Steer")
+		return func(n int) {
+			set.Ref, set.Context = wire.AliasRef(s.own), set.Context+1
+			set.Fields = r.state(s.p, n).Append(fields.AppendUint(fields.AppendMapHeader(set.Fields[:0], 1), uint64(steer)))
+			s.say(s.stream, &set)
+		}
+	}
+	value := s.appendInputs
+	switch r.Workload {
+	case world.Grid:
+		latest.Field = r.field("Hero", "Stick")
+	case world.Groups:
+		latest.Field = r.field("Runner", "Stick")
+	case world.Template:
+		latest.Field = r.field("Avatar", "Stick")
+	case world.Move:
+		latest.Field, value = r.field("Walker", "At"), func(b []byte, n int) []byte { return r.state(s.p, n).Append(b) }
+	}
+	return func(n int) {
+		latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, value(latest.Value[:0], n)
+		s.say(s.datagram, &latest)
+	}
+}
+
+// appendInputs appends the value of a do.Input: the inputs up to the n-th that the player has not seen used, of a second at most.
+func (s *session) appendInputs(b []byte, n int) []byte {
+	first := max(s.p.last[s.p.i%s.r.Group], n-int(time.Second/s.r.sendEvery)) + 1
+	b = fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(b, 2), uint64(s.r.state(s.p, first).Ack)), n-first+1)
+	for i := first; i <= n; i++ {
+		v := s.r.state(s.p, i)
+		if b = fields.AppendArrayHeader(b, 2); s.r.Workload == world.Template { // keys, of which one at least is pressed
+			b = fields.AppendInt(fields.AppendInt(b, int64(math.Round(float64(v.X/3)))), int64(math.Round(float64(v.Y/3))))
+		} else {
+			b = fields.AppendFloat32(fields.AppendFloat32(b, v.X), v.Y)
+		}
+	}
+	return b
 }
 
 func (s *session) takeStream(b []byte, at time.Duration) {
@@ -179,20 +208,29 @@ func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
 	return n, err
 }
 
+// saw counts a state. Its last member is the Ack, which is 0 or takes five bytes.
 func (s *session) saw(state []byte, at time.Duration) {
-	const beforeAck = 11 // an array of three, and two floats
-	ack, _, err := fields.ReadUint(state[min(beforeAck, len(state)):])
-	if err != nil {
-		s.r.fail("state %x: %w", state, err)
+	const uint32Code = 0xce
+	ack := uint32(0)
+	if n := len(state) - 5; n > 0 && state[n] == uint32Code {
+		ack = binary.BigEndian.Uint32(state[n+1:])
 	}
-	s.r.saw(s.p, uint32(ack), at)
+	if s.r.begin != 0 {
+		s.r.saw(s.p, ack, at)
+	}
 }
 
 func (s *session) other(f wire.Frame, at time.Duration) {
-	zone := do.Zone(1 + s.p.i/world.GroupSize)
+	zone := do.Zone(1 + s.p.i/s.r.Group)
 	switch f := f.(type) {
 	case *wire.ClientWelcome:
-		s.say(s.stream, call(enterCall, field("Gate", "Enter"), fields.AppendUint(nil, uint64(zone))))
+		if s.r.Workload != world.Template {
+			s.say(s.stream, call(enterCall, s.r.field("Gate", "Enter"), fields.AppendUint(nil, uint64(zone))))
+			break
+		}
+		guest := call(enterCall, s.r.field("Auth", "Guest"), fields.AppendString(fields.AppendArrayHeader(nil, 1), ""))
+		guest.Ref = wire.UberDOGRef(auth.Number)
+		s.say(s.stream, guest)
 	case *wire.ClientReply:
 		switch {
 		case f.Code != wire.CodeOK:
@@ -202,7 +240,7 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 		case s.r.Workload == world.Transfers:
 			s.r.entered(s.p)
 		default:
-			s.say(s.stream, &wire.ClientAddInterest{Context: 1, Handle: 1, Parent: world.ID(), Zones: []do.Zone{zone}})
+			s.admitted = true
 		}
 	case *wire.ClientInterestDone:
 		s.open = true
@@ -210,6 +248,13 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 		s.own = f.Alias
 	case *wire.ClientEject, *wire.ClientSchema, *wire.ClientRefused:
 		s.r.fail("%v", f)
+	}
+	if s.admitted && s.own != 0 && !s.asked {
+		if s.asked = true; s.r.onGrid {
+			s.say(s.stream, &wire.ClientFollow{Context: 1, Handle: 1, Ref: wire.AliasRef(s.own)})
+		} else {
+			s.say(s.stream, &wire.ClientAddInterest{Context: 1, Handle: 1, Parent: world.ID(), Zones: []do.Zone{zone}})
+		}
 	}
 	if s.open && s.own != 0 {
 		s.r.entered(s.p)

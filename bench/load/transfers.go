@@ -52,7 +52,7 @@ func (r *run) transfer(ctx context.Context) (Result, error) {
 	r.mu.Unlock()
 	var a usage
 	var result Result
-	audited, transfer := false, field("Gate", "Transfer")
+	audited, transfer := false, r.field("Gate", "Transfer")
 	done, err := r.until(ctx, r.to+settleTime, func() bool {
 		now := r.now()
 		if a.at == 0 && now >= r.from {
@@ -67,7 +67,7 @@ func (r *run) transfer(ctx context.Context) (Result, error) {
 		case open == 0 && !audited:
 			result, audited, open = r.result(a, r.usage(), r.latency.n), true, 1
 			c := callers[0]
-			c.say(c.stream, call(c.next, field("Gate", "Audit"), fields.AppendBool(nil, true)))
+			c.say(c.stream, call(c.next, r.field("Gate", "Audit"), fields.AppendBool(nil, true)))
 		}
 		return audited && open == 0
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 // Workload says what players do.
@@ -12,16 +13,19 @@ type Workload string
 
 // The workloads.
 const (
-	Tick      Workload = "tick"      // players steer, and the game moves them and some creatures at 20 Hz
+	Grid      Workload = "grid"      // players steer stored heroes by inputs, and see those around them
+	Groups    Workload = "groups"    // players steer by inputs, and the game moves them and some creatures at 20 Hz
+	Tick      Workload = "tick"      // the same with events, and one Tick for all
+	Template  Workload = "template"  // the game of otpd new
 	Move      Workload = "move"      // players set their own positions
 	Transfers Workload = "transfers" // clients move money between stored accounts
 )
 
 const (
-	// GroupSize is how many players see each other.
-	GroupSize = 10
 	// TickRate is the number of ticks in a second.
 	TickRate = 20
+	// TemplateRate is the number of inputs in a second in the game of otpd new.
+	TemplateRate = 30
 	// Accounts is the number of stored accounts.
 	Accounts = 10_000
 	// GateNumber is the well-known number of the Gate.
@@ -33,6 +37,27 @@ const (
 type State struct {
 	X, Y float32
 	Ack  uint32
+}
+
+// Append appends the state as MessagePack.
+func (s State) Append(b []byte) []byte {
+	return fields.AppendUint(fields.AppendFloat32(fields.AppendFloat32(fields.AppendArrayHeader(b, 3), s.X), s.Y), uint64(s.Ack))
+}
+
+// Body is a State that inputs change. Players number their inputs so that Input is the Ack.
+type Body struct {
+	X, Y  float32
+	Input uint32
+}
+
+// Stick is a velocity.
+type Stick struct{ X, Y float32 }
+
+// Runner is steered by inputs, and moved by the game.
+type Runner struct {
+	do.Object
+	Stick do.Input[Stick] `do:"rate=10"`
+	Body  Body            `do:"required,broadcast,predicted"`
 }
 
 // World is the root. Each group has a zone of it.
@@ -84,5 +109,5 @@ func ID() do.ID { return do.WellKnown(2) }
 // Classes registers all classes.
 func Classes(r *do.Registry) error {
 	return errors.Join(r.Class(World{}), r.Class(Walker{}), r.Class(Avatar{}), r.Class(Creature{}), r.Class(Account{}),
-		r.UberDOG(do.WellKnown(GateNumber), Gate{}, true))
+		r.Class(Runner{}), r.Class(Land{}), r.Class(Hero{}), r.UberDOG(do.WellKnown(GateNumber), Gate{}, true))
 }
