@@ -89,12 +89,12 @@ func (o *options) run(ctx context.Context) error {
 	fmt.Println(lineHeader)
 	for n := range o.runs {
 		for _, r := range rows {
-			if r.runs > 0 && n >= r.runs {
+			if r.runs > 0 && n >= r.runs || ctx.Err() != nil {
 				continue
 			}
 			result, err := lab.measure(ctx, r)
 			if ctx.Err() != nil {
-				return ctx.Err()
+				break // what was measured still counts
 			}
 			if err != nil {
 				fmt.Println(r.name(), "FAILED:", err)
@@ -105,6 +105,7 @@ func (o *options) run(ctx context.Context) error {
 			results[r.name()] = append(results[r.name()], result)
 		}
 	}
+	failed = errors.Join(failed, ctx.Err())
 	for i, r := range rows {
 		if i == 0 && o.runs > 1 {
 			fmt.Println("medians")

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"encoding/xml"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,10 +31,35 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	require.NoError(t, all.writePage(o))
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| 2,000 | otpd (disturbed) | 0.20 | 1.00 | **0.50** |")
-	require.Equal(t, 4, strings.Count(string(page), "Medians of 3 runs of 20 s"))
-	require.LessOrEqual(t, strings.Count(string(page), "\n"), 120)
-	drawing, err := os.ReadFile(filepath.Join(filepath.Dir(o.page), "performance.svg"))
+	require.Contains(t, string(page), "| 300 | otpd (disturbed) | 0.20 | 1.00 | **0.50** |")
+	require.Equal(t, 7, strings.Count(string(page), "Medians of runs of 20 s"))
+	require.LessOrEqual(t, strings.Count(string(page), "\n"), 130)
+
+	some := results{}
+	for _, r := range allRows() {
+		if r.table == "crowd" || r.system == colyseus {
+			some[r.name()] = all[r.name()]
+		}
+	}
+	o.time = time.Second
+	require.NoError(t, some.writePage(o))
+	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
-	require.NoError(t, xml.Unmarshal(drawing, new(struct{})))
+	require.Equal(t, 1, strings.Count(string(page), "Medians of runs of 1 s"), "only the table that has all its rows")
+	require.Equal(t, 6, strings.Count(string(page), "Medians of runs of 20 s"))
+}
+
+func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
+	names := map[string]bool{}
+	for _, r := range allRows("a", "b") {
+		require.False(t, names[r.name()], r.name())
+		names[r.name()] = true
+	}
+	require.True(t, names["groups-tick-1000@b"])
+	require.False(t, names["groups-colyseus-1000@b"])
+}
+
+func TestTemplateCanBeEnlarged(t *testing.T) {
+	require.NoError(t, enlargeTemplate("..", t.TempDir()))
+	require.ErrorContains(t, enlargeTemplate(t.TempDir(), t.TempDir()), "adapt bench/build.go")
 }

@@ -89,7 +89,7 @@ func allRows(commits ...string) (rows []row) {
 	tick.workload, quic.table, hot.hot = world.Tick, "quic", true
 	for _, r := range slices.Concat(
 		[]row{grid.on(colyseus, 0), grid.on(otpd, 0), grid.on(floor, 1)},
-		[]row{groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 0), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1)},
+		[]row{groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 3), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1)},
 		[]row{quic.on(otpdQUIC, 3), quic.on(floorQUIC, 3)},
 		[]row{template.with(200), template, template.with(700), template.with(1000), template.with(1000).on(floor, 1)},
 		[]row{crowd.on(colyseus, 1), crowd.on(otpd, 1), crowd.on(floor, 1)},
