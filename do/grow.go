@@ -96,6 +96,7 @@ func (in *Instance) SetClass(c *Class) {
 	if in.class, in.longer = c, in.plan.hasLongerTypes(c); !in.longer && !wasLonger {
 		return
 	}
+	in.copies = nil // the encodings change
 	for i := range in.slots {
 		m, s := &in.plan.members[i], &in.slots[i]
 		if f := old.Field(before.members[i].field.Number); f != nil && len(s.saved) > 0 {

@@ -228,6 +228,7 @@ func (in *Instance) IdleInput() (arg []byte, ok bool) {
 func (in *Instance) UseInput(number uint32) {
 	in.used = number
 	i := in.plan.find(in.plan.class.predicted.Number)
+	in.distrust(i)
 	if v := in.encode(i); in.check(i, v) == nil {
 		in.decode(i, v)
 	}

@@ -16,6 +16,8 @@ type Instance struct {
 	plan    *plan
 	target  any // pointer to the class or behaviour struct
 	base    unsafe.Pointer
+	copies  unsafe.Pointer // see unchanged.go; nil: there are none yet
+	unsets  bool           // a slot may be unset
 	object  *Object
 	slots   []slot // by index in plan.members
 	scratch []byte
@@ -193,6 +195,7 @@ func (in *Instance) setSaved(i int, value []byte) (old []byte) {
 	old = in.saved(i)
 	s.saved, s.spare = append(s.spare[:0], value...), s.saved
 	s.set, s.touched, s.unset = true, false, false
+	in.distrust(i)
 	return old
 }
 
@@ -208,34 +211,28 @@ func (in *Instance) change(i int) (set, removed bool) {
 
 // Changed appends to dst the state fields whose encoding differs from the last saved one, or that were touched. If the type
 // refuses a value, the error names the field, and dst has the fields before it. It allocates nothing once the buffers have grown.
-func (in *Instance) Changed(dst *fields.MapBuilder) error {
-	for i := range in.plan.members {
-		m := &in.plan.members[i]
-		if m.field.Kind != FieldState {
-			continue
+func (in *Instance) Changed(dst *fields.MapBuilder) (err error) {
+	in.compare(true, func(i int, set, _ bool) {
+		if set && err == nil {
+			err = in.add(dst, i, in.scratch)
 		}
-		if set, _ := in.change(i); !set {
-			continue
-		}
-		if err := in.add(dst, i, in.scratch); err != nil {
-			return err
-		}
-	}
-	return nil
+	})
+	return err
 }
 
 // EachChanged calls fn with each state field that Changed would append. The value is valid until fn returns. err says that the
 // type refuses the value.
-func (in *Instance) EachChanged(fn func(f *Field, value []byte, err error)) {
-	for i := range in.plan.members {
-		m := &in.plan.members[i]
-		if m.field.Kind != FieldState {
-			continue
+func (in *Instance) EachChanged(fn func(f *Field, value []byte, err error)) { in.eachChanged(true, fn) }
+
+// Skim is EachChanged without the db fields that are not latest, which it does not look at.
+func (in *Instance) Skim(fn func(f *Field, value []byte, err error)) { in.eachChanged(false, fn) }
+
+func (in *Instance) eachChanged(kept bool, fn func(f *Field, value []byte, err error)) {
+	in.compare(kept, func(i int, set, _ bool) {
+		if set {
+			fn(in.plan.members[i].field, in.scratch, in.check(i, in.scratch))
 		}
-		if set, _ := in.change(i); set {
-			fn(m.field, in.scratch, in.check(i, in.scratch))
-		}
-	}
+	})
 }
 
 // check returns the error with which the cluster would refuse a value of state field i.
@@ -264,7 +261,7 @@ func (in *Instance) add(dst *fields.MapBuilder, i int, value []byte) error {
 
 // Removed appends the numbers of the fields that were unset since the last save.
 func (in *Instance) Removed(dst []fields.Number) []fields.Number {
-	for i := range in.plan.members {
+	for i := 0; in.unsets && i < len(in.slots); i++ {
 		if !in.slots[i].unset {
 			continue
 		}
@@ -277,12 +274,12 @@ func (in *Instance) Removed(dst []fields.Number) []fields.Number {
 
 // MarkSaved makes the present values the saved ones, after the results of Changed and Removed were sent.
 func (in *Instance) MarkSaved() {
-	for i := range in.plan.members {
-		if in.plan.members[i].field.Kind == FieldState {
-			in.markSaved(i)
-		}
-	}
+	in.compare(true, in.markChange)
+	in.unsets = false
 }
+
+// MarkSavedAs is MarkSavedField for a state field whose Go value has just been encoded as value.
+func (in *Instance) MarkSavedAs(n fields.Number, value []byte) { in.setSaved(in.plan.find(n), value) }
 
 // MarkSavedField is MarkSaved for one state field, or for the parts of a molecular field.
 func (in *Instance) MarkSavedField(n fields.Number) {
@@ -299,8 +296,13 @@ func (in *Instance) MarkSavedField(n fields.Number) {
 }
 
 func (in *Instance) markSaved(i int) {
+	set, removed := in.change(i)
+	in.markChange(i, set, removed)
+}
+
+func (in *Instance) markChange(i int, set, removed bool) {
 	s := &in.slots[i]
-	switch set, removed := in.change(i); {
+	switch {
 	case set:
 		in.setSaved(i, in.scratch)
 	case removed:
@@ -311,15 +313,13 @@ func (in *Instance) markSaved(i int) {
 
 // Undo restores the saved values of all state fields.
 func (in *Instance) Undo() {
-	for i := range in.plan.members {
-		if in.plan.members[i].field.Kind != FieldState {
-			continue
-		}
-		if saved := in.saved(i); !bytes.Equal(in.encode(i), saved) {
+	in.compare(true, func(i int, _, _ bool) {
+		if saved := in.saved(i); !bytes.Equal(in.scratch, saved) {
 			in.decode(i, saved)
 		}
 		in.slots[i].touched, in.slots[i].unset = false, false
-	}
+	})
+	in.unsets = false
 }
 
 // Apply sets the Go field to a value from the cluster, which becomes the saved one. old is the previous saved value, valid until
@@ -356,6 +356,7 @@ func (in *Instance) Forget(n fields.Number) (old []byte, known bool) {
 	old = in.saved(i)
 	s.saved, s.spare = s.spare[:0], s.saved
 	s.set, s.touched, s.unset = false, false, false
+	in.distrust(i)
 	return old, true
 }
 
@@ -382,6 +383,7 @@ func (in *Instance) Value(n fields.Number) (value []byte, ok bool) {
 func (in *Instance) Touch(n fields.Number) {
 	if i := in.plan.find(n); i >= 0 && in.plan.members[i].field.Kind == FieldState {
 		in.slots[i].touched = true
+		in.distrust(i)
 	}
 }
 

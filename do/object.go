@@ -150,7 +150,8 @@ func (o *Object) Unset(field any) error {
 		return fmt.Errorf("do: unset %s of %s: %w: it is required and has no default", m.field, o.ID(), ErrNoField)
 	}
 	in.decode(i, in.initial(i))
-	in.slots[i].touched, in.slots[i].unset = false, true
+	in.slots[i].touched, in.slots[i].unset, in.unsets = false, true, true
+	in.distrust(i)
 	return nil
 }
 
@@ -161,6 +162,7 @@ func (o *Object) Touch(field any) error {
 		return fmt.Errorf("do: touch: %w", err)
 	}
 	in.slots[i].touched = true
+	in.distrust(i)
 	return nil
 }
 

@@ -21,6 +21,9 @@ type plan struct {
 	layers  []layer   // rt, the behaviours that it embeds, and the class, in this order
 	members []member  // in the order of their fields' numbers
 
+	groups []group      // of the state fields
+	copies reflect.Type // see unchanged.go
+
 	bases      []layer // the ancestors as which an object can be used
 	renumbered bool    // see numberedAs
 }
@@ -45,6 +48,11 @@ type member struct {
 	input  *fields.Codec // of an Input: for one input
 	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
+
+	// Of a state field: see unchanged.go.
+	group  int
+	copyAt uintptr
+	copy   func(to, value unsafe.Pointer)
 }
 
 func (m *member) required() bool { return m.field.Keywords.Has(fields.Required) }
@@ -215,6 +223,7 @@ func (w *walker) compile() error {
 			}
 		}
 	}
+	p.groupMembers()
 	return nil
 }
 

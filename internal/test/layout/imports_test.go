@@ -18,7 +18,8 @@ const module = "github.com/otpd/otpd"
 const importMap = `
 fields              :                                   # value types are vocabulary for everybody
 do/internal/lex     :                                   # tokens, for both parsers of schemas
-do                  : do/internal/lex fields            # ids, channels, classes, schema: no message, no role
+do/internal/shadow  :                                   # copies of Go values, to find changes
+do                  : do/internal/lex do/internal/shadow fields            # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go
 wire                : do fields                         # the protocol in one place, for both ends
 internal/repository/aicore : internal/repository wire do fields     # the AI's pure core

@@ -1,0 +1,172 @@
+// Package shadow keeps private copies of Go values, and tells quickly that a value is still like its copy.
+package shadow
+
+import (
+	"reflect"
+	"time"
+	"unsafe"
+)
+
+// Type copies and compares the values of one Go type. A copy lies in a variable of that type, which nothing else may use.
+type Type struct {
+	// Flat says that the type has no slices or maps. Its memory is then all that is compared: strings cannot change, and the copy keeps
+	// their addresses from being used again.
+	Flat bool
+	Copy func(to, value unsafe.Pointer)
+	// Same never misses a change, but may report an equal value as different, such as the same text at another address. It allocates nothing.
+	Same func(copied, value unsafe.Pointer) bool
+}
+
+// SameMemory compares size bytes.
+func SameMemory(a, b unsafe.Pointer, size uintptr) bool {
+	return unsafe.String((*byte)(a), size) == unsafe.String((*byte)(b), size)
+}
+
+// Of compiles a type for which fields.TypeOf succeeds.
+func Of(rt reflect.Type) Type {
+	var parts []part
+	switch kind := rt.Kind(); {
+	case kind == reflect.Map:
+		return ofMap(rt)
+	case kind == reflect.Slice:
+		return ofSlice(rt)
+	case kind == reflect.Array:
+		elem := Of(rt.Elem())
+		for i := 0; i < rt.Len() && !elem.Flat; i++ {
+			parts = append(parts, part{elem, uintptr(i) * rt.Elem().Size()})
+		}
+	case kind == reflect.Struct && rt != reflect.TypeFor[time.Time]():
+		for i := range rt.NumField() {
+			if f := rt.Field(i); f.Tag.Get("do") != "-" {
+				parts = append(parts, part{Of(f.Type), f.Offset})
+			}
+		}
+	}
+	for _, p := range parts {
+		if !p.Flat {
+			return ofParts(parts)
+		}
+	}
+	size := rt.Size()
+	return Type{
+		Flat: true,
+		Copy: func(to, value unsafe.Pointer) { reflect.NewAt(rt, to).Elem().Set(reflect.NewAt(rt, value).Elem()) },
+		Same: func(copied, value unsafe.Pointer) bool { return SameMemory(copied, value, size) },
+	}
+}
+
+type part struct {
+	Type
+	offset uintptr
+}
+
+func ofParts(parts []part) Type {
+	return Type{
+		Copy: func(to, value unsafe.Pointer) {
+			for _, p := range parts {
+				p.Copy(unsafe.Add(to, p.offset), unsafe.Add(value, p.offset))
+			}
+		},
+		Same: func(copied, value unsafe.Pointer) bool {
+			for i := range parts {
+				if p := &parts[i]; !p.Same(unsafe.Add(copied, p.offset), unsafe.Add(value, p.offset)) {
+					return false
+				}
+			}
+			return true
+		},
+	}
+}
+
+// elements returns the data and length of a slice, which are at the same place for all element types.
+func elements(slice unsafe.Pointer) (unsafe.Pointer, uintptr) {
+	s := *(*[]struct{})(slice)
+	return unsafe.Pointer(unsafe.SliceData(s)), uintptr(len(s))
+}
+
+func ofSlice(rt reflect.Type) Type {
+	elem, size := Of(rt.Elem()), rt.Elem().Size()
+	return Type{
+		Copy: func(to, value unsafe.Pointer) {
+			from, n := elements(value)
+			s := reflect.NewAt(rt, to).Elem()
+			if s.Cap() < int(n) || s.Cap() > 2*int(n)+8 {
+				s.Set(reflect.MakeSlice(rt, int(n), int(n)))
+			}
+			if s.SetLen(int(n)); elem.Flat {
+				reflect.Copy(s, reflect.NewAt(rt, value).Elem())
+				return
+			}
+			for i := range n {
+				elem.Copy(unsafe.Add(s.UnsafePointer(), i*size), unsafe.Add(from, i*size))
+			}
+		},
+		Same: func(copied, value unsafe.Pointer) bool {
+			a, n := elements(copied)
+			b, m := elements(value)
+			if n != m || elem.Flat {
+				return n == m && SameMemory(a, b, n*size)
+			}
+			for i := range n {
+				if !elem.Same(unsafe.Add(a, i*size), unsafe.Add(b, i*size)) {
+					return false
+				}
+			}
+			return true
+		},
+	}
+}
+
+// entries is the copy of a map that is not empty. The variable of the copy points to it instead of a map, because reflect cannot look a
+// key up without allocating. Go begins each iteration at a random entry, but mostly goes on in the same order, so nothing is hashed.
+type entries struct {
+	keys       []string // in the order of one iteration
+	values     unsafe.Pointer
+	key, value reflect.Value // variables for the present entry
+}
+
+// searchMost is how many keys may be looked at for each entry of a map. If its order has changed so much, it counts as different.
+const searchMost = 16
+
+func ofMap(rt reflect.Type) Type {
+	elem, size, list := Of(rt.Elem()), rt.Elem().Size(), reflect.SliceOf(rt.Elem())
+	return Type{
+		Copy: func(to, value unsafe.Pointer) {
+			m := reflect.NewAt(rt, value).Elem()
+			if *(**entries)(to) = nil; m.Len() == 0 {
+				return
+			}
+			e := &entries{make([]string, 0, m.Len()), reflect.MakeSlice(list, m.Len(), m.Len()).UnsafePointer(), reflect.New(rt.Key()).Elem(), reflect.New(rt.Elem()).Elem()}
+			for it := m.MapRange(); it.Next(); {
+				e.key.SetIterKey(it)
+				e.value.SetIterValue(it)
+				elem.Copy(unsafe.Add(e.values, uintptr(len(e.keys))*size), unsafe.Pointer(e.value.UnsafeAddr()))
+				e.keys = append(e.keys, e.key.String())
+			}
+			*(**entries)(to) = e
+		},
+		Same: func(copied, value unsafe.Pointer) bool {
+			e, m := *(**entries)(copied), reflect.NewAt(rt, value).Elem()
+			if e == nil || len(e.keys) != m.Len() {
+				return e == nil && m.Len() == 0
+			}
+			n, key, present := len(e.keys), (*string)(unsafe.Pointer(e.key.UnsafeAddr())), unsafe.Pointer(e.value.UnsafeAddr())
+			for it, i, patience := m.MapRange(), 0, n*searchMost; it.Next(); i++ {
+				e.key.SetIterKey(it)
+				if i == n {
+					i = 0
+				}
+				for step := 1; e.keys[i] != *key; step++ { // outwards, to both sides
+					if patience--; patience < 0 || step == n {
+						return false
+					}
+					i = (i + n + step*(step%2*2-1)) % n
+				}
+				if e.value.SetIterValue(it); !elem.Same(unsafe.Add(e.values, uintptr(i)*size), present) {
+					return false
+				}
+			}
+			return true
+		},
+	}
+}
