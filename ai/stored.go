@@ -2,6 +2,7 @@ package ai
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -82,12 +83,13 @@ func ListPage[T any](ctx context.Context, r *Repository, after do.ID, limit int)
 	})
 }
 
+const listPage = 500
+
 // List iterates over all rows of T's class, and loads a page at a time. An error ends it.
 func List[T any](ctx context.Context, r *Repository) iter.Seq2[Row[T], error] {
-	const page = 500
 	return func(yield func(Row[T], error) bool) {
 		for after := (do.ID{}); ; {
-			rows, err := ListPage[T](ctx, r, after, page)
+			rows, err := ListPage[T](ctx, r, after, listPage)
 			if err != nil {
 				yield(Row[T]{}, err)
 				return
@@ -98,10 +100,38 @@ func List[T any](ctx context.Context, r *Repository) iter.Seq2[Row[T], error] {
 					return
 				}
 			}
-			if len(rows) < page {
+			if len(rows) < listPage {
 				return
 			}
 		}
+	}
+}
+
+// ActivateAll activates each row of T's class at the place that where returns for it, unless that returns false or the object is active
+// already. It works on a page of rows at a time, and the handler does not use the objects, so its time is linear in their number. That of
+// a loop over [Activate] is not, because each wait compares all objects that the handler has used. where must not wait. After an error,
+// some rows may have been activated.
+func ActivateAll[T any](ctx context.Context, r *Repository, where func(Row[T]) (Place, bool)) error {
+	for after := (do.ID{}); ; {
+		rows, err := ListPage[T](ctx, r, after, listPage)
+		if err != nil {
+			return err
+		}
+		var tasks []func(context.Context) error
+		for _, row := range rows {
+			if place, ok := where(row); ok {
+				tasks = append(tasks, func(ctx context.Context) error {
+					if _, err := r.Activate(ctx, row.ID, place); !errors.Is(err, CodeActive) {
+						return err
+					}
+					return nil
+				})
+			}
+		}
+		if err := r.core.RunAll(ctx, "ActivateAll", tasks); err != nil || len(rows) < listPage {
+			return err
+		}
+		after = rows[len(rows)-1].ID
 	}
 }
 

@@ -19,6 +19,19 @@ func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt 
 	return r.core.StartTicks(period, fn)
 }
 
+// TickEach is the game loop for a large world. Once each period, until [Repository.Stop], it calls fn for each object that this process
+// runs and that FindAll[T] would return, in no particular order. Each call is a tick of its own, with the rules of [Repository.Tick],
+// and an error or a panic ends only that call.
+//
+// With 200 objects or more, the calls are spread over the period by zones, and other handlers run between them. So players do not wait
+// for one burst, and neighbours in another zone may be a step ahead or behind. Loops with the same period visit a zone at the same time.
+//
+// A call costs only what it uses: db fields that are not latest are not even compared, except by [Atomic]. A change of one is undone and logged
+// when another handler next uses the object, and at once in dev mode.
+func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Context, object *T, dt time.Duration) error) *Timer {
+	return repository.TickEach(&r.core.State, period, fn)
+}
+
 // Atomic runs fn at once, and what fn does happens as a whole or not at all. If fn returns an error or panics, or a value is refused, its
 // changes are undone and the tick or handler around it keeps its own. ctx is that of the tick or handler; otherwise the error is
 // ErrNoHandler.
@@ -27,7 +40,7 @@ func (r *Repository) Tick(period time.Duration, fn func(ctx context.Context, dt 
 // object went or somebody else was faster, all of them are undone, and fn does not run again. So let fn also remove its own cause, such
 // as the creature whose loot it pays: then a later tick finds the cause again. The error is [CodeConflict], and nothing is done, if fn
 // changes an object that is still waiting for the outcome of an earlier change. Each call compares all objects that the tick has found,
-// twice.
+// twice. In [TickEach] these are only the objects of the present call.
 //
 // In any other handler, fn's changes are sent with the rest of the handler, and a wait in fn sends what came before it, as anywhere.
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {

@@ -48,6 +48,7 @@ type connection struct {
 	frames   bucket // limits the rate of frames from the client
 	bytes    bucket // limits the rate of bytes from the client
 
+	ride     ride
 	ticked   uint64 // the flush that the last tick in its view has asked for: see ticks
 	lastTick int64  // when it was last flushed for a tick
 	nextTick int64  // until when acknowledgements wait for the next one
@@ -109,13 +110,15 @@ func (c *connection) enter(e *wire.ClientEnter) {
 	c.grew(len(stream) - len(c.out.Stream))
 	if c.out.Stream = stream; begun {
 		c.sent++
-		c.markDirty()
+		c.markView()
 	}
 }
 
 // leave sends a ClientLeave.
 func (c *connection) leave(alias uint32, reason wire.LeaveReason) {
-	c.extend(wire.AppendClientLeave(c.out.Stream, alias, reason))
+	if c.put(wire.AppendClientLeave(c.out.Stream, alias, reason)) {
+		c.markView()
+	}
 }
 
 // done acknowledges a request of the client.
@@ -153,13 +156,19 @@ func (c *connection) sendAcks() {
 
 // extend replaces the stream's buffer by one that has another frame at its end.
 func (c *connection) extend(stream []byte) {
-	if c.closed {
-		return
+	if c.put(stream) {
+		c.markDirty()
 	}
-	c.grew(len(stream) - len(c.out.Stream))
-	c.out.Stream = stream
-	c.sent++
-	c.markDirty()
+}
+
+// put is extend without a flush. It returns false if the connection is closed.
+func (c *connection) put(stream []byte) bool {
+	if !c.closed {
+		c.grew(len(stream) - len(c.out.Stream))
+		c.out.Stream = stream
+		c.sent++
+	}
+	return !c.closed
 }
 
 // append sends n encoded frames about what the session sees. A paused connection drops them, because its client is
@@ -171,7 +180,7 @@ func (c *connection) append(frames []byte, n int) {
 	c.out.Stream = append(c.out.Stream, frames...)
 	c.sent += uint64(n)
 	c.grew(len(frames))
-	c.markDirty()
+	c.markView()
 }
 
 // sendLatest sends n latest values: in the datagram of this flush if they fit and may get lost, and else on the stream. A datagram could
@@ -226,11 +235,22 @@ func (c *connection) flush(deliver func(*Out)) {
 
 // markDirty schedules the connection for the next flush, and pauses it if too much output waits.
 func (c *connection) markDirty() {
-	q := c.output
-	q.owed++
+	c.schedule()
+	c.markView()
+}
+
+func (c *connection) schedule() {
 	if !c.dirty {
 		c.dirty = true
-		q.dirty = append(q.dirty, c.session)
+		c.output.dirty = append(c.output.dirty, c.session)
+	}
+}
+
+// markView is markDirty for news of the session's view, which ride with a spread tick.
+func (c *connection) markView() {
+	q := c.output
+	if q.owed++; c.ride.conn == nil {
+		c.schedule()
 	}
 	if waits := c.pending + len(c.out.Stream) - c.allowed; waits > q.backlog {
 		c.overflow(waits)

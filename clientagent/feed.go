@@ -272,8 +272,7 @@ func (q *output) sendFed(t *session, frames []byte, n, values int) {
 	}
 	q.stats.Deliveries += uint64(values)
 	t.conn.sendLatest(frames, n, true)
-	if !t.conn.dirty {
-		t.conn.dirty = true
-		q.dirty = append(q.dirty, t)
+	if t.conn.ride.conn == nil {
+		t.conn.schedule()
 	}
 }

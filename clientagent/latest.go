@@ -184,7 +184,7 @@ func (k *knownObject) mark(i int) bool {
 	if k.marks&(1<<i) == 0 {
 		k.marks |= 1 << i
 		k.t.latest = append(k.t.latest, latestRef{k, uint8(i)})
-		k.t.conn.markDirty()
+		k.t.conn.markView()
 	}
 	return k.t.conn.datagrams
 }

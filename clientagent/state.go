@@ -149,7 +149,7 @@ func (s *State) step(m *wire.Message) error {
 		s.fanout.update(m, b)
 	case *wire.TickEnd:
 		for _, at := range b.Locations {
-			s.output.ticks.end(s.views.places[at])
+			s.output.ticks.end(s.views.places[at], b.Phase)
 		}
 	case *wire.SendFields:
 		s.fanout.directed(m, b.DO, b.Fields)
@@ -288,6 +288,7 @@ func (s *State) tick(unix int64) {
 	s.now = unix
 	s.fanout.repeatLatest()
 	s.output.ticks.releaseAcks(unix)
+	s.output.ticks.endRides(unix)
 	if unix < s.sweepAt {
 		s.sweepSessions(int(int64(sweepShare(len(s.sessions.order))) * (s.sweepAt - unix) / sweepEvery))
 		return

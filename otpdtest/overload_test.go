@@ -1,6 +1,7 @@
 package otpdtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -43,15 +44,15 @@ func (b sluggish) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 	return b.Memory.Do(ctx, s, ops)
 }
 
-// A World has no latency, so this runs the roles themselves.
-func TestLastingOverloadKeepsTheQueueOfAnObjectShort(t *testing.T) {
+// withRoles runs a test on the roles themselves, with the clock of synctest. A World has no latency, and is always in dev mode.
+func withRoles(t *testing.T, backend database.Backend, test func(t *testing.T, connect func(ai.Config) *ai.Repository)) {
 	synctest.Test(t, func(t *testing.T) {
 		var roles sync.WaitGroup
 		ctx, stop := context.WithCancel(t.Context())
 		defer roles.Wait()
 		defer stop()
 		run := func(f func(context.Context) error) { roles.Go(func() { _ = f(ctx) }) }
-		log, backend := slog.New(slog.DiscardHandler), sluggish{database.NewMemory()}
+		log := slog.New(slog.DiscardHandler)
 		director, err := messagedirector.New(messagedirector.Config{Log: log})
 		require.NoError(t, err)
 		opening, err := database.Begin(ctx, backend, database.Cluster{ID: do.NewID(0, 1, 1), Partitions: 1, Created: time.Now()})
@@ -64,13 +65,24 @@ func TestLastingOverloadKeepsTheQueueOfAnObjectShort(t *testing.T) {
 		run(db.Run)
 		run(state.Run)
 
+		test(t, func(cfg ai.Config) *ai.Repository {
+			cfg.Director, cfg.Log = director, cmp.Or(cfg.Log, log)
+			repo, err := ai.Connect(ctx, cfg)
+			require.NoError(t, err)
+			run(repo.Run)
+			return repo
+		})
+	})
+}
+
+func TestLastingOverloadKeepsTheQueueOfAnObjectShort(t *testing.T) {
+	withRoles(t, sluggish{database.NewMemory()}, func(t *testing.T, connect func(ai.Config) *ai.Repository) {
+		ctx := t.Context()
 		var game, bidder *ai.Repository
 		for _, repo := range []**ai.Repository{&game, &bidder} {
 			r := do.NewRegistry()
 			require.NoError(t, errors.Join(r.Class(Crate{}), r.Behave(func() *auctionAI { return &auctionAI{game: repo} })))
-			*repo, err = ai.Connect(ctx, ai.Config{Director: director, Registry: r, Log: log})
-			require.NoError(t, err)
-			run((*repo).Run)
+			*repo = connect(ai.Config{Registry: r})
 		}
 		var id do.ID
 		require.NoError(t, game.DoWait(ctx, func(ctx context.Context) (err error) {

@@ -75,16 +75,7 @@ func wake(ctx context.Context, r *ai.Repository) error {
 			return err
 		}
 	}
-	for row, err := range ai.List[Flower](ctx, r) {
-		if err != nil {
-			return err
-		}
-		_, err = ai.Activate[FlowerAI](ctx, r, row.ID, ai.Place{At: bed()})
-		if err != nil && !errors.Is(err, ai.CodeActive) { // it is in the world already
-			return err
-		}
-	}
-	return nil
+	return ai.ActivateAll(ctx, r, func(ai.Row[Flower]) (ai.Place, bool) { return ai.Place{At: bed()}, true })
 }
 
 func TestFlowersSurviveTheDaemon(t *testing.T) {

@@ -37,7 +37,7 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 		}
 	}
 	if len(places) > 0 {
-		end := &wire.TickEnd{Locations: make([]do.Location, len(places))}
+		end := &wire.TickEnd{Locations: make([]do.Location, len(places)), Phase: b.Phase}
 		for i, p := range places {
 			p.ticked, end.Locations[i] = false, p.loc
 		}

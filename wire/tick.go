@@ -12,13 +12,37 @@ import (
 //
 //	AI → the first object
 type SetEach struct {
-	Sets []Set
+	Sets  []Set
+	Phase Phase
+}
+
+// Phase says which part of a tick that is spread over its period a message belongs to. It is zero for any other tick.
+type Phase struct {
+	Part, Parts uint8  // Part counts from 0
+	Step        uint32 // nanoseconds between two parts
+}
+
+func (p *Phase) code(c *coder) {
+	num(c, "part", &p.Part)
+	num(c, "parts", &p.Parts)
+	num(c, "step", &p.Step)
+}
+
+// visit codes a phase as the last member of a message.
+func (p *Phase) visit(c *coder) {
+	if c.optional(*p == Phase{}) {
+		c.nested("phase", p)
+	}
 }
 
 func (*SetEach) Type() Type       { return 5113 }
 func (m *SetEach) String() string { return text(m) }
 func (*SetEach) Facts() Facts     { return Facts{} }
-func (m *SetEach) code(c *coder)  { list(c, "sets", &m.Sets, 5, nest[*Set]) }
+
+func (m *SetEach) code(c *coder) {
+	list(c, "sets", &m.Sets, 5, nest[*Set])
+	m.Phase.visit(c)
+}
 
 // Set is one object's part of a SetEach.
 type Set struct {
@@ -80,11 +104,12 @@ func (m *SetDone) print(w *printing) {
 }
 
 // TickEnd follows the updates of a SetEach. The tick has gathered them already, so agents write to the sessions that watch these
-// locations at once.
+// locations at once, or, if it is spread, after the last part that a session sees.
 //
 //	state server → all agents
 type TickEnd struct {
 	Locations []do.Location
+	Phase     Phase
 }
 
 func (*TickEnd) Type() Type       { return 5115 }
@@ -93,4 +118,5 @@ func (*TickEnd) Facts() Facts     { return Facts{} }
 
 func (m *TickEnd) code(c *coder) {
 	list(c, "locations", &m.Locations, 1, func(c *coder, v *do.Location) { c.location("location", v) })
+	m.Phase.visit(c)
 }

@@ -41,6 +41,7 @@ type Activity struct {
 	usedSet  objectSet // the same as used, once it has waited: see uses
 	waited   bool      // other handlers have run since it started
 	failures uint64    // strays.failures when it last started or continued
+	skimmed  uint64    // the same of strays.skimmed
 	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
 	outdated error     // the same, but only if it can when it returns: see Outdated
 
@@ -250,7 +251,7 @@ func (a *Activity) perform() {
 		_ = a.AwaitDoubts() // if the repository is closed, the next wait fails
 		a.s.handlers++
 		a.number, a.used, a.usedSet, a.builtOn = a.s.handlers, nil, nil, nil
-		a.waited, a.wrote, a.queried, a.copies, a.failures, a.stale, a.outdated = false, false, false, nil, 0, nil, nil
+		a.waited, a.wrote, a.queried, a.copies, a.failures, a.skimmed, a.stale, a.outdated = false, false, false, nil, 0, 0, nil, nil
 	}
 	if a.leaveLine(); a.expired() {
 		a.reject(&wire.Error{Code: wire.CodeTimeout})

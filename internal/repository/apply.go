@@ -264,6 +264,9 @@ func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
 	clear(o.s.found)
 	if o.s.port.Bundles() && !o.UberDOG {
 		o.Track()
+		for _, sp := range o.s.spreads {
+			sp.enter(o)
+		}
 	}
 }
 

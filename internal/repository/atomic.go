@@ -29,8 +29,15 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 		}
 		return a.allOrNothing(func() error { return fn(ctx) }, func() error { return nil })
 	}
+	a.findStrays()
 	a.sendTick()
-	if err := a.allOrNothing(func() error { return fn(ctx) }, a.checkInTick); err != nil {
+	run := func() error {
+		for o := range a.involved() {
+			o.undoSkimmed()
+		}
+		return fn(ctx)
+	}
+	if err := a.allOrNothing(run, a.checkInTick); err != nil {
 		return err
 	}
 	s.Writes.Emit(a.take(), &Write{tick: a.tick, order: order{by: a}})

@@ -140,7 +140,7 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 		if len(o.s.ordinary) > 0 {
 			for _, x := range o.s.ordinary {
 				p.Old = o.saveField(p.Old, x.Field, x.Value)
-				o.Instance.MarkSavedField(x.Field.Number) // MarkSaved would compare all fields again
+				o.Instance.MarkSavedAs(x.Field.Number, x.Value) // MarkSaved would compare all fields again
 			}
 			return out, nil
 		}
@@ -167,6 +167,11 @@ func (o *Object) takeChanges(spare []Op) ([]Op, error) {
 // checkedChanges returns the fields that are set or unset since the last save. m is valid until the next use of State.Builder. bad is the
 // field that an error is about, if that is known. It leaves the values in State.ordinary if they are all that.
 func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *do.Field, err error) {
+	if o.undoSkimmed(); o.s.running().skims() {
+		if m, ok := o.skim(); ok {
+			return m, nil, nil, nil
+		}
+	}
 	o.s.Builder.Reset()
 	o.s.ordinary = o.s.ordinary[:0]
 	if err := o.Instance.Changed(&o.s.Builder); err != nil {

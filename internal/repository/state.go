@@ -43,6 +43,8 @@ type Config struct {
 	// Writing reports whether the output of an earlier tick is still being written on the processor that the next one needs. That one then
 	// waits: otherwise ticks that nobody gets would take the time from those that somebody does. nil: never.
 	Writing func() bool
+	// PartLeast is how many objects are worth a part of a spread tick. 0: 100.
+	PartLeast int
 }
 
 // State is a repository without I/O: its objects, the requests that it has sent, and the game's handlers. It reads no clock
@@ -80,6 +82,9 @@ type State struct {
 	InTransaction bool // the function of a transaction runs
 	strays        strays
 
+	spreads    []*spread
+	skimmer    *ticker    // reports what skimming ticks have changed and must not
+	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	TickCounts TickCounts
 	health     health
 	overload   overload

@@ -24,6 +24,7 @@ type strays struct {
 	eager, lazy strayQueue
 	classes     map[string]bool // names of the classes that have had a stray change
 	failures    uint64          // number of handlers that have failed
+	skimmed     uint64          // number of ticks that have skimmed objects
 	credit      int             // what the lazy queue may still cost; negative after a large object
 	timer       *Timer
 }
@@ -39,6 +40,7 @@ type strayEntry struct {
 	queue    *strayQueue // nil: the object is not tracked
 	element  *list.Element
 	failures uint64 // strays.failures when the object was last compared
+	skimmed  bool   // a tick may have changed fields that it did not look at: see skim.go
 }
 
 const (
@@ -183,9 +185,10 @@ func (o *Object) suspectChange() *do.Field {
 
 // UndoSuspect undoes the changes of a suspect object, and reports whether it had any.
 func (o *Object) UndoSuspect() bool {
+	undone := o.undoSkimmed()
 	changed := o.suspectChange()
 	if changed == nil {
-		return false
+		return undone
 	}
 	o.Instance.Undo()
 	o.s.Report(fmt.Errorf("repository: undid a change of %s of %s, which a failed handler may have made: Find the object, or pass it to Change, before you set its fields",
@@ -197,7 +200,7 @@ func (o *Object) UndoSuspect() bool {
 // handler's or the running one's. So it is undone, and the running handler is repeated. Code that cannot be repeated keeps the
 // change if it has named the object, since it may be about to save it.
 func (o *Object) checkNamed(found bool) {
-	if !o.Suspect() {
+	if !o.Suspect() && (!o.stray.skimmed || o.s.running().skims()) {
 		return
 	}
 	a, err := o.s.Scheduler.Handler()
@@ -209,6 +212,7 @@ func (o *Object) checkNamed(found bool) {
 	case found:
 		o.UndoSuspect()
 	default:
+		o.undoSkimmed()
 		o.suspectChange()
 	}
 }
@@ -216,10 +220,10 @@ func (o *Object) checkNamed(found bool) {
 // undoSuspects is called when the handler starts or continues. Its objects have no changes of its own then.
 func (a *Activity) undoSuspects() {
 	a.s.strays.checkSoon()
-	if a.failures == a.s.strays.failures {
+	if a.failures == a.s.strays.failures && a.skimmed == a.s.strays.skimmed {
 		return
 	}
-	a.failures = a.s.strays.failures
+	a.failures, a.skimmed = a.s.strays.failures, a.s.strays.skimmed
 	for o := range a.involved() {
 		o.UndoSuspect()
 	}
@@ -280,7 +284,12 @@ func (o *Object) changedField() (changed *do.Field) {
 	if o.Instance == nil {
 		return nil
 	}
-	o.Instance.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = f })
+	if note := func(f *do.Field, _ []byte, _ error) { changed = f }; o.s.running().skims() {
+		o.stray.skimmed = true
+		o.Instance.Skim(note)
+	} else {
+		o.Instance.EachChanged(note)
+	}
 	if removed := o.Instance.Removed(nil); changed == nil && len(removed) > 0 {
 		return o.Instance.Object().Class().Field(removed[0])
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -46,6 +45,7 @@ type ticker struct {
 	name   string
 	period int64
 	last   int64 // when the last tick was due, or the periods that it has made up for
+	skims  bool  // it does not look at the fields that it may not change
 
 	lateSince, lateLast, lateReported int64 // 0: never
 
@@ -65,7 +65,7 @@ type refusals struct {
 
 // StartTicks runs fn as a tick each period. dt is the game time since the tick before, a multiple of period.
 func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt time.Duration) error) *Timer {
-	t := &ticker{s: s, name: funcName(fn), period: int64(max(period, time.Millisecond)), last: s.now, reported: make(map[refusalKind]*refusals)}
+	t := s.newTicker(funcName(fn), period)
 	task := func(ctx context.Context) error {
 		if dt := t.begin(); dt > 0 {
 			return fn(ctx, dt)
@@ -73,8 +73,12 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 		return nil
 	}
 	x := s.gameTimer(t.period, t.period, func() *Activity { return &Activity{What: t.name, Task: task, tick: t, sent: true} })
-	x.keepsPhase, x.yields = true, s.Config.Writing
+	x.keepsPhase, x.yields, x.patience = true, s.Config.Writing, maxYield*t.period
 	return x
+}
+
+func (s *State) newTicker(name string, period time.Duration) *ticker {
+	return &ticker{s: s, name: name, period: int64(max(period, time.Millisecond)), last: s.now, reported: make(map[refusalKind]*refusals)}
 }
 
 // begin counts a tick and returns its dt. That is 0 if the tick before began so late that it has covered this period, too.
@@ -219,34 +223,55 @@ func (a *Activity) finishTick(err error) {
 	if a.s.Scheduler.Closed.Load() {
 		return
 	}
+	a.findStrays()
 	a.sendTick()
-	if _, reported := errors.AsType[reportedError](err); err != nil && !reported {
-		a.tick.report(nil, nil, err)
+	a.tick.failed(nil, err)
+}
+
+// failed reports what the game's function has returned for an object, which may be nil.
+func (t *ticker) failed(o *Object, err error) {
+	if err == nil {
+		return
+	}
+	if _, reported := errors.AsType[reportedError](err); !reported {
+		t.report(o, nil, err)
 	}
 }
 
 // sendTick sends what the tick has done so far.
 func (a *Activity) sendTick() {
-	a.findStrays()
-	a.gatherDeleted()
 	ws := &a.s.Writes
-	writes, last, messages := splitByObject(a.take())
-	writes = slices.Grow(writes, len(a.used))
-	for o := range a.involved() {
-		if w := last[o]; w != nil {
-			ops, _ := o.TakeChanges() // a refusal is reported
-			w.Ops = append(w.Ops, ops...)
-		} else if w := ws.tickSet(o); w != nil {
-			writes = append(writes, w)
-		}
-	}
-	for _, w := range writes {
+	var messages []Op
+	send := func(w *Write) {
 		if w.Lead().UberDOG {
 			messages = append(messages, w.Ops...)
-			continue
+			return
 		}
 		w.Ops, w.tick = mergeSets(w.Ops, false), a.tick
 		ws.sendOrHold(w)
+	}
+	var last map[*Object]*Write
+	if len(a.ops) > 0 {
+		a.gatherDeleted()
+		var writes []*Write
+		writes, last, messages = splitByObject(a.take())
+		for o := range a.involved() {
+			if w := last[o]; w != nil {
+				ops, _ := o.TakeChanges() // a refusal is reported
+				w.Ops = append(w.Ops, ops...)
+			}
+		}
+		for _, w := range writes {
+			send(w)
+		}
+	}
+	for o := range a.involved() {
+		if last[o] != nil {
+			continue
+		}
+		if w := ws.tickSet(o); w != nil {
+			send(w)
+		}
 	}
 	if len(messages) > 0 {
 		ws.Emit(messages, &Write{})

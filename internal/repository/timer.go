@@ -14,7 +14,8 @@ type Timer struct {
 	every        int64
 	keepsPhase   bool // after a delay it fires at its former times again
 	fire         func()
-	yields       func() bool  // while this is true it is put off, by maxYield periods at most
+	yields       func() bool  // while this is true it is put off
+	patience     int64        // by so many nanoseconds at most
 	due          int64        // its time before it was put off; 0: it was not
 	game         *timerOfGame // nil: it is the repository's own
 }
@@ -67,7 +68,7 @@ func (t *Timers) run() {
 		x := t.list.First()
 		t.list.Remove(x)
 		due := cmp.Or(x.due, t.list.At(x))
-		if x.due = 0; x.yields != nil && now-due < maxYield*x.every && x.yields() {
+		if x.due = 0; x.yields != nil && now-due < x.patience && x.yields() {
 			x.due = due
 			t.list.Add(now+yieldStep, x)
 			continue

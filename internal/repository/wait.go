@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -239,6 +240,24 @@ func (l *Waitlist) Until(s *State, ctx context.Context, what string, done func()
 		}
 	}
 	return nil
+}
+
+// RunAll runs each task as a handler of its own, waits for all of them, and returns the first error. It is a save point.
+func (s *State) RunAll(ctx context.Context, what string, tasks []func(context.Context) error) error {
+	if err := s.SavePoint(what); err != nil {
+		return err
+	}
+	var waiting Waitlist
+	var failed error
+	open := len(tasks)
+	for _, task := range tasks {
+		s.Spawn(&Activity{What: what, Task: task, After: func(err error) {
+			if failed, open = cmp.Or(failed, err), open-1; open == 0 {
+				waiting.Wake(s)
+			}
+		}})
+	}
+	return cmp.Or(waiting.Until(s, ctx, what, func() bool { return open == 0 }), failed)
 }
 
 // wait waits until the list is woken, but no longer than until end.

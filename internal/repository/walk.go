@@ -52,6 +52,10 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 			zone = offgrid.Nearest(g, zone, px, py)
 		}
 	}
+	if a := s.running(); zone == o.At.Zone && a.skims() { // the end of the visit sends it, for less
+		a.involve(o)
+		return nil
+	}
 	if zone == o.At.Zone {
 		return s.Save(x)
 	}

@@ -38,13 +38,16 @@ func (t *tickSets) close() {
 }
 
 // sendInTick sends a copy of a set to the State of a shard.
-func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set) {
+func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Phase) {
 	t, i := &l.ticks, 0
+	if len(t.open) > 0 && t.open[0].body.Phase != phase {
+		t.close()
+	}
 	for i < len(t.open) && t.open[i].shard != shard {
 		i++
 	}
 	if i == len(t.open) {
-		t.open = append(t.open, openSets{shard: shard, body: &wire.SetEach{Sets: make([]wire.Set, 0, t.expect)}})
+		t.open = append(t.open, openSets{shard: shard, body: &wire.SetEach{Sets: make([]wire.Set, 0, t.expect), Phase: phase}})
 		l.out.SendTo(do.ObjectChannel(set.DO), l.channel, t.open[i].body)
 	}
 	size := len(set.Fields)

@@ -31,7 +31,7 @@ import (
 //	count street zones=20,21 / childcount street / activezones street / getclass avatar1
 //	query street zones=20,21 / ask street zones=20 dos=avatar1 asker=agent1 / children street
 //	call avatar1 Buy {Item:"hat"} caller=client1 deadline=500ms
-//	seteach avatar1, and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
+//	seteach avatar1 phase=2/10 (a part of 50 ms), and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
 //	  insert letter1 class=Letter Gold=5 / remove letter1 row=1
@@ -118,6 +118,11 @@ func (w *World) fill(b wire.Body, cmd *Command) error {
 				var d time.Duration
 				d, err = time.ParseDuration(text)
 				*m = int64(d)
+			}
+		case *wire.Phase:
+			if given {
+				_, err = fmt.Sscanf(text, "%d/%d", &m.Part, &m.Parts)
+				m.Step = uint32(50*time.Millisecond) / uint32(max(m.Parts, 1))
 			}
 		case *uint64:
 			*m, _ = strconv.ParseUint(text, 10, 64)

@@ -123,7 +123,8 @@ func (a *actor) later(mean int64, alive func() bool, act func()) {
 // config is the configuration of the repositories.
 func (a *actor) config(side do.Side) repository.Config {
 	return repository.Config{
-		Registry: a.w.game, Side: side, Random: a.w.rand.Uint64, Timeout: 3 * time.Second,
+		PartLeast: 1,
+		Registry:  a.w.game, Side: side, Random: a.w.rand.Uint64, Timeout: 3 * time.Second,
 		Report: func(err error) { a.w.note(a.name, "report: %v", err) },
 	}
 }

@@ -83,6 +83,7 @@ type Counters struct {
 	TickSets             int `count:"sets in a SetEach"`
 	LatestBatches        int `count:"batches of latest values"`
 	TicksPaid            int `count:"payments in ticks"` // that Atomic has sent
+	SpreadVisits         int `count:"visits of ticks in several parts"`
 	TicksForged          int `count:"ticks that tried to make gold"`
 	EventsPassed         int `count:"events passed on to the next AI,rare"`
 	ZonesTaken           int `count:"zones taken"`

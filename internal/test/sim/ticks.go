@@ -17,17 +17,44 @@ func (a *process) startTicks() {
 	if a.w.chance(50) {
 		return
 	}
-	var loop *repository.Timer
-	loop = a.ai.StartTicks(time.Duration(20*ms+a.w.within(100*ms)), func(ctx context.Context, _ time.Duration) error {
+	period, spread := time.Duration(20*ms+a.w.within(100*ms)), a.w.chance(50)
+	var loops []*repository.Timer
+	loops = append(loops, a.ai.StartTicks(period, func(ctx context.Context, _ time.Duration) error {
 		if !a.w.playing {
-			a.ai.StopTimer(loop)
+			for _, loop := range loops {
+				a.ai.StopTimer(loop)
+			}
 			return nil
 		}
-		a.w.count.Ticks++
-		a.tickCoffers(ctx)
-		a.tickLooks()
+		if a.w.count.Ticks++; !spread {
+			a.tickCoffers(ctx)
+			a.tickLooks()
+		}
 		return a.tickAvatar()
-	})
+	}))
+	if spread {
+		loops = append(loops, repository.TickEach(&a.ai.State, period, a.visitAvatar),
+			repository.TickEach(&a.ai.State, period, func(ctx context.Context, _ *cofferAI, _ time.Duration) error {
+				if a.w.playing && a.w.chance(30) {
+					a.tickCoffers(ctx)
+				}
+				return nil
+			}))
+	}
+}
+
+// visitAvatar is a tick that is spread. Now and then the avatar crosses into another part.
+func (a *process) visitAvatar(_ context.Context, x *Avatar, _ time.Duration) error {
+	if a.ai.Phase.Parts > 0 {
+		a.w.count.SpreadVisits++
+	}
+	if a.w.playing && a.w.chance(40) {
+		x.Look++
+	}
+	if a.w.playing && a.w.chance(2) {
+		a.moveSomething()
+	}
+	return nil
 }
 
 func (a *process) tickCoffers(ctx context.Context) {

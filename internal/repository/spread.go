@@ -1,0 +1,187 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// spread is a tick that visits its objects one by one, in parts that run at fixed times of the period. A part is a range of zones, so on a
+// grid it is a band of rows. Objects change their part only between two periods, so each is visited once. Each visit is sent like a
+// whole tick, which is what keeps Atomic cheap.
+type spread struct {
+	*ticker
+	loops    []*loop       // all that have this period
+	bounds   []do.Location // where each part but the first begins
+	next     int           // the part that runs next
+	dt       time.Duration // of the present period
+	balanced int64         // when the parts were last looked at
+}
+
+// loop is one function of the game, with its objects.
+type loop struct {
+	*ticker
+	timer *Timer // by which the game stops it
+	has   func(objectSet) bool
+	visit func(ctx context.Context, o *Object, dt time.Duration) error
+	parts [partsMost][]*Object
+	loose []*Object // are given their part before the next period
+}
+
+const (
+	partsMost    = 10
+	stepLeast    = int64(3 * time.Millisecond)
+	balanceEvery = int64(time.Second)
+	gatheredMost = int64(100 * time.Millisecond) // the longest period of which agents gather the parts
+)
+
+// TickEach visits each object that is listed as a *T and that this side runs, once in each period.
+func TickEach[T any](s *State, period time.Duration, fn func(ctx context.Context, object *T, dt time.Duration) error) *Timer {
+	l := &loop{ticker: s.newTicker(funcName(fn), period), timer: &Timer{game: &timerOfGame{s: s}}, loose: ofType[T](s)}
+	l.skims, s.skimmer = !s.Config.Dev, l.ticker
+	l.has = func(set objectSet) bool { return listed[T](s, set) }
+	l.visit = func(ctx context.Context, o *Object, dt time.Duration) error {
+		t, _ := do.As[T](o.Instance.Target())
+		return fn(ctx, t, dt)
+	}
+	i := slices.IndexFunc(s.spreads, func(sp *spread) bool { return sp.period == l.period })
+	if i < 0 {
+		i, s.spreads = len(s.spreads), append(s.spreads, &spread{ticker: s.newTicker(l.name, period)})
+		s.spreads[i].schedule()
+	}
+	s.spreads[i].loops = append(s.spreads[i].loops, l)
+	return l.timer
+}
+
+// enter is told of each new Go object.
+func (sp *spread) enter(o *Object) {
+	for _, l := range sp.loops {
+		if l.has(sp.s.byType[o.Instance.GoType()]) {
+			l.loose = append(l.loose, o)
+		}
+	}
+}
+
+func (sp *spread) parts() int { return len(sp.bounds) + 1 }
+
+// due returns when the next part is to run.
+func (sp *spread) due() int64 {
+	return sp.last + sp.period*int64(cmp.Or(sp.next, sp.parts()))/int64(sp.parts())
+}
+
+func (sp *spread) schedule() {
+	s := sp.s
+	t := s.Timers.Add(max(sp.due(), s.now+1), 0, func() {
+		a := &Activity{What: sp.name, tick: sp.ticker, sent: true}
+		a.Task = func(ctx context.Context) error { sp.run(ctx, a); return nil }
+		s.Spawn(a)
+	})
+	t.yields, t.patience = s.Config.Writing, sp.period
+}
+
+// run runs the parts that are due, up to the end of the period.
+func (sp *spread) run(ctx context.Context, a *Activity) {
+	s := sp.s
+	if sp.next == 0 {
+		if sp.loops = slices.DeleteFunc(sp.loops, func(l *loop) bool { return l.timer.game.stopped }); len(sp.loops) == 0 {
+			s.spreads = slices.DeleteFunc(s.spreads, func(x *spread) bool { return x == sp })
+			return
+		}
+		sp.dt = sp.begin()
+		sp.arrange()
+	}
+	s.strays.skimmed++
+	for more := true; more; more = sp.next != 0 && sp.due() <= s.now {
+		if n := sp.parts(); n > 1 && sp.period <= gatheredMost {
+			s.Phase = wire.Phase{Part: uint8(sp.next), Parts: uint8(n), Step: uint32(sp.period / int64(n))}
+		}
+		for _, l := range sp.loops {
+			sp.runPart(ctx, a, l)
+		}
+		sp.next = (sp.next + 1) % sp.parts()
+	}
+	s.Phase, a.Object, a.used = wire.Phase{}, nil, nil
+	sp.schedule()
+}
+
+func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
+	s, list, n := sp.s, l.parts[sp.next], 0
+	a.tick = l.ticker
+	for _, o := range list {
+		if o.Runs && o.findable() && !o.isDeleting() && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load() {
+			s.handlers++
+			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
+			o.UndoSuspect()
+			l.failed(o, s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))
+			a.sendTick()
+		}
+		switch {
+		case o.Gone:
+		case sp.next > 0 && o.At.Compare(sp.bounds[sp.next-1]) < 0, sp.next < len(sp.bounds) && o.At.Compare(sp.bounds[sp.next]) >= 0:
+			l.loose = append(l.loose, o)
+		default:
+			list[n], n = o, n+1
+		}
+	}
+	l.parts[sp.next] = slices.Delete(list, n, len(list))
+}
+
+// arrange gives the loose objects their parts. From time to time it draws the bounds anew, if the parts have become uneven.
+func (sp *spread) arrange() {
+	total, most := 0, 0
+	for part := range sp.parts() {
+		n := 0
+		for _, l := range sp.loops {
+			n += len(l.parts[part])
+		}
+		total, most = total+n, max(most, n)
+	}
+	want := max(1, min(total/cmp.Or(sp.s.Config.PartLeast, 100), partsMost, int(sp.period/stepLeast)))
+	if sp.s.now-sp.balanced >= balanceEvery && (want != sp.parts() && want != sp.parts()-1 || most > total/want*3/2) {
+		sp.balanced = sp.s.now
+		sp.balance(want)
+	}
+	for _, l := range sp.loops {
+		for _, o := range l.loose {
+			part, at := slices.BinarySearchFunc(sp.bounds, o.At, do.Location.Compare)
+			if at {
+				part++
+			}
+			l.parts[part] = append(l.parts[part], o)
+		}
+		l.loose = nil
+	}
+}
+
+// balance divides the zones into at most so many parts with about as many objects each.
+func (sp *spread) balance(parts int) {
+	weights, total := map[do.Location]int{}, 0
+	for parent, types := range sp.s.places {
+		for t, zones := range types {
+			if slices.ContainsFunc(sp.loops, func(l *loop) bool { return l.has(sp.s.byType[t]) }) {
+				for zone, set := range zones {
+					weights[do.Location{Parent: parent, Zone: zone}] += len(set)
+					total += len(set)
+				}
+			}
+		}
+	}
+	old, sum := sp.bounds, 0
+	sp.bounds = nil
+	for _, at := range slices.SortedFunc(maps.Keys(weights), do.Location.Compare) {
+		if (sum+weights[at]/2)*parts >= total*sp.parts() && sp.parts() < parts && sum > 0 {
+			sp.bounds = append(sp.bounds, at)
+		}
+		sum += weights[at]
+	}
+	for _, l := range sp.loops {
+		for part := 0; part < partsMost && !slices.Equal(old, sp.bounds); part++ {
+			l.loose, l.parts[part] = append(l.loose, l.parts[part]...), nil
+		}
+	}
+}
