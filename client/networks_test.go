@@ -221,7 +221,7 @@ func TestBadNetworks(t *testing.T) {
 			defer func() { done <- struct{}{} }()
 			random := rand.New(rand.NewPCG(*networksSeed, uint64(i)))
 			for ok := true; ok; ok = time.Since(begin) < *networksFor {
-				p.path.Move(t)
+				p.path.Move()
 				more := time.Duration(0)
 				if *networksFor > 0 {
 					more = time.Duration(random.Int64N(int64(4 * time.Second)))

@@ -108,7 +108,7 @@ func TestClientComesBackWhenTheServerHasForgottenIt(t *testing.T) {
 	forgetful, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(cert), ResetKey: make([]byte, link.ResetKeyLen)})
 	require.NoError(t, err)
 	defer forgetful.Close()
-	path.Lead(forgetful.Addr())
+	path.Lead(forgetful.Addr().String())
 	entered := make(chan error, 1)
 	require.NoError(t, repo.Do(func(ctx context.Context) error {
 		gate, err := client.UberDOG[Gate](repo, gateID)
@@ -119,7 +119,7 @@ func TestClientComesBackWhenTheServerHasForgottenIt(t *testing.T) {
 		return nil
 	}))
 	require.False(t, <-connected)
-	path.Lead(addr)
+	path.Lead(addr.String())
 	require.True(t, <-connected)
 	require.NoError(t, <-entered)
 }

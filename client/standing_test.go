@@ -81,7 +81,7 @@ func TestQuestionFindsOutThatTheAgentDied(t *testing.T) {
 	_, err = far.Read(make([]byte, 100))
 	require.NoError(t, err)
 
-	path.Lead(serve().Addr())
+	path.Lead(serve().Addr().String())
 	ended := make(chan error, 1)
 	go func() {
 		_, err := conn.Read(make([]byte, 1))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -21,7 +20,7 @@ type badPath struct {
 	t    *testing.T
 	url  string
 	udp  *linktest.Relay
-	tcp  *linktest.TCPRelay
+	tcp  *linktest.Relay
 	page atomic.Pointer[httputil.ReverseProxy]
 	info atomic.Pointer[[]byte]
 }
@@ -44,9 +43,7 @@ func newBadPath(s *street) *badPath {
 
 // lead connects the path with a street.
 func (p *badPath) lead(s *street) {
-	to, err := net.ResolveUDPAddr("udp", s.info.Addr)
-	require.NoError(p.t, err)
-	p.udp.Lead(to)
+	p.udp.Lead(s.info.Addr)
 	p.tcp.Lead(s.info.Addr)
 	at, err := url.Parse(s.url)
 	require.NoError(p.t, err)

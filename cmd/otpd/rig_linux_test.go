@@ -48,10 +48,10 @@ type rigDaemon struct {
 	stopped  bool   // by SIGSTOP
 	route    string // where it listens for other daemons
 	udp      *linktest.Relay
-	tcp      *linktest.TCPRelay   // from players, like udp
-	game     *linktest.TCPRelay   // from the game
-	database *linktest.TCPRelay   // to PostgreSQL
-	older    []*linktest.TCPRelay // to the daemons that started before it
+	tcp      *linktest.Relay   // from players, like udp
+	game     *linktest.Relay   // from the game
+	database *linktest.Relay   // to PostgreSQL
+	older    []*linktest.Relay // to the daemons that started before it
 }
 
 func newRig(t *testing.T) *rig {
@@ -66,7 +66,7 @@ func newRig(t *testing.T) *rig {
 	return s
 }
 
-func (s *rig) relay(to string) *linktest.TCPRelay {
+func (s *rig) relay(to string) *linktest.Relay {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(s.t, err)
 	return linktest.NewTCPRelay(s.t, l, to)
@@ -109,9 +109,7 @@ func (s *rig) add(i int) {
 
 func (s *rig) start(d *rigDaemon, data string) {
 	d.server = serve(s.t, data, d.args...)
-	players, err := net.ResolveUDPAddr("udp", d.addr)
-	require.NoError(s.t, err)
-	d.udp.Lead(players)
+	d.udp.Lead(d.addr)
 	d.tcp.Lead(d.addr)
 }
 

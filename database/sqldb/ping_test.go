@@ -46,7 +46,7 @@ func (c tripConn) Write(b []byte) (int, error) {
 }
 
 // overRelay opens a database by one connection, which leads through a relay.
-func overRelay(t *testing.T, address string) (*Backend, *linktest.TCPRelay, *tripCounter) {
+func overRelay(t *testing.T, address string) (*Backend, *linktest.Relay, *tripCounter) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	db, err := url.Parse(address)

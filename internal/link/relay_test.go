@@ -32,7 +32,7 @@ func TestClientHearsEverythingAfterManyAddresses(t *testing.T) {
 	_, err := said.Next()
 	require.NoError(t, err)
 	for i := range 12 {
-		r.Move(t)
+		r.Move()
 		_, err := client.Write(hello())
 		require.NoError(t, err)
 		got, err := said.Next()

@@ -4,172 +4,62 @@ package linktest
 import (
 	"math/rand/v2"
 	"net"
-	"slices"
-	"sync"
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/relay"
 )
 
-// Relay is a path on loopback between one client and a listener. It can give the client another address, as a phone gets them
-// on its way, lead to another listener, as when a process dies and another one takes its address, and drop what is larger than
-// its MTU. Worsen makes it a bad path.
-type Relay struct {
-	near *net.UDPConn // where the client sends to
-	mtu  int          // of IPv4 packets; 0: any
-	work sync.WaitGroup
+// Fault is what is wrong with a path.
+type Fault = relay.Fault
 
-	mu     sync.Mutex
-	far    *net.UDPConn // Guarded by mu. What the server sees as the client
-	client *net.UDPAddr // Guarded by mu.
-	server *net.UDPAddr // Guarded by mu.
-	fault  Fault        // Guarded by mu.
-	lost   func() bool  // Guarded by mu. Whether the next packet is; nil: none is
+// Relay is a path on loopback to a listener, in UDP or in TCP, until the test ends.
+type Relay struct{ *relay.Relay }
 
-	slow chan delayed // Guarded by mu. Packets under way; nil: there has never been a delay
+func start(t testing.TB, port relay.Port, path relay.Path) *Relay {
+	path.Window = 256
+	r := relay.New(port, path)
+	t.Cleanup(r.Close)
+	return &Relay{r}
 }
 
-// delayed is a packet that arrives later.
-type delayed struct {
-	at     time.Time
-	arrive func()
-}
-
-// NewRelay leads to a listener until the test ends. mtu is of IPv4 packets, 0: any.
+// NewRelay leads to a listener by UDP. It drops IPv4 packets that are larger than mtu; 0: none.
 func NewRelay(t testing.TB, to net.Addr, mtu int) *Relay {
 	t.Helper()
-	r := &Relay{near: listen(t), far: listen(t), mtu: mtu, server: to.(*net.UDPAddr)}
-	r.work.Go(r.toServer)
-	r.work.Go(func() { r.toClient(r.far) })
-	t.Cleanup(func() {
-		r.mu.Lock()
-		_ = r.near.Close()
-		_ = r.far.Close()
-		if r.slow != nil {
-			close(r.slow)
-			r.slow = nil
-		}
-		r.mu.Unlock()
-		r.work.Wait()
-	})
-	return r
-}
-
-func listen(t testing.TB) *net.UDPConn {
-	t.Helper()
-	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	near, err := relay.Loopback()
 	require.NoError(t, err)
-	return c
+	const headers = 8 + 20 // of UDP and IPv4
+	tooLarge := func(_ Fault, _ bool, packet []byte, _ func()) bool { return mtu > 0 && len(packet)+headers > mtu }
+	return start(t, relay.Port{UDP: near}, relay.Path{To: to.String(), Divert: tooLarge})
 }
 
-// Addr is where the client dials to.
-func (r *Relay) Addr() string { return r.near.LocalAddr().String() }
+// NewTCPRelay leads from a listener to an address or the path of a Unix socket.
+func NewTCPRelay(t testing.TB, near net.Listener, to string) *Relay {
+	return start(t, relay.Port{TCP: near}, relay.Path{To: to})
+}
 
-// Move gives the client another address. What is on its way to the old one is lost.
-func (r *Relay) Move(t testing.TB) {
+// NewRelays leads to a listener by UDP and by TCP, on one port number.
+func NewRelays(t testing.TB, to string) (udp, tcp *Relay) {
 	t.Helper()
-	far := listen(t)
-	r.mu.Lock()
-	old := r.far
-	r.far = far
-	r.mu.Unlock()
-	_ = old.Close()
-	r.work.Go(func() { r.toClient(far) })
+	port, err := relay.Listen(netip.MustParseAddr("127.0.0.1"), 0)
+	require.NoError(t, err)
+	return start(t, relay.Port{UDP: port.UDP}, relay.Path{To: to}), NewTCPRelay(t, port.TCP, to)
 }
 
-// underWay is how many packets fit on a slow path.
-const underWay = 10_000
-
-// Worsen makes each packet take so long, and loses a part of them, picked by a seed. It is called once.
+// Worsen makes each packet take so long, and loses a part of them, picked by a seed.
 func (r *Relay) Worsen(delay time.Duration, loss float64, seed uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	random := rand.New(rand.NewPCG(seed, 0))
-	r.lost = func() bool { return random.Float64() < loss }
-	r.fault.Delay = delay
-	r.queue()
+	r.Change(func(p *relay.Path) { p.Delay, p.Lose = delay, func() bool { return random.Float64() < loss } })
 }
 
-// queue has packets go through a queue from now on. It is called with mu locked.
-func (r *Relay) queue() {
-	if r.slow != nil {
-		return
-	}
-	slow := make(chan delayed, underWay)
-	r.slow = slow
-	r.work.Go(func() {
-		for p := range slow {
-			time.Sleep(time.Until(p.at))
-			p.arrive()
-		}
-	})
-}
-
-// pass sends a packet on. It is called with mu locked.
-func (r *Relay) pass(from *net.UDPConn, b []byte, to *net.UDPAddr) {
-	switch {
-	case !r.fits(len(b)) || r.fault.Closed || r.fault.silent(from != r.near) || r.lost != nil && r.lost():
-	case r.slow == nil:
-		_, _ = from.WriteToUDP(b, to)
-	default:
-		b = slices.Clone(b)
-		select {
-		case r.slow <- delayed{time.Now().Add(r.fault.Delay), func() { _, _ = from.WriteToUDP(b, to) }}:
-		default: // the path is full
-		}
-	}
-}
-
-// Cut lets nothing pass any more, or everything again.
-func (r *Relay) Cut(cut bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.fault.Closed = cut
-}
+// Cut ends all TCP connections and lets nothing pass any more, or lets it pass again.
+func (r *Relay) Cut(cut bool) { r.Change(func(p *relay.Path) { p.Closed = cut }) }
 
 // Set replaces the fault of the path.
-func (r *Relay) Set(f Fault) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.fault = f; f.Delay > 0 {
-		r.queue()
-	}
-}
+func (r *Relay) Set(f Fault) { r.Change(func(p *relay.Path) { p.Fault = f }) }
 
-// Lead leads to another listener from now on.
-func (r *Relay) Lead(to net.Addr) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.server = to.(*net.UDPAddr)
-}
-
-func (r *Relay) toServer() {
-	for b := make([]byte, 1<<16); ; {
-		n, from, err := r.near.ReadFromUDP(b)
-		if err != nil {
-			return
-		}
-		r.mu.Lock()
-		r.client = from
-		r.pass(r.far, b[:n], r.server)
-		r.mu.Unlock()
-	}
-}
-
-func (r *Relay) toClient(far *net.UDPConn) {
-	for b := make([]byte, 1<<16); ; {
-		n, from, err := far.ReadFromUDP(b)
-		if err != nil {
-			return
-		}
-		r.mu.Lock()
-		if r.client != nil && from.Port == r.server.Port {
-			r.pass(r.near, b[:n], r.client)
-		}
-		r.mu.Unlock()
-	}
-}
-
-// fits reports whether n bytes pass, with the headers of UDP and IPv4.
-func (r *Relay) fits(n int) bool { return r.mtu == 0 || n+8+20 <= r.mtu }
+// Lead leads to another listener from now on, as when a process dies and another one takes its address.
+func (r *Relay) Lead(to string) { r.Change(func(p *relay.Path) { p.To = to }) }

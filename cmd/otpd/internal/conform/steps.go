@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/relay"
 )
 
 // verb is a kind of step. It has one of two functions: ask if the step has an outcome, and do otherwise.
@@ -236,7 +237,7 @@ func (p *play) attempts(ctx context.Context, args []string) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if r.change(func() { open = r.waiting }); open <= most {
+		if r.locked(func() { open = r.waiting }); open <= most {
 			return nil
 		}
 		wait = 20 * time.Millisecond
@@ -254,38 +255,37 @@ func link(i int) func(*play, context.Context, []string) error {
 		case "mend":
 			r.mend()
 		case "hold up":
-			r.change(func() { r.held[up] = true })
+			r.Change(func(path *relay.Path) { path.ToServer = true })
 		case "hold down":
-			r.change(func() { r.held[down] = true })
+			r.Change(func(path *relay.Path) { path.ToClient = true })
 		case "block udp":
-			r.change(func() { r.blocked = true })
+			r.locked(func() { r.blocked = true })
 		case "silent":
 			r.cut()
-			r.change(func() { r.isCut, r.silent = false, true })
+			r.Change(func(path *relay.Path) { path.Closed, r.silent = false, true })
 		case "overtake":
 			return p.eventually(ctx, func(context.Context) (err error) {
-				r.change(func() {
+				r.Change(func(path *relay.Path) {
 					if len(r.parked) == 0 {
 						err = errors.New("no UDP packet is held")
 						return
 					}
-					r.held = [2]bool{}
+					path.ToServer, path.ToClient = false, false
 				})
 				return err
 			})
 		default:
 			var rate, lump int
 			if _, err := fmt.Sscanf(what, "rate %d by %d", &rate, &lump); err == nil && rate > 0 && lump > 0 {
-				r.change(func() { r.rate, r.lump = rate, lump })
+				r.locked(func() { r.rate, r.lump = rate, lump })
 				return nil
 			}
 			name, word, _ := strings.Cut(what, " ")
-			setting := map[string]*time.Duration{"delay": &r.delay, "slow": &r.slow}[name]
 			d, err := time.ParseDuration(word)
-			if setting == nil || err != nil {
+			if name != "delay" && name != "slow" || err != nil {
 				return errors.New("want cut, mend, hold up, hold down, block udp, silent, overtake, delay DURATION, slow DURATION or rate BYTES by BYTES")
 			}
-			r.change(func() { *setting = d })
+			r.Change(func(path *relay.Path) { *map[string]*time.Duration{"delay": &path.Delay, "slow": &r.slow}[name] = d })
 		}
 		return nil
 	}

@@ -25,7 +25,7 @@ func plain(command string) func(*play, context.Context, []string) (request, erro
 }
 
 func (p *play) connect(ctx context.Context, args []string) (request, error) {
-	pin, addresses := p.world.daemon.Pin(), []string{p.world.relays[0].addr()}
+	pin, addresses := p.world.daemon.Pin(), []string{p.world.relays[0].Addr()}
 	m := message{"do": "connect", "addresses": addresses, "pin": hex.EncodeToString(pin[:]), "version": gameVersion, "login": true, "any": false}
 	for _, option := range args {
 		switch option {
@@ -36,7 +36,7 @@ func (p *play) connect(ctx context.Context, args []string) (request, error) {
 		case "old-version":
 			m["version"] = "0.9"
 		case "two-addresses":
-			m["addresses"] = append(addresses, p.world.relays[1].addr())
+			m["addresses"] = append(addresses, p.world.relays[1].Addr())
 		default:
 			return request{}, fmt.Errorf("unknown option %q", option)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/relay"
 	"github.com/otpd/otpd/uberdog"
 )
 
@@ -34,7 +34,7 @@ type world struct {
 	dir     string
 	log     logBuffer
 	timeout time.Duration
-	relays  []*relay
+	relays  []*network
 	logic   logic
 	heir    bool       // the daemon has a second agent, to which the second relay leads
 	created []creation // repeated by each new daemon
@@ -52,7 +52,7 @@ func (w *world) open(ctx context.Context, schema string) (err error) {
 		return err
 	}
 	for range 2 {
-		r, err := newRelay()
+		r, err := newNetwork()
 		if err != nil {
 			return fmt.Errorf("relay: %w", err)
 		}
@@ -62,11 +62,10 @@ func (w *world) open(ctx context.Context, schema string) (err error) {
 }
 
 func (w *world) close() error {
-	var errs []error
 	for _, r := range w.relays {
-		errs = append(errs, r.close())
+		r.Close()
 	}
-	return errors.Join(append(errs, w.stop(), os.RemoveAll(w.dir))...)
+	return errors.Join(w.stop(), os.RemoveAll(w.dir))
 }
 
 // start starts a daemon that has the certificate of the one before and nothing else. The relays lead to it once the game is ready.
@@ -83,7 +82,7 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 	log := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	var hosted daemon.Hosted
 	if w.heir {
-		hosted.Heirs = []string{w.relays[0].addr(), w.relays[1].addr()}
+		hosted.Heirs = []string{w.relays[0].Addr(), w.relays[1].Addr()}
 	}
 	w.daemon, err = daemon.StartWith(ctx, daemon.Config{
 		Listen: "127.0.0.1:0", Data: w.dir, Dev: true, Migrate: "auto", Version: gameVersion, World: "never",
@@ -97,11 +96,7 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 	}
 	addrs := w.daemon.Addrs()
 	for i, r := range w.relays {
-		to, err := netip.ParseAddrPort(addrs[i%len(addrs)].String())
-		if err != nil {
-			return err
-		}
-		r.change(func() { r.daemon = to })
+		r.Change(func(p *relay.Path) { p.To = addrs[i%len(addrs)].String() })
 	}
 	return nil
 }
@@ -148,7 +143,7 @@ func (w *world) stop() (err error) {
 		err, w.daemon = errors.Join(err, w.daemon.Stop()), nil
 	}
 	for _, r := range w.relays {
-		r.change(func() { r.daemon = netip.AddrPort{} })
+		r.Change(func(p *relay.Path) { p.To = "" })
 	}
 	return err
 }

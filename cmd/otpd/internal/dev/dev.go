@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
+	"github.com/otpd/otpd/internal/relay"
 )
 
 // Names in the game's folder.
@@ -59,29 +60,29 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 
-	front, err := listen(localhost, cfg.Port)
+	front, err := relay.Listen(localhost, cfg.Port)
 	if err != nil {
 		return fmt.Errorf("port %d is not available: stop the program that uses it, or choose another one with --port: %w", cfg.Port, err)
 	}
-	defer front.close()
-	s := &session{Config: cfg, url: "http://" + front.addr.String(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
-	fronts, hosted := []*port{front}, daemon.Hosted{Page: s.page}
+	defer front.Close()
+	s := &session{Config: cfg, url: "http://" + front.Addr(), page: newPage(), gameLogLevel: "info", shown: pageSource{folder: pageDir}}
+	fronts, hosted := []relay.Port{front}, daemon.Hosted{Page: s.page}
 	if cfg.LAN.On {
-		lan, notice, err := openLAN(cfg.LAN, front.addr.Port())
+		lan, notice, err := openLAN(cfg.LAN, netip.MustParseAddrPort(front.Addr()).Port())
 		if err != nil {
 			return err
 		}
-		defer lan.close()
-		s.lan, fronts, hosted.Page = lan.addr, append(fronts, lan), byAddress(s.page)
-		admit(&settings, lan.addr.Addr())
+		defer lan.Close()
+		s.lan, fronts, hosted.Page = netip.MustParseAddrPort(lan.Addr()), append(fronts, lan), byAddress(s.page)
+		admit(&settings, s.lan.Addr())
 		s.say("%s", notice)
 	}
 	lags := cfg.Latency > 0 || cfg.Loss > 0
 	if !lags { // the daemon takes the ports itself
 		var addrs []string
 		for _, p := range fronts {
-			p.close()
-			addrs = append(addrs, p.addr.String())
+			p.Close()
+			addrs = append(addrs, p.Addr())
 		}
 		settings.Listen = strings.Join(addrs, ",")
 	}
@@ -100,8 +101,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	if lags {
+		path := relay.Lossy(s.daemon.Addrs()[0].String(), cfg.Latency, cfg.Loss)
 		for _, p := range fronts {
-			p.relay(s.daemon.Addrs()[0].String(), badLink{cfg.Latency, cfg.Loss})
+			defer relay.New(p, path).Close()
 		}
 		s.say("Players have a round trip of %v, and lose %.3g%% of their packets.", cfg.Latency, 100*cfg.Loss)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/relay"
 )
 
 // LAN says whether other devices may play, and at which address of this machine.
@@ -79,20 +80,20 @@ func (l LAN) choose(all []adapter) (addr netip.Addr, note string, err error) {
 }
 
 // openLAN takes a port at the address for other devices, and returns it with the text that says what that exposes.
-func openLAN(l LAN, number uint16) (p *port, notice string, err error) {
+func openLAN(l LAN, number uint16) (p relay.Port, notice string, err error) {
 	all, err := adapters()
 	if err != nil {
-		return nil, "", fmt.Errorf("--lan: list this machine's addresses: %w", err)
+		return p, "", fmt.Errorf("--lan: list this machine's addresses: %w", err)
 	}
 	addr, note, err := l.choose(all)
 	if err != nil {
-		return nil, "", err
+		return p, "", err
 	}
-	if p, err = listen(addr, number); err != nil {
-		return nil, "", fmt.Errorf("--lan: port %d of %s is not available: choose another one with --port: %w", number, addr, err)
+	if p, err = relay.Listen(addr, number); err != nil {
+		return p, "", fmt.Errorf("--lan: port %d of %s is not available: choose another one with --port: %w", number, addr, err)
 	}
 	return p, fmt.Sprintf("%s is open to your network, in TCP and UDP. Anybody there can play, and read the page and the errors that it shows.\n"+
-		"WebSockets are not encrypted, so use no real password. The console, the admin API and the bus stay on this machine.\n%s", p.addr, note), nil
+		"WebSockets are not encrypted, so use no real password. The console, the admin API and the bus stay on this machine.\n%s", p.Addr(), note), nil
 }
 
 // admit lets other devices in without TLS, because none of them would trust a self-signed certificate.

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"time"
+
+	"github.com/otpd/otpd/internal/relay"
 )
 
 const viteProgram = "node_modules/vite/bin/vite.js"
@@ -38,12 +40,12 @@ func runVite(ctx context.Context, p *page, out io.Writer, shared bool) error {
 	if shared {
 		return buildByVite(ctx, p, out)
 	}
-	free, err := listen(localhost, 0)
+	free, err := relay.Listen(localhost, 0)
 	if err != nil {
 		return err
 	}
-	free.close()
-	addr := free.addr.String()
+	free.Close()
+	addr := free.Addr()
 	host, port, _ := net.SplitHostPort(addr)
 	cmd := command(ctx, "node", viteProgram, "--host", host, "--port", port, "--strictPort", "--logLevel", "warn", "--clearScreen", "false")
 	cmd.Env = append(cmd.Environ(), "VITE_PORT="+port)

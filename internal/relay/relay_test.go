@@ -1,10 +1,12 @@
-package dev
+package relay
 
 import (
 	"bytes"
 	"crypto/rand"
 	"io"
 	"net"
+	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,30 +14,32 @@ import (
 )
 
 // echoBehind returns the address of a relay in front of an echo server.
-func echoBehind(t *testing.T, l badLink) string {
-	echo, err := listen(localhost, 0)
+func echoBehind(t *testing.T, roundTrip time.Duration, loss float64) string {
+	localhost := netip.MustParseAddr("127.0.0.1")
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	echo, err := Listen(localhost, 0)
 	require.NoError(t, err)
-	t.Cleanup(echo.close)
-	echo.running.Go(func() {
-		if conn, err := echo.tcp.Accept(); err == nil {
+	t.Cleanup(echo.Close)
+	running.Go(func() {
+		if conn, err := echo.TCP.Accept(); err == nil {
 			_, _ = io.Copy(conn, conn)
 			_ = conn.Close()
 		}
 	})
-	echo.running.Go(func() {
+	running.Go(func() {
 		for buf := make([]byte, 100); ; {
-			n, from, err := echo.udp.ReadFromUDPAddrPort(buf)
+			n, from, err := echo.UDP.ReadFromUDPAddrPort(buf)
 			if err != nil {
 				return
 			}
-			_, _ = echo.udp.WriteToUDPAddrPort(buf[:n], from)
+			_, _ = echo.UDP.WriteToUDPAddrPort(buf[:n], from)
 		}
 	})
-	front, err := listen(localhost, 0)
+	front, err := Listen(localhost, 0)
 	require.NoError(t, err)
-	t.Cleanup(front.close)
-	front.relay(echo.addr.String(), l)
-	return front.addr.String()
+	t.Cleanup(New(front, Lossy(echo.Addr(), roundTrip, loss)).Close)
+	return front.Addr()
 }
 
 func dial(t *testing.T, network, addr string) net.Conn {
@@ -49,7 +53,7 @@ func dial(t *testing.T, network, addr string) net.Conn {
 func TestRelayDelaysBothProtocols(t *testing.T) {
 	const roundTrip = 60 * time.Millisecond
 	for _, network := range []string{"tcp", "udp"} {
-		conn, sent := dial(t, network, echoBehind(t, badLink{roundTrip: roundTrip})), time.Now()
+		conn, sent := dial(t, network, echoBehind(t, roundTrip, 0)), time.Now()
 		_, err := conn.Write([]byte("ping"))
 		require.NoError(t, err)
 		_, err = io.ReadFull(conn, make([]byte, 4))
@@ -59,7 +63,7 @@ func TestRelayDelaysBothProtocols(t *testing.T) {
 }
 
 func TestLossLeavesAStreamWhole(t *testing.T) {
-	conn, sent := dial(t, "tcp", echoBehind(t, badLink{loss: 0.5})), make([]byte, 1<<20)
+	conn, sent := dial(t, "tcp", echoBehind(t, 0, 0.5)), make([]byte, 1<<20)
 	_, _ = rand.Read(sent)
 	go func() { _, _ = conn.Write(sent) }()
 	got := make([]byte, len(sent))
@@ -69,9 +73,9 @@ func TestLossLeavesAStreamWhole(t *testing.T) {
 }
 
 func TestLossDropsDatagrams(t *testing.T) {
-	line := make(chan packet, inFlight)
+	r := &Relay{path: Lossy("", 0, 0.25), packets: make(chan packet, underWay)}
 	for range 4000 {
-		badLink{loss: 0.25}.send(line, []byte{1})
+		r.pass(true, []byte{1}, nil, netip.AddrPort{})
 	}
-	require.InDelta(t, 3000, len(line), 250) // nine standard deviations
+	require.InDelta(t, 3000, len(r.packets), 250) // nine standard deviations
 }
