@@ -86,5 +86,5 @@ func startPooler(t test, program, address string) (pooled string, err error) {
 	u.RawQuery = query.Encode()
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
-	return u.String(), s.waitReady(ctx, u.String())
+	return u.String(), s.waitReady(ctx, u.String(), nil)
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/otpd/otpd/internal/subprocess"
 )
 
 // Errors of Start and of the methods of Server.
@@ -53,8 +55,7 @@ type Server struct {
 
 	primary *Server // of a replica
 
-	process *exec.Cmd     // nil while the server is not running
-	exited  chan struct{} // closed when process has ended
+	process *subprocess.Process // nil while the server is not running
 	stopped bool
 }
 
@@ -149,30 +150,24 @@ func (s *Server) launch(ctx context.Context) error {
 		"-c", "fsync="+fsync, "-c", "full_page_writes="+fsync,
 		"-c", "shared_buffers=16MB", "-c", "max_connections=100", "-c", "max_wal_size=128MB", "-c", "autovacuum=off"))
 	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
+	process, err := subprocess.Start(cmd)
+	if err != nil {
 		return err
 	}
-	exited := make(chan struct{})
-	go func() {
-		defer close(exited)
-		_ = cmd.Wait() // its log says why
-	}()
-	s.process, s.exited = cmd, exited
-	return s.waitReady(ctx, s.URL())
+	s.process = process
+	return s.waitReady(ctx, s.URL(), process.Done)
 }
 
 // waitReady waits until the server accepts a connection at one of its addresses.
-func (s *Server) waitReady(ctx context.Context, address string) error {
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
+func (s *Server) waitReady(ctx context.Context, address string, ended <-chan struct{}) error {
 	for {
 		conn, err := pgx.Connect(ctx, address)
 		if err == nil {
 			return conn.Close(ctx)
 		}
 		select {
-		case <-tick.C:
-		case <-s.exited:
+		case <-time.After(pollEvery):
+		case <-ended:
 			s.process = nil
 			return fmt.Errorf("postgres ended: %s", s.logTail())
 		case <-ctx.Done():
@@ -204,12 +199,12 @@ func (s *Server) Kill() error {
 		return fmt.Errorf("testpg: kill: %w", ErrStopped)
 	}
 	s.signal(syscall.SIGSTOP) // so that it starts no more children
-	children := childrenOf(s.process.Process.Pid)
+	children := childrenOf(s.process.Cmd.Process.Pid)
 	for _, pid := range children {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // it fails only if the process has ended
 	}
 	s.signal(syscall.SIGKILL)
-	<-s.exited
+	<-s.process.Done
 	s.process = nil
 	waitGone(children)
 	return nil
@@ -221,7 +216,7 @@ func (s *Server) Hang() error {
 		return fmt.Errorf("testpg: hang: %w", ErrStopped)
 	}
 	s.signal(syscall.SIGSTOP) // so that it starts no more children
-	for _, pid := range childrenOf(s.process.Process.Pid) {
+	for _, pid := range childrenOf(s.process.Cmd.Process.Pid) {
 		_ = syscall.Kill(pid, syscall.SIGSTOP) // it fails only if the process has ended
 	}
 	return nil
@@ -232,7 +227,7 @@ func (s *Server) Resume() error {
 	if s.process == nil {
 		return fmt.Errorf("testpg: resume: %w", ErrStopped)
 	}
-	for _, pid := range childrenOf(s.process.Process.Pid) {
+	for _, pid := range childrenOf(s.process.Cmd.Process.Pid) {
 		_ = syscall.Kill(pid, syscall.SIGCONT) // it fails only if the process has ended
 	}
 	s.signal(syscall.SIGCONT)
@@ -241,7 +236,7 @@ func (s *Server) Resume() error {
 
 // signal sends a signal to the server's main process.
 func (s *Server) signal(sig syscall.Signal) {
-	_ = s.process.Process.Signal(sig) // it fails only if the process has ended, which exited reports
+	_ = s.process.Cmd.Process.Signal(sig) // it fails only if the process has ended, which Done reports
 }
 
 // ResetXID makes a killed server continue with another transaction id (pg_resetwal). Changes since the last checkpoint are lost.
@@ -277,8 +272,6 @@ func (s *Server) Restart(ctx context.Context) error {
 	if s.process != nil {
 		return fmt.Errorf("testpg: restart: %w", ErrRunning)
 	}
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
 	for {
 		err := s.launch(ctx)
 		if err == nil {
@@ -288,7 +281,7 @@ func (s *Server) Restart(ctx context.Context) error {
 			return fmt.Errorf("testpg: restart: %w", err)
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(pollEvery):
 		case <-ctx.Done():
 			return fmt.Errorf("testpg: restart: %w: %w", ctx.Err(), err)
 		}
@@ -303,14 +296,7 @@ func (s *Server) Stop() error {
 	s.stopped = true
 	if s.process != nil {
 		s.signal(syscall.SIGQUIT) // immediate shutdown: no data are needed
-		grace := time.NewTimer(stopGrace)
-		defer grace.Stop()
-		select {
-		case <-s.exited:
-		case <-grace.C:
-			s.signal(syscall.SIGKILL)
-			<-s.exited
-		}
+		_ = s.process.Wait(stopGrace)
 		s.process = nil
 	}
 	if err := s.cleanUp(); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/internal/subprocess"
 	"github.com/otpd/otpd/internal/test/tier"
 )
 
@@ -88,22 +89,17 @@ func Start(t *testing.T, addresses ...string) *Browser {
 	require.NoError(t, err)
 	args, err := b.maker.prepare(profile)
 	require.NoError(t, err)
-	ctx, kill := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, path, args...)
+	cmd := exec.Command(path, args...)
 	cmd.Env = append(os.Environ(), "HOME="+profile)
 	cmd.WaitDelay = 10 * time.Second
-	require.NoError(t, cmd.Start())
-	gone := make(chan error, 1)
-	go func() { gone <- cmd.Wait() }()
+	process, err := subprocess.Start(cmd)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if b.ws != nil {
 			_, _ = b.call("", b.maker.quit(), map[string]any{})
 			_ = b.ws.CloseNow()
 		}
-		late := time.AfterFunc(10*time.Second, kill)
-		<-gone
-		late.Stop()
-		kill()
+		_ = process.Wait(10 * time.Second)
 		require.Eventually(t, func() bool { return os.RemoveAll(profile) == nil }, patience, 10*time.Millisecond) // its children may still write
 	})
 	var url string

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/otpd/otpd/internal/subprocess"
 )
 
 // launcher starts the servers of runs.
@@ -122,10 +123,9 @@ func (l *launcher) run(ctx context.Context, j job) (sample, error) {
 
 // child is a server in a process of its own, which ends when this one does.
 type child struct {
-	info  Info
-	cmd   *exec.Cmd
-	stdin io.Closer
-	ended chan error
+	info    Info
+	process *subprocess.Process
+	stdin   io.Closer
 }
 
 // childTime is how long a child may take to start serving, and to end.
@@ -143,23 +143,17 @@ func (l *launcher) spawn(ctx context.Context, args ...string) (_ *child, err err
 	if l.serverCore >= 0 {
 		line = append([]string{"taskset", "-c", strconv.Itoa(l.serverCore)}, line...)
 	}
-	c := &child{cmd: exec.Command(line[0], line[1:]...), ended: make(chan error, 1)}
-	c.cmd.Stderr = os.Stderr
-	stdin, err1 := c.cmd.StdinPipe()
-	out, err2 := c.cmd.StdoutPipe()
-	if err := errors.Join(err1, err2, c.cmd.Start()); err != nil {
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Stderr = os.Stderr
+	stdin, err1 := cmd.StdinPipe()
+	out, err2 := cmd.StdoutPipe()
+	process, err3 := subprocess.Start(cmd)
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, fmt.Errorf("bench: start the server: %w", err)
 	}
-	c.stdin = stdin
+	c := &child{process: process, stdin: stdin}
 	said := make(chan error, 1)
-	go func() {
-		text, err := bufio.NewReader(out).ReadBytes('\n')
-		if err == nil {
-			err = json.Unmarshal(text, &c.info)
-		}
-		said <- err
-		c.ended <- c.cmd.Wait()
-	}()
+	go func() { said <- json.NewDecoder(out).Decode(&c.info) }()
 	select {
 	case err = <-said:
 	case <-time.After(childTime):
@@ -179,9 +173,7 @@ func (c *child) Info() Info { return c.info }
 // Close ends the server and waits for it.
 func (c *child) Close() error {
 	_ = c.stdin.Close() // it may have ended already
-	late := time.AfterFunc(childTime, func() { _ = c.cmd.Process.Kill() })
-	defer late.Stop()
-	if err := <-c.ended; err != nil {
+	if err := c.process.Wait(childTime); err != nil {
 		return fmt.Errorf("bench: the server: %w", err)
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/otpd/otpd/internal/subprocess"
 )
 
 // exitTime is how long a driver has to exit after the last scenario, before it is killed.
@@ -57,14 +59,13 @@ func (s *Suite) launch(command []string, log io.Writer, exited func(error)) (sto
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env = append(os.Environ(), "OTPD_CONFORM="+s.URL())
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = log, log, time.Second
-	if err := cmd.Start(); err != nil {
+	driver, err := subprocess.Start(cmd)
+	if err != nil {
 		return nil, fmt.Errorf("start the driver: %w", err)
 	}
-	gone := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // ProcessState says how it ended
+		<-driver.Done
 		exited(fmt.Errorf("the driver ended before the suite did: %s", cmd.ProcessState))
-		close(gone)
 	}()
 	return func() {
 		s.Finish()
@@ -72,12 +73,7 @@ func (s *Suite) launch(command []string, log io.Writer, exited func(error)) (sto
 		if s.lastUsed.Load() == 0 {
 			wait = 0 // it has never connected, so it cannot be told
 		}
-		select {
-		case <-gone:
-		case <-time.After(wait):
-			_ = cmd.Process.Kill() // it may have just ended
-			<-gone
-		}
+		_ = driver.Wait(wait) // exited is told
 	}, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -21,30 +20,25 @@ const (
 // kill kills a daemon without a warning, once every shard has its standby, and starts it again at the same address.
 func (d *demo) kill(ctx context.Context, w *split, i int) error {
 	old := w.all()[i]
-	if old.ended() {
+	if old.Ended() {
 		return errors.New("it has stopped by itself")
 	}
-	if _, err := old.wait(ctx, func() (string, error) { return "", old.protected(ctx) }); err != nil {
+	if err := old.wait(ctx, func() (bool, error) { return old.protected(ctx) }); err != nil {
 		return fmt.Errorf("a shard has no standby: %w", err)
 	}
-	if err := old.cmd.Process.Kill(); err != nil {
+	if err := old.Cmd.Process.Kill(); err != nil {
 		return err
 	}
-	<-old.gone
+	<-old.Done
 	d.kills.Add(1)
 	d.say("daemon %s is killed", serverName(i))
 	time.Sleep(downTime)
 	return w.restart(ctx, old, d.opts.Errs)
 }
 
-// protected returns os.ErrNotExist while the daemon knows of a shard without a standby.
-func (s *server) protected(ctx context.Context) error {
+// protected reports whether the daemon knows of no shard without a standby.
+func (s *server) protected(ctx context.Context) (bool, error) {
 	var status daemon.Status
-	if err := s.get(ctx, "/status", &status); err != nil {
-		return err
-	}
-	if slices.ContainsFunc(status.Shards, func(shard daemon.ShardStatus) bool { return shard.Standby.IsZero() }) {
-		return os.ErrNotExist
-	}
-	return nil
+	err := s.get(ctx, "/status", &status)
+	return !slices.ContainsFunc(status.Shards, func(shard daemon.ShardStatus) bool { return shard.Standby.IsZero() }), err
 }

@@ -1,8 +1,8 @@
 package demo
 
 import (
+	"io"
 	"os"
-	"os/exec"
 	"syscall"
 	"testing"
 
@@ -17,16 +17,9 @@ func (unknown) String() string { return "unknown" }
 
 func TestChildThatCannotBeAskedEnds(t *testing.T) {
 	for _, ask := range []os.Signal{syscall.SIGTERM, unknown{}} {
-		c := &child{cmd: exec.Command("sh", "-c", "trap 'exit 0' TERM; echo; while :; do sleep 0.01; done"), gone: make(chan struct{})}
-		out, err := c.cmd.StdoutPipe()
+		c, err := start("sh", io.Discard, nil, "-c", "trap 'exit 0' TERM; echo; while :; do sleep 0.01; done")
 		require.NoError(t, err)
-		require.NoError(t, c.cmd.Start())
-		_, err = out.Read(make([]byte, 1)) // it can be asked from now on
-		require.NoError(t, err)
-		go func() {
-			c.err = c.cmd.Wait()
-			close(c.gone)
-		}()
+		require.NoError(t, c.wait(t.Context(), func() (bool, error) { return c.said.Load(), nil })) // it can be asked from now on
 		require.NoError(t, c.end(ask), "%v", ask)
 	}
 }

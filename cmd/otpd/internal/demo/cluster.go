@@ -32,14 +32,14 @@ func startCluster(ctx context.Context, cfg daemon.Config, program string, count 
 func (w *split) toTry() string {
 	var b strings.Builder
 	for i, s := range w.servers {
-		fmt.Fprintf(&b, "daemon %s: process %d, players %s-...\n", serverName(i), s.cmd.Process.Pid, serverName(i))
+		fmt.Fprintf(&b, "daemon %s: process %d, players %s-...\n", serverName(i), s.Cmd.Process.Pid, serverName(i))
 	}
 	last := w.servers[len(w.servers)-1]
 	fmt.Fprintf(&b, `They are all in one street. Open the page, and once more in a private window: each comes by another daemon. Then try
     otpd status --data=%s
     kill %[2]d       ends daemon %[3]s in order: its players and objects move, and play on
     kill -9 %[2]d    kills it: its players and objects go on at the others after a short pause`,
-		w.servers[0].dir, last.cmd.Process.Pid, serverName(len(w.servers)-1))
+		w.servers[0].dir, last.Cmd.Process.Pid, serverName(len(w.servers)-1))
 	return b.String()
 }
 

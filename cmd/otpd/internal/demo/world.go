@@ -16,12 +16,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/subprocess"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
@@ -148,10 +150,13 @@ type server struct {
 
 // child is another process.
 type child struct {
-	cmd  *exec.Cmd
-	said chan struct{} // closed when it has written a line
-	gone chan struct{} // closed when it has ended
-	err  error         // valid when gone is closed
+	*subprocess.Process
+	said atomic.Bool // it has written to its standard output
+}
+
+func (c *child) Write(b []byte) (int, error) {
+	c.said.Store(true)
+	return len(b), nil
 }
 
 // startSplit starts `otpd run` of a program, once for each data directory, and `otpd demo-ai` from this executable.
@@ -176,14 +181,7 @@ func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []s
 	if w.game, err = start("", errs, []string{"OTPD_JOIN=" + url}, "demo-ai"); err != nil {
 		return nil, err
 	}
-	if _, err := w.game.wait(ctx, func() (string, error) {
-		select {
-		case <-w.game.said:
-			return "", nil
-		default:
-			return "", os.ErrNotExist
-		}
-	}); err != nil {
+	if err := w.game.wait(ctx, func() (bool, error) { return w.game.said.Load(), nil }); err != nil {
 		return nil, fmt.Errorf("the AI did not come up: %w", err)
 	}
 	return w, nil
@@ -217,8 +215,13 @@ func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) er
 		w.servers = append(w.servers, s)
 	}
 	w.mu.Unlock()
-	ready, err := s.wait(ctx, func() (string, error) { return s.text(daemon.ReadyFile) })
-	if err != nil {
+	var ready string
+	if err := s.wait(ctx, func() (_ bool, err error) {
+		if ready, err = s.text(daemon.ReadyFile); errors.Is(err, os.ErrNotExist) {
+			return false, nil
+		}
+		return true, err
+	}); err != nil {
 		return fmt.Errorf("the daemon did not come up: %w", err)
 	}
 	admin, err := s.text(daemon.AdminFile)
@@ -250,45 +253,31 @@ func start(program string, errs io.Writer, env []string, args ...string) (_ *chi
 	}
 	cmd := exec.Command(program, args...)
 	cmd.Env = append(os.Environ(), env...)
-	cmd.Stderr = errs
-	cmd.SysProcAttr = apart()
-	out, err := cmd.StdoutPipe()
-	if err != nil {
+	if runtime.GOOS != "windows" { // where Ctrl+C is the only way to end it in order
+		cmd.SysProcAttr = subprocess.OwnGroup(syscall.SIGTERM)
+	}
+	c := new(child)
+	cmd.Stdout, cmd.Stderr = c, errs
+	if c.Process, err = subprocess.Start(cmd); err != nil {
 		return nil, err
 	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	c := &child{cmd: cmd, said: make(chan struct{}), gone: make(chan struct{})}
-	go func() {
-		buf := make([]byte, 1)
-		if n, _ := out.Read(buf); n > 0 {
-			close(c.said)
-		}
-		_, _ = io.Copy(io.Discard, out) // nothing else is said there
-		c.err = cmd.Wait()
-		close(c.gone)
-	}()
 	return c, nil
 }
 
-// wait asks until it gets an answer, or the child has ended.
-func (c *child) wait(ctx context.Context, ask func() (string, error)) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	again := time.NewTicker(10 * time.Millisecond)
-	defer again.Stop()
-	for {
-		s, err := ask()
-		if err == nil || !errors.Is(err, os.ErrNotExist) {
-			return s, err
+// wait asks until the answer is yes or an error, or the child has ended.
+func (c *child) wait(ctx context.Context, ask func() (bool, error)) error {
+	for late := time.After(time.Minute); ; {
+		if yes, err := ask(); yes || err != nil {
+			return err
 		}
 		select {
-		case <-again.C:
-		case <-c.gone:
-			return "", errors.New("it stopped unexpectedly")
+		case <-time.After(10 * time.Millisecond):
+		case <-c.Done:
+			return errors.New("it stopped unexpectedly")
+		case <-late:
+			return context.DeadlineExceeded
 		case <-ctx.Done():
-			return "", ctx.Err()
+			return ctx.Err()
 		}
 	}
 }
@@ -296,32 +285,19 @@ func (c *child) wait(ctx context.Context, ask func() (string, error)) (string, e
 // end asks the child to go; one that does not within 30 s is killed. So is one that cannot be asked: Windows has no signals
 // between processes.
 func (c *child) end(ask os.Signal) error {
-	asked := c.cmd.Process.Signal(ask)
+	asked := c.Cmd.Process.Signal(ask)
 	if asked != nil {
-		_ = c.cmd.Process.Kill() // it may be gone
+		_ = c.Cmd.Process.Kill() // it may be gone
 	}
-	kill := time.AfterFunc(30*time.Second, func() { _ = c.cmd.Process.Kill() })
-	defer kill.Stop()
-	<-c.gone
-	if c.err != nil && (asked == nil || errors.Is(asked, os.ErrProcessDone)) {
-		return fmt.Errorf("%s: %w", c.cmd.Args[1], c.err)
+	if err := c.Wait(30 * time.Second); err != nil && (asked == nil || errors.Is(asked, os.ErrProcessDone)) {
+		return fmt.Errorf("%s: %w", c.Cmd.Args[1], err)
 	}
 	return nil
 }
 
-// ended reports whether the process has ended.
-func (c *child) ended() bool {
-	select {
-	case <-c.gone:
-		return true
-	default:
-		return false
-	}
-}
-
 // alive returns the daemons that run.
 func (w *split) alive() []*server {
-	return slices.DeleteFunc(w.all(), func(s *server) bool { return s.ended() || s.admin == "" })
+	return slices.DeleteFunc(w.all(), func(s *server) bool { return s.Ended() || s.admin == "" })
 }
 
 // all returns copies of what is known of the daemons.
@@ -403,8 +379,8 @@ func (w *split) way(ctx context.Context) (to daemon.ClientInfo) {
 func (w *split) gone() (ended, killed []string) {
 	for _, s := range w.all() {
 		switch {
-		case !s.ended():
-		case s.err == nil:
+		case !s.Ended():
+		case s.Err == nil:
 			ended = append(ended, s.clients...)
 		default:
 			killed = append(killed, s.clients...)
@@ -420,7 +396,7 @@ func (w *split) stop() error {
 		errs = append(errs, w.game.end(syscall.SIGTERM))
 	}
 	for _, s := range w.servers {
-		if !s.ended() || len(w.servers) == 1 {
+		if !s.Ended() || len(w.servers) == 1 {
 			errs = append(errs, s.end(syscall.SIGTERM))
 		}
 	}

@@ -6,15 +6,18 @@ import (
 	"io"
 	"os/exec"
 	"strings"
+	"syscall"
 	"time"
+
+	"github.com/otpd/otpd/internal/subprocess"
 )
 
 // command prepares a process that Ctrl+C in the terminal does not reach, so that otpd dev can stop its parts in order. It is interrupted
 // when ctx ends, and killed if that does not help.
 func command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.SysProcAttr = ownGroup()
-	cmd.Cancel = func() error { return interrupt(cmd.Process) }
+	cmd.SysProcAttr = subprocess.OwnGroup(syscall.SIGKILL)
+	cmd.Cancel = func() error { return subprocess.Interrupt(cmd.Process) }
 	cmd.WaitDelay = 2 * time.Second
 	return cmd
 }
@@ -24,28 +27,24 @@ const keptOutput = 8 << 10
 
 // child is a process that runs until it is stopped.
 type child struct {
-	cmd   *exec.Cmd
+	*subprocess.Process
 	out   io.Writer
 	ready chan struct{} // closed when it has written a line with readyText
-	done  chan struct{}
+	done  chan struct{} // closed when it has ended, and its last line is passed on
 
 	// Owned by Write, and readable once done is closed.
 	readyText string // empty once it was seen
 	partial   []byte // of a line
 	tail      []byte
-	err       error
 }
 
 // startChild starts a process and copies its output to out. A failure to start is reported like an exit.
 func startChild(cmd *exec.Cmd, out io.Writer, readyText string) *child {
-	c := &child{cmd: cmd, out: out, readyText: readyText, ready: make(chan struct{}), done: make(chan struct{})}
+	c := &child{out: out, readyText: readyText, ready: make(chan struct{}), done: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = c, c
-	if c.err = cmd.Start(); c.err != nil {
-		close(c.done)
-		return c
-	}
+	c.Process, _ = subprocess.Start(cmd)
 	go func() {
-		c.err = cmd.Wait()
+		<-c.Done
 		c.pass(c.partial)
 		close(c.done)
 	}()
@@ -84,21 +83,17 @@ func (c *child) output() string { return strings.TrimSpace(string(c.tail)) }
 
 // status says how a process that is done has ended.
 func (c *child) status() string {
-	if c.err == nil {
+	if c.Err == nil {
 		return "exit status 0"
 	}
-	return c.err.Error()
+	return c.Err.Error()
 }
 
 // stop interrupts the process, kills it after the timeout, and returns when it has ended.
 func (c *child) stop(timeout time.Duration) {
-	select {
-	case <-c.done:
-		return
-	default:
+	if !c.Ended() {
+		_ = subprocess.Interrupt(c.Cmd.Process) // it may have just ended
 	}
-	_ = interrupt(c.cmd.Process) // it may have just ended
-	late := time.AfterFunc(timeout, func() { _ = c.cmd.Process.Kill() })
-	defer late.Stop()
+	_ = c.Wait(timeout) // see status
 	<-c.done
 }

@@ -58,7 +58,7 @@ func runVite(ctx context.Context, p *page, out io.Writer, shared bool) error {
 	for {
 		select {
 		case <-vite.done:
-			return failure("Vite has exited", []byte(vite.output()), vite.err)
+			return failure("Vite has exited", []byte(vite.output()), vite.Err)
 		case <-look.C:
 			if conn, err := net.Dial("tcp", addr); err == nil {
 				_ = conn.Close() // it has carried nothing
@@ -82,7 +82,7 @@ func buildByVite(ctx context.Context, p *page, out io.Writer) error {
 	cmd.Env = append(cmd.Environ(), "NODE_ENV=development", "NO_COLOR=1")
 	vite := startChild(cmd, viteLog{out, p, folderHandler(folder)}, "")
 	<-vite.done
-	return failure("Vite has exited", []byte(vite.output()), vite.err)
+	return failure("Vite has exited", []byte(vite.output()), vite.Err)
 }
 
 // viteLog takes the lines of Vite's builds, and shows the page when one is complete.

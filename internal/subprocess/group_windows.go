@@ -1,4 +1,4 @@
-package dev
+package subprocess
 
 import (
 	"os"
@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-func ownGroup() *syscall.SysProcAttr {
+func OwnGroup(syscall.Signal) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
-// interrupt sends Ctrl+Break to the process's group. Go programs receive it as os.Interrupt.
-func interrupt(p *os.Process) error {
+// Interrupt sends Ctrl+Break to the process's group. Go programs receive it as os.Interrupt.
+func Interrupt(p *os.Process) error {
 	return windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, uint32(p.Pid))
 }
