@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -157,7 +158,8 @@ func (s *bareServer) serve(conn *quic.Conn) error {
 	case alpnFlood:
 		return serveFlood(stream)
 	case alpnEcho:
-		return serveEcho(stream)
+		_, err := io.Copy(stream, stream)
+		return err
 	}
 	p := &barePeer{conn: conn, stream: stream, queue: make(chan []byte, 64)}
 	s.wg.Go(func() { s.write(p) })

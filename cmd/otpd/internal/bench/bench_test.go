@@ -106,7 +106,7 @@ func TestProfileIsWritten(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, server.Close()) }()
 	path := filepath.Join(t.TempDir(), "cpu.prof")
-	require.NoError(t, profile(t.Context(), server.Info(), time.Second, path))
+	require.NoError(t, <-profile(t.Context(), server.Info(), time.Second, path))
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.Positive(t, info.Size())

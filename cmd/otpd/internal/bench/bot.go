@@ -31,7 +31,7 @@ type bot struct {
 	open    bool                // its interest is
 	entered bool
 	settled bool
-	rest    []byte                   // the beginning of a frame, of a lean connection
+	rest    []byte                   // the beginning of a frame
 	newest  map[uint32]time.Duration // when the last latest value of each body in view was meant to be sent
 
 	countedMu sync.Mutex
@@ -101,26 +101,15 @@ func (l *load) dial(addr string, pin [32]byte, b *bot) (err error) {
 
 // read takes what comes on the stream until the connection ends.
 func (b *bot) read() {
-	buf := make([]byte, 0, readBuffer)
-	for {
-		if len(buf) == cap(buf) {
-			buf = append(buf, 0)[:len(buf)]
-		}
-		n, err := b.conn.Read(buf[len(buf):cap(buf)])
-		now := b.load.now()
-		b.bytes.Add(uint64(n))
-		buf = buf[:len(buf)+n]
-		used, frameErr := b.frames(buf, now, &b.stream)
-		buf = buf[:copy(buf, buf[used:])]
-		if frameErr != nil && !isShort(frameErr) {
-			err = frameErr
-		}
+	for buf := make([]byte, readBuffer); ; {
+		n, err := b.conn.Read(buf)
+		b.take(buf[:n], false)
 		if err != nil {
 			b.load.ended(err)
 			return
 		}
-		if from, _ := b.load.window(); b.stalls && now >= from {
-			b.stall(now)
+		if from, _ := b.load.window(); b.stalls && b.load.now() >= from {
+			b.stall(b.load.now())
 			return
 		}
 	}
@@ -150,11 +139,7 @@ func (b *bot) readDatagrams() {
 			b.load.ended(err)
 			return
 		}
-		b.bytes.Add(uint64(len(d)))
-		if _, err := b.frames(d, b.load.now(), &b.grams); err != nil {
-			b.load.ended(err)
-			return
-		}
+		b.take(d, true)
 	}
 }
 

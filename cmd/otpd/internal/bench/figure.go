@@ -71,18 +71,8 @@ func (r *Report) SVG() string {
 
 // axis is the first of axes that varies, -1 if none does.
 func (r *Report) axis() int {
-	for i, a := range axes {
-		seen := map[float64]bool{}
-		for _, row := range r.Rows {
-			if v, ok := row.Settings[a.name]; ok {
-				seen[v] = true
-			}
-		}
-		if len(seen) > 1 {
-			return i
-		}
-	}
-	return -1
+	varying := r.varying("")
+	return slices.IndexFunc(axes, func(a struct{ name, label string }) bool { return slices.Contains(varying, a.name) })
 }
 
 // lines are the values of a metric over a setting: one line for each combination of the other settings that vary.

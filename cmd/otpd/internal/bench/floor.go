@@ -67,20 +67,6 @@ func serveFlood(stream *quic.Stream) error {
 	}
 }
 
-// serveEcho sends back what comes.
-func serveEcho(stream *quic.Stream) error {
-	buf := make([]byte, 4096)
-	for {
-		n, err := stream.Read(buf)
-		if err != nil {
-			return err
-		}
-		if _, err := stream.Write(buf[:n]); err != nil {
-			return err
-		}
-	}
-}
-
 // writevPieces and writevPiece are the number and the size of the buffers of one writev.
 const writevPieces, writevPiece = 64, 1200
 

@@ -38,7 +38,7 @@ func (l *load) connect(addr string, cfg link.DialConfig, b *bot) (link.Conn, err
 	return c, nil
 }
 
-// take gets what comes over a lean connection.
+// take gets what comes over the bot's connection. An error ends the run.
 func (b *bot) take(p []byte, datagram bool) {
 	now := b.load.now()
 	b.bytes.Add(uint64(len(p)))

@@ -261,14 +261,7 @@ func (l *load) run(server Info) (before, after look, err error) {
 	if err := l.wait(from); err != nil {
 		return before, after, err
 	}
-	profiled := make(chan error, 1)
-	go func() {
-		if l.cfg.Profile == "" {
-			profiled <- nil
-			return
-		}
-		profiled <- profile(l.ctx, server, l.cfg.For, l.cfg.Profile)
-	}()
+	profiled := profile(l.ctx, server, l.cfg.For, l.cfg.Profile)
 	if before, err = l.look(server, ""); err != nil {
 		return before, after, err
 	}

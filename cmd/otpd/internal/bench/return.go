@@ -154,14 +154,7 @@ func (c *returnCmd) outage(ctx context.Context, server Info, n int, web bool) (s
 		played <- err
 	}()
 	time.Sleep(othersWarmup)
-	profiled := make(chan error, 1)
-	go func() {
-		if c.Profile == "" {
-			profiled <- nil
-			return
-		}
-		profiled <- profile(ctx, server, c.For, c.Profile)
-	}()
+	profiled := profile(ctx, server, c.For, c.Profile)
 	v, err := c.come(ctx, server, n, func(ctx context.Context, i int) error { return guests[i].comeBack(ctx, server, i) })
 	if err := errors.Join(err, <-played, <-profiled); err != nil {
 		return s, err

@@ -302,11 +302,19 @@ func request(ctx context.Context, method, control, path string, v any) error {
 	return json.Unmarshal(b, v)
 }
 
-// profile writes a CPU profile of a server over a time into a file.
-func profile(ctx context.Context, server Info, d time.Duration, path string) error {
-	b, err := daemon.Fetch(ctx, http.MethodGet, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", server.Admin, max(int(d.Seconds()), 1)))
-	if err != nil {
-		return err
+// profile begins to write a CPU profile of a server over a time into a file, if path is not empty. The channel has the outcome.
+func profile(ctx context.Context, server Info, d time.Duration, path string) <-chan error {
+	done := make(chan error, 1)
+	if path == "" {
+		close(done)
+		return done
 	}
-	return os.WriteFile(path, b, 0o644)
+	go func() {
+		b, err := daemon.Fetch(ctx, http.MethodGet, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", server.Admin, max(int(d.Seconds()), 1)))
+		if err == nil {
+			err = os.WriteFile(path, b, 0o644)
+		}
+		done <- err
+	}()
+	return done
 }

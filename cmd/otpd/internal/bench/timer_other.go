@@ -5,20 +5,13 @@ package bench
 import "time"
 
 // timer waits until a time, as well as Go's timers do here. One goroutine owns it.
-type timer struct{ t *time.Timer }
+type timer struct{}
 
-func newTimer() (*timer, error) {
-	t := time.NewTimer(time.Hour)
-	t.Stop()
-	return &timer{t}, nil
-}
+func newTimer() (*timer, error) { return new(timer), nil }
 
 // until waits until t.
 func (w *timer) until(t time.Time) error {
-	if d := time.Until(t); d > 0 {
-		w.t.Reset(d)
-		<-w.t.C
-	}
+	time.Sleep(time.Until(t))
 	return nil
 }
 

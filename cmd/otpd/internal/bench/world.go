@@ -69,21 +69,12 @@ const gateNumber = 4801
 // newRegistry has the classes of the world, and the behaviours of its AI.
 func newRegistry() (*do.Registry, error) {
 	r := do.NewRegistry()
-	for _, c := range []any{Yard{}, Body{}, Thing{}} {
-		if err := r.Class(c); err != nil {
-			return nil, fmt.Errorf("bench: %w", err)
-		}
-	}
-	if err := r.UberDOG(gateID(), Gate{}, true); err != nil {
-		return nil, fmt.Errorf("bench: %w", err)
-	}
-	for _, err := range []error{
-		auth.Register(r), accounts.Register(r),
+	err := errors.Join(
+		r.Class(Yard{}), r.Class(Body{}), r.Class(Thing{}), r.UberDOG(gateID(), Gate{}, true), auth.Register(r), accounts.Register(r),
 		r.Behave(func() *gateUD { return &gateUD{} }), r.Behave(func() *bodyAI { return &bodyAI{} }),
-	} {
-		if err != nil {
-			return nil, fmt.Errorf("bench: %w", err)
-		}
+	)
+	if err != nil {
+		return nil, fmt.Errorf("bench: %w", err)
 	}
 	return r, nil
 }
@@ -132,10 +123,7 @@ func runWorld(ctx context.Context, director *messagedirector.Director, log *slog
 	err = repo.Do(func(ctx context.Context) error {
 		yard := do.New[Yard]()
 		yard.Name = "yard"
-		if err := repo.CreateAs(yard, ai.Place{ID: yardID()}); err != nil {
-			return err
-		}
-		if err := repo.Await(ctx, &yard.Object); err != nil {
+		if err := repo.CreateWait(ctx, yard, ai.Place{ID: yardID()}); err != nil {
 			return err
 		}
 		built()
