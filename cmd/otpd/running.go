@@ -5,15 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/cmd/otpd/internal/operate"
 )
 
 // whichDaemon are the flags of commands that talk to a daemon on this machine.
@@ -28,18 +25,11 @@ func (w *whichDaemon) find() (*running, error) { return findDaemon(w.Data) }
 type running struct{ data, admin, key string }
 
 func findDaemon(data string) (*running, error) {
-	r := &running{data: data}
-	for name, to := range map[string]*string{daemon.AdminFile: &r.admin, daemon.AdminKeyFile: &r.key} {
-		text, err := os.ReadFile(filepath.Join(data, name))
-		if errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("no daemon with an admin port runs on %s: start it, or name the data directory of one with --data", data)
-		}
-		if err != nil {
-			return nil, err
-		}
-		*to = strings.TrimSpace(string(text))
+	admin, key, err := operate.FindAdmin(data)
+	if err != nil {
+		return nil, err
 	}
-	return r, nil
+	return &running{data, admin, key}, nil
 }
 
 // request sends a request to the admin port, and reads the answer into into. It returns false if there is none.

@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"io/fs"
 	"path/filepath"
 
 	"github.com/otpd/otpd/clients/godot"
@@ -16,17 +15,7 @@ func writeGodot(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) er
 	if !exists(filepath.Join(godotDir, "project.godot")) {
 		return nil
 	}
-	err := fs.WalkDir(godot.Addon, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		text, err := godot.Addon.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		return writeIfChanged(filepath.Join(godotDir, name), text)
-	})
-	if err != nil {
+	if err := writeTree(godotDir, godot.Addon); err != nil {
 		return err
 	}
 	script, err := generate(schema)

@@ -19,20 +19,7 @@ func writeTypes(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) er
 	if !exists("jsconfig.json") && !exists("tsconfig.json") {
 		return nil
 	}
-	err := fs.WalkDir(typescript.Package, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		text, err := typescript.Package.ReadFile(name)
-		if err == nil && name == "package.json" {
-			text, err = withoutTools(text)
-		}
-		if err != nil {
-			return err
-		}
-		return writeIfChanged(filepath.Join(typesDir, clientDir, name), text)
-	})
-	if err != nil {
+	if err := writeTree(filepath.Join(typesDir, clientDir), typescript.Package); err != nil {
 		return err
 	}
 	types, err := generate(schema)
@@ -40,6 +27,23 @@ func writeTypes(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) er
 		return err
 	}
 	return writeIfChanged(filepath.Join(typesDir, "game.ts"), types)
+}
+
+// writeTree copies a client library into a folder.
+func writeTree(dir string, library fs.FS) error {
+	return fs.WalkDir(library, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(library, name)
+		if err == nil && name == "package.json" {
+			text, err = withoutTools(text)
+		}
+		if err != nil {
+			return err
+		}
+		return writeIfChanged(filepath.Join(dir, name), text)
+	})
 }
 
 // withoutTools removes from a package.json what builds the package. npm would install that for a package in a folder.

@@ -60,19 +60,23 @@ func (f *Flags) With(run func(ctx context.Context, daemon *Client) error) error 
 
 // local returns a client with the key of the data directory.
 func (f *Local) local() (*Client, error) {
-	c := &Client{transport: &http.Transport{}} // without a proxy
-	for name, to := range map[string]*string{daemon.AdminFile: &c.url, daemon.AdminKeyFile: &c.token} {
-		text, err := os.ReadFile(filepath.Join(f.Data, name))
+	addr, key, err := FindAdmin(f.Data)
+	return &Client{url: "http://" + addr, token: key, transport: &http.Transport{}}, err // without a proxy
+}
+
+// FindAdmin returns the address and the key of the admin port of the daemon that uses a data directory.
+func FindAdmin(data string) (addr, key string, err error) {
+	for name, to := range map[string]*string{daemon.AdminFile: &addr, daemon.AdminKeyFile: &key} {
+		text, err := os.ReadFile(filepath.Join(data, name))
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("no daemon with an admin port runs on %s: start it, or name the data directory of one with --data", f.Data)
+			return "", "", fmt.Errorf("no daemon with an admin port runs on %s: start it, or name the data directory of one with --data", data)
 		}
 		if err != nil {
-			return nil, err
+			return "", "", err
 		}
 		*to = strings.TrimSpace(string(text))
 	}
-	c.url = "http://" + c.url
-	return c, nil
+	return addr, key, nil
 }
 
 // Client asks the admin API of a daemon.
