@@ -103,7 +103,7 @@ func (row faultRow) run(t *testing.T, f linktest.Fault) {
 	s := newRig(t)
 	l := newLedger(t, s.pit, runningTime(t))
 	l.pace = 3 * turnEvery        // several rows share two processors
-	l.dialer = new(client.Dialer) // a relay for UDP has one client
+	l.dialer = new(client.Dialer) // the players share a socket
 	var addrs []string
 	for i := range 2 * len(s.daemons) { // one by each carrier
 		d := s.daemons[i%len(s.daemons)]
