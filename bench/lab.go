@@ -56,7 +56,7 @@ func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
 	if o.work, err = filepath.Abs(o.work); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.MkdirAll(l.path("colyseus"), 0o755), l.certify()); err != nil {
+	if err := errors.Join(os.MkdirAll(o.work, 0o755), l.certify()); err != nil {
 		return nil, err
 	}
 	if !o.built {
@@ -71,6 +71,25 @@ func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
 	}
 	runtime.GOMAXPROCS(1)
 	return l, err
+}
+
+// build runs build.sh for each program that the rows need. The floor needs the game beside it, for its schema.
+func (l *lab) build(ctx context.Context, rows []row) error {
+	needed := map[[2]string]bool{}
+	for _, r := range rows {
+		needed[[2]string{r.program(), r.commit}] = true
+		if r.system.bare {
+			needed[[2]string{r.on(otpd, 0).program()}] = true
+		} else if r.system.apart || r.system.standby {
+			needed[[2]string{"otpd", r.commit}] = true
+		}
+	}
+	for p := range needed {
+		if out, err := exec.CommandContext(ctx, "sh", "bench/build.sh", l.path(p[1]), p[0], p[1]).CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s, in the root of a checkout: %w\n%s", p[0], err, out)
+		}
+	}
+	return nil
 }
 
 // certify writes a self-signed certificate, which the generator trusts.
@@ -214,9 +233,6 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
 	if t.history > 0 {
 		daemon = append(daemon, "--history", t.history.String())
-	}
-	if t.workload == world.Move {
-		daemon = append(daemon, "--flush-most", "50ms") // as long as Colyseus gathers
 	}
 	if t.workload == world.Transfers || t.system.standby {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {

@@ -106,11 +106,9 @@ func (o *options) run(ctx context.Context) error {
 		}
 	}
 	failed = errors.Join(failed, ctx.Err())
-	for i, r := range rows {
-		if i == 0 && o.runs > 1 {
-			fmt.Println("medians")
-		}
-		if o.runs > 1 && results.have(r) {
+	fmt.Println("\nmedians")
+	for _, r := range rows {
+		if results.have(r) {
 			fmt.Println(line(r, results.median(r)))
 		}
 	}

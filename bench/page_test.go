@@ -32,8 +32,8 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
 	require.Contains(t, string(page), "| 300 | otpd (disturbed) | 0.20 | 1.00 | **0.50** |")
-	require.Equal(t, 7, strings.Count(string(page), "Medians of runs of 20 s"))
-	require.LessOrEqual(t, strings.Count(string(page), "\n"), 130)
+	require.Equal(t, 6, strings.Count(string(page), "Medians of runs of 20 s"))
+	require.LessOrEqual(t, strings.Count(string(page), "\n"), 120)
 
 	some := results{}
 	for _, r := range allRows() {
@@ -46,7 +46,7 @@ func TestPageGetsMediansAndRatiosAndStaysShort(t *testing.T) {
 	page, err = os.ReadFile(o.page)
 	require.NoError(t, err)
 	require.Equal(t, 1, strings.Count(string(page), "Medians of runs of 1 s"), "only the table that has all its rows")
-	require.Equal(t, 6, strings.Count(string(page), "Medians of runs of 20 s"))
+	require.Equal(t, 5, strings.Count(string(page), "Medians of runs of 20 s"))
 }
 
 func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
@@ -57,9 +57,4 @@ func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
 	}
 	require.True(t, names["groups-tick-1000@b"])
 	require.False(t, names["groups-colyseus-1000@b"])
-}
-
-func TestTemplateCanBeEnlarged(t *testing.T) {
-	require.NoError(t, enlargeTemplate("..", t.TempDir()))
-	require.ErrorContains(t, enlargeTemplate(t.TempDir(), t.TempDir()), "adapt bench/build.go")
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/otpd/otpd/bench/load"
 	"github.com/otpd/otpd/bench/world"
@@ -83,19 +82,17 @@ func allRows(commits ...string) (rows []row) {
 	groups := row{table: "groups", workload: world.Groups, players: 1000, group: 10, creatures: 5}
 	crowd := row{table: "crowd", workload: world.Groups, players: 300, group: 300}
 	template := row{table: "template", workload: world.Template, system: otpd, players: 400, runs: 1}
-	move := row{table: "move", workload: world.Move, players: 1000, group: 10}
 	transfers := row{table: "transfers", workload: world.Transfers, players: 64}
 	tick, quic, hot := groups, groups.with(600), transfers
 	tick.workload, quic.table, hot.hot = world.Tick, "quic", true
-	for _, r := range slices.Concat(
-		[]row{grid.on(colyseus, 0), grid.on(otpd, 0), grid.on(floor, 1)},
-		[]row{groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 3), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1)},
-		[]row{quic.on(otpdQUIC, 3), quic.on(floorQUIC, 3)},
-		[]row{template.with(200), template, template.with(700), template.with(1000), template.with(1000).on(floor, 1)},
-		[]row{crowd.on(colyseus, 1), crowd.on(otpd, 1), crowd.on(floor, 1)},
-		[]row{move.on(colyseus, 1), move.on(otpd, 1)},
-		[]row{transfers.on(otpd, 3), hot.on(otpd, 1), transfers.on(otpdApart, 1), transfers.on(otpdPair, 1)},
-	) {
+	for _, r := range []row{
+		grid.on(colyseus, 0), grid.on(otpd, 0), grid.on(floor, 1),
+		groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 3), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1),
+		quic.on(otpdQUIC, 3), quic.on(floorQUIC, 3),
+		template.with(200), template, template.with(700), template.with(1000), template.with(1000).on(floor, 1),
+		crowd.on(colyseus, 1), crowd.on(otpd, 1), crowd.on(floor, 1),
+		transfers.on(otpd, 3), hot.on(otpd, 1), transfers.on(otpdApart, 1), transfers.on(otpdPair, 1),
+	} {
 		rows = append(rows, r)
 		for _, r.commit = range commits {
 			if r.system != colyseus && !r.system.bare {

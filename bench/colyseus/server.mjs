@@ -9,18 +9,10 @@ const [port, cert, key, creatures, group] = process.argv.slice(2)
 const Entity = schema({ x: t.float32(), y: t.float32(), ack: t.uint32() }, 'Entity')
 const State = schema({ entities: t.map(Entity) }, 'State')
 
-/** Players move themselves. Patches leave every 50 ms, as by default. */
-class Move extends Room {
+/** Players steer, and the room moves them and its creatures. */
+class Tick extends Room {
   maxClients = Number(group)
   state = new State()
-
-  onCreate() {
-    this.onMessage(1, ({ userData: { entity } }, [x, y, ack]) => {
-      entity.x = x
-      entity.y = y
-      entity.ack = ack
-    })
-  }
 
   onJoin(client) {
     client.userData = { entity: new Entity({ x: 0, y: 0, ack: 0 }), steer: [1, 1, 0] }
@@ -30,10 +22,7 @@ class Move extends Room {
   onLeave(client) {
     this.state.entities.delete(client.sessionId)
   }
-}
 
-/** Players steer, and the room moves them and its creatures. */
-class Tick extends Move {
   onCreate() {
     this.onMessage(1, (client, steer) => {
       client.userData.steer = steer
@@ -131,7 +120,6 @@ class Grid extends Room {
 
 const transport = new WebSocketTransport({ server: https.createServer({ cert: fs.readFileSync(cert), key: fs.readFileSync(key) }) })
 const game = new Server({ transport, greet: false, gracefullyShutdown: false })
-game.define('move', Move)
 game.define('groups', Tick)
 game.define('grid', Grid)
 await game.listen(Number(port), '127.0.0.1')

@@ -22,7 +22,7 @@ import (
 
 func main() {
 	g, flags := &gateAI{}, flag.NewFlagSet("game", flag.ContinueOnError)
-	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick, move or transfers")
+	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick or transfers")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
 	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
@@ -129,12 +129,10 @@ func (g *gateAI) OnEnter(ctx context.Context, group uint32) (bool, error) {
 	if err := s.Establish(ctx); err != nil || g.workload == world.Transfers {
 		return true, err
 	}
-	var body interface{ ID() do.ID } = do.New[world.Walker]()
+	var body interface{ ID() do.ID } = do.New[runnerAI]()
 	switch g.workload {
 	case world.Grid:
 		return true, g.enterLand(ctx, s)
-	case world.Groups:
-		body = do.New[runnerAI]()
 	case world.Tick:
 		a := do.New[avatarAI]()
 		a.gate, a.steer, body = g, world.State{X: 1, Y: 1}, a

@@ -3,7 +3,7 @@
 // Package load plays against otpd or Colyseus on loopback, with one timetable and one way of counting.
 //
 // One loop polls all TCP connections every half millisecond, so that no server pays for waking the generator. Latency is from the time at
-// which a position or input was meant to be sent until a player has read it. A value that a newer one has replaced counts with its age
+// which an input was meant to be sent until a player has read it. A value that a newer one has replaced counts with its age
 // when that came, but is no delivery. One that never came counts as endless.
 package load
 
@@ -243,9 +243,6 @@ func (r *run) state(p *player, n int) world.State {
 // saw counts that p has read one new state of one thing.
 func (r *run) saw(p *player, ack uint32, at time.Duration) {
 	who, n := int(ack>>16)-1, int(ack&0xffff)
-	if who == p.i && r.Workload == world.Move {
-		return // an echo
-	}
 	if r.deliveries++; who == p.i {
 		r.own++
 	} else if who < 0 || r.onGrid {
@@ -265,12 +262,10 @@ func (r *run) saw(p *player, ack uint32, at time.Duration) {
 	}
 }
 
-// play sends positions or inputs by the timetable. Players go on while the last measured values are under way.
+// play sends inputs by the timetable. Players go on while the last measured values are under way.
 func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	viewers := r.Group
-	if r.Workload == world.Move {
-		viewers--
-	} else if r.onGrid {
+	if r.onGrid {
 		viewers = 1
 	}
 	var a, b usage

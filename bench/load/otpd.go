@@ -3,6 +3,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -49,7 +50,7 @@ func (q *quicNet) close() {
 }
 
 // session is a client that keeps no objects. As the libraries do, it asks for a token to return with, so that the agent keeps what it has
-// sent. It sends heartbeats and pings, and by QUIC its positions, inputs and pings travel in datagrams.
+// sent. It sends heartbeats and pings, and by QUIC its inputs and pings travel in datagrams.
 type session struct {
 	r                *run
 	p                *player
@@ -121,28 +122,18 @@ func (s *session) start() {
 
 // sender returns the function that sends the player's n-th value.
 func (s *session) sender() func(n int) {
-	r, latest, set := s.r, wire.ClientSetLatest{}, wire.ClientSet{}
-	if r.Workload == world.Tick {
-		steer := r.field("Avatar", "Steer")
+	if s.r.Workload == world.Tick {
+		set, steer := wire.ClientSet{}, s.r.field("Avatar", "Steer")
 		return func(n int) {
 			set.Ref, set.Context = wire.AliasRef(s.own), set.Context+1
-			set.Fields = r.state(s.p, n).Append(fields.AppendUint(fields.AppendMapHeader(set.Fields[:0], 1), uint64(steer)))
+			set.Fields = s.r.state(s.p, n).Append(fields.AppendUint(fields.AppendMapHeader(set.Fields[:0], 1), uint64(steer)))
 			s.say(s.stream, &set)
 		}
 	}
-	value := s.appendInputs
-	switch r.Workload {
-	case world.Grid:
-		latest.Field = r.field("Hero", "Stick")
-	case world.Groups:
-		latest.Field = r.field("Runner", "Stick")
-	case world.Template:
-		latest.Field = r.field("Avatar", "Stick")
-	case world.Move:
-		latest.Field, value = r.field("Walker", "At"), func(b []byte, n int) []byte { return r.state(s.p, n).Append(b) }
-	}
+	class := cmp.Or(map[world.Workload]string{world.Grid: "Hero", world.Template: "Avatar"}[s.r.Workload], "Runner")
+	latest := wire.ClientSetLatest{Field: s.r.field(class, "Stick")}
 	return func(n int) {
-		latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, value(latest.Value[:0], n)
+		latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, s.appendInputs(latest.Value[:0], n)
 		s.say(s.datagram, &latest)
 	}
 }

@@ -17,7 +17,6 @@ const (
 	Groups    Workload = "groups"    // players steer by inputs, and the game moves them and some creatures at 20 Hz
 	Tick      Workload = "tick"      // the same with events, and one Tick for all
 	Template  Workload = "template"  // the game of otpd new
-	Move      Workload = "move"      // players set their own positions
 	Transfers Workload = "transfers" // clients move money between stored accounts
 )
 
@@ -32,7 +31,7 @@ const (
 	GateNumber = 1
 )
 
-// State is what everybody sees of a moving thing, on all servers. Ack is (player+1)<<16 | the number of the player's last position or
+// State is what everybody sees of a moving thing, on all servers. Ack is (player+1)<<16 | the number of the player's last
 // input, and 0 for a creature.
 type State struct {
 	X, Y float32
@@ -62,12 +61,6 @@ type Runner struct {
 
 // World is the root. Each group has a zone of it.
 type World struct{ do.Object }
-
-// Walker is moved by its player.
-type Walker struct {
-	do.Object
-	At State `do:"ram,broadcast,ownsend,latest"`
-}
 
 // Avatar is moved by the game. In Steer, X and Y are a velocity.
 type Avatar struct {
@@ -108,6 +101,6 @@ func ID() do.ID { return do.WellKnown(2) }
 
 // Classes registers all classes.
 func Classes(r *do.Registry) error {
-	return errors.Join(r.Class(World{}), r.Class(Walker{}), r.Class(Avatar{}), r.Class(Creature{}), r.Class(Account{}),
+	return errors.Join(r.Class(World{}), r.Class(Avatar{}), r.Class(Creature{}), r.Class(Account{}),
 		r.Class(Runner{}), r.Class(Land{}), r.Class(Hero{}), r.UberDOG(do.WellKnown(GateNumber), Gate{}, true))
 }
