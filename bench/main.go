@@ -105,15 +105,14 @@ func (o *options) run(ctx context.Context) error {
 			results[r.name()] = append(results[r.name()], result)
 		}
 	}
-	failed = errors.Join(failed, ctx.Err())
 	fmt.Println("\nmedians")
 	for _, r := range rows {
 		if results.have(r) {
 			fmt.Println(line(r, results.median(r)))
 		}
 	}
-	if o.page == "" {
-		return failed
+	if o.page != "" {
+		err = results.writePage(o)
 	}
-	return errors.Join(failed, results.writePage(o))
+	return errors.Join(failed, ctx.Err(), err)
 }

@@ -99,21 +99,20 @@ func (f *floor) take(p *player, b []byte) {
 			continue
 		}
 		frame, n, err := wire.NextFrame(b)
-		var out []byte
 		switch frame := must(frame, err).(type) {
 		case *wire.ClientHello:
-			out = wire.AppendFrame(out, &wire.ClientWelcome{Schema: frame.Schema, Partitions: 1})
+			p.say(&wire.ClientWelcome{Schema: frame.Schema, Partitions: 1})
 		case *wire.ClientCall:
 			group, _, _ := fields.ReadUint(frame.Args)
 			f.place(p, do.Zone(group))
-			out = wire.AppendFrame(out, &wire.ClientEnterOwner{Alias: 1, DO: world.ID(), Fields: fields.EmptyMap()})
-			out = wire.AppendFrame(out, &wire.ClientInterestDone{Context: 1, Handle: 1})
+			p.say(&wire.ClientEnterOwner{Alias: 1, DO: world.ID(), Fields: fields.EmptyMap()})
+			p.say(&wire.ClientInterestDone{Context: 1, Handle: 1})
 		}
-		if b = b[n:]; out != nil {
-			_, _ = p.Write(out) // the generator notices
-		}
+		b = b[n:]
 	}
 }
+
+func (p *player) say(f wire.Frame) { _, _ = p.Write(wire.AppendFrame(nil, f)) }
 
 func (f *floor) place(p *player, at do.Zone) {
 	if p.sees = []do.Zone{at}; f.area > 0 {

@@ -74,10 +74,10 @@ func (g *gateAI) start(repo *ai.Repository) error {
 	const period = time.Second / world.TickRate
 	switch g.repo = repo; g.workload {
 	case world.Grid:
-		tickEach(repo, period, g.tickHero)
+		ai.TickEach(repo, period, g.tickHero)
 	case world.Groups:
-		tickEach(repo, period, g.tickRunner)
-		tickEach(repo, period, g.tickCreature)
+		ai.TickEach(repo, period, g.tickRunner)
+		ai.TickEach(repo, period, g.tickCreature)
 	case world.Tick:
 		repo.Tick(period, func(_ context.Context, dt time.Duration) error {
 			g.move(ai.FindAll[avatarAI](repo), ai.FindAll[creatureAI](repo), dt)

@@ -201,14 +201,11 @@ func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
 
 // saw counts a state. Its last member is the Ack, which is 0 or takes five bytes.
 func (s *session) saw(state []byte, at time.Duration) {
-	const uint32Code = 0xce
 	ack := uint32(0)
-	if n := len(state) - 5; n > 0 && state[n] == uint32Code {
+	if n := len(state) - 5; n > 0 && state[n] == 0xce { // MessagePack's uint32
 		ack = binary.BigEndian.Uint32(state[n+1:])
 	}
-	if s.r.begin != 0 {
-		s.r.saw(s.p, ack, at)
-	}
+	s.r.saw(s.p, ack, at)
 }
 
 func (s *session) other(f wire.Frame, at time.Duration) {
