@@ -279,7 +279,13 @@ func (in *Instance) MarkSaved() {
 }
 
 // MarkSavedAs is MarkSavedField for a state field whose Go value has just been encoded as value.
-func (in *Instance) MarkSavedAs(n fields.Number, value []byte) { in.setSaved(in.plan.find(n), value) }
+func (in *Instance) MarkSavedAs(n fields.Number, value []byte) {
+	i := in.plan.find(n)
+	in.setSaved(i, value)
+	if g := in.plan.members[i].group; in.plan.groups[g].same != nil && !in.plan.groups[g].latest {
+		in.copyGroup(g) // or the next comparison would encode it again
+	}
+}
 
 // MarkSavedField is MarkSaved for one state field, or for the parts of a molecular field.
 func (in *Instance) MarkSavedField(n fields.Number) {

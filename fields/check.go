@@ -215,12 +215,12 @@ func (t *Type) checkMap(b []byte) ([]byte, error) {
 	}
 	var last []byte
 	for i := range n {
-		// The key is read again after its check. That is cheap and keeps its constraints in one place.
 		after, err := t.key.check(rest)
 		if err != nil {
 			return nil, fmt.Errorf("key %d: %w", i, err)
 		}
-		key, _, _ := ReadString(rest)
+		length, key, _ := readStrHeader(rest)
+		key = key[:length]
 		if i > 0 && bytes.Compare(key, last) <= 0 {
 			return nil, fmt.Errorf("key %q: %w", key, ErrOrder)
 		}

@@ -290,13 +290,27 @@ func mapCoder(rt reflect.Type, t *Type) (coder, error) {
 	return coder{
 		append: func(dst []byte, p unsafe.Pointer) []byte {
 			m := reflect.NewAt(rt, p).Elem()
-			keys := m.MapKeys()
-			slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
-			dst = AppendMapHeader(dst, len(keys))
-			v := reflect.New(rt.Elem())
-			for _, k := range keys {
-				v.Elem().Set(m.MapIndex(k))
+			if dst = AppendMapHeader(dst, m.Len()); m.Len() == 0 {
+				return dst
+			}
+			type entry struct {
+				key      string
+				from, to int
+			}
+			// The entries are encoded as they come, and then put in order: looking each key up would allocate.
+			start, entries, k, v := len(dst), make([]entry, 0, m.Len()), reflect.New(rt.Key()).Elem(), reflect.New(rt.Elem())
+			for it := m.MapRange(); it.Next(); {
+				k.SetIterKey(it)
+				v.Elem().SetIterValue(it)
+				from := len(dst)
 				dst = elem.append(AppendString(dst, k.String()), v.UnsafePointer())
+				entries = append(entries, entry{k.String(), from - start, len(dst) - start})
+			}
+			slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
+			unsorted := slices.Clone(dst[start:])
+			dst = dst[:start]
+			for _, e := range entries {
+				dst = append(dst, unsorted[e.from:e.to]...)
 			}
 			return dst
 		},

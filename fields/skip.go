@@ -30,6 +30,10 @@ func skipChildren(rest []byte, children uint64) ([]byte, error) {
 			rest = rest[1:] // most are small numbers
 			continue
 		}
+		if len(rest) > 0 && rest[0]&0xe0 == fixStr && len(rest) > int(rest[0]&31) {
+			rest = rest[1+rest[0]&31:] // or the keys of a map
+			continue
+		}
 		var err error
 		if children, rest, err = skipOne(rest); err != nil {
 			return nil, err

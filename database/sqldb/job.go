@@ -166,14 +166,15 @@ func (j *job) set(d dialect, t *table) error {
 	if err := j.setRow(d, t, j.guard == nil && j.op.Expect != 0); err != nil {
 		return err
 	}
-	if j.guard != nil || j.op.Expect == 0 {
+	if j.row == nil {
 		j.row = bulkRowOf(d, t, j.op)
+	}
+	if j.guard != nil || j.op.Expect == 0 {
 		return nil
 	}
 	j.guarded = &job{op: j.op, result: j.result}
 	j.guarded.guardRow(d, t, nil)
 	j.guarded.judge = j.guarded.judgeVersion
-	j.row = bulkRowOf(d, t, j.op)
 	return j.guarded.setRow(d, t, false)
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,11 +20,18 @@ var storedJSON = fields.JSON{Append: appendJSONScalar, Parse: appendScalar}
 
 // jsonOf returns the JSON text of an encoded value.
 func jsonOf(t *fields.Type, b []byte) (string, error) {
-	dst, _, err := storedJSON.AppendValue(nil, t, b)
+	dst, _, err := storedJSON.AppendValue(make([]byte, 0, 2*len(b)), t, b)
 	return string(dst), err
 }
 
 func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err error) {
+	// An inventory is hundreds of short keys and counts.
+	if k := t.Kind(); k >= fields.KindInt8 && k <= fields.KindInt64 {
+		n, rest, err := fields.ReadInt(b)
+		return strconv.AppendInt(dst, n, 10), rest, err
+	} else if text, rest, err := fields.ReadString(b); k == fields.KindString && err == nil && !slices.ContainsFunc(text, escaped) {
+		return append(append(append(dst, '"'), text...), '"'), rest, nil
+	}
 	v, rest, err := scalar(t, b)
 	if err != nil {
 		return nil, nil, err
@@ -44,6 +52,9 @@ func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, e
 		return append(dst, text...), rest, err
 	}
 }
+
+// escaped reports whether package json may write a byte of a string in another way.
+func escaped(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' }
 
 func appendJSONFloat(dst []byte, f float64, bits int) []byte {
 	switch {

@@ -68,6 +68,7 @@ type State struct {
 	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
 	places    places
 	near      near
+	lastGrid  parsedGrid
 	EverOwned objectSet // those that a client owns or has owned
 
 	// Handlers.

@@ -222,6 +222,12 @@ func (s *State) gridAround(o *Object) (do.Grid, bool) {
 	return s.GridBelow(o.At.Parent)
 }
 
+type parsedGrid struct {
+	value []byte
+	grid  do.Grid
+	err   error
+}
+
 // GridBelow returns the grid of an object that is here.
 func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 	o := s.Objects[parent]
@@ -232,8 +238,11 @@ func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 	if f == nil || o.Values[f.Slot] == nil {
 		return g, false
 	}
-	g, err := do.ParseGrid(o.Values[f.Slot])
-	return g, err == nil // a grid may have no size
+	if last := &s.lastGrid; !bytes.Equal(last.value, o.Values[f.Slot]) { // each step of each walker asks
+		last.value = bytes.Clone(o.Values[f.Slot])
+		last.grid, last.err = do.ParseGrid(last.value)
+	}
+	return s.lastGrid.grid, s.lastGrid.err == nil // a grid may have no size
 }
 
 // recoverPosition replaces coordinates of a predicted position that are not finite, since no step leads away from those. They may come
