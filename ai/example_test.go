@@ -103,20 +103,32 @@ func ExampleRepository_Tick() {
 	// Output: the rat is at 4.0
 }
 
+func ExampleTickEach() {
+	world, repo, end := exampleStreet()
+	defer end()
+
+	ai.TickEach(repo, 50*time.Millisecond, func(_ context.Context, rat *Rat, dt time.Duration) error {
+		rat.Pos.X -= 2 * dt.Seconds()
+		return nil
+	})
+
+	world.Advance(3 * time.Second)
+	fmt.Printf("the rat is at %.1f\n", ai.FindAll[Rat](repo)[0].Pos.X)
+	// Output: the rat is at 4.0
+}
+
 func ExampleAtomic() {
 	world, repo, end := exampleStreet()
 	defer end()
 
-	repo.Tick(50*time.Millisecond, func(ctx context.Context, dt time.Duration) (err error) {
-		for _, catcher := range ai.FindAll[Catcher](repo) {
-			catcher.Pos.X += 5 * dt.Seconds()
-			for _, rat := range ai.Near[Rat](repo, &catcher.Object, 1) {
-				// The catcher has the gold and the rat is gone, or neither.
-				err = errors.Join(err, ai.Atomic(ctx, func(context.Context) error {
-					catcher.Gold += rat.Loot
-					return rat.Delete()
-				}))
-			}
+	ai.TickEach(repo, 50*time.Millisecond, func(ctx context.Context, catcher *Catcher, dt time.Duration) (err error) {
+		catcher.Pos.X += 5 * dt.Seconds()
+		for _, rat := range ai.Near[Rat](repo, &catcher.Object, 1) {
+			// The catcher has the gold and the rat is gone, or neither.
+			err = errors.Join(err, ai.Atomic(ctx, func(context.Context) error {
+				catcher.Gold += rat.Loot
+				return rat.Delete()
+			}))
 		}
 		return err
 	})

@@ -35,7 +35,10 @@ type game struct {
 
 func (g *game) program() server.Game {
 	page, _ := fs.Sub(files, "page") // the name is valid
-	return server.Game{Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page, AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true}
+	return server.Game{
+		Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page,
+		AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true,
+	}
 }
 
 func (g *game) classes(r *do.Registry) error {
@@ -51,7 +54,8 @@ func (g *game) classes(r *do.Registry) error {
 func (g *game) start(repo *ai.Repository) (err error) {
 	g.repo, g.realm, g.rand = repo, do.New[RealmUD](), rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
 	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true})
-	repo.Tick(100*time.Millisecond, g.tick)
+	ai.TickEach(repo, 100*time.Millisecond, g.think)
+	ai.TickEach(repo, 100*time.Millisecond, rest)
 	repo.Every(time.Second, g.spawnSlimes)
 	repo.Every(time.Second, g.matchDuels)
 	return errors.Join(err, uberdog.Serve(repo, realmID(), g.realm))

@@ -49,24 +49,19 @@ func (g *game) spawnSlimes(context.Context) (err error) {
 	return err
 }
 
-// tick is the game loop. It is no transaction: a player who logs out meanwhile undoes nothing for the others.
-func (g *game) tick(_ context.Context, dt time.Duration) (err error) {
-	for _, s := range ai.FindAll[SlimeAI](g.repo) {
-		err = errors.Join(err, g.think(s, min(dt.Seconds(), 0.3)))
+// rest is a game loop, as think is. It is no transaction: a player who logs out meanwhile undoes nothing for the others.
+func rest(_ context.Context, h *HeroAI, _ time.Duration) error {
+	if h.safe() {
+		h.HP = min(h.HP+1, maxHP)
 	}
-	for _, h := range ai.In[HeroAI](g.repo, landID()) {
-		if h.safe() {
-			h.HP = min(h.HP+1, maxHP)
-		}
-	}
-	return err
+	return nil
 }
 
 func (h *HeroAI) safe() bool { return !h.Body.Inside && distance(h.spot(), Spot{}) < village }
 
 // think lets a slime wander, or chase and bite the nearest hero.
-func (g *game) think(s *SlimeAI, seconds float64) (err error) {
-	now, speed := g.repo.Now(), 1.0
+func (g *game) think(_ context.Context, s *SlimeAI, dt time.Duration) (err error) {
+	now, speed, seconds := g.repo.Now(), 1.0, min(dt.Seconds(), 0.3)
 	s.heading += g.rand.NormFloat64() * 0.2
 	if near := ai.Near[HeroAI](g.repo, &s.Object, 7); len(near) > 0 && !near[0].safe() {
 		h := near[0]
