@@ -40,7 +40,9 @@ func withoutReply[T any](h *handler) directCall {
 		return func(_ context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) { return nil, f(o, *(*T)(arg)) }
 	}
 	if f, ok := methodAs[func(unsafe.Pointer, context.Context, T) error](h); ok {
-		return func(ctx context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) { return nil, f(o, ctx, *(*T)(arg)) }
+		return func(ctx context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			return nil, f(o, ctx, *(*T)(arg))
+		}
 	}
 	return nil
 }

@@ -128,6 +128,23 @@ type entries struct {
 // searchMost is how many keys may be looked at for each entry of a map. If its order has changed so much, it counts as different.
 const searchMost = 16
 
+// find returns the index of a key, or -1. It searches outwards from where the key is expected, and compares only addresses.
+func (e *entries) find(key string, expected int, patience *int) int {
+	for up, down := expected, expected-1; *patience > 0 && (up < len(e.keys) || down >= 0); up, down = up+1, down-1 {
+		if *patience--; up < len(e.keys) && identical(e.keys[up], key) {
+			return up
+		}
+		if down >= 0 && identical(e.keys[down], key) {
+			return down
+		}
+	}
+	return -1
+}
+
+func identical(a, b string) bool {
+	return unsafe.StringData(a) == unsafe.StringData(b) && len(a) == len(b)
+}
+
 func ofMap(rt reflect.Type) Type {
 	elem, size, list := Of(rt.Elem()), rt.Elem().Size(), reflect.SliceOf(rt.Elem())
 	return Type{
@@ -150,17 +167,11 @@ func ofMap(rt reflect.Type) Type {
 			if e == nil || len(e.keys) != m.Len() {
 				return e == nil && m.Len() == 0
 			}
-			n, key, present := len(e.keys), (*string)(unsafe.Pointer(e.key.UnsafeAddr())), unsafe.Pointer(e.value.UnsafeAddr())
-			for it, i, patience := m.MapRange(), 0, n*searchMost; it.Next(); i++ {
+			key, present := (*string)(unsafe.Pointer(e.key.UnsafeAddr())), unsafe.Pointer(e.value.UnsafeAddr())
+			for it, i, patience := m.MapRange(), 0, len(e.keys)*searchMost; it.Next(); i++ {
 				e.key.SetIterKey(it)
-				if i == n {
-					i = 0
-				}
-				for step := 1; e.keys[i] != *key; step++ { // outwards, to both sides
-					if patience--; patience < 0 || step == n {
-						return false
-					}
-					i = (i + n + step*(step%2*2-1)) % n
+				if i = e.find(*key, i, &patience); i < 0 {
+					return false
 				}
 				if e.value.SetIterValue(it); !elem.Same(unsafe.Add(e.values, uintptr(i)*size), present) {
 					return false
