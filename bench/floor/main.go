@@ -129,8 +129,8 @@ func (f *floor) place(p *player, at do.Zone) {
 func (f *floor) tick(period time.Duration) {
 	var w wire.LatestWriter
 	var b []byte
-	for n, ticks := 0, time.Tick(period/parts); ; n++ {
-		<-ticks
+	for n, start := 0, time.Now(); ; n++ {
+		time.Sleep(time.Until(start.Add(time.Duration(n) * period / parts)))
 		f.mu.Lock()
 		for i := n % parts; i < len(f.used) && f.playing; i += parts {
 			z := f.used[i]

@@ -47,6 +47,7 @@ func (r *run) joinColyseus(ctx context.Context, p *player) error {
 			case b[0] == colyseusState:
 				r.entered(p)
 			case b[0] == colyseusPatch:
+				r.ticks++
 				r.patch(p, b[1:], at)
 			case r.begin != 0:
 				r.fail("unexpected message %x", b)
@@ -75,10 +76,8 @@ func (r *run) reserve(ctx context.Context, path string) (s seat, err error) {
 // patch finds the entities in a patch that have a new x and y, and perhaps a new ack. Each of these fields has its index and four bytes.
 // Whatever else is between them, such as an entity that enters a view, is skipped.
 func (r *run) patch(p *player, b []byte, at time.Duration) {
-	for r.begin != 0 {
-		if _, b, _ = bytes.Cut(b, []byte{colyseusNext}); len(b) == 0 {
-			return
-		}
+	next := []byte{colyseusNext}
+	for _, b, _ = bytes.Cut(b, next); len(b) > 0 && r.begin != 0; _, b, _ = bytes.Cut(b, next) {
 		skip := 1
 		if b[0] == 0xcc || b[0] == 0xcd { // a number of one or two further bytes
 			skip += 1 + int(b[0]-0xcc)

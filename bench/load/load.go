@@ -90,7 +90,7 @@ type run struct {
 	begin, from, to   time.Duration // of the timetable, and of the measured time
 	latency           histogram
 	deliveries, exact int // exact: those of the measured time that were not replaced
-	own, bytes        int // own: deliveries of avatars to their players
+	ticks, bytes      int // ticks: those that have reached a player
 	scratch           []byte
 	err               error
 }
@@ -243,9 +243,7 @@ func (r *run) state(p *player, n int) world.State {
 // saw counts that p has read one new state of one thing.
 func (r *run) saw(p *player, ack uint32, at time.Duration) {
 	who, n := int(ack>>16)-1, int(ack&0xffff)
-	if r.deliveries++; who == p.i {
-		r.own++
-	} else if who < 0 || r.onGrid {
+	if r.deliveries++; who < 0 || r.onGrid && who != p.i {
 		return
 	}
 	if who/r.Group != p.i/r.Group {
@@ -300,7 +298,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	result := r.result(a, b, expected)
 	switch r.Workload {
 	case world.Grid:
-		result.Came = float64(b.avatars-a.avatars) / (b.at - a.at).Seconds() / float64(r.Players*world.TickRate)
+		result.Came = float64(b.ticks-a.ticks) / (b.at - a.at).Seconds() / float64(r.Players*world.TickRate)
 	case world.Groups, world.Tick:
 		result.Came = result.Rate / float64(r.Players*(r.Group+r.Creatures)*world.TickRate)
 	default:

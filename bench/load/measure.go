@@ -45,14 +45,14 @@ func (h *histogram) quantile(q float64, of int) float64 {
 
 // usage is what has been used and counted up to a moment.
 type usage struct {
-	at                         time.Duration
-	server, own, machine       float64 // seconds of CPU time
-	memory                     float64
-	deliveries, avatars, bytes int
+	at                       time.Duration
+	server, own, machine     float64 // seconds of CPU time
+	memory                   float64
+	deliveries, ticks, bytes int
 }
 
 func (r *run) usage() usage {
-	u := usage{at: r.now(), own: cpuTime(os.Getpid()), deliveries: r.deliveries, avatars: r.own, bytes: r.bytes}
+	u := usage{at: r.now(), own: cpuTime(os.Getpid()), deliveries: r.deliveries, ticks: r.ticks, bytes: r.bytes}
 	if r.Beside != 0 {
 		u.own += cpuTime(r.Beside)
 	}

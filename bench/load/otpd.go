@@ -205,7 +205,9 @@ func (s *session) saw(state []byte, at time.Duration) {
 	if n := len(state) - 5; n > 0 && state[n] == 0xce { // MessagePack's uint32
 		ack = binary.BigEndian.Uint32(state[n+1:])
 	}
-	s.r.saw(s.p, ack, at)
+	if s.r.saw(s.p, ack, at); int(ack>>16) == s.p.i+1 {
+		s.r.ticks++
+	}
 }
 
 func (s *session) other(f wire.Frame, at time.Duration) {
