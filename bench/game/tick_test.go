@@ -65,7 +65,7 @@ func BenchmarkQuietTick(b *testing.B) {
 			}
 			b.ReportMetric((cputime.Used()-before).Seconds()*1e3/float64(b.N), "cpu-ms/tick")
 			b.ReportMetric(0, "ns/op") // that is the period
-			handle(b, func(context.Context) error { timer.Stop(); return nil })
+			handle(b, func(context.Context) error { repo.Stop(timer); return nil })
 		})
 	}
 	run("TickEach", func() *ai.Timer { return ai.TickEach(repo, period, visit) })
