@@ -26,6 +26,7 @@ type class struct {
 	number uint32
 	stored []storedField    // by slot
 	seen   [audiences][]int // the slots that an audience may see, in the order of field numbers
+	latest []int            // the slots of latest fields
 
 	retires   bool // it has a retired field
 	watchable bool // some class of the schema has a field with the keyword watch
@@ -46,6 +47,9 @@ func newClass(c *do.Class) *class {
 			sf.unset = f.Initial()
 		}
 		k.stored = append(k.stored, sf)
+		if f.Keywords.Has(fields.Latest) {
+			k.latest = append(k.latest, slot)
+		}
 		for a := range audiences {
 			if f.Keywords.ShownTo(relations[a]) {
 				k.seen[a] = append(k.seen[a], slot)

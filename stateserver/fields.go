@@ -123,12 +123,12 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 		s.uniques.hold(m, o, set, out)
 		return nil
 	}
-	unlogged := s.unlogged
-	if s.loose.on && b.Latest && !b.Durable && !c.any.Has(fields.DB) && o.hasAll(c.found) && s.loose.passes(o.id) {
-		s.unlogged = nil
+	if !b.Durable && (b.Latest || c.any.Has(fields.Predicted)) {
+		s.sets.applyLone(o, set, c, m.From, out)
+	} else {
+		s.sets.apply(o, set, c, m.From, true, out)
 	}
-	s.sets.apply(o, set, c, m.From, true, out)
-	if s.unlogged = unlogged; b.Durable {
+	if b.Durable {
 		s.rows.commit(&commit{request: requestOf(m), version: o.version()}, out, o.row())
 		return nil
 	}

@@ -60,7 +60,10 @@ func (im *Images) drop(id do.ID) {
 
 func (im *Images) takeOne(img *wire.Image) error {
 	s, id := im.state, img.Entry.DO
-	s.note(id)
+	if s.note(id); img.Is == wire.ImageLoose {
+		s.takeLatest(img)
+		return nil
+	}
 	s.sleepers.drop(id)
 	if !img.Is.Has(wire.ImageAlive) {
 		im.drop(id)

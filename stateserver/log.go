@@ -111,14 +111,14 @@ func (l *Log) Step(m wire.Message) error {
 	err := l.state.Step(m, &l.out)
 	if l.stamp.Sender != 0 {
 		_, set := m.Body.(*wire.SetFields)
-		l.take(from, set && l.state.loose.passed)
-		l.state.loose.passed = false
+		_, tick := m.Body.(*wire.SetEach)
+		l.take(from, (set || tick) && l.state.loose.passed)
 	}
 	return err
 }
 
-// take numbers the outputs from an index on, and adds them to the next record. Those of a lone set of latest fields do not wait for that
-// record. Of them a successor repeats only the answer.
+// take numbers the outputs from an index on, and adds them to the next record. lone says that the input has set latest
+// fields of loose objects. A successor does not repeat their updates, and the answer need not wait for the record: see loose.
 //
 // Requests to the database role are not repeated either: a role that has taken over could not tell whether its predecessor had them.
 // The images say what was under way.
@@ -126,16 +126,29 @@ func (l *Log) take(from int, lone bool) {
 	if l.stamp.Sender == 0 {
 		return
 	}
+	loose := &l.state.loose
+	updates := loose.updates
+	l.needed = l.needed || loose.waits
+	loose.passed, loose.waits, loose.updates = false, false, updates[:0]
 	for i := from; i < len(l.out.Messages); i++ {
 		m := &l.out.Messages[i]
 		l.stamp.Number++
 		if m.Stamp = l.stamp; len(l.readers) == 0 {
 			continue
 		}
-		_, update := m.Body.(*wire.Update)
-		_, done := m.Body.(*wire.Done)
-		l.needed = l.needed || !lone || !update && !done
-		if !(lone && update) && m.To[0] != director && m.To[0] != database {
+		if len(updates) > 0 && updates[0] == i {
+			updates = updates[1:]
+			continue
+		}
+		switch m.Body.(type) {
+		case *wire.TickEnd: // without it, agents write a moment later
+			continue
+		case *wire.Done, *wire.DoneEach:
+			l.needed = l.needed || !lone
+		default:
+			l.needed = true
+		}
+		if m.To[0] != director && m.To[0] != database {
 			l.fresh = append(l.fresh, *m)
 		}
 	}
@@ -160,7 +173,7 @@ func (l *Log) Ready(now int64) (records, outputs []wire.Message) {
 	if beats {
 		l.beat = now + heartbeat
 		slowest := slices.MinFunc(l.readers, func(a, b *reader) int { return cmp.Compare(a.settled, b.settled) })
-		l.state.loose.beat(l.state.note, l.number+1, slowest.settled)
+		l.state.loose.beat(l.state.note, slowest.settled)
 	}
 	record := l.number
 	if l.needed || l.state.unlogged.left() > 0 {
@@ -214,7 +227,9 @@ func (r *reader) fills() bool { return len(r.unfilled) > 0 && r.filling < fillWi
 func (l *Log) cut(now int64) (records []wire.Message) {
 	l.number++
 	s := l.state
+	latest := s.latestImages(l.number)
 	changes := s.images.advance(s.unlogged, math.MaxInt)
+	changes.Images = append(latest, changes.Images...)
 	heard, bytes := l.heard.news(), len(l.outputs)+s.images.weigh(changes.Images)
 	outputs := slices.Clone(l.outputs) // records are read after this returns
 	for _, r := range l.readers {

@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,12 +21,16 @@ type logged struct {
 	silent bool
 	buf    []byte
 	images int // in all records
+
+	standby *LogReader // gets the records, if it is not nil
 }
 
 var standbyName = do.WellKnown(100)
 
-func newLogged(t testing.TB, avatars int) *logged {
-	schema := readSchema(t, "testdata/world.dc")
+func newLogged(t testing.TB, avatars int) *logged { return newLoggedOf(t, "testdata/world.dc", avatars) }
+
+func newLoggedOf(t testing.TB, classes string, avatars int) *logged {
+	schema := readSchema(t, classes)
 	s, err := New(Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema, NoDatabase: true})
 	require.NoError(t, err)
 	l := &logged{Log: NewLog(s), now: 1}
@@ -55,6 +60,10 @@ func (l *logged) flush() (atOnce, later int) {
 	for i := range records {
 		b := records[i].Body.(*wire.LogRecord)
 		l.buf, l.images = wire.AppendMessage(l.buf[:0], &records[i]), l.images+len(b.Replica.Images)
+		if l.standby != nil {
+			m, _ := wire.DecodeMessage(slices.Clone(l.buf))
+			_ = l.standby.Step(m, new(wire.Outbox)) // it is not complete after an error
+		}
 		if !l.silent {
 			l.Acknowledged(&wire.Message{From: recordChannel(standbyName), Body: &wire.LogAck{Number: b.Number, Listens: true}})
 			a, b := l.flush()
@@ -86,7 +95,7 @@ func TestLoneSetsNeedNoRecord(t *testing.T) {
 		waited += later / 2
 	}
 	require.Equal(t, 11, l.images, "the first set, and ten heartbeats")
-	require.Equal(t, 11, waited)
+	require.Equal(t, 1, waited)
 
 	require.NoError(t, l.Step(wire.Message{From: writer, Body: l.set("Turn", "8", false)}))
 	atOnce, _ := l.flush()

@@ -63,6 +63,6 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	if s.cfg.IdleUnload > 0 {
 		s.useOne(o.id)
 	}
-	s.sets.apply(o, values, c, from, true, out)
+	s.sets.applyLone(o, values, c, from, out)
 	return true
 }

@@ -35,6 +35,7 @@ type Inbox struct {
 	taken    int    // bytes of the batch that the receiver is working on
 	since    int64  // nanoseconds after start: when the oldest waiting message came
 	working  int64  // the same for the batch that the receiver is working on, 0 if there is none
+	silent   bool   // all that waits was put in without a signal: see sending.unhurried
 	over     bool   // past the high-water mark
 	holds    holds  // senders that are held meanwhile
 	err      error  // why the inbox has ended
@@ -149,10 +150,7 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 		in.mu.Unlock()
 		return false
 	}
-	first := len(in.messages)+len(in.packets) == 0
-	if first {
-		in.since = clock.now(in.start)
-	}
+	first := in.begins(clock, clock.unhurried)
 	in.messages = append(in.messages, *m)
 	in.bytes += weight
 	overflow := in.bytes+in.taken > in.high && in.rise(m, from)
@@ -164,6 +162,18 @@ func (in *Inbox) put(m *wire.Message, weight int, clock *clock, from *Member) bo
 	}
 	return overflow
 }
+
+// begins is called under mu before something is put in. It reports whether the receiver has to be signalled.
+func (in *Inbox) begins(clock *clock, unhurried bool) bool {
+	if len(in.messages)+len(in.packets) > 0 && !in.silent {
+		return false
+	}
+	in.since, in.silent = clock.now(in.start), unhurried && in.bytes < unhurriedMost
+	return !in.silent
+}
+
+// unhurriedMost is how many bytes may wait without a signal.
+const unhurriedMost = 32 << 10
 
 // forward gives everything to another inbox, now and from now on. readdress may change the messages that have waited.
 func (in *Inbox) forward(next *Inbox, readdress func(*wire.Message)) {
@@ -185,10 +195,7 @@ func (in *Inbox) putPacket(p wire.Packet, weight int, clock *clock) {
 		in.mu.Unlock()
 		return
 	}
-	first := len(in.messages)+len(in.packets) == 0
-	if first {
-		in.since = clock.now(in.start)
-	}
+	first := in.begins(clock, false)
 	in.packets = append(in.packets, placed{at: len(in.messages), packet: p})
 	in.bytes += weight
 	in.mu.Unlock()
@@ -264,6 +271,8 @@ type clock struct {
 	at     int64
 	later  bool     // receivers are woken by ring, so that they take the batch as a whole
 	unrung []*Inbox // that wait for it
+
+	unhurried bool // the message that is put in wakes nobody
 }
 
 // ring wakes the receivers of the batch. Go runs the goroutine next that was woken last, which should be the first receiver.

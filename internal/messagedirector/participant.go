@@ -120,14 +120,16 @@ func (s *sending) send(m *wire.Message, sender *Member) bool {
 	if !s.stamped && (m.Stamp.Sender != 0 || s.router.table.standbys.Load() > 0) {
 		m = s.number(m)
 	}
+	unhurried := s.unhurried(m, found)
 	for _, r := range found {
 		if s.again && r.old {
 			continue // it cannot tell whether it has had the message, and hears LinkLost
 		}
-		if r.inbox.put(m, w, &s.clock, sender) {
+		if s.clock.unhurried = r == unhurried; r.inbox.put(m, w, &s.clock, sender) {
 			s.overflow = append(s.overflow, r)
 		}
 	}
+	s.clock.unhurried = false
 	return true
 }
 

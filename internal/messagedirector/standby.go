@@ -31,6 +31,21 @@ func (s *sending) number(m *wire.Message) *wire.Message {
 	return &s.scratch
 }
 
+// unhurried returns the receiver, if any, whose copy of m may wait for the next packet: the node of a standby, if m has latest values or a
+// tick for a shard in this node. That shard's next record takes the copy along, within 100 ms. A packet for each round of inputs would cost
+// more than all else that a standby needs.
+func (s *sending) unhurried(m *wire.Message, found []*Member) *Member {
+	if len(found) != 2 || found[0].peer || !found[1].peer || len(m.To) != 1 || m.To[0].Kind != do.KindObject {
+		return nil
+	}
+	set, _ := m.Body.(*wire.SetFields)
+	if _, tick := m.Body.(*wire.SetEach); !tick && (set == nil || !set.Latest) ||
+		!slices.Contains(s.router.table.exact.lookup(wire.StandbyChannel(m.To[0].ID.Partition())), found[1]) {
+		return nil
+	}
+	return found[1]
+}
+
 // RouteStamped is Route for a shard that numbers its messages. again says that its last owner may have sent them already.
 func (p *Participant) RouteStamped(messages []wire.Message, again bool) {
 	p.stamped, p.again = true, again

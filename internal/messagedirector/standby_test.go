@@ -111,3 +111,29 @@ func TestPromotedStandbyMissesNoMessage(t *testing.T) {
 	senders.Wait()
 	require.Zero(t, missed.Load())
 }
+
+// The copies of a round of inputs would otherwise take a packet of their own.
+func TestCopiesOfLatestValuesWaitForTheNextPacket(t *testing.T) {
+	d := newDirector(t)
+	shard, agent, standby := d.Join("shard"), d.Join("agent"), d.Join("standby")
+	hosting(shard)
+	standby.Route([]wire.Message{subscribe(wire.StandbyChannel(1))})
+	standby.member.peer = true
+	defer func() { standby.member.peer = false }()
+	wakes := func(b wire.Body) bool {
+		agent.Route([]wire.Message{{To: []do.Channel{do.ObjectChannel(do.NewID(1, 1, 1))}, Body: b}})
+		select {
+		case <-standby.Inbox().Wake():
+			return true
+		default:
+			return false
+		}
+	}
+	require.False(t, wakes(&wire.SetFields{Latest: true}))
+	require.False(t, wakes(&wire.SetEach{}))
+	require.True(t, wakes(&wire.SetFields{}))
+	require.Len(t, next(t, standby, 3), 3)
+	require.Len(t, next(t, shard, 3), 3)
+	require.False(t, wakes(&wire.SetFields{Latest: true, Fields: make([]byte, unhurriedMost)}))
+	require.True(t, wakes(&wire.SetFields{Latest: true}), "too much waits")
+}

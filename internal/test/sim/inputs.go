@@ -98,6 +98,8 @@ type strides map[strideKey][]published
 type published struct {
 	version do.Version
 	input   uint32
+	value   string
+	again   bool // by a promoted standby
 }
 
 type strideKey struct {
@@ -106,7 +108,7 @@ type strideKey struct {
 }
 
 // observeInputs checks an update that a State sends.
-func (w *world) observeInputs(u *wire.Update) {
+func (w *world) observeInputs(from do.Channel, u *wire.Update) {
 	class := w.tellings.class[u.DO]
 	if class == nil {
 		return
@@ -120,11 +122,14 @@ func (w *world) observeInputs(u *wire.Update) {
 		return
 	}
 	key := strideKey{u.DO, u.Version.Inc}
-	now := published{u.Version, parseBody(value).Input}
+	now := published{u.Version, parseBody(value).Input, string(value), from.Kind == do.KindObject && u.Latest}
 	if slices.Contains(w.strides[key], now) {
 		return // for another receiver
 	}
 	for _, other := range w.strides[key] {
+		if now.input == other.input && (now.again || other.again) && now.value == other.value {
+			continue
+		}
 		if now.version.Compare(other.version) != cmp.Compare(now.input, other.input) {
 			w.problem("%s has used input %d at %s, and input %d at %s", w.nameOf(u.DO), other.input, other.version, now.input, now.version)
 		}

@@ -224,7 +224,8 @@ func (sv *servers) stepShard(s *shard, m wire.Message) {
 		return
 	}
 	// The answer to a lone set of latest fields does not wait for its record, so there may be two.
-	if set, ok := m.Body.(*wire.SetFields); m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || ok && set.Latest {
+	_, tick := m.Body.(*wire.SetEach)
+	if set, ok := m.Body.(*wire.SetFields); m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || ok && set.Latest || tick {
 		s.history.arrived[m.Stamp.Sender] = max(m.Stamp.Number, s.history.arrived[m.Stamp.Sender])
 		w.ledger.arrived(s.participant, m)
 	}

@@ -90,7 +90,7 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 	}
 	switch b := m.Body.(type) {
 	case *wire.Update:
-		t.w.observeInputs(b)
+		t.w.observeInputs(m.From, b)
 		t.all(b.DO, b.Fields)
 	case *wire.SendFields:
 		t.all(b.DO, b.Fields)
@@ -101,6 +101,9 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 	case *wire.ChangingLocation:
 		t.one(slot{b.DO, placeSlot}, placeText(b.New))
 	case *wire.SetFields:
+		if b.Latest && b.Context == 0 {
+			t.w.count.InputsUnanswered++
+		}
 		if a := t.w.actorOf(from); a != nil {
 			a.sight.writesAll(b.DO, t.whole(&a.sight, b.DO, b.Fields))
 		}

@@ -19,15 +19,9 @@ type oracle struct {
 
 func text(v int64) string { return strconv.FormatInt(v, 10) }
 
-// images returns all that a State knows, but for what may be ahead of its records.
+// images returns all that a State knows.
 func (w *world) images(s *stateserver.State) string {
 	all := s.Images().All()
-	for i := range all.Images {
-		if img := &all.Images[i]; img.Is.Has(wire.ImageLoose) {
-			img.Entry.Version.N, img.Entry.Serial, img.Written = 0, 0, nil
-			img.Entry.Fields = img.Entry.Fields.Without(fieldPos)
-		}
-	}
 	w.buf = wire.AppendMessage(w.buf[:0], &wire.Message{To: []do.Channel{director}, Body: all})
 	return string(w.buf)
 }
