@@ -132,10 +132,13 @@ func (rq *requests) clientSetLatest(t *session, f *wire.ClientSetLatest, datagra
 		rq.refuseSerial(t, &to, f.Serial, v)
 		return
 	}
-	to.k.advance(in, f.Serial)
-	in.acked = false
 	body := rq.slab.set()
 	*body = wire.SetFields{Context: latestContext, DO: to.id, Fields: rq.slab.oneField(f.Field, f.Value), Serial: f.Serial, Latest: true}
+	if in.acked = to.k.needsNoAnswer(in); in.acked {
+		body.Context = 0
+		t.conn.holdAck(wire.AppendClientLatestDone(t.conn.out.Stream, to.k.o.alias, f.Serial, 0))
+	}
+	to.k.advance(in, f.Serial)
 	rq.out.SendTo(to.channel(), t.channel, body)
 }
 

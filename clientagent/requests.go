@@ -113,6 +113,9 @@ func (rq *requests) refused(t *session, b *wire.Failed) {
 		plain.Text = ""
 		b = &plain
 	}
+	if b.Latest && b.Context == 0 {
+		return // an input, which the agent has acknowledged
+	}
 	if b.Latest {
 		rq.refuseLatest(t, b)
 		rq.refuseFormer(t, b)

@@ -111,15 +111,21 @@ func (c *connection) expectTick() {
 
 // ackWithTick is extend for an acknowledgement that leaves with the next tick. It returns false, and does nothing, if none is expected.
 func (c *connection) ackWithTick(stream []byte) bool {
-	q := c.output
-	if c.closed || q.now >= c.nextTick {
+	if c.output.now >= c.nextTick {
 		return false
 	}
-	c.acks += len(stream) - len(c.out.Stream)
-	c.out.Stream = stream
-	c.sent++
-	q.ticks.acks.add(heldAck{c, q.now + tickMost})
+	c.holdAck(stream)
 	return true
+}
+
+// holdAck is extend for an acknowledgement that waits for other output, for at most tickMost.
+func (c *connection) holdAck(stream []byte) {
+	if q := c.output; !c.closed {
+		c.acks += len(stream) - len(c.out.Stream)
+		c.out.Stream = stream
+		c.sent++
+		q.ticks.acks.add(heldAck{c, q.now + tickMost})
+	}
 }
 
 // releaseAcks has the acknowledgements flushed whose tick has not come.

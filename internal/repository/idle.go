@@ -84,7 +84,7 @@ func (o *Object) stir(f *do.Field) {
 	if !f.Keywords.Has(fields.Predicted) {
 		o.wake()
 	}
-	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+	o.s.Scheduler.Enqueue(o.inputs.schedule)
 }
 
 // takeIdle returns the input for a step without one, if that is due.

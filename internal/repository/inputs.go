@@ -35,6 +35,10 @@ type inputs struct {
 
 	sender do.Channel // of the inputs; zero: they came in an entry, which names the owner
 	idle   *idling    // nil: it has made no steps without input
+
+	// What would otherwise be allocated for each input.
+	schedule Runnable  // scheduleInput
+	spare    *inputRun // one that has ended, or nil
 }
 
 // maxOwed limits inputs.owed.
@@ -44,11 +48,11 @@ const maxOwed = 128
 func (o *Object) StartInputs() {
 	if period := o.inputPeriod(); period > 0 {
 		if o.inputs == nil {
-			o.inputs = new(inputs)
+			o.inputs = &inputs{schedule: Runnable{Step: o.scheduleInput}}
 		}
 		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.now-period), 0
 		o.wake()
-		o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+		o.s.Scheduler.Enqueue(o.inputs.schedule)
 	}
 }
 
@@ -128,7 +132,7 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 // inputsChanged is told of each field that gets a value. It reports whether that is the input field, whose handler is not about changes.
 func (o *Object) inputsChanged(f *do.Field) bool {
 	if o.inputs != nil && f.Keywords.Any(fields.Input|fields.Predicted) {
-		o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+		o.s.Scheduler.Enqueue(o.inputs.schedule)
 	}
 	o.noteSender(f, do.Channel{})
 	return f.Keywords.Has(fields.Input)
@@ -161,8 +165,12 @@ func (o *Object) scheduleInput() {
 		return
 	}
 	x.queued = true
-	r := &inputRun{o: o}
-	r.a = Activity{What: "On" + f.Name, Object: o, Task: r.run, After: r.ended}
+	r := x.spare
+	if x.spare = nil; r == nil {
+		r = new(inputRun)
+		r.a.What, r.a.Task, r.a.After = "On"+f.Name, r.run, r.ended
+	}
+	*r = inputRun{o: o, a: Activity{What: r.a.What, Object: o, Task: r.a.Task, After: r.a.After}}
 	o.runHandler(&r.a)
 }
 
@@ -191,7 +199,7 @@ func (r *inputRun) run(ctx context.Context) error {
 	} else {
 		o.wake() // the run before was undone, which says nothing about rest
 	}
-	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+	o.s.Scheduler.Enqueue(o.inputs.schedule)
 	if r.step, r.took = o.takeInput(); !r.took {
 		return nil
 	}
@@ -224,6 +232,9 @@ func (r *inputRun) ended(err error) {
 	if !r.started {
 		x.queued = false
 	}
+	if f, _ := o.Class.Inputs(); err == nil && !o.Behaviour.TakesContext(f.Number) { // the game could keep a context
+		x.spare = r
+	}
 	if err == nil || !o.Runs || errors.Is(err, ErrClosed) {
 		return
 	}
@@ -244,5 +255,5 @@ func (r *inputRun) ended(err error) {
 		return
 	}
 	x.failed, x.skip = true, r.number
-	o.s.Scheduler.Enqueue(Runnable{Step: o.scheduleInput})
+	o.s.Scheduler.Enqueue(o.inputs.schedule)
 }
