@@ -27,7 +27,9 @@ type logged struct {
 
 var standbyName = do.WellKnown(100)
 
-func newLogged(t testing.TB, avatars int) *logged { return newLoggedOf(t, "testdata/world.dc", avatars) }
+func newLogged(t testing.TB, avatars int) *logged {
+	return newLoggedOf(t, "testdata/world.dc", avatars)
+}
 
 func newLoggedOf(t testing.TB, classes string, avatars int) *logged {
 	schema := readSchema(t, classes)
