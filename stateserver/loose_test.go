@@ -131,3 +131,14 @@ func BenchmarkTickWithStandby(b *testing.B) {
 		}
 	}
 }
+
+// With a TickEnd, agents would write to all viewers for each round of inputs.
+func TestStepsOfInputsAreNoTick(t *testing.T) {
+	l := newLoggedOf(t, "testdata/inputs.dc", 1)
+	step := wire.Set{Context: 1, DO: l.ids[0], Fields: l.set("Body", "{X:5 Input:1}", false).Fields}
+	require.NoError(t, l.Step(wire.Message{From: ticker, Body: &wire.SetEach{Sets: []wire.Set{step}, Phase: wire.Phase{Part: 1}}}))
+	_, outputs := l.Ready(l.now)
+	require.Len(t, outputs, 2)
+	require.IsType(t, &wire.Update{}, outputs[0].Body)
+	require.IsType(t, &wire.DoneEach{}, outputs[1].Body)
+}

@@ -6,7 +6,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// setEach applies the sets of a tick. Nearly all of them are plain, and share one answer. Any other is handled as if it had come alone. A
+// setEach applies the sets of a tick, or the steps of a round of inputs. Nearly all of them are plain, and share one answer. Any other is handled as if it had come alone. A
 // refusal is answered and counted, but is no error of the Step, which would mean that nothing has changed.
 func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 	done := make([]wire.SetDone, 0, len(b.Sets))
@@ -17,10 +17,11 @@ func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 		}
 	}
 	var places []*place
+	tick := b.Phase.Part <= b.Phase.Parts // steps of inputs come all the time, so agents have to gather them
 	for i := range b.Sets {
 		set := &b.Sets[i]
 		o := s.objects[set.DO]
-		if o != nil && o.place != nil && !o.place.ticked {
+		if tick && o != nil && o.place != nil && !o.place.ticked {
 			o.place.ticked, places = true, append(places, o.place)
 		}
 		if o != nil && s.applyPlain(o, set, m.From, out) {

@@ -49,7 +49,7 @@ func (m *Replica) code(c *coder) {
 // Image is what a State knows about an id.
 type Image struct {
 	Entry   Entry          // of an object: as its AI gets it; else its id
-	Is      ImageIs        // a sum: 1 in memory, 2 its AI was set and not inherited, 4 its parent has listed it, 8 a State asked for its moves, 16 a child in another State of a parent in this one, 32 a child may be on its way from another State, 64 it waits for its AI: see Row, 128 its latest fields may be newer
+	Is      ImageIs        // a sum: 1 in memory, 2 its AI was set and not inherited, 4 its parent has listed it, 8 a State asked for its moves, 16 a child in another State of a parent in this one, 32 a child may be on its way from another State, 64 it waits for its AI: see Row, 128 its latest fields may be newer; 128 alone: only they, its version and its writer have changed
 	Arrived uint32         // n of the version with which it came to its location
 	Writer  do.Channel     // who has set its latest fields last
 	Written []WrittenField // the newest serials of that writer

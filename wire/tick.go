@@ -16,7 +16,7 @@ type SetEach struct {
 	Phase Phase
 }
 
-// Phase says which part of a tick that is spread over its period a message belongs to. It is zero for any other tick.
+// Phase says which part of a tick that is spread over its period a message belongs to. It is zero for any other tick. Part 1 of 0 marks steps of inputs, which no TickEnd follows.
 type Phase struct {
 	Part, Parts uint8  // Part counts from 0
 	Step        uint32 // nanoseconds between two parts

@@ -101,7 +101,7 @@ func (o *observer) blame(sender do.Channel) (Cause, *Author) {
 	r := &o.request
 	if r.author == nil {
 		r.author = &Author{Sender: sender}
-		if _, tick := r.body.(*wire.SetEach); tick {
+		if b, each := r.body.(*wire.SetEach); each && b.Phase.Part <= b.Phase.Parts {
 			r.author.Handler = "tick"
 		}
 	}

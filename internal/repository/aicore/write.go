@@ -129,8 +129,8 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 		}
 		// Latest values need no serial here, since messages stay in order.
 		sum := had(p, p.Fields)
-		if w.OfTick() && !w.Queued() && a.Shards.Known(p.Object.ID) {
-			a.sendInTick(a.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Had: sum}, a.Phase)
+		if phase, shares := a.sharesMessage(w, p); shares && !w.Queued() && a.Shards.Known(p.Object.ID) {
+			a.sendInTick(a.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Had: sum}, phase)
 			w.Copied = true
 			return
 		}
