@@ -15,6 +15,30 @@ type queue struct {
 	waiting []*request
 	busy    map[do.ID]struct{} // objects that a running batch is about
 	due     int64              // when a postponed request may be tried: after a take, the first one. 0: none
+
+	deciding bool // a batch of the kind decisions is running
+}
+
+// batchKind says which requests may share a batch.
+type batchKind uint8
+
+const (
+	plain batchKind = iota
+	// ofStates is not postponed by locks, as the others are.
+	ofStates
+	// decisions has transactions, and questions for their outcomes. Writes take turns in the database, and many take no more round trips
+	// than one. So only one such batch runs, while the next one gathers.
+	decisions
+)
+
+func (r *request) kind() batchKind {
+	switch {
+	case r.all != nil:
+		return ofStates
+	case r.op.Kind == OpTransact || r.op.Kind == OpOutcome:
+		return decisions
+	}
+	return plain
 }
 
 // batch is what the backend does in one transaction.
@@ -83,8 +107,8 @@ func (q *queue) take(size int, now int64) *batch {
 			b.queries, taken[r] = append(b.queries, r), struct{}{}
 			continue
 		}
-		// The batches of States share a transaction only with each other: other requests are postponed by locks.
-		free := !early && !q.runs(r) && (len(b.requests) == 0 || (r.all == nil) == (b.requests[0].all == nil))
+		kind := r.kind()
+		free := !early && !(kind == decisions && q.deciding) && !q.runs(r) && (len(b.requests) == 0 || kind == b.requests[0].kind())
 		for id := range r.objects {
 			free = free && !blocked[id]
 		}
@@ -101,9 +125,14 @@ func (q *queue) take(size int, now int64) *batch {
 			}
 		}
 	}
-	q.remove(n, taken)
+	if len(taken) > 0 {
+		q.remove(n, taken)
+	}
+	q.deciding = q.deciding || b.decides()
 	return b
 }
+
+func (b *batch) decides() bool { return len(b.requests) > 0 && b.requests[0].kind() == decisions }
 
 // remove removes what was taken, which is among the first n requests, and marks its objects as busy.
 func (q *queue) remove(n int, taken map[*request]struct{}) {
@@ -124,6 +153,7 @@ func (q *queue) remove(n int, taken map[*request]struct{}) {
 
 // end ends a batch. What goes back to the queue comes before everything that is there.
 func (q *queue) end(b *batch) {
+	q.deciding = q.deciding && !b.decides()
 	for _, r := range b.requests {
 		for id := range r.objects {
 			delete(q.busy, id)

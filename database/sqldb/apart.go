@@ -186,8 +186,10 @@ func (j *job) onTables() []*job {
 	switch {
 	case j.parts != nil:
 		return j.parts
+	case j.several != nil:
+		return j.several.parts
 	case j.script != nil || j.result.Class == nil:
-		return j.scripted
+		return nil
 	}
 	return []*job{j}
 }

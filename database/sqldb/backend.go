@@ -177,8 +177,8 @@ func (b *Backend) stopped(ctx context.Context, err error) error {
 	return nil
 }
 
-// Do implements database.Backend. Sets share statements, and PostgreSQL gets all other operations up to the next condition at
-// once. If one of them fails, they are run again in a new transaction, apart. The same happens if the transaction was given up too
+// Do implements database.Backend. Sets share statements, transactions share exchanges, and PostgreSQL gets all other operations up to the next
+// condition at once. If one of them fails, they are run again in a new transaction, apart. The same happens if the transaction was given up too
 // often because of others: then only the operations that still fail are affected.
 func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]database.Result, error) {
 	if len(ops) == 0 {
@@ -229,11 +229,6 @@ func (b *batch) run(ctx context.Context, tx transaction, run func(context.Contex
 	if err := b.prepare(ctx, tx); err != nil {
 		return err
 	}
-	if b.impatient() {
-		if _, err := tx.query(ctx, shortWait); err != nil {
-			return err
-		}
-	}
 	err := run(ctx, tx)
 	for i := 0; err == nil && b.number != nil && i < len(b.results); i++ {
 		if failed := b.results[i].Err; b.number.All || b.number.Patient && errors.Is(failed, database.ErrLocked) {
@@ -264,10 +259,13 @@ func (b *batch) runJobs(ctx context.Context, tx transaction, jobs []*job) error 
 		for n < min(len(rest), wire.ChunkRows) && !rest[n].alone() {
 			n++
 		}
-		if n == 0 {
-			n, err = 1, rest[0].runGuarded(ctx, tx)
-		} else {
+		switch {
+		case n > 0:
 			err = sendTogether(ctx, tx, rest[:n])
+		case rest[0].several != nil:
+			n, err = runTransactions(ctx, tx, rest)
+		default:
+			n, err = 1, rest[0].runGuarded(ctx, tx)
 		}
 		for _, j := range rest[:n] {
 			if err == nil {

@@ -93,15 +93,27 @@ func (b *batch) each(f func(op *database.Op)) {
 func (b *batch) prepare(ctx context.Context, tx transaction) error {
 	b.jobs = b.jobs[:0]
 	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, len(b.ops))
-	b.each(func(op *database.Op) { b.named[op.ID]++ })
-	if err := b.checkNumber(ctx, tx); err != nil {
-		return err
+	var unknown []any // objects whose class has to be read
+	b.each(func(op *database.Op) {
+		if b.named[op.ID]++; op.Class == nil || deletesHeirs(op) {
+			unknown = append(unknown, b.d.id(op.ID))
+		}
+	})
+	first := b.checkNumber(ctx, tx)
+	if b.impatient() && len(unknown) == 0 { // it follows the statements about otpd's own tables, which do wait
+		first.after = []statement{shortWait}
 	}
-	epochs, err := b.readEpochs(ctx, tx)
+	epochs, err := b.readEpochs(ctx, first)
+	if err == nil && first.judge != nil { // there was no epoch to read
+		_, err = first.exchange(ctx, nil)
+	}
 	if err != nil {
 		return ownTables(err)
 	}
-	classes, err := b.readClasses(ctx, tx)
+	classes, err := b.readClasses(ctx, tx, unknown)
+	if err == nil && b.impatient() && len(unknown) > 0 {
+		_, err = tx.query(ctx, shortWait)
+	}
 	if err != nil {
 		return ownTables(err)
 	}
@@ -199,14 +211,8 @@ func deletesHeirs(op *database.Op) bool {
 }
 
 // readClasses reads the classes that operations leave out.
-func (b *batch) readClasses(ctx context.Context, tx transaction) (map[do.ID]string, error) {
+func (b *batch) readClasses(ctx context.Context, tx transaction, ids []any) (map[do.ID]string, error) {
 	classes := map[do.ID]string{}
-	var ids []any
-	b.each(func(op *database.Op) {
-		if op.Class == nil || deletesHeirs(op) {
-			ids = append(ids, b.d.id(op.ID))
-		}
-	})
 	for part := range slices.Chunk(ids, maxIn) {
 		q := builder{d: b.d}
 		q.text("SELECT otpd_id, class FROM otpd_object WHERE otpd_id IN (")

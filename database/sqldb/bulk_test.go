@@ -100,8 +100,70 @@ func TestBatchIsOneTransactionOfFewStatements(t *testing.T) {
 		for n, size := range []int{1, 2, 2560} {
 			require.Empty(t, p.write(size, uint64(n+1), one))
 			require.Equal(t, 1, p.count.transactions)
-			require.Equal(t, map[bool]int{true: 4, false: 40}[p.b.CanGoBack()], p.count.exchanges, "groups of %d", size)
+			require.Equal(t, map[bool]int{true: 3, false: 40}[p.b.CanGoBack()], p.count.exchanges, "groups of %d", size)
 		}
+	})
+}
+
+// Each transaction pays from a purse and inserts a receipt.
+func TestTransactionsShareExchangesAndFailAlone(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		p := newPurses(t, address, 100)
+		epoch, err := p.b.RaiseEpoch(t.Context(), []do.Partition{1})
+		require.NoError(t, err)
+		require.Empty(t, p.write(1, 0, one))
+		class, made := p.schema.Class("Thing"), uint64(0)
+		payment := func(purse int, has int64) database.Op {
+			made++
+			return database.Op{Kind: database.OpTransact, ID: do.NewID(1, 10, made<<8|1), Parts: []database.Op{
+				{Kind: database.OpCreate, ID: do.NewID(1, 11, made), Class: class, Epoch: epoch},
+				{Kind: database.OpSet, ID: p.ids[purse], Class: class, Epoch: epoch, Equals: p.values(has), Fields: p.values(has + 1)},
+			}}
+		}
+		payments := func(has int64) (ops []database.Op) {
+			for i := range p.ids {
+				ops = append(ops, payment(i, has))
+			}
+			return ops
+		}
+		pay := func(ops []database.Op, failures map[int]error) {
+			t.Helper()
+			p.count.transactions, p.count.exchanges = 0, 0
+			results, err := p.b.Do(t.Context(), p.schema, append(ops, database.Op{Kind: database.OpNumber, Expect: p.number, Next: p.number + 1}))
+			require.NoError(t, err)
+			p.number++
+			for i := range ops {
+				require.ErrorIs(t, results[i].Err, failures[i], "payment %d", i)
+				require.Equal(t, failures[i] == nil, results[i].Committed, "payment %d", i)
+			}
+		}
+		receipts := func() uint64 {
+			return done(t, p.b, p.schema, database.Op{Kind: database.OpCount, Class: class})[0].Count - 101 // the purses, and the row of newStored
+		}
+
+		// What a transaction finds when it reads its rows costs the others nothing.
+		first := payments(1)
+		pay(first[:1:1], nil)
+		done(t, p.b, p.schema, database.Op{Kind: database.OpOutcome, ID: first[50].ID})
+		first[70] = payment(70, 9)
+		pay(first, map[int]error{50: database.ErrAborted, 70: database.ErrCondition})
+		if require.Equal(t, 1, p.count.transactions); p.b.CanGoBack() {
+			require.Equal(t, 3, p.count.exchanges)
+		}
+		require.EqualValues(t, 98, receipts())
+
+		// A write that is refused takes only its own transaction back.
+		second := payments(2)
+		second[30].Parts[0].ID = p.ids[50]
+		second[50], second[70] = payment(1, 3), second[2] // after another about the same purse, and a repetition
+		pay(second, map[int]error{30: database.ErrExists})
+		require.EqualValues(t, 98+98, receipts())
+
+		// Without a failure, too, the later of two about one row sees the earlier.
+		again := payment(5, 3)
+		pay([]database.Op{payment(4, 3), payment(4, 3), payment(4, 4), again, again}, map[int]error{1: database.ErrCondition})
+		require.Equal(t, 1, p.count.transactions)
+		require.Equal(t, []uint64{4, 5, 4, 6, 5, 3}, []uint64{p.version(0), p.version(1), p.version(2), p.version(4), p.version(5), p.version(30)})
 	})
 }
 

@@ -31,8 +31,8 @@ type job struct {
 	finish func(answers [][]sqlRow) error
 	// script replaces all of these if the job takes several exchanges with the server.
 	script func(ctx context.Context, tx transaction) error
-	// scripted is for the script of a transaction: the job of each part.
-	scripted []*job
+	// several is for the script of a transaction, which can share its exchanges with others.
+	several *several
 	// guarded is for a set that expects a version. Its statements find the row only with that version, and if they do not find
 	// it, guarded finds out why. So usually one statement is enough.
 	guarded *job

@@ -3,6 +3,7 @@ package sqldb
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -21,11 +22,31 @@ func (b *Backend) CanGoBack() bool { return b.isPostgres() }
 // pruneEvery is after how many transactions, on average, the old numbers are deleted.
 const pruneEvery = 256
 
-// checkNumber compares the database's number with the expected one, and stores the next. The primary key lets only one
-// transaction follow a number: a second one waits for the end of the first.
-func (b *batch) checkNumber(ctx context.Context, tx transaction) error {
+// opening is a transaction whose first exchange takes further statements along, which saves their round trips.
+type opening struct {
+	transaction
+	before, after []statement
+	judge         func(answers [][]sqlRow) error // of before; nil: there is nothing to take along
+}
+
+// exchange implements exchanger.
+func (o *opening) exchange(ctx context.Context, statements []statement) ([][]sqlRow, error) {
+	judge := o.judge
+	if o.judge = nil; judge == nil {
+		return exchange(ctx, o.transaction, statements)
+	}
+	answers, err := exchange(ctx, o.transaction, slices.Concat(o.before, statements, o.after))
+	if err != nil {
+		return nil, err
+	}
+	return answers[len(o.before):][:len(statements)], judge(answers)
+}
+
+// checkNumber returns the opening that compares the database's number with the expected one, and stores the next. The primary key lets
+// only one transaction follow a number: a second one waits for the end of the first.
+func (b *batch) checkNumber(ctx context.Context, tx transaction) *opening {
 	if _, ok := b.d.(postgresDialect); !ok || b.number == nil {
-		return nil
+		return &opening{transaction: tx}
 	}
 	expect, next := int64(b.number.Expect), int64(b.number.Next)
 	const last = "SELECT COALESCE((SELECT number FROM otpd_transaction WHERE previous <> $1 ORDER BY previous DESC LIMIT 1), 0)"
@@ -42,21 +63,20 @@ func (b *batch) checkNumber(ctx context.Context, tx transaction) error {
 	if rows := len(b.named); rows > wire.ChunkRows {
 		statements = append(statements, chunkLimits(ctx, rows))
 	}
-	answers, err := exchange(ctx, tx, statements)
-	if err == nil && next != 0 {
-		if len(answers[0]) == 0 { // another transaction was first
+	return &opening{transaction: tx, before: statements, judge: func(answers [][]sqlRow) (err error) {
+		if next != 0 && len(answers[0]) == 0 { // another transaction was first
 			answers, err = exchange(ctx, tx, []statement{{last, []any{int64(-1)}}})
-		} else {
+		} else if next != 0 {
 			answers = answers[1:]
 		}
-	}
-	if err != nil {
-		return ownTables(err)
-	}
-	if found, _ := asInt(answers[0][0][0]); found != expect {
-		return &database.NumberError{Found: uint64(found)}
-	}
-	return nil
+		if err != nil {
+			return err
+		}
+		if found, _ := asInt(answers[0][0][0]); found != expect {
+			return &database.NumberError{Found: uint64(found)}
+		}
+		return nil
+	}}
 }
 
 // chunkLimits sets the time limits of a large batch. Its deadline is for all chunks, and a statement has only one. The server also

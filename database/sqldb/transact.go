@@ -8,6 +8,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
 )
 
 // compileTransaction appends the job of a transaction over several objects.
@@ -40,7 +41,7 @@ func (b *batch) compileTransaction(op *database.Op, result *database.Result, epo
 		}
 		t.parts = append(t.parts, j)
 	}
-	b.jobs = append(b.jobs, &job{op: op, result: result, script: t.run, scripted: t.parts})
+	b.jobs = append(b.jobs, &job{op: op, result: result, script: t.run, several: t})
 	return nil
 }
 
@@ -55,11 +56,54 @@ type several struct {
 }
 
 func (t *several) run(ctx context.Context, tx transaction) error {
-	decided, err := t.check(ctx, tx)
-	if err != nil || decided {
+	check := t.check()
+	answers, err := exchange(ctx, tx, check.statements)
+	if err == nil {
+		err = check.finish(answers)
+	}
+	if err != nil || t.result.Committed {
 		return err
 	}
-	return t.write(ctx, tx)
+	write, owner := t.write()
+	answers, err = exchange(ctx, tx, write.statements)
+	if at, ok := errors.AsType[*statementError](err); ok && owner[at.n] >= 0 {
+		i := owner[at.n]
+		return t.refuse(i, t.parts[i].explain(at.err))
+	}
+	if err != nil {
+		return err
+	}
+	return write.finish(answers)
+}
+
+// runTransactions runs the first n jobs, which are transactions about different objects, in the two exchanges that one of them takes.
+// One whose condition does not hold fails alone. After any other failure it returns errApart.
+func runTransactions(ctx context.Context, tx transaction, jobs []*job) (n int, err error) {
+	var checks, writes []*job
+	named := map[do.ID]bool{}
+	for _, j := range jobs {
+		if j.several == nil || len(named) >= wire.ChunkRows || named[j.op.ID] ||
+			slices.ContainsFunc(j.several.parts, func(p *job) bool { return named[p.op.ID] }) {
+			break
+		}
+		named[j.op.ID], checks = true, append(checks, j.several.check())
+		for _, p := range j.several.parts {
+			named[p.op.ID] = true
+		}
+	}
+	if err := sendTogether(ctx, tx, checks); err != nil {
+		return 0, err
+	}
+	for _, j := range jobs[:len(checks)] {
+		if j.result.Err == nil && !j.result.Committed {
+			write, _ := j.several.write()
+			writes = append(writes, write)
+		}
+	}
+	if len(writes) > 0 {
+		err = sendTogether(ctx, tx, writes)
+	}
+	return len(checks), err
 }
 
 // doneBefore ends a transaction that is not possible now, unless it was decided earlier.
@@ -84,8 +128,8 @@ func (t *several) doneBefore(ctx context.Context, tx transaction, refusal error)
 }
 
 // check reads the outcome record, and then the compared fields in order of the ids, so that concurrent transactions lock their
-// rows in the same order.
-func (t *several) check(ctx context.Context, tx transaction) (decided bool, err error) {
+// rows in the same order. The result is Committed if the transaction was done before.
+func (t *several) check() *job {
 	statements := []statement{outcomeOf(t.d, t.op.ID)}
 	var guarded []int
 	for i, p := range t.parts {
@@ -97,30 +141,27 @@ func (t *several) check(ctx context.Context, tx transaction) (decided bool, err 
 	for _, i := range guarded {
 		statements = append(statements, *t.parts[i].guard)
 	}
-	answers, err := exchange(ctx, tx, statements)
-	if err != nil {
-		return false, err
-	}
-	if committed, known, err := readOutcome(answers[0]); err != nil || known {
-		t.result.Committed = committed
-		if err == nil && !committed {
-			err = database.ErrAborted
+	return &job{op: t.op, result: t.result, statements: statements, finish: func(answers [][]sqlRow) error {
+		if committed, known, err := readOutcome(answers[0]); err != nil || known {
+			if t.result.Committed = committed; err == nil && !committed {
+				err = database.ErrAborted
+			}
+			return err
 		}
-		return true, err
-	}
-	for n, i := range guarded {
-		if err := t.parts[i].judge(answers[n+1]); err != nil {
-			return false, t.refuse(i, err)
+		for n, i := range guarded {
+			if err := t.parts[i].judge(answers[n+1]); err != nil {
+				return t.refuse(i, err)
+			}
 		}
-	}
-	return false, nil
+		return nil
+	}}
 }
 
 // write writes the outcome record and the parts. The record comes first: if somebody else is deciding the transaction, this one
-// waits at the record for the end of the other.
-func (t *several) write(ctx context.Context, tx transaction) error {
+// waits at the record for the end of the other. owner has the part of each statement, or -1.
+func (t *several) write() (_ *job, owner []int) {
 	statements := []statement{decide(t.d, t.op.ID, true)}
-	owner := []int{-1}
+	owner = []int{-1}
 	for i, p := range t.parts {
 		for _, s := range p.statements {
 			statements, owner = append(statements, s), append(owner, i)
@@ -129,14 +170,11 @@ func (t *several) write(ctx context.Context, tx transaction) error {
 	if prune := t.op.ID[15] == 0; prune {
 		statements, owner = append(statements, forgetOutcomes(t.d)), append(owner, -1)
 	}
-	answers, err := exchange(ctx, tx, statements)
-	if at, ok := errors.AsType[*statementError](err); ok && at.n > 0 && owner[at.n] >= 0 {
-		i := owner[at.n]
-		return t.refuse(i, t.parts[i].explain(at.err))
-	}
-	if err != nil {
-		return err
-	}
+	return &job{op: t.op, result: t.result, statements: statements, finish: t.written, grouped: true}, owner
+}
+
+// written reads the answers to the statements of write.
+func (t *several) written(answers [][]sqlRow) error {
 	if len(answers[0]) == 0 {
 		return fmt.Errorf("%w: transaction %s was decided meanwhile", errAgain, t.op.ID)
 	}

@@ -31,6 +31,7 @@ type Clerk struct {
 	Look   do.Call[int8, int8] `do:"clsend"`
 	Pay    do.Call[int8, int8] `do:"clsend"`
 	Record do.Call[int8, int8] `do:"clsend"`
+	Sell   do.Call[int8, int8] `do:"clsend"`
 }
 
 type Receipt struct {
@@ -56,6 +57,12 @@ func (c *ClerkAI) OnPay(ctx context.Context, _ int8) (int8, error) {
 func (c *ClerkAI) OnRecord(int8) (int8, error) {
 	_, err := ai.Insert(*c.repo, do.New[Receipt]())
 	return 0, err
+}
+
+// OnSell is OnRecord with a change of the clerk's own row.
+func (c *ClerkAI) OnSell(int8) (int8, error) {
+	c.Gold++
+	return c.OnRecord(0)
 }
 
 // distance relays connections, and delays each direction by half of a round trip.
@@ -154,7 +161,7 @@ func TestRoundTrips(t *testing.T) {
 		{"player elsewhere", alpha, beta, &daemons, [3]int{3, 5, 4}},
 		{"game elsewhere", beta, alpha, &daemons, [3]int{3, 6, 4}},
 		{"both elsewhere", beta, beta, &daemons, [3]int{4, 7, 5}},
-		{"database", alpha, alpha, &database, [3]int{0, 6, 7}},
+		{"database", alpha, alpha, &database, [3]int{0, 4, 5}},
 	} {
 		game, player, at := join(c.game), join(c.player), do.Location{Parent: do.WellKnown(uint64(10 + i)), Zone: 1}
 		var id do.ID
@@ -193,5 +200,50 @@ func TestRoundTrips(t *testing.T) {
 			return err
 		}))
 		assert.Equal(t, c.want, got, c.name)
+	}
+
+	// A hundred handlers of different players share their round trips to the database.
+	game, player, at := join(alpha), join(alpha), do.Location{Parent: do.WellKnown(20), Zone: 1}
+	ids := make([]do.ID, 100)
+	require.NoError(t, game.DoWait(t.Context(), func(ctx context.Context) error {
+		err := game.CreateWait(ctx, do.New[Tally](), ai.Place{ID: at.Parent})
+		for i := 0; i < len(ids) && err == nil; i++ {
+			if ids[i], err = game.CreateStored(ctx, do.New[Clerk](), ai.Place{}); err == nil {
+				_, err = game.Activate(ctx, ids[i], ai.Place{At: at})
+			}
+		}
+		return err
+	}))
+	require.NoError(t, player.DoWait(t.Context(), func(ctx context.Context) error {
+		view, err := player.AddInterest(at.Parent, at.Zone)
+		if err != nil {
+			return err
+		}
+		return view.Wait(ctx)
+	}))
+	database.roundTrip.Store(int64(roundTrip))
+	defer database.roundTrip.Store(0)
+	for name, call := range map[string]func(*ClerkAI) *do.Call[int8, int8]{
+		"insert":            func(c *ClerkAI) *do.Call[int8, int8] { return &c.Record },
+		"insert and change": func(c *ClerkAI) *do.Call[int8, int8] { return &c.Sell },
+	} {
+		const most = 20
+		got := math.MaxInt
+		for n := 0; n < 10 && got > most; n++ {
+			var calls sync.WaitGroup
+			began := time.Now()
+			for _, id := range ids {
+				calls.Go(func() {
+					assert.NoError(t, player.DoWait(t.Context(), func(ctx context.Context) error {
+						_, err := call(ai.Find[ClerkAI](player, id)).Call(ctx, 0)
+						return err
+					}))
+				})
+			}
+			calls.Wait()
+			got = min(got, int(time.Since(began)/roundTrip))
+		}
+		t.Logf("100 handlers that %s: %d round trips", name, got)
+		assert.LessOrEqual(t, got, most, name)
 	}
 }
