@@ -23,8 +23,7 @@ func isStored(f *do.Field) bool {
 // stored checks the values for an object of the class and returns those that are stored. Others are left out without an error
 // (rule 141). A molecular field is stored as its parts (rule 127).
 func stored(class *do.Class, m fields.Map) (values fields.Map, code wire.Code, text string) {
-	var pairs []fields.Pair
-	it := m.Iter()
+	it, asItIs := m.Iter(), m.Len() > 0
 	for it.Next() {
 		f := class.Field(it.Number())
 		if f == nil {
@@ -33,10 +32,17 @@ func stored(class *do.Class, m fields.Map) (values fields.Map, code wire.Code, t
 		if err := f.Check(it.Value()); err != nil {
 			return nil, wire.ValueCode(err), f.Name + ": " + err.Error()
 		}
-		pairs = appendStored(pairs, f, it.Value())
+		asItIs = asItIs && isStored(f)
 	}
 	if err := it.Err(); err != nil {
 		return nil, wire.CodeMalformed, err.Error()
+	}
+	if asItIs { // as all that States write
+		return m, wire.CodeOK, ""
+	}
+	var pairs []fields.Pair
+	for it := m.Iter(); it.Next(); {
+		pairs = appendStored(pairs, class.Field(it.Number()), it.Value())
 	}
 	return fields.MapOf(pairs...), wire.CodeOK, ""
 }
@@ -68,6 +74,9 @@ func defaults(class *do.Class) fields.Map {
 // removed adds what the removal of fields writes: the declared default of a field, or nothing, so that it becomes absent (rule
 // 145). Fields that are not stored are ignored.
 func removed(class *do.Class, values fields.Map, numbers []fields.Number) (all fields.Map, unset []fields.Number, code wire.Code, text string) {
+	if len(numbers) == 0 {
+		return values, nil, wire.CodeOK, ""
+	}
 	var pairs []fields.Pair
 	for _, n := range numbers {
 		f := class.Field(n)

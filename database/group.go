@@ -13,8 +13,8 @@ func (s *State) writeAll(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox) 
 		return err
 	}
 	r.op, r.all = Op{Kind: OpGroup, Parts: make([]Op, len(b.Writes))}, b
-	if n := len(b.Writes); n > 0 { // States number their groups from 0
-		r.groups = make([]Op, 0, min(b.Writes[n-1].Group, uint64(n-1))+1)
+	if n := len(b.Writes); n > 0 { // States number their groups from 0. One more place is for the OpNumber
+		r.groups = make([]Op, 0, min(b.Writes[n-1].Group, uint64(n-1))+2)
 	}
 	first := 0
 	for i := range b.Writes {

@@ -143,10 +143,10 @@ func (b *numbered) keeps() bool {
 	return ok && b.log != nil && n.CanGoBack()
 }
 
-// do runs operations with an OpNumber.
+// do runs operations with an OpNumber, for which it uses the spare capacity of ops.
 func (b *numbered) do(ctx context.Context, s *do.Schema, ops []Op, number Op) ([]Result, error) {
 	number.Kind = OpNumber
-	results, err := b.Backend.Do(ctx, s, append(slices.Clip(ops), number))
+	results, err := b.Backend.Do(ctx, s, append(ops, number))
 	return results[:min(len(results), len(ops))], err
 }
 

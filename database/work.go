@@ -29,7 +29,7 @@ type Work struct {
 	Number  uint32 // identifies the outcome; never 0 in the work of a State
 	Kind    WorkKind
 	Schema  *do.Schema // batch: the classes that operations leave out; write: the new schema
-	Ops     []Op       // batch
+	Ops     []Op       // batch; Run may use its spare capacity
 	Expect  uint64     // write: the present version of the record
 	Manual  bool       // write: refuse changes of the tables
 	Forgive bool       // write: set aside what the new schema cannot keep

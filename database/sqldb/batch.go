@@ -92,7 +92,7 @@ func (b *batch) each(f func(op *database.Op)) {
 // prepare checks the epochs, finds the classes that operations leave out, and compiles the operations.
 func (b *batch) prepare(ctx context.Context, tx transaction) error {
 	b.jobs = b.jobs[:0]
-	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, len(b.ops))
+	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, 2*len(b.ops))
 	var unknown []any // objects whose class has to be read
 	b.each(func(op *database.Op) {
 		if b.named[op.ID]++; op.Class == nil || deletesHeirs(op) {

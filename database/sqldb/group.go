@@ -15,7 +15,7 @@ func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs ma
 	if err := database.CheckParts(op); err != nil {
 		return err
 	}
-	g := &job{op: op, result: result}
+	g := &job{op: op, result: result, parts: make([]*job, 0, len(op.Parts))}
 	results := make([]database.Result, len(op.Parts))
 	for i := range op.Parts {
 		part := &op.Parts[i]

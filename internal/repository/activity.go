@@ -486,12 +486,12 @@ func (a *Activity) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
 	}
-	ops, err := o.TakeChanges()
-	if a.ops == nil {
-		a.ops = ops
-	} else {
-		a.ops = append(a.ops, ops...)
+	var one [1]Op
+	ops, err := o.takeChanges(one[:0])
+	if a.ops == nil && len(ops) > 0 { // a payment or a trade changes two
+		a.ops = make([]Op, 0, max(1, min(len(a.used), 2)))
 	}
+	a.ops = append(a.ops, ops...)
 	return err
 }
 
@@ -507,26 +507,36 @@ func (a *Activity) send(reply []byte) {
 		a.ended(nil)
 		return
 	}
-	w := a.newWrite(len(ops) > 0)
-	var answer wire.CallReply
-	if a.Call != nil {
-		answer = wire.CallReply{Context: a.Call.Context, DO: a.Call.ID, Field: a.Call.Field, Result: reply}
-		if a.answersByState() {
-			w.Run, w.Call, w.Reply, w.Owner = a, a.Call, &answer, a.Object
-			a.s.Writes.Emit(ops, w)
-			return
-		}
+	switch {
+	case a.answersByState():
+		w := a.newWrite(len(ops) > 0)
+		w.Run, w.Call, w.Reply, w.Owner = a, a.Call, new(a.Call.reply(reply)), a.Object
+		a.s.Writes.Emit(ops, w)
+	case len(ops) == 0 && !a.repeatable(): // as after a Commit: it builds on nothing, see newWrite
+		a.answer(reply, nil)
+	default:
+		whenSettled(a.s.Writes.Emit(ops, a.newWrite(len(ops) > 0)), func(err error) { a.answer(reply, err) })
 	}
-	whenSettled(a.s.Writes.Emit(ops, w), func(err error) {
-		if err == nil && a.Call != nil {
-			a.s.port.AnswerCall(a.Call, answer)
-		}
-		a.ended(staleness(err))
-	})
+}
+
+// answer ends a handler whose reply does not go through a State. err is that of its last write.
+func (a *Activity) answer(reply []byte, err error) {
+	if err == nil && a.Call != nil {
+		a.s.port.AnswerCall(a.Call, a.Call.reply(reply))
+	}
+	a.ended(staleness(err))
+}
+
+func (in *Incoming) reply(result []byte) wire.CallReply {
+	return wire.CallReply{Context: in.Context, DO: in.ID, Field: in.Field, Result: result}
 }
 
 // whenSettled calls done when all writes have their answers, with the first error.
 func whenSettled(writes []*Write, done func(err error)) {
+	if len(writes) == 1 && !writes[0].Settled { // an AI has one
+		writes[0].Waited, writes[0].Done = true, append(writes[0].Done, done)
+		return
+	}
 	open := 1
 	var failed error
 	settled := func(err error) {

@@ -68,7 +68,7 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	w := a.newWrite(true)
 	w.Commit = o
 	defer a.observeCommit(o.ID)
-	return a.sendAndWait(a.take(), w, &Waiter{what: "commit " + o.String(), ctx: ctx})
+	return a.sendAndWait(a.take(), w, &Waiter{what: "commit", of: o, ctx: ctx})
 }
 
 // Delete deletes an object. Find does not return it any more, unless the deletion is refused.

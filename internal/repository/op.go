@@ -288,7 +288,8 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 		case p.Kind == OpSend:
 			sends = append(sends, p)
 		case p.Object.UberDOG:
-			sends = append(sends, Op{Kind: OpSend, Channel: do.UberDOG(p.Object.ID), Send: func() { ws.send(&Write{Ops: []Op{p}}) }})
+			alone := &Write{Ops: []Op{p}} // a closure over p would move every op to the heap
+			sends = append(sends, Op{Kind: OpSend, Channel: do.UberDOG(p.Object.ID), Send: func() { ws.send(alone) }})
 		default:
 			w.Ops = append(w.Ops, p)
 		}

@@ -16,6 +16,7 @@ import (
 // Waiter is a handler that waits for an answer.
 type Waiter struct {
 	what  string
+	of    *Object    // completes what; nil: nothing does
 	To    do.Channel // the recipient of the request
 	co    *coroutine
 	ctx   context.Context
@@ -27,9 +28,17 @@ type Waiter struct {
 	delivery Delivery // of the request or write that it waits for
 }
 
+// name says what the handler waits for. Most waits are never asked.
+func (w *Waiter) name() string {
+	if w.of == nil {
+		return w.what
+	}
+	return w.what + " " + w.of.String()
+}
+
 // interrupted returns the error of a wait that ends before its answer.
 func (w *Waiter) interrupted(why error) error {
-	return fmt.Errorf("repository: %s: %w", w.what, w.delivery.abandoned(why))
+	return fmt.Errorf("repository: %s: %w", w.name(), w.delivery.abandoned(why))
 }
 
 // unanswered returns the error of a wait whose deadline has passed.
@@ -38,7 +47,7 @@ func (w *Waiter) unanswered() error {
 	if w.delivery == NotSent {
 		outcome = &wire.Error{Code: wire.CodeTimeout, Text: "there was no connection"}
 	}
-	return fmt.Errorf("repository: %s: %w: %w", w.what, ErrUnanswered, errors.Join(context.DeadlineExceeded, outcome))
+	return fmt.Errorf("repository: %s: %w: %w", w.name(), ErrUnanswered, errors.Join(context.DeadlineExceeded, outcome))
 }
 
 // Deadline returns when a wait under ctx ends, by the repository's clock.
@@ -125,7 +134,7 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 		return nil, w.interrupted(err)
 	}
 	if a.observer != nil {
-		over := a.observer.Waits(w.ctx, w.what)
+		over := a.observer.Waits(w.ctx, w.name())
 		defer func() { over(err) }()
 	}
 	w.co = a.co

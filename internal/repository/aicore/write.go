@@ -29,7 +29,11 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil, After: w.After}
-	b.Ops = slices.Grow(b.Ops, len(w.Ops))
+	steps := len(w.Ops)
+	if w.Reply != nil {
+		steps++
+	}
+	b.Ops = slices.Grow(b.Ops, steps)
 	var set map[*repository.Object]bool // the base of a patch is the value before the bundle
 	for i := range w.Ops {
 		p := &w.Ops[i]
