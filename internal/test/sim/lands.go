@@ -138,42 +138,56 @@ func (t truth) land(parent do.ID) land {
 // chronicle has the recent lands of places and locations of objects, as the States sent them.
 type chronicle struct {
 	w     *world
-	lands map[do.ID][]landSince // ascending by time; only looked up
-	stays map[do.ID][]stay
+	lands map[do.ID]timeline[land] // only looked up
+	stays map[do.ID]timeline[do.Location]
 	moved map[do.ID]do.Version // of the last stay
 	died  map[do.ID]int64      // when each object died last; what is below it is dying
 
 	pauses []*pause // ascending by death
 }
 
-type landSince struct {
+// timeline has the recent values of something, ascending by time.
+type timeline[T any] []moment[T]
+
+type moment[T any] struct {
 	since int64
-	land  land
+	value T
 }
 
-type stay struct {
-	since int64
-	at    do.Location
+// add adds what holds from now on, and forgets what had ended longer ago than keep.
+func (l timeline[T]) add(value T, now, keep int64) timeline[T] {
+	l = append(l, moment[T]{now, value})
+	for len(l) > 1 && l[1].since < now-keep {
+		l = l[1:]
+	}
+	return l
+}
+
+// last is the newest value, or the zero one.
+func (l timeline[T]) last() (m moment[T]) {
+	if len(l) > 0 {
+		m = l[len(l)-1]
+	}
+	return m
+}
+
+// since are the values that have held at some time since.
+func (l timeline[T]) since(since int64) (out []T) {
+	for i, m := range l {
+		if i+1 == len(l) || l[i+1].since >= since {
+			out = append(out, m.value)
+		}
+	}
+	return out
 }
 
 // late is how long an agent may go by an old state while no message is lost.
 const late = 500 * ms
 
-// noteLand and noteStay add what holds from now on, and forget what is too old to matter.
-func (c *chronicle) noteLand(id do.ID, l land) {
-	list := append(c.lands[id], landSince{c.w.now, l})
-	for len(list) > 1 && list[1].since < c.w.now-8*late {
-		list = list[1:]
-	}
-	c.lands[id] = list
-}
+func (c *chronicle) noteLand(id do.ID, l land) { c.lands[id] = c.lands[id].add(l, c.w.now, 8*late) }
 
 func (c *chronicle) noteStay(id do.ID, at do.Location) {
-	list := append(c.stays[id], stay{c.w.now, at})
-	for len(list) > 1 && list[1].since < c.w.now-2*late {
-		list = list[1:]
-	}
-	c.stays[id] = list
+	c.stays[id] = c.stays[id].add(at, c.w.now, 2*late)
 }
 
 // observe takes in what a State sends.
@@ -204,7 +218,7 @@ func (c *chronicle) isNews(id do.ID, v do.Version) bool {
 }
 
 func (c *chronicle) enter(e *wire.Entry) {
-	if list := c.stays[e.DO]; c.isNews(e.DO, e.Version) && (len(list) == 0 || list[len(list)-1].at != e.Location) {
+	if list := c.stays[e.DO]; c.isNews(e.DO, e.Version) && (len(list) == 0 || list.last().value != e.Location) {
 		c.noteStay(e.DO, e.Location)
 	}
 	if c.w.places[e.DO] { // a set without a recipient is in the entry only
@@ -252,13 +266,7 @@ func (c *chronicle) gone(id do.ID) {
 	}
 }
 
-func (c *chronicle) latest(id do.ID) land {
-	list := c.lands[id]
-	if len(list) == 0 {
-		return land{}
-	}
-	return list[len(list)-1].land
-}
+func (c *chronicle) latest(id do.ID) land { return c.lands[id].last().value }
 
 // lately are all lands that an agent may still go by.
 func (c *chronicle) lately(id do.ID) []land { return c.since(id, c.w.now-late) }
@@ -266,41 +274,20 @@ func (c *chronicle) lately(id do.ID) []land { return c.since(id, c.w.now-late) }
 // since are all lands of a place that were at some time since, which include none where the place was not heard of.
 func (c *chronicle) since(id do.ID, since int64) []land {
 	list := c.lands[id]
-	var out []land
 	if len(list) == 0 || list[0].since >= since {
-		out = append(out, land{})
+		return append([]land{{}}, list.since(since)...)
 	}
-	for i, l := range list {
-		if i+1 == len(list) || list[i+1].since >= since {
-			out = append(out, l.land)
-		}
-	}
-	return out
+	return list.since(since)
 }
 
 // at is where an object is, as far as anybody said.
-func (c *chronicle) at(id do.ID) do.Location {
-	list := c.stays[id]
-	if len(list) == 0 {
-		return do.Location{}
-	}
-	return list[len(list)-1].at
-}
+func (c *chronicle) at(id do.ID) do.Location { return c.stays[id].last().value }
 
 // latelyAt are the locations that an agent may still take for the present one.
 func (c *chronicle) latelyAt(id do.ID) []do.Location { return c.sinceAt(id, c.w.now-late) }
 
 // sinceAt is where an object was at some time since.
-func (c *chronicle) sinceAt(id do.ID, since int64) []do.Location {
-	list := c.stays[id]
-	var out []do.Location
-	for i, s := range list {
-		if i+1 == len(list) || list[i+1].since >= since {
-			out = append(out, s.at)
-		}
-	}
-	return out
-}
+func (c *chronicle) sinceAt(id do.ID, since int64) []do.Location { return c.stays[id].since(since) }
 
 // steady are the land and the place of things as they are now; moved is when the newest of those that were asked for
 // changed.
@@ -310,23 +297,15 @@ type steady struct {
 }
 
 func (s *steady) where(id do.ID) do.Location {
-	list := s.c.stays[id]
-	if len(list) == 0 {
-		return do.Location{}
-	}
-	last := list[len(list)-1]
+	last := s.c.stays[id].last()
 	s.moved = max(s.moved, last.since)
-	return last.at
+	return last.value
 }
 
 func (s *steady) land(parent do.ID) land {
-	list := s.c.lands[parent]
-	if len(list) == 0 {
-		return land{}
-	}
-	last := list[len(list)-1]
+	last := s.c.lands[parent].last()
 	s.moved = max(s.moved, last.since)
-	return last.land
+	return last.value
 }
 
 // heard is how long what a State says is under way at most. An agent hears of all that decides what a handle that follows

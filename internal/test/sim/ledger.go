@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/uberdog/sessions"
 	"github.com/otpd/otpd/wire"
 )
@@ -233,30 +234,12 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 
 // aiBusy reports whether an AI that runs the object has a write of it under way.
 func (s *situations) aiBusy(id do.ID) bool {
-	for _, a := range s.w.ais {
-		if a == nil {
-			continue
-		}
-		for _, v := range a.ai.View() {
-			if v.ID == id && v.AI && v.Pending {
-				return true
-			}
-		}
-	}
-	return false
+	writes := func(v repository.ObjectView) bool { return v.ID == id && v.AI && v.Pending }
+	return slices.ContainsFunc(s.w.ais, func(a *process) bool { return a != nil && slices.ContainsFunc(a.ai.View(), writes) })
 }
 
 // ownerBusy reports whether a client that owns the object has a write of it under way.
 func (s *situations) ownerBusy(id do.ID) bool {
-	for _, c := range s.w.clients {
-		if c.client == nil {
-			continue
-		}
-		for _, v := range c.client.View() {
-			if v.ID == id && v.Owned && v.Pending {
-				return true
-			}
-		}
-	}
-	return false
+	writes := func(v repository.ObjectView) bool { return v.ID == id && v.Owned && v.Pending }
+	return slices.ContainsFunc(s.w.clients, func(c *player) bool { return c.client != nil && slices.ContainsFunc(c.client.View(), writes) })
 }
