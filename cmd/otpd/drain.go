@@ -64,8 +64,7 @@ const endTime = 30 * time.Second
 
 // follow prints how many players are left, until the daemon has written everything and ended.
 func (r *running) follow(ctx context.Context, s daemon.DrainStatus) error {
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
+	look := time.Tick(100 * time.Millisecond)
 	said, heard := -1, time.Now()
 	for {
 		if s.Players != said {
@@ -73,7 +72,7 @@ func (r *running) follow(ctx context.Context, s daemon.DrainStatus) error {
 			fmt.Printf("players left: %d, until %s\n", said, s.Until.Local().Format(time.TimeOnly))
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return errors.New("the daemon is still draining: otpd drain --cancel lets players in again")
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -162,10 +163,7 @@ func (s *Server) catchUp(ctx context.Context) {
 		b.mu.Unlock()
 		err := s.writeAudit(context.WithoutCancel(ctx), e)
 		if err != nil {
-			select {
-			case <-time.After(time.Second):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, time.Second)
 		}
 		b.mu.Lock()
 		switch {

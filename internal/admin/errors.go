@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/admin/api"
@@ -39,12 +40,7 @@ func isNotFound(err error) bool { return err != nil && errorOf(err).Status == ht
 
 func statusOf(err error) int {
 	is := func(kinds ...error) bool {
-		for _, kind := range kinds {
-			if errors.Is(err, kind) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 	}
 	switch _, refused := errors.AsType[wire.Code](err); {
 	case is(context.DeadlineExceeded, context.Canceled, wire.CodeUnknown, wire.CodeLinkLost):

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // answerTime is how long a daemon may take to answer a Question before it counts as silent.
@@ -105,9 +106,7 @@ func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err err
 		if err == nil || r.server.Cluster == nil || errorOf(err).Status != http.StatusServiceUnavailable || time.Now().After(end) {
 			return a, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-r.Context().Done():
+		if !sleep.For(r.Context(), pause) {
 			return a, err
 		}
 	}

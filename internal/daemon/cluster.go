@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -138,10 +139,7 @@ func (c *cluster) awaitSilent(ctx context.Context) bool {
 	if seen, err := c.daemons.Seen(ctx); err == nil && !slices.ContainsFunc(seen, func(s sqldb.Seen) bool { return s.Joined }) {
 		return false
 	}
-	select {
-	case <-time.After(reportTime):
-	case <-ctx.Done():
-	}
+	sleep.For(ctx, reportTime)
 	return true
 }
 
@@ -175,15 +173,14 @@ func routeAddress(bus string) (addr string, port int, err error) {
 func (c *cluster) complete(ctx context.Context) error {
 	waiting, cancel := c.untilStalled(ctx, hostTime)
 	defer cancel()
-	look := time.NewTicker(placement.TickEvery / 2)
-	defer look.Stop()
+	look := time.Tick(placement.TickEvery / 2)
 	for {
 		daemons, complete := c.d.node.Daemons()
 		if complete && len(c.vacant(daemons)) == 0 && slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool { return d.Database }) {
 			return nil
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case err := <-c.d.failed:
 			return err
 		case <-waiting.Done():
@@ -205,8 +202,7 @@ func (c *cluster) vacant(daemons []messagedirector.DaemonInfo) []do.Partition {
 
 // beat tells the others in the database that this daemon lives.
 func (c *cluster) beat(ctx context.Context) error {
-	tick := time.NewTicker(beatEvery)
-	defer tick.Stop()
+	tick := time.Tick(beatEvery)
 	for lacked := ""; ; {
 		daemons, complete := c.d.node.Daemons()
 		if role := c.lacks(daemons); complete && role != lacked && c.d.node.Leads() != 0 {
@@ -215,7 +211,7 @@ func (c *cluster) beat(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 			c.tell(ctx, func(ctx context.Context) error { _, err := c.daemons.Beat(ctx); return err })
 		case <-ctx.Done():
 			return nil

@@ -26,6 +26,7 @@ import (
 	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
 )
@@ -232,9 +233,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 		d.serve(s, sctx, JoinFile, d.followDaemons)
 	}
 	d.serve(s, sctx, "settings", func(ctx context.Context) error {
-		look := time.NewTicker(lookEvery)
-		defer look.Stop()
-		return d.keep(ctx, look.C)
+		return d.keep(ctx, time.Tick(lookEvery))
 	})
 	if d.acme != nil && len(d.agents) > 0 {
 		d.serve(s, sctx, "domain", d.followACME)
@@ -450,9 +449,7 @@ func (d *Daemon) awaitDatabase(ctx context.Context) (opening database.Opening, e
 			err = errors.Join(err, d.backend.Close())
 			d.backend = nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return opening, err
 		}
 	}

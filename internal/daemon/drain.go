@@ -73,8 +73,7 @@ func (d *Daemon) Undrain() bool {
 
 // endEmpty ends the daemon when those for whom s waits have left, or its time is over.
 func (d *Daemon) endEmpty(s *draining) {
-	look := time.NewTicker(lookLeft)
-	defer look.Stop()
+	look := time.Tick(lookLeft)
 	for said := time.Now(); d.draining.Load() == s; {
 		left := d.left(s)
 		if left == 0 || !d.director.Now().Before(s.until) {
@@ -89,7 +88,7 @@ func (d *Daemon) endEmpty(s *draining) {
 			d.log.Info("draining", "players", left)
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-d.ended:
 			return
 		}
@@ -101,11 +100,10 @@ const cutLooks = int(messagedirector.DefaultLease / lookLeft)
 
 // turnAway sends players away while this daemon is cut off from the others. It waits with its memory, and they can play elsewhere.
 func (d *Daemon) turnAway(ctx context.Context) error {
-	look := time.NewTicker(lookLeft)
-	defer look.Stop()
+	look := time.Tick(lookLeft)
 	for looks := 0; ; {
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return nil
 		}

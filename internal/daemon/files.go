@@ -126,13 +126,12 @@ func (d *Daemon) listDaemons() error {
 
 // followDaemons keeps JoinFile up to date.
 func (d *Daemon) followDaemons(ctx context.Context) error {
-	look := time.NewTicker(beatEvery)
-	defer look.Stop()
+	look := time.Tick(beatEvery)
 	for failed := false; ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-look.C:
+		case <-look:
 		}
 		err := d.listDaemons()
 		if err != nil && !failed {

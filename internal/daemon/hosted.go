@@ -139,12 +139,11 @@ func (d *Daemon) awaitAgents(ctx context.Context) error {
 	if d.game.Run == nil || d.cluster != nil {
 		return nil
 	}
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
+	look := time.Tick(time.Millisecond)
 	for _, a := range d.agents {
 		for !a.Ready() || a.Schema() == nil {
 			select {
-			case <-look.C:
+			case <-look:
 			case err := <-d.failed:
 				return err
 			case <-ctx.Done():

@@ -109,14 +109,13 @@ func (j *journal) begin() {
 	}
 	s, ctx := j.w.d.begin()
 	j.w.d.serve(s, ctx, "world", func(ctx context.Context) error {
-		again := time.NewTicker(journalAgain)
-		defer again.Stop()
+		again := time.Tick(journalAgain)
 		for {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-j.renew:
-			case <-again.C:
+			case <-again:
 				if j.file.Load() != nil {
 					continue
 				}

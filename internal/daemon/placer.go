@@ -79,8 +79,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 		close(p.ended)
 	}()
 	p.subscribe(placerChannel(p.c.d.node.ID()), true)
-	tick := time.NewTicker(placement.TickEvery)
-	defer tick.Stop()
+	tick := time.Tick(placement.TickEvery)
 	var batch []wire.Message
 	inputs := []placement.Input{nil}
 	for start, stop := time.Now(), ctx.Done(); ; {
@@ -97,7 +96,7 @@ func (p *placer) run(ctx context.Context) (err error) {
 		p.protections.Store(new(p.describe(time.Since(start))))
 		inputs = inputs[:0]
 		select {
-		case <-tick.C:
+		case <-tick:
 			inputs = append(inputs, nil)
 		case in := <-p.inputs:
 			inputs = append(inputs, in)

@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/placement"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // pingEvery is the pause between two pings of the database.
@@ -48,10 +49,7 @@ func (p *pinger) run(ctx context.Context, ping func(ctx context.Context, fresh b
 					p.note(ping(limited, fresh), fresh && limited.Err() == nil)
 					cancel()
 				}
-				select {
-				case <-time.After(pingEvery):
-				case <-ctx.Done():
-				}
+				sleep.For(ctx, pingEvery)
 			}
 		})
 	}

@@ -35,11 +35,10 @@ func (c *cluster) save(ctx context.Context, row sqldb.ShardRow, last *wire.Repli
 func (c *cluster) untilStalled(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
-		look := time.NewTicker(limit / 50)
-		defer look.Stop()
+		look := time.Tick(limit / 50)
 		for parts, since := c.daemons.Progress(), time.Now(); time.Since(since) < limit; {
 			select {
-			case <-look.C:
+			case <-look:
 			case <-ctx.Done():
 				return
 			}

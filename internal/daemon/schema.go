@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/internal/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -122,9 +123,7 @@ func (d *Daemon) offerSchema(ctx context.Context, paths string, schema *do.Schem
 		case !errors.Is(err, wire.CodeNotReady) && !errors.Is(err, wire.CodeAway):
 			return fmt.Errorf("schema: %s: %w", paths, err)
 		}
-		select {
-		case <-time.After(offerRetry):
-		case <-ctx.Done():
+		if !sleep.For(ctx, offerRetry) {
 			return fmt.Errorf("schema: %s: %w", paths, err)
 		}
 	}

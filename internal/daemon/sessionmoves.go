@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
@@ -56,9 +57,7 @@ func (c *cluster) otherAgents(ctx context.Context) (all []Agent) {
 		if daemons, _ := c.d.node.Daemons(); len(all) > 0 || !soon || len(daemons) < 2 || !c.d.hasSessions() {
 			return all
 		}
-		select {
-		case <-time.After(askAgainAfter):
-		case <-ctx.Done():
+		if !sleep.For(ctx, askAgainAfter) {
 			return nil
 		}
 	}
@@ -120,9 +119,7 @@ func spreadSessions[A sessionMover](ctx context.Context, log *slog.Logger, agent
 				log.Warn("cluster: a daemon has not taken sessions, so they stay here until another one does", "to", to.Address, "name", to.daemon, "err", err)
 			}
 			if others = slices.DeleteFunc(others, func(o Agent) bool { return o.ID == bad.ID && o.Address == bad.Address }); len(others) == 0 {
-				select {
-				case <-time.After(askAgainAfter):
-				case <-ctx.Done():
+				if !sleep.For(ctx, askAgainAfter) {
 					return ""
 				}
 			}

@@ -37,11 +37,10 @@ func (p *placer) protect(ctx context.Context, server *hosted, w placement.Work) 
 	if err := server.Attach(ctx, name); err != nil {
 		return err
 	}
-	look := time.NewTicker(lookFilled)
-	defer look.Stop()
+	look := time.Tick(lookFilled)
 	for !slices.ContainsFunc(server.Standbys(), func(r stateserver.ReaderStatus) bool { return r.Name == name && r.Complete }) {
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -94,13 +96,12 @@ func (n *Net) Dial(ctx context.Context, remote *net.UDPAddr, conf *tls.Config, t
 
 // remind sends, each millisecond, acknowledgements that must not wait longer, and what nobody has flushed.
 func (n *Net) remind() {
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
+	tick := time.Tick(time.Millisecond)
 	for rounds := 0; ; rounds++ {
 		select {
 		case <-n.stop:
 			return
-		case now := <-tick.C:
+		case now := <-tick:
 			for _, s := range n.sockets {
 				s.acknowledge(now)
 				if rounds%64 == 0 {
@@ -161,10 +162,7 @@ func (s *socket) acknowledge(now time.Time) {
 // repeat sends again what was not acknowledged for long.
 func (s *socket) repeat(now time.Time) {
 	s.mu.Lock()
-	conns := make([]*Conn, 0, len(s.conns))
-	for _, c := range s.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.AppendSeq(make([]*Conn, 0, len(s.conns)), maps.Values(s.conns))
 	s.mu.Unlock()
 	for _, c := range conns {
 		c.mu.Lock()

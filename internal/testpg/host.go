@@ -139,9 +139,8 @@ const goneLimit = 5 * time.Second
 
 // waitGone waits until none of the killed processes is running.
 func waitGone(pids []int) {
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	for end := time.Now().Add(goneLimit); time.Now().Before(end); <-tick.C {
+	tick := time.Tick(pollEvery)
+	for end := time.Now().Add(goneLimit); time.Now().Before(end); <-tick {
 		if !slices.ContainsFunc(pids, runs) {
 			return
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/internal/subprocess"
 )
 
@@ -280,9 +281,7 @@ func (s *Server) Restart(ctx context.Context) error {
 		if s.process != nil { // it runs but does not answer
 			return fmt.Errorf("testpg: restart: %w", err)
 		}
-		select {
-		case <-time.After(pollEvery):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollEvery) {
 			return fmt.Errorf("testpg: restart: %w: %w", ctx.Err(), err)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // Sums are counted in the database alone. It has every stored object exactly once, whether that is in memory or not, and gets all that a handler
@@ -198,9 +199,7 @@ func (s *Sums) Run(ctx context.Context) {
 			last = nil
 			s.pause()
 		}
-		select {
-		case <-time.After(max(s.cfg.Every, rest*min(took, tookBefore))):
-		case <-ctx.Done():
+		if !sleep.For(ctx, max(s.cfg.Every, rest*min(took, tookBefore))) {
 			return
 		}
 	}

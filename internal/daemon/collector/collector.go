@@ -55,11 +55,10 @@ func Start() (stop func()) {
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		tick := time.NewTicker(adjustEvery)
-		defer tick.Stop()
+		tick := time.Tick(adjustEvery)
 		for {
 			select {
-			case <-tick.C:
+			case <-tick:
 				adjust()
 			case <-done:
 				return

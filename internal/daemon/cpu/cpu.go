@@ -19,12 +19,11 @@ func (m *Meter) Load() float64 { return math.Float64frombits(m.bits.Load()) }
 
 // Run measures until ctx ends.
 func (m *Meter) Run(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	at, used := time.Now(), cputime.Used()
 	for {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -51,12 +52,7 @@ func (c *Command) Get(key string) (string, bool) {
 
 // Has reports whether the command has this word, as a value without a key or as a key.
 func (c *Command) Has(word string) bool {
-	for _, a := range c.Args {
-		if a.Key == word || a.Key == "" && a.Value == word {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Args, func(a Arg) bool { return a.Key == word || a.Key == "" && a.Value == word })
 }
 
 // block is a group of commands and the output that they should have.

@@ -3,6 +3,7 @@ package scenario
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -170,15 +171,9 @@ func (w *World) ClassOf(id do.ID) (*do.Class, error) {
 // Fields parses the arguments that are fields of the class. The keys in except are skipped.
 func (w *World) Fields(c *do.Class, cmd *Command, except ...string) (fields.Map, error) {
 	var pairs []fields.Pair
-next:
 	for _, a := range cmd.Args {
-		if a.Key == "" {
+		if a.Key == "" || slices.Contains(except, a.Key) {
 			continue
-		}
-		for _, e := range except {
-			if a.Key == e {
-				continue next
-			}
 		}
 		n, v, err := w.Value(c, a)
 		if err != nil {

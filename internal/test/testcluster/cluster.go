@@ -130,8 +130,7 @@ func (c *Cluster) Dial(registry *do.Registry) *client.Repository {
 	cfg := client.Config{Registry: registry, TLS: client.Pinned(c.Pin), Log: c.Log, Timeout: 20 * time.Second}
 	for {
 		r, err := client.Dial(c.t.Context(), c.Addr, cfg)
-		var early *client.EjectError
-		if !errors.As(err, &early) || early.Reason != wire.ReasonNotReady {
+		if early, ok := errors.AsType[*client.EjectError](err); !ok || early.Reason != wire.ReasonNotReady {
 			require.NoError(c.t, err)
 			return r
 		}

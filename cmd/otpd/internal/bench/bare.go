@@ -219,13 +219,12 @@ func (s *bareServer) gather(p *barePeer, b []byte) error {
 
 // flushes writes the gathered frames at a fixed interval.
 func (s *bareServer) flushes() {
-	t := time.NewTicker(s.flush)
-	defer t.Stop()
+	t := time.Tick(s.flush)
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
-		case <-t.C:
+		case <-t:
 			s.mu.Lock()
 			s.flushLocked()
 			s.mu.Unlock()

@@ -123,8 +123,7 @@ func (b *bot) stall(since time.Duration) {
 		if err == nil {
 			continue
 		}
-		var closed *link.ClosedError
-		if errors.As(err, &closed) && closed.Remote {
+		if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote {
 			b.ejectedAfter, b.ejectedFor = b.load.now()-since, closed.Reason
 		}
 		return

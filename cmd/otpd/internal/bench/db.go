@@ -244,13 +244,12 @@ func (c *dbCmd) commit(ctx context.Context, w *dbWorld, rate int) (s sample, err
 	var h histogram
 	var before Usage
 	var last time.Time
-	tick := time.NewTicker(slice)
-	defer tick.Stop()
+	tick := time.Tick(slice)
 	for sent, done := 0, 0; done < total; {
 		select {
 		case <-ctx.Done():
 			return s, ctx.Err()
-		case now := <-tick.C:
+		case now := <-tick:
 			for ; sent < total && !intended(sent).After(now); sent++ {
 				if sent == skip {
 					before = ownUsage()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -115,10 +116,8 @@ func (s *Server) deleteParent(ctx context.Context, q url.Values) (any, error) {
 		t.send(do.ObjectChannel(parent), &wire.DeleteRAM{DO: parent})
 		t.flush()
 		for s.objects() > before {
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, time.Millisecond) {
 				return 0, ctx.Err()
-			case <-time.After(time.Millisecond):
 			}
 		}
 		return time.Since(begin), nil

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // loadConfig says what the clients of one run do.
@@ -282,12 +283,8 @@ func (l *load) run(server Info) (before, after look, err error) {
 
 // wait waits until a time since zero.
 func (l *load) wait(until time.Duration) error {
-	select {
-	case <-time.After(until - l.now()):
-		return nil
-	case <-l.ctx.Done():
-		return context.Cause(l.ctx)
-	}
+	sleep.For(l.ctx, until-l.now())
+	return context.Cause(l.ctx)
 }
 
 // drainTime is how long a delivery may still come after the measured time, ejectTime how long the server may take to

@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -160,9 +161,7 @@ func (s *storm) enter(ctx context.Context, i int, method string, args []byte) er
 			return fmt.Errorf("login %d by %s: %w", i, strings.ToLower(method+" call"), err)
 		}
 		s.retries.Add(1)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait) {
 			return context.Cause(ctx)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/conform/game"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // object is an object that a scenario has named.
@@ -248,9 +249,7 @@ func (p *play) eventually(ctx context.Context, condition func(context.Context) e
 		if last == nil || ctx.Err() == nil {
 			last = err // a check that the timeout has interrupted says less than the one before
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, pause) {
 			return fmt.Errorf("%w (%w)", last, context.Cause(ctx))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // verb is a kind of step. It has one of two functions: ask if the step has an outcome, and do otherwise.
@@ -232,9 +233,7 @@ func (p *play) attempts(ctx context.Context, args []string) error {
 	}
 	r, open := p.world.relays[0], 0
 	for range 100 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait) {
 			return ctx.Err()
 		}
 		if r.locked(func() { open = r.waiting }); open <= most {

@@ -206,8 +206,7 @@ func (d *demo) watch(ctx context.Context) {
 		settle.Reset(loginPhase)
 	}
 	defer settle.Stop()
-	second := time.NewTicker(time.Second)
-	defer second.Stop()
+	second := time.Tick(time.Second)
 	last := d.sum()
 	for {
 		select {
@@ -219,7 +218,7 @@ func (d *demo) watch(ctx context.Context) {
 				continue
 			}
 			d.settled, d.before, d.stoodBefore = time.Now(), d.sum(), d.stood.sum()
-		case now := <-second.C:
+		case now := <-second:
 			s := d.sum()
 			stats, err := d.world.stats(ctx)
 			if ctx.Err() != nil {

@@ -60,11 +60,10 @@ const (
 func (d *demo) quiet(ctx context.Context) error {
 	began, stood := time.Now(), d.stood.sum()
 	last, since := d.sum().Deliveries, began
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
+	look := time.Tick(20 * time.Millisecond)
 	for {
 		select {
-		case now := <-look.C:
+		case now := <-look:
 			if n := d.sum().Deliveries; n != last {
 				last, since = n, now
 			}

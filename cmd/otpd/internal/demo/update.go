@@ -27,11 +27,10 @@ func (d *demo) update(ctx context.Context) (wait func() error) {
 	}
 	ended := make(chan error, 1)
 	go func() {
-		next := time.NewTicker(every)
-		defer next.Stop()
+		next := time.Tick(every)
 		for i := 0; ; i = (i + 1) % d.opts.Cluster {
 			select {
-			case <-next.C:
+			case <-next:
 			case <-ctx.Done():
 				ended <- nil
 				return

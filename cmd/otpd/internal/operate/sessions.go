@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 type sessionsCmd struct {
@@ -212,7 +213,7 @@ func (c *topCmd) Run() error {
 		if err := daemon.Get(ctx, "/sessions", map[string]string{"limit": "0"}, nil); err != nil {
 			return err
 		}
-		for wait := time.Second; pause(ctx, wait); wait = c.Every {
+		for wait := time.Second; sleep.For(ctx, wait); wait = c.Every {
 			var list api.SessionList
 			if err := daemon.Get(ctx, "/sessions", map[string]string{"sort": c.Sort, "limit": strconv.Itoa(c.Limit)}, &list); ctx.Err() != nil {
 				return nil

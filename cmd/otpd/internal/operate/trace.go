@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // tracePause is the time between two polls. It allows 5,000 messages a second from each daemon.
@@ -57,21 +58,11 @@ func (c *traceCmd) Run() error {
 			if t.Dropped > 0 {
 				fmt.Fprintf(os.Stderr, "otpd: %d messages were dropped: narrow the trace\n", t.Dropped)
 			}
-			if !pause(ctx, tracePause) {
+			if !sleep.For(ctx, tracePause) {
 				return nil
 			}
 		}
 	})
-}
-
-// pause waits, and reports whether ctx has not ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func describeMessage(m *api.TraceMessage) string {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // mapCmd is `otpd map`.
@@ -175,7 +176,7 @@ func (c *costsCmd) Run() error {
 	return c.With(func(ctx context.Context, daemon *Client) error {
 		var costs api.Costs
 		for try := 0; costs.Seconds == 0 && try < 20; try++ {
-			if try > 0 && !pause(ctx, 500*time.Millisecond) {
+			if try > 0 && !sleep.For(ctx, 500*time.Millisecond) {
 				return ctx.Err()
 			}
 			if err := daemon.Get(ctx, "/costs", map[string]string{"limit": strconv.Itoa(c.Limit)}, &costs); err != nil {
