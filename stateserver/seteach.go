@@ -6,8 +6,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// setEach applies the sets of a tick, or the steps of a round of inputs. Nearly all of them are plain, and share one answer. Any other is handled as if it had come alone. A
-// refusal is answered and counted, but is no error of the Step, which would mean that nothing has changed.
+// setEach applies the sets of a tick or of a round of inputs. Nearly all are plain, and share one answer. Any other is handled as if it had come
+// alone. A refusal is answered and counted, but is no error of the Step, which would mean that nothing has changed.
 func (s *State) setEach(m *wire.Message, b *wire.SetEach, out *wire.Outbox) {
 	done := make([]wire.SetDone, 0, len(b.Sets))
 	answer := func() {
