@@ -156,6 +156,8 @@ func (fo *fanout) deliverTo(t *session, frames []byte, n int, c *cut) {
 		t.miss(c.events)
 		return
 	}
-	t.conn.append(frames, n)
+	if t.conn.append(frames, n); t.conn.ride.conn != nil && !t.conn.closed {
+		t.conn.schedule() // events and other values do not wait for a tick
+	}
 	fo.stats.Deliveries++
 }

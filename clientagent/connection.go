@@ -246,7 +246,7 @@ func (c *connection) schedule() {
 	}
 }
 
-// markView is markDirty for news of the session's view, which ride with a spread tick.
+// markView is markDirty for latest values and for objects that enter, move or leave, which ride with a spread tick.
 func (c *connection) markView() {
 	q := c.output
 	if q.owed++; c.ride.conn == nil {

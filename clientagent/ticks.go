@@ -14,7 +14,7 @@ type ticks struct {
 	rides   agenda.List[*ride]
 }
 
-// ride is a session's wait for the last part of a spread tick that it sees. Meanwhile, what it is told of its view causes no write. Answers do.
+// ride is a session's wait for the last part of a spread tick that it sees. Meanwhile, latest values, entries and leaves cause no write.
 // Which part is the last is learnt from the period before, so the wait has an end.
 type ride struct {
 	agenda.Entry
