@@ -91,14 +91,14 @@ func (q *queue) runs(r *request) bool {
 	return false
 }
 
-// take takes a batch of about size rows.
+// take takes a batch of about size rows, or transactions.
 func (q *queue) take(size int, now int64) *batch {
 	b := &batch{}
 	q.due = 0
 	blocked := map[do.ID]bool{} // objects whose later requests have to wait
 	taken := map[*request]struct{}{}
 	n := 0
-	for ; n < len(q.waiting) && b.size < size; n++ {
+	for ; n < len(q.waiting) && b.hasRoom(size); n++ {
 		r := q.waiting[n]
 		early := r.due > now
 		if early {
@@ -130,6 +130,10 @@ func (q *queue) take(size int, now int64) *batch {
 	}
 	q.deciding = q.deciding || b.decides()
 	return b
+}
+
+func (b *batch) hasRoom(size int) bool {
+	return b.size < size || b.decides() && len(b.requests) < size && b.size < wire.ChunkRows
 }
 
 func (b *batch) decides() bool { return len(b.requests) > 0 && b.requests[0].kind() == decisions }

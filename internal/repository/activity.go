@@ -486,8 +486,9 @@ func (a *Activity) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
 	}
-	var one [1]Op
-	ops, err := o.takeChanges(one[:0])
+	taken := a.s.Writes.taken[:]
+	defer clear(taken) // a.ops owns their memory
+	ops, err := o.takeChanges(taken[:0])
 	if a.ops == nil && len(ops) > 0 { // a payment or a trade changes two
 		a.ops = make([]Op, 0, max(1, min(len(a.used), 2)))
 	}

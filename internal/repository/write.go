@@ -23,6 +23,7 @@ type writes struct {
 	queued  int       // writes that wait for earlier ones
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
+	taken   [1]Op     // see Activity.gather
 	spare   []*Write  // see tickSet
 	sweeper sweeper
 	turns   turns
