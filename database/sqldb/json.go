@@ -54,7 +54,9 @@ func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, e
 }
 
 // escaped reports whether package json may write a byte of a string in another way.
-func escaped(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' }
+func escaped(c byte) bool {
+	return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&'
+}
 
 func appendJSONFloat(dst []byte, f float64, bits int) []byte {
 	switch {
