@@ -86,7 +86,7 @@ func (k *ticks) endRides(now int64) {
 	for k.rides.Due(now) {
 		r := k.rides.First()
 		k.rides.Remove(r)
-		if c := r.conn; !c.closed {
+		if c := r.conn; !c.closed && (c.prompt() || len(c.out.Ends)+len(c.session.latest) > 0) { // acknowledgements have a wait of their own
 			c.schedule()
 		}
 		r.conn = nil
