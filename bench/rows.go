@@ -70,22 +70,26 @@ func (r row) on(s system, runs int) row {
 	return r
 }
 
+// with returns the row for a system and other players, with one run.
+func (r row) with(s system, players int) row {
+	r.players = players
+	return r.on(s, 1)
+}
+
 // allRows returns the rows of all tables. Each of otpd's is followed by itself at the earlier commits.
 func allRows(commits ...string) (rows []row) {
-	grid := row{table: "grid", workload: world.Grid, players: 1000}
-	groups := row{table: "groups", workload: world.Groups, players: 1000, group: 10, creatures: 5}
+	grid := row{table: "grid", workload: world.Grid, players: 300}
+	groups := row{table: "groups", workload: world.Groups, players: 500, group: 10, creatures: 5}
 	crowd := row{table: "crowd", workload: world.Groups, players: 300, group: 300}
-	template := func(n int) row {
-		return row{table: "template", workload: world.Template, system: otpd, players: n, runs: 1}
-	}
+	template := row{table: "template", workload: world.Template}
 	transfers := row{table: "transfers", workload: world.Transfers, players: 64}
 	tick, quic, hot := groups, groups, transfers
-	tick.workload, quic.table, quic.players, hot.hot = world.Tick, "quic", 600, true
+	tick.workload, quic.table, quic.players, hot.hot = world.Tick, "quic", 300, true
 	for _, r := range []row{
-		grid.on(colyseus, 0), grid.on(otpd, 0), grid.on(floor, 1),
-		groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 3), groups.on(otpdApart, 3), groups.on(otpdPair, 3), groups.on(floor, 1),
-		quic.on(otpdQUIC, 3), quic.on(floorQUIC, 3),
-		template(200), template(400), template(700), template(1000), template(1000).on(floor, 1),
+		grid.on(colyseus, 0), grid.on(otpd, 0), grid.with(colyseus, 500), grid.with(otpd, 500), grid.on(floor, 1),
+		groups.on(colyseus, 0), groups.on(otpd, 0), tick.on(otpdTick, 3), groups.on(otpdApart, 1), groups.on(otpdPair, 3), groups.on(floor, 1),
+		groups.with(colyseus, 1000), groups.with(otpd, 1000), quic.on(otpdQUIC, 1), quic.on(floorQUIC, 1),
+		template.with(otpd, 100), template.with(otpd, 200), template.with(otpd, 400), template.with(floor, 400),
 		crowd.on(colyseus, 1), crowd.on(otpd, 1), crowd.on(floor, 1),
 		transfers.on(otpd, 3), hot.on(otpd, 1), transfers.on(otpdApart, 1), transfers.on(otpdPair, 1),
 	} {
