@@ -1,7 +1,7 @@
 #!/bin/sh
 # build.sh DIR PROGRAM [COMMIT] builds or installs one program of the benchmark in DIR. It runs in the root of a checkout.
 set -eu
-dir=$1 program=$2 commit=${3:-} tags=
+dir=$1 program=$2 commit=${3:-}
 mkdir -p "$dir"
 
 # An earlier commit runs today's bench/game. If it lacks ai.TickEach, the game gets a Tick in its place.
@@ -16,7 +16,16 @@ if [ -n "$commit" ]; then
 	cd "$dir/src"
 	if ! grep -q '^func TickEach' ai/*.go; then
 		sed -i 's/ai\.TickEach(/tickEach(/' bench/game/main.go
-		tags=released
+		cat >>bench/game/main.go <<-'END'
+			func tickEach[T any](repo *ai.Repository, period time.Duration, fn func(context.Context, *T, time.Duration) error) {
+				repo.Tick(period, func(ctx context.Context, dt time.Duration) (err error) {
+					for _, o := range ai.FindAll[T](repo) {
+						err = errors.Join(err, fn(ctx, o, dt))
+					}
+					return err
+				})
+			}
+		END
 	fi
 fi
 
@@ -35,7 +44,7 @@ colyseus)
 	;;
 template)
 	# The game of otpd new gets a larger map and lets many guests in from one address. Its avatars all start in the middle, so they are
-	# spread out as by world.Spot with world.TemplateArea.
+	# spread out as by world.Spot, with 68 square metres each.
 	src=$PWD/cmd/otpd/internal/scaffold/templates/world
 	cp "$src/game.go" "$dir/game.go.txt"
 	cp "$src/main.go" "$dir/main.go.txt"
@@ -60,5 +69,5 @@ template)
 	go build -overlay "$dir/overlay.json" -o "$dir/template" "$src"
 	;;
 otpd) go build -o "$dir/otpd" ./cmd/otpd ;;
-*) go build -tags "$tags" -o "$dir/$program" "./bench/$program" ;;
+*) go build -o "$dir/$program" "./bench/$program" ;;
 esac

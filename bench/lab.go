@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -31,6 +29,8 @@ import (
 	"github.com/otpd/otpd/bench/load"
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/subprocess"
 	"github.com/otpd/otpd/internal/testpg"
 )
 
@@ -56,13 +56,8 @@ func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
 	if o.work, err = filepath.Abs(o.work); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.MkdirAll(o.work, 0o755), l.certify()); err != nil {
+	if err := errors.Join(os.MkdirAll(o.work, 0o755), l.certify(), l.build(ctx, rows)); err != nil {
 		return nil, err
-	}
-	if !o.built {
-		if err := l.build(ctx, rows); err != nil {
-			return nil, err
-		}
 	}
 	threads, err := os.ReadDir("/proc/self/task")
 	for _, t := range threads {
@@ -73,14 +68,12 @@ func newLab(ctx context.Context, o *options, rows []row) (l *lab, err error) {
 	return l, err
 }
 
-// build runs build.sh for each program that the rows need. The floor needs the game beside it, for its schema.
+// build runs build.sh for each program that the rows need.
 func (l *lab) build(ctx context.Context, rows []row) error {
 	needed := map[[2]string]bool{}
 	for _, r := range rows {
 		needed[[2]string{r.program(), r.commit}] = true
-		if r.system.bare {
-			needed[[2]string{r.on(otpd, 0).program()}] = true
-		} else if r.system.apart || r.system.standby {
+		if r.system.apart || r.system.standby {
 			needed[[2]string{"otpd", r.commit}] = true
 		}
 	}
@@ -94,17 +87,15 @@ func (l *lab) build(ctx context.Context, rows []row) error {
 
 // certify writes a self-signed certificate, which the generator trusts.
 func (l *lab) certify() error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	pair, err := link.DevCertificate(time.Now(), "localhost")
 	if err != nil {
 		return err
 	}
-	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 1, 0)}
-	cert, err1 := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	secret, err2 := x509.MarshalPKCS8PrivateKey(key)
-	cert = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	secret, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})
 	l.trust = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	l.trust.RootCAs.AppendCertsFromPEM(cert)
-	return errors.Join(err1, err2, os.WriteFile(l.path("cert.pem"), cert, 0o600),
+	return errors.Join(err, os.WriteFile(l.path("cert.pem"), cert, 0o600),
 		os.WriteFile(l.path("key.pem"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600))
 }
 
@@ -133,8 +124,8 @@ type trial struct {
 	*lab
 	row
 	dir      string
-	running  []*exec.Cmd
-	standby  *exec.Cmd // its time does not count, and it shares the generator's core
+	running  []*subprocess.Process
+	standby  *subprocess.Process // its time does not count, and it shares the generator's core
 	database *testpg.Server
 	profiles map[string]string // addresses by the name of the process
 }
@@ -151,13 +142,10 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if err != nil {
 		return result, err
 	}
-	switch r.program() {
-	case "colyseus":
+	if r.system == colyseus {
 		err = t.start(ctx, "colyseus", "READY", l.path("colyseus/node_modules/@oven/bun-linux-x64/bin/bun"), "--no-install",
 			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures), strconv.Itoa(r.group))
-	case "floor":
-		err = t.startFloor(ctx, ports[0])
-	default:
+	} else {
 		err = t.startOTPD(ctx, ports)
 	}
 	if err != nil {
@@ -185,20 +173,20 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 		},
 	}
 	for _, cmd := range t.running {
-		cfg.Processes = append(cfg.Processes, cmd.Process.Pid)
+		cfg.Processes = append(cfg.Processes, cmd.Cmd.Process.Pid)
 	}
 	if t.standby != nil {
-		cfg.Beside = t.standby.Process.Pid
+		cfg.Beside = t.standby.Cmd.Process.Pid
 	}
 	return load.Run(ctx, cfg)
 }
 
-// schema returns the classes that the generator speaks of. The floor has none, and gets those of the game that it stands beside.
+// schema returns the classes that the generator speaks of.
 func (t *trial) schema(ctx context.Context) (*do.Schema, error) {
 	if t.system == colyseus {
 		return nil, nil
 	}
-	text, err := exec.CommandContext(ctx, t.path(t.commit, t.on(otpd, 0).program()), "--print-schema").Output()
+	text, err := exec.CommandContext(ctx, t.path(t.commit, t.program()), "--print-schema").Output()
 	if err != nil {
 		return nil, fmt.Errorf("--print-schema: %w", err)
 	}
@@ -217,23 +205,10 @@ func freePorts(n int) (ports []int, err error) {
 	return ports, nil
 }
 
-func (t *trial) startFloor(ctx context.Context, port int) error {
-	more := map[world.Workload][]string{
-		world.Grid:     {fmt.Sprint("-area=", world.GridArea)},
-		world.Template: {fmt.Sprint("-area=", world.TemplateArea), fmt.Sprint("-rate=", world.TemplateRate)},
-	}
-	return t.start(ctx, "floor", "READY", append([]string{
-		t.path("floor"), "-listen", fmt.Sprint("127.0.0.1:", port), "-cert", t.path("cert.pem"), "-key", t.path("key.pem"), "-creatures", strconv.Itoa(t.creatures),
-	}, more[t.workload]...)...)
-}
-
 func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto"}
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
-	if t.history > 0 {
-		daemon = append(daemon, "--history", t.history.String())
-	}
 	if t.workload == world.Transfers || t.system.standby {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
 			return err
@@ -267,7 +242,7 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 
 // start starts a process of the server, and waits until its log has a word.
 func (t *trial) start(ctx context.Context, name, ready string, args ...string) error {
-	var cmd *exec.Cmd
+	var cmd *subprocess.Process
 	if err := onServerCore(func() (err error) { cmd, err = t.spawn(name, args); return err }); err != nil {
 		return err
 	}
@@ -283,7 +258,7 @@ func (t *trial) startStandby(ctx context.Context, args []string) (err error) {
 	return t.await(ctx, t.standby, "game", "a shard has a standby")
 }
 
-func (t *trial) spawn(name string, args []string) (*exec.Cmd, error) {
+func (t *trial) spawn(name string, args []string) (*subprocess.Process, error) {
 	log, err := os.Create(t.path(name + ".log"))
 	if err != nil {
 		return nil, err
@@ -292,36 +267,26 @@ func (t *trial) spawn(name string, args []string) (*exec.Cmd, error) {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.dir, log, log
 	cmd.Env = []string{"NODE_ENV=production", "DO_NOT_TRACK=1", "BUN_ENABLE_CRASH_REPORTING=0"} // and no settings of the user
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	return cmd, nil
+	return subprocess.Start(cmd)
 }
 
 // await waits, while cmd runs, until a log has a word.
-func (t *trial) await(ctx context.Context, cmd *exec.Cmd, log, word string) error {
+func (t *trial) await(ctx context.Context, cmd *subprocess.Process, log, word string) error {
 	for end := time.Now().Add(startTime); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		if text, _ := os.ReadFile(t.path(log + ".log")); bytes.Contains(text, []byte(word)) {
 			return nil
 		}
-		if exited(cmd) || time.Now().After(end) {
-			return fmt.Errorf("%s did not start: see the logs in %s", filepath.Base(cmd.Path), t.work)
+		if cmd.Ended() || time.Now().After(end) {
+			return fmt.Errorf("%s did not start: see the logs in %s", filepath.Base(cmd.Cmd.Path), t.work)
 		}
 	}
 	return ctx.Err()
 }
 
-// exited reports whether a process has ended, and leaves its status to Wait.
-func exited(cmd *exec.Cmd) bool {
-	var info unix.Siginfo
-	return unix.Waitid(unix.P_PID, cmd.Process.Pid, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) == nil && info.Signo != 0
-}
-
 func (t *trial) stop() (err error) {
 	for _, cmd := range append(t.running, t.standby) {
 		if cmd != nil {
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
+			_ = cmd.Wait(0) // which kills it
 		}
 	}
 	if t.database != nil {

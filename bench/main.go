@@ -24,9 +24,7 @@ type options struct {
 	rows, page, work, before string
 	warm, time               time.Duration
 	runs, players            int
-	list, built, profile     bool
-	console                  bool
-	history                  time.Duration
+	list, profile, console   bool
 }
 
 func main() {
@@ -41,10 +39,8 @@ func main() {
 	flag.StringVar(&o.before, "before", "", "earlier commits, with commas: each of otpd's rows is there for them, too, as ROW@COMMIT")
 	flag.StringVar(&o.page, "page", "", "Markdown file in which the tables are replaced whose rows were all measured")
 	flag.StringVar(&o.work, "work", filepath.Join(cache, "otpd-bench"), "directory for programs, Colyseus, logs and profiles")
-	flag.BoolVar(&o.built, "built", false, "use the programs that are in the work directory")
 	flag.BoolVar(&o.profile, "profile", false, "write CPU and heap profiles of otpd's processes into the work directory")
 	flag.BoolVar(&o.console, "console", false, "poll otpd's admin API meanwhile, as a console does that shows the map, the costs and a trace")
-	flag.DurationVar(&o.history, "history", 0, "otpd's setting history")
 	flag.Parse()
 	log.SetFlags(0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -70,8 +66,8 @@ func (o *options) run(ctx context.Context) error {
 	if o.players < 0 || o.players%10 != 0 {
 		return fmt.Errorf("-players %d: use a multiple of ten", o.players)
 	}
-	if o.page != "" && (o.console || o.history > 0 || o.players > 0) {
-		return errors.New("-page is for the default settings: leave out -console, -history and -players")
+	if o.page != "" && (o.console || o.players > 0) {
+		return errors.New("-page is for the default settings: leave out -console and -players")
 	}
 	if o.list {
 		for _, r := range rows {

@@ -55,6 +55,6 @@ func TestRowsHaveNamesOfTheirOwn(t *testing.T) {
 		require.False(t, names[r.name()], r.name())
 		names[r.name()] = true
 	}
-	require.True(t, names["groups-tick-1000@b"])
-	require.False(t, names["groups-colyseus-1000@b"])
+	require.True(t, names["groups-tick-500@b"])
+	require.False(t, names["groups-colyseus-500@b"])
 }

@@ -88,7 +88,7 @@ type run struct {
 	players           []*player
 	inside, beats     int
 	begin, from, to   time.Duration // of the timetable, and of the measured time
-	latency           histogram
+	latency           []time.Duration
 	deliveries, exact int // exact: those of the measured time that were not replaced
 	ticks, bytes      int // ticks: those that have reached a player
 	scratch           []byte
@@ -253,7 +253,7 @@ func (r *run) saw(p *player, ack uint32, at time.Duration) {
 	last := &p.last[who%r.Group]
 	for ; *last < n; *last++ {
 		if due := r.due(r.players[who], *last+1); due >= r.from && due < r.to {
-			if r.latency.add(at - due); *last+1 == n {
+			if r.latency = append(r.latency, at-due); *last+1 == n {
 				r.exact++
 			}
 		}
@@ -288,7 +288,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 			}
 			p.send(n)
 		}
-		return b.at != 0 && r.latency.n >= expected
+		return b.at != 0 && len(r.latency) >= expected
 	})
 	if err == nil && b.at == 0 {
 		err = errors.New("the generator was held up")

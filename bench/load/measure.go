@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,32 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// histogram counts latencies up to histogramStep * histogramSize.
-type histogram struct {
-	n      int
-	counts []int32
-}
-
-const (
-	histogramStep = 50 * time.Microsecond
-	histogramSize = 600_000
-)
-
-func (h *histogram) add(d time.Duration) {
-	if h.counts == nil {
-		h.counts = make([]int32, histogramSize)
-	}
-	h.n++
-	h.counts[min(max(int(d/histogramStep), 0), histogramSize-1)]++
-}
-
-// quantile returns a quantile of so many values in milliseconds. Those that are not in h never came.
-func (h *histogram) quantile(q float64, of int) float64 {
-	left := max(int(math.Ceil(q*float64(of))), 1)
-	for i, c := range h.counts {
-		if left -= int(c); left <= 0 {
-			return float64(i+1) * histogramStep.Seconds() * 1e3
-		}
+// quantile returns a quantile of so many latencies in milliseconds. Those that are not among the sorted ones never came.
+func quantile(sorted []time.Duration, q float64, of int) float64 {
+	if n := max(int(math.Ceil(q*float64(of))), 1); n <= len(sorted) {
+		return sorted[n-1].Seconds() * 1e3
 	}
 	return math.Inf(1)
 }
@@ -87,9 +66,10 @@ func sumOf(path string, positions ...int) (sum float64) {
 // result is what happened between two moments, in which so many latencies should have been measured.
 func (r *run) result(a, b usage, expected int) Result {
 	wall, deliveries := (b.at - a.at).Seconds(), float64(b.deliveries-a.deliveries)
+	slices.Sort(r.latency)
 	x := Result{
 		Rate: deliveries / wall, Cores: (b.server - a.server) / wall, Memory: b.memory, Bytes: float64(b.bytes-a.bytes) / deliveries,
-		P50: r.latency.quantile(0.5, expected), P99: r.latency.quantile(0.99, expected), P999: r.latency.quantile(0.999, expected),
+		P50: quantile(r.latency, 0.5, expected), P99: quantile(r.latency, 0.99, expected), P999: quantile(r.latency, 0.999, expected),
 		Generator: (b.own - a.own) / wall,
 	}
 	x.Others = (b.machine-a.machine)/wall - x.Cores - x.Generator

@@ -41,7 +41,7 @@ func (r *run) transfer(ctx context.Context) (Result, error) {
 				r.fail("a transfer was declined, or the rows do not add up")
 			}
 			if at >= r.from {
-				r.latency.add(at - c.open[f.Call])
+				r.latency = append(r.latency, at-c.open[f.Call])
 				r.deliveries++
 			}
 			delete(c.open, f.Call)
@@ -65,7 +65,7 @@ func (r *run) transfer(ctx context.Context) (Result, error) {
 				open += c.fill(transfer, now)
 			}
 		case open == 0 && !audited:
-			result, audited, open = r.result(a, r.usage(), r.latency.n), true, 1
+			result, audited, open = r.result(a, r.usage(), len(r.latency)), true, 1
 			c := callers[0]
 			c.say(c.stream, call(c.next, r.field("Gate", "Audit"), fields.AppendBool(nil, true)))
 		}

@@ -13,8 +13,6 @@ const (
 	Rewards = 10
 	// GridArea is the square metres for each player with which 1,000 players see about 70 each.
 	GridArea = 28
-	// TemplateArea is the same for seeing about 30.
-	TemplateArea = 68
 )
 
 // Ground is the grid of a Land. Players see nine cells.
