@@ -115,3 +115,6 @@ func TestLastingOverloadKeepsTheQueueOfAnObjectShort(t *testing.T) {
 		require.Greater(t, done, 180, "of the 200 that the database has time for")
 	})
 }
+
+// CanGoBack spares the batches a mutex. Waiting for that while another one sleeps would stop the clock.
+func (sluggish) CanGoBack() bool { return false }
