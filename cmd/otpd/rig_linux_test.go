@@ -32,8 +32,6 @@ var rigNames = [...]string{"alpha", "beta", "gamma"}
 
 // rig is a cluster of three daemons and a game with a standby. Each link leads through a relay on loopback.
 type rig struct {
-	grace time.Duration // added to the promise by a row with two faults
-
 	t       *testing.T
 	db      string
 	daemons [3]*rigDaemon

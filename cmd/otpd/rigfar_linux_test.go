@@ -22,7 +22,6 @@ func killedBesideFar(s *rig, f linktest.Fault) {
 	if farFromDatabase(beta)(s, f); f.Delay > 0 {
 		s.awaitStatus(`beta \S+ is \d+ ms away`, 1)
 		s.daemons[alpha].kill()
-		s.grace = promised / 2 // an election that the far one wins too late is repeated, and its takeover alone takes 14 round trips
 	}
 }
 

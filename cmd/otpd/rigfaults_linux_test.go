@@ -122,7 +122,7 @@ func (row faultRow) run(t *testing.T, f linktest.Fault) {
 	if tier.All() {
 		stay = promised // longer than any timeout that the fault sets off
 	}
-	l.keepsPromise("the fault", stay, most+s.grace)
+	l.keepsPromise("the fault", stay, most)
 	require.Eventually(t, func() bool {
 		return regexp.MustCompile(`"level":"WARN".*`+row.log).MatchString(s.logs()) || row.log == ""
 	},
