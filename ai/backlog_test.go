@@ -59,7 +59,7 @@ func flood(t *testing.T, calls int, timeout time.Duration) (all []outcome) {
 			caller.Route([]wire.Message{{To: []do.Channel{do.UberDOG(id)}, From: me, Body: &wire.Call{
 				Context: n, Caller: me, DO: id, Field: field, Args: []byte{0xc3}, Deadline: began.Add(sent(n) + timeout).UnixNano(),
 			}}})
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond) // the clock is synctest's
 		}
 	}()
 	for len(all) < calls {

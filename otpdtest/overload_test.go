@@ -100,7 +100,7 @@ func TestLastingOverloadKeepsTheQueueOfAnObjectShort(t *testing.T) {
 			bids.Go(func() {
 				outcomes[n] = bidder.DoWait(ctx, func(ctx context.Context) error { _, err := lot.Bid.Call(ctx, true); return err })
 			})
-			time.Sleep(40 * time.Millisecond)
+			time.Sleep(40 * time.Millisecond) // the clock is synctest's
 		}
 		bids.Wait()
 		require.NoError(t, errors.Join(outcomes[:40]...), "a burst that can be worked off is not refused")

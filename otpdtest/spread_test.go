@@ -37,7 +37,7 @@ type roles struct{ t *testing.T }
 func (w roles) Do(r Handler, f func(context.Context) error) {
 	require.NoError(w.t, r.DoWait(w.t.Context(), f))
 }
-func (roles) Advance(d time.Duration) { time.Sleep(d); synctest.Wait() }
+func (roles) Advance(d time.Duration) { time.Sleep(d); synctest.Wait() } // on the clock of synctest
 
 type flock struct {
 	world
