@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -323,4 +324,78 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 		return done.Row, nil
 	}
 	return 0, fmt.Errorf("ai: store %s: unexpected %s", id, b.Type())
+}
+
+// In is [FindAll] for the objects in some zones directly below a parent, or in all of its zones if none is given. The parent need not be
+// in this process. The cost depends on the number of results, not on the number of other objects.
+func In[T any](r *Repository, parent do.ID, zones ...do.Zone) []*T {
+	return repository.In[T](&r.core.State, parent, zones)
+}
+
+// Near is [FindAll] for the objects within a radius of obj, without obj itself, the nearest first. It looks in obj's zone, or on the whole
+// grid if obj is on one whose parent is in this process. Distances are between the X and Y of the fields with the keyword position. The
+// result is empty if obj has no position or is not here.
+//
+// obj counts with its present position, and the others with the one that was last saved or received: a new position of theirs counts
+// after Save or Walk, or when the tick or handler has returned. The cost depends on the number of objects of the type within about three
+// radii. The first call for a type, and for a radius of another power of two, looks at all objects of the type.
+func Near[T any](r *Repository, obj *do.Object, radius float64) []*T {
+	return aicore.Near[T](r.core, obj, radius)
+}
+
+// Runs reports whether this process is the AI of an object. The process also has the objects that it only owns or watches, and those are
+// for their own AI to simulate.
+func (r *Repository) Runs(id do.ID) bool { return r.core.Runs(id) }
+
+// TakeZones makes this process the AI of all objects in some zones below a parent, and of all that are created there or move there
+// later, as TakeOver does for one object. An object that arrives stays with its former AI for one round trip, and then enters here with
+// all its values. Its events and calls are not lost meanwhile. An object that leaves stays with this AI until another one takes it.
+//
+// Wait of the result returns when the objects that were there have entered. Alter takes other zones instead, and Remove takes no more;
+// neither gives anything back. Nothing stops two processes from taking the same zone: each object then goes to one of them.
+func (r *Repository) TakeZones(parent do.ID, zones ...do.Zone) (Interest, error) {
+	w, err := r.core.TakeZones(parent, zones...)
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+// Remote returns a copy of an object of the world, whichever process runs it, to read it and to send events and calls to it:
+//
+//	friend, err := ai.Remote[Hero](ctx, repo, id)
+//	if errors.Is(err, ai.CodeNoObject) {
+//		return errors.New("not online")
+//	}
+//	...
+//	return friend.Hear.Send(line)
+//
+// It waits for one round trip. The error is CodeNoObject if the object does not exist or is only in the database, and wire.CodeNoClass if it
+// is not of T's class, so id may come from a player.
+//
+// The copy has the values, location and owner of that moment, and is not updated. Setting its fields has no effect outside of
+// [Repository.Transact], and Save, Move and Delete fail. It can be kept for later handlers.
+//
+// An event leaves when the handler's changes are applied, and reaches its usual audience. That includes this process, if it is the object's
+// AI. The event is lost if the object is gone by then, and the AI may miss it or handle it twice while the object passes to or from this
+// process. Use a call where that matters.
+func Remote[T any](ctx context.Context, r *Repository, id do.ID) (*T, error) {
+	obj := new(T)
+	in, err := do.Bind(obj)
+	if err != nil {
+		return nil, fmt.Errorf("ai: remote %s: %w", id, err)
+	}
+	if err := r.core.Remote(ctx, id, in); err != nil {
+		return nil, err
+	}
+	return obj, nil
+}
+
+// Offline returns those of the accounts that have no session at any daemon, in the given order. It waits for one round trip, however many
+// they are. A player who has lost the connection is online for as long as the session waits.
+//
+// The question follows what the handler has sent to do.Account(id) before. So it tells who did not get that, except for a player who logs
+// in or out at that very moment.
+func (r *Repository) Offline(ctx context.Context, accounts ...do.ID) ([]do.ID, error) {
+	return r.core.Offline(ctx, accounts)
 }

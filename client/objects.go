@@ -119,3 +119,54 @@ func (r *Repository) Traffic() Traffic { return r.core.Traffic() }
 //	Pending  bool          // own writes are not settled
 //	Fields   []fields.Pair // every value that is set, ascending by number
 type ObjectView = repository.ObjectView
+
+// Cacheable is implemented by behaviours whose Go objects are kept when they leave the view, up to Config.Cache of them. An
+// object that comes back in the same life has the same Go object, with what the game stored there beside its fields. Its
+// fields have their present values, and OnGenerate runs again. The method is Cacheable() bool.
+type Cacheable = repository.Cacheable
+
+// Deferrable is implemented by behaviours whose OnGenerate may run later, at most one in each Config.GenerateEvery, so that
+// a crowd does not enter in one frame. Until then Find does not return the object. Its fields are kept up to date, and its
+// handlers wait. An object that leaves first never appears. The method is Deferrable() bool.
+type Deferrable = repository.Deferrable
+
+// Missed reports whether the On method with this context handles a value that was set earlier and missed: while the object
+// was out of view, or because a message was lost. Only On methods with a context can ask.
+func Missed(ctx context.Context) bool { return repository.Missed(ctx) }
+
+// ErrOwnerView is wrapped by errors about what an owner view cannot do. Fields are set on the object that Find returns.
+var ErrOwnerView = repository.ErrOwnerView
+
+// FindOwner returns the owner view of an object: a second Go object, of a behaviour that is registered for do.SideOwner (its
+// name ends in OV), which exists as long as the ownership. It gets ownrecv fields and events, and calls from AIs, which it
+// answers before the other Go object if both could. It can send and call, but not set fields: a handler that does fails with
+// ErrOwnerView.
+func FindOwner[T any](r *Repository, id do.ID) *T {
+	t, _ := do.As[T](r.core.FindOwner(id))
+	return t
+}
+
+// Related waits until all objects of a list are generated, and returns them in the order of the list. Zero ids are skipped,
+// and nil in the result. With an error, the result has the objects that are here.
+func (r *Repository) Related(ctx context.Context, ids ...do.ID) ([]any, error) {
+	return r.core.Related(ctx, ids...)
+}
+
+// ErrOffGrid is wrapped by errors about a position outside of the object's grid.
+var ErrOffGrid = repository.ErrOffGrid
+
+// Follow opens an interest around an owned object: in its zone, on a grid also in the cells around it, and in places that
+// are seen through edges. With outer it shows the same around so many of the parents above: the street around a tavern, or
+// the sea around a ship. The agent moves the interest with the object. If the daemon runs with interests: permitted, outer shows
+// only what the player may see: see docs/games/access.md.
+func (r *Repository) Follow(obj *do.Object, outer int) (Interest, error) {
+	return r.core.Follow(obj, outer)
+}
+
+// Walk is Save for an object with a position that is followed on a grid. If the position has left its cell by more than the
+// hysteresis, the object also moves to the new cell, in the same bundle. If the position is outside the grid, nothing is
+// sent, and the error wraps ErrOffGrid, unless the game has put the object there and the step leads no further out.
+func (r *Repository) Walk(obj *do.Object) error { return r.core.Walk(obj) }
+
+// GridOf returns the grid below a parent, which is known while an object there is followed. Otherwise ok is false.
+func (r *Repository) GridOf(parent do.ID) (g do.Grid, ok bool) { return r.core.GridOf(parent) }

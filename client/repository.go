@@ -420,3 +420,37 @@ func (r *Repository) Every(d time.Duration, fn func(ctx context.Context) error) 
 
 // Stop cancels a timer.
 func (r *Repository) Stop(t *Timer) { r.core.StopTimer(t) }
+
+// Error is an error that the cluster returned. errors.Is(err, CodeGone) checks its code.
+type Error = wire.Error
+
+// Code says why the cluster refused a request.
+type Code = wire.Code
+
+// The codes that most games ask for. Package wire has all, and says what they mean: errors.Is(err, wire.CodeRequired) works, too.
+const (
+	CodeNoObject = wire.CodeNoObject
+	CodeConflict = wire.CodeConflict
+	CodeExists   = wire.CodeExists
+	CodeDenied   = wire.CodeDenied
+	CodeUnique   = wire.CodeUnique
+	CodeAway     = wire.CodeAway
+	CodeTimeout  = wire.CodeTimeout
+	CodeGone     = wire.CodeGone
+	CodeUnknown  = wire.CodeUnknown
+	CodeNotReady = wire.CodeNotReady
+	CodeOverload = wire.CodeOverload
+	CodeNoAI     = wire.CodeNoAI
+	CodeHandler  = wire.CodeHandler
+	CodeRate     = wire.CodeRate
+	CodeLinkLost = wire.CodeLinkLost
+)
+
+// Sleep lets a handler wait for d while others run.
+func (r *Repository) Sleep(ctx context.Context, d time.Duration) error { return r.core.Sleep(ctx, d) }
+
+// Offload runs fn on a goroutine of its own while the handler waits and others run. It is for work that takes long or
+// blocks. fn must not use objects. If ctx ends first, fn continues.
+func (r *Repository) Offload(ctx context.Context, what string, fn func() error) error {
+	return r.loop.Offload(ctx, &r.core.State, what, fn)
+}

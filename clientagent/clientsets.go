@@ -2,7 +2,9 @@ package clientagent
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
@@ -180,4 +182,92 @@ func (rq *requests) clientMove(t *session, f *wire.ClientMove) {
 	}
 	rq.zones.moveSent(to.k, f.Location)
 	rq.out.SendTo(to.channel(), t.channel, body)
+}
+
+// needsNoAnswer reports whether the agent itself can acknowledge the next value of a field. It can for inputs: the client repeats them until
+// the predicted field says that they are used. But an acknowledgement counts for all earlier latest values of the object, so the State must
+// have answered those. Its answer to the first input says so of values that were sent through another agent, or before the object came back.
+func (k *knownObject) needsNoAnswer(in *inField) bool {
+	f, _ := k.o.class.Inputs()
+	return f != nil && f.Number == in.number && in.hasSerial && !slices.ContainsFunc(k.in, func(in inField) bool { return in.hasSerial && !in.acked })
+}
+
+// lastInputs returns the messages that end the waiting inputs of the objects which outlive their owner's session.
+func (t *session) lastInputs() (all []wire.Message) {
+	for _, o := range t.owned {
+		if o.class == nil {
+			continue
+		}
+		if f, _ := o.class.Inputs(); f != nil && !slices.Contains(t.objects, o.id) {
+			all = append(all, wire.Message{
+				To: []do.Channel{do.ObjectChannel(o.id)}, From: t.channel, Body: &wire.DeleteFields{DO: o.id, Fields: []fields.Number{f.Number}},
+			})
+		}
+	}
+	return all
+}
+
+// destination returns where the object will be after all unanswered moves of the client.
+func (k *knownObject) destination() do.Location {
+	if k.moves > 0 {
+		return k.heading
+	}
+	return k.o.location
+}
+
+// setLocation sets the location of an object, and updates what depends on it.
+func (zs *zones) setLocation(o *object, l do.Location) {
+	o.location = l
+	if o.owner != nil {
+		zs.keepRules(o)
+		zs.noteMove(o.owner)
+	}
+}
+
+// keepRules keeps the rules at the location of an owned object, since its client may move it.
+func (zs *zones) keepRules(o *object) {
+	var want do.ID
+	if zs.schema.zoned && o.owner != nil {
+		want = o.location.Parent
+	}
+	if o.rules != nil && o.rules.parent == want || o.rules == nil && want.IsZero() {
+		return
+	}
+	old := o.rules
+	o.rules = nil
+	if !want.IsZero() {
+		o.rules = zs.use(want)
+	}
+	zs.releaseAny(old)
+}
+
+// moveSent notes a move that was forwarded. The rules at its destination are kept until it is answered.
+func (zs *zones) moveSent(k *knownObject, to do.Location) {
+	k.moves++
+	k.heading = to
+	if zs.schema.zoned {
+		old := k.aheadRules
+		k.aheadRules = zs.use(to.Parent)
+		zs.releaseAny(old)
+	}
+}
+
+// endMoves forgets the unanswered moves of an object.
+func (zs *zones) endMoves(k *knownObject) {
+	k.moves, k.heading = 0, do.Location{}
+	zs.releaseAny(k.aheadRules)
+	k.aheadRules = nil
+}
+
+func (rq *requests) moveAnswered(t *session, q *request) {
+	if q.kind != requestMove {
+		return
+	}
+	k := rq.objects.known(t, q.to.ID)
+	if k == nil || k.moves == 0 {
+		return
+	}
+	if k.moves--; k.moves == 0 {
+		rq.zones.endMoves(k)
+	}
 }

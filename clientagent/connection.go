@@ -24,7 +24,7 @@ type connection struct {
 	closed    bool       // nothing is sent any more
 	dirty     bool       // in output.dirty
 	unwritten bool       // in output.unwritten
-	paused    bool       // the client does not read: see pause.go
+	paused    bool       // the client does not read: see backlog.go
 	pending   int        // bytes that were flushed and are not known to be written
 	allowed   int        // bytes of pending and out.Stream that do not count as backlog: see backlog.go
 	acks      int        // bytes of out.Stream that acknowledge latest values, or wait for a tick

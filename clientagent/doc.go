@@ -15,7 +15,7 @@
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
 // permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
 //
-// In a cluster a session outlives its agent: see will.go and adopt.go. It moves to an agent that its client can reach: see claims.go.
+// In a cluster a session outlives its agent: see will.go. It moves to an agent that its client can reach: see return.go.
 //
 // # Views
 //
@@ -41,13 +41,13 @@
 // other, and hears of changes on the channel of the parent's children. DONE waits until all of them are known.
 //
 // The same rules decide which moves and positions of clients are valid, and, if clients need a permission, which interests
-// they may open and where they may move (permitted.go). The session's input waits while they are unknown. Auto zones open and close with the objects that a
+// they may open and where they may move (interestpolicy.go). The session's input waits while they are unknown. Auto zones open and close with the objects that a
 // session sees. All this is settled at the end of a Step, when no loop over viewers is running.
 //
-// Private parents and objects that only AIs move are in private.go. A session also sees the objects that watch fields of its own objects
+// Private parents and objects that only AIs move are in interestpolicy.go. A session also sees the objects that watch fields of its own objects
 // name, wherever they are: see watch.go.
 //
-// sessioninfo.go and sight.go tell operators who is online and what each session sees, and explain.go why.
+// inspect.go and sight.go tell operators who is online and what each session sees, and explain.go why.
 //
 // # Calls
 //
@@ -64,7 +64,7 @@
 // if the connection has them. A session that is behind has to wait for them, and its output does not grow. If a value
 // stands for 200 ms, it is repeated on the stream, because the last datagram may have been lost. If a client does not read
 // at all, its connection is paused. When the client reads again, it is shown the present state of its view. backlog.go says which
-// output counts for that, stopped.go how a client is noticed that reads but does not run, and oversize.go how an object travels that is larger than a frame.
+// output counts for that, and how a client is noticed that reads but does not run. output.go says how an object travels that is larger than a frame.
 //
-// The shell decides when to flush: at the end of a game's tick (ticks.go), and otherwise at an interval that follows the load (pace.go).
+// The shell decides when to flush: at the end of a game's tick, and otherwise at an interval that follows the load (pace.go).
 package clientagent

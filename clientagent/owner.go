@@ -139,3 +139,154 @@ func (vs *views) askOwner(o *object, others ...do.Channel) {
 
 // ownedBy reports whether t owns the object. It may be called on nil.
 func (o *object) ownedBy(t *session) bool { return o != nil && o.owner != nil && o.owner.t == t }
+
+// addSessionObject ties an object and a session to each other: one ends with the other (rule 101). If the whole agent
+// dies, the director deletes the object.
+func (s *State) addSessionObject(t *session, id do.ID) {
+	i := t.ownedDeletion(id)
+	if i >= 0 { // it has stood in for the tie, and must not outlast removeSessionObject
+		t.postRemoves = slices.Delete(t.postRemoves, i, i+1)
+	}
+	if !slices.Contains(t.objects, id) {
+		t.objects = append(t.objects, id)
+	} else if i < 0 {
+		return
+	}
+	t.mirrorPostRemoves()
+}
+
+// ownedDeletion returns the index of the post-remove that deletes an object if the session owns it, or -1. A login leaves one before it
+// activates the object, when it cannot tie that to the session yet.
+func (t *session) ownedDeletion(id do.ID) int {
+	return slices.IndexFunc(t.postRemoves, func(m wire.Message) bool {
+		b, ok := m.Body.(*wire.DeleteRAM)
+		return ok && b.Owned && b.DO == id && m.From == t.channel
+	})
+}
+
+// removeSessionObject undoes addSessionObject. If the client only knew that it owns the object, it now sees it like any
+// other (rule 103), and it learns if the object has left its view (rule 120).
+func (s *State) removeSessionObject(t *session, id do.ID) {
+	i := slices.Index(t.objects, id)
+	if i < 0 {
+		return
+	}
+	t.objects = slices.Delete(t.objects, i, i+1)
+	t.mirrorPostRemoves()
+	k := s.objects.known(t, id)
+	if k == nil {
+		return
+	}
+	if k.silent {
+		s.objects.ask(k.o)
+	} else if k.lingers {
+		t.conn.leave(k.o.alias, wire.LeaveMoved)
+	}
+	k.silent, k.lingers = false, false
+}
+
+// mirrorPostRemoves tells the director what to send if the agent dies before the session ends.
+func (t *session) mirrorPostRemoves() {
+	if t.failsOver() {
+		t.changeWill()
+		return
+	}
+	t.env.control(&wire.ClearPostRemoves{Key: t.channel})
+	for _, m := range t.lastMessages() {
+		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
+	}
+}
+
+// lastMessages returns the messages that end the session without its agent.
+func (t *session) lastMessages() (all []wire.Message) {
+	for _, id := range t.objects {
+		all = append(all, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: t.channel, Body: &wire.DeleteRAM{DO: id}})
+	}
+	all = append(all, t.postRemoves...)
+	if last := t.lastHook(); last != nil {
+		all = append(all, last.Message)
+	}
+	return all
+}
+
+// lastHook is how the game hears of the session's end if the agent dies, or nil. An agent without a schema goes by the one before it.
+func (t *session) lastHook() *wire.AddPostRemove {
+	h := &t.env.hooks
+	if !t.hooked || h.to.IsZero() {
+		return t.hookBefore
+	}
+	return &wire.AddPostRemove{Key: t.channel, Message: h.event(t, h.end, ended(t, wire.ReasonInternal, "its agent is gone"))}
+}
+
+func (t *session) addPostRemove(m wire.Message) {
+	if b, ok := m.Body.(*wire.DeleteRAM); ok && b.Owned && m.From == t.channel && t.ownedDeletion(b.DO) >= 0 {
+		return
+	}
+	t.postRemoves = append(t.postRemoves, m)
+	if !t.failsOver() {
+		t.env.control(&wire.AddPostRemove{Key: t.channel, Message: m})
+	}
+}
+
+func (t *session) clearPostRemoves() {
+	t.postRemoves = nil
+	t.mirrorPostRemoves()
+}
+
+// sentDeletion is the deletion of a session object after its session has ended. The message may get lost if the owner
+// of the partition dies. Nobody else would delete the object, so it would stay forever.
+type sentDeletion struct {
+	id    do.ID
+	from  do.Channel
+	until int64 // by then, a lost link has been reported
+}
+
+// deletions deletes the session objects of ended sessions, and repeats a deletion that a link may have lost.
+type deletions struct {
+	*env
+	list []sentDeletion // ascending by time
+}
+
+// deleteAll deletes the session objects of a session that ends. If the session ends because an object was deleted, that
+// object may have begun a new life for the same session, of which the agent has not heard yet. It is deleted, too.
+func (d *deletions) deleteAll(t *session) {
+	for _, id := range t.objects {
+		d.out.SendTo(do.ObjectChannel(id), t.channel, &wire.DeleteRAM{DO: id})
+	}
+	for _, id := range t.deleted {
+		d.out.SendTo(do.ObjectChannel(id), t.channel, &wire.DeleteRAM{DO: id, Owned: true})
+	}
+}
+
+// keep remembers the deletions of a session that has ended. The director keeps them as well, in case this agent dies
+// first.
+func (d *deletions) keep(t *session) {
+	for _, id := range slices.Concat(t.objects, t.deleted) {
+		d.list = append(d.list, sentDeletion{id, t.channel, d.now + int64(d.cfg.RequestTimeout)})
+		d.control(&wire.AddPostRemove{Key: t.channel, Message: wire.Message{
+			To: []do.Channel{do.ObjectChannel(id)}, From: t.channel, Body: &wire.DeleteRAM{DO: id, Owned: true},
+		}})
+	}
+}
+
+// repeat sends the deletions again that the old owner of a partition may not have received. They delete only what the
+// session still owns, because the row of a player may be active again for another session.
+func (d *deletions) repeat(b *wire.LinkLost) {
+	d.sweep()
+	for _, r := range d.list {
+		if b.Holds(r.id) && !b.Dead {
+			d.out.SendTo(do.ObjectChannel(r.id), r.from, &wire.DeleteRAM{DO: r.id, Owned: true})
+		}
+	}
+}
+
+// sweep forgets old deletions.
+func (d *deletions) sweep() {
+	n := 0
+	for ; n < len(d.list) && d.list[n].until <= d.now; n++ {
+		if n == 0 || d.list[n].from != d.list[n-1].from {
+			d.control(&wire.ClearPostRemoves{Key: d.list[n].from})
+		}
+	}
+	d.list = slices.Delete(d.list, 0, n)
+}

@@ -4,6 +4,11 @@ import (
 	"math"
 	"runtime"
 	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/wire"
 )
 
 const (
@@ -145,4 +150,294 @@ func (p *pace) flushed(now time.Time) {
 		p.more = 0
 	}
 	p.due = time.Time{}
+}
+
+const (
+	// inputAtOnce is the number of inputs per second and two cores up to which each is handled as soon as it comes.
+	inputAtOnce = 4_000
+	// inputRest is how long input is gathered above that. Agent, State and game then wake up once for many inputs.
+	inputRest = 2 * time.Millisecond
+)
+
+// inputPace decides whether input is gathered.
+type inputPace struct {
+	began  time.Time // of the current window
+	inputs int       // in it
+	rest   time.Duration
+}
+
+// after counts inputs that were just taken, and returns how long to wait before the next ones.
+func (p *inputPace) after(inputs int, now time.Time) time.Duration {
+	p.inputs += inputs
+	if passed := now.Sub(p.began); passed >= paceWindow {
+		if p.rest = 0; float64(p.inputs)/passed.Seconds() > inputAtOnce*max(1, float64(runtime.GOMAXPROCS(0))/2) {
+			p.rest = inputRest
+		}
+		p.began, p.inputs = now, 0
+	}
+	return p.rest
+}
+
+// polledInputs is what one Poll has read.
+type polledInputs struct {
+	bodies []wire.Body
+	at     time.Time
+	more   bool // other connections can be read already
+}
+
+// polling reads the connections that need no goroutine of their own.
+type polling struct {
+	poller *link.Poller // nil until the first WebSocket
+	inputs chan polledInputs
+
+	// Owned by poll.
+	bodies []wire.Body
+	frames []wire.SessionFrames // memory for bodies, which is never used again
+}
+
+// poll passes what the poller reads to the agent, until the poller is closed. It goes on after the agent's loop, which lets clients close
+// their connections.
+func (a *Agent) poll() {
+	q := &a.polling
+	for pace := (inputPace{}); ; {
+		more, err := q.poller.Poll()
+		if err != nil {
+			return
+		}
+		in := polledInputs{q.bodies, time.Now(), more}
+		if len(in.bodies) == 0 {
+			continue
+		}
+		q.bodies = q.bodies[len(q.bodies):]
+		select {
+		case q.inputs <- in:
+		case <-a.ended:
+		}
+		if rest := pace.after(len(in.bodies), in.at); !more {
+			time.Sleep(rest)
+		}
+	}
+}
+
+// pollSlab is how many inputs share an allocation.
+const pollSlab = 256
+
+func (q *polling) add(b wire.Body) {
+	if len(q.bodies) == cap(q.bodies) {
+		q.bodies = append(make([]wire.Body, 0, len(q.bodies)+pollSlab), q.bodies...)
+	}
+	q.bodies = append(q.bodies, b)
+}
+
+func (q *polling) addFrames(session do.ID, frames []byte) {
+	if len(q.frames) == cap(q.frames) {
+		q.frames = make([]wire.SessionFrames, 0, pollSlab)
+	}
+	q.frames = append(q.frames, wire.SessionFrames{Session: session, Bytes: frames})
+	q.add(&q.frames[len(q.frames)-1])
+}
+
+// polls reports whether there is a poller for a connection, and starts that if necessary.
+func (a *Agent) polls(c link.Conn) bool {
+	if link.Carrier(c) != "websocket" {
+		return false
+	}
+	if a.polling.poller == nil {
+		var err error
+		if a.polling.poller, err = link.NewPoller(); err != nil {
+			return false
+		}
+		a.wg.Go(a.poll)
+	}
+	return true
+}
+
+// startReading has the stream of a connection read.
+func (p *peer) startReading() {
+	if !p.a.polls(p.conn) {
+		p.a.wg.Go(p.read)
+		return
+	}
+	ready := make(chan *link.Polled, 1) // the poller may read before Add returns
+	var polled *link.Polled
+	x := p.a.polling.poller.Add(p.conn, p.a.cfg.maxFrame(), func(frames []byte, err error) {
+		if polled == nil {
+			polled = <-ready
+		}
+		p.takePolled(polled, frames, err)
+	})
+	if ready <- x; x == nil {
+		p.a.wg.Go(p.read)
+	}
+}
+
+// takePolled is one round of read, on the poller's goroutine. That cannot wait for credit, so what it has read is passed on.
+func (p *peer) takePolled(polled *link.Polled, frames []byte, err error) {
+	q := &p.a.polling
+	if len(frames) > 0 {
+		p.framed = true
+		p.pingPage(frames)
+	} else if err == nil {
+		frames = p.partFrames()
+	}
+	if len(frames) > 0 {
+		q.addFrames(p.id, frames)
+	}
+	if err != nil {
+		q.add(p.closedBy(err))
+		close(p.reads)
+		return
+	}
+	if p.held() && !p.paused.Swap(true) {
+		polled.Pause()
+		p.a.wg.Go(func() {
+			p.awaitCredit(true)
+			polled.Resume()
+			p.paused.Store(false)
+		})
+	}
+}
+
+// takePolled handles what the poller has read.
+func (a *Agent) takePolled(in polledInputs) {
+	waited := time.Since(in.at)
+	for _, b := range in.bodies {
+		a.latency.Observe(waited)
+		a.step(wire.Message{Body: b})
+	}
+}
+
+// ticks lets the output of a game loop leave as the game has gathered it: one write for each session, as soon as the tick is through.
+// Acknowledgements ride along, or each input of a player would cost a packet of its own.
+type ticks struct {
+	flushes uint64 // for ticks, so far
+	due     bool   // a session waits for the next one
+	acks    queue[heldAck]
+	rides   agenda.List[*ride]
+}
+
+// ride is a session's wait for the last part of a spread tick that it sees. Meanwhile, latest values, entries and leaves cause no write.
+// Which part is the last is learnt from the period before, so the wait has an end.
+type ride struct {
+	agenda.Entry
+	conn       *connection // nil: it does not wait
+	part, last uint8       // the one that came last, and the last one of the period before
+	partAt     int64
+}
+
+// heldAck is an acknowledgement that waits for a tick.
+type heldAck struct {
+	conn  *connection
+	until int64
+}
+
+// tickMost is the longest time between two ticks for which acknowledgements wait, in nanoseconds. It covers 20 Hz with a late tick, and is
+// well below the 200 ms after which clients repeat latest values.
+const tickMost = int64(75e6)
+
+// Ticked reports whether sessions wait for a wire.Flush with Ticked.
+func (s *State) Ticked() bool { return s.output.ticks.due }
+
+// end notes that a tick has changed objects at a place, which is nil if nobody watches it.
+func (k *ticks) end(p *place, phase wire.Phase) {
+	if p == nil {
+		return
+	}
+	k.due = true
+	for _, w := range p.watches {
+		c := &w.session.conn
+		if c.ticked = k.flushes + 1; phase.Parts > 0 {
+			k.notePart(c, phase)
+		} else if c.ride.conn != nil {
+			c.schedule()
+		}
+	}
+}
+
+// notePart has a session flushed if this is the last part that it sees, and lets its output wait for the next such part.
+func (k *ticks) notePart(c *connection, phase wire.Phase) {
+	r, now, step := &c.ride, c.output.now, int64(phase.Step)
+	period := step * int64(phase.Parts)
+	again := phase.Part == r.part && now-r.partAt < period/2
+	if phase.Part <= r.part && !again {
+		r.last = r.part
+	}
+	r.part, r.partAt = phase.Part, now
+	wait := (int64(r.last) - int64(r.part)) * step
+	if wait <= 0 {
+		c.schedule()
+		wait = period
+	}
+	if again {
+		return
+	}
+	k.rides.Remove(r)
+	if r.conn = nil; wait+rideLate <= tickMost {
+		r.conn = c
+		k.rides.Add(now+wait+rideLate, r)
+	} else {
+		c.schedule()
+	}
+}
+
+// rideLate is how late a part may be, in nanoseconds.
+const rideLate = int64(15e6)
+
+// endRides has the sessions flushed whose part has not come.
+func (k *ticks) endRides(now int64) {
+	for k.rides.Due(now) {
+		r := k.rides.First()
+		k.rides.Remove(r)
+		if c := r.conn; !c.closed && (c.prompt() || len(c.out.Ends)+len(c.session.latest) > 0) { // acknowledgements have a wait of their own
+			c.schedule()
+		}
+		r.conn = nil
+	}
+}
+
+// flush returns the number of the flush that is due.
+func (k *ticks) flush() uint64 {
+	k.due = false
+	k.flushes++
+	return k.flushes
+}
+
+// expectTick is called after a flush for a tick. If that has followed another one closely, the next is worth waiting for.
+func (c *connection) expectTick() {
+	now := c.output.now
+	if now-c.lastTick <= tickMost {
+		c.nextTick = now + tickMost
+	}
+	c.lastTick = now
+}
+
+// ackWithTick is extend for an acknowledgement that leaves with the next tick. It returns false, and does nothing, if none is expected.
+func (c *connection) ackWithTick(stream []byte) bool {
+	if c.output.now >= c.nextTick {
+		return false
+	}
+	c.holdAck(stream)
+	return true
+}
+
+// holdAck is extend for an acknowledgement that waits for other output, for at most tickMost.
+func (c *connection) holdAck(stream []byte) {
+	if q := c.output; !c.closed {
+		c.acks += len(stream) - len(c.out.Stream)
+		c.out.Stream = stream
+		c.sent++
+		q.ticks.acks.add(heldAck{c, q.now + tickMost})
+	}
+}
+
+// releaseAcks has the acknowledgements flushed whose tick has not come.
+func (k *ticks) releaseAcks(now int64) {
+	n := 0
+	for ; n < k.acks.len() && k.acks.at(n).until <= now; n++ {
+		if c := k.acks.at(n).conn; c.acks > 0 && now >= c.nextTick && !c.closed {
+			c.acks = 0
+			c.markDirty()
+		}
+	}
+	k.acks.drop(n)
 }

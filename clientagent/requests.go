@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/serials"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -162,4 +163,173 @@ func (rq *requests) refuse(t *session, context, alias uint32, v verdict, f *wire
 		r.Fields, r.Serial, r.Now = f.Fields, f.Serial, f.Now
 	}
 	t.conn.send(r)
+}
+
+// Replies to the agent's own requests. The context says which part has sent the request.
+
+// channelsAdded handles the acknowledgement of a subscription.
+func (s *State) channelsAdded(b *wire.ChannelsAdded) {
+	s.zones.subscribed(b.Context)
+	s.openings.subscribed(b.Context)
+	s.confirmed(b.Context)
+}
+
+// zoneEntries handles entries of objects that the agent has asked for.
+func (s *State) zoneEntries(b *wire.ZoneEntries) {
+	if o := s.objects.gaps[b.Context]; o != nil {
+		if o.owner != nil && o.owner.t.arriving {
+			s.loaded = append(s.loaded, o.owner.t)
+		}
+		s.views.answeredGap(o, b)
+	} else if r := s.zones.asks[b.Context]; r != nil {
+		s.zones.answered(r, b.Entries)
+		s.watching.answered(r.parent, b)
+	} else {
+		s.openings.entries(b)
+	}
+}
+
+// failed handles the refusal of a request of a client or of the agent. If the client's session has ended, it is
+// ignored.
+func (s *State) failed(m *wire.Message, b *wire.Failed) {
+	if t := s.sessions.addressed(m.To); t != nil {
+		if t.seeks.context != 0 && t.seeks.context == b.Context {
+			s.sought(m, b.Context, "")
+			return
+		}
+		s.requests.refused(t, b)
+		return
+	}
+	switch b.Of {
+	case wire.TypeGetZonesObjects:
+		s.failedOpening(b)
+	case wire.TypeAskEntries:
+		s.zoneEntries(&wire.ZoneEntries{Context: b.Context})
+	}
+}
+
+// failedOpening ends an opening because the parent does not exist (rule 83).
+func (s *State) failedOpening(b *wire.Failed) {
+	s.openings.questionDone(b.Context)
+	o := s.openings.byContext[b.Context]
+	if o == nil {
+		return
+	}
+	s.openings.setAbsent(o, b.Code == wire.CodeNoParent)
+	s.openings.loaded(o, b.Code, b.Text)
+	if o.place != nil && (b.Code == wire.CodeNoParent || b.Code == wire.CodeNoObject) {
+		s.interests.closeBelow(o.parent)
+	}
+}
+
+// A session that moves takes its unanswered requests with it: the answers come to the session's channel, with the contexts that the agent
+// before has given.
+
+// images returns the unanswered requests of a session. Refusals that wait for the current values are sent without them.
+func (rq *requests) images(t *session) []wire.AskedImage {
+	rq.giveUp(t, func(q *request) bool { return q.kind == requestCurrent || q.hasReply() })
+	all := make([]wire.AskedImage, len(t.asked))
+	for i, q := range t.asked {
+		all[i] = wire.AskedImage{Context: q.context, Kind: uint8(q.kind), Client: q.client, Alias: q.alias, To: q.to, Until: q.deadline}
+	}
+	return all
+}
+
+// revive takes over the requests of a session that has moved here.
+func (rq *requests) revive(t *session, asked []wire.AskedImage, names renaming) {
+	for _, a := range asked {
+		q := request{context: a.Context, kind: requestKind(a.Kind), client: a.Client, alias: names[a.Alias], to: a.To, deadline: a.Until}
+		t.asked = append(t.asked, q)
+		if q.kind == requestCall {
+			t.calls.begin(q.client)
+		}
+	}
+}
+
+// linkLost answers the requests that a lost process will not answer.
+func (rq *requests) linkLost(b *wire.LinkLost) {
+	for _, t := range rq.sessions.order {
+		rq.giveUp(t, func(q *request) bool { return b.Ends(q.to) })
+	}
+}
+
+// agentEnded settles the moves to and from an agent that has ended. Answers for their sessions may have gone there, or have been dropped
+// while they waited for it. The clients are told now, and not at their deadlines.
+func (s *State) agentEnded(agent do.Channel) {
+	m := &s.moving
+	var doubtful []do.ID
+	if m.sent && m.order.To == agent {
+		for _, h := range m.handed {
+			doubtful = append(doubtful, h.channel.ID)
+		}
+	}
+	for _, t := range m.unconfirmed {
+		if t.will.first == agent {
+			doubtful = append(doubtful, t.id)
+		}
+	}
+	m.agentEnded(agent)
+	for _, id := range doubtful {
+		if t := s.sessions.byID[id]; t != nil {
+			s.requests.giveUp(t, func(*request) bool { return true })
+		}
+	}
+}
+
+// linkLostLatest refuses the unacknowledged latest values of objects whose State was lost, each field by its newest
+// serial.
+func (rq *requests) linkLostLatest(b *wire.LinkLost) {
+	for _, t := range rq.sessions.order {
+		for _, k := range t.known.sorted() {
+			if !b.Holds(k.o.id) {
+				continue
+			}
+			for i := range k.in {
+				in := &k.in[i]
+				if !in.hasSerial || in.acked {
+					continue
+				}
+				in.acked = true
+				t.unknownUntil = rq.now + int64(rq.cfg.RequestTimeout)
+				t.conn.send(&wire.ClientRefused{Alias: k.o.alias, Serial: in.serial, Code: wire.CodeUnknown, Text: "the link was lost"})
+			}
+		}
+	}
+}
+
+// refuseFormer passes on the refusal of a latest value after the object has left, because the client still waits for
+// it.
+func (rq *requests) refuseFormer(t *session, b *wire.Failed) {
+	k := rq.objects.known(t, b.DO)
+	if k == nil {
+		if alias, ok := t.formerAlias(b.DO); ok {
+			t.conn.send(&wire.ClientRefused{Alias: alias, Serial: b.Serial, Code: b.Code, Text: b.Text})
+		}
+		return
+	}
+	for i := range k.in {
+		if in := &k.in[i]; in.hasSerial && in.serial == b.Serial {
+			in.acked = true
+		}
+	}
+}
+
+// doneLate handles the success of a write whose client was told that the outcome is unknown. The client did not get the
+// values that only owners see, so they are asked for.
+func (rq *requests) doneLate(t *session, b *wire.Done) {
+	if t.unknownUntil <= rq.now {
+		return
+	}
+	if k := rq.objects.known(t, b.DO); k != nil && k.owned {
+		rq.out.SendTo(do.ObjectChannel(b.DO), rq.self, &wire.AskHeld{Owners: []do.Channel{t.channel}, DOs: []do.ID{b.DO}})
+	}
+}
+
+// acknowledge notes that the object's State has answered all latest values up to a serial.
+func (k *knownObject) acknowledge(serial uint16) {
+	for i := range k.in {
+		if in := &k.in[i]; in.hasSerial && !serials.Newer(in.serial, serial) {
+			in.acked = true
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
@@ -380,4 +381,146 @@ func (ss *sessions) reasonFor(id do.ID) (wire.Reason, string) {
 		}
 	}
 	return wire.ReasonNoSession, fmt.Sprintf("session %s is over, or the token was replaced by a newer one", id)
+}
+
+// Batches of latest values are most of a stream, and worthless when a client comes back. So empty batches are kept in their place, which
+// leaves the count of frames right, and a client that has missed some is sent the newest values.
+
+// replaceable is what a connection knows of the batches on its stream.
+type replaceable struct {
+	batches []batchSpan // in out.Stream, ascending
+	upTo    uint64      // frames up to the last batch that was not kept
+}
+
+type batchSpan struct {
+	from, to int    // bytes
+	frames   int    // in the span
+	sent     uint64 // frames up to its end
+}
+
+var emptyBatch = wire.AppendFrame(nil, &wire.ClientLatestBatch{})
+
+// noteBatches records that the stream has got n batches from an offset on.
+func (c *connection) noteBatches(from, n int) {
+	if c.keeps && len(c.out.Stream) > from {
+		c.replaceable.batches = append(c.replaceable.batches, batchSpan{from, len(c.out.Stream), n, c.sent})
+	}
+}
+
+// keepStream adds out.Stream to the unread frames, without the values of its batches.
+func (c *connection) keepStream() {
+	r, at := &c.replaceable, 0
+	for _, b := range r.batches {
+		sent := b.sent - uint64(b.frames)
+		c.unread.Add(c.out.Stream[at:b.from], sent)
+		for ; sent < b.sent; sent++ {
+			c.unread.Add(emptyBatch, sent+1)
+		}
+		at, r.upTo = b.to, b.sent
+	}
+	c.unread.Add(c.out.Stream[at:], c.sent)
+	r.batches = r.batches[:0]
+}
+
+// inBatchMost is longer than a value can wait for a slow client. An older value was acknowledged, or has been replaced by an entry so long
+// ago that the client could take its serial for a new one.
+const inBatchMost = 5 * time.Minute
+
+// replaceBatches schedules the newest values for a client that has received so many frames, if it has missed a batch.
+func (t *session) replaceBatches(received uint64) {
+	if received >= t.conn.replaceable.upTo {
+		return
+	}
+	since := t.env.now - int64(inBatchMost+t.env.cfg.Linger)
+	for _, k := range t.known.sorted() {
+		for i := 0; k.holds() && i < len(k.o.latest); i++ {
+			lf := &k.o.latest[i]
+			if f := k.o.class.Field(lf.number); f != nil && f.Keywords.Audience().Any(fields.Views) && lf.at >= since {
+				k.mark(i)
+				k.streamed |= 1 << i
+			}
+		}
+	}
+}
+
+// A client that comes to another agent is sent to the one with its session. If it comes to another one again instead, it cannot reach
+// this one, although the daemons reach each other. Then the session moves to where the client is.
+
+// claim is what a session knows of its client's visits to other agents, since that was last let in here.
+type claim struct {
+	since int64      // the first visit; 0: there was none
+	by    do.Channel // the agent to which the session is to move; zero: it stays
+}
+
+const (
+	// followFor is how long a client has for following a redirect, nanoseconds. It dials several agents at once, so an earlier visit proves nothing.
+	followFor = int64(1e9)
+	// claimTime is how long the move of claimed sessions may take.
+	claimTime = 10 * time.Second
+)
+
+// claim notes that the client of a session has come to another agent.
+func (m *moving) claim(asked *wire.Message, b *wire.ClaimSession) {
+	s := m.state
+	t := s.sessions.addressed(asked.To)
+	if t == nil || subtle.ConstantTimeCompare(b.Token, t.conn.tokens.newest[:])|subtle.ConstantTimeCompare(b.Token, t.conn.tokens.before[:]) == 0 {
+		return
+	}
+	_, takes := s.wills.heirAt(asked.From)
+	switch {
+	case t.claim.since == 0:
+		t.claim.since = s.now
+	case s.now-t.claim.since >= followFor && takes && t.canMove() && m.context == 0:
+		if t.claim.by.IsZero() {
+			m.claimed = append(m.claimed, t)
+		}
+		t.claim.by = asked.From
+	}
+}
+
+// nextClaim returns the order that moves some of the claimed sessions, or nil if there are none.
+func (m *moving) nextClaim() *wire.MoveSessions {
+	if len(m.claimed) == 0 {
+		return nil
+	}
+	to := m.claimed[0].claim.by
+	h, _ := m.state.wills.heirAt(to) // or else choose refuses it
+	return &wire.MoveSessions{To: to, Addr: h.Address}
+}
+
+// takeClaimed returns the sessions that an agent has claimed. Those that do not move now have to be claimed again.
+func (m *moving) takeClaimed(by do.Channel) (all []*session) {
+	m.claimed = slices.DeleteFunc(m.claimed, func(t *session) bool {
+		if t.claim.by != by {
+			return t.claim.by.IsZero() // its client has returned
+		}
+		if t.claim.by = (do.Channel{}); !t.ended {
+			all = append(all, t)
+		}
+		return true
+	})
+	return all
+}
+
+// unreachable is Stats.Unreachable. One player's trouble passes with the next word of any other.
+func (m *moving) unreachable() bool { return m.unreached > m.state.stats.BytesIn }
+
+// moveClaimed begins to move sessions that other agents have claimed, unless a move is under way.
+func (a *Agent) moveClaimed(ctx context.Context) {
+	order := a.state.moving.nextClaim()
+	if order == nil || a.state.HandsOver() || !a.moves.TryLock() {
+		return
+	}
+	a.wg.Go(func() {
+		defer a.moves.Unlock()
+		ctx, cancel := context.WithTimeout(ctx, claimTime)
+		defer cancel()
+		switch n, err := a.move(ctx, order); {
+		case err != nil:
+			a.log.Warn("players cannot reach this daemon, and their sessions have not moved", "address", a.cfg.Address, "to", order.Addr, "err", err)
+		case n > 0:
+			a.log.Warn("players cannot reach this daemon, so their sessions go to one that they reach: either it has stalled, or the route to its public address is broken",
+				"address", a.cfg.Address, "to", order.Addr, "sessions", n)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -308,3 +309,133 @@ func (s *State) tick(unix int64) {
 		s.schema.ask()
 	}
 }
+
+// env is what the parts of a State share: the configuration, the current Step, and the counters.
+type env struct {
+	cfg      Config
+	self     do.Channel // where replies to the agent's own requests go
+	now      int64      // Unix nanoseconds, from the last Tick
+	seq      uint64     // number of the current Step
+	stamp    wire.Stamp // of its message
+	out      *wire.Outbox
+	contexts uint32     // last context that was used
+	closing  []*session // sessions that were ejected or dropped in this Step
+	loaded   []*session // sessions from another agent for which an interest was loaded in this Step
+	stats    Stats
+	wills    wills
+	hooks    hooks // what the game wants to hear of sessions
+
+	beforeDecode func(b []byte) // hook for tests; may be nil
+
+	needed map[do.Channel]int // number of users of each channel that the agent is subscribed to
+}
+
+// control sends a message to the director, which handles it at this place in the outbox.
+func (e *env) control(b wire.Body) {
+	e.out.SendTo(do.Control(do.RoleDirector), e.self, b)
+}
+
+// need counts a user of c, and reports whether it is the first. Then the agent has to subscribe to c.
+func (e *env) need(c do.Channel) (first bool) {
+	e.needed[c]++
+	return e.needed[c] == 1
+}
+
+// listen counts a user of each channel, and subscribes to them.
+func (e *env) listen(channels ...do.Channel) {
+	for _, c := range channels {
+		e.need(c)
+	}
+	e.control(&wire.AddChannels{Channels: channels})
+}
+
+// unlisten removes a user of each channel, and unsubscribes from channels without users.
+func (e *env) unlisten(channels ...do.Channel) {
+	var silent []do.Channel
+	for _, c := range channels {
+		if e.needed[c]--; e.needed[c] == 0 {
+			delete(e.needed, c)
+			silent = append(silent, c)
+		}
+	}
+	if len(silent) > 0 {
+		e.control(&wire.RemoveChannels{Channels: silent})
+	}
+}
+
+// context returns a new context for a request of the agent's own.
+func (e *env) context() uint32 {
+	e.contexts++
+	e.contexts = cmp.Or(e.contexts, 1)
+	return e.contexts
+}
+
+const (
+	// sweepSome is the least number of sessions or requests that a sweep checks.
+	sweepSome = 256
+	// sweepRound is the number of sweeps that check all of them. Their deadlines are seconds away, so that is often
+	// enough.
+	sweepRound = 16
+)
+
+// sweepShare returns how many of n sessions or requests one sweep checks.
+func sweepShare(n int) int { return min(n, max(sweepSome, n/sweepRound)) }
+
+// beginSweep ends the last sweep of sessions, and begins the next. If there are many it is spread over the ticks to come: each session may
+// need a packet, and players would wait for hundreds of them.
+func (s *State) beginSweep() {
+	s.sweepSessions(0)
+	n := len(s.sessions.order)
+	if s.unswept = sweepShare(n); n <= sweepSome {
+		s.sweepSessions(0)
+	}
+}
+
+// sweepSessions checks the deadlines of the next sessions, until so many of the sweep are left.
+func (s *State) sweepSessions(left int) {
+	for s.unswept = min(s.unswept, len(s.sessions.order)); s.unswept > left; s.unswept-- {
+		if s.swept >= len(s.sessions.order) {
+			s.swept = 0
+		}
+		t := s.sessions.order[s.swept]
+		s.swept++
+		s.interests.sweepFollows(t)
+		s.watching.sweep(t)
+		s.sweepSession(t)
+	}
+}
+
+// sweepSession checks the deadlines of one session.
+func (s *State) sweepSession(t *session) {
+	switch {
+	case t.conn.away():
+		s.checkAway(t)
+	case t.conn.keeps && t.conn.silent():
+		s.loseCarrier(t, "no sign of life")
+	default:
+		t.conn.checkAlive(t.state != wire.StateNew)
+	}
+	s.waiting.sweepAsked(t)
+	s.tellAway(t)
+	t.sweepWill()
+	if t.adopted == adoptedOwned {
+		s.loaded = append(s.loaded, t) // another session may have got what it waits for
+	}
+	if t.unacked.len() > s.cfg.Backlog/leastLeave {
+		t.eject(wire.ReasonSlow, fmt.Sprintf("the client is not acknowledging objects that left: more than %d objects", s.cfg.Backlog/leastLeave))
+	}
+	t.conn.checkHeld()
+	s.interests.resume(t)
+	if !t.conn.away() {
+		t.conn.acknowledge(lateHeartbeat)
+		t.conn.sendAcks()
+	}
+	s.openings.sweepQuestions(t)
+	t.forgetFormer()
+	t.forgetOwnerCalls()
+	s.requests.giveUp(t, func(q *request) bool { return q.deadline <= s.now })
+}
+
+// leastLeave is the least size of a ClientLeave in bytes. A backlog cannot contain more than Backlog/leastLeave of
+// them. So a client with more unacknowledged leaves has read some and does not say so.
+const leastLeave = 4

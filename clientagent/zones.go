@@ -260,3 +260,137 @@ func (zs *zones) sweep() {
 		zs.ask(r)
 	}
 }
+
+// zoneRules is what a parent says about the zones below it: their grid, their edges, and which of them clients may
+// open. It also has the parent's own location. The agent keeps it while it is used. It subscribes to the channel of the
+// parent's children before it asks, and so hears of all later changes.
+//
+// The parent itself has to report its moves. If the agent watched the parent's location instead and asked again after
+// each move, it would always be late for a moving ship, and show clients places that the ship has left.
+type zoneRules struct {
+	parent do.ID
+	users  int    // interests, owned and watched objects, and sessions with waiting input
+	known  bool   // the parent's State has answered; a parent that does not exist has no rules
+	failed bool   // the parent's State did not answer in time
+	asked  uint32 // context of the open question; 0 if there is none
+	until  int64  // when the question times out
+
+	version do.Version
+	class   *do.Class
+	at      do.Location // location of the parent
+
+	value []byte // value of the grid field; nil without a grid
+	grid  do.Grid
+	edges []do.Edge
+	open  []do.Zone
+
+	followers map[*handle]*session // interests that depend on the rules because they follow an object, or the parent may be private
+}
+
+// sure reports whether the rules are known and no newer ones were asked for.
+func (r *zoneRules) sure() bool { return r.known && r.asked == 0 }
+
+// sees appends what is visible from l: on a grid the cells around it, and else only l (rule 164).
+func (r *zoneRules) sees(dst []do.Location, l do.Location) []do.Location {
+	if !r.grid.Contains(l.Zone) {
+		return append(dst, l)
+	}
+	for _, z := range r.grid.Around(nil, l.Zone) {
+		dst = append(dst, do.Location{Parent: l.Parent, Zone: z})
+	}
+	return dst
+}
+
+// closed reports whether a zone can only be entered and left through edges.
+func (r *zoneRules) closed(z do.Zone) bool {
+	return slices.ContainsFunc(r.edges, func(e do.Edge) bool { return e.From == z })
+}
+
+// leads reports whether an edge leads from z to a location.
+func (r *zoneRules) leads(z do.Zone, to do.Location) bool {
+	return slices.ContainsFunc(r.edges, func(e do.Edge) bool { return e.From == z && e.To == to })
+}
+
+// autoChange is a change of the auto zones that a session has open below an object in its view (rule 163).
+type autoChange struct {
+	t     *session
+	id    do.ID
+	zones []do.Zone // empty: all are closed
+}
+
+// setAuto notes the auto zones that m, an entry or a set, has for an object in view. They are opened at the end of the
+// Step.
+func (zs *zones) setAuto(k *knownObject, m fields.Map) {
+	if k.o.class == nil || !k.o.class.Marks().Has(fields.Auto) {
+		return
+	}
+	v, ok := m.Get(k.o.class.Marked(fields.Auto).Number)
+	if !ok {
+		return
+	}
+	zones, _ := do.ParseZones(v) // checked by the object's State
+	zs.autoChanges = append(zs.autoChanges, autoChange{k.t, k.o.id, slices.Compact(slices.Sorted(slices.Values(zones)))})
+}
+
+// closeAuto notes that the object left the view, so that its auto zones are closed.
+func (zs *zones) closeAuto(k *knownObject) {
+	if k.auto != 0 {
+		zs.autoChanges = append(zs.autoChanges, autoChange{t: k.t, id: k.o.id})
+	}
+}
+
+// settleAutos opens, changes and closes the interests for auto zones. The client is only told about them (rule 163).
+func (in *interests) settleAutos() {
+	for i := 0; i < len(in.zones.autoChanges); i++ {
+		a := in.zones.autoChanges[i]
+		if a.t.ended {
+			continue
+		}
+		number := a.t.autos[a.id]
+		h := a.t.handle(number)
+		if h != nil && h.parent != a.id {
+			h = nil // the interest was closed, and its handle is used for something else
+		}
+		k := in.objects.known(a.t, a.id)
+		if k == nil || k.view < 0 {
+			a.zones = nil // the object left the view meanwhile
+		}
+		switch {
+		case len(a.zones) == 0:
+			delete(a.t.autos, a.id)
+			if k != nil {
+				k.auto = 0
+			}
+			if h != nil {
+				in.closeHandle(a.t, h, wire.LeaveInterest, "its parent left the view")
+			}
+		case h != nil && slices.Equal(h.zones, a.zones):
+		case a.t.conn.paused: // The client does not know the parent or these zones yet. They are noted again when the session resumes.
+		default:
+			if h == nil {
+				number = a.t.freeServerHandle()
+			}
+			if a.t.autos == nil {
+				a.t.autos = map[do.ID]uint16{}
+			}
+			a.t.autos[a.id], k.auto = number, number
+			a.t.conn.send(&wire.ClientInterestOpened{Handle: number, Parent: a.id, Zones: a.zones})
+			in.addInterest(&operation{t: a.t}, number, a.id, a.zones)
+		}
+	}
+	clear(in.zones.autoChanges)
+	in.zones.autoChanges = in.zones.autoChanges[:0]
+}
+
+// freeServerHandle returns an unused handle for an interest of the cluster. It searches from the highest number down,
+// because AIs are likely to count up. There may be thousands of auto zones, one for each house in view.
+func (t *session) freeServerHandle() uint16 {
+	n := uint16(1<<16 - 1)
+	for _, h := range slices.Backward(t.handles) {
+		if h.number != n || n == serverHandles {
+			break
+		}
+		n--
+	}
+	return n
+}

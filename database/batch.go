@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -222,5 +223,158 @@ func announce(from do.Channel, op *Op, row uint64, out *wire.Outbox) {
 	}
 	if len(op.Unset) > 0 {
 		out.SendTo(do.Record(op.ID), from, &wire.DBChanged{DO: op.ID, Row: row, Removed: op.Unset})
+	}
+}
+
+// A batch does not wait for another program's lock, because its other requests and its worker would wait, too. A request that meets
+// one goes back to the queue, where it holds up only later requests about its object. States send their own batches again.
+
+const (
+	// lockWait is how long after its arrival a request gives up on a lock. It is tried at least twice.
+	lockWait = 2 * time.Second
+	// lockPause is the least time between two attempts.
+	lockPause = 50 * time.Millisecond
+	// codeLocked is the code of ErrLocked in the results of a Work that marks locks. No sender sees it.
+	codeLocked = wire.CodeNotReady
+)
+
+// postpone decides which requests of a batch are done again because of a lock, and marks them. It returns the results with the code
+// that a sender gets for a lock.
+func (s *State) postpone(b *batch, results []wire.DBResult) []wire.DBResult {
+	if !slices.ContainsFunc(results, func(r wire.DBResult) bool { return r.Code == codeLocked }) {
+		return results
+	}
+	results = slices.Clone(results)
+	// A read may pass a lock that stops the write before it. It is then done again after that write. A later write that has passed
+	// cannot be undone, so the earlier request fails.
+	written, postponed := map[do.ID]int{}, map[do.ID]bool{}
+	for i, r := range b.requests { // each has one result
+		if results[i].Code == wire.CodeOK && r.op.Kind.writes() && !r.DO.IsZero() {
+			written[r.DO] = i
+		}
+	}
+	for i, r := range b.requests {
+		r.postponed = postponed[r.DO]
+		if results[i].Code == codeLocked {
+			results[i].Code = wire.CodeDBError
+			if r.patientUntil == 0 {
+				r.patientUntil = max(r.at+int64(lockWait), s.now+int64(lockPause))
+			}
+			if left := r.patientUntil - s.now; left > 0 && written[r.DO] <= i {
+				pause := max(int64(lockPause), int64(lockWait)-left) // as long as it has waited
+				r.postponed, r.due = true, s.now+min(pause, left)
+				s.queue.due = r.due
+			}
+		}
+		postponed[r.DO] = r.postponed && !r.DO.IsZero()
+	}
+	return results
+}
+
+// hurry gives the postponed requests that hold up the batch of a State their last attempt, because that batch has other rows, too.
+func (q *queue) hurry(now int64) {
+	if q.due == 0 {
+		return
+	}
+	postponed := map[do.ID][]*request{}
+	for _, r := range q.waiting {
+		if r.patientUntil != 0 {
+			postponed[r.DO] = append(postponed[r.DO], r)
+		}
+		if r.all == nil {
+			continue
+		}
+		for id := range r.objects {
+			for _, p := range postponed[id] {
+				p.due, p.patientUntil = 0, now
+			}
+		}
+	}
+}
+
+// refusal says that the database takes no writes, because it is read-only or its disk is full. Reads go on, and each write is
+// refused. A probe asks regularly whether writes are possible again, so that the state is known even if nobody writes.
+type refusal struct {
+	code  wire.Code // CodeReadOnly, CodeDiskFull, or CodeOK if it takes writes
+	text  string
+	probe uint32 // number of the running probe, or 0
+	next  int64  // when to probe
+
+	table   string // why one table refuses writes, while others do not
+	tableAt int64  // when it last did
+}
+
+// tableRefusal is how long the refusal of one table counts. Writers try again sooner than that.
+const tableRefusal = 5 * time.Second
+
+// tableRefused reports whether a single table has refused writes lately.
+func (s *State) tableRefused() bool {
+	return s.refusal.code == wire.CodeOK && s.refusal.table != "" && s.now-s.refusal.tableAt < int64(tableRefusal)
+}
+
+// probeEvery is the time between two probes.
+const probeEvery = time.Second
+
+// takesNone reports whether a code says that the database takes no writes.
+func takesNone(code wire.Code) bool { return code == wire.CodeReadOnly || code == wire.CodeDiskFull }
+
+// refusesWrites notes that the database has refused a write.
+func (s *State) refusesWrites(code wire.Code, text string) {
+	if s.refusal.code == wire.CodeOK {
+		s.refusal.next = s.now + int64(probeEvery)
+	}
+	s.refusal.code, s.refusal.text = code, text
+}
+
+// takesWrites notes that the database takes writes.
+func (s *State) takesWrites() { s.refusal.code, s.refusal.text = wire.CodeOK, "" }
+
+// heedRefusals counts the errors in the results of a batch, and notes whether the database took its writes.
+func (s *State) heedRefusals(b *batch, results []wire.DBResult) {
+	wrote, refused := false, false
+	for r, results := range b.with(results) {
+		for i := range results {
+			switch res := &results[i]; {
+			case r.postponed:
+			case res.Code == wire.CodeReadOnly && res.Class != wire.AnyClass:
+				s.counters.Refusals++
+				s.refusal.table, s.refusal.tableAt = res.Text, s.now
+			case res.Code == wire.CodeDBError:
+				s.counters.Errors++
+				s.counters.LastError = fmt.Sprintf("%s %s: %s", r.op.Kind, cmp.Or(r.DO, atFault(res).DO), res.Text)
+			case takesNone(res.Code):
+				refused = true
+				s.counters.Refusals++
+				s.refusesWrites(res.Code, res.Text)
+			case res.Code == wire.CodeOK && r.op.Kind.writes():
+				wrote = true
+			}
+		}
+	}
+	if wrote && !refused {
+		s.takesWrites()
+	}
+}
+
+// probe starts a probe if one is due.
+func (s *State) probe() {
+	if r := &s.refusal; r.code != wire.CodeOK && r.probe == 0 && s.now >= r.next {
+		r.probe = s.number()
+		s.work = append(s.work, Work{Number: r.probe, Kind: WorkProbe})
+	}
+}
+
+// probed handles the result of a probe.
+func (s *State) probed(b *wire.DBWorked, out *wire.Outbox) {
+	s.refusal.probe, s.refusal.next = 0, s.now+int64(probeEvery)
+	switch {
+	case b.Code == wire.CodeOK:
+		s.takesWrites()
+	case takesNone(b.Code):
+		s.refusal.code, s.refusal.text = b.Code, b.Text
+	default:
+		s.away = true
+		s.counters.Failures++
+		s.giveUp(b.Text, out)
 	}
 }

@@ -4,7 +4,7 @@
 // channel of the service, and each has exactly one answer. Without a context only questions and failures are answered.
 // Requests about one object are done in order of arrival; those about many objects share a batch. wire.DBWriteAll
 // is the batch of a State, whose groups of rows are each written as a whole or not at all.
-// Counts, ranks, and sorted or filtered queries run in a lane of their own, and fail alone if they are too slow or too many (lane.go).
+// Counts, ranks, and sorted or filtered queries run in a lane of their own, and fail alone if they are too slow or too many (queue.go).
 // A change is announced on the object's record channel before it is acknowledged. While the database is away,
 // requests are refused and their senders try again. While it takes no writes, because it is read-only or its disk is full, reads are
 // still served. The schema record only grows: a new schema is merged into it, written by compare-and-set, and announced.

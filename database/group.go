@@ -1,6 +1,12 @@
 package database
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -103,4 +109,194 @@ func atFault(res *wire.DBResult) wire.DBRow {
 		return wire.DBRow{}
 	}
 	return res.Rows[0]
+}
+
+// What a handler sets in several rows is written as a whole. If the database never takes one of the values, because of somebody's
+// constraint on the table for example, only that one is left out. The rest still has to be written together: with one row after the
+// other, a crash between them would leave a payment half done.
+
+// fewWrong is how many wrong rows of a group are found by attempts to write it, each of which finds one. If there are more, all rows
+// are tried alone.
+const fewWrong = 8
+
+// leaveOut does a refused group again without what the database never takes. It returns the new result, and what it left out, in the
+// order of the parts.
+func (w *Work) leaveOut(ctx context.Context, b Backend, group Op, r Result) (_ Result, all []wire.DBLost) {
+	lost, parts := map[do.ID]wire.DBLost{}, group.Parts
+	for attempts := 0; r.Err != nil; attempts++ {
+		at := slices.IndexFunc(group.Parts, func(p Op) bool { return len(r.Rows) == 1 && p.ID == r.Rows[0].ID && p.Kind == OpSet })
+		if at < 0 || !isForGood(r.Err) {
+			return r, nil
+		}
+		suspects := group.Parts[at : at+1]
+		if attempts == fewWrong {
+			suspects = group.Parts
+		}
+		wrong, err := w.wrongIn(ctx, b, suspects)
+		if err != nil {
+			return Result{Err: err}, nil
+		}
+		if set := &group.Parts[at]; wrong[set.ID].Fields == nil { // it is wrong only together with others
+			wrong[set.ID] = wire.DBLost{DO: set.ID, Fields: set.changes(), Code: codeOf(OpGroup, r.Err), Text: detail(r.Err)}
+		}
+		var left []Op
+		for _, p := range group.Parts {
+			if l, ok := wrong[p.ID]; ok {
+				p = p.without(l.Fields)
+				l.Fields = append(l.Fields, lost[p.ID].Fields...)
+				if lost[p.ID] = l; len(p.changes()) == 0 {
+					continue
+				}
+			}
+			left = append(left, p)
+		}
+		if group.Parts, r = left, (Result{}); len(left) > 0 {
+			r = w.only(ctx, b, group)
+		}
+	}
+	for i := range parts {
+		if l, ok := lost[parts[i].ID]; ok {
+			all = append(all, l)
+		}
+	}
+	return r, all
+}
+
+// isForGood reports whether the database will refuse the same write again.
+func isForGood(err error) bool {
+	return slices.ContainsFunc([]error{ErrValue, ErrUnique, ErrField, ErrNotFound, ErrClass}, func(e error) bool { return errors.Is(err, e) })
+}
+
+// wrongIn returns the changes of some sets that the database does not take. It tries each alone, together with a write that always
+// fails, so that nothing is done.
+func (w *Work) wrongIn(ctx context.Context, b Backend, sets []Op) (map[do.ID]wire.DBLost, error) {
+	var tries []Op
+	for _, set := range sets {
+		all := set.changes()
+		for i := 0; i < len(all) && set.Kind == OpSet; i++ {
+			one := set.without(slices.Delete(slices.Clone(all), i, i+1))
+			tries = append(tries, Op{Kind: OpGroup, Parts: []Op{one, {Kind: OpSet, Class: set.Class}}})
+		}
+	}
+	wrong := map[do.ID]wire.DBLost{}
+	results, err := b.Do(ctx, w.Schema, tries)
+	for i, r := range results {
+		if !isForGood(r.Err) {
+			return nil, r.Err
+		}
+		if one := &tries[i].Parts[0]; len(r.Rows) == 1 && r.Rows[0].ID == one.ID {
+			wrong[one.ID] = wire.DBLost{DO: one.ID, Fields: append(wrong[one.ID].Fields, one.changes()...), Code: codeOf(OpGroup, r.Err), Text: detail(r.Err)}
+		}
+	}
+	return wrong, err
+}
+
+// changes returns the fields that a set changes.
+func (op *Op) changes() []fields.Number {
+	return append(slices.Collect(op.Fields.Numbers()), op.Unset...)
+}
+
+// without returns a set without the changes of some fields.
+func (op *Op) without(numbers []fields.Number) Op {
+	left := *op
+	left.Fields = op.Fields.Filter(func(n fields.Number) bool { return !slices.Contains(numbers, n) })
+	left.Unset = slices.DeleteFunc(slices.Clone(op.Unset), func(n fields.Number) bool { return slices.Contains(numbers, n) })
+	return left
+}
+
+// The database role keeps nothing about a transaction. A State coordinates it, and the outcome record in the database is its decision:
+// see docs/development/consistency.md.
+
+// transact passes a transaction on to the State of its first object, which answers it. Only AIs that do not know that State's protocol
+// send one here.
+func (s *State) transact(m *wire.Message, b *wire.DBTransact, out *wire.Outbox) error {
+	r, err := s.come(m, b.Tx, out)
+	if err != nil {
+		return err
+	}
+	if text := malformedTransaction(b); text != "" {
+		return s.fail(r, wire.CodeMalformed, text, out)
+	}
+	out.SendTo(do.ObjectChannel(b.Parts[0].DO), m.From, b)
+	return nil
+}
+
+// malformedTransaction returns what is wrong with a transaction regardless of its objects, or "".
+func malformedTransaction(b *wire.DBTransact) string {
+	op := Op{Kind: OpTransact, ID: b.Tx}
+	for i := range b.Parts {
+		p := &b.Parts[i]
+		if p.DO.IsZero() {
+			return fmt.Sprintf("part %d has no id", i)
+		}
+		if text := malformed(&wire.DBSet{Fields: p.Fields, Expect: p.Expect}); text != "" {
+			return fmt.Sprintf("part %d: %s", i, text)
+		}
+		op.Parts = append(op.Parts, Op{Kind: OpSet, ID: p.DO})
+	}
+	if err := CheckParts(&op); err != nil {
+		return partsText(err)
+	}
+	return ""
+}
+
+// partsText returns an error of CheckParts as answers contain it.
+func partsText(err error) string { return strings.TrimPrefix(err.Error(), ErrValue.Error()+": ") }
+
+// commit gives the backend the rows of a transaction whose participants are prepared.
+func (s *State) commit(m *wire.Message, b *wire.DBCommit, out *wire.Outbox) error {
+	r, err := s.come(m, do.ID{}, out)
+	if err != nil {
+		return err
+	}
+	if len(b.Epochs) != len(b.Parts) {
+		return s.fail(r, wire.CodeMalformed, fmt.Sprintf("%d epochs for %d parts", len(b.Epochs), len(b.Parts)), out)
+	}
+	r.commit, r.op = b, Op{Kind: OpTransact, ID: b.Tx, Parts: make([]Op, len(b.Writes), len(b.Writes)+len(b.Parts))}
+	for i := range b.Writes {
+		if code, text := s.understandWrite(&b.Writes[i], &r.op.Parts[i]); code != wire.CodeOK {
+			return s.failWith(r, &wire.Failed{DO: b.Writes[i].DO, Code: code, Text: text}, out)
+		}
+	}
+	for i, p := range b.Parts {
+		r.op.Parts = append(r.op.Parts, Op{
+			Kind: OpSet, ID: p.DO, Epoch: b.Epochs[i], Expect: p.Row, Fields: p.Fields, Equals: p.Expect, Empty: p.Absent, Initial: true,
+		})
+	}
+	s.queue.add(r)
+	return nil
+}
+
+// committed answers DBCommit, and announces what changed. If the database went away meanwhile, the transaction may be committed or not.
+func (s *State) committed(r *request, res *wire.DBResult, out *wire.Outbox) {
+	if res.Code != wire.CodeOK {
+		f := &wire.Failed{Code: res.Code, Text: res.Text, Fields: res.Fields}
+		if res.Code == wire.CodeAway {
+			f.Code = wire.CodeUnknown
+		}
+		if len(res.Rows) == 1 {
+			f.DO = res.Rows[0].DO
+		}
+		_ = s.failWith(r, f, out)
+		return
+	}
+	s.counters.Transactions++
+	for i, row := range res.Rows {
+		announce(r.commit.Writer, &r.op.Parts[i], row.Row, out)
+	}
+	out.SendTo(r.From, service, &wire.DBCommitted{Context: r.Context, Rows: res.Rows})
+}
+
+// outcome has the backend read the outcome record of a transaction. If there is none, the question aborts the transaction.
+func (s *State) outcome(m *wire.Message, b *wire.DBOutcome, out *wire.Outbox) error {
+	r, err := s.come(m, b.Tx, out)
+	if err != nil {
+		return err
+	}
+	if b.Tx.IsZero() {
+		return s.fail(r, wire.CodeMalformed, "no id", out)
+	}
+	r.op.Kind = OpOutcome
+	s.queue.add(r)
+	return nil
 }

@@ -1,10 +1,13 @@
 package database
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
+	"math"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 // transact does all parts of a transaction or of a group, or none. A group has no outcome that could be asked for.
@@ -78,4 +81,163 @@ func (b *Memory) restore(before map[do.ID]*memoryRow) {
 			b.put(row, id, name, value)
 		}
 	}
+}
+
+var _ Numberer = (*Memory)(nil)
+
+// CanGoBack implements Numberer: see Restore.
+func (*Memory) CanGoBack() bool { return true }
+
+// Snapshot returns a copy of all that is stored, like a replica that stops following now.
+func (b *Memory) Snapshot() *Memory {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return &Memory{memoryData: b.clone()}
+}
+
+// Restore replaces all that is stored by a snapshot, like a failover to a replica that is behind. Epochs stay.
+func (b *Memory) Restore(snapshot *Memory) {
+	data := snapshot.Snapshot().memoryData
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	data.epochs, data.epoch = b.epochs, b.epoch
+	b.memoryData = data
+}
+
+func (d memoryData) clone() memoryData {
+	d.epochs, d.tables, d.objects = maps.Clone(d.epochs), maps.Clone(d.tables), maps.Clone(d.objects)
+	d.unique, d.outcomes = maps.Clone(d.unique), maps.Clone(d.outcomes)
+	for name, table := range d.tables {
+		d.tables[name] = maps.Clone(table)
+	}
+	for id, row := range d.objects {
+		d.objects[id] = row.clone()
+	}
+	return d
+}
+
+// storedField returns the db field of a class with the number.
+func storedField(class *do.Class, n fields.Number) (*do.Field, error) {
+	f := class.Field(n)
+	switch {
+	case f == nil:
+		return nil, fmt.Errorf("%w: %s has no field %s", ErrField, class, n)
+	case !isStored(f):
+		return nil, fmt.Errorf("%w: %s", ErrField, f)
+	}
+	return f, nil
+}
+
+// normalAll returns m with every value in normal form. The result shares no memory with m.
+func normalAll(class *do.Class, m fields.Map) (fields.Map, error) {
+	var out fields.MapBuilder
+	it := m.Iter()
+	for it.Next() {
+		f, err := storedField(class, it.Number())
+		if err != nil {
+			return nil, err
+		}
+		value, err := Normal(f, it.Value())
+		if err != nil {
+			return nil, err
+		}
+		if err := out.Add(it.Number(), value); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrValue, err)
+		}
+	}
+	if err := it.Err(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrValue, err)
+	}
+	return out.Map(), nil
+}
+
+// Normal returns the form that a value has after it was stored and read again: see the package documentation. Conditions are compared in
+// this form.
+func Normal(f *do.Field, value []byte) ([]byte, error) { return normal(f, f.Check, value) }
+
+// normal is Normal with another check of the value.
+func normal(f *do.Field, check func([]byte) error, value []byte) ([]byte, error) {
+	err := check(value)
+	if err == nil {
+		var out []byte
+		if out, _, err = appendNormal(nil, f.Type, f.Type.AppendCanonical(nil, value)); err == nil {
+			return out, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: %s: %w", ErrValue, f, err)
+}
+
+// nests reports whether values of a type are kept as a whole: everything except scalars and lists of scalars.
+func nests(t *fields.Type) bool {
+	switch t.Kind() {
+	case fields.KindMap, fields.KindStruct:
+		return true
+	case fields.KindArray, fields.KindSlice:
+		k := t.Elem().Kind()
+		return k == fields.KindMap || k == fields.KindStruct || k == fields.KindArray || k == fields.KindSlice
+	}
+	return false
+}
+
+// appendNormal appends the normal form of the canonical value that b begins with.
+func appendNormal(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err error) {
+	switch t.Kind() {
+	case fields.KindFloat32:
+		v, rest, err := fields.ReadFloat32(b)
+		return fields.AppendFloat32(dst, v+0), rest, err // +0 makes a negative zero positive
+	case fields.KindFloat64:
+		v, rest, err := fields.ReadFloat64(b)
+		return fields.AppendFloat64(dst, v+0), rest, err
+	case fields.KindString:
+		v, rest, err := fields.ReadString(b)
+		if bytes.IndexByte(v, 0) >= 0 {
+			return nil, nil, fmt.Errorf("%w: a NUL character", ErrValue)
+		}
+		return fields.AppendString(dst, string(v)), rest, err
+	case fields.KindTime:
+		v, rest, err := fields.ReadInt(b)
+		return fields.AppendInt(dst, wholeMicros(v)), rest, err
+	case fields.KindArray, fields.KindSlice:
+		n, rest, err := fields.ReadArrayHeader(b)
+		dst = fields.AppendArrayHeader(dst, n)
+		for ; n > 0 && err == nil; n-- {
+			dst, rest, err = appendNormal(dst, t.Elem(), rest)
+		}
+		return dst, rest, err
+	case fields.KindMap:
+		n, rest, err := fields.ReadMapHeader(b)
+		dst = fields.AppendMapHeader(dst, n)
+		for ; n > 0 && err == nil; n-- {
+			if dst, rest, err = appendNormal(dst, t.Key(), rest); err == nil {
+				dst, rest, err = appendNormal(dst, t.Elem(), rest)
+			}
+		}
+		return dst, rest, err
+	case fields.KindStruct:
+		n, rest, err := fields.ReadArrayHeader(b)
+		if err != nil {
+			break // all members are packed: one bin, kept as it is
+		}
+		dst = fields.AppendArrayHeader(dst, n)
+		for _, m := range t.Members() {
+			if dst, rest, err = appendNormal(dst, m.Type, rest); err != nil {
+				return nil, nil, err
+			}
+		}
+		return dst, rest, nil
+	}
+	n, err := fields.Skip(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	return append(dst, b[:n]...), b[n:], nil
+}
+
+// wholeMicros rounds unix nanoseconds down to the microsecond, or up where the result would overflow.
+func wholeMicros(v int64) int64 {
+	over := (v%1000 + 1000) % 1000
+	if v < math.MinInt64+over {
+		return v + 1000 - over
+	}
+	return v - over
 }

@@ -2,6 +2,7 @@ package database
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -270,4 +271,74 @@ func (s *State) learn(b *wire.DBSchemaIs, out *wire.Outbox) error {
 		out.Send([]do.Channel{do.Control(do.RoleStateServer), do.Control(do.RoleClientAgent), wire.SchemaChannel()}, service, s.record())
 	}
 	return nil
+}
+
+// Fits returns why a cluster with this database would refuse a schema, nil if it would not. It changes nothing. manual is
+// Config.Manual.
+func Fits(ctx context.Context, b Backend, offered *do.Schema, manual bool) error {
+	record, err := b.Schema(ctx)
+	if err != nil {
+		return err
+	}
+	var have *do.Schema
+	if record.Version > 0 {
+		if have, err = do.ParseSchema(record.Text); err != nil {
+			return fmt.Errorf("schema record %d: %w: %w", record.Version, errSchemaText, err)
+		}
+	}
+	merged, text := merge(have, offered)
+	if text != "" {
+		return fmt.Errorf("%w: %s%s", ErrSchema, text, whatToDo(have, offered))
+	}
+	if merged == have {
+		return nil
+	}
+	plan, err := b.Plan(ctx, merged)
+	switch {
+	case err != nil:
+		return err
+	case manual && plan.first() != "":
+		return fmt.Errorf("%w: %s", ErrSchema, plan.first())
+	case len(plan.Destructive) > 0:
+		return fmt.Errorf("%w: %s", ErrDestructive, plan.Destructive[0])
+	}
+	return nil
+}
+
+// first returns what a person has to do before the daemon can use the schema, empty if nothing.
+func (p *Plan) first() string {
+	n := len(p.Additive) + len(p.Destructive)
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the database's tables need %d changes first: run otpd migrate up with this schema (%s, ...)",
+		n, append(p.Additive, p.Destructive...)[0])
+}
+
+// Grown returns the schema of a cluster after it has taken an offered one with longer structs or arrays: see do.Grow. It returns
+// nil if no type is longer, or if the two contradict each other in another way.
+//
+// Values in memory do not follow such a change. So the schema is for Replacer.Replace, while no daemon uses the database.
+func Grown(have, offered *do.Schema) *do.Schema {
+	longer := do.Grow(have, offered)
+	if longer == have {
+		return nil
+	}
+	merged, _ := do.Merge(longer, do.Grow(offered, longer))
+	return merged
+}
+
+// whatToDo returns what follows the first difference in the refusal of a schema.
+func whatToDo(have, offered *do.Schema) string {
+	if migration.PendingSteps(have, offered) != "" {
+		return ". Stop the daemon and run the game's own program with its --data or --db, as in: mygame migrate up --replace --data otpd-data"
+	}
+	if migration.Pending(have, offered) != "" {
+		return ". Stop the daemon and run otpd migrate up --replace with the new schema, which carries the values over"
+	}
+	if Grown(have, offered) != nil {
+		return ". Stop the daemon and run otpd migrate up --grow with the new schema, which keeps all values"
+	}
+	return ". Leave that field as it was, and append another; or stop the daemon and run otpd migrate up --replace with the new schema" +
+		migration.Hint(have, offered)
 }

@@ -1,8 +1,12 @@
 package do
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/fields"
@@ -232,3 +236,284 @@ func (c *Class) Marked(k fields.Keyword) *Field {
 func (c *Class) Marks() fields.Keyword { return c.marks }
 
 func (c *Class) String() string { return c.name }
+
+// mark is one of fields.Marks. Servers and libraries read the value of its field, so they need to know its type.
+type mark struct {
+	word  fields.Keyword
+	needs fields.Keyword // of these keywords the field has one, or all if clients read it, too
+	takes string         // what the type is, for errors
+	fits  func(*fields.Type) bool
+	check func(s *Schema, value []byte) error // refuses wrong values; nil: the type says it all. s is nil for receivers: see CheckForm
+}
+
+const (
+	inMemory = fields.Required | fields.RAM
+	seen     = fields.Required | fields.Broadcast
+)
+
+var marks = [...]mark{
+	{fields.Position, inMemory, "a struct with the numbers X and Y", isPosition, nil},
+	{fields.Grid, seen, "the type do.Grid", func(t *fields.Type) bool { return gridShape().t.Equal(t) }, checkGrid},
+	{fields.Edges, seen, "the type []do.Edge", sliceOf(edgesShape), checkEdges},
+	{fields.Auto, seen, "the type []do.Zone", sliceOf(zonesShape), nil},
+	{fields.Open, seen, "the type []do.Zone", sliceOf(zonesShape), nil},
+	{fields.Limit, inMemory, "the type map[string]uint32", isLimit, checkLimit},
+	{fields.PartyID, seen, "the type uint32 or uint64", isPartyID, nil},
+}
+
+// markOf returns the mark among some keywords, or nil.
+func markOf(k fields.Keyword) *mark {
+	if k.Any(fields.Marks) {
+		for i := range marks {
+			if k.Has(marks[i].word) {
+				return &marks[i]
+			}
+		}
+	}
+	return nil
+}
+
+// checkMark refuses a field that servers could not read.
+func checkMark(f *FieldDecl) error {
+	m := markOf(f.Keywords)
+	switch {
+	case m == nil:
+	case f.Kind != FieldState || f.Keywords&fields.Marks != m.word:
+		return fmt.Errorf("%w: %s is about the value of a state field, one word to a field", ErrSchema, f.Keywords&fields.Marks)
+	case m.needs == inMemory && !f.Keywords.Any(inMemory):
+		return fmt.Errorf("%w: %s needs required or ram: state servers read it", ErrSchema, m.word)
+	case m.needs == seen && !f.Keywords.Has(seen):
+		return fmt.Errorf("%w: %s needs required and broadcast: agents and clients read it", ErrSchema, m.word)
+	case m.needs == seen && f.Keywords.Any(fields.Latest):
+		return fmt.Errorf("%w: %s cannot be latest: each of its values counts", ErrSchema, m.word)
+	case !m.fits(f.Type):
+		return fmt.Errorf("%w: %s needs %s", ErrSchema, m.word, m.takes)
+	}
+	return nil
+}
+
+// sliceOf is for slices with the elements of a shape, however long they may be.
+func sliceOf(s func() shape) func(*fields.Type) bool {
+	return func(t *fields.Type) bool { return t.Kind() == fields.KindSlice && s().t.Elem().Equal(t.Elem()) }
+}
+
+func isLimit(t *fields.Type) bool {
+	return t.Kind() == fields.KindMap && t.Elem().Kind() == fields.KindUint32
+}
+
+func isPartyID(t *fields.Type) bool {
+	return t.Kind() == fields.KindUint32 || t.Kind() == fields.KindUint64
+}
+
+// checkLimit refuses limits for classes that do not exist.
+func checkLimit(s *Schema, value []byte) error {
+	n, rest, err := fields.ReadMapHeader(value)
+	for i := 0; i < n && err == nil && s != nil; i++ {
+		var name []byte
+		if name, rest, err = fields.ReadString(rest); err != nil {
+			break
+		}
+		if s.byName[string(name)] == nil {
+			return fmt.Errorf("%w: it limits objects of the class %s, which does not exist", fields.ErrRange, name)
+		}
+		_, rest, err = fields.ReadUint(rest)
+	}
+	return err
+}
+
+// Traits are the words in the tag of a class's embedded Object. Subclasses inherit them, and servers enforce them. See
+// docs/games/access.md.
+//
+//	type Dungeon struct {
+//		do.Object `do:"private,autodelete=5s"`
+//	}
+type Traits struct {
+	// AIMove (aimove): only AIs move the object. An owner that may set its position can still cross the cells of the grid that it is on.
+	AIMove bool
+
+	// Private (private): a client sees and enters the zones below the object only while it owns an object there, or if the game has
+	// permitted or opened them. Objects that are further down are not covered.
+	Private bool
+
+	// AutoDelete (autodelete=), from 1s to 1h: the state server deletes the object and everything below it when clients have owned none
+	// of these for that long. Rows stay in the database. Zero: never.
+	AutoDelete time.Duration
+
+	// Subclasses (subclasses): lists and queries of the class include the objects of its subclasses. Unlike the others it is not inherited,
+	// and each program follows its own declaration, so adding or removing it is a compatible change.
+	Subclasses bool
+}
+
+// String returns the traits as they are written in a tag.
+func (t Traits) String() string {
+	return strings.Join(append(t.words(time.Duration.String), t.fourthWords()...), ",")
+}
+
+// text returns the traits as they are written in a schema, behind the head of a class.
+func (t Traits) text() string {
+	return comment(thirdOpen, t.words(func(d time.Duration) string { return strconv.Quote(d.String()) })) + comment(fourthOpen, t.fourthWords())
+}
+
+// fourthWords returns the words that the third release does not know.
+func (t Traits) fourthWords() (words []string) {
+	if t.Subclasses {
+		words = append(words, "subclasses")
+	}
+	return words
+}
+
+// enforced returns the traits on which all programs of a cluster must agree.
+func (t Traits) enforced() Traits {
+	t.Subclasses = false
+	return t
+}
+
+func (t Traits) words(format func(time.Duration) string) (words []string) {
+	if t.AIMove {
+		words = append(words, "aimove")
+	}
+	if t.Private {
+		words = append(words, "private")
+	}
+	if t.AutoDelete != 0 {
+		words = append(words, "autodelete="+format(t.AutoDelete))
+	}
+	return words
+}
+
+// with adds those traits of o that are inherited. If both have AutoDelete, that of t counts.
+func (t Traits) with(o Traits) Traits {
+	t.AIMove, t.Private, t.AutoDelete = t.AIMove || o.AIMove, t.Private || o.Private, cmp.Or(t.AutoDelete, o.AutoDelete)
+	return t
+}
+
+func (t Traits) check() error {
+	if t.AutoDelete != 0 && (t.AutoDelete < time.Second || t.AutoDelete > time.Hour) {
+		return fmt.Errorf("%w: autodelete=%s: allowed is 1s to 1h", ErrSchema, t.AutoDelete)
+	}
+	return nil
+}
+
+// parseTraits parses the tag of an embedded Object.
+func parseTraits(tag string) (t Traits, err error) {
+	for word := range strings.SplitSeq(tag, ",") {
+		word = strings.TrimSpace(word)
+		switch name, value, _ := strings.Cut(word, "="); {
+		case word == "aimove":
+			t.AIMove = true
+		case word == "private":
+			t.Private = true
+		case word == "subclasses":
+			t.Subclasses = true
+		case name == "autodelete":
+			if t.AutoDelete, err = time.ParseDuration(value); err != nil || t.AutoDelete == 0 {
+				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
+			}
+		default:
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, autodelete= and was=", word)
+		}
+	}
+	return t, nil
+}
+
+// Traits returns the traits of the class, including inherited ones.
+func (c *Class) Traits() Traits { return c.traits }
+
+// OwnTraits returns the traits that the class declares itself.
+func (c *Class) OwnTraits() Traits { return c.ownTraits }
+
+// Traits returns the traits that any of the classes has, except for Subclasses.
+func (s *Schema) Traits() Traits { return s.traits }
+
+// Indexes is what a schema says about the indexes of a field, besides the keywords index and unique. Schemas that differ in indexes
+// are compatible. A cluster keeps each index that one of its programs has declared, so that a release can be rolled back.
+type Indexes struct {
+	// ThenBy names the fields that each have an index together with this one (thenby=). The caller must not change it.
+	ThenBy []string
+	// Added says that the field got the keyword index when it was already in the cluster's schema. Programs that were built with otpd's
+	// first three releases refuse a schema with other keywords than their own, so the text hides it from them.
+	Added bool
+}
+
+// indexed are the keywords of the fields that queries can use.
+const indexed = fields.Index | fields.Unique
+
+// hidden returns the keywords that only text has.
+func (x Indexes) hidden() fields.Keyword {
+	if x.Added {
+		return fields.Index
+	}
+	return 0
+}
+
+// text returns the comment in a field's line, or "".
+func (x Indexes) text() string {
+	var words []string
+	if x.Added {
+		words = append(words, "addedindex")
+	}
+	if len(x.ThenBy) > 0 {
+		words = append(words, `thenby="`+strings.Join(x.ThenBy, "|")+`"`)
+	}
+	return comment(fourthOpen, words)
+}
+
+// joinedIndexes returns the indexes of a cluster's field a after those of b were added.
+func joinedIndexes(a, b *FieldDecl) Indexes {
+	x := a.Indexes
+	x.Added = x.Added || !a.Keywords.Has(fields.Index) && b.Keywords.Has(fields.Index)
+	for _, name := range b.Indexes.ThenBy {
+		if !slices.Contains(x.ThenBy, name) {
+			x.ThenBy = append(slices.Clip(x.ThenBy), name)
+		}
+	}
+	return x
+}
+
+// checkThenBy refuses names in thenby= that are no other indexed field. A name that no field has may be that of a removed one, in a
+// cluster that has kept the index of an earlier release.
+func (c *Class) checkThenBy() error {
+	removed := slices.ContainsFunc(c.Ancestors(), func(a *Class) bool { return slices.ContainsFunc(a.own, func(f FieldDecl) bool { return f.Gone }) })
+	for _, f := range c.own {
+		if f.Indexes.Added && !f.Keywords.Has(fields.Index) {
+			return &fieldError{f.At, f.Name, fmt.Errorf("%w: an added index needs the keyword index", ErrSchema)}
+		}
+		for i, name := range f.Indexes.ThenBy {
+			second := c.byName[name]
+			ok := second == nil && removed && checkName(name) == nil || second != nil && second.Keywords.Any(indexed)
+			if !ok || name == f.Name || slices.Index(f.Indexes.ThenBy, name) < i {
+				return &fieldError{f.At, f.Name, fmt.Errorf("%w: thenby=%s: allowed are the other index and unique fields of %s, each once", ErrSchema, name, c.name)}
+			}
+		}
+	}
+	return nil
+}
+
+// TextFor returns the text of a cluster's schema for a program with a compatible schema. It means the same as Text, but shows the keyword
+// index to programs of otpd's first three releases exactly where they have it themselves. program may be nil.
+func (s *Schema) TextFor(program *Schema) []byte {
+	text := s.Text()
+	if program == nil {
+		return text
+	}
+	for _, c := range s.classes {
+		theirs := program.byName[c.name]
+		if theirs == nil {
+			continue
+		}
+		shown := *c
+		shown.own = slices.Clone(c.own)
+		changed := false
+		for i := range min(len(c.own), len(theirs.own)) {
+			f, own := &shown.own[i], &theirs.own[i]
+			added := own.Indexes.Added || !own.Keywords.Has(fields.Index)
+			if f.Keywords.Has(fields.Index) && !own.Gone && f.Indexes.Added != added {
+				f.Indexes.Added, changed = added, true
+			}
+		}
+		if changed {
+			text = bytes.Replace(text, []byte(classText(c, true)), []byte(classText(&shown, true)), 1)
+		}
+	}
+	return text
+}

@@ -1,10 +1,13 @@
 package do
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
+	"unsafe"
 
 	"github.com/otpd/otpd/fields"
 )
@@ -207,4 +210,183 @@ func (b *Behaviour) reviews(f *Field) error {
 		return fmt.Errorf("%w: values are cleaned and validated by the AI, and this is a %s behaviour", ErrSchema, b.side)
 	}
 	return nil
+}
+
+// reflect.Value.Call costs more than most handlers do. Events, inputs and calls have the types of their handlers as type parameters, so they
+// can call them without it. Only the receiver's type is unknown to them, and that is a pointer, which is passed like any other.
+
+// directCall calls a method of the object at target. reply is nil if the method has none.
+type directCall func(ctx context.Context, target, arg unsafe.Pointer) (reply unsafe.Pointer, err error)
+
+// directOf returns the call of the On method of a member of the type rt, or nil if that takes reflection.
+func directOf(rt reflect.Type, h *handler) directCall {
+	if member, ok := reflect.New(rt).Interface().(interface{ direct(*handler) directCall }); ok {
+		return member.direct(h)
+	}
+	return nil
+}
+
+func (*Event[T]) direct(h *handler) directCall { return withoutReply[T](h) }
+func (*Input[T]) direct(h *handler) directCall { return withoutReply[T](h) }
+
+func withoutReply[T any](h *handler) directCall {
+	if f, ok := methodAs[func(unsafe.Pointer, T)](h); ok {
+		return func(_ context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			f(o, *(*T)(arg))
+			return nil, nil
+		}
+	}
+	if f, ok := methodAs[func(unsafe.Pointer, context.Context, T)](h); ok {
+		return func(ctx context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			f(o, ctx, *(*T)(arg))
+			return nil, nil
+		}
+	}
+	if f, ok := methodAs[func(unsafe.Pointer, T) error](h); ok {
+		return func(_ context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) { return nil, f(o, *(*T)(arg)) }
+	}
+	if f, ok := methodAs[func(unsafe.Pointer, context.Context, T) error](h); ok {
+		return func(ctx context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			return nil, f(o, ctx, *(*T)(arg))
+		}
+	}
+	return nil
+}
+
+func (*Call[Req, Res]) direct(h *handler) directCall {
+	if f, ok := methodAs[func(unsafe.Pointer, Req) (Res, error)](h); ok {
+		return func(_ context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			res, err := f(o, *(*Req)(arg))
+			return unsafe.Pointer(&res), err
+		}
+	}
+	if f, ok := methodAs[func(unsafe.Pointer, context.Context, Req) (Res, error)](h); ok {
+		return func(ctx context.Context, o, arg unsafe.Pointer) (unsafe.Pointer, error) {
+			res, err := f(o, ctx, *(*Req)(arg))
+			return unsafe.Pointer(&res), err
+		}
+	}
+	return nil
+}
+
+// methodAs returns a handler's method as a function of the type F, if the two types differ only in the receiver.
+func methodAs[F any](h *handler) (f F, ok bool) {
+	is, want := h.fn.Type(), reflect.TypeFor[F]()
+	ok = is.NumIn() == want.NumIn() && is.NumOut() == want.NumOut()
+	for i := 1; ok && i < is.NumIn(); i++ {
+		ok = is.In(i) == want.In(i)
+	}
+	for i := 0; ok && i < is.NumOut(); i++ {
+		ok = is.Out(i) == want.Out(i)
+	}
+	if ok {
+		f = *(*F)(box(h.fn))
+	}
+	return f, ok
+}
+
+// ErrOverlooked is wrapped by errors about code that compiles but has no effect. They say what to write instead.
+var ErrOverlooked = errors.New("overlooked")
+
+// As returns an object of a class or behaviour as a *T: its own type, or a behaviour, class or base class that it embeds, at any
+// depth. ok is false if it is none of these, and for a base class with a field that the object's class hides, by redefines or shared: what
+// is assigned to that member would never be saved.
+func As[T any](target any) (t *T, ok bool) {
+	if t, ok = target.(*T); ok {
+		return t, t != nil
+	}
+	at, rt, ok := pointerOf(target)
+	if !ok {
+		return nil, false
+	}
+	p, err := planOf(rt)
+	if err != nil {
+		return nil, false
+	}
+	for _, layers := range [...][]layer{p.layers, p.bases} {
+		for _, l := range layers {
+			if l.rt == reflect.TypeFor[T]() {
+				return (*T)(unsafe.Add(at, l.offset)), true
+			}
+		}
+	}
+	return nil, false
+}
+
+// added returns the members that a behaviour, and the behaviours that it embeds, add to the class.
+func (p *plan) added() (all []layer) {
+	for i, l := range p.layers[:len(p.layers)-1] {
+		for j := range l.rt.NumField() {
+			if f := l.rt.Field(j); l.offset+f.Offset != p.layers[i+1].offset || f.Type != p.layers[i+1].rt {
+				all = append(all, layer{f.Type, l.offset + f.Offset})
+			}
+		}
+	}
+	return all
+}
+
+// Complete sets the members that a behaviour adds to its class, if they have Go's zero value, as the behaviour's function would
+// have. It is for objects that were not made by that function.
+func (b *Behaviour) Complete(in *Instance) error {
+	if b.make == nil || in.plan.rt != b.plan.rt {
+		return nil
+	}
+	made := unsafe.Pointer(nil)
+	for _, l := range b.added {
+		member := reflect.NewAt(l.rt, unsafe.Add(in.base, l.offset)).Elem()
+		if !member.IsZero() {
+			continue
+		}
+		if made == nil {
+			ptr, err := b.made()
+			if err != nil {
+				return err
+			}
+			made = ptr.UnsafePointer()
+		}
+		member.Set(reflect.NewAt(l.rt, unsafe.Add(made, l.offset)).Elem())
+	}
+	return nil
+}
+
+// MissedDefaults returns the fields that have Go's zero value instead of their default, because the object was not made by New.
+func (in *Instance) MissedDefaults() (missed []*Field) {
+	for i := range in.plan.members {
+		m := &in.plan.members[i]
+		if !in.defaulted && m.field.Default != nil && !bytes.Equal(m.zero, m.field.initial) && bytes.Equal(in.narrowed(m, in.encode(i)), m.zero) {
+			missed = append(missed, m.field)
+		}
+	}
+	return missed
+}
+
+// Overlooked returns what a process of a side would not do with the objects of a behaviour although the game seems to want it:
+// use another behaviour, or answer a call. It returns nil if there is nothing. Errors wrap ErrOverlooked.
+func (r *Registry) Overlooked(b *Behaviour, side Side) error {
+	class, name := b.plan.class, b.plan.rt.Name()
+	used, clients := r.behaviours[behaviourKey{class.name, side}], r.behaviours[behaviourKey{class.name, SideClient}]
+	switch {
+	case used == nil && clients != nil && clients.guessed && !r.clients.Load():
+		return fmt.Errorf("do: %w: %s is for clients, because its name does not end in %s: call it %[2]s%[3]s, or register it by BehaveAs",
+			ErrOverlooked, clients.plan.rt.Name(), side.suffix())
+	case used != nil && b.side == SideAny:
+		return fmt.Errorf("do: %w: a %s has none of the methods of %s: make it by do.New[%[3]s]", ErrOverlooked, name, used.plan.rt.Name())
+	}
+	var unanswered []string
+	for i, m := range b.plan.members {
+		if m.field.Kind != FieldCall || m.field.OwnerAnswers() || b.on[i] != nil {
+			continue
+		}
+		if _, hidden := reflect.PointerTo(b.plan.rt).MethodByName(m.field.Name); hidden {
+			return fmt.Errorf("do: %w: nothing answers the call %s: %s has a method %s: call it On%[4]s", ErrOverlooked, m.field, name, m.field.Name)
+		}
+		unanswered = append(unanswered, fmt.Sprintf("On%s %s", m.field.Name, wanted(m.arg, m.res, true)))
+	}
+	if len(unanswered) == 0 {
+		return nil
+	}
+	if b.side == SideAny {
+		name = fmt.Sprintf("a type %s%s that embeds %[1]s, and is registered by Behave,", name, side.suffix())
+	}
+	return fmt.Errorf("do: %w: nothing answers calls of %s: give %s the method %s", ErrOverlooked, class, name, strings.Join(unanswered, ", "))
 }

@@ -22,7 +22,7 @@ type plan struct {
 	members []member  // in the order of their fields' numbers
 
 	groups []group      // of the state fields
-	copies reflect.Type // see unchanged.go
+	copies reflect.Type // see instance.go
 
 	bases      []layer // the ancestors as which an object can be used
 	renumbered bool    // see numberedAs
@@ -49,7 +49,7 @@ type member struct {
 	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
 
-	// Of a state field: see unchanged.go.
+	// Of a state field: see instance.go.
 	group  int
 	copyAt uintptr
 	copy   func(to, value unsafe.Pointer)

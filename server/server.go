@@ -1,12 +1,20 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"flag"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"net/http"
+	"sync"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // ErrConfig is wrapped by every error about a flag, a setting or a Game.
@@ -63,3 +71,113 @@ func (s *Server) Stop() error { return s.d.Stop() }
 
 // Wait returns when the server has ended: nil after Stop or a drain, else the reason.
 func (s *Server) Wait() error { return s.d.Wait() }
+
+// Game describes a game's server program. Name and Classes are required. The zero Game is a daemon without a game, as otpd run starts it.
+type Game struct {
+	// Name appears in logs, and is the game's role: the world's objects stay while the program restarts or is updated.
+	Name string
+	// Classes registers classes, UberDOGs, behaviours, and the steps of package migrate.
+	Classes func(r *do.Registry) error
+	// Start runs after the program has joined and before any handler. It serves UberDOGs and starts ticks, and cannot wait for answers.
+	Start func(repo *ai.Repository) error
+	// Restore is a handler that creates what is missing from the world. It runs after Start, and again when objects were lost with a
+	// daemon. A single whole server lets players in when its first run has returned. If it fails, the error is logged and it is repeated after a pause.
+	Restore func(ctx context.Context, repo *ai.Repository) error
+	// Page has the files that a whole server, and otpd dev, serve at its port for clients, beside /otpd.js. index.html is the page at /.
+	Page fs.FS
+	// Flags are the game's own flags. They are parsed before Classes is called.
+	Flags *flag.FlagSet
+	// AI has further settings. Its Registry, Restore, URL, Director and Log are set by this package.
+	AI ai.Config
+	// Restartable says that Start may run again in the same process, with a new Repository, after the last one has stopped. In a cluster
+	// of whole servers, the role then follows the world's shard to its daemon, which saves each call a round trip.
+	Restartable bool
+}
+
+// Run runs only the game until ctx ends. cfg says where it joins: only its URL, Director, Name, Log and Dev are used. In a test, otpdtest's
+// context says it:
+//
+//	world.Start("game", func(ctx context.Context) error { return game.Run(ctx, ai.Config{}) })
+func (g Game) Run(ctx context.Context, cfg ai.Config) (err error) {
+	if cfg.Registry, err = g.registry(); err != nil {
+		return err
+	}
+	return g.run(ctx, cfg, func(ai.Measured) {})
+}
+
+func (g Game) isZero() bool {
+	return g.Name == "" && g.Classes == nil && g.Start == nil && g.Restore == nil
+}
+
+// role is the game's role. A game with a fixed Instance has none.
+func (g Game) role() string {
+	if !g.AI.Instance.IsZero() {
+		return g.AI.Role
+	}
+	return cmp.Or(g.AI.Role, g.Name)
+}
+
+func (g Game) registry() (*do.Registry, error) {
+	if g.Name == "" || g.Classes == nil {
+		return nil, fmt.Errorf("a server.Game needs Name and Classes: %w", ErrConfig)
+	}
+	r := do.NewRegistry()
+	if err := g.Classes(r); err != nil {
+		return nil, fmt.Errorf("register classes: %w", err)
+	}
+	return r, nil
+}
+
+func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
+	cfg := g.AI
+	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = at.Registry, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
+	cfg.Name, cfg.RestoreAtStart = cmp.Or(at.Name, cfg.Name, g.Name), true
+	var first sync.Once
+	cfg.Restore = func(ctx context.Context, repo *ai.Repository) error {
+		defer first.Do(func() { ready(repo) })
+		_, _ = repo.IsActive(ctx, do.WellKnown(1)) // any answer shows that the cluster has heard what Start did
+		if g.Restore == nil {
+			return nil
+		}
+		return g.Restore(ctx, repo)
+	}
+	cfg.Role = g.role()
+	repo, err := ai.Connect(ctx, cfg)
+	if err != nil {
+		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // told to end while it waited for its role
+			return nil
+		}
+		return err
+	}
+	if g.Start != nil {
+		if err := g.Start(repo); err != nil {
+			repo.Close()
+			return fmt.Errorf("start: %w", err)
+		}
+	}
+	return repo.Run(ctx)
+}
+
+// hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game.
+func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, _ *do.Registry, err error) {
+	if g.Page != nil {
+		files := http.FileServerFS(g.Page)
+		h.Page = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Cache-Control", "no-cache") // a page must not be older than its server
+			files.ServeHTTP(w, r)
+		})
+	}
+	if g.isZero() {
+		return h, nil, nil
+	}
+	if cfg.Registry, err = g.registry(); err != nil {
+		return h, nil, err
+	}
+	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
+	h.Build, h.Guest, h.Restartable = g.AI.Build, g.AI.Guest, g.Restartable
+	h.Run = func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
+		cfg.Director = director
+		return g.run(ctx, cfg, ready)
+	}
+	return h, cfg.Registry, nil
+}

@@ -1,7 +1,12 @@
 package stateserver
 
 import (
+	"cmp"
+	"math"
+	"strconv"
+
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -161,4 +166,379 @@ func passing(ops []wire.Op) []bool {
 		next[op.DO] = i
 	}
 	return passes
+}
+
+// draft is a bundle that is being checked. Each step is checked as if those before it were done.
+type draft struct {
+	state  *State
+	ops    []wire.Op
+	before []int32   // see stepsBefore
+	moves  []planned // to another parent, or out of the world
+
+	earlier []int                 // for each of moves, the index of the one before it of the same object, or -1
+	latest  map[do.ID]int         // the index in moves of each object's last move
+	below   map[do.ID]int         // the parents in moves, with the first step that names each
+	left    map[do.ID][]departure // deletions of objects that may have something below them
+
+	unique       *object    // the object of which it sets a unique value; the database has to accept that first
+	uniqueFields fields.Map // all that the bundle sets of unique
+	review       bool       // sets a field with review
+	elsewhere    bool       // some steps concern objects of other States
+	unknown      uint32     // with a refusal: the class that the schema does not have; AnyClass: none
+}
+
+// departure is a deletion in a draft.
+type departure struct {
+	step  int
+	moves int // the number of moves before it
+}
+
+// check looks at every step. refusal is that of the first one that cannot be done.
+func (bs *bundles) check(b *wire.Bundle) (d draft, refusal *wire.Failed) {
+	s := bs.state
+	d.state, d.unknown = s, wire.AnyClass
+	if b.Durable {
+		if code, text := d.mayCommitAll(b); code != wire.CodeOK {
+			return d, &wire.Failed{Code: code, Text: text}
+		}
+	}
+	bs.before = stepsBefore(bs.before[:0], b.Ops)
+	d.ops, d.before = b.Ops, bs.before
+	for i := range b.Ops {
+		if f := d.checkStep(i); f != nil {
+			return d, d.atStep(f, &b.Ops[i], i)
+		}
+	}
+	if refusal = cmp.Or(s.moves.accepted(d.moves), s.checkRows(b)); refusal != nil {
+		return d, refusal
+	}
+	if d.unique == nil {
+		return d, nil
+	}
+	for i := range b.Ops {
+		if op := &b.Ops[i]; op.Kind == wire.OpSet && op.DO == d.unique.id {
+			d.uniqueFields = fields.Merge(d.uniqueFields, d.unique.class.parts(op.Fields))
+		}
+	}
+	return d, nil
+}
+
+// checkRows checks the rows that a bundle creates or deletes, as far as this State can. The database checks values and versions.
+func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
+	for i := range b.Rows {
+		switch row := &b.Rows[i]; {
+		case row.DO.IsZero() || row.Kind == wire.DBWriteSet:
+			return refused(wire.CodeMalformed, "a row is neither created nor deleted")
+		case w.cfg.NoDatabase:
+			return refused(wire.CodeNotDB, "there is no database")
+		case w.objects[row.DO] != nil:
+			return &wire.Failed{DO: row.DO, Code: wire.CodeActive, Text: "the object of a row that the handler inserts or removes is in memory"}
+		}
+	}
+	return nil
+}
+
+// mayCommitAll is mayCommit for all that a bundle sets. The object that it is about must have a row; others may.
+func (d *draft) mayCommitAll(b *wire.Bundle) (code wire.Code, text string) {
+	s := d.state
+	if s.mine(b.DO) { // else another State decides, which looks at it
+		switch o := s.objects[b.DO]; {
+		case o == nil:
+			return wire.CodeNoObject, ""
+		case o.row() == nil:
+			return wire.CodeNotDB, ""
+		}
+		if code, text = s.rows.mayCommit(s.objects[b.DO].class.number); code != wire.CodeOK {
+			return code, text
+		}
+	}
+	for i := range b.Ops {
+		o := s.objects[b.Ops[i].DO]
+		if kind := b.Ops[i].Kind; kind != wire.OpSet && kind != wire.OpUnset || o == nil || o.row() == nil {
+			continue
+		}
+		if code, text = s.rows.mayCommit(o.class.number); code != wire.CodeOK {
+			return code, text
+		}
+	}
+	return wire.CodeOK, ""
+}
+
+// plan notes that a step gives an object another parent.
+func (d *draft) plan(id, parent do.ID, class uint32, step int) {
+	if d.latest == nil {
+		d.latest, d.below = make(map[do.ID]int), make(map[do.ID]int)
+	}
+	d.earlier = append(d.earlier, d.lastMove(id))
+	d.latest[id] = len(d.moves)
+	d.moves = append(d.moves, planned{id: id, parent: parent, class: class, step: step})
+	if _, ok := d.below[parent]; !ok && !parent.IsZero() {
+		d.below[parent] = step
+	}
+}
+
+// putsBelow reports whether a step before a certain one puts something below an object.
+func (d *draft) putsBelow(id do.ID, before int) bool {
+	step, ok := d.below[id]
+	return ok && step < before
+}
+
+// lastMove returns the index in moves of the last move of an object so far, or -1.
+func (d *draft) lastMove(id do.ID) int {
+	if i, ok := d.latest[id]; ok {
+		return i
+	}
+	return -1
+}
+
+// parentAfter returns the parent that an object has after one of its moves, or before all of them if move is -1. It is zero if
+// there is none, or if this State does not know it.
+func (d *draft) parentAfter(id do.ID, move int) do.ID {
+	if move >= 0 {
+		return d.moves[move].parent
+	}
+	if o := d.state.objects[id]; o != nil {
+		return o.location().Parent
+	}
+	return do.ID{}
+}
+
+// atStep completes the refusal of a step with the object, and with the present values of the fields that it sets.
+func (d *draft) atStep(f *wire.Failed, op *wire.Op, step int) *wire.Failed {
+	at := "step " + strconv.Itoa(step)
+	if f.Text != "" {
+		at += ": "
+	}
+	f.Text, f.DO = at+f.Text, op.DO
+	if o := d.state.objects[op.DO]; o != nil && f.Code != wire.CodeNoObject && (op.Kind == wire.OpSet || op.Kind == wire.OpUnset) {
+		f.Version, f.Now, f.Fields = o.version(), o.serial, o.current(op.Fields)
+	}
+	return f
+}
+
+func refused(code wire.Code, text string) *wire.Failed { return &wire.Failed{Code: code, Text: text} }
+
+func (d *draft) checkStep(step int) *wire.Failed {
+	s := d.state
+	op := &d.ops[step]
+	if op.Kind == wire.OpReply {
+		return nil
+	}
+	if op.DO.IsZero() {
+		return refused(wire.CodeMalformed, "no DoID")
+	}
+	if !s.mine(op.DO) {
+		d.elsewhere = true
+		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset {
+			d.plan(op.DO, op.Location.Parent, wire.AnyClass, step)
+		}
+		return nil
+	}
+	k, o := d.drafted(step)
+	if op.Kind == wire.OpCreate {
+		return d.checkCreate(step, k != nil)
+	}
+	if k == nil {
+		return refused(wire.CodeNoObject, "")
+	}
+	switch op.Kind {
+	case wire.OpMove:
+		if d.parentAfter(op.DO, d.lastMove(op.DO)) != op.Location.Parent {
+			if op.Within {
+				return refused(wire.CodeDenied, "it has been moved elsewhere")
+			}
+			d.plan(op.DO, op.Location.Parent, k.number, step)
+		}
+	case wire.OpDelete:
+		if !s.moves.leaf(op.DO) || d.putsBelow(op.DO, step) {
+			if d.left == nil {
+				d.left = make(map[do.ID][]departure)
+			}
+			d.left[op.DO] = append(d.left[op.DO], departure{step, len(d.moves)})
+		}
+		d.plan(op.DO, do.ID{}, 0, step)
+	case wire.OpUnset:
+		if _, _, code, text := unsetting(k, op.Fields.Numbers()); code != wire.CodeOK {
+			return refused(code, text)
+		}
+		return d.conflict(step, k, o)
+	case wire.OpSet:
+		return d.checkSet(step, k, o)
+	default:
+		return refused(wire.CodeMalformed, "kind "+strconv.Itoa(int(op.Kind)))
+	}
+	return nil
+}
+
+func (d *draft) checkSet(step int, k *class, o *object) *wire.Failed {
+	s := d.state
+	c, code, text := s.sets.check(k, d.ops[step].Fields)
+	if code != wire.CodeOK {
+		return refused(code, text)
+	}
+	d.review = d.review || c.any.Has(fields.Review)
+	if c.any.Has(fields.Unique|fields.DB) && o != nil && o.row() != nil {
+		if d.unique != nil && d.unique != o {
+			return refused(wire.CodeDenied, "a handler can set unique fields of only one object")
+		}
+		d.unique = o
+	}
+	return d.conflict(step, k, o)
+}
+
+func (d *draft) checkCreate(step int, exists bool) *wire.Failed {
+	s := d.state
+	op := &d.ops[step]
+	k := s.class(op.Class)
+	switch {
+	case exists:
+		return refused(wire.CodeExists, "")
+	case k == nil:
+		d.unknown = op.Class
+		return refused(s.noClass(), "")
+	}
+	skipped := s.counters.Skipped
+	_, code, text := s.newObject(op.DO, k, op.Fields)
+	s.counters.Skipped = skipped // it is made anew when the bundle is applied
+	if code != wire.CodeOK {
+		return refused(code, text)
+	}
+	if !op.Location.IsZero() {
+		d.plan(op.DO, op.Location.Parent, k.number, step)
+	}
+	return nil
+}
+
+// drafted returns the class of a step's object after the steps before it, nil if the object does not exist then; and the object itself,
+// nil if the bundle creates it.
+func (d *draft) drafted(step int) (k *class, o *object) {
+	s := d.state
+	id := d.ops[step].DO
+	for i := d.before[step]; i >= 0; i = d.before[i] {
+		switch d.ops[i].Kind {
+		case wire.OpDelete:
+			return nil, nil
+		case wire.OpCreate:
+			if d.wentWith(id, int(i)) {
+				return nil, nil
+			}
+			return s.class(d.ops[i].Class), nil
+		}
+	}
+	if o = s.objects[id]; o == nil || d.wentWith(id, -1) {
+		return nil, nil
+	}
+	return o.class, o
+}
+
+// wentWith reports whether a deletion after a certain step takes an object along, because it is below the deleted one.
+func (d *draft) wentWith(id do.ID, after int) bool {
+	return len(d.left) > 0 && d.deletedAbove(id, after, 0, math.MaxInt, make(map[do.ID]bool))
+}
+
+// deletedAbove reports whether a deletion after a certain step has an ancestor of id as its object. It looks only at deletions
+// with from to until moves before them, and splits that range where the parent of id changes. path has the objects by which the
+// walk came: the moves may make a cycle, which is refused later.
+func (d *draft) deletedAbove(id do.ID, after, from, until int, path map[do.ID]bool) bool {
+	path[id] = true
+	defer delete(path, id)
+	for move := d.lastMove(id); from <= until; move = d.earlier[move] {
+		parent, since := d.parentAfter(id, move), max(from, move+1)
+		if since <= until && !parent.IsZero() && d.state.mine(parent) {
+			for _, l := range d.left[parent] {
+				if l.step >= after && since <= l.moves && l.moves <= until {
+					return true
+				}
+			}
+			if !path[parent] && d.deletedAbove(parent, after, since, until, path) {
+				return true
+			}
+		}
+		if move < 0 {
+			break
+		}
+		until = min(until, move)
+	}
+	return false
+}
+
+// conflict refuses a step that replaces values of which its writer has not heard.
+func (d *draft) conflict(step int, k *class, o *object) *wire.Failed {
+	op := &d.ops[step]
+	if op.Had == 0 || k.Had(op.Fields, func(slot int) []byte { return d.value(step, k, o, slot) }) == op.Had {
+		return nil
+	}
+	return refused(wire.CodeConflict, overwrites)
+}
+
+// overwrites is why a set with Had is refused.
+const overwrites = "it would overwrite a change that its writer has not seen"
+
+// value is the value of a slot after the steps before one.
+func (d *draft) value(step int, k *class, o *object, slot int) []byte {
+	n := k.stored[slot].Number
+	for i := d.before[step]; i >= 0; i = d.before[i] {
+		op := &d.ops[i]
+		if op.Kind == wire.OpMove {
+			continue
+		}
+		v, ok := k.parts(op.Fields).Get(n)
+		if ok && op.Kind != wire.OpUnset {
+			return v
+		}
+		if ok || op.Kind == wire.OpCreate {
+			return k.stored[slot].unset
+		}
+	}
+	return o.value(slot)
+}
+
+// stepsBefore appends, for each step of a bundle, the last step before it about the same object, or -1.
+func stepsBefore(dst []int32, ops []wire.Op) []int32 {
+	var last map[do.ID]int32
+	if len(ops) > 16 { // below that a search is faster
+		last = make(map[do.ID]int32, len(ops))
+	}
+	for i := range ops {
+		at := int32(-1)
+		switch {
+		case ops[i].Kind == wire.OpReply:
+		case last != nil:
+			if j, ok := last[ops[i].DO]; ok {
+				at = j
+			}
+			last[ops[i].DO] = int32(i)
+		default:
+			for j := i - 1; j >= 0 && at < 0; j-- {
+				if ops[j].DO == ops[i].DO && ops[j].Kind != wire.OpReply {
+					at = int32(j)
+				}
+			}
+		}
+		dst = append(dst, at)
+	}
+	return dst
+}
+
+// bundleObjects are the objects that a bundle is about, each once.
+func bundleObjects(b *wire.Bundle) []do.ID {
+	ids := []do.ID{b.DO}
+	for i, before := range stepsBefore(nil, b.Ops) {
+		if op := &b.Ops[i]; before < 0 && op.Kind != wire.OpReply && op.DO != b.DO {
+			ids = append(ids, op.DO)
+		}
+	}
+	if len(b.Rows) == 0 {
+		return ids
+	}
+	named := make(map[do.ID]bool, len(ids)+len(b.Rows))
+	for _, id := range ids {
+		named[id] = true
+	}
+	for i := range b.Rows {
+		if id := b.Rows[i].DO; !named[id] {
+			ids, named[id] = append(ids, id), true
+		}
+	}
+	return ids
 }

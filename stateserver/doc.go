@@ -29,8 +29,8 @@
 // # Another State goes on
 //
 // Images of a State say all that another one needs to go on in its place: images.go makes them and notes what changes, imagetake.go takes
-// them in. They are how a world is kept while its daemon is down (remains.go, sleepers.go), and what a standby gets: log.go makes the records and
-// holds the outputs, logreader.go takes them in, and loose.go has the exception for latest fields. protect.go and standby.go are their shells.
+// them in. They are how a world is kept while its daemon is down (remains.go), and what a standby gets: log.go makes the records and
+// holds the outputs, logreader.go takes them in, and loose.go has the exception for latest fields. standby.go has their shells.
 //
 // # Where to read
 //

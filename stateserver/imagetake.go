@@ -217,3 +217,233 @@ func (im *Images) goOn(out *wire.Outbox) {
 }
 
 func sortedIDs[V any](m map[do.ID]V) []do.ID { return slices.SortedFunc(maps.Keys(m), do.ID.Compare) }
+
+// What is under way about an object is in its image as messages. Those that are addressed to the object have changed nothing yet, or only
+// hold it: the successor handles them as if they had just come. The others were sent, to an AI, say, and the successor only has to know
+// that.
+
+// appendOpen adds what is under way about an id.
+func (im *Images) appendOpen(img *wire.Image, o *object) {
+	s, id := im.state, img.Entry.DO
+	s.refusals.appendOpen(img)
+	s.closures.appendOpen(img)
+	s.participant.appendOpen(img)
+	s.rewrite.appendOpen(img)
+	if o != nil {
+		s.autoDeletes.appendOpen(img)
+	}
+	if o != nil && o.extra != nil {
+		for _, c := range o.extra.calls {
+			img.Open = append(img.Open, c.message())
+		}
+	}
+	for _, a := range s.moves.expected[id].coming {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: a.by, Body: &wire.Probe{
+			Asker: a.by, Mover: a.id, At: id, Arrival: true, Leaf: true, Class: a.class, // without a context: it has its answer
+		}})
+	}
+	if children := s.remotes.awaited[id]; children != nil {
+		say := &wire.ChildrenHere{Parent: id}
+		for _, child := range sortedIDs(children) {
+			say.Children = append(say.Children, wire.Child{DO: child})
+		}
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: s.self, Body: say})
+	}
+	l := s.waits.lines[id]
+	if l == nil {
+		return
+	}
+	if m := l.block.message(id); m.Body != nil {
+		img.Open = append(img.Open, m)
+	}
+	if m := l.block.unanswered(); m != nil {
+		img.Open = append(img.Open, *m)
+	}
+	if w := l.word; w != nil {
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{w.ai}, From: do.ObjectChannel(id), Body: &wire.AskLastWord{DO: id, Version: w.version}})
+	}
+	for _, m := range l.queue {
+		if m.ids[0] == id {
+			img.Turns = append(img.Turns, wire.Turn{Message: uint32(len(img.Open)), Turn: m.turn})
+			img.Open = append(img.Open, m.Message)
+		}
+	}
+}
+
+// message is what was asked of the AI or the owner.
+func (c *call) message() wire.Message {
+	m := wire.Message{To: []do.Channel{c.ai}, From: c.key.caller, Body: c.set}
+	if c.set == nil {
+		asked := *c.asked
+		asked.Deadline = c.deadline
+		m.Body = &asked
+	}
+	switch {
+	case c.kept:
+		m.To[0] = c.object.channel()
+	case c.owner:
+		m.To[0] = c.object.owner()
+	}
+	return m
+}
+
+// message is what blocks an object, if it is not in its line and a successor has to handle it. It is in the image of one of its objects.
+func (b *block) message(id do.ID) (m wire.Message) {
+	m.To = []do.Channel{do.ObjectChannel(id)}
+	switch {
+	case b == nil:
+	case b.part != nil && b.part.at == id:
+		return b.part.image()
+	case b.part != nil || b.ids[0] != id:
+	case b.held != nil && !b.held.dropped:
+		return b.held.message
+	case b.erase != nil:
+		return b.erase.message
+	case b.move != nil && b.dormant == nil:
+		return b.move.message
+	}
+	return m
+}
+
+// unanswered returns the write to a dormant row, or the deletion of a row, that the database may have done, or nil. It has the sender and
+// the context of the request that it serves.
+func (b *block) unanswered() *wire.Message {
+	switch {
+	case b == nil:
+	case b.dormant != nil && b.until == untilWritten:
+		w := *b.dormant.write
+		w.Context = requestOf(&b.served.Message).Context
+		return &wire.Message{To: []do.Channel{database}, From: b.served.From, Body: &w}
+	case b.dormant != nil:
+		return b.dormant.unsure
+	case b.erase != nil && (b.until == untilWritten || b.erase.again):
+		return &wire.Message{To: []do.Channel{database}, From: b.erase.message.From, Body: &wire.DBDelete{DO: b.ids[0]}}
+	}
+	return nil
+}
+
+// message is the answer that waits for the database. It is in the images of all objects that it waits for.
+func (c *commit) message() (m wire.Message) {
+	switch {
+	case c.end != nil || c.failed: // the first is in the image of a participant
+	case c.Context != 0:
+		m.To = []do.Channel{c.From}
+		m.Body = &wire.Done{Context: c.Context, Of: c.Of, DO: c.DO, Version: c.version, Others: c.others}
+	}
+	return m
+}
+
+// waitingAnswers are those that wait for the database, from the images of several objects.
+type waitingAnswers []waitingAnswer
+
+type waitingAnswer struct {
+	commit  commit
+	writers []*rowWriter
+}
+
+func (list *waitingAnswers) add(c *commit, w *rowWriter) {
+	i := slices.IndexFunc(*list, func(a waitingAnswer) bool {
+		return a.commit.From == c.From && a.commit.Context == c.Context
+	})
+	if i < 0 {
+		i = len(*list)
+		*list = append(*list, waitingAnswer{commit: *c})
+	}
+	(*list)[i].writers = append((*list)[i].writers, w)
+}
+
+// others returns what is under way besides what the objects themselves know, by id.
+func (im *Images) others() map[do.ID][]wire.Message {
+	all := make(map[do.ID][]wire.Message)
+	add := func(id do.ID, m wire.Message) { all[id] = append(all[id], m) }
+	im.state.coordinator.images(add)
+	im.state.participant.images(add)
+	im.openRoles(add)
+	return all
+}
+
+// goOnWithOpen goes on with what is in Image.Open. What holds objects comes first.
+func (im *Images) goOnWithOpen(out *wire.Outbox) {
+	open, turns := im.open, im.turns
+	im.open, im.turns, im.unsure = nil, nil, make(map[do.ID]*wire.Message)
+	defer func() { im.unsure = nil }()
+	var later []waiting
+	var coordinated []*wire.OpenTransaction
+	for _, id := range sortedIDs(open) {
+		for i, m := range open[id] {
+			prepare, _ := m.Body.(*wire.Prepare)
+			t, _ := m.Body.(*wire.OpenTransaction)
+			_, children := m.Body.(*wire.ChildrenHere)
+			switch {
+			case t != nil:
+				coordinated = append(coordinated, t)
+			case !slices.Contains(m.To, do.ObjectChannel(id)):
+				im.goOnWith(id, &m, out)
+			case prepare != nil && prepare.Held:
+				if p := im.state.participant.resume(&m); p.Recorded { // it may not have voted yet
+					im.state.participant.flush(p, out)
+				}
+			case children:
+				im.state.remotes.childrenReported(&m, m.Body.(*wire.ChildrenHere), out)
+			default:
+				w := waiting{Message: m}
+				if at := slices.IndexFunc(turns[id], func(t wire.Turn) bool { return int(t.Message) == i }); at >= 0 {
+					w.turn = turns[id][at].Turn
+				}
+				later = append(later, w)
+			}
+		}
+	}
+	for i := range im.answers {
+		a := &im.answers[i]
+		im.state.rows.commit(&a.commit, out, a.writers...)
+	}
+	im.answers = nil
+	for _, t := range coordinated {
+		im.state.coordinator.resume(t, out)
+	}
+	im.state.goOn(out)
+	slices.SortStableFunc(later, func(a, b waiting) int { return cmp.Compare(a.turn, b.turn) })
+	for i := range later {
+		_ = im.state.Step(later[i].Message, out)
+	}
+}
+
+// goOnWith takes over what was sent about an object.
+func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
+	s := im.state
+	o := s.objects[id]
+	switch b := m.Body.(type) {
+	case *wire.Done:
+		im.answers.add(&commit{request: request{From: m.To[0], Context: b.Context, Of: b.Of, DO: b.DO}, version: b.Version, others: b.Others}, s.rows.all[id])
+	case *wire.RestAI, *wire.WakeAI, *wire.SendFields, *wire.TakeRole, *wire.LeaveRole, *wire.ServeUberDOG, *wire.Unserved:
+		s.goOnWithRole(m)
+	case *wire.Tick, *wire.FindPlayers:
+		s.autoDeletes.goOnWith(id, b)
+	case *wire.DecisionHeard:
+		s.participant.remember(attempt{b.Coordinator, b.Context})
+	case *wire.DBWentBack:
+		s.rewrite.left = distinct(append(s.rewrite.left, id))
+	case *wire.DeleteAIObjects:
+		s.coordinator.births.all = append(s.coordinator.births.all, birth{b.AI, id, s.now})
+	case *wire.Failed:
+		s.note(s.refusals.add(refusedWrite{m.To[0], wire.Earlier{DO: b.DO, Context: b.Context}}))
+	case *wire.DBSet, *wire.DBDelete:
+		im.unsure[id] = m
+	case *wire.AskLastWord:
+		s.waits.await(&lastWord{id: id, version: b.Version, ai: m.To[0]}, out)
+	case *wire.Call:
+		c := &call{key: callKey{b.Caller, b.Context}, object: o, asked: b, deadline: b.Deadline}
+		if o == nil { // deleted by the bundle that answers the call
+			c.object = &object{id: id}
+		} else {
+			c.owner = o.class.Field(b.Field).OwnerAnswers()
+		}
+		s.calls.goOn(c, m.To[0])
+	case *wire.SetFields:
+		if o != nil {
+			c := &call{key: callKey{m.From, b.Context}, object: o, asked: &wire.Call{DO: id}, set: b, deadline: s.now + int64(s.cfg.CallTimeout)}
+			s.calls.goOn(c, m.To[0])
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // moves decides whether objects may get another parent. Creations, moves, activations and bundles all ask it. The parent must accept the
-// object: see accept.go. And an object must not become its own ancestor (rule 29), so moves checks the chain of ancestors above the new parent. If the chain is in this State,
+// object: see create.go. And an object must not become its own ancestor (rule 29), so moves checks the chain of ancestors above the new parent. If the chain is in this State,
 // it is checked within the Step. If it continues in another State, a Probe walks it there, and the message waits for the answer.
 // See probe.go.
 //
@@ -331,5 +331,146 @@ func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 		return false
 	}
 	seen[mv.parent] = true
+	return true
+}
+
+// setLocation moves an object. If it is there already, only the sender gets an answer (rule 28).
+func (s *State) setLocation(m *wire.Message, b *wire.SetLocation, out *wire.Outbox) error {
+	r := requestOf(m)
+	o := s.objects[b.DO]
+	if o == nil {
+		return s.fail(r, wire.CodeNoObject, "", out)
+	}
+	if parent := b.Location.Parent; parent != o.location().Parent {
+		if refusal, waits := s.moves.mayCome(m, nil, out, planned{id: o.id, parent: parent, class: o.class.number, step: -1}); waits {
+			return nil
+		} else if refusal != nil {
+			return s.failWith(r, refusal, out)
+		}
+	}
+	s.move(o, b.Location, false, m.From, out)
+	s.done(r, o, out)
+	return nil
+}
+
+// move moves an object to another location (rules 30 to 36). Its AI, its owner, the old location and both parents are told first.
+// The new location gets the object once the new parent has it in its list. from is the sender of the request. With passing, the
+// bundle will move the object on: it does not inherit the AI of this parent, so that the result does not depend on which State
+// has the parents in between.
+func (s *State) move(o *object, to do.Location, passing bool, from do.Channel, out *wire.Outbox) {
+	if to.IsZero() {
+		to = do.Location{}
+	}
+	old := o.location()
+	if to == old {
+		return
+	}
+	if s.observer != nil {
+		s.observer.Move(Object{o}, to, from)
+	}
+	left, at := o.place, o.at
+	o.place, o.entered = nil, false
+	if !to.IsZero() {
+		s.join(o, s.placeAt(to), out)
+	}
+	if left != nil {
+		s.published(o)
+	} else {
+		s.told(o)
+	}
+	o.arrived = o.n
+	var below do.Channel
+	if o.watched {
+		below = do.Children(o.id)
+	}
+	out.Send(s.audience(do.At(old), o.ai, o.owner(), left.foreignParent(), o.place.foreignParent(), below), from, o.changing(to, old))
+	if left != nil {
+		s.leave(o, left, at, out)
+	}
+	inherits := !o.explicit && !passing
+	if o.place == nil {
+		if inherits {
+			s.changeAI(o, do.Channel{}, from, out)
+		}
+		return
+	}
+	if ai, known := s.parentsAI(o.place.family); known && inherits {
+		s.changeAI(o, ai, from, out)
+	}
+	if o.place.family.parent != nil {
+		s.enter(o, out)
+	}
+}
+
+// foreignParent returns the channel of the place's parent if another State has it. p may be nil.
+func (p *place) foreignParent() do.Channel {
+	if p == nil || !p.family.foreign {
+		return do.Channel{}
+	}
+	return do.ObjectChannel(p.loc.Parent)
+}
+
+// longPlan is the number of moves above which a message no longer gets one walk for each. A walk can take a round trip to another
+// State, and walks follow each other.
+const longPlan = 64
+
+// longWalks saves walks in a long plan, so that their number depends on the new parents and not on the objects. After the first
+// walk to a parent, that parent expects children, and further moves there need a walk only if they can close a cycle:
+//
+//   - A leaf cannot.
+//   - No object of the plan can if none of them is the parent or above it. One screening walk finds that out. Its plan puts all
+//     objects below its mover, so it reports a cycle as soon as it meets one of them.
+type longWalks struct {
+	first     map[do.ID]int      // by parent: the index of the first move there
+	visited   map[do.ID]bool     // the parents that have had a walk
+	free      map[do.ID]bool     // by screened parent: no object of the plan is at or above it
+	screen    []wire.PlannedMove // the plan of screening walks
+	screening do.ID              // the parent whose screening walk is under way; zero: none
+}
+
+func newLongWalks(plan []planned) *longWalks {
+	l := &longWalks{first: make(map[do.ID]int), visited: make(map[do.ID]bool), free: make(map[do.ID]bool)}
+	for i, mv := range slices.Backward(plan) {
+		l.first[mv.parent] = i
+		l.screen = append(l.screen, wire.PlannedMove{DO: mv.id, Parent: plan[0].id})
+	}
+	return l
+}
+
+// nothingBelow reports whether no move before a certain one puts something below an object. It is false if l is nil.
+func (l *longWalks) nothingBelow(id do.ID, move int) bool {
+	if l == nil {
+		return false
+	}
+	first, ok := l.first[id]
+	return !ok || first > move
+}
+
+// shorten returns the walk to make for a move: its own, a screening walk, or nil.
+func (l *longWalks) shorten(probe *wire.Probe) *wire.Probe {
+	parent := probe.At
+	free, screened := l.free[parent]
+	switch {
+	case parent.IsZero():
+		return nil
+	case !l.visited[parent]:
+		l.visited[parent] = true
+	case probe.Leaf || free:
+		return nil
+	case !screened:
+		l.screening, probe.Mover, probe.Plan = parent, l.screen[0].Parent, l.screen
+	}
+	if probe.Leaf {
+		probe.Plan = nil // it would only make the message long
+	}
+	return probe
+}
+
+// screened takes the answer to a screening walk, and reports whether it was one. The move still has to be decided. l may be nil.
+func (l *longWalks) screened(answer *wire.Probed) bool {
+	if l == nil || l.screening.IsZero() || answer.Code != wire.CodeOK && answer.Code != wire.CodeCycle {
+		return false
+	}
+	l.free[l.screening], l.screening = answer.Code == wire.CodeOK, do.ID{}
 	return true
 }

@@ -1,6 +1,9 @@
 package stateserver
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -66,4 +69,156 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	}
 	s.sets.applyLone(o, values, c, from, out)
 	return true
+}
+
+// Inputs end with their sender's right to give them: when the object gets another owner, and when the owner's session ends.
+
+// ownership is an object with one of its owners.
+type ownership struct {
+	id    do.ID
+	owner do.Channel
+}
+
+// lateInputs is why inputs are refused that an agent forwarded before it heard of the next owner.
+const lateInputs = "it may no longer be set: the object has another owner"
+
+// endInputs drops the inputs that wait for an object's AI, and counts them as used in the predicted field. So a step that the AI has under
+// way is refused by its compare-and-set, the sender's predictor does not repeat them, and the next owner's numbers follow theirs.
+func (fs *fieldSets) endInputs(o *object, out *wire.Outbox) {
+	input, predicted := o.class.Inputs()
+	if input == nil || o.value(input.Slot) == nil {
+		return
+	}
+	// Both values were checked when they were stored.
+	_, window, _ := fields.ReadArrayHeader(o.value(input.Slot))
+	first, window, _ := fields.ReadUint(window)
+	n, _, _ := fields.ReadArrayHeader(window)
+	last := uint32(first) + uint32(n) - 1
+
+	value := o.value(predicted.Slot)
+	if value == nil {
+		value = predicted.Initial()
+	}
+	_, member, _ := fields.ReadArrayHeader(value)
+	for range slices.IndexFunc(predicted.Type.Members(), func(m fields.Member) bool { return m.Name == "Input" }) {
+		length, _ := fields.Skip(member)
+		member = member[length:]
+	}
+	used, behind, _ := fields.ReadUint(member)
+	if n == 0 || int32(last-uint32(used)) <= 0 {
+		return
+	}
+	value = slices.Concat(value[:len(value)-len(member)], fields.AppendUint(nil, uint64(last)), behind)
+	set := fields.MapOf(fields.Pair{Number: input.Number, Value: input.Initial()}, fields.Pair{Number: predicted.Number, Value: value})
+	if c, code, _ := fs.check(o.class, set); code == wire.CodeOK {
+		fs.apply(o, set, c, o.channel(), true, out)
+	}
+}
+
+// changeDriver is called before an object gets another owner.
+func (fs *fieldSets) changeDriver(o *object, out *wire.Outbox) {
+	if input, _ := o.class.Inputs(); input != nil {
+		fs.endInputs(o, out)
+		fs.drivers.add(ownership{o.id, o.owner()}, struct{}{}, fs.now)
+	}
+}
+
+// hasLateInputs reports whether a set has inputs of a session that has just lost the object. Other sessions that do not own it have a grant.
+func (fs *fieldSets) hasLateInputs(o *object, from do.Channel, set fields.Map) bool {
+	if o == nil || from.Kind != do.KindSession {
+		return false
+	}
+	input, _ := o.class.Inputs()
+	if input == nil || from == o.owner() || !fs.drivers.has(ownership{o.id, from}, fs.now) {
+		return false
+	}
+	_, has := set.Get(input.Number)
+	return has
+}
+
+// endsSession reports whether a message is the one by which an agent ends the inputs of a session that is over.
+func endsSession(m *wire.Message, b *wire.DeleteFields, o *object) bool {
+	input, _ := o.class.Inputs()
+	return input != nil && m.From.Kind == do.KindSession && b.Context == 0 && slices.Equal(b.Fields, []fields.Number{input.Number})
+}
+
+// An AI may send a patch in the place of a map or list. The State applies it when the message has its turn, and from then on treats
+// the message as if it had come with whole values.
+
+// whole returns a set with its patches applied. value returns the present value of a field, nil if it is unset. A patch of another
+// value is a conflict.
+func (k *class) whole(set fields.Map, value func(*do.Field) []byte) (fields.Map, *wire.Failed) {
+	whole, err := k.Patch(set, func(f *do.Field) []byte {
+		if v := value(f); v != nil {
+			return v
+		}
+		return f.Initial()
+	})
+	switch {
+	case errors.Is(err, fields.ErrOtherBase):
+		return set, refused(wire.CodeConflict, overwrites)
+	case err != nil:
+		return set, refused(wire.CodeValue, err.Error())
+	}
+	return whole, nil
+}
+
+// whole is class.whole with the values of o.
+func (o *object) whole(set fields.Map) (fields.Map, *wire.Failed) {
+	if !o.class.Patchable() {
+		return set, nil
+	}
+	return o.class.whole(set, func(f *do.Field) []byte { return o.value(f.Slot) })
+}
+
+// sameMap reports whether a and b are the same memory.
+func sameMap(a, b fields.Map) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+
+// wholeSet returns the body of m with whole values. If it had patches, that is a copy, which replaces it in m.
+func (o *object) wholeSet(m *wire.Message, b *wire.SetFields) (*wire.SetFields, *wire.Failed) {
+	set, refusal := o.whole(b.Fields)
+	if sameMap(set, b.Fields) {
+		return b, refusal
+	}
+	whole := *b
+	whole.Fields, m.Body = set, &whole
+	return &whole, nil
+}
+
+// wholeBundle returns a bundle with whole values for the objects of this State: b itself, or a copy. The base of a patch is the value
+// before the bundle.
+func (s *State) wholeBundle(b *wire.Bundle) (*wire.Bundle, *wire.Failed) {
+	whole := b
+	for i := range b.Ops {
+		op := &b.Ops[i]
+		o := s.objects[op.DO]
+		if op.Kind != wire.OpSet || o == nil {
+			continue
+		}
+		set, refusal := o.whole(op.Fields)
+		if refusal != nil {
+			return b, (&draft{state: s}).atStep(refusal, op, i)
+		}
+		if sameMap(set, op.Fields) {
+			continue
+		}
+		if whole == b {
+			copied := *b
+			copied.Ops, whole = slices.Clone(b.Ops), &copied
+		}
+		whole.Ops[i].Fields = set
+	}
+	return whole, nil
+}
+
+// whole returns a set for the row with its patches applied. Patches of fields that the row does not have are left out.
+func (d *dormant) whole(set fields.Map) (fields.Map, *wire.Failed) {
+	if !d.class.Patchable() || set.Valid() != nil {
+		return set, nil
+	}
+	return d.class.whole(set.Filter(func(n fields.Number) bool {
+		f := d.class.Field(n)
+		v, _ := set.Get(n)
+		return f == nil || f.Keywords.Has(fields.DB) || !f.Type.IsPatch(v)
+	}), d.value)
 }

@@ -293,3 +293,78 @@ func DecodePacket(b []byte) (Packet, error) {
 	}
 	return p, nil
 }
+
+// How an AI process learns what the States are and what they understand.
+
+// ShardsChannel returns the channel on which States hear AskShard. Those of BusProtocol 1 do not subscribe to it, so the question
+// never reaches a daemon that could not decode it.
+func ShardsChannel() do.Channel { return do.ControlOf(do.RoleStateServer, do.WellKnown(1<<16)) }
+
+// AskShard asks every State for its Shard. An AI process sends a State nothing that is newer than BusProtocol 1 until that State has
+// answered. A State sends an AI something newer only in answer to a message that is as new.
+//
+//	AI → ShardsChannel
+type AskShard struct {
+	Protocol uint64 // the asker's BusProtocol
+}
+
+func (*AskShard) Type() Type       { return 5061 }
+func (m *AskShard) String() string { return text(m) }
+func (m *AskShard) Facts() Facts   { return Facts{} }
+
+func (m *AskShard) code(c *coder) { num(c, "protocol", &m.Protocol) }
+
+// Shard says which partitions share a State. That stays true until all daemons have ended.
+//
+//	state server → sender of AskShard
+type Shard struct {
+	Protocol   uint64 // the State's BusProtocol
+	Partitions []do.Partition
+}
+
+func (*Shard) Type() Type       { return 5062 }
+func (m *Shard) String() string { return text(m) }
+func (m *Shard) Facts() Facts   { return Facts{} }
+
+func (m *Shard) code(c *coder) {
+	num(c, "protocol", &m.Protocol)
+	list(c, "partitions", &m.Partitions, 1, plainPartition)
+}
+
+// How a daemon adds its spans to OpenTelemetry traces.
+
+// An Observer sees the messages of a role, for traces. It is called on the role's goroutine, must not block, and must not change the
+// messages or keep the slice.
+type Observer interface {
+	// Received is called before the role handles a message.
+	Received(m Message)
+	// Sent is called with the messages that the role is about to send.
+	Sent(messages []Message)
+}
+
+// TraceChannel returns the channel on which a database role that is traced hears TraceCommit. No other subscribes to it, so the message
+// never reaches a daemon that could not decode it.
+func TraceChannel() do.Channel { return do.ControlOf(do.RoleDatabase, do.WellKnown(1<<16+5190)) }
+
+// TraceCommit names the OpenTelemetry span of a commit that has just ended, so that the database role can add its write to the trace.
+//
+//	AI → TraceChannel
+type TraceCommit struct {
+	DO    do.ID
+	Trace []byte // 16 bytes
+	Span  []byte // 8 bytes
+	Began int64  // unix nanoseconds
+	Ended int64
+}
+
+func (*TraceCommit) Type() Type       { return 5190 }
+func (m *TraceCommit) String() string { return text(m) }
+func (m *TraceCommit) Facts() Facts   { return Facts{DO: m.DO} }
+
+func (m *TraceCommit) code(c *coder) {
+	c.id("do", &m.DO)
+	c.bytes("trace", &m.Trace)
+	c.bytes("span", &m.Span)
+	c.int("began", &m.Began)
+	c.int("ended", &m.Ended)
+}

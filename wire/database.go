@@ -286,3 +286,176 @@ func (m *SchemaRecord) code(c *coder) {
 	c.bytes("text", &m.Text)
 	num(c, "partitions", &m.Partitions)
 }
+
+// Queries with conditions.
+
+// DBSelect asks for a page of the objects of a class that meet all conditions, as DBList does. DBFound answers it. With Count, or
+// with an object to rank, DBCounted answers it, and After and Limit are ignored.
+//
+//	AI, UberDOG → control database
+type DBSelect struct {
+	Context uint32
+	Class   uint32
+	Where   []DBCondition
+	Order   []DBOrder // at most two: the second orders the objects that have the same value of the first
+	After   do.ID
+	Limit   uint32 // 0: 100
+	Count   bool   // how many objects meet the conditions
+	Rank    do.ID  // the place of this object among them, from 1; CodeNoObject if it has none
+
+	// Backward reverses the whole order, that of ids included, for the page before After. Without After it gives the last page.
+	Backward bool
+	// Keyed asks for DBFound.Keys. The member may be missing; since BusProtocol 3.
+	Keyed bool
+}
+
+func (*DBSelect) Type() Type       { return TypeDBSelect }
+func (m *DBSelect) String() string { return text(m) }
+func (m *DBSelect) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
+
+func (m *DBSelect) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.class(&m.Class)
+	list(c, "where", &m.Where, 4, nest[*DBCondition])
+	list(c, "order", &m.Order, 4, nest[*DBOrder])
+	c.id("after", &m.After)
+	num(c, "limit", &m.Limit)
+	c.bool("count", &m.Count)
+	c.id("rank", &m.Rank)
+	c.bool("backward", &m.Backward)
+	if c.optional(!m.Keyed) {
+		c.bool("keyed", &m.Keyed)
+	}
+}
+
+// DBCondition compares an index or unique field with a value, which need not be within the field's limits. An object without a value
+// meets no condition.
+type DBCondition struct {
+	Field fields.Number
+	Is    Comparison
+	Value []byte
+}
+
+func (m *DBCondition) code(c *coder) {
+	c.field(&m.Field)
+	enum(c, "is", &m.Is, Equal, Prefix)
+	c.value("value", &m.Value)
+}
+
+// Comparison says how the value of a field relates to that of a condition.
+type Comparison uint8
+
+// The comparisons.
+const (
+	Equal          Comparison = 1
+	Less           Comparison = 2
+	LessOrEqual    Comparison = 3
+	Greater        Comparison = 4
+	GreaterOrEqual Comparison = 5
+	Prefix         Comparison = 6 // the string begins with the value; since BusProtocol 3
+)
+
+// String is the operator of SQL: "=", "<", "<=", ">" or ">=". It is "prefix" for Prefix, and empty for any other number.
+func (c Comparison) String() string {
+	if c > Prefix {
+		return ""
+	}
+	return [...]string{"", "=", "<", "<=", ">", ">=", "prefix"}[c]
+}
+
+// DBCounted answers a DBSelect that counts or ranks.
+//
+//	database → asker
+type DBCounted struct {
+	Context uint32
+	Count   uint64
+}
+
+func (*DBCounted) Type() Type       { return 5091 }
+func (m *DBCounted) String() string { return text(m) }
+func (m *DBCounted) Facts() Facts   { return Facts{Kind: Answer, Context: m.Context} }
+
+func (m *DBCounted) code(c *coder) {
+	num(c, "context", &m.Context)
+	num(c, "count", &m.Count)
+}
+
+// A transaction changes several stored objects, all or none. The database role passes it on to the State of its first object, which
+// coordinates a two-phase commit: see Prepare. Whoever misses the end asks for the outcome (DBOutcome, DBDecided).
+
+// DBTransact asks for a transaction. Done answers it when the States have applied it. Failed names the object at fault, and with
+// CodeConflict has the present values of the compared fields. Tx is random. A transaction that is sent again has the same Tx, and
+// is done only once. If the second attempt fails, the first may still have succeeded: see DBOutcome.
+// The database role passes it on to the first object.
+//
+//	AI, UberDOG → the first object, or control database
+type DBTransact struct {
+	Context uint32
+	Tx      do.ID
+	Parts   []DBPart
+}
+
+func (*DBTransact) Type() Type       { return TypeDBTransact }
+func (m *DBTransact) String() string { return text(m) }
+func (m *DBTransact) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
+
+func (m *DBTransact) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.id("tx", &m.Tx)
+	list(c, "parts", &m.Parts, 6, nest[*DBPart])
+}
+
+// DBPart is what a transaction does to one object: it sets Fields, which must be db fields, if Row, Expect and Absent hold as in
+// DBSet. Without Fields it only compares.
+type DBPart struct {
+	DO     do.ID
+	Row    uint64
+	Fields fields.Map
+	Expect fields.Map
+	Absent []fields.Number
+}
+
+func (m *DBPart) code(c *coder) {
+	c.id("do", &m.DO)
+	num(c, "row", &m.Row)
+	c.fields("fields", &m.Fields)
+	c.fields("expect", &m.Expect)
+	list(c, "absent", &m.Absent, 1, plainField)
+}
+
+// DBOutcome asks for the outcome of a transaction. DBDecided answers it. Asking for a transaction that is not committed
+// yet aborts it.
+//
+//	asker, state server → control database
+type DBOutcome struct {
+	Context uint32
+	Tx      do.ID
+}
+
+func (*DBOutcome) Type() Type       { return TypeDBOutcome }
+func (m *DBOutcome) String() string { return text(m) }
+func (m *DBOutcome) Facts() Facts   { return Facts{Kind: Request, Context: m.Context} }
+
+func (m *DBOutcome) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.id("tx", &m.Tx)
+}
+
+// DBDecided answers DBOutcome.
+//
+//	database → asker
+type DBDecided struct {
+	Context   uint32
+	Tx        do.ID
+	Committed bool
+}
+
+func (*DBDecided) Type() Type       { return 5105 }
+func (m *DBDecided) String() string { return text(m) }
+func (m *DBDecided) Facts() Facts   { return Facts{Kind: Answer, Context: m.Context} }
+
+func (m *DBDecided) code(c *coder) {
+	num(c, "context", &m.Context)
+	c.id("tx", &m.Tx)
+	c.bool("committed", &m.Committed)
+}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -347,4 +348,163 @@ func (w *jsonWriter) fields(name string, m fields.Map) {
 		}
 	}
 	w.out = append(w.out, '}')
+}
+
+// A JSON client only sets its position. When that leaves the cell of a grid, the set becomes a move to the next cell, as in the client
+// libraries (rule 169).
+
+// jsonMove is a move that has not been answered.
+type jsonMove struct {
+	object *jsonObject // nil: the request is not a move
+	to     do.Location
+	step   bool // it was a set, so the client does not know where it leads
+}
+
+// destination returns where an object will be after the unanswered moves of the client.
+func (o *jsonObject) destination() do.Location {
+	if o.moves > 0 {
+		return o.heading
+	}
+	return o.at
+}
+
+// appendGround notes the grid below a parent, and tells the client.
+func (j *JSON) appendGround(dst []byte, f *ClientGround) []byte {
+	ground := struct {
+		Parent string   `json:"parent"`
+		Grid   *do.Grid `json:"grid,omitempty"`
+	}{Parent: f.Parent.String()}
+	delete(j.grids, f.Parent)
+	if g, err := do.ParseGrid(f.Grid); err == nil && g != (do.Grid{}) {
+		if j.grids == nil {
+			j.grids = map[do.ID]do.Grid{}
+		}
+		j.grids[f.Parent], ground.Grid = g, &g
+	}
+	return (&jsonMessage{Method: "Ground", Message: ground}).append(dst)
+}
+
+// set returns the frame for the newest request, which is a set.
+func (j *JSON) set(f *ClientSet) Frame {
+	alias, _ := f.Ref.Alias()
+	o := j.aliases[alias]
+	if o == nil || o.why&jsonOwned == 0 || j.NoRelocate {
+		return f
+	}
+	at := o.destination()
+	grid := j.grids[at.Parent]
+	x, y, ok := j.class(o.class).PositionIn(f.Fields)
+	if !ok || !grid.Contains(at.Zone) {
+		return f
+	}
+	zone, ok := grid.Next(at.Zone, x, y)
+	if !ok || zone == at.Zone { // the agent refuses a position outside of the grid
+		return f
+	}
+	return j.move(&ClientMove{Context: f.Context, Ref: f.Ref, Location: do.Location{Parent: at.Parent, Zone: zone}, Fields: f.Fields}, true)
+}
+
+// move notes that the newest request is a move.
+func (j *JSON) move(f *ClientMove, step bool) Frame {
+	alias, _ := f.Ref.Alias()
+	if o := j.aliases[alias]; o != nil {
+		o.moves, o.heading = o.moves+1, f.Location
+		request := j.asked[f.Context]
+		request.move = jsonMove{o, f.Location, step}
+		j.asked[f.Context] = request
+	}
+	return f
+}
+
+// moved notes the answer to a request, which may be a move. The agent sends no ClientLocation to the mover, so moved returns one if the
+// client needs it.
+func (j *JSON) moved(context uint32, done bool) *ClientLocation {
+	m := j.asked[context].move
+	if m.object == nil {
+		return nil
+	}
+	if m.object.moves--; !done {
+		return nil
+	}
+	if m.object.at = m.to; !m.step || j.aliases[m.object.alias] != m.object {
+		return nil
+	}
+	return &ClientLocation{Alias: m.object.alias, Location: m.to}
+}
+
+// oneField returns the fields of a set of one field.
+func oneField(n fields.Number, value []byte) fields.Map {
+	return fields.MapOf(fields.Pair{Number: n, Value: value})
+}
+
+// How the session of a JSON client starts, and how the client returns to it. It always returns with Anew, as a reloaded page does. So it
+// counts no frames, and nothing of the translation has to outlive a connection or move to another agent.
+
+// jsonPhase is how far a connection has come.
+type jsonPhase uint8
+
+const (
+	jsonPlaying   jsonPhase = iota
+	jsonGreeting            // the client is to send Hello or Return
+	jsonReturning           // it has sent Return, which has not been answered
+)
+
+// Hello returns the first frame for a client that does not send one itself. Its session ends with its connection.
+func (j *JSON) Hello(version string) []byte {
+	return AppendFrame(nil, j.hello(&ClientHello{Version: version}))
+}
+
+// AwaitHello lets the client send the first message: Hello, for a session to which it can return, or Return.
+func (j *JSON) AwaitHello() { j.phase = jsonGreeting }
+
+// Greeted reports whether heartbeats may be sent: the hello has been made, or the client has returned.
+func (j *JSON) Greeted() bool { return j.phase == jsonPlaying }
+
+// hello completes a hello with what concerns only the translation.
+func (j *JSON) hello(f *ClientHello) *ClientHello {
+	hello := &ClientHello{Version: f.Version, Schema: make([]byte, 32), Meta: "JSON", Reads: f.Reads | ReadsCaughtUp}
+	if f.Meta != "" {
+		hello.Meta = f.Meta
+	}
+	if j.Schema != nil {
+		sum := j.Schema.Fingerprint()
+		hello.Schema = sum[:]
+	}
+	return hello
+}
+
+// expects returns an error if a client may not send that method now.
+func (j *JSON) expects(method string) error {
+	first := method == "Hello" || method == "Return"
+	switch {
+	case j.phase == jsonGreeting && !first:
+		return errors.New("the first message must be Hello or Return")
+	case j.phase == jsonReturning:
+		return errors.New("wait for Returned before you send anything else")
+	case j.phase == jsonPlaying && first:
+		return errors.New(method + " must be the first message of a connection to /json?resume")
+	}
+	return nil
+}
+
+// greet returns the frame for a client's own Hello.
+func (j *JSON) greet(f *ClientHello) Frame {
+	j.phase = jsonPlaying
+	f.Reads = f.Reads&(ReadsDraining|ReadsTo) | ReadsToken | ReadsMoving | ReadsHeirs
+	return j.hello(f)
+}
+
+// comeBack returns the frame for a client's Return.
+func (j *JSON) comeBack(f *ClientReturn) (Frame, error) {
+	if f.Session.IsZero() || len(f.Token) != TokenSize {
+		return nil, errors.New("it needs the session of Welcome, and the token of Token or Returned")
+	}
+	j.phase = jsonReturning
+	return &ClientReturn{Session: f.Session, Token: f.Token, Anew: true}, nil
+}
+
+// returned notes that the session goes on. The agent answers a repeated call from memory, so no number may be used again. Each number was
+// that of one frame, so none is above the count of frames.
+func (j *JSON) returned(f *ClientReturned) {
+	j.phase, j.last = jsonPlaying, uint32(f.Frames)
 }

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"fmt"
+
 	"github.com/otpd/otpd/do"
 )
 
@@ -86,4 +88,84 @@ const slab = 64
 func (o *Outbox) Reset() {
 	clear(o.Messages)
 	o.Messages = o.Messages[:0]
+}
+
+// Facts describes a message to code that forwards, delays, counts or refuses it without knowing its type. Each message has it
+// beside its struct.
+type Facts struct {
+	Kind    Kind
+	Context uint32 // of a request and its answer; 0 if no answer is wanted
+	DO      do.ID  // the object that it is about; for zones their parent
+	Waits   Waits
+}
+
+// Kind says how a message relates to answers.
+type Kind uint8
+
+const (
+	// Notice has no answer.
+	Notice Kind = iota
+	// Request has exactly one answer if it has a context: the message named in its comment, Done, or Failed.
+	Request
+	// Answer has the context of its request. If an answer has several messages, this is the last.
+	Answer
+	// Part is one of several messages with the same context, which have rules of their own.
+	Part
+)
+
+// Waits says when a state server delays a message. Each value includes those before it.
+type Waits uint8
+
+const (
+	// Never is for messages that can always be handled, or that concern no object.
+	Never Waits = iota
+	// WhileLoading waits for an object that is being loaded from the database.
+	WhileLoading
+	// WhileBusy also waits for an object that is moving, is part of a transaction, or has a unique value checked.
+	WhileBusy
+	// WhileSaving also waits until the AI of a deleted object has saved its last changes.
+	WhileSaving
+)
+
+// Asked returns the context if the message is a request whose sender waits for the answer, else 0.
+func (f Facts) Asked() uint32 {
+	if f.Kind != Request {
+		return 0
+	}
+	return f.Context
+}
+
+// Scale weighs messages. It is reused, so that weighing allocates nothing. It has one owner.
+type Scale struct{ c coder }
+
+// Weigh returns roughly how many bytes a message has outside of its struct: values, texts and lists.
+func (s *Scale) Weigh(b Body) int {
+	s.c.mode, s.c.members = weighing, 0
+	b.code(&s.c)
+	return s.c.members
+}
+
+// Refusal is the error of a role that has refused a message, for log and metrics. The sender gets Failed.
+type Refusal struct {
+	Role string
+	Of   Type
+	DO   do.ID
+	Code Code
+	Text string
+}
+
+func (r *Refusal) Error() string {
+	s := fmt.Sprintf("%s: %v %v: %v", r.Role, r.Of, r.DO, r.Code)
+	if r.Text != "" {
+		s += ": " + r.Text
+	}
+	return s
+}
+
+// Unwrap is the code.
+func (r *Refusal) Unwrap() error { return r.Code }
+
+// Refusal returns f as the error of a role.
+func (m *Failed) Refusal(role string) *Refusal {
+	return &Refusal{Role: role, Of: m.Of, DO: m.DO, Code: m.Code, Text: m.Text}
 }

@@ -249,3 +249,179 @@ func (m *CalledImage) code(c *coder) {
 	c.field(&m.Field)
 	c.int("until", &m.Until)
 }
+
+// How a session outlives its agent. Its will names heirs, which are agents of other daemons. When the agent dies, the first heir that
+// lives adopts the session. The client returns there, and both streams start again.
+
+// ClientHeirs names where the client finds its session if this agent dies. It replaces the last one, and is sent only to clients whose
+// Hello says that they read it.
+type ClientHeirs struct {
+	To []string // as in ClientMoving, the likeliest first
+}
+
+func (*ClientHeirs) FrameType() FrameType { return FrameClientHeirs }
+func (m *ClientHeirs) String() string     { return text(m) }
+func (m *ClientHeirs) code(c *coder)      { list(c, "to", &m.To, 1, plainAddress) }
+
+func plainAddress(c *coder, v *string) { c.string("address", v) }
+
+// ClientAdopted answers ClientReturn in place of ClientReturned, if this agent has adopted the session of a dead one. Both sides count
+// their frames from 0 again, without this one, and the client sends none of those that it has kept. It gives its objects the aliases of
+// Objects, and drops the others. Their current values follow, and then ClientCaughtUp. Sets, moves and calls from before get no answer, and
+// unanswered changes of interests have to be sent again.
+type ClientAdopted struct {
+	Token   []byte // as in ClientReturned
+	Objects []KeptObject
+}
+
+func (*ClientAdopted) FrameType() FrameType { return FrameClientAdopted }
+func (m *ClientAdopted) String() string     { return text(m) }
+
+func (m *ClientAdopted) code(c *coder) {
+	c.bytes("token", &m.Token)
+	list(c, "objects", &m.Objects, 6, nest[*KeptObject])
+}
+
+// KeptObject is an object that a client has after a failover.
+type KeptObject struct {
+	DO       do.ID
+	Alias    uint32
+	Seen     bool
+	Owned    bool
+	Declared bool
+}
+
+func (m *KeptObject) code(c *coder) {
+	c.id("do", &m.DO)
+	num(c, "alias", &m.Alias)
+	c.bool("seen", &m.Seen)
+	c.bool("owned", &m.Owned)
+	c.bool("declared", &m.Declared)
+}
+
+// AdoptSession is the will of a session. As a post-remove it replaces all others under its key. Its recipients are the heirs, of which
+// the director chooses the first that lives.
+//
+//	the will of an agent → another agent
+type AdoptSession struct {
+	Session   SessionImage // without the stream, the requests, and what the client sees
+	Otherwise []Message    // end the session, if no heir lives
+}
+
+func (*AdoptSession) Type() Type       { return 5165 }
+func (m *AdoptSession) String() string { return text(m) }
+func (*AdoptSession) Facts() Facts     { return Facts{} }
+
+func (m *AdoptSession) code(c *coder) {
+	c.nested("session", &m.Session)
+	list(c, "otherwise", &m.Otherwise, 1, plainMessage)
+}
+
+// OfferHeir says that an agent adopts the sessions of other daemons. It is repeated every second. An agent's will has a last one, without
+// a Daemon, which says that the agent has ended.
+//
+//	agent → control clientagent
+type OfferHeir struct {
+	Daemon  do.ID  // the node of the agent
+	Address string // where clients reach the agent; empty: it adopts none any more
+}
+
+func (*OfferHeir) Type() Type       { return 5166 }
+func (m *OfferHeir) String() string { return text(m) }
+func (*OfferHeir) Facts() Facts     { return Facts{} }
+
+func (m *OfferHeir) code(c *coder) {
+	c.id("daemon", &m.Daemon)
+	c.string("address", &m.Address)
+}
+
+// ClaimSession says that the client of a session has come to the sender, which does not have it. If that happens again and the client
+// has not returned in between, the session moves to the sender.
+//
+//	agent → session
+type ClaimSession struct {
+	Token []byte // the SHA-256 hash of the one in ClientReturn
+}
+
+func (*ClaimSession) Type() Type       { return 5168 }
+func (m *ClaimSession) String() string { return text(m) }
+func (*ClaimSession) Facts() Facts     { return Facts{} }
+func (m *ClaimSession) code(c *coder)  { c.bytes("token", &m.Token) }
+
+// CutOff tells an agent's core that its daemon does not reach the others, which are about to adopt its sessions; or that it does again.
+//
+//	the shell of an agent → its core
+type CutOff struct{ Is bool }
+
+func (*CutOff) Type() Type       { return 5167 }
+func (m *CutOff) String() string { return text(m) }
+func (*CutOff) Facts() Facts     { return Facts{} }
+func (m *CutOff) code(c *coder)  { c.bool("is", &m.Is) }
+
+// How a client comes back to its session from a new connection. Each side keeps the frames that the other has not
+// acknowledged, and sends them again there: so the stream goes on as if nothing had happened.
+
+// TokenSize is how many bytes a token has.
+const TokenSize = 16
+
+// ClientToken gives the client what it comes back with after it has lost its connection. It follows the welcome of a client
+// whose Hello says that it reads it; only such a session outlives its connection.
+type ClientToken struct {
+	Token  []byte // 16 random bytes
+	Linger uint32 // milliseconds that the session goes on without a connection
+}
+
+func (*ClientToken) FrameType() FrameType { return FrameClientToken }
+func (m *ClientToken) String() string     { return text(m) }
+
+func (m *ClientToken) code(c *coder) {
+	c.bytes("token", &m.Token)
+	num(c, "linger", &m.Linger)
+}
+
+// ClientReturn takes the place of ClientHello on a new connection of a session that had another one. It is answered by
+// ClientReturned, or by ClientEject with reason 128 where there is no such session. It is no part of the stream that goes
+// on: neither side counts the two.
+//
+// With Anew the client has nothing of the session but this, as a page that was reloaded. The agent closes its interests, counts
+// its own frames from 0 again, and tells the client its state, what it owns, and what else it has without interests of its own.
+// Answers to older requests may follow, so the client goes on with contexts and calls that it has not used yet, and skips frames
+// about objects that it does not have. If the page has another schema than the session, the
+// session ends, and the agent refuses the page with reason 125.
+type ClientReturn struct {
+	Session do.ID
+	Token   []byte
+	Frames  uint64 // received on the stream, as in ClientHeartbeat
+	Anew    bool   // the member may be missing
+	Schema  []byte // with Anew: fingerprint, as in ClientHello; the member may be missing
+}
+
+func (*ClientReturn) FrameType() FrameType { return FrameClientReturn }
+func (m *ClientReturn) String() string     { return text(m) }
+
+func (m *ClientReturn) code(c *coder) {
+	c.id("session", &m.Session)
+	c.bytes("token", &m.Token)
+	num(c, "frames", &m.Frames)
+	if c.optional(!m.Anew && len(m.Schema) == 0) {
+		c.bool("anew", &m.Anew)
+	}
+	if c.optional(len(m.Schema) == 0) {
+		c.bytes("schema", &m.Schema)
+	}
+}
+
+// ClientReturned takes a client back. The agent's frames go on behind the last one that the client received, and it expects
+// the client's behind the Frames that it has.
+type ClientReturned struct {
+	Token  []byte // for the next time; the one before holds until this one was used
+	Frames uint64 // received on the stream, as in ServerHeartbeat
+}
+
+func (*ClientReturned) FrameType() FrameType { return FrameClientReturned }
+func (m *ClientReturned) String() string     { return text(m) }
+
+func (m *ClientReturned) code(c *coder) {
+	c.bytes("token", &m.Token)
+	num(c, "frames", &m.Frames)
+}

@@ -2,9 +2,12 @@ package jobs
 
 import (
 	"context"
+	cryptorand "crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
 	"strings"
 	"time"
@@ -238,4 +241,15 @@ func Retry(ctx context.Context, r *ai.Repository, id do.ID) error {
 		return fmt.Errorf("jobs: retry %s: %w", id, err)
 	}
 	return nil
+}
+
+// random returns a generator that reads crypto/rand. Unlike the one of math/rand, a simulation can seed that (testing/cryptotest).
+func random() *rand.Rand { return rand.New(systemSource{}) }
+
+type systemSource struct{}
+
+func (systemSource) Uint64() uint64 {
+	var b [8]byte
+	_, _ = cryptorand.Read(b[:]) // it never fails
+	return binary.BigEndian.Uint64(b[:])
 }

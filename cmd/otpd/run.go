@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/otpd/otpd/cmd/otpd/internal/replay"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
@@ -89,3 +90,16 @@ func logger(l slog.Leveler, format string) *slog.Logger { return logging.New(l, 
 
 // untilSignal returns a context that ends with SIGINT or SIGTERM.
 func untilSignal() context.Context { return daemon.UntilSignal() }
+
+// replayCmd is `otpd replay`.
+type replayCmd struct {
+	Dir    string `arg:"" type:"existingdir" help:"Directory of recordings, as --record writes them."`
+	Core   string `help:"Only this core, such as stateserver-1."`
+	Object string `help:"Only messages that name this DoID."`
+	Quiet  bool   `help:"No messages, only a line for each core: inputs, outputs and a hash of both."`
+}
+
+// Run repeats the recorded inputs.
+func (c *replayCmd) Run() error {
+	return replay.Run(os.Stdout, replay.Options{Dir: c.Dir, Core: c.Core, Object: c.Object, Quiet: c.Quiet})
+}

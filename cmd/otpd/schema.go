@@ -296,3 +296,76 @@ func runningSchema(ctx context.Context, url string) (*do.Schema, error) {
 	defer r.Close()
 	return r.Schema(), nil
 }
+
+// schemaCSCmd is `otpd schema cs`.
+type schemaCSCmd struct {
+	Schema    string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
+	Namespace string `default:"Game" help:"The namespace of the classes."`
+}
+
+// Run prints the source.
+func (c schemaCSCmd) Run(out io.Writer, notices noticeWriter) error {
+	s, files, err := loadSchema(c.Schema, notices)
+	if err != nil {
+		return fmt.Errorf("schema cs: %w", err)
+	}
+	var names map[string]string
+	if files != nil {
+		names = files.TypeNames()
+	}
+	source, err := dc.CSharp(s, c.Namespace, names)
+	if err != nil {
+		return fmt.Errorf("schema cs: %w", err)
+	}
+	const (
+		head     = "    /// <summary>%s: the %s of a ServerException.</summary>\n    public static class %[2]s\n    {\n"
+		constant = "        /// <summary>%s</summary>\n        public const int %s = %d;\n"
+	)
+	source = fmt.Appendf(source, "\nnamespace %s\n{\n", c.Namespace)
+	source = fmt.Appendf(source, head, "Why a request failed", "Code")
+	for _, code := range wire.Codes()[1:] {
+		source = fmt.Appendf(source, constant, code.String(), code.Name(), uint16(code))
+	}
+	source = fmt.Appendf(append(source, "    }\n\n"...), head, "Why a session ended", "Reason")
+	for _, r := range wire.Reasons() {
+		source = fmt.Appendf(source, constant, r.Text, r.Name, uint16(r.Reason))
+	}
+	_, err = out.Write(append(source, "    }\n}\n"...))
+	return err
+}
+
+// schemaGDCmd is `otpd schema gd`.
+type schemaGDCmd struct {
+	Schema string `arg:"" help:"A .dc file (several with commas), a data directory, a database's address, or a join URL."`
+	Name   string `default:"Game" help:"The class_name of the script, which is the client's node."`
+	Prefix string `help:"Text in front of each class and struct, if the project has a class_name of its own such as Player."`
+}
+
+// Run prints the script.
+func (c schemaGDCmd) Run(out io.Writer, notices noticeWriter) error {
+	s, files, err := loadSchema(c.Schema, notices)
+	if err != nil {
+		return fmt.Errorf("schema gd: %w", err)
+	}
+	options := dc.GDScriptOptions{Name: c.Name, Prefix: c.Prefix}
+	if files != nil {
+		options.Names = files.TypeNames()
+	}
+	source, err := gdScript(s, options)
+	if err != nil {
+		return fmt.Errorf("schema gd: %w", err)
+	}
+	_, err = out.Write(source)
+	return err
+}
+
+// gdScript is dc.GDScript with the protocol's codes and reasons.
+func gdScript(s *do.Schema, o dc.GDScriptOptions) ([]byte, error) {
+	for _, code := range wire.Codes()[1:] {
+		o.Codes = append(o.Codes, dc.GDScriptConstant{Name: code.Name(), Doc: code.String(), Value: int(code)})
+	}
+	for _, r := range wire.Reasons() {
+		o.Reasons = append(o.Reasons, dc.GDScriptConstant{Name: r.Name, Doc: r.Text, Value: int(r.Reason)})
+	}
+	return dc.GDScript(s, o)
+}

@@ -3,12 +3,16 @@ package sqldb
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 var _ database.Completer = (*Backend)(nil)
@@ -141,4 +145,230 @@ func (p *postgres) alone(ctx context.Context, text string) error {
 		_, err := conn.Exec(ctx, text)
 		return true, postgresError(err)
 	})
+}
+
+// Queries see database.Implied where a row has NULL. An index cannot, so that value is written to the rows: see chore. Until all rows have it,
+// and for unique fields, a query reads the table through an expression. That is slow, so it first asks the index whether there is such a row.
+
+// filled reports whether the implied value is written to the rows that have none.
+func (c *column) filled() bool {
+	return database.Implied(c.field) != nil && !c.field.Keywords.Has(fields.Unique)
+}
+
+// lacks reports whether a row has no value in a column. The order makes PostgreSQL use the index even if its statistics are from the
+// time when most rows had none.
+func (t *table) lacks(ctx context.Context, tx transaction, col *column) (bool, error) {
+	rows, err := tx.query(ctx, statement{
+		sql: fmt.Sprintf("SELECT 1 FROM %[1]s WHERE %[2]s IS NULL AND %[3]s IS NULL ORDER BY %[2]s LIMIT 1", t.name, col.equal, col.name),
+	})
+	return len(rows) > 0, err
+}
+
+// search compiles a find, list, select, count or rank.
+func (j *job) search(d dialect, t *table) error {
+	if err := j.query(d, t); err != nil {
+		return err
+	}
+	doubtful := t.implying(j.op)
+	if len(doubtful) == 0 {
+		return nil
+	}
+	plain := *j
+	j.statements, j.finish = nil, nil
+	j.script = func(ctx context.Context, tx transaction) error {
+		var lacking []*column
+		for _, col := range doubtful {
+			if lacks, err := t.lacks(ctx, tx, col); err != nil {
+				return err
+			} else if lacks {
+				lacking = append(lacking, col)
+			}
+		}
+		if len(lacking) == 0 {
+			return plain.runOnce(ctx, tx)
+		}
+		view, args, err := t.withImplied(d, lacking)
+		if err != nil {
+			return err
+		}
+		slow := &job{op: j.op, result: j.result}
+		if err := slow.query(d, view, args...); err != nil {
+			return err
+		}
+		return slow.runOnce(ctx, tx)
+	}
+	return nil
+}
+
+// implying returns the columns of a checked query whose implied value meets all its conditions on them.
+func (t *table) implying(op *database.Op) (cols []*column) {
+	where := conditionsOf(op)
+	add := func(n fields.Number) {
+		col := t.byNum[n]
+		implied := database.Implied(col.field)
+		if implied == nil || slices.Contains(cols, col) {
+			return
+		}
+		implied, _ = database.Normal(col.field, implied) // a schema has only valid defaults
+		if !slices.ContainsFunc(where, func(c database.Condition) bool { return c.Field == n && !c.Holds(col.field, implied) }) {
+			cols = append(cols, col)
+		}
+	}
+	for _, c := range where {
+		add(c.Field)
+	}
+	if op.Order != nil && op.Kind != database.OpCount {
+		if add(op.Order.Field); op.Order.Then != nil {
+			add(op.Order.Then.Field)
+		}
+	}
+	return cols
+}
+
+// withImplied returns a view of the table that has the implied values of some columns in place of NULL, and no indexes. Its name is a
+// subquery, with args as the first parameters.
+func (t *table) withImplied(d dialect, cols []*column) (view *table, args []any, err error) {
+	view = &table{class: t.class, columns: slices.Clone(t.columns), byNum: map[fields.Number]*column{}}
+	b := builder{d: d}
+	var list strings.Builder
+	for i := range view.columns {
+		col := &view.columns[i]
+		if view.byNum[col.field.Number] = col; !slices.Contains(cols, &t.columns[i]) {
+			continue
+		}
+		value, err := b.value(col, database.Implied(col.field))
+		if err != nil {
+			return nil, nil, err
+		}
+		key, err := b.sought(col, database.Implied(col.field))
+		if err != nil {
+			return nil, nil, err
+		}
+		fmt.Fprintf(&list, ", coalesce(%[1]s, %[2]s) AS otpd_implied%[5]d, CASE WHEN %[1]s IS NULL THEN %[3]s ELSE %[4]s END AS otpd_implied_key%[5]d",
+			col.name, value, key, col.key, i)
+		col.name, col.key = fmt.Sprint("otpd_implied", i), fmt.Sprint("otpd_implied_key", i)
+		col.equal = col.key
+	}
+	view.name = fmt.Sprintf("(SELECT *%s FROM %s) AS otpd_rows", &list, t.name)
+	return view, b.args, nil
+}
+
+// A nocase field has a second column with database.Key of its value, and a unique index on that. The databases cannot compute it: SQLite
+// knows only the case of ASCII, and what PostgreSQL knows depends on its release and locale.
+
+func (c *column) nocase() bool { return c.field.Keywords.Has(fields.NoCase) }
+
+// keyName returns the name of the column with the keys of a nocase field, without quotes.
+func keyName(field string) string { return shortName("otpd_nocase_"+field, field, false) }
+
+// keyIndexName returns the name of the index of that column.
+func keyIndexName(class, field string) string { return nameFor("otpd_nocase_", class, field) }
+
+// lookIndexName is keyIndexName for a nolookalike field. The name of the index is what tells which kind of keys the column has.
+func lookIndexName(class, field string) string { return nameFor("otpd_look_", class, field) }
+
+// keyIndex returns the name of the index of the column's keys.
+func (c *column) keyIndex(class string) string {
+	if c.field.Keywords.Has(fields.NoLookalike) {
+		return lookIndexName(class, c.field.Name)
+	}
+	return keyIndexName(class, c.field.Name)
+}
+
+// declareKey returns the name and type of that column. It is ordered by bytes in both databases.
+func declareKey(d dialect, col *column) string {
+	if _, ok := d.(postgresDialect); ok {
+		return col.key + ` text COLLATE "C"`
+	}
+	return col.key + " TEXT"
+}
+
+// assigned adds an encoded value for a column as parameters, and returns the columns that it sets with their placeholders.
+func (b *builder) assigned(col *column, encoded []byte) (names, values []string, err error) {
+	value, err := b.value(col, encoded)
+	if err != nil || !col.nocase() {
+		return []string{col.name}, []string{value}, err
+	}
+	key, err := b.sought(col, encoded)
+	return []string{col.name, col.key}, []string{value, key}, err
+}
+
+// keyless is a nocase field whose keys have to be written.
+type keyless struct {
+	table    *table
+	column   *column
+	values   []database.Spelling
+	complete bool // it has turned out to have all keys
+}
+
+// findKeyless reads the values of the fields that become nocase, and of those in which another program has left rows without a key. It
+// refuses duplicates.
+func (b *Backend) findKeyless(ctx context.Context, tx transaction, s *do.Schema) (list []keyless, err error) {
+	for _, class := range s.Classes() {
+		if t := b.tables.of(class); t != nil {
+			for i := range t.columns {
+				if col := &t.columns[i]; col.nocase() {
+					list = append(list, keyless{table: t, column: col})
+				}
+			}
+		}
+	}
+	if len(list) == 0 {
+		return nil, nil
+	}
+	have, err := b.readCatalog(ctx, tx)
+	for i := 0; i < len(list) && err == nil; i++ {
+		err = list[i].read(ctx, tx, have)
+	}
+	return slices.DeleteFunc(list, func(k keyless) bool { return k.complete }), err
+}
+
+func (k *keyless) read(ctx context.Context, tx transaction, have *catalog) error {
+	t, col := k.table, k.column
+	class, field := t.class.Name(), col.field.Name
+	if have.columns[class][field] == "" {
+		return nil
+	}
+	values := fmt.Sprintf("SELECT otpd_id, %[1]s FROM %[2]s WHERE %[1]s IS NOT NULL", col.name, t.name)
+	if have.indexes[col.keyIndex(class)] {
+		rows, err := tx.query(ctx, statement{sql: values + " AND " + col.key + " IS NULL LIMIT 1"})
+		if k.complete = len(rows) == 0; err != nil || k.complete {
+			return err
+		}
+	}
+	rows, err := tx.query(ctx, statement{sql: values + " ORDER BY otpd_id"})
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		id, err := row.id()
+		text, ok := row[1].(string)
+		if err != nil || !ok {
+			return fmt.Errorf("%w: %s has %v", database.ErrValue, col.field, row)
+		}
+		k.values = append(k.values, database.Spelling{ID: id, Text: text})
+	}
+	return database.CheckSpellings(col.field, k.values)
+}
+
+// write writes the keys, once their column exists. Old ones go first: they may be from a time when the field was nocase before.
+func (k *keyless) write(ctx context.Context, tx transaction, d dialect) error {
+	t, col := k.table, k.column
+	_, err := tx.query(ctx, statement{sql: fmt.Sprintf("UPDATE %[1]s SET %[2]s = NULL WHERE %[2]s IS NOT NULL", t.name, col.key)})
+	for some := range slices.Chunk(k.values, wire.ChunkRows) {
+		if err != nil {
+			break
+		}
+		statements := make([]statement, len(some))
+		for i, v := range some {
+			q := builder{d: d}
+			q.text("UPDATE %s SET %s = "+col.write+" WHERE otpd_id = %s", t.name, col.key, q.param(database.Key(col.field, v.Text)), q.param(d.id(v.ID)))
+			statements[i] = q.statement()
+		}
+		_, err = exchange(ctx, tx, statements)
+	}
+	if err != nil {
+		return fmt.Errorf("write the keys of %s: %w", col.field, err)
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/database"
@@ -202,4 +203,155 @@ func (b *Backend) carryOut(ctx context.Context, tx transaction, s *do.Schema, pl
 		}
 	}
 	return nil
+}
+
+// The format is the version of otpd's own tables. A release refuses a higher one than it knows.
+const (
+	firstFormat = 3 // 4 has the same tables, and says that a cluster has used them
+	format      = 6
+)
+
+// The statements that make otpd's own tables. {id} is the type of a DoID, {time} of a time, {bool} of a bool. A conversion only
+// creates tables: ALTER TABLE would wait for a running backup.
+var (
+	format3 = []string{
+		`CREATE TABLE otpd_meta (one integer PRIMARY KEY CHECK (one = 1), format integer NOT NULL, cluster {id}, partitions integer, created {time})`,
+		`CREATE TABLE otpd_schema (one integer PRIMARY KEY CHECK (one = 1), version bigint NOT NULL, text text NOT NULL, updated {time} NOT NULL)`,
+		`CREATE TABLE otpd_partition (partition integer PRIMARY KEY, epoch bigint NOT NULL)`,
+		`CREATE TABLE otpd_object (otpd_id {id} PRIMARY KEY NOT NULL, class text NOT NULL)`,
+		`CREATE TABLE otpd_outcome (tx {id} PRIMARY KEY NOT NULL, committed {bool} NOT NULL, decided {time} NOT NULL)`,
+		`CREATE INDEX otpd_outcome_decided ON otpd_outcome (decided)`, // without it, deleting old outcomes reads the whole table
+		`INSERT INTO otpd_meta (one, format) VALUES (1, 3)`,
+	}
+	format5 = []string{
+		`CREATE TABLE otpd_transaction (previous bigint PRIMARY KEY, number bigint NOT NULL)`,
+		`UPDATE otpd_meta SET format = 5`,
+	}
+	// format5Cluster are the tables of a cluster, which needs PostgreSQL. An older database may have the first two.
+	format5Cluster = []string{daemonTable, authorityTable, clusterTable, clusterRow, shardTable, savedTable}
+	// format6 keeps out the daemons that would skip the newer words of a schema, and has a place for what migrations set aside.
+	format6 = []string{
+		asideTable,
+		`UPDATE otpd_meta SET format = 6`,
+	}
+)
+
+// checkFormat checks the format of the database, makes the tables in an empty one, and converts an older one unless it is to stay
+// as it is.
+func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
+	got := 0
+	err := b.engine.transact(ctx, reading, func(tx transaction) (err error) {
+		got, err = b.readFormat(ctx, tx)
+		return err
+	})
+	if err != nil || got == format || got != 0 && asIs {
+		return err
+	}
+	return b.change(ctx, func(tx transaction) error {
+		if err := b.lockSchema(ctx, tx); err != nil {
+			return err
+		}
+		got, err := b.readFormat(ctx, tx) // another process may have been faster
+		switch {
+		case err != nil || got == format:
+			return err
+		case got == 0:
+			return b.makeTables(ctx, tx, 0)
+		}
+		err = b.convert(ctx, tx, got)
+		if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {
+			err = fmt.Errorf("run otpd migrate up as the owner of the tables: %w", err)
+		}
+		if err != nil {
+			return fmt.Errorf("convert from format %d to %d: %w", got, format, err)
+		}
+		return nil
+	})
+}
+
+// makeTables runs the statements that lead from a format to the present one. An empty database has the format 0.
+func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) error {
+	var all []string
+	if from < 3 {
+		all = append(all, format3...)
+	}
+	if from < 5 {
+		all = append(all, format5...)
+	}
+	if from < 5 && b.isPostgres() {
+		all = append(all, format5Cluster...)
+	}
+	return b.define(ctx, tx, append(all, format6...))
+}
+
+// define runs statements that make otpd's own tables.
+func (b *Backend) define(ctx context.Context, tx transaction, all []string) error {
+	types := strings.NewReplacer("{id}", b.d.idDecl(), "{time}", b.d.timeDecl(), "{bool}", b.d.boolDecl())
+	for _, text := range all {
+		if _, err := tx.query(ctx, statement{sql: types.Replace(text)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *Backend) isPostgres() bool {
+	_, ok := b.d.(postgresDialect)
+	return ok
+}
+
+// ErrOlderDaemons says that the database was not converted, because a cluster of an older release is using it.
+var ErrOlderDaemons = errors.New("daemons of an older release are running")
+
+// grantsText is a query for the statements that give the tables made in this transaction the privileges of otpd_partition.
+const grantsText = `SELECT format('GRANT %s ON %s TO %s', a.privilege_type, made.oid::regclass, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
+	FROM pg_class made, pg_class model, aclexplode(coalesce(model.relacl, acldefault('r', model.relowner))) a
+	WHERE model.oid = 'otpd_partition'::regclass AND made.relnamespace = model.relnamespace AND made.relkind = 'r'
+		AND age(made.xmin) = 0 AND a.grantee <> made.relowner`
+
+// convert brings the tables of an older format up to date. The roles that could use the old tables can use the new ones.
+func (b *Backend) convert(ctx context.Context, tx transaction, from int) error {
+	older, err := b.living(ctx, tx)
+	if err != nil {
+		return err
+	}
+	if len(older) > 0 {
+		return fmt.Errorf("%w %v: stop all of them first; one that was killed counts for %v", ErrOlderDaemons, older, alive)
+	}
+	if err := b.makeTables(ctx, tx, from); err != nil || !b.isPostgres() {
+		return err
+	}
+	rows, err := tx.query(ctx, statement{sql: grantsText})
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		if _, err := tx.query(ctx, statement{sql: fmt.Sprint(row[0])}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readFormat returns the format of otpd's tables, 0 if there are none, and refuses those of a newer release.
+func (b *Backend) readFormat(ctx context.Context, tx transaction) (int, error) {
+	rows, err := tx.query(ctx, statement{sql: b.d.metaExists()})
+	if err != nil || len(rows) == 0 {
+		return 0, err
+	}
+	rows, err = tx.query(ctx, statement{sql: "SELECT format FROM otpd_meta"})
+	if err != nil {
+		return 0, err
+	}
+	if len(rows) != 1 {
+		return 0, fmt.Errorf("%w: otpd_meta has %d rows", database.ErrSchema, len(rows))
+	}
+	got, ok := asInt(rows[0][0])
+	if !ok || got < firstFormat {
+		return 0, fmt.Errorf("%w: otpd_meta has the format %v", database.ErrSchema, rows[0][0])
+	}
+	if got > format {
+		return 0, fmt.Errorf("%w: %d, and this release knows up to %d: use a newer otpd", database.ErrNewer, got, format)
+	}
+	return int(got), nil
 }

@@ -1,7 +1,10 @@
 package dc
 
 import (
+	"math"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/internal/lex"
@@ -206,4 +209,102 @@ func wrap(t *typ, size []span) *typ {
 	n.elem = wrap(t.elem, size)
 	n.weight++
 	return &n
+}
+
+// value parses a default: a number, a string, <hex>, or a list in any brackets.
+func (p *parser) value() value {
+	v := value{at: p.Tok.At, repeat: 1}
+	if p.Tok.Kind == lex.Word {
+		v.name = p.name("a value")
+		p.Expect("=")
+	}
+	switch {
+	case p.Accept("{"):
+		p.list(&v, "}")
+	case p.Accept("["):
+		p.list(&v, "]")
+	case p.Accept("("):
+		p.list(&v, ")")
+	case p.Tok.Kind == lex.String, p.Tok.Kind == lex.Hex:
+		v.kind, v.text = p.Tok.Kind, p.Tok.Text
+		p.Advance()
+	case p.Tok.Kind == lex.Number, p.Is("-"), p.Is("+"):
+		v.kind, v.num = lex.Number, p.number()
+	default:
+		p.Fail("want a value, not %s", p.Tok)
+	}
+	return v
+}
+
+// list parses the values of a list, which may be repeated: 0 * 7.
+func (p *parser) list(v *value, end string) {
+	v.kind = lex.Punct
+	p.enter()
+	defer p.leave()
+	total := 0
+	for more := true; more && p.Before(end); more = p.Accept(",") {
+		e := p.value()
+		if p.Accept("*") {
+			n := p.number()
+			if !n.whole || n.negative || n.abs > maxRepeat {
+				p.FailAt(e.at, "a value is repeated 0 to %d times", maxRepeat)
+			}
+			e.repeat = int(n.abs)
+		}
+		if total += e.repeat; total > maxRepeat {
+			p.FailAt(e.at, "a list of more than %d values", maxRepeat)
+		}
+		v.list = append(v.list, e)
+	}
+	p.Expect(end)
+}
+
+// number is a number in a file. Whole numbers are exact.
+type number struct {
+	negative bool
+	whole    bool
+	abs      uint64 // if whole
+	real     float64
+}
+
+// parseNumber reads the text of a number token.
+func parseNumber(text string, negative bool) (n number, err error) {
+	n.negative = negative
+	if strings.ContainsAny(text, ".") {
+		n.real, err = strconv.ParseFloat(text, 64)
+		if n.real == math.Trunc(n.real) && n.real < 1<<53 {
+			n.whole, n.abs = true, uint64(n.real)
+		}
+	} else {
+		base := 10
+		if len(text) > 2 && text[1]|0x20 == 'x' {
+			text, base = text[2:], 16
+		}
+		n.whole = true
+		n.abs, err = strconv.ParseUint(text, base, 64)
+		n.real = float64(n.abs)
+	}
+	if negative {
+		n.real = -n.real
+	}
+	return n, err
+}
+
+// bits returns a whole number in two's complement.
+func (n number) bits() uint64 {
+	if n.negative {
+		return -n.abs
+	}
+	return n.abs
+}
+
+// String returns the number as our own texts have it.
+func (n number) String() string {
+	switch {
+	case !n.whole:
+		return strconv.FormatFloat(n.real, 'g', -1, 64)
+	case n.negative && n.abs > 0:
+		return "-" + strconv.FormatUint(n.abs, 10)
+	}
+	return strconv.FormatUint(n.abs, 10)
 }

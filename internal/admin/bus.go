@@ -2,13 +2,19 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/messagedirector"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -157,4 +163,120 @@ func (b *Bus) Call(ctx context.Context, to do.Channel, f *do.Field, args []byte)
 		return nil, reply.Code.Err(reply.Text)
 	}
 	return reply.Result, nil
+}
+
+// operatorPartition marks the channels of operators. No object and no AI has it in its id.
+const operatorPartition do.Partition = math.MaxUint16
+
+// Bus returns the Bus for the changes that the operator makes. Its channel shows whose they are: see OperatorOf.
+func (r *Request) Bus() *Bus {
+	b, _ := r.server.senders.LoadOrStore(r.Operator.Name, &Bus{server: r.server, partition: operatorPartition})
+	return b.(*Bus)
+}
+
+// IsOperator reports whether a channel is that of a Request.Bus.
+func IsOperator(c do.Channel) bool { return c == do.AI(c.ID) && c.ID.Partition() == operatorPartition }
+
+// OperatorOf returns the name of the operator who has sent from a channel. It is empty if none has, or if the daemon that they used
+// has stopped.
+func (r *Request) OperatorOf(c do.Channel) string {
+	if !IsOperator(c) {
+		return ""
+	}
+	answers, _ := senderQuestion.AskAll(r, c.ID)
+	for _, a := range answers {
+		if a.Value != "" {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+var senderQuestion = Question[do.ID, string]{"sender", (*Server).senderName}
+
+func (s *Server) senderName(_ context.Context, _ api.Role, id do.ID) (found string, _ error) {
+	for name, b := range s.senders.Range {
+		if b.(*Bus).Self().ID == id {
+			found = name.(string)
+		}
+	}
+	return found, nil
+}
+
+func (s *Server) call(r *Request) (any, error) {
+	var asked api.CallRequest
+	if err := r.Decode(&asked); err != nil {
+		return nil, err
+	}
+	to, class, err := r.callee()
+	if err != nil {
+		return nil, err
+	}
+	f, err := fieldOf(class, asked.Field)
+	if err != nil {
+		return nil, err
+	}
+	if f.HasValue() {
+		return nil, fieldError(http.StatusBadRequest, f.Name, "%s is no call and no event: set it instead", f.Name)
+	}
+	if len(asked.Args) == 0 && f.Type.Kind() != fields.KindStruct { // a forgotten amount must not become 0
+		return nil, fieldError(http.StatusBadRequest, f.Name, "%s needs an argument of the type %s", f.Name, f.Type)
+	}
+	args, err := parseValue(f, asked.Args)
+	if err != nil {
+		return nil, err
+	}
+	var result []byte
+	logged := map[string]api.Value{f.Name: Show(api.RoleDeveloper, f, args)}
+	err = r.Audit(Change{Action: "object call", Target: to.ID.String(), New: logged}, func(*Change) (err error) {
+		if f.Kind == do.FieldCall {
+			result, err = r.Bus().Call(r.Context(), to, f, args)
+		} else {
+			_, err = r.Bus().Ask(r.Context(), to, func(context uint32) wire.Body { return event(context, to, f, args) })
+		}
+		switch {
+		case errors.Is(err, wire.CodeNoObject):
+			return Errorf(http.StatusNotFound, "object %s is gone", to.ID)
+		case secret.Is(f):
+			return withoutText(err)
+		}
+		return err
+	})
+	if err != nil || f.Kind != do.FieldCall {
+		return api.Called{}, err
+	}
+	return api.Called{Result: ShowResult(r.Operator.Role, f, result)}, nil
+}
+
+func event(context uint32, to do.Channel, f *do.Field, args []byte) wire.Body {
+	set := fields.MapOf(fields.Pair{Number: f.Number, Value: args})
+	if to == do.UberDOG(to.ID) {
+		return &wire.SendFields{Context: context, DO: to.ID, Fields: set}
+	}
+	return &wire.SetFields{Context: context, DO: to.ID, Fields: set}
+}
+
+// callee returns the UberDOG or live object that the path names.
+func (r *Request) callee() (do.Channel, *do.Class, error) {
+	schema, err := r.server.Schema(r.Context())
+	if err != nil {
+		return do.Channel{}, nil, err
+	}
+	id, noID := r.ID("id")
+	for _, u := range schema.UberDOGs() {
+		if noID == nil && u.ID == id || u.Class == r.Param("id") {
+			return do.UberDOG(u.ID), schema.Class(u.Class), nil
+		}
+	}
+	if noID != nil {
+		return do.Channel{}, nil, noID
+	}
+	o, err := r.Read(id)
+	if err != nil {
+		return do.Channel{}, nil, err
+	}
+	if !o.Live {
+		return do.Channel{}, nil, Errorf(http.StatusUnprocessableEntity, "%s is only in the database, so no AI and no player would hear it", id)
+	}
+	return do.ObjectChannel(id), o.Class, nil
 }

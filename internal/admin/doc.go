@@ -3,7 +3,7 @@
 //
 // # Rules
 //
-//   - Every route is in the table of routes.go, with the least role that may use it. The reference is generated from that table.
+//   - Every route is in the table of server.go, with the least role that may use it. The reference is generated from that table.
 //   - Any daemon answers for the whole cluster. What only one daemon knows is a Question, which it answers for the others. A single
 //     daemon asks itself.
 //   - Values of fields leave this package only through Show, which hides private and secret ones.

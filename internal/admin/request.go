@@ -4,13 +4,19 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
 )
 
 const (
@@ -131,4 +137,118 @@ func (r *Request) Int(name string, usual, least, most int) (int, error) {
 		return 0, Errorf(http.StatusBadRequest, "%s: %.60q is not a number from %d to %d", name, text, least, most)
 	}
 	return n, nil
+}
+
+// Error is an error with its HTTP status.
+type Error struct {
+	Status int    `json:"status"`
+	Text   string `json:"text"`
+	Field  string `json:"field,omitempty"` // see api.Error
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// Errorf returns an error with a status. Other errors of handlers get the status that fits the wire.Code, database error or
+// timeout that they wrap, and otherwise 500.
+func Errorf(status int, format string, args ...any) error {
+	return &Error{Status: status, Text: fmt.Sprintf(format, args...)}
+}
+
+// errorOf returns err with its status.
+func errorOf(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return &Error{e.Status, err.Error(), e.Field}
+	}
+	return &Error{Status: statusOf(err), Text: err.Error()}
+}
+
+func isNotFound(err error) bool { return err != nil && errorOf(err).Status == http.StatusNotFound }
+
+func statusOf(err error) int {
+	is := func(kinds ...error) bool {
+		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+	}
+	switch _, refused := errors.AsType[wire.Code](err); {
+	case is(context.DeadlineExceeded, context.Canceled, wire.CodeUnknown, wire.CodeLinkLost):
+		return http.StatusGatewayTimeout
+	case is(wire.CodeNoObject, wire.CodeGone, database.ErrNotFound):
+		return http.StatusNotFound
+	case is(wire.CodeConflict):
+		return http.StatusConflict
+	case is(wire.CodeNotReady, wire.CodeAway, wire.CodeTimeout, wire.CodeOverload, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeDBError,
+		stateserver.ErrStopped, database.ErrUnavailable, database.ErrDenied, database.ErrFull, database.ErrFailed):
+		return http.StatusServiceUnavailable
+	case refused:
+		return http.StatusUnprocessableEntity
+	}
+	return http.StatusInternalServerError
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	e := errorOf(err)
+	if e.Status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	writeJSON(w, e.Status, api.Error{Error: e.Text, Field: e.Field})
+}
+
+// withoutNulls returns v with empty slices and maps in the place of nil ones, which JSON would show as null. It copies what it changes,
+// because handlers may share their answers.
+func withoutNulls(v any) any {
+	if filled, changed := fill(reflect.ValueOf(v)); changed {
+		return filled.Interface()
+	}
+	return v
+}
+
+func fill(v reflect.Value) (_ reflect.Value, changed bool) {
+	// own replaces v by a shallow copy before its first change.
+	own := func() {
+		if changed {
+			return
+		}
+		copied := reflect.New(v.Type()).Elem()
+		switch copied.Set(v); v.Kind() {
+		case reflect.Slice:
+			copied.Set(reflect.AppendSlice(reflect.Zero(v.Type()), v))
+		case reflect.Pointer:
+			copied.Set(reflect.New(v.Type().Elem()))
+		}
+		v, changed = copied, true
+	}
+	switch v.Kind() {
+	case reflect.Map:
+		if v.IsNil() {
+			return reflect.MakeMap(v.Type()), true
+		}
+	case reflect.Pointer:
+		if elem, ok := fill(v.Elem()); ok {
+			own()
+			v.Elem().Set(elem)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if !v.Field(i).CanInterface() {
+				continue
+			}
+			if field, ok := fill(v.Field(i)); ok {
+				own()
+				v.Field(i).Set(field)
+			}
+		}
+	case reflect.Slice:
+		if v.Type().Elem().Kind() == reflect.Uint8 { // such as json.RawMessage
+			break
+		}
+		if v.IsNil() {
+			return reflect.MakeSlice(v.Type(), 0, 0), true
+		}
+		for i := range v.Len() {
+			if elem, ok := fill(v.Index(i)); ok {
+				own()
+				v.Index(i).Set(elem)
+			}
+		}
+	}
+	return v, changed
 }

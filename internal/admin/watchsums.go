@@ -1,11 +1,17 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"maps"
+	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
 )
@@ -80,4 +86,170 @@ func (s *Server) lastSums(ctx context.Context) map[string]api.SumPoint {
 		}
 	}
 	return last
+}
+
+const (
+	// maxGains is the most objects that a daemon reports.
+	maxGains = 1000
+	// countSlack widens the time between two counts: a change reaches the database after it was made, by seconds if the disk is busy.
+	countSlack = 5 * time.Second
+)
+
+type gainsQuery struct {
+	Terms []watch.Term `json:"terms"`
+	Since time.Time    `json:"since"`
+	Until time.Time    `json:"until"`
+}
+
+// gain is what the changes of one object have added to a sum.
+type gain struct {
+	Net     float64  `json:"net"`
+	Changes int      `json:"changes"`
+	Most    float64  `json:"most"` // the size of Largest
+	Largest recorded `json:"largest"`
+	change  *watch.Change
+}
+
+func (g *gain) add(o gain) {
+	if g.Net, g.Changes = g.Net+o.Net, g.Changes+o.Changes; o.Most > g.Most {
+		g.Most, g.Largest, g.change = o.Most, o.Largest, o.change
+	}
+}
+
+// largestGains returns the n objects that have gained or lost most.
+func largestGains(all map[do.ID]*gain, n int) []*gain {
+	return greatest(slices.Collect(maps.Values(all)), n, func(a, b *gain) int {
+		return cmp.Or(cmp.Compare(math.Abs(a.Net), math.Abs(b.Net)), cmp.Compare(a.Most, b.Most))
+	})
+}
+
+func gainOf(all map[do.ID]*gain, id do.ID) *gain {
+	if all[id] == nil {
+		all[id] = new(gain)
+	}
+	return all[id]
+}
+
+type gains struct {
+	Oldest  time.Time `json:"oldest"`
+	Net     float64   `json:"net"`
+	Objects []*gain   `json:"objects"`
+}
+
+var gainsQuestion = Question[gainsQuery, gains]{"gains", (*Server).answerGains}
+
+func (s *Server) answerGains(ctx context.Context, role api.Role, q gainsQuery) (a gains, _ error) {
+	if !s.watching.HasHistory() {
+		return a, errNoHistory
+	}
+	all, oldest := s.watching.Changes()
+	l, byObject := s.lens(ctx, role), map[do.ID]*gain{}
+	for c := range all {
+		// The old value of a field that is only in the database is not known.
+		if c.Kind != watch.Set || !c.Field.Stored() || c.Stamp.Unix < q.Since.UnixNano() || c.Stamp.Unix > q.Until.UnixNano() {
+			continue
+		}
+		if by := l.added(q.Terms, c); by != 0 {
+			a.Net += by
+			gainOf(byObject, c.ID).add(gain{Net: by, Changes: 1, Most: math.Abs(by), change: c})
+		}
+	}
+	a.Oldest, a.Objects = oldest, largestGains(byObject, maxGains)
+	for _, g := range a.Objects {
+		g.Largest = l.change(g.change)
+	}
+	return a, nil
+}
+
+// added returns what a set has added to the total of some terms.
+func (l *lens) added(terms []watch.Term, c *watch.Change) (by float64) {
+	var counted []string // keys: a class may be named beside its ancestor
+	for _, t := range terms {
+		if t.Field == c.Field.Name && !slices.Contains(counted, t.Key) && (&watch.Filter{Class: t.Class}).Matches(c) {
+			counted = append(counted, t.Key)
+			by += amount(l.show(c.Class, c.Field, c.New).Value, t.Key) - amount(l.show(c.Class, c.Field, c.Old).Value, t.Key)
+		}
+	}
+	return by
+}
+
+// amount returns a number, or with a key an entry of a map. It is 0 for anything else.
+func amount(value json.RawMessage, key string) float64 {
+	if key != "" {
+		var entries map[string]json.RawMessage
+		_ = json.Unmarshal(value, &entries)
+		value = entries[key]
+	}
+	var number json.Number // it also takes the quoted form of a large one
+	_ = json.Unmarshal(value, &number)
+	if f, err := number.Float64(); err == nil {
+		return f
+	}
+	return 0
+}
+
+// gainsQuery reads the sum and the period that a request names.
+func (r *Request) gainsQuery() (q gainsQuery, err error) {
+	sums, name := r.server.Watching.Sums, r.Param("name")
+	i := slices.IndexFunc(sums, func(s watch.Sum) bool { return s.Name == name })
+	if i < 0 {
+		return q, Errorf(http.StatusNotFound, "there is no sum %.60q", name)
+	}
+	if q.Terms = sums[i].Terms; !slices.ContainsFunc(q.Terms, func(t watch.Term) bool { return t.Field != "" }) {
+		return q, Errorf(http.StatusUnprocessableEntity, "%s counts rows, which the history does not have", name)
+	}
+	if q.Since, err = r.moment("since"); err != nil {
+		return q, err
+	}
+	if q.Until, err = r.moment("until"); err != nil {
+		return q, err
+	}
+	if q.Since.IsZero() && q.Until.IsZero() {
+		q.Since, q.Until = r.lastJump(name)
+	}
+	q.Since, q.Until = cmp.Or(q.Since, time.Unix(0, 0)), cmp.Or(q.Until, r.server.Director.Now())
+	return q, nil
+}
+
+// lastJump returns the period in which a sum has last jumped, or zero.
+func (r *Request) lastJump(name string) (since, until time.Time) {
+	for _, sum := range r.allSums(time.Time{}).Sums {
+		for i, p := range sum.Points {
+			if sum.Name == name && p.Jump && i > 0 {
+				since, until = sum.Points[i-1].Time.Add(-countSlack), p.Time.Add(countSlack)
+			}
+		}
+	}
+	return since, until
+}
+
+func (s *Server) gains(r *Request) (any, error) {
+	limit, err := r.Int("limit", 10, 1, maxGains)
+	if err != nil {
+		return nil, err
+	}
+	q, err := r.gainsQuery()
+	if err != nil {
+		return nil, err
+	}
+	answers, silent := gainsQuestion.AskAll(r, q)
+	all, byObject := api.Gains{Since: q.Since, Until: q.Until, Silent: silent}, map[do.ID]*gain{}
+	for _, a := range answers {
+		all.Since, all.Net = later(all.Since, a.Value.Oldest), all.Net+a.Value.Net
+		for _, g := range a.Value.Objects {
+			gainOf(byObject, g.Largest.Object).add(*g)
+		}
+	}
+	if all.Since.After(all.Until) {
+		return nil, errTooOld(all.Since)
+	}
+	top := largestGains(byObject, limit)
+	largest := make([]recorded, len(top))
+	for i, g := range top {
+		largest[i] = g.Largest
+	}
+	for i, c := range r.credit(largest) {
+		all.Objects = append(all.Objects, api.Gain{Net: top[i].Net, Changes: top[i].Changes, Largest: c})
+	}
+	return all, nil
 }

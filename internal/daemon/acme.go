@@ -1,10 +1,14 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -12,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/acme"
@@ -132,4 +137,140 @@ func (d *Daemon) lookACME(ctx context.Context) error {
 		return fresh.expired()
 	}
 	return d.show(fresh)
+}
+
+// acmeTrouble finds out what autocert keeps to itself: why the CA has refused, that a certificate was not saved, and that renewals fail.
+// It is the manager's cache, and the transport of its HTTP client.
+type acmeTrouble struct {
+	autocert.DirCache
+	log    *slog.Logger
+	failed chan struct{} // there is a new problem
+
+	mu sync.Mutex
+	// Guarded by mu.
+	problem string    // the last one since a certificate has come
+	until   time.Time // the end of the certificate if its renewal is overdue, else zero
+	since   time.Time // when that was noticed
+	logged  time.Time // when it was last logged
+}
+
+const (
+	acmeAnswerMost = 1 << 20 // bytes of an answer that are searched for a problem
+	// acmeRenewTime is how long autocert tries one renewal. After a long downtime a certificate is overdue, although nothing has failed.
+	acmeRenewTime = 10 * time.Minute
+)
+
+// acmeProblem is a problem document (RFC 8555, 6.7), or an order, authorization or challenge that may contain one.
+type acmeProblem struct {
+	Type, Detail            string
+	Error                   *acmeProblem
+	Challenges, Subproblems []acmeProblem
+}
+
+// texts returns the problems in p. A stale nonce is none: the client repeats the request.
+func (p *acmeProblem) texts() (all []string) {
+	if kind := strings.TrimPrefix(p.Type, "urn:ietf:params:acme:error:"); p.Detail != "" && kind != "badNonce" {
+		all = append(all, kind+": "+p.Detail)
+	}
+	if p.Error != nil {
+		all = append(all, p.Error.texts()...)
+	}
+	for _, inner := range append(p.Challenges, p.Subproblems...) {
+		all = append(all, inner.texts()...)
+	}
+	return all
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *acmeTrouble) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		t.note("the certificate authority cannot be reached", err.Error())
+		return nil, err
+	}
+	start, _ := io.ReadAll(io.LimitReader(answer.Body, acmeAnswerMost)) // the client meets the error again
+	answer.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(start), answer.Body), answer.Body}
+	var p acmeProblem
+	if json.Unmarshal(start, &p) != nil && answer.StatusCode >= http.StatusBadRequest { // from a proxy, for example
+		p = acmeProblem{Type: r.URL.Host, Detail: answer.Status}
+	}
+	if texts := p.texts(); texts != nil {
+		t.note("the certificate authority reports a problem", strings.Join(texts, "; "))
+	}
+	return answer, nil
+}
+
+// Put implements autocert.Cache.
+func (t *acmeTrouble) Put(ctx context.Context, name string, data []byte) error {
+	err := t.DirCache.Put(ctx, name, data)
+	switch {
+	case strings.HasSuffix(name, "+token"): // the certificate of a challenge is also in memory
+	case err == nil:
+		t.solved()
+	default:
+		t.log.Error("could not save the certificate or its key: fix the data directory, or renewals fail and each start orders a new one", "err", err)
+		t.note("", "save: "+err.Error())
+	}
+	return err
+}
+
+// solved forgets the last problem, because a certificate has come.
+func (t *acmeTrouble) solved() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.problem = ""
+}
+
+// note keeps a problem, and logs it with a message, if there is one, unless it is the same as the last.
+func (t *acmeTrouble) note(message, problem string) {
+	problem = fmt.Sprintf("%.1000s", problem)
+	t.mu.Lock()
+	repeated := t.problem == problem
+	t.problem = problem
+	t.mu.Unlock()
+	if !repeated && message != "" {
+		t.log.Warn(message, "err", problem)
+	}
+	select {
+	case t.failed <- struct{}{}:
+	default:
+	}
+}
+
+// check logs once a day that the certificate in use should have been renewed.
+func (t *acmeTrouble) check(now time.Time, leaf *x509.Certificate) {
+	// autocert renews when a third of the lifetime is left, but at most 30 days. Up to 90 days this is a quarter of the lifetime.
+	overdue := leaf.NotAfter.Sub(now) < min(leaf.NotAfter.Sub(leaf.NotBefore), 90*24*time.Hour)/4
+	t.mu.Lock()
+	if !overdue {
+		t.until, t.logged = time.Time{}, time.Time{}
+	} else if t.until.IsZero() {
+		t.until, t.since = leaf.NotAfter, now
+	}
+	due := overdue && (t.problem != "" || now.Sub(t.since) >= acmeRenewTime) && now.Sub(t.logged) >= 24*time.Hour
+	if due {
+		t.logged = now
+	}
+	t.mu.Unlock()
+	if due {
+		t.log.Error("the certificate is not being renewed: check that the domain's DNS points here, and that its TCP port 443 leads to listen",
+			"err", t.overdue())
+	}
+}
+
+// overdue says when the certificate expires and what the last problem was, if it should have been renewed by now. Otherwise it is empty.
+func (t *acmeTrouble) overdue() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.until.IsZero() {
+		return ""
+	}
+	text := "it is valid until " + t.until.UTC().Format(time.DateTime) + " UTC"
+	if t.problem != "" {
+		text += "; the last problem: " + t.problem
+	}
+	return text
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -12,7 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // agencies knows the agents of the cluster that players can go to.
@@ -129,4 +133,119 @@ func least(agents []Agent) *Agent {
 		}
 	}
 	return found
+}
+
+// publicAddr returns where players reach the agent with index i, which listens at addr. With Config.Public, the second one has the next port,
+// and so on.
+func (d *Daemon) publicAddr(i int, addr net.Addr) string {
+	if d.game.Heirs != nil { // also in /agents, or a client would find a way around the suite's broken links
+		return d.game.Heirs[i]
+	}
+	if url := d.cfg.publicURL(); url != "" {
+		return url
+	}
+	host, at, _ := net.SplitHostPort(addr.String())
+	public, port, _ := net.SplitHostPort(d.cfg.Public) // checked by Validate
+	switch {
+	case public != "":
+		first, _ := strconv.Atoi(port)
+		host, at = public, strconv.Itoa(first+i)
+	case d.cluster != nil && net.ParseIP(host).IsUnspecified():
+		host, _, _ = net.SplitHostPort(d.cfg.Bus)
+	}
+	return net.JoinHostPort(host, at)
+}
+
+// askAgainAfter is the pause before the other daemons are asked again whether they take sessions.
+const askAgainAfter = 100 * time.Millisecond
+
+// otherAgents returns the agents of other daemons that let players in. It waits while there are none but may soon be: a busy daemon
+// may not have answered in time, or not be ready for a moment. It does not wait for daemons that are draining too, or have no agents.
+func (c *cluster) otherAgents(ctx context.Context) (all []Agent) {
+	for {
+		soon := false
+		for _, d := range c.status(ctx).Daemons {
+			switch {
+			case d.ID == c.d.node.ID():
+			case d.State == StateReady:
+				for _, a := range d.Agents {
+					a.daemon = d.Name
+					all = append(all, a)
+				}
+			case d.State == StateSilent, d.State == StateStarting, d.State == StateUnready && len(d.Agents) > 0:
+				soon = true
+			}
+		}
+		if daemons, _ := c.d.node.Daemons(); len(all) > 0 || !soon || len(daemons) < 2 || !c.d.hasSessions() {
+			return all
+		}
+		if !sleep.For(ctx, askAgainAfter) {
+			return nil
+		}
+	}
+}
+
+// hasSessions reports whether any agent of this daemon has a session.
+func (d *Daemon) hasSessions() bool {
+	return slices.ContainsFunc(d.agents, func(a *clientagent.Agent) bool { return a.Stats().Sessions > 0 })
+}
+
+// moveSessions hands the sessions of this daemon over to others, as far as their clients can follow. It returns where other players can go
+// on; empty: nowhere.
+func (c *cluster) moveSessions(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, orderTime)
+	defer cancel()
+	members := func() int { daemons, _ := c.d.node.Daemons(); return len(daemons) }
+	return spreadSessions(ctx, c.d.log, c.d.agents, c.otherAgents, members)
+}
+
+// sessionMover is what spreadSessions needs of an agent.
+type sessionMover interface {
+	Stats() clientagent.Stats
+	Move(ctx context.Context, to do.ID, addr string, most int) (int, error)
+}
+
+// spreadSessions moves the sessions of some agents to those that find returns. After a failure it tries the others. It asks again when
+// all have failed, or when the number of daemons has changed: they may all be ending.
+func spreadSessions[A sessionMover](ctx context.Context, log *slog.Logger, agents []A, find func(context.Context) []Agent, daemons func() int) string {
+	known, others := daemons(), find(ctx)
+	if len(others) == 0 {
+		return ""
+	}
+	failed := map[Agent]bool{} // to log each once
+	for _, a := range agents {
+		share := a.Stats().Sessions/len(others) + 1
+		for {
+			if now := daemons(); now != known || len(others) == 0 {
+				if known, others = now, find(ctx); len(others) == 0 {
+					return ""
+				}
+			}
+			to := least(others)
+			n, err := a.Move(ctx, to.ID, to.Address, share)
+			if err == nil && n == 0 {
+				break
+			}
+			if err == nil {
+				to.Sessions += n
+				log.Info("sessions have moved", "to", to.Address, "name", to.daemon, "sessions", n)
+				continue
+			}
+			if ctx.Err() != nil {
+				log.Error("cluster: sessions have not moved", "to", to.Address, "name", to.daemon, "err", err)
+				return to.Address
+			}
+			bad := Agent{ID: to.ID, Address: to.Address}
+			if !failed[bad] {
+				failed[bad] = true
+				log.Warn("cluster: a daemon has not taken sessions, so they stay here until another one does", "to", to.Address, "name", to.daemon, "err", err)
+			}
+			if others = slices.DeleteFunc(others, func(o Agent) bool { return o.ID == bad.ID && o.Address == bad.Address }); len(others) == 0 {
+				if !sleep.For(ctx, askAgainAfter) {
+					return ""
+				}
+			}
+		}
+	}
+	return least(others).Address
 }

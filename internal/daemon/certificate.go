@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -9,8 +10,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"time"
 
+	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/textfile"
 )
@@ -164,4 +167,189 @@ func (d *Daemon) show(fresh *certified) error {
 	d.cert.Store(fresh)
 	d.log.Info("serving the renewed certificate", "until", fresh.until.UTC().Format(time.DateTime))
 	return d.writeFile(PinFile, d.pinText())
+}
+
+// issues reports whether clients see certificates that the cluster's own authority has issued. Without clients, cert is not read.
+func (c *Config) issues() bool { return c.Cluster && (!c.trusted() || !c.has(roleAgent)) }
+
+// openAuthority reads the cluster's authority from the database, where the first daemon puts it. Only those with the cluster's bus_token
+// can open it, so that one database does not get two clusters.
+func (d *Daemon) openAuthority(ctx context.Context) error {
+	tokens := d.cfg.tokens()
+	sealed, err := d.backend.Authority(ctx, func() (string, error) {
+		a, err := authority.New(time.Now())
+		if err != nil {
+			return "", err
+		}
+		return a.Seal(tokens[0])
+	})
+	if err != nil {
+		return err
+	}
+	for i, token := range tokens {
+		if d.authority, err = authority.Open(sealed, token); !errors.Is(err, authority.ErrSecret) {
+			d.resealing = i > 0
+			break
+		}
+	}
+	if errors.Is(err, authority.ErrSecret) {
+		return fmt.Errorf("bus_token: the cluster on this database has a different token: use its token, or another database: %w", ErrConfig)
+	}
+	if err != nil {
+		return fmt.Errorf("db: otpd_authority: %w", err)
+	}
+	return nil
+}
+
+// reseal stores the authority under the first token, if another one has opened it. Its key stays, and so does the pin. It is called
+// when the other daemons have accepted that token, so that none of them is locked out of the database.
+func (d *Daemon) reseal(ctx context.Context) error {
+	if !d.resealing {
+		return nil
+	}
+	sealed, err := d.authority.Seal(d.cfg.tokens()[0])
+	if err == nil {
+		err = d.backend.ReplaceAuthority(ctx, sealed)
+	}
+	if err == nil {
+		d.log.Info("cluster: the database now requires the first token of bus_token")
+	}
+	return err
+}
+
+// tokenAdvice explains why a daemon with a new first token may be unable to join; nil if it has none.
+func (d *Daemon) tokenAdvice() error {
+	if !d.resealing {
+		return nil
+	}
+	return errors.New("bus_token: its first token is new to this cluster: restart all daemons with it as their second token first")
+}
+
+// certify gives this daemon its certificates. That for the bus, which it returns, lives as long as the cluster.
+func (d *Daemon) certify(ctx context.Context) (*tls.Certificate, error) {
+	if err := d.openAuthority(ctx); err != nil {
+		return nil, err
+	}
+	if d.cfg.issues() {
+		seen, err := d.issue(d.cfg)
+		if err != nil {
+			return nil, err
+		}
+		d.cert.Store(seen)
+	}
+	bus, err := d.authority.Issue(time.Now(), 0)
+	return &bus, err
+}
+
+// issue makes a certificate for clients.
+func (d *Daemon) issue(cfg Config) (*certified, error) {
+	cert, err := d.authority.Issue(time.Now(), link.DevLifetime, hosts(cfg)...)
+	if err != nil {
+		return nil, err
+	}
+	return &certified{cert, cert.Leaf.NotAfter}, nil
+}
+
+// lookEvery is how often the certificate's files are checked. A failure is reported only after several checks, because the files
+// are replaced one after the other.
+const (
+	lookEvery   = time.Minute
+	looksFailed = 2
+)
+
+// change is a request to apply a configuration, with a channel for the answer.
+type change struct {
+	cfg    Config
+	answer chan error
+}
+
+// Reload applies those settings of cfg that can change while the daemon runs, and reads their files again. Other differences from
+// the configuration at the start are logged. After an error nothing has changed.
+func (d *Daemon) Reload(ctx context.Context, cfg Config) error {
+	c := change{cfg, make(chan error, 1)}
+	select {
+	case d.changes <- c:
+	case <-d.ended:
+		return errors.New("the daemon has ended")
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case err := <-c.answer:
+		return err
+	case <-d.ended:
+		return errors.New("the daemon has ended")
+	}
+}
+
+// keep is the goroutine that applies changes: on request, and when the certificate was renewed.
+func (d *Daemon) keep(ctx context.Context, look <-chan time.Time) error {
+	now, failed := d.given, 0
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case c := <-d.changes:
+			err := d.change(ctx, c.cfg)
+			if err == nil {
+				now = c.cfg
+			}
+			c.answer <- err
+		case <-look:
+			fresh, err := d.renewed(now)
+			if err == nil && fresh != nil {
+				err = d.show(fresh)
+			}
+			if err == nil {
+				failed = 0
+				continue
+			}
+			if failed++; failed == looksFailed {
+				d.log.Error("cannot use the renewed certificate, still serving the previous one: fix its files",
+					"until", d.cert.Load().until.UTC().Format(time.DateTime), "err", err)
+			}
+		}
+	}
+}
+
+// change checks everything before it changes anything.
+func (d *Daemon) change(ctx context.Context, cfg Config) error {
+	if err := cfg.Validate(); err != nil {
+		return err
+	}
+	fresh, err := d.renewed(cfg)
+	if err != nil {
+		return err
+	}
+	if cfg.Schema != "" {
+		schema, err := d.readSchema(cfg.Schema)
+		if err != nil {
+			return err
+		}
+		if err := d.offerSchema(ctx, cfg.Schema, schema); err != nil {
+			return err
+		}
+	}
+	for _, a := range d.agents {
+		a.SetPerAddress(cfg.PerAddress)
+	}
+	for _, key := range fixed(d.given, cfg) {
+		d.log.Warn("this setting has changed, and needs a restart", "key", key)
+	}
+	if fresh == nil {
+		return nil
+	}
+	return d.show(fresh)
+}
+
+// fixed returns the keys in which two configurations differ and that cannot change while the daemon runs.
+func fixed(one, other Config) (keys []string) {
+	a, b := reflect.ValueOf(one), reflect.ValueOf(other)
+	for i := range a.NumField() {
+		tag := a.Type().Field(i).Tag
+		if _, live := tag.Lookup("live"); !live && !a.Field(i).Equal(b.Field(i)) {
+			keys = append(keys, tag.Get("yaml"))
+		}
+	}
+	return keys
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/messagedirector"
 )
 
 // Config has all settings of an operator. The same struct defines the YAML file (keys in lower case with underscores), the OTPD_*
@@ -233,4 +235,90 @@ func Default() string {
 		fmt.Fprintf(&b, "%s: %s\n", tag.Get("yaml"), value)
 	}
 	return b.String()
+}
+
+// Values of Config.Roles, besides RoleDatabase.
+const (
+	roleAgent = "agent" // clients connect here
+	roleState = "state" // it hosts partitions
+)
+
+var allRoles = []string{roleAgent, roleState, RoleDatabase}
+
+// has reports whether this process can have a role.
+func (c *Config) has(role string) bool {
+	roles := words(c.Roles)
+	return len(roles) == 0 || slices.Contains(roles, role)
+}
+
+// agents is how many there are in this process.
+func (c *Config) agents() int {
+	if !c.has(roleAgent) {
+		return 0
+	}
+	return c.Agents
+}
+
+// checkRoles returns what is wrong with Roles.
+func (c *Config) checkRoles() error {
+	roles := words(c.Roles)
+	for i, r := range roles {
+		switch {
+		case !slices.Contains(allRoles, r):
+			return fmt.Errorf("%q is not a role: the roles are %s", r, strings.Join(allRoles, ", "))
+		case slices.Contains(roles[:i], r):
+			return fmt.Errorf("%s is there twice", r)
+		}
+	}
+	if !c.Cluster && len(roles) > 0 && len(roles) < len(allRoles) {
+		return fmt.Errorf("a single daemon needs every role: it would lack %s", missing(c.has))
+	}
+	return nil
+}
+
+// missing returns the first role that there is not.
+func missing(has func(role string) bool) string {
+	for _, r := range allRoles {
+		if !has(r) {
+			return r
+		}
+	}
+	return ""
+}
+
+// lacks returns the role that the cluster cannot do without and no daemon has, or nothing.
+func (c *cluster) lacks(daemons []messagedirector.DaemonInfo) string {
+	return missing(func(role string) bool {
+		return role == roleAgent || c.d.cfg.has(role) || slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool {
+			return role == roleState && d.Takes || role == RoleDatabase && (d.TakesDatabase || d.Database)
+		})
+	})
+}
+
+const partitionsIgnored = "ignoring the setting partitions: the database was created with a different number"
+
+// storedPartitions returns the number of partitions that counts: the database's, unless that is new. It fails if they are too few for
+// the setting shards.
+func (d *Daemon) storedPartitions(ctx context.Context) (int, error) {
+	stored, made, err := d.backend.ReadCluster(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("db: %w", err)
+	}
+	if !made {
+		return int(d.cfg.Partitions), nil
+	}
+	n := int(stored.Partitions)
+	if d.cfg.Shards > n+1 {
+		return 0, fmt.Errorf("shards: %d is not between 1 and %d: the database was created with %d partitions, and the setting partitions cannot change that: %w",
+			d.cfg.Shards, n+1, n, ErrConfig)
+	}
+	return n, nil
+}
+
+// sameShards returns an error if the running daemons of the cluster would refuse this one's number of shards.
+func (d *Daemon) sameShards(ctx context.Context) error {
+	if err := d.backend.CheckShards(ctx, d.cfg.Shards); err != nil {
+		return fmt.Errorf("shards: %w", err)
+	}
+	return nil
 }

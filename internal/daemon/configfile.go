@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
@@ -248,4 +251,165 @@ func valueOf(raw []byte, key string) ast.Node {
 		return nil
 	}
 	return node
+}
+
+// risky says what applies without a value, for settings whose default allows more than the operator may think, or keeps the world somewhere
+// else.
+var risky = map[string]string{
+	"interests":   "the default applies, any: clients may look into every zone",
+	"no_relocate": "clients may move the objects that they own",
+	"per_address": "one address may have any number of connections",
+	"version":     "clients of any version may connect",
+	"user":        "the daemon keeps the privileges with which it is started",
+	"roles":       "the daemon has all roles",
+	"db":          "the world is stored in SQLite",
+	"data":        "the default applies, otpd-data in the current directory",
+	"bus":         `the bus listens at its default address; bus: "" turns it off`,
+	"admin":       `the admin port listens at its default address; admin: "" turns it off`,
+}
+
+// blanks returns a warning for each setting that is named without a value, so that its default applies unnoticed. file may be nil. empty
+// has the names of the variables that are set but empty.
+func blanks(file *File, empty []string, sources Sources) (warnings []string) {
+	for field := range reflect.TypeFor[Config]().Fields() {
+		key, env, standard := field.Tag.Get("yaml"), field.Tag.Get("env"), field.Tag.Get("default")
+		effect, isRisky := risky[key]
+		if !isRisky {
+			effect = "the default applies, " + standard
+		}
+		value, named := any(nil), false
+		if file != nil {
+			value, named = file.set[key]
+		}
+		var cause string
+		switch {
+		case named && value == nil && sources[key] == "" && (isRisky || standard != ""):
+			cause = file.line(key) + " has no value"
+		case named && isRisky && standard == "" && sources[key] == file.source(key) && expandsToNothing(value):
+			cause = fmt.Sprintf("%s has no value, because %s is empty", file.line(key), value)
+		case isRisky && sources[key] == "" && slices.Contains(empty, env):
+			cause = "the variable " + env + " is empty"
+		default:
+			continue
+		}
+		warnings = append(warnings, fmt.Sprintf("%s: %s, so %s. Give it a value, or remove it", key, cause, effect))
+	}
+	return warnings
+}
+
+// expandsToNothing reports whether a value consists of variables that are all empty.
+func expandsToNothing(value any) bool {
+	text, _ := value.(string)
+	expanded, err := expand(text, os.Getenv)
+	return err == nil && text != "" && expanded == ""
+}
+
+// line returns "otpd.yaml:3" for a key. A missing value has no position of its own.
+func (f *File) line(key string) string {
+	var line int
+	if file, err := parser.ParseBytes(f.raw, 0); err == nil {
+		_, _ = fmt.Sscanf(keyPlace(file, key), "[%d:", &line)
+	}
+	return fmt.Sprintf("%s:%d", f.path, line)
+}
+
+// settingOf returns the field of Config that has a key.
+func settingOf(key string) (reflect.StructField, bool) {
+	for field := range reflect.TypeFor[Config]().Fields() {
+		if field.Tag.Get("yaml") == key {
+			return field, true
+		}
+	}
+	return reflect.StructField{}, false
+}
+
+// booleans are the words that YAML 1.1 has for true and false.
+var booleans = map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false}
+
+// typed parses the text of a setting. Text, and durations other than 0, are returned as they are written.
+func typed(field reflect.StructField, text string) (any, error) {
+	truth, isBoolean := booleans[strings.ToLower(text)]
+	switch kind := field.Type.Kind(); {
+	case field.Type == reflect.TypeFor[time.Duration]():
+		d, err := time.ParseDuration(text)
+		if err == nil && d == 0 {
+			return 0, nil
+		}
+		return text, err
+	case kind == reflect.Bool:
+		if !isBoolean && text != "1" && text != "0" {
+			return nil, fmt.Errorf("%q is neither true nor false", text)
+		}
+		return truth || text == "1", nil
+	case kind != reflect.String:
+		return whole(field.Type, text)
+	}
+	if enum, ok := field.Tag.Lookup("enum"); ok && !slices.Contains(strings.Split(enum, ","), text) {
+		return nil, fmt.Errorf("must be one of %s, not %q", strings.Join(words(enum), ", "), text)
+	}
+	if _, isPath := field.Tag.Lookup("path"); isPath && isBoolean {
+		return nil, fmt.Errorf("this is a path, not a switch: name one, or remove the key; write ./%s if that is its name", text)
+	}
+	return text, nil
+}
+
+// whole parses a number of an integer type.
+func whole(t reflect.Type, text string) (int64, error) {
+	n, err := strconv.ParseInt(zerosFirst.ReplaceAllString(text, "$1"), 0, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a whole number", text)
+	}
+	if v := reflect.Zero(t); v.CanUint() && (n < 0 || v.OverflowUint(uint64(n))) {
+		return 0, fmt.Errorf("%d overflows its type, %s", n, t)
+	}
+	return n, nil
+}
+
+// reference matches what is meant as a variable: anything from ${, and $NAME in capitals as a whole value or at the start of a path.
+// Other dollar signs are text, as in passwords. A doubled one escapes the reference.
+var reference = regexp.MustCompile(`\$?\$\{[^}]*\}?|^\$?\$[A-Z_][A-Z0-9_]*(?:/|$)`)
+
+// variable matches the references that are understood, with the name and the default.
+var variable = regexp.MustCompile(`^\$\{([A-Za-z_]\w*)(:-[^{}]*)?\}$|^\$(\w+)(/?)$`)
+
+// expand replaces ${NAME} and ${NAME:-default}. An empty variable counts as not set, and is an error if there is no default.
+func expand(text string, getenv func(string) string) (expanded string, err error) {
+	expanded = reference.ReplaceAllStringFunc(text, func(ref string) string {
+		if strings.HasPrefix(ref, "$$") {
+			return ref[1:]
+		}
+		m := variable.FindStringSubmatch(ref)
+		if m == nil {
+			err = errors.New("write a variable as ${NAME} or ${NAME:-default}, and the characters ${ as $${")
+			return ""
+		}
+		name, fallback, slash := m[1]+m[3], m[2], m[4]
+		if value := getenv(name); value != "" {
+			return value + slash
+		}
+		if fallback == "" {
+			err = fmt.Errorf("the environment variable %s is not set: set it, or double the $ if this is meant as text", name)
+		}
+		return strings.TrimPrefix(fallback, ":-")
+	})
+	return expanded, err
+}
+
+// ExpandHome replaces the ~ at the start of a path with the user's home directory.
+func ExpandHome(path string) (string, error) {
+	rest, ok := strings.CutPrefix(path, "~")
+	if !ok {
+		return path, nil
+	}
+	if _, err := os.Lstat(path); err == nil {
+		return "." + string(filepath.Separator) + path, nil // earlier releases took the ~ literally, and may have left a world there
+	}
+	if rest != "" && !os.IsPathSeparator(rest[0]) {
+		return "", fmt.Errorf("%q: only ~/ is expanded: write the full path, or ./%s if that is its name", path, path)
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("%q: %w: write the full path", path, err)
+	}
+	return filepath.Join(home, rest), nil
 }

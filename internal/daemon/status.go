@@ -3,7 +3,9 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -11,7 +13,9 @@ import (
 
 	"github.com/otpd/otpd/database/sqldb"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository/aicore"
 	"github.com/otpd/otpd/messagedirector"
+	"github.com/otpd/otpd/wire"
 )
 
 // Status is /status on the admin port: the daemons of the cluster, or the only one.
@@ -214,4 +218,152 @@ func (s *Status) remember(seen []sqldb.Seen) {
 			s.Daemons[i].Reason += ": the others reach it at " + o.Route
 		}
 	}
+}
+
+// Process is an AI process, or a tool that joins as one.
+type Process struct {
+	ID   do.ID  `json:"id"` // of this start
+	Name string `json:"name"`
+
+	// These are empty for a process of an older release of otpd.
+	Build  string `json:"build,omitempty"`  // see ai.Config.Build
+	Schema string `json:"schema,omitempty"` // the beginning of its fingerprint
+	Newest bool   `json:"newest,omitempty"` // no process with its role, or else its name, has a newer schema
+}
+
+// AIRole is a role of AI processes: see ai.Config.Role. Processes of an older release do not announce theirs.
+type AIRole struct {
+	Role    string    `json:"role"`
+	Active  *Process  `json:"active"`  // nil while the role passes from one process to the next
+	Waiting []Process `json:"waiting"` // the standbys
+}
+
+// processes returns what has joined and is no daemon, and the roles of all AIs. Each AI process has a link to every daemon, and the
+// one that has a role subscribes the role's channel, so nobody has to be asked.
+func (d *Daemon) processes() ([]Process, []AIRole) {
+	joined, byRole := []Process{}, map[string][]Process{}
+	peers, own := d.director.Stats().Peers, d.game.release
+	all := []wire.Program{own}
+	for _, peer := range peers {
+		all = append(all, peer.Program)
+	}
+	self := Process{Name: d.cfg.name(), Build: own.Build, Schema: own.Schema, Newest: own.NewestAmong(all)}
+	var daemons []messagedirector.DaemonInfo
+	if d.node != nil {
+		self.ID = d.node.ID()
+		daemons, _ = d.node.Daemons()
+	}
+	byRole[d.game.Role] = []Process{self}
+	for _, peer := range peers {
+		p := Process{ID: peer.Node, Name: peer.Name, Build: peer.Program.Build, Schema: peer.Program.Schema, Newest: peer.Program.NewestAmong(all)}
+		byRole[peer.Role] = append(byRole[peer.Role], p)
+		if !slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool { return d.ID == p.ID }) {
+			joined = append(joined, p)
+		}
+	}
+	delete(byRole, "")
+	roles := []AIRole{}
+	for _, name := range slices.Sorted(maps.Keys(byRole)) {
+		role := AIRole{Role: name, Waiting: []Process{}}
+		others, here := d.director.Subscribers(aicore.RoleChannel(name))
+		for _, p := range slices.SortedFunc(slices.Values(byRole[name]), Process.compare) {
+			if role.Active == nil && (p.ID == self.ID && here || slices.Contains(others, p.ID)) {
+				role.Active = &p
+			} else {
+				role.Waiting = append(role.Waiting, p)
+			}
+		}
+		roles = append(roles, role)
+	}
+	slices.SortFunc(joined, Process.compare)
+	return joined, roles
+}
+
+func (p Process) compare(o Process) int {
+	return cmp.Or(cmp.Compare(p.Name, o.Name), p.ID.Compare(o.ID))
+}
+
+// DatabaseStatus says whether changes reach the database.
+type DatabaseStatus struct {
+	Engine    string        `json:"engine"` // SQLite or PostgreSQL
+	State     DatabaseState `json:"state"`
+	Reason    string        `json:"reason,omitempty"` // of any state but ok
+	Lag       float64       `json:"lag_seconds"`      // age of the oldest unanswered request
+	Unwritten uint64        `json:"unwritten"`        // objects with changes that it does not have yet
+}
+
+// DatabaseState says in a word how the database is.
+type DatabaseState string
+
+// The states of the database.
+const (
+	DatabaseOK       DatabaseState = "ok"
+	DatabaseAway     DatabaseState = "unreachable"
+	DatabaseReadOnly DatabaseState = "read-only"
+	DatabaseFull     DatabaseState = "disk full"
+	DatabaseUnknown  DatabaseState = "unknown" // no daemon that answers has the database role
+)
+
+// engine names the kind of the database.
+func (c *Config) engine() string {
+	if c.DB == "" {
+		return "SQLite"
+	}
+	return "PostgreSQL"
+}
+
+// ownDatabase is what the database role of this daemon knows, nil if it has none.
+func (d *Daemon) ownDatabase() *DatabaseStatus {
+	db := d.hosting.databaseServer()
+	if db == nil {
+		return nil
+	}
+	c := db.Counters()
+	s := &DatabaseStatus{Engine: d.cfg.engine(), State: DatabaseOK, Lag: time.Duration(c.Lag).Seconds()}
+	switch {
+	case c.Away:
+		s.State, s.Reason = DatabaseAway, c.Reason
+	case c.Refusing == wire.CodeDiskFull:
+		s.State, s.Reason = DatabaseFull, c.Reason
+	case c.Refusing != wire.CodeOK:
+		s.State, s.Reason = DatabaseReadOnly, c.Reason
+	}
+	return s
+}
+
+// missesDatabase notes the error of a query just now.
+func (d *DaemonStatus) missesDatabase(err error) {
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("it has not answered within %v", statusTime)
+	}
+	d.NoDatabase = cmp.Or(d.NoDatabase, err.Error())
+}
+
+// sumUpDatabase sets Database from what the daemons say. It is unreachable if the daemon with the role does not reach it, which an idle role
+// has not noticed yet, or if none does.
+func (s *Status) sumUpDatabase(engine string) {
+	all, unwritten := DatabaseStatus{State: DatabaseUnknown, Reason: "no daemon reports on the database role"}, uint64(0)
+	missed, reached := "", false
+	for i := range s.Daemons {
+		d := &s.Daemons[i]
+		missed, reached = cmp.Or(missed, d.NoDatabase), reached || d.ReachesDatabase()
+		if d.Database != nil {
+			if all = *d.Database; d.NoDatabase != "" && all.State != DatabaseAway {
+				all.State, all.Reason = DatabaseAway, d.NoDatabase
+			}
+		}
+		for _, h := range d.Hosts {
+			unwritten += h.Unwritten
+		}
+	}
+	if missed != "" && !reached && all.State != DatabaseAway {
+		all.State, all.Reason = DatabaseAway, missed
+	}
+	all.Engine, all.Unwritten = engine, unwritten
+	s.Database = all
+}
+
+// ReachesDatabase reports whether a daemon of a cluster runs, and says that it reaches the database.
+func (d *DaemonStatus) ReachesDatabase() bool {
+	return d.NoDatabase == "" && (d.State == StateReady || d.State == StateUnready || d.State == StateDraining)
 }

@@ -1,11 +1,15 @@
 package link
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -211,4 +215,63 @@ func (s Sockets) Close() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// The address of an agent is host:port, or the URL of an HTTP proxy in front of it, such as https://example.com/game/. A URL is reached by
+// WebSocket only.
+
+// IsURL reports whether an address is meant as a URL.
+func IsURL(addr string) bool { return strings.Contains(addr, "://") }
+
+// ParseURL parses the URL of an agent. In the result, the scheme is http or https, and the path ends with a slash.
+func ParseURL(addr string) (*url.URL, error) {
+	u, err := url.Parse(addr)
+	if err != nil {
+		return nil, err
+	}
+	u.Scheme = map[string]string{"http": "http", "ws": "http", "https": "https", "wss": "https"}[u.Scheme]
+	if u.Scheme == "" || u.Hostname() == "" {
+		return nil, fmt.Errorf("%q is not a URL such as https://example.com/game/", addr)
+	}
+	if u.Path == "" {
+		u.Path = "/"
+	}
+	return u.JoinPath("/"), nil
+}
+
+// The route tag is the member of a JSON message that names its method. The option tag gives it another name: {"type": "Door.Enter"}.
+
+const routeTag = "method"
+
+var tagName = regexp.MustCompile(`^\w{1,32}$`)
+
+// checkTag says what is wrong with the option tag.
+func checkTag(options url.Values) error {
+	tag := options.Get("tag")
+	if options.Has("tag") && (!tagName.MatchString(tag) || slices.Contains([]string{"id", "message", "error"}, tag)) {
+		return fmt.Errorf("tag %.40q: want up to 32 letters, digits and _, and not id, message or error", tag)
+	}
+	return nil
+}
+
+// renameMember returns a JSON object in which the first member called from is called to. Anything else is returned as it is.
+func renameMember(text []byte, from, to string) []byte {
+	if rest, ok := bytes.CutPrefix(text, []byte(`{"`+from+`"`)); ok {
+		return slices.Concat([]byte(`{"`+to+`"`), rest)
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	if first, err := d.Token(); err != nil || first != json.Delim('{') {
+		return text
+	}
+	for d.More() {
+		name, err := d.Token()
+		if err == nil && name == from {
+			end := int(d.InputOffset()) - 1 // the closing quote
+			return slices.Concat(text[:bytes.LastIndexByte(text[:end], '"')+1], []byte(to), text[end:])
+		}
+		if err != nil || d.Decode(new(json.RawMessage)) != nil {
+			break
+		}
+	}
+	return text
 }

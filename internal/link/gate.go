@@ -2,11 +2,17 @@ package link
 
 import (
 	"crypto/tls"
+	"fmt"
+	"net"
+	"net/netip"
 	"runtime"
+	"runtime/metrics"
 	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"github.com/otpd/otpd/wire"
 )
 
 // Handshakes are spread out when thousands of players come at once, for example after an outage. One costs as much as hundreds of updates, and
@@ -103,4 +109,85 @@ func (g *gate) gated(conf *quic.Config) *quic.Config {
 		return conf, nil
 	}
 	return all
+}
+
+// PerAddress limits the connections from one IPv4 address or one IPv6 /64 network. The zero value has no limit. It is safe for concurrent use.
+type PerAddress struct {
+	mu sync.Mutex
+	// Guarded by mu.
+	limit int
+	open  map[string]int
+}
+
+// SetLimit changes the limit for new connections; 0 means none.
+func (p *PerAddress) SetLimit(n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limit = n
+}
+
+// Admit counts a connection until Release is called with its host. One that is above the limit is closed instead.
+func (p *PerAddress) Admit(c Conn) (host string, ok bool) {
+	host = hostOf(c.RemoteAddr())
+	p.mu.Lock()
+	limit := p.limit
+	fits := limit <= 0 || p.open[host] < limit
+	if fits {
+		if p.open == nil {
+			p.open = map[string]int{}
+		}
+		p.open[host]++
+	}
+	p.mu.Unlock()
+	if !fits {
+		_ = c.Close(wire.ReasonFull, fmt.Sprintf("too many connections from this address: the limit is %d", limit))
+	}
+	return host, fits
+}
+
+// Release stops counting a connection.
+func (p *PerAddress) Release(host string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.open[host]--; p.open[host] <= 0 {
+		delete(p.open, host)
+	}
+}
+
+// hostOf returns what counts as one address. A host with IPv6 usually has a /64 network and could use another address
+// each time (RFC 6177).
+func hostOf(addr net.Addr) string {
+	at, err := netip.ParseAddrPort(addr.String())
+	if err != nil {
+		return addr.String() // no internet address
+	}
+	ip := at.Addr().Unmap()
+	if ip.Is4() {
+		return ip.String()
+	}
+	network, _ := ip.WithZone("").Prefix(64)
+	return network.String()
+}
+
+// collector watches Go's garbage collector.
+type collector struct {
+	samples        [2]metrics.Sample
+	cycles, pauses uint64 // at the first look after the end of a cycle
+}
+
+// marks reports whether a cycle is under way: it begins with a pause. It misses a cycle if nobody looked between that and the one before.
+func (c *collector) marks() bool {
+	c.samples[0].Name, c.samples[1].Name = "/gc/cycles/total:gc-cycles", "/sched/pauses/stopping/gc:seconds"
+	metrics.Read(c.samples[:])
+	if c.samples[0].Value.Kind() != metrics.KindUint64 || c.samples[1].Value.Kind() != metrics.KindFloat64Histogram {
+		return false
+	}
+	cycles, pauses := c.samples[0].Value.Uint64(), uint64(0)
+	for _, n := range c.samples[1].Value.Float64Histogram().Counts {
+		pauses += n
+	}
+	if cycles != c.cycles {
+		c.cycles, c.pauses = cycles, pauses
+	}
+	return pauses > c.pauses
 }

@@ -395,3 +395,99 @@ func acceptWebSocket(conn io.Writer, r *http.Request) error {
 		wsAccept(r.Header.Get("Sec-WebSocket-Key")) + "\r\n\r\n"))
 	return err
 }
+
+// pagePings asks a quiet page for signs of life. A browser runs the timers of a hidden tab as rarely as once a minute, so the page's own
+// heartbeats stop. It answers the pings of a WebSocket without running any script.
+type pagePings struct {
+	c     *webSocketConn
+	every time.Duration
+	alive func()
+
+	spoke atomic.Bool // the page has sent something since the last check
+	asked atomic.Bool // a ping is not answered yet
+}
+
+// PingPage makes c, if it is the WebSocket of a web page, send a ping after each interval in which the page was quiet. Read calls alive for
+// each answer. Other clients are not pinged: their timers work, so their silence means something. Call it once, on the goroutine that reads.
+func PingPage(c Conn, every time.Duration, alive func()) {
+	if ws, ok := c.(*webSocketConn); ok && ws.page {
+		ws.pings = &pagePings{c: ws, every: every, alive: alive}
+		ws.pings.spoke.Store(true)
+		time.AfterFunc(every, ws.pings.check)
+	}
+}
+
+func (p *pagePings) check() {
+	if p.c.closed.Load() != nil {
+		return
+	}
+	if !p.spoke.Swap(false) {
+		p.asked.Store(true)
+		if p.c.frame(wsPing, nil) != nil {
+			return
+		}
+	}
+	time.AfterFunc(p.every, p.check)
+}
+
+// heard notes that n bytes of the stream have come, followed by a control frame of that kind. Pongs that nobody asked for do not count, because
+// they are not subject to the client's rate limits.
+func (p *pagePings) heard(n int, kind byte) {
+	if n > 0 {
+		p.spoke.Store(true)
+	}
+	if kind == wsPong && p.asked.Swap(false) {
+		p.alive()
+	}
+}
+
+// A browser or an engine shows nothing of a WebSocket message before it is complete, and TLS nothing of a record. A client would take a slow
+// link for dead while a large one arrives, and meet the same one on its next connection. So both are small.
+
+const (
+	// smallestPiece is how much of the stream a binary message usually holds at most. It needs 700 ms, the least patience of a client, at 3 KB/s.
+	smallestPiece = 2 << 10
+	// mostPieces is into how many messages output is cut at most, unless they would exceed largestPiece. Some clients copy and scan an
+	// incomplete frame again for each message.
+	mostPieces   = 128
+	largestPiece = 32 << 10
+)
+
+// pieceSize returns the size of the messages for n bytes of output.
+func pieceSize(n int) int { return min(max(n/mostPieces, smallestPiece), largestPiece) }
+
+// WritePart writes p, which is part of total bytes that are written one after the other.
+func WritePart(c Conn, p []byte, total int) (err error) {
+	if ws, ok := c.(*webSocketConn); ok {
+		_, err = ws.writePieces(p, pieceSize(total))
+	} else {
+		_, err = c.Write(p)
+	}
+	return err
+}
+
+// appendPieces appends p as binary messages of at most size bytes.
+func (c *webSocketConn) appendPieces(b, p []byte, size int) []byte {
+	for ; len(p) > size; p = p[size:] {
+		b = c.appendFrame(b, wsBinary, p[:size])
+	}
+	return c.appendFrame(b, wsBinary, p)
+}
+
+// writeRecords writes b, with TLS in records of at most size bytes. The caller holds writing.
+func (c *webSocketConn) writeRecords(b []byte, size int) error {
+	if _, secure := c.conn.(*tls.Conn); !secure || len(b) <= size {
+		_, err := c.conn.Write(b)
+		return err
+	}
+	if c.prompt != nil {
+		c.prompt.cork()
+		defer c.prompt.uncork()
+	}
+	for record := range slices.Chunk(b, size) {
+		if _, err := c.conn.Write(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	crand "crypto/rand"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/authority"
+	"github.com/otpd/otpd/wire"
 )
 
 // The times of this node's connections.
@@ -171,4 +173,99 @@ func (n *Node) options() []nats.Option {
 			n.log.Warn("bus", "err", err)
 		}),
 	}
+}
+
+// Server is a NATS server that runs in this process.
+type Server interface {
+	InProcessConn() (net.Conn, error)
+	Addr() net.Addr
+	ClusterAddr() *net.TCPAddr         // nil without routes
+	HasSubscriber(subject string) bool // here, or at a server that a route leads to
+	Running() bool
+	Shutdown()
+	WaitForShutdown()
+}
+
+// StartServer starts the NATS server for Serve. The public package messagedirector sets it during initialization, so only
+// programs that import that package link the server. Every program that creates its own Director does.
+var StartServer = func(*BusConfig) (Server, error) {
+	return nil, errors.New("messagedirector: serve: this program has no NATS server: import github.com/otpd/otpd/messagedirector")
+}
+
+// A route between two daemons tolerates as much silence as a node's own connections.
+const (
+	RoutePingInterval = pingEvery
+	RouteMaxPingsOut  = int(patience / pingEvery)
+)
+
+// Serve starts a NATS server in this process and makes the director a node of it. Other processes join with the node's URL. ctx
+// limits only the start.
+func (d *Director) Serve(ctx context.Context, config BusConfig) (*Node, error) {
+	if err := config.validate(); err != nil {
+		return nil, err
+	}
+	if config.Token == "" {
+		b := make([]byte, 16)
+		if _, err := crand.Read(b); err != nil {
+			return nil, fmt.Errorf("messagedirector: serve: %w", err)
+		}
+		config.Token = hex.EncodeToString(b)
+	}
+	s, err := StartServer(&config)
+	if err != nil {
+		return nil, err
+	}
+	closing := []func(){func() { s.Shutdown(); s.WaitForShutdown() }}
+	u := joinURL(s.Addr().String(), config.Token, config.Certificate)
+	return d.connect(ctx, u, config.NodeConfig, closing, s, config)
+}
+
+func closeAll(closing []func()) {
+	for i := len(closing) - 1; i >= 0; i-- {
+		closing[i]()
+	}
+}
+
+// ErrProtocol says that a process and its cluster are of releases that do not understand each other.
+var ErrProtocol = errors.New("the releases are incompatible")
+
+// helloProtocol is the bus protocol that a node announces. AI binaries of version 1 refuse a peer that announces more than 2, so later
+// versions are agreed on by wire.AskShard, and the packets stay those of version 2.
+const helloProtocol = 2
+
+// speaks checks a node's version of a protocol. Each release also understands the version before its own.
+func speaks(name, protocol string, theirs, own uint64) error {
+	if theirs+1 >= own && theirs <= own+1 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s speaks version %d of the %s protocol, this process version %d; build both from the same release, or from two that follow each other",
+		ErrProtocol, name, theirs, protocol, own)
+}
+
+// daemonProtocol returns the node's version of the protocol among daemons, or 0 if it is no daemon.
+func (n *Node) daemonProtocol() uint64 {
+	if n.serves == nil {
+		return 0
+	}
+	return wire.DaemonProtocol
+}
+
+// greeted handles the first packet of a peer. If the two do not understand each other, the one that joined later ends. Called
+// under the director's mu.
+func (n *Node) greeted(p *peer, hello *wire.BusHello) {
+	err := speaks(p.name, "bus", hello.Protocol, helloProtocol)
+	if own := n.daemonProtocol(); err == nil && own != 0 && hello.Daemon != 0 { // the database refuses daemons without a version
+		err = speaks(p.name, "daemon", hello.Daemon, own)
+	}
+	if err != nil {
+		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)
+		if p.epoch < n.epoch {
+			n.end(fmt.Errorf("messagedirector: node %s: %w", label(n.config.Name, n.id), err))
+		}
+		return
+	}
+	if hello.Protocol < stampProtocol {
+		n.greetOld(p)
+	}
+	p.compareClocks(hello.Clock, n.director.Now())
 }

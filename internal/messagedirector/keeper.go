@@ -6,7 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -301,4 +305,138 @@ func (k *keeper) view() registry.View {
 	}
 	maps.DeleteFunc(k.probes, func(id do.ID, _ *probe) bool { return !k.linked[id] || v.Links[id].Connected })
 	return v
+}
+
+// probe tells a daemon that was killed from one whose route is being dialed again, which takes NATS more than a second.
+type probe struct{ dials, refused atomic.Bool }
+
+// closed reports whether the machine of a daemon has refused a connection to its bus. It does not wait: a later call has the answer.
+func (k *keeper) closed(daemon do.ID) bool {
+	n, bus, p := k.node, k.buses[daemon], k.probes[daemon]
+	if bus == "" {
+		return false
+	}
+	if p == nil {
+		p = new(probe)
+		k.probes[daemon] = p
+	}
+	if !p.refused.Load() && !p.dials.Swap(true) {
+		n.work.Go(func() {
+			defer p.dials.Store(false)
+			conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(n.life, "tcp", bus)
+			if p.refused.Store(errors.Is(err, syscall.ECONNREFUSED)); err == nil {
+				_ = conn.Close() // nothing was sent
+			}
+		})
+	}
+	return p.refused.Load()
+}
+
+// timekeeper is the clock of a process: unix time that never goes back and never stands still. All roles of a process read the
+// same one, because they compare times with each other.
+//
+// The wall clock can be set, by a person or over the network. If it is set forward, or the machine was suspended, this clock
+// follows, because other processes do too, and calls carry their deadlines between them. If it is set back, this clock runs at
+// half speed until the wall clock has caught up.
+type timekeeper struct {
+	mu sync.Mutex
+	// Guarded by mu.
+	unix int64         // nanoseconds: the last reading
+	ran  time.Duration // how long the process had run at that reading
+}
+
+// at returns the time for a reading of the wall clock in unix nanoseconds and the time that the process has run.
+func (k *timekeeper) at(wall int64, ran time.Duration) int64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if since := ran - k.ran; since > 0 { // else a later call was faster
+		k.ran = ran
+		k.unix += int64(since / 2)
+	}
+	k.unix = max(k.unix, wall)
+	return k.unix
+}
+
+// Now returns the time of this process. It follows the wall clock, but never goes back: see timekeeper. Any goroutine may call
+// it.
+func (d *Director) Now() time.Time {
+	now := time.Now()
+	return time.Unix(0, d.time.at(now.UnixNano(), now.Sub(d.start)))
+}
+
+// clocksApart is how far the clocks of two processes may differ before a warning. Calls carry their deadlines between processes,
+// and the shortest must not be over on arrival.
+const clocksApart = 2 * time.Second
+
+// compareClocks warns if the clock of a peer, according to its hello, differs too much from this one.
+func (p *peer) compareClocks(theirs int64, now time.Time) {
+	ahead := time.Duration(theirs - now.UnixNano())
+	if theirs == 0 || ahead.Abs() <= clocksApart {
+		return
+	}
+	p.bus.log.Warn("clocks differ: calls between these processes time out too early or too late; synchronize the clocks, then restart the process whose clock was wrong",
+		"node", p.id, "name", p.name, "ahead", ahead.Round(time.Millisecond))
+}
+
+// leastPause is how late a keeper's tick has to be to count as a pause of its process.
+const leastPause = 300 * time.Millisecond
+
+// NodeVitals say how a node is. They travel with its lease, so they are known although it answers no question.
+type NodeVitals struct {
+	Node do.ID
+	Name string
+	registry.Vitals
+}
+
+// Vitals describes this process and its peers. A director without a bus has none.
+func Vitals(d *Director) (all []NodeVitals) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := d.node; n != nil {
+		all = append(all, NodeVitals{n.id, n.config.Name, n.vitals})
+		for _, p := range n.peers {
+			all = append(all, NodeVitals{p.id, p.name, p.vitals})
+		}
+	}
+	return all
+}
+
+// ReportBlocked says for how long the goroutine of a participant has been stuck; 0: it is not. Any goroutine may call it.
+func ReportBlocked(p *Participant, d time.Duration) { p.blocked.Store(int64(d)) }
+
+// measure returns the vitals of this node at a tick.
+func (k *keeper) measure(now time.Duration) (v registry.Vitals) {
+	if late := now - k.ticked - k.core.Every(); late >= leastPause {
+		k.pauses.Add(now, late)
+	}
+	k.ticked, v.Pauses = now, k.pauses.Stutter(now)
+	n := k.node
+	n.locked(func() {
+		for _, p := range n.director.participants {
+			v.Blocked = max(v.Blocked, time.Duration(p.blocked.Load()))
+		}
+		n.logPauses(n.id, n.config.Name, n.vitals.Pauses, v.Pauses)
+		n.vitals = v
+	})
+	return v
+}
+
+// noteVitals takes what a peer reports. Daemons log it, since operators may not collect the log of a game. Called under the director's mu.
+func (n *Node) noteVitals(p *peer, v registry.Vitals) {
+	if n.serves != nil {
+		n.logPauses(p.id, p.name, p.vitals.Pauses, v.Pauses)
+		if p.vitals.Blocked == 0 && v.Blocked > 0 {
+			n.log.Warn("the loop of a game is stuck: the log of its process says where", "node", p.id, "name", p.name)
+		}
+	}
+	p.vitals = v
+}
+
+func (n *Node) logPauses(node do.ID, name string, was, is stalls.Sum) {
+	switch {
+	case was.Count == 0 && is.Count > 0:
+		n.log.Warn("a process stutters: check its machine for CPU limits, overload and swapping", "node", node, "name", name, "pauses", is.Count, "paused", is.String())
+	case was.Count > 0 && is.Count == 0:
+		n.log.Info("a process no longer stutters", "node", node, "name", name)
+	}
 }

@@ -162,3 +162,172 @@ func (p *peer) keep(w *wire.BusWill) {
 	}
 	p.wills[w.Participant] = posts
 }
+
+// The most that a line has on its way before it waits for acknowledgements. This bounds what is sent again after a broken
+// connection, and a slow node fills no queue in between.
+const (
+	windowBytes   = 8 << 20
+	windowPackets = 4096
+)
+
+// The times of a line.
+const (
+	ackDelay = 10 * time.Millisecond  // before an acknowledgement is sent on its own
+	askEvery = 250 * time.Millisecond // between two questions for acknowledgements
+	gapEvery = time.Second            // before a missing packet is reported again
+)
+
+// line is one link to another node. Every packet arrives once and in order, over any number of broken connections: packets to the
+// peer are numbered and kept until they are acknowledged, and of those from the peer only the next one is taken. It is pure:
+// times are readings of this process's monotonic clock.
+type line struct {
+	// To the peer.
+	kept    [][]byte      // packets from number acked+1 on
+	bytes   int           // of kept
+	acked   uint64        // the last packet that the peer has acknowledged
+	next    uint64        // the next packet for the connection; earlier ones are on their way
+	asked   time.Duration // when the last packet or question was sent
+	asks    bool          // ask for an acknowledgement at once
+	resends uint64        // how often something had to be sent again
+
+	// From the peer.
+	taken  uint64        // the last packet that was taken
+	told   uint64        // the last packet that was acknowledged
+	came   time.Duration // when the first packet after told came
+	size   int           // bytes that came after told
+	answer bool          // acknowledge at once
+	missed time.Duration // when a missing packet was last reported, 0 if none is missing
+}
+
+func newLine() *line { return &line{next: 1} }
+
+// last returns the number of the newest packet.
+func (l *line) last() uint64 { return l.acked + uint64(len(l.kept)) }
+
+// add keeps a packet and gives it the number last()+1.
+func (l *line) add(b []byte) {
+	l.kept = append(l.kept, b)
+	l.bytes += len(b)
+}
+
+// room reports whether more packets may be on their way.
+func (l *line) room() bool { return l.bytes < windowBytes && len(l.kept) < windowPackets }
+
+// pending returns the next packet for the connection, nil if there is none.
+func (l *line) pending() []byte {
+	if l.next > l.last() {
+		return nil
+	}
+	return l.kept[l.next-l.acked-1]
+}
+
+// handed notes whether a pending packet was sent, unless it has been acknowledged or has to be sent again meanwhile.
+func (l *line) handed(number uint64, ok bool, now time.Duration) {
+	if ok && l.next == number {
+		l.next++
+	}
+	l.asked = now
+}
+
+// acknowledged drops the packets up to a number. It reports whether there were any.
+func (l *line) acknowledged(taken uint64) bool {
+	if taken <= l.acked || taken > l.last() {
+		return false
+	}
+	n := taken - l.acked
+	for i, b := range l.kept[:n] {
+		l.bytes -= len(b)
+		l.kept[i] = nil
+	}
+	l.kept = l.kept[n:]
+	l.acked = taken
+	l.next = max(l.next, taken+1)
+	return true
+}
+
+// again has all unacknowledged packets sent again.
+func (l *line) again() {
+	if l.next > l.acked+1 {
+		l.next = l.acked + 1
+		if l.acked > 0 { // else the peer did not know this node yet
+			l.resends++
+		}
+	}
+}
+
+// takes reports whether a packet is the next one, and books it.
+func (l *line) takes(seq uint64, size int, now time.Duration) bool {
+	switch {
+	case seq <= l.taken:
+		l.answer = true // the acknowledgement was lost
+		return false
+	case seq > l.taken+1:
+		l.misses(now)
+		return false
+	}
+	if l.taken == l.told {
+		l.came = now
+	}
+	l.taken, l.missed = seq, 0
+	l.size += size
+	if l.size >= windowBytes/8 || l.taken-l.told >= windowPackets/8 {
+		l.answer = true
+	}
+	return true
+}
+
+// misses notes that a packet is missing.
+func (l *line) misses(now time.Duration) {
+	if l.missed == 0 || now-l.missed >= gapEvery {
+		l.missed, l.answer = -1, true
+	}
+}
+
+// hears handles a beat of the peer.
+func (l *line) hears(b *wire.BusBeat, now time.Duration) {
+	l.answer = l.answer || b.Ask
+	if b.Source.Seq > l.taken {
+		l.misses(now)
+	}
+	if b.Again {
+		l.again()
+	}
+}
+
+// beat returns the beat to send now, nil if none is due.
+func (l *line) beat(now time.Duration) *wire.BusBeat {
+	ask := l.asks || l.acked < l.last() && now-l.asked >= askEvery
+	if !ask && !l.answer && (l.told == l.taken || now-l.came < ackDelay) {
+		return nil
+	}
+	b := &wire.BusBeat{Source: wire.Source{Seq: l.next - 1}, Ask: ask, Again: l.missed < 0}
+	if l.missed < 0 {
+		l.missed = max(now, 1)
+	}
+	if ask {
+		l.asks, l.asked = false, now
+	}
+	l.answer = false
+	return b
+}
+
+// says returns what to acknowledge with a packet that is sent now.
+func (l *line) says() (taken uint64) {
+	l.told, l.size = l.taken, 0
+	return l.taken
+}
+
+// due returns how long beat need not be called, or a negative number if only an event can make a beat due.
+func (l *line) due(now time.Duration) time.Duration {
+	wait := time.Duration(-1)
+	if l.told < l.taken {
+		wait = max(0, l.came+ackDelay-now)
+	}
+	if l.acked < l.last() {
+		ask := max(0, l.asked+askEvery-now)
+		if wait < 0 || ask < wait {
+			wait = ask
+		}
+	}
+	return wait
+}

@@ -3,6 +3,8 @@ package messagedirector
 import (
 	"encoding/binary"
 	"math/bits"
+	"sort"
+	"sync/atomic"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
@@ -110,4 +112,258 @@ func (r *router) mark(m *Member) bool {
 	}
 	r.marks[m.slot] = r.turn
 	return true
+}
+
+// segment is a range of channels of one kind, lo and hi included, that the same members cover.
+type segment struct {
+	lo, hi  do.Channel
+	members []*Member // at least one, in order of joining; never changed
+}
+
+// segments are disjoint and ascending. A published slice is never changed.
+type segments []segment
+
+// find returns the members that cover c.
+func (s segments) find(c do.Channel) []*Member {
+	lo, hi := 0, len(s)
+	for lo < hi {
+		mid := int(uint(lo+hi) >> 1)
+		if s[mid].hi.Compare(c) < 0 {
+			lo = mid + 1
+		} else {
+			hi = mid
+		}
+	}
+	if lo < len(s) && s[lo].lo.Compare(c) <= 0 {
+		return s[lo].members
+	}
+	return nil
+}
+
+// change applies f to the members of every part of r, with nil for parts that nobody covers. It returns a new slice, in which
+// equal neighbours are merged.
+func (s segments) change(r do.Range, f func(part do.Range, members []*Member) []*Member) segments {
+	first := sort.Search(len(s), func(i int) bool { return s[i].hi.Compare(r.Lo) >= 0 })
+	last := first + sort.Search(len(s)-first, func(i int) bool { return s[first+i].lo.Compare(r.Hi) > 0 })
+	out := append(make(segments, 0, len(s)+2*(last-first)+3), s[:first]...)
+	next := r.Lo // the first channel of r that is not done
+	done := false
+	for _, seg := range s[first:last] {
+		if seg.lo.Compare(r.Lo) < 0 {
+			out = out.add(segment{lo: seg.lo, hi: before(r.Lo), members: seg.members})
+			seg.lo = r.Lo
+		}
+		if seg.lo.Compare(next) > 0 {
+			gap := do.Range{Lo: next, Hi: before(seg.lo)}
+			out = out.add(segment{lo: gap.Lo, hi: gap.Hi, members: f(gap, nil)})
+		}
+		part := do.Range{Lo: seg.lo, Hi: seg.hi}
+		if seg.hi.Compare(r.Hi) > 0 {
+			part.Hi = r.Hi
+		}
+		out = out.add(segment{lo: part.Lo, hi: part.Hi, members: f(part, seg.members)})
+		if seg.hi.Compare(r.Hi) > 0 {
+			out = out.add(segment{lo: after(r.Hi), hi: seg.hi, members: seg.members})
+		}
+		if done = seg.hi.Compare(r.Hi) >= 0; !done {
+			next = after(seg.hi)
+		}
+	}
+	if !done {
+		gap := do.Range{Lo: next, Hi: r.Hi}
+		out = out.add(segment{lo: gap.Lo, hi: gap.Hi, members: f(gap, nil)})
+	}
+	for _, seg := range s[last:] {
+		out = out.add(seg)
+	}
+	return out
+}
+
+// add appends a segment, or extends the last one if it has the same members and ends where the new one begins.
+func (s segments) add(seg segment) segments {
+	if len(seg.members) == 0 {
+		return s
+	}
+	if n := len(s) - 1; n >= 0 && adjacent(s[n].hi, seg.lo) && same(s[n].members, seg.members) {
+		s[n].hi = seg.hi
+		return s
+	}
+	return append(s, seg)
+}
+
+func same(a, b []*Member) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range a {
+		if a[i] != b[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// adjacent reports whether no channel lies between a and b.
+func adjacent(a, b do.Channel) bool { return a.Compare(b) < 0 && after(a) == b }
+
+// after returns the next channel of the same kind, by zone and then by id. There must be one.
+func after(c do.Channel) do.Channel {
+	c.Zone++
+	for i := len(c.ID) - 1; c.Zone == 0 && i >= 0; i-- {
+		c.ID[i]++
+		if c.ID[i] != 0 {
+			break
+		}
+	}
+	return c
+}
+
+// before is the inverse of after. There must be a channel before c.
+func before(c do.Channel) do.Channel {
+	c.Zone--
+	for i := len(c.ID) - 1; c.Zone == ^do.Zone(0) && i >= 0; i-- {
+		c.ID[i]--
+		if c.ID[i] != 0xff {
+			break
+		}
+	}
+	return c
+}
+
+// appendRange appends r, or extends the last range if that ends where r begins.
+func appendRange(rs []do.Range, r do.Range) []do.Range {
+	if n := len(rs) - 1; n >= 0 && rs[n].Lo.Kind == r.Lo.Kind && adjacent(rs[n].Hi, r.Lo) {
+		rs[n].Hi = r.Hi
+		return rs
+	}
+	return append(rs, r)
+}
+
+// shards is the number of parts of the index. Each part grows on its own, so that growing an index of a million channels delays
+// other changes only as long as copying one part takes.
+const shards = 64
+
+// index finds the members that subscribed to a channel. Readers need no lock: a bucket is a chain of immutable entries, which is
+// replaced by one atomic store. There is one writer at a time.
+type index struct {
+	seed   uint64
+	shards [shards]shard
+}
+
+type shard struct {
+	buckets atomic.Pointer[[]atomic.Pointer[entry]]
+	entries int // Owned by the writer.
+}
+
+// entry is one channel with its subscribers, at least one, in order of joining. It is immutable.
+type entry struct {
+	channel do.Channel
+	members []*Member
+	next    *entry
+}
+
+// hash mixes the 24 bytes of a channel with the table's seed by two wide multiplications (the mixer of wyhash).
+func (x *index) hash(c do.Channel) uint64 {
+	a := binary.LittleEndian.Uint64(c.ID[:8])
+	b := binary.LittleEndian.Uint64(c.ID[8:])
+	k := uint64(c.Kind)<<32 | uint64(c.Zone)
+	hi, lo := bits.Mul64(a^0xa0761d6478bd642f, b^x.seed)
+	hi2, lo2 := bits.Mul64(hi^lo^k, 0xe7037ed1a0b428db^x.seed)
+	return hi2 ^ lo2
+}
+
+// lookup returns the members of c, nil if there are none. Any goroutine may call it at any time.
+func (x *index) lookup(c do.Channel) []*Member {
+	if e := x.entry(c); e != nil {
+		return e.members
+	}
+	return nil
+}
+
+func (x *index) entry(c do.Channel) *entry {
+	h := x.hash(c)
+	buckets := x.shards[h%shards].buckets.Load()
+	if buckets == nil {
+		return nil
+	}
+	e := (*buckets)[slot(h, len(*buckets))].Load()
+	for e != nil && e.channel != c {
+		e = e.next
+	}
+	return e
+}
+
+// slot returns the bucket of a hash in a shard of n buckets, a power of two. The low bits have selected the shard.
+func slot(h uint64, n int) int { return int(h/shards) & (n - 1) }
+
+// set sets the members of c, or removes c if there are none. Only the writer calls it.
+func (x *index) set(c do.Channel, members []*Member) {
+	h := x.hash(c)
+	s := &x.shards[h%shards]
+	buckets := x.room(s)
+	b := &buckets[slot(h, len(buckets))]
+	old := b.Load()
+	rest, had := without(old, c)
+	switch {
+	case len(members) > 0:
+		b.Store(&entry{channel: c, members: members, next: rest})
+		if !had {
+			s.entries++
+		}
+	case had:
+		b.Store(rest)
+		s.entries--
+	}
+}
+
+// without returns a chain without c. The part before c is copied and the part after it shared.
+func without(e *entry, c do.Channel) (*entry, bool) {
+	if e == nil {
+		return nil, false
+	}
+	if e.channel == c {
+		return e.next, true
+	}
+	rest, had := without(e.next, c)
+	if !had {
+		return e, false
+	}
+	return &entry{channel: e.channel, members: e.members, next: rest}, true
+}
+
+// room returns the shard's buckets, doubled if there are more entries than buckets. Readers of the old buckets see the old state.
+func (x *index) room(s *shard) []atomic.Pointer[entry] {
+	p := s.buckets.Load()
+	if p == nil {
+		grown := make([]atomic.Pointer[entry], 8)
+		s.buckets.Store(&grown)
+		return grown
+	}
+	if s.entries < len(*p) {
+		return *p
+	}
+	grown := make([]atomic.Pointer[entry], 2*len(*p))
+	for i := range *p {
+		for e := (*p)[i].Load(); e != nil; e = e.next {
+			b := &grown[slot(x.hash(e.channel), len(grown))]
+			b.Store(&entry{channel: e.channel, members: e.members, next: b.Load()})
+		}
+	}
+	s.buckets.Store(&grown)
+	return grown
+}
+
+// each calls f for every entry, in undefined order.
+func (x *index) each(f func(*entry)) {
+	for i := range x.shards {
+		p := x.shards[i].buckets.Load()
+		if p == nil {
+			continue
+		}
+		for j := range *p {
+			for e := (*p)[j].Load(); e != nil; e = e.next {
+				f(e)
+			}
+		}
+	}
 }

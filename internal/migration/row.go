@@ -5,6 +5,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // Hook edits objects before they are fitted to their new classes.
@@ -77,4 +78,128 @@ func (r *Row) Delete(name string) {
 	if i := r.index(name); i >= 0 {
 		r.Values = slices.Delete(r.Values, i, i+1)
 	}
+}
+
+// World has the objects that a daemon had in memory, as stateserver.Remains.Asleep returns them. It is never changed.
+type World struct {
+	Images []wire.Image
+}
+
+// worldChange has the images of a Change. They are converted in place.
+type worldChange struct {
+	images  []wire.Image
+	waiting map[do.ID]*wire.Image // not converted yet
+	dropped int64
+}
+
+func (w *worldChange) begin(world *World) {
+	if world == nil {
+		return
+	}
+	w.images, w.waiting = slices.Clone(world.Images), make(map[do.ID]*wire.Image, len(world.Images))
+	for i := range w.images {
+		w.waiting[w.images[i].Entry.DO] = &w.images[i]
+	}
+}
+
+func classNumber(img *wire.Image) uint32 {
+	if len(img.Row) > 0 {
+		return img.Row[0].Class
+	}
+	return img.Entry.Class
+}
+
+// take returns the image that belongs to a row, or nil.
+func (w *worldChange) take(k *Class, id do.ID) *wire.Image {
+	img := w.waiting[id]
+	if img == nil || len(img.Row) == 0 || k.From == nil || classNumber(img) != k.From.Number() {
+		return nil
+	}
+	delete(w.waiting, id)
+	return img
+}
+
+// join adds the values in memory, and the unwritten changes unless the row has another version than they were made for.
+func (o *object) join(k *Class, img *wire.Image, version uint64) {
+	o.old, o.inMemory = slices.Clone(o.old), img.Is != 0
+	k.spread(img.Entry.Fields, o.old)
+	if len(img.Row) == 0 {
+		return
+	}
+	if row := img.Row[0]; row.Row == 0 || version == 0 || row.Row == version {
+		k.spread(row.Fields, o.old)
+		for _, n := range row.Delete {
+			if i := k.sourceOf(n); i >= 0 {
+				o.old[i] = nil
+			}
+		}
+	}
+}
+
+// split gives the image its new values. written says that the caller writes those with a column.
+func (o *object) split(k *Class, img *wire.Image, written bool) {
+	hasRow := len(img.Row) > 0 && slices.ContainsFunc(k.Targets, (*Target).InRow)
+	if o.inMemory {
+		img.Entry.Class = k.To.Number()
+		img.Entry.Fields = k.gather(o.next, func(t *Target) bool { return t.Field.Stored() && !(hasRow && t.InRow()) })
+	}
+	if !hasRow {
+		img.Row = nil
+		return
+	}
+	row := wire.RowImage{Class: k.To.Number(), Row: img.Row[0].Row, Fields: fields.EmptyMap()}
+	if !written {
+		row.Fields = k.gather(o.next, (*Target).InRow)
+		for _, t := range k.Targets {
+			if t.Moves() && t.Source.Field != nil && slices.Contains(img.Row[0].Delete, t.Source.Field.Number) {
+				row.Delete = append(row.Delete, t.Field.Number)
+			}
+		}
+	}
+	img.Row = []wire.RowImage{row}
+}
+
+// Finish converts the objects in memory that had no turn with their rows. It returns the new world, and what is set aside.
+func (c *Change) Finish() (*World, []Aside, error) {
+	var aside []Aside
+	for i := range c.world.images {
+		img := &c.world.images[i]
+		if c.world.waiting[img.Entry.DO] == nil {
+			continue
+		}
+		from := c.From.ByNumber(classNumber(img))
+		k := c.byOld[from]
+		if from == nil || k == nil {
+			aside = append(aside, c.drop(from, img)...)
+			continue
+		}
+		o := object{id: img.Entry.DO, hasRow: len(img.Row) > 0, old: make([][]byte, len(k.Sources))}
+		if !o.hasRow {
+			k.objects++
+		}
+		o.join(k, img, 0)
+		if err := k.convert(&o); err != nil {
+			return nil, nil, err
+		}
+		o.split(k, img, false)
+		aside = append(aside, o.aside...)
+	}
+	images := slices.DeleteFunc(c.world.images, func(img wire.Image) bool { return img.Is == 0 && len(img.Row) == 0 })
+	return &World{images}, aside, nil
+}
+
+// drop ends an object whose class is gone, and sets its values aside.
+func (c *Change) drop(class *do.Class, img *wire.Image) (aside []Aside) {
+	values := img.Entry.Fields
+	if len(img.Row) > 0 {
+		values = fields.Merge(values, img.Row[0].Fields)
+	}
+	for it := values.Iter(); class != nil && it.Next(); {
+		if f := class.Field(it.Number()); f != nil && f.Kind == do.FieldState {
+			aside = append(aside, Aside{Class: class.Name(), ID: img.Entry.DO, Column: ColumnOf(f), Value: it.Value(), Why: "the class is removed"})
+		}
+	}
+	img.Is, img.Row = 0, nil
+	c.world.dropped++
+	return aside
 }

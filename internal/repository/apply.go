@@ -419,3 +419,34 @@ func (o *Object) ApplyOwn(m fields.Map) {
 func (s *State) CompleteTarget(b *do.Behaviour, in *do.Instance) error {
 	return s.guarded(func() error { return b.Complete(in) })
 }
+
+// entriesHandler returns the run of a method like OnItemsEntry for a change of a field from old to now, either of which is nil if the
+// field is unset. It keeps both values, since the field may change again before the handler runs.
+func (o *Object) entriesHandler(b *do.Behaviour, in *do.Instance, f *do.Field, old, now []byte, n news) *Activity {
+	own := func(value []byte) []byte {
+		if value == nil {
+			return f.Initial()
+		}
+		return bytes.Clone(value)
+	}
+	old, now = own(old), own(now)
+	return &Activity{
+		What: "On" + f.Name + "Entry", Object: o, missed: n == missed,
+		Task: func(ctx context.Context) error { return b.HandleEntries(ctx, in, f.Number, old, now) },
+	}
+}
+
+// A State sends an event to the AI that the object has at that moment. If the object gets another AI before the handler's changes
+// arrive, they may be refused, and this side cannot run the handler again, since it is not told the object's values any more. So it
+// passes the event on to the next AI, as it does with a call.
+
+// passOn gives the handler's event to the object's present AI, if that is another one by now and nothing that the handler did has left.
+// It reports whether it has.
+func (a *Activity) passOn() bool {
+	o := a.Object
+	if !a.forAI || a.sent || o.Runs || o.RanAtEnd || !a.s.Shards.Known(o.ID) || a.s.Scheduler.Closed.Load() {
+		return false
+	}
+	a.s.port.(directSender).PassEvents(o, fields.MapOf(fields.Pair{Number: a.Field.Number, Value: a.Arg}), a.From.Channel)
+	return true
+}

@@ -1,6 +1,17 @@
 package repository
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
 
 // Errors of the repository. What a server answers is a wire.Error, which errors.Is compares by its Code.
 var (
@@ -35,3 +46,266 @@ var (
 
 // ErrTransaction is wrapped by errors about what is not possible in a transaction.
 var ErrTransaction = errors.New("not possible in a transaction")
+
+// HandlerError is the failure of a handler, as Config.Report receives it.
+type HandlerError struct {
+	Handler string // OnBuy, OnGenerate; the name of the function that was given to Do, After or Every; Restore
+	Class   string // of the object whose handler it is; empty: there is none
+	DO      do.ID
+	Err     error
+	Tick    bool // it is a tick, of which the rest was not undone
+}
+
+// Error names the handler and its object.
+func (e *HandlerError) Error() string {
+	if e.Class == "" {
+		return fmt.Sprintf("repository: %s: %v", e.Handler, e.Err)
+	}
+	return fmt.Sprintf("repository: %s of %s %s: %v", e.Handler, e.Class, e.DO, e.Err)
+}
+
+// Unwrap returns the handler's own error.
+func (e *HandlerError) Unwrap() error { return e.Err }
+
+// LogAttrs returns the attributes that describe an error in a log.
+func LogAttrs(err error) []any {
+	h := new(HandlerError)
+	switch {
+	case !errors.As(err, &h):
+		return []any{"err", err}
+	case h.Class == "":
+		return []any{"handler", h.Handler, "err", h.Err}
+	}
+	return []any{"handler", h.Handler, "class", h.Class, "do", h.DO, "err", h.Err}
+}
+
+// failed makes the HandlerError of an activity.
+func (a *Activity) failed(err error) *HandlerError {
+	e := &HandlerError{Handler: a.handlerName(), Err: err}
+	if a.Object != nil {
+		e.Class, e.DO = a.Object.Class.Name(), a.Object.ID
+	}
+	return e
+}
+
+func (a *Activity) handlerName() string {
+	switch {
+	case a.Field != nil:
+		return "On" + a.Field.Name
+	case a.What == taskName && a.Task != nil:
+		return funcName(a.Task)
+	}
+	return a.What
+}
+
+func funcName(fn any) string { return runtime.FuncForPC(reflect.ValueOf(fn).Pointer()).Name() }
+
+// name names the handler and its object.
+func (a *Activity) name() string {
+	if a.Object == nil {
+		return a.handlerName()
+	}
+	return a.handlerName() + " of " + a.Object.String()
+}
+
+// taskName marks functions that the game gave to Do, After or Every.
+const taskName = "task"
+
+// The caller of an AI's handler may be a player. It is told what the game wrote, but not what otpd wrote: that names ids, private
+// fields and the hosts of the database. It goes to the log.
+
+// internalText replaces an error of otpd in what the caller is told.
+const internalText = "internal error"
+
+// clusterError is a refusal by a server role or the repository, as opposed to a wire.Error that a game made.
+type clusterError struct{ error }
+
+// ClusterError marks err as such a refusal.
+func ClusterError(err error) error { return clusterError{err} }
+
+func (e clusterError) Unwrap() error { return e.error }
+
+// ownPrefixes begin the errors of the packages that run below a handler. Those of ai wrap one of these, or a wire.Error.
+var ownPrefixes = []string{"repository: ", "do: ", "fields: "}
+
+// ownErrors are sometimes returned without a prefix.
+var ownErrors = []error{ErrNoObject, ErrNoHandler, ErrDenied, ErrOffLoop, ErrOnLoop, ErrSchema, ErrUnanswered, errStale}
+
+// publicCodes have texts that are meant for players: the name of a unique field, or a limit.
+var publicCodes = []wire.Code{wire.CodeUnique, wire.CodeFull, wire.CodePlace, wire.CodeRate, wire.CodeOverload}
+
+// PublicReply is errorReply without otpd's own errors. concealed reports whether something was left out.
+func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
+	r = errorReply(in, err)
+	full := r.Text
+	coded, isCoded := errors.AsType[*wire.Error](err)
+	switch cluster, _ := errors.AsType[clusterError](err); {
+	case errors.Is(err, ErrPanic), r.Text == "":
+	case !isCoded:
+		r.Text = withoutOwnErrors(err)
+	case errors.Is(cluster.error, coded) && !slices.Contains(publicCodes, r.Code):
+		r.Text = ""
+		if strings.HasSuffix(full, wire.MaybeStored) {
+			r.Text = wire.MaybeStored
+		}
+	default:
+		r.Text = cutOwnText(r.Text)
+	}
+	concealed = r.Text != full
+	r.Text = strings.ToValidUTF8(r.Text, "\uFFFD") // or the receiver could not decode the reply
+	return r, concealed
+}
+
+// withoutOwnErrors returns the text of err with internalText in place of each error of otpd that it wraps.
+func withoutOwnErrors(err error) string {
+	text := err.Error()
+	var parts []error
+	switch e := err.(type) {
+	case interface{ Unwrap() error }:
+		parts = []error{e.Unwrap()}
+	case interface{ Unwrap() []error }:
+		parts = e.Unwrap()
+	}
+	hasPrefix := slices.ContainsFunc(ownPrefixes, func(p string) bool { return strings.HasPrefix(text, p) })
+	if hasPrefix && len(parts) > 0 || slices.ContainsFunc(ownErrors, func(own error) bool { return own == err }) {
+		return internalText
+	}
+	for _, part := range parts {
+		if part == nil {
+			continue
+		}
+		public := withoutOwnErrors(part)
+		if public == internalText && strings.HasPrefix(text, "ai: ") {
+			return internalText
+		}
+		text = strings.Replace(text, part.Error(), public, 1)
+	}
+	return cutOwnText(text)
+}
+
+// cutOwnText removes an error of the repository that a game has copied into its own text, as with %v.
+func cutOwnText(text string) string {
+	before, _, found := strings.Cut(text, ownPrefixes[0])
+	if found && (before == "" || strings.HasSuffix(before, ": ")) {
+		return before + internalText
+	}
+	return text
+}
+
+// maxFrames is how much of a panic's stack is reported.
+const maxFrames = 32
+
+// dispatcher matches the functions between the start of a goroutine and the game's code.
+var dispatcher = regexp.MustCompile(`^(runtime|reflect|iter|github\.com/otpd/otpd/(do|internal/repository(/\w+core)?))\.`)
+
+// panicked makes an error of a recovered panic, with the stack from the panic down to the handler. It is one line, because logs escape
+// line breaks. The deferred function that has recovered must call it.
+func panicked(p any) error {
+	var callers [maxFrames]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])
+	var stack []string
+	needed := 0
+	for more := true; more; {
+		var f runtime.Frame
+		if f, more = frames.Next(); len(stack) == 0 && strings.HasPrefix(f.Function, "runtime.") {
+			continue
+		}
+		if stack = append(stack, fmt.Sprintf("%s (%s:%d)", f.Function, f.File, f.Line)); !dispatcher.MatchString(f.Function) {
+			needed = len(stack)
+		}
+	}
+	if needed > 0 { // else the panic is otpd's own
+		stack = stack[:needed]
+	}
+	return fmt.Errorf("%w: %v, in %s", ErrPanic, p, strings.Join(stack, ", called by "))
+}
+
+// A game may repeat a call or write that failed, unless its error matches wire.CodeUnknown. So every error of one that may have
+// been carried out matches that code, besides its cause, and no error of one that never left this process does.
+
+// Delivery says how far a call or write has got.
+type Delivery uint8
+
+const (
+	noRequest Delivery = iota // a wait for something else, such as an object or a time
+	NotSent                   // it never will be
+	Queued                    // it is sent if the client returns to its session
+	Sent
+)
+
+// abandoned returns the error for a request that is not waited for any longer.
+func (d Delivery) abandoned(err error) error {
+	if d == noRequest || d == NotSent {
+		return err
+	}
+	return OutcomeUnknown(err)
+}
+
+// lost returns the error for a request whose link is gone, with all that was queued on it.
+func (d Delivery) lost(err error) error {
+	if d != Sent {
+		return err
+	}
+	return OutcomeUnknown(err)
+}
+
+// SendQueued notes that the queued requests have left.
+func (r *requests) SendQueued() {
+	for _, request := range r.Open {
+		var d *Delivery
+		switch w := request.(type) {
+		case *Write:
+			d = &w.Delivery
+		case *Waiter:
+			d = &w.delivery
+		}
+		if d != nil && *d == Queued {
+			*d = Sent
+		}
+	}
+}
+
+// unknownError is an error that also matches wire.CodeUnknown.
+type unknownError struct{ cause error }
+
+func (e unknownError) Error() string   { return e.cause.Error() + " (outcome unknown)" }
+func (e unknownError) Unwrap() []error { return []error{e.cause, wire.CodeUnknown} }
+
+// OutcomeUnknown makes an error match wire.CodeUnknown.
+func OutcomeUnknown(err error) error {
+	if errors.Is(err, wire.CodeUnknown) {
+		return err
+	}
+	return unknownError{err}
+}
+
+// notDoneError is the error of a request that has turned out not to be done. It matches all that its cause does, except
+// wire.CodeUnknown.
+type notDoneError struct{ cause error }
+
+// NotDone takes wire.CodeUnknown out of an error.
+func NotDone(cause error) error { return notDoneError{cause} }
+
+func (e notDoneError) Error() string {
+	return strings.ReplaceAll(e.cause.Error(), " (outcome unknown)", "")
+}
+
+func (e notDoneError) Is(target error) bool {
+	return target != error(wire.CodeUnknown) && errors.Is(e.cause, target)
+}
+
+// RequestError returns the error for the cluster's answer to a request or write, nil for wire.CodeOK.
+func RequestError(code wire.Code, text string) error {
+	if code == wire.CodeLinkLost || code == wire.CodeAway && strings.HasSuffix(text, wire.MaybeStored) {
+		return OutcomeUnknown(code.Err(text))
+	}
+	return code.Err(text)
+}
+
+// CallError is RequestError for a call. Its handler may have saved some changes before its object or its process went away.
+func CallError(code wire.Code, text string) error {
+	if code == wire.CodeGone || code == wire.CodeClosed {
+		return OutcomeUnknown(code.Err(text))
+	}
+	return RequestError(code, text)
+}

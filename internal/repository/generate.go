@@ -173,3 +173,83 @@ func (s *State) WaitFor(ctx context.Context, id do.ID, end int64) error {
 	}
 	return err
 }
+
+// UberDOGRecord returns the record of an UberDOG, of the class that the schema binds to the id.
+func (s *State) UberDOGRecord(id do.ID, side do.Side) (*Object, error) {
+	if o := s.Objects[id]; o != nil && o.UberDOG {
+		return o, nil
+	}
+	if s.ClusterSchema == nil {
+		return nil, fmt.Errorf("repository: uberdog %s: %w", id, ErrSchema)
+	}
+	for _, b := range s.ClusterSchema.UberDOGs() {
+		if b.ID != id {
+			continue
+		}
+		o := s.NewObject(id, s.ClusterSchema.Class(b.Class))
+		o.UberDOG = true
+		if o.createTargetAs(side); o.Instance == nil {
+			return nil, fmt.Errorf("repository: uberdog %s: %w: no Go type for class %s", id, ErrSchema, b.Class)
+		}
+		s.Objects[id] = o
+		return o, nil
+	}
+	return nil, fmt.Errorf("repository: uberdog %s: %w", id, ErrNoObject)
+}
+
+// SetClass gives the record of an UberDOG, which has no values, its class in a newer schema. A nil class changes nothing.
+func (o *Object) SetClass(c *do.Class) {
+	if c != nil && c != o.Class {
+		o.Class, o.Values = c, make([][]byte, len(c.Stored()))
+		o.Instance.SetClass(c)
+	}
+}
+
+// Interest makes the objects in some zones below a parent visible. Each operation on it completes exactly once.
+type Interest interface {
+	// Wait waits until the newest operation is complete, and returns its error. It fails if the interest was closed.
+	Wait(ctx context.Context) error
+	// Alter changes parent and zones (rule 118). What is in both the old and the new zones stays in view.
+	Alter(parent do.ID, zones ...do.Zone) error
+	// Remove closes the interest. Only Wait can be called after it.
+	Remove() error
+	// Done reports whether the newest operation is complete, and its error.
+	Done() (bool, error)
+}
+
+// BaseInterest is what the interests of AIs and clients have in common: the newest operation, and the handlers that wait for it.
+type BaseInterest struct {
+	State     *State
+	Parent    do.ID
+	Zones     []do.Zone
+	Completed bool
+	Err       error
+	IsClosed  bool
+	waiting   Waitlist
+}
+
+// Done reports whether the newest operation is complete.
+func (i *BaseInterest) Done() (bool, error) { return i.Completed, i.Err }
+
+// Closed reports whether the interest is gone.
+func (i *BaseInterest) Closed() bool { return i.IsClosed }
+
+// Where is what the interest was last asked to cover, even if that is not answered yet, or was refused.
+func (i *BaseInterest) Where() (parent do.ID, zones []do.Zone) { return i.Parent, i.Zones }
+
+// Wait waits until the newest operation is complete. It is a save point.
+func (i *BaseInterest) Wait(ctx context.Context) error {
+	if i.Completed {
+		return i.Err
+	}
+	if err := i.waiting.Until(i.State, ctx, "interest below "+i.Parent.String(), func() bool { return i.Completed }); err != nil {
+		return err
+	}
+	return i.Err
+}
+
+// Complete ends the newest operation.
+func (i *BaseInterest) Complete(err error) {
+	i.Completed, i.Err = true, err
+	i.waiting.Wake(i.State)
+}

@@ -40,7 +40,7 @@ type strayEntry struct {
 	queue    *strayQueue // nil: the object is not tracked
 	element  *list.Element
 	failures uint64 // strays.failures when the object was last compared
-	skimmed  bool   // a tick may have changed fields that it did not look at: see skim.go
+	skimmed  bool   // a tick may have changed fields that it did not look at: see spread.go
 }
 
 const (

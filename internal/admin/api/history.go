@@ -102,3 +102,97 @@ type Undone struct {
 	Old    json.RawMessage `json:"old,omitempty"`
 	New    json.RawMessage `json:"new,omitempty"`
 }
+
+// Sums answers GET /api/v1/sums: the sums that the setting sums declares, over the last day. The parameter since (RFC 3339, or a duration
+// before now) leaves out older points.
+type Sums struct {
+	Sums   []Sum    `json:"sums"`
+	Silent []Silent `json:"silent,omitempty"`
+}
+
+// Sum is a total over all rows in the database, whether their objects are in memory or not.
+type Sum struct {
+	Name      string     `json:"name"`
+	Terms     []string   `json:"terms"`               // Avatar.Gold; a class alone counts its rows
+	Threshold string     `json:"threshold,omitempty"` // a larger change between two counts is a jump: 1000, or 5%
+	Points    []SumPoint `json:"points"`              // oldest first
+	Alarm     bool       `json:"alarm"`               // it has jumped in the last ten minutes
+	Error     string     `json:"error,omitempty"`     // why the last count failed
+}
+
+// SumPoint is one count.
+type SumPoint struct {
+	Time  time.Time `json:"time"`
+	Value float64   `json:"value"`
+	Jump  bool      `json:"jump,omitempty"`
+}
+
+// Gains answers GET /api/v1/sums/{name}/gains: the objects whose changes in the history have added most to a sum, or taken most from it.
+//
+//	since, until  RFC 3339, or a duration before now. Without both: around the last jump, or all of the history if there was none
+//	limit         default 10, at most 1000
+type Gains struct {
+	Since   time.Time `json:"since"` // later than asked for if the history begins later
+	Until   time.Time `json:"until"`
+	Net     float64   `json:"net"`     // of all objects. What else has moved the sum has bypassed the history, as new rows do
+	Objects []Gain    `json:"objects"` // by the size of Net, largest first
+	Silent  []Silent  `json:"silent,omitempty"`
+}
+
+// Gain is what the changes of one object have added to a sum.
+type Gain struct {
+	Net     float64 `json:"net"` // negative for a loss
+	Changes int     `json:"changes"`
+	Largest Change  `json:"largest"` // it also names the object
+}
+
+// Trace answers GET /api/v1/trace: the messages that state servers have received and sent since the last poll. A request without a cursor
+// starts a trace and returns no messages. Repeat it with the same parameters and the cursor of the last answer. A trace ends 10 s after its last
+// poll; a later poll starts it again. All parameters that are given must match:
+//
+//	object   an id
+//	class    a name; includes subclasses
+//	field    a name
+//	zone     PARENT/ZONE, or PARENT for all of its zones
+//	session  its id, or the name or id of its account: what the session sends, what that causes, and what is addressed to it
+type Trace struct {
+	Cursor   string         `json:"cursor"`
+	Messages []TraceMessage `json:"messages"` // oldest first; at most 1000 from each daemon
+	Dropped  uint64         `json:"dropped"`  // matching messages since the last poll for which there was no room
+	Gap      bool           `json:"gap"`      // the trace had ended, or a daemon is new: messages may be missing, and were not counted
+	Silent   []Silent       `json:"silent,omitempty"`
+}
+
+// TraceMessage is a message that a state server has received or sent.
+type TraceMessage struct {
+	Time   time.Time `json:"time"`
+	Daemon string    `json:"daemon"`
+	// Cause is the same for a request and all that follows from it: a call, the bundle of its handler, the updates and the reply.
+	// Changes in the history have it, too.
+	Cause   string      `json:"cause"`
+	Sent    bool        `json:"sent"` // false: the state server has received it
+	Type    string      `json:"type"` // as in the protocol: SetFields, Call, Bundle, Update...
+	From    string      `json:"from"` // channels
+	To      []string    `json:"to"`
+	Parts   []TracePart `json:"parts"`             // one for most messages, one for each step of a bundle
+	Omitted int         `json:"omitted,omitempty"` // parts beyond the first 100
+	Error   string      `json:"error,omitempty"`   // of a refusal
+}
+
+// TracePart is what a message says about one object.
+type TracePart struct {
+	Step     string       `json:"step,omitempty"` // in a bundle: set, unset, move, create, delete or reply
+	Object   string       `json:"object"`
+	Class    string       `json:"class,omitempty"`
+	Name     string       `json:"name,omitempty"`
+	Location string       `json:"location,omitempty"` // PARENT/ZONE to which it moves, or in which it appears
+	Values   []TraceValue `json:"values"`
+}
+
+// TraceValue is the value of a field, the argument of an event or call, or the result of a call.
+type TraceValue struct {
+	Field  string          `json:"field"`
+	Value  json.RawMessage `json:"value,omitempty"` // absent if it is hidden or was not kept
+	Hidden Hidden          `json:"hidden,omitempty"`
+	Bytes  int             `json:"bytes"` // its encoded size, 0 if it is hidden; values above 4096 bytes are not kept
+}

@@ -1,13 +1,21 @@
 package watch
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"iter"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/secret"
 	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
 )
 
 const (
@@ -138,4 +146,175 @@ func inspect(ctx context.Context, server *stateserver.Server, f func(*stateserve
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return server.Inspect(ctx, f)
+}
+
+// observer is the stateserver.Observer of one State, and belongs to its goroutine.
+type observer struct {
+	watch *Watch
+	state *stateserver.State
+	meter *meter // nil: traffic is not measured. Only Watch.Attach replaces it
+
+	request request
+	other   request // see blame
+	tap     tap
+}
+
+func (o *observer) Begin(m wire.Message, out *wire.Outbox) {
+	o.request, o.other.author = request{sender: m.From, body: m.Body}, nil
+	if o.tap.traces = o.watch.traces.active(); len(o.tap.traces) > 0 {
+		o.received(&m, out)
+	}
+}
+
+func (o *observer) End() {
+	if len(o.tap.traces) > 0 {
+		o.sent()
+		o.tap.gone = nil
+	}
+}
+
+func (o *observer) Handle(by do.Channel, body wire.Body) {
+	if body != o.request.body {
+		if len(o.tap.traces) > 0 {
+			o.sent()
+			o.follow(&wire.Message{From: by, Body: body})
+		}
+		o.request = request{sender: by, body: body}
+	}
+	if b, ok := body.(*wire.Bundle); ok && o.watch.history != nil && o.request.author == nil {
+		o.noteCall(b)
+	}
+}
+
+func (o *observer) Set(object stateserver.Object, set fields.Map, by do.Channel) {
+	if o.meter == nil && o.watch.history == nil {
+		return
+	}
+	class := object.Class()
+	for it := set.Iter(); it.Next(); {
+		f := class.Field(it.Number())
+		if o.meter != nil {
+			o.meter.count(object, f, len(it.Value()))
+		}
+		switch {
+		case o.watch.history == nil || f.Keywords.Has(fields.Latest):
+		case f.Kind == do.FieldMolecular:
+			_ = f.Split(it.Value(), func(part *do.Field, v []byte) { o.recordSet(object, part, v, by) }) // the State has checked it
+		default:
+			o.recordSet(object, f, it.Value(), by)
+		}
+	}
+}
+
+func (o *observer) Move(object stateserver.Object, to do.Location, by do.Channel) {
+	if o.watch.history != nil {
+		o.record(&Change{Kind: Moved, Dot: PastDot(object), To: do.At(to)}, by)
+	}
+}
+
+func (o *observer) Give(object stateserver.Object, owner, by do.Channel) {
+	if o.watch.history != nil {
+		o.record(&Change{Kind: Given, Dot: PastDot(object), To: owner}, by)
+	}
+}
+
+func (o *observer) Add(object stateserver.Object, at do.Location, by do.Channel) {
+	if o.watch.history == nil {
+		return
+	}
+	c := &Change{Kind: Created, Dot: PastDot(object)}
+	if c.Location = at; object.HasRow() {
+		c.Kind = Activated
+	}
+	o.record(c, by)
+}
+
+func (o *observer) Remove(object stateserver.Object, by do.Channel) {
+	if len(o.tap.traces) > 0 {
+		o.tap.remember(object)
+	}
+	if o.watch.history == nil {
+		return
+	}
+	c := &Change{Kind: Deleted, Dot: PastDot(object), Old: Values(object)}
+	if object.HasRow() {
+		c.Kind = Unloaded
+	}
+	o.record(c, by)
+}
+
+// Dot is a copy of what the map shows of an object.
+type Dot struct {
+	ID       do.ID
+	Class    *do.Class
+	Name     string // the start of its field Name
+	Location do.Location
+	Owner    do.Channel
+	Placed   bool // X and Y are known
+	X, Y     float64
+}
+
+// maxName is how many bytes of a name are kept.
+const maxName = 64
+
+// dotOf describes an object by those of its fields that may be used.
+func dotOf(o stateserver.Object, may func(*do.Field) bool) Dot {
+	class := o.Class()
+	d := Dot{ID: o.ID(), Class: class, Location: o.Location(), Owner: o.Owner()}
+	if f := class.FieldByName("Name"); f != nil && f.Stored() && f.Type.Kind() == fields.KindString && may(f) {
+		name, _, _ := fields.ReadString(o.Value(f)) // empty without a value
+		d.Name = string(name[:min(len(name), maxName)])
+	}
+	if f := PositionField(class); f != nil && may(f) && o.Value(f) != nil {
+		d.X, d.Y, d.Placed = f.Position(o.Value(f))
+		d.Placed = d.Placed && !math.IsNaN(d.X+d.Y) && !math.IsInf(d.X+d.Y, 0) // JSON has no such numbers
+	}
+	return d
+}
+
+// PositionField returns the field that places the objects of a class on the map, or nil.
+func PositionField(c *do.Class) *do.Field {
+	if f := c.Marked(fields.Position); f != nil {
+		return f
+	}
+	return cmp.Or(c.FieldByName("Pos"), c.FieldByName("Position"))
+}
+
+// PresentDot describes an object as it is now.
+func PresentDot(o stateserver.Object) Dot {
+	return dotOf(o, func(f *do.Field) bool { return !secret.Is(f) })
+}
+
+// sliceSize is how many objects are visited between two Steps. That takes some tens of microseconds.
+const sliceSize = 256
+
+// Scan visits some objects of each State, on its goroutine, a few at a time. It returns for how long the States were busy with that. A State
+// whose shard moves away meanwhile is left unfinished.
+func (w *Watch) Scan(
+	ctx context.Context, objects func(*stateserver.State) iter.Seq[stateserver.Object], visit func(*stateserver.State, stateserver.Object),
+) (busy time.Duration, err error) {
+	for _, server := range w.cfg.States() {
+		var next func() (stateserver.Object, bool)
+		stop := func() {}
+		for more := true; more && err == nil; {
+			err = server.Inspect(ctx, func(s *stateserver.State) {
+				began := time.Now()
+				if next == nil {
+					next, stop = iter.Pull(objects(s))
+				}
+				for range sliceSize {
+					var o stateserver.Object
+					if o, more = next(); !more {
+						break
+					}
+					visit(s, o)
+				}
+				busy += time.Since(began)
+			})
+		}
+		if stop(); errors.Is(err, stateserver.ErrStopped) {
+			err = nil
+		}
+	}
+	return busy, err
 }

@@ -1,10 +1,13 @@
 package aicore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -159,4 +162,301 @@ func (l lastLink) SendEvent(_ *do.Object, f *do.Field, _ []byte, _ do.Channel) e
 // Call fails: the object is gone.
 func (l lastLink) Call(_ context.Context, _ *do.Object, f *do.Field, _ []byte) ([]byte, error) {
 	return nil, l.gone("call " + f.Name + " of")
+}
+
+// lastWrites sends an AI's last writes of objects that it ran. Their State keeps nothing of an object that is not in memory, so each
+// write waits for the answer to the one before, and is repeated while the database cannot take it.
+type lastWrites struct {
+	a    *AI
+	byID map[do.ID]*objectWrites
+	// words are requests of States to be told when all was written of an object, with the version of the life that ended.
+	words map[do.ID]do.Version
+}
+
+// objectWrites are the last writes of one object.
+type objectWrites struct {
+	id          do.ID
+	o           *repository.Object // the record of the life that ended; its values are those that the row had
+	handlers    int                // last handlers that have not ended, and answers to what was saved before
+	queue       []lastWrite
+	context     uint32        // of the request for the first of the queue; 0: none is open
+	pause       time.Duration // before the first is repeated
+	timer       *repository.Timer
+	row         uint32              // version that the row must have; 0: any
+	unconfirmed bool                // the AI was cut off since: the row is loaded before anything else is written
+	written     fields.Map          // what was written since the life ended
+	waiting     repository.Waitlist // handlers that commit, or that activate the object
+	failures    int
+	err         error // of the last failure
+}
+
+// lastWrite is one message: it sets values, or removes them.
+type lastWrite struct {
+	set    fields.Map
+	remove []fields.Number
+}
+
+func (w *lastWrite) body(id do.ID, context, row uint32) wire.Body {
+	if len(w.remove) > 0 {
+		return &wire.DeleteFields{Context: context, DO: id, Fields: w.remove, Row: row}
+	}
+	return &wire.SetFields{Context: context, DO: id, Fields: w.set, Row: row}
+}
+
+// maxLastWrites is how many objects may have last writes without an answer.
+const maxLastWrites = 1 << 16
+
+const (
+	firstLastPause = 50 * time.Millisecond
+	maxLastPause   = time.Second
+)
+
+func (x *lastWrites) of(id do.ID) *objectWrites {
+	w := x.byID[id]
+	if w == nil {
+		w = &objectWrites{id: id}
+		x.byID[id] = w
+	}
+	return w
+}
+
+// write queues values, and the removal of others.
+func (x *lastWrites) write(o *repository.Object, set fields.Map, removed []fields.Number) {
+	err := x.a.failure
+	if err == nil && len(x.byID) > maxLastWrites {
+		err = fmt.Errorf("%w: too many wait for the database: the limit is %d", wire.CodeOverload, maxLastWrites)
+	}
+	if err != nil {
+		x.a.Report(fmt.Errorf("repository: last write of %s: %w", o, err))
+		return
+	}
+	w := x.of(o.ID)
+	if set.Len() > 0 {
+		w.queue = append(w.queue, lastWrite{set: set})
+	}
+	if len(removed) > 0 {
+		w.queue = append(w.queue, lastWrite{remove: removed})
+	}
+	x.sendNext(w)
+}
+
+// sendNext sends the first write of the queue, or the request for the row that must come before it. Without any it ends the writes.
+func (x *lastWrites) sendNext(w *objectWrites) {
+	switch {
+	case w.context != 0 || w.timer != nil:
+	case len(w.queue) > 0:
+		w.context = x.a.Requests.Add(w)
+		body := w.queue[0].body(w.id, w.context, w.row)
+		if w.unconfirmed {
+			body = &wire.GetAll{Context: w.context, DO: w.id}
+		}
+		x.a.send(do.ObjectChannel(w.id), body)
+		w.timer = x.a.Timers.After(x.a.Config.Timeout, func() { x.answered(w, 0, wire.CodeTimeout) })
+	default:
+		if w.handlers <= 0 {
+			delete(x.byID, w.id)
+			x.sendLastWord(w.id)
+		}
+		w.waiting.Wake(&x.a.State)
+	}
+}
+
+// answered takes in the answer to the first write; row is the version of the row after it.
+func (x *lastWrites) answered(w *objectWrites, row uint32, err error) {
+	x.endRequest(w)
+	if mayPass(err) {
+		w.pause = min(max(2*w.pause, firstLastPause), maxLastPause)
+		w.timer = x.a.Timers.After(w.pause, func() {
+			w.timer = nil
+			x.sendNext(w)
+		})
+		return
+	}
+	if err == nil {
+		w.applied(row)
+	}
+	w.queue, w.pause = slices.Delete(w.queue, 0, 1), 0
+	if err != nil {
+		x.failed(w, err)
+	}
+	x.sendNext(w)
+}
+
+// failed tells handlers that commit the object, and the log, that a write was refused.
+func (x *lastWrites) failed(w *objectWrites, err error) {
+	w.failures++
+	w.err = err
+	w.waiting.Wake(&x.a.State)
+	if !errors.Is(err, wire.CodeNoObject) { // it has no row
+		x.a.Report(fmt.Errorf("repository: last write of %s: %w", w.id, err))
+	}
+}
+
+func (x *lastWrites) endRequest(w *objectWrites) {
+	x.a.Requests.Remove(w.context)
+	x.a.Timers.Stop(w.timer)
+	w.context, w.timer = 0, nil
+}
+
+// mayPass reports whether a request that failed by err may succeed later.
+func mayPass(err error) bool {
+	return slices.ContainsFunc([]wire.Code{
+		wire.CodeAway, wire.CodeDBError, wire.CodeReadOnly, wire.CodeDiskFull, wire.CodeNotReady, wire.CodeOverload, wire.CodeTimeout, wire.CodeLinkLost,
+	}, func(c wire.Code) bool { return errors.Is(err, c) })
+}
+
+// LinkLost repeats writes whose answer may have been lost.
+func (x *lastWrites) linkLost(b *wire.LinkLost) {
+	for id, w := range x.byID {
+		w.unconfirmed = w.unconfirmed || b.Holds(id)
+	}
+	for _, w := range repository.RequestsOf[*objectWrites](&x.a.Requests) {
+		if b.Holds(w.id) {
+			x.answered(w, 0, wire.CodeLinkLost)
+		}
+	}
+}
+
+// Commit waits until all last writes of an object are in the database. It is called in a handler.
+func (x *lastWrites) Commit(ctx context.Context, o *repository.Object) error {
+	w := x.byID[o.ID]
+	if w == nil {
+		return nil
+	}
+	failures := w.failures
+	err := w.waiting.Until(&x.a.State, ctx, "last write of "+o.String(), func() bool { return len(w.queue) == 0 || w.failures > failures })
+	if err != nil {
+		err = repository.OutcomeUnknown(err) // the writes stay queued
+	} else if w.failures > failures {
+		err = w.err
+	}
+	if err != nil {
+		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
+	}
+	return nil
+}
+
+// wait waits until an earlier life of an object has no more to write. It is a save point if it waits.
+func (x *lastWrites) wait(ctx context.Context, id do.ID) error {
+	w := x.byID[id]
+	if w == nil {
+		return nil
+	}
+	return w.waiting.Until(&x.a.State, ctx, "last writes of "+id.String(), func() bool { return x.byID[id] != w })
+}
+
+// askLastWord is a State's request to be told when all was written of an object that went. If the object is still here, the AI has
+// missed that it went.
+func (x *lastWrites) askLastWord(b *wire.AskLastWord) {
+	if o := x.a.Objects[b.DO]; o != nil && o.Runs && o.Version.Inc == b.Version.Inc {
+		x.a.lose(o)
+		o.End(repository.Disable)
+	}
+	x.words[b.DO] = b.Version
+	if x.byID[b.DO] == nil {
+		x.sendLastWord(b.DO)
+	}
+}
+
+// sendLastWord answers askLastWord.
+func (x *lastWrites) sendLastWord(id do.ID) {
+	if v, asked := x.words[id]; asked {
+		delete(x.words, id)
+		x.a.send(do.ObjectChannel(id), &wire.LastWord{DO: id, Version: v})
+	}
+}
+
+// fail gives up: the cluster is lost for good.
+func (x *lastWrites) fail(err error) {
+	for _, w := range repository.RequestsOf[*objectWrites](&x.a.Requests) {
+		x.answered(w, 0, err)
+	}
+	for _, w := range x.byID {
+		x.a.Timers.Stop(w.timer)
+	}
+}
+
+// close sends the queued writes without waiting for answers, which nobody would hear.
+func (x *lastWrites) close() {
+	for _, id := range slices.SortedFunc(maps.Keys(x.byID), do.ID.Compare) {
+		w := x.byID[id]
+		rest := w.queue
+		if w.context != 0 {
+			rest = rest[1:]
+		}
+		for i := range rest {
+			x.a.send(do.ObjectChannel(w.id), rest[i].body(w.id, 0, w.row))
+		}
+		w.queue = nil
+	}
+}
+
+// An AI that was cut off may have been declared dead, and another may have run the object since. So before the AI writes on, it loads the
+// row, and writes only if every field that it would set still has a value that this AI knows. From then on the row's version must not
+// change.
+
+// rowLoaded takes in the row.
+func (x *lastWrites) rowLoaded(w *objectWrites, b *wire.GetAllResp) {
+	x.endRequest(w)
+	if b.Entry.Version.Inc == 0 && w.matches(b.Entry.Fields) {
+		w.row, w.unconfirmed = b.Entry.Version.N, false
+	} else {
+		w.queue = nil
+		x.failed(w, &wire.Error{Code: wire.CodeConflict, Text: "another process has run the object since"})
+	}
+	x.sendNext(w)
+}
+
+// matches reports whether the row has expected values in all fields that are still to be written.
+func (w *objectWrites) matches(row fields.Map) bool {
+	for i := range w.queue {
+		for it := w.queue[i].set.Iter(); it.Next(); {
+			if !w.expects(it.Number(), row) {
+				return false
+			}
+		}
+		for _, n := range w.queue[i].remove {
+			if !w.expects(n, row) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// expects reports whether a field of the row has its last known value, the value before writes that had no answer when the life ended, or
+// the value of the first write in the queue, which may have been done without an answer.
+func (w *objectWrites) expects(n fields.Number, row fields.Map) bool {
+	f := w.o.Class.Field(n)
+	value, _ := row.Get(n)
+	known, written := w.written.Get(n)
+	if !written && f.Slot >= 0 {
+		known = w.o.Values[f.Slot]
+	}
+	if bytes.Equal(value, known) {
+		return true
+	}
+	if p := w.o.Pending.Field(n); p != nil && !written && bytes.Equal(value, p.Confirmed) {
+		return true
+	}
+	first := &w.queue[0]
+	if v, ok := first.set.Get(n); ok {
+		return bytes.Equal(v, value)
+	}
+	return slices.Contains(first.remove, n) && (len(value) == 0 || bytes.Equal(value, f.Default))
+}
+
+// applied notes that the first write was done; row is the version of the row after it.
+func (w *objectWrites) applied(row uint32) {
+	first := &w.queue[0]
+	w.written = fields.Merge(w.written, first.set)
+	for _, n := range first.remove {
+		w.written = w.written.Without(n)
+		if f := w.o.Class.Field(n); f != nil && f.Slot >= 0 {
+			w.o.Values[f.Slot] = bytes.Clone(f.Default)
+		}
+	}
+	if w.row != 0 {
+		w.row = row
+	}
 }

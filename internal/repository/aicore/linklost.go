@@ -1,12 +1,56 @@
 package aicore
 
 import (
+	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
+
+// clusterLink is an AI's end of its connection to the cluster: the channels that it serves, and what is to be sent.
+type clusterLink struct {
+	channel  do.Channel                   // the AI's own
+	uberdogs map[do.ID]*repository.Object // that it serves, also by the ids of its names
+	routes   map[do.ID]*route             // by UberDOG
+	out      wire.Outbox
+	ticks    tickSets
+	local    []wire.Message // to channels that this repository serves itself (rule 2)
+}
+
+// Channel returns the AI's own channel.
+func (l *clusterLink) Channel() do.Channel { return l.channel }
+
+// expectedMost limits the room that one round leaves for the messages of the next.
+const expectedMost = 4096
+
+// TakeOutput returns the messages to send, in order; they are the caller's.
+func (l *clusterLink) TakeOutput() []wire.Message {
+	out := l.out.Messages
+	l.out.Messages = make([]wire.Message, 0, min(len(out), expectedMost)) // the next round is likely to send as many
+	l.ticks.close()
+	return out
+}
+
+// send sends to one channel. The AI handles messages to itself, and to UberDOGs that it serves, after the present one. An
+// event to such an UberDOG also reaches its other processes; a call is handled once (rule 171).
+func (l *clusterLink) send(to do.Channel, b wire.Body) {
+	dog := to.Kind == do.KindUberDOG && l.uberdogs[to.ID] != nil
+	if to == l.channel || dog {
+		l.local = append(l.local, wire.Message{To: []do.Channel{to}, From: l.channel, Body: b})
+		if _, event := b.(*wire.SendFields); !dog || !event {
+			return
+		}
+	}
+	l.ticks.close()
+	l.out.SendTo(to, l.channel, b)
+}
+
+func (l *clusterLink) control(b wire.Body) { l.send(do.Control(do.RoleDirector), b) }
 
 var errLinkLost = fmt.Errorf("repository: %w", &wire.Error{Code: wire.CodeLinkLost})
 
@@ -58,4 +102,129 @@ func (a *AI) isWhole(b *wire.LinkLost) bool {
 func lostWith(w *repository.Write, b *wire.LinkLost) bool {
 	o := w.Lead()
 	return o != nil && b.Ends(o.Channel())
+}
+
+// everything is the loss of the links to all States.
+func everything() *wire.LinkLost {
+	return &wire.LinkLost{Hosts: []do.Range{{
+		Lo: do.PartitionRange(do.KindObject, 0).Lo, Hi: do.PartitionRange(do.KindObject, 1<<16-1).Hi,
+	}}}
+}
+
+// cutOff handles the loss of all links.
+func (a *AI) cutOff() {
+	a.restorer.doubts = a.restorer.doubts || a.Writes.Awaited()
+	a.ownerChanged(everything())
+	a.Writes.LoseAll(errLinkLost)
+}
+
+// Away says that the link to the cluster is lost for now. Open requests fail. Objects stay, and their handlers wait. Output
+// until Rejoin is to be dropped.
+func (a *AI) Away(now int64) {
+	a.Advance(now)
+	a.earlyMessages, a.reloads.away = nil, true // Rejoin will ask for the present state
+	a.cutOff()
+	a.Scheduler.Drain()
+	a.TakeOutput()
+	a.local = nil
+}
+
+// Rejoin says that there is a link again, to a director that does not know this AI. Objects that States still have continue,
+// and the others end.
+func (a *AI) Rejoin(now int64) {
+	a.Advance(now)
+	a.TakeOutput()
+	a.reloads.away = false
+	if !a.role.rejoin() {
+		a.rejoined()
+	}
+}
+
+// rejoined takes the place of this AI in the cluster again.
+func (a *AI) rejoined() {
+	a.schemas.joined, a.schemas.asksFirst = false, a.ready
+	a.restorer.need = a.restorer.need || !a.runsAny()
+	channels := []do.Channel{a.channel}
+	for _, id := range slices.SortedFunc(maps.Keys(a.uberdogs), do.ID.Compare) {
+		channels = append(channels, do.UberDOG(id))
+	}
+	a.enterCluster(channels)
+	for _, c := range channels[1:] {
+		a.role.serve(c.ID)
+	}
+	a.view.unsubscribed = true // the new director does not know them
+	a.cutOff()
+	a.view.unsubscribed = false
+	a.Scheduler.Drain()
+	a.settleLocal()
+}
+
+// runsAny reports whether this AI runs an object.
+func (a *AI) runsAny() bool {
+	for _, o := range a.Objects {
+		if o.Runs && !o.UberDOG {
+			return true
+		}
+	}
+	return false
+}
+
+// restorer runs AIConfig.Restore after objects were lost.
+type restorer struct {
+	need    bool // objects were lost since it last ran
+	doubts  bool // a handler was interrupted since then that may have been making some
+	runs    bool
+	retries int
+	after   int64 // it does not run before this time; unix nanoseconds
+}
+
+// lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
+func (a *AI) lose(o *repository.Object) {
+	if o.Runs || o.Owned {
+		a.restorer.need = true
+		a.ObjectsLost.Add(1)
+	}
+}
+
+// Restores reports whether Restore is running, or has to run.
+func (a *AI) Restores() bool {
+	return a.ac.Restore != nil && !a.role.waitsForBegin() && (a.restorer.need || a.restorer.doubts || a.restorer.runs)
+}
+
+// Restore has AIConfig.Restore run, though nothing was lost.
+func (a *AI) Restore() {
+	a.restorer.need = true
+	a.restorer.begin(a)
+}
+
+// The pauses between two runs of Restore of which the first failed.
+const (
+	mendFirst = int64(200 * time.Millisecond)
+	mendMost  = int64(5 * time.Second)
+)
+
+// RestoreName is the Handler in the HandlerError of AIConfig.Restore, which is repeated.
+const RestoreName = "Restore"
+
+// begin runs Restore if it is needed and all States have said what is left.
+func (m *restorer) begin(a *AI) {
+	if !a.Restores() || m.runs || !a.schemas.joined || a.LinksLost > 0 || a.Now() < m.after || a.failure != nil {
+		return
+	}
+	lost := m.need
+	m.need, m.doubts, m.runs = false, false, true
+	a.Spawn(&repository.Activity{What: RestoreName, Task: a.ac.Restore, After: func(err error) {
+		m.runs = false
+		if err == nil || !lost && errors.Is(err, wire.CodeExists) { // it creates what is still there
+			m.retries = 0
+			return
+		}
+		a.Report(&repository.HandlerError{Handler: RestoreName, Err: err})
+		wait := min(mendFirst<<min(m.retries, 10), mendMost)
+		m.retries++
+		m.need, m.doubts, m.after = m.need || lost, true, a.Now()+wait
+		a.Timers.Add(m.after, 0, func() {}) // makes the loop call begin again
+	}})
+	a.Scheduler.Drain()
+	a.settleLocal()
 }

@@ -3,11 +3,18 @@ package aicore
 import (
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"fmt"
+	"math"
+	"os"
+	"runtime/debug"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -240,4 +247,147 @@ func (y *schemaSync) receive(b *wire.SchemaRecord) {
 		y.a.dispatch(m)
 		y.a.Scheduler.Drain()
 	}
+}
+
+// differences returns a sentence for each way in which the cluster treats a field otherwise than the game declares. What only one side has
+// is harmless, and left out. grown is own with the cluster's longer types. runs is false for a process that waits for its role.
+func differences(own, grown, cluster *do.Schema, runs bool) (all []string) {
+	for _, c := range grown.Classes() {
+		theirs := cluster.Class(c.Name())
+		for i := 0; theirs != nil && i < min(len(c.Own()), len(theirs.Own())); i++ {
+			f, g, declared := &c.Own()[i], &theirs.Own()[i], &own.Class(c.Name()).Own()[i]
+			say := func(format string, args ...any) {
+				all = append(all, c.Name()+"."+max(f.Name, g.Name)+": "+fmt.Sprintf(format, args...))
+			}
+			switch {
+			case f.Gone && g.Retired && g.Kind == do.FieldState:
+				say("it is gone here; the cluster keeps its values for a rollback, and clients can neither see nor set it")
+			case f.Gone && !g.Gone && !g.Retired && g.Kind != do.FieldMolecular && runs:
+				say("it is gone here, but another process uses it, so clients can still see and set it")
+			case f.Gone:
+			case g.Gone:
+				say("it is gone in the cluster, where another field has taken its name or its keyword; it cannot be sent or saved")
+			default:
+				if g.Retired && runs {
+					say("another process has replaced it by do.Gone; its values are kept, but clients can neither see nor set it until this one is restarted")
+				}
+				if !declared.Type.Equal(f.Type) || !declared.Reply.Equal(f.Reply) {
+					say("the cluster's type has more members or elements; this process preserves them")
+				}
+				if g.Timeout > f.Timeout {
+					say("the cluster has the longer timeout=%v, which applies", g.Timeout)
+				}
+			}
+		}
+	}
+	if own.Step() < cluster.Step() {
+		all = append(all, fmt.Sprintf("the data was converted up to step %d, and this program knows only %d; steps are not undone, and do not run again for what it stores",
+			cluster.Step(), own.Step()))
+	}
+	for _, d := range do.Differences(cluster, grown) {
+		if d.Tighter() {
+			all = append(all, wording.Replace(d.Text))
+		}
+	}
+	return all
+}
+
+// wording makes a text about two schemas one about the cluster and this program.
+var wording = strings.NewReplacer(" in the old schema", " in the cluster", " in the new:", " here:", "the new release's AI", "this process")
+
+// maxBuild is how many bytes of a build's name are shown.
+const maxBuild = 100
+
+// ProgramOf describes this program, whose game has the schema s. of is its role, or else its name. build is the game's own name for the
+// release, or empty.
+func ProgramOf(s *do.Schema, of, build string) wire.Program {
+	info, _ := debug.ReadBuildInfo()
+	name, committed := buildOf(info)
+	if name = cmp.Or(build, name); name == "" {
+		name = executable()
+	}
+	sum := s.Fingerprint()
+	return wire.Program{
+		Of: strings.ToValidUTF8(of, "?"), Build: strings.ToValidUTF8(name[:min(len(name), maxBuild)], "?"),
+		Schema: hex.EncodeToString(sum[:4]), Rank: rankOf(s, committed),
+	}
+}
+
+// buildOf returns version and revision of a program, and the time of its commit, as far as the Go command has recorded them.
+func buildOf(info *debug.BuildInfo) (name string, committed time.Time) {
+	if info == nil {
+		return "", committed
+	}
+	vcs := map[string]string{}
+	for _, s := range info.Settings {
+		vcs[s.Key] = s.Value
+	}
+	committed, _ = time.Parse(time.RFC3339, vcs["vcs.time"])
+	version, revision := strings.TrimSuffix(info.Main.Version, "+dirty"), vcs["vcs.revision"]
+	revision = revision[:min(len(revision), 12)]
+	if version == "(devel)" || revision != "" && strings.HasSuffix(version, revision) { // a pseudo-version says no more than the revision
+		version = ""
+	}
+	if name = strings.TrimSpace(version + " " + revision); vcs["vcs.modified"] == "true" {
+		name += " modified"
+	}
+	return name, committed
+}
+
+// executable tells builds without a version apart by the time of their file.
+func executable() string {
+	if path, err := os.Executable(); err == nil {
+		if file, err := os.Stat(path); err == nil {
+			return "file of " + file.ModTime().UTC().Format(time.RFC3339)
+		}
+	}
+	return "unknown"
+}
+
+// rankOf returns a text that is greater for a newer release of a game. Compatible changes only append declarations or replace them by Gone,
+// so their count comes first. Limits can change in both directions. Then the commit decides, and without one the tighter limits do, which is
+// the safe choice. Nothing depends on the order in which processes start, so a restart changes no rank.
+func rankOf(s *do.Schema, committed time.Time) string {
+	changes, room := len(s.Classes())+len(s.UberDOGs()), 0.0
+	for _, c := range s.Classes() {
+		for _, f := range c.Own() {
+			if changes++; f.Gone {
+				changes++
+			}
+			room += roomOf(f.Type) + roomOf(f.Reply) + math.Log1p(cmp.Or(f.Rate, unlimited))
+		}
+	}
+	return fmt.Sprintf("%08x%010x%016x", changes, max(committed.Unix(), 0), ^math.Float64bits(room))
+}
+
+// unlimited stands for a limit that is not declared.
+const unlimited = 1e30
+
+// roomOf returns a number from 0 that grows with each limit of a type that is loosened. t may be nil.
+func roomOf(t *fields.Type) float64 {
+	if t == nil {
+		return 0
+	}
+	least, most := t.Lengths()
+	lo, hi := t.Range()
+	room := roomOf(t.Elem()) + roomOf(t.Key()) + math.Log1p(float64(most-least)) + reach(hi, 1) + reach(lo, -1)
+	if room += math.Log1p(cmp.Or(float64(len(t.OneOf())), unlimited)); t.Pattern() == "" {
+		room++
+	}
+	for _, m := range t.Members() {
+		room += roomOf(m.Type)
+	}
+	return room
+}
+
+// reach returns a number from 0 that grows as a bound moves in a direction, 1 or -1.
+func reach(bound string, direction float64) float64 {
+	v, err := strconv.ParseFloat(bound, 64)
+	if d, wrong := time.ParseDuration(bound); wrong == nil {
+		v, err = d.Seconds(), nil
+	}
+	if v *= direction; err != nil {
+		v = unlimited
+	}
+	return math.Asinh(unlimited) + math.Asinh(max(-unlimited, min(v, unlimited)))
 }

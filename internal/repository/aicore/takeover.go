@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -81,4 +82,139 @@ func (ts *takeovers) lose() {
 func (t *takeover) end(a *AI, err error) {
 	t.err = err
 	t.waiting.Wake(&a.State)
+}
+
+// An AI takes a zone by listening to it like any interest, and claiming each object whose entry names another AI. The objects are not
+// shown: they enter when their State has made this their AI. Only an arrival causes a claim, so two AIs that take the same zone do not
+// pass its objects back and forth.
+
+// TakeZones opens an interest that makes this the AI of all objects that are in some zones, or come there. It is complete when those
+// that were there have entered.
+func (a *AI) TakeZones(parent do.ID, zones ...do.Zone) (*Watch, error) {
+	return a.watch(parent, zones, true)
+}
+
+// claim claims the object of an entry that has arrived in a taken zone, or that was there when the zone was taken.
+func (v *zoneView) claim(e *wire.Entry, arrived bool) {
+	x := v.watched[e.Location]
+	if x == nil || x.takers == 0 || e.AI == v.a.channel || !arrived && x.taken {
+		return
+	}
+	var claim wire.Body = &wire.ClaimObject{DO: e.DO, AI: v.a.channel, At: e.Location}
+	if !v.a.Shards.Known(e.DO) { // an older daemon cannot decode that, and takes the object wherever it is by now
+		claim = &wire.SetAI{DO: e.DO, AI: v.a.channel}
+	}
+	v.a.send(do.ObjectChannel(e.DO), claim)
+	if p := x.opening; p != nil && (!p.last || p.listed[e.DO]) { // later arrivals must not keep it open for ever
+		p.claims[e.DO] = true
+	}
+}
+
+// claimed is called when an object has come to this AI, or a claim of it was refused.
+func (v *zoneView) claimed(id do.ID) {
+	awaited := false
+	for _, p := range v.openings {
+		awaited = awaited || p.claims[id]
+		delete(p.claims, id)
+	}
+	if awaited {
+		v.checkOpenings()
+	}
+}
+
+// takeEntry applies an entry. mark notes the reason why the object is here.
+func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *repository.Object)) *repository.Object {
+	if o := a.Objects[e.DO]; o != nil && e.Version.Compare(o.Version) < 0 {
+		// The entry is old: it only shows why the object is here.
+		mark(o)
+		o.ReindexZone()
+		return o
+	}
+	if o := a.Objects[e.DO]; o != nil && o.Runs && as != fields.Runs && a.schemas.retires(e.Class) {
+		as = 0 // the entry lacks the retired fields, which are not unset
+	}
+	o, err := a.Enter(repository.Entry{
+		ID: e.DO, Class: e.Class, At: e.Location, AI: e.AI, Owner: e.Owner, Version: e.Version, Serial: e.Serial,
+		Fields: e.Fields, As: as,
+	}, mark)
+	if err != nil {
+		if a.ClusterSchema.ByNumber(e.Class) == nil {
+			a.schemas.requestNewer()
+		}
+		a.Report(err)
+		return nil
+	}
+	a.transactions.entered(o)
+	if o.Visible && !a.view.sees(o.ConfirmedLocation()) {
+		o.Visible = false // it has moved out of view unnoticed
+		o.EndIfUnreferenced()
+	}
+	return o
+}
+
+func (a *AI) receiveEnterAI(e *wire.Entry) {
+	if o := a.reloads.brought(e); o != nil {
+		a.mistakes.reportOverlooked(o)
+	}
+	a.view.claimed(e.DO)
+}
+
+func (a *AI) receiveEnterOwner(e *wire.Entry) {
+	a.takeEntry(e, fields.Owns, func(o *repository.Object) {
+		o.Owned = true
+		o.Owner = a.channel
+	})
+}
+
+func (a *AI) receiveChangingAI(b *wire.ChangingAI) {
+	o := a.Objects[b.DO]
+	if o == nil || b.Old != a.channel || b.New == a.channel {
+		return
+	}
+	o.Runs, o.RanBefore, o.AI = false, true, b.New
+	o.Renew(b.Version)
+	o.EndIfUnreferenced()
+}
+
+func (a *AI) receiveChangingOwner(b *wire.ChangingOwner) {
+	o := a.Objects[b.DO]
+	if o == nil {
+		return
+	}
+	o.Owner = b.New
+	o.Owned = b.New == a.channel
+	o.Renew(b.Version)
+	o.EndIfUnreferenced()
+}
+
+// receiveOwnerAway runs OnOwnerAway or OnOwnerBack.
+func (a *AI) receiveOwnerAway(b *wire.OwnerAway) {
+	o := a.Objects[b.DO]
+	if o == nil || !o.Runs || o.Behaviour == nil || !o.Behaviour.HearsOwner(b.Away) {
+		return
+	}
+	what := "OnOwnerBack"
+	if b.Away {
+		what = "OnOwnerAway"
+	}
+	a.Spawn(&repository.Activity{What: what, Object: o, Task: func(ctx context.Context) error { return o.Behaviour.Owner(ctx, o.Instance, b.Away) }})
+}
+
+func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {
+	a.view.closeBelow(b.DO)
+	o := a.Objects[b.DO]
+	if o != nil && !b.Version.IsZero() && b.Version.Inc < o.Version.Inc {
+		return
+	}
+	if a.HideBelow(b.DO); o == nil {
+		return
+	}
+	if from.Kind == do.KindObject {
+		a.lose(o) // its parent was lost with another State, whose end may be known since long
+	}
+	if b.Unloaded {
+		o.End(repository.Disable)
+		return
+	}
+	o.End(repository.Delete)
 }

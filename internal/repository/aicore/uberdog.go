@@ -1,7 +1,11 @@
 package aicore
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"hash/fnv"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
@@ -55,4 +59,104 @@ func (a *AI) UberDOG(id do.ID) (any, error) {
 		return nil, err
 	}
 	return o.Instance.Target(), nil
+}
+
+// A process that serves an UberDOG under a name also serves an id that is derived from both. The director treats that like any UberDOG: it
+// chooses among several processes, refuses calls if there is none, and has them kept for the next process of a role.
+
+// route chooses the process for each call to an UberDOG.
+type route struct {
+	name   string // of this process
+	choose func(ctx context.Context, call repository.Invocation) (name string, err error)
+}
+
+// namedID returns the id at which the processes with a name serve an UberDOG.
+func namedID(id do.ID, name string) do.ID {
+	h := fnv.New64a()
+	_, _ = h.Write(append(id[:], name...)) // never fails
+	return do.NewID(0, 0, h.Sum64())
+}
+
+// Route gives this process a name among those that serve an UberDOG, and has choose decide which of them gets each call.
+func (a *AI) Route(id do.ID, name string, choose func(context.Context, repository.Invocation) (string, error)) error {
+	o := a.uberdogs[id]
+	switch {
+	case o == nil:
+		return fmt.Errorf("repository: route %s: this process does not serve it: call Serve first: %w", id, repository.ErrNoObject)
+	case a.routes[id] != nil:
+		return fmt.Errorf("repository: route %s: %w", id, &wire.Error{Code: wire.CodeExists})
+	case name == "" || choose == nil:
+		return fmt.Errorf("repository: route %s: it needs a name and a function", id)
+	}
+	if a.routes == nil {
+		a.routes = map[do.ID]*route{}
+	}
+	a.routes[id] = &route{name: name, choose: choose}
+	a.listen(namedID(id, name), o)
+	return nil
+}
+
+// errChosen ends a call's handling before its method.
+var errChosen = errors.New("a process was chosen")
+
+// routeCall has the game choose the process for a call that none has chosen yet. It returns false if the call is to be handled here at once.
+// The choice is a handler of its own, so that its waits do not keep the call's handler from running again after a conflict.
+func (a *AI) routeCall(m wire.Message, b *wire.Call) bool {
+	r, o := a.routes[b.DO], a.uberdogs[b.DO]
+	if r == nil || len(m.To) != 1 || m.To[0] != do.UberDOG(b.DO) {
+		return false
+	}
+	if code, _ := a.Answerable(o, b.Field, b.Args, b.Deadline); code != wire.CodeOK {
+		return false
+	}
+	if o.Exceeds(b.Field, b.Args, b.Caller) { // the game's choice must not see it either
+		return false
+	}
+	call, f, name := *b, o.Class.Field(b.Field), ""
+	call.Args = bytes.Clone(b.Args)
+	choose := repository.Middleware(func(ctx context.Context, in repository.Invocation, _ repository.Next) (_ any, err error) {
+		if name, err = r.choose(ctx, in); err == nil {
+			err = errChosen
+		}
+		return nil, err
+	})
+	a.Spawn(&repository.Activity{
+		What: "route of " + f.Name, From: repository.Caller{Channel: b.Caller, Account: b.Account},
+		Task: func(ctx context.Context) error {
+			if _, err := o.Behaviour.HandleThrough(ctx, o.Instance, f.Number, call.Args, choose.Around(o, f)); !errors.Is(err, errChosen) {
+				return err
+			}
+			return nil
+		},
+		After: func(err error) {
+			switch {
+			case err != nil:
+				a.refuseRouted(&call, f, err)
+			case name == "" || name == r.name:
+				a.receiveCall(&call)
+			default: // in the caller's name, so that it hears if no process has that name
+				a.out.SendTo(do.UberDOG(namedID(call.DO, name)), call.Caller, &call)
+			}
+		},
+	})
+	return true
+}
+
+// refuseRouted answers a call for which the game has chosen no process.
+func (a *AI) refuseRouted(b *wire.Call, f *do.Field, err error) {
+	in := &repository.Incoming{Context: b.Context, Caller: b.Caller, ID: b.DO, Field: b.Field}
+	reply, concealed := repository.PublicReply(in, err)
+	if concealed || errors.Is(err, repository.ErrPanic) {
+		a.Report(fmt.Errorf("repository: route %s: %w", f, err))
+	}
+	a.AnswerCall(in, reply)
+}
+
+// receiveReply ends the wait for a call. A director that has nobody for a routed call may answer this process in place of the caller.
+func (a *AI) receiveReply(m wire.Message, b *wire.CallReply) {
+	if a.routes != nil && len(m.To) == 1 && m.To[0] != a.channel {
+		a.send(m.To[0], b)
+		return
+	}
+	a.Answer(b.Context, bytes.Clone(b.Result), repository.CallError(b.Code, b.Text))
 }

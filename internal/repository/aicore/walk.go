@@ -1,10 +1,16 @@
 package aicore
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
 )
 
 // Walk is walk on the grid of a parent that this AI runs, owns or watches.
@@ -18,4 +24,79 @@ func (a *AI) Walk(x *do.Object) error {
 // Near is repository.Near with the grids that this AI knows.
 func Near[T any](a *AI, x *do.Object, radius float64) []*T {
 	return repository.Near[T](&a.State, x, radius, a.GridBelow)
+}
+
+// farGrids has the grids of parents that are not in this repository. One is asked for when a handler first sets a position below it, so
+// that move comes a round trip late. Later ones leave with their handlers.
+type farGrids struct {
+	byParent map[do.ID]*farGrid
+	sweepAt  int // number of entries at which old ones are dropped
+}
+
+type farGrid struct {
+	grid    do.Grid // zero: there is none, or it is not known
+	asked   int64
+	waiting map[*repository.Object]do.Location // where objects were when their positions were set; nil: no question is open
+}
+
+// farGridAge is after how long a grid is asked for again when it is used.
+const farGridAge = int64(10 * time.Second)
+
+// FarGrid implements repository.farGrids.
+func (a *AI) FarGrid(o *repository.Object) (do.Grid, bool) {
+	if !a.ClusterSchema.Marks().Has(fields.Grid) {
+		return do.Grid{}, false
+	}
+	parent := o.At.Parent
+	g := a.farGrids.byParent[parent]
+	if g == nil {
+		g = a.farGrids.add(parent, a.Now())
+	}
+	if g.waiting == nil && a.Now()-g.asked >= farGridAge {
+		g.waiting = map[*repository.Object]do.Location{}
+		a.Spawn(&repository.Activity{What: "grid", Task: func(ctx context.Context) error { a.askGrid(ctx, parent, g); return nil }})
+	}
+	if g.waiting != nil {
+		g.waiting[o] = o.At
+	}
+	return g.grid, g.grid != do.Grid{}
+}
+
+func (fs *farGrids) add(parent do.ID, now int64) *farGrid {
+	if fs.byParent == nil {
+		fs.byParent = map[do.ID]*farGrid{}
+	}
+	if len(fs.byParent) >= fs.sweepAt {
+		maps.DeleteFunc(fs.byParent, func(_ do.ID, g *farGrid) bool { return g.waiting == nil && now-g.asked >= farGridAge })
+		fs.sweepAt = 2*len(fs.byParent) + 64
+	}
+	fs.byParent[parent] = &farGrid{asked: now - farGridAge}
+	return fs.byParent[parent]
+}
+
+// askGrid asks for a grid. If it is another than was known, the objects move whose positions were set meanwhile. Without an answer,
+// what was known stays until the next question.
+func (a *AI) askGrid(ctx context.Context, parent do.ID, g *farGrid) {
+	b, _ := a.Request(ctx, "grid of "+parent.String(), do.ObjectChannel(parent), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: parent} })
+	waiting, before := g.waiting, g.grid
+	g.waiting, g.asked = nil, a.Now()
+	all, ok := b.(*wire.GetAllResp)
+	if !ok {
+		return
+	}
+	g.grid = do.Grid{}
+	if class := a.ClusterSchema.ByNumber(all.Entry.Class); class != nil && class.Marked(fields.Grid) != nil {
+		value, _ := all.Entry.Fields.Get(class.Marked(fields.Grid).Number)
+		if grid, err := do.ParseGrid(value); err == nil {
+			g.grid = grid
+		}
+	}
+	if g.grid == before {
+		return
+	}
+	for _, o := range slices.SortedFunc(maps.Keys(waiting), func(x, y *repository.Object) int { return x.ID.Compare(y.ID) }) {
+		if o.At == waiting[o] {
+			o.FollowPosition()
+		}
+	}
 }

@@ -284,3 +284,136 @@ func (c *Client) Delivery(do.Channel) repository.Delivery {
 	}
 	return repository.Sent
 }
+
+// session is what a client knows of its session with an agent.
+type session struct {
+	id      do.ID
+	account do.ID
+	state   wire.SessionState
+	ready   bool
+	failure error
+	onState []func()
+}
+
+// Ready reports whether the agent has welcomed this client.
+func (s *session) Ready() bool { return s.ready }
+
+// Err returns why the session ended, an *EjectError if the agent ended it, or nil.
+func (s *session) Err() error { return s.failure }
+
+// Session returns the id that the agent gave the session.
+func (s *session) Session() do.ID { return s.id }
+
+// Account returns the account of the session, zero before login.
+func (s *session) Account() do.ID { return s.account }
+
+// SessionState returns the state of the session.
+func (s *session) SessionState() wire.SessionState { return s.state }
+
+// OnChange calls fn once, after the next change of readiness, session state or failure.
+func (s *session) OnChange(fn func()) { s.onState = append(s.onState, fn) }
+
+// changed calls the functions that wait for a change of the session.
+func (s *session) changed() {
+	hooks := s.onState
+	s.onState = nil
+	for _, f := range hooks {
+		f()
+	}
+}
+
+// beforeLogin keeps a game's requests from overtaking the Login of a session: the agent would eject the client for them (rule 86).
+type beforeLogin struct {
+	done bool         // the session is established, or Login has succeeded
+	held []wire.Frame // in order
+}
+
+// sendAfterLogin sends a frame that needs a login, or holds it until Login has got that far.
+func (c *Client) sendAfterLogin(f wire.Frame) {
+	betweenSessions := c.link.away() && c.link.token == nil // Connected fails what is sent then
+	if c.cc.Login == nil || c.beforeLogin.done || betweenSessions || c.inLogin() {
+		c.link.send(f)
+		return
+	}
+	c.beforeLogin.held = append(c.beforeLogin.held, f)
+}
+
+// inLogin reports whether the running handler is the game's Login.
+func (c *Client) inLogin() bool {
+	run, _ := c.Scheduler.Handler()
+	return run != nil && run == c.loginRun
+}
+
+// sendAbout sends a frame about an object. Of the UberDOGs, only anonymous ones can be reached before the login.
+func (c *Client) sendAbout(o *repository.Object, f wire.Frame) {
+	if c.beforeLogin.done || !o.UberDOG || slices.ContainsFunc(c.ClusterSchema.UberDOGs(), func(b do.Binding) bool { return b.ID == o.ID && b.Anonymous }) {
+		c.link.send(f)
+		return
+	}
+	c.sendAfterLogin(f)
+}
+
+// loggedIn sends what was held.
+func (c *Client) loggedIn() {
+	for _, f := range c.beforeLogin.held {
+		c.link.send(f)
+	}
+	c.beforeLogin = beforeLogin{done: true}
+}
+
+// Clock estimates a server's clock, and how wrong the estimate may be. Each exchange of four timestamps gives an interval
+// for the difference of the clocks: NTP's formula gives the middle (RFC 5905, section 8), half of the round trip extends to
+// either side. Intervals are intersected, so the shortest round trips decide, and they widen with time by Drift. If the
+// intersection is empty, one of the clocks has jumped, and the newest sample counts (rule 166, with tighter numbers: a tenth
+// of a millisecond on a local link, not a second).
+type Clock struct {
+	lo, hi int64 // bounds of the server's clock minus the local one, at time at
+	at     int64 // local
+	known  bool
+	jumps  int
+	trip   int64 // of the newest sample
+}
+
+// Drift is how far two clocks may drift apart, in nanoseconds per second (50 ppm, the worst of a quartz).
+const Drift = 50_000
+
+// Sample adds an exchange: the request was sent at t1 and its answer received at t4 by our clock, received at t2 and
+// answered at t3 by the server's. Impossible values are ignored.
+func (c *Clock) Sample(t1, t2, t3, t4 int64) {
+	if t4 < t1 || t3 < t2 || t4-t1 < t3-t2 {
+		return
+	}
+	// Neither request nor answer can take less than no time: t2-t1 >= offset >= t3-t4.
+	lo, hi := t3-t4, t2-t1
+	if c.known {
+		wide := c.widened(t4)
+		a, b := max(lo, c.lo-wide), min(hi, c.hi+wide)
+		if a <= b {
+			lo, hi = a, b
+		} else {
+			c.jumps++
+		}
+	}
+	c.lo, c.hi, c.at, c.known = lo, hi, t4, true
+	c.trip = t4 - t1 - (t3 - t2)
+}
+
+// widened returns by how much the bounds have grown at a local time.
+func (c *Clock) widened(local int64) int64 {
+	return max(0, local-c.at) / 1000 * Drift / 1_000_000
+}
+
+// Time returns the server's time at a local time, and the bound of its error, both in nanoseconds. Before the first sample
+// known is false.
+func (c *Clock) Time(local int64) (server, bound int64, known bool) {
+	if !c.known {
+		return local, 0, false
+	}
+	return local + c.lo + (c.hi-c.lo)/2, (c.hi-c.lo)/2 + c.widened(local) + 1, true
+}
+
+// RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first sample known is false.
+func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }
+
+// Jumps counts how often one of the clocks has jumped.
+func (c *Clock) Jumps() int { return c.jumps }

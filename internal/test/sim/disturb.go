@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -144,3 +145,115 @@ func (w *world) jump() {
 
 // jumpMost is how far clocks are off, nanoseconds.
 const jumpMost = 1500 * ms
+
+// failover makes the database go back: a replica stops following, and is promoted some transactions later. The oracles allow no
+// acknowledged write to be lost, so it happens only where the database role can repair it: the role has been the only writer since,
+// and knows the outcome of its last transaction.
+type failover struct {
+	role    *databaseRole // that has run the last batch, and knows its outcome
+	behind  *databaseRole // the only writer since the replica stopped following
+	replica *database.Memory
+}
+
+// sure notes whether the role knows the number that the database has.
+func (f *failover) sure(d *databaseRole, knows bool) {
+	if f.role = nil; knows && !d.gone {
+		f.role = d
+	}
+}
+
+// perhaps is called before a batch.
+func (f *failover) perhaps(sv *servers, d *databaseRole) {
+	switch w := sv.w; {
+	case !sv.unreliable() || f.role != d || !w.chance(12):
+	case f.behind != d:
+		f.behind, f.replica = d, sv.backend.Snapshot()
+	default:
+		w.count.DatabaseWentBack++
+		w.record("the database goes back", "", "", wire.Message{})
+		sv.backend.Restore(f.replica)
+		f.behind = nil
+	}
+}
+
+// What follows are the AIs that lose the cluster and come back: because they were declared dead while they lived, because they were
+// cut off for a while, or because the daemon died. They continue meanwhile, learn of it late, and join again as another
+// participant with the same channel.
+
+// castOut cuts an AI off, at first without telling anybody. Then it either is declared dead, so that its post-removes are
+// routed, or it comes back before that and keeps its objects.
+func (w *world) castOut(a *process, dies bool) {
+	old := a.part
+	if old.gone {
+		return
+	}
+	silent := w.within(400 * ms)
+	a.lostAt = w.now
+	w.record("is cut off", a.name, "", wire.Message{})
+	for range 3 {
+		if a.keeps {
+			break
+		}
+		a.run(func() { a.beatLater(a.stands[w.rand.IntN(len(a.stands))], 400+w.rand.Uint32N(1200)) })
+	}
+	w.net.silence(old, silent)
+	w.after(silent, func() {
+		switch {
+		case old.gone || !a.alive():
+			return
+		case dies:
+			w.count.AIsCast++
+			w.net.leave(old)
+		default:
+			w.count.AIsCutOff++
+			w.net.takeOut(old)
+			w.after(w.within(600*ms), func() { w.net.dead(old) })
+		}
+		for range 3 {
+			w.after(w.within(second), func() { w.borrowOf(a.place) })
+		}
+		w.after(w.within(400*ms), a.away)
+		w.at(w.net.arrived(old)+w.within(second), func() { a.joinAgain(old) })
+	})
+}
+
+// borrowOf lets another AI activate the diary of a place, if it is not in memory.
+func (w *world) borrowOf(place int) {
+	if b := pick(w, w.ais); b != nil && b.ai.Ready() {
+		b.run(func() { b.w.diaries.borrow(b, place) })
+	}
+}
+
+// away tells an AI that it is cut off.
+func (a *process) away() {
+	if a.alive() && a.part.gone && !a.isAway {
+		a.isAway = true
+		a.w.note(a.name, "is away")
+		a.run(func() { a.ai.Away(a.w.now + a.part.skew) })
+	}
+}
+
+// joinAgain lets an AI come back once there are servers.
+func (a *process) joinAgain(old *participant) {
+	w := a.w
+	switch {
+	case !a.alive() || a.part != old:
+		return
+	case w.down, w.net.keepsWillOf(old):
+		w.after(w.within(200*ms), func() { a.joinAgain(old) })
+		return
+	}
+	a.away()
+	old.will = nil
+	a.isAway = false
+	w.count.Rejoined++
+	a.join()
+	a.part.skew, a.part.latest, a.part.repeats = old.skew, old.latest, old.repeats
+	a.rejoined, a.lostAt = w.now, w.now
+	a.run(func() { a.ai.Rejoin(w.now + a.part.skew) })
+}
+
+// join makes an AI a participant.
+func (a *process) join() {
+	a.part = a.w.net.join(a.name, true, a.hears)
+}

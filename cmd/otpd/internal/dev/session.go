@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/cmd/otpd/internal/repl"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/daemon"
 )
 
@@ -241,4 +245,42 @@ func (s *session) again(ctx context.Context, over daemon.StartOver) error {
 		s.daemon, s.ended = next, ended(next)
 	}
 	return err
+}
+
+// restartBots replaces the bots by new ones that run the present script. They connect to the daemon itself, without latency and loss.
+func (s *session) restartBots(ctx context.Context) {
+	if s.Bots == 0 {
+		return
+	}
+	if s.stopBots != nil {
+		s.stopBots()
+	}
+	ctx, s.stopBots = context.WithCancel(ctx)
+	cfg := repl.BotsConfig{Addr: s.daemon.Addrs()[0].String(), TLS: client.Pinned(s.daemon.Pin()), Script: botsFile, Count: s.Bots, Again: true, Out: s.Out}
+	s.background.Go(func() {
+		if err := repl.Bots(ctx, cfg); err != nil && ctx.Err() == nil {
+			s.say("The bots have stopped: %v\nThey start again when you save %s.", err, botsFile)
+		}
+	})
+}
+
+// runSteps has a build convert the stored data, if it has steps that have not run. Only the game has their code, and it needs the database
+// for itself, so the world starts over. ok is false if the build cannot run. An error is the daemon's.
+func (s *session) runSteps(ctx context.Context, b *build) (ok bool, err error) {
+	if pending, err := s.daemon.LacksSteps(context.WithoutCancel(ctx), b.schema); err != nil || !pending {
+		return err == nil, err
+	}
+	s.say("The world starts over, because the game has new steps.")
+	s.game, s.live, s.fallback, s.newWorld = nil, false, nil, true
+	s.page.setLive(false)
+	if err := s.daemon.Stop(); err != nil {
+		return false, err
+	}
+	out, failed := command(ctx, b.program, "migrate", "up", "--replace", "--data", dataDir).CombinedOutput()
+	if failed != nil {
+		s.report(fromGame, fmt.Sprintf("%v\n\nThe game starts again when you save a Go file.", failure("The stored data was not converted", out, failed)))
+	} else {
+		s.say("%s", bytes.TrimSpace(out))
+	}
+	return failed == nil, s.again(ctx, daemon.StartOver{Replacement: &database.Replacement{}})
 }

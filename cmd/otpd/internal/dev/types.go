@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/otpd/otpd/clients/godot"
 	"github.com/otpd/otpd/clients/typescript"
 	"github.com/otpd/otpd/do"
 )
@@ -69,4 +70,22 @@ func writeIfChanged(path string, text []byte) error {
 		return err
 	}
 	return os.Rename(path+"~", path)
+}
+
+// godotDir is the folder of a game's Godot project.
+const godotDir = "godot"
+
+// writeGodot writes the addon and the game's classes, if the game has a Godot project.
+func writeGodot(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
+	if !exists(filepath.Join(godotDir, "project.godot")) {
+		return nil
+	}
+	if err := writeTree(godotDir, godot.Addon); err != nil {
+		return err
+	}
+	script, err := generate(schema)
+	if err != nil {
+		return err
+	}
+	return writeIfChanged(filepath.Join(godotDir, "game.gd"), script)
 }
