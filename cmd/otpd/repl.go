@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,13 +73,14 @@ func (c *replCmd) Run(out io.Writer) (err error) {
 // botsCmd is `otpd bots`.
 type botsCmd struct {
 	whichServer
-	Script string        `arg:"" optional:"" default:"bots.otpd" help:"The script that each bot runs."`
-	Count  int           `short:"n" default:"10" help:"How many bots."`
-	Rate   float64       `default:"100" help:"Bots that start each second."`
-	For    time.Duration `help:"Stop after this time; by default when all have finished the script, or at Ctrl+C."`
+	Script  string        `arg:"" optional:"" default:"bots.otpd" help:"The script that each bot runs."`
+	Count   int           `short:"n" default:"10" help:"How many bots."`
+	Rate    float64       `default:"100" help:"Bots that start each second."`
+	For     time.Duration `help:"Stop after this time; by default when all have finished the script, or at Ctrl+C."`
+	Carrier string        `enum:"auto,quic,websocket" default:"auto" help:"How bots connect: quic, websocket, or auto, which is QUIC unless UDP does not get through."`
 }
 
-// Run runs the bots and prints how each line of their script went.
+// Run runs the bots and prints what they and the server went through.
 func (c *botsCmd) Run(out io.Writer) error {
 	s, err := c.find()
 	if err != nil {
@@ -90,5 +92,15 @@ func (c *botsCmd) Run(out io.Writer) error {
 		ctx, cancel = context.WithTimeout(ctx, c.For)
 		defer cancel()
 	}
-	return repl.Bots(ctx, repl.BotsConfig{Addr: s.Addr, TLS: s.TLS, Version: s.Version, Script: c.Script, Count: c.Count, Rate: c.Rate, Out: out})
+	if s.Carrier = c.Carrier; s.Carrier == "quic" && strings.Contains(s.Addr, "://") {
+		return fmt.Errorf("--carrier=quic needs host:port, not a URL: %w", daemon.ErrConfig)
+	}
+	cfg := repl.BotsConfig{Server: s, Script: c.Script, Count: c.Count, Rate: c.Rate, Out: out}
+	if r, err := findDaemon(c.Data); err == nil && c.Server == "" {
+		cfg.Admin = func(ctx context.Context, path string, into any) error {
+			_, err := r.request(ctx, http.MethodGet, path, into)
+			return err
+		}
+	}
+	return repl.Bots(ctx, cfg)
 }

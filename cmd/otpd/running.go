@@ -56,6 +56,10 @@ func (r *running) request(ctx context.Context, method, path string, into any) (b
 	defer func() { _ = resp.Body.Close() }()
 	switch resp.StatusCode {
 	case http.StatusOK:
+		if text, ok := into.(io.Writer); ok {
+			_, err := io.Copy(text, resp.Body)
+			return true, err
+		}
 		return true, json.NewDecoder(resp.Body).Decode(into)
 	case http.StatusNoContent:
 		return false, nil

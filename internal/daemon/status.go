@@ -45,6 +45,7 @@ type DaemonStatus struct {
 	Hosts   []Hosts  `json:"hosts"`
 	CPU     float64  `json:"cpu"` // the part of its processors that it uses, from 0 to 1
 	Release string   `json:"release"`
+	Dev     bool     `json:"dev,omitempty"` // it runs in dev mode
 	// NotRenewed says until when the certificate of its domain is valid, and the last problem, if that should have been renewed by now.
 	NotRenewed string `json:"not_renewed,omitempty"`
 
@@ -112,7 +113,7 @@ func (d *Daemon) Status(ctx context.Context) Status {
 
 // own describes this daemon.
 func (d *Daemon) own() DaemonStatus {
-	s := DaemonStatus{Name: d.cfg.name(), State: StateStarting, Reason: "it is not accepting players yet", Release: release()}
+	s := DaemonStatus{Name: d.cfg.name(), State: StateStarting, Reason: "it is not accepting players yet", Release: release(), Dev: d.cfg.Dev}
 	if !d.up.Load() {
 		return s
 	}

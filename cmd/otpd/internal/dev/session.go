@@ -256,7 +256,8 @@ func (s *session) restartBots(ctx context.Context) {
 		s.stopBots()
 	}
 	ctx, s.stopBots = context.WithCancel(ctx)
-	cfg := repl.BotsConfig{Addr: s.daemon.Addrs()[0].String(), TLS: client.Pinned(s.daemon.Pin()), Script: botsFile, Count: s.Bots, Again: true, Out: s.Out}
+	at := repl.Server{Addr: s.daemon.Addrs()[0].String(), TLS: client.Pinned(s.daemon.Pin())}
+	cfg := repl.BotsConfig{Server: at, Script: botsFile, Count: s.Bots, Again: true, Out: s.Out}
 	s.background.Go(func() {
 		if err := repl.Bots(ctx, cfg); err != nil && ctx.Err() == nil {
 			s.say("The bots have stopped: %v\nThey start again when you save %s.", err, botsFile)

@@ -2,16 +2,12 @@ package repl
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"math"
-	"slices"
 	"strconv"
 	"sync"
-	"text/tabwriter"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/internal/daemon/printable"
@@ -24,14 +20,13 @@ const MaxBots = 25_000
 
 // BotsConfig configures Bots.
 type BotsConfig struct {
-	Addr    string      // as in Server
-	TLS     *tls.Config // as in Server
-	Version string      // as in Server
-	Script  string      // path
-	Count   int
-	Rate    float64   // bots that start each second; 0: 100
-	Again   bool      // a bot that has failed starts over after a second, as while a game is being changed
-	Out     io.Writer // for each new kind of failure, and the summary
+	Server
+	Admin  func(ctx context.Context, path string, into any) error // reads JSON from the admin port, or text into an io.Writer; nil: there is none
+	Script string                                                 // path
+	Count  int
+	Rate   float64   // bots that start each second; 0: 100
+	Again  bool      // a bot that has failed starts over after a second, as while a game is being changed
+	Out    io.Writer // for each new kind of failure, and the summary
 }
 
 // Bots runs a script as many players, until all have finished it or ctx ends. It returns an error if one of them has failed, unless
@@ -47,22 +42,29 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	if err != nil {
 		return err
 	}
-	b := &bots{server: Server{cfg.Addr, cfg.TLS, cfg.Version}, script: sc, out: cfg.Out, lines: map[int]*timing{}, failures: map[string]bool{}}
-	classes, err := b.server.schema(ctx)
+	// With a token, the server keeps for a bot what it keeps for a client that may reconnect.
+	b := &bots{dialer: dialer{Server: cfg.Server, reads: wire.ReadsToken}, script: sc, out: cfg.Out, lines: map[int]*timing{}, failures: map[string]bool{}}
+	first, err := b.connect(ctx)
 	if err != nil && !cfg.Again {
 		return err
 	}
 	if cfg.Rate <= 0 {
 		cfg.Rate = 100
 	}
+	began, server := time.Now(), make(chan string, 1)
+	running, end := context.WithCancel(ctx)
+	defer end()
 	if !cfg.Again {
+		go func() { server <- cfg.watchServer(context.WithoutCancel(ctx), running) }()
 		fmt.Fprintf(cfg.Out, "Running %s with %d bots. A summary follows when they end, or at Ctrl+C.\n", cfg.Script, cfg.Count)
 	}
 	var work sync.WaitGroup
-	for n := 1; n <= cfg.Count && ctx.Err() == nil; n++ {
+	for n := 1; n == 1 || n <= cfg.Count && ctx.Err() == nil; n++ {
+		s := first
+		first = nil
 		work.Go(func() {
-			for classes := classes; b.failed(ctx, b.play(ctx, n, classes)) && cfg.Again && wait(ctx, time.Second); {
-				classes = nil // they may have changed
+			for b.failed(ctx, b.play(ctx, n, s)) && cfg.Again && wait(ctx, time.Second) {
+				s = nil
 			}
 		})
 		wait(ctx, time.Duration(float64(time.Second)/cfg.Rate))
@@ -71,8 +73,10 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	if cfg.Again {
 		return nil
 	}
-	if failed := b.summary(); failed > 0 {
-		return fmt.Errorf("%d of %d bots failed", failed, cfg.Count)
+	end()
+	b.summary(time.Since(began))
+	if fmt.Fprintln(cfg.Out, <-server); b.total > 0 {
+		return fmt.Errorf("%d of %d bots failed", b.total, cfg.Count)
 	}
 	return nil
 }
@@ -87,33 +91,45 @@ func wait(ctx context.Context, d time.Duration) bool {
 }
 
 type bots struct {
-	server Server
-	script *script
-	out    io.Writer
+	dialer
+	script  *script
+	out     io.Writer
+	limited atomic.Int64 // calls that the game has told to wait
 
 	mu sync.Mutex
 	// Guarded by mu.
-	lines    map[int]*timing
-	failures map[string]bool // by text, up to maxKinds
-	total    int             // of failures
+	lines                  map[int]*timing
+	failures               map[string]bool // by text, up to maxKinds
+	total                  int             // of failures
+	inputs                 timing          // from an input to its confirmation
+	made                   int             // inputs
+	sessions, lost, onQUIC int
+	played                 time.Duration // by all sessions
 }
 
 // maxKinds is how many different failures are printed.
 const maxKinds = 20
 
-func (b *bots) play(ctx context.Context, n int, classes *schema) (err error) {
-	if classes == nil {
-		if classes, err = b.server.schema(ctx); err != nil {
+func (b *bots) connect(ctx context.Context) (*session, error) {
+	p, classes, err := b.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return newSession(p, classes, func(string) {}), nil
+}
+
+// play runs the script in a session, or with nil in a new one.
+func (b *bots) play(ctx context.Context, n int, s *session) (err error) {
+	if s == nil {
+		if s, err = b.connect(ctx); err != nil {
 			return err
 		}
 	}
-	c, err := b.server.dial(ctx)
-	if err != nil {
-		return err
-	}
-	s := newSession(c, classes, func(string) {})
-	defer s.close()
-	s.number = n
+	defer func(began time.Time) {
+		s.close()
+		b.ended(s, time.Since(began), err)
+	}(time.Now())
+	s.number, s.confirmed = n, b.confirmed
 	return b.script.run(ctx, b.script.steps, func(st *step) error {
 		for {
 			began := time.Now()
@@ -131,6 +147,7 @@ func (b *bots) play(ctx context.Context, n int, classes *schema) (err error) {
 			if !limited {
 				return err
 			}
+			b.limited.Add(1)
 			if err := s.sleep(ctx, pause); err != nil {
 				return err
 			}
@@ -152,51 +169,4 @@ func (b *bots) failed(ctx context.Context, err error) bool {
 		fmt.Fprintln(b.out, "a bot failed:", text)
 	}
 	return true
-}
-
-// timing counts the runs of one line, in buckets that grow by 5 %.
-type timing struct {
-	command      string // without its values, which may be passwords
-	runs, errors int
-	buckets      map[int]int
-}
-
-const bucketGrowth = 1.05
-
-func (b *bots) count(st *step, took time.Duration, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	t := b.lines[st.line]
-	if t == nil {
-		target, _ := cutWord(st.rest)
-		t = &timing{command: st.verb + " " + target, buckets: map[int]int{}}
-		b.lines[st.line] = t
-	}
-	if t.runs++; err != nil && !errors.Is(err, errQuit) {
-		t.errors++
-	}
-	t.buckets[int(math.Ceil(math.Log(float64(took+1))/math.Log(bucketGrowth)))]++
-}
-
-// quantile returns milliseconds.
-func (t *timing) quantile(q float64) float64 {
-	seen := 0
-	for _, bucket := range slices.Sorted(maps.Keys(t.buckets)) {
-		if seen += t.buckets[bucket]; float64(seen) >= q*float64(t.runs) {
-			return math.Pow(bucketGrowth, float64(bucket)) / float64(time.Millisecond)
-		}
-	}
-	return 0
-}
-
-// summary prints how each line went, when all bots have ended. It returns how many failed.
-func (b *bots) summary() int {
-	w := tabwriter.NewWriter(b.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "line\truns\terrors\tp50 ms\tp99 ms\tcommand")
-	for _, line := range slices.Sorted(maps.Keys(b.lines)) {
-		t := b.lines[line]
-		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.runs, t.errors, t.quantile(0.5), t.quantile(0.99), printable.Line(t.command))
-	}
-	_ = w.Flush() // nobody may be reading
-	return b.total
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
 
@@ -68,7 +69,7 @@ func (s *session) help(context.Context, string) error {
 }
 
 // target returns the object and the field of OBJECT.FIELD for a command.
-func (s *session) target(ctx context.Context, verb, path string) (*object, *field, error) {
+func (s *session) target(ctx context.Context, verb, path string) (*object, *do.Field, error) {
 	name, fieldName, ok := strings.Cut(path, ".")
 	if !ok {
 		return nil, nil, errUsage
@@ -77,9 +78,9 @@ func (s *session) target(ctx context.Context, verb, path string) (*object, *fiel
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := o.class.field(fieldName)
-	if err == nil && f.command() != verb {
-		err = fmt.Errorf("use %s for %s.%s", f.command(), o.class.Name, f.Name)
+	f, err := findField(o.class, fieldName)
+	if err == nil && commandFor(f) != verb {
+		err = fmt.Errorf("use %s for %s.%s", commandFor(f), o.class, f.Name)
 	}
 	return o, f, err
 }
@@ -112,9 +113,9 @@ func (s *session) write(ctx context.Context, verb, args string) error {
 	case verb == "call":
 		s.result = result
 		s.print(string(result))
-	case verb == "set": // nobody is sent his own values
+	case verb == "set":
 		s.mu.Lock()
-		o.values[f.Name], err = json.Marshal(value)
+		o.written[f.Name], err = json.Marshal(value)
 		s.mu.Unlock()
 	}
 	return err
@@ -130,7 +131,7 @@ func (s *session) name(ctx context.Context, owned bool, args string) error {
 	if m[2] == "n" || m[2] == "result" {
 		return fmt.Errorf("$%s has a meaning of its own: choose another name", m[2])
 	}
-	if _, err := s.schema.mustClass(m[1]); err != nil {
+	if _, err := findClass(s.schema, m[1]); err != nil {
 		return err
 	}
 	return s.await(ctx, func() error {
@@ -227,7 +228,7 @@ func (s *session) move(ctx context.Context, args string) error {
 }
 
 func (s *session) list(_ context.Context, class string) error {
-	if _, err := s.schema.mustClass(class); err != nil && class != "" {
+	if _, err := findClass(s.schema, class); err != nil && class != "" {
 		return err
 	}
 	s.mu.Lock()
@@ -250,7 +251,7 @@ func (s *session) list(_ context.Context, class string) error {
 
 // describe returns an object's line in a list. Its caller holds mu.
 func (s *session) describe(o *object) string {
-	text := o.class.Name + " " + o.id
+	text := o.class.Name() + " " + o.id
 	if o.location != "" {
 		text += " at " + o.location
 	}
@@ -279,8 +280,8 @@ func (s *session) get(ctx context.Context, path string) error {
 		return err
 	}
 	s.print(s.describe(o))
-	for _, f := range o.class.Fields {
-		if value, ok := o.values[f.Name]; ok {
+	for _, f := range o.class.Fields() {
+		if value := o.value(f); value != nil {
 			s.print(fmt.Sprintf("  %s %s", f.Name, value))
 		}
 	}
@@ -365,10 +366,10 @@ func (s *session) setWatch(_ context.Context, what string) (err error) {
 
 func (s *session) classes(_ context.Context, name string) error {
 	if name == "" {
-		for _, c := range s.schema.Classes {
-			line := c.Name
-			for id, class := range s.schema.UberDOGs {
-				if class == c.Name {
+		for _, c := range s.schema.Classes() {
+			line := c.Name()
+			for id, o := range s.uberdogs {
+				if o.class == c {
 					line += " (UberDOG " + id + ")"
 				}
 			}
@@ -376,9 +377,9 @@ func (s *session) classes(_ context.Context, name string) error {
 		}
 		return nil
 	}
-	c, err := s.schema.mustClass(name)
-	for i := 0; err == nil && i < len(c.Fields); i++ {
-		s.print(c.Fields[i].String())
+	c, err := findClass(s.schema, name)
+	for i := 0; err == nil && i < len(c.Fields()); i++ {
+		s.print(describeField(c.Fields()[i]))
 	}
 	return err
 }

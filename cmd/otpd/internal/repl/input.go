@@ -1,6 +1,8 @@
 package repl
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,18 +10,60 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/serials"
+	"github.com/otpd/otpd/wire"
 )
 
-// inputs is the value of an input field: those that the AI has not used yet.
+// These are the times of client.Predictor and its repository.
+const (
+	repeatAfter = 200 * time.Millisecond // without an answer to the newest inputs, they are sent again on the stream
+	inputSlack  = 200 * time.Millisecond // inputs that wait for longer than this and a round trip slow the next ones down by a tenth
+)
+
+// inputs are those for one object that the AI has not used yet. The session's mu guards them.
 type inputs struct {
-	First  uint32
-	Inputs []any
+	first    uint32      // the number of the oldest
+	unused   [][]byte    // encoded
+	made     []time.Time // of each
+	serial   uint16      // of the newest frame
+	answered uint16      // the newest serial with an answer
+	opening  uint16      // the serial of the command's first frame, whose refusal fails the command
+	refused  error
+	repeat   *time.Timer
 }
 
-// confirm drops the inputs up to a number.
-func (in *inputs) confirm(used uint32) {
-	if n := int(int32(used-in.First)) + 1; n > 0 {
-		in.First, in.Inputs = used+1, in.Inputs[min(n, len(in.Inputs)):]
+// confirm drops the inputs up to a number, and tells how long each has waited.
+func (in *inputs) confirm(used uint32, waited func(time.Duration)) {
+	if n := int(int32(used-in.first)) + 1; n > 0 {
+		n = min(n, len(in.unused))
+		for _, made := range in.made[:n] {
+			waited(time.Since(made))
+		}
+		in.first, in.unused, in.made = used+1, in.unused[n:], in.made[n:]
+	}
+}
+
+// used returns the number of the last input that the AI has used.
+func (o *object) used() uint32 {
+	_, f := o.class.Inputs()
+	_, rest, _ := fields.ReadArrayHeader(o.values[f.Number]) // without a value none was used
+	for range slices.IndexFunc(f.Type.Members(), func(m fields.Member) bool { return m.Name == "Input" }) {
+		n, _ := fields.Skip(rest)
+		rest = rest[n:]
+	}
+	used, _, _ := fields.ReadUint(rest)
+	return uint32(used)
+}
+
+// answered notes the server's answer to a frame of inputs. Its caller holds mu.
+func (s *session) answered(alias uint32, serial uint16, refused error) {
+	if o := s.aliases[alias]; o != nil && s.inputs[o.id] != nil && serials.Newer(serial, s.inputs[o.id].answered) {
+		in := s.inputs[o.id]
+		if in.answered = serial; serial == in.opening {
+			in.refused = refused
+		}
 	}
 }
 
@@ -42,46 +86,71 @@ func (s *session) input(ctx context.Context, args string) error {
 	if err != nil {
 		return err
 	}
-	if s.isAI {
+	p, ok := s.carrier.(*player)
+	if !ok {
 		return errors.New("only a player can do that")
 	}
-	method := o.id + "." + f.Name
-	in := s.inputs[method]
-	if in == nil {
-		in = &inputs{First: s.used(o) + 1}
-		s.inputs[method] = in
+	one, err := wire.ParseFieldJSON(f, map[string]any{"First": json.Number("0"), "Inputs": []any{value}})
+	if err != nil {
+		return &refusal{wire.CodeMalformed, err.Error()}
 	}
-	period, next := time.Duration(float64(time.Second)/f.Input), time.Now()
-	for i := range max(1, int(d/period)) {
-		if in.confirm(s.used(o)); len(in.Inputs) < int(math.Ceil(f.Input)) {
-			in.Inputs = append(in.Inputs, value)
+	one = one[3:] // after the struct's header, First, and the list's header
+	s.mu.Lock()
+	if s.inputs[o.id] == nil {
+		s.inputs[o.id] = &inputs{first: o.used() + 1, repeat: time.AfterFunc(time.Hour, func() { s.sendInputs(p, o.id, false) })}
+	}
+	in := s.inputs[o.id]
+	in.repeat.Stop()
+	in.opening, in.refused = in.serial+1, nil
+	s.mu.Unlock()
+	period, next := time.Duration(float64(time.Second)/f.Rate), time.Now()
+	for range max(1, int(d/period)) {
+		s.mu.Lock()
+		refused := in.refused
+		if len(in.unused) < int(math.Ceil(f.Rate)) {
+			in.unused, in.made = append(in.unused, one), append(in.made, time.Now())
+			s.made++
 		}
-		if i == 0 { // a mistake in the value is answered
-			if _, err = s.ask(ctx, method, in); err != nil {
-				delete(s.inputs, method)
-			}
-		} else {
-			text, _ := json.Marshal(in) // it was decoded
-			err = s.send(ctx, message{Method: method, Message: text})
+		if in.serial++; time.Duration(len(in.unused)-1)*period > p.roundTrip+inputSlack {
+			next = next.Add(period / 9)
 		}
-		if err != nil {
-			return err
+		s.mu.Unlock()
+		if refused != nil {
+			return refused
+		}
+		if s.sendInputs(p, o.id, s.datagrams); s.datagrams {
+			in.repeat.Reset(repeatAfter)
 		}
 		next = next.Add(period)
 		if err := s.sleep(ctx, time.Until(next)); err != nil {
 			return err
 		}
 	}
-	return nil
+	var refused error
+	err = s.await(ctx, func() error {
+		if refused = in.refused; s.objects[o.id] != nil && serials.Newer(in.opening, in.answered) {
+			return errNoAnswer
+		}
+		return nil
+	})
+	return cmp.Or(err, refused)
 }
 
-// used returns the number of the last input that the AI has used.
-func (s *session) used(o *object) uint32 {
+// sendInputs sends all unused inputs of an object, unless it has left, or the newest frame has been answered.
+func (s *session) sendInputs(p *player, id string, datagram bool) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	var truth struct{ Input uint32 }
-	if i := slices.IndexFunc(o.class.Fields, func(p *field) bool { return p.Predicted }); i >= 0 {
-		_ = json.Unmarshal(o.values[o.class.Fields[i].Name], &truth) // without a value none was used
+	o, in := s.objects[id], s.inputs[id]
+	if o == nil || in.serial == in.answered {
+		s.mu.Unlock()
+		return
 	}
-	return truth.Input
+	f, _ := o.class.Inputs()
+	head := fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(nil, 2), uint64(in.first)), len(in.unused))
+	frame := wire.AppendFrame(nil, &wire.ClientSetLatest{Ref: wire.AliasRef(o.alias), Serial: in.serial, Field: f.Number, Value: append(head, bytes.Join(in.unused, nil)...)})
+	s.mu.Unlock()
+	if datagram && p.conn.SendDatagram(frame) == nil {
+		p.out.Add(int64(len(frame)))
+	} else {
+		_ = p.send(frame) // the receiver learns why
+	}
 }

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,12 +21,12 @@ func (s *session) idOf(name string) (string, error) {
 	if id, err := do.ParseID(strings.Trim(name, `"`)); err == nil {
 		return id.String(), nil
 	}
-	for id, class := range s.schema.UberDOGs {
-		if class == name {
+	for id, o := range s.uberdogs {
+		if o.class.Name() == name {
 			return id, nil
 		}
 	}
-	if s.schema.class(name) == nil {
+	if s.schema.Class(name) == nil {
 		return "", fmt.Errorf("%q is neither a name given by own or find, nor an id, nor a class", name)
 	}
 	all := s.inView(name)
@@ -41,10 +42,7 @@ func (s *session) object(name string) (*object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c := s.schema.class(s.schema.UberDOGs[id]); c != nil {
-		return &object{id: id, class: c}, nil
-	}
-	if o := s.objects[id]; o != nil {
+	if o := cmp.Or(s.uberdogs[id], s.objects[id]); o != nil {
 		return o, nil
 	}
 	return nil, fmt.Errorf("%s is not in view", name)
@@ -55,7 +53,7 @@ func (s *session) fetch(ctx context.Context, name string) (*object, error) {
 	s.mu.Lock()
 	id, err := s.idOf(name)
 	s.mu.Unlock()
-	if err == nil && s.isAI && s.schema.UberDOGs[id] == "" {
+	if err == nil && s.isAI && s.uberdogs[id] == nil {
 		_, err = s.ask(ctx, "AddInterest", map[string]any{"handle": lookUp, "parent": id})
 	}
 	if err != nil {
@@ -74,11 +72,11 @@ func (s *session) read(path string) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := o.class.field(fieldName)
+	f, err := findField(o.class, fieldName)
 	if err != nil {
 		return nil, err
 	}
-	if value, ok := o.values[f.Name]; ok {
+	if value := o.value(f); value != nil {
 		return member(value, members)
 	}
 	return nil, fmt.Errorf("%s.%s: %w", name, f.Name, errUnset)

@@ -1,21 +1,24 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
 
-	"github.com/coder/websocket"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/wire"
 )
 
-// carrier exchanges the messages of the JSON protocol. One goroutine may send while another one receives.
+// carrier exchanges the frames of the client protocol.
 type carrier interface {
-	send(ctx context.Context, text []byte) error
-	receive(ctx context.Context) ([]byte, error)
+	send(frame []byte) error                                 // for any goroutine
+	listen(ctx context.Context, take func(wire.Frame)) error // until the connection or ctx ends
 	close()
 }
 
@@ -24,76 +27,149 @@ type Server struct {
 	Addr    string      // host:port, which means TLS, or an http, https, ws or wss URL
 	TLS     *tls.Config // nil: the system's roots
 	Version string      // of the game, if the daemon requires one
+	Carrier string      // "quic" or "websocket"; otherwise QUIC, and WebSocket where UDP does not get through
 }
 
-// url returns the address of a page of the server.
-func (s Server) url(page string) string {
-	base := s.Addr
-	if !strings.Contains(base, "://") {
-		base = "https://" + base
-	} else if rest, ok := strings.CutPrefix(base, "ws"); ok {
-		base = "http" + rest
-	}
-	return strings.TrimSuffix(base, "/") + "/" + page
-}
-
-func (s Server) client() *http.Client {
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: s.TLS, Proxy: http.ProxyFromEnvironment}}
-}
-
-func (s Server) schema(ctx context.Context) (*schema, error) {
-	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url("schema.json"), nil)
-	if err != nil {
-		return nil, err
-	}
-	r.Close = true
-	answer, err := s.client().Do(r)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusServiceUnavailable {
-		return nil, fmt.Errorf("%s has no classes yet: start the game", s.Addr)
-	}
-	all := new(schema)
-	if err := json.NewDecoder(answer.Body).Decode(all); err != nil || len(all.Classes) == 0 {
-		return nil, fmt.Errorf("%s is not a port of otpd for clients: /schema.json answers %s", s.Addr, answer.Status)
-	}
-	return all, nil
+// dialer connects players, who share its sockets and its schema.
+type dialer struct {
+	Server
+	reads   wire.Reads // besides what every session reads
+	quic    link.Dialer
+	schema  atomic.Pointer[do.Schema] // the newest that the server has sent
+	in, out atomic.Int64              // bytes of frames
 }
 
 // player is a client's connection.
-type player struct{ ws *websocket.Conn }
+type player struct {
+	*dialer
+	conn      link.Conn
+	stream    *link.Reader
+	unread    []byte        // whole frames
+	received  atomic.Uint64 // frames on the stream, which heartbeats acknowledge
+	beat      time.Duration // between two heartbeats
+	roundTrip time.Duration // of the hello
+	writing   sync.Mutex
+}
 
-// maxMessage is above the JSON form of the largest frame.
-const maxMessage = 128 << 20
-
-func (s Server) dial(ctx context.Context) (carrier, error) {
+// dial returns a player whom the server has welcomed, and the schema of that session.
+func (d *dialer) dial(ctx context.Context) (_ *player, s *do.Schema, err error) {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
-	ws, _, err := websocket.Dial(ctx, s.url("json?version="+url.QueryEscape(s.Version)), &websocket.DialOptions{HTTPClient: s.client()})
-	if err != nil {
-		return nil, err
+	p := &player{dialer: d}
+	for again := true; again; again = errors.Is(err, link.ErrRefused) && wait(ctx, 200*time.Millisecond) {
+		switch cfg := (link.DialConfig{TLS: d.TLS}); d.Carrier {
+		case "quic":
+			p.conn, err = d.quic.Dial(ctx, d.Addr, cfg)
+		case "websocket":
+			p.conn, err = link.DialTLS(ctx, d.Addr, cfg)
+		default:
+			p.conn, err = link.DialAny(ctx, &d.quic, d.Addr, cfg)
+		}
 	}
-	ws.SetReadLimit(maxMessage)
-	return player{ws}, nil
+	if err != nil {
+		return nil, nil, err
+	}
+	p.stream = link.NewReader(p.conn, wire.MaxFrame)
+	defer context.AfterFunc(ctx, func() { _ = p.conn.Close(0, "no welcome in time") })()
+	if s, err = p.greet(); err != nil {
+		_ = p.conn.Close(0, link.Goodbye) // it may have ended already
+	}
+	return p, s, err
 }
 
-// The library closes the connection when a context ends, which would keep the session from saying goodbye.
-func (p player) send(ctx context.Context, text []byte) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultTimeout)
+// greet says hello, and again with the server's schema if that is news.
+func (p *player) greet() (*do.Schema, error) {
+	reads := p.reads | wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch | wire.ReadsLonger
+	for s, early := p.schema.Load(), false; ; early = true {
+		var sum [32]byte
+		if s != nil {
+			sum = s.Fingerprint()
+		}
+		began := time.Now()
+		hello := &wire.ClientHello{Version: p.Version, Schema: sum[:], Meta: "otpd repl", Early: early, Enters: true, Reads: reads}
+		_ = p.send(wire.AppendFrame(nil, hello)) // next learns why
+		f, err := p.next()
+		switch f := f.(type) {
+		case *wire.ClientSchema:
+			if s, err = do.ParseSchema(f.Text); err == nil {
+				p.schema.Store(s)
+				continue
+			}
+		case *wire.ClientWelcome:
+			p.beat, p.roundTrip = min(2*time.Second, cmp.Or(time.Duration(f.Heartbeat)*time.Millisecond, time.Hour)/3), time.Since(began)
+			return s, nil
+		}
+		if e, ok := errors.AsType[*ejection](err); ok && e.Reason == wire.ReasonNotReady {
+			err = fmt.Errorf("%s has no classes yet: start the game", p.Addr)
+		}
+		return nil, cmp.Or(err, fmt.Errorf("%s has answered the hello with a %T", p.Addr, f))
+	}
+}
+
+// ejection is the end of a session by the server.
+type ejection wire.ClientEject
+
+func (e *ejection) Error() string {
+	return fmt.Sprintf("%v: %s (reason %d)", errEnded, e.Text, e.Reason)
+}
+func (e *ejection) Unwrap() error { return errEnded }
+
+// next returns the next frame of the stream.
+func (p *player) next() (_ wire.Frame, err error) {
+	if len(p.unread) == 0 {
+		p.unread, err = p.stream.Next()
+		if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
+			return nil, &ejection{closed.Reason, closed.Text} // the close has overtaken the Eject
+		} else if err != nil {
+			return nil, err
+		}
+		p.in.Add(int64(len(p.unread)))
+	}
+	f, n, err := wire.NextFrame(p.unread)
+	if eject, ok := f.(*wire.ClientEject); ok {
+		return nil, (*ejection)(eject)
+	}
+	p.unread = p.unread[n:]
+	p.received.Add(1)
+	return f, err
+}
+
+func (p *player) listen(ctx context.Context, take func(wire.Frame)) error {
+	var work sync.WaitGroup
+	defer work.Wait()
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return p.ws.Write(ctx, websocket.MessageText, text)
+	work.Go(func() {
+		for wait(ctx, p.beat) {
+			_ = p.send(wire.AppendFrame(nil, &wire.ClientHeartbeat{Frames: p.received.Load()})) // next learns why
+		}
+	})
+	work.Go(func() { // ends at once on a WebSocket
+		for b, err := p.conn.ReceiveDatagram(ctx); err == nil; b, err = p.conn.ReceiveDatagram(ctx) {
+			p.in.Add(int64(len(b)))
+			for f, n, err := wire.NextFrame(b); err == nil; f, n, err = wire.NextFrame(b) {
+				take(f)
+				b = b[n:]
+			}
+		}
+	})
+	f, err := p.next()
+	for ; err == nil; f, err = p.next() {
+		take(f)
+	}
+	return err
 }
 
-func (p player) receive(ctx context.Context) ([]byte, error) {
-	_, text, err := p.ws.Read(ctx)
-	return text, err
+func (p *player) send(frame []byte) error {
+	defer time.AfterFunc(defaultTimeout, func() { _ = p.conn.Close(0, "the server does not read") }).Stop()
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	p.out.Add(int64(len(frame)))
+	_, err := p.conn.Write(frame)
+	return err
 }
 
-func (p player) close() {
-	_ = p.send(context.Background(), []byte(`{"method":"Disconnect"}`)) // the session may be over
-	_ = p.ws.Close(websocket.StatusNormalClosure, "")
+func (p *player) close() {
+	_ = p.send(wire.AppendFrame(nil, &wire.ClientDisconnect{})) // the session may be over
+	_ = p.conn.Close(0, link.Goodbye)
 }

@@ -1,9 +1,7 @@
 package repl
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,7 +12,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -29,13 +26,12 @@ type process struct {
 
 	mu sync.Mutex
 	// Guarded by mu.
-	json    wire.JSON
 	aliases map[do.ID]uint32
 	ids     []do.ID             // by alias, from 1
 	asked   map[uint32]*opening // by context
 
 	in, batch []wire.Message // Owned by the receiver.
-	lines     [][]byte       // Owned by the receiver. Messages for the session.
+	frames    []wire.Frame   // Owned by the receiver. For the session.
 }
 
 // opening is a request for objects that has not been answered in full.
@@ -48,7 +44,7 @@ type opening struct {
 }
 
 // join joins the bus at a join URL, or at file: and the path of one.
-func join(ctx context.Context, url string) (_ carrier, _ *schema, err error) {
+func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	if path, ok := strings.CutPrefix(url, "file:"); ok {
@@ -66,7 +62,6 @@ func join(ctx context.Context, url string) (_ carrier, _ *schema, err error) {
 		self: do.AI(do.NewID(0, time.Now().UnixMilli(), rand.Uint64())), now: director.Now,
 		aliases: map[do.ID]uint32{}, asked: map[uint32]*opening{},
 	}
-	p.json.NoRelocate = true
 	if p.node, err = director.Connect(ctx, url, messagedirector.NodeConfig{Name: "otpd repl"}); err != nil {
 		return nil, nil, err
 	}
@@ -79,7 +74,7 @@ func join(ctx context.Context, url string) (_ carrier, _ *schema, err error) {
 	return p, s, nil
 }
 
-func (p *process) readSchema(ctx context.Context) (*schema, error) {
+func (p *process) readSchema(ctx context.Context) (*do.Schema, error) {
 	p.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{p.self}})
 	for {
 		m, err := p.next(ctx)
@@ -95,15 +90,7 @@ func (p *process) readSchema(ctx context.Context) (*schema, error) {
 			if len(b.Text) == 0 {
 				return nil, errors.New("the world has no classes yet: start the game")
 			}
-			if p.json.Schema, err = do.ParseSchema(b.Text); err != nil {
-				return nil, err
-			}
-			text, err := dc.BrowserSchema(p.json.Schema)
-			if err != nil {
-				return nil, err
-			}
-			s := new(schema)
-			return s, json.Unmarshal(text, s)
+			return do.ParseSchema(b.Text)
 		}
 	}
 }
@@ -133,15 +120,9 @@ func (p *process) close() {
 // lookUp is the handle of an interest in no zone, which fetches its parent itself.
 const lookUp = 0
 
-func (p *process) send(_ context.Context, text []byte) error {
+func (p *process) send(encoded []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	encoded, mistake := p.json.Parse(text)
-	if mistake != nil {
-		var m message
-		_ = json.Unmarshal(mistake, &m) // package wire wrote it
-		return m.Error
-	}
 	frame, _, err := wire.NextFrame(encoded)
 	if err != nil {
 		return err
@@ -194,26 +175,23 @@ func (p *process) subscribe(context uint32) {
 	p.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: context, Channels: channels})
 }
 
-func (p *process) receive(ctx context.Context) ([]byte, error) {
-	for len(p.lines) == 0 {
+func (p *process) listen(ctx context.Context, take func(wire.Frame)) error {
+	for {
 		m, err := p.next(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		p.mu.Lock()
 		p.step(m.Body)
 		p.mu.Unlock()
+		for _, f := range p.frames {
+			take(f)
+		}
+		p.frames = nil
 	}
-	line := p.lines[0]
-	p.lines = p.lines[1:]
-	return line, nil
 }
 
-func (p *process) tell(f wire.Frame) {
-	for line := range bytes.Lines(p.json.Append(nil, f)) {
-		p.lines = append(p.lines, line)
-	}
-}
+func (p *process) tell(f wire.Frame) { p.frames = append(p.frames, f) }
 
 func (p *process) step(body wire.Body) {
 	switch b := body.(type) {

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
@@ -36,11 +37,12 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		}
 	}
 	var c carrier
-	var classes *schema
+	var classes *do.Schema
 	if cfg.Join != "" {
 		c, classes, err = join(ctx, cfg.Join)
-	} else if classes, err = cfg.schema(ctx); err == nil {
-		c, err = cfg.dial(ctx)
+	} else { // a WebSocket keeps all values in order, so a script can read what a call has changed
+		cfg.Carrier = cmp.Or(cfg.Carrier, "websocket")
+		c, classes, err = (&dialer{Server: cfg.Server}).dial(ctx)
 	}
 	if err != nil {
 		return err
@@ -216,21 +218,24 @@ func (s *session) choices(before []string, word string) (all []string) {
 		return nil
 	}
 	if strings.Contains(usage, "CLASS") {
-		return s.schema.classNames()
+		return classNames(s.schema)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name, _, ok := strings.Cut(word, "."); ok {
 		if o, err := s.object(name); err == nil {
-			for _, f := range o.class.fieldNames(before[0]) {
+			for _, f := range fieldNames(o.class, before[0]) {
 				all = append(all, name+"."+f)
 			}
 		}
 		return all
 	}
-	all = slices.AppendSeq(slices.Collect(maps.Keys(s.names)), maps.Values(s.schema.UberDOGs))
+	all = slices.Collect(maps.Keys(s.names))
+	for _, o := range s.uberdogs {
+		all = append(all, o.class.Name())
+	}
 	for _, o := range s.objects {
-		if all = append(all, o.class.Name); word != "" {
+		if all = append(all, o.class.Name()); word != "" {
 			all = append(all, o.id)
 		}
 	}

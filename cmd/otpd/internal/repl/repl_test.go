@@ -3,6 +3,7 @@ package repl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -44,7 +45,11 @@ type (
 		Stick do.Input[Stick]       `do:"rate=50"`
 		Body  Body                  `do:"required,broadcast,predicted"`
 
-		Height float32 `do:"ram,as=int16,scale=100"`
+		Height float32                   `do:"ram,as=int16,scale=100"`
+		Bag    map[string]int32          `do:"required,ownrecv"`
+		Take   do.Call[string, bool]     `do:"ownsend"`
+		Ask    do.Call[string, bool]     `do:"ownrecv"`
+		Quiz   do.Call[struct{}, string] `do:"ownsend"`
 	}
 	Entered struct {
 		ID    do.ID
@@ -73,6 +78,19 @@ func (r *RunnerAI) OnPay(_ context.Context, n int64) (int64, error) {
 	return r.Gold, nil
 }
 
+func (r *RunnerAI) OnTake(_ context.Context, item string) (bool, error) {
+	if r.Bag == nil {
+		r.Bag = map[string]int32{}
+	}
+	r.Bag[item]++
+	return true, nil
+}
+
+func (r *RunnerAI) OnQuiz(ctx context.Context, _ struct{}) (string, error) {
+	_, err := r.Ask.Call(ctx, "ready?")
+	return fmt.Sprint(err), nil
+}
+
 func (g *GateUD) OnEnter(ctx context.Context, name string) (Entered, error) {
 	if name == "bot3" && !g.limited {
 		g.limited = true
@@ -94,11 +112,12 @@ type world struct {
 	*server.Server
 	t    *testing.T
 	gate *GateUD
+	data string
 }
 
 func newWorld(t *testing.T, flags ...string) *world {
 	t.Parallel()
-	w, built := &world{t: t, gate: &GateUD{}}, make(chan struct{})
+	w, built := &world{t: t, gate: &GateUD{}, data: t.TempDir()}, make(chan struct{})
 	var err error
 	w.Server, err = server.Start(t.Context(), server.Game{
 		Name: "yard",
@@ -119,7 +138,7 @@ func newWorld(t *testing.T, flags ...string) *world {
 			}
 			return repo.CreateWait(ctx, statue, ai.Place{ID: do.WellKnown(3), At: do.Location{Parent: yard.ID(), Zone: 1}})
 		},
-	}, append(flags, "--data", t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=", "--log-level=error")...)
+	}, append([]string{"--data", w.data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=error"}, flags...)...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, w.Stop()) })
 	<-built
@@ -136,7 +155,7 @@ func (w *world) file(text string) string {
 
 func (w *world) run(cfg Config, text string) (string, error) {
 	var out strings.Builder
-	cfg.Server, cfg.Script, cfg.Out = w.server(), w.file(text), &out
+	cfg.Addr, cfg.TLS, cfg.Script, cfg.Out = w.Addr(), w.server().TLS, w.file(text), &out
 	err := Run(w.t.Context(), cfg)
 	return out.String(), err
 }
@@ -144,8 +163,14 @@ func (w *world) run(cfg Config, text string) (string, error) {
 const login = "call Gate.Enter \"ann\"\nown Runner as me\n"
 
 func TestPlayer(t *testing.T) {
+	for _, carrier := range []string{"quic", "websocket"} {
+		t.Run(carrier, func(t *testing.T) { testPlayer(t, carrier) })
+	}
+}
+
+func testPlayer(t *testing.T, carrier string) {
 	w := newWorld(t)
-	out, err := w.run(Config{}, "\ufeff# as Notepad saves it\r\ntimeout 1m\r\nlist\n"+login+`
+	out, err := w.run(Config{Server: Server{Carrier: carrier}}, "\ufeff# as Notepad saves it\r\ntimeout 1m\r\nlist\n"+login+`
 		expect me.Name $result.Names.0
 		open #2 1
 		find Runner as other
@@ -163,6 +188,13 @@ func TestPlayer(t *testing.T) {
 		input me.Stick {"X": -1} 40ms
 		expect me.Body {"X": 3, "Input": 7}
 		watch off
+		repeat 20
+			call me.Take "a thing with the number $int(1000,9999)"
+		end
+		call me.Take "rope"
+		call me.Take "rope"
+		expect me.Bag.rope 2
+		call me.Quiz
 		move me #2 5
 		list Runner
 		close
@@ -173,7 +205,8 @@ func TestPlayer(t *testing.T) {
 	for _, want := range []string{
 		`"statue \u001b[2J\u202e$result"`, "8\n6\n4\nerror: too poor (code 11)\n", `me.Body {"X":3,"Input":7}`,
 		"Runner #3 at #2/1 as other\n", "at #2/5 as me (yours)\n", "call  Pay int -> int", `set   Body {"X":int,"Input":int}`,
-		`input Stick {"X":int} `, `set   Height float`, "no interest is open",
+		`input Stick {"X":int} `, `set   Height float`, "no interest is open", "a script answers no calls",
+		"set   Bag {string:int}\n", "send  Say string (clients: owner)\n", "call  Ask string -> bool\n",
 	} {
 		require.Contains(t, strings.ReplaceAll(out, "bigint", "int"), want)
 	}
@@ -250,9 +283,7 @@ func TestCommandsFromAPipe(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	w := newWorld(t)
-	classes, err := w.server().schema(t.Context())
-	require.NoError(t, err)
-	c, err := w.server().dial(t.Context())
+	c, classes, err := (&dialer{Server: w.server()}).dial(t.Context())
 	require.NoError(t, err)
 	s := newSession(c, classes, func(string) {})
 	defer s.close()
@@ -268,9 +299,7 @@ func TestCompletion(t *testing.T) {
 
 func TestCtrlCKeepsTheSession(t *testing.T) {
 	w := newWorld(t)
-	classes, err := w.server().schema(t.Context())
-	require.NoError(t, err)
-	c, err := w.server().dial(t.Context())
+	c, classes, err := (&dialer{Server: w.server()}).dial(t.Context())
 	require.NoError(t, err)
 	in, typed := io.Pipe()
 	defer typed.Close()
@@ -309,7 +338,7 @@ func TestCtrlCKeepsTheSession(t *testing.T) {
 func TestBots(t *testing.T) {
 	w := newWorld(t)
 	var out strings.Builder
-	cfg := BotsConfig{Addr: w.Addr(), TLS: w.server().TLS, Count: 12, Rate: 1000, Out: &out}
+	cfg := BotsConfig{Server: w.server(), Count: 12, Rate: 1000, Out: &out}
 	cfg.Script = w.file("timeout 1m\ncall Gate.Enter \"bot$n\"\nown Runner as me\nexpect me.Name \"bot$n\"\ncall me.Pay $n\ntry call me.Pay 99\n")
 	require.EqualError(t, Bots(t.Context(), cfg), "2 of 12 bots failed")
 	require.Contains(t, out.String(), "with 12 bots")
@@ -329,9 +358,10 @@ func TestBots(t *testing.T) {
 }
 
 func FuzzScript(f *testing.F) {
+	classes := schemaOf(f)
 	f.Add("repeat 2\n try set me.X $rand(1,2) $int(-1,1) $result.0 $me.X $$\nend\n# c")
 	f.Fuzz(func(t *testing.T, text string) {
-		s := &session{schema: &schema{}, result: []byte(`[{"A":1}]`), names: map[string]string{"me": "#5"}}
+		s := &session{schema: classes, result: []byte(`[{"A":1}]`), names: map[string]string{"me": "#5"}}
 		_, _ = s.expand(text)
 		_, _ = s.complete(text)
 		if _, err := parseScript("f", text); err != nil {

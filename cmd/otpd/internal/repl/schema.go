@@ -1,129 +1,103 @@
 package repl
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
-// schema is what the commands need of /schema.json.
-type schema struct {
-	UberDOGs map[string]string // class by id
-	Classes  []*class
-}
-
-type class struct {
-	Name   string
-	Is     []string
-	Fields []*field
-}
-
-type field struct {
-	Name, Kind, Send string
-	Type, Reply      *valueType
-	Input            float64 // steps per second
-	Predicted        bool
-}
-
-type valueType struct {
-	Is string
-	Of json.RawMessage
-}
-
-func (s *schema) class(name string) *class {
-	if i := slices.IndexFunc(s.Classes, func(c *class) bool { return c.Name == name }); i >= 0 {
-		return s.Classes[i]
-	}
-	return nil
-}
-
-func (s *schema) classNames() (names []string) {
-	for _, c := range s.Classes {
-		names = append(names, c.Name)
+func classNames(s *do.Schema) (names []string) {
+	for _, c := range s.Classes() {
+		names = append(names, c.Name())
 	}
 	return names
 }
 
-func (s *schema) mustClass(name string) (*class, error) {
-	if c := s.class(name); c != nil {
+func findClass(s *do.Schema, name string) (*do.Class, error) {
+	if c := s.Class(name); c != nil {
 		return c, nil
 	}
-	return nil, fmt.Errorf("there is no class %q: the game has %s", name, strings.Join(s.classNames(), ", "))
+	return nil, fmt.Errorf("there is no class %q: the game has %s", name, strings.Join(classNames(s), ", "))
 }
 
-func (c *class) field(name string) (*field, error) {
-	if i := slices.IndexFunc(c.Fields, func(f *field) bool { return f.Name == name }); i >= 0 {
-		return c.Fields[i], nil
+func findField(c *do.Class, name string) (*do.Field, error) {
+	if f := c.FieldByName(name); f != nil {
+		return f, nil
 	}
-	return nil, fmt.Errorf("%s has no field %q: it has %s", c.Name, name, strings.Join(c.fieldNames(""), ", "))
+	return nil, fmt.Errorf("%s has no field %q: it has %s", c, name, strings.Join(fieldNames(c, ""), ", "))
 }
 
 // fieldNames lists the fields that a command applies to, or all if it is not one for fields of one kind.
-func (c *class) fieldNames(command string) (names []string) {
-	for _, f := range c.Fields {
-		if !slices.Contains([]string{"set", "send", "call", "input"}, command) || f.command() == command {
+func fieldNames(c *do.Class, command string) (names []string) {
+	for _, f := range c.Fields() {
+		if !slices.Contains([]string{"set", "send", "call", "input"}, command) || commandFor(f) == command {
 			names = append(names, f.Name)
 		}
 	}
 	return names
 }
 
-// command returns the command that writes the field.
-func (f *field) command() string {
+// commandFor returns the command that writes a field.
+func commandFor(f *do.Field) string {
 	switch {
-	case f.Kind == "call":
+	case f.Kind == do.FieldCall:
 		return "call"
-	case f.Kind == "event":
+	case f.Kind == do.FieldEvent:
 		return "send"
-	case f.Input > 0:
+	case f.Keywords.Has(fields.Input):
 		return "input"
 	}
 	return "set"
 }
 
-func (f *field) String() string {
+func describeField(f *do.Field) string {
 	value := f.Type
-	var sent struct{ Inputs struct{ Of *valueType } }
-	if f.Input > 0 && json.Unmarshal(f.Type.Of, &sent) == nil {
-		value = sent.Inputs.Of // the command takes one input, and numbers them itself
+	if f.Keywords.Has(fields.Input) {
+		value = value.Members()[1].Type.Elem() // the command takes one input, and numbers them itself
 	}
-	text := fmt.Sprintf("%-5s %s %s", f.command(), f.Name, value)
+	text := fmt.Sprintf("%-5s %s %s", commandFor(f), f.Name, describeType(value))
 	if f.Reply != nil {
-		text += " -> " + f.Reply.String()
+		text += " -> " + describeType(f.Reply)
 	}
-	if f.Send != "" {
-		text += " (clients: " + f.Send + ")"
+	switch {
+	case f.OwnerAnswers() || !f.Settable():
+		return text
+	case f.Keywords.SettableBy(fields.Views):
+		return text + " (clients: all)"
 	}
-	return text
+	return text + " (clients: owner)"
 }
 
-// String shows the type in the shape of its JSON values.
-func (t *valueType) String() string {
+// describeType shows a type in the shape of its JSON values, with the names of /schema.json.
+func describeType(t *fields.Type) string {
 	if t == nil {
 		return "[...]"
 	}
-	var elem valueType
-	switch {
-	case t.Is == "struct":
+	switch t.Kind() {
+	case fields.KindStruct:
 		var members []string
-		d := json.NewDecoder(strings.NewReader(string(t.Of))) // keeps the order of the members
-		_, _ = d.Token()                                      // the brace, if there are members
-		for d.More() {
-			name, _ := d.Token() // the daemon wrote it
-			var member valueType
-			if d.Decode(&member) != nil {
-				break
-			}
-			members = append(members, fmt.Sprintf("%q:%s", name, &member))
+		for _, m := range t.Members() {
+			members = append(members, fmt.Sprintf("%q:%s", m.Name, describeType(m.Type)))
 		}
 		return "{" + strings.Join(members, ",") + "}"
-	case t.Is == "packed":
+	case fields.KindMap:
+		return "{string:" + describeType(t.Elem()) + "}"
+	case fields.KindSlice, fields.KindArray:
+		return "[" + describeType(t.Elem()) + "]"
+	case fields.KindPacked:
 		return "float"
-	case json.Unmarshal(t.Of, &elem) != nil:
-		return t.Is
-	case t.Is == "map":
-		return "{string:" + elem.String() + "}"
+	case fields.KindInt64, fields.KindUint64:
+		_, hi := t.Range()
+		if most, err := strconv.ParseFloat(hi, 64); err != nil || most >= 1<<53 {
+			return "bigint"
+		}
+		return "int"
+	case fields.KindInt8, fields.KindInt16, fields.KindInt32, fields.KindUint8, fields.KindUint16, fields.KindUint32:
+		return "int"
 	}
-	return "[" + elem.String() + "]"
+	return t.Kind().String()
 }

@@ -1,18 +1,17 @@
 package repl
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -21,10 +20,10 @@ const defaultTimeout = 10 * time.Second
 
 // message is one of the JSON protocol.
 type message struct {
-	Method  string          `json:"method"`
-	ID      json.RawMessage `json:"id,omitempty"`
-	Message json.RawMessage `json:"message,omitempty"`
-	Error   *refusal        `json:"error,omitempty"`
+	Method  string
+	ID      int // of a request, from 1
+	Message json.RawMessage
+	Error   *refusal
 }
 
 // refusal is the error of an answer.
@@ -38,23 +37,17 @@ func (r *refusal) Error() string { return fmt.Sprintf("%s (code %d)", r.Text, r.
 // errEnded is wrapped by the errors of a session whose connection is gone.
 var errEnded = errors.New("the session has ended")
 
-// object is what a session knows of an object.
-type object struct {
-	id, location          string
-	class                 *class
-	values                map[string]json.RawMessage
-	seen, owned, declared bool
-	arrived               int // orders the objects
-}
-
 // session is one connection and its view. One goroutine runs commands, and another one receives.
 type session struct {
-	carrier carrier
-	schema  *schema
-	isAI    bool
-	print   func(line string) // for any goroutine
-	done    chan struct{}     // closed when the receiver has returned
-	cancel  context.CancelFunc
+	carrier   carrier
+	schema    *do.Schema
+	uberdogs  map[string]*object // by id
+	isAI      bool
+	datagrams bool                       // the carrier has them
+	confirmed func(waited time.Duration) // is told of each input that the AI has used
+	print     func(line string)          // for any goroutine
+	done      chan struct{}              // closed when the receiver has returned
+	cancel    context.CancelFunc
 
 	// Owned by the goroutine of the commands.
 	number  int // $n
@@ -62,27 +55,44 @@ type session struct {
 	result  json.RawMessage // of the last call
 	asked   int
 	handles int
-	inputs  map[string]*inputs // by object and field
+	made    int // inputs
 
 	mu sync.Mutex
 	// Guarded by mu.
+	json     wire.JSON
 	objects  map[string]*object
+	aliases  map[uint32]*object // with the UberDOGs
+	inputs   map[string]*inputs // by object
+	shown    []string           // what watch is about to print
 	arrivals int
 	names    map[string]string // ids by the names that the script gave
-	answers  map[string]*message
-	watch    string // "": nothing, "*": everything, or an id
+	answer   message           // to the newest request that has one
+	watch    string            // "": nothing, "*": everything, or an id
 	err      error
 	changed  chan struct{} // closed and set to nil by any change; nil: nobody waits
 }
 
-func newSession(c carrier, s *schema, print func(string)) *session {
+func newSession(c carrier, s *do.Schema, print func(string)) *session {
 	ctx, cancel := context.WithCancel(context.Background())
-	_, isAI := c.(*process)
+	p, isPlayer := c.(*player)
 	ses := &session{
-		carrier: c, schema: s, isAI: isAI, print: print, done: make(chan struct{}), cancel: cancel, number: 1, timeout: defaultTimeout,
-		inputs: map[string]*inputs{}, objects: map[string]*object{}, names: map[string]string{}, answers: map[string]*message{},
+		carrier: c, schema: s, isAI: !isPlayer, datagrams: isPlayer && p.conn.Datagrams(), print: print, confirmed: func(time.Duration) {},
+		done: make(chan struct{}), cancel: cancel, number: 1, timeout: defaultTimeout, json: wire.JSON{Schema: s, NoRelocate: !isPlayer},
+		uberdogs: map[string]*object{}, objects: map[string]*object{}, aliases: map[uint32]*object{},
+		inputs: map[string]*inputs{}, names: map[string]string{},
 	}
-	go ses.receive(ctx)
+	for _, u := range s.UberDOGs() {
+		o := newObject(u.ID, s.Class(u.Class))
+		ses.uberdogs[o.id], ses.aliases[wire.UberDOGAlias(u.ID)] = o, o
+	}
+	go func() {
+		defer close(ses.done)
+		err := c.listen(ctx, func(f wire.Frame) { ses.change(func() { ses.hear(f) }) })
+		if !errors.Is(err, errEnded) {
+			err = fmt.Errorf("%w: the connection was lost (%w)", errEnded, err)
+		}
+		ses.change(func() { ses.err = cmp.Or(ses.err, err) })
+	}()
 	return ses
 }
 
@@ -92,107 +102,20 @@ func (s *session) close() {
 	<-s.done
 }
 
-func (s *session) receive(ctx context.Context) {
-	defer close(s.done)
-	for ended := false; !ended; {
-		var m message
-		text, err := s.carrier.receive(ctx)
-		if err == nil {
-			err = json.Unmarshal(text, &m)
-		}
-		var shown []string
-		s.mu.Lock()
-		if err != nil {
-			s.err = fmt.Errorf("%w: the connection was lost (%w)", errEnded, err)
-		} else {
-			shown = s.hear(&m)
-		}
-		if s.changed != nil {
-			close(s.changed)
-			s.changed = nil
-		}
-		ended = s.err != nil
-		s.mu.Unlock()
-		for _, line := range shown {
-			s.print(line)
-		}
-		if strings.Contains(m.Method, ".") && len(m.ID) > 0 && m.ID[0] != '"' { // a call to the owner
-			m.Message, m.Error = nil, &refusal{wire.CodeHandler, "a script answers no calls"}
-			answer, _ := json.Marshal(m)    // it was decoded
-			_ = s.carrier.send(ctx, answer) // the next receive fails, too
-		}
+// change runs a function with mu held, wakes the command that waits, and prints what watch shows.
+func (s *session) change(apply func()) {
+	s.mu.Lock()
+	apply()
+	if s.changed != nil {
+		close(s.changed)
 	}
-}
-
-// hear takes in a message, and returns what watch shows of it. Its caller holds mu.
-func (s *session) hear(m *message) (shown []string) {
-	if _, awaited := s.answers[string(m.ID)]; awaited {
-		s.answers[string(m.ID)] = m
-		return nil
+	shown := s.shown
+	s.changed, s.shown = nil, nil
+	s.mu.Unlock()
+	slices.Sort(shown)
+	for _, line := range shown {
+		s.print(line)
 	}
-	var b struct {
-		DO, Class, Location, Text string
-		Reason                    json.RawMessage
-		Fields                    map[string]json.RawMessage
-	}
-	if strings.Contains(m.Method, ".") || json.Unmarshal(m.Message, &b) != nil {
-		return nil
-	}
-	if m.Method == "Eject" {
-		s.err = fmt.Errorf("%w: %s (reason %s)", errEnded, b.Text, b.Reason)
-	}
-	o := s.objects[b.DO]
-	if c := s.schema.class(b.Class); o == nil && c != nil {
-		s.arrivals++
-		o = &object{id: b.DO, class: c, values: map[string]json.RawMessage{}, arrived: s.arrivals}
-		s.objects[b.DO] = o
-	}
-	watched := s.watch == "*" || s.watch != "" && s.watch == b.DO
-	if o == nil {
-		if c := s.schema.UberDOGs[b.DO]; c != "" && watched {
-			return changes(c, b.Fields)
-		}
-		return nil
-	}
-	if m.Method == "Enter" && !o.owned || m.Method == "EnterOwner" {
-		clear(o.values)
-	}
-	for name, value := range b.Fields {
-		if f, err := o.class.field(name); err == nil && f.Kind != "event" {
-			if bytes.Equal(o.values[name], value) { // an owned object's values come again when it returns into view
-				delete(b.Fields, name)
-			}
-			o.values[name] = value
-		}
-	}
-	if b.Location != "" {
-		o.location = b.Location
-	}
-	switch m.Method {
-	case "Enter", "Leave":
-		o.seen = m.Method == "Enter"
-	case "EnterOwner", "LeaveOwner":
-		o.owned = m.Method == "EnterOwner"
-	case "Declare", "Undeclare":
-		o.declared = m.Method == "Declare"
-	}
-	if !o.seen && !o.owned && !o.declared {
-		delete(s.objects, o.id)
-	}
-	switch {
-	case !watched:
-		return nil
-	case m.Method == "Updates":
-		return changes(s.nameOf(o), b.Fields)
-	}
-	return []string{strings.TrimSpace(fmt.Sprintf("%s %s %s %s", strings.ToLower(m.Method), o.class.Name, s.nameOf(o), b.Location))}
-}
-
-func changes(who string, values map[string]json.RawMessage) (lines []string) {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		lines = append(lines, fmt.Sprintf("%s.%s %s", who, name, values[name]))
-	}
-	return lines
 }
 
 // nameOf returns the script's name of an object, or its id. Its caller holds mu.
@@ -208,23 +131,12 @@ func (s *session) nameOf(o *object) string {
 // inView returns the objects of a class, or of any for "", the oldest first. Its caller holds mu.
 func (s *session) inView(class string) (all []*object) {
 	for _, o := range s.objects {
-		if class == "" || slices.Contains(o.class.Is, class) {
+		if class == "" || o.class.IsA(s.schema.Class(class)) {
 			all = append(all, o)
 		}
 	}
 	slices.SortFunc(all, func(a, b *object) int { return a.arrived - b.arrived })
 	return all
-}
-
-func (s *session) send(ctx context.Context, m message) error {
-	text, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	if err = s.carrier.send(ctx, text); err != nil && !s.isAI {
-		return s.await(ctx, func() error { return err }) // the receiver learns why
-	}
-	return err
 }
 
 // await waits until check, which runs with mu held, returns nil. When the time is over, it returns the last error of check.
@@ -257,29 +169,28 @@ func (s *session) await(ctx context.Context, check func() error) error {
 
 var errNoAnswer = errors.New("no answer")
 
-// ask sends a request and returns its result. body is JSON, or a value to be encoded.
+// ask sends a request and returns its result. body is a value to be encoded as JSON.
 func (s *session) ask(ctx context.Context, method string, body any) (json.RawMessage, error) {
-	text, err := json.Marshal(body)
+	s.asked++
+	text, err := json.Marshal(map[string]any{"method": method, "id": s.asked, "message": body})
 	if err != nil {
 		return nil, err
 	}
-	s.asked++
-	id := strconv.Quote(strconv.Itoa(s.asked)) // the server's own ids are numbers
 	s.mu.Lock()
-	s.answers[id] = nil
+	frame, mistake := s.json.Parse(text)
 	s.mu.Unlock()
-	var answer *message
-	if err = s.send(ctx, message{Method: method, ID: json.RawMessage(id), Message: text}); err == nil {
-		err = s.await(ctx, func() error {
-			if answer = s.answers[id]; answer == nil {
-				return errNoAnswer
-			}
-			return nil
-		})
+	if mistake != nil {
+		s.change(func() { s.hearJSON(mistake) })
+	} else if err = s.carrier.send(frame); err != nil && s.isAI { // a player's receiver learns why
+		return nil, err
 	}
-	s.mu.Lock()
-	delete(s.answers, id)
-	s.mu.Unlock()
+	var answer message
+	err = s.await(ctx, func() error {
+		if answer = s.answer; answer.ID != s.asked {
+			return errNoAnswer
+		}
+		return nil
+	})
 	switch {
 	case err != nil:
 		return nil, err

@@ -1,0 +1,158 @@
+package repl
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/cputime"
+	"github.com/otpd/otpd/internal/daemon/printable"
+)
+
+// timing counts durations, in buckets that grow by 5 %.
+type timing struct {
+	command      string // of a line, without its values, which may be passwords
+	runs, errors int
+	buckets      [640]int // up to ten hours
+}
+
+const bucketGrowth = 1.05
+
+func (t *timing) add(took time.Duration) {
+	t.runs++
+	t.buckets[min(int(math.Ceil(math.Log(float64(took+1))/math.Log(bucketGrowth))), len(t.buckets)-1)]++
+}
+
+// quantile returns milliseconds.
+func (t *timing) quantile(q float64) float64 {
+	bucket := 0
+	for seen := t.buckets[0]; float64(seen) < q*float64(t.runs); seen += t.buckets[bucket] {
+		bucket++
+	}
+	return math.Pow(bucketGrowth, float64(bucket)) / float64(time.Millisecond)
+}
+
+func (b *bots) count(st *step, took time.Duration, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	t := b.lines[st.line]
+	if t == nil {
+		target, _ := cutWord(st.rest)
+		t = &timing{command: st.verb + " " + target}
+		b.lines[st.line] = t
+	}
+	if t.add(took); err != nil && !errors.Is(err, errQuit) {
+		t.errors++
+	}
+}
+
+func (b *bots) confirmed(waited time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.inputs.add(waited)
+}
+
+func (b *bots) ended(s *session, played time.Duration, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.sessions, b.made, b.played = b.sessions+1, b.made+s.made, b.played+played
+	if s.datagrams {
+		b.onQUIC++
+	}
+	if errors.Is(err, errEnded) {
+		b.lost++
+	}
+}
+
+// summary prints how each line went, and what the players have felt, when all bots have ended.
+func (b *bots) summary(took time.Duration) {
+	w := tabwriter.NewWriter(b.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "line\truns\terrors\tp50 ms\tp99 ms\tcommand")
+	for _, line := range slices.Sorted(maps.Keys(b.lines)) {
+		t := b.lines[line]
+		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.runs, t.errors, t.quantile(0.5), t.quantile(0.99), printable.Line(t.command))
+	}
+	fmt.Fprintf(w, "\nsessions\t%d on QUIC, %d on WebSocket, %d lost\n", b.onQUIC, b.sessions-b.onQUIC, b.lost)
+	if n := b.limited.Load(); n > 0 {
+		fmt.Fprintf(w, "logins\tthe game's limit made bots wait %d times: for a load test, set AddressBurst to -1 in accounts.Config\n", n)
+	}
+	if b.made > 0 {
+		fmt.Fprintf(w, "inputs\t%d of %d confirmed, p50 %.1f ms, p99 %.1f ms\n", b.inputs.runs, b.made, b.inputs.quantile(0.5), b.inputs.quantile(0.99))
+	}
+	kB := 1000 * b.played.Seconds()
+	fmt.Fprintf(w, "traffic\t%.1f kB/s to each player, %.1f kB/s from each\n", float64(b.in.Load())/kB, float64(b.dialer.out.Load())/kB)
+	program, kernel := cputime.Parts()
+	fmt.Fprintf(w, "bots\t%.2f cores\n", (program+kernel).Seconds()/took.Seconds())
+	_ = w.Flush() // nobody may be reading
+}
+
+// usage is what a daemon has used since its start.
+type usage struct {
+	at          time.Time
+	cpu, memory float64 // seconds; resident bytes
+}
+
+func (cfg *BotsConfig) usage(ctx context.Context) (u usage, err error) {
+	if cfg.Admin == nil {
+		return u, errors.New("its admin port is not known here")
+	}
+	var page bytes.Buffer
+	err, u.at = cfg.Admin(ctx, "/metrics", &page), time.Now()
+	for name, to := range map[string]*float64{"process_cpu_seconds_total": &u.cpu, "process_resident_memory_bytes": &u.memory} {
+		_, rest, _ := bytes.Cut(page.Bytes(), []byte("\n"+name+" "))
+		_, _ = fmt.Sscan(string(rest), to) // some systems do not tell
+	}
+	return u, err
+}
+
+// lateTicks returns the number of late ticks of each AI process.
+func (cfg *BotsConfig) lateTicks(ctx context.Context) (map[string]uint64, error) {
+	var all api.AIs
+	late, err := map[string]uint64{}, cfg.Admin(ctx, "/api/v1/ais", &all)
+	for _, p := range all.AIs {
+		late[p.ID] = cmp.Or(p.Report, &api.AIReport{}).LateTicks
+	}
+	return late, err
+}
+
+// watchServer returns the summary's lines about the daemon when done is closed. Bots join over time, so it also notes the busiest second.
+func (cfg *BotsConfig) watchServer(ctx, done context.Context) string {
+	first, err := cfg.usage(ctx)
+	var before, after map[string]uint64
+	if err == nil {
+		before, err = cfg.lateTicks(ctx)
+	}
+	last, busiest, memory := first, 0.0, 0.0
+	for more := true; more && err == nil; {
+		more = wait(done, time.Second)
+		previous := last
+		last, err = cfg.usage(ctx)
+		busiest, memory = max(busiest, (last.cpu-previous.cpu)/max(last.at.Sub(previous.at).Seconds(), 1)), max(memory, last.memory)
+	}
+	var status struct{ Daemons []struct{ Dev bool } }
+	if err == nil {
+		after, err = cfg.lateTicks(ctx)
+		err = cmp.Or(err, cfg.Admin(ctx, "/status", &status))
+	}
+	if err != nil {
+		return fmt.Sprintf("server    not measured: %s. On its machine, see otpd status, the console, or /metrics", printable.Line(err.Error()))
+	}
+	var late uint64
+	for id, n := range after {
+		late += n - before[id]
+	}
+	mean := (last.cpu - first.cpu) / last.at.Sub(first.at).Seconds()
+	text := fmt.Sprintf("server    %.2f cores, %.2f in its busiest second, %.0f MB, %d late ticks", mean, max(mean, busiest), memory/1e6, late)
+	if len(status.Daemons) > 0 && status.Daemons[0].Dev {
+		text += "\nThe server is in dev mode, which checks and records more: in production it carries more players."
+	}
+	return text
+}
