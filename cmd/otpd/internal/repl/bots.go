@@ -44,27 +44,22 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	}
 	// With a token, the server keeps for a bot what it keeps for a client that may reconnect.
 	b := &bots{dialer: dialer{Server: cfg.Server, reads: wire.ReadsToken}, script: sc, out: cfg.Out, lines: map[int]*timing{}, failures: map[string]bool{}}
-	first, err := b.connect(ctx)
-	if err != nil && !cfg.Again {
+	if p, _, err := b.dial(ctx); err == nil { // it has fetched the schema for all
+		p.close()
+	} else if !cfg.Again {
 		return err
 	}
 	if cfg.Rate <= 0 {
 		cfg.Rate = 100
 	}
-	began, server := time.Now(), make(chan string, 1)
-	running, end := context.WithCancel(ctx)
-	defer end()
+	began, before := time.Now(), cfg.usage(ctx)
 	if !cfg.Again {
-		go func() { server <- cfg.watchServer(context.WithoutCancel(ctx), running) }()
 		fmt.Fprintf(cfg.Out, "Running %s with %d bots. A summary follows when they end, or at Ctrl+C.\n", cfg.Script, cfg.Count)
 	}
 	var work sync.WaitGroup
-	for n := 1; n == 1 || n <= cfg.Count && ctx.Err() == nil; n++ {
-		s := first
-		first = nil
+	for n := 1; n <= cfg.Count && ctx.Err() == nil; n++ {
 		work.Go(func() {
-			for b.failed(ctx, b.play(ctx, n, s)) && cfg.Again && wait(ctx, time.Second) {
-				s = nil
+			for b.failed(ctx, b.play(ctx, n)) && cfg.Again && wait(ctx, time.Second) {
 			}
 		})
 		wait(ctx, time.Duration(float64(time.Second)/cfg.Rate))
@@ -73,9 +68,7 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	if cfg.Again {
 		return nil
 	}
-	end()
-	b.summary(time.Since(began))
-	if fmt.Fprintln(cfg.Out, <-server); b.total > 0 {
+	if b.summary(time.Since(began), cfg.usage(ctx).since(before)); b.total > 0 {
 		return fmt.Errorf("%d of %d bots failed", b.total, cfg.Count)
 	}
 	return nil
@@ -110,21 +103,12 @@ type bots struct {
 // maxKinds is how many different failures are printed.
 const maxKinds = 20
 
-func (b *bots) connect(ctx context.Context) (*session, error) {
+func (b *bots) play(ctx context.Context, n int) (err error) {
 	p, classes, err := b.dial(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return newSession(p, classes, func(string) {}), nil
-}
-
-// play runs the script in a session, or with nil in a new one.
-func (b *bots) play(ctx context.Context, n int, s *session) (err error) {
-	if s == nil {
-		if s, err = b.connect(ctx); err != nil {
-			return err
-		}
-	}
+	s := newSession(p, classes, func(string) {})
 	defer func(began time.Time) {
 		s.close()
 		b.ended(s, time.Since(began), err)

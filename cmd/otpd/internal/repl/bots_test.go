@@ -50,7 +50,7 @@ func TestBotsSayWhatPlayersFeltAndTheServerUsed(t *testing.T) {
 	require.NoError(t, Bots(t.Context(), cfg), out.String())
 	for _, want := range []string{
 		`\nsessions +3 on QUIC, 0 on WebSocket, 0 lost\n`, `\ninputs +15 of 15 confirmed, p50 [\d.]+ ms`, `\ntraffic +[\d.]+ kB/s`,
-		`\nserver +[\d.]+ cores, .* MB, \d+ late ticks\n`, "in dev mode",
+		`\nserver +[\d.]+ cores, \d+ MB, \d+ late ticks\n`, "in dev mode",
 	} {
 		require.Regexp(t, want, out.String())
 	}

@@ -255,7 +255,7 @@ func (s *session) describe(o *object) string {
 	if o.location != "" {
 		text += " at " + o.location
 	}
-	if name := s.nameOf(o); name != o.id {
+	if name := s.nameOf(o); name != o.id && s.uberdogs[o.id] == nil {
 		text += " as " + name
 	}
 	if o.owned {

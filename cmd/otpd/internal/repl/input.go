@@ -2,7 +2,6 @@ package repl
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/fields"
-	"github.com/otpd/otpd/internal/serials"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -28,10 +26,7 @@ type inputs struct {
 	unused   [][]byte    // encoded
 	made     []time.Time // of each
 	serial   uint16      // of the newest frame
-	answered uint16      // the newest serial with an answer
-	opening  uint16      // the serial of the command's first frame, whose refusal fails the command
-	refused  error
-	repeat   *time.Timer
+	answered uint16      // the serial of the last answer
 }
 
 // confirm drops the inputs up to a number, and tells how long each has waited.
@@ -55,16 +50,6 @@ func (o *object) used() uint32 {
 	}
 	used, _, _ := fields.ReadUint(rest)
 	return uint32(used)
-}
-
-// answered notes the server's answer to a frame of inputs. Its caller holds mu.
-func (s *session) answered(alias uint32, serial uint16, refused error) {
-	if o := s.aliases[alias]; o != nil && s.inputs[o.id] != nil && serials.Newer(serial, s.inputs[o.id].answered) {
-		in := s.inputs[o.id]
-		if in.answered = serial; serial == in.opening {
-			in.refused = refused
-		}
-	}
 }
 
 // input sends one input for each step of a duration, as a client does while a key is held. It returns when the last one was sent.
@@ -95,18 +80,14 @@ func (s *session) input(ctx context.Context, args string) error {
 		return &refusal{wire.CodeMalformed, err.Error()}
 	}
 	one = one[3:] // after the struct's header, First, and the list's header
-	s.mu.Lock()
-	if s.inputs[o.id] == nil {
-		s.inputs[o.id] = &inputs{first: o.used() + 1, repeat: time.AfterFunc(time.Hour, func() { s.sendInputs(p, o.id, false) })}
-	}
-	in := s.inputs[o.id]
-	in.repeat.Stop()
-	in.opening, in.refused = in.serial+1, nil
-	s.mu.Unlock()
 	period, next := time.Duration(float64(time.Second)/f.Rate), time.Now()
 	for range max(1, int(d/period)) {
 		s.mu.Lock()
-		refused := in.refused
+		in := s.inputs[o.id]
+		if in == nil {
+			in = &inputs{first: o.used() + 1}
+			s.inputs[o.id] = in
+		}
 		if len(in.unused) < int(math.Ceil(f.Rate)) {
 			in.unused, in.made = append(in.unused, one), append(in.made, time.Now())
 			s.made++
@@ -115,32 +96,20 @@ func (s *session) input(ctx context.Context, args string) error {
 			next = next.Add(period / 9)
 		}
 		s.mu.Unlock()
-		if refused != nil {
-			return refused
-		}
-		if s.sendInputs(p, o.id, s.datagrams); s.datagrams {
-			in.repeat.Reset(repeatAfter)
-		}
+		s.sendInputs(p, o.id, in.serial, s.datagrams) // only this goroutine changes the serial
 		next = next.Add(period)
 		if err := s.sleep(ctx, time.Until(next)); err != nil {
 			return err
 		}
 	}
-	var refused error
-	err = s.await(ctx, func() error {
-		if refused = in.refused; s.objects[o.id] != nil && serials.Newer(in.opening, in.answered) {
-			return errNoAnswer
-		}
-		return nil
-	})
-	return cmp.Or(err, refused)
+	return nil
 }
 
-// sendInputs sends all unused inputs of an object, unless it has left, or the newest frame has been answered.
-func (s *session) sendInputs(p *player, id string, datagram bool) {
+// sendInputs sends all unused inputs of an object, unless it has left, or the frame with that serial has an answer or a successor.
+func (s *session) sendInputs(p *player, id string, serial uint16, datagram bool) {
 	s.mu.Lock()
 	o, in := s.objects[id], s.inputs[id]
-	if o == nil || in.serial == in.answered {
+	if o == nil || serial != in.serial || serial == in.answered {
 		s.mu.Unlock()
 		return
 	}
@@ -149,6 +118,7 @@ func (s *session) sendInputs(p *player, id string, datagram bool) {
 	frame := wire.AppendFrame(nil, &wire.ClientSetLatest{Ref: wire.AliasRef(o.alias), Serial: in.serial, Field: f.Number, Value: append(head, bytes.Join(in.unused, nil)...)})
 	s.mu.Unlock()
 	if datagram && p.conn.SendDatagram(frame) == nil {
+		time.AfterFunc(repeatAfter, func() { s.sendInputs(p, id, serial, false) })
 		p.out.Add(int64(len(frame)))
 	} else {
 		_ = p.send(frame) // the receiver learns why

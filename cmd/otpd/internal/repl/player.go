@@ -46,7 +46,7 @@ type player struct {
 	stream    *link.Reader
 	unread    []byte        // whole frames
 	received  atomic.Uint64 // frames on the stream, which heartbeats acknowledge
-	beat      time.Duration // between two heartbeats
+	beat      time.Duration // between two heartbeats; 0: not welcomed yet
 	roundTrip time.Duration // of the hello
 	writing   sync.Mutex
 }
@@ -85,8 +85,8 @@ func (p *player) greet() (*do.Schema, error) {
 		if s != nil {
 			sum = s.Fingerprint()
 		}
-		began := time.Now()
 		hello := &wire.ClientHello{Version: p.Version, Schema: sum[:], Meta: "otpd repl", Early: early, Enters: true, Reads: reads}
+		began := time.Now()
 		_ = p.send(wire.AppendFrame(nil, hello)) // next learns why
 		f, err := p.next()
 		switch f := f.(type) {
@@ -99,27 +99,23 @@ func (p *player) greet() (*do.Schema, error) {
 			p.beat, p.roundTrip = min(2*time.Second, cmp.Or(time.Duration(f.Heartbeat)*time.Millisecond, time.Hour)/3), time.Since(began)
 			return s, nil
 		}
-		if e, ok := errors.AsType[*ejection](err); ok && e.Reason == wire.ReasonNotReady {
-			err = fmt.Errorf("%s has no classes yet: start the game", p.Addr)
-		}
 		return nil, cmp.Or(err, fmt.Errorf("%s has answered the hello with a %T", p.Addr, f))
 	}
 }
 
-// ejection is the end of a session by the server.
-type ejection wire.ClientEject
-
-func (e *ejection) Error() string {
-	return fmt.Sprintf("%v: %s (reason %d)", errEnded, e.Text, e.Reason)
+func (p *player) ejected(reason wire.Reason, text string) error {
+	if reason == wire.ReasonNotReady && p.beat == 0 {
+		return fmt.Errorf("%s has no classes yet: start the game", p.Addr)
+	}
+	return fmt.Errorf("%w: %s (reason %d)", errEnded, text, reason)
 }
-func (e *ejection) Unwrap() error { return errEnded }
 
 // next returns the next frame of the stream.
 func (p *player) next() (_ wire.Frame, err error) {
 	if len(p.unread) == 0 {
 		p.unread, err = p.stream.Next()
 		if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 {
-			return nil, &ejection{closed.Reason, closed.Text} // the close has overtaken the Eject
+			return nil, p.ejected(closed.Reason, closed.Text) // the close has overtaken the Eject
 		} else if err != nil {
 			return nil, err
 		}
@@ -127,7 +123,7 @@ func (p *player) next() (_ wire.Frame, err error) {
 	}
 	f, n, err := wire.NextFrame(p.unread)
 	if eject, ok := f.(*wire.ClientEject); ok {
-		return nil, (*ejection)(eject)
+		return nil, p.ejected(eject.Reason, eject.Text)
 	}
 	p.unread = p.unread[n:]
 	p.received.Add(1)

@@ -231,10 +231,7 @@ func (s *session) choices(before []string, word string) (all []string) {
 		return all
 	}
 	all = slices.Collect(maps.Keys(s.names))
-	for _, o := range s.uberdogs {
-		all = append(all, o.class.Name())
-	}
-	for _, o := range s.objects {
+	for _, o := range s.aliases {
 		if all = append(all, o.class.Name()); word != "" {
 			all = append(all, o.id)
 		}

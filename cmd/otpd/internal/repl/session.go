@@ -118,8 +118,11 @@ func (s *session) change(apply func()) {
 	}
 }
 
-// nameOf returns the script's name of an object, or its id. Its caller holds mu.
+// nameOf returns the class of an UberDOG, the script's name of an object, or its id. Its caller holds mu.
 func (s *session) nameOf(o *object) string {
+	if s.uberdogs[o.id] != nil {
+		return o.class.Name()
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.names)) {
 		if s.names[name] == o.id {
 			return name
@@ -167,8 +170,6 @@ func (s *session) await(ctx context.Context, check func() error) error {
 	}
 }
 
-var errNoAnswer = errors.New("no answer")
-
 // ask sends a request and returns its result. body is a value to be encoded as JSON.
 func (s *session) ask(ctx context.Context, method string, body any) (json.RawMessage, error) {
 	s.asked++
@@ -187,7 +188,7 @@ func (s *session) ask(ctx context.Context, method string, body any) (json.RawMes
 	var answer message
 	err = s.await(ctx, func() error {
 		if answer = s.answer; answer.ID != s.asked {
-			return errNoAnswer
+			return errors.New("no answer")
 		}
 		return nil
 	})

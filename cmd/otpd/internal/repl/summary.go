@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -72,8 +73,8 @@ func (b *bots) ended(s *session, played time.Duration, err error) {
 	}
 }
 
-// summary prints how each line went, and what the players have felt, when all bots have ended.
-func (b *bots) summary(took time.Duration) {
+// summary prints how each line went, what the players have felt and what the server has used, when all bots have ended.
+func (b *bots) summary(took time.Duration, server string) {
 	w := tabwriter.NewWriter(b.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "line\truns\terrors\tp50 ms\tp99 ms\tcommand")
 	for _, line := range slices.Sorted(maps.Keys(b.lines)) {
@@ -87,71 +88,55 @@ func (b *bots) summary(took time.Duration) {
 	if b.made > 0 {
 		fmt.Fprintf(w, "inputs\t%d of %d confirmed, p50 %.1f ms, p99 %.1f ms\n", b.inputs.runs, b.made, b.inputs.quantile(0.5), b.inputs.quantile(0.99))
 	}
-	kB := 1000 * b.played.Seconds()
+	kB := 1000 * max(b.played, time.Millisecond).Seconds()
 	fmt.Fprintf(w, "traffic\t%.1f kB/s to each player, %.1f kB/s from each\n", float64(b.in.Load())/kB, float64(b.dialer.out.Load())/kB)
 	program, kernel := cputime.Parts()
-	fmt.Fprintf(w, "bots\t%.2f cores\n", (program+kernel).Seconds()/took.Seconds())
+	fmt.Fprintf(w, "bots\t%.2f cores\nserver\t%s\n", (program+kernel).Seconds()/took.Seconds(), server)
 	_ = w.Flush() // nobody may be reading
 }
 
-// usage is what a daemon has used since its start.
+// usage is what a daemon and its AI processes have used since they started.
 type usage struct {
 	at          time.Time
-	cpu, memory float64 // seconds; resident bytes
+	cpu, memory float64           // of the daemon: seconds, and resident bytes
+	late        map[string]uint64 // ticks, by process
+	dev         bool
+	err         error
 }
 
-func (cfg *BotsConfig) usage(ctx context.Context) (u usage, err error) {
+func (cfg *BotsConfig) usage(ctx context.Context) usage {
 	if cfg.Admin == nil {
-		return u, errors.New("its admin port is not known here")
+		return usage{err: errors.New("its admin port is not known here")}
 	}
-	var page bytes.Buffer
-	err, u.at = cfg.Admin(ctx, "/metrics", &page), time.Now()
-	for name, to := range map[string]*float64{"process_cpu_seconds_total": &u.cpu, "process_resident_memory_bytes": &u.memory} {
-		_, rest, _ := bytes.Cut(page.Bytes(), []byte("\n"+name+" "))
-		_, _ = fmt.Sscan(string(rest), to) // some systems do not tell
-	}
-	return u, err
-}
-
-// lateTicks returns the number of late ticks of each AI process.
-func (cfg *BotsConfig) lateTicks(ctx context.Context) (map[string]uint64, error) {
-	var all api.AIs
-	late, err := map[string]uint64{}, cfg.Admin(ctx, "/api/v1/ais", &all)
-	for _, p := range all.AIs {
-		late[p.ID] = cmp.Or(p.Report, &api.AIReport{}).LateTicks
-	}
-	return late, err
-}
-
-// watchServer returns the summary's lines about the daemon when done is closed. Bots join over time, so it also notes the busiest second.
-func (cfg *BotsConfig) watchServer(ctx, done context.Context) string {
-	first, err := cfg.usage(ctx)
-	var before, after map[string]uint64
-	if err == nil {
-		before, err = cfg.lateTicks(ctx)
-	}
-	last, busiest, memory := first, 0.0, 0.0
-	for more := true; more && err == nil; {
-		more = wait(done, time.Second)
-		previous := last
-		last, err = cfg.usage(ctx)
-		busiest, memory = max(busiest, (last.cpu-previous.cpu)/max(last.at.Sub(previous.at).Seconds(), 1)), max(memory, last.memory)
-	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), defaultTimeout) // also after Ctrl+C
+	defer cancel()
+	var metrics bytes.Buffer
+	var ais api.AIs
 	var status struct{ Daemons []struct{ Dev bool } }
-	if err == nil {
-		after, err = cfg.lateTicks(ctx)
-		err = cmp.Or(err, cfg.Admin(ctx, "/status", &status))
+	u := usage{err: cfg.Admin(ctx, "/metrics", &metrics), at: time.Now(), late: map[string]uint64{}}
+	u.err = cmp.Or(u.err, cfg.Admin(ctx, api.Prefix+"/ais", &ais), cfg.Admin(ctx, "/status", &status))
+	for name, to := range map[string]*float64{"process_cpu_seconds_total": &u.cpu, "process_resident_memory_bytes": &u.memory} {
+		_, rest, _ := strings.Cut(metrics.String(), "\n"+name+" ")
+		_, _ = fmt.Sscan(rest, to) // some systems do not tell
 	}
-	if err != nil {
-		return fmt.Sprintf("server    not measured: %s. On its machine, see otpd status, the console, or /metrics", printable.Line(err.Error()))
+	for _, p := range ais.AIs {
+		u.late[p.ID] = cmp.Or(p.Report, &api.AIReport{}).LateTicks
+	}
+	u.dev = len(status.Daemons) > 0 && status.Daemons[0].Dev
+	return u
+}
+
+// since describes what was used after an earlier reading.
+func (u usage) since(before usage) string {
+	if err := cmp.Or(before.err, u.err); err != nil {
+		return fmt.Sprintf("not measured: %s. On its machine, see otpd status, the console, or /metrics", printable.Line(err.Error()))
 	}
 	var late uint64
-	for id, n := range after {
-		late += n - before[id]
+	for id, n := range u.late {
+		late += n - min(n, before.late[id])
 	}
-	mean := (last.cpu - first.cpu) / last.at.Sub(first.at).Seconds()
-	text := fmt.Sprintf("server    %.2f cores, %.2f in its busiest second, %.0f MB, %d late ticks", mean, max(mean, busiest), memory/1e6, late)
-	if len(status.Daemons) > 0 && status.Daemons[0].Dev {
+	text := fmt.Sprintf("%.2f cores, %.0f MB, %d late ticks", (u.cpu-before.cpu)/u.at.Sub(before.at).Seconds(), u.memory/1e6, late)
+	if u.dev {
 		text += "\nThe server is in dev mode, which checks and records more: in production it carries more players."
 	}
 	return text

@@ -75,12 +75,10 @@ func (s *session) hear(frame wire.Frame) {
 		answer := wire.AppendFrame(nil, &wire.ClientAnswer{Call: f.Call, Code: wire.CodeHandler, Text: "a script answers no calls"})
 		go func() { _ = s.carrier.send(answer) }() // the receiver learns why
 	case *wire.ClientLatestDone:
-		s.answered(f.Alias, f.Serial, nil)
-	default:
-		if r, ok := f.(*wire.ClientRefused); ok && r.Context == 0 {
-			s.answered(r.Alias, r.Serial, &refusal{r.Code, cmp.Or(r.Text, r.Code.String())})
-			return
+		if o := s.aliases[f.Alias]; o != nil && s.inputs[o.id] != nil {
+			s.inputs[o.id].answered = f.Serial
 		}
+	default:
 		for line := range bytes.Lines(s.json.Append(nil, f)) {
 			s.hearJSON(line)
 		}
@@ -93,7 +91,7 @@ func (s *session) hearJSON(text []byte) {
 	var b struct{ DO, Location string }
 	if _ = json.Unmarshal(text, &m); m.ID > s.answer.ID { // package wire wrote it
 		s.answer = m
-	} else if m.ID == 0 && json.Unmarshal(m.Message, &b) == nil && s.objects[b.DO] != nil {
+	} else if m.ID == 0 && m.Error == nil && json.Unmarshal(m.Message, &b) == nil && s.objects[b.DO] != nil {
 		s.note(s.objects[b.DO], m.Method, b.Location)
 	}
 }
@@ -189,14 +187,7 @@ func (s *session) store(o *object, n fields.Number, value []byte, show bool) {
 	if o.owned && f.Keywords.Has(fields.Predicted) && s.inputs[o.id] != nil {
 		s.inputs[o.id].confirm(o.used(), s.confirmed)
 	}
-	if !show {
-		return
-	}
-	who := s.nameOf(o)
-	if s.uberdogs[o.id] != nil {
-		who = o.class.Name()
-	}
-	if text := wire.AppendFieldJSON(nil, f, value); !bytes.Equal(text, before) { // an owned object's values come again when it returns into view
-		s.shown = append(s.shown, fmt.Sprintf("%s.%s %s", who, f.Name, text))
+	if show && !bytes.Equal(wire.AppendFieldJSON(nil, f, value), before) { // an owned object's values come again when it returns into view
+		s.shown = append(s.shown, fmt.Sprintf("%s.%s %s", s.nameOf(o), f.Name, wire.AppendFieldJSON(nil, f, value)))
 	}
 }
