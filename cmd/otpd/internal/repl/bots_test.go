@@ -16,6 +16,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
@@ -145,5 +146,32 @@ func TestLateValuesDoNotReplaceNewerOnes(t *testing.T) {
 		x, err := s.read("#5.Body.X")
 		require.NoError(t, err)
 		require.Equal(t, step.want, string(x), "%v", step.frame)
+	}
+}
+
+// BenchmarkHear is what one position costs a session that sees 100 objects, without the network: as a frame, and as the JSON that
+// a server writes and a client reads.
+func BenchmarkHear(b *testing.B) {
+	classes := schemaOf(b)
+	runner := classes.Class("Runner")
+	s := newSession(silent{}, classes, func(string) {})
+	defer s.close()
+	for alias := range uint32(100) {
+		s.hear(&wire.ClientEnter{Alias: alias + 1, DO: do.WellKnown(uint64(alias) + 1), Class: runner.Number()})
+	}
+	f := &wire.ClientLatest{Field: runner.FieldByName("Body").Number, Value: fields.AppendUint(fields.AppendInt(fields.AppendArrayHeader(nil, 2), 1234), 5678)}
+	for name, hear := range map[string]func(){
+		"frame": func() { s.change(func() { s.hear(f) }) },
+		"json":  func() { s.hearJSON(s.json.Append(nil, f)) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			program, kernel := cputime.Parts()
+			for i := 0; b.Loop(); i++ {
+				f.Alias, f.Serial = uint32(i%100+1), uint16(i/100+1)
+				hear()
+			}
+			programAfter, kernelAfter := cputime.Parts()
+			b.ReportMetric(float64(programAfter+kernelAfter-program-kernel)/float64(b.N), "cpu-ns/op")
+		})
 	}
 }
