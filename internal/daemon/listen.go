@@ -119,6 +119,8 @@ type ClientInfo struct {
 	Addr string `json:"addr"`          // host:port of an agent, in UDP and TCP
 	Pin  string `json:"pin,omitempty"` // SHA-256 of a self-signed certificate, in hex
 	URL  string `json:"url,omitempty"` // of the proxy in front of the agent, if the setting public has one
+
+	NoRelocate bool `json:"no_relocate,omitempty"` // the setting: a client that moves an object is ejected
 }
 
 // Pages serves browsers what they need to connect: /client.json, /schema.json, which has the game's classes, and /otpd.js, the
@@ -132,7 +134,7 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 		})
 	}
 	serve("/client.json", func(w http.ResponseWriter, r *http.Request) {
-		text, _ := json.Marshal(info(r)) // only strings
+		text, _ := json.Marshal(info(r)) // it cannot fail
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
 		_, _ = w.Write(text) // the client may be gone
@@ -157,7 +159,7 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
 	plain := !d.cfg.trusted()
 	info := func(r *http.Request) ClientInfo {
-		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL()}
+		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL(), NoRelocate: d.cfg.NoRelocate}
 		if plain {
 			leaf := link.Pin(d.cert.Load().Certificate) // browsers know no authority by its pin
 			info.Pin = hex.EncodeToString(leaf[:])

@@ -102,8 +102,8 @@ func TestLostInputsAreRepeatedOnTheStream(t *testing.T) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		beat, _ := l.stream[wire.FrameClientHeartbeat].(*wire.ClientHeartbeat)
-		return l.datagrams[wire.FrameClientSetLatest] != nil && beat != nil && beat.Frames == p.received.Load()
-	}, time.Minute, 10*time.Millisecond, "inputs went as datagrams first, and heartbeats acknowledge all frames")
+		return l.stream[wire.FrameClientSet] != nil && l.datagrams[wire.FrameClientSetLatest] != nil && beat != nil && beat.Frames == p.received.Load()
+	}, time.Minute, 10*time.Millisecond, "the first input asked for an answer, the others went as datagrams first, and heartbeats acknowledge all frames")
 }
 
 func schemaOf(t testing.TB) *do.Schema {

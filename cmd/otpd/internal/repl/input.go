@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
@@ -38,6 +39,12 @@ func (in *inputs) confirm(used uint32, waited func(time.Duration)) {
 		}
 		in.first, in.unused, in.made = used+1, in.unused[n:], in.made[n:]
 	}
+}
+
+// value encodes the inputs as the value of their field.
+func (in *inputs) value() []byte {
+	head := fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(nil, 2), uint64(in.first)), len(in.unused))
+	return append(head, bytes.Join(in.unused, nil)...)
 }
 
 // used returns the number of the last input that the AI has used.
@@ -81,7 +88,7 @@ func (s *session) input(ctx context.Context, args string) error {
 	}
 	one = one[3:] // after the struct's header, First, and the list's header
 	period, next := time.Duration(float64(time.Second)/f.Rate), time.Now()
-	for range max(1, int(d/period)) {
+	for i := range max(1, int(d/period)) {
 		s.mu.Lock()
 		in := s.inputs[o.id]
 		if in == nil {
@@ -96,7 +103,11 @@ func (s *session) input(ctx context.Context, args string) error {
 			next = next.Add(period / 9)
 		}
 		s.mu.Unlock()
-		s.sendInputs(p, o.id, in.serial, s.datagrams) // only this goroutine changes the serial
+		if i > 0 {
+			s.sendInputs(p, o.id, in.serial, s.datagrams) // only this goroutine changes the serial
+		} else if err := s.setInputs(ctx, o, f, in); err != nil {
+			return err
+		}
 		next = next.Add(period)
 		if err := s.sleep(ctx, time.Until(next)); err != nil {
 			return err
@@ -105,17 +116,28 @@ func (s *session) input(ctx context.Context, args string) error {
 	return nil
 }
 
+// setInputs sends all unused inputs as a set, whose answer tells the script of a refusal. Refused inputs are not sent again.
+func (s *session) setInputs(ctx context.Context, o *object, f *do.Field, in *inputs) error {
+	s.mu.Lock()
+	value := json.RawMessage(wire.AppendFieldJSON(nil, f, in.value()))
+	s.mu.Unlock()
+	_, err := s.ask(ctx, o.id+"."+f.Name, value)
+	if err != nil {
+		s.change(func() { delete(s.inputs, o.id) })
+	}
+	return err
+}
+
 // sendInputs sends all unused inputs of an object, unless it has left, or the frame with that serial has an answer or a successor.
 func (s *session) sendInputs(p *player, id string, serial uint16, datagram bool) {
 	s.mu.Lock()
 	o, in := s.objects[id], s.inputs[id]
-	if o == nil || serial != in.serial || serial == in.answered {
+	if o == nil || in == nil || serial != in.serial || serial == in.answered {
 		s.mu.Unlock()
 		return
 	}
 	f, _ := o.class.Inputs()
-	head := fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(nil, 2), uint64(in.first)), len(in.unused))
-	frame := wire.AppendFrame(nil, &wire.ClientSetLatest{Ref: wire.AliasRef(o.alias), Serial: in.serial, Field: f.Number, Value: append(head, bytes.Join(in.unused, nil)...)})
+	frame := wire.AppendFrame(nil, &wire.ClientSetLatest{Ref: wire.AliasRef(o.alias), Serial: in.serial, Field: f.Number, Value: in.value()})
 	s.mu.Unlock()
 	if datagram && p.conn.SendDatagram(frame) == nil {
 		time.AfterFunc(repeatAfter, func() { s.sendInputs(p, id, serial, false) })

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )
@@ -37,6 +40,29 @@ type dialer struct {
 	quic    link.Dialer
 	schema  atomic.Pointer[do.Schema] // the newest that the server has sent
 	in, out atomic.Int64              // bytes of frames
+
+	askOnce sync.Once
+	info    daemon.ClientInfo // Set by askOnce.
+}
+
+// noRelocate reports whether the server ejects a player who moves an object. Only its /client.json tells, and without an answer it does not.
+func (d *dialer) noRelocate() bool {
+	d.askOnce.Do(func() {
+		base := d.Addr
+		if !link.IsURL(base) {
+			base = "https://" + base
+		}
+		u, err := link.ParseURL(base)
+		if err != nil {
+			return
+		}
+		web := http.Client{Timeout: defaultTimeout / 5, Transport: &http.Transport{TLSClientConfig: d.TLS.Clone(), Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+		if answer, err := web.Get(u.JoinPath("client.json").String()); err == nil {
+			defer answer.Body.Close()
+			_ = json.NewDecoder(answer.Body).Decode(&d.info)
+		}
+	})
+	return d.info.NoRelocate
 }
 
 // player is a client's connection.

@@ -35,6 +35,11 @@ type (
 		Sign   string `do:"ram,broadcast"`
 		Secret int64  `do:"ram"`
 	}
+	Meadow struct {
+		do.Object
+		Ground do.Grid `do:"required,broadcast,grid"`
+	}
+	Spot   struct{ X, Y float32 }
 	Runner struct {
 		do.Object
 		Name  string                `do:"required,broadcast"`
@@ -50,6 +55,7 @@ type (
 		Take   do.Call[string, bool]     `do:"ownsend"`
 		Ask    do.Call[string, bool]     `do:"ownrecv"`
 		Quiz   do.Call[struct{}, string] `do:"ownsend"`
+		Spot   Spot                      `do:"ram,broadcast,ownsend,position"`
 	}
 	Entered struct {
 		ID    do.ID
@@ -101,7 +107,16 @@ func (g *GateUD) OnEnter(ctx context.Context, name string) (Entered, error) {
 	if err := g.repo.Session(who).Establish(ctx); err != nil {
 		return Entered{}, err
 	}
-	if err := g.repo.CreateWait(ctx, r, ai.Place{At: do.Location{Parent: do.WellKnown(2), Zone: 1}, Owner: who}); err != nil {
+	at := do.Location{Parent: do.WellKnown(2), Zone: 1}
+	if name == "walker" {
+		meadow := do.New[Meadow]()
+		meadow.Ground = do.Grid{Start: 1, Cols: 2, Rows: 1, Cell: 10, Radius: 1}
+		if err := g.repo.CreateWait(ctx, meadow, ai.Place{}); err != nil {
+			return Entered{}, err
+		}
+		at.Parent, r.Spot.X = meadow.ID(), -5
+	}
+	if err := g.repo.CreateWait(ctx, r, ai.Place{At: at, Owner: who}); err != nil {
 		return Entered{}, err
 	}
 	g.entered.Add(1)
@@ -122,7 +137,7 @@ func newWorld(t *testing.T, flags ...string) *world {
 	w.Server, err = server.Start(t.Context(), server.Game{
 		Name: "yard",
 		Classes: func(r *do.Registry) error {
-			return errors.Join(r.Class(Yard{}), r.Class(Runner{}), r.UberDOG(do.WellKnown(1), Gate{}, true),
+			return errors.Join(r.Class(Yard{}), r.Class(Meadow{}), r.Class(Runner{}), r.UberDOG(do.WellKnown(1), Gate{}, true),
 				r.Behave(func() *RunnerAI { return &RunnerAI{} }), r.Behave(func() *GateUD { return w.gate }))
 		},
 		Start: func(repo *ai.Repository) error {
@@ -258,7 +273,7 @@ func TestMistakesNameTheirLine(t *testing.T) {
 		"sleep 5":                              `"5" is not a duration`,
 		"call Gate.Entr":                       `Gate has no field "Entr": it has Enter`,
 		"call Gate.Enter “ann”":                "straight double quotes",
-		"own Runer as me":                      "the game has Yard, Runner, Gate",
+		"own Runer as me":                      "the game has Yard, Meadow, Runner, Gate",
 		"timeout 10ms\nown Runner as me":       "s.otpd:2: own: after 10ms: you own no Runner",
 		"call Gate.Enter $int(3,1)":            "the lower one first",
 		"open #2 1":                            "the session has ended",
@@ -270,6 +285,16 @@ func TestMistakesNameTheirLine(t *testing.T) {
 	} {
 		_, err := w.run(Config{}, text)
 		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestASetInAnotherCell(t *testing.T) {
+	for flag, want := range map[string]string{"--no-relocate=false": "/2 as me", "--no-relocate": "(code 32)"} {
+		t.Run(flag, func(t *testing.T) {
+			out, err := newWorld(t, flag).run(Config{}, "timeout 1m\ncall Gate.Enter \"walker\"\nown Runner as me\nfollow me\ntry set me.Spot {\"X\":5}\ncall me.Pay 1\nlist")
+			require.NoError(t, err)
+			require.Contains(t, out, want)
+		})
 	}
 }
 

@@ -77,7 +77,7 @@ func newSession(c carrier, s *do.Schema, print func(string)) *session {
 	p, isPlayer := c.(*player)
 	ses := &session{
 		carrier: c, schema: s, isAI: !isPlayer, datagrams: isPlayer && p.conn.Datagrams(), print: print, confirmed: func(time.Duration) {},
-		done: make(chan struct{}), cancel: cancel, number: 1, timeout: defaultTimeout, json: wire.JSON{Schema: s, NoRelocate: !isPlayer},
+		done: make(chan struct{}), cancel: cancel, number: 1, timeout: defaultTimeout, json: wire.JSON{Schema: s, NoRelocate: !isPlayer || p.noRelocate()},
 		uberdogs: map[string]*object{}, objects: map[string]*object{}, aliases: map[uint32]*object{},
 		inputs: map[string]*inputs{}, names: map[string]string{},
 	}
