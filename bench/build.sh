@@ -44,7 +44,7 @@ colyseus)
 	;;
 template)
 	# The game of otpd new gets a larger map and lets many guests in from one address. Its avatars all start in the middle, so they are
-	# spread out as by world.Spot, with 68 square metres each.
+	# spread out as by world.Spot with world.TemplateArea.
 	src=$PWD/cmd/otpd/internal/scaffold/templates/world
 	cp "$src/game.go" "$dir/game.go.txt"
 	cp "$src/main.go" "$dir/main.go.txt"

@@ -11,6 +11,7 @@
 //	world/     the classes
 //	game/      otpd's side
 //	colyseus/  the same game for Colyseus
+//	floor/     a server that does nothing but read and write
 //	load/      the generator
 //	build.sh   builds them, and the game of otpd new with a larger map
 package main

@@ -9,18 +9,21 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -73,7 +76,9 @@ func (l *lab) build(ctx context.Context, rows []row) error {
 	needed := map[[2]string]bool{}
 	for _, r := range rows {
 		needed[[2]string{r.program(), r.commit}] = true
-		if r.system.apart || r.system.standby {
+		if r.system.bare {
+			needed[[2]string{r.classes()}] = true
+		} else if r.system.apart || r.system.standby {
 			needed[[2]string{"otpd", r.commit}] = true
 		}
 	}
@@ -142,10 +147,14 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if err != nil {
 		return result, err
 	}
-	if r.system == colyseus {
+	switch r.program() {
+	case "colyseus":
 		err = t.start(ctx, "colyseus", "READY", l.path("colyseus/node_modules/@oven/bun-linux-x64/bin/bun"), "--no-install",
 			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures), strconv.Itoa(r.group))
-	} else {
+	case "floor":
+		err = t.start(ctx, "floor", "READY", l.path("floor"), "-listen", fmt.Sprint("127.0.0.1:", ports[0]), "-cert", l.path("cert.pem"), "-key", l.path("key.pem"),
+			"-workload", string(r.workload), "-creatures", strconv.Itoa(r.creatures))
+	default:
 		err = t.startOTPD(ctx, ports)
 	}
 	if err != nil {
@@ -186,7 +195,7 @@ func (t *trial) schema(ctx context.Context) (*do.Schema, error) {
 	if t.system == colyseus {
 		return nil, nil
 	}
-	text, err := exec.CommandContext(ctx, t.path(t.commit, t.program()), "--print-schema").Output()
+	text, err := exec.CommandContext(ctx, t.path(t.commit, t.classes()), "--print-schema").Output()
 	if err != nil {
 		return nil, fmt.Errorf("--print-schema: %w", err)
 	}
@@ -272,15 +281,14 @@ func (t *trial) spawn(name string, args []string) (*subprocess.Process, error) {
 
 // await waits, while cmd runs, until a log has a word.
 func (t *trial) await(ctx context.Context, cmd *subprocess.Process, log, word string) error {
-	for end := time.Now().Add(startTime); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		if text, _ := os.ReadFile(t.path(log + ".log")); bytes.Contains(text, []byte(word)) {
-			return nil
-		}
-		if cmd.Ended() || time.Now().After(end) {
-			return fmt.Errorf("%s did not start: see the logs in %s", filepath.Base(cmd.Cmd.Path), t.work)
-		}
+	err := cmd.Await(ctx, startTime, func() (bool, error) {
+		text, err := os.ReadFile(t.path(log + ".log"))
+		return bytes.Contains(text, []byte(word)), err
+	})
+	if err != nil {
+		return fmt.Errorf("%s did not start: %w; see the logs in %s", filepath.Base(cmd.Cmd.Path), err, t.work)
 	}
-	return ctx.Err()
+	return nil
 }
 
 func (t *trial) stop() (err error) {
@@ -312,4 +320,64 @@ func download(url, path string) error {
 	defer answer.Body.Close()
 	b, err := io.ReadAll(answer.Body)
 	return errors.Join(err, os.WriteFile(path, b, 0o644))
+}
+
+// watch does what an operator's console does, until stop is called: each second it asks for the map, all objects on it, the costs, and the
+// messages of one zone. stop returns the error of the first request that failed.
+func (t *trial) watch(ctx context.Context) (stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		var trace struct{ Cursor string }
+		root := url.PathEscape(world.ID().String())
+		for tick := time.Tick(time.Second); err == nil; {
+			select {
+			case <-tick:
+			case <-ctx.Done():
+			}
+			for _, path := range []string{"/map", "/map/" + root, "/costs"} {
+				if err == nil {
+					err = t.poll(ctx, path, nil)
+				}
+			}
+			if err == nil {
+				err = t.poll(ctx, "/trace?zone="+root+"/1&cursor="+trace.Cursor, &trace)
+			}
+		}
+		if ctx.Err() != nil {
+			err = nil
+		}
+		ended <- err
+	}()
+	return func() error {
+		cancel()
+		return <-ended
+	}
+}
+
+// poll asks the admin API. Without answer the body is not parsed, which would take time from the players on this core.
+func (t *trial) poll(ctx context.Context, path string, answer any) error {
+	key, err := os.ReadFile(filepath.Join(t.dir, "admin.key"))
+	if err != nil {
+		return err
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+t.profiles["daemon"]+"/api/v1"+path, nil)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(key)))
+	got, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer got.Body.Close()
+	switch {
+	case got.StatusCode != http.StatusOK:
+		return fmt.Errorf("console: %s: %s", path, got.Status)
+	case answer != nil:
+		return json.NewDecoder(got.Body).Decode(answer)
+	}
+	_, err = io.Copy(io.Discard, got.Body)
+	return err
 }

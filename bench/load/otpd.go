@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"net"
 	"time"
 
@@ -55,8 +56,7 @@ type session struct {
 	r                *run
 	p                *player
 	stream, datagram func([]byte)
-	rest             []byte
-	frames           uint64 // received on the stream
+	in               leanlink.Stream
 	own              uint32 // alias
 	admitted, asked  bool   // the first call was answered; it has asked for its interest
 	open             bool   // its interest
@@ -70,7 +70,7 @@ func (r *run) joinOTPD(ctx context.Context, p *player) error {
 	s := &session{r: r, p: p}
 	if r.Protocol == WebSocket {
 		return r.dial("/", func(c *webSocket) {
-			c.take, s.stream, s.datagram = s.takeStream, c.write, c.write
+			c.take, s.stream, s.datagram = func(b []byte, at time.Duration) { s.take(b, false, at) }, c.write, c.write
 			s.start()
 		})
 	}
@@ -78,11 +78,8 @@ func (r *run) joinOTPD(ctx context.Context, p *player) error {
 		at := r.now()
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.bytes += len(b); datagram {
-			s.takeFrames(b, at)
-		} else {
-			s.takeStream(b, at)
-		}
+		r.bytes += len(b)
+		s.take(b, datagram, at)
 	}, func(err error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -111,7 +108,7 @@ func (s *session) start() {
 	beats := s.p.i
 	s.p.session, s.p.send = s, s.sender()
 	s.p.beat = func() {
-		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.frames})
+		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.in.Frames})
 		if beats++; beats%5%2 == 1 { // twice in ten seconds
 			s.say(s.datagram, &wire.ClientPing{T1: int64(s.r.now())})
 		}
@@ -153,28 +150,10 @@ func (s *session) appendInputs(b []byte, n int) []byte {
 	return b
 }
 
-func (s *session) takeStream(b []byte, at time.Duration) {
-	if len(s.rest) > 0 {
-		s.rest = append(s.rest, b...)
-		b = s.rest
+func (s *session) take(b []byte, datagram bool, at time.Duration) {
+	if err := s.in.Take(b, datagram, func(b []byte) (int, error) { return s.takeFrame(b, at) }); err != nil {
+		s.r.fail("%w", err)
 	}
-	b, n := s.takeFrames(b, at)
-	s.rest, s.frames = append(s.rest[:0], b...), s.frames+n
-}
-
-// takeFrames handles the whole frames at the front of b, and counts them.
-func (s *session) takeFrames(b []byte, at time.Duration) (rest []byte, n uint64) {
-	for ; len(b) > 0; n++ {
-		size, err := s.takeFrame(b, at)
-		if err != nil {
-			if !errors.Is(err, fields.ErrShort) {
-				s.r.fail("%w", err)
-			}
-			break
-		}
-		b = b[size:]
-	}
-	return b, n
 }
 
 func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
@@ -195,6 +174,7 @@ func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
 	f, n, err := wire.NextFrame(b)
 	if err == nil {
 		s.other(f, at)
+		err = leanlink.Refusal(f)
 	}
 	return n, err
 }
@@ -236,8 +216,6 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 		s.open = true
 	case *wire.ClientEnterOwner:
 		s.own = f.Alias
-	case *wire.ClientEject, *wire.ClientSchema, *wire.ClientRefused:
-		s.r.fail("%v", f)
 	}
 	if s.admitted && s.own != 0 && !s.asked {
 		if s.asked = true; s.r.onGrid {
@@ -249,4 +227,94 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 	if s.open && s.own != 0 {
 		s.r.entered(s.p)
 	}
+}
+
+const (
+	// InFlight is how many transfers each connection keeps open.
+	InFlight = 40
+	// callsMost is how many calls a connection makes in a second: an agent ejects a client above 1,000 frames.
+	callsMost  = 950
+	settleTime = 30 * time.Second
+)
+
+// caller is a connection that transfers.
+type caller struct {
+	*session
+	next uint32
+	open map[uint32]time.Duration // when the calls were sent
+}
+
+// transfer is a closed loop: latency is from the write of a call to the read of its answer. Answers come in bursts, so the measured
+// time ends with the last of them. Then the game compares the rows with its memory.
+func (r *run) transfer(ctx context.Context) (Result, error) {
+	var callers []*caller
+	open := 0
+	r.mu.Lock()
+	for _, p := range r.players {
+		c := &caller{session: p.session, next: enterCall + 1, open: map[uint32]time.Duration{}}
+		c.replied = func(f *wire.ClientReply, at time.Duration) {
+			if ok, _, _ := fields.ReadBool(f.Result); !ok {
+				r.fail("a transfer was declined, or the rows do not add up")
+			}
+			if at >= r.from {
+				r.latency = append(r.latency, at-c.open[f.Call])
+				r.deliveries++
+			}
+			delete(c.open, f.Call)
+			open--
+		}
+		callers = append(callers, c)
+	}
+	r.mu.Unlock()
+	var a usage
+	var result Result
+	audited, transfer := false, r.field("Gate", "Transfer")
+	done, err := r.until(ctx, r.to+settleTime, func() bool {
+		now := r.now()
+		if a.at == 0 && now >= r.from {
+			r.Measuring()
+			a = r.usage()
+		}
+		switch {
+		case now < r.to:
+			for _, c := range callers {
+				open += c.fill(transfer, now)
+			}
+		case open == 0 && !audited:
+			result, audited, open = r.result(a, r.usage(), len(r.latency)), true, 1
+			c := callers[0]
+			c.say(c.stream, call(c.next, r.field("Gate", "Audit"), fields.AppendBool(nil, true)))
+		}
+		return audited && open == 0
+	})
+	if err == nil && !done {
+		err = errors.New("some calls were not answered")
+	}
+	result.Came, result.Others = 1, 0 // PostgreSQL is among the others
+	return result, err
+}
+
+// fill sends transfers until InFlight are open, and returns how many.
+func (c *caller) fill(transfer fields.Number, now time.Duration) (n int) {
+	r := c.r
+	var args [24]byte
+	out := r.scratch[:0]
+	for allowed := InFlight + callsMost*(now-r.begin).Seconds(); len(c.open) < InFlight && float64(c.next) < allowed; c.next++ {
+		from := rand.IntN(world.Accounts)
+		if r.Hot {
+			from = 0
+		}
+		to := (from + 1 + rand.IntN(world.Accounts-1)) % world.Accounts
+		if rand.IntN(2) == 0 {
+			from, to = to, from
+		}
+		order := fields.AppendUint(fields.AppendUint(fields.AppendArrayHeader(args[:0], 3), uint64(from)), uint64(to))
+		out = wire.AppendFrame(out, call(c.next, transfer, fields.AppendInt(order, 1+rand.Int64N(100))))
+		c.open[c.next] = now
+		n++
+	}
+	if r.scratch = out; n > 0 {
+		c.stream(out)
+	}
+	return n
 }

@@ -2,6 +2,8 @@
 package subprocess
 
 import (
+	"context"
+	"errors"
 	"os/exec"
 	"time"
 )
@@ -44,4 +46,22 @@ func (p *Process) Wait(limit time.Duration) error {
 	}
 	<-p.Done
 	return p.Err
+}
+
+// Await asks every 10 ms until the answer is yes or an error. It fails if the process or ctx ends first, or after limit.
+func (p *Process) Await(ctx context.Context, limit time.Duration, ask func() (bool, error)) error {
+	for late := time.After(limit); ; {
+		if yes, err := ask(); yes || err != nil {
+			return err
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-p.Done:
+			return errors.New("it stopped unexpectedly")
+		case <-late:
+			return context.DeadlineExceeded
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }

@@ -27,7 +27,8 @@ internal/repository/clientcore : internal/repository wire do fields # the client
 internal/repository : wire do fields                    # the object repository that ai and client share: a pure core, no transport, no role
 internal/link       : wire do fields                    # the client link's Conn: frames, no session
 link                : internal/link wire                # the same listeners and connections, for servers of one's own
-internal/leanlink   : internal/link wire                # a QUIC client for load generators
+internal/leanlink   : internal/link wire fields         # a QUIC client for load generators
+internal/floor      : internal/link wire do fields      # the barest server for them
 bench/...           : *                                 # the comparison with Colyseus
 internal/messagedirector : internal/registry wire do fields          # routes by channel: knows no game and no role
 messagedirector     : internal/messagedirector wire do  # its public names, and the NATS server
