@@ -17,7 +17,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 
 	"github.com/otpd/otpd/bench/world"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/cputime"
 )
 
 // Protocol is how players talk to the server.
@@ -333,9 +333,9 @@ func (r *run) usage() usage {
 	}
 	for _, pid := range r.Processes {
 		u.server += cpuTime(pid)
-		u.memory += sumOf(fmt.Sprintf("/proc/%d/statm", pid), 1) * float64(os.Getpagesize()) / 1e6
+		u.memory += float64(cputime.Resident(strconv.Itoa(pid))) / 1e6
 	}
-	u.machine = sumOf("/proc/stat", 1, 2, 3, 8) / 100 // user, nice, system and steal
+	u.machine = cputime.Sum("/proc/stat", 1, 2, 3, 8) / 100 // user, nice, system and steal
 	return u
 }
 
@@ -344,19 +344,6 @@ func cpuTime(pid int) float64 {
 	var ts unix.Timespec
 	_ = unix.ClockGettime(int32(^pid<<3|2), &ts) // a server that has ended fails the run anyway
 	return float64(ts.Nano()) / 1e9
-}
-
-// sumOf adds the numbers at some positions in a file.
-func sumOf(path string, positions ...int) (sum float64) {
-	b, _ := os.ReadFile(path)
-	words := strings.Fields(string(b))
-	for _, i := range positions {
-		if i < len(words) {
-			n, _ := strconv.ParseFloat(words[i], 64)
-			sum += n
-		}
-	}
-	return sum
 }
 
 // result is what happened between two moments, in which so many latencies should have been measured.

@@ -6,25 +6,33 @@ import (
 	"time"
 )
 
-// Histogram counts durations in buckets whose width is at most 1/16 of their value, from a microsecond to a minute. Longer
-// durations count as a minute. The zero value is ready. It is safe for concurrent use.
+// Histogram counts durations in buckets whose width is at most 1/64 of their value, from a microsecond to two minutes. Longer
+// durations count as the longest one. The zero value is ready. It is safe for concurrent use.
 type Histogram struct {
 	buckets [buckets]atomic.Uint64
+	most    atomic.Int64 // the longest duration
 }
 
 const (
-	fine    = 16 // buckets in each power of two
-	powers  = 26
-	buckets = fine * (powers - 3)
+	fine    = 64 // buckets in each power of two
+	buckets = fine * 22
 )
 
 // Add counts d. A negative duration, due to different clocks, counts as zero.
-func (h *Histogram) Add(d time.Duration) { h.buckets[bucketOf(d)].Add(1) }
+func (h *Histogram) Add(d time.Duration) {
+	h.buckets[bucketOf(d)].Add(1)
+	h.reach(int64(d))
+}
 
-// bucketOf returns the bucket of a duration: one for each microsecond below 32 us, and 16 for each power of two above.
+func (h *Histogram) reach(d int64) {
+	for most := h.most.Load(); d > most && !h.most.CompareAndSwap(most, d); most = h.most.Load() {
+	}
+}
+
+// bucketOf returns the bucket of a duration: one for each microsecond below 128 us, and 64 for each power of two above.
 func bucketOf(d time.Duration) int {
 	us := uint64(max(d, 0) / time.Microsecond)
-	shift := max(bits.Len64(us)-5, 0)
+	shift := max(bits.Len64(us)-7, 0)
 	return min(shift*fine+int(us>>shift), buckets-1)
 }
 
@@ -37,6 +45,7 @@ func top(i int) time.Duration {
 
 // Merge adds the counts of another histogram.
 func (h *Histogram) Merge(o *Histogram) {
+	h.reach(o.most.Load())
 	for i := range o.buckets {
 		if n := o.buckets[i].Load(); n > 0 {
 			h.buckets[i].Add(n)
@@ -53,20 +62,20 @@ func (h *Histogram) Count() uint64 {
 	return n
 }
 
-// Quantile returns the duration that the share q (0 to 1) of all durations does not exceed, or 0 without any.
+// Quantile returns the duration that the share q (0 to 1) of all durations does not exceed, or 0 without any. For 1 it is the longest.
 func (h *Histogram) Quantile(q float64) time.Duration {
-	all := h.Count()
+	all, most := h.Count(), time.Duration(h.most.Load())
 	if all == 0 {
 		return 0
 	}
 	want := max(uint64(q*float64(all)+0.999999), 1)
 	var n uint64
-	for i := range h.buckets {
+	for i := range buckets - 1 {
 		if n += h.buckets[i].Load(); n >= want {
-			return top(i)
+			return min(top(i), most)
 		}
 	}
-	return top(buckets - 1)
+	return most
 }
 
 // Subtract removes the counts of an earlier copy of h. What remains came later.

@@ -36,16 +36,16 @@ func TestHistogram(t *testing.T) {
 	for i := range 1000 {
 		h.Add(time.Duration(i+1) * time.Millisecond)
 	}
-	require.InEpsilon(t, 500*time.Millisecond, h.Quantile(0.5), 0.07)
-	require.InEpsilon(t, 990*time.Millisecond, h.Quantile(0.99), 0.07)
-	require.InEpsilon(t, time.Second, h.Quantile(1), 0.07)
+	require.InEpsilon(t, 500*time.Millisecond, h.Quantile(0.5), 0.02)
+	require.InEpsilon(t, 990*time.Millisecond, h.Quantile(0.99), 0.02)
+	require.Equal(t, time.Second, h.Quantile(1))
 	var all Histogram
 	all.Merge(&h)
 	all.Add(-time.Second)
 	all.Add(time.Hour)
 	require.EqualValues(t, 1002, all.Count())
 	require.Zero(t, all.Quantile(0))
-	require.Less(t, all.Quantile(1), 2*time.Minute)
+	require.Equal(t, time.Hour, all.Quantile(1))
 	all.Subtract(&h)
 	require.EqualValues(t, 2, all.Count())
 }
@@ -58,7 +58,7 @@ func TestBucketsAreSeamless(t *testing.T) {
 		require.GreaterOrEqual(t, i, last)
 		require.LessOrEqual(t, i, last+1)
 		require.GreaterOrEqual(t, top(i), d)
-		require.LessOrEqual(t, float64(top(i)-d), float64(d)/16+1)
+		require.LessOrEqual(t, float64(top(i)-d), float64(d)/64+1)
 		last = i
 	}
 }

@@ -132,34 +132,6 @@ func TestStamps(t *testing.T) {
 	}
 }
 
-func TestHistogramAgainstSorting(t *testing.T) {
-	var h, other histogram
-	for i := 1; i <= 10_000; i++ {
-		into := &h
-		if i%2 == 0 {
-			into = &other
-		}
-		into.add(time.Duration(i) * time.Millisecond / 10)
-	}
-	h.merge(&other)
-	require.EqualValues(t, 10_000, h.n)
-	require.Equal(t, time.Second, h.most)
-	for q, want := range map[float64]time.Duration{0.5: 500 * time.Millisecond, 0.99: 990 * time.Millisecond, 0.999: 999 * time.Millisecond, 1: time.Second} {
-		require.InEpsilon(t, want, h.quantile(q), 0.02, "%v", q)
-		require.GreaterOrEqual(t, h.quantile(q), want.Truncate(time.Millisecond))
-	}
-	require.Zero(t, new(histogram).quantile(0.5))
-	for _, d := range []time.Duration{-1, 0, time.Microsecond, 127 * time.Microsecond, 128 * time.Microsecond, time.Second, 24 * time.Hour} {
-		i := histogramBucket(d)
-		require.GreaterOrEqual(t, i, 0)
-		require.Less(t, i, histogramBuckets)
-		if d > 0 && d < time.Minute {
-			require.Greater(t, histogramTop(i), d)
-			require.LessOrEqual(t, float64(histogramTop(i)-d), max(float64(d)/32, 1000))
-		}
-	}
-}
-
 func TestTimerWaits(t *testing.T) {
 	w, err := newTimer()
 	require.NoError(t, err)

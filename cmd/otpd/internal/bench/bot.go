@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )
@@ -22,33 +24,23 @@ type bot struct {
 	load   *load
 	conn   link.Conn
 	zone   do.Zone
-	want   int  // other bodies in its zone, -1: any number. Its own does not enter, the session knows it already
-	hears  int  // of those that see it, how many count deliveries: its updates cause as many
-	stalls bool // it sends nothing, and stops reading when the measured time begins
-
-	// Owned by read.
-	seen    map[uint32]struct{} // aliases of bodies in view
-	open    bool                // its interest is
-	entered bool
-	settled bool
-	rest    []byte                   // the beginning of a frame
-	newest  map[uint32]time.Duration // when the last latest value of each body in view was meant to be sent
-
-	countedMu sync.Mutex
-	counted   map[uint32]time.Duration // as newest, for values that come by datagram and on the stream. Guarded by countedMu
-
+	want   int           // other bodies in its zone, -1: any number. Its own does not enter, the session knows it already
+	hears  int           // of those that see it, how many count deliveries: its updates cause as many
+	stalls bool          // it sends nothing, and stops reading when the measured time begins
 	inside chan struct{} // closed when it has its body and its interest is open
 
-	// Counted by read and readDatagrams, read by anybody.
-	deliveries atomic.Uint64 // all
-	measured   atomic.Uint64 // those meant to be sent in the measured time
-	bytes      atomic.Uint64 // of frames, to the client
-	late       atomic.Int64  // when the last delivery came that was late, since load.zero
+	taking sync.Mutex // held while frames are taken, from the stream or from a datagram
+	// Guarded by taking.
+	in      leanlink.Stream
+	seen    map[uint32]struct{}      // aliases of bodies in view
+	newest  map[uint32]time.Duration // when the last latest value of each body in view was meant to be sent
+	own     uint32                   // alias of its body. Read-only once it has settled
+	open    bool                     // its interest is
+	entered bool
+	settled bool
 
-	own      uint32    // alias of its body. Set before it settles
-	stream   histogram // Owned by read
-	grams    histogram // Owned by readDatagrams
-	requests requests  // of a walker
+	deliveries, bytes atomic.Uint64 // bytes: of frames, to the client
+	requests          sync.Map      // a walker's calls and interests without an answer: when each was meant to be sent, by call or context
 
 	// Owned by stall, read when all readers have ended.
 	ejectedAfter time.Duration // since it stopped reading; 0: it was not ejected
@@ -61,7 +53,7 @@ type bot struct {
 	frame  []byte
 }
 
-// helloMeta stands before the number of a bot's zone in its hello, for a bare server.
+// helloMeta stands before the number of a bot's zone in its hello, for the bare server of an earlier build.
 const helloMeta = "otpd bench, zone "
 
 // readBuffer is how much a bot reads at once: more than what a flush of the busiest zone brings.
@@ -71,10 +63,10 @@ const readBuffer = 64 << 10
 const dialTries = 4
 
 // dial connects a bot and says hello; the rest is its readers'.
-func (l *load) dial(addr string, pin [32]byte, b *bot) (err error) {
+func (l *load) dial(addr string, trust *tls.Config, b *bot) (err error) {
 	b.load, b.seen, b.newest, b.inside = l, map[uint32]struct{}{}, map[uint32]time.Duration{}, make(chan struct{})
 	// A bot that stalls hears of its end where datagrams come.
-	cfg := link.DialConfig{TLS: link.Pinned(pin), NoDatagrams: !l.cfg.Coalesce && !b.stalls}
+	cfg := link.DialConfig{TLS: trust, NoDatagrams: !l.cfg.Coalesce && !b.stalls}
 	for tries := 1; ; tries++ {
 		if b.conn, err = l.connect(addr, cfg, b); err == nil {
 			break
@@ -85,7 +77,7 @@ func (l *load) dial(addr string, pin [32]byte, b *bot) (err error) {
 			return fmt.Errorf("bench: %w", err)
 		}
 	}
-	sum := l.schema.Fingerprint()
+	sum := schema().Fingerprint()
 	if err := b.say(&wire.ClientHello{Schema: sum[:], Meta: helloMeta + strconv.Itoa(int(b.zone)), Enters: true}); err != nil {
 		return errors.Join(fmt.Errorf("bench: hello: %w", err), b.conn.Close(0, ""))
 	}
@@ -142,77 +134,56 @@ func (b *bot) readDatagrams() {
 	}
 }
 
-// frames takes the whole frames at the front of p, which came at now, and returns their length.
-func (b *bot) frames(p []byte, now time.Duration, h *histogram) (used int, err error) {
-	from, to := b.load.window()
-	count, measured := uint64(0), uint64(0)
-	for used < len(p) && err == nil {
-		frame := p[used:]
+// take gets what comes over the bot's connection. An error ends the run.
+func (b *bot) take(p []byte, datagram bool) {
+	l, now, count := b.load, b.load.now(), uint64(0)
+	from, to := l.window()
+	b.taking.Lock()
+	defer b.taking.Unlock()
+	err := b.in.Take(p, datagram, func(frame []byte) (n int, err error) {
 		stamp, n := quick(frame)
 		if n == 0 {
 			stamp, n, err = b.cold(frame, now)
 		}
-		used += n
 		if err != nil || stamp == noStamp || b.stalls {
-			continue
+			return n, err
 		}
-		at, first := stampTime(stamp, now), time.Duration(0)
-		if b.load.cfg.Coalesce && b.repeated(frame, at) {
-			continue
+		at := stampTime(stamp, now)
+		first := b.first(frame, at)
+		if first <= at {
+			count++
 		}
-		if first = at; b.load.cfg.Latest {
-			first = b.replaced(frame, at)
-		}
-		count++
-		for ; first <= at; first += b.load.period { // values that it has replaced count with their age, but are no deliveries
+		for ; first <= at; first += l.period { // values that it has replaced count with their age, but are no deliveries
 			if first >= from && first < to {
-				measured++
-				h.add(now - first)
-				if now-first > lateDelivery {
-					b.late.Store(int64(now))
+				if l.latency.Add(now - first); now-first > lateDelivery {
+					l.behind.Store(int64(now))
 				}
 			}
 		}
+		return n, nil
+	})
+	b.bytes.Add(uint64(len(p)))
+	if b.deliveries.Add(count); err != nil {
+		l.ended(err)
 	}
-	if count > 0 {
-		b.deliveries.Add(count)
-		b.measured.Add(measured)
-	}
-	return used, err
 }
 
-// replaced returns when the first of the values was meant to be sent that the latest value in a frame stands for, itself included.
-func (b *bot) replaced(frame []byte, at time.Duration) time.Duration {
-	alias, _, err := fields.ReadUint(frame[2:])
-	if err != nil || frame[1] != byte(wire.FrameClientLatest) {
+// first returns when the first of the values was meant to be sent that the value in a frame stands for, itself included. That is after at for
+// a value that a client would drop: the agent sends one again on the stream if its datagram is not acknowledged in time.
+func (b *bot) first(frame []byte, at time.Duration) time.Duration {
+	if frame[1] != byte(wire.FrameClientLatest) {
 		return at
 	}
+	alias, _, _ := fields.ReadUint(frame[2:]) // the frame was read
 	last, known := b.newest[uint32(alias)]
-	b.newest[uint32(alias)] = at
-	if !known || at <= last {
-		return at
+	b.newest[uint32(alias)] = max(at, last)
+	switch period := b.load.period; {
+	case known && b.load.cfg.Coalesce && at <= last:
+		return at + period
+	case known && b.load.cfg.Latest && at > last:
+		return at - ((at-last+period/2)/period-1)*period
 	}
-	period := b.load.period
-	return at - ((at-last+period/2)/period-1)*period
-}
-
-// repeated reports whether the latest value in a frame is no newer than one that has come before, so that a client would drop it. The agent
-// sends a value again on the stream if its datagram is not acknowledged in time.
-func (b *bot) repeated(frame []byte, at time.Duration) bool {
-	alias, _, err := fields.ReadUint(frame[2:])
-	if err != nil || frame[1] != byte(wire.FrameClientLatest) {
-		return false
-	}
-	b.countedMu.Lock()
-	defer b.countedMu.Unlock()
-	if last, known := b.counted[uint32(alias)]; known && at <= last {
-		return true
-	}
-	if b.counted == nil {
-		b.counted = make(map[uint32]time.Duration)
-	}
-	b.counted[uint32(alias)] = at
-	return false
+	return at
 }
 
 // lateDelivery is the latency from which on a server counts as behind.
@@ -238,20 +209,20 @@ func (b *bot) cold(p []byte, now time.Duration) (stamp uint64, n int, err error)
 		stamp, err = readStamp(f.Value)
 		return stamp, n, err
 	case *wire.ClientWelcome:
-		err = b.say(b.load.enterCall(b.zone))
+		err = b.say(enterCall(b.zone))
 	case *wire.ClientReply:
 		if err = codeError("call", f.Code, f.Text); err == nil && f.Call == 1 { // the gate let it in
 			err = b.say(b.interest(1))
 		}
-		b.requests.answered(b.load, f.Call, now, &b.requests.calls)
+		b.answered(f.Call, now, &b.load.calls)
 	case *wire.ClientInterestDone:
 		b.open = true
 		if f.Code == wire.CodeClosed && b.settled { // replaced by the next one: a step that came soon after
-			b.requests.answered(b.load, f.Context, now, nil)
+			b.answered(f.Context, now, nil)
 			return noStamp, n, nil
 		}
 		err = codeError("interest", f.Code, f.Text)
-		b.requests.answered(b.load, f.Context, now, &b.requests.interests)
+		b.answered(f.Context, now, &b.load.interests)
 	case *wire.ClientEnterOwner:
 		b.own = f.Alias
 	case *wire.ClientEnter:
@@ -263,10 +234,8 @@ func (b *bot) cold(p []byte, now time.Duration) (stamp uint64, n int, err error)
 	case *wire.ClientLeave:
 		delete(b.seen, f.Alias)
 		delete(b.newest, f.Alias)
-	case *wire.ClientSchema:
-		err = errors.New("bench: the server is of another build: its schema differs")
 	default:
-		err = endError(f)
+		err = leanlink.Refusal(f)
 	}
 	b.settle()
 	return noStamp, n, err
@@ -297,15 +266,12 @@ func (b *bot) interest(context uint32) *wire.ClientAddInterest {
 }
 
 // enterCall asks the gate to let a client in.
-func (l *load) enterCall(zone do.Zone) *wire.ClientCall {
+func enterCall(zone do.Zone) *wire.ClientCall {
 	return &wire.ClientCall{
-		Call: 1, Ref: wire.UberDOGRef(gateNumber), Field: l.enter, Timeout: 30_000,
+		Call: 1, Ref: wire.UberDOGRef(gateNumber), Field: field("Gate", "Enter"), Timeout: 30_000,
 		Args: fields.AppendUint(fields.AppendArrayHeader(nil, 1), uint64(zone)),
 	}
 }
-
-// isShort reports whether an error may go away with more bytes.
-func isShort(err error) bool { return errors.Is(err, fields.ErrShort) }
 
 // say writes a frame that is not of the hot path.
 func (b *bot) say(f wire.Frame) error {
@@ -347,4 +313,130 @@ func (b *bot) appendSet(frame []byte, field fields.Number, value []byte) []byte 
 		b.set.Context = max(b.set.Context+1, 1)
 	}
 	return wire.AppendFrame(frame, &b.set)
+}
+
+// leanPerSocket is how many lean clients share a UDP socket and its receive buffer.
+const leanPerSocket = 256
+
+// connect makes the connection of a bot.
+func (l *load) connect(addr string, cfg link.DialConfig, b *bot) (link.Conn, error) {
+	if l.cfg.WebSocket {
+		return link.DialTLS(l.ctx, addr, cfg)
+	}
+	if l.lean == nil {
+		return l.dialer.Dial(l.ctx, addr, cfg)
+	}
+	to, err := net.ResolveUDPAddr("udp", addr)
+	if err != nil {
+		return nil, err
+	}
+	c, err := l.lean.Dial(l.ctx, to, cfg.TLS, b.take, l.ended)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// A stamp is the time at which an update was meant to be sent, in the three int16 of a Body's field: microseconds
+// since the run's zero in 15 and 14 bits, then a counter. It comes round after 9 minutes, so only differences of less
+// than half of that mean anything. The second and third value have bit 14 set, so that they take three bytes like most
+// int16, whenever in a run they are sent.
+
+const (
+	stampBits = 29
+	stampMask = 1<<stampBits - 1
+	stampHigh = 1 << 14
+)
+
+// appendStamp appends the value of a field.
+func appendStamp(dst []byte, at time.Duration, n uint16) []byte {
+	us := uint64(at/time.Microsecond) & stampMask
+	dst = fields.AppendArrayHeader(dst, 3)
+	dst = fields.AppendInt(dst, int64(us&0x7fff))
+	dst = fields.AppendInt(dst, int64(us>>15|stampHigh))
+	return fields.AppendInt(dst, int64(n&(stampHigh-1)|stampHigh))
+}
+
+// readStamp reads the stamp of a field's value.
+func readStamp(value []byte) (stamp uint64, err error) {
+	_, rest, err := fields.ReadArrayHeader(value)
+	var of [2]int64
+	for i := range of {
+		if err == nil {
+			of[i], rest, err = fields.ReadInt(rest)
+		}
+	}
+	if err != nil {
+		return noStamp, fmt.Errorf("bench: a delivery without a stamp: %w", err)
+	}
+	return uint64(of[1]&^stampHigh)<<15 + uint64(of[0]), nil
+}
+
+// stampTime is when an update with that stamp was meant to be sent, as of now.
+func stampTime(stamp uint64, now time.Duration) time.Duration {
+	us := now / time.Microsecond
+	age := (uint64(us) - stamp) & stampMask
+	if age > stampMask/2 {
+		age = 0 // sent a little before it was meant to be: no timer is that exact
+	}
+	return (us - time.Duration(age)) * time.Microsecond
+}
+
+// The bots of a full zone read millions of deliveries a second on one core. So quick reads the usual form by its bytes,
+// without a call for each member. All other frames are decoded by package wire.
+
+// quickMost is the longest delivery in the usual form: header, the frame's number, alias, serial, field, stamp.
+const quickMost = 2 + 5 + 5 + 5 + 1 + 3*3
+
+// uintLen is how long an unsigned number is that begins with a byte, up to 32 bits; 0: something else begins with it.
+var uintLen = func() (t [256]uint8) {
+	for c := range 0x80 {
+		t[c] = 1
+	}
+	t[0xcc], t[0xcd], t[0xce] = 2, 3, 5
+	return t
+}()
+
+// quick reads the stamp and the length of a delivery; length 0: it is something else.
+func quick(p []byte) (stamp uint64, n int) {
+	if len(p) < quickMost {
+		return 0, 0
+	}
+	before := 2 // alias and field
+	switch {
+	case p[0] == 0x94 && p[1] == byte(wire.FrameClientUpdate):
+	case p[0] == 0x95 && p[1] == byte(wire.FrameClientLatest):
+		before = 3
+	default:
+		return 0, 0
+	}
+	n = 2
+	for range before {
+		l := uintLen[p[n]]
+		if l == 0 {
+			return 0, 0
+		}
+		n += int(l)
+	}
+	if p[n] != 0x93 {
+		return 0, 0
+	}
+	n++
+	var of [3]uint64
+	for i := range of {
+		switch c := p[n]; {
+		case c < 0x80:
+			of[i] = uint64(c)
+			n++
+		case c == 0xcc:
+			of[i] = uint64(p[n+1])
+			n += 2
+		case c == 0xcd:
+			of[i] = uint64(p[n+1])<<8 | uint64(p[n+2])
+			n += 3
+		default:
+			return 0, 0
+		}
+	}
+	return of[0] | (of[1]&^stampHigh)<<15, n
 }

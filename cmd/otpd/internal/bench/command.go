@@ -33,9 +33,35 @@ type Commands struct {
 
 // Run runs one of the Commands until it is done or ctx ends.
 func Run(ctx context.Context, command any, log *slog.Logger) error {
-	return command.(interface {
-		run(ctx context.Context, log *slog.Logger) error
-	}).run(ctx, log)
+	switch c := command.(type) {
+	case *zoneCmd:
+		return c.measure(ctx, "zone", zoneMethod, c.launcher(), c.jobs)
+	case *playersCmd:
+		return c.measure(ctx, "players", playersMethod, c.launcher(), c.jobs)
+	case *stateCmd:
+		return c.measure(ctx, "state", stateMethod, c.launcher(), c.jobs)
+	case *routeCmd:
+		return c.measure(ctx, "route", routeMethod, new(launcher), c.jobs)
+	case *dbCmd:
+		c.log = log
+		return c.measure(ctx, "db", dbMethod, new(launcher), c.jobs)
+	case *loginCmd:
+		return c.measure(ctx, "login", loginMethod, c.launcher(), c.jobs)
+	case *idleCmd:
+		return c.measure(ctx, "idle", idleMethod, c.launcher(), c.jobs)
+	case *returnCmd:
+		return c.measure(ctx, "return", returnMethod, c.launcher(), c.jobs)
+	case *mixedCmd:
+		return c.measure(ctx, "mixed", mixedMethod, c.launcher(), c.jobs)
+	case *floorCmd:
+		return c.measure(ctx, "floor", floorMethod, c.launcher(), c.jobs)
+	case *clientsCmd:
+		zone := zoneCmd{zoneFlags: c.zoneFlags, serverFlags: serverFlags{Agents: []int{1}}}
+		return c.measure(ctx, "clients", zoneMethod, &launcher{running: c.Server}, zone.jobs)
+	case *showCmd:
+		return c.run()
+	}
+	return command.(*serverCmd).run(ctx, log)
 }
 
 // reportFlags say what becomes of a report.
@@ -139,7 +165,7 @@ type showCmd struct {
 	reportFlags
 }
 
-func (c *showCmd) run(context.Context, *slog.Logger) error {
+func (c *showCmd) run() error {
 	r, err := ReadReport(c.File)
 	if err != nil {
 		return err
@@ -162,10 +188,12 @@ func checkTimes(measured, warmup time.Duration) error {
 	return nil
 }
 
-// checkCount refuses a number that is not from 1 to most.
-func checkCount(n int, what string, most int) error {
-	if n < 1 || n > most {
-		return fmt.Errorf("%d %s: want 1 to %d: %w", n, what, most, ErrConfig)
+// checkCount refuses the first number that is not from 1 to most.
+func checkCount(what string, most int, numbers ...int) error {
+	for _, n := range numbers {
+		if n < 1 || n > most {
+			return fmt.Errorf("%d %s: want 1 to %d: %w", n, what, most, ErrConfig)
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -36,13 +37,8 @@ type dbCmd struct {
 	log *slog.Logger
 }
 
-func (c *dbCmd) run(ctx context.Context, log *slog.Logger) error {
-	c.log = log
-	return c.measure(ctx, "db", dbMethod, new(launcher), c.jobs)
-}
-
 func (c *dbCmd) jobs(*launcher) (jobs []job, err error) {
-	if err := checkTimes(c.For, c.Warmup); err != nil {
+	if err := cmp.Or(checkTimes(c.For, c.Warmup), checkCount("updates a second", 1_000_000, c.Rate...)); err != nil {
 		return nil, err
 	}
 	if c.Objects < 1 || c.Activate < 0 || c.List < 0 {
@@ -52,9 +48,6 @@ func (c *dbCmd) jobs(*launcher) (jobs []job, err error) {
 		jobs = append(jobs, job{name: name, settings: settings, run: func(ctx context.Context, _ Info) (sample, error) { return c.within(ctx, run) }})
 	}
 	for _, rate := range c.Rate {
-		if err := checkCount(rate, "updates a second", 1_000_000); err != nil {
-			return nil, err
-		}
 		add(fmt.Sprintf("commit %d/s of %d objects", rate, c.Objects), map[string]float64{"rate": float64(rate), "objects": float64(c.Objects)},
 			func(ctx context.Context, w *dbWorld) (sample, error) { return c.commit(ctx, w, rate) })
 	}
@@ -90,11 +83,11 @@ func dbSchema() (*do.Schema, error) {
 // dbWorld is the roles before a database, and a tool that speaks to them.
 type dbWorld struct {
 	*tool
+	closers
 	backend    database.Backend
 	schema     *do.Schema
 	partitions uint16
-	ids        []do.ID  // of the objects that are used
-	stops      []func() // of the roles, in the order of their start
+	ids        []do.ID // of the objects that are used
 }
 
 // within runs a measurement in a world of its own. Other rows in the database stay as they are.
@@ -126,11 +119,7 @@ func (c *dbCmd) within(ctx context.Context, f func(ctx context.Context, w *dbWor
 			return s, err
 		}
 	}
-	defer func() {
-		for i := len(w.stops) - 1; i >= 0; i-- {
-			w.stops[i]()
-		}
-	}()
+	defer w.Close() // if a role ends early, the measurement fails by itself
 	if err := c.start(w, opening); err != nil {
 		return s, err
 	}
@@ -159,22 +148,8 @@ func (c *dbCmd) start(w *dbWorld, opening database.Opening) error {
 	}
 	w.serve(s.Run)
 	w.tool = newTool(director)
-	w.stops = append(w.stops, w.leave)
+	w.add(func() error { w.leave(); return nil })
 	return nil
-}
-
-// serve runs a role until the world stops.
-func (w *dbWorld) serve(run func(context.Context) error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = run(ctx) // if a role ends early, the measurement fails by itself
-	}()
-	w.stops = append(w.stops, func() {
-		cancel()
-		<-done
-	})
 }
 
 // value is the value of Gold.
@@ -268,13 +243,13 @@ func (c *dbCmd) commit(ctx context.Context, w *dbWorld, rate int) (s sample, err
 			done++
 			if n := int(b.(*wire.Done).Context) - 1; n >= skip {
 				last = time.Now()
-				h.add(last.Sub(intended(n)))
+				h.Add(last.Sub(intended(n)))
 			}
 		}
 	}
 	took := last.Sub(intended(skip)).Seconds()
-	s.values = map[string]float64{"operations_per_s": float64(h.n) / took, "server_cores": (ownUsage().CPU() - before.CPU()) / took}
-	h.quantiles(s.values, "")
+	s.values = map[string]float64{"operations_per_s": float64(h.Count()) / took, "server_cores": (ownUsage().CPU() - before.CPU()) / took}
+	quantiles(&h, s.values, "")
 	return s, nil
 }
 

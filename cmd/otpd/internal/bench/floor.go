@@ -1,18 +1,20 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
+	"github.com/otpd/otpd/internal/floor"
 	"github.com/otpd/otpd/internal/link"
 )
 
@@ -25,10 +27,6 @@ type floorCmd struct {
 	Warmup time.Duration `default:"1s" help:"Time under load before it, where there is a rate."`
 	placeFlags
 	runFlags
-}
-
-func (c *floorCmd) run(ctx context.Context, _ *slog.Logger) error {
-	return c.measure(ctx, "floor", floorMethod, c.launcher(), c.jobs)
 }
 
 func (c *floorCmd) jobs(*launcher) ([]job, error) {
@@ -54,16 +52,15 @@ const (
 
 const echoSize = 16
 
-// serveFlood writes until the client closes the stream.
-func serveFlood(stream *quic.Stream) error {
-	if _, err := stream.Read(make([]byte, 1)); err != nil {
-		return err
+// serveStream echoes, or writes until the client closes the connection.
+func serveStream(conn *quic.Conn) {
+	stream, err := conn.AcceptStream(conn.Context())
+	if err == nil && conn.ConnectionState().TLS.NegotiatedProtocol == alpnEcho {
+		_, _ = io.Copy(stream, stream)
+		return
 	}
-	chunk := make([]byte, 64<<10)
-	for {
-		if _, err := stream.Write(chunk); err != nil {
-			return err
-		}
+	for chunk := make([]byte, 64<<10); err == nil; {
+		_, err = stream.Write(chunk)
 	}
 }
 
@@ -71,18 +68,12 @@ func serveFlood(stream *quic.Stream) error {
 const writevPieces, writevPiece = 64, 1200
 
 // floodTCP writes to a TCP connection until the client closes it.
-func floodTCP(conn net.Conn) error {
+func floodTCP(conn net.Conn) {
 	defer conn.Close()
-	one := make([]byte, writevPiece)
-	pieces := make(net.Buffers, writevPieces)
-	for {
-		left := pieces
-		for i := range left {
-			left[i] = one
-		}
-		if _, err := left.WriteTo(conn); err != nil {
-			return err
-		}
+	all, pieces := slices.Repeat([][]byte{make([]byte, writevPiece)}, writevPieces), make(net.Buffers, writevPieces)
+	for err := error(nil); err == nil; {
+		left := pieces[:copy(pieces, all)] // WriteTo consumes them
+		_, err = left.WriteTo(conn)
 	}
 }
 
@@ -123,13 +114,9 @@ func readTCP(ctx context.Context, server Info, d time.Duration) (sample, error) 
 
 // dialBare opens a stream of a bare server for one of its services.
 func dialBare(ctx context.Context, server Info, alpn string) (*quic.Conn, *quic.Stream, error) {
-	pin, err := server.pin()
-	if err != nil {
-		return nil, nil, err
-	}
-	config := link.Pinned(pin)
+	config := server.tls()
 	config.NextProtos = []string{alpn}
-	conn, err := quic.DialAddr(ctx, server.Addrs[0], config, &quic.Config{})
+	conn, err := quic.DialAddr(ctx, cmp.Or(server.Streams, server.Addrs[0]), config, nil) // earlier builds have one port
 	if err != nil {
 		return nil, nil, fmt.Errorf("bench: %w", err)
 	}
@@ -156,21 +143,11 @@ const echoHz = 10
 
 // echo measures two clients that send half a period apart.
 func echo(ctx context.Context, server Info, warmup, d time.Duration) (sample, error) {
-	var wg sync.WaitGroup
-	both, errs := make([]histogram, 2), make([]error, 2)
-	const period = time.Second / echoHz
-	begin := time.Now().Add(10 * time.Millisecond)
-	for i := range both {
-		wg.Go(func() { errs[i] = echoOne(ctx, server, begin.Add(period*time.Duration(i)/2), warmup, d, &both[i]) })
-	}
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
-		return sample{}, err
-	}
-	both[0].merge(&both[1])
-	s := sample{values: map[string]float64{}}
-	both[0].quantiles(s.values, "")
-	return s, nil
+	h, begin := new(histogram), time.Now().Add(10*time.Millisecond)
+	err := atOnce(ctx, 2, 2, func(ctx context.Context, i int) error {
+		return echoOne(ctx, server, begin.Add(time.Duration(i)*time.Second/echoHz/2), warmup, d, h)
+	})
+	return sample{values: quantiles(h, map[string]float64{}, "")}, err
 }
 
 func echoOne(ctx context.Context, server Info, begin time.Time, warmup, d time.Duration, h *histogram) (err error) {
@@ -200,8 +177,48 @@ func echoOne(ctx context.Context, server Info, begin time.Time, warmup, d time.D
 			return errors.New("bench: the echo is of something else")
 		}
 		if !due.Before(begin.Add(warmup)) {
-			h.add(time.Since(due))
+			h.Add(time.Since(due))
 		}
 	}
+	return nil
+}
+
+// startBare starts the floor for zones, and the services that bench floor measures.
+func (s *Server) startBare(_ context.Context, cfg ServerConfig) error {
+	cert, err := link.DevCertificate(time.Now(), "127.0.0.1")
+	if err != nil {
+		return err
+	}
+	zones, err := floor.Serve(floor.Config{Listen: link.ListenConfig{Addr: cfg.Listen, TLS: link.Serving(cert)}, Flush: cfg.Flush})
+	if err != nil {
+		return err
+	}
+	s.add(zones.Close)
+	services := link.Serving(cert)
+	services.NextProtos = []string{alpnFlood, alpnEcho}
+	streams, err := quic.ListenAddr("127.0.0.1:0", services, nil)
+	if err != nil {
+		return err
+	}
+	s.add(streams.Close)
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	s.add(tcp.Close)
+	// Each of these ends with its listener or its client.
+	go func() {
+		for conn, err := streams.Accept(context.Background()); err == nil; conn, err = streams.Accept(context.Background()) {
+			go serveStream(conn)
+		}
+	}()
+	go func() {
+		for conn, err := tcp.Accept(); err == nil; conn, err = tcp.Accept() {
+			go floodTCP(conn)
+		}
+	}()
+	pin := link.Pin(cert)
+	s.info.Addrs, s.info.Pin = []string{zones.Addr().String()}, hex.EncodeToString(pin[:])
+	s.info.Streams, s.info.TCP = streams.Addr().String(), tcp.Addr().String()
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net"
+	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -13,9 +15,11 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/leanlink"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/wire"
 )
 
 // loadConfig says what the clients of one run do.
@@ -61,13 +65,12 @@ func (c *loadConfig) validate() error {
 // load is the clients' side of a run: the bots, and the pacers that let them send.
 type load struct {
 	// Set before the bots, then read-only.
-	cfg                        loadConfig
-	period                     time.Duration // between two updates of a bot
-	schema                     *do.Schema
-	pos, last, say, ask, enter fields.Number
-	zero                       time.Time // of stamps
-	ctx                        context.Context
-	cancel                     context.CancelCauseFunc // with what ended the run
+	cfg                 loadConfig
+	period              time.Duration // between two updates of a bot
+	pos, last, say, ask fields.Number
+	zero                time.Time // of stamps
+	ctx                 context.Context
+	cancel              context.CancelCauseFunc // with what ended the run
 
 	from, to atomic.Int64  // the measured time, since zero
 	settled  chan struct{} // one for each bot that sees all it should
@@ -77,37 +80,33 @@ type load struct {
 	dialer   link.Dialer   // all bots share sockets: that leaves the clients' core more time
 	lean     *leanlink.Net // instead of dialer; may be nil
 
+	// Of what was due in the measured time: how long it took, and how late updates were sent.
+	latency, chats, calls, interests, late histogram
+
+	behind atomic.Int64 // when the last delivery came that was late, since zero
+
 	bots    []*bot
 	pacers  []*pacer
 	entered time.Time     // when all were in
 	resumed time.Duration // when the server went on after a pause
 }
 
-func newLoad(ctx context.Context, cfg loadConfig) (*load, error) {
-	registry, err := newRegistry()
-	if err != nil {
-		return nil, err
-	}
-	schema := registry.Schema()
-	number := func(class, field string) fields.Number { return schema.Class(class).FieldByName(field).Number }
+func newLoad(ctx context.Context, cfg loadConfig) *load {
 	l := &load{
-		cfg: cfg, period: time.Duration(float64(time.Second) / cfg.Hz), schema: schema, zero: time.Now(), settled: make(chan struct{}, cfg.Clients),
-		pos: number("Body", "Pos"), last: number("Body", "Last"), say: number("Body", "Say"), ask: number("Body", "Ask"), enter: number("Gate", "Enter"),
+		cfg: cfg, period: time.Duration(float64(time.Second) / cfg.Hz), zero: time.Now(), settled: make(chan struct{}, cfg.Clients),
+		pos: field("Body", "Pos"), last: field("Body", "Last"), say: field("Body", "Say"), ask: field("Body", "Ask"),
 	}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	l.stalling.Store(int64(cfg.Stall))
 	l.from.Store(math.MaxInt64)
 	l.to.Store(math.MaxInt64)
-	return l, nil
+	return l
 }
 
 // run runs the clients against a server, and measures.
 func (c loadConfig) run(ctx context.Context, server Info) (sample, error) {
 	debug.FreeOSMemory() // what earlier runs left is collected now, and not while the clients are timed
-	l, err := newLoad(ctx, c)
-	if err != nil {
-		return sample{}, err
-	}
+	l := newLoad(ctx, c)
 	begin := time.Now()
 	before, after, err := l.run(server)
 	if closed := l.close(); err == nil {
@@ -145,15 +144,15 @@ const (
 )
 
 // enterAll connects the bots, deals them out over the zones, and waits until each sees all bodies of its zone.
-func (l *load) enterAll(server Info) error {
+func (l *load) enterAll(server Info) (err error) {
 	late := time.AfterFunc(enterTime, func() { l.cancel(fmt.Errorf("bench: not all clients came in within %v", enterTime)) })
 	defer late.Stop()
-	pin, err := server.pin()
-	if err != nil {
-		return err
-	}
 	if l.cfg.Lean && !l.cfg.WebSocket {
-		if l.lean, err = openLean(server, l.cfg.Clients); err != nil {
+		addr, err := net.ResolveUDPAddr("udp", server.Addrs[0])
+		if err != nil {
+			return err
+		}
+		if l.lean, err = leanlink.New(1+l.cfg.Clients/leanPerSocket, addr); err != nil {
 			return err
 		}
 	}
@@ -169,7 +168,7 @@ func (l *load) enterAll(server Info) error {
 		case server.Bare:
 			b.want, b.hears = 0, b.hears+1 // the server does not announce others, and sends updates to their sender, too
 		}
-		if err := l.dial(addr, pin, b); err != nil {
+		if err := l.dial(addr, server.tls(), b); err != nil {
 			return err
 		}
 		l.bots[i] = b
@@ -317,7 +316,7 @@ func (l *load) drain() error {
 		return err
 	}
 	return errors.Join(
-		until(drainTime, func() bool { return l.sums().measured >= expected }),
+		until(drainTime, func() bool { return l.latency.Count() >= expected }),
 		until(ejectTime, func() bool { return l.stalling.Load() <= 0 }),
 	)
 }
@@ -356,7 +355,6 @@ type pacer struct {
 	// Owned by run, and free again when done is closed.
 	sent     uint64 // updates meant to be sent in the measured time
 	expected uint64 // deliveries of those
-	late     histogram
 }
 
 // leanEvery is how often the updates of lean clients are sent: all that are due, by one system call.
@@ -390,7 +388,7 @@ func (p *pacer) run() {
 		if due >= from {
 			p.sent++
 			p.expected += uint64(b.hears)
-			p.late.add(p.load.now() - due)
+			p.load.late.Add(p.load.now() - due)
 		}
 		if err == nil {
 			err = b.send(due, k/len(p.bots), p.bots)
@@ -400,4 +398,149 @@ func (p *pacer) run() {
 			return
 		}
 	}
+}
+
+// look is what both sides have used and counted up to a moment.
+type look struct {
+	at              time.Duration
+	server, clients Usage
+	machine         float64 // CPU seconds of all processes; 0: unknown
+	sums            sums
+}
+
+// look reads the counters of both sides; query is for the server's.
+func (l *load) look(server Info, query string) (s look, err error) {
+	s.machine = cputime.Sum("/proc/stat", 1, 2, 3, 6, 7) / 100 // user, nice, system, irq and softirq
+	s.clients, s.sums, s.at = ownUsage(), l.sums(), l.now()
+	return s, get(l.ctx, server.Control, "/usage"+query, &s.server)
+}
+
+// sums are what all bots have counted.
+type sums struct {
+	deliveries, bytes, wire uint64
+	packets, back           uint64 // to and from the clients
+}
+
+// wireOverhead is the IPv4 and UDP headers of a packet.
+const wireOverhead = 28
+
+func (l *load) sums() (s sums) {
+	for _, b := range l.bots { // all are connected
+		s.deliveries += b.deliveries.Load()
+		s.bytes += b.bytes.Load()
+		if c, ok := b.conn.(link.Counter); ok {
+			t := c.Traffic()
+			s.wire += t.BytesIn + wireOverhead*t.PacketsIn
+			s.packets += t.PacketsIn
+			s.back += t.PacketsOut
+		}
+	}
+	return s
+}
+
+// The notes to a row: what a reader must know to judge the figures.
+const (
+	noteLimited  = "limited by the clients' side, which was full or late: the server may do better"
+	noteTogether = "server and clients are one process: their CPU cannot be told apart"
+	noteUnbound  = "server and clients share the cores (--pin binds each to its own)"
+	noteOthers   = "other processes kept more than a tenth of a core busy: do not compare"
+	noteMissing  = "some deliveries did not come in time"
+)
+
+// Above these the clients' side may be what limits a run.
+const (
+	fullCores = 0.95 // of the cores that it may use
+	lateMS    = 5    // of the 99th percentile
+)
+
+// spent is what both sides used between two looks. late is how late updates were sent; it may be empty.
+func spent(server Info, a, b look, late *histogram) sample {
+	wall, ours := (b.at - a.at).Seconds(), b.clients.CPU()-a.clients.CPU()
+	s := sample{values: map[string]float64{"client_cores": ours / wall}}
+	s.limited = s.values["client_cores"] >= fullCores*float64(b.clients.Procs) || milliseconds(late.Quantile(0.99)) > lateMS
+	if s.limited {
+		s.notes = append(s.notes, noteLimited)
+	}
+	if server.PID == os.Getpid() {
+		s.notes = append(s.notes, noteTogether)
+	} else {
+		cpu := b.server.CPU() - a.server.CPU()
+		ours += cpu
+		s.values["server_cores"] = cpu / (float64(b.server.Unix-a.server.Unix) / 1e9)
+		s.values["server_rss_mb"], s.values["server_heap_mb"] = float64(b.server.RSS)/1e6, float64(b.server.Heap)/1e6
+		s.values["server_gcs"] = float64(b.server.GCs - a.server.GCs)
+		if server.Pinned < 0 {
+			s.notes = append(s.notes, noteUnbound)
+		}
+	}
+	if a.machine > 0 {
+		others := max((b.machine-a.machine-ours)/wall, 0) // cores that other processes of the machine kept busy
+		s.values["others_cores"] = others
+		if others > 0.1 {
+			s.notes = append(s.notes, noteOthers)
+		}
+	}
+	return s
+}
+
+// sample sums up a run that is closed.
+func (l *load) sample(server Info, a, b look) (sample, error) {
+	updates, expected := uint64(0), uint64(0)
+	for _, p := range l.pacers {
+		updates, expected = updates+p.sent, expected+p.expected
+	}
+	if updates == 0 {
+		return sample{}, fmt.Errorf("bench: no update was due in the measured time: measure for longer")
+	}
+	s := spent(server, a, b, &l.late)
+	v, came := s.values, l.latency.Count()
+	quantiles(&l.latency, v, "")
+	quantiles(&l.late, v, "late_")
+	v["updates"], v["expected"], v["deliveries"] = float64(updates), float64(expected), float64(came)
+	v["missing"] = float64(expected - min(came, expected))
+	n := float64(max(b.sums.deliveries-a.sums.deliveries, 1))
+	if server.Bare {
+		// What it says to those that had set it is an acknowledgement, and no delivery.
+		others := 1 - float64(updates)/float64(max(expected, 1))
+		v["expected"], v["deliveries"] = math.Round(v["expected"]*others), math.Round(v["deliveries"]*others)
+		n *= others
+	}
+	v["deliveries_per_s"] = n / (b.at - a.at).Seconds()
+	v["bytes_per_delivery"], v["frame_bytes_per_delivery"] = float64(b.sums.wire-a.sums.wire)/n, float64(b.sums.bytes-a.sums.bytes)/n
+	v["packets_per_delivery"], v["packets_back_per_delivery"] = float64(b.sums.packets-a.sums.packets)/n, float64(b.sums.back-a.sums.back)/n
+	if server.PID != os.Getpid() {
+		v["server_cpu_s_per_million"] = (b.server.CPU() - a.server.CPU()) / n * 1e6
+		v["server_allocs_per_delivery"] = float64(b.server.Allocs-a.server.Allocs) / n
+	}
+	if v["missing"] > 0 && !l.cfg.Coalesce {
+		s.notes = append(s.notes, noteMissing)
+	}
+	if l.cfg.life != nil {
+		l.walked(v)
+	}
+	if l.cfg.Pause > 0 {
+		v["recovery_s"] = l.recovery().Seconds()
+	}
+	if l.cfg.Stall > 0 {
+		s.notes = append(s.notes, l.stallNote(v))
+	}
+	return s, nil
+}
+
+// recovery is for how long deliveries were late after the server had been stopped.
+func (l *load) recovery() time.Duration { return max(time.Duration(l.behind.Load())-l.resumed, 0) }
+
+// stallNote says what became of the bots that stopped reading.
+func (l *load) stallNote(v map[string]float64) string {
+	ejected, after, reason := 0, time.Duration(0), wire.Reason(0)
+	for _, b := range l.bots {
+		if b.ejectedAfter > 0 {
+			ejected, after, reason = ejected+1, max(after, b.ejectedAfter), b.ejectedFor
+		}
+	}
+	if ejected == 0 {
+		return fmt.Sprintf("clients that stopped to read: %d, and none was ejected", l.cfg.Stall)
+	}
+	v["ejected_after_s"] = after.Seconds()
+	return fmt.Sprintf("clients that stopped to read: %d; ejected: %d, with reason %d (%s)", l.cfg.Stall, ejected, reason, reason.Info().Text)
 }

@@ -40,9 +40,9 @@ func TestPlayersChatAndChangeZones(t *testing.T) {
 
 // A server that was stopped is behind, and then not any more.
 func TestRecoveryAfterAPause(t *testing.T) {
-	l := &load{resumed: time.Second, bots: []*bot{{}, {}}}
+	l := &load{resumed: time.Second}
 	require.Zero(t, l.recovery())
-	l.bots[1].late.Store(int64(1500 * time.Millisecond))
+	l.behind.Store(int64(1500 * time.Millisecond))
 	require.Equal(t, 500*time.Millisecond, l.recovery())
 }
 

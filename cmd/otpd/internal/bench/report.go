@@ -8,6 +8,8 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
+	"text/tabwriter"
 	"time"
 )
 
@@ -64,7 +66,7 @@ type job struct {
 
 // measure runs all jobs in turn, the given number of times, so that a change on the machine affects all of them.
 func measure(ctx context.Context, start *launcher, runs int, jobs []job, progress func(string)) (*Report, error) {
-	if err := checkCount(runs, "runs", 100); err != nil {
+	if err := checkCount("runs", 100, runs); err != nil {
 		return nil, err
 	}
 	r := &Report{Runs: runs, Machine: thisMachine(), Commit: commit(), Time: time.Now().UTC().Format(time.RFC3339)}
@@ -138,4 +140,302 @@ func (r *Report) row(name string) *Row {
 		}
 	}
 	return nil
+}
+
+// Text is the report for people: a table of its rows, or all values of its only row; then what a reader must know to
+// judge them.
+func (r *Report) Text() string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	if len(r.Rows) == 1 {
+		fmt.Fprintf(w, "load\t%s\n", r.Rows[0].Name)
+		for _, m := range r.present(false) {
+			s := r.Rows[0].Values[m.name]
+			fmt.Fprintf(w, "%s\t%s\n", m.head(), s.text())
+		}
+	} else {
+		for _, line := range r.cells() {
+			fmt.Fprintln(w, strings.Join(line, "\t"))
+		}
+	}
+	_ = w.Flush() // a Builder takes everything
+	b.WriteString(r.foot())
+	return b.String()
+}
+
+// Markdown is the table for a page.
+func (r *Report) Markdown() string {
+	var b strings.Builder
+	for i, line := range r.cells() {
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(line, " | "))
+		if i == 0 {
+			b.WriteString(strings.Repeat("|---", len(line)) + "|\n")
+		}
+	}
+	for i, note := range r.notes() {
+		fmt.Fprintf(&b, "\n[%d] %s\n", i+1, note)
+	}
+	return b.String()
+}
+
+// present are the metrics that some row has: all, or only columns.
+func (r *Report) present(onlyColumns bool) (out []metric) {
+	for _, m := range allMetrics {
+		has := func(row *Row) bool { _, ok := row.Values[m.name]; return ok }
+		if (m.column || !onlyColumns) && slices.ContainsFunc(r.Rows, has) {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// cells is the table, its head first. Numbers behind a row's name point to its notes.
+func (r *Report) cells() [][]string {
+	shown := r.present(true)
+	head := []string{"load"}
+	for _, m := range shown {
+		head = append(head, m.head())
+	}
+	out := [][]string{head}
+	notes := r.notes()
+	for _, row := range r.Rows {
+		name := row.Name
+		for _, note := range row.Notes {
+			name += fmt.Sprintf(" [%d]", slices.Index(notes, note)+1)
+		}
+		line := []string{name}
+		for _, m := range shown {
+			text := ""
+			if s, ok := row.Values[m.name]; ok {
+				text = s.text()
+			}
+			line = append(line, text)
+		}
+		out = append(out, line)
+	}
+	return out
+}
+
+// notes are the notes of all rows, each once.
+func (r *Report) notes() (out []string) {
+	for _, row := range r.Rows {
+		for _, note := range row.Notes {
+			if !slices.Contains(out, note) {
+				out = append(out, note)
+			}
+		}
+	}
+	return out
+}
+
+// foot says where and how it was measured.
+func (r *Report) foot() string {
+	var b strings.Builder
+	for i, note := range r.notes() {
+		fmt.Fprintf(&b, "note [%d] %s\n", i+1, note)
+	}
+	if r.Runs > 1 {
+		fmt.Fprintf(&b, "median of %d runs (lowest-highest)\n", r.Runs)
+	}
+	m := r.Machine
+	fmt.Fprintf(&b, "%d cores %s, %s/%s %s, %s", m.Cores, m.CPU, m.OS, m.Arch, m.Kernel, m.Go)
+	if m.Huge != "" {
+		fmt.Fprintf(&b, ", huge pages: %s", m.Huge)
+	}
+	fmt.Fprintf(&b, "; commit %s\n", r.Commit)
+	b.WriteString(wrap("method: "+r.Method, 120))
+	return b.String()
+}
+
+// wrap breaks text into lines of at most so many bytes, where words allow it.
+func wrap(text string, width int) string {
+	var b strings.Builder
+	line := 0
+	for word := range strings.FieldsSeq(text) {
+		switch {
+		case line == 0:
+		case line+1+len(word) > width:
+			b.WriteByte('\n')
+			line = 0
+		default:
+			b.WriteByte(' ')
+			line++
+		}
+		b.WriteString(word)
+		line += len(word)
+	}
+	return b.String() + "\n"
+}
+
+// Compare is the change of each value against an earlier report: rows are matched by name. A change counts only if
+// the runs of both do not overlap.
+func (r *Report) Compare(before *Report) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "against commit %s of %s\n", before.Commit, before.Time)
+	if before.Machine != r.Machine {
+		b.WriteString("the machines differ: do not compare times\n")
+	}
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	matched := false
+	for _, row := range r.Rows {
+		old := before.row(row.Name)
+		if old == nil {
+			continue
+		}
+		for _, m := range r.present(false) {
+			was, ok := old.Values[m.name]
+			is, has := row.Values[m.name]
+			if !ok || !has || m.better == 0 {
+				continue
+			}
+			matched = true
+			fmt.Fprintf(w, "%s\t%s\t%s\t-> %s\t%s\n", row.Name, m.head(), was.text(), is.text(), change(m, was, is))
+		}
+	}
+	_ = w.Flush()
+	if !matched {
+		b.WriteString("no row of the same name\n")
+	}
+	return b.String()
+}
+
+// change says what became of a value.
+func change(m metric, was, is Stat) string {
+	if was.Median == is.Median {
+		return "same"
+	}
+	percent := ""
+	if was.Median != 0 {
+		percent = fmt.Sprintf("%+.1f %%", (is.Median/was.Median-1)*100)
+	}
+	switch {
+	case len(was.Runs) < 2 || len(is.Runs) < 2:
+		return percent + " (a single run says little)"
+	case is.Min <= was.Max && was.Min <= is.Max:
+		return percent + " (runs overlap)"
+	case (is.Median > was.Median) == (m.better > 0):
+		return percent + " better"
+	default:
+		return percent + " worse"
+	}
+}
+
+// metric is how a value is shown. Its name, with the unit in it, is its key in JSON.
+type metric struct {
+	name, label, unit string
+	better            int  // -1: less is better, 1: more is, 0: neither
+	column            bool // shown in tables of several rows; a single row and the JSON have everything
+}
+
+// allMetrics are the values that rows can have, in the order of tables.
+var allMetrics = []metric{
+	{"players", "players", "", 1, true},
+	{"hz", "highest rate", "Hz", 1, true},
+	{"packets_per_s", "packets", "/s", 1, true},
+	{"deliveries_per_s", "deliveries", "/s", 1, true},
+	{"operations_per_s", "operations", "/s", 1, true},
+	{"ns_per_operation", "time of one", "ns", -1, true},
+	{"mb_per_s", "throughput", "MB/s", 1, true},
+	{"sessions", "sessions", "", 0, true},
+	{"p50_ms", "p50", "ms", -1, true},
+	{"p99_ms", "p99", "ms", -1, true},
+	{"p999_ms", "p99.9", "ms", -1, true},
+	{"max_ms", "max", "ms", -1, true},
+	{"all_s", "all", "s", -1, true},
+	{"recovery_s", "behind after the pause", "s", -1, true},
+	{"server_ms_per_return", "server CPU of one", "ms", -1, true},
+	{"client_ms_per_return", "client CPU of one", "ms", -1, true},
+	{"quiet_p99_ms", "others' p99, quiet", "ms", -1, true},
+	{"others_p99_ms", "others' p99 meanwhile", "ms", -1, true},
+	{"heap_growth_mb", "heap grows", "MB", -1, false},
+	{"rss_growth_mb", "memory grows", "MB", -1, false},
+	{"goroutine_growth", "goroutines more", "", -1, false},
+	{"file_growth", "descriptors more", "", -1, false},
+	{"median_ms", "median", "ms", -1, true},
+	{"first_ms", "first entry", "ms", -1, true},
+	{"chat_p50_ms", "chat p50", "ms", -1, false},
+	{"chat_p99_ms", "chat p99", "ms", -1, false},
+	{"call_p50_ms", "call p50", "ms", -1, false},
+	{"call_p99_ms", "call p99", "ms", -1, false},
+	{"open_p50_ms", "interest p50", "ms", -1, false},
+	{"open_p99_ms", "interest p99", "ms", -1, false},
+	{"server_cpu_s_per_million", "server CPU", "s/M", -1, true},
+	{"cpu_ms_per_login", "server CPU of one", "ms", -1, true},
+	{"cpu_us_per_session_s", "server CPU of one", "us/s", -1, true},
+	{"bytes_per_delivery", "bytes on the wire", "B", -1, true},
+	{"frame_bytes_per_delivery", "bytes of frames", "B", -1, false},
+	{"packets_per_delivery", "packets", "", -1, true},
+	{"packets_back_per_delivery", "packets back", "", -1, true},
+	{"allocs_per_operation", "allocations", "", -1, true},
+	{"server_allocs_per_delivery", "allocations", "", -1, true},
+	{"bytes_per_object", "memory of one", "B", -1, true},
+	{"heap_bytes_per_object", "of that heap", "B", -1, true},
+	{"bytes_per_session", "memory of one", "B", -1, true},
+	{"heap_bytes_per_session", "of that heap", "B", -1, true},
+	{"away_bytes_per_session", "memory of one without a connection", "B", -1, true},
+	{"goroutines_per_session", "goroutines of one", "", -1, false},
+	{"retries", "told to wait", "", -1, true},
+	{"ejected_after_s", "ejected after", "s", -1, true},
+	{"server_rss_mb", "server memory", "MB", -1, true},
+	{"server_heap_mb", "server heap", "MB", -1, false},
+	{"server_gcs", "collections", "", 0, false},
+	{"server_cores", "server", "cores", -1, true},
+	{"client_cores", "clients", "cores", 0, true},
+	{"others_cores", "others", "cores", 0, false},
+	{"late_p50_ms", "lateness p50", "ms", 0, false},
+	{"late_p99_ms", "lateness p99", "ms", 0, false},
+	{"late_max_ms", "lateness max", "ms", 0, false},
+	{"updates", "updates", "", 0, false},
+	{"expected", "expected", "", 0, false},
+	{"deliveries", "came", "", 0, false},
+	{"missing", "missing", "", -1, false},
+	{"enter_s", "to come in", "s", -1, false},
+}
+
+// head is the metric as a column's title.
+func (m metric) head() string {
+	if m.unit == "" || m.unit == "/s" {
+		return m.label + m.unit
+	}
+	return m.label + " " + m.unit
+}
+
+// findMetric is the metric of a name; an unknown one is shown by it.
+func findMetric(name string) metric {
+	for _, m := range allMetrics {
+		if m.name == name {
+			return m
+		}
+	}
+	return metric{name: name, label: name}
+}
+
+// number is v for people: three digits or more, thousands as k and millions as M.
+func number(v float64) string {
+	switch a := math.Abs(v); {
+	case a >= 1e7:
+		return fmt.Sprintf("%.1f M", v/1e6)
+	case a >= 1e6:
+		return fmt.Sprintf("%.2f M", v/1e6)
+	case a >= 1e5:
+		return fmt.Sprintf("%.0f k", v/1e3)
+	case a >= 1e4:
+		return fmt.Sprintf("%.1f k", v/1e3)
+	case a >= 100 || v == math.Trunc(v):
+		return fmt.Sprintf("%.0f", v)
+	case a >= 10:
+		return fmt.Sprintf("%.1f", v)
+	case a >= 0.1:
+		return fmt.Sprintf("%.2f", v)
+	default:
+		return fmt.Sprintf("%.2g", v)
+	}
+}
+
+// text is the median, with the spread behind it if there were several runs.
+func (s Stat) text() string {
+	if len(s.Runs) < 2 || s.Min == s.Max {
+		return number(s.Median)
+	}
+	return fmt.Sprintf("%s (%s-%s)", number(s.Median), number(s.Min), number(s.Max))
 }

@@ -1,10 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -28,12 +28,8 @@ type routeCmd struct {
 	runFlags
 }
 
-func (c *routeCmd) run(ctx context.Context, _ *slog.Logger) error {
-	return c.measure(ctx, "route", routeMethod, new(launcher), c.jobs)
-}
-
 func (c *routeCmd) jobs(*launcher) (jobs []job, err error) {
-	if err := checkTimes(c.For, 0); err != nil {
+	if err := cmp.Or(checkTimes(c.For, 0), checkCount("receivers", 10_000, c.Receivers...)); err != nil {
 		return nil, err
 	}
 	if c.Size < 1 || c.Size > 1<<20 || c.Batch < 1 || c.Batch > 1<<16 {
@@ -46,9 +42,6 @@ func (c *routeCmd) jobs(*launcher) (jobs []job, err error) {
 		})
 	}
 	for _, n := range c.Receivers {
-		if err := checkCount(n, "receivers", 10_000); err != nil {
-			return nil, err
-		}
 		add("one goroutine", n, false, c.alone)
 	}
 	for _, n := range c.Receivers {
@@ -111,10 +104,7 @@ func (c *routeCmd) alone(_ context.Context, receivers int) (sample, error) {
 		}
 	}
 	took, err := repeat(c.For, once)
-	if err != nil {
-		return sample{}, err
-	}
-	return sample{values: took.values("deliveries_per_s")}, nil
+	return took.sample("deliveries_per_s"), err
 }
 
 // receive takes n messages. Those that are timed carry their time as the context of a question.
@@ -128,7 +118,7 @@ func receive(ctx context.Context, p *messagedirector.Participant, n int, zero ti
 		n -= len(messages)
 		for i := range messages {
 			if b, ok := messages[i].Body.(*wire.GetLocation); ok {
-				h.add(time.Since(zero) - time.Duration(b.Context)*time.Microsecond)
+				h.Add(time.Since(zero) - time.Duration(b.Context)*time.Microsecond)
 			}
 		}
 	}
@@ -145,13 +135,13 @@ func (c *routeCmd) transfer(ctx context.Context, sender *messagedirector.Partici
 	out := c.messages()
 	zero := time.Now()
 	const step = 64 // batches between two looks at the clock
-	latencies, errs := make([]histogram, len(ps)), make([]error, len(ps)+1)
+	latency, errs := new(histogram), make([]error, len(ps)+1)
 	// How many there will be is known at the end only: receivers work in rounds.
 	took, err := repeat(c.For, func() (int, error) {
 		var wg sync.WaitGroup
 		n := step * c.Batch
 		for i, p := range ps {
-			wg.Go(func() { errs[i] = receive(ctx, p, n, zero, &latencies[i]) })
+			wg.Go(func() { errs[i] = receive(ctx, p, n, zero, latency) })
 		}
 		for k := range step {
 			if k%4 == 0 { // one message of 4 batches is timed
@@ -170,12 +160,8 @@ func (c *routeCmd) transfer(ctx context.Context, sender *messagedirector.Partici
 	if err != nil {
 		return sample{}, errors.Join(context.Cause(ctx), err)
 	}
-	var all histogram
-	for i := range latencies {
-		all.merge(&latencies[i])
-	}
-	s := sample{values: took.values("deliveries_per_s")}
-	all.quantiles(s.values, "")
+	s := took.sample("deliveries_per_s")
+	quantiles(latency, s.values, "")
 	return s, nil
 }
 

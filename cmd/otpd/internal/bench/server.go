@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -13,11 +14,17 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
+	"runtime"
 	"runtime/debug"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/subprocess"
 )
 
 // serverFlags say how a server is built.
@@ -60,7 +67,9 @@ func (c *serverCmd) run(ctx context.Context, log *slog.Logger) error {
 		}()
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- server.Wait() }()
+	if server.daemon != nil {
+		go func() { ended <- server.daemon.Wait() }()
+	}
 	select {
 	case <-ctx.Done():
 		return server.Close()
@@ -79,16 +88,16 @@ type Info struct {
 	PID     int      `json:"pid"`
 	Pinned  int      `json:"pinned"` // the core that the server is bound to, -1: none
 	Bare    bool     `json:"bare,omitempty"`
-	TCP     string   `json:"tcp,omitempty"` // of a bare server, which writes to each connection
+	TCP     string   `json:"tcp,omitempty"`     // of a bare server, which writes to each connection
+	Streams string   `json:"streams,omitempty"` // of a bare server: the UDP address of its services, by ALPN
 }
 
-// pin decodes the certificate's pin.
-func (i Info) pin() (pin [32]byte, err error) {
-	b, err := hex.DecodeString(i.Pin)
-	if err != nil || len(b) != len(pin) {
-		return pin, fmt.Errorf("bench: the server's pin is %q", i.Pin)
-	}
-	return [32]byte(b), nil
+// tls trusts the server's certificate. With a pin that is none, each handshake fails.
+func (i Info) tls() *tls.Config {
+	var pin [32]byte
+	b, _ := hex.DecodeString(i.Pin)
+	copy(pin[:], b)
+	return link.Pinned(pin)
 }
 
 // ServerConfig says how to run a server. The zero value takes free ports on loopback and the daemon's defaults.
@@ -100,183 +109,153 @@ type ServerConfig struct {
 	Core    int    // that the process is bound to, for Info. -1: none
 	Log     *slog.Logger
 
-	// Bare serves nothing but quic-go instead of a daemon: see bareServer. Flush is how long it gathers; 0: not at all.
+	// Bare serves package floor instead of a daemon. Flush is how long it gathers; 0: not at all.
 	Bare  bool
 	Flush time.Duration
 
 	FlushMost time.Duration // of the daemon
 }
 
-// Served is a server in this process.
-type Served interface {
-	running
-	// Wait returns when the server has ended by itself.
-	Wait() error
-}
-
-func (c *ServerConfig) fill() {
-	c.Listen, c.Control = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Control, "127.0.0.1:0")
-	c.Agents, c.Shards = cmp.Or(c.Agents, 1), cmp.Or(c.Shards, 1)
-	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-}
-
-// Server is a daemon with the bench's world, in this process.
+// Server is a server that clients can use: in this process, in a child, or elsewhere.
 type Server struct {
-	// Set by Serve, then read-only.
-	info    Info
-	dir     string
-	daemon  *daemon.Daemon
-	control *control
-	cancel  context.CancelFunc
-	ended   chan error // of the AI
+	// Set when it starts, then read-only.
+	closers
+	info   Info
+	daemon *daemon.Daemon // nil unless it runs in this process
 
 	filling sync.Mutex // held while objects are made or deleted
 }
 
-// Serve starts a server; clients may come when it returns.
-func Serve(ctx context.Context, cfg ServerConfig) (Served, error) {
-	if cfg.Bare {
-		return serveBare(cfg)
-	}
-	return serveDaemon(ctx, cfg)
-}
+// closers end what was started, in the order of starting.
+type closers []func() error
 
-func serveDaemon(ctx context.Context, cfg ServerConfig) (_ *Server, err error) {
-	cfg.fill()
-	dir, err := os.MkdirTemp("", "otpd-bench-")
-	if err != nil {
-		return nil, fmt.Errorf("bench: %w", err)
-	}
-	s := &Server{dir: dir, ended: make(chan error, 1)}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, s.Close())
+func (c *closers) add(end func() error) { *c = append(*c, end) }
+
+// serve calls run on a goroutine whose context ends with Close. The channel is closed when run has returned.
+func (c *closers) serve(run func(context.Context) error) <-chan struct{} {
+	ctx, cancel := context.WithCancel(context.Background())
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err = run(ctx); errors.Is(err, context.Canceled) {
+			err = nil
 		}
 	}()
-	s.daemon, err = daemon.Start(ctx, daemon.Config{
-		Listen: cfg.Listen, Data: dir, Dev: true, History: "0", Partitions: 16, Shards: cfg.Shards, Agents: cfg.Agents,
-		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Linger: time.Minute, FlushMost: cfg.FlushMost,
-	}, cfg.Log)
-	if err != nil {
-		return s, fmt.Errorf("bench: start the server: %w", err)
-	}
-	if err := s.startWorld(ctx, cfg.Log); err != nil {
-		return s, err
-	}
-	return s, s.startControl(cfg)
-}
-
-// startWorld runs the AI, and waits until clients may come.
-func (s *Server) startWorld(ctx context.Context, log *slog.Logger) error {
-	worldCtx, cancel := context.WithCancel(context.Background())
-	s.cancel = cancel
-	built := make(chan struct{})
-	go func() { s.ended <- runWorld(worldCtx, s.daemon.Director(), log, func() { close(built) }) }()
-	select {
-	case <-built:
-		return nil
-	case err := <-s.ended:
-		s.cancel = nil
-		return fmt.Errorf("bench: the world ended: %w", err)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// startControl starts the control port of a daemon.
-func (s *Server) startControl(cfg ServerConfig) (err error) {
-	pin := s.daemon.Pin()
-	s.info = Info{
-		Pin: hex.EncodeToString(pin[:]), Admin: s.daemon.AdminAddr(), Join: s.daemon.JoinURL(), PID: os.Getpid(), Pinned: cfg.Core,
-	}
-	for _, a := range s.daemon.Addrs() {
-		s.info.Addrs = append(s.info.Addrs, a.String())
-	}
-	s.control, err = startControl(cfg.Control, &s.info, s.usage, map[string]func(context.Context, url.Values) (any, error){
-		"POST /fill": s.fill, "POST /delete": s.deleteParent,
+	c.add(func() error {
+		cancel()
+		<-done
+		return err
 	})
+	return done
+}
+
+// Close ends everything, the newest first.
+func (c *closers) Close() (err error) {
+	for _, end := range slices.Backward(*c) {
+		err = errors.Join(err, end())
+	}
 	return err
 }
 
-// control is an HTTP port for requests that are not part of the measurement.
-type control struct {
-	http  *http.Server
-	ended chan error
+// Serve starts a server in this process; clients may come when it returns.
+func Serve(ctx context.Context, cfg ServerConfig) (*Server, error) {
+	cfg.Listen, cfg.Control = cmp.Or(cfg.Listen, "127.0.0.1:0"), cmp.Or(cfg.Control, "127.0.0.1:0")
+	s := &Server{info: Info{PID: os.Getpid(), Pinned: cfg.Core, Bare: cfg.Bare}}
+	start := s.startDaemon
+	if cfg.Bare {
+		start = s.startBare
+	}
+	err := start(ctx, cfg)
+	if err == nil {
+		err = s.startControl(cfg.Control)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("bench: start the server: %w", err), s.Close())
+	}
+	return s, nil
 }
 
-// startControl listens, and sets the address in info. more are pages besides those that every server has.
-func startControl(addr string, info *Info, usage func() Usage, more map[string]func(context.Context, url.Values) (any, error)) (*control, error) {
+// startDaemon starts a daemon with the bench's world, whose data end with it.
+func (s *Server) startDaemon(ctx context.Context, cfg ServerConfig) error {
+	dir, err := os.MkdirTemp("", "otpd-bench-")
+	if err != nil {
+		return err
+	}
+	s.add(func() error { return os.RemoveAll(dir) })
+	log := cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	s.daemon, err = daemon.Start(ctx, daemon.Config{
+		Listen: cfg.Listen, Data: dir, Dev: true, History: "0", Partitions: 16, Shards: cmp.Or(cfg.Shards, 1), Agents: cmp.Or(cfg.Agents, 1),
+		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Linger: time.Minute, FlushMost: cfg.FlushMost,
+	}, log)
+	if err != nil {
+		return err
+	}
+	s.add(s.daemon.Stop)
+	pin := s.daemon.Pin()
+	s.info.Pin, s.info.Admin, s.info.Join = hex.EncodeToString(pin[:]), s.daemon.AdminAddr(), s.daemon.JoinURL()
+	for _, a := range s.daemon.Addrs() {
+		s.info.Addrs = append(s.info.Addrs, a.String())
+	}
+	built := make(chan struct{})
+	select {
+	case <-s.serve(func(ctx context.Context) error {
+		return runWorld(ctx, s.daemon.Director(), log, func() { close(built) })
+	}):
+		return errors.New("the world ended")
+	case <-built:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// startControl opens the HTTP port for requests that are not part of the measurement.
+func (s *Server) startControl(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("bench: control port: %w", err)
+		return fmt.Errorf("control port: %w", err)
 	}
-	info.Control = l.Addr().String()
-	said := *info
+	s.info.Control = l.Addr().String()
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /info", func(w http.ResponseWriter, _ *http.Request) { daemon.WriteJSON(w, said) })
-	mux.HandleFunc("GET /usage", func(w http.ResponseWriter, r *http.Request) {
-		var files []os.DirEntry
-		if r.URL.Query().Has("collect") { // nobody is being timed
-			debug.FreeOSMemory()
-			files, _ = os.ReadDir("/proc/self/fd")
-		}
-		u := usage()
-		u.Files = len(files)
-		daemon.WriteJSON(w, u)
-	})
-	for pattern, page := range more {
+	handle := func(pattern string, page func(context.Context, url.Values) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			v, err := page(r.Context(), r.URL.Query())
-			if err != nil {
+			if v, err := page(r.Context(), r.URL.Query()); err != nil {
 				http.Error(w, err.Error(), http.StatusInternalServerError)
-				return
+			} else {
+				daemon.WriteJSON(w, v)
 			}
-			daemon.WriteJSON(w, v)
 		})
 	}
-	c := &control{http: &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}, ended: make(chan error, 1)}
-	go func() {
-		err := c.http.Serve(l)
-		if errors.Is(err, http.ErrServerClosed) {
-			err = nil
-		}
-		c.ended <- err
-	}()
-	return c, nil
+	handle("GET /info", func(context.Context, url.Values) (any, error) { return s.info, nil })
+	handle("GET /usage", s.usage)
+	if s.daemon != nil {
+		handle("POST /fill", s.fill)
+		handle("POST /delete", s.deleteParent)
+	}
+	web := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	go func() { _ = web.Serve(l) }() // if it ends early, the next request fails
+	s.add(web.Close)
+	return nil
 }
 
-func (c *control) close() error { return errors.Join(c.http.Close(), <-c.ended) }
+// usage is the usage of the process, with the number of sessions. ?collect is for when nobody is being timed.
+func (s *Server) usage(_ context.Context, q url.Values) (any, error) {
+	var files []os.DirEntry
+	if q.Has("collect") {
+		debug.FreeOSMemory()
+		files, _ = os.ReadDir("/proc/self/fd")
+	}
+	u := ownUsage()
+	if u.Files = len(files); s.daemon != nil {
+		for _, a := range s.daemon.Stats().Agents {
+			u.Joined += a.Sessions
+		}
+	}
+	return u, nil
+}
 
 // Info is what clients need to know.
 func (s *Server) Info() Info { return s.info }
-
-// usage is the usage of the process, with the number of sessions.
-func (s *Server) usage() Usage {
-	u := ownUsage()
-	for _, a := range s.daemon.Stats().Agents {
-		u.Joined += a.Sessions
-	}
-	return u
-}
-
-// Wait returns when the daemon has ended.
-func (s *Server) Wait() error { return s.daemon.Wait() }
-
-// Close ends everything and removes the data.
-func (s *Server) Close() error {
-	var errs []error
-	if s.control != nil {
-		errs = append(errs, s.control.close())
-	}
-	if s.cancel != nil {
-		s.cancel()
-		errs = append(errs, <-s.ended)
-	}
-	if s.daemon != nil {
-		errs = append(errs, s.daemon.Stop())
-	}
-	return errors.Join(append(errs, os.RemoveAll(s.dir))...)
-}
 
 // Ask gets the Info of a server by its control port.
 func Ask(ctx context.Context, control string) (Info, error) {
@@ -317,4 +296,131 @@ func profile(ctx context.Context, server Info, d time.Duration, path string) <-c
 		done <- err
 	}()
 	return done
+}
+
+// launcher starts the servers of runs.
+type launcher struct {
+	split bool // as processes of their own, so that their CPU can be told apart
+	pin   bool // server and clients bound to a core each
+	apart bool // the server never waits for a core that this process uses
+
+	executable string // of servers; empty: this one
+	running    string // the control address of a server that somebody else starts and ends
+
+	serverCore, own int // -1: not bound
+}
+
+// prepare binds this process to a core if that is asked for. It is called once, before the first server.
+func (l *launcher) prepare() error {
+	l.serverCore, l.own = -1, -1
+	if l.apart {
+		out, err := exec.Command("chrt", "--all-tasks", "--idle", "--pid", "0", strconv.Itoa(os.Getpid())).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("bench: step back behind other processes: %w: %s", err, out)
+		}
+	}
+	if !l.pin {
+		return nil
+	}
+	if !l.split {
+		return fmt.Errorf("--pin needs two processes: %w", ErrConfig)
+	}
+	if runtime.NumCPU() < 2 {
+		return errors.New("bench: pin: this machine has one core")
+	}
+	l.serverCore, l.own = 0, 1
+	// All threads of this process, with one slot of Go's scheduler.
+	out, err := exec.Command("taskset", "-apc", strconv.Itoa(l.own), strconv.Itoa(os.Getpid())).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("bench: bind to core %d: %w: %s", l.own, err, out)
+	}
+	runtime.GOMAXPROCS(1)
+	return nil
+}
+
+func (l *launcher) start(ctx context.Context, cfg ServerConfig) (*Server, error) {
+	if l.running != "" {
+		info, err := Ask(ctx, l.running)
+		return &Server{info: info}, err
+	}
+	if !l.split {
+		cfg.Core = -1
+		return Serve(ctx, cfg)
+	}
+	args := []string{"bench", "server", "--attached", fmt.Sprint("--core=", l.serverCore), fmt.Sprint("--agents=", max(cfg.Agents, 1)), fmt.Sprint("--states=", max(cfg.Shards, 1))}
+	if cfg.FlushMost > 0 {
+		args = append(args, fmt.Sprint("--flush-most=", cfg.FlushMost))
+	}
+	if cfg.Bare {
+		args = append(args, "--bare", fmt.Sprint("--flush=", cfg.Flush))
+	}
+	return l.spawn(ctx, args...)
+}
+
+// with starts a server, lets f use it, and ends it.
+func (l *launcher) with(ctx context.Context, cfg ServerConfig, f func(Info) (sample, error)) (sample, error) {
+	runtime.GC() // what an earlier run left is not this run's work
+	server, err := l.start(ctx, cfg)
+	if err != nil {
+		return sample{}, err
+	}
+	s, err := f(server.Info())
+	return s, errors.Join(err, server.Close())
+}
+
+// run runs a job once.
+func (l *launcher) run(ctx context.Context, j job) (sample, error) {
+	if j.server == nil {
+		return j.run(ctx, Info{})
+	}
+	return l.with(ctx, *j.server, func(i Info) (sample, error) { return j.run(ctx, i) })
+}
+
+// childTime is how long a child may take to start serving, and to end.
+const childTime = 20 * time.Second
+
+// spawn starts a server with args in a process that ends when this one does, and waits until it serves.
+func (l *launcher) spawn(ctx context.Context, args ...string) (_ *Server, err error) {
+	executable := l.executable
+	if executable == "" {
+		if executable, err = os.Executable(); err != nil {
+			return nil, fmt.Errorf("bench: %w", err)
+		}
+	}
+	line := append([]string{executable}, args...)
+	if l.apart { // it runs whenever it wants to, and this process in the rest of the time
+		line = append([]string{"chrt", "--other", "0"}, line...)
+	}
+	if l.serverCore >= 0 {
+		line = append([]string{"taskset", "-c", strconv.Itoa(l.serverCore)}, line...)
+	}
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Stderr = os.Stderr
+	stdin, err1 := cmd.StdinPipe()
+	out, err2 := cmd.StdoutPipe()
+	process, err3 := subprocess.Start(cmd)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, fmt.Errorf("bench: start the server: %w", err)
+	}
+	c := new(Server)
+	c.add(func() error {
+		_ = stdin.Close() // it may have ended already
+		if err := process.Wait(childTime); err != nil {
+			return fmt.Errorf("bench: the server: %w", err)
+		}
+		return nil
+	})
+	said := make(chan error, 1)
+	go func() { said <- json.NewDecoder(out).Decode(&c.info) }()
+	select {
+	case err = <-said:
+	case <-time.After(childTime):
+		err = errors.New("it says nothing")
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("bench: the server did not come up: %w", err), c.Close())
+	}
+	return c, nil
 }

@@ -1,15 +1,16 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -30,10 +31,6 @@ type stateCmd struct {
 	Delete   int           `default:"40000" help:"Children of the parent that is deleted; 0: none is."`
 	placeFlags
 	runFlags
-}
-
-func (c *stateCmd) run(ctx context.Context, _ *slog.Logger) error {
-	return c.measure(ctx, "state", stateMethod, c.launcher(), c.jobs)
 }
 
 func (c *stateCmd) jobs(*launcher) (jobs []job, err error) {
@@ -78,28 +75,25 @@ func (c *stateCmd) jobs(*launcher) (jobs []job, err error) {
 type core struct {
 	state  *stateserver.State
 	out    wire.Outbox
-	schema *do.Schema
 	class  *do.Class  // of what it creates
 	fields fields.Map // of that
 	parent do.ID
 	made   uint64
 }
 
-func newCore() (*core, error) {
-	registry, err := newRegistry()
-	if err != nil {
-		return nil, err
-	}
-	schema := registry.Schema()
+// newCore returns a State that has a parent with so many children.
+func newCore(children int) (*core, error) {
 	s, err := stateserver.New(stateserver.Config{
-		Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema, NoDatabase: true,
+		Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema(), NoDatabase: true,
 	})
 	if err != nil {
 		return nil, err
 	}
-	c := &core{state: s, schema: schema, class: schema.Class("Thing")}
+	c := &core{state: s, class: schema().Class("Thing")}
 	c.fields = things(c.class, 0)
-	c.parent, err = c.create(do.Location{})
+	if c.parent, err = c.create(do.Location{}); err == nil {
+		_, err = c.fill(children)
+	}
 	return c, err
 }
 
@@ -128,11 +122,11 @@ func (c *core) fill(n int) (last do.ID, err error) {
 
 // coreSet sets the same fields of one object of a class again and again.
 func coreSet(d time.Duration, class string) (sample, error) {
-	c, err := newCore()
+	c, err := newCore(0)
 	if err != nil {
 		return sample{}, err
 	}
-	c.class = c.schema.Class(class)
+	c.class = schema().Class(class)
 	set := things(c.class, 500)
 	c.fields = set
 	if class == "Body" {
@@ -156,36 +150,24 @@ func coreSet(d time.Duration, class string) (sample, error) {
 		return sample{}, err
 	}
 	took, err := repeat(d, thousand)
-	if err != nil {
-		return sample{}, err
-	}
-	return sample{values: took.values("operations_per_s")}, nil
+	return took.sample("operations_per_s"), err
 }
 
 func coreCreate(there, creates int) (sample, error) {
-	c, err := newCore()
+	c, err := newCore(there)
 	if err != nil {
-		return sample{}, err
-	}
-	if _, err := c.fill(there); err != nil {
 		return sample{}, err
 	}
 	took, err := repeat(0, func() (int, error) {
 		_, err := c.fill(creates)
 		return creates, err
 	})
-	if err != nil {
-		return sample{}, err
-	}
-	return sample{values: took.values("operations_per_s")}, nil
+	return took.sample("operations_per_s"), err
 }
 
 func coreDelete(children int) (sample, error) {
-	c, err := newCore()
+	c, err := newCore(children)
 	if err != nil {
-		return sample{}, err
-	}
-	if _, err := c.fill(children); err != nil {
 		return sample{}, err
 	}
 	begin := time.Now()
@@ -226,4 +208,105 @@ func memory(ctx context.Context, server Info, objects int) (sample, error) {
 		v["server_rss_mb"] = float64(after.RSS) / 1e6
 	}
 	return sample{values: v}, nil
+}
+
+// openingZone is the zone that is opened; othersZone and those behind it hold the other children.
+const (
+	openingZone = 100_000
+	othersZone  = 200_000
+)
+
+// openings fills a zone and times how long a client takes to open it.
+func openings(ctx context.Context, server Info, objects, others, times int) (sample, error) {
+	var f Filled
+	if err := post(ctx, server.Control, fmt.Sprintf("/fill?objects=%d&zone=%d&zones=1", objects, openingZone), &f); err != nil {
+		return sample{}, err
+	}
+	if others > 0 {
+		if err := post(ctx, server.Control, fmt.Sprintf("/fill?objects=%d&zone=%d&zones=100", others, othersZone), &f); err != nil {
+			return sample{}, err
+		}
+	}
+	o, err := newOpener(ctx, server)
+	if err != nil {
+		return sample{}, err
+	}
+	defer o.close("")
+	// Objects of other partitions than the parent's enter when it has answered them: nothing is measured until all have,
+	// nor for a moment after that, in which the server uses memory for the first time.
+	var all, first []float64
+	for warm, end := time.Now().Add(openingWarmup), time.Now().Add(settleTime); len(all) < times; {
+		timed := time.Now().After(warm)
+		t, err := o.open()
+		switch {
+		case err != nil:
+			return sample{}, err
+		case t.entered != objects && (len(all) > 0 || time.Now().After(end)):
+			return sample{}, fmt.Errorf("bench: %d of %d objects enter", t.entered, objects)
+		case t.entered == objects && timed:
+			all, first = append(all, milliseconds(t.all)), append(first, milliseconds(t.first))
+		}
+	}
+	slices.Sort(all)
+	return sample{values: map[string]float64{
+		"median_ms": newStat(all).Median, "p99_ms": all[(len(all)*99-1)/100], "max_ms": all[len(all)-1], "first_ms": newStat(first).Median,
+	}}, nil
+}
+
+// openingWarmup is how long a zone is opened again and again before it is timed.
+const openingWarmup = 300 * time.Millisecond
+
+// settleTime is how long objects may take to appear where they were created.
+const settleTime = 30 * time.Second
+
+// opener is a client that opens one zone again and again, on one goroutine.
+type opener struct {
+	plain
+	context uint32
+}
+
+func newOpener(ctx context.Context, server Info) (*opener, error) {
+	o := &opener{plain: plain{dialer: new(link.Dialer)}}
+	err := o.greet(ctx, server, 0)
+	if err == nil {
+		_, err = o.call(enterCall(openingZone - 1))
+	}
+	if err != nil {
+		o.close("")
+	}
+	return o, err
+}
+
+// opened is one opening.
+type opened struct {
+	entered    int
+	first, all time.Duration // until the first entry was read, until all and the answer were
+}
+
+// open opens the zone, removes the interest again, and acknowledges the objects that left: a client that does not for long is ejected.
+func (o *opener) open() (t opened, err error) {
+	var refused error
+	begin := time.Now()
+	answered := func(f wire.Frame) bool {
+		switch f := f.(type) {
+		case *wire.ClientEnter:
+			if t.entered++; t.entered == 1 {
+				t.first = time.Since(begin)
+			}
+		case *wire.ClientInterestDone:
+			refused = cmp.Or(refused, codeError("interest", f.Code, f.Text))
+			return f.Context == o.context
+		}
+		return false
+	}
+	o.context++
+	if err := o.ask(&wire.ClientAddInterest{Context: o.context, Handle: 2, Parent: yardID(), Zones: []do.Zone{openingZone}}, answered); err != nil {
+		return t, err
+	}
+	result := opened{t.entered, t.first, time.Since(begin)}
+	o.context++
+	if err := o.ask(&wire.ClientRemoveInterest{Context: o.context, Handle: 2}, answered); err != nil || refused != nil {
+		return result, cmp.Or(refused, err)
+	}
+	return result, o.ask(&wire.ClientHeartbeat{Frames: o.in.Frames}, nil)
 }

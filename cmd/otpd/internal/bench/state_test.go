@@ -40,7 +40,7 @@ func TestStateIsMeasured(t *testing.T) {
 }
 
 func TestServerIsFilled(t *testing.T) {
-	s, err := serveDaemon(t.Context(), ServerConfig{Core: -1})
+	s, err := Serve(t.Context(), ServerConfig{Core: -1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	truth, err := s.daemon.Truth(t.Context()) // the counters may be a batch behind
@@ -60,7 +60,7 @@ func TestServerIsFilled(t *testing.T) {
 // An AI that makes many objects hears of each: that must not take the credit away from itself.
 func TestManyObjectsAreMade(t *testing.T) {
 	tier.Long(t)
-	s, err := serveDaemon(t.Context(), ServerConfig{Core: -1})
+	s, err := Serve(t.Context(), ServerConfig{Core: -1})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()
 	_, err = s.fill(t.Context(), url.Values{"objects": {"60000"}, "zone": {"1"}, "zones": {"10"}})
@@ -94,7 +94,7 @@ func TestRoutingIsMeasured(t *testing.T) {
 func BenchmarkOpening(b *testing.B) {
 	for _, n := range []int{1000, 10_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
-			s, err := serveDaemon(b.Context(), ServerConfig{Core: -1})
+			s, err := Serve(b.Context(), ServerConfig{Core: -1})
 			require.NoError(b, err)
 			defer func() { require.NoError(b, s.Close()) }()
 			var f Filled

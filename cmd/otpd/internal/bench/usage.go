@@ -5,10 +5,10 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/cputime"
 )
 
@@ -38,45 +38,10 @@ func ownUsage() Usage {
 	}
 	metrics.Read(samples)
 	return Usage{
-		Unix: time.Now().UnixNano(), User: program.Seconds(), System: kernel.Seconds(), RSS: residentBytes(),
+		Unix: time.Now().UnixNano(), User: program.Seconds(), System: kernel.Seconds(), RSS: cputime.Resident("self"),
 		Heap: samples[0].Value.Uint64(), Allocs: samples[1].Value.Uint64(), GCs: samples[2].Value.Uint64(),
 		Procs: runtime.GOMAXPROCS(0), Gos: runtime.NumGoroutine(),
 	}
-}
-
-// residentBytes is the memory of this process, 0 where the system does not have /proc.
-func residentBytes() uint64 {
-	b, err := os.ReadFile("/proc/self/statm")
-	f := strings.Fields(string(b))
-	if err != nil || len(f) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseUint(f[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * uint64(os.Getpagesize())
-}
-
-// machineBusy is the CPU time that all processes of the machine have used; ok is false where the system does not have /proc.
-func machineBusy() (seconds float64, ok bool) {
-	b, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0, false
-	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	f := strings.Fields(line) // cpu user nice system idle iowait irq softirq steal ..., in hundredths of a second
-	if len(f) < 8 || f[0] != "cpu" {
-		return 0, false
-	}
-	for _, i := range []int{1, 2, 3, 6, 7} {
-		n, err := strconv.ParseUint(f[i], 10, 64)
-		if err != nil {
-			return 0, false
-		}
-		seconds += float64(n) / 100
-	}
-	return seconds, true
 }
 
 // Machine describes where a report was measured.
@@ -128,4 +93,49 @@ func commit() string {
 		}
 	}
 	return stamped + changed
+}
+
+// cost is what a number of operations took.
+type cost struct {
+	n      int
+	took   time.Duration
+	allocs uint64
+}
+
+// repeat calls once, which returns how many operations it did, until a time is over.
+func repeat(d time.Duration, once func() (int, error)) (c cost, err error) {
+	before, begin := ownUsage().Allocs, time.Now()
+	for {
+		n, err := once()
+		if err != nil {
+			return c, err
+		}
+		c.n += n
+		if c.took = time.Since(begin); c.took >= d {
+			c.allocs = ownUsage().Allocs - before
+			return c, nil
+		}
+	}
+}
+
+// sample names the operations' rate. Allocations are rounded down to a hundredth: the runtime's do not count.
+func (c cost) sample(rate string) sample {
+	return sample{values: map[string]float64{
+		rate: float64(c.n) / c.took.Seconds(), "ns_per_operation": float64(c.took.Nanoseconds()) / float64(c.n),
+		"allocs_per_operation": float64(c.allocs*100/uint64(max(c.n, 1))) / 100,
+	}}
+}
+
+// histogram is that of the demo. It is safe for concurrent use.
+type histogram = tavern.Histogram
+
+// milliseconds is d for people and JSON, to the microsecond.
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// quantiles adds what h has counted to the values of a row, with a prefix to their names, and returns them.
+func quantiles(h *histogram, v map[string]float64, prefix string) map[string]float64 {
+	for name, q := range map[string]float64{"p50_ms": 0.5, "p99_ms": 0.99, "p999_ms": 0.999, "max_ms": 1} {
+		v[prefix+name] = milliseconds(h.Quantile(q))
+	}
+	return v
 }

@@ -10,7 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -59,10 +61,10 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	var work sync.WaitGroup
 	for n := 1; n <= cfg.Count && ctx.Err() == nil; n++ {
 		work.Go(func() {
-			for b.failed(ctx, b.play(ctx, n)) && cfg.Again && wait(ctx, time.Second) {
+			for b.failed(ctx, b.play(ctx, n)) && cfg.Again && sleep.For(ctx, time.Second) {
 			}
 		})
-		wait(ctx, time.Duration(float64(time.Second)/cfg.Rate))
+		sleep.For(ctx, time.Duration(float64(time.Second)/cfg.Rate))
 	}
 	work.Wait()
 	if cfg.Again {
@@ -74,27 +76,18 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	return nil
 }
 
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 type bots struct {
 	dialer
 	script  *script
 	out     io.Writer
-	limited atomic.Int64 // calls that the game has told to wait
+	limited atomic.Int64     // calls that the game has told to wait
+	inputs  tavern.Histogram // from an input to its confirmation
 
 	mu sync.Mutex
 	// Guarded by mu.
 	lines                  map[int]*timing
 	failures               map[string]bool // by text, up to maxKinds
 	total                  int             // of failures
-	inputs                 timing          // from an input to its confirmation
 	made                   int             // inputs
 	sessions, lost, onQUIC int
 	played                 time.Duration // by all sessions
@@ -113,7 +106,7 @@ func (b *bots) play(ctx context.Context, n int) (err error) {
 		s.close()
 		b.ended(s, time.Since(began), err)
 	}(time.Now())
-	s.number, s.confirmed = n, b.confirmed
+	s.number, s.confirmed = n, b.inputs.Add
 	return b.script.run(ctx, b.script.steps, func(st *step) error {
 		for {
 			began := time.Now()

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -82,7 +83,7 @@ func (d *dialer) dial(ctx context.Context) (_ *player, s *do.Schema, err error) 
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	p := &player{dialer: d}
-	for again := true; again; again = errors.Is(err, link.ErrRefused) && wait(ctx, 200*time.Millisecond) {
+	for again := true; again; again = errors.Is(err, link.ErrRefused) && sleep.For(ctx, 200*time.Millisecond) {
 		switch cfg := (link.DialConfig{TLS: d.TLS}); d.Carrier {
 		case "quic":
 			p.conn, err = d.quic.Dial(ctx, d.Addr, cfg)
@@ -162,7 +163,7 @@ func (p *player) listen(ctx context.Context, take func(wire.Frame)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	work.Go(func() {
-		for wait(ctx, p.beat) {
+		for sleep.For(ctx, p.beat) {
 			_ = p.send(wire.AppendFrame(nil, &wire.ClientHeartbeat{Frames: p.received.Load()})) // next learns why
 		}
 	})

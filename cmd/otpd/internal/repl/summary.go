@@ -7,39 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"github.com/otpd/otpd/examples/tavern"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/cputime"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
-// timing counts durations, in buckets that grow by 5 %.
+// timing is how a line of the script went.
 type timing struct {
-	command      string // of a line, without its values, which may be passwords
-	runs, errors int
-	buckets      [640]int // up to ten hours
+	command string // without its values, which may be passwords
+	errors  int
+	took    tavern.Histogram
 }
 
-const bucketGrowth = 1.05
-
-func (t *timing) add(took time.Duration) {
-	t.runs++
-	t.buckets[min(int(math.Ceil(math.Log(float64(took+1))/math.Log(bucketGrowth))), len(t.buckets)-1)]++
-}
-
-// quantile returns milliseconds.
-func (t *timing) quantile(q float64) float64 {
-	bucket := 0
-	for seen := t.buckets[0]; float64(seen) < q*float64(t.runs); seen += t.buckets[bucket] {
-		bucket++
-	}
-	return math.Pow(bucketGrowth, float64(bucket)) / float64(time.Millisecond)
-}
+func milliseconds(h *tavern.Histogram, q float64) float64 { return h.Quantile(q).Seconds() * 1000 }
 
 func (b *bots) count(st *step, took time.Duration, err error) {
 	b.mu.Lock()
@@ -50,15 +36,9 @@ func (b *bots) count(st *step, took time.Duration, err error) {
 		t = &timing{command: st.verb + " " + target}
 		b.lines[st.line] = t
 	}
-	if t.add(took); err != nil && !errors.Is(err, errQuit) {
+	if t.took.Add(took); err != nil && !errors.Is(err, errQuit) {
 		t.errors++
 	}
-}
-
-func (b *bots) confirmed(waited time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.inputs.add(waited)
 }
 
 func (b *bots) ended(s *session, played time.Duration, err error) {
@@ -79,14 +59,14 @@ func (b *bots) summary(took time.Duration, server string) {
 	fmt.Fprintln(w, "line\truns\terrors\tp50 ms\tp99 ms\tcommand")
 	for _, line := range slices.Sorted(maps.Keys(b.lines)) {
 		t := b.lines[line]
-		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.runs, t.errors, t.quantile(0.5), t.quantile(0.99), printable.Line(t.command))
+		fmt.Fprintf(w, "%d\t%d\t%d\t%.1f\t%.1f\t%s\n", line, t.took.Count(), t.errors, milliseconds(&t.took, 0.5), milliseconds(&t.took, 0.99), printable.Line(t.command))
 	}
 	fmt.Fprintf(w, "\nsessions\t%d on QUIC, %d on WebSocket, %d lost\n", b.onQUIC, b.sessions-b.onQUIC, b.lost)
 	if n := b.limited.Load(); n > 0 {
 		fmt.Fprintf(w, "logins\tthe game's limit made bots wait %d times: for a load test, set AddressBurst to -1 in accounts.Config\n", n)
 	}
 	if b.made > 0 {
-		fmt.Fprintf(w, "inputs\t%d of %d confirmed, p50 %.1f ms, p99 %.1f ms\n", b.inputs.runs, b.made, b.inputs.quantile(0.5), b.inputs.quantile(0.99))
+		fmt.Fprintf(w, "inputs\t%d of %d confirmed, p50 %.1f ms, p99 %.1f ms\n", b.inputs.Count(), b.made, milliseconds(&b.inputs, 0.5), milliseconds(&b.inputs, 0.99))
 	}
 	kB := 1000 * max(b.played, time.Millisecond).Seconds()
 	fmt.Fprintf(w, "traffic\t%.1f kB/s to each player, %.1f kB/s from each\n", float64(b.in.Load())/kB, float64(b.dialer.out.Load())/kB)
