@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
@@ -11,9 +13,12 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"golang.org/x/tools/benchmark/parse"
 )
 
 // Limits of the comparison.
@@ -199,3 +204,146 @@ func (m *measurer) run(ctx context.Context, e *entry, d time.Duration) (ratio fl
 	ns, allocs, err := parseBenchmark(string(out))
 	return ns / ((before + after) / 2), allocs, err
 }
+
+// entry is a line of the baseline.
+type entry struct {
+	pkg, name string // ./stateserver, SetField; a sub-benchmark is Route/to=10
+	reference string // loop or copy
+	ratio     float64
+	allocs    int
+}
+
+func (e *entry) String() string { return e.pkg + " " + e.name }
+
+// readBaseline parses lines with package, benchmark, reference, ratio and allocations. Comments begin with #.
+func readBaseline(r io.Reader) (head []string, entries []*entry, err error) {
+	in := bufio.NewScanner(r)
+	for n := 1; in.Scan(); n++ {
+		line := strings.TrimSpace(in.Text())
+		if strings.HasPrefix(line, "#") && len(entries) == 0 {
+			head = append(head, line)
+		}
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		f := strings.Fields(line)
+		if len(f) != 5 {
+			return nil, nil, fmt.Errorf("line %d: want package, benchmark, reference, ratio, allocations: %q", n, line)
+		}
+		e := &entry{pkg: f[0], name: f[1], reference: f[2]}
+		if references[e.reference] == nil {
+			return nil, nil, fmt.Errorf("line %d: no reference %q", n, e.reference)
+		}
+		if e.ratio, err = strconv.ParseFloat(f[3], 64); err != nil || e.ratio < 0 {
+			return nil, nil, fmt.Errorf("line %d: the ratio is %q", n, f[3])
+		}
+		if e.allocs, err = strconv.Atoi(f[4]); err != nil || e.allocs < 0 {
+			return nil, nil, fmt.Errorf("line %d: the allocations are %q", n, f[4])
+		}
+		entries = append(entries, e)
+	}
+	return head, entries, in.Err()
+}
+
+// writeBaseline writes what readBaseline parses.
+func writeBaseline(w io.Writer, head []string, entries []*entry) error {
+	for _, line := range head {
+		if _, err := fmt.Fprintln(w, line); err != nil {
+			return err
+		}
+	}
+	for _, e := range entries {
+		if _, err := fmt.Fprintf(w, "%-26s %-28s %-5s %10.4g %6d\n", e.pkg, e.name, e.reference, e.ratio, e.allocs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseBenchmark returns the time and the allocations of the last run in the output of a benchmark.
+func parseBenchmark(out string) (ns float64, allocs int, err error) {
+	ran, err := parse.ParseSet(strings.NewReader(out))
+	if err != nil || len(ran) != 1 {
+		return 0, 0, errors.Join(err, fmt.Errorf("%d benchmarks ran, not one:\n%s", len(ran), out))
+	}
+	for _, runs := range ran {
+		last := runs[len(runs)-1]
+		if last.Measured&parse.NsPerOp == 0 || last.Measured&parse.AllocsPerOp == 0 {
+			return 0, 0, fmt.Errorf("the time or the allocations are missing:\n%s", out)
+		}
+		ns, allocs = last.NsPerOp, int(last.AllocsPerOp)
+	}
+	return ns, allocs, nil
+}
+
+// references are the functions that benchmarks are compared with. Each returns the nanoseconds of one round, measured over at
+// least the given time.
+var references = map[string]func(time.Duration) float64{"loop": loopTime, "copy": copyTime}
+
+// repeated returns the mean time of f in nanoseconds.
+func repeated(d time.Duration, f func()) float64 {
+	n, begin := 0, time.Now()
+	for {
+		for range 16 {
+			f()
+		}
+		n += 16
+		if took := time.Since(begin); took >= d {
+			return float64(took.Nanoseconds()) / float64(n)
+		}
+	}
+}
+
+// looped has the state of the loop. As a variable of the package it keeps the compiler from removing the loop.
+var looped = newLoop()
+
+type loop struct {
+	keys  map[uint64]int
+	buf   []byte
+	state uint64
+	sum   uint64
+}
+
+const loopKeys = 4096
+
+func newLoop() *loop {
+	l := &loop{keys: map[uint64]int{}, buf: make([]byte, 0, 256), state: 1}
+	for i := range uint64(loopKeys) {
+		l.keys[mix(i)] = int(i)
+	}
+	return l
+}
+
+// mix is the finaliser of splitmix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// round does similar work to the hot path: it looks something up, branches on it, appends it and reads it back.
+func (l *loop) round() {
+	l.buf = l.buf[:0]
+	for range 8 {
+		l.state = l.state*6364136223846793005 + 1442695040888963407
+		n := l.keys[mix(l.state>>52)]
+		switch {
+		case n < 128:
+			l.buf = append(l.buf, byte(n))
+		case n < 1024:
+			l.buf = append(l.buf, 0xcd, byte(n>>8), byte(n))
+		default:
+			l.buf = binary.BigEndian.AppendUint64(append(l.buf, 0xcf), uint64(n))
+		}
+	}
+	for _, b := range l.buf {
+		l.sum = l.sum*31 + uint64(b)
+	}
+}
+
+func loopTime(d time.Duration) float64 { return repeated(d, looped.round) }
+
+// The buffers are larger than the caches of a core.
+var copyFrom, copyTo = make([]byte, 4<<20), make([]byte, 4<<20)
+
+func copyTime(d time.Duration) float64 { return repeated(d, func() { copy(copyTo, copyFrom) }) }

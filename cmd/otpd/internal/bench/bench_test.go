@@ -61,7 +61,7 @@ func TestLatestValuesMayBeFewer(t *testing.T) {
 
 func TestResultNamesStay(t *testing.T) {
 	l := &load{pacers: []*pacer{{sent: 1}}}
-	got, err := l.sample(Info{PID: -1}, look{}, look{at: time.Second, server: Usage{Unix: 1}})
+	got, err := l.sample(Info{PID: -1}, look{machine: 1}, look{machine: 2, at: time.Second, server: Usage{Unix: 1}})
 	require.NoError(t, err)
 	for _, name := range []string{
 		"updates", "expected", "deliveries", "missing", "deliveries_per_s", "p50_ms", "p99_ms", "p999_ms", "max_ms", "bytes_per_delivery",

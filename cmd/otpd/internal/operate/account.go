@@ -6,12 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
@@ -34,31 +37,20 @@ type oneAccount struct {
 	Account string `arg:"" help:"The account's name or id."`
 }
 
-// path returns the path of the account, or of something below it.
-func (c *oneAccount) path(below ...string) (string, error) {
-	if c.Account == "" {
-		return "", errors.New("the account's name is empty")
+// request is one about the account, or about something below it.
+func (c *oneAccount) request(method string, body any, below ...string) request {
+	if c.Account == "" { // it would be about all accounts
+		body = laterBody(func(context.Context, *Client) (any, error) { return nil, errors.New("the account's name is empty") })
 	}
-	return Path(append([]string{"accounts", c.Account}, below...)...), nil
+	return request{method, Path(append([]string{"accounts", c.Account}, below...)...), body}
 }
 
-// ask sends a request about the account, and prints the answer. body is called once the daemon is found, and may be nil.
-func ask[A any](c *oneAccount, method string, below []string, body func(context.Context) (any, error), forPeople func(*Printer, A)) error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var request any
-		var answer A
-		path, err := c.path(below...)
-		if err == nil && body != nil {
-			request, err = body(ctx)
-		}
-		if err == nil {
-			err = daemon.Do(ctx, method, path, request, &answer)
-		}
-		if err != nil {
-			return err
-		}
-		return c.Print(answer, func(p *Printer) { forPeople(p, answer) })
-	})
+// withPassword makes a body with a new password, which it asks for.
+func withPassword(body func(password string) any) laterBody {
+	return func(ctx context.Context, _ *Client) (any, error) {
+		password, err := NewPassword(ctx)
+		return body(password), err
+	}
 }
 
 func banText(b *api.Ban) string {
@@ -83,31 +75,21 @@ type accountListCmd struct {
 }
 
 func (c *accountListCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var list api.AccountList
-		if err := daemon.Get(ctx, "/accounts", map[string]string{"search": c.Search, "after": c.After, "limit": strconv.Itoa(c.Limit)}, &list); err != nil {
-			return err
+	return show(&c.Flags, get("/accounts", query{"search": c.Search, "after": c.After, "limit": strconv.Itoa(c.Limit)}), func(p *Printer, list api.AccountList) {
+		p.Head(len(list.Accounts), "no accounts", "NAME", "ID", "CREATED", "SESSIONS", "ROLES", "BANNED")
+		for _, a := range list.Accounts {
+			p.Row(a.Name, a.ID, a.Created, a.Sessions, strings.Join(a.Roles, ","), banText(a.Ban))
 		}
-		return c.Print(list, func(p *Printer) {
-			if len(list.Accounts) == 0 {
-				p.Linef("no accounts")
-				return
-			}
-			p.Row("NAME", "ID", "CREATED", "SESSIONS", "ROLES", "BANNED")
-			for _, a := range list.Accounts {
-				p.Row(a.Name, a.ID, a.Created, a.Sessions, strings.Join(a.Roles, ","), banText(a.Ban))
-			}
-			if list.Next != "" {
-				p.Linef("for more, add --after='%s'", list.Next)
-			}
-		})
+		if list.Next != "" {
+			p.Linef("for more, add --after='%s'", list.Next)
+		}
 	})
 }
 
 type accountShowCmd struct{ oneAccount }
 
 func (c *accountShowCmd) Run() error {
-	return ask(&c.oneAccount, http.MethodGet, nil, nil, func(p *Printer, a api.Account) {
+	return show(&c.Flags, c.request(http.MethodGet, nil), func(p *Printer, a api.Account) {
 		p.Row("name", a.Name)
 		p.Row("id", a.ID)
 		p.Row("created", a.Created)
@@ -124,12 +106,8 @@ func (c *accountShowCmd) Run() error {
 type accountObjectsCmd struct{ oneAccount }
 
 func (c *accountObjectsCmd) Run() error {
-	return ask(&c.oneAccount, http.MethodGet, []string{"objects"}, nil, func(p *Printer, a api.AccountObjects) {
-		if len(a.Objects) == 0 {
-			p.Linef("no objects")
-			return
-		}
-		p.Row("ID", "CLASS", "NAME")
+	return show(&c.Flags, c.request(http.MethodGet, nil, "objects"), func(p *Printer, a api.AccountObjects) {
+		p.Head(len(a.Objects), "no objects", "ID", "CLASS", "NAME")
 		for _, o := range a.Objects {
 			p.Row(o.ID, o.Class, o.Name)
 		}
@@ -143,17 +121,8 @@ type accountCreateCmd struct {
 }
 
 func (c *accountCreateCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		password, err := NewPassword(ctx)
-		if err != nil {
-			return err
-		}
-		var a api.Account
-		if err := daemon.Do(ctx, http.MethodPost, "/accounts", api.NewAccount{Name: c.Account, Password: password, Roles: c.Grant}, &a); err != nil {
-			return err
-		}
-		return c.Print(a, func(p *Printer) { p.Linef("created %s with the id %s", a.Name, a.ID) })
-	})
+	body := withPassword(func(password string) any { return api.NewAccount{Name: c.Account, Password: password, Roles: c.Grant} })
+	return show(&c.Flags, request{http.MethodPost, "/accounts", body}, func(p *Printer, a api.Account) { p.Linef("created %s with the id %s", a.Name, a.ID) })
 }
 
 type accountBanCmd struct {
@@ -163,8 +132,7 @@ type accountBanCmd struct {
 }
 
 func (c *accountBanCmd) Run() error {
-	body := func(context.Context) (any, error) { return api.NewBan{Reason: c.Reason, For: c.For}, nil }
-	return ask(&c.oneAccount, http.MethodPut, []string{"ban"}, body, func(p *Printer, a api.Account) {
+	return show(&c.Flags, c.request(http.MethodPut, api.NewBan{Reason: c.Reason, For: c.For}, "ban"), func(p *Printer, a api.Account) {
 		p.Linef("banned %s %s", a.Name, banText(a.Ban))
 	})
 }
@@ -172,7 +140,7 @@ func (c *accountBanCmd) Run() error {
 type accountUnbanCmd struct{ oneAccount }
 
 func (c *accountUnbanCmd) Run() error {
-	return ask(&c.oneAccount, http.MethodDelete, []string{"ban"}, nil, func(p *Printer, a api.Account) { p.Linef("%s may log in again", a.Name) })
+	return show(&c.Flags, c.request(http.MethodDelete, nil, "ban"), func(p *Printer, a api.Account) { p.Linef("%s may log in again", a.Name) })
 }
 
 type accountRolesCmd struct {
@@ -182,24 +150,20 @@ type accountRolesCmd struct {
 }
 
 func (c *accountRolesCmd) Run() error {
-	show := func(p *Printer, a api.Account) {
+	roles := func(p *Printer, a api.Account) {
 		p.Linef("roles of %s: %s", a.Name, cmp.Or(strings.Join(a.Roles, ", "), "none"))
 	}
 	if len(c.Grant)+len(c.Revoke) == 0 {
-		return ask(&c.oneAccount, http.MethodGet, nil, nil, show)
+		return show(&c.Flags, c.request(http.MethodGet, nil), roles)
 	}
-	body := func(context.Context) (any, error) { return api.RoleChange{Add: c.Grant, Remove: c.Revoke}, nil }
-	return ask(&c.oneAccount, http.MethodPatch, []string{"roles"}, body, show)
+	return show(&c.Flags, c.request(http.MethodPatch, api.RoleChange{Add: c.Grant, Remove: c.Revoke}, "roles"), roles)
 }
 
 type accountPasswordCmd struct{ oneAccount }
 
 func (c *accountPasswordCmd) Run() error {
-	body := func(ctx context.Context) (any, error) {
-		password, err := NewPassword(ctx)
-		return api.NewPassword{Password: password}, err
-	}
-	return ask(&c.oneAccount, http.MethodPut, []string{"password"}, body, func(p *Printer, a api.Account) {
+	body := withPassword(func(password string) any { return api.NewPassword{Password: password} })
+	return show(&c.Flags, c.request(http.MethodPut, body, "password"), func(p *Printer, a api.Account) {
 		p.Linef("set the password of %s, and ended its tokens and sessions", a.Name)
 	})
 }
@@ -207,20 +171,14 @@ func (c *accountPasswordCmd) Run() error {
 type accountExportCmd struct{ oneAccount }
 
 func (c *accountExportCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var export json.RawMessage
-		path, err := c.path("export")
-		if err == nil {
-			err = daemon.Get(ctx, path, nil, &export)
-		}
-		if err == nil && !c.JSON {
-			export, err = json.MarshalIndent(export, "", "  ")
-		}
-		if err == nil {
-			_, err = fmt.Println(printable.JSON(string(export)))
-		}
-		return err
-	})
+	export, err := ask[json.RawMessage](&c.Flags, c.request(http.MethodGet, nil, "export"))
+	if err == nil && !c.JSON {
+		export, err = json.MarshalIndent(export, "", "  ")
+	}
+	if err == nil {
+		_, err = fmt.Println(printable.JSON(string(export)))
+	}
+	return err
 }
 
 type accountDeleteCmd struct {
@@ -229,25 +187,161 @@ type accountDeleteCmd struct {
 }
 
 func (c *accountDeleteCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var d api.AccountDeletion
-		path, err := c.path()
-		if err == nil {
-			err = daemon.Do(ctx, http.MethodDelete, path+"?dry_run="+strconv.FormatBool(!c.Yes), nil, &d)
-		}
-		if err != nil {
-			return err
-		}
-		err = c.Print(d, func(p *Printer) {
-			verb := map[bool]string{true: "deleted", false: "would delete"}[d.Deleted]
-			p.Linef("%s the account %s and %s", verb, d.Account.Name, counted(len(d.Objects), "object"))
-			for _, o := range d.Objects {
-				p.Linef("  %s", seenText(o))
-			}
-		})
-		if err == nil && !d.Deleted {
-			err = errors.New("nothing was deleted: add --yes, and there is no way back")
-		}
+	r := c.request(http.MethodDelete, nil)
+	r.path += "?dry_run=" + strconv.FormatBool(!c.Yes)
+	d, err := ask[api.AccountDeletion](&c.Flags, r)
+	if err != nil {
 		return err
+	}
+	err = c.Print(d, func(p *Printer) {
+		verb := map[bool]string{true: "deleted", false: "would delete"}[d.Deleted]
+		p.Linef("%s the account %s and %s", verb, d.Account.Name, counted(len(d.Objects), "object"))
+		for _, o := range d.Objects {
+			p.Linef("  %s", seenText(o))
+		}
 	})
+	if err == nil && !d.Deleted {
+		err = errors.New("nothing was deleted: add --yes, and there is no way back")
+	}
+	return err
+}
+
+// consoleCmd is `otpd console`.
+type consoleCmd struct{ Local }
+
+// Run prints the link, once the daemon has shown that it runs.
+func (c *consoleCmd) Run() error {
+	d, err := c.local()
+	if err == nil {
+		err = d.Get(daemon.UntilSignal(), "/me", nil, nil)
+	}
+	if err == nil {
+		_, err = fmt.Println(daemon.ConsoleLink(strings.TrimPrefix(d.url, "http://"), d.token))
+	}
+	return err
+}
+
+// operatorCmd is `otpd operator`.
+type operatorCmd struct {
+	List     operatorListCmd     `cmd:"" help:"List the operators."`
+	Add      operatorAddCmd      `cmd:"" help:"Add an operator. The password is read from the terminal or from standard input."`
+	Role     operatorRoleCmd     `cmd:"" help:"Set an operator's role."`
+	Password operatorPasswordCmd `cmd:"" help:"Set an operator's password, and end their logins. It is read from the terminal or from standard input."`
+	Remove   operatorRemoveCmd   `cmd:"" help:"Remove an operator."`
+	Whoami   operatorWhoamiCmd   `cmd:"" help:"Show your own name and role."`
+}
+
+type operatorListCmd struct{ Flags }
+
+// Run prints the operators.
+func (c *operatorListCmd) Run() error {
+	return show(&c.Flags, get("/operators", nil), func(p *Printer, all api.Operators) {
+		p.Row("OPERATOR", "ROLE", "CREATED")
+		for _, o := range all.Operators {
+			p.Row(o.Name, o.Role, o.Created)
+		}
+	})
+}
+
+// aboutOperator makes a request that is answered with an operator, and prints format with its name and role.
+func (f *Flags) aboutOperator(r request, format string) error {
+	return show(f, r, func(p *Printer, o api.Operator) { p.Linef(format, o.Name, o.Role) })
+}
+
+type oneOperator struct {
+	Flags
+	Name string `arg:"" help:"The operator's name."`
+}
+
+type operatorWithRole struct {
+	oneOperator
+	Role api.Role `arg:"" enum:"viewer,moderator,developer" help:"viewer, moderator or developer."`
+}
+
+type operatorAddCmd struct{ operatorWithRole }
+
+// Run adds the operator.
+func (c *operatorAddCmd) Run() error {
+	body := withPassword(func(password string) any { return api.OperatorChange{Name: c.Name, Role: c.Role, Password: password} })
+	return c.aboutOperator(request{http.MethodPost, "/operators", body}, "added %s as a %s")
+}
+
+type operatorRoleCmd struct{ operatorWithRole }
+
+// Run sets the role.
+func (c *operatorRoleCmd) Run() error {
+	return c.aboutOperator(request{http.MethodPatch, Path("operators", c.Name), &api.OperatorChange{Role: c.Role}}, "%s is a %s now")
+}
+
+type operatorPasswordCmd struct{ oneOperator }
+
+// Run sets the password.
+func (c *operatorPasswordCmd) Run() error {
+	body := withPassword(func(password string) any { return api.OperatorChange{Password: password} })
+	return c.aboutOperator(request{http.MethodPatch, Path("operators", c.Name), body}, "set the password of %s, a %s, and ended their logins")
+}
+
+type operatorRemoveCmd struct{ oneOperator }
+
+// Run removes the operator.
+func (c *operatorRemoveCmd) Run() error {
+	return c.aboutOperator(request{http.MethodDelete, Path("operators", c.Name), nil}, "removed %s, who was a %s")
+}
+
+type operatorWhoamiCmd struct{ Flags }
+
+// Run prints who is asking.
+func (c *operatorWhoamiCmd) Run() error {
+	return c.aboutOperator(request{http.MethodGet, "/me", nil}, "%s, a %s")
+}
+
+// auditCmd is `otpd audit`.
+type auditCmd struct {
+	Flags
+	Target string `arg:"" optional:"" help:"Only changes of this object, account or operator."`
+	By     string `placeholder:"OPERATOR" help:"Only changes by this operator."`
+	Action string `help:"Only this action, such as 'object set'."`
+	Limit  int    `default:"50" help:"The most entries to print, up to 1000."`
+	After  string `placeholder:"NEXT" help:"Continue an earlier listing."`
+}
+
+// Run prints the newest entries of the audit log.
+func (c *auditCmd) Run() error {
+	params := query{"target": c.Target, "operator": c.By, "action": c.Action, "limit": strconv.Itoa(c.Limit), "after": c.After}
+	log, err := ask[api.AuditLog](&c.Flags, get("/audit", params))
+	if err != nil {
+		return err
+	}
+	if log.Next != "" && !c.JSON {
+		defer Notef("there are older entries: continue with --after=%s", log.Next)
+	}
+	return c.Print(log, func(p *Printer) {
+		p.Row("TIME", "OPERATOR", "ACTION", "TARGET", "OLD", "NEW", "OUTCOME")
+		for _, e := range log.Entries {
+			outcome := string(e.Outcome)
+			if e.Error != "" {
+				outcome += ": " + e.Error
+			}
+			p.Row(e.Time, e.Operator, e.Action, e.Target, brief(e.Old), brief(e.New), outcome)
+		}
+	})
+}
+
+// brief returns the old or new side of an entry as NAME=VALUE, cut to fit a table.
+func brief(side json.RawMessage) string {
+	line := string(side)
+	var members map[string]json.RawMessage
+	if json.Unmarshal(side, &members) == nil {
+		var pairs []string
+		for _, name := range slices.Sorted(maps.Keys(members)) {
+			value := string(members[name])
+			var v api.Value
+			if json.Unmarshal(members[name], &v) == nil && (v.Value != nil || v.Hidden != "" || value == "{}") {
+				value = cmp.Or(text(v), "null")
+			}
+			pairs = append(pairs, name+"="+value)
+		}
+		line = strings.Join(pairs, " ")
+	}
+	return shorten(line)
 }

@@ -1,21 +1,28 @@
 package operate
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/link"
 )
 
 // answerTime is longer than a daemon works on a request.
@@ -101,18 +108,60 @@ func Path(parts ...string) (path string) {
 	return path
 }
 
-// Get asks for a path below api.Prefix. Empty parameters are left out.
-func (c *Client) Get(ctx context.Context, path string, params map[string]string, answer any) error {
-	query := url.Values{}
-	for name, value := range params {
+// query has the parameters of a request. Empty ones are left out.
+type query map[string]string
+
+func (q query) String() string {
+	values := url.Values{}
+	for name, value := range q {
 		if value != "" {
-			query.Set(name, value)
+			values.Set(name, value)
 		}
 	}
-	if len(query) > 0 {
-		path += "?" + query.Encode()
+	return strings.TrimSuffix("?"+values.Encode(), "?")
+}
+
+// Get asks for a path below api.Prefix.
+func (c *Client) Get(ctx context.Context, path string, params query, answer any) error {
+	return c.Do(ctx, http.MethodGet, path+params.String(), nil, answer)
+}
+
+// request is what a command asks of the admin API. Its body is nil, a value to be sent as JSON, or a laterBody.
+type request struct {
+	method, path string
+	body         any
+}
+
+// laterBody makes a body once the daemon is found, and the operator has logged in.
+type laterBody func(ctx context.Context, d *Client) (any, error)
+
+func get(path string, params query) request {
+	return request{http.MethodGet, path + params.String(), nil}
+}
+
+// ask connects, makes one request, and tells the user which daemons are missing from the answer.
+func ask[A any](f *Flags, r request) (answer A, err error) {
+	err = f.With(func(ctx context.Context, d *Client) (err error) {
+		if later, ok := r.body.(laterBody); ok {
+			if r.body, err = later(ctx, d); err != nil {
+				return err
+			}
+		}
+		return d.Do(ctx, r.method, r.path, r.body, &answer)
+	})
+	if v := reflect.ValueOf(answer); v.Kind() == reflect.Struct && v.FieldByName("Silent").IsValid() {
+		Warn(v.FieldByName("Silent").Interface().([]api.Silent))
 	}
-	return c.Do(ctx, http.MethodGet, path, nil, answer)
+	return answer, err
+}
+
+// show asks, and prints the answer.
+func show[A any](f *Flags, r request, forPeople func(*Printer, A)) error {
+	answer, err := ask[A](f, r)
+	if err != nil {
+		return err
+	}
+	return f.Print(answer, func(p *Printer) { forPeople(p, answer) })
 }
 
 // Do sends body as JSON, and reads the answer into answer. Both may be nil.
@@ -150,4 +199,115 @@ func (c *Client) Do(ctx context.Context, method, path string, body, answer any) 
 		return nil
 	}
 	return json.Unmarshal(text, answer)
+}
+
+// passwordVariable has the password for scripts. A flag would show it in the list of processes.
+const passwordVariable = "OTPD_PASSWORD"
+
+// remote returns a client for the address of --url, which has yet to log in.
+func (f *Flags) remote() (*Client, error) {
+	u, err := url.Parse(f.URL)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return nil, usageError("--url takes an address such as https://admin.example.com:7180")
+	}
+	if ip, _ := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && !ip.IsLoopback() && u.Hostname() != "localhost" {
+		return nil, usageError("http:// would send your password unencrypted: use https://")
+	}
+	if f.Operator == "" {
+		return nil, usageError("--url needs --operator, the name that you log in with")
+	}
+	c := &Client{url: strings.TrimSuffix(u.String(), "/"), transport: &http.Transport{}}
+	if f.Pin != "" {
+		sum, err := hex.DecodeString(f.Pin)
+		if err != nil || len(sum) != 32 {
+			return nil, usageError("--pin takes 64 hexadecimal digits")
+		}
+		c.transport.TLSClientConfig = link.Pinned([32]byte(sum))
+	}
+	return c, nil
+}
+
+// login logs in as an operator, until logout is called.
+func (c *Client) login(ctx context.Context, name string) (logout func(), err error) {
+	password := os.Getenv(passwordVariable)
+	if password == "" {
+		if !term.IsTerminal(int(os.Stdin.Fd())) { // a pipe is left to the command, which may read a new password there
+			return nil, usageError("the password of %s is missing: set %s, or run this in a terminal", name, passwordVariable)
+		}
+		if password, err = askPassword(ctx, "Password of "+name+": "); err != nil {
+			return nil, err
+		}
+	}
+	var in api.LoggedIn
+	c.token = ""
+	if err := c.Do(ctx, http.MethodPost, "/login", api.Login{Name: name, Password: password}, &in); err != nil {
+		return nil, err
+	}
+	c.token = in.Token
+	return func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+		defer cancel()
+		_ = c.Do(ctx, http.MethodPost, "/logout", nil, nil) // otherwise the login expires, and nobody has its token
+	}, nil
+}
+
+// NewPassword asks twice for a password at the terminal, or reads the first line of standard input. On the command line, a password would be
+// in the shell's history and in the list of processes.
+func NewPassword(ctx context.Context) (string, error) {
+	if !term.IsTerminal(int(os.Stdin.Fd())) {
+		return interruptible(ctx, firstLine)
+	}
+	password, err := askPassword(ctx, "New password: ")
+	if err != nil {
+		return "", err
+	}
+	again, err := askPassword(ctx, "Again: ")
+	if err == nil && again != password {
+		err = errors.New("the two passwords differ: nothing was changed")
+	}
+	return password, err
+}
+
+// askPassword reads a password from standard input, which is a terminal.
+func askPassword(ctx context.Context, prompt string) (string, error) {
+	fd := int(os.Stdin.Fd())
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = term.Restore(fd, state) }() // Ctrl+C must not leave the echo off
+	fmt.Fprint(os.Stderr, prompt)
+	defer fmt.Fprintln(os.Stderr)
+	return interruptible(ctx, func() (string, error) {
+		typed, err := term.ReadPassword(fd)
+		return string(typed), err
+	})
+}
+
+// interruptible returns the result of read, unless ctx ends first.
+func interruptible(ctx context.Context, read func() (string, error)) (string, error) {
+	var text string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return text, err
+	case <-ctx.Done():
+		return "", errors.New("interrupted: nothing was changed")
+	}
+}
+
+func firstLine() (string, error) {
+	line, err := bufio.NewReader(io.LimitReader(os.Stdin, 4096)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	if line = strings.TrimRight(line, "\r\n"); line == "" && err == nil {
+		err = errors.New("no password: pass it on standard input, or run this in a terminal")
+	}
+	return line, err
 }

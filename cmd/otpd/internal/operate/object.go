@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/internal/admin/api"
 )
@@ -33,26 +35,24 @@ type objectGetCmd struct {
 
 // Run prints the object.
 func (c *objectGetCmd) Run() error {
-	return c.With(func(ctx context.Context, d *Client) error {
-		var o api.Object
-		if err := d.Get(ctx, Path("objects", c.ID), nil, &o); err != nil {
-			return err
-		}
-		if o.Warning != "" {
-			Notef("%s", o.Warning)
-		}
-		if c.Field == "" {
-			return c.Print(o, func(p *Printer) { printObject(p, &o) })
-		}
-		switch i := slices.IndexFunc(o.Fields, func(f api.Field) bool { return f.Name == c.Field }); {
-		case i < 0:
-			return fmt.Errorf("class %s has no state field %q", o.Class, c.Field)
-		case o.Fields[i].Hidden != "":
-			return fmt.Errorf("%s is %s", c.Field, o.Fields[i].Hidden)
-		default:
-			return (&Flags{JSON: true}).Print(o.Fields[i].Value.Value, nil)
-		}
-	})
+	o, err := ask[api.Object](&c.Flags, get(Path("objects", c.ID), nil))
+	if err != nil {
+		return err
+	}
+	if o.Warning != "" {
+		Notef("%s", o.Warning)
+	}
+	if c.Field == "" {
+		return c.Print(o, func(p *Printer) { printObject(p, &o) })
+	}
+	switch i := slices.IndexFunc(o.Fields, func(f api.Field) bool { return f.Name == c.Field }); {
+	case i < 0:
+		return fmt.Errorf("class %s has no state field %q", o.Class, c.Field)
+	case o.Fields[i].Hidden != "":
+		return fmt.Errorf("%s is %s", c.Field, o.Fields[i].Hidden)
+	default:
+		return (&Flags{JSON: true}).Print(o.Fields[i].Value.Value, nil)
+	}
 }
 
 func printObject(p *Printer, o *api.Object) {
@@ -91,30 +91,28 @@ func (c *objectSetCmd) Run() error {
 			return usageError("%q is not FIELD=VALUE", pair)
 		}
 	}
-	return c.With(func(ctx context.Context, d *Client) error {
-		typed, err := typedFor(ctx, d, c.ID)
-		if err != nil {
-			return err
+	return show(&c.Flags, request{http.MethodPatch, Path("objects", c.ID), laterBody(c.body)}, func(p *Printer, changed api.Changed) {
+		p.Row("FIELD", "OLD", "NEW")
+		for _, name := range slices.Sorted(maps.Keys(changed.New)) {
+			p.Row(name, changed.Old[name], changed.New[name])
 		}
-		parse := func(pairs []string) map[string]json.RawMessage {
-			all := map[string]json.RawMessage{}
-			for _, pair := range pairs {
-				field, value, _ := strings.Cut(pair, "=")
-				all[field] = typed(field, value)
-			}
-			return all
-		}
-		var changed api.Changed
-		if err := d.Do(ctx, http.MethodPatch, Path("objects", c.ID), api.SetRequest{Fields: parse(c.Values), Expect: parse(c.Expect)}, &changed); err != nil {
-			return err
-		}
-		return c.Print(changed, func(p *Printer) {
-			p.Row("FIELD", "OLD", "NEW")
-			for _, name := range slices.Sorted(maps.Keys(changed.New)) {
-				p.Row(name, changed.Old[name], changed.New[name])
-			}
-		})
 	})
+}
+
+func (c *objectSetCmd) body(ctx context.Context, d *Client) (any, error) {
+	typed, err := typedFor(ctx, d, c.ID)
+	if err != nil {
+		return nil, err
+	}
+	parse := func(pairs []string) map[string]json.RawMessage {
+		all := map[string]json.RawMessage{}
+		for _, pair := range pairs {
+			field, value, _ := strings.Cut(pair, "=")
+			all[field] = typed(field, value)
+		}
+		return all
+	}
+	return api.SetRequest{Fields: parse(c.Values), Expect: parse(c.Expect)}, nil
 }
 
 // typedFor returns what makes JSON of a typed value for a field of an object or UberDOG. The class tells whether 1234 is a string.
@@ -152,21 +150,20 @@ type objectCallCmd struct {
 
 // Run makes the call, and prints its result.
 func (c *objectCallCmd) Run() error {
-	return c.With(func(ctx context.Context, d *Client) error {
-		call := api.CallRequest{Field: c.Field}
-		if c.Args != "" {
-			typed, err := typedFor(ctx, d, c.ID)
-			if err != nil {
-				return err
-			}
-			call.Args = typed(c.Field, c.Args)
-		}
-		var called api.Called
-		if err := d.Do(ctx, http.MethodPost, Path("objects", c.ID, "calls"), call, &called); err != nil {
-			return err
-		}
-		return c.Print(called, func(p *Printer) { p.Linef("%s", cmp.Or(text(called.Result), "sent")) })
+	return show(&c.Flags, request{http.MethodPost, Path("objects", c.ID, "calls"), laterBody(c.body)}, func(p *Printer, called api.Called) {
+		p.Linef("%s", cmp.Or(text(called.Result), "sent"))
 	})
+}
+
+func (c *objectCallCmd) body(ctx context.Context, d *Client) (any, error) {
+	if c.Args == "" {
+		return api.CallRequest{Field: c.Field}, nil
+	}
+	typed, err := typedFor(ctx, d, c.ID)
+	if err != nil {
+		return nil, err
+	}
+	return api.CallRequest{Field: c.Field, Args: typed(c.Field, c.Args)}, nil
 }
 
 type objectUnloadCmd struct {
@@ -176,13 +173,7 @@ type objectUnloadCmd struct {
 
 // Run unloads the object.
 func (c *objectUnloadCmd) Run() error {
-	return c.With(func(ctx context.Context, d *Client) error {
-		var o api.ObjectRef
-		if err := d.Do(ctx, http.MethodPost, Path("objects", c.ID, "unload"), nil, &o); err != nil {
-			return err
-		}
-		return c.Print(o, func(p *Printer) { p.Linef("unloaded %s", text(o)) })
-	})
+	return show(&c.Flags, request{http.MethodPost, Path("objects", c.ID, "unload"), nil}, func(p *Printer, o api.ObjectRef) { p.Linef("unloaded %s", text(o)) })
 }
 
 type objectFindCmd struct {
@@ -209,7 +200,7 @@ func (c *objectFindCmd) Run() error {
 	}
 	field, value, _ := strings.Cut(where, "=")
 	return c.With(func(ctx context.Context, d *Client) error {
-		found, err := list(ctx, d, "/objects", map[string]string{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
+		found, err := list(ctx, d, "/objects", query{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
 		if err != nil {
 			return err
 		}
@@ -221,11 +212,7 @@ func (c *objectFindCmd) Run() error {
 			defer Notef("there may be more: continue with --after='%s'", found.Next)
 		}
 		return c.Print(found, func(p *Printer) {
-			if len(found.Objects) == 0 {
-				p.Linef("no object was found")
-				return
-			}
-			p.Row("ID", "CLASS", "NAME", "IN", "LOCATION")
+			p.Head(len(found.Objects), "no object was found", "ID", "CLASS", "NAME", "IN", "LOCATION")
 			for _, o := range found.Objects {
 				in, at := "database", ""
 				if o.Live {
@@ -241,7 +228,7 @@ func (c *objectFindCmd) Run() error {
 }
 
 // list reads pages until it has limit objects, or all.
-func list(ctx context.Context, d *Client, path string, params map[string]string, limit int) (api.Found, error) {
+func list(ctx context.Context, d *Client, path string, params query, limit int) (api.Found, error) {
 	const maxPage = 1000
 	all := api.Found{Objects: []api.Listed{}}
 	for {
@@ -299,7 +286,7 @@ func (c *objectTreeCmd) Run() error {
 }
 
 func (c *objectTreeCmd) read(ctx context.Context, d *Client, parent string, depth int) (*branch, error) {
-	found, err := list(ctx, d, "/tree", map[string]string{"parent": parent}, c.Limit)
+	found, err := list(ctx, d, "/tree", query{"parent": parent}, c.Limit)
 	if r, ok := err.(*Refusal); ok && r.Status == http.StatusNotFound && depth > 1 {
 		err = nil // it was deleted since its parent listed it
 	}
@@ -336,5 +323,137 @@ func (b *branch) print(p *Printer, indent string) {
 	}
 	if b.More {
 		p.Row(indent+"(more)", "", "", "", "")
+	}
+}
+
+// historyCmd is `otpd history`.
+type historyCmd struct {
+	Object string `arg:"" optional:"" help:"Only the changes of this object."`
+	At     string `placeholder:"TIME" help:"Show the object as it was then, and who had last set each field. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
+	Class  string `help:"Only objects of this class, or of one that inherits from it."`
+	Field  string `help:"Only this field."`
+	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
+	By     string `placeholder:"WHO" help:"Only what this player, session or AI has caused."`
+	Cause  string `help:"Only what one request or handler changed. Traces and undo show causes."`
+	Since  string `placeholder:"TIME" help:"Only changes from this time on."`
+	Until  string `placeholder:"TIME" help:"Only changes up to this time."`
+	Before string `placeholder:"CHANGE" help:"Only changes before this one."`
+	Limit  int    `default:"50" help:"The most changes to show, the newest ones; at most 1000."`
+	Flags
+}
+
+// Run prints changes, oldest first, or an object.
+func (c *historyCmd) Run() error {
+	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.By+c.Cause+c.Since+c.Until+c.Before != "") {
+		return errors.New("--at takes an object and no filter; for a zone as it was, use otpd map PARENT --at")
+	}
+	if c.At != "" {
+		return c.past()
+	}
+	return show(&c.Flags, get("/history", query{
+		"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "by": c.By, "cause": c.Cause,
+		"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "before": c.Before, "limit": strconv.Itoa(c.Limit),
+	}), func(p *Printer, h api.History) {
+		if len(h.Changes) == 0 {
+			p.Linef("No such changes. The history begins at %s.", timeOfDay(h.Oldest))
+			return
+		}
+		printChanges(p, h.Changes)
+		if h.More {
+			p.Linef("For older ones, add --before=%s", h.Changes[len(h.Changes)-1].ID)
+		}
+	})
+}
+
+func (c *historyCmd) past() error {
+	return show(&c.Flags, get(Path("history", "objects", c.Object), query{"at": moment(c.At, time.Now())}), func(p *Printer, o api.PastObject) {
+		p.Linef("%s at %s: location %s, owner %s", named(o.Class, o.ID, o.Name), timeOfDay(o.Time), cmp.Or(o.Location, "none"), cmp.Or(o.Owner, "none"))
+		p.Row("FIELD", "VALUE", "SET AT", "BY")
+		for _, f := range o.Fields {
+			at, by := "", ""
+			if f.Set != nil {
+				at, by = timeOfDay(f.Set.Time), f.Set.By.Text
+			}
+			p.Row(f.Field, api.Value{Value: f.Value, Hidden: f.Hidden}, at, by)
+		}
+	})
+}
+
+// moment turns a time of day into the last such time before now. The daemon reads all other forms.
+func moment(text string, now time.Time) string {
+	for _, layout := range []string{"15:04", time.TimeOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			at := time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), now.Location())
+			if at.After(now) {
+				at = at.AddDate(0, 0, -1)
+			}
+			return at.Format(time.RFC3339Nano)
+		}
+	}
+	return text
+}
+
+func timeOfDay(t time.Time) string { return t.Local().Format("15:04:05.000") }
+
+// printChanges prints a list that has the newest first, in the order of time.
+func printChanges(p *Printer, changes []api.Change) {
+	p.Row("TIME", "CHANGE", "OBJECT", "WHAT", "BY")
+	for _, c := range slices.Backward(changes) {
+		p.Row(timeOfDay(c.Time), c.ID, named(c.Class, c.Object, c.Name), describeChange(c), c.By.Text)
+	}
+}
+
+func describeChange(c api.Change) string {
+	switch {
+	case c.Hidden != "":
+		return fmt.Sprintf("%s: (%s)", c.Field, c.Hidden)
+	case c.Old == nil && c.New == nil && c.Field == "":
+		return c.Kind
+	}
+	return fmt.Sprintf("%s: %s -> %s", cmp.Or(c.Field, c.Kind), shorten(wholeValue(c.Old)), shorten(wholeValue(c.New)))
+}
+
+func wholeValue(value []byte) string { return cmp.Or(string(value), "none") }
+
+// undoCmd is `otpd undo`.
+type undoCmd struct {
+	Change string `arg:"" help:"A change, as otpd history shows it."`
+	Seen   string `placeholder:"CODE" help:"Put the value back, unless the field has changed since the preview that printed this code. Without it, only the preview is printed."`
+	Flags
+}
+
+// Run prints the preview, or undoes the change.
+func (c *undoCmd) Run() error {
+	path := Path("history", "changes", c.Change)
+	if c.Seen != "" {
+		return show(&c.Flags, request{http.MethodPost, path + "/undo", api.Undo{Seen: c.Seen}}, func(p *Printer, done api.Undone) {
+			p.Linef("%s of %s: %s -> %s", done.Field, done.Object, wholeValue(done.Old), wholeValue(done.New))
+		})
+	}
+	u, err := ask[api.UndoPreview](&c.Flags, get(path, nil))
+	if err != nil {
+		return err
+	}
+	if err := c.Print(u, func(p *Printer) { printPreview(p, &u) }); err != nil || u.Refusal == "" {
+		return err
+	}
+	return fmt.Errorf("it cannot be undone: %s", u.Refusal)
+}
+
+func printPreview(p *Printer, u *api.UndoPreview) {
+	printChanges(p, []api.Change{u.Change})
+	for _, more := range []struct {
+		title   string
+		changes []api.Change
+	}{{"The same request or handler (cause " + u.Change.Cause + ") also made these changes, which stay:", u.Others}, {"The field has changed since, and the undo overwrites that:", u.Later}} {
+		if len(more.changes) > 0 {
+			p.Linef("")
+			p.Linef("%s", more.title)
+			printChanges(p, more.changes)
+		}
+	}
+	if u.Refusal == "" {
+		p.Linef("")
+		p.Linef("%s is now %s. To set it to %s, run this again with --seen=%s", u.Change.Field, wholeValue(u.Current), wholeValue(u.Change.Old), u.Seen)
 	}
 }

@@ -27,35 +27,26 @@ type sessionsCmd struct {
 }
 
 func (c *sessionsCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		limit := strconv.Itoa(c.Limit)
-		switch {
-		case c.Ended:
-			return c.ended(ctx, daemon, limit)
-		case c.Eyes:
-			return c.eyes(ctx, daemon)
-		case c.Seeing != "":
-			return c.viewers(ctx, daemon, limit)
+	limit := strconv.Itoa(c.Limit)
+	switch {
+	case c.Ended:
+		return c.ended(limit)
+	case c.Eyes:
+		return c.eyes()
+	case c.Seeing != "":
+		return c.viewers(limit)
+	}
+	return show(&c.Flags, get("/sessions", query{"search": c.Search, "sort": c.Sort, "limit": limit}), func(p *Printer, list api.SessionList) {
+		p.Head(len(list.Sessions), "", "ACCOUNT", "SESSION", "STATE", "CARRIER", "ADDRESS", "RTT", "BACKLOG", "IN", "OUT", "ONLINE", "DAEMON", "OWNS")
+		for _, s := range list.Sessions {
+			p.Row(cmp.Or(s.Name, s.Account), s.ID, s.State, s.Carrier, s.Address, roundTrip(s), byteCount(float64(s.Backlog)),
+				byteCount(float64(s.BytesIn)), byteCount(float64(s.BytesOut)), time.Since(s.Since).Round(time.Second), s.Daemon, owns(s))
 		}
-		var list api.SessionList
-		if err := daemon.Get(ctx, "/sessions", map[string]string{"search": c.Search, "sort": c.Sort, "limit": limit}, &list); err != nil {
-			return err
+		summary := fmt.Sprintf("%d online", list.Online)
+		if c.Search != "" {
+			summary += fmt.Sprintf(", %d found", list.Matched)
 		}
-		Warn(list.Silent)
-		return c.Print(list, func(p *Printer) {
-			if len(list.Sessions) > 0 {
-				p.Row("ACCOUNT", "SESSION", "STATE", "CARRIER", "ADDRESS", "RTT", "BACKLOG", "IN", "OUT", "ONLINE", "DAEMON", "OWNS")
-			}
-			for _, s := range list.Sessions {
-				p.Row(cmp.Or(s.Name, s.Account), s.ID, s.State, s.Carrier, s.Address, roundTrip(s), byteCount(float64(s.Backlog)),
-					byteCount(float64(s.BytesIn)), byteCount(float64(s.BytesOut)), time.Since(s.Since).Round(time.Second), s.Daemon, owns(s))
-			}
-			summary := fmt.Sprintf("%d online", list.Online)
-			if c.Search != "" {
-				summary += fmt.Sprintf(", %d found", list.Matched)
-			}
-			p.Linef("%s%s", summary, shownOf(len(list.Sessions), list.Matched))
-		})
+		p.Linef("%s%s", summary, shownOf(len(list.Sessions), list.Matched))
 	})
 }
 
@@ -104,18 +95,9 @@ func counted(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-func (c *sessionsCmd) ended(ctx context.Context, daemon *Client, limit string) error {
-	var list api.SessionEnds
-	if err := daemon.Get(ctx, "/sessions/ended", map[string]string{"player": c.Search, "limit": limit}, &list); err != nil {
-		return err
-	}
-	Warn(list.Silent)
-	return c.Print(list, func(p *Printer) {
-		if len(list.Ends) == 0 {
-			p.Linef("no daemon remembers the end of such a session")
-			return
-		}
-		p.Row("ENDED", "ACCOUNT", "ADDRESS", "LASTED", "DAEMON", "REASON", "TEXT")
+func (c *sessionsCmd) ended(limit string) error {
+	return show(&c.Flags, get("/sessions/ended", query{"player": c.Search, "limit": limit}), func(p *Printer, list api.SessionEnds) {
+		p.Head(len(list.Ends), "no daemon remembers the end of such a session", "ENDED", "ACCOUNT", "ADDRESS", "LASTED", "DAEMON", "REASON", "TEXT")
 		for _, e := range list.Ends {
 			reason := e.Cause
 			if e.Reason != 0 {
@@ -126,21 +108,14 @@ func (c *sessionsCmd) ended(ctx context.Context, daemon *Client, limit string) e
 	})
 }
 
-func (c *sessionsCmd) eyes(ctx context.Context, daemon *Client) error {
+func (c *sessionsCmd) eyes() error {
 	if c.Search == "" {
 		return errors.New("name a player: otpd sessions --eyes PLAYER")
 	}
-	var eyes api.Eyes
-	if err := daemon.Get(ctx, Path("sessions", c.Search, "eyes"), nil, &eyes); err != nil {
-		return err
-	}
-	return c.Print(eyes, func(p *Printer) {
+	return show(&c.Flags, get(Path("sessions", c.Search, "eyes"), nil), func(p *Printer, eyes api.Eyes) {
 		printInterests(p, eyes.Interests)
 		shown := eyes.Objects[:max(0, min(len(eyes.Objects), c.Limit))]
-		if len(shown) > 0 {
-			p.Linef("")
-			p.Row("OBJECT", "PARENT", "ZONE", "HOW")
-		}
+		row := p.Section("OBJECT", "PARENT", "ZONE", "HOW")
 		for _, o := range shown {
 			how := "declared"
 			switch {
@@ -151,7 +126,7 @@ func (c *sessionsCmd) eyes(ctx context.Context, daemon *Client) error {
 			case o.InView:
 				how = "in view"
 			}
-			p.Row(seenText(o.Seen), o.Parent, o.Zone, how)
+			row(seenText(o.Seen), o.Parent, o.Zone, how)
 		}
 		p.Linef("%s in %s%s", counted(len(eyes.Objects), "object"), counted(len(eyes.Zones), "zone"), shownOf(len(shown), len(eyes.Objects)))
 	})
@@ -175,19 +150,12 @@ func printInterests(p *Printer, all []api.Interest) {
 	}
 }
 
-func (c *sessionsCmd) viewers(ctx context.Context, daemon *Client, limit string) error {
+func (c *sessionsCmd) viewers(limit string) error {
 	if c.Search != "" {
 		return errors.New("--seeing takes no search: for one player, use otpd why")
 	}
-	var list api.Viewers
-	if err := daemon.Get(ctx, Path("objects", c.Seeing, "viewers"), map[string]string{"limit": limit}, &list); err != nil {
-		return err
-	}
-	Warn(list.Silent)
-	return c.Print(list, func(p *Printer) {
-		if len(list.Viewers) > 0 {
-			p.Row("ACCOUNT", "SESSION", "DAEMON", "OWNER", "THROUGH")
-		}
+	return show(&c.Flags, get(Path("objects", c.Seeing, "viewers"), query{"limit": limit}), func(p *Printer, list api.Viewers) {
+		p.Head(len(list.Viewers), "", "ACCOUNT", "SESSION", "DAEMON", "OWNER", "THROUGH")
 		for _, v := range list.Viewers {
 			p.Row(cmp.Or(v.Name, v.Account), v.Session, v.Daemon, map[bool]string{true: "yes"}[v.Owned], v.Text)
 		}
@@ -210,12 +178,12 @@ func (c *topCmd) Run() error {
 	once := c.Once || !term.IsTerminal(int(os.Stdout.Fd()))
 	return c.With(func(ctx context.Context, daemon *Client) error {
 		// Daemons measure rates from one request to the next.
-		if err := daemon.Get(ctx, "/sessions", map[string]string{"limit": "0"}, nil); err != nil {
+		if err := daemon.Get(ctx, "/sessions", query{"limit": "0"}, nil); err != nil {
 			return err
 		}
 		for wait := time.Second; sleep.For(ctx, wait); wait = c.Every {
 			var list api.SessionList
-			if err := daemon.Get(ctx, "/sessions", map[string]string{"sort": c.Sort, "limit": strconv.Itoa(c.Limit)}, &list); ctx.Err() != nil {
+			if err := daemon.Get(ctx, "/sessions", query{"sort": c.Sort, "limit": strconv.Itoa(c.Limit)}, &list); ctx.Err() != nil {
 				return nil
 			} else if err != nil {
 				return err
@@ -248,13 +216,8 @@ type sayCmd struct {
 }
 
 func (c *sayCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var reached api.Reached
-		if err := daemon.Do(ctx, http.MethodPost, "/say", api.Say{Player: c.Player, Text: c.Text}, &reached); err != nil {
-			return err
-		}
-		Warn(reached.Silent)
-		return c.Print(reached, func(p *Printer) { p.Linef("sent %s to %s", reached.Event, counted(reached.Sessions, "session")) })
+	return show(&c.Flags, request{http.MethodPost, "/say", api.Say{Player: c.Player, Text: c.Text}}, func(p *Printer, reached api.Reached) {
+		p.Linef("sent %s to %s", reached.Event, counted(reached.Sessions, "session"))
 	})
 }
 
@@ -265,12 +228,43 @@ type kickCmd struct {
 }
 
 func (c *kickCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var reached api.Reached
-		if err := daemon.Do(ctx, http.MethodPost, "/kick", api.Kick{Player: c.Player, Text: c.Text}, &reached); err != nil {
-			return err
-		}
-		Warn(reached.Silent)
-		return c.Print(reached, func(p *Printer) { p.Linef("ended %s", counted(reached.Sessions, "session")) })
+	return show(&c.Flags, request{http.MethodPost, "/kick", api.Kick{Player: c.Player, Text: c.Text}}, func(p *Printer, reached api.Reached) {
+		p.Linef("ended %s", counted(reached.Sessions, "session"))
 	})
+}
+
+type whyCmd struct {
+	Flags
+	Player string `arg:"" help:"The name or id of an account, or the id of a session."`
+	Object string `arg:"" help:"The id of the object."`
+}
+
+func (c *whyCmd) Run() error {
+	return show(&c.Flags, get("/why", query{"player": c.Player, "object": c.Object}), printWhy)
+}
+
+var getsText = map[string]string{"first": "no changes", "changes": "only changes", "nothing": "nothing"}
+
+func printWhy(p *Printer, why api.Why) {
+	p.Linef("%s", why.Verdict)
+	for _, text := range why.Because {
+		p.Linef("  %s", text)
+	}
+	if !why.Sees && why.Session != nil && why.Object != nil && why.Object.Parent != "" {
+		p.Linef("")
+		printInterests(p, why.Interests)
+	}
+	row := p.Section("FIELD", "THE CLIENT GETS", "BECAUSE")
+	for _, f := range why.Fields {
+		if f.Why != "" {
+			row(f.Name, getsText[f.Gets], f.Why)
+		}
+	}
+	if len(why.Fix) > 0 {
+		p.Linef("")
+		p.Linef("What to do:")
+	}
+	for _, text := range why.Fix {
+		p.Linef("  %s", text)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,47 +28,34 @@ func (c *mapCmd) Run() error {
 	if c.Parent == "" && c.At != "" {
 		return errors.New("--at needs a parent")
 	}
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		if c.Parent != "" {
-			return c.children(ctx, daemon)
-		}
-		var m api.WorldMap
-		if err := daemon.Get(ctx, "/map", nil, &m); err != nil {
-			return err
-		}
-		Warn(m.Silent)
-		return c.Print(m, func(p *Printer) {
-			p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "OWNED")
-			for _, parent := range m.Containers {
-				at, grid, owned := "", "", 0
-				if parent.Parent != "" {
-					at = fmt.Sprintf("%s/%d", parent.Parent, parent.Zone)
-				}
-				if g := parent.Grid; g != nil {
-					grid = fmt.Sprintf("%dx%d", g.Cols, g.Rows)
-				}
-				for _, z := range parent.Zones {
-					owned += z.Owned
-				}
-				p.Row(named(parent.Class, parent.ID, parent.Name), at, grid, len(parent.Zones), parent.Objects, owned)
+	if c.Parent != "" {
+		return c.children()
+	}
+	return show(&c.Flags, get("/map", nil), func(p *Printer, m api.WorldMap) {
+		p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "OWNED")
+		for _, parent := range m.Containers {
+			at, grid, owned := "", "", 0
+			if parent.Parent != "" {
+				at = fmt.Sprintf("%s/%d", parent.Parent, parent.Zone)
 			}
-			if m.Truncated > 0 {
-				p.Linef("%d smaller parents are left out.", m.Truncated)
+			if g := parent.Grid; g != nil {
+				grid = fmt.Sprintf("%dx%d", g.Cols, g.Rows)
 			}
-			p.Linef("Objects in memory: %d", m.Objects)
-		})
+			for _, z := range parent.Zones {
+				owned += z.Owned
+			}
+			p.Row(named(parent.Class, parent.ID, parent.Name), at, grid, len(parent.Zones), parent.Objects, owned)
+		}
+		if m.Truncated > 0 {
+			p.Linef("%d smaller parents are left out.", m.Truncated)
+		}
+		p.Linef("Objects in memory: %d", m.Objects)
 	})
 }
 
-func (c *mapCmd) children(ctx context.Context, daemon *Client) error {
+func (c *mapCmd) children() error {
 	parent, zone, _ := strings.Cut(c.Parent, "/")
-	var m api.MapObjects
-	err := daemon.Get(ctx, Path("map", parent), map[string]string{"zone": zone, "at": moment(c.At, time.Now()), "limit": strconv.Itoa(c.Limit)}, &m)
-	if err != nil {
-		return err
-	}
-	Warn(m.Silent)
-	return c.Print(m, func(p *Printer) {
+	return show(&c.Flags, get(Path("map", parent), query{"zone": zone, "at": moment(c.At, time.Now()), "limit": strconv.Itoa(c.Limit)}), func(p *Printer, m api.MapObjects) {
 		if m.Total == 0 {
 			p.Linef("No objects are in %s. otpd map lists the parents.", c.Parent)
 			return
@@ -100,30 +88,16 @@ func (c *sumsCmd) Run() error {
 	if c.Name == "" && c.Until != "" {
 		return usageError("--until needs the name of a sum")
 	}
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		if c.Name != "" {
-			return c.gains(ctx, daemon)
-		}
-		var all api.Sums
-		if err := daemon.Get(ctx, "/sums", map[string]string{"since": moment(c.Since, time.Now())}, &all); err != nil {
-			return err
-		}
-		Warn(all.Silent)
-		return c.Print(all, func(p *Printer) { printSums(p, all.Sums) })
-	})
+	if c.Name != "" {
+		return c.gains()
+	}
+	return show(&c.Flags, get("/sums", query{"since": moment(c.Since, time.Now())}), func(p *Printer, all api.Sums) { printSums(p, all.Sums) })
 }
 
-func (c *sumsCmd) gains(ctx context.Context, daemon *Client) error {
-	var all api.Gains
-	params := map[string]string{"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "limit": strconv.Itoa(c.Limit)}
-	if err := daemon.Get(ctx, Path("sums", c.Name, "gains"), params, &all); err != nil {
-		return err
-	}
-	Warn(all.Silent)
-	return c.Print(all, func(p *Printer) {
-		if len(all.Objects) > 0 {
-			p.Row("NET", "CHANGES", "OBJECT", "LARGEST", "WHAT", "BY")
-		}
+func (c *sumsCmd) gains() error {
+	params := query{"since": moment(c.Since, time.Now()), "until": moment(c.Until, time.Now()), "limit": strconv.Itoa(c.Limit)}
+	return show(&c.Flags, get(Path("sums", c.Name, "gains"), params), func(p *Printer, all api.Gains) {
+		p.Head(len(all.Objects), "", "NET", "CHANGES", "OBJECT", "LARGEST", "WHAT", "BY")
 		for _, g := range all.Objects {
 			l := g.Largest
 			p.Row(fmt.Sprintf("%+.16g", g.Net), g.Changes, named(l.Class, l.Object, l.Name), l.ID, describeChange(l), l.By.Text)
@@ -179,7 +153,7 @@ func (c *costsCmd) Run() error {
 			if try > 0 && !sleep.For(ctx, 500*time.Millisecond) {
 				return ctx.Err()
 			}
-			if err := daemon.Get(ctx, "/costs", map[string]string{"limit": strconv.Itoa(c.Limit)}, &costs); err != nil {
+			if err := daemon.Get(ctx, "/costs", query{"limit": strconv.Itoa(c.Limit)}, &costs); err != nil {
 				return err
 			}
 		}
@@ -206,22 +180,11 @@ type aisCmd struct{ Flags }
 
 // Run prints the AIs, and then their slow handlers and panics.
 func (c *aisCmd) Run() error {
-	return c.With(func(ctx context.Context, daemon *Client) error {
-		var all api.AIs
-		if err := daemon.Get(ctx, "/ais", nil, &all); err != nil {
-			return err
-		}
-		Warn(all.Silent)
-		return c.Print(all, func(p *Printer) { printAIs(p, all.AIs) })
-	})
+	return show(&c.Flags, get("/ais", nil), func(p *Printer, all api.AIs) { printAIs(p, all.AIs) })
 }
 
 func printAIs(p *Printer, ais []api.AIProcess) {
-	if len(ais) == 0 {
-		p.Linef("No AI process has joined.")
-		return
-	}
-	p.Row("AI", "NAME", "TICKS", "LATE", "PANICS", "BUILD", "SCHEMA", "RUNS")
+	p.Head(len(ais), "No AI process has joined.", "AI", "NAME", "TICKS", "LATE", "PANICS", "BUILD", "SCHEMA", "RUNS")
 	for _, a := range ais {
 		var runs []string
 		for _, c := range a.Classes {
@@ -240,22 +203,93 @@ func printAIs(p *Printer, ais []api.AIProcess) {
 		}
 	}
 	ais = slices.DeleteFunc(slices.Clone(ais), func(a api.AIProcess) bool { return a.Report == nil })
-	if slices.ContainsFunc(ais, func(a api.AIProcess) bool { return len(a.Report.Slow) > 0 }) {
-		p.Linef("")
-		p.Row("SLOW HANDLER", "AI", "RUNS", "LAST", "LONGEST", "OBJECT")
-	}
+	row := p.Section("SLOW HANDLER", "AI", "RUNS", "LAST", "LONGEST", "OBJECT")
 	for _, a := range ais {
 		for _, h := range a.Report.Slow {
-			p.Row(h.Handler, a.Name, h.Count, h.Last, fmt.Sprintf("%.0f ms", h.Longest), named(h.Class, h.Object, ""))
+			row(h.Handler, a.Name, h.Count, h.Last, fmt.Sprintf("%.0f ms", h.Longest), named(h.Class, h.Object, ""))
 		}
 	}
-	if slices.ContainsFunc(ais, func(a api.AIProcess) bool { return len(a.Report.Faults) > 0 }) {
-		p.Linef("")
-		p.Row("PANICKED", "AI", "TIME", "OBJECT", "ERROR")
-	}
+	row = p.Section("PANICKED", "AI", "TIME", "OBJECT", "ERROR")
 	for _, a := range ais {
 		for _, f := range a.Report.Faults {
-			p.Row(f.Handler, a.Name, f.Time, named(f.Class, f.Object, ""), f.Error)
+			row(f.Handler, a.Name, f.Time, named(f.Class, f.Object, ""), f.Error)
 		}
 	}
+}
+
+// tracePause is the time between two polls. It allows 5,000 messages a second from each daemon.
+const tracePause = 200 * time.Millisecond
+
+// traceCmd is `otpd trace`.
+type traceCmd struct {
+	Object  string `arg:"" optional:"" help:"Only messages about this object."`
+	Class   string `help:"Only objects of this class, or of one that inherits from it."`
+	Field   string `help:"Only this field, event or call."`
+	Zone    string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
+	Session string `placeholder:"PLAYER" help:"Only what this player's session sends, what that causes, and what is addressed to it."`
+	Count   uint   `help:"End after so many messages; 0: at Ctrl+C."`
+	Flags
+}
+
+// Run prints a line for each message. All else goes to the standard error.
+func (c *traceCmd) Run() error {
+	return c.With(func(ctx context.Context, daemon *Client) error {
+		params := query{"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "session": c.Session}
+		var silent []api.Silent
+		for printed := uint(0); ; {
+			var t api.Trace
+			if err := daemon.Get(ctx, "/trace", params, &t); ctx.Err() != nil {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if params["cursor"] == "" {
+				fmt.Fprintln(os.Stderr, "otpd: tracing: > is a message to a state server, < one from it")
+			}
+			if t.Gap {
+				fmt.Fprintln(os.Stderr, "otpd: the trace was interrupted, and messages may be missing")
+			}
+			if !slices.Equal(silent, t.Silent) {
+				Warn(t.Silent)
+			}
+			params["cursor"], silent = t.Cursor, t.Silent
+			for _, m := range t.Messages {
+				err := c.Print(m, func(p *Printer) { p.Linef("%s", describeMessage(&m)) })
+				if printed++; err != nil || printed == c.Count {
+					return err
+				}
+			}
+			if t.Dropped > 0 {
+				fmt.Fprintf(os.Stderr, "otpd: %d messages were dropped: narrow the trace\n", t.Dropped)
+			}
+			if !sleep.For(ctx, tracePause) {
+				return nil
+			}
+		}
+	})
+}
+
+func describeMessage(m *api.TraceMessage) string {
+	arrow, peer := ">", "from "+m.From
+	if m.Sent {
+		arrow, peer = "<", "to "+strings.Join(m.To, ", ")
+	}
+	var parts []string
+	for _, p := range m.Parts {
+		words := []string{p.Step, named(p.Class, p.Object, p.Name)}
+		if p.Location != "" {
+			words = append(words, "in "+p.Location)
+		}
+		for _, v := range p.Values {
+			words = append(words, v.Field+"="+cmp.Or(text(api.Value{Value: v.Value, Hidden: v.Hidden}), fmt.Sprintf("(%d bytes)", v.Bytes)))
+		}
+		parts = append(parts, strings.TrimSpace(strings.Join(words, " ")))
+	}
+	if m.Omitted > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", m.Omitted))
+	}
+	if m.Error != "" {
+		parts = append(parts, "refused: "+m.Error)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s %s %s %s %s: %s", timeOfDay(m.Time), m.Cause, arrow, m.Type, peer, strings.Join(parts, "; ")), ": ")
 }

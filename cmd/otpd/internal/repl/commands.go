@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -398,4 +399,187 @@ func (s *session) setTimeout(_ context.Context, args string) error {
 		s.timeout = d
 	}
 	return err
+}
+
+// idOf returns the id of a name that the script gave, of an id with or without quotes, of an UberDOG's class, or of a class of which
+// one object is in view. Its caller holds mu.
+func (s *session) idOf(name string) (string, error) {
+	if id, ok := s.names[name]; ok {
+		return id, nil
+	}
+	if id, err := do.ParseID(strings.Trim(name, `"`)); err == nil {
+		return id.String(), nil
+	}
+	for id, o := range s.uberdogs {
+		if o.class.Name() == name {
+			return id, nil
+		}
+	}
+	if s.schema.Class(name) == nil {
+		return "", fmt.Errorf("%q is neither a name given by own or find, nor an id, nor a class", name)
+	}
+	all := s.inView(name)
+	if len(all) != 1 {
+		return "", fmt.Errorf("%d objects of class %s are in view: use find %[2]s as NAME, or an id from list", len(all), name)
+	}
+	return all[0].id, nil
+}
+
+// object returns an object in view, or an UberDOG. Its caller holds mu.
+func (s *session) object(name string) (*object, error) {
+	id, err := s.idOf(name)
+	if err != nil {
+		return nil, err
+	}
+	if o := cmp.Or(s.uberdogs[id], s.objects[id]); o != nil {
+		return o, nil
+	}
+	return nil, fmt.Errorf("%s is not in view", name)
+}
+
+// fetch returns an object. An AI first asks for its present values, since it may read any object and hears only of broadcast fields.
+func (s *session) fetch(ctx context.Context, name string) (*object, error) {
+	s.mu.Lock()
+	id, err := s.idOf(name)
+	s.mu.Unlock()
+	if err == nil && s.isAI && s.uberdogs[id] == nil {
+		_, err = s.ask(ctx, "AddInterest", map[string]any{"handle": lookUp, "parent": id})
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.object(id)
+}
+
+// read returns the value of OBJECT.FIELD, or of a member of it. Its caller holds mu.
+func (s *session) read(path string) (json.RawMessage, error) {
+	name, rest, _ := strings.Cut(path, ".")
+	fieldName, members, _ := strings.Cut(rest, ".")
+	o, err := s.object(name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := findField(o.class, fieldName)
+	if err != nil {
+		return nil, err
+	}
+	if value := o.value(f); value != nil {
+		return member(value, members)
+	}
+	return nil, fmt.Errorf("%s.%s: %w", name, f.Name, errUnset)
+}
+
+var errUnset = errors.New("it has not been set, or this session may not see it")
+
+// member follows a path such as Items.0.Name into a value.
+func member(value json.RawMessage, path string) (json.RawMessage, error) {
+	if value == nil {
+		return nil, errors.New("there is no value yet")
+	}
+	for name := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '.' }) {
+		var object map[string]json.RawMessage
+		var list []json.RawMessage
+		if json.Unmarshal(value, &object) == nil && object[name] != nil {
+			value = object[name]
+		} else if i, err := strconv.Atoi(name); err == nil && json.Unmarshal(value, &list) == nil && i >= 0 && i < len(list) {
+			value = list[i]
+		} else {
+			return nil, fmt.Errorf("no member %q in %.80s", name, value)
+		}
+	}
+	return value, nil
+}
+
+func classNames(s *do.Schema) (names []string) {
+	for _, c := range s.Classes() {
+		names = append(names, c.Name())
+	}
+	return names
+}
+
+func findClass(s *do.Schema, name string) (*do.Class, error) {
+	if c := s.Class(name); c != nil {
+		return c, nil
+	}
+	return nil, fmt.Errorf("there is no class %q: the game has %s", name, strings.Join(classNames(s), ", "))
+}
+
+func findField(c *do.Class, name string) (*do.Field, error) {
+	if f := c.FieldByName(name); f != nil {
+		return f, nil
+	}
+	return nil, fmt.Errorf("%s has no field %q: it has %s", c, name, strings.Join(fieldNames(c, ""), ", "))
+}
+
+// fieldNames lists the fields that a command applies to, or all if it is not one for fields of one kind.
+func fieldNames(c *do.Class, command string) (names []string) {
+	for _, f := range c.Fields() {
+		if !slices.Contains([]string{"set", "send", "call", "input"}, command) || commandFor(f) == command {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// commandFor returns the command that writes a field.
+func commandFor(f *do.Field) string {
+	switch {
+	case f.Kind == do.FieldCall:
+		return "call"
+	case f.Kind == do.FieldEvent:
+		return "send"
+	case f.Keywords.Has(fields.Input):
+		return "input"
+	}
+	return "set"
+}
+
+func describeField(f *do.Field) string {
+	value := f.Type
+	if f.Keywords.Has(fields.Input) {
+		value = value.Members()[1].Type.Elem() // the command takes one input, and numbers them itself
+	}
+	text := fmt.Sprintf("%-5s %s %s", commandFor(f), f.Name, describeType(value))
+	if f.Reply != nil {
+		text += " -> " + describeType(f.Reply)
+	}
+	switch {
+	case f.OwnerAnswers() || !f.Settable():
+		return text
+	case f.Keywords.SettableBy(fields.Views):
+		return text + " (clients: all)"
+	}
+	return text + " (clients: owner)"
+}
+
+// describeType shows a type in the shape of its JSON values, with the names of /schema.json.
+func describeType(t *fields.Type) string {
+	if t == nil {
+		return "[...]"
+	}
+	switch t.Kind() {
+	case fields.KindStruct:
+		var members []string
+		for _, m := range t.Members() {
+			members = append(members, fmt.Sprintf("%q:%s", m.Name, describeType(m.Type)))
+		}
+		return "{" + strings.Join(members, ",") + "}"
+	case fields.KindMap:
+		return "{string:" + describeType(t.Elem()) + "}"
+	case fields.KindSlice, fields.KindArray:
+		return "[" + describeType(t.Elem()) + "]"
+	case fields.KindPacked:
+		return "float"
+	case fields.KindInt64, fields.KindUint64:
+		_, hi := t.Range()
+		if most, err := strconv.ParseFloat(hi, 64); err != nil || most >= 1<<53 {
+			return "bigint"
+		}
+		return "int"
+	case fields.KindInt8, fields.KindInt16, fields.KindInt32, fields.KindUint8, fields.KindUint16, fields.KindUint32:
+		return "int"
+	}
+	return t.Kind().String()
 }
