@@ -22,7 +22,8 @@ func BenchmarkQuietTick(b *testing.B) {
 	var repo *ai.Repository
 	s, err := server.Start(b.Context(), server.Game{
 		Name: "quiet", Classes: world.Classes, Start: func(r *ai.Repository) error { repo = r; return nil },
-	}, "--data", b.TempDir(), "--migrate=auto", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=error")
+	}, "--data", b.TempDir(), "--migrate=auto", "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0", "--log-level=error",
+		"--proxies=192.0.2.1") // without such a setting it would run in dev mode
 	require.NoError(b, err)
 	b.Cleanup(func() { require.NoError(b, s.Stop()) })
 	handle := func(b *testing.B, fn func(context.Context) error) { require.NoError(b, repo.DoWait(b.Context(), fn)) }

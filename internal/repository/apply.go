@@ -46,11 +46,9 @@ func (o *Object) ApplyRemote(f *do.Field, value []byte, n news) {
 	if fields.IsNil(value) {
 		value = nil
 	}
-	if len(o.Pending) > 0 {
-		if p := o.Pending.Field(f.Number); p != nil {
-			p.Confirmed, p.foreignSince, p.at = bytes.Clone(value), true, o.Version
-			return
-		}
+	if p := o.pending(f.Number); p != nil {
+		p.Confirmed, p.foreignSince, p.at = bytes.Clone(value), true, o.Version
+		return
 	}
 	o.Apply(f, value, n)
 }
@@ -211,7 +209,7 @@ func (s *State) Enter(e Entry, mark func(o *Object)) (*Object, error) {
 		if !o.Gone {
 			// Values that OnGenerate has set, or that are in flight, stay. The entry's become the confirmed ones.
 			o.ApplyFields(e, func(f *do.Field) bool {
-				return !f.Keywords.Has(fields.Required) && (o.Values[f.Slot] == nil || o.Pending.Field(f.Number) != nil)
+				return !f.Keywords.Has(fields.Required) && (o.Values[f.Slot] == nil || o.Writes(f.Number))
 			})
 			o.Tell(Entered, nil, nil, nil)
 		}
@@ -222,7 +220,7 @@ func (s *State) Enter(e Entry, mark func(o *Object)) (*Object, error) {
 // clearValues unsets fields without open writes.
 func (o *Object) clearValues() {
 	for _, f := range o.Class.Stored() {
-		if o.Values[f.Slot] != nil && o.Pending.Field(f.Number) == nil {
+		if o.Values[f.Slot] != nil && !o.Writes(f.Number) {
 			o.Store(f, nil)
 		}
 	}
@@ -258,7 +256,8 @@ func (s *State) newInstance(b *do.Behaviour) (in *do.Instance, err error) {
 
 // Attach gives the record its Go object.
 func (o *Object) Attach(in *do.Instance, b *do.Behaviour) {
-	o.Instance, o.Behaviour = in, b
+	o.s.attached++
+	o.Instance, o.Behaviour, o.attached = in, b, o.s.attached
 	in.Attach(o.ID, o.Class, o.s)
 	o.s.byType.add(in.GoType(), o)
 	clear(o.s.found)
@@ -374,6 +373,7 @@ func (o *Object) End(l Life) {
 
 // remove takes an object out of the table without running handlers.
 func (o *Object) remove() {
+	o.book()
 	o.setDeleting(false)
 	o.stopTimers()
 	o.Gone, o.Visible, o.Owned, o.Declared, o.Runs = true, false, false, false, false
@@ -409,7 +409,7 @@ func (o *Object) ApplySets(m fields.Map, from Caller) {
 // object that has entered again since.
 func (o *Object) ApplyOwn(m fields.Map) {
 	o.EachValue(m, func(f *do.Field, value []byte) {
-		if o.Pending.Field(f.Number) == nil {
+		if !o.Writes(f.Number) {
 			o.ApplyRemote(f, value, Snapshot)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/otpd/otpd/do"
 )
@@ -18,6 +19,7 @@ type loopOwner struct {
 	dev       bool
 	goroutine atomic.Uint64
 	sched     *scheduler
+	onLoop    [64]atomic.Uint64 // places in the stacks of coroutines: see OnLoop
 }
 
 // goroutineID is the number of the running goroutine, from the first line of its stack: "goroutine 7 [running]:".
@@ -46,8 +48,20 @@ func (l *loopOwner) OnLoop() bool {
 	if !l.dev || loop == 0 {
 		return false
 	}
+	// goroutineID takes many microseconds, and handlers ask all the time. One that has asked from the same place in its stack is the
+	// same goroutine, unless its stack has moved since, and another one has got that memory and asks from the very same depth.
+	var here byte
+	handler := l.sched.running.Load()
+	place := uint64(uintptr(unsafe.Pointer(&here))) ^ handler<<47
+	known := &l.onLoop[place*0x9e3779b97f4a7c15>>58]
+	if handler != 0 && known.Load() == place {
+		return true
+	}
 	me := goroutineID()
-	return me == loop || me == l.sched.running.Load()
+	if me == handler {
+		known.Store(place)
+	}
+	return me == loop || me == handler
 }
 
 // CheckLoop fails, in dev mode, when the caller is not on the loop. The error has both stacks.

@@ -187,7 +187,7 @@ const (
 
 // mustHold reports whether a tick's write of the object has to wait.
 func (o *Object) mustHold() bool {
-	if o.Doubt != nil {
+	if o.book(); o.Doubt != nil {
 		return true
 	}
 	i := slices.IndexFunc(o.Unanswered, func(w *Write) bool { return w.tick != nil })

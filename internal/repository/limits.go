@@ -167,7 +167,7 @@ func (o *Object) checkOwn(f *do.Field, value []byte) (err error) {
 
 // Confirmed returns the newest value of a field that the State has told, nil if there is none.
 func (o *Object) Confirmed(n fields.Number) []byte {
-	if p := o.Pending.Field(n); p != nil {
+	if p := o.pending(n); p != nil {
 		return p.Confirmed
 	}
 	if f := o.Class.Field(n); f != nil && f.Stored() {

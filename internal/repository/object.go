@@ -27,9 +27,14 @@ var lifeNames = [...]string{Generate: "OnGenerate", Disable: "OnDisable", Delete
 // Object is the record of an object that this repository sees, owns or runs. It has a pointer to its State, since its
 // changes run handlers and send messages.
 type Object struct {
-	s *State
+	// A tick reads these and the profile of each object, so they lie together.
+	s        *State
+	Instance *do.Instance // the Go object; nil: the game has no type for the class
+	Gone     bool         // not in the table any more
+	Deferred bool         // its OnGenerate waits for its turn
+	stray    strayEntry
 	profile
-	Instance  *do.Instance  // the Go object; nil: the game has no type for the class
+
 	Behaviour *do.Behaviour // handlers of inst
 	OwnerView *ownerView    // nil: the game has no type for owners, or does not own it
 	Filled    do.Version    // of the last entry with all values that this side may see
@@ -39,13 +44,14 @@ type Object struct {
 	ahead        aheadFields
 	moving       moving
 	Unanswered   []*Write    // the open writes that concern it, in order, each once for each of its ops
+	unbooked     *Write      // instead of those two: its only open write; nil: none, or it is booked
 	open         *openWrites // others that concern it; nil: there never were any
 	deleting     bool        // this side is deleting it
 	doomed       bool        // its parent was deleted: see HideBelow
 	place        placeEntry
-	stray        strayEntry
 	zone         zoneEntry
 	inputs       *inputs       // nil: this side has never been its AI, or the class has none
+	attached     uint64        // State.attached when it got its Go object
 	usedBy       uint64        // number of the last handler that used it
 	Serials      latestSerials // of latest values
 	LatestOut    LatestOut
@@ -60,10 +66,8 @@ type Object struct {
 	LastHandlerDone  bool                // OnDisable or OnDelete has ended
 	Unconfirmed      bool                // it went while its State had not answered after a lost link
 	RowVersion       uint32              // of its row, if it ended because it is only in the database any more
-	Gone             bool                // not in the table any more
 	Generated        bool                // OnGenerate has run, or is queued
-	Deferred         bool                // its OnGenerate waits for its turn
-	DeferredHandlers []*Activity         // wait for that
+	DeferredHandlers []*Activity         // wait for the OnGenerate that is Deferred
 	held             *Write              // what ticks have changed and not sent yet; nil: nothing
 	timers           map[*Timer]struct{} // that end with it
 	Doubt            *doubt              // nil: its present values are known, but for open writes
@@ -71,18 +75,18 @@ type Object struct {
 
 // profile is what this side knows of an object besides its values: what it is, where it is, and why it is here.
 type profile struct {
+	Visible  bool // in an interest
+	Owned    bool // this side owns it
+	Declared bool // known to a client without being seen (rule 89)
+	Runs     bool // this side is its AI
+	UberDOG  bool // it has no State
+	At       do.Location
 	ID       do.ID
 	Class    *do.Class // of the cluster's schema
-	At       do.Location
 	AI       do.Channel
 	Owner    do.Channel
 	Version  do.Version
 	Creating *Creation // nil: its Create is answered, or it was not made here
-	Visible  bool      // in an interest
-	Owned    bool      // this side owns it
-	Declared bool      // known to a client without being seen (rule 89)
-	Runs     bool      // this side is its AI
-	UberDOG  bool      // it has no State
 }
 
 // Pending is a field with open writes. Meanwhile, values that others set only replace the confirmed one. When the last write
@@ -262,6 +266,7 @@ func (o *Object) UpdateTarget() {
 
 // Store sets a stored field, or unsets it if value is nil, in the record and in the Go object.
 func (o *Object) Store(f *do.Field, value []byte) {
+	o.pending(f.Number) // the answer to an open write has to put its value back
 	o.valueChanged(f)
 	old := o.Values[f.Slot]
 	if value == nil {
@@ -315,7 +320,7 @@ func (s *State) ViewOf(id do.ID) (ObjectView, bool) {
 func (o *Object) toView() ObjectView {
 	v := ObjectView{
 		ID: o.ID, Class: o.Class, Location: o.At, Version: o.Version,
-		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared, Pending: len(o.Pending) > 0 || o.moving.count > 0 || o.Creating != nil,
+		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared, Pending: len(o.Pending) > 0 || o.unbooked != nil || o.moving.count > 0 || o.Creating != nil,
 	}
 	for _, f := range o.Class.Stored() {
 		if val := o.Values[f.Slot]; val != nil {
@@ -341,8 +346,10 @@ func (o *Object) Renew(v do.Version) {
 	if v.Compare(o.Version) <= 0 {
 		return
 	}
-	o.Version = v
-	o.UpdateTarget()
+	if o.Version = v; o.Instance != nil {
+		o.Instance.SetVersion(v)
+	}
+	o.OwnerView.update()
 }
 
 // ConfirmedLocation returns the location that the State told last.

@@ -83,7 +83,7 @@ type OldValue struct {
 
 // begin notes that the op's fields, or its object's location, have one more open write.
 func (p *Op) begin() {
-	switch p.Kind {
+	switch p.Object.book(); p.Kind {
 	case OpSet, OpUnset:
 		for _, x := range first(p.Old) {
 			p.Object.Pending.Begin(x.Field.Number, x.Value)

@@ -116,6 +116,7 @@ func (ps *predecessors) add(x *Write, used bool) {
 
 // writers adds the writes that change an object, back to the last one that depends on those before it, and returns its number.
 func (ps *predecessors) writers(o *Object, changes bool) (since uint64) {
+	o.book()
 	for _, x := range slices.Backward(o.Unanswered) {
 		if !changes && (len(x.Ops) == 0 || x.fleeting()) {
 			continue
@@ -145,7 +146,7 @@ func (ps *predecessors) changes(o *Object) {
 
 // below adds what a move or deletion of an object follows.
 func (ps *predecessors) below(o *Object) {
-	if o.open != nil {
+	if o.s.Writes.BookAll(); o.open != nil {
 		for _, x := range o.open.below {
 			ps.add(x, x.changesTree())
 		}
@@ -253,9 +254,15 @@ func (ws *writes) enlist(w *Write) {
 	}
 }
 
+// placeOf returns where a write is or belongs in a list that is in order.
+func placeOf(list []*Write, w *Write) int {
+	i, _ := slices.BinarySearchFunc(list, w.number, func(x *Write, n uint64) int { return cmp.Compare(x.number, n) })
+	return i
+}
+
 // without removes a write from a list that is in order.
 func without(list []*Write, w *Write) []*Write {
-	i, _ := slices.BinarySearchFunc(list, w.number, func(x *Write, n uint64) int { return cmp.Compare(x.number, n) })
+	i := placeOf(list, w)
 	if i >= len(list)/2 {
 		return slices.Delete(list, i, i+1)
 	}

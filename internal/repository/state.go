@@ -77,6 +77,7 @@ type State struct {
 	middleware    Middleware  // nil: there is none
 	Spare         []*Activity // to be used again
 	handlers      uint64      // number of handlers that began
+	attached      uint64      // number of Go objects so far
 	Arrivals      map[do.ID]*Waitlist
 	Doubts        int  // objects in doubt
 	LinksLost     int  // of these, objects whose link was lost

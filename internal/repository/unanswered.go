@@ -25,7 +25,11 @@ func (w *Write) eachObject(fn func(o *Object, p *Op)) {
 // track notes that the objects of a write have an open write.
 func (ws *writes) track(w *Write) {
 	w.eachObject(func(o *Object, p *Op) {
+		o.book()
 		o.Unanswered = append(o.Unanswered, w)
+		if p != nil && p.reparents() {
+			ws.reparents++
+		}
 		if p != nil && p.Kind == OpDelete {
 			o.awaitWrites(w.number - 1)
 		}
@@ -59,7 +63,10 @@ func (ws *writes) untrack(w *Write) {
 	for _, list := range w.listed {
 		*list = without(*list, w)
 	}
-	w.eachObject(func(o *Object, _ *Op) {
+	w.eachObject(func(o *Object, p *Op) {
+		if p != nil && p.reparents() {
+			ws.reparents--
+		}
 		if o.Unanswered = without(o.Unanswered, w); len(o.Unanswered) == 0 && ws.rows[o.ID] == o {
 			delete(ws.rows, o.ID)
 		}

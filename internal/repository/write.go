@@ -27,6 +27,9 @@ type writes struct {
 	spare   []*Write  // see tickSet
 	sweeper sweeper
 	turns   turns
+
+	unbooked  unbookedSets
+	reparents int // open ops that give an object another parent, or delete it
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -82,6 +85,9 @@ type Refusal struct {
 
 // send registers a write and hands it to the port.
 func (ws *writes) send(w *Write) *Write {
+	if ws.alone(w) {
+		return ws.sendUnbooked(w)
+	}
 	ws.sendHeldBefore(w)
 	for i := range w.Ops {
 		w.Ops[i].begin()
@@ -97,12 +103,15 @@ func (ws *writes) transmit(w *Write) *Write {
 	return ws.post(w)
 }
 
+// register gives a write its context and its number.
+func (ws *writes) register(w *Write) {
+	ws.last++
+	w.sentAt, w.Context, w.number = ws.s.now, ws.s.Requests.Add(w), ws.last
+}
+
 // post is transmit for a write that has its place behind earlier ones.
 func (ws *writes) post(w *Write) *Write {
-	w.sentAt = ws.s.now
-	w.Context = ws.s.Requests.Add(w)
-	ws.last++
-	w.number = ws.last
+	ws.register(w)
 	ws.track(w)
 	if ws.s.port.Bundles() {
 		ws.enlist(w)
@@ -248,6 +257,9 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 	d := &ws.s.Scheduler
 	defer func(was bool) { d.draining = was }(d.draining)
 	d.draining = true
+	if o := w.unbookedOn(); o != nil {
+		o.book()
+	}
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
 	for _, x := range slices.Backward(dependents) {
 		x.undoRowValues()
@@ -374,15 +386,7 @@ func (ws *writes) Settle(w *Write, err error) {
 	if len(ws.held) > 0 {
 		w.eachObject(func(o *Object, _ *Op) { o.checkHeld() })
 	}
-	ws.s.followUps.settled(w, err == nil)
-	run, done := w.Run, w.Done
-	w.Run, w.Done = nil, nil
-	for _, f := range done {
-		f(err)
-	}
-	if run != nil {
-		run.ended(staleness(err))
-	}
+	ws.tell(w)
 	w.eachObject(func(o *Object, _ *Op) { o.Doubt.Settle() }) // only now, so that the handler is ahead of them if it runs again
 	if w.waits == 0 {
 		ws.release(w)
@@ -390,6 +394,19 @@ func (ws *writes) Settle(w *Write, err error) {
 	}
 	clear(w.listed)
 	w.listed, w.Send = w.listed[:0], nil
+}
+
+// tell lets the messages and handlers go on that wait for a write which is settled.
+func (ws *writes) tell(w *Write) {
+	ws.s.followUps.settled(w, w.err == nil)
+	run, done := w.Run, w.Done
+	w.Run, w.Done = nil, nil
+	for _, f := range done {
+		f(w.err)
+	}
+	if run != nil {
+		run.ended(staleness(w.err))
+	}
 }
 
 // Size returns the number of bytes of its values.

@@ -359,6 +359,9 @@ func (a *AI) applied(w *repository.Write, b *wire.Done) {
 		a.reloads.reloadWritten(w)
 		return
 	}
+	if a.Writes.AcknowledgeUnbooked(w, b.Version, b.Now) {
+		return
+	}
 	if o := a.Objects[b.DO]; o != nil && o.Visible && !b.Version.IsZero() {
 		o.Renew(b.Version)
 	}
@@ -449,8 +452,7 @@ func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
 	if b.Version.Compare(o.Version) <= 0 {
 		return
 	}
-	o.Version = b.Version
-	o.UpdateTarget()
+	o.Renew(b.Version)
 	if m.From == a.channel {
 		a.transactions.ownSet(b.DO, b.Fields)
 		o.ApplyOwn(b.Fields)

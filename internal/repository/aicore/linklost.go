@@ -63,6 +63,7 @@ func (a *AI) ownerChanged(b *wire.LinkLost) {
 		ended := *b
 		ended.Dead, b = false, &ended
 	}
+	a.Writes.BookAll()
 	lost := func(w *repository.Write) bool { return lostWith(w, b) }
 	if !b.Dead {
 		a.reloads.doubtLinks(b)

@@ -331,7 +331,7 @@ func (ts *transactions) apply(t *transaction) {
 				continue
 			}
 			switch {
-			case o.Pending.Field(f.Number) == nil && !repository.Equal(o.Values[f.Slot], set.old):
+			case !o.Writes(f.Number) && !repository.Equal(o.Values[f.Slot], set.old):
 				// The present value is newer.
 			case set.other:
 				// Somebody has set it to the old value, before the transaction or after it. Only the State knows.
