@@ -90,7 +90,7 @@ func (a *process) runs(x any) bool {
 	switch x := x.(type) {
 	case *placeHere:
 		return !x.ID().IsWellKnown()
-	case *avatarAI:
+	case *avatarAI, *tickedAvatarAI:
 		return true
 	}
 	return false
@@ -253,6 +253,8 @@ func (a *process) change(x any) {
 			x.Inside = w.noneOrSome(75)
 		}
 	case *vaultAI:
+	case *tickedAvatarAI:
+		a.change(&x.avatarAI)
 	case *avatarAI:
 		switch w.rand.IntN(7) {
 		case 0:

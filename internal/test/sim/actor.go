@@ -141,7 +141,11 @@ func (w *world) startAI(i int) {
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64())}
 	a.process, a.openings.a = a, a
 	a.name = w.name(a.instance, fmt.Sprint("ai", i+1, "."))
-	a.ai = aicore.NewAI(a.config(do.SideAI), aicore.AIConfig{Instance: a.instance, Restore: a.restore})
+	cfg := a.config(do.SideAI)
+	if w.chance(30) {
+		cfg.Registry = w.tickedGame
+	}
+	a.ai = aicore.NewAI(cfg, aicore.AIConfig{Instance: a.instance, Restore: a.restore})
 	a.join()
 	w.ais[i] = a
 	a.run(func() { a.ai.Start(w.now) })

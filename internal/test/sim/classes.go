@@ -271,13 +271,19 @@ type vaultCL struct {
 }
 
 // registry registers the game. A behaviour belongs to the program that runs when it is made.
-func (w *world) registry() (*do.Registry, error) {
+func (w *world) registry(ticked bool) (*do.Registry, error) {
 	r := do.NewRegistry()
+	avatars := func() error {
+		if ticked {
+			return errors.Join(behave[tickedAvatarAI](w, r, do.SideAI), behave[avatarAI](w, r, do.SideAny)) // for those that it makes
+		}
+		return behave[avatarAI](w, r, do.SideAI)
+	}
 	if err := errors.Join(
 		r.Class(Place{}), r.Class(Avatar{}), r.Class(Vault{}), r.Class(Purse{}), r.Class(Post{}), r.Class(Diary{}), r.Class(Bag{}), r.Class(Prize{}), r.Class(Coffer{}), r.Class(Till{}), r.Class(Marker{}), r.Class(Letter{}),
 		r.UberDOG(gateID, Gate{}, true), r.BehaveAs(do.SideUberDOG, func() *gateUD { return &gateUD{p: w.running} }),
 		behave[placeHere](w, r, do.SideAI), behave[placeHere](w, r, do.SideClient),
-		behave[avatarAI](w, r, do.SideAI), behave[avatarCL](w, r, do.SideClient),
+		avatars(), behave[avatarCL](w, r, do.SideClient),
 		behave[vaultAI](w, r, do.SideAI), behave[vaultCL](w, r, do.SideClient),
 		behave[purseHere](w, r, do.SideAI), behave[purseHere](w, r, do.SideClient),
 		behave[bagAI](w, r, do.SideAI), behave[bagCL](w, r, do.SideClient),

@@ -88,6 +88,7 @@ type Counters struct {
 	EventsPassed         int `count:"events passed on to the next AI,rare"`
 	ZonesTaken           int `count:"zones taken"`
 	Inputs               int `count:"inputs used"`
+	InputsInTicks        int `count:"inputs taken in ticks,rare"`
 	InputsUnanswered     int `count:"inputs that agents acknowledged themselves"`
 	Corrections          int `count:"predictions corrected"`
 	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`

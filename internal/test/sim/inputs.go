@@ -56,6 +56,20 @@ func (x *avatarAI) OnStick(in Stick) error {
 	return nil
 }
 
+// tickedAvatarAI takes its inputs in a TickEach. Some AIs have this behaviour for the avatars that others have made.
+type tickedAvatarAI struct {
+	avatarAI
+	OnStick struct{} // hides the handler
+}
+
+func (x *tickedAvatarAI) tick() {
+	for in := range x.Stick.Take() {
+		if x.p.w.count.InputsInTicks++; in.Act != stickFails {
+			_ = x.avatarAI.OnStick(in) // only that one fails
+		}
+	}
+}
+
 // steer gives some inputs to an own avatar.
 func (c *player) steer() {
 	x, ok := c.seen(ownAvatar).(*avatarCL)
@@ -99,7 +113,7 @@ type published struct {
 	version do.Version
 	input   uint32
 	value   string
-	again   bool // by a promoted standby
+	again   bool // by a standby, at its promotion
 }
 
 type strideKey struct {
@@ -122,12 +136,12 @@ func (w *world) observeInputs(from do.Channel, u *wire.Update) {
 		return
 	}
 	key := strideKey{u.DO, u.Version.Inc}
-	now := published{u.Version, parseBody(value).Input, string(value), from.Kind == do.KindObject && u.Latest}
+	now := published{u.Version, parseBody(value).Input, string(value), w.promoting && from.Kind == do.KindObject && u.Latest}
 	if slices.Contains(w.strides[key], now) {
 		return // for another receiver
 	}
 	for _, other := range w.strides[key] {
-		if now.input == other.input && (now.again || other.again) && now.value == other.value {
+		if now.input == other.input && now.again && now.value == other.value {
 			continue
 		}
 		if now.version.Compare(other.version) != cmp.Compare(now.input, other.input) {

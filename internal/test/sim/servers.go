@@ -28,6 +28,7 @@ type servers struct {
 	silence    int64    // until when it does not answer: see Options.Silences
 	failover   failover
 	down       bool   // there are no servers
+	promoting  bool   // a standby is being promoted right now
 	made       uint64 // States and agents
 	statesLost int64  // when a State died or came last
 }
@@ -39,6 +40,8 @@ type shard struct {
 	epoch uint32
 	state *stateserver.State
 	log   *stateserver.Log
+
+	had map[uint64]uint64 // the number of each sender's last input since it was promoted; nil: it was not
 
 	standby *standby
 	moves   bool           // to its standby
@@ -223,9 +226,14 @@ func (sv *servers) stepShard(s *shard, m wire.Message) {
 	if s.log.Repeated(&m) {
 		return
 	}
-	// The answer to a lone set of latest fields does not wait for its record, so there may be two.
+	// The answer to a lone set of latest fields does not wait for its record. So a promoted standby may answer one again, but only once.
 	_, tick := m.Body.(*wire.SetEach)
-	if set, ok := m.Body.(*wire.SetFields); m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || ok && set.Latest || tick {
+	set, ok := m.Body.(*wire.SetFields)
+	inherited := s.had != nil && m.Stamp.Number > s.had[m.Stamp.Sender]
+	if inherited {
+		s.had[m.Stamp.Sender] = m.Stamp.Number
+	}
+	if m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || inherited && (ok && set.Latest || tick) {
 		s.history.arrived[m.Stamp.Sender] = max(m.Stamp.Number, s.history.arrived[m.Stamp.Sender])
 		w.ledger.arrived(s.participant, m)
 	}

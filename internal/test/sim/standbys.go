@@ -181,6 +181,8 @@ func (sv *servers) failOver(s *shard) {
 
 func (sv *servers) promote(old *shard, epoch uint32) {
 	w, b := sv.w, old.standby
+	sv.promoting = true
+	defer func() { sv.promoting = false }()
 	w.record("is promoted", b.name, "", wire.Message{})
 	p, err := b.reader.Promote(epoch)
 	if err != nil {
@@ -188,6 +190,7 @@ func (sv *servers) promote(old *shard, epoch uint32) {
 		return
 	}
 	s := &shard{participant: b.participant, place: old.place, log: p.Log, state: p.Log.State(), epoch: epoch}
+	s.had = map[uint64]uint64{}
 	s.standsBy, s.history, s.receive = false, old.history, func(m wire.Message) { sv.stepShard(s, m) }
 	sv.states[s.place] = s
 	w.count.SentAgain += len(p.Again)

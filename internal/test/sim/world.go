@@ -30,13 +30,14 @@ type world struct {
 
 	net network
 	servers
-	tool    tool
-	schema  *do.Schema // of the cluster: the game's, and more
-	ais     []*process // by place; one that died is replaced
-	keepers keepers
-	clients []*player
-	game    *do.Registry
-	running *actor // the actor whose repository is running
+	tool       tool
+	schema     *do.Schema // of the cluster: the game's, and more
+	ais        []*process // by place; one that died is replaced
+	keepers    keepers
+	clients    []*player
+	game       *do.Registry
+	tickedGame *do.Registry // with tickedAvatarAI
+	running    *actor       // the actor whose repository is running
 
 	ids     []do.ID        // of everything that was made or is to be made, in this order
 	stored  []do.ID        // what the database has
@@ -111,7 +112,10 @@ func emptyWorld(seed uint64, opts Options) *world {
 func newWorld(seed uint64, opts Options) (*world, error) {
 	w := emptyWorld(seed, opts)
 	var err error
-	if w.game, err = w.registry(); err != nil {
+	if w.tickedGame, err = w.registry(true); err != nil {
+		return nil, err
+	}
+	if w.game, err = w.registry(false); err != nil {
 		return nil, err
 	}
 	if w.schema, err = do.ParseSchema([]byte(w.tool.grow(string(w.game.Schema().Text())))); err != nil {

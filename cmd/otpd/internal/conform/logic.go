@@ -191,6 +191,16 @@ func (k *kartAI) OnPedal(p game.Pedal) {
 	k.Ride.X, k.Ride.At = min(k.Ride.X, wall), k.logic.repo.Now().Truncate(time.Millisecond) // as exact as a Date of JavaScript
 }
 
+// tickedKartAI takes its inputs in a TickEach.
+type tickedKartAI struct{ game.Kart }
+
+func tickKart(_ context.Context, k *tickedKartAI, _ time.Duration) error {
+	for p := range k.Pedal.Take() {
+		k.Ride = game.Drive(k.Ride, p)
+	}
+	return nil
+}
+
 func (k *kartAI) OnPatience(ctx context.Context, _ bool) (int32, error) {
 	deadline, _ := ctx.Deadline()
 	return int32(math.Ceil((time.Until(deadline) - time.Second).Minutes())), nil

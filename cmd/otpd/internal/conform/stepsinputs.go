@@ -3,9 +3,15 @@ package conform
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
 )
 
 // predict is OBJECT.
@@ -37,6 +43,25 @@ func (p *play) input(ctx context.Context, args []string) (request, error) {
 		}
 	}
 	return p.send(ctx, message{"do": "input", "id": o.id, "inputs": inputs}, request{})
+}
+
+// handOver is KART: another AI joins and takes it over. That one uses inputs in a TickEach.
+func (p *play) handOver(ctx context.Context, args []string) error {
+	o, err := p.named(args[0])
+	r := do.NewRegistry()
+	if err := errors.Join(err, r.Behave(func() *tickedKartAI { return new(tickedKartAI) })); err != nil {
+		return err
+	}
+	w := p.world
+	repo, err := ai.Connect(ctx, ai.Config{Director: w.daemon.Director(), Registry: r, Log: slog.New(slog.DiscardHandler), Timeout: w.timeout, Keep: true})
+	if err != nil {
+		return err
+	}
+	w.run(repo)
+	return repo.DoWait(ctx, func(ctx context.Context) error {
+		ai.TickEach(repo, 50*time.Millisecond, tickKart)
+		return repo.TakeOver(ctx, o.id)
+	})
 }
 
 // predicts is OBJECT NAME=NUMBER...: it waits until the predictor has these members of the answer to "predicted".

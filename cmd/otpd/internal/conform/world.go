@@ -43,7 +43,7 @@ type world struct {
 	daemon   *daemon.Daemon // nil: stopped
 	registry *do.Registry
 	repo     *ai.Repository
-	stopAI   func() error
+	stopAIs  []func() error
 	objects  map[do.ID]any // owned by the AI's loop
 }
 
@@ -114,16 +114,7 @@ func (w *world) startAI(ctx context.Context, log *slog.Logger) error {
 		repo.Close()
 		return err
 	}
-	running, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- repo.Run(running) }()
-	w.stopAI = func() error {
-		cancel()
-		if err := <-done; !errors.Is(err, context.Canceled) {
-			return err
-		}
-		return nil
-	}
+	w.run(repo)
 	return repo.DoWait(ctx, func(ctx context.Context) error {
 		for _, c := range w.created {
 			if err := w.create(ctx, c); err != nil {
@@ -134,10 +125,25 @@ func (w *world) startAI(ctx context.Context, log *slog.Logger) error {
 	})
 }
 
+// run runs an AI until stop.
+func (w *world) run(repo *ai.Repository) {
+	running, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- repo.Run(running) }()
+	w.stopAIs = append(w.stopAIs, func() error {
+		cancel()
+		if err := <-done; !errors.Is(err, context.Canceled) {
+			return err
+		}
+		return nil
+	})
+}
+
 func (w *world) stop() (err error) {
-	if w.stopAI != nil {
-		err, w.stopAI = w.stopAI(), nil
+	for _, stop := range w.stopAIs {
+		err = errors.Join(err, stop())
 	}
+	w.stopAIs = nil
 	w.logic.release()
 	if w.daemon != nil {
 		err, w.daemon = errors.Join(err, w.daemon.Stop()), nil
