@@ -52,7 +52,7 @@ func (p *play) handOver(ctx context.Context, args []string) error {
 	if err := errors.Join(err, r.Behave(func() *tickedKartAI { return new(tickedKartAI) })); err != nil {
 		return err
 	}
-	w := p.world
+	w := &p.world
 	repo, err := ai.Connect(ctx, ai.Config{Director: w.daemon.Director(), Registry: r, Log: slog.New(slog.DiscardHandler), Timeout: w.timeout, Keep: true})
 	if err != nil {
 		return err
