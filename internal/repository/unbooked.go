@@ -55,11 +55,10 @@ func (u *unbookedSets) forget(o *Object) {
 
 // book does for the object's unbooked set, if it has one, what send has left out.
 func (o *Object) book() {
-	w := o.unbooked
+	w, ws := o.unbooked, &o.s.Writes
 	if w == nil {
 		return
 	}
-	ws := &o.s.Writes
 	ws.unbooked.forget(o)
 	w.Ops[0].begin()
 	ws.track(w)

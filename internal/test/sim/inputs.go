@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -62,12 +63,13 @@ type tickedAvatarAI struct {
 	OnStick struct{} // hides the handler
 }
 
-func (x *tickedAvatarAI) tick() {
+func takeInputs(_ context.Context, x *tickedAvatarAI, _ time.Duration) error {
 	for in := range x.Stick.Take() {
 		if x.p.w.count.InputsInTicks++; in.Act != stickFails {
 			_ = x.avatarAI.OnStick(in) // only that one fails
 		}
 	}
+	return nil
 }
 
 // steer gives some inputs to an own avatar.

@@ -15,10 +15,7 @@ import (
 // startTicks may start the AI's game loop.
 func (a *process) startTicks() {
 	if a.ai.Config.Registry == a.w.tickedGame { // it goes on after the play, until all inputs are used
-		repository.TickEach(&a.ai.State, 50*time.Millisecond, func(_ context.Context, x *tickedAvatarAI, _ time.Duration) error {
-			x.tick()
-			return nil
-		})
+		repository.TickEach(&a.ai.State, 50*time.Millisecond, takeInputs)
 	}
 	if a.w.chance(50) {
 		return
