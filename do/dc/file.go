@@ -162,23 +162,10 @@ var baseWords = []string{
 // lengthy reports whether the range of such a type limits its length.
 func (b base) lengthy() bool { return b == baseString || b == baseBlob || b == baseBlob32 }
 
-// elem returns the element type of a built-in array.
-func (b base) elem() (base, bool) {
-	switch b {
-	case baseInt8Array:
-		return baseInt8, true
-	case baseInt16Array:
-		return baseInt16, true
-	case baseInt32Array:
-		return baseInt32, true
-	case baseUint8Array:
-		return baseUint8, true
-	case baseUint16Array:
-		return baseUint16, true
-	case baseUint32Array:
-		return baseUint32, true
-	}
-	return 0, false
+// elems are the element types of the built-in arrays.
+var elems = map[base]base{
+	baseInt8Array: baseInt8, baseInt16Array: baseInt16, baseInt32Array: baseInt32,
+	baseUint8Array: baseUint8, baseUint16Array: baseUint16, baseUint32Array: baseUint32,
 }
 
 // typ is a type in a file. It is shared and not changed after it was read.

@@ -24,17 +24,14 @@ func GoSource(s *do.Schema, pkg string, names map[string]string) (source []byte,
 	if !gotoken.IsIdentifier(pkg) {
 		return nil, nil, fmt.Errorf("dc: %q is no name for a package", pkg)
 	}
-	g := &generator{names: names, types: known(), taken: make(map[string]bool)}
+	g := &generator{names: names, types: known(), taken: scope{}}
 	for _, c := range s.Classes() {
 		if !gotoken.IsExported(c.Name()) || !gotoken.IsIdentifier(c.Name()) {
 			return nil, nil, fmt.Errorf("dc: class %s: its name is no exported name of Go", c.Name())
 		}
 		g.taken[c.Name()] = true
 	}
-	for g.function = "Register"; g.taken[g.function]; {
-		g.function += "_"
-	}
-	g.taken[g.function] = true
+	g.function = g.taken.take("Register")
 	for _, c := range s.Classes() {
 		g.class(c)
 	}
@@ -45,9 +42,7 @@ func GoSource(s *do.Schema, pkg string, names map[string]string) (source []byte,
 		b.WriteString("\"time\"\n\n")
 	}
 	b.WriteString("\"github.com/otpd/otpd/do\"\n)\n" + g.out.String())
-	for _, d := range g.decls {
-		b.WriteString(d)
-	}
+	b.WriteString(strings.Join(g.decls, ""))
 	source, err = format.Source([]byte(b.String()))
 	if err != nil {
 		err = fmt.Errorf("dc: go source: %w", err)
@@ -72,7 +67,7 @@ type generator struct {
 	decls    []string          // of struct types, in order of use
 	types    map[string]string // canonical text to the name of a struct type
 	names    map[string]string // preferred names
-	taken    map[string]bool
+	taken    scope
 	function string // statements that register
 	usesTime bool
 	problems []string
@@ -211,25 +206,21 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 
 // partsType declares a struct with the arguments of events that are sent together.
 func (g *generator) partsType(parts []*do.Field, name string) string {
-	name = g.free(name)
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n// %s is what events that are sent together carry.\ntype %s struct {\n", name, name)
-	place := len(g.decls)
-	g.decls = append(g.decls, "")
-	for _, p := range parts {
-		fmt.Fprintf(&b, "%s %s\n", p.Name, g.goType(p.Type, p.Class.Name()+p.Name))
-	}
-	g.decls[place] = b.String() + "}\n"
+	name = g.taken.take(name)
+	g.declare(name, "what events that are sent together carry", len(parts), func(i int) string {
+		return parts[i].Name + " " + g.goType(parts[i].Type, parts[i].Class.Name()+parts[i].Name) + "\n"
+	})
 	return name
 }
 
-// free returns a free name for a type, with underscores appended if necessary.
-func (g *generator) free(name string) string {
-	for g.taken[name] {
-		name += "_"
+// declare declares a struct, before the types that the lines of its members declare.
+func (g *generator) declare(name, what string, members int, line func(i int) string) {
+	place, body := len(g.decls), ""
+	g.decls = append(g.decls, "")
+	for i := range members {
+		body += line(i)
 	}
-	g.taken[name] = true
-	return name
+	g.decls[place] = fmt.Sprintf("\n// %s is %s.\ntype %[1]s struct {\n%[3]s}\n", name, what, body)
 }
 
 // register writes the function that registers all classes in order.
@@ -288,31 +279,21 @@ func (g *generator) structType(t *fields.Type, hint string) string {
 	if wish := g.names[t.String()]; gotoken.IsExported(wish) && gotoken.IsIdentifier(wish) {
 		name = wish
 	}
-	name = g.free(name)
+	name = g.taken.take(name)
 	g.types[t.String()] = name
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n// %s is a value of fields.\ntype %s struct {\n", name, name)
-	place := len(g.decls)
-	g.decls = append(g.decls, "")
-	for _, m := range t.Members() {
+	g.declare(name, "a value of fields", len(t.Members()), func(i int) string {
+		m := t.Members()[i]
 		typ := g.goType(m.Type, name+m.Name)
-		words, bad := g.words(m.Type)
-		switch {
+		switch words, bad := g.words(m.Type); {
 		case !gotoken.IsExported(m.Name):
-			b.WriteString(g.problem("type %s: member %s cannot be declared in Go: its name is not exported; rename it", name, m.Name))
-			continue
+			return g.problem("type %s: member %s cannot be declared in Go: its name is not exported; rename it", name, m.Name)
 		case bad != "":
-			b.WriteString(g.problem("type %s: member %s cannot be declared in Go: %s", name, m.Name, bad))
-			continue
+			return g.problem("type %s: member %s cannot be declared in Go: %s", name, m.Name, bad)
+		case len(words) > 0:
+			typ += " " + goTag(words)
 		}
-		b.WriteString(m.Name + " " + typ)
-		if len(words) > 0 {
-			b.WriteString(" " + goTag(words))
-		}
-		b.WriteString("\n")
-	}
-	b.WriteString("}\n")
-	g.decls[place] = b.String()
+		return m.Name + " " + typ + "\n"
+	})
 	return name
 }
 
@@ -359,10 +340,7 @@ func (g *generator) words(t *fields.Type) (words []string, bad string) {
 			continue
 		}
 		inner, why := g.words(part.typ)
-		if why != "" {
-			bad = why
-		}
-		if len(inner) > 0 {
+		if bad = cmp.Or(why, bad); len(inner) > 0 {
 			add(part.word, strings.Join(inner, ","))
 		}
 	}
@@ -396,4 +374,47 @@ func goTag(words []string) string {
 		return strconv.Quote(tag)
 	}
 	return "`" + tag + "`"
+}
+
+// scope is the set of names that generated code has used in one place.
+type scope map[string]bool
+
+// newScope returns a scope in which the names of a list, separated by spaces, are taken.
+func newScope(reserved string) scope {
+	s := scope{}
+	for name := range strings.FieldsSeq(reserved) {
+		s[name] = true
+	}
+	return s
+}
+
+// take returns a name that is still free.
+func (s scope) take(name string) string {
+	for s[name] {
+		name += "_"
+	}
+	s[name] = true
+	return name
+}
+
+// typeNames names the classes and structs of a generated client.
+type typeNames struct {
+	scope
+	given   map[string]string // names of structs, by the text of their type
+	structs map[string]string // names of the structs that are declared, by the name that they asked for and their type
+}
+
+// newTypeNames takes File.TypeNames or nil, and the names that the generated code needs for itself.
+func newTypeNames(given map[string]string, reserved string) typeNames {
+	return typeNames{scope: newScope(reserved), given: given, structs: map[string]string{}}
+}
+
+// ofStruct returns the name of a struct: the given one, or else that of its place. It is new if the caller has yet to declare it.
+func (n typeNames) ofStruct(t *fields.Type, place string) (name string, isNew bool) {
+	want := cmp.Or(n.given[t.String()], place)
+	key := want + " " + t.String()
+	if n.structs[key] == "" {
+		n.structs[key], isNew = n.take(want), true
+	}
+	return n.structs[key], isNew
 }

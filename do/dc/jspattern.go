@@ -1,6 +1,7 @@
 package dc
 
 import (
+	"cmp"
 	"fmt"
 	"regexp/syntax"
 	"slices"
@@ -55,6 +56,14 @@ var jsAssertions = map[syntax.EmptyOp]string{
 	syntax.EmptyWordBoundary: `\b`, syntax.EmptyNoWordBoundary: `\B`,
 }
 
+// jsAtoms are the operators that have no operand. An empty match is spelled out, since an empty pattern would be no pattern.
+var jsAtoms = map[syntax.Op]string{
+	syntax.OpNoMatch: `[]`, syntax.OpEmptyMatch: `(?:)`, syntax.OpAnyCharNotNL: `[^\n]`, syntax.OpAnyChar: `[^]`,
+	syntax.OpBeginLine: jsAssertions[syntax.EmptyBeginLine], syntax.OpEndLine: jsAssertions[syntax.EmptyEndLine],
+	syntax.OpBeginText: jsAssertions[syntax.EmptyBeginText], syntax.OpEndText: jsAssertions[syntax.EmptyEndText],
+	syntax.OpWordBoundary: jsAssertions[syntax.EmptyWordBoundary], syntax.OpNoWordBoundary: jsAssertions[syntax.EmptyNoWordBoundary],
+}
+
 // jsRegexp returns the source of a RegExp that matches the same strings as re.
 func jsRegexp(re *syntax.Regexp) string {
 	var parts []string
@@ -63,10 +72,6 @@ func jsRegexp(re *syntax.Regexp) string {
 	}
 	inner := strings.Join(parts, "")
 	switch re.Op {
-	case syntax.OpNoMatch:
-		return "[]"
-	case syntax.OpEmptyMatch:
-		return "(?:)" // an empty pattern would be no pattern
 	case syntax.OpLiteral:
 		for _, r := range re.Rune {
 			parts = append(parts, jsRunes([]rune{r}, re.Flags))
@@ -74,22 +79,6 @@ func jsRegexp(re *syntax.Regexp) string {
 		return strings.Join(parts, "")
 	case syntax.OpCharClass:
 		return jsRunes(re.Rune, 0)
-	case syntax.OpAnyCharNotNL:
-		return `[^\n]`
-	case syntax.OpAnyChar:
-		return `[^]`
-	case syntax.OpBeginLine:
-		return jsAssertions[syntax.EmptyBeginLine]
-	case syntax.OpEndLine:
-		return jsAssertions[syntax.EmptyEndLine]
-	case syntax.OpBeginText:
-		return jsAssertions[syntax.EmptyBeginText]
-	case syntax.OpEndText:
-		return jsAssertions[syntax.EmptyEndText]
-	case syntax.OpWordBoundary:
-		return jsAssertions[syntax.EmptyWordBoundary]
-	case syntax.OpNoWordBoundary:
-		return jsAssertions[syntax.EmptyNoWordBoundary]
 	case syntax.OpStar:
 		return "(?:" + inner + ")*"
 	case syntax.OpPlus:
@@ -104,7 +93,7 @@ func jsRegexp(re *syntax.Regexp) string {
 	case syntax.OpAlternate:
 		return "(?:" + strings.Join(parts, "|") + ")"
 	}
-	return inner // a concatenation or a capture
+	return cmp.Or(jsAtoms[re.Op], inner) // or else it is a concatenation or a capture
 }
 
 // jsRunes returns a character class. runes is a single rune, to which syntax.FoldCase may apply, or pairs of first and last.

@@ -280,15 +280,7 @@ func either(a, b *typ) *typ {
 // joined returns the union of both ranges, in order and as short as possible.
 func joined(a, b []span) []span {
 	all := slices.Concat(a, b)
-	slices.SortStableFunc(all, func(a, b span) int {
-		switch {
-		case a.lo.real < b.lo.real:
-			return -1
-		case a.lo.real > b.lo.real:
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(all, func(a, b span) int { return cmp.Compare(a.lo.real, b.lo.real) })
 	out := all[:1]
 	for _, s := range all[1:] {
 		last := &out[len(out)-1]

@@ -2,6 +2,7 @@ package leanlink
 
 import (
 	"context"
+	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
 	"errors"
@@ -63,7 +64,7 @@ type Conn struct {
 
 // direction is the protection of what one side sends.
 type direction struct {
-	header cipher.Block
+	header cipher.Block // hides packet numbers, in all key phases
 	now    *packetKeys
 	after  *packetKeys // of the next phase
 	before *packetKeys // of the last phase; may be nil
@@ -73,22 +74,14 @@ type direction struct {
 	mask   [16]byte
 }
 
-func newDirection(secret []byte) (d direction, err error) {
-	if d.header, err = headerKey(secret); err != nil {
-		return d, err
-	}
-	if d.now, err = newPacketKeys(secret); err != nil {
-		return d, err
-	}
-	d.after, err = d.now.next()
-	return d, err
+func newDirection(secret []byte, number uint64) direction {
+	keys := newPacketKeys(secret)
+	return direction{header: must(aes.NewCipher(expand(secret, "quic hp", 16))), now: keys, after: keys.next(), number: number}
 }
 
 // roll begins the next key phase.
-func (d *direction) roll() (err error) {
-	d.before, d.now, d.phase = d.now, d.after, d.phase^keyPhase
-	d.after, err = d.now.next()
-	return err
+func (d *direction) roll() {
+	d.before, d.now, d.after, d.phase = d.now, d.after, d.after.next(), d.phase^keyPhase
 }
 
 // Bits of the first byte of a packet (RFC 9000, 17.3.1).
@@ -108,29 +101,17 @@ type piece struct {
 }
 
 // begin takes over after the handshake.
-func (c *Conn) begin(client, server []byte) (err error) {
-	in, err := newDirection(server)
-	if err != nil {
-		return err
-	}
-	c.mu.Lock()
-	if c.out, err = newDirection(client); err != nil {
-		c.mu.Unlock()
-		return err
-	}
-	c.out.number = firstNumber
-	c.mu.Unlock()
+func (c *Conn) begin(client, server []byte) {
+	in, out := newDirection(server, 0), newDirection(client, firstNumber)
 	c.socket.turn.Lock() // the reader is elsewhere
 	defer c.socket.turn.Unlock()
-	c.in = in
 	c.mu.Lock()
 	early := c.early
-	c.began, c.early = true, nil
+	c.in, c.out, c.began, c.early = in, out, true, nil
 	c.mu.Unlock()
 	for _, b := range early {
 		c.packet(b)
 	}
-	return nil
 }
 
 // confirm notes that the server has all of the handshake.
@@ -234,10 +215,11 @@ func (c *Conn) open(b []byte) (number uint64, payload []byte, err error) {
 	d.number = max(d.number, number+1)
 	if other {
 		c.mu.Lock()
-		err = errors.Join(d.roll(), c.out.roll())
+		d.roll()
+		c.out.roll()
 		c.mu.Unlock()
 	}
-	return number, payload, err
+	return number, payload, nil
 }
 
 // whole completes the last n bytes of a packet's number to what is nearest to the number that is expected (RFC 9000, A.3).

@@ -3,6 +3,7 @@ package leanlink
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quic-go/quic-go/quicvarint"
 
@@ -201,14 +202,7 @@ const reorder = 3
 
 // forget removes what was sent in a range of packets. The caller holds mu.
 func (c *Conn) forget(from, to uint64) {
-	keep := c.pieces[:0]
-	for _, p := range c.pieces {
-		if p.number < from || p.number > to {
-			keep = append(keep, p)
-		}
-	}
-	clear(c.pieces[len(keep):])
-	c.pieces = keep
+	c.pieces = slices.DeleteFunc(c.pieces, func(p piece) bool { return from <= p.number && p.number <= to })
 }
 
 // span is packets from one number to another, both included.
@@ -240,13 +234,8 @@ func (r *ranges) add(n uint64) bool {
 	case i < len(s) && s[i].from == n+1:
 		s[i].from = n
 	default:
-		s = append(s, span{})
-		copy(s[i+1:], s[i:])
-		s[i] = span{n, n}
-		if len(s) > keepRanges {
-			s = append(s[:0], s[1:]...)
-		}
-		*r = s
+		s = slices.Insert(s, i, span{n, n})
+		*r = slices.Delete(s, 0, max(len(s)-keepRanges, 0))
 	}
 	return true
 }

@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -140,7 +139,7 @@ func (c *Conn) greet(ctx context.Context, tlsConf *tls.Config) (err error) {
 	c.greeting.Store(h)
 	tr := &quic.Transport{Conn: h, ConnectionIDGenerator: h}
 	defer func() { err = errors.Join(err, tr.Close()) }()
-	log := new(keyLog)
+	log := new(strings.Builder) // it has both secrets when Dial returns
 	tlsConf = tlsConf.Clone()
 	tlsConf.NextProtos, tlsConf.KeyLogWriter = []string{link.ALPN}, log
 	if tlsConf.ServerName == "" {
@@ -163,13 +162,11 @@ func (c *Conn) greet(ctx context.Context, tlsConf *tls.Config) (err error) {
 		return fmt.Errorf("leanlink: the server chose %s: want AES", tls.CipherSuiteName(state.TLS.CipherSuite))
 	}
 	c.datagrams = state.SupportsDatagrams.Local && state.SupportsDatagrams.Remote
-	client, server, err := log.secrets()
-	if err != nil {
-		return err
+	client, server := secret(log.String(), "CLIENT_TRAFFIC_SECRET_0"), secret(log.String(), "SERVER_TRAFFIC_SECRET_0")
+	if len(client) != sha256.Size || len(server) != sha256.Size {
+		return fmt.Errorf("leanlink: the handshake gave no secrets of %d bytes", sha256.Size)
 	}
-	if err := c.begin(client, server); err != nil {
-		return err
-	}
+	c.begin(client, server)
 	select {
 	case <-c.confirmed:
 		return nil
@@ -180,12 +177,20 @@ func (c *Conn) greet(ctx context.Context, tlsConf *tls.Config) (err error) {
 	}
 }
 
+// must is for keys and ciphers, which fail only for lengths that are constants here.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 // expand is HKDF-Expand-Label of TLS 1.3 (RFC 8446, 7.1) without a context.
-func expand(secret []byte, label string, n int) ([]byte, error) {
+func expand(secret []byte, label string, n int) []byte {
 	info := binary.BigEndian.AppendUint16(nil, uint16(n))
 	info = append(info, byte(len("tls13 ")+len(label)))
 	info = append(info, "tls13 "+label...)
-	return hkdf.Expand(sha256.New, secret, string(append(info, 0)), n)
+	return must(hkdf.Expand(sha256.New, secret, string(append(info, 0)), n))
 }
 
 // packetKeys protect the packets of one direction in one key phase (RFC 9001, 5).
@@ -195,30 +200,14 @@ type packetKeys struct {
 	iv     []byte
 }
 
-func newPacketKeys(secret []byte) (*packetKeys, error) {
-	key, err := expand(secret, "quic key", 16)
-	if err != nil {
-		return nil, err
-	}
-	k := &packetKeys{secret: secret}
-	if k.iv, err = expand(secret, "quic iv", 12); err != nil {
-		return nil, err
-	}
-	block, err := aes.NewCipher(key)
-	if err != nil {
-		return nil, err
-	}
-	k.aead, err = cipher.NewGCM(block)
-	return k, err
+func newPacketKeys(secret []byte) *packetKeys {
+	block := must(aes.NewCipher(expand(secret, "quic key", 16)))
+	return &packetKeys{secret: secret, aead: must(cipher.NewGCM(block)), iv: expand(secret, "quic iv", 12)}
 }
 
 // next are the keys of the next phase (RFC 9001, 6).
-func (k *packetKeys) next() (*packetKeys, error) {
-	secret, err := expand(k.secret, "quic ku", sha256.Size)
-	if err != nil {
-		return nil, err
-	}
-	return newPacketKeys(secret)
+func (k *packetKeys) next() *packetKeys {
+	return newPacketKeys(expand(k.secret, "quic ku", sha256.Size))
 }
 
 // nonce is that of a packet. dst has room for it.
@@ -228,45 +217,9 @@ func (k *packetKeys) nonce(dst *[12]byte, number uint64) []byte {
 	return dst[:]
 }
 
-// headerKey is the cipher that hides packet numbers. It is the same in all key phases.
-func headerKey(secret []byte) (cipher.Block, error) {
-	key, err := expand(secret, "quic hp", 16)
-	if err != nil {
-		return nil, err
-	}
-	return aes.NewCipher(key)
-}
-
-// keyLog is a tls.Config.KeyLogWriter that keeps the secrets of application data.
-type keyLog struct {
-	mu   sync.Mutex
-	from map[string][]byte // by label. Guarded by mu.
-}
-
-// Write is called with whole lines: label, client random, secret.
-func (k *keyLog) Write(p []byte) (int, error) {
-	if f := strings.Fields(string(p)); len(f) == 3 {
-		secret, err := hex.DecodeString(f[2])
-		if err != nil {
-			return 0, err
-		}
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		if k.from == nil {
-			k.from = map[string][]byte{}
-		}
-		k.from[f[0]] = secret
-	}
-	return len(p), nil
-}
-
-// secrets are those of what the client and the server send.
-func (k *keyLog) secrets() (client, server []byte, err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	client, server = k.from["CLIENT_TRAFFIC_SECRET_0"], k.from["SERVER_TRAFFIC_SECRET_0"]
-	if len(client) != sha256.Size || len(server) != sha256.Size {
-		return nil, nil, fmt.Errorf("leanlink: the handshake gave no secrets of %d bytes", sha256.Size)
-	}
-	return client, server, nil
+// secret finds one of application data in the lines of a tls.Config.KeyLogWriter: label, client random, secret. nil: there is none.
+func secret(log, label string) (b []byte) {
+	_, line, _ := strings.Cut(log, label)
+	_, _ = fmt.Sscanf(line, " %s %x", new(string), &b)
+	return b
 }

@@ -29,17 +29,16 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-// world is the server side of a demo, in this process or in others.
-type world interface {
-	addrs() []string   // where clients connect
-	adminAddr() string // of the daemon, or one of them
-	consoleLink() string
-	pin() [32]byte // of the certificate
-	truth(ctx context.Context) ([]daemon.Object, error)
-	stats(ctx context.Context) (daemon.Stats, error)
-	way(ctx context.Context) daemon.ClientInfo // what a page needs to connect
-	gone() (ended, killed []string)            // agents whose daemons have ended in order, or otherwise
-	stop() error
+// world is the server side of a demo: daemons and an AI, in this process or in processes of their own.
+type world struct {
+	cfg     daemon.Config  // of all daemons
+	program string         // of those that are started now; empty: this one
+	local   *daemon.Daemon // the only one, if it is in this process
+	stopAI  func() error   // nil until it runs
+	sum     [32]byte       // by which clients know all daemons
+
+	mu      sync.Mutex
+	servers []*server // Guarded by mu.
 }
 
 // RunAI runs the game's AI on a director or over a join URL until ctx ends. started is called when the street stands.
@@ -73,26 +72,27 @@ func RunAI(ctx context.Context, director *messagedirector.Director, url string, 
 	return errors.Join(err, <-standing)
 }
 
-// local is everything in this process.
-type local struct {
-	daemon *daemon.Daemon
-	cancel context.CancelFunc
-	done   chan error // of the AI
-}
-
-func startLocal(ctx context.Context, cfg daemon.Config, log *slog.Logger) (world, error) {
+// startLocal starts a daemon and the AI in this process.
+func startLocal(ctx context.Context, cfg daemon.Config, log *slog.Logger) (*world, error) {
 	d, err := daemon.Start(ctx, cfg, log)
 	if err != nil {
 		return nil, err
 	}
+	w := &world{local: d, sum: d.Pin(), servers: []*server{{dir: cfg.Data, admin: d.AdminAddr(), clients: []string{d.Addrs()[0].String()}}}}
 	aiCtx, cancel := context.WithCancel(context.Background())
-	w := &local{daemon: d, cancel: cancel, done: make(chan error, 1)}
-	standing := make(chan struct{})
-	go func() { w.done <- RunAI(aiCtx, d.Director(), "", log, func() { close(standing) }) }()
+	standing, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- RunAI(aiCtx, d.Director(), "", log, func() { close(standing) }) }()
+	w.stopAI = func() error {
+		cancel()
+		if err := <-done; !errors.Is(err, context.Canceled) {
+			return err
+		}
+		return nil
+	}
 	select {
 	case <-standing:
 		return w, nil
-	case err := <-w.done:
+	case err := <-done:
 		cancel()
 		return nil, errors.Join(fmt.Errorf("ai: %w", err), d.Stop())
 	case <-ctx.Done():
@@ -100,54 +100,16 @@ func startLocal(ctx context.Context, cfg daemon.Config, log *slog.Logger) (world
 	}
 }
 
-func (w *local) addrs() []string {
-	var out []string
-	for _, a := range w.daemon.Addrs() {
-		out = append(out, a.String())
-	}
-	return out
-}
-
-func (w *local) consoleLink() string                                { return w.daemon.ConsoleLink() }
-func (w *local) adminAddr() string                                  { return w.daemon.AdminAddr() }
-func (w *local) pin() [32]byte                                      { return w.daemon.Pin() }
-func (w *local) truth(ctx context.Context) ([]daemon.Object, error) { return w.daemon.Truth(ctx) }
-func (w *local) stats(context.Context) (daemon.Stats, error)        { return w.daemon.Stats(), nil }
-
-func (w *local) gone() (ended, killed []string) { return nil, nil }
-
-func (w *local) way(context.Context) daemon.ClientInfo {
-	pin := w.pin()
-	return daemon.ClientInfo{Addr: w.addrs()[0], Pin: hex.EncodeToString(pin[:])}
-}
-
-func (w *local) stop() error {
-	w.cancel()
-	err := <-w.done
-	if errors.Is(err, context.Canceled) {
-		err = nil
-	}
-	return errors.Join(err, w.daemon.Stop())
-}
-
-// split has daemons and an AI as processes of their own.
-type split struct {
-	cfg     daemon.Config // of all daemons
-	program string        // of those that are started now; empty: this one
-	game    *child
-	sum     [32]byte // by which clients know all daemons
-
-	mu      sync.Mutex
-	servers []*server // Guarded by mu.
-}
-
 // server is a daemon.
 type server struct {
-	*child
+	*child     // nil: it is in this process
 	dir, admin string
 	clients    []string
 	leaves     bool // it was told to end
 }
+
+// Ended reports whether its process has.
+func (s *server) Ended() bool { return s.child != nil && s.child.Ended() }
 
 // child is another process.
 type child struct {
@@ -161,10 +123,10 @@ func (c *child) Write(b []byte) (int, error) {
 }
 
 // startSplit starts `otpd run` of a program, once for each data directory, and `otpd demo-ai` from this executable.
-func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []string, errs io.Writer) (_ *split, err error) {
+func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []string, errs io.Writer) (_ *world, err error) {
 	// The kernel tells the children when the thread that started them is gone: it must be there as long as this one.
 	runtime.LockOSThread()
-	w := &split{cfg: cfg, program: program}
+	w := &world{cfg: cfg, program: program}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, w.stop())
@@ -179,17 +141,19 @@ func startSplit(ctx context.Context, cfg daemon.Config, program string, dirs []s
 	if err != nil {
 		return nil, err
 	}
-	if w.game, err = start("", errs, []string{"OTPD_JOIN=" + url}, "demo-ai"); err != nil {
+	game, err := start("", errs, []string{"OTPD_JOIN=" + url}, "demo-ai")
+	if err != nil {
 		return nil, err
 	}
-	if err := w.game.Await(ctx, startTime, func() (bool, error) { return w.game.said.Load(), nil }); err != nil {
+	w.stopAI = func() error { return game.end(syscall.SIGTERM) }
+	if err := game.Await(ctx, startTime, func() (bool, error) { return game.said.Load(), nil }); err != nil {
 		return nil, fmt.Errorf("the AI did not come up: %w", err)
 	}
 	return w, nil
 }
 
 // serve starts a daemon and waits until it is ready. What a killed one has left behind would look like that; daemon.Prepare has removed it.
-func (w *split) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) error {
+func (w *world) serve(ctx context.Context, cfg daemon.Config, errs io.Writer) error {
 	args := []string{
 		"run", "--dev", "--data=" + cfg.Data, "--listen=" + cfg.Listen, "--bus=" + cfg.Bus, "--admin=" + cfg.Admin,
 		fmt.Sprint("--partitions=", cfg.Partitions), fmt.Sprint("--agents=", cfg.Agents), "--db-wait=0s", "--log-level=" + cfg.LogLevel,
@@ -282,12 +246,12 @@ func (c *child) end(ask os.Signal) error {
 }
 
 // alive returns the daemons that run.
-func (w *split) alive() []*server {
+func (w *world) alive() []*server {
 	return slices.DeleteFunc(w.all(), func(s *server) bool { return s.Ended() || s.admin == "" })
 }
 
 // all returns copies of what is known of the daemons.
-func (w *split) all() (all []*server) {
+func (w *world) all() (all []*server) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.servers {
@@ -297,7 +261,8 @@ func (w *split) all() (all []*server) {
 	return all
 }
 
-func (w *split) addrs() (all []string) {
+// addrs returns where clients connect.
+func (w *world) addrs() (all []string) {
 	for _, s := range w.alive() {
 		if !s.leaves {
 			all = append(all, s.clients...)
@@ -306,16 +271,15 @@ func (w *split) addrs() (all []string) {
 	return all
 }
 
-func (w *split) adminAddr() string { return w.all()[0].admin }
+func (w *world) adminAddr() string { return w.all()[0].admin }
 
-func (w *split) consoleLink() string {
+func (w *world) consoleLink() string {
 	s := w.all()[0]
 	key, _ := s.text(daemon.AdminKeyFile) // without it, the console asks for a login
 	return daemon.ConsoleLink(s.admin, key)
 }
-func (w *split) pin() [32]byte { return w.sum }
 
-func (w *split) truth(ctx context.Context) (all []daemon.Object, err error) {
+func (w *world) truth(ctx context.Context) (all []daemon.Object, err error) {
 	for _, s := range w.alive() {
 		var some []daemon.Object
 		if err := s.get(ctx, "/truth", &some); err != nil {
@@ -326,7 +290,7 @@ func (w *split) truth(ctx context.Context) (all []daemon.Object, err error) {
 	return all, nil
 }
 
-func (w *split) stats(ctx context.Context) (all daemon.Stats, err error) {
+func (w *world) stats(ctx context.Context) (all daemon.Stats, err error) {
 	for _, s := range w.alive() {
 		var some daemon.Stats
 		if err := s.get(ctx, "/stats", &some); err != nil {
@@ -353,7 +317,7 @@ func get(ctx context.Context, url string, into any) error {
 }
 
 // way asks a daemon for the agent with the fewest players.
-func (w *split) way(ctx context.Context) (to daemon.ClientInfo) {
+func (w *world) way(ctx context.Context) (to daemon.ClientInfo) {
 	for _, addr := range w.addrs() {
 		if get(ctx, "http://"+addr+"/agent", &to) == nil {
 			break
@@ -362,7 +326,8 @@ func (w *split) way(ctx context.Context) (to daemon.ClientInfo) {
 	return to
 }
 
-func (w *split) gone() (ended, killed []string) {
+// gone returns the agents whose daemons have ended in order, and otherwise.
+func (w *world) gone() (ended, killed []string) {
 	for _, s := range w.all() {
 		switch {
 		case !s.Ended():
@@ -376,28 +341,30 @@ func (w *split) gone() (ended, killed []string) {
 }
 
 // stop ends the AI, then the daemons, in order. Of several, some may have been ended by whoever watches the demo.
-func (w *split) stop() error {
+func (w *world) stop() error {
 	var errs []error
-	if w.game != nil {
-		errs = append(errs, w.game.end(syscall.SIGTERM))
+	if w.stopAI != nil {
+		errs = append(errs, w.stopAI())
+	}
+	if w.local != nil {
+		return errors.Join(append(errs, w.local.Stop())...)
 	}
 	for _, s := range w.servers {
 		if !s.Ended() || len(w.servers) == 1 {
 			errs = append(errs, s.end(syscall.SIGTERM))
 		}
 	}
-	w.servers, w.game = nil, nil
+	w.servers, w.stopAI = nil, nil
 	return errors.Join(errs...)
 }
 
 // update replaces or kills one daemon after the other, until ctx ends. The returned function waits for the last one.
 func (d *demo) update(ctx context.Context) (wait func() error) {
-	w, ok := d.world.(*split)
 	every, replace, done := d.opts.Replace, d.replace, "was replaced in"
 	if d.opts.Chaos {
 		every, replace, done = killEvery, d.kill, "is back after"
 	}
-	if !ok || every == 0 {
+	if d.world.local != nil || every == 0 {
 		return func() error { return nil }
 	}
 	if d.opts.For > 0 { // the last one needs some time
@@ -416,7 +383,7 @@ func (d *demo) update(ctx context.Context) (wait func() error) {
 				return
 			}
 			began := time.Now()
-			if err := replace(context.WithoutCancel(ctx), w, i); err != nil {
+			if err := replace(context.WithoutCancel(ctx), d.world, i); err != nil {
 				d.say("daemon %s is not back, so no other one is stopped: %v", serverName(i), err)
 				ended <- fmt.Errorf("daemon %s: %w", serverName(i), err)
 				return
@@ -431,7 +398,7 @@ func (d *demo) update(ctx context.Context) (wait func() error) {
 const arriveWithin = time.Second
 
 // replace ends a daemon in order, and starts the present release at the same address.
-func (d *demo) replace(ctx context.Context, w *split, i int) error {
+func (d *demo) replace(ctx context.Context, w *world, i int) error {
 	w.mu.Lock()
 	w.servers[i].leaves = true // nobody new goes there
 	w.mu.Unlock()
@@ -444,7 +411,7 @@ func (d *demo) replace(ctx context.Context, w *split, i int) error {
 }
 
 // restart starts the present release in the place of a daemon that has ended.
-func (w *split) restart(ctx context.Context, old *server, errs io.Writer) error {
+func (w *world) restart(ctx context.Context, old *server, errs io.Writer) error {
 	if err := daemon.Prepare(old.dir, nil); err != nil {
 		return err
 	}
@@ -462,7 +429,7 @@ const (
 )
 
 // kill kills a daemon without a warning, once every shard has its standby, and starts it again at the same address.
-func (d *demo) kill(ctx context.Context, w *split, i int) error {
+func (d *demo) kill(ctx context.Context, w *world, i int) error {
 	old := w.all()[i]
 	if old.Ended() {
 		return errors.New("it has stopped by itself")
@@ -491,7 +458,7 @@ func (s *server) protected(ctx context.Context) (bool, error) {
 func serverName(i int) string { return string(rune('a' + i)) }
 
 // startCluster starts several daemons that share the world.
-func startCluster(ctx context.Context, cfg daemon.Config, program string, count int, errs io.Writer) (*split, error) {
+func startCluster(ctx context.Context, cfg daemon.Config, program string, count int, errs io.Writer) (*world, error) {
 	cfg.Cluster, cfg.BusToken, cfg.LogLevel = true, rand.Text(), "error" // that a daemon is killed is no news
 	var dirs []string
 	for i := range count {
@@ -505,7 +472,7 @@ func startCluster(ctx context.Context, cfg daemon.Config, program string, count 
 }
 
 // toTry says what there is to see.
-func (w *split) toTry() string {
+func (w *world) toTry() string {
 	var b strings.Builder
 	for i, s := range w.servers {
 		fmt.Fprintf(&b, "daemon %s: process %d, players %s-...\n", serverName(i), s.Cmd.Process.Pid, serverName(i))
@@ -523,7 +490,7 @@ func (w *split) toTry() string {
 var errNoDatabase = fmt.Errorf("a cluster needs PostgreSQL, and none is installed here: install one (on Debian: apt-get install postgresql), or name an empty database by --db=postgres://...: %w", daemon.ErrConfig)
 
 // agentOf returns where a bot connects: with its own agent, or if that is gone, with another one.
-func agentOf(bot int, agents []string, w world) func() string {
+func agentOf(bot int, agents []string, w *world) func() string {
 	return func() string {
 		to := agents[bot%len(agents)]
 		if now := w.addrs(); len(now) > 0 && !slices.Contains(now, to) {
