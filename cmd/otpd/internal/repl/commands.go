@@ -450,6 +450,7 @@ func (s *session) fetch(ctx context.Context, name string) (*object, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.introduce(s.objects[id])
 	return s.object(id)
 }
 

@@ -298,6 +298,32 @@ func TestASetInAnotherCell(t *testing.T) {
 	}
 }
 
+// An object that no command has named moves and leaves like one that was.
+func TestOthersMoveAndLeave(t *testing.T) {
+	w := newWorld(t)
+	sessions := map[string]*session{}
+	do := func(who, text string) { require.NoError(t, sessions[who].lines(t.Context(), strings.NewReader(text))) }
+	printed := map[string]chan string{}
+	for _, who := range []string{"mover", "names", "looks"} {
+		at := w.server()
+		at.Carrier = "websocket"
+		c, classes, err := (&dialer{Server: at}).dial(t.Context())
+		require.NoError(t, err)
+		lines := make(chan string, 100)
+		printed[who], sessions[who] = lines, newSession(c, classes, func(line string) { lines <- line })
+		defer sessions[who].close()
+	}
+	do("mover", "timeout 1m\n"+login+"move me #2 7")
+	do("names", "timeout 1m\n"+login+"open #2 7 8\nfind Runner as other\nget other.Name\nwatch")
+	do("looks", "timeout 1m\n"+login+"open #2 7 8\nfind Runner as other\nwatch")
+	do("mover", "move me #2 8\nmove me #2 9")
+	for _, who := range []string{"names", "looks"} {
+		for <-printed[who] != "location Runner other #2/8" {
+		}
+		require.Regexp(t, `^leave Runner other$`, <-printed[who], who)
+	}
+}
+
 func TestCommandsFromAPipe(t *testing.T) {
 	w := newWorld(t)
 	var out strings.Builder

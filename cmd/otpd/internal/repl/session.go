@@ -222,17 +222,20 @@ func (s *session) sleep(ctx context.Context, d time.Duration) error {
 // object is what a session knows of an object.
 type object struct {
 	id, location          string
+	do                    do.ID
+	at                    do.Location // until it is introduced
 	alias                 uint32
 	class                 *do.Class
 	values                map[fields.Number][]byte   // as the server has sent them, which patches refer to
 	written               map[string]json.RawMessage // what the script has set since; nobody is sent his own values
 	serials               serials.List
 	seen, owned, declared bool
-	arrived               int // orders the objects
+	introduced            bool // the session's wire.JSON knows it
+	arrived               int  // orders the objects
 }
 
 func newObject(id do.ID, c *do.Class) *object {
-	return &object{id: id.String(), class: c, values: map[fields.Number][]byte{}, written: map[string]json.RawMessage{}}
+	return &object{id: id.String(), do: id, class: c, values: map[fields.Number][]byte{}, written: map[string]json.RawMessage{}}
 }
 
 // value returns nil for a field without a value.
@@ -269,12 +272,19 @@ func (s *session) hear(frame wire.Frame) {
 			s.hear(enter)
 		}
 	case *wire.ClientEnter:
-		s.json.Append(nil, &wire.ClientEnter{Alias: f.Alias, DO: f.DO, Class: f.Class, Location: f.Location})
-		s.enter("Enter", f)
+		if s.enter("Enter", f); s.aliases[f.Alias] != nil && s.aliases[f.Alias].introduced {
+			s.json.Append(nil, &wire.ClientEnter{Alias: f.Alias, DO: f.DO, Class: f.Class, Location: f.Location})
+		}
+	case *wire.ClientLeave:
+		s.passing(f, f.Alias, "Leave", do.Location{})
+	case *wire.ClientLocation:
+		s.passing(f, f.Alias, "Location", f.Location)
 	case *wire.ClientEnterOwner:
+		s.introduce(s.objects[f.DO.String()])
 		s.json.Append(nil, f)
 		s.enter("EnterOwner", &wire.ClientEnter{Alias: f.Alias, DO: f.DO, Class: f.Class, Location: f.Location, Serial: f.Serial, Fields: f.Fields})
 	case *wire.ClientDeclare:
+		s.introduce(s.objects[f.DO.String()])
 		s.json.Append(nil, f)
 		s.enter("Declare", &wire.ClientEnter{Alias: f.Alias, DO: f.DO, Class: f.Class})
 	case *wire.ClientCalled:
@@ -285,9 +295,31 @@ func (s *session) hear(frame wire.Frame) {
 			s.inputs[o.id].answered = f.Serial
 		}
 	default:
-		for line := range bytes.Lines(s.json.Append(nil, f)) {
-			s.hearJSON(line)
-		}
+		s.translate(f)
+	}
+}
+
+func (s *session) translate(f wire.Frame) {
+	for line := range bytes.Lines(s.json.Append(nil, f)) {
+		s.hearJSON(line)
+	}
+}
+
+// passing takes in that an object has moved or left. JSON would cost a bot a third of its time, for objects that no command ever names.
+func (s *session) passing(f wire.Frame, alias uint32, method string, to do.Location) {
+	if o := s.aliases[alias]; o != nil && !o.introduced {
+		o.at = cmp.Or(to, o.at)
+		s.note(o, method, strings.TrimPrefix(to.String(), "none"))
+	} else {
+		s.translate(f)
+	}
+}
+
+// introduce tells the session's wire.JSON of an object in view, so that requests can name it. o may be nil.
+func (s *session) introduce(o *object) {
+	if o != nil && o.seen && !o.introduced {
+		o.introduced = true
+		s.json.Append(nil, &wire.ClientEnter{Alias: o.alias, DO: o.do, Class: o.class.Number(), Location: o.at})
 	}
 }
 
@@ -317,7 +349,8 @@ func (s *session) enter(method string, f *wire.ClientEnter) {
 		clear(o.written)
 	}
 	delete(s.aliases, o.alias)
-	s.aliases[f.Alias], o.alias = o, f.Alias
+	s.aliases[f.Alias], o.alias, o.at = o, f.Alias, f.Location
+	o.introduced = o.introduced || method != "Enter"
 	s.note(o, method, strings.TrimPrefix(f.Location.String(), "none"))
 	if method != "Declare" {
 		s.load(o, f.Serial, f.Fields, false)
