@@ -226,7 +226,7 @@ func (in *Instance) Changed(dst *fields.MapBuilder) (err error) {
 // type refuses the value.
 func (in *Instance) EachChanged(fn func(f *Field, value []byte, err error)) { in.eachChanged(true, fn) }
 
-// Skim is EachChanged without the db fields that are not latest, which it does not look at.
+// Skim is for otpd's own packages, and may change with any release. It is EachChanged without a look at db fields that are not latest.
 func (in *Instance) Skim(fn func(f *Field, value []byte, err error)) { in.eachChanged(false, fn) }
 
 func (in *Instance) eachChanged(kept bool, fn func(f *Field, value []byte, err error)) {
@@ -280,7 +280,7 @@ func (in *Instance) MarkSaved() {
 	in.unsets = false
 }
 
-// MarkSavedAs is MarkSavedField for a state field whose Go value has just been encoded as value.
+// MarkSavedAs is for otpd's own packages, and may change with any release. It is MarkSavedField for a state field just encoded as value.
 func (in *Instance) MarkSavedAs(n fields.Number, value []byte) {
 	i := in.plan.find(n)
 	in.setSaved(i, value)

@@ -272,8 +272,8 @@ const holdText = `WITH kept AS (UPDATE otpd_daemon SET term = $2, held = stateme
 		WHERE id <> $1 AND id = ANY($3::uuid[]) AND seen > statement_timestamp() - interval '1 minute' AND EXISTS (SELECT 1 FROM kept))
 	SELECT term FROM kept`
 
-// HoldAgainst is Hold for a leader that takes some daemons for dead. If it succeeds they are barred for 3 s, or until the next election:
-// a Claim of theirs fails, and helps no other daemon to a majority.
+// HoldAgainst is for otpd's own daemon, and may change with any release. It is Hold for a leader that takes some daemons for dead. If it
+// succeeds they are barred for 3 s, or until the next election: a Claim of theirs fails, and helps no other daemon to a majority.
 func (ds *Daemons) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) (bool, error) {
 	ids := make([][16]byte, len(daemons))
 	for i, id := range daemons {
