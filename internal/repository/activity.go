@@ -489,8 +489,8 @@ func (a *Activity) gather(o *Object) error {
 	taken := a.s.Writes.taken[:]
 	defer clear(taken) // a.ops owns their memory
 	ops, err := o.takeChanges(taken[:0])
-	if a.ops == nil && len(ops) > 0 { // a payment or a trade changes two
-		a.ops = make([]Op, 0, max(1, min(len(a.used), 2)))
+	if a.ops == nil && len(ops) > 0 {
+		a.ops = a.s.Writes.newOps(len(a.used))
 	}
 	a.ops = append(a.ops, ops...)
 	return err
@@ -660,6 +660,7 @@ func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	wait.delivery = w.Delivery
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
 	w.restarts = false // if it is still queued, the handler goes on without it
+	a.s.Writes.keepOps(w)
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it

@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -19,6 +20,10 @@ type coroutine struct {
 	piece uint64    // in which it ran last
 	again bool      // its handler has failed, and runs again at once
 	dead  bool      // stopped: waiting fails at once
+
+	suspended bool
+	waiter    *Waiter // nil: it does not wait, or only for its turn
+	timeout   Timer   // of waiter
 }
 
 // maxIdle is how many idle coroutines are kept for reuse. Commits are answered in bursts of thousands, and a new coroutine has to grow its stack.
@@ -31,8 +36,7 @@ type scheduler struct {
 	cancels  []*Waiter // whose context can be cancelled; checked on each tick
 	ready    []Runnable
 	idle     []*coroutine
-	Waiting  map[*coroutine]struct{} // suspended coroutines; only counted and stopped, never ranged over for output
-	order    []*coroutine            // the same in the order of their creation, so that closing is deterministic
+	order    []*coroutine // all, in the order of their creation, so that closing is deterministic
 	current  *coroutine
 	draining bool
 	Closed   atomic.Bool // also read by contexts on other goroutines
@@ -114,7 +118,6 @@ func (d *scheduler) enter(c *coroutine) {
 	if c.dead {
 		return
 	}
-	delete(d.Waiting, c)
 	d.current, c.piece = c, d.piece
 	d.running.Store(c.gid)
 	defer func() {
@@ -141,6 +144,7 @@ func (d *scheduler) take() *coroutine {
 		return c
 	}
 	c := &coroutine{}
+	c.timeout.fire = func() { d.wake(c.waiter, nil, c.waiter.unanswered()) }
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
 		c.gid = goroutineID()
@@ -166,14 +170,20 @@ func (d *scheduler) suspend(c *coroutine) bool {
 	if c.dead {
 		return false
 	}
-	d.Waiting[c] = struct{}{}
-	if !c.yield(struct{}{}) {
+	c.suspended = true
+	goesOn := c.yield(struct{}{})
+	if c.suspended = false; !goesOn {
 		c.dead = true
 		return false
 	}
 	c.Run.waited = true
 	c.Run.undoSuspects()
 	return true
+}
+
+// Waits reports whether a handler is suspended of which is reports true.
+func (d *scheduler) Waits(is func(*Activity) bool) bool {
+	return slices.ContainsFunc(d.order, func(c *coroutine) bool { return c.suspended && is(c.Run) })
 }
 
 // forget removes a stopped coroutine.
@@ -209,7 +219,6 @@ func (d *scheduler) close() {
 		d.running.Store(closer.gid)
 	}
 	d.order, d.idle = nil, nil
-	clear(d.Waiting)
 }
 
 // Sleep lets a handler wait for d while others run. It fails if ctx ends first or the repository closes. It is a save point.

@@ -276,7 +276,7 @@ func (o *Object) checkAllowed(m fields.Map, removed []fields.Number) error {
 }
 
 // Emit sends ops, and keeps their memory. An AI's ops leave together as the write w. Messages to other channels among them follow when it is
-// applied. A client's ops leave one by one, and are judged one by one.
+// applied. A client's ops leave one by one, and are judged one by one. The result is valid until the next call.
 func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	if !ws.s.port.Bundles() {
 		return ws.emitSingly(ops)
@@ -296,7 +296,7 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 	}
 	if w.Ops, w.sends = mergeSets(w.Ops, false), len(sends) > 0; w.Lead() != nil {
 		ws.s.followUps.add(w, sends)
-		return []*Write{ws.send(w)}
+		return append(ws.emitted[:0], ws.send(w))
 	}
 	// Nothing is for a State. The write stands for the wait for those that it follows.
 	if ws.follow(w, ws.predecessorsOf(w)); !w.Queued() {

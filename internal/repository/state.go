@@ -139,7 +139,6 @@ func (s *State) Setup(cfg Config, p port) {
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
-	s.Scheduler.Waiting = make(map[*coroutine]struct{})
 	s.health.s, s.Scheduler.health = s, &s.health
 	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
 	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler
@@ -311,7 +310,7 @@ func (s *State) Quiet() bool {
 			return false
 		}
 	}
-	return len(s.Scheduler.Waiting) == 0 && s.Doubts == 0
+	return s.Doubts == 0 && !s.Scheduler.Waits(func(*Activity) bool { return true })
 }
 
 // Runs reports whether this side is the AI of an object.

@@ -161,7 +161,9 @@ func (x *strays) checkNext(q *strayQueue) (cost int) {
 	if len(ops) > 0 || err != nil {
 		x.expect(o)
 	}
-	x.s.Writes.Emit(ops, &Write{})
+	if len(ops) > 0 {
+		x.s.Writes.Emit(ops, &Write{})
+	}
 	return o.compareCost()
 }
 

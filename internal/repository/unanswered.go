@@ -195,7 +195,9 @@ func (a *Activity) involve(o *Object) {
 	if a.uses(o) {
 		return
 	}
-	o.usedBy = a.number
+	if o.usedBy = a.number; a.used == nil {
+		a.used = make([]*Object, 0, usualOps)
+	}
 	if a.used = append(a.used, o); a.usedSet != nil {
 		a.usedSet[o] = struct{}{}
 	}

@@ -15,15 +15,14 @@ import (
 
 // Waiter is a handler that waits for an answer.
 type Waiter struct {
-	what  string
-	of    *Object    // completes what; nil: nothing does
-	To    do.Channel // the recipient of the request
-	co    *coroutine
-	ctx   context.Context
-	timer *Timer
-	done  bool
-	body  any // a wire.Body, or the result of a call
-	err   error
+	what string
+	of   *Object    // completes what; nil: nothing does
+	To   do.Channel // the recipient of the request
+	co   *coroutine
+	ctx  context.Context
+	done bool
+	body any // a wire.Body, or the result of a call
+	err  error
 
 	delivery Delivery // of the request or write that it waits for
 }
@@ -137,17 +136,16 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 		over := a.observer.Waits(w.ctx, w.name())
 		defer func() { over(err) }()
 	}
-	w.co = a.co
-	w.timer = d.timers.Add(deadline, 0, func() {
-		d.wake(w, nil, w.unanswered())
-	})
+	w.co, a.co.waiter = a.co, w
+	d.timers.list.Add(deadline, &w.co.timeout)
 	if cancelled(w.ctx) {
 		d.cancels = append(d.cancels, w)
 	}
 	a.setBusy(false)
 	ok := d.suspend(w.co)
 	a.setBusy(true)
-	d.timers.Stop(w.timer)
+	d.timers.Stop(&w.co.timeout)
+	w.co.waiter = nil
 	d.dropCancel(w)
 	if !ok {
 		return nil, w.interrupted(ErrClosed)

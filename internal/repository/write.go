@@ -24,7 +24,9 @@ type writes struct {
 	walks   uint64    // see upwards
 	scratch []earlier // see predecessorsOf
 	taken   [1]Op     // see Activity.gather
+	emitted [1]*Write // see Emit
 	spare   []*Write  // see tickSet
+	free    [][]Op    // see keepOps
 	sweeper sweeper
 	turns   turns
 
@@ -407,6 +409,27 @@ func (ws *writes) tell(w *Write) {
 	if run != nil {
 		run.ended(staleness(w.err))
 	}
+}
+
+// usualOps is the room that a handler gets for its ops: a payment or a trade changes two objects.
+const usualOps = 2
+
+// keepOps takes the memory of the ops from a commit that was applied, for another handler.
+func (ws *writes) keepOps(w *Write) {
+	if w.Commit != nil && w.Settled && w.err == nil && cap(w.Ops) == usualOps && len(ws.free) < maxIdle {
+		clear(w.Ops[:usualOps])
+		ws.free, w.Ops = append(ws.free, w.Ops[:0]), nil
+	}
+}
+
+// newOps returns room for the ops of a handler that has used n objects.
+func (ws *writes) newOps(n int) (ops []Op) {
+	last := len(ws.free) - 1
+	if last < 0 || n < usualOps {
+		return make([]Op, 0, max(1, min(n, usualOps)))
+	}
+	ops, ws.free[last], ws.free = ws.free[last], nil, ws.free[:last]
+	return ops
 }
 
 // Size returns the number of bytes of its values.

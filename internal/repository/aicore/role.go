@@ -297,10 +297,6 @@ func (r *role) Left() bool {
 			return false
 		}
 	}
-	for c := range a.Scheduler.Waiting {
-		if c.Run != nil && c.Run.From != (repository.Caller{}) { // somebody has called, or sent an event
-			return false
-		}
-	}
-	return true
+	called := func(run *repository.Activity) bool { return run.From != (repository.Caller{}) } // or was sent an event
+	return !a.Scheduler.Waits(called)
 }
