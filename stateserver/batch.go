@@ -18,8 +18,9 @@ import (
 // group is a set of dirty rows that must be written together, because handlers have changed them together. If a batch fails, the
 // database role writes each group as a whole or not at all.
 type group struct {
-	members []*rowWriter // none if it was merged into another group
-	since   int64        // time of the oldest change
+	members []*rowWriter  // none if it was merged into another group
+	since   int64         // time of the oldest change
+	first   [2]*rowWriter // memory for members
 }
 
 // batch is a DBWriteAll without an answer.
@@ -48,7 +49,8 @@ func (rs *rows) backOff(r *retry) {
 // enqueue includes a row in the next batch.
 func (rs *rows) enqueue(w *rowWriter, since int64) {
 	if w.group == nil {
-		w.group = &group{members: []*rowWriter{w}}
+		w.group = new(group)
+		w.group.members = append(w.group.first[:0], w)
 		if rs.ready = append(rs.ready, w.group); w.inFlight == nil {
 			rs.unsaved++
 		}

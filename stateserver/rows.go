@@ -259,17 +259,22 @@ func overlay(older, newer []fields.Pair) []fields.Pair {
 	return all
 }
 
-// split separates the values that are set from the fields that are removed.
+// split separates the values that are set from the fields that are removed. pairs is ascending by number.
 func split(pairs []fields.Pair) (set fields.Map, remove []fields.Number) {
-	sets := make([]fields.Pair, 0, 8)
+	size := 0
 	for _, p := range pairs {
-		if p.Value == nil {
+		if size += len(p.Value); p.Value == nil {
 			remove = append(remove, p.Number)
-		} else {
-			sets = append(sets, p)
 		}
 	}
-	return fields.MapOf(sets...), remove
+	const mostForNumber = 3 // bytes, as for the header
+	set = fields.AppendMapHeader(make([]byte, 0, size+mostForNumber*(1+len(pairs))), len(pairs)-len(remove))
+	for _, p := range pairs {
+		if p.Value != nil {
+			set = append(fields.AppendUint(set, uint64(p.Number)), p.Value...)
+		}
+	}
+	return set, remove
 }
 
 // forRow returns what a set or unset changes in the row, ascending by number.
