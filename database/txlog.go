@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -44,15 +43,18 @@ type txLog struct {
 type keptTx struct {
 	previous, number uint64
 	writes           []keptWrite
+	values           []byte      // of the plain sets, one after the other
+	classes          []*do.Class // of the plain sets
+	others           []Op
 	bytes            int
 }
 
-// keptWrite is an operation without its conditions. Nearly all are plain sets, which take a fifth of the memory of an Op.
+// keptWrite is an operation without its conditions. Nearly all are plain sets, of which the log may have half a million. So it has no
+// pointer that the collector would have to follow.
 type keptWrite struct {
-	id     do.ID
-	class  *do.Class
-	fields fields.Map
-	other  *Op // nil for a plain set
+	id    do.ID
+	class int32  // index in classes; -1: it is the next of others
+	size  uint32 // of its values
 }
 
 // add adds an operation that has succeeded.
@@ -63,11 +65,28 @@ func (t *keptTx) add(op *Op) {
 			t.add(&op.Parts[i])
 		}
 	case op.Kind == OpSet && len(op.Unset) == 0:
-		t.writes = append(t.writes, keptWrite{id: op.ID, class: op.Class, fields: slices.Clone(op.Fields)})
+		class := slices.Index(t.classes, op.Class)
+		if class < 0 {
+			class, t.classes = len(t.classes), append(t.classes, op.Class)
+		}
+		t.writes, t.values = append(t.writes, keptWrite{op.ID, int32(class), uint32(len(op.Fields))}), append(t.values, op.Fields...)
 		t.bytes += 64 + len(op.Fields)
 	case op.Kind.writes():
-		t.writes = append(t.writes, keptWrite{other: new(t.unconditional(op))})
+		t.writes, t.others = append(t.writes, keptWrite{class: -1}), append(t.others, t.unconditional(op))
 	}
+}
+
+// appendOps appends the operations in their order.
+func (t *keptTx) appendOps(ops []Op) []Op {
+	values, others := t.values, t.others
+	for _, w := range t.writes {
+		if w.class < 0 {
+			ops, others = append(ops, others[0]), others[1:]
+		} else {
+			ops, values = append(ops, Op{Kind: OpSet, ID: w.id, Class: t.classes[w.class], Fields: values[:w.size:w.size]}), values[w.size:]
+		}
+	}
+	return ops
 }
 
 // unconditional returns a copy of an operation without its conditions. They held when it was done, and its epoch may be over.
@@ -193,11 +212,14 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes b
 			continue
 		}
 		if writes && results != nil {
-			parts := 0
+			parts, size := 0, 0
 			for i := range ops {
 				parts += max(1, len(ops[i].Parts))
+				for j := 0; j < len(ops[i].Parts) && ops[i].Kind == OpGroup; j++ {
+					size += len(ops[i].Parts[j].Fields)
+				}
 			}
-			t.writes = make([]keptWrite, 0, parts)
+			t.writes, t.values = make([]keptWrite, 0, parts), make([]byte, 0, size)
 			for i := range results {
 				if results[i].Err == nil {
 					t.add(&ops[i])
@@ -263,11 +285,7 @@ func (b *numbered) repair(ctx context.Context, found uint64) error {
 		var ops []Op
 		n := 0
 		for ; n < len(missing) && len(ops) < wire.ChunkRows; n++ {
-			for _, w := range missing[n].writes {
-				if ops = append(ops, Op{Kind: OpSet, ID: w.id, Class: w.class, Fields: w.fields}); w.other != nil {
-					ops[len(ops)-1] = *w.other
-				}
-			}
+			ops = missing[n].appendOps(ops)
 		}
 		_, err := b.do(ctx, b.schema, ops, Op{Expect: missing[0].previous, Next: missing[n-1].number, All: true})
 		if isForGood(err) || errors.Is(err, ErrExists) || errors.Is(err, ErrAborted) {

@@ -88,6 +88,32 @@ func TestReplacedRoleRepairsNothing(t *testing.T) {
 	}
 }
 
+// Plain sets are kept in another form than the other writes. A repair needs all of them in their order.
+func TestKeptWritesComeBackAsTheyWere(t *testing.T) {
+	classes := []*do.Class{nil, new(do.Class), new(do.Class)}
+	var want []Op
+	for i := range 12 {
+		op := Op{Kind: OpSet, ID: do.WellKnown(uint64(i + 1)), Class: classes[i%3]}
+		op.Fields = fields.MapOf(fields.Pair{Number: 1, Value: fields.AppendString(nil, strings.Repeat("x", i))})
+		switch i % 5 {
+		case 1:
+			op.Kind = OpCreate
+		case 4:
+			op.Unset = []fields.Number{2}
+		}
+		want = append(want, op)
+	}
+	var kept keptTx
+	kept.add(&want[0])
+	kept.add(&Op{Kind: OpGet})
+	kept.add(&Op{Kind: OpGroup, Parts: want[1:]})
+	got := kept.appendOps(nil)
+	require.Equal(t, want, got)
+	for i := range got {
+		require.True(t, want[i].Class == got[i].Class, "the class of write %d", i)
+	}
+}
+
 func TestKeptTransactionsAreBounded(t *testing.T) {
 	mem := withAvatar(t)
 	w, replica := newWriter(t, mem, 100), mem.Snapshot()

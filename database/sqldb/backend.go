@@ -186,6 +186,7 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		return nil, nil
 	}
 	work := &batch{d: b.d, tables: &b.tables, schema: s, pruned: b.pruned.Load()}
+	defer work.release()
 	var err error
 	if work.ops, work.number, err = database.CutNumber(ops); err != nil {
 		return nil, err

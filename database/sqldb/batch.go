@@ -61,6 +61,8 @@ type batch struct {
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
 	pruned  int64  // see Backend.pruned
 	prunes  bool   // this attempt deletes old numbers
+
+	borrowed *pooledJob
 }
 
 // isWrite reports whether an operation changes anything.

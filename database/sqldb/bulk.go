@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
@@ -21,14 +24,14 @@ type bulkRow struct {
 	params  []any // as columns
 }
 
-// bulkRowOf returns the row of a set, nil if it needs a statement of its own: if it is wrong, has conditions besides the version,
-// removes values, or sets a unique field or an SQL array.
-func bulkRowOf(d dialect, t *table, op *database.Op) *bulkRow {
+// fill makes r the row of a set and returns it. It returns nil if the set needs a statement of its own: if it is wrong, has conditions
+// besides the version, removes values, or sets a unique field or an SQL array.
+func (r *bulkRow) fill(d dialect, t *table, op *database.Op) *bulkRow {
 	n := op.Fields.Len()
 	if t == nil || op.Kind != database.OpSet || len(op.Unset)+op.Equals.Len()+len(op.Empty) > 0 || n == 0 || n > maxBulkColumns {
 		return nil
 	}
-	r := &bulkRow{table: t, columns: make([]*column, 0, n), params: make([]any, 0, n)}
+	r.table, r.columns, r.params = t, slices.Grow(r.columns, n), slices.Grow(r.params, n)
 	it := op.Fields.Iter()
 	for it.Next() {
 		col := t.byNum[it.Number()]
@@ -45,6 +48,35 @@ func bulkRowOf(d dialect, t *table, op *database.Op) *bulkRow {
 		return nil
 	}
 	return r
+}
+
+// pooledJob is the memory for the job of a group, or of one of its sets. A busy world has tens of thousands of these in a second.
+type pooledJob struct {
+	job    job
+	result database.Result
+	row    bulkRow
+	parts  [4]*job
+	next   *pooledJob // of the same batch
+}
+
+var jobPool = sync.Pool{New: func() any { return new(pooledJob) }}
+
+// borrow returns an empty job that is valid until release.
+func (b *batch) borrow() *pooledJob {
+	p := jobPool.Get().(*pooledJob)
+	p.next, b.borrowed = b.borrowed, p
+	return p
+}
+
+// release ends the batch. Its results do not refer to its jobs.
+func (b *batch) release() {
+	for b.borrowed != nil {
+		p := b.borrowed
+		b.borrowed = p.next
+		clear(p.row.params)
+		*p = pooledJob{row: bulkRow{columns: p.row.columns[:0], params: p.row.params[:0]}}
+		jobPool.Put(p)
+	}
 }
 
 const (
@@ -107,9 +139,9 @@ func noteVersions(rows []sqlRow, sets map[do.ID]*job) bool {
 // bulk has one array for each column, so that the text does not depend on the number of rows.
 func (d postgresDialect) bulk(sets []*job) (statement, int) {
 	sets = sets[:min(len(sets), wire.ChunkRows)]
-	ids, expect := make([][16]byte, len(sets)), make([]int64, len(sets))
+	ids, expect := make([]pgtype.UUID, len(sets)), make([]int64, len(sets))
 	for i, j := range sets {
-		ids[i], expect[i] = j.op.ID, int64(j.op.Expect)
+		ids[i], expect[i] = pgtype.UUID{Bytes: j.op.ID, Valid: true}, int64(j.op.Expect)
 	}
 	q := builder{d: d}
 	from, names := fmt.Sprintf("%s::uuid[], %s::bigint[]", q.param(ids), q.param(expect)), "column1, column2"

@@ -167,7 +167,7 @@ func (j *job) set(d dialect, t *table) error {
 		return err
 	}
 	if j.row == nil {
-		j.row = bulkRowOf(d, t, j.op)
+		j.row = new(bulkRow).fill(d, t, j.op)
 	}
 	if j.guard != nil || j.op.Expect == 0 {
 		return nil

@@ -3,6 +3,7 @@ package sqldb
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/otpd/otpd/database"
@@ -285,13 +287,25 @@ func readPostgresRows(rows pgx.Rows) ([]sqlRow, error) {
 	defer rows.Close()
 	var out []sqlRow
 	for rows.Next() {
-		values, err := rows.Values()
+		values, err := valuesOf(rows)
 		if err != nil {
 			return nil, postgresError(err)
 		}
 		out = append(out, values)
 	}
 	return out, postgresError(rows.Err())
+}
+
+// valuesOf is rows.Values, with a short way for the id and the version that each write returns.
+func valuesOf(rows pgx.Rows) ([]any, error) {
+	raw, columns := rows.RawValues(), rows.FieldDescriptions()
+	is := func(i int, oid uint32, size int) bool {
+		return columns[i].DataTypeOID == oid && columns[i].Format == pgx.BinaryFormatCode && len(raw[i]) == size
+	}
+	if len(raw) == 2 && is(0, pgtype.UUIDOID, 16) && is(1, pgtype.Int8OID, 8) {
+		return []any{[16]byte(raw[0]), int64(binary.BigEndian.Uint64(raw[1]))}, nil
+	}
+	return rows.Values()
 }
 
 // All savepoints can have the same name, because a name means the innermost one.

@@ -294,30 +294,27 @@ func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs ma
 	if err := database.CheckParts(op); err != nil {
 		return err
 	}
-	g := &job{op: op, result: result, parts: make([]*job, 0, len(op.Parts))}
-	results := make([]database.Result, len(op.Parts))
+	whole := b.borrow()
+	g := &whole.job
+	g.op, g.result, g.parts = op, result, slices.Grow(whole.parts[:0], len(op.Parts))
 	for i := range op.Parts {
-		part := &op.Parts[i]
+		part, p := &op.Parts[i], b.borrow()
 		err := checkEpoch(part, epochs)
-		var j *job
-		if err == nil && part.Class != nil {
-			if row := bulkRowOf(b.d, b.tables.of(part.Class), part); row != nil {
-				results[i].Class = part.Class
-				j = &job{op: part, result: &results[i], row: row} // most never need statements of their own: see complete
-			}
-		}
-		if err == nil && j == nil {
-			j, err = b.job(part, &results[i], classes)
+		j := &p.job
+		if err == nil && part.Class != nil && p.row.fill(b.d, b.tables.of(part.Class), part) != nil {
+			j.op, j.result, j.row, p.result.Class = part, &p.result, &p.row, part.Class // most never need statements of their own: see complete
+		} else if err == nil {
+			j, err = b.job(part, &p.result, classes)
 		}
 		if err != nil {
-			return blame(result, part, &results[i], err)
+			return blame(result, part, &p.result, err)
 		}
 		j.grouped = true
 		g.parts = append(g.parts, j)
 	}
-	for i := range op.Parts {
-		if part := &op.Parts[i]; part.Kind == database.OpCreate {
-			noteClass(classes, part.ID, results[i].Class)
+	for _, j := range g.parts {
+		if j.op.Kind == database.OpCreate {
+			noteClass(classes, j.op.ID, j.result.Class)
 		}
 	}
 	b.jobs = append(b.jobs, g)
@@ -359,7 +356,8 @@ func blame(result *database.Result, part *database.Op, r *database.Result, err e
 }
 
 // spread replaces groups by their parts.
-func spread(jobs []*job) (all []*job) {
+func spread(jobs []*job) []*job {
+	all := make([]*job, 0, 3*len(jobs)) // a few payments share a row
 	for _, j := range jobs {
 		j.reset()
 		if all = append(all, j.parts...); j.parts == nil {
