@@ -158,7 +158,7 @@ func (fo *fanout) deliverTo(t *session, frames []byte, n int, c *cut) {
 		t.miss(c.events)
 		return
 	}
-	if t.conn.append(frames, n); t.conn.ride.conn != nil && !t.conn.closed {
+	if t.conn.append(frames, n); t.conn.ride.place != 0 && !t.conn.closed {
 		t.conn.schedule() // events and other values do not wait for a tick
 	}
 	fo.stats.Deliveries++

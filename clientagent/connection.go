@@ -249,7 +249,7 @@ func (c *connection) schedule() {
 // markView is markDirty for latest values and for objects that enter, move or leave, which ride with a spread tick.
 func (c *connection) markView() {
 	q := c.output
-	if q.owed++; c.ride.conn == nil {
+	if q.owed++; c.ride.place == 0 {
 		c.schedule()
 	}
 	if waits := c.pending + len(c.out.Stream) - c.allowed; waits > q.backlog {

@@ -275,7 +275,7 @@ func (q *output) sendFed(t *session, frames []byte, n, values int) {
 	}
 	q.stats.Deliveries += uint64(values)
 	t.conn.sendLatest(frames, n, true)
-	if t.conn.ride.conn == nil {
+	if t.conn.ride.place == 0 {
 		t.conn.schedule()
 	}
 }

@@ -3,10 +3,10 @@ package clientagent
 import (
 	"math"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/wire"
 )
@@ -313,15 +313,21 @@ type ticks struct {
 	flushes uint64 // for ticks, so far
 	due     bool   // a session waits for the next one
 	acks    queue[heldAck]
-	rides   agenda.List[*ride]
+	rides   []riding // in no order: a ride is prolonged with each part, and hardly ever ends
+	soonest int64    // no ride ends before
+}
+
+// riding is a connection that waits for a part, and the end of its wait.
+type riding struct {
+	conn  *connection
+	until int64
 }
 
 // ride is a session's wait for the last part of a spread tick that it sees. Meanwhile, latest values, entries and leaves cause no write.
 // Which part is the last is learnt from the period before, so the wait has an end.
 type ride struct {
-	agenda.Entry
-	conn       *connection // nil: it does not wait
-	part, last uint8       // the one that came last, and the last one of the period before
+	place      int32 // in ticks.rides, from 1; 0: it does not wait
+	part, last uint8 // the one that came last, and the last one of the period before
 	partAt     int64
 }
 
@@ -348,7 +354,7 @@ func (k *ticks) end(p *place, phase wire.Phase) {
 		c := &w.session.conn
 		if c.ticked = k.flushes + 1; phase.Parts > 0 {
 			k.notePart(c, phase)
-		} else if c.ride.conn != nil {
+		} else if c.ride.place != 0 {
 			c.schedule()
 		}
 	}
@@ -371,12 +377,24 @@ func (k *ticks) notePart(c *connection, phase wire.Phase) {
 	if again {
 		return
 	}
-	k.rides.Remove(r)
-	if r.conn = nil; wait+rideLate <= tickMost {
-		r.conn = c
-		k.rides.Add(now+wait+rideLate, r)
-	} else {
+	if wait+rideLate > tickMost {
+		k.endRide(c)
 		c.schedule()
+		return
+	}
+	if r.place == 0 {
+		k.rides = append(k.rides, riding{conn: c})
+		r.place = int32(len(k.rides))
+	}
+	until := now + wait + rideLate
+	k.rides[r.place-1].until, k.soonest = until, min(k.soonest, until)
+}
+
+// endRide ends the wait of a connection, if it has one. The last one takes its place.
+func (k *ticks) endRide(c *connection) {
+	if place, last := c.ride.place, len(k.rides)-1; place != 0 {
+		k.rides[place-1], k.rides[last].conn.ride.place = k.rides[last], place
+		k.rides, c.ride.place = slices.Delete(k.rides, last, last+1), 0
 	}
 }
 
@@ -385,13 +403,19 @@ const rideLate = int64(15e6)
 
 // endRides has the sessions flushed whose part has not come.
 func (k *ticks) endRides(now int64) {
-	for k.rides.Due(now) {
-		r := k.rides.First()
-		k.rides.Remove(r)
-		if c := r.conn; !c.closed && (c.prompt() || len(c.out.Ends)+len(c.session.latest) > 0) { // acknowledgements have a wait of their own
+	if now < k.soonest {
+		return
+	}
+	k.soonest = math.MaxInt64
+	for i := 0; i < len(k.rides); {
+		c, until := k.rides[i].conn, k.rides[i].until
+		if until > now {
+			k.soonest, i = min(k.soonest, until), i+1
+			continue
+		}
+		if k.endRide(c); !c.closed && (c.prompt() || len(c.out.Ends)+len(c.session.latest) > 0) { // acknowledgements have a wait of their own
 			c.schedule()
 		}
-		r.conn = nil
 	}
 }
 

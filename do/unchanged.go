@@ -6,7 +6,7 @@ import (
 	"github.com/otpd/otpd/do/internal/shadow"
 )
 
-// Unchanged is for otpd's own packages, and may change with any release. It reports whether the copies show that Skim and Removed find nothing.
+// Unchanged reports whether the copies alone show that Skim and Removed would find nothing.
 func (in *Instance) Unchanged() bool {
 	if in.copies == nil || in.unsets {
 		return false
@@ -17,6 +17,14 @@ func (in *Instance) Unchanged() bool {
 		}
 	}
 	return true
+}
+
+// Prefetch reads the start of the Go value and of its copies, so that they are in the processor's cache. The result means nothing.
+func (in *Instance) Prefetch() byte {
+	if in.copies == nil {
+		return 0
+	}
+	return *(*byte)(in.base) + *(*byte)(in.copies)
 }
 
 // likeCopy reports whether the n-th group has a valid copy, and equals it.

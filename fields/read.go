@@ -246,6 +246,9 @@ func ReadTexts(b []byte) (map[string]string, error) {
 // Skip returns the length of the msgpack value of any type at the front of b. ErrShort: b is a proper prefix of a value.
 // ErrSyntax: a reserved byte or an extension type. ErrDepth: nested deeper than MaxDepth. Strings need not be UTF-8.
 func Skip(b []byte) (n int, err error) {
+	if n = fixedLen(b); n > 0 {
+		return n, nil
+	}
 	children, rest, err := skipOne(b)
 	if err == nil && children != noChildren {
 		rest, err = skipChildren(rest, children)
@@ -254,6 +257,25 @@ func Skip(b []byte) (n int, err error) {
 		return 0, err
 	}
 	return len(b) - len(rest), nil
+}
+
+// fixedLens has the length of a value by its first byte, where that tells it: for numbers, short strings, nil and bools.
+var fixedLens = func() (lens [256]uint8) {
+	for c := range lens {
+		b := [32]byte{byte(c)}
+		if children, rest, err := skipOne(b[:]); err == nil && children == noChildren && (c < fmtBin8 || c >= fmtFloat32 && c < fmtStr8 || c >= fixNeg) {
+			lens[c] = uint8(len(b) - len(rest))
+		}
+	}
+	return lens
+}()
+
+// fixedLen returns the length of such a value at the front of b, or 0 if there is no whole one.
+func fixedLen(b []byte) int {
+	if len(b) == 0 || int(fixedLens[b[0]]) > len(b) {
+		return 0
+	}
+	return int(fixedLens[b[0]])
 }
 
 // skipChildren skips n values in a container.
@@ -269,12 +291,8 @@ func skipChildren(rest []byte, children uint64) ([]byte, error) {
 			depth--
 		}
 		left[depth]--
-		if len(rest) > 0 && (rest[0] < fixMap || rest[0] >= fixNeg) {
-			rest = rest[1:] // most are small numbers
-			continue
-		}
-		if len(rest) > 0 && rest[0]&0xe0 == fixStr && len(rest) > int(rest[0]&31) {
-			rest = rest[1+rest[0]&31:] // or the keys of a map
+		if n := fixedLen(rest); n > 0 {
+			rest = rest[n:]
 			continue
 		}
 		var err error

@@ -23,6 +23,7 @@ type spread struct {
 	next     int           // the part that runs next
 	dt       time.Duration // of the present period
 	balanced int64         // when the parts were last looked at
+	loaded   byte          // keeps the compiler from dropping prefetch
 }
 
 // loop is one function of the game, with its objects.
@@ -37,6 +38,7 @@ type loop struct {
 
 const (
 	partsMost    = 10
+	prefetched   = 32
 	stepLeast    = int64(3 * time.Millisecond)
 	balanceEvery = int64(time.Second)
 	gatheredMost = int64(100 * time.Millisecond) // the longest period of which agents gather the parts
@@ -115,7 +117,10 @@ func (sp *spread) run(ctx context.Context, a *Activity) {
 func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 	s, list, n := sp.s, l.parts[sp.next], 0
 	a.tick = l.ticker
-	for _, o := range list {
+	for i, o := range list {
+		if i%prefetched == 0 {
+			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
+		}
 		if o.Runs && o.findable() && !o.isDeleting() && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load() {
 			s.handlers++
 			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
@@ -129,13 +134,31 @@ func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 		}
 		switch {
 		case o.Gone:
-		case sp.next > 0 && o.At.Compare(sp.bounds[sp.next-1]) < 0, sp.next < len(sp.bounds) && o.At.Compare(sp.bounds[sp.next]) >= 0:
+		case sp.next > 0 && before(&o.At, &sp.bounds[sp.next-1]), sp.next < len(sp.bounds) && !before(&o.At, &sp.bounds[sp.next]):
 			l.loose = append(l.loose, o)
 		default:
 			list[n], n = o, n+1
 		}
 	}
 	l.parts[sp.next] = slices.Delete(list, n, len(list))
+}
+
+// before is do.Location.Compare, but faster for the zones of one parent.
+func before(a, b *do.Location) bool {
+	if a.Parent == b.Parent {
+		return a.Zone < b.Zone
+	}
+	return a.Compare(*b) < 0
+}
+
+// prefetch reads what the visits of some objects will. In so short a loop the processor waits for the memory of all at once.
+func prefetch(list []*Object) (sum byte) {
+	for _, o := range list {
+		if o.Instance != nil {
+			sum += byte(o.At.Zone) + o.Instance.Prefetch()
+		}
+	}
+	return sum
 }
 
 // arrange gives the loose objects their parts. From time to time it draws the bounds anew, if the parts have become uneven.
