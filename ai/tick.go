@@ -43,6 +43,9 @@ func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Co
 // changes an object that is still waiting for the outcome of an earlier change. Each call compares all objects that the tick has found,
 // twice. In [TickEach] these are only the objects of the present call.
 //
+// A field that is undone gets its saved value: a new map or slice, into which earlier pointers do not point, and a packed float as it was
+// rounded.
+//
 // In any other handler, fn's changes are sent with the rest of the handler, and a wait in fn sends what came before it, as anywhere.
 func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	return repository.Atomic(ctx, fn)

@@ -72,27 +72,19 @@ func sources(t *testing.T) (structs map[string]source, heads map[string]string) 
 	return structs, heads
 }
 
-// head is the comment between a file's imports and its first declaration.
+// head has the comments that stand between a file's declarations, and so say what its parts are about.
 func head(f *ast.File) string {
-	after := f.Name.End()
-	for _, d := range f.Decls {
-		if g, ok := d.(*ast.GenDecl); ok && g.Tok == token.IMPORT {
-			after = g.End()
-			continue
-		}
-		break
-	}
+	var parts []string
 	for _, c := range f.Comments {
-		if c.Pos() > after {
-			for _, d := range f.Decls {
-				if g, ok := d.(*ast.GenDecl); ok && g.Doc == c {
-					return ""
-				}
-			}
-			return line(c.Text())
+		if !slices.ContainsFunc(f.Decls, func(d ast.Decl) bool {
+			g, _ := d.(*ast.GenDecl)
+			fn, _ := d.(*ast.FuncDecl)
+			return g != nil && g.Doc == c || fn != nil && fn.Doc == c || d.Pos() <= c.Pos() && c.Pos() <= d.End()+1
+		}) && c != f.Doc {
+			parts = append(parts, line(c.Text()))
 		}
 	}
-	return ""
+	return strings.Join(parts, "\n\n")
 }
 
 func memberComments(st *ast.StructType) (list []string) {
