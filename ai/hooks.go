@@ -118,4 +118,5 @@ const (
 	CodeActive   = wire.CodeActive
 	CodeLinkLost = wire.CodeLinkLost
 	CodeTimeout  = wire.CodeTimeout
+	CodeAsleep   = wire.CodeAsleep
 )

@@ -19,7 +19,8 @@ import (
 // The object has its id at once. Create does not wait for the State: CreateWait does. Within a handler it leaves when the
 // handler returns nil.
 //
-// The object has no row: the values of its db fields are in memory only. For one that the database keeps, see CreateStored.
+// The object has a row if its class is persistent, or the same handler passes it to [Insert]. Otherwise the values of its db fields are in
+// memory only. See docs/games/storage.md.
 func (r *Repository) Create(obj any, at do.Location) error { return r.CreateAs(obj, Place{At: at}) }
 
 // CreateWait is CreateAs, and waits until the object exists, or returns why it does not. It is a save point.
@@ -41,8 +42,11 @@ func (r *Repository) CreateAs(obj any, p Place) error {
 
 // noteRowless logs in dev mode, once for each class, that the database does not keep an object whose class has db fields.
 func (r *Repository) noteRowless(obj any, err error) {
-	o, ok := obj.(interface{ Class() *do.Class })
-	if !r.dev || !ok || err != nil || r.rowless[o.Class()] {
+	o, ok := obj.(interface {
+		Class() *do.Class
+		ID() do.ID
+	})
+	if !r.dev || !ok || err != nil || r.rowless[o.Class()] || o.Class().Traits().Persistent || r.core.Inserts(o.ID()) {
 		return
 	}
 	if r.rowless == nil {
@@ -50,7 +54,7 @@ func (r *Repository) noteRowless(obj any, err error) {
 	}
 	r.rowless[o.Class()] = true
 	if slices.ContainsFunc(o.Class().Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }) {
-		r.log.Info("ai: an object with db fields was created in memory only; to keep one in the database, use CreateStored, then Activate",
+		r.log.Info("ai: an object with db fields was created in memory only; to keep one in the database, make its class persistent, or Insert it first",
 			"class", o.Class().Name())
 	}
 }
@@ -328,8 +332,19 @@ func Store[T any](ctx context.Context, r *Repository, id do.ID, obj *T, row uint
 
 // In is [FindAll] for the objects in some zones directly below a parent, or in all of its zones if none is given. The parent need not be
 // in this process. The cost depends on the number of results, not on the number of other objects.
+//
+// Below a parent that this process runs, it sees only zones that are awake. If it names another one, the handler is undone whatever it
+// returns, and runs again when the zone is there. One that cannot run again fails with [CodeAsleep]: see [Repository.WakeZones]. A tick and
+// the hooks of zones just find nothing there. The same goes for [Near].
 func In[T any](r *Repository, parent do.ID, zones ...do.Zone) []*T {
 	return repository.In[T](&r.core.State, parent, zones)
+}
+
+// WakeZones waits until all persistent objects in some zones are in memory. This process must run the parent. If that is not paged, it waits
+// for all of its children, and needs no zones. It is a save point, and takes at most 1,024 zones. They sleep again after the time of
+// paged=; an interest keeps them awake. The error is [CodeAsleep] if they are not awake at the deadline.
+func (r *Repository) WakeZones(ctx context.Context, parent do.ID, zones ...do.Zone) error {
+	return r.core.WakeZones(ctx, parent, zones)
 }
 
 // Near is [FindAll] for the objects within a radius of obj, without obj itself, the nearest first. It looks in obj's zone, or on the whole

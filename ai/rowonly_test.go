@@ -81,7 +81,7 @@ func TestCreateWithDBFieldsIsInMemoryOnly(t *testing.T) {
 		if dev {
 			want = "class=Purse\n"
 		}
-		_, said, _ := strings.Cut(log.String(), "created in memory only; to keep one in the database, use CreateStored, then Activate\" ")
+		_, said, _ := strings.Cut(log.String(), "created in memory only; to keep one in the database, make its class persistent, or Insert it first\" ")
 		require.Equal(t, want, said)
 	}
 }

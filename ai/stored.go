@@ -181,7 +181,7 @@ func found[T any](ctx context.Context, r *Repository, ask func(context uint32) w
 // is undone: with [CodeUnique] if a unique value is taken, with [CodeAway] while the database is away. Later queries of this process wait
 // for the outcome. A handler that runs again gets another id.
 //
-// obj stays outside of the repository; [Activate] brings the row into the world. Outside of a handler the error is [ErrNoHandler], and in
+// obj stays outside of the repository, unless the same handler also passes it to Create. Later, [Activate] brings the row into the world. Outside of a handler the error is [ErrNoHandler], and in
 // a tick outside of [Atomic] it is [ErrTick]. See docs/games/storage.md.
 func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
 
@@ -197,7 +197,7 @@ func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
 //	return ai.Remove(repo, letter)
 //
 // A Row with only an ID stands for any version of a row of T's class, or of a subclass if T has the word subclasses. The row of an active
-// object is refused with [CodeActive]: unload the object first, or use [Repository.DeleteDisk].
+// object is refused with [CodeActive]: Delete the object first, in the same handler.
 func Remove[T any](r *Repository, row Row[T]) error {
 	class, err := classOf[T](r)
 	if err == nil {

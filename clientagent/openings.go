@@ -24,6 +24,8 @@ type opening struct {
 	until   int64
 	again   int64 // when missing objects are asked for again
 
+	rules *zoneRules // of the parent, if it has had to wait for holds
+
 	answered  bool // the parent exists, since its State has answered
 	last      bool // the parent's list is complete
 	checklist openingChecklist
@@ -40,6 +42,8 @@ type openings struct {
 	byContext map[uint32]*opening
 	list      []*opening          // ascending by time
 	questions map[uint32]*session // sessions by the context of their open questions
+	unheld    []*opening          // wait until their sessions may hold more zones
+	holdAt    int64               // when all holds are repeated
 }
 
 // add creates an opening. ask sends its question.
@@ -98,6 +102,8 @@ func (ld *openings) strike(w *placeWatch) {
 // drop removes an opening. Late replies are ignored (rule 115).
 func (ld *openings) drop(o *opening) {
 	delete(ld.byContext, o.context)
+	ld.zones.releaseAny(o.rules)
+	o.rules = nil
 	ld.list = slices.DeleteFunc(ld.list, func(other *opening) bool { return other == o })
 	if o.place != nil && o.place.refresh == o {
 		o.place.refresh = nil
@@ -262,9 +268,10 @@ func (ld *openings) setPlaceAbsent(p *place, absent bool) {
 	}
 }
 
-// sweep answers openings that take too long, which only happens if a partition is dead (rule 114). They stay open as
+// sweep answers openings that take too long, which only happens if a partition is dead or a zone cannot wake (rule 114). They stay open as
 // long as a session watches a place that they have not loaded.
 func (ld *openings) sweep() {
+	ld.sweepHolds()
 	for i := 0; i < len(ld.list); {
 		o := ld.list[i]
 		if o.last && !o.finished && ld.now >= o.again {
@@ -282,7 +289,11 @@ func (ld *openings) sweep() {
 					w.opening, w.late = nil, o
 				}
 			}
-			ld.settleOps(o, wire.CodeTimeout, "not all shards answered")
+			why := "not all shards answered"
+			if !o.answered && ld.maySleep(o.parent) {
+				why = "its zones are not awake yet: their objects follow when they are"
+			}
+			ld.settleOps(o, wire.CodeTimeout, why)
 			i++
 		default:
 			ld.drop(o) // removes o from the list
@@ -348,7 +359,7 @@ const maxUnwanted = 8
 
 // ask sends the question of an opening. All its places are ready, so nothing can be missed (rule 106).
 func (ld *openings) ask(o *opening) {
-	if o.t != nil && !ld.mayAsk(o) {
+	if !ld.hold(o) || o.t != nil && !ld.mayAsk(o) {
 		return
 	}
 	o.asked, o.begun = true, ld.seq

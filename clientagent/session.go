@@ -75,8 +75,9 @@ type session struct {
 
 	watchList *watchList // nil if it never owned an object with watch fields
 
-	questions []question // ascending by time
-	postponed []*opening // openings that wait until other questions are answered
+	questions  []question // ascending by time
+	postponed  []*opening // openings that wait until other questions are answered
+	wakesUntil int64      // see wakeEvery: the time that its holds have used up
 
 	objects     []do.ID        // session objects, in the order in which they were added
 	deleted     []do.ID        // session objects whose deletion ends the session

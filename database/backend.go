@@ -207,6 +207,9 @@ type Op struct {
 	// Initial says that Equals compares an absent field by its initial value, if it has one. The State that holds the object does
 	// the same.
 	Initial bool
+	// Repeatable says that a create replaces the row of the same class that has its id, and that a delete needs no row. States write
+	// persistent objects so, since they repeat a batch whose outcome is unknown.
+	Repeatable bool
 
 	// The fields that get, find and list return besides the version. Absent fields, and those that the class does not store, are
 	// left out.

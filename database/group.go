@@ -52,7 +52,8 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 		return wire.CodeNoClass, class.Name() + " has no db field"
 	}
 	*op = Op{ID: w.DO, Class: class, Epoch: w.Epoch, Expect: w.Row}
-	if w.Kind == wire.DBWriteDelete {
+	op.Repeatable = w.Kind == wire.DBWritePut || w.Kind == wire.DBWriteErase
+	if w.Kind == wire.DBWriteDelete || w.Kind == wire.DBWriteErase {
 		op.Kind = OpDelete
 		return wire.CodeOK, ""
 	}
@@ -62,7 +63,7 @@ func (s *State) understandWrite(w *wire.DBWrite, op *Op) (code wire.Code, text s
 	if op.Fields, code, text = stored(class, w.Fields); code != wire.CodeOK {
 		return code, text
 	}
-	if w.Kind == wire.DBWriteCreate {
+	if w.Kind == wire.DBWriteCreate || w.Kind == wire.DBWritePut {
 		op.Kind, op.Expect = OpCreate, 0
 		op.Fields = fields.Merge(defaults(class), op.Fields)
 		return wire.CodeOK, ""
@@ -124,7 +125,7 @@ const fewWrong = 8
 func (w *Work) leaveOut(ctx context.Context, b Backend, group Op, r Result) (_ Result, all []wire.DBLost) {
 	lost, parts := map[do.ID]wire.DBLost{}, group.Parts
 	for attempts := 0; r.Err != nil; attempts++ {
-		at := slices.IndexFunc(group.Parts, func(p Op) bool { return len(r.Rows) == 1 && p.ID == r.Rows[0].ID && p.Kind == OpSet })
+		at := slices.IndexFunc(group.Parts, func(p Op) bool { return len(r.Rows) == 1 && p.ID == r.Rows[0].ID && p.Kind != OpDelete })
 		if at < 0 || !isForGood(r.Err) {
 			return r, nil
 		}

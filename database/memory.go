@@ -197,6 +197,10 @@ func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
 	switch op.Kind {
 	case OpCreate:
 		return b.create(class, op, r)
+	case OpDelete:
+		if op.Repeatable && b.objects[op.ID] == nil {
+			return nil
+		}
 	case OpFind:
 		return b.find(class, op, r)
 	case OpList:
@@ -269,20 +273,24 @@ func checkOp(class *do.Class, op *Op) error {
 }
 
 func (b *Memory) create(class *do.Class, op *Op, r *Result) error {
-	if b.objects[op.ID] != nil {
+	version := uint64(1)
+	if old := b.objects[op.ID]; old != nil && (!op.Repeatable || old.class != class.Name()) {
 		return ErrExists
+	} else if old != nil {
+		version = old.version + 1
+		_ = b.remove(old, &Op{ID: op.ID}, r) // which has no condition
 	}
 	values, err := normalAll(class, op.Fields)
 	if err != nil {
 		return err
 	}
-	row := &memoryRow{class: class.Name(), version: 1, values: make(map[string][]byte)}
+	row := &memoryRow{class: class.Name(), version: version, values: make(map[string][]byte)}
 	if err := b.write(class, op.ID, row, values, nil, r); err != nil {
 		return err
 	}
 	row.fill(class)
 	b.objects[op.ID] = row
-	r.Version = 1
+	r.Version = version
 	return nil
 }
 
@@ -318,7 +326,7 @@ func compare(class *do.Class, row *memoryRow, op *Op, r *Result) error {
 	}
 	var there []fields.Pair
 	holds := true
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		want, equal := equals.Get(f.Number)
 		if !equal && !slices.Contains(op.Empty, f.Number) {
 			continue
@@ -460,7 +468,7 @@ func (row *memoryRow) queried(f *do.Field) []byte {
 
 // fill writes the implied values that the row lacks, except those of unique fields.
 func (row *memoryRow) fill(class *do.Class) {
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		if Implied(f) != nil && !f.Keywords.Has(fields.Unique) {
 			row.values[f.Name] = row.queried(f)
 		}
@@ -470,7 +478,7 @@ func (row *memoryRow) fill(class *do.Class) {
 // wanted returns the wanted values that are present.
 func (row *memoryRow) wanted(class *do.Class, op *Op) fields.Map {
 	var pairs []fields.Pair
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		value := row.values[f.Name]
 		if value != nil && isStored(f) && (op.All || slices.Contains(op.Want, f.Number)) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})

@@ -123,7 +123,7 @@ func (c memoryColumn) key(value []byte) []byte {
 // checkSpellings refuses a schema that makes a field with duplicates nocase.
 func (b *Memory) checkSpellings(s *do.Schema) error {
 	for _, class := range s.Classes() {
-		for _, f := range class.Fields() {
+		for _, f := range class.RowFields() {
 			if had := b.tables[class.Name()][f.Name]; !f.Keywords.Has(fields.NoCase) || had == columnOf(f) || had.decl != columnOf(f).decl {
 				continue
 			}

@@ -103,7 +103,7 @@ func (b *Memory) planTable(class *do.Class, plan *Plan) {
 	if !exists {
 		add(&plan.Additive, "CREATE TABLE %q", class.Name())
 	}
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		if !isStored(f) {
 			continue
 		}
@@ -154,7 +154,7 @@ func (b *Memory) migrate(class *do.Class) {
 			row.fill(class)
 		}
 	}
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		if !isStored(f) {
 			continue
 		}
@@ -179,7 +179,7 @@ func (b *Memory) migrated(class *do.Class) error {
 	if !exists {
 		return fmt.Errorf("%w: there is no table %s", ErrSchema, class)
 	}
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		if isStored(f) && table[f.Name].decl != columnOf(f).decl {
 			return fmt.Errorf("%w: %s has no such column", ErrSchema, f)
 		}
@@ -295,6 +295,9 @@ func (b *Memory) convertTables(change *migration.Change) error {
 				table[t.Field.Name] = memoryColumn{decl: columnOf(t.Field).decl}
 			}
 		}
+		for _, f := range placeFields(k.To) {
+			table[f.Name] = memoryColumn{decl: columnOf(f).decl}
+		}
 		for _, id := range rows[k.OldName()] {
 			if err := b.objects[id].convert(k, id); err != nil {
 				return err
@@ -313,6 +316,9 @@ func (b *Memory) convertTables(change *migration.Change) error {
 	return nil
 }
 
+// placeFields returns the fields that only the rows of a persistent class have. A migration leaves them as they are.
+func placeFields(c *do.Class) []*do.Field { return c.RowFields()[len(c.Fields()):] }
+
 func (row *memoryRow) convert(k *migration.Class, id do.ID) error {
 	old, values := make([][]byte, len(k.Sources)), map[string][]byte{}
 	for i, s := range k.Sources {
@@ -321,6 +327,11 @@ func (row *memoryRow) convert(k *migration.Class, id do.ID) error {
 		}
 		if s.Stays() && old[i] != nil {
 			values[s.Name] = old[i]
+		}
+	}
+	for _, f := range placeFields(k.To) {
+		if v := row.values[f.Name]; v != nil {
+			values[f.Name] = v
 		}
 	}
 	next, _, err := k.Row(id, row.version, old)

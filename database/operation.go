@@ -270,7 +270,7 @@ func CheckParts(op *Op) error {
 
 // stores reports whether a class has a field that is stored.
 func stores(class *do.Class) bool {
-	return slices.ContainsFunc(class.Fields(), isStored)
+	return slices.ContainsFunc(class.RowFields(), isStored)
 }
 
 // isStored reports whether a field is stored. Only db matters: required has no meaning here (rule 140).
@@ -321,7 +321,7 @@ func appendStored(pairs []fields.Pair, f *do.Field, value []byte) []fields.Pair 
 // defaults returns the declared defaults of the stored fields of a class. A field without one stays absent (rule 141).
 func defaults(class *do.Class) fields.Map {
 	var pairs []fields.Pair
-	for _, f := range class.Fields() {
+	for _, f := range class.RowFields() {
 		if isStored(f) && f.Default != nil {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: f.Default})
 		}
@@ -369,7 +369,7 @@ func CheckNames(s *do.Schema) error {
 		if strings.HasPrefix(folded, "sqlite_") {
 			return fmt.Errorf("%w: class %s: names with sqlite_ are SQLite's own", ErrSchema, class)
 		}
-		for _, f := range class.Fields() {
+		for _, f := range class.RowFields() {
 			if isStored(f) && strings.Contains(systemColumns, " "+strings.ToLower(f.Name)+" ") {
 				return fmt.Errorf("%w: field %s has the name of a system column of PostgreSQL", ErrSchema, f)
 			}

@@ -212,6 +212,9 @@ func expensive(class *do.Class, op *Op) bool {
 	if slices.ContainsFunc(where, func(c Condition) bool { return c.Is == wire.Equal && class.Field(c.Field).Keywords.Has(fields.Unique) }) {
 		return false
 	}
+	if len(where) == 1 && where[0].Field == do.PlaceField { // a State reads a page of an index, and players wait for it
+		return false
+	}
 	return op.Kind == OpCount || op.Order != nil || len(where) > 1 || len(where) == 1 && where[0].Is != wire.Equal
 }
 

@@ -49,6 +49,7 @@ type Behaviour struct {
 	remove   *handler
 	away     *handler // of the owner's client
 	back     *handler
+	zones    [len(zoneHooks)]*handler
 }
 
 // handler is one method. Its argument and its reply are passed by pointers, which codecs decode to and encode from.

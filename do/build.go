@@ -1,6 +1,7 @@
 package do
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -19,6 +20,9 @@ func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
 	if err := s.extend(classes, uberdogs); err != nil {
 		return nil, err
 	}
+	if err := s.addPlaceMark(); err != nil {
+		return nil, err
+	}
 	s.text = schemaText(s, true)
 	s.summary = sha256.Sum256(schemaText(s, false))
 	return s, nil
@@ -29,6 +33,9 @@ func NewSchema(classes []ClassDecl, uberdogs []Binding) (*Schema, error) {
 func (s *Schema) extend(classes []ClassDecl, uberdogs []Binding) error {
 	before := *s
 	err := s.addClasses(classes)
+	if err == nil && s.byName[PlaceMark] != nil {
+		err = s.addPlaceMark() // which only checks it then
+	}
 	if err == nil && len(uberdogs) > 0 {
 		err = s.bind(uberdogs)
 	}
@@ -310,7 +317,7 @@ func (c *Class) numberFields() error {
 	if err := c.checkThenBy(); err != nil {
 		return err
 	}
-	return c.checkColumns()
+	return cmp.Or(c.checkColumns(), c.addPlaceFields())
 }
 
 // newField returns the Field of a declaration d of the ancestor a.
@@ -321,7 +328,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	}
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
-		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Slot: -1, Indexes: d.Indexes, Secret: d.Secret, Was: d.Was,
+		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Save: d.Save, Slot: -1, Indexes: d.Indexes, Secret: d.Secret, Was: d.Was,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:

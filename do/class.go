@@ -51,6 +51,7 @@ type Field struct {
 	Default  []byte         // the encoded default, nil if none is declared
 	Rate     float64        // most updates per second from one client, 0 for no limit; of an input field, inputs per second
 	Timeout  time.Duration  // of a call, 0 if none is declared
+	Save     time.Duration  // how long a change of it alone may stay unwritten; 0: it is written at once
 	Slot     int            // index in Class.Stored of its class, -1 if it is not stored
 	// Secret hides values, arguments and results from operators. It is no part of any fingerprint. A molecular field is secret if a part is.
 	Secret bool
@@ -155,13 +156,14 @@ type Class struct {
 	linear  []*Class // itself and all ancestors, the root first: its C3 linearisation reversed
 	own     []FieldDecl
 
-	levels  [][]*Field // by level, then index; nil if a field is removed or hidden
-	fields  []*Field
-	stored  []*Field
-	byName  map[string]*Field
-	marks   fields.Keyword // see Marks
-	text    string
-	summary [32]byte
+	levels    [][]*Field // by level, then index; nil if a field is removed or hidden
+	fields    []*Field
+	rowFields []*Field // of a persistent class
+	stored    []*Field
+	byName    map[string]*Field
+	marks     fields.Keyword // see Marks
+	text      string
+	summary   [32]byte
 
 	traits, ownTraits Traits
 
@@ -188,10 +190,13 @@ func (c *Class) Ancestors() []*Class { return c.linear }
 
 // Field returns the field with a number, nil if there is none or it was removed.
 func (c *Class) Field(n fields.Number) *Field {
-	if !c.Declares(n) {
-		return nil
+	switch {
+	case c.Declares(n):
+		return c.levels[n.Level()][n.Index()]
+	case c.traits.Persistent && (n == PlaceField || n == ParentField):
+		return c.rowFields[len(c.fields)+int(n-PlaceField)]
 	}
-	return c.levels[n.Level()][n.Index()]
+	return nil
 }
 
 // Declares reports whether there is a field with that number, or was one. If not, the number is from a newer schema.
@@ -342,22 +347,37 @@ type Traits struct {
 	// Subclasses (subclasses): lists and queries of the class include the objects of its subclasses. Unlike the others it is not inherited,
 	// and each program follows its own declaration, so adding or removing it is a compatible change.
 	Subclasses bool
+
+	// Persistent (persistent): the object has a row from its Create to its Delete, and the row knows its location. It is loaded with its
+	// parent or its zone. See docs/games/storage.md.
+	Persistent bool
+
+	// Paged (paged=), from 1s to 1h: each zone below the object is in memory only while it is needed, and for that long afterwards.
+	// Zero: all of them are, while the object is.
+	Paged time.Duration
 }
 
 // String returns the traits as they are written in a tag.
 func (t Traits) String() string {
-	return strings.Join(append(t.words(time.Duration.String), t.fourthWords()...), ",")
+	return strings.Join(append(t.words(time.Duration.String), t.fourthWords(time.Duration.String)...), ",")
 }
 
 // text returns the traits as they are written in a schema, behind the head of a class.
 func (t Traits) text() string {
-	return comment(thirdOpen, t.words(func(d time.Duration) string { return strconv.Quote(d.String()) })) + comment(fourthOpen, t.fourthWords())
+	quoted := func(d time.Duration) string { return strconv.Quote(d.String()) }
+	return comment(thirdOpen, t.words(quoted)) + comment(fourthOpen, t.fourthWords(quoted))
 }
 
 // fourthWords returns the words that the third release does not know.
-func (t Traits) fourthWords() (words []string) {
+func (t Traits) fourthWords(format func(time.Duration) string) (words []string) {
 	if t.Subclasses {
 		words = append(words, "subclasses")
+	}
+	if t.Persistent {
+		words = append(words, "persistent")
+	}
+	if t.Paged != 0 {
+		words = append(words, "paged="+format(t.Paged))
 	}
 	return words
 }
@@ -381,17 +401,15 @@ func (t Traits) words(format func(time.Duration) string) (words []string) {
 	return words
 }
 
-// with adds those traits of o that are inherited. If both have AutoDelete, that of t counts.
+// with adds those traits of o that are inherited. If both have a time, that of t counts.
 func (t Traits) with(o Traits) Traits {
 	t.AIMove, t.Private, t.AutoDelete = t.AIMove || o.AIMove, t.Private || o.Private, cmp.Or(t.AutoDelete, o.AutoDelete)
+	t.Persistent, t.Paged = t.Persistent || o.Persistent, cmp.Or(t.Paged, o.Paged)
 	return t
 }
 
 func (t Traits) check() error {
-	if t.AutoDelete != 0 && (t.AutoDelete < time.Second || t.AutoDelete > time.Hour) {
-		return fmt.Errorf("%w: autodelete=%s: allowed is 1s to 1h", ErrSchema, t.AutoDelete)
-	}
-	return nil
+	return cmp.Or(checkPeriod("autodelete", t.AutoDelete), checkPeriod("paged", t.Paged))
 }
 
 // parseTraits parses the tag of an embedded Object.
@@ -405,12 +423,18 @@ func parseTraits(tag string) (t Traits, err error) {
 			t.Private = true
 		case word == "subclasses":
 			t.Subclasses = true
+		case word == "persistent":
+			t.Persistent = true
+		case name == "paged":
+			if t.Paged, err = time.ParseDuration(value); err != nil || t.Paged == 0 {
+				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in paged=30s", word)
+			}
 		case name == "autodelete":
 			if t.AutoDelete, err = time.ParseDuration(value); err != nil || t.AutoDelete == 0 {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
 			}
 		default:
-			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, autodelete= and was=", word)
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, persistent, paged=, autodelete= and was=", word)
 		}
 	}
 	return t, nil

@@ -41,7 +41,7 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 }
 
 // joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they differ in
-// more than limits: those of the type, of the reply, the rate and the timeout.
+// more than limits: those of the type, of the reply, the rate and the times.
 func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	f = *a
 	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || (a.Keywords^b.Keywords)&^fields.Index != 0 || !slices.Equal(a.Parts, b.Parts) {
@@ -56,7 +56,7 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	if a.Keywords.Has(fields.Input) && a.Rate != b.Rate { // it is the length of a step
 		return f, false
 	}
-	f.Timeout, f.Secret = max(a.Timeout, b.Timeout), a.Secret || b.Secret
+	f.Timeout, f.Save, f.Secret = max(a.Timeout, b.Timeout), max(a.Save, b.Save), a.Secret || b.Secret
 	if f.Rate = max(a.Rate, b.Rate); min(a.Rate, b.Rate) == 0 {
 		f.Rate = 0 // no limit
 	}

@@ -31,6 +31,7 @@ type FieldDecl struct {
 	Default  []byte       // encoded
 	Rate     float64
 	Timeout  time.Duration     // of a call
+	Save     time.Duration     // see Field.Save
 	Secret   bool              // see Field.Secret
 	Was      map[string]string // see Field.Was
 	Retired  bool              // see Field.Retired; not of a molecular
@@ -122,7 +123,7 @@ func checkMolecular(f *FieldDecl) error {
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
 	case f.Keywords != 0 || f.Indexes.text() != "" || f.Secret || f.Retired:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
-	case f.Default != nil || f.Rate != 0 || f.Timeout != 0:
+	case f.Default != nil || f.Rate != 0 || f.Timeout != 0 || f.Save != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
 	}
 	return nil
@@ -172,6 +173,9 @@ var keywordRules = []keywordRule{
 	{inState, both(fields.Predicted, clients), "only AIs set a predicted field: clients send inputs"},
 	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !f.Keywords.Has(predictedWords) }, "predicted needs ownrecv and latest"},
 	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Predicted) && !isPredictable(f.Type) }, "predicted needs a struct with the member Input uint32, for the number of the last input that was used"},
+	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+		return f.Save != 0 && (!f.Keywords.Has(fields.DB|fields.Latest) || checkPeriod("save", f.Save) != nil)
+	}, "save needs db and latest, and a time from 1s to 1h"},
 	{inState | inEvent, func(f *FieldDecl) bool { return f.Timeout != 0 }, "only calls have a timeout"},
 	{inCall, func(f *FieldDecl) bool {
 		return f.Timeout < 0 || f.Timeout > time.Hour || f.Timeout%time.Millisecond != 0

@@ -65,6 +65,9 @@ func (b *Behaviour) match(method reflect.Method) error {
 		if ok, err := b.matchEntries(method, name); ok {
 			return err
 		}
+		if ok, err := b.matchZoneHook(method); ok {
+			return err
+		}
 	}
 	if f == nil {
 		return fmt.Errorf("%w: class %s has no field %s", ErrSchema, b.plan.class, name)

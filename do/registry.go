@@ -137,6 +137,8 @@ func (r *Registry) class(rt reflect.Type, bindings ...Binding) error {
 //
 //	OnGenerate, OnDisable, OnDelete   func([ctx]) [error]
 //	OnOwnerAway, OnOwnerBack          func([ctx]) [error]: of AIs; the owner's client lost its connection, or came back
+//	OnZoneGenerate, OnZoneWake,       func([ctx,] zone do.Zone) [error]: of the AI of a paged parent
+//	OnZoneSleep
 //	OnHP      of a state field        func([ctx,] old int16) [error]
 //	OnSay     of an event             func([ctx,] text string) [error]
 //	OnBuy     of a call               func([ctx,] req BuyRequest) (Receipt, error)

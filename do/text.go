@@ -159,7 +159,11 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	}
 	b.WriteString(comment(thirdOpen, third))
 	b.WriteString(f.Indexes.text())
-	b.WriteString(comment(fourthOpen, strings.Fields((f.Keywords & fourthWords).String())))
+	fourth := strings.Fields((f.Keywords & fourthWords).String())
+	if f.Save != 0 {
+		fourth = append(fourth, "save="+strconv.Quote(f.Save.String()))
+	}
+	b.WriteString(comment(fourthOpen, fourth))
 	if marks {
 		b.WriteString(wasText(f.Was))
 	}

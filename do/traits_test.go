@@ -70,7 +70,7 @@ func TestWrongTraitsAndWatches(t *testing.T) {
 		Friends []ID `do:"ram,ownrecv,ownsend,watch"`
 	}
 	for want, class := range map[string]any{
-		`unknown word "privat": allowed are aimove, private, subclasses, autodelete= and was=`: misspelt{},
+		`unknown word "privat": allowed are aimove, private, subclasses, persistent, paged=, autodelete= and was=`: misspelt{},
 		"as in autodelete=5s":                   timeless{},
 		"autodelete=10ms: allowed is 1s to 1h":  hasty{},
 		"watch needs the type do.ID or []do.ID": names{},

@@ -148,7 +148,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	}
 	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle}
 	s, isSent := sentOf(f.Type)
-	d.Rate, d.Timeout, d.Secret = tag.Rate, tag.Timeout, tag.Secret
+	d.Rate, d.Timeout, d.Save, d.Secret = tag.Rate, tag.Timeout, tag.Save, tag.Secret
 	if d.Keywords, err = addInputWords(tag, f.Type); err != nil {
 		return d, err
 	}

@@ -26,6 +26,7 @@ import (
 //	default=             the value of a required field that nobody set, as Type.ParseText reads it
 //	rate=                how many updates per second one client may send
 //	timeout=             how long a call may take, such as 30s; the default is 10s
+//	save=                of a db and latest field: a change of it alone is written at most that often, such as 10s
 //	of=X|Y|Z             the parts of a molecular field
 //	thenby=X|Y           an index over this field and X, and one over it and Y; all of them are index or unique
 //	redefines            the field takes the place of the one of that name that an ancestor has
@@ -55,6 +56,7 @@ type Tag struct {
 	Of         []string
 	ThenBy     []string
 	Timeout    time.Duration // of a call, 0 if not given
+	Save       time.Duration // 0 if not given
 	Redefines  bool          // the field replaces one of an ancestor
 	Secret     bool
 	Idle       bool
@@ -62,7 +64,7 @@ type Tag struct {
 }
 
 // tagWords are the words with a value, for error messages.
-const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= of= thenby= was="
+const tagWords = "min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of= thenby= was="
 
 // ParseTag parses the text between the quotes of do:"...". Every error wraps ErrTag, names the word, and says what is allowed.
 // TypeOf checks whether the words fit the type.
@@ -215,9 +217,9 @@ func (t *Tag) setValue(word, value string, depth int) (err error) {
 	case "rate":
 		t.Rate, err = tagPositive(word, value)
 	case "timeout":
-		if t.Timeout, err = time.ParseDuration(value); err != nil || t.Timeout <= 0 {
-			err = fmt.Errorf("%w: timeout=%s: allowed is a time above 0 with its unit, such as 30s", ErrTag, value)
-		}
+		t.Timeout, err = tagTime(word, value)
+	case "save":
+		t.Save, err = tagTime(word, value)
 	case "was":
 		t.Was = value
 	case "thenby":
@@ -244,6 +246,15 @@ func tagPositive(word, value string) (float64, error) {
 		return 0, fmt.Errorf("%w: %s=%s: allowed is a number above 0", ErrTag, word, value)
 	}
 	return f, nil
+}
+
+// tagTime reads a time above zero.
+func tagTime(word, value string) (time.Duration, error) {
+	d, err := time.ParseDuration(value)
+	if err != nil || d <= 0 {
+		return 0, fmt.Errorf("%w: %s=%s: allowed is a time above 0 with its unit, such as 30s", ErrTag, word, value)
+	}
+	return d, nil
 }
 
 // tagList reads a|b|c.
@@ -286,6 +297,8 @@ func (t *Tag) fieldWord() string {
 		return "rate"
 	case t.Timeout != 0:
 		return "timeout"
+	case t.Save != 0:
+		return "save"
 	case t.Of != nil:
 		return "of"
 	case t.ThenBy != nil:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
@@ -165,7 +166,11 @@ func TestEndsWhatWaits(t *testing.T) {
 	require.False(t, ended)
 }
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(withPostgres{m}) }
+
+type withPostgres struct{ m *testing.M }
+
+func (p withPostgres) Run() int { return testpg.Main(p.m) }
 
 func BenchmarkWorld(b *testing.B) {
 	for b.Loop() {

@@ -45,22 +45,15 @@ type FlowerAI struct {
 	repo *ai.Repository
 }
 
-func (g *GardenerAI) OnPlant(ctx context.Context, kind string) (do.ID, error) {
+func (g *GardenerAI) OnPlant(kind string) (do.ID, error) {
 	f := do.New[FlowerAI]()
 	f.Kind = kind
-	id, err := g.repo.CreateStored(ctx, f, ai.Place{At: bed()}) // the row
-	if err != nil {
-		return id, err
-	}
-	_, err = ai.Activate[FlowerAI](ctx, g.repo, id, ai.Place{At: bed()}) // the object in the world
-	return id, err
+	id, err := ai.Insert(g.repo, f)
+	return id, errors.Join(err, g.repo.Create(f, bed()))
 }
 
-func (f *FlowerAI) OnPick(ctx context.Context, _ struct{}) (bool, error) {
-	if err := f.repo.DeleteDisk(ctx, f.ID()); err != nil { // the row
-		return false, err
-	}
-	return true, f.Delete() // the object in the world
+func (f *FlowerAI) OnPick(struct{}) (bool, error) {
+	return true, errors.Join(f.Delete(), ai.Remove(f.repo, ai.Row[Flower]{ID: f.ID()}))
 }
 
 // wake is the game's Restore. It adds whatever is missing from the world.

@@ -100,7 +100,7 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 	}
 	out.Send(s.audience(old, elsewhere), from, &wire.ChangingAI{DO: o.id, Version: o.version(), New: ai, Old: old})
 	if !ai.IsZero() {
-		out.SendTo(ai, o.channel(), &wire.EnterAI{Entry: o.entry(aiView)})
+		s.paging.enterAI(o, out)
 	}
 	if f == nil {
 		return
@@ -170,7 +170,7 @@ func (q *queries) resendEntries(b *wire.AskHeld, out *wire.Outbox) {
 	for _, o := range list {
 		q.note(o.id)
 		if o.ai == b.AI && !b.AI.IsZero() {
-			out.SendTo(o.ai, o.channel(), &wire.EnterAI{Entry: o.entry(aiView)})
+			q.paging.enterAI(o, out)
 		}
 		if owners[o.owner()] {
 			out.SendTo(o.owner(), o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})

@@ -57,7 +57,7 @@ func TestRule143EachFailedRequestIsAnswered(t *testing.T) {
 	require.Greater(t, len(requests), 20)
 	for _, body := range requests {
 		name := body.Type().String()
-		if body.Type() == wire.TypeGetActivated {
+		if _, awaits := body.(*wire.AwaitRows); awaits || body.Type() == wire.TypeGetActivated {
 			continue // that it is not there is a result
 		}
 		st, err := New(Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: readSchema(t, "testdata/world.dc"), NoDatabase: true})

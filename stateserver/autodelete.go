@@ -15,12 +15,15 @@ import (
 // The State of a root searches its subtree at intervals, with FindPlayers for the parts in other States. So moves cost nothing extra.
 // When the searches have found nobody for long enough, a last one closes each object that it visits: see closures. It counts a child
 // that is on its way as a player. So each move of a player into the subtree is either found or refused, and only then is the root deleted.
+//
+// The zones of paged parents are roots, too. They go to sleep instead, and a hold counts as a player.
 type autoDeletes struct {
 	*world
 	waits    *waits
 	moves    *moves
 	closures *closures
 	remove   func(o *object, out *wire.Outbox)
+	sleep    func(z *zone, out *wire.Outbox)
 
 	roots map[do.ID]*root
 	due   agenda.List[*root] // by the time of the next search, or the timeout of the present one
@@ -30,7 +33,9 @@ type autoDeletes struct {
 type root struct {
 	agenda.Entry
 	id         do.ID
-	empty      bool // no search has found a player since emptySince
+	after      time.Duration // without players
+	zone       *zone         // nil: it is an object
+	empty      bool          // no search has found a player since emptySince
 	emptySince int64
 	search     *playerSearch // nil between searches
 }
@@ -50,12 +55,16 @@ const (
 
 // added notes an object that was created, activated or taken over.
 func (ad *autoDeletes) added(o *object) {
-	if ad.forget(o.id); o.class.Traits().AutoDelete == 0 {
-		return
+	ad.watch(o.id, o.class.Traits().AutoDelete, nil)
+}
+
+// watch makes an object or a zone a root, unless after is 0.
+func (ad *autoDeletes) watch(id do.ID, after time.Duration, z *zone) {
+	if ad.forget(id); after != 0 {
+		r := &root{id: id, after: after, zone: z}
+		ad.roots[id] = r
+		ad.due.Add(ad.now+r.interval(), r)
 	}
-	r := &root{id: o.id}
-	ad.roots[o.id] = r
-	ad.due.Add(ad.now+interval(o), r)
 }
 
 func (ad *autoDeletes) forget(id do.ID) {
@@ -65,23 +74,39 @@ func (ad *autoDeletes) forget(id do.ID) {
 	}
 }
 
-func interval(o *object) int64 { return int64(min(o.class.Traits().AutoDelete/4, longestInterval)) }
+func (r *root) interval() int64 { return int64(min(r.after/4, longestInterval)) }
+
+// begin begins a search.
+func (ad *autoDeletes) begin(r *root) *wire.PlayersFound {
+	if r.zone == nil {
+		return ad.visit(&wire.FindPlayers{Root: r.id, DOs: []do.ID{r.id}, Close: r.search.closes})
+	}
+	found := &wire.PlayersFound{Found: r.zone.heldUntil > ad.now}
+	if p := ad.places[r.zone.At]; p != nil && !found.Found {
+		for _, o := range p.members {
+			found.Elsewhere = append(found.Elsewhere, o.id)
+		}
+		for _, c := range p.away {
+			found.Elsewhere = append(found.Elsewhere, c.id)
+		}
+	}
+	return found
+}
 
 // tick starts the searches that are due, and gives up those that take too long.
 func (ad *autoDeletes) tick(out *wire.Outbox) {
 	ad.closures.prune()
 	for ad.due.Due(ad.now) {
 		r := ad.due.First()
-		o := ad.objects[r.id]
-		if o == nil || r.search != nil {
+		if ad.objects[r.id] == nil && r.zone == nil || r.search != nil {
 			ad.end(r, true, out)
 			continue
 		}
 		ad.due.Remove(r)
 		ad.due.Add(ad.now+int64(searchTimeout), r)
-		closes := r.empty && ad.now-r.emptySince >= int64(o.class.Traits().AutoDelete)
+		closes := r.empty && ad.now-r.emptySince >= int64(r.after)
 		r.search = &playerSearch{context: ad.newContext(), closes: closes}
-		ad.advance(r, ad.visit(&wire.FindPlayers{Root: r.id, DOs: []do.ID{r.id}, Close: closes}), out)
+		ad.advance(r, ad.begin(r), out)
 	}
 }
 
@@ -148,7 +173,7 @@ func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) 
 		out.SendTo(do.ObjectChannel(part[0]), ad.self, &wire.FindPlayers{Context: sr.context, Root: r.id, DOs: part, Close: sr.closes})
 	}
 	switch {
-	case len(here) > 0:
+	case len(here) > 0 && !b.Found:
 		ad.advance(r, ad.visit(&wire.FindPlayers{Root: r.id, DOs: here, Close: sr.closes}), out)
 	case b.Found || sr.unanswered == 0:
 		ad.end(r, b.Found, out)
@@ -164,6 +189,10 @@ func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 	ad.due.Remove(r)
 	switch {
 	case sr == nil || !sr.closes:
+	case r.zone != nil && !found:
+		delete(ad.roots, r.id)
+		ad.sleep(r.zone, out)
+		return
 	case o != nil && !found && !ad.waits.busy(r.id):
 		ad.remove(o, out)
 		if o = nil; r.id.IsWellKnown() { // it may be created again at once, in one bundle with its children
@@ -175,7 +204,7 @@ func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 			out.SendTo(do.ObjectChannel(id), ad.self, &wire.KeepOpen{Root: r.id})
 		}
 	}
-	if o == nil {
+	if o == nil && r.zone == nil {
 		delete(ad.roots, r.id)
 		return
 	}
@@ -183,8 +212,8 @@ func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 		r.emptySince = ad.now
 	}
 	r.empty = !found
-	next := ad.now + interval(o)
-	if last := r.emptySince + int64(o.class.Traits().AutoDelete); r.empty && last > ad.now {
+	next := ad.now + r.interval()
+	if last := r.emptySince + int64(r.after); r.empty && last > ad.now {
 		next = min(next, last)
 	}
 	ad.due.Add(next, r)

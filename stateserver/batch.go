@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -81,12 +82,34 @@ func tie(writers []*rowWriter) {
 	}
 }
 
+// tieAll makes one group of all that a message has changed in rows, and returns these. Postponed values are part of it, if anything else is.
+func (rs *rows) tieAll(writers []*rowWriter) []*rowWriter {
+	if writers = append(writers, rs.placed...); rs.later.Len() > 0 && slices.ContainsFunc(writers, func(w *rowWriter) bool { return w != nil && w.group != nil }) {
+		for _, w := range writers {
+			rs.catchUp(w)
+		}
+	}
+	rs.placed = nil
+	tie(writers)
+	return writers
+}
+
+// tiePlaced is tieAll for a message that is no bundle, after it has been handled.
+func (rs *rows) tiePlaced() {
+	if rs.placed != nil {
+		rs.tieAll(nil)
+	}
+}
+
+// awayFor returns how long the next attempt waits while the database is away.
+func (rs *rows) awayFor() time.Duration { return time.Duration(rs.away.delay) }
+
 // hurry has the changes of a row written without waiting for WriteInterval.
 func (rs *rows) hurry(w *rowWriter) { rs.urgent = rs.urgent || w.group != nil }
 
 // flush ends a Step. A batch never leaves in the middle of one, when a handler may be applied in part.
 func (rs *rows) flush(out *wire.Outbox) {
-	if rs.urgent && rs.flight == nil && rs.away.delay == 0 {
+	if rs.tiePlaced(); rs.urgent && rs.flight == nil && rs.away.delay == 0 {
 		rs.send(out)
 	}
 }
@@ -106,6 +129,9 @@ func (rs *rows) due() int64 {
 
 // tick gives up on an answer, or sends the next batch.
 func (rs *rows) tick(out *wire.Outbox) {
+	for rs.tiePlaced(); rs.later.Due(rs.now); {
+		rs.catchUp(rs.later.First())
+	}
 	switch at := rs.due(); {
 	case at == 0 || rs.now < at:
 	case rs.flight != nil:
@@ -132,9 +158,12 @@ func (rs *rows) send(out *wire.Outbox) {
 			continue
 		}
 		for _, w := range g.members {
+			rs.catchUp(w)
 			w.inFlight, w.dirty, w.group, w.flying = w.dirty, nil, nil, len(w.commits)
-			set := wire.DBWrite{Kind: wire.DBWriteSet, DO: w.id, Class: w.class, Epoch: rs.cfg.Epoch, Row: w.row, Group: uint64(len(b.groups))}
-			set.Fields, set.Delete = split(w.inFlight)
+			set := rowWrite(w.id, w.class, w.inFlight)
+			if set.Epoch, set.Group = rs.cfg.Epoch, uint64(len(b.groups)); set.Kind == wire.DBWriteSet {
+				set.Row = w.row
+			}
 			all.Writes = append(all.Writes, set)
 		}
 		b.groups, b.since = append(b.groups, g), earlier(b.since, g.since)
@@ -296,9 +325,14 @@ func (s *State) depose(out *wire.Outbox) {
 		}
 	}
 	s.refuseParked(out)
+	for _, id := range sortedIDs(s.paging.byID) {
+		for _, m := range s.paging.byID[id].parked {
+			_ = s.refuseAll(&m, out)
+		}
+	}
 	s.moves.order, s.moves.pending, s.forSchema, s.moves.resumed = nil, nil, nil, nil
 	s.participant, s.post.local, s.waits = participant{}, nil, waits{}
-	s.asked = 0
+	s.asked, s.hasPlaces, s.paging.due, s.rows.later = 0, false, agenda.List[*zone]{}, agenda.List[*rowWriter]{}
 }
 
 // refuseParked refuses all messages that wait for an object.

@@ -3,6 +3,7 @@ package stateserver
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/otpd/otpd/do"
@@ -83,13 +84,14 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 			writers = append(writers, w)
 		}
 	}
-	tie(writers)
+	writers = s.rows.tieAll(writers)
 	bs.writers = writers
 	r, others := requestOf(m), s.changedBy(b, true)
 	if o := s.objects[b.DO]; o != nil {
 		about = o
 	}
 	if b.Durable { // also what was set of it before
+		about = cmp.Or(about, new(object)) // the bundle may have created and deleted it
 		s.rows.commit(&commit{request: r, version: about.version(), others: others}, out, append(writers, about.row())...)
 		return
 	}
@@ -131,15 +133,25 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		s.sets.unset(o, set, c, from, true, out)
 		return o.row()
 	case wire.OpMove:
-		s.move(o, op.Location, onward, from, out)
+		if s.move(o, op.Location, onward, from, out); o.persistent() {
+			return o.row()
+		}
 	case wire.OpCreate:
-		o, _, _ = s.newObject(op.DO, s.class(op.Class), op.Fields)
-		o.setOwner(op.Owner)
-		s.addObject(o, op.Location, op.AI, from, out)
+		s.createStep(op, nil, from, out)
 	case wire.OpDelete:
-		s.remove(o, from, removal{tellParent: true}, out)
+		s.remove(o, from, byGame, out)
+	case wire.OpZone:
+		s.paging.hookDone(op, out)
 	}
 	return nil
+}
+
+// createStep does an OpCreate. inserted is the row that a transaction has written for the object, or nil.
+func (s *State) createStep(op *wire.Op, inserted *wire.DBWrite, from do.Channel, out *wire.Outbox) {
+	o, _, _ := s.newObject(op.DO, s.class(op.Class), op.Fields)
+	o.setOwner(op.Owner)
+	s.giveRow(o, op.Fields, op.Location, inserted)
+	s.addObject(o, op.Location, op.AI, from, out)
 }
 
 // passing reports, for each step that moves an object, whether a later step moves it elsewhere. It is nil if there is no such step.
@@ -231,6 +243,7 @@ func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
 			return refused(wire.CodeMalformed, "a row is neither created nor deleted")
 		case w.cfg.NoDatabase:
 			return refused(wire.CodeNotDB, "there is no database")
+		case row.Kind == wire.DBWriteDelete && has(b.Ops, wire.OpDelete, row.DO):
 		case w.objects[row.DO] != nil:
 			return &wire.Failed{DO: row.DO, Code: wire.CodeActive, Text: "the object of a row that the handler inserts or removes is in memory"}
 		}
@@ -238,10 +251,22 @@ func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
 	return nil
 }
 
+// has reports whether there is a step of a kind about an object.
+func has(ops []wire.Op, kind wire.OpKind, id do.ID) bool {
+	return slices.ContainsFunc(ops, func(op wire.Op) bool { return op.Kind == kind && op.DO == id })
+}
+
+// createsRow reports whether a bundle creates its own object with a row.
+func (s *State) createsRow(b *wire.Bundle) bool {
+	i := slices.IndexFunc(b.Ops, func(op wire.Op) bool { return op.Kind == wire.OpCreate && op.DO == b.DO })
+	return i >= 0 && (s.class(b.Ops[i].Class) == nil || s.class(b.Ops[i].Class).persistent ||
+		slices.ContainsFunc(b.Rows, func(row wire.DBWrite) bool { return row.DO == b.DO }))
+}
+
 // mayCommitAll is mayCommit for all that a bundle sets. The object that it is about must have a row; others may.
 func (d *draft) mayCommitAll(b *wire.Bundle) (code wire.Code, text string) {
 	s := d.state
-	if s.mine(b.DO) { // else another State decides, which looks at it
+	if s.mine(b.DO) && (s.objects[b.DO] != nil || !s.createsRow(b)) { // else another State decides, which looks at it
 		switch o := s.objects[b.DO]; {
 		case o == nil:
 			return wire.CodeNoObject, ""
@@ -329,10 +354,13 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	}
 	if !s.mine(op.DO) {
 		d.elsewhere = true
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset {
+		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset && op.Kind != wire.OpZone {
 			d.plan(op.DO, op.Location.Parent, wire.AnyClass, step)
 		}
 		return nil
+	}
+	if op.Kind == wire.OpZone {
+		return s.paging.checkHook(op)
 	}
 	k, o := d.drafted(step)
 	if op.Kind == wire.OpCreate {
@@ -403,7 +431,7 @@ func (d *draft) checkCreate(step int, exists bool) *wire.Failed {
 	if code != wire.CodeOK {
 		return refused(code, text)
 	}
-	if !op.Location.IsZero() {
+	if !op.Location.IsZero() || k.persistent {
 		d.plan(op.DO, op.Location.Parent, k.number, step)
 	}
 	return nil

@@ -38,6 +38,7 @@ func (s *State) create(m *wire.Message, b *wire.Create, out *wire.Outbox) error 
 		return s.failWith(r, refusal, out)
 	}
 	o.setOwner(b.Owner)
+	s.giveRow(o, b.Fields, b.Location, nil)
 	s.addObject(o, b.Location, b.AI, m.From, out)
 	s.done(r, o, out)
 	return nil
@@ -48,6 +49,14 @@ func (s *State) newObject(id do.ID, k *class, set fields.Map) (o *object, code w
 	values := make([][]byte, len(k.stored))
 	if code, err := s.take(k, set, values); err != nil {
 		return nil, code, err.Error()
+	}
+	if k.persistent && s.cfg.NoDatabase {
+		return nil, wire.CodeNotDB, "there is no database for a persistent object"
+	}
+	for it := set.Iter(); k.persistent && it.Next(); {
+		if f := k.Field(it.Number()); f != nil && f.Keywords.Has(fields.DB) && f.Kind == do.FieldState && (f.Check(it.Value()) != nil || f.Type.HoldsNUL(it.Value())) {
+			return nil, wire.CodeValue, f.Name + ": the database cannot store its value"
+		}
 	}
 	for slot, f := range k.stored {
 		if values[slot] != nil || !f.Keywords.Has(fields.Required) {
@@ -128,12 +137,14 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		if p.family.foreign {
 			out.SendTo(do.ObjectChannel(at.Parent), from, o.changing(at, do.Location{}))
 		}
-		if parents, known := s.parentsAI(p.family); known && !o.explicit {
-			o.ai = parents
+		// A persistent object is as it will be when its zone wakes: it follows the AI of its parent.
+		if parents, known := s.parentsAI(p.family); known && (!o.explicit || o.class.comesWithZone && parents == ai) {
+			o.ai, o.explicit = parents, false
 		}
+		s.paging.arrived(at, o.class.number, out)
 	}
-	if !o.ai.IsZero() {
-		out.SendTo(o.ai, o.channel(), &wire.EnterAI{Entry: o.entry(aiView)})
+	if s.paging.parentAdded(o, out); !o.ai.IsZero() {
+		s.paging.enterAI(o, out)
 	}
 	if !o.owner().IsZero() {
 		out.SendTo(o.owner(), o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})

@@ -8,7 +8,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// deleteRAM deletes an object and everything below it from memory. A row in the database stays (rule 79).
+// deleteRAM deletes an object and everything below it from memory. A row in the database stays (rule 79), unless the game deletes a
+// persistent object.
 func (s *State) deleteRAM(m *wire.Message, b *wire.DeleteRAM, out *wire.Outbox) error {
 	r := requestOf(m)
 	o := s.objects[b.DO]
@@ -18,16 +19,27 @@ func (s *State) deleteRAM(m *wire.Message, b *wire.DeleteRAM, out *wire.Outbox) 
 	if b.Owned && o.owner() != m.From {
 		return s.fail(r, wire.CodeDenied, "the sender does not own it", out)
 	}
-	s.remove(o, m.From, removal{tellParent: true}, out)
+	how := removal{tellParent: true}
+	if b.Erase {
+		how = byGame
+	}
+	s.remove(o, m.From, how, out)
 	s.done(r, o, out)
 	return nil
 }
 
 // removal says how an object is removed.
 type removal struct {
-	tellParent bool // false if the parent ordered it (rule 75)
-	unloaded   bool // the database still has it
+	tellParent bool         // false if the parent ordered it (rule 75)
+	unloaded   bool         // the database still has it
+	rows       wire.RowFate // of persistent objects
+	named      bool         // the game has deleted this very object, so its row goes even if it belongs to an account
+	removed    bool         // a transaction has removed its row
+	asleep     bool         // its zone goes to sleep
 }
+
+// byGame is the removal of an object that the game deletes.
+var byGame = removal{tellParent: true, rows: wire.RowsErased, named: true}
 
 // remove removes an object from memory, in the order of rule 74. Its parent is told first. Location, owner and AI then get one
 // Deleted with the original sender. Its children follow: those in other States by a message, those in this State one by one in
@@ -37,7 +49,8 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	if s.observer != nil {
 		s.observer.Remove(Object{o}, from)
 	}
-	at := o.location()
+	at, below := o.location(), removal{unloaded: how.unloaded}
+	below.rows = s.settleRow(o, &how)
 	if how.tellParent {
 		if parent := o.place.foreignParent(); !parent.IsZero() {
 			s.told(o)
@@ -61,18 +74,32 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	}
 	s.uniques.objectGone(o, out)
 	s.waits.beginWord(o.id)
+	if s.hasPlaces {
+		s.paging.parentRemoved(o.id, out)
+		if how.tellParent && !how.asleep && o.class.comesWithZone && o.row() != nil {
+			s.paging.lost(at, out)
+		}
+	}
 	f := s.families[o.id]
 	if f == nil {
 		return
 	}
-	s.removeChildren(f, from, how.unloaded, out)
+	s.removeChildren(f, from, below, fateElsewhere(below.rows), out)
 	f.parent = nil
 }
 
-// removeChildren deletes everything below the parent of f and empties the list of its children (rule 76).
-func (s *State) removeChildren(f *family, from do.Channel, unloaded bool, out *wire.Outbox) {
+// fateElsewhere returns what becomes of the rows below a removed object in other States. They must not go before its own row has.
+func fateElsewhere(here wire.RowFate) wire.RowFate {
+	if here == wire.RowsErased {
+		return wire.RowsSwept
+	}
+	return here
+}
+
+// removeChildren deletes everything below the parent of f and empties the list of its children (rule 76). away is for the rows of other States.
+func (s *State) removeChildren(f *family, from do.Channel, how removal, away wire.RowFate, out *wire.Outbox) {
 	if f.away > 0 {
-		out.SendTo(do.Children(f.id), from, &wire.DeleteChildren{Parent: f.id, Unloaded: unloaded})
+		out.SendTo(do.Children(f.id), from, &wire.DeleteChildren{Parent: f.id, Unloaded: how.unloaded, Rows: away})
 	}
 	for _, p := range slices.Clone(f.places) {
 		for len(p.away) > 0 {
@@ -80,7 +107,7 @@ func (s *State) removeChildren(f *family, from do.Channel, unloaded bool, out *w
 		}
 	}
 	for _, c := range f.children() {
-		s.remove(c, from, removal{unloaded: unloaded}, out)
+		s.remove(c, from, how, out)
 	}
 }
 
@@ -100,7 +127,7 @@ func (s *State) deleteChildren(m *wire.Message, b *wire.DeleteChildren, out *wir
 				s.participant.deleteAfter(held, c, m.From)
 				continue
 			}
-			s.remove(c, m.From, removal{tellParent: !c.entered, unloaded: b.Unloaded}, out)
+			s.remove(c, m.From, removal{tellParent: !c.entered, unloaded: b.Unloaded, rows: b.Rows}, out)
 		}
 		return nil
 	}
@@ -108,11 +135,25 @@ func (s *State) deleteChildren(m *wire.Message, b *wire.DeleteChildren, out *wir
 	if o == nil {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
-	if f != nil {
-		s.removeChildren(f, m.From, false, out)
+	if s.paging.paged(o.id) != nil {
+		return s.fail(r, wire.CodeDenied, "most zones of a paged parent are not in memory: name them in DeleteZones, or delete the parent", out)
+	}
+	if s.paging.park(m, o.id, []do.Zone{0}, false, out) {
+		return nil
+	}
+	if fate := s.deletion(); f != nil {
+		s.removeChildren(f, m.From, removal{rows: fate}, fate, out)
 	}
 	s.done(r, o, out)
 	return nil
+}
+
+// deletion is what becomes of the rows of children that the game deletes. Where there are no such rows, older AIs may share the channel of the order.
+func (s *State) deletion() wire.RowFate {
+	if s.hasPlaces {
+		return wire.RowsErased
+	}
+	return wire.RowsStay
 }
 
 // deleteZones deletes the children of a parent in some zones, in the order of the zones and then of rule 109. If the parent is in
@@ -131,6 +172,8 @@ func (s *State) deleteZones(m *wire.Message, b *wire.DeleteZones, out *wire.Outb
 		return s.fail(r, wire.CodeNoParent, "", out)
 	case len(b.Zones) == 0:
 		return s.fail(r, wire.CodeMalformed, "no zones", out)
+	case s.paging.park(m, b.Parent, b.Zones, true, out):
+		return nil
 	}
 	places := s.placesIn(b.Parent, b.Zones)
 	if f := s.families[b.Parent]; f != nil && f.away > 0 {
@@ -152,7 +195,7 @@ func (s *State) deleteZones(m *wire.Message, b *wire.DeleteZones, out *wire.Outb
 func (s *State) removeMembers(p *place, from do.Channel, ours bool, out *wire.Outbox) {
 	for _, c := range slices.Clone(p.ordered()) {
 		if s.objects[c.id] == c {
-			s.remove(c, from, removal{tellParent: !ours && !c.entered}, out)
+			s.remove(c, from, removal{tellParent: !ours && !c.entered, rows: wire.RowsErased}, out)
 		}
 	}
 }
@@ -262,6 +305,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 	e := &erasure{state: s, message: *m, again: s.images.unsure[b.DO] != nil}
 	e.block = &block{ids: []do.ID{b.DO}, erase: e}
 	s.waits.block(e.block)
+	s.rows.catchUp(s.rows.all[b.DO])
 	if w := s.rows.all[b.DO]; w != nil && w.pending() {
 		e.block.until = untilDrained
 		s.rows.hurry(w)
@@ -286,8 +330,7 @@ func (e *erasure) done(out *wire.Outbox) {
 	if o == nil {
 		s.dormants.recentlyDeleted.add(id, struct{}{}, s.now)
 	} else if o.row() != nil {
-		s.rows.retire(o.row())
-		o.extra.row = nil
+		s.rows.detach(o)
 		s.note(id)
 		out.Send(s.audience(do.At(o.location()), o.ai, o.owner()), e.message.From, &wire.DeleteDisk{DO: id})
 	}

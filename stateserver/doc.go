@@ -26,6 +26,11 @@
 //     object are handled in the order of their arrival. A bundle waits for all of its objects.
 //   - Stored bytes are copies. What was sent is never changed.
 //
+// # Places
+//
+// The row of a persistent object knows its location (persistent.go). paging.go wakes zones and puts them to sleep, and zonereads.go is each
+// State's part in that.
+//
 // # Another State goes on
 //
 // Images of a State say all that another one needs to go on in its place: images.go makes them and notes what changes, imagetake.go takes

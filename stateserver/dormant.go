@@ -161,7 +161,9 @@ func (d *dormant) serve(m *wire.Message, r request, out *wire.Outbox) error {
 // declared default or zero. A ram field has no default (rule 129).
 func (d *dormant) activate(m *wire.Message, b *wire.Activate, r request, out *wire.Outbox) error {
 	s, k := d.state, d.class
-	if refusal, waits := s.moves.mayCome(m, d.block, out, planned{id: b.DO, parent: b.Location.Parent, class: d.number, step: -1}); waits {
+	was, _ := d.fields.Get(do.PlaceField)
+	at := s.placeOfLogin(b, was)
+	if refusal, waits := s.moves.mayCome(m, d.block, out, planned{id: b.DO, parent: at.Parent, class: d.number, step: -1}); waits {
 		return nil
 	} else if refusal != nil {
 		return s.failWith(r, refusal, out)
@@ -169,32 +171,42 @@ func (d *dormant) activate(m *wire.Message, b *wire.Activate, r request, out *wi
 	if b.Class != wire.AnyClass && b.Class != d.number {
 		return s.fail(r, wire.CodeNoClass, "the database has "+k.Name(), out)
 	}
+	o, code, err := s.objectOf(k, b.DO, d.row, d.fields, b.Fields)
+	if err != nil {
+		return s.fail(r, code, err.Error(), out)
+	}
+	o.setOwner(b.Owner)
+	if k.persistent && placeOf(was) != at.String() {
+		s.rows.place(o.row(), placePair(at.String()))
+	}
+	s.addObject(o, at, b.AI, m.From, out)
+	s.done(r, o, out)
+	return nil
+}
+
+// objectOf returns the object of a row, with some more values. It is not in the world yet.
+func (s *State) objectOf(k *class, id do.ID, version uint64, row, more fields.Map) (*object, wire.Code, error) {
 	values := make([][]byte, len(k.stored))
-	stored := d.fields.Filter(func(n fields.Number) bool {
+	stored := row.Filter(func(n fields.Number) bool {
 		f := k.Field(n)
 		return f != nil && f.Stored()
 	})
 	code, err := s.take(k, stored, values)
 	if err == nil {
-		code, err = s.take(k, b.Fields, values)
+		code, err = s.take(k, more, values)
 	}
 	if err != nil {
-		return s.fail(r, code, err.Error(), out)
+		return nil, code, err
 	}
 	for slot := range k.stored {
 		if values[slot] == nil {
 			values[slot] = k.stored[slot].unset
 		}
 	}
-	o := &object{id: b.DO, class: k, values: packValues(values)}
-	o.setOwner(b.Owner)
-	s.dormants.recentlyDeleted.drop(b.DO)
-	w := &rowWriter{id: b.DO, class: k.number, row: d.row, used: s.now}
-	o.more().row = w
-	s.rows.all[b.DO] = w
-	s.addObject(o, b.Location, b.AI, m.From, out)
-	s.done(r, o, out)
-	return nil
+	o := &object{id: id, class: k, values: packValues(values)}
+	s.dormants.recentlyDeleted.drop(id)
+	_, s.rows.attach(o, version).parent = row.Get(do.ParentField)
+	return o, wire.CodeOK, nil
 }
 
 // set writes the db fields of a set. Other fields are dropped, and there is no Update (rule 126). A client cannot set a field

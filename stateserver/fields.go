@@ -176,7 +176,11 @@ func (fs *fieldSets) store(o *object, w *rowWriter, f *do.Field, v []byte) {
 	if f.Slot >= 0 {
 		o.put(f.Slot, v)
 	}
-	if w != nil && f.Keywords.Has(fields.DB) {
+	switch {
+	case w == nil || !f.Keywords.Has(fields.DB):
+	case f.Save > 0:
+		fs.rows.postpone(w, f.Save)
+	default:
 		fs.rows.write(w, f.Number, v)
 	}
 }

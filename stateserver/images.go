@@ -95,6 +95,7 @@ func (im *Images) known() []do.ID {
 	ids = slices.AppendSeq(ids, maps.Keys(s.sleepers.of))
 	ids = slices.AppendSeq(ids, maps.Keys(s.closures.byObject))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
+	ids = slices.AppendSeq(ids, maps.Keys(s.paging.byID))
 	ids = append(ids, s.refusals.order...)
 	ids = append(ids, s.participant.committed.ring...)
 	return slices.AppendSeq(ids, maps.Keys(im.others()))
@@ -209,8 +210,8 @@ func (o *object) facts() wire.ImageIs {
 
 // row is what is known of a row. What is on its way to the database may not arrive there.
 func (im *Images) row(w *rowWriter) wire.RowImage {
-	r := wire.RowImage{Class: w.class, Row: w.row}
-	unwritten := overlay(w.inFlight, w.dirty)
+	r := wire.RowImage{Class: w.class, Row: w.row, Parent: w.parent}
+	unwritten := overlay(overlay(w.inFlight, w.dirty), w.postponed())
 	if b := im.state.waits.blockOf(w.id); b != nil && b.held != nil && !b.held.dropped && b.held.object.id == w.id && b.until != untilDrained {
 		// The database may have a unique value that is not accepted yet. A successor puts back what there was.
 		unwritten = overlay(unwritten, b.held.before())

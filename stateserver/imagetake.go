@@ -115,6 +115,9 @@ func (im *Images) takeOne(img *wire.Image) error {
 	if w != nil || o.extra != nil {
 		o.more().row = w
 	}
+	if w != nil {
+		w.object = o
+	}
 	im.place(o, img.Entry.Location, img.Is.Has(wire.ImageEntered))
 	return nil
 }
@@ -168,7 +171,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 		w = &rowWriter{id: id}
 		rs.all[id] = w
 	}
-	w.class, w.row, w.gone, w.dirty = img.Class, img.Row, gone, pairsOf(img.Fields, img.Delete)
+	w.class, w.row, w.gone, w.object, w.parent, w.dirty = img.Class, img.Row, gone, nil, img.Parent, pairsOf(img.Fields, img.Delete)
 	return w
 }
 
@@ -229,7 +232,7 @@ func (im *Images) appendOpen(img *wire.Image, o *object) {
 	s.closures.appendOpen(img)
 	s.participant.appendOpen(img)
 	s.rewrite.appendOpen(img)
-	if o != nil {
+	if s.paging.appendOpen(img); o != nil || s.paging.byID[id] != nil {
 		s.autoDeletes.appendOpen(img)
 	}
 	if o != nil && o.extra != nil {
@@ -420,6 +423,8 @@ func (im *Images) goOnWith(id do.ID, m *wire.Message, out *wire.Outbox) {
 		s.goOnWithRole(m)
 	case *wire.Tick, *wire.FindPlayers:
 		s.autoDeletes.goOnWith(id, b)
+	case *wire.ZoneState:
+		s.paging.resume(*b)
 	case *wire.DecisionHeard:
 		s.participant.remember(attempt{b.Coordinator, b.Context})
 	case *wire.DBWentBack:

@@ -327,7 +327,7 @@ func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 	if !ms.leaf(mv.id) || d.putsBelow(mv.id, until) {
 		return true
 	}
-	if ms.state.mine(mv.parent) || seen[mv.parent] && !ms.anyChoosy() {
+	if ms.state.mine(mv.parent) || seen[mv.parent] && !ms.hearsOfEach(mv.parent) {
 		return false
 	}
 	seen[mv.parent] = true
@@ -387,6 +387,10 @@ func (s *State) move(o *object, to do.Location, passing bool, from do.Channel, o
 	if left != nil {
 		s.leave(o, left, at, out)
 	}
+	if o.persistent() {
+		s.moved(o, old)
+	}
+	s.paging.arrived(to, o.class.number, out)
 	inherits := !o.explicit && !passing
 	if o.place == nil {
 		if inherits {

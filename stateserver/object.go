@@ -245,7 +245,7 @@ func (s *State) unloadIdle(out *wire.Outbox) {
 	var idle []*object
 	for id, w := range s.rows.all {
 		o := s.objects[id]
-		if o == nil || o.row() != w || s.now-w.used < int64(s.cfg.IdleUnload) || s.waits.busy(id) || o.owner().Kind == do.KindSession || !s.moves.leaf(id) {
+		if o == nil || o.row() != w || o.class.persistent || s.now-w.used < int64(s.cfg.IdleUnload) || s.waits.busy(id) || o.owner().Kind == do.KindSession || !s.moves.leaf(id) {
 			continue
 		}
 		idle = append(idle, o)

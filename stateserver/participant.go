@@ -133,16 +133,17 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 	for i := 0; i < len(p.Parts) && refusal == nil; i++ {
 		refusal = ps.checkPart(&p.Parts[i])
 	}
+	for i := 0; i < len(b.Rows) && refusal == nil; i++ {
+		s, row := ps.bundles.state, &b.Rows[i]
+		if k := s.class(row.Class); row.Kind == wire.DBWriteCreate && s.mine(row.DO) && k != nil && k.persistent && (!s.reads.scanned || s.paging.sweeps(row.DO)) {
+			refusal = &wire.Failed{DO: row.DO, Code: wire.CodeNotReady, Text: "the rows below an earlier object with this id are still being removed"}
+		}
+	}
 	if refusal != nil {
 		ps.refuse(p, refusal, out)
 		return
 	}
-	p.Held, p.Writes = true, ps.writes(p.Bundle.Ops)
-	for _, row := range p.Bundle.Rows {
-		if ps.world.mine(row.DO) {
-			p.Writes = append(p.Writes, row)
-		}
-	}
+	p.Held, p.Writes = true, ps.writes(&p.Bundle)
 	ps.block(p, &d)
 	if p.Recorded {
 		ps.flush(p, out)
@@ -203,27 +204,69 @@ func (ps *participant) checkPart(part *wire.DBPart) *wire.Failed {
 	return nil
 }
 
-// writes returns what the steps of a bundle set in the rows of this State.
-func (ps *participant) writes(ops []wire.Op) (writes []wire.DBWrite) {
-	sets, deleted := map[do.ID][]fields.Pair{}, map[do.ID]bool{}
-	for i := range ops {
-		op := &ops[i]
-		if op.Kind == wire.OpDelete || op.Kind == wire.OpCreate { // an object that the bundle creates has no row
-			deleted[op.DO] = true
+// writes returns what a bundle changes in the rows of this State. Rows below a deleted object follow later, by its tombstone.
+func (ps *participant) writes(b *wire.Bundle) (writes []wire.DBWrite) {
+	s := ps.bundles.state
+	changes, classes, named, parents := map[do.ID][]fields.Pair{}, map[do.ID]*class{}, map[do.ID]wire.DBWrite{}, map[do.ID]bool{}
+	change := func(id do.ID, k *class, pairs ...fields.Pair) {
+		if changes[id] == nil && len(pairs) > 0 {
+			writes = append(writes, wire.DBWrite{DO: id, Class: k.number})
 		}
-		o := ps.world.objects[op.DO]
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset || o == nil || o.row() == nil || deleted[op.DO] {
-			continue
+		changes[id] = overlay(changes[id], pairs)
+	}
+	for _, row := range b.Rows {
+		named[row.DO] = row
+	}
+	for i := range b.Ops {
+		parents[b.Ops[i].Location.Parent] = true
+	}
+	for i := range b.Ops {
+		op := &b.Ops[i]
+		k, known := classes[op.DO] // nil: it has no row after the steps before
+		o := s.objects[op.DO]
+		if !known && o != nil && o.row() != nil {
+			k = o.class
 		}
-		if pairs := o.class.forRow(op); len(pairs) > 0 {
-			if sets[op.DO] == nil {
-				writes = append(writes, wire.DBWrite{Kind: wire.DBWriteSet, DO: op.DO, Class: o.class.number})
+		switch _, inserted := named[op.DO]; {
+		case op.Kind == wire.OpReply || !s.mine(op.DO):
+		case op.Kind == wire.OpZone:
+			change(op.DO, s.class(s.markClass), generatedMark(op)...)
+		case op.Kind == wire.OpCreate:
+			if classes[op.DO], k = nil, s.class(op.Class); k.persistent || inserted {
+				classes[op.DO] = k
+				change(op.DO, k, (&object{class: k}).firstRow(op.Fields, op.Location)...)
 			}
-			sets[op.DO] = overlay(sets[op.DO], pairs)
+			if k.persistent && parents[op.DO] {
+				change(op.DO, k, isParent)
+			}
+		case k == nil:
+		case op.Kind == wire.OpSet || op.Kind == wire.OpUnset:
+			change(op.DO, k, k.forRow(op)...)
+		case op.Kind == wire.OpMove && k.persistent:
+			change(op.DO, k, placePair(op.Location.String()))
+		case op.Kind == wire.OpDelete:
+			if classes[op.DO] = nil; !k.persistent {
+				break
+			}
+			if change(op.DO, k, eraseRow); o != nil && o.row() != nil && hasRowsBelow(op.DO, k, o.row().parent) {
+				tomb, pairs := tombstone(op.DO)
+				change(tomb, s.class(s.markClass), pairs...)
+			}
 		}
 	}
-	for i := range writes {
-		writes[i].Fields, writes[i].Delete = split(sets[writes[i].DO])
+	for i, w := range writes {
+		writes[i] = rowWrite(w.DO, w.Class, changes[w.DO])
+		switch row, ok := named[w.DO]; {
+		case ok && row.Kind == wire.DBWriteDelete:
+			writes[i] = row
+		case ok && writes[i].Kind != wire.DBWriteErase: // the database has to refuse an id that is taken
+			writes[i].Kind = wire.DBWriteCreate
+		}
+	}
+	for _, row := range b.Rows {
+		if s.mine(row.DO) && changes[row.DO] == nil {
+			writes = append(writes, row)
+		}
 	}
 	return writes
 }
@@ -233,7 +276,13 @@ func (ps *participant) writes(ops []wire.Op) (writes []wire.DBWrite) {
 func (ps *participant) flush(p *part, out *wire.Outbox) {
 	ps.note(p.at)
 	ps.waitFor(p, int64(ps.cfg.AnswerTimeout))
-	ps.rows.await(p.ids, false, func(code wire.Code, text string, out *wire.Outbox) {
+	ids := slices.Clip(p.ids)
+	for i := 0; p.block.move != nil && i < len(p.block.move.moves); i++ {
+		if mv := p.block.move.moves[i]; ps.bundles.state.markParent(mv.parent, mv.class) != nil {
+			ids = append(ids, mv.parent)
+		}
+	}
+	ps.rows.await(ids, false, func(code wire.Code, text string, out *wire.Outbox) {
 		switch {
 		case ps.open[p.key] != p:
 		case code != wire.CodeOK && code != wire.CodeEpoch && !passes(code): // a value that will never be written is no reason to refuse
@@ -369,9 +418,16 @@ func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wir
 // applySteps does the steps of a bundle that concern this State, in order, without the replies.
 func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	var writers []*rowWriter
-	for _, w := range p.Writes {
-		if ps.world.objects[w.DO] == nil && !p.Recorded {
+	s, written := ps.bundles.state, map[do.ID]*wire.DBWrite{}
+	for i := range p.Writes {
+		switch w := &p.Writes[i]; {
+		case p.Recorded:
+			written[w.DO] = w
+		case ps.world.objects[w.DO] != nil:
+		case w.Kind == wire.DBWriteSet:
 			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
+		case w.Kind == wire.DBWriteErase:
+			s.erase(w.DO, s.class(w.Class), true)
 		}
 	}
 	if plan := p.block.move; plan != nil {
@@ -384,7 +440,13 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		op := &ops[i]
 		o := ps.world.objects[op.DO]
 		switch {
-		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate:
+		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate && op.Kind != wire.OpZone:
+		case op.Kind == wire.OpCreate && written[op.DO] != nil && written[op.DO].Kind != wire.DBWriteErase:
+			s.createStep(op, written[op.DO], p.Writer, out)
+		case op.Kind == wire.OpDelete && written[op.DO] != nil && written[op.DO].Kind == wire.DBWriteDelete:
+			how := byGame
+			how.removed = true
+			s.remove(o, p.Writer, how, out)
 		case p.Recorded && op.Kind == wire.OpUnset:
 			set, c, _, _ := unsetting(o.class, op.Fields.Numbers())
 			ps.sets.unset(o, set, c, p.Writer, false, out)
@@ -394,7 +456,7 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 			writers = append(writers, ps.bundles.doStep(op, o, passes != nil && passes[i], p.Writer, nil, out))
 		}
 	}
-	tie(writers)
+	ps.rows.tieAll(writers)
 }
 
 // applyPart sets in memory what a DBTransact has set in a row. Its writer is told, too: the answer may come before the object enters there.

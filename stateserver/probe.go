@@ -60,7 +60,7 @@ func (ms *moves) nextProbe(p *pendingMove) *wire.Probe {
 	if p.next > 0 {
 		probe.Plan = slices.Clip(p.plan[:p.next])
 	}
-	if p.long == nil || ms.anyChoosy() { // a choosy parent has to hear of each object
+	if p.long == nil || ms.hearsOfEach(mv.parent) { // a choosy parent has to hear of each object
 		return probe
 	}
 	return p.long.shorten(probe)
@@ -88,6 +88,11 @@ func (ms *moves) walk(p *wire.Probe, out *wire.Outbox) *wire.Probed {
 		if p.Arrival && s.mine(at) {
 			if answer.Code, answer.Text = ms.announce(at, arrival{id: p.Mover, class: p.Class, by: p.Asker}, p.Plan); answer.Code != wire.CodeOK {
 				return answer
+			}
+			if w := s.markParent(at, p.Class); w != nil && !s.mine(p.Mover) { // or a crash could leave a row that is never looked for
+				again := *p
+				s.rows.await([]do.ID{at}, true, func(wire.Code, string, *wire.Outbox) { ms.resumed = append(ms.resumed, &again) }, out)
+				return nil
 			}
 			if parent := s.objects[at]; parent != nil {
 				answer.AI = parent.ai

@@ -20,6 +20,7 @@ const (
 type queries struct {
 	*world
 	dormants   *dormants
+	paging     *paging
 	prefetched uint32 // keeps the compiler from removing the reads in prefetch
 }
 
@@ -30,6 +31,9 @@ func (q *queries) getZonesObjects(m *wire.Message, b *wire.GetZonesObjects, out 
 	if parent == nil {
 		r := requestOf(m)
 		return q.fail(r, wire.CodeNoParent, "", out)
+	}
+	if q.paging.park(m, b.Parent, b.Zones, false, out) {
+		return nil
 	}
 	here, away := q.inZones(b.Parent, b.Zones)
 	a := answer{

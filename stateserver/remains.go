@@ -63,7 +63,7 @@ func (r *Remains) Asleep(schema *do.Schema, killed bool) (*wire.Replica, error) 
 	r.end(gone)
 	b := &wire.Replica{Epoch: r.epoch, Images: make([]wire.Image, 0, len(r.images))}
 	for _, id := range sortedIDs(r.images) {
-		if img := asleep(r.images[id], schema); img.Is != 0 || len(img.Row) > 0 {
+		if img := asleep(r.images[id], schema); img.Is != 0 || len(img.Row)+len(img.Open) > 0 {
 			b.Images = append(b.Images, img)
 		}
 	}
@@ -101,6 +101,11 @@ func asleep(img *wire.Image, schema *do.Schema) wire.Image {
 	a := wire.Image{Entry: wire.Entry{DO: img.Entry.DO}, Row: img.Row}
 	if len(img.Row) > 0 && img.Row[0].Fields.Len()+len(img.Row[0].Delete) == 0 && img.Is&(wire.ImageAlive|wire.ImageAsleep) == 0 {
 		a.Row = nil
+	}
+	for _, m := range img.Open { // the creatures of a zone come back, too, so OnZoneWake must not run again
+		if z, ok := m.Body.(*wire.ZoneState); ok && z.Hooked {
+			a.Open = append(a.Open, m)
+		}
 	}
 	if img.Is.Has(wire.ImageAsleep) {
 		a.Entry, a.Is = img.Entry, img.Is
@@ -206,6 +211,9 @@ func (sl *sleepers) add(img *wire.Image) {
 	sl.of[img.Entry.DO] = img
 	sl.byAI[img.Entry.AI] = append(sl.byAI[img.Entry.AI], img.Entry.DO)
 }
+
+// awaits reports whether an object is still to come back.
+func (sl *sleepers) awaits(id do.ID) bool { return sl.of[id] != nil || sl.waking[id] != nil }
 
 // drop forgets an object, because its id has another life.
 func (sl *sleepers) drop(id do.ID) {

@@ -45,6 +45,7 @@ func (rm *remotes) childMoved(b *wire.ChangingLocation, out *wire.Outbox) {
 	}
 	rm.list(b.DO, b.Class, b.Version, b.New)
 	rm.state.moves.arrived(b.New.Parent, b.DO)
+	rm.state.paging.arrived(b.New, b.Class, out)
 	out.SendTo(do.ObjectChannel(b.DO), parent.channel(), &wire.LocationAck{DO: b.DO, Version: b.Version, Location: b.New, AI: parent.ai})
 }
 
@@ -260,8 +261,14 @@ func (ms *moves) anyChoosy() bool {
 	return ms.state.schema != nil && ms.state.schema.Marks().Any(choosy) || ms.anyAutoDelete()
 }
 
+// hearsOfEach is anyChoosy for one parent. Only its own keywords make a well-known parent refuse persistent objects.
+func (ms *moves) hearsOfEach(parent do.ID) bool {
+	s := ms.state.schema
+	return ms.anyChoosy() && (!parent.IsWellKnown() || s.Marks().Any(choosy) || s.Traits().AutoDelete != 0)
+}
+
 func (ms *moves) anyAutoDelete() bool {
-	return ms.state.schema != nil && ms.state.schema.Traits().AutoDelete != 0
+	return ms.state.schema != nil && ms.state.schema.Traits().AutoDelete != 0 || ms.state.hasPlaces
 }
 
 // choosy returns a parent of this State if it may refuse objects, else nil.
@@ -280,6 +287,12 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 	}
 	for _, mv := range plan {
 		if code, text := ms.closed(mv.parent); code != wire.CodeOK && ms.state.mine(mv.id) {
+			return mv.refused(code, text)
+		}
+		inPlan := func() bool {
+			return ms.state.sleepers.waking[mv.id] != nil || slices.ContainsFunc(plan, func(other planned) bool { return other.id == mv.parent })
+		}
+		if code, text := ms.keeps(mv.parent, mv.class, inPlan); code != wire.CodeOK {
 			return mv.refused(code, text)
 		}
 	}
@@ -318,6 +331,12 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 // announce has a parent of this State expect an object, unless it refuses it. before has the moves before this one in its bundle.
 func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (code wire.Code, text string) {
 	if code, text = ms.closed(parent); code != wire.CodeOK {
+		return code, text
+	}
+	inPlan := func() bool {
+		return slices.ContainsFunc(before, func(mv wire.PlannedMove) bool { return mv.DO == parent })
+	}
+	if code, text = ms.keeps(parent, a.class, inPlan); code != wire.CodeOK {
 		return code, text
 	}
 	if o := ms.choosy(parent); o != nil {

@@ -20,7 +20,9 @@ func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 		return
 	}
 	s.autoDeletes.linkLost(out)
-	s.remotes.compare(b, out)
+	if s.remotes.compare(b, out); b.Dead {
+		s.paging.stateDied(b, out)
+	}
 }
 
 // compare has parents and children compare what they know. The State of the children reports which children it has and which of
@@ -164,6 +166,7 @@ func (rm *remotes) childrenReported(m *wire.Message, b *wire.ChildrenHere, out *
 			known.Deleted = append(known.Deleted, l)
 		case parent != nil:
 			rm.list(c.DO, c.Class, c.Version, do.Location{Parent: b.Parent, Zone: c.Zone})
+			rm.state.paging.arrived(do.Location{Parent: b.Parent, Zone: c.Zone}, c.Class, out)
 			known.Listed = append(known.Listed, l)
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/agenda"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -21,6 +23,10 @@ type rows struct {
 	unsaved  int                 // rows that are pending
 	commits  int                 // answers that wait for the database
 	refusing map[uint32]refusing // by class
+
+	placed   []*rowWriter            // by the present message: see place
+	later    agenda.List[*rowWriter] // those that are behind, by when they have to be written
+	stopping bool                    // nothing is postponed any more
 
 	ready     []*group // for the next batch, oldest first
 	stuck     []*group // those with a row that the database has refused, until it is time to try them again
@@ -48,6 +54,8 @@ func newRows(e *env, waiters rowWaiters) rows {
 
 // rowWriter has the unwritten db fields of one object. It exists until everything is written, even if the object is gone.
 type rowWriter struct {
+	agenda.Entry
+	object   *object // nil if it is gone
 	id       do.ID
 	class    uint32
 	row      uint64        // last known version of the row; 0: any
@@ -55,6 +63,8 @@ type rowWriter struct {
 	inFlight []fields.Pair // in the batch that is in flight
 	group    *group        // of dirty; nil if there is nothing to write
 	stuck    bool          // the database refused the last attempt of its group
+	behind   bool          // the object has changes that are not in dirty yet: see postpone
+	parent   bool          // it has do.ParentField
 	gone     bool          // the object has left memory
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 
@@ -78,6 +88,72 @@ func (rs *rows) write(w *rowWriter, n fields.Number, v []byte) {
 		w.dirty[i].Value = append(w.dirty[i].Value[:0], v...)
 	}
 	rs.note(w.id)
+}
+
+// attach gives an object a row. One of an earlier life may still have changes to write.
+func (rs *rows) attach(o *object, version uint64) *rowWriter {
+	w := rs.all[o.id]
+	if w == nil {
+		w = &rowWriter{id: o.id, row: version}
+	}
+	w.class, w.object, w.gone, w.parent, w.used = o.class.number, o, false, false, rs.now
+	o.more().row, rs.all[o.id] = w, w
+	return w
+}
+
+// detach takes from an object the row that is removed.
+func (rs *rows) detach(o *object) {
+	w := o.row()
+	rs.later.Remove(w)
+	w.behind, o.extra.row = false, nil
+	rs.retire(w)
+}
+
+// postpone has the fields with save=, and the location, written within some time. They are with any earlier write of the row.
+func (rs *rows) postpone(w *rowWriter, most time.Duration) {
+	if at := rs.now + int64(most); !w.behind || at < rs.later.At(w) {
+		rs.later.Remove(w)
+		rs.later.Add(at, w)
+	}
+	if w.behind = true; rs.stopping {
+		rs.catchUp(w)
+	}
+}
+
+// postponed returns what postpone has left out.
+func (w *rowWriter) postponed() (pairs []fields.Pair) {
+	if !w.behind {
+		return nil
+	}
+	o := w.object
+	for slot, f := range o.class.stored {
+		if f.Save > 0 {
+			pairs = append(pairs, fields.Pair{Number: f.Number, Value: o.value(slot)})
+		}
+	}
+	if o.class.persistent {
+		pairs = append(pairs, placePair(o.location().String()))
+	}
+	return pairs
+}
+
+// catchUp adds that to the next write of the row. w may be nil.
+func (rs *rows) catchUp(w *rowWriter) {
+	if w == nil || !w.behind {
+		return
+	}
+	for _, p := range w.postponed() {
+		rs.write(w, p.Number, p.Value)
+	}
+	w.behind = false
+	rs.later.Remove(w)
+}
+
+// stop has everything written that was postponed.
+func (rs *rows) stop() {
+	for rs.stopping = true; rs.later.Len() > 0; {
+		rs.catchUp(rs.later.First())
+	}
 }
 
 // writeGone writes to the row of an object that has left memory, and returns its writer.
@@ -104,7 +180,9 @@ func (rs *rows) wrote(id do.ID, version uint64) {
 
 // retire is called when the object leaves memory. Its changes are still written.
 func (rs *rows) retire(w *rowWriter) {
-	w.gone = true
+	rs.catchUp(w)
+	rs.touch(w.id)
+	w.gone, w.object = true, nil
 	rs.note(w.id)
 	if !w.pending() {
 		delete(rs.all, w.id)
@@ -127,7 +205,7 @@ type commit struct {
 // commit answers c when the database has all that the writers have gathered until now.
 func (rs *rows) commit(c *commit, out *wire.Outbox, writers ...*rowWriter) {
 	for _, w := range writers {
-		if w == nil || !w.pending() || len(w.commits) > 0 && w.commits[len(w.commits)-1] == c { // it may be named twice
+		if rs.catchUp(w); w == nil || !w.pending() || len(w.commits) > 0 && w.commits[len(w.commits)-1] == c { // it may be named twice
 			continue
 		}
 		if w.commits = append(w.commits, c); len(w.dirty) == 0 {
@@ -184,6 +262,7 @@ func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outb
 	if w.inFlight, w.stuck = nil, false; !w.pending() {
 		if rs.unsaved--; w.gone {
 			delete(rs.all, w.id)
+			rs.touch(w.id)
 		}
 	}
 	rs.note(w.id)
@@ -336,6 +415,15 @@ func (rw *rewrite) step() {
 				rw.rows.write(o.row(), f.Number, o.value(slot))
 			}
 		}
+		if o.class.persistent { // its row may be one of those that are missing
+			rw.rows.place(o.row(), placePair(o.location().String()))
+			if !slices.ContainsFunc(o.class.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) && !f.Stored() }) {
+				rw.rows.place(o.row(), putRow)
+			}
+			if o.row().parent {
+				rw.rows.place(o.row(), isParent)
+			}
+		}
 		rw.rows.hurry(o.row())
 		writers = append(writers, o.row())
 		return true
@@ -351,7 +439,7 @@ func (rw *rewrite) appendOpen(img *wire.Image) {
 }
 
 // Unsaved reports whether the object has changes that its row lacks.
-func (o Object) Unsaved() bool { return o.o.row() != nil && o.o.row().pending() }
+func (o Object) Unsaved() bool { return o.o.row() != nil && (o.o.row().pending() || o.o.row().behind) }
 
 // ChildCount returns how many children an object of this State has, here and in other States.
 func (s *State) ChildCount(id do.ID) int {

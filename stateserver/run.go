@@ -197,6 +197,7 @@ func (s *Server) Run(ctx context.Context) error {
 			if stop, grace = nil, end.C; s.paused { // a standby may have taken its place
 				err = ErrHandedOver
 			} else {
+				s.state.rows.stop()
 				err = s.take() // the last messages of participants that have left
 			}
 		case <-grace:
@@ -281,6 +282,8 @@ func (s *Server) step(m wire.Message) {
 	}
 	if err := s.log.Step(m); errors.Is(err, ErrLost) {
 		s.options.Log.Error("stateserver: a value is in memory only: fix the constraint, trigger or row that makes the database reject it", "err", err)
+	} else if errors.Is(err, errNotLoaded) {
+		s.options.Log.Error("stateserver: persistent objects stay in the database: fix or remove their rows", "err", err)
 	} else if errors.Is(err, errWentBack) {
 		s.options.Log.Error("stateserver: all active objects are written again. Check the rows of the others: they may lack acknowledged changes, or half of one", "err", err)
 	} else if err != nil {

@@ -19,6 +19,9 @@ type schemas struct {
 	schema        *do.Schema // nil until there is one
 	schemaVersion uint32
 	classes       []*class // by number
+	hasPlaces     bool     // the schema has persistent or paged classes, and there is a database
+	markClass     uint32   // the number of do.PlaceMark, if the schema has it
+	partitions    int      // of the cluster, with partition 0; 0 until a schema record has told
 	asked         uint32   // context of the SchemaGet on its way, 0: none
 	askedAt       int64
 	forSchema     []*block
@@ -66,6 +69,7 @@ func (ss *schemas) noClass() wire.Code {
 
 // schemaRecord handles a schema, requested or announced, and continues with the messages that waited for one.
 func (ss *schemas) schemaRecord(b *wire.SchemaRecord, out *wire.Outbox) error {
+	ss.partitions = int(b.Partitions) + 1
 	err := ss.newSchema(b, out)
 	if b.Context != 0 && b.Context == ss.asked {
 		ss.asked = 0
@@ -152,8 +156,9 @@ type class struct {
 	seen   [audiences][]int // the slots that an audience may see, in the order of field numbers
 	latest []int            // the slots of latest fields
 
-	retires   bool // it has a retired field
-	watchable bool // some class of the schema has a field with the keyword watch
+	persistent, comesWithZone bool
+	retires                   bool // it has a retired field
+	watchable                 bool // some class of the schema has a field with the keyword watch
 }
 
 // storedField is a stored field with what is needed for each object and entry.
@@ -165,6 +170,7 @@ type storedField struct {
 
 func newClass(c *do.Class) *class {
 	k := &class{Class: c, number: c.Number(), retires: slices.ContainsFunc(c.Stored(), (*do.Field).Retired)}
+	k.persistent, k.comesWithZone = c.Traits().Persistent, c.ComesWithZone()
 	for slot, f := range c.Stored() {
 		sf := storedField{Field: f, key: fields.AppendUint(nil, uint64(f.Number))}
 		if f.Keywords.Has(fields.Required) {
@@ -223,6 +229,9 @@ func (ss *schemas) isA(number uint32, kind *do.Class) bool {
 func (ss *schemas) learn(schema *do.Schema) {
 	schema = schema.Enforced()
 	ss.schema = schema
+	if mark := schema.Class(do.PlaceMark); mark != nil && !ss.cfg.NoDatabase {
+		ss.markClass, ss.hasPlaces = mark.Number(), true
+	}
 	ss.classes = make([]*class, len(schema.Classes()))
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)

@@ -37,6 +37,8 @@ type State struct {
 	sleepers sleepers  // objects that wait for their AIs
 
 	autoDeletes autoDeletes // objects that go when their last player has left
+	paging      paging      // the zones of this State's parents that wake and sleep
+	reads       zoneReads   // its part in those of all States
 	closures    closures    // objects that are about to go with these
 
 	coordinator coordinator // of transactions
@@ -103,6 +105,10 @@ func New(cfg Config) (*State, error) {
 	s.autoDeletes = autoDeletes{
 		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
 	}
+	s.autoDeletes.sleep = s.paging.sleep
+	s.paging = paging{world: &s.world, state: s, byID: make(map[do.ID]*zone), byParent: make(map[do.ID]map[do.Zone]*zone), askers: make(map[do.ID]do.Channel)}
+	s.reads = zoneReads{world: &s.world, state: s, byContext: make(map[uint32]*zoneRead)}
+	s.reading, s.queries.paging = &s.reads.open, &s.paging
 	s.revivals.state = s
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
@@ -151,6 +157,9 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	}
 	err := s.step(&m, out)
 	s.goOn(out)
+	for s.hasPlaces && !s.deposed && (s.paging.step(out) || s.reads.step(out)) {
+		s.goOn(out)
+	}
 	if len(s.revivals.left) > 0 && !s.deposed {
 		s.revivals.step(out)
 		s.goOn(out)
@@ -189,6 +198,7 @@ func (s *State) step(m *wire.Message, out *wire.Outbox) error {
 // dispatch handles a message that need not wait.
 func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	s.handles(m.From, m.Body)
+	s.rows.tiePlaced()
 	switch b := m.Body.(type) {
 	// Fields.
 	case *wire.SetFields:
@@ -262,6 +272,20 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.moves.probe(b, out)
 	case *wire.Probed:
 		s.moves.probed(b, out)
+
+	// Zones that wake and sleep.
+	case *wire.HoldZones:
+		s.paging.hold(m.From, b, out)
+	case *wire.PageZone:
+		s.reads.handle(m, b, out)
+	case *wire.ZonePaged:
+		s.paging.answered(b, out)
+	case *wire.ZoneState:
+		s.paging.afterHook(s.paging.byID[b.DO], out)
+	case *wire.DBFound:
+		return s.reads.found(b, out)
+	case *wire.AwaitRows:
+		s.rows.awaitRows(m, b, out)
 
 	// AI and owner.
 	case *wire.SetAI:
@@ -376,6 +400,8 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 		s.databaseDone(b, out)
 	case *wire.Failed:
 		switch b.Of {
+		case wire.TypeDBSelect:
+			s.reads.refused(b.Context)
 		case new(wire.TakeRole).Type():
 			s.roles.nobody(b.Context, out)
 		default:
@@ -406,6 +432,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.unloadIdle(out)
 	if s.images.serves {
 		s.autoDeletes.tick(out)
+		s.paging.tick(out)
 	}
 	s.rows.tick(out)
 	if s.asked != 0 && s.now-s.askedAt >= schemaRetry {
@@ -465,6 +492,15 @@ func (s *State) Next() int64 {
 	}
 	if due := &s.autoDeletes.due; due.Len() > 0 && s.images.serves && !s.images.partial {
 		at(due.At(due.First()))
+	}
+	if due := &s.paging.due; due.Len() > 0 {
+		at(due.At(due.First()))
+	}
+	if s.hasPlaces && !s.reads.scanned && s.images.serves && !s.images.partial {
+		at(s.reads.scanAt)
+	}
+	if later := &s.rows.later; later.Len() > 0 {
+		at(later.At(later.First()))
 	}
 	if s.asked != 0 {
 		at(s.askedAt + schemaRetry)

@@ -261,6 +261,7 @@ func (w *waits) unblock(b *block) {
 	for _, id := range b.ids {
 		if l := w.lines[id]; l != nil && l.block == b {
 			w.note(id)
+			w.touch(id)
 			l.block = nil
 			w.look(id)
 		}

@@ -25,7 +25,7 @@ type Op struct {
 }
 
 func (m *Op) code(c *coder) {
-	enum(c, "kind", &m.Kind, OpSet, OpDelete)
+	enum(c, "kind", &m.Kind, OpSet, OpZone)
 	c.id("do", &m.DO)
 	c.fields("fields", &m.Fields)
 	c.location("location", &m.Location)
@@ -50,10 +50,11 @@ const (
 	OpReply  OpKind = 3 // the answer to a call, forwarded after the effects before it
 	OpUnset  OpKind = 4 // fields lose their values, as with DeleteFields
 	OpCreate OpKind = 5 // the object is created, as with Create
-	OpDelete OpKind = 6 // the object is deleted with everything below it, as with DeleteRAM
+	OpDelete OpKind = 6 // the object is deleted with everything below it, as with DeleteRAM. A persistent one loses its row
+	OpZone   OpKind = 7 // the hook of a ZoneState has run. Had is its Turn, Location its zone, and Class that of the mark if it has generated the zone
 )
 
-// String is "set", "move", "reply", "unset", "create" or "delete".
+// String is "set", "move", "reply", "unset", "create", "delete" or "zone".
 func (k OpKind) String() string {
 	switch k {
 	case OpSet:
@@ -68,6 +69,8 @@ func (k OpKind) String() string {
 		return "create"
 	case OpDelete:
 		return "delete"
+	case OpZone:
+		return "zone"
 	}
 	return "op " + strconv.Itoa(int(k))
 }
@@ -79,7 +82,7 @@ func (k OpKind) String() string {
 // objects must be in one State, which has answered AskShard.
 //
 // A bundle with Rows is a two-phase commit that the database decides, even within one State. The objects of these rows must not be in
-// memory. A row to delete that is gone, or has another version, is a CodeConflict. No bundle may name one with Rows in its After.
+// memory, unless the bundle creates or deletes them, too. A row to delete that is gone, or has another version, is a CodeConflict. No bundle may name one with Rows in its After.
 //
 //	AI, agent for a client → the object
 type Bundle struct {

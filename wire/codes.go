@@ -49,6 +49,7 @@ const (
 	CodeDiskFull       Code = 34 // as CodeReadOnly
 	CodeDBError        Code = 35 // the database failed for this object or table only, and did nothing: retry
 	CodeFull           Code = 36 // a limit field of the new parent allows no more objects of the class
+	CodeAsleep         Code = 37 // a zone is not in memory: nothing was done, and it is being woken
 )
 
 // CodeReason and a Reason are the code with which a game refuses a client that wants to come in.
@@ -99,6 +100,7 @@ var codes = [...]codeInfo{
 	CodeDiskFull:       {"DiskFull", "database disk is full"},
 	CodeDBError:        {"DBError", "database failed to read or write the object"},
 	CodeFull:           {"Full", "parent is full"},
+	CodeAsleep:         {"Asleep", "the zone is not awake"},
 }
 
 // Codes returns all codes, ascending.

@@ -167,6 +167,7 @@ type DeleteRAM struct {
 	Context uint32
 	DO      do.ID
 	Owned   bool // only if the sender is still the owner
+	Erase   bool // the game deletes a persistent object, so its row goes, too
 }
 
 func (*DeleteRAM) Type() Type       { return 2032 }
@@ -175,8 +176,11 @@ func (m *DeleteRAM) Facts() Facts   { return Facts{Request, m.Context, m.DO, Whi
 
 func (m *DeleteRAM) code(c *coder) {
 	c.about(&m.Context, &m.DO)
-	if c.optional(!m.Owned) {
+	if c.optional(!m.Owned && !m.Erase) {
 		c.bool("owned", &m.Owned)
+	}
+	if c.optional(!m.Erase) {
+		c.bool("erase", &m.Erase)
 	}
 }
 
@@ -207,7 +211,8 @@ func (m *Deleted) code(c *coder) {
 type DeleteChildren struct {
 	Context  uint32
 	Parent   do.ID
-	Unloaded bool // on the children channel: the parent was only unloaded, and so are children that have a row
+	Unloaded bool    // on the children channel: the parent was only unloaded, and so are children that have a row
+	Rows     RowFate // on the children channel
 }
 
 func (*DeleteChildren) Type() Type       { return 2124 }
@@ -217,8 +222,11 @@ func (m *DeleteChildren) Facts() Facts   { return Facts{Request, m.Context, m.Pa
 func (m *DeleteChildren) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.id("parent", &m.Parent)
-	if c.optional(!m.Unloaded) {
+	if c.optional(!m.Unloaded && m.Rows == RowsStay) {
 		c.bool("unloaded", &m.Unloaded)
+	}
+	if c.optional(m.Rows == RowsStay) {
+		num(c, "rows", &m.Rows)
 	}
 }
 

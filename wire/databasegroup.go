@@ -51,7 +51,7 @@ type DBWrite struct {
 }
 
 func (m *DBWrite) code(c *coder) {
-	enum(c, "kind", &m.Kind, DBWriteSet, DBWriteDelete)
+	enum(c, "kind", &m.Kind, DBWriteSet, DBWriteErase)
 	c.id("do", &m.DO)
 	c.class(&m.Class)
 	num(c, "epoch", &m.Epoch)
@@ -71,9 +71,11 @@ const (
 	DBWriteSet    DBWriteKind = 1 // changes fields, like DBSet
 	DBWriteCreate DBWriteKind = 2 // makes the row, like DBCreate
 	DBWriteDelete DBWriteKind = 3 // removes the row, like DBDelete
+	DBWritePut    DBWriteKind = 4 // makes the row of a persistent object, or replaces it, so it can be repeated
+	DBWriteErase  DBWriteKind = 5 // removes such a row if it is there
 )
 
-// String is "set", "create" or "delete".
+// String is "set", "create", "delete", "put" or "erase".
 func (k DBWriteKind) String() string {
 	switch k {
 	case DBWriteSet:
@@ -82,6 +84,10 @@ func (k DBWriteKind) String() string {
 		return "create"
 	case DBWriteDelete:
 		return "delete"
+	case DBWritePut:
+		return "put"
+	case DBWriteErase:
+		return "erase"
 	}
 	return "write " + strconv.Itoa(int(k))
 }

@@ -256,6 +256,7 @@ type RowImage struct {
 	Fields fields.Map
 	Delete []fields.Number // fields to remove
 	Stamp  uint64          // Deprecated: always 0
+	Parent bool            // the row has do.ParentField
 }
 
 func (m *RowImage) code(c *coder) {
@@ -263,8 +264,11 @@ func (m *RowImage) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
-	if c.optional(m.Stamp == 0) {
+	if c.optional(m.Stamp == 0 && !m.Parent) {
 		num(c, "stamp", &m.Stamp)
+	}
+	if c.optional(!m.Parent) {
+		c.bool("parent", &m.Parent)
 	}
 }
 

@@ -8,6 +8,8 @@
 //	otpd_version  the row version: 1 at creation, then higher with each write, in a cluster not always by one
 //	otpd_created  when the row was made
 //	otpd_updated  when it was last written
+//	otpd_place    of a persistent class: the location, as PARENT/ZONE or none
+//	otpd_parent   of a persistent class: true if persistent objects may be below it
 //	"Name" ...    the fields; NULL = absent
 //
 // A nocase field has a second column, such as "otpd_nocase_Name", with database.Fold of its value. Rows are found and kept unique by that

@@ -118,7 +118,7 @@ func (j *job) get(d dialect, t *table) {
 // create adds the id to otpd_object, where it must be new regardless of the class, and then makes the row.
 func (j *job) create(d dialect, t *table) error {
 	entry := builder{d: d}
-	entry.text("INSERT INTO otpd_object (otpd_id, class) VALUES (%s, %s) RETURNING 1", entry.param(d.id(j.op.ID)), entry.param(t.class.Name()))
+	entry.text("INSERT INTO otpd_object (otpd_id, class) VALUES (%s, %s)", entry.param(d.id(j.op.ID)), entry.param(t.class.Name()))
 
 	row := builder{d: d}
 	names := []string{"otpd_id", "otpd_version", "otpd_created", "otpd_updated"}
@@ -149,12 +149,21 @@ func (j *job) create(d dialect, t *table) error {
 		}
 		names, values = append(names, col.name), append(values, value)
 	}
-	row.text("INSERT INTO %s (%s) VALUES (%s) RETURNING 1", t.name, strings.Join(names, ", "), strings.Join(values, ", "))
-	j.statements = []statement{entry.statement(), row.statement()}
-	j.finish = func([][]sqlRow) error {
-		j.result.Version = 1
-		return nil
+	row.text("INSERT INTO %s (%s) VALUES (%s)", t.name, strings.Join(names, ", "), strings.Join(values, ", "))
+	if j.op.Repeatable {
+		entry.text(" ON CONFLICT (otpd_id) DO NOTHING")
+		row.text(" ON CONFLICT (otpd_id) DO UPDATE SET otpd_version = %s.otpd_version + 1, otpd_updated = excluded.otpd_updated", t.name)
+		for i := range t.columns {
+			if col := &t.columns[i]; col.nocase() {
+				row.text(", %s = excluded.%[1]s", col.key)
+			}
+			row.text(", %s = excluded.%[1]s", t.columns[i].name)
+		}
 	}
+	entry.text(" RETURNING 1")
+	row.text(" RETURNING otpd_id, otpd_version")
+	j.statements = []statement{entry.statement(), row.statement()}
+	j.finish = func(answers [][]sqlRow) error { return j.finishWrite(answers[1:]) }
 	return nil
 }
 
@@ -238,6 +247,9 @@ func (b *builder) unset(col *column) (err error) {
 func (j *job) finishWrite(answers [][]sqlRow) (err error) {
 	if len(answers[0]) == 0 && j.guarded != nil {
 		j.missed = true
+		return nil
+	}
+	if len(answers[0]) == 0 && j.op.Repeatable {
 		return nil
 	}
 	if len(answers[0]) == 0 {

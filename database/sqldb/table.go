@@ -47,7 +47,7 @@ func (ix index) columns() (names []string) {
 // newTable returns the table of c, nil if it has no db field (rule 140).
 func newTable(d dialect, c *do.Class) *table {
 	t := &table{class: c, name: quote(c.Name()), byNum: map[fields.Number]*column{}}
-	for _, f := range c.Fields() {
+	for _, f := range c.RowFields() {
 		if f.Kind == do.FieldState && f.Keywords.Has(fields.DB) {
 			t.columns = append(t.columns, newColumn(d, f))
 		}

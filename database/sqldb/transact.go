@@ -34,7 +34,7 @@ func (b *batch) compileTransaction(op *database.Op, result *database.Result, epo
 		if j.guarded != nil {
 			j = j.guarded
 		}
-		if j.guard == nil && part.Kind != database.OpCreate {
+		if j.guard == nil && part.Kind != database.OpCreate && !part.Repeatable {
 			// First check all parts, so that nothing is written if one is wrong.
 			j.guardRow(b.d, b.tables.of(t.results[i].Class), nil)
 			j.judge = j.judgeVersion

@@ -91,6 +91,7 @@ type field struct {
 	parts    []*field
 	keywords []keyword
 	timeout  time.Duration
+	save     time.Duration
 	secret   bool
 	indexes  do.Indexes
 	retired  bool

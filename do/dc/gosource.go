@@ -192,6 +192,9 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	if f.Rate != 0 {
 		words = append(words, "rate="+strconv.FormatFloat(f.Rate, 'g', -1, 64))
 	}
+	if f.Save != 0 {
+		words = append(words, "save="+f.Save.String())
+	}
 	if f.Timeout != 0 {
 		words = append(words, "timeout="+f.Timeout.String())
 	}

@@ -164,7 +164,7 @@ func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 		}
 		d.Keywords |= one
 	}
-	d.Timeout, d.Secret, d.Was, d.Retired = f.timeout, f.secret, f.was, f.retired
+	d.Timeout, d.Save, d.Secret, d.Was, d.Retired = f.timeout, f.save, f.secret, f.was, f.retired
 	if d.Indexes = f.indexes; d.Indexes.Added {
 		d.Keywords |= fields.Index
 	}

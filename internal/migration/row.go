@@ -156,7 +156,20 @@ func (o *object) split(k *Class, img *wire.Image, written bool) {
 			}
 		}
 	}
+	if k.To.Traits().Persistent {
+		row.Fields = fields.Merge(row.Fields, unwrittenPlace(img.Row[0].Fields, written))
+	}
 	img.Row = []wire.RowImage{row}
+}
+
+// unwrittenPlace returns what a State has yet to write about a persistent object besides its values: its location, and under the number
+// before do.PlaceField, that its row is new or has to go. If the row has been written, it is not new.
+func unwrittenPlace(unwritten fields.Map, written bool) fields.Map {
+	kind, _ := unwritten.Get(do.PlaceField - 1)
+	n, _, _ := fields.ReadUint(kind)
+	return unwritten.Filter(func(f fields.Number) bool {
+		return f >= do.PlaceField || f == do.PlaceField-1 && (!written || n == uint64(wire.DBWriteErase))
+	})
 }
 
 // Finish converts the objects in memory that had no turn with their rows. It returns the new world, and what is set aside.
@@ -164,7 +177,7 @@ func (c *Change) Finish() (*World, []Aside, error) {
 	var aside []Aside
 	for i := range c.world.images {
 		img := &c.world.images[i]
-		if c.world.waiting[img.Entry.DO] == nil {
+		if c.world.waiting[img.Entry.DO] == nil || img.Is == 0 && len(img.Row) == 0 { // the second is a zone that is awake
 			continue
 		}
 		from := c.From.ByNumber(classNumber(img))
@@ -184,7 +197,7 @@ func (c *Change) Finish() (*World, []Aside, error) {
 		o.split(k, img, false)
 		aside = append(aside, o.aside...)
 	}
-	images := slices.DeleteFunc(c.world.images, func(img wire.Image) bool { return img.Is == 0 && len(img.Row) == 0 })
+	images := slices.DeleteFunc(c.world.images, func(img wire.Image) bool { return img.Is == 0 && len(img.Row)+len(img.Open) == 0 })
 	return &World{images}, aside, nil
 }
 

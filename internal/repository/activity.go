@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,10 +68,12 @@ type Activity struct {
 	blameless int          // runs that do not count either, because they built on a write that was refused
 	spared    int          // runs that do not count towards maxRuns, because an object went
 
-	arrival     uint64 // its number in its first run
-	queuedAt    int64  // when a write of it was first queued; 0: never
-	turn        *turn  // what it waits for before it starts; nil: nothing
-	withdrawals int    // how often it has given way to writes that were then accepted
+	zone        *wire.ZoneState // whose hook it is; nil: none
+	wakeUntil   int64           // until when it may wait for zones; 0: it has not yet
+	arrival     uint64          // its number in its first run
+	queuedAt    int64           // when a write of it was first queued; 0: never
+	turn        *turn           // what it waits for before it starts; nil: nothing
+	withdrawals int             // how often it has given way to writes that were then accepted
 
 	replied  bool // its caller has been sent its error
 	reusable bool // the game cannot have kept it
@@ -383,7 +386,7 @@ func (a *Activity) answersByState() bool {
 func (a *Activity) fail(err error) {
 	w := a.newWrite(false)
 	internal := a.parent == nil && (a.After != nil || a.Refused != nil) // the library acts on the error at once
-	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) ||
+	if !w.repeats || internal || a.Object != nil && a.Object.Creating != nil || errors.Is(err, errStale) || errors.Is(err, ErrPanic) || isShed(err) || errors.Is(err, wire.CodeAsleep) ||
 		!slices.ContainsFunc(a.s.Writes.predecessorsOf(w), func(e earlier) bool { return e.depends && len(e.Ops) > 0 }) {
 		a.ended(err)
 		return
@@ -624,7 +627,7 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 	if a.tick != nil {
 		return fmt.Errorf("repository: wait: %w", errTickWaits)
 	}
-	if err := a.s.OnlyFields(); err != nil {
+	if err := cmp.Or(a.mayWait(), a.s.OnlyFields()); err != nil {
 		return fmt.Errorf("repository: wait: %w", err)
 	}
 	if err := a.gatherToSend(); err != nil {

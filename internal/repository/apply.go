@@ -379,6 +379,7 @@ func (o *Object) remove() {
 	o.Gone, o.Visible, o.Owned, o.Declared, o.Runs = true, false, false, false, false
 	if o.s.Objects[o.ID] == o {
 		delete(o.s.Objects, o.ID)
+		o.s.ForgetZones(o.ID)
 	}
 	o.untrack()
 	o.ReindexZone()

@@ -58,6 +58,9 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 	if a.tick != nil {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, errTickWaits)
 	}
+	if err := a.mayWait(); err != nil {
+		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
+	}
 	a.involve(o)
 	if err := a.gatherToSend(); err != nil {
 		return err
@@ -79,6 +82,9 @@ func (s *State) Delete(x *do.Object) error {
 	}
 	if !s.port.Bundles() {
 		return fmt.Errorf("repository: delete %s: %w: only AIs delete", o.ID, ErrDenied)
+	}
+	if err := s.NotInTick("delete persistent objects"); err != nil && o.Class.Traits().Persistent {
+		return fmt.Errorf("repository: delete %s: %w", o.ID, err)
 	}
 	ops, err := o.TakeChanges()
 	if err != nil {
@@ -130,6 +136,9 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 	if to.IsZero() {
 		to = do.Location{} // there are no zones without a parent
 	}
+	if err := s.mayMove(o, to); err != nil {
+		return fmt.Errorf("repository: move %s: %w", o.ID, err)
+	}
 	if f := o.Class.Marked(fields.Position); f != nil && o.At != to && s.port.MaySet(o, f) {
 		o.Instance.Touch(f.Number) // the agent checks the move by the position, even if that has not changed
 	}
@@ -146,6 +155,21 @@ func (s *State) Move(x *do.Object, to do.Location) error {
 		s.AddOps(o, ops...)
 	}
 	return nil
+}
+
+// mayMove returns why the running handler cannot move an object. If that is for a zone that sleeps, the object also gets its position back.
+func (s *State) mayMove(o *Object, to do.Location) error {
+	if o.At == to {
+		return nil
+	}
+	if err := s.NotInTick("give persistent objects another parent"); err != nil && o.Class.Traits().Persistent && to.Parent != o.At.Parent {
+		return err
+	}
+	err := s.Put(o, to)
+	if f := o.Class.Marked(fields.Position); err != nil && f != nil {
+		o.Instance.UndoField(f.Number)
+	}
+	return err
 }
 
 // SendEvent sends an event, or a molecular of events or of present values. Changes of the object leave first.

@@ -23,6 +23,7 @@ const (
 	OpCreate               // a creation
 	OpInsert               // a new row: see rows.go
 	OpRemove               // the removal of a row
+	OpZone                 // the answer to the hook of a zone: see sleeping.go
 	opNone                 // joined with another op
 	OpSend                 // a message to another channel, sent when the other ops are applied
 )
@@ -33,12 +34,13 @@ type Op struct {
 	Class   uint32 // OpInsert, OpRemove: the class that the handler named
 	Object  *Object
 	Fields  fields.Map      // OpSet, OpEvent, OpCreate, OpInsert
-	Row     uint64          // OpRemove: the version of the row; 0: any
+	Row     uint64          // OpRemove: the version of the row, or 0 for any; OpZone: the turn
 	Numbers []fields.Number // OpUnset
 	Old     []OldValue      // OpSet, OpUnset: the values before, of stored fields
 	rowOnly []rowValue      // OpSet: the same of fields that only the row has
 	To      do.Location     // OpMove, OpCreate
 	from    do.Location
+	of      *do.Object // OpInsert: the Go object with its values
 	walked  bool       // OpMove: to the cell of its position, which the game has not named
 	Send    func()     // OpSend: sends it
 	Channel do.Channel // OpSend: where to

@@ -68,10 +68,16 @@ func (p places) remove(o *Object) {
 // In returns the Go objects in some zones below a parent, or in all if none is given, that are listed as a *T, in the order of their
 // ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
+	if z := s.zones[parent]; z != nil && z.loading {
+		s.look(parent, []do.Zone{0})
+	}
+	s.look(parent, zones)
 	var list []*Object
 	add := func(set objectSet) {
 		for o := range set {
-			list = append(list, o)
+			if s.sees(o.At) {
+				list = append(list, o)
+			}
 		}
 	}
 	for t, byZone := range s.places[parent] {

@@ -19,12 +19,56 @@ import (
 // isRow reports whether the op inserts or removes a row.
 func (p Op) isRow() bool { return p.Kind == OpInsert || p.Kind == OpRemove }
 
+// CreatesOrErases reports whether the op creates or deletes a persistent object.
+func (p *Op) CreatesOrErases() bool {
+	return (p.Kind == OpCreate || p.Kind == OpDelete) && p.Object.Class.Traits().Persistent
+}
+
 // HasRows reports whether the write inserts or removes rows.
 func (w *Write) HasRows() bool { return slices.ContainsFunc(w.Ops, Op.isRow) }
 
-// InsertRow adds a new row to what the running handler does. It keeps values.
-func (s *State) InsertRow(id do.ID, class *do.Class, values fields.Map) error {
-	return s.addRow(id, class, Op{Kind: OpInsert, Class: class.Number(), Fields: values})
+// InsertRow adds a new row to what the running handler does. It keeps values, which are those of the Go object of, if that is not nil.
+func (s *State) InsertRow(id do.ID, class *do.Class, values fields.Map, of *do.Object) error {
+	return s.addRow(id, class, Op{Kind: OpInsert, Class: class.Number(), Fields: values, of: of})
+}
+
+// unsent returns the last op of the running handler that has not left and that is wanted, or nil.
+func (s *State) unsent(wanted func(*Op) bool) *Op {
+	if a := s.running(); a != nil {
+		for i := range slices.Backward(a.ops) {
+			if wanted(&a.ops[i]) {
+				return &a.ops[i]
+			}
+		}
+	}
+	return nil
+}
+
+// Inserts reports whether the running handler has inserted a row since its last wait.
+func (s *State) Inserts(id do.ID) bool {
+	a := s.running()
+	return a != nil && a.hasRow(id) && a.ops[a.rows[id]].Kind == OpInsert
+}
+
+func (a *Activity) hasRow(id do.ID) bool {
+	i, named := a.rows[id]
+	return named && i < len(a.ops) && a.ops[i].isRow() && a.ops[i].Object.ID == id
+}
+
+// InsertedAs returns the id under which the running handler has inserted a Go object since its last wait, or zero.
+func (s *State) InsertedAs(x *do.Object) do.ID {
+	if a := s.running(); a == nil || len(a.rows) == 0 {
+		return do.ID{}
+	}
+	if p := s.unsent(func(p *Op) bool { return p.of == x }); p != nil && s.Objects[p.Object.ID] == nil {
+		return p.Object.ID
+	}
+	return do.ID{}
+}
+
+// Does reports whether the running handler has created or deleted an object since its last wait.
+func (s *State) Does(kind opKind, id do.ID) bool {
+	return s.unsent(func(p *Op) bool { return p.Kind == kind && p.Object.ID == id }) != nil
 }
 
 // RemoveRow adds the removal of a row to what the running handler does. The row must have the version, or with 0 the class.
@@ -46,16 +90,19 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 	if err != nil {
 		return err
 	}
-	i, named := a.rows[id]
+	with := OpDelete
+	if p.Kind == OpInsert {
+		with = OpCreate
+	}
 	switch {
 	case id.IsZero():
 		return &wire.Error{Code: wire.CodeNoObject}
-	case s.Objects[id] != nil:
-		return clusterError{&wire.Error{Code: wire.CodeActive, Text: "its object is in the world: Unload it first, or use DeleteDisk"}}
-	case named && i < len(a.ops) && a.ops[i].isRow() && a.ops[i].Object.ID == id:
+	case s.Objects[id] != nil && !s.Does(with, id):
+		return clusterError{&wire.Error{Code: wire.CodeActive, Text: "its object is in the world: Delete it first, in the same handler"}}
+	case a.hasRow(id):
 		return clusterError{&wire.Error{Code: wire.CodeConflict, Text: "this handler has inserted or removed it already"}}
 	}
-	if p.Object = s.Writes.rows[id]; p.Object == nil {
+	if p.Object = s.Writes.rows[id]; p.Object == nil || p.Object.Instance != nil {
 		p.Object = &Object{s: s, profile: profile{ID: id, Class: class}}
 	}
 	if a.rows == nil {

@@ -121,7 +121,7 @@ func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 		if i%prefetched == 0 {
 			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
 		}
-		if o.Runs && o.findable() && !o.isDeleting() && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load() {
+		if o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load() {
 			s.handlers++
 			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
 			o.UndoSuspect()

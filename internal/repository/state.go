@@ -68,6 +68,7 @@ type State struct {
 	listings  map[listing]bool           // results of listed
 	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
 	places    places
+	zones     map[do.ID]*parentZones // of those parents that have any which are not awake
 	near      near
 	lastGrid  parsedGrid
 	EverOwned objectSet // those that a client owns or has owned

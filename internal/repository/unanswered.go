@@ -33,7 +33,7 @@ func (ws *writes) track(w *Write) {
 		if p != nil && p.Kind == OpDelete {
 			o.awaitWrites(w.number - 1)
 		}
-		if p != nil && p.isRow() {
+		if p != nil && (p.isRow() || p.CreatesOrErases()) {
 			ws.rows[o.ID] = o
 		}
 	})
@@ -110,10 +110,15 @@ func went(err error) bool { return errors.Is(err, wire.CodeNoObject) || errors.I
 // runAgain repeats a handler that failed because of old values, unless something that it did has left. It first waits for
 // objects in doubt. If another AI runs the object now, the call is that AI's to answer.
 func (a *Activity) runAgain(err error) bool {
-	if !errors.Is(err, errStale) || !a.repeatable() {
+	asleep, _ := errors.AsType[*asleepError](err)
+	if asleep == nil && !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
 	switch {
+	case asleep != nil:
+		if !a.waitsForZones(asleep) {
+			return false
+		}
 	case builtOnRefused(err):
 		a.blameless++
 	case a.spared < maxSpared && a.usedWhatWent():

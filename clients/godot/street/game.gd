@@ -53,6 +53,7 @@ enum Code {
 	DISK_FULL = 34, ## database disk is full
 	DB_ERROR = 35, ## database failed to read or write the object
 	FULL = 36, ## parent is full
+	ASLEEP = 37, ## the zone is not awake
 }
 
 ## Why a session ended: OtpdError.reason.

@@ -213,6 +213,8 @@ export const Code = {
   DBError: 35,
   /** parent is full */
   Full: 36,
+  /** the zone is not awake */
+  Asleep: 37,
 } as const
 
 /** Why a session ended: the reason of a ServerError. */

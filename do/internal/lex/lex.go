@@ -134,8 +134,10 @@ func (p *Parser[P]) Binding() (id, class string, anonymous bool) {
 	return words[1], words[2], len(words) == 4
 }
 
-// Timeout parses timeout="30s" among the keywords of a field, if that comes next.
-func (p *Parser[P]) Timeout(d *time.Duration) bool { return p.duration("timeout", d) }
+// Times parses timeout="30s" or save="10s" among the keywords of a field, if one of them comes next.
+func (p *Parser[P]) Times(timeout, save *time.Duration) bool {
+	return p.duration("timeout", timeout) || p.duration("save", save)
+}
 
 // Traits has the members of do.Traits.
 type Traits struct {
@@ -143,6 +145,8 @@ type Traits struct {
 	Private    bool
 	AutoDelete time.Duration
 	Subclasses bool
+	Persistent bool
+	Paged      time.Duration
 }
 
 // Traits parses the words between the head of a class and its fields.
@@ -155,7 +159,9 @@ func (p *Parser[P]) Traits() (t Traits) {
 			t.Private = true
 		case p.Accept("subclasses"):
 			t.Subclasses = true
-		case !p.duration("autodelete", &t.AutoDelete):
+		case p.Accept("persistent"):
+			t.Persistent = true
+		case !p.duration("autodelete", &t.AutoDelete) && !p.duration("paged", &t.Paged):
 			return t
 		}
 	}

@@ -65,6 +65,7 @@ type AI struct {
 	restorer   restorer
 	mistakes   mistakes
 	farGrids   farGrids
+	unstored   unstored
 }
 
 // NewAI makes an AI. Start makes it join.
@@ -81,7 +82,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),
 	}
 	a.lastWrites = lastWrites{a: a, byID: make(map[do.ID]*objectWrites), words: make(map[do.ID]do.Version)}
-	a.LastWriter = &a.lastWrites
+	a.LastWriter, a.unstored = &a.lastWrites, make(unstored)
 	a.role = role{a: a, process: a.channel}
 	if ac.Role != "" {
 		a.role.ai = RoleChannel(ac.Role)
@@ -286,6 +287,10 @@ func (a *AI) handle(m wire.Message) {
 		a.view.receiveZones(b)
 	case *wire.ZoneEntries:
 		a.view.receiveEntries(b)
+	case *wire.ZonePaged:
+		a.send(do.ObjectChannel(b.At.Parent), b)
+	case *wire.ZoneState:
+		a.receiveZoneState(b)
 	case *wire.AskLastWord:
 		a.lastWrites.askLastWord(b)
 	case *wire.AIEntered:

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ func (cs *creations) Create(target any, p Place) error {
 	if err != nil {
 		return fmt.Errorf("repository: create: %w", err)
 	}
-	id := p.ID
+	id := cmp.Or(p.ID, a.InsertedAs(in.Object()))
 	if id.IsZero() {
 		if id, err = cs.newID(p); err != nil {
 			return err
@@ -58,6 +59,12 @@ func (cs *creations) Create(target any, p Place) error {
 		return fmt.Errorf("repository: create: %w", err)
 	}
 	m := slices.Clone(a.Builder.Map())
+	if err = a.Put(nil, p.At); err == nil {
+		err = cs.createRow(id, class, p)
+	}
+	if err != nil {
+		return fmt.Errorf("repository: create %s: %w", class, err)
+	}
 	o := cs.newRecord(id, class, p, m)
 	o.Attach(in, b)
 	in.MarkSaved()
@@ -120,11 +127,13 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 	if o.AI = p.AI; o.AI.IsZero() && !p.NoAI {
 		o.AI = a.channel
 	}
-	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI {
+	if o.Owner = p.Owner; o.Owner.IsZero() && !p.NoAI && !class.ComesWithZone() {
 		o.Owner = a.channel
 	}
 	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
-	o.StartInputs()
+	if o.StartInputs(); o.Runs {
+		a.ExpectZones(id, class, true)
+	}
 	for _, f := range class.Stored() {
 		if v, ok := m.Get(f.Number); ok {
 			o.Values[f.Slot] = bytes.Clone(v)
@@ -249,6 +258,11 @@ func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, er
 
 // Insert has a row created with the db fields of target, together with what else the running handler does.
 func (cs *creations) Insert(target any) (do.ID, error) {
+	in, err := do.Bind(target)
+	if err == nil && cs.a.Objects[in.Object().ID()] != nil && cs.a.Does(repository.OpCreate, in.Object().ID()) { // the State takes the values from the creation
+		o := cs.a.Objects[in.Object().ID()]
+		return o.ID, cs.a.InsertRow(o.ID, o.Class, fields.EmptyMap(), nil)
+	}
 	class, values, err := cs.rowOf(target)
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: insert: %w", err)
@@ -258,7 +272,7 @@ func (cs *creations) Insert(target any) (do.ID, error) {
 	}
 	id, err := cs.newID(Place{})
 	if err == nil {
-		err = cs.a.InsertRow(id, class, values)
+		err = cs.a.InsertRow(id, class, values, in.Object())
 	}
 	if err != nil {
 		return do.ID{}, fmt.Errorf("repository: insert %s: %w", class, err)

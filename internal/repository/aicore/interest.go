@@ -33,6 +33,7 @@ type zoneView struct {
 	watchedBelow map[do.ID]int // number of watched locations by parent, whose children channel announces its end (rule 123)
 	openings     []*opening
 	unsubscribed bool // the director has forgotten the subscriptions
+	holds        bool // the holds of its interests are going to be repeated
 	reopens      bool // see reopenSoon
 }
 
@@ -166,6 +167,10 @@ func (v *zoneView) open(parent do.ID, zones []do.Zone, refresh bool) {
 		v.askMissing(p)
 		p.timer = v.a.Timers.Add(end, 0, func() {
 			v.askMissing(p) // late answers are still shown
+			if p.asked && !p.last && v.holds {
+				v.opened(p, &wire.Error{Code: wire.CodeAsleep})
+				return
+			}
 			v.opened(p, nil)
 		})
 	})
@@ -183,6 +188,7 @@ func (v *zoneView) subscribed(context uint32) {
 		return
 	}
 	p.asked = true
+	v.hold(p.parent, p.zones)
 	v.a.send(do.ObjectChannel(p.parent), &wire.GetZonesObjects{Context: context, Parent: p.parent, Zones: p.zones})
 }
 

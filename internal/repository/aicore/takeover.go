@@ -153,6 +153,9 @@ func (a *AI) takeEntry(e *wire.Entry, as fields.Relation, mark func(o *repositor
 }
 
 func (a *AI) receiveEnterAI(e *wire.Entry) {
+	if class := a.ClusterSchema.ByNumber(e.Class); class != nil {
+		a.ExpectZones(e.DO, class, false)
+	}
 	if o := a.reloads.brought(e); o != nil {
 		a.mistakes.reportOverlooked(o)
 	}
@@ -172,6 +175,7 @@ func (a *AI) receiveChangingAI(b *wire.ChangingAI) {
 		return
 	}
 	o.Runs, o.RanBefore, o.AI = false, true, b.New
+	a.ForgetZones(o.ID)
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
 }

@@ -24,7 +24,8 @@ func (a *AI) SendWrite(w *repository.Write) {
 		a.Writes.Refuse(w, repository.Refusal{Err: a.failure})
 		return
 	}
-	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && !w.HasRows() && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
+	a.unstored.note(a, w)
+	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && w.Ops[0].Kind < repository.OpInsert && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
 		a.writeOne(w, &w.Ops[0])
 		return
 	}
@@ -51,6 +52,8 @@ func (a *AI) SendWrite(w *repository.Write) {
 			step.Kind, step.Location = wire.OpMove, p.To
 		case repository.OpDelete:
 			step.Kind = wire.OpDelete
+		case repository.OpZone:
+			step.Kind, step.Had, step.Location, step.Class = wire.OpZone, uint32(p.Row), p.To, p.Class
 		case repository.OpCreate:
 			step.Kind, step.Fields, step.Location = wire.OpCreate, p.Fields, p.To
 			step.Class, step.AI, step.Owner = p.Object.Class.Number(), p.Object.AI, p.Object.Owner
@@ -144,7 +147,7 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 	case repository.OpMove:
 		a.post(w, to, &wire.SetLocation{Context: w.Context, DO: p.Object.ID, Location: p.To})
 	case repository.OpDelete:
-		a.post(w, to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID})
+		a.post(w, to, &wire.DeleteRAM{Context: w.Context, DO: p.Object.ID, Erase: p.CreatesOrErases()})
 	case repository.OpCreate:
 		a.post(w, to, &wire.Create{Context: w.Context, DO: p.Object.ID, Class: p.Object.Class.Number(), Location: p.To, AI: p.Object.AI, Owner: p.Object.Owner, Fields: p.Fields})
 		a.creations.sent(w)

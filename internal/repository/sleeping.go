@@ -1,0 +1,322 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// The AI of a parent is told when all that is stored in a zone is in memory, and before that stops being so. A handler that looks into
+// another zone is undone, and runs again when the zone is awake. So nothing is decided by half a zone.
+
+// parentZones is what an AI knows about the zones of a parent that it runs.
+type parentZones struct {
+	loading bool               // the parent is not paged, and its children are not all there yet
+	awake   map[do.Zone]bool   // of a paged one
+	hooks   map[do.Zone]uint32 // the turns of the hooks that have been started
+	waiting []*Write           // stand for the zones that handlers wait for, which are the locations of their ops
+}
+
+// zoneHolder is the port of an AI.
+type zoneHolder interface {
+	// HoldZones wakes some zones.
+	HoldZones(parent do.ID, zones []do.Zone)
+}
+
+const (
+	// wakePatience is how long a handler waits for zones, in all.
+	wakePatience = 5 * time.Second
+	// MostZonesAtOnce is how many zones one look may wake.
+	MostZonesAtOnce = 1024
+)
+
+func (s *State) zonesOf(parent do.ID) *parentZones {
+	if s.zones[parent] == nil {
+		if s.zones == nil {
+			s.zones = make(map[do.ID]*parentZones)
+		}
+		s.zones[parent] = &parentZones{awake: make(map[do.Zone]bool), hooks: make(map[do.Zone]uint32)}
+	}
+	return s.zones[parent]
+}
+
+// Awake reports whether all that is stored at a location is in memory. It is true below the parents that this side does not run.
+func (s *State) Awake(at do.Location) bool {
+	z := s.zones[at.Parent]
+	if z == nil {
+		return true
+	}
+	if parent := s.Objects[at.Parent]; parent != nil && parent.Class.Traits().Paged != 0 {
+		return z.awake[at.Zone] || !parent.Runs
+	}
+	return !z.loading
+}
+
+// ExpectZones is called when this side begins to run an object. created says that it is making it, so that its State cannot be asked yet.
+func (s *State) ExpectZones(id do.ID, class *do.Class, created bool) {
+	if class.Traits().Paged != 0 {
+		s.zonesOf(id)
+		return
+	}
+	if !id.IsWellKnown() || s.ClusterSchema.Class(do.PlaceMark) == nil {
+		return
+	}
+	if s.zonesOf(id).loading = true; !created {
+		s.askLoaded(id, s.zones[id])
+	}
+}
+
+// askLoaded asks whether all children of a well-known parent are there, until they are.
+func (s *State) askLoaded(id do.ID, z *parentZones) {
+	if s.zones[id] == z {
+		s.port.(zoneHolder).HoldZones(id, nil)
+		s.Timers.After(time.Duration(wire.HoldEvery), func() { s.askLoaded(id, z) })
+	}
+}
+
+// ForgetZones is called when this side does not run an object any more.
+func (s *State) ForgetZones(parent do.ID) {
+	if z := s.zones[parent]; z != nil {
+		delete(s.zones, parent)
+		s.letWaitingGo(z)
+	}
+}
+
+// letWaitingGo ends the waits for zones that are awake now.
+func (s *State) letWaitingGo(z *parentZones) {
+	z.waiting = slices.DeleteFunc(z.waiting, func(w *Write) bool {
+		if !w.Settled && !slices.ContainsFunc(w.Ops, func(p Op) bool { return !s.Awake(p.To) }) {
+			w.endWait(nil)
+		}
+		return w.Settled
+	})
+}
+
+func (w *Write) endWait(err error) {
+	if !w.Settled {
+		w.Settled = true
+		for _, done := range w.Done {
+			done(err)
+		}
+	}
+}
+
+// ZoneChanged takes the news of a zone, and runs the hook that it asks for. refused sends the answer of a hook that has failed.
+func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
+	parent := s.Objects[b.At.Parent]
+	if !b.Whole && (parent == nil || !parent.Runs) {
+		return
+	}
+	z := s.zonesOf(b.At.Parent)
+	switch {
+	case b.Whole && (b.Phase == wire.ZoneAwake || b.Phase == wire.ZoneAsleep):
+		s.ForgetZones(b.At.Parent)
+	case b.Whole && !z.loading:
+		if z.loading = true; b.At.Parent.IsWellKnown() { // the State's successor does not know that it has asked
+			s.askLoaded(b.At.Parent, z)
+		}
+	case b.Whole:
+	case b.Phase == wire.ZoneAwake:
+		z.awake[b.At.Zone] = true
+	default:
+		delete(z.awake, b.At.Zone)
+	}
+	if b.Turn != 0 && z.hooks[b.At.Zone] != b.Turn {
+		z.hooks[b.At.Zone] = b.Turn
+		parent.GenerateNow()
+		s.Spawn(s.zoneHook(parent, z, *b, refused))
+	}
+	s.letWaitingGo(z)
+}
+
+// zoneHook returns the handler of a hook. Its answer leaves with what it does, so it counts once, whichever process runs it.
+func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refused func()) *Activity {
+	a := &Activity{Object: parent, What: "OnZoneWake", zone: &b}
+	answer := Op{Kind: OpZone, Object: &Object{s: s, profile: profile{ID: b.DO, Class: parent.Class}}, Row: uint64(b.Turn), To: b.At, Class: wire.AnyClass}
+	switch b.Phase {
+	case wire.ZoneGenerating:
+		a.What, answer.Class = "OnZoneGenerate", s.ClusterSchema.Class(do.PlaceMark).Number()
+	case wire.ZoneClosing:
+		a.What = "OnZoneSleep"
+	}
+	a.Task = func(ctx context.Context) error {
+		if z.hooks[b.At.Zone] != b.Turn || !parent.Runs || !s.zoneStill(&b) {
+			return nil
+		}
+		if a.ops = append(a.ops, answer); parent.Behaviour == nil {
+			return nil
+		}
+		return parent.Behaviour.ZoneHook(ctx, parent.Instance, a.What, b.At.Zone)
+	}
+	a.After = func(err error) {
+		if z.hooks[b.At.Zone] == b.Turn {
+			delete(z.hooks, b.At.Zone)
+		}
+		if err == nil || errors.Is(err, ErrClosed) || errors.Is(err, wire.CodeGone) {
+			return
+		}
+		if b.Phase == wire.ZoneGenerating {
+			err = fmt.Errorf("%w. The zone stays closed, and the hook is tried again", err)
+		} else {
+			refused()
+		}
+		s.Report(a.failed(fmt.Errorf("zone %s: %w", b.At, err)))
+	}
+	return a
+}
+
+// zoneStill reports whether a zone is still awake, if its hook was asked for in that phase.
+func (s *State) zoneStill(b *wire.ZoneState) bool { return b.Phase != wire.ZoneAwake || s.Awake(b.At) }
+
+// errGenerateWaits keeps a zone from being generated in part.
+var errGenerateWaits = errors.New("OnZoneGenerate cannot wait: all that it creates is one transaction")
+
+// mayWait returns why a handler cannot wait, apart from being a tick.
+func (a *Activity) mayWait() error {
+	if a.zone != nil && a.zone.Phase == wire.ZoneGenerating {
+		return errGenerateWaits
+	}
+	return nil
+}
+
+// sees reports whether the running handler may act on a location. a may be nil.
+func (s *State) sees(at do.Location) bool {
+	a := s.running()
+	return s.Awake(at) || a != nil && a.zone != nil && a.zone.At == at
+}
+
+// asleepError is the error of a handler that needs some zones of a parent.
+type asleepError struct {
+	parent do.ID
+	zones  []do.Zone
+}
+
+func (e *asleepError) Error() string {
+	return fmt.Sprintf("zone %s is not awake. A handler that has waited before, or has just created the parent, calls WakeZones first",
+		do.Location{Parent: e.parent, Zone: e.zones[0]})
+}
+
+func (*asleepError) Unwrap() error { return &wire.Error{Code: wire.CodeAsleep} }
+
+// asleep returns those of some zones that the running handler may not act on, or nil.
+func (s *State) asleep(parent do.ID, zones []do.Zone) *asleepError {
+	if s.zones[parent] == nil {
+		return nil
+	}
+	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return s.sees(do.Location{Parent: parent, Zone: z}) })
+	if len(zones) == 0 {
+		return nil
+	}
+	return &asleepError{parent, zones}
+}
+
+// look has the running handler run again if some zones are not awake, whatever it returns. Ticks and the hooks of zones only see less: a
+// hook that woke its neighbors would wake the whole map.
+func (s *State) look(parent do.ID, zones []do.Zone) {
+	if a, e := s.running(), s.asleep(parent, zones); e != nil && a != nil && a.tick == nil && a.zone == nil && a.stale == nil {
+		a.stale = fmt.Errorf("repository: %w", e)
+	}
+}
+
+// Put is called before the running handler brings an object to a location. Any arrival wakes a zone, so a handler that cannot run again
+// may go on. A client's object holds its zone anyway.
+func (s *State) Put(o *Object, at do.Location) error {
+	a, e := s.running(), s.asleep(at.Parent, []do.Zone{at.Zone})
+	switch parent := s.Objects[at.Parent]; {
+	case e == nil || a == nil || parent == nil || parent.Class.Traits().Paged == 0:
+	case a.zone != nil:
+		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What, e.Unwrap())
+	case a.tick != nil && (o == nil || o.Owner.Kind != do.KindSession):
+		s.port.(zoneHolder).HoldZones(e.parent, e.zones)
+		return reportedError{fmt.Errorf("zone %s: %w", at, e.Unwrap())} // nothing is wrong, so it is not logged
+	case a.tick == nil && a.repeatable() && parent.Creating == nil:
+		s.look(e.parent, e.zones)
+	}
+	return nil
+}
+
+// awaitZones wakes some zones, and returns a write that stands for the wait.
+func (s *State) awaitZones(e *asleepError, until int64) *Write {
+	w, z := new(Write), s.zonesOf(e.parent)
+	for _, zone := range e.zones {
+		w.Ops = append(w.Ops, Op{To: do.Location{Parent: e.parent, Zone: zone}})
+	}
+	z.waiting = append(z.waiting, w)
+	var hold func()
+	hold = func() {
+		if s.letWaitingGo(z); s.now >= until {
+			w.endWait(e)
+		}
+		if !w.Settled {
+			s.port.(zoneHolder).HoldZones(e.parent, e.zones)
+			s.Timers.Add(min(until, s.now+wire.HoldEvery), 0, hold)
+		}
+	}
+	s.Timers.Add(s.now, 0, hold)
+	s.port.(zoneHolder).HoldZones(e.parent, e.zones)
+	return w
+}
+
+// waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
+func (a *Activity) waitsForZones(e *asleepError) bool {
+	if a.wakeUntil == 0 {
+		a.wakeUntil = a.s.now + int64(wakePatience)
+	}
+	if a.s.Objects[e.parent] == nil || a.s.now >= a.wakeUntil || len(e.zones) > MostZonesAtOnce {
+		return false
+	}
+	a.blameless++
+	a.putOff(a.s.awaitZones(e, a.wakeUntil))
+	return true
+}
+
+// WakeZones waits until some zones are awake. It is a save point.
+func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) error {
+	a, err := s.Scheduler.Handler()
+	if err == nil {
+		err = a.SavePoint()
+	}
+	if len(zones) == 0 {
+		zones = []do.Zone{0}
+	}
+	switch o, e := s.Objects[parent], s.asleep(parent, zones); {
+	case err != nil:
+	case o == nil || !o.Runs:
+		err = fmt.Errorf("%w: this process does not run it; AddInterest wakes the zones of others", ErrNoObject)
+	case len(zones) > MostZonesAtOnce:
+		err = fmt.Errorf("%w: the limit is %d zones", &wire.Error{Code: wire.CodeOverload}, MostZonesAtOnce)
+	case e != nil:
+		wait := &Waiter{what: "wake zones of " + parent.String(), ctx: ctx}
+		w := s.awaitZones(e, s.Deadline(ctx))
+		w.Done = append(w.Done, func(err error) {
+			if err != nil {
+				err = e.Unwrap()
+			}
+			s.Scheduler.wake(wait, nil, err)
+		})
+		_, err = s.Scheduler.await(wait, endOfTime)
+	}
+	if err != nil {
+		return fmt.Errorf("repository: wake zones of %s: %w", parent, err)
+	}
+	return nil
+}
+
+// cellsAround returns the cells of a grid that a circle touches, with the objects that have left theirs by less than the hysteresis. It
+// stops at one more than MostZonesAtOnce.
+func cellsAround(g do.Grid, x, y, radius float64) (zones []do.Zone) {
+	cell := func(v float64, n int32) int32 { return int32(max(0, min(v/g.Cell, float64(n-1)))) }
+	left, top := g.Centre(g.Start)
+	x, y, radius = x-left+g.Cell/2, y-top+g.Cell/2, radius+g.Hysteresis
+	for row := cell(y-radius, g.Rows); row <= cell(y+radius, g.Rows); row++ {
+		for col := cell(x-radius, g.Cols); col <= cell(x+radius, g.Cols) && len(zones) <= MostZonesAtOnce; col++ {
+			zones = append(zones, g.Start+do.Zone(row)*do.Zone(g.Cols)+do.Zone(col))
+		}
+	}
+	return zones
+}

@@ -1,0 +1,297 @@
+package stateserver
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// zoneReads is this State's part in waking a zone, putting it to sleep, and sweeping below a deleted parent. Each State reads the zone, and
+// takes the rows of its own partitions. So it alone has to know whether a row is current: it is, unless the State has had anything to
+// do with it since it asked. Then it waits until that is over, and reads again.
+type zoneReads struct {
+	*world
+	state *State // activates, unloads and erases
+
+	open      []*zoneRead
+	byContext map[uint32]*zoneRead // of the questions to the database
+	scanned   bool                 // the tombstones of earlier States have been read
+	scanAt    int64
+}
+
+// zoneRead is an order that is being done. With a zero location it looks for tombstones.
+type zoneRead struct {
+	wire.PageZone
+	asker   do.Channel
+	next    []*wire.DBSelect          // the pages to ask for, one for each class
+	asked   map[uint32]*wire.DBSelect // those without an answer
+	until   int64                     // then they count as lost
+	touched map[do.ID]struct{}        // rows that may have been written since they were asked for
+	waits   []do.ID                   // it goes on when these have settled
+	again   bool                      // a row was left out
+	entered bool                      // it has activated objects for a parent in another State
+	rows    int
+	answer  wire.ZonePaged
+}
+
+const (
+	// pageRows is how many rows of a class are asked for at once. They are activated in one Step.
+	pageRows = 500
+	// mostZoneRows is the most persistent objects in a zone of a paged parent.
+	mostZoneRows = 100_000
+)
+
+// errNotLoaded is wrapped by errors about rows that cannot become objects.
+var errNotLoaded = errors.New("not loaded")
+
+// handle handles a PageZone.
+func (zr *zoneReads) handle(m *wire.Message, b *wire.PageZone, out *wire.Outbox) {
+	s := zr.state
+	switch {
+	case b.Phase == wire.ZoneQueued:
+		s.paging.lost(b.At, out)
+		return
+	case m.From == s.self && m.To[0].Kind != do.KindObject: // it has had that by the loopback
+		return
+	case !s.hasPlaces: // the order is repeated
+		s.askSchema(out)
+		return
+	case slices.ContainsFunc(zr.open, func(r *zoneRead) bool { return r.PageZone == *b && (len(r.asked) == 0 || r.until > zr.now) }):
+		return
+	}
+	sweeps := b.Phase == wire.ZoneSweeping
+	zr.cancel(func(r *zoneRead) bool { return r.At == b.At && (r.Phase == wire.ZoneSweeping) == sweeps })
+	r := &zoneRead{PageZone: *b, asker: m.From}
+	if b.Phase != wire.ZoneLoading {
+		zr.unload(b, m.From, out)
+	}
+	if zr.open = append(zr.open, r); b.Phase != wire.ZoneUnloading {
+		zr.begin(r)
+	}
+}
+
+// unload takes the objects of a zone out of memory, except for players who have just come. These wake it again.
+func (zr *zoneReads) unload(b *wire.PageZone, from do.Channel, out *wire.Outbox) {
+	s := zr.state
+	var members []*object
+	if f := zr.families[b.At.Parent]; f != nil && b.Whole {
+		members = f.children()
+	} else if p := zr.places[b.At]; p != nil {
+		members = slices.Clone(p.ordered())
+	}
+	for _, o := range members {
+		if zr.objects[o.id] == o && (!b.Whole || o.class.comesWithZone) && !s.autoDeletes.visit(&wire.FindPlayers{DOs: []do.ID{o.id}}).Found {
+			s.remove(o, from, removal{tellParent: true, unloaded: true, asleep: true}, out)
+		}
+	}
+	if c := s.closures.byRoot[markID(b.At.Parent, b.At.String())]; c != nil {
+		for _, id := range c.ids {
+			if zr.objects[id] != nil { // it has left the zone since it was closed
+				s.closures.reborn(id)
+			}
+		}
+	}
+}
+
+// begin begins to read all rows. The database does not know yet of some that have been unloaded there.
+func (zr *zoneReads) begin(r *zoneRead) {
+	s := zr.state
+	where := wire.DBCondition{Field: do.PlaceField, Is: wire.Prefix}
+	place := r.At.Parent.String() + "/"
+	switch {
+	case r.At.IsZero():
+		place = deleted
+	case !r.Whole:
+		where.Is, place = wire.Equal, r.At.String()
+	}
+	where.Value, r.again, r.rows = placePair(place).Value, false, 0
+	for _, k := range s.classes {
+		if !k.comesWithZone || r.At.IsZero() && k.number != s.markClass {
+			continue
+		}
+		q := &wire.DBSelect{Class: k.number, Where: []wire.DBCondition{where}, Limit: pageRows}
+		if where.Is == wire.Prefix {
+			q.Order = []wire.DBOrder{{Field: do.PlaceField}}
+		}
+		r.next = append(r.next, q)
+	}
+	for _, w := range s.rows.dirtyRows() {
+		value, _ := w.unwritten(do.PlaceField)
+		if at := placeOf(value); w.gone && (at == place || where.Is == wire.Prefix && strings.HasPrefix(at, place)) {
+			r.waits = append(r.waits, w.id)
+			s.rows.hurry(w)
+		}
+	}
+}
+
+// cancel ends some reads without an answer.
+func (zr *zoneReads) cancel(which func(*zoneRead) bool) {
+	zr.open = slices.DeleteFunc(zr.open, func(r *zoneRead) bool {
+		if !which(r) {
+			return false
+		}
+		for context := range r.asked {
+			delete(zr.byContext, context)
+		}
+		return true
+	})
+}
+
+// touch notes that the row of an object may have been written.
+func (e *env) touch(id do.ID) {
+	for _, r := range *e.reading {
+		if len(r.asked) > 0 {
+			r.touched[id] = struct{}{}
+		}
+	}
+}
+
+// settled reports whether nothing is under way about a row, or below its object.
+func (zr *zoneReads) settled(id do.ID) bool {
+	s := zr.state
+	if zr.objects[id] != nil {
+		z := s.paging.byParent[id][0]
+		return z == nil || !z.Whole
+	}
+	return s.rows.all[id] == nil && s.waits.lines[id] == nil && (s.paging.byID[id] == nil || !s.paging.byID[id].Whole)
+}
+
+// step lets each read go on that can, and reports whether one has ended.
+func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
+	s := zr.state
+	if !zr.scanned && zr.now >= zr.scanAt && s.images.serves && !s.images.partial {
+		if s.partitions == 0 {
+			s.askSchema(out) // the answer says how many there are, and is asked for until it comes
+		}
+		zr.scanAt = zr.now + int64(zr.cfg.AnswerTimeout)
+		zr.handle(&wire.Message{}, &wire.PageZone{Phase: wire.ZoneLoading}, out)
+	}
+	zr.cancel(func(r *zoneRead) bool {
+		if len(r.asked) > 0 {
+			return false
+		}
+		for n := len(r.waits); n > 0 && zr.settled(r.waits[n-1]); n-- {
+			r.waits = r.waits[:n-1]
+		}
+		if len(r.waits)+len(r.next) == 0 && r.again {
+			zr.begin(r)
+		}
+		switch {
+		case len(r.waits) > 0:
+		case len(r.next) > 0:
+			zr.ask(r, out)
+		case r.At.IsZero():
+			zr.scanned = true
+			return true
+		default:
+			r.answer.Order, r.answer.At, r.answer.Partitions = r.Order, r.At, zr.cfg.Partitions
+			if ended = true; r.entered && !r.AI.IsZero() {
+				out.SendTo(r.AI, zr.self, &r.answer)
+			} else if r.Order != 0 {
+				s.post.send(&r.answer, out, do.ObjectChannel(r.At.Parent))
+			}
+			return true
+		}
+		return false
+	})
+	return ended
+}
+
+// ask asks for the next pages. The database role reads them in one transaction.
+func (zr *zoneReads) ask(r *zoneRead, out *wire.Outbox) {
+	r.asked, r.touched, r.until = make(map[uint32]*wire.DBSelect), make(map[do.ID]struct{}), zr.now+int64(zr.cfg.AnswerTimeout)
+	for _, q := range r.next {
+		q.Context = zr.newContext()
+		r.asked[q.Context], zr.byContext[q.Context] = q, r
+		out.SendTo(database, zr.self, q)
+	}
+	r.next = nil
+}
+
+// refused ends the read of a question that has failed. Its order is repeated.
+func (zr *zoneReads) refused(context uint32) {
+	failed := zr.byContext[context]
+	zr.cancel(func(r *zoneRead) bool { return r == failed })
+	if failed != nil && failed.At.IsZero() {
+		zr.scanAt = zr.now + repeatOrder
+	}
+}
+
+// found takes a page of rows. The error is about the first one that cannot be loaded; it stays in the database.
+func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
+	r := zr.byContext[b.Context]
+	if r == nil {
+		return nil
+	}
+	for i := range b.Objects {
+		if row := &b.Objects[i]; zr.mine(row.DO) {
+			err = cmp.Or(err, zr.take(r, row, out))
+		}
+	}
+	q := *r.asked[b.Context]
+	delete(r.asked, b.Context)
+	delete(zr.byContext, b.Context)
+	switch r.rows += len(b.Objects); {
+	case r.rows > mostZoneRows && !r.Whole:
+		r.next, r.again, r.answer.TooLarge = nil, false, true
+		return fmt.Errorf("stateserver: zone %s is %w: it has more than %d persistent objects", r.At, errNotLoaded, mostZoneRows)
+	case len(b.Objects) == pageRows:
+		last := &b.Objects[pageRows-1]
+		if q.After = last.DO; q.Order != nil {
+			place, _ := last.Fields.Get(do.PlaceField)
+			q.Order = []wire.DBOrder{{Field: do.PlaceField, Value: place}}
+		}
+		r.next = append(r.next, &q)
+	}
+	return err
+}
+
+// take activates or erases one row.
+func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) error {
+	s, k := zr.state, zr.state.class(row.Class)
+	value, _ := row.Fields.Get(do.PlaceField)
+	_, touched := r.touched[row.DO]
+	switch parent, err := do.ParseID(strings.TrimPrefix(placeOf(value), deleted)); {
+	case r.At.IsZero() && err == nil && !touched && s.rows.all[row.DO] == nil:
+		s.paging.sweep(parent)
+		return nil
+	case row.Class == s.markClass && r.Phase == wire.ZoneLoading:
+		r.answer.Generated = true
+		return nil
+	case zr.objects[row.DO] != nil:
+		return nil
+	case touched || !zr.settled(row.DO):
+		r.again, r.waits = true, append(r.waits, row.DO)
+		if w := s.rows.all[row.DO]; w != nil {
+			s.rows.hurry(w)
+		}
+		return nil
+	}
+	_, parent := row.Fields.Get(do.ParentField)
+	if r.Phase == wire.ZoneSweeping {
+		s.erase(row.DO, k, parent)
+		tomb, _ := tombstone(row.DO)
+		r.waits = append(r.waits, tomb, row.DO)
+		return nil
+	}
+	at, err := do.ParseLocation(placeOf(value))
+	if err != nil {
+		return fmt.Errorf("stateserver: the row of %s %s is %w: %w", k.Name(), row.DO, errNotLoaded, err)
+	}
+	o, _, err := s.objectOf(k, row.DO, row.Row, row.Fields, fields.EmptyMap())
+	if err != nil {
+		return fmt.Errorf("stateserver: the row of %s %s is %w: %w", k.Name(), row.DO, errNotLoaded, err)
+	}
+	r.entered, s.moves.walked = !zr.mine(at.Parent), map[do.ID]do.Channel{at.Parent: r.AI}
+	s.addObject(o, at, do.Channel{}, zr.self, out)
+	if s.moves.walked = nil; parent {
+		r.waits = append(r.waits, row.DO)
+	}
+	return nil
+}
