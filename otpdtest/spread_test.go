@@ -221,6 +221,24 @@ func TestASpreadTickNeverStoresWhatItMayNotChange(t *testing.T) {
 	}
 }
 
+func TestMistakesInAVisitAreNotHiddenOrHalfDone(t *testing.T) {
+	inProduction(t, 2, func(t *testing.T, f *flock) {
+		f.each(func(ctx context.Context, s *Sheep, _ time.Duration) error {
+			if s.ID() == f.ids[1] {
+				panic("boom")
+			}
+			return f.game.CreateWait(ctx, do.New[Sheep](), ai.Place{At: pasture(0)})
+		})
+		f.Advance(3 * period)
+		require.Contains(t, f.log.String(), "a tick cannot wait")
+		require.Contains(t, f.log.String(), "boom")
+		f.Do(f.game, func(context.Context) error {
+			require.Len(t, ai.FindAll[Sheep](f.game), 2)
+			return nil
+		})
+	})
+}
+
 func TestActivateAllTakesPagesAndSkipsWhatIsActive(t *testing.T) {
 	f := newFlock(t, 0)
 	f.Do(f.game, func(context.Context) (err error) {

@@ -44,6 +44,7 @@ type waiting struct {
 	ids     []do.ID // the objects whose lines it is in
 	turn    uint64  // from 1, in order of arrival; 0 if it caused a block
 	forWord bool    // it waits for a last word
+	stuckAt int     // the index in ids of the line in which it was last found waiting
 }
 
 // block is the reason why some objects do not take messages.
@@ -181,7 +182,7 @@ func (w *waits) add(m *wire.Message, forWord bool) (code wire.Code, text string)
 // queue puts m at the end of the lines of some objects.
 func (w *waits) queue(m *wire.Message, ids []do.ID, forWord bool) {
 	w.turns++
-	added := &waiting{*m, ids, w.turns, forWord}
+	added := &waiting{Message: *m, ids: ids, turn: w.turns, forWord: forWord}
 	w.note(ids[0])
 	for _, id := range ids {
 		l := w.line(id)
@@ -310,12 +311,14 @@ func (w *waits) nextOf(b *block) *waiting {
 	return first
 }
 
-// isFirst reports whether a message is first in all of its lines and none of its objects has a block other than b.
+// isFirst reports whether a message is first in all of its lines and none of its objects has a block other than b. It begins with
+// the line in which it waited last: after a restart a message waits for all stored objects, and is looked at for each that is loaded.
 func (w *waits) isFirst(m *waiting, b *block) bool {
-	for _, id := range m.ids {
-		if l := w.lines[id]; l.first() != m || l.block != nil && l.block != b {
+	for range m.ids {
+		if l := w.lines[m.ids[m.stuckAt]]; l.first() != m || l.block != nil && l.block != b {
 			return false
 		}
+		m.stuckAt = (m.stuckAt + 1) % len(m.ids)
 	}
 	return true
 }

@@ -48,7 +48,7 @@ const (
 func TickEach[T any](s *State, period time.Duration, fn func(ctx context.Context, object *T, dt time.Duration) error) *Timer {
 	l := &loop{ticker: s.newTicker(funcName(fn), period), timer: &Timer{game: &timerOfGame{s: s}}, loose: ofType[T](s)}
 	slices.SortFunc(l.loose, func(a, b *Object) int { return cmp.Compare(a.attached, b.attached) }) // as they lie in memory
-	l.skims, s.skimmer = !s.Config.Dev, l.ticker
+	l.skims = !s.Config.Dev
 	l.has = func(set objectSet) bool { return listed[T](s, set) }
 	l.visit = func(ctx context.Context, o *Object, dt time.Duration) error {
 		t, _ := do.As[T](o.Instance.Target())
@@ -127,7 +127,7 @@ func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 			o.UndoSuspect()
 			l.failed(o, s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))
 			if l.skims && len(a.ops)+len(a.used) == 0 && o.Instance.Unchanged() {
-				o.stray.skimmed = true
+				o.stray.skimmed = l.ticker
 			} else {
 				a.sendTick()
 			}
@@ -226,7 +226,7 @@ func (a *Activity) skims() bool { return a.inTick() && a.tick.skims }
 func (o *Object) skim() (m fields.Map, ok bool) {
 	b := &o.s.Builder
 	b.Reset()
-	o.stray.skimmed, o.s.ordinary, ok = true, o.s.ordinary[:0], len(o.Instance.Removed(nil)) == 0
+	o.stray.skimmed, o.s.ordinary, ok = o.s.running().tick, o.s.ordinary[:0], len(o.Instance.Removed(nil)) == 0
 	o.Instance.Skim(func(f *do.Field, value []byte, err error) { ok = ok && err == nil && b.Add(f.Number, value) == nil })
 	if !ok || b.Len() == 0 {
 		return nil, ok
@@ -237,10 +237,11 @@ func (o *Object) skim() (m fields.Map, ok bool) {
 
 // undoSkimmed undoes the changes that such a tick has not seen, and reports whether there were any.
 func (o *Object) undoSkimmed() bool {
-	if !o.stray.skimmed || o.s.running().skims() {
+	by := o.stray.skimmed
+	if by == nil || o.s.running().skims() {
 		return false
 	}
-	o.stray.skimmed = false
+	o.stray.skimmed = nil
 	var changed []*do.Field
 	o.Instance.EachChanged(func(f *do.Field, _ []byte, _ error) {
 		if needsAtomic(f) {
@@ -249,7 +250,7 @@ func (o *Object) undoSkimmed() bool {
 	})
 	for _, f := range changed {
 		o.Instance.UndoField(f.Number)
-		o.s.skimmer.report(o, f, fmt.Errorf("repository: undid a change of %s of %s: %w: change db fields inside ai.Atomic; "+
+		by.report(o, f, fmt.Errorf("repository: undid a change of %s of %s: %w: change db fields inside ai.Atomic; "+
 			"in other handlers, Find the object first", f, o.ID, ErrTick))
 	}
 	return changed != nil

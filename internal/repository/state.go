@@ -87,7 +87,6 @@ type State struct {
 	strays        strays
 
 	spreads    []*spread
-	skimmer    *ticker    // reports what skimming ticks have changed and must not
 	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	TickCounts TickCounts
 	health     health

@@ -39,8 +39,8 @@ type strayQueue struct {
 type strayEntry struct {
 	queue    *strayQueue // nil: the object is not tracked
 	element  *list.Element
-	failures uint64 // strays.failures when the object was last compared
-	skimmed  bool   // a tick may have changed fields that it did not look at: see spread.go
+	failures uint64  // strays.failures when the object was last compared
+	skimmed  *ticker // the last tick that may have changed fields that it did not look at: see spread.go
 }
 
 const (
@@ -202,7 +202,7 @@ func (o *Object) UndoSuspect() bool {
 // handler's or the running one's. So it is undone, and the running handler is repeated. Code that cannot be repeated keeps the
 // change if it has named the object, since it may be about to save it.
 func (o *Object) checkNamed(found bool) {
-	if !o.Suspect() && (!o.stray.skimmed || o.s.running().skims()) {
+	if !o.Suspect() && (o.stray.skimmed == nil || o.s.running().skims()) {
 		return
 	}
 	a, err := o.s.Scheduler.Handler()
@@ -287,7 +287,7 @@ func (o *Object) changedField() (changed *do.Field) {
 		return nil
 	}
 	if note := func(f *do.Field, _ []byte, _ error) { changed = f }; o.s.running().skims() {
-		o.stray.skimmed = true
+		o.stray.skimmed = o.s.running().tick
 		o.Instance.Skim(note)
 	} else {
 		o.Instance.EachChanged(note)

@@ -56,6 +56,7 @@ type ticker struct {
 type refusalKind struct {
 	class *do.Class // nil: the error of the tick itself
 	field *do.Field // nil: not known
+	panic bool      // it must not hide behind an ordinary error
 }
 
 type refusals struct {
@@ -116,7 +117,7 @@ func (t *ticker) late(dt time.Duration) {
 
 // report reports an error about an object and a field, either of which may be nil, unless one of its kind was reported a moment ago.
 func (t *ticker) report(o *Object, f *do.Field, err error) {
-	e, kind := &HandlerError{Handler: t.name, Tick: true, Err: err}, refusalKind{field: f}
+	e, kind := &HandlerError{Handler: t.name, Tick: true, Err: err}, refusalKind{field: f, panic: errors.Is(err, ErrPanic)}
 	if o != nil {
 		e.Class, e.DO, kind.class = o.Class.Name(), o.ID, o.Class
 	}
@@ -175,6 +176,15 @@ func (s *State) NotInTick(what string) error {
 		return nil
 	}
 	return fmt.Errorf("%w: a tick is not a transaction; %s inside ai.Atomic(ctx, func(ctx context.Context) error { ... })", ErrTick, what)
+}
+
+// MayWait returns why the caller cannot wait: it is no handler, or a tick.
+func (s *State) MayWait() error {
+	a, err := s.Scheduler.Handler()
+	if err == nil && a.tick != nil {
+		return errTickWaits
+	}
+	return err
 }
 
 // needsAtomic reports whether the database keeps a field, and not only its latest value counts.

@@ -217,7 +217,7 @@ func (cs *creations) Created(ctx context.Context, x *do.Object) error {
 // CreateWait is Create, and waits for the State's answer. In dev mode it fails if the parent does not exist.
 func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error {
 	a := cs.a
-	if _, err := a.Scheduler.Handler(); err != nil {
+	if err := a.MayWait(); err != nil { // before the object exists
 		return fmt.Errorf("repository: create: %w", err)
 	}
 	if a.Config.Dev {

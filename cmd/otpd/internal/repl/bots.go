@@ -81,6 +81,9 @@ func Bots(ctx context.Context, cfg BotsConfig) error {
 	if b.summary(time.Since(began), cfg.usage(ctx).since(before)); b.total > 0 {
 		return fmt.Errorf("%d of %d bots failed", b.total, cfg.Count)
 	}
+	if b.lost > 0 {
+		return fmt.Errorf("%d of %d bots lost their sessions", b.lost, cfg.Count)
+	}
 	return nil
 }
 
@@ -111,7 +114,9 @@ func (b *bots) play(ctx context.Context, n int) (err error) {
 	}
 	s := newSession(p, classes, func(string) {})
 	defer func(began time.Time) {
-		s.close()
+		if s.close(); !errors.Is(err, errEnded) && s.unanswered() {
+			err = fmt.Errorf("%w: the server has stopped confirming its inputs", errEnded)
+		}
 		b.ended(s, time.Since(began), err)
 	}(time.Now())
 	s.number, s.confirmed = n, b.inputs.Add

@@ -106,6 +106,16 @@ func (s *session) close() {
 	<-s.done
 }
 
+// unanswered reports whether an input has waited for more than 3 s. A connection by QUIC takes longer to notice that the server is dead.
+func (s *session) unanswered() bool {
+	for id, in := range s.inputs {
+		if s.objects[id] != nil && len(in.made) > 0 && time.Since(in.made[0]) > 3*time.Second {
+			return true
+		}
+	}
+	return false
+}
+
 // change runs a function with mu held, wakes the command that waits, and prints what watch shows.
 func (s *session) change(apply func()) {
 	s.mu.Lock()
