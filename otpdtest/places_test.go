@@ -628,7 +628,8 @@ func (w *islandWorld) woodwork(random *rand.Rand) func(done *int) error {
 		case kind == 2:
 			return pile.Move(cell(there))
 		case len(rafts) == 0:
-			return game.CreateAs(&Raft{Pos: Spot{shore + float32(10*here+5), shore}}, ai.Place{At: cell(here), Partition: partition})
+			raft := &Raft{Pos: Spot{shore + float32(10*here+5), shore}}
+			return errors.Join(game.CreateAs(raft, ai.Place{At: cell(here), Partition: partition}), pile.Move(do.Location{Parent: raft.ID()}))
 		case kind <= 4:
 			return pile.Move(do.Location{Parent: rafts[0].ID()})
 		case kind == 5:
