@@ -175,7 +175,7 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 		d.Secret = d.Secret || p.Secret
 		if p.Accept(lex.Retired) {
 			d.Retired = true
-		} else if !p.Times(&d.Timeout, &d.Save) && !p.Was(&d.Was) && !p.Indexes(&d.Indexes.Added, &d.Indexes.ThenBy) {
+		} else if !p.Timeout(&d.Timeout) && !p.Save(&d.Save) && !p.Was(&d.Was) && !p.Indexes(&d.Indexes.Added, &d.Indexes.ThenBy) {
 			d.Keywords |= p.keyword("a keyword")
 		}
 	}

@@ -186,7 +186,7 @@ func (p *parser) keywords(f *field) (out []keyword) {
 			f.retired = true
 			continue
 		}
-		if p.Times(&f.timeout, &f.save) || p.Was(&f.was) || p.Indexes(&f.indexes.Added, &f.indexes.ThenBy) {
+		if p.Timeout(&f.timeout) || p.Save(&f.save) || p.Was(&f.was) || p.Indexes(&f.indexes.Added, &f.indexes.ThenBy) {
 			continue
 		}
 		k := keyword{name: p.Tok.Text, at: p.Tok.At}

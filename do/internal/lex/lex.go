@@ -134,10 +134,11 @@ func (p *Parser[P]) Binding() (id, class string, anonymous bool) {
 	return words[1], words[2], len(words) == 4
 }
 
-// Times parses timeout="30s" or save="10s" among the keywords of a field, if one of them comes next.
-func (p *Parser[P]) Times(timeout, save *time.Duration) bool {
-	return p.duration("timeout", timeout) || p.duration("save", save)
-}
+// Timeout parses timeout="30s" among the keywords of a field, if that comes next.
+func (p *Parser[P]) Timeout(d *time.Duration) bool { return p.duration("timeout", d) }
+
+// Save does the same for save="10s".
+func (p *Parser[P]) Save(d *time.Duration) bool { return p.duration("save", d) }
 
 // Traits has the members of do.Traits.
 type Traits struct {
