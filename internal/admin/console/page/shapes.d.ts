@@ -210,6 +210,7 @@ export type DaemonStatus = {
   hosts: Hosts[]
   cpu: number
   release: string
+  dev?: boolean
   not_renewed?: string
   shards?: ShardStatus[]
   standbys?: number[]
