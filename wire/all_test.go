@@ -188,6 +188,8 @@ func fill(t *rapid.T, v reflect.Value, depth int) {
 		*p = SessionState(rapid.Uint8Max(uint8(StateEstablished)).Draw(t, "state"))
 	case *LeaveReason:
 		*p = LeaveReason(rapid.Uint8Range(uint8(LeaveMoved), uint8(LeaveDeleted)).Draw(t, "reason"))
+	case *ZonePhase:
+		*p = ZonePhase(rapid.Uint8Range(uint8(ZoneAsleep), uint8(ZoneSweeping)).Draw(t, "phase"))
 	case *OpKind:
 		*p = OpKind(rapid.Uint8Range(uint8(OpSet), uint8(OpReply)).Draw(t, "op"))
 	case *Comparison:
