@@ -6,13 +6,13 @@ import (
 	"github.com/otpd/otpd/do/internal/shadow"
 )
 
-// Unchanged reports whether the copies alone show that Skim and Removed would find nothing.
-func (in *Instance) Unchanged() bool {
+// Unchanged reports whether the copies alone show that Skim and Removed would find nothing. With kept, neither would Changed.
+func (in *Instance) Unchanged(kept bool) bool {
 	if in.copies == nil || in.unsets {
 		return false
 	}
 	for n := range in.plan.groups {
-		if g := &in.plan.groups[n]; !g.kept && !in.likeCopy(n, g) {
+		if g := &in.plan.groups[n]; (kept || !g.kept) && !in.likeCopy(n, g) {
 			return false
 		}
 	}

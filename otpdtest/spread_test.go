@@ -259,3 +259,33 @@ func TestActivateAllTakesPagesAndSkipsWhatIsActive(t *testing.T) {
 		require.Len(t, ai.In[Sheep](f.game, pasture(0).Parent, pasture(0).Zone), 30/int(every))
 	}
 }
+
+// Among many objects, those that are unchanged are skipped by a shortcut. It must see an entry of a stored map.
+func TestAtomicAmongManyFindsEachChange(t *testing.T) {
+	inProduction(t, 40, func(t *testing.T, f *flock) {
+		f.Do(f.game, func(context.Context) error {
+			f.game.Tick(period, func(ctx context.Context, _ time.Duration) error {
+				for i, s := range ai.FindAll[Sheep](f.game) {
+					_ = ai.Atomic(ctx, func(context.Context) error {
+						s.Wool["shorn"] = 1
+						if i%2 == 0 {
+							return ai.CodeDenied
+						}
+						return nil
+					})
+				}
+				return nil
+			})
+			return nil
+		})
+		f.Advance(period)
+		f.Do(f.game, func(context.Context) error {
+			var shorn int32
+			for _, s := range ai.FindAll[Sheep](f.game) {
+				shorn += s.Wool["shorn"]
+			}
+			require.EqualValues(t, 20, shorn)
+			return nil
+		})
+	})
+}

@@ -489,6 +489,9 @@ func (a *Activity) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
 	}
+	if a.untouched(o) {
+		return nil
+	}
 	taken := a.s.Writes.taken[:]
 	defer clear(taken) // a.ops owns their memory
 	ops, err := o.takeChanges(taken[:0])

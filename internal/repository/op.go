@@ -497,3 +497,9 @@ func (a *Activity) gatherDeleted() {
 		}
 	}
 }
+
+// untouched reports quickly that takeChanges would have nothing to do. Each Atomic asks that twice of all that its tick has found.
+// On a first look, or with a few objects, it would mostly compare changed ones twice.
+func (a *Activity) untouched(o *Object) bool {
+	return a.atomics+a.takes > 0 && len(a.used) > 16 && o.Instance != nil && o.stray.skimmed == nil && !a.skims() && o.Instance.Unchanged(true)
+}

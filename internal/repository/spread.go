@@ -126,7 +126,7 @@ func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
 			o.UndoSuspect()
 			l.failed(o, s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))
-			if l.skims && len(a.ops)+len(a.used) == 0 && o.Instance.Unchanged() {
+			if l.skims && len(a.ops)+len(a.used) == 0 && o.Instance.Unchanged(false) {
 				o.stray.skimmed = l.ticker
 			} else {
 				a.sendTick()

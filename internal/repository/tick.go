@@ -276,7 +276,7 @@ func (a *Activity) sendTick() {
 		}
 	}
 	for o := range a.involved() {
-		if last[o] != nil {
+		if last[o] != nil || a.untouched(o) {
 			continue
 		}
 		if w := ws.tickSet(o); w != nil {
