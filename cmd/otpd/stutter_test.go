@@ -36,7 +36,7 @@ func (p *process) stutterUntil(s *server, status, metric string) {
 		p.signal(syscall.SIGSTOP)
 		time.Sleep(800 * time.Millisecond) // the fault
 		p.signal(syscall.SIGCONT)
-		time.Sleep(1200 * time.Millisecond)
+		time.Sleep(1200 * time.Millisecond) // between two faults, so that the process catches up
 		return strings.Contains(s.statusText(), status)
 	}, "the status says: %s", status)
 	require.Regexp(p.t, "(?m)^"+metric+`,node="[^"]*"} [1-9]`, s.get("http://"+s.admin+"/metrics"))

@@ -96,8 +96,8 @@ func (d *distance) pass(to, from net.Conn) {
 	go func() {
 		defer to.Close()
 		for c := range underWay {
-			time.Sleep(time.Until(c.due))
-			_, _ = to.Write(c.bytes) // the other direction notices the end
+			time.Sleep(time.Until(c.due)) // the link's delay
+			_, _ = to.Write(c.bytes)      // the other direction notices the end
 		}
 	}()
 	for {
