@@ -471,12 +471,7 @@ func (a *Activity) gatherAll() error {
 	if err := a.checkWhole(); err != nil {
 		return err
 	}
-	if a.Object != nil {
-		if err := a.gather(a.Object); err != nil {
-			return err
-		}
-	}
-	for _, o := range a.used {
+	for o := range a.touched {
 		if err := a.gather(o); err != nil {
 			return err
 		}
@@ -488,9 +483,6 @@ func (a *Activity) gatherAll() error {
 func (a *Activity) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
-	}
-	if a.untouched(o) {
-		return nil
 	}
 	taken := a.s.Writes.taken[:]
 	defer clear(taken) // a.ops owns their memory

@@ -34,6 +34,9 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	a.sendTick()
 	run := func() error {
 		for o := range a.involved() {
+			if s.strays.skimmed == 0 { // no tick is spread
+				break
+			}
 			o.undoSkimmed()
 		}
 		return fn(ctx)

@@ -498,8 +498,16 @@ func (a *Activity) gatherDeleted() {
 	}
 }
 
-// untouched reports quickly that takeChanges would have nothing to do. Each Atomic asks that twice of all that its tick has found.
-// On a first look, or with a few objects, it would mostly compare changed ones twice.
-func (a *Activity) untouched(o *Object) bool {
-	return a.atomics+a.takes > 0 && len(a.used) > 16 && o.Instance != nil && o.stray.skimmed == nil && !a.skims() && o.Instance.Unchanged(true)
+// touched is involved without those for which a quick look shows that takeChanges has nothing to do. Each Atomic asks that twice of all
+// that its tick has found. On a first look, or with a few objects, it would mostly compare changed ones twice.
+func (a *Activity) touched(yield func(*Object) bool) {
+	if a.Object != nil && !yield(a.Object) {
+		return
+	}
+	quick := a.atomics+a.takes > 0 && len(a.used) > 16 && !a.skims()
+	for _, o := range a.used {
+		if (!quick || o.Gone || o.Instance == nil || o.stray.skimmed != nil || !o.Instance.Unchanged(true)) && !yield(o) {
+			return
+		}
+	}
 }

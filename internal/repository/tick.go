@@ -275,8 +275,8 @@ func (a *Activity) sendTick() {
 			send(w)
 		}
 	}
-	for o := range a.involved() {
-		if last[o] != nil || a.untouched(o) {
+	for o := range a.touched {
+		if last[o] != nil {
 			continue
 		}
 		if w := ws.tickSet(o); w != nil {
