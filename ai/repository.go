@@ -31,7 +31,7 @@ var (
 	ErrUnanswered     = repository.ErrUnanswered
 	// ErrOffGrid is wrapped by errors about a position outside of the grid that the object is on.
 	ErrOffGrid = repository.ErrOffGrid
-	// ErrNoParent is wrapped by what dev mode says of an object that was created below one that does not exist.
+	// ErrNoParent is wrapped by what dev mode says of an object that was created or moved below one that does not exist.
 	ErrNoParent = aicore.ErrNoParent
 	// ErrConfig is wrapped by errors about a Config.
 	ErrConfig = errors.New("wrong configuration")
@@ -168,7 +168,7 @@ type Repository struct {
 //	Partition do.Partition // zero: the parent's, or a random one
 //	AI        do.Channel   // zero: this AI
 //	Owner     do.Channel   // zero: this AI; a session's channel for a player's object
-//	NoAI      bool         // inherit the AI of the parent
+//	NoAI      bool         // no AI of its own: that of its parent runs it, also after a move to another parent
 type Place = aicore.Place
 
 // Caller is the sender of the event or call that a handler handles.

@@ -43,6 +43,26 @@ func (w *World) Start(name string, f func(ctx context.Context) error) {
 	w.t.Helper()
 	ctx := w.Context(name)
 	defer w.take()()
+	w.spawn(ctx, name, f)
+	w.settle()
+}
+
+// Together runs the roles of a server.Game as programs of their own, and waits for them.
+func (s *host) Together(n int, f func(i int)) {
+	release, left := s.w.take(), n
+	for i := range n {
+		s.w.spawn(s.ctx, s.name, func(context.Context) error {
+			defer func() { left-- }()
+			f(i)
+			return nil
+		})
+	}
+	release()
+	s.Run(context.Background(), func() bool { return left == 0 }, func() {})
+}
+
+// spawn adds a program, which begins at its first turn.
+func (w *World) spawn(ctx context.Context, name string, f func(ctx context.Context) error) {
 	p := &program{w: w, name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { return true }}
 	known := make(chan struct{})
 	go func() {
@@ -60,7 +80,6 @@ func (w *World) Start(name string, f func(ctx context.Context) error) {
 	<-known
 	w.programs = append(w.programs, p)
 	w.known.Store(p.id, p)
-	w.settle()
 }
 
 // programOf returns the program of a goroutine, or nil.

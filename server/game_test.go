@@ -103,6 +103,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asGame) != "" {
 		server.Main(game())
 	}
+	if os.Getenv(asTwoMaps) != "" {
+		server.Main(twoMaps())
+	}
 	if number := os.Getenv(asRelease); number != "" {
 		server.Main(release(number))
 	}

@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"sync"
 	"syscall"
 	"time"
 
@@ -54,9 +55,9 @@ func Run(game Game, args ...string) error {
 		return err
 	}
 	if o.PrintSchema {
-		r, err := game.registry()
+		roles, err := game.roles("")
 		if err == nil {
-			_, err = os.Stdout.Write(r.Schema().Text())
+			_, err = os.Stdout.Write(roles[0].classes.Schema().Text())
 		}
 		if err != nil {
 			return err
@@ -85,7 +86,7 @@ type process struct {
 
 // join runs only the game.
 func (p *process) join(ctx context.Context) error {
-	registry, err := p.game.registry()
+	roles, err := p.game.roles(p.options.AIRoles)
 	if err != nil {
 		return err
 	}
@@ -96,13 +97,16 @@ func (p *process) join(ctx context.Context) error {
 		}
 		defer metrics.Close()
 	}
-	cfg := ai.Config{Registry: registry, URL: p.options.Join, Name: p.options.Settings.NodeName, Log: p.log, Dev: p.options.Settings.Dev}
-	return p.game.run(ctx, cfg, func(m ai.Measured) {
+	cfg := ai.Config{URL: p.options.Join, Name: p.options.Settings.NodeName, Log: p.log, Dev: p.options.Settings.Dev}
+	var first sync.Once
+	return runRoles(ctx, roles, cfg, func(m ai.Measured, all bool) {
 		if metrics != nil {
 			page := http.Server{Handler: ai.MetricsHandler(m), ReadHeaderTimeout: 5 * time.Second}
-			go func() { _ = page.Serve(metrics) }() // until the listener is closed
+			go first.Do(func() { _ = page.Serve(metrics) }) // until the listener is closed
 		}
-		p.log.Info("ready", "game", p.game.Name)
+		if all {
+			p.log.Info("ready", "game", p.game.Name)
+		}
 	})
 }
 

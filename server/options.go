@@ -16,6 +16,7 @@ import (
 // options are the command line, the environment and the configuration file.
 type options struct {
 	Join        string      `env:"OTPD_JOIN" placeholder:"URL" help:"Run only the game, and join the daemon at this URL, or at file:DATA/join.url. Of the settings below only node_name, dev, log_level and log_format then apply."`
+	AIRoles     string      `name:"ai-roles" env:"OTPD_AI_ROLES" placeholder:"NAMES" help:"Comma-separated roles of the game that this process runs. Empty: all."`
 	Metrics     string      `placeholder:"ADDR" help:"With --join: HTTP address of the game's metrics for Prometheus. A whole server has them on its admin port."`
 	PrintSchema bool        `help:"Print the game's classes as a .dc file, for otpd schema and otpd migrate, and exit."`
 	ConfigFile  string      `name:"config" short:"c" placeholder:"FILE" help:"YAML file. Default: the first of OTPD_CONFIG, ./otpd.yaml, the user's configuration directory and /etc/otpd/otpd.yaml."`

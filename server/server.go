@@ -42,7 +42,7 @@ func Start(ctx context.Context, game Game, flags ...string) (*Server, error) {
 }
 
 func start(ctx context.Context, game Game, o *options, log *slog.Logger) (*daemon.Daemon, error) {
-	hosted, registry, err := game.hosted(ai.Config{Log: log, Dev: o.Settings.Dev})
+	hosted, registry, err := game.hosted(ai.Config{Log: log, Dev: o.Settings.Dev}, o.AIRoles)
 	if err == nil {
 		err = runSteps(ctx, registry, o.config(), log)
 	}
@@ -92,25 +92,30 @@ type Game struct {
 	// Restartable says that Start may run again in the same process, with a new Repository, after the last one has stopped. In a cluster
 	// of whole servers, the role then follows the world's shard to its daemon, which saves each call a round trip.
 	Restartable bool
+	// OtherRoles are further games of the same program, such as one for each map. Each has its own Name, repository and loop, so they run on
+	// several cores, and must not share variables. All register the same classes. Only the first Game has Page, Flags and OtherRoles.
+	// A process runs all roles, or those that the flag --ai-roles names. If one of them fails, all stop.
+	OtherRoles []Game
 }
 
-// Run runs only the game until ctx ends. cfg says where it joins: only its URL, Director, Name, Log and Dev are used. In a test, otpdtest's
+// Run runs only the game, with its OtherRoles, until ctx ends. cfg says where it joins: only its URL, Director, Name, Log and Dev are used. In a test, otpdtest's
 // context says it:
 //
 //	world.Start("game", func(ctx context.Context) error { return game.Run(ctx, ai.Config{}) })
-func (g Game) Run(ctx context.Context, cfg ai.Config) (err error) {
-	if cfg.Registry, err = g.registry(); err != nil {
+func (g Game) Run(ctx context.Context, cfg ai.Config) error {
+	roles, err := g.roles("")
+	if err != nil {
 		return err
 	}
-	return g.run(ctx, cfg, func(ai.Measured) {})
+	return runRoles(ctx, roles, cfg, func(ai.Measured, bool) {})
 }
 
 func (g Game) isZero() bool {
-	return g.Name == "" && g.Classes == nil && g.Start == nil && g.Restore == nil
+	return g.Name == "" && g.Classes == nil && g.Start == nil && g.Restore == nil && g.OtherRoles == nil
 }
 
-// role is the game's role. A game with a fixed Instance has none.
-func (g Game) role() string {
+// roleName is the game's role. A game with a fixed Instance has none.
+func (g Game) roleName() string {
 	if !g.AI.Instance.IsZero() {
 		return g.AI.Role
 	}
@@ -128,20 +133,23 @@ func (g Game) registry() (*do.Registry, error) {
 	return r, nil
 }
 
-func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
-	cfg := g.AI
-	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = at.Registry, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
-	cfg.Name, cfg.RestoreAtStart = cmp.Or(at.Name, cfg.Name, g.Name), true
+func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) error {
+	if r.several && at.Log != nil {
+		at.Log = at.Log.With("game", r.Name)
+	}
+	cfg := r.AI
+	cfg.Registry, cfg.URL, cfg.Director, cfg.Log, cfg.Dev = r.classes, at.URL, at.Director, at.Log, cfg.Dev || at.Dev
+	cfg.Name, cfg.RestoreAtStart = cmp.Or(at.Name, cfg.Name, r.Name), true
 	var first sync.Once
 	cfg.Restore = func(ctx context.Context, repo *ai.Repository) error {
-		defer first.Do(func() { ready(repo) })
+		defer first.Do(func() { ready(r.metrics(repo)) })
 		_, _ = repo.IsActive(ctx, do.WellKnown(1)) // any answer shows that the cluster has heard what Start did
-		if g.Restore == nil {
+		if r.Restore == nil {
 			return nil
 		}
-		return g.Restore(ctx, repo)
+		return r.Restore(ctx, repo)
 	}
-	cfg.Role = g.role()
+	cfg.Role = r.roleName()
 	repo, err := ai.Connect(ctx, cfg)
 	if err != nil {
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // told to end while it waited for its role
@@ -149,8 +157,8 @@ func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 		}
 		return err
 	}
-	if g.Start != nil {
-		if err := g.Start(repo); err != nil {
+	if r.Start != nil {
+		if err := r.Start(repo); err != nil {
 			repo.Close()
 			return fmt.Errorf("start: %w", err)
 		}
@@ -158,8 +166,8 @@ func (g Game) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 	return repo.Run(ctx)
 }
 
-// hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game.
-func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, _ *do.Registry, err error) {
+// hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game. list is that of --ai-roles.
+func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registry, _ error) {
 	if g.Page != nil {
 		files := http.FileServerFS(g.Page)
 		h.Page = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -170,14 +178,16 @@ func (g Game) hosted(cfg ai.Config) (h daemon.Hosted, _ *do.Registry, err error)
 	if g.isZero() {
 		return h, nil, nil
 	}
-	if cfg.Registry, err = g.registry(); err != nil {
+	roles, err := g.roles(list)
+	if err != nil {
 		return h, nil, err
 	}
-	h.Schema, h.Role = cfg.Registry.Schema(), g.role()
-	h.Build, h.Guest, h.Restartable = g.AI.Build, g.AI.Guest, g.Restartable
-	h.Run = func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
-		cfg.Director = director
-		return g.run(ctx, cfg, ready)
+	h.Schema, h.Build, h.Guest = roles[0].classes.Schema(), g.AI.Build, g.AI.Guest
+	for _, r := range roles {
+		run := func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
+			return r.named(r.run(ctx, ai.Config{Director: director, Log: cfg.Log, Dev: cfg.Dev}, ready))
+		}
+		h.AIs = append(h.AIs, daemon.HostedAI{Role: r.roleName(), Run: run, Restartable: r.Restartable})
 	}
-	return h, cfg.Registry, nil
+	return h, roles[0].classes, nil
 }

@@ -121,7 +121,8 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		s.observer.Add(Object{o}, at, from)
 	}
 	o.ai, o.explicit = ai, !ai.IsZero()
-	if !s.sleepers.woken(o) {
+	woken := s.sleepers.woken(o)
+	if !woken {
 		s.lives++
 		o.inc = do.NewIncarnation(s.cfg.Epoch, s.lives)
 	}
@@ -153,6 +154,13 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		s.enter(o, out)
 	}
 	s.wakeChildren(o, from, out)
+	// A persistent object also follows a parent whose AI is not its creator, or is not known yet. Its creator has to see it enter first.
+	if o.explicit && o.class.comesWithZone && ai == from && !woken && o.place != nil {
+		o.explicit = false
+		if parents, known := s.parentsAI(o.place.family); known {
+			s.changeAI(o, parents, from, out)
+		}
+	}
 }
 
 // parentsAI returns the AI that a new child inherits, if it is known. If the parent is in another State it may have changed since.

@@ -249,7 +249,8 @@ func (c *cluster) tell(ctx context.Context, what func(context.Context) error) {
 type order struct {
 	Move     *placement.Move `json:"move,omitempty"`     // you lead: move a shard
 	Status   bool            `json:"status,omitempty"`   // say how you are
-	Yield    bool            `json:"yield,omitempty"`    // give up the game's role
+	Yield    bool            `json:"yield,omitempty"`    // give up a role of the game
+	Role     string          `json:"role,omitempty"`     // that role
 	Newcomer *newcomer       `json:"newcomer,omitempty"` // it wants to join: say whether you can live with it
 	Admin    json.RawMessage `json:"admin,omitempty"`    // answer this question of the admin API
 }
@@ -273,7 +274,7 @@ func (c *cluster) answer(request []byte) []byte {
 	case o.Status:
 		done.Status = new(c.d.own())
 	case o.Yield:
-		err = c.d.yield()
+		err = c.d.yield(o.Role)
 	case o.Newcomer != nil:
 		err = c.accept(c.d.hosting.stateCtx, o.Newcomer)
 	case o.Move != nil && c.joined.Load():
@@ -340,7 +341,7 @@ func (d *Daemon) startBus(ctx context.Context, more messagedirector.BusConfig) e
 	if err != nil {
 		return fmt.Errorf("bus: port %q: %w", portText, ErrConfig)
 	}
-	more.Name, more.Host, more.Port, more.Role = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.game.Role
+	more.Name, more.Host, more.Port, more.Role = cmp.Or(more.Name, d.cfg.NodeName, "otpd"), host, port, d.game.roles()
 	more.Program = d.game.release
 	if more.Certificate == nil && !local(host) {
 		d.log.Warn("the bus is not encrypted, and listens beyond this machine: keep it in a private network. Daemons of a cluster encrypt it", "bus", d.cfg.Bus)

@@ -42,6 +42,7 @@ type Daemon struct {
 	hosting    hosting
 	world      world
 	game       Hosted
+	ais        []*runningAI         // of game
 	acme       *acmeManager         // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
 	authority  *authority.Authority // of the cluster, or nil
@@ -63,10 +64,6 @@ type Daemon struct {
 
 	cert    atomic.Pointer[certified] // the present certificate
 	changes chan change               // requests for the goroutine of keep
-
-	gameMetrics atomic.Pointer[ai.Measured]        // nil: no game serves in this process
-	yieldRole   atomic.Pointer[context.CancelFunc] // has the game give up its role; nil: it cannot now
-	gameStuck   error                              // Set by runGame, and read when that has returned.
 
 	api atomic.Pointer[adminapi.Server] // nil until the agents run
 
@@ -156,6 +153,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d = &Daemon{given: cfg, cfg: cfg, log: log, changes: make(chan change), adminKey: cmp.Or(from.adminKey, crand.Text()), failed: make(chan error, 64), ended: make(chan struct{})}
 	d.game, d.acme = from.game, newACME(cfg, log)
+	for _, a := range d.game.AIs {
+		d.ais = append(d.ais, &runningAI{HostedAI: a})
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.stop(nil))
@@ -364,7 +364,9 @@ func (d *Daemon) stop(reason error) error {
 		d.stages[i].cancel()
 		d.stages[i].wg.Wait()
 	}
-	errs = append(errs, d.gameStuck)
+	for _, a := range d.ais {
+		errs = append(errs, a.stuck)
+	}
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}

@@ -98,7 +98,7 @@ func tryTally(t *testing.T, o tallyOptions) (s *wholeServer, err error) {
 	s.Daemon, err = StartWith(t.Context(), Config{
 		NodeName: o.name, Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: o.data, Dev: true, Migrate: "auto", Partitions: 4, Shards: 1, Agents: 1,
 		DB: o.db, Cluster: o.db != "", BusToken: "secret", World: worldEnd,
-	}, log, Hosted{Schema: registry.Schema(), Role: "tally", Restartable: !o.once, Run: run})
+	}, log, Hosted{Schema: registry.Schema(), AIs: []HostedAI{{Role: "tally", Restartable: !o.once, Run: run}}})
 	if err == nil {
 		t.Cleanup(func() {
 			if _ = s.Stop(); t.Failed() {
@@ -260,7 +260,7 @@ func TestRoleDoesNotFollowTheOwner(t *testing.T) {
 			alpha.count(t)
 			beta := startTally(t, tallyOptions{name: "beta", db: holder.db})
 			alpha.moveWorld(t, beta)
-			require.False(t, beta.cluster.askForRole(t.Context()))
+			require.False(t, beta.cluster.askForRole(t.Context(), "tally"))
 			require.EqualValues(t, 2, alpha.count(t))
 		})
 	}

@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -25,24 +27,60 @@ type Hosted struct {
 	Page http.Handler
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema
-	// Role is the role of the game's AI, for the status.
-	Role string
 	// Build and Guest are those of the game's ai.Config.
 	Build string
 	Guest bool
-	// Run is the game's AI, until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
-	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
-	// Restartable says that Run may be called again, so the game can give its role to the owner of the world: see nearOwner.
-	Restartable bool
+	// AIs has one for each role of the game that runs here.
+	AIs []HostedAI
 	// Heirs has an address for each agent, and makes the agents each other's heirs. So the conformance suite fails over without a cluster.
 	Heirs []string
 
 	release wire.Program // set by StartWith; zero without a game
 }
 
+// HostedAI is one AI of a game in a daemon's process.
+type HostedAI struct {
+	// Role is its role, or empty.
+	Role string
+	// Run runs it until ctx ends. It calls ready once it serves. If it returns earlier, the daemon ends.
+	Run func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error
+	// Restartable says that Run may be called again, so the AI can give its role to the owner of the world: see nearOwner.
+	Restartable bool
+}
+
+// runningAI is a HostedAI in one daemon.
+type runningAI struct {
+	HostedAI
+	metrics atomic.Pointer[ai.Measured]        // nil: it does not serve
+	yield   atomic.Pointer[context.CancelFunc] // has it give up its role; nil: it cannot now
+	stuck   error                              // Set by runGame, and read when that has returned.
+}
+
+// roleSeparator is between the roles that a daemon announces on the bus.
+const roleSeparator = "\n"
+
+// roles returns the roles of the game as the daemon announces them.
+func (h *Hosted) roles() string {
+	var names []string
+	for _, a := range h.AIs {
+		names = append(names, a.Role)
+	}
+	return strings.Join(names, roleSeparator)
+}
+
+// gameMetrics returns the metrics of the AIs that serve in this process.
+func (d *Daemon) gameMetrics() (all []ai.Metric) {
+	for _, a := range d.ais {
+		if m := a.metrics.Load(); m != nil {
+			all = append(all, (*m).Metrics()...)
+		}
+	}
+	return all
+}
+
 // gameFits returns an error if the cluster would refuse the game's classes, so that a daemon whose migration was forgotten does not join.
 func (d *Daemon) gameFits(ctx context.Context) error {
-	if d.game.Run == nil || d.game.Schema == nil || d.game.Guest || d.cfg.forgives() {
+	if d.ais == nil || d.game.Schema == nil || d.game.Guest || d.cfg.forgives() {
 		return nil
 	}
 	record, err := d.backend.Schema(ctx)
@@ -64,33 +102,34 @@ func (d *Daemon) Crash(agent int) { d.agents[agent].Abandon() }
 
 // StartWith is Start for a daemon with a game in its process.
 func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (*Daemon, error) {
-	if game.Run != nil && game.Schema != nil {
-		game.release = aicore.ProgramOf(game.Schema, game.Role, game.Build)
+	if game.AIs != nil && game.Schema != nil {
+		game.release = aicore.ProgramOf(game.Schema, game.AIs[0].Role, game.Build)
 	}
 	return start(ctx, cfg, log, origin{game: game, schema: game.Schema})
 }
 
 // startGame runs the game between States and agents: it is there when the first player comes, and still hears the last one leave.
 func (d *Daemon) startGame(ctx context.Context) error {
-	if d.game.Run == nil {
-		return nil
-	}
-	ready := make(chan struct{})
+	ready := make(chan struct{}, len(d.ais))
 	s, running := d.begin()
-	d.serve(s, running, "game", func(ctx context.Context) error {
-		return d.runGame(ctx, sync.OnceFunc(func() { close(ready) }))
-	})
+	for _, a := range d.ais {
+		d.serve(s, running, "game", func(ctx context.Context) error {
+			return d.runGame(ctx, a, sync.OnceFunc(func() { ready <- struct{}{} }))
+		})
+	}
 	if d.cluster != nil { // another daemon may have the game's role, for as long as it lives
 		return nil
 	}
-	select {
-	case <-ready:
-		return nil
-	case err := <-d.failed:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
+	for range d.ais {
+		select {
+		case <-ready:
+		case err := <-d.failed:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
+	return nil
 }
 
 // gameBlockTime is how long handlers may block a game's loop before its daemon is not ready.
@@ -98,11 +137,7 @@ const gameBlockTime = 10 * time.Second
 
 // gameBlocked returns an error while the game in this process is stuck in a handler.
 func (d *Daemon) gameBlocked() error {
-	game := d.gameMetrics.Load()
-	if game == nil {
-		return nil
-	}
-	for _, m := range (*game).Metrics() {
+	for _, m := range d.gameMetrics() {
 		if m.Name == "otpd_ai_blocked_seconds" && m.Value >= gameBlockTime.Seconds() {
 			return fmt.Errorf("a handler has blocked the game's loop for %.0f s: /debug/pprof/goroutine?debug=2 shows where", m.Value)
 		}
@@ -116,9 +151,9 @@ const gameStopTime = 15 * time.Second
 var errGameStuck = fmt.Errorf("the game has not stopped within %v, because a handler blocks its loop: the world was saved without that handler's changes", gameStopTime)
 
 // runGame runs the game until ctx ends. It leaves one behind that does not stop then, so that a stuck handler does not cost the world.
-func (d *Daemon) runGame(ctx context.Context, ready func()) error {
+func (d *Daemon) runGame(ctx context.Context, a *runningAI, ready func()) error {
 	ended := make(chan error, 1)
-	go func() { ended <- d.nearOwner(ctx, ready) }()
+	go func() { ended <- d.nearOwner(ctx, a, ready) }()
 	select {
 	case err := <-ended:
 		return err
@@ -127,18 +162,18 @@ func (d *Daemon) runGame(ctx context.Context, ready func()) error {
 	select {
 	case err := <-ended:
 		if errors.Is(err, ai.ErrHung) { // the daemon is ending already, and takes no other reason
-			d.gameStuck, err = fmt.Errorf("game: %w", err), nil
+			a.stuck, err = fmt.Errorf("game: %w", err), nil
 		}
 		return err
 	case <-time.After(gameStopTime):
-		d.gameStuck = errGameStuck
+		a.stuck = errGameStuck
 		return nil
 	}
 }
 
 // awaitAgents waits until the agents have the schema of a game that is ready, and so let players in.
 func (d *Daemon) awaitAgents(ctx context.Context) error {
-	if d.game.Run == nil || d.cluster != nil {
+	if d.ais == nil || d.cluster != nil {
 		return nil
 	}
 	look := time.Tick(time.Millisecond)
@@ -174,7 +209,7 @@ const settleAsks = 3
 var errKeepsRole = errors.New("the game here does not give up its role")
 
 // nearOwner runs the game until ctx ends. After it has given up its role, it waits for it again.
-func (d *Daemon) nearOwner(ctx context.Context, ready func()) error {
+func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) error {
 	for {
 		turn, yield := context.WithCancel(ctx)
 		var attracting sync.WaitGroup
@@ -188,33 +223,36 @@ func (d *Daemon) nearOwner(ctx context.Context, ready func()) error {
 				}
 				return near
 			})
-			attracting.Go(func() { c.attractRole(turn, asks) })
+			attracting.Go(func() { c.attractRole(turn, a.Role, asks) })
 		}
-		err := d.game.Run(turn, d.director, func(m ai.Measured) {
-			if d.gameMetrics.Store(&m); d.game.Restartable {
-				d.yieldRole.Store(&yield)
+		err := a.Run(turn, d.director, func(m ai.Measured) {
+			if a.metrics.Store(&m); a.Restartable {
+				a.yield.Store(&yield)
 			}
 			ready()
 		})
 		yielded := turn.Err() != nil && ctx.Err() == nil
 		yield()
 		attracting.Wait()
-		if d.yieldRole.Store(nil); !yielded || errors.Is(err, ai.ErrHung) {
+		if a.yield.Store(nil); !yielded || errors.Is(err, ai.ErrHung) {
 			return err
 		}
-		if d.gameMetrics.Store(nil); err != nil {
+		if a.metrics.Store(nil); err != nil {
 			d.log.Warn("the game has given up its role with an error", "err", err)
 		}
 	}
 }
 
-// yield has the game stop as it does at a shutdown, which frees its role.
-func (d *Daemon) yield() error {
-	yield := d.yieldRole.Swap(nil)
+// yield has an AI stop as it does at a shutdown, which frees its role.
+func (d *Daemon) yield(role string) error {
+	var yield *context.CancelFunc
+	if i := slices.IndexFunc(d.ais, func(a *runningAI) bool { return a.Role == role }); i >= 0 {
+		yield = d.ais[i].yield.Swap(nil)
+	}
 	if yield == nil {
 		return errKeepsRole
 	}
-	d.log.Info("the game's role moves to the daemon that owns the world; this one becomes a standby", "role", d.game.Role)
+	d.log.Info("the game's role moves to the daemon that owns the world; this one becomes a standby", "role", role)
 	(*yield)()
 	return nil
 }
@@ -230,7 +268,7 @@ func (c *cluster) nearness() string {
 }
 
 // attractRole has the role moved here while the game waits for it at the owner. asks has the nearness of each of its requests.
-func (c *cluster) attractRole(ctx context.Context, asks <-chan string) {
+func (c *cluster) attractRole(ctx context.Context, role string, asks <-chan string) {
 	for count, patience := 0, settleAsks; ; {
 		select {
 		case near := <-asks:
@@ -240,17 +278,17 @@ func (c *cluster) attractRole(ctx context.Context, asks <-chan string) {
 		case <-ctx.Done():
 			return
 		}
-		if count >= patience && c.askForRole(ctx) {
+		if count >= patience && c.askForRole(ctx, role) {
 			count, patience = 0, 4*patience // if it goes elsewhere all the same, it must not go round and round
 		}
 	}
 }
 
 // askForRole asks the daemon that has the game's role to give it up, if it would come here. It reports whether that one may have.
-func (c *cluster) askForRole(ctx context.Context) bool {
+func (c *cluster) askForRole(ctx context.Context, role string) bool {
 	d := c.d
 	newer := func(p messagedirector.PeerStats) bool {
-		return p.Role == d.game.Role && p.Program.Rank > d.game.release.Rank
+		return slices.Contains(strings.Split(p.Role, roleSeparator), role) && p.Program.Rank > d.game.release.Rank
 	}
 	switch {
 	case len(c.placer.shards) > 1: // no daemon is near all objects
@@ -260,7 +298,7 @@ func (c *cluster) askForRole(ctx context.Context) bool {
 	case slices.ContainsFunc(d.director.Stats().Peers, newer):
 		return false
 	}
-	holders, _ := d.director.Subscribers(aicore.RoleChannel(d.game.Role))
+	holders, _ := d.director.Subscribers(aicore.RoleChannel(role))
 	daemons, _ := d.node.Daemons()
 	i := slices.IndexFunc(daemons, func(o messagedirector.DaemonInfo) bool { return slices.Contains(holders, o.ID) })
 	if i < 0 { // a process of its own has it, which would have to exit
@@ -269,5 +307,5 @@ func (c *cluster) askForRole(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, statusTime)
 	defer cancel()
 	var done result
-	return d.node.Ask(ctx, daemons[i].ID, order{Yield: true}, &done) != nil || done.Error == ""
+	return d.node.Ask(ctx, daemons[i].ID, order{Yield: true, Role: role}, &done) != nil || done.Error == ""
 }

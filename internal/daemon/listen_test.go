@@ -27,7 +27,7 @@ import (
 func streetGame(t *testing.T) Hosted {
 	door := &DoorUD{}
 	classes := registry(t, func() *AvatarAI { return &AvatarAI{} }, func() *DoorUD { return door })
-	return Hosted{Run: func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) (err error) {
+	return Hosted{AIs: []HostedAI{{Run: func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) (err error) {
 		if door.repo, err = ai.Connect(ctx, ai.Config{Director: director, Registry: classes}); err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func streetGame(t *testing.T) Hosted {
 			return err
 		}
 		return door.repo.Run(ctx)
-	}}
+	}}}}
 }
 
 func startStreet(t *testing.T, listen string, change func(*Config)) *Daemon {

@@ -57,17 +57,15 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(name, help string, v float64, labels prometheus.Labels) {
 		ch <- prometheus.MustNewConstMetric(describe(name, help, labels), prometheus.GaugeValue, v)
 	}
-	if game := m.d.gameMetrics.Load(); game != nil {
-		for _, g := range (*game).Metrics() {
-			labels, kind := prometheus.Labels{}, prometheus.GaugeValue
-			for i := 0; i+1 < len(g.Labels); i += 2 {
-				labels[g.Labels[i]] = g.Labels[i+1]
-			}
-			if g.Counter {
-				kind = prometheus.CounterValue
-			}
-			ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(g.Name, g.Help, nil, labels), kind, g.Value)
+	for _, g := range m.d.gameMetrics() {
+		labels, kind := prometheus.Labels{}, prometheus.GaugeValue
+		for i := 0; i+1 < len(g.Labels); i += 2 {
+			labels[g.Labels[i]] = g.Labels[i+1]
 		}
+		if g.Counter {
+			kind = prometheus.CounterValue
+		}
+		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(g.Name, g.Help, nil, labels), kind, g.Value)
 	}
 	m.d.collectSums(count, gauge)
 	one := map[bool]float64{true: 1}

@@ -36,10 +36,10 @@ func TestTheLogOfAFailoverNamesDaemonsAndTheCause(t *testing.T) {
 		t.Cleanup(func() { _, _ = d.Stop(), log.Close() })
 		return d, func() string { text, _ := os.ReadFile(log.Name()); return string(text) }
 	}
-	alpha, ofAlpha := start("alpha", Hosted{Run: func(ctx context.Context, director *messagedirector.Director, _ func(ai.Measured)) error {
+	alpha, ofAlpha := start("alpha", Hosted{AIs: []HostedAI{{Run: func(ctx context.Context, director *messagedirector.Director, _ func(ai.Measured)) error {
 		_, err := ai.Connect(ctx, ai.Config{Director: director, Registry: do.NewRegistry(), Guest: true, Log: slog.New(slog.DiscardHandler)})
 		return err
-	}})
+	}}}})
 	_, ofBeta := start("beta", Hosted{})
 	w.until("the shard has a standby", func() bool { // the log says so a moment before it counts
 		shards := alpha.Status(t.Context()).Shards

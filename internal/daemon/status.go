@@ -8,6 +8,7 @@ import (
 	"maps"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -254,10 +255,14 @@ func (d *Daemon) processes() ([]Process, []AIRole) {
 		self.ID = d.node.ID()
 		daemons, _ = d.node.Daemons()
 	}
-	byRole[d.game.Role] = []Process{self}
+	for _, a := range d.ais {
+		byRole[a.Role] = []Process{self}
+	}
 	for _, peer := range peers {
 		p := Process{ID: peer.Node, Name: peer.Name, Build: peer.Program.Build, Schema: peer.Program.Schema, Newest: peer.Program.NewestAmong(all)}
-		byRole[peer.Role] = append(byRole[peer.Role], p)
+		for role := range strings.SplitSeq(peer.Role, roleSeparator) {
+			byRole[role] = append(byRole[role], p)
+		}
 		if !slices.ContainsFunc(daemons, func(d messagedirector.DaemonInfo) bool { return d.ID == p.ID }) {
 			joined = append(joined, p)
 		}

@@ -565,6 +565,8 @@ func (a *Activity) refuse(err error) (concealed bool) {
 	case a.Call != nil:
 		if a.isReplaced() && (errors.Is(err, errStale) || errors.Is(err, ErrNoObject)) {
 			err = &wire.Error{Code: wire.CodeNoObject} // the State then asks the object's new AI
+		} else if a.lostToAnotherAI(err) {
+			err = errHandedOver
 		}
 		reply := errorReply(a.Call, err)
 		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
@@ -587,6 +589,22 @@ func (a *Activity) refuse(err error) (concealed bool) {
 // any more.
 func (a *Activity) isReplaced() bool {
 	return a.Call != nil && !a.sent && a.s.port.Bundles() && a.Object != nil && !a.Object.Runs && !a.Object.UberDOG && a.Field != nil && !a.Field.OwnerAnswers()
+}
+
+var errHandedOver = &wire.Error{Code: wire.CodeConflict, Text: "an object of the call went to another AI while the call was waiting"}
+
+// lostToAnotherAI reports whether the handler has failed because another AI runs one of its objects now. If it has done something, it
+// must not answer with a code for which the State would have the new AI do that again.
+func (a *Activity) lostToAnotherAI(err error) bool {
+	if !errors.Is(err, ErrNoObject) && !(a.sent && (went(err) || errors.Is(err, wire.CodeNoAI))) || errors.Is(err, wire.CodeUnknown) {
+		return false
+	}
+	for o := range a.involved() {
+		if o.RanBefore && !o.Runs && !o.RanAtEnd {
+			return true
+		}
+	}
+	return false
 }
 
 // errorReply makes the reply of a handler that failed. It does not contain the text of a panic.

@@ -88,8 +88,8 @@ func (o *Object) openWrites() *openWrites {
 	return o.open
 }
 
-// reparents reports whether the op gives its object another parent, or deletes it.
-func (p *Op) reparents() bool {
+// Reparents reports whether the op gives its object another parent, or deletes it.
+func (p *Op) Reparents() bool {
 	return p.Kind == OpDelete || p.Kind == OpMove && p.To.Parent != p.from.Parent
 }
 
@@ -200,7 +200,7 @@ func (ws *writes) predecessorsOf(w *Write) []earlier {
 	ps := predecessors{w: w, list: ws.scratch[:0]}
 	w.eachObject(func(o *Object, p *Op) {
 		ps.changes(o)
-		if p != nil && p.reparents() {
+		if p != nil && p.Reparents() {
 			ps.below(o)
 		}
 	})
@@ -240,7 +240,7 @@ func (ws *writes) enlist(w *Write) {
 	}
 	ws.ancestors(w, func(o *Object) { add(&o.open.below) })
 	for i := range w.Ops {
-		if p := &w.Ops[i]; p.reparents() {
+		if p := &w.Ops[i]; p.Reparents() {
 			add(&p.Object.openWrites().moves)
 		}
 	}

@@ -27,7 +27,7 @@ func (ws *writes) track(w *Write) {
 	w.eachObject(func(o *Object, p *Op) {
 		o.book()
 		o.Unanswered = append(o.Unanswered, w)
-		if p != nil && p.reparents() {
+		if p != nil && p.Reparents() {
 			ws.reparents++
 		}
 		if p != nil && p.Kind == OpDelete {
@@ -64,7 +64,7 @@ func (ws *writes) untrack(w *Write) {
 		*list = without(*list, w)
 	}
 	w.eachObject(func(o *Object, p *Op) {
-		if p != nil && p.reparents() {
+		if p != nil && p.Reparents() {
 			ws.reparents--
 		}
 		if o.Unanswered = without(o.Unanswered, w); len(o.Unanswered) == 0 && ws.rows[o.ID] == o {

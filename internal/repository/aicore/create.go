@@ -221,7 +221,7 @@ func (cs *creations) CreateWait(ctx context.Context, target any, p Place) error 
 		return fmt.Errorf("repository: create: %w", err)
 	}
 	if a.Config.Dev {
-		if err := a.mistakes.checkParentExists(ctx, p.At.Parent); err != nil {
+		if err := a.mistakes.checkParentExists(ctx, "create", p.At.Parent); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -17,7 +18,7 @@ import (
 type mistakes struct {
 	a       *AI
 	warned  map[*do.Behaviour]bool // reported
-	parents map[do.ID]bool         // known to exist
+	parents map[do.ID]int64        // known to exist, until when
 	placed  map[*do.Class]bool     // the parent of one object of the class was checked
 }
 
@@ -88,9 +89,17 @@ func (m *mistakes) checkBinding(id do.ID, class *do.Class) error {
 // ErrNoParent is wrapped by errors about an object below a parent that does not exist, where no client can see it.
 var ErrNoParent = fmt.Errorf("%w: there is no such parent, so nobody sees what is below it: create it first, with its id in ai.Place, or Activate it", do.ErrOverlooked)
 
-// checkParentExists asks for the parent of a new object, unless this AI knows it.
-func (m *mistakes) checkParentExists(ctx context.Context, parent do.ID) error {
-	if parent.IsZero() || m.a.Objects[parent] != nil || m.parents[parent] {
+// parentLasts is for how long a parent in another process counts as existing. It may go with that process.
+const parentLasts = int64(time.Second)
+
+// knows reports whether a parent need not be asked for.
+func (m *mistakes) knows(parent do.ID) bool {
+	return parent.IsZero() || m.a.Objects[parent] != nil || m.parents[parent] > m.a.Now()
+}
+
+// checkParentExists asks for the parent of an object that is created or moved, as verb says, unless this AI knows it.
+func (m *mistakes) checkParentExists(ctx context.Context, verb string, parent do.ID) error {
+	if m.knows(parent) {
 		return nil
 	}
 	b, err := m.a.Request(ctx, "look for parent "+parent.String(), do.ObjectChannel(parent), func(c uint32) wire.Body {
@@ -100,12 +109,12 @@ func (m *mistakes) checkParentExists(ctx context.Context, parent do.ID) error {
 		return err
 	}
 	if active, ok := b.(*wire.Activated); ok && !active.Active {
-		return fmt.Errorf("repository: create below %s: %w", parent, ErrNoParent)
+		return fmt.Errorf("repository: %s below %s: %w", verb, parent, ErrNoParent)
 	}
 	if m.parents == nil {
-		m.parents = make(map[do.ID]bool)
+		m.parents = make(map[do.ID]int64)
 	}
-	m.parents[parent] = true
+	m.parents[parent] = m.a.Now() + parentLasts
 	return nil
 }
 
@@ -113,12 +122,27 @@ func (m *mistakes) checkParentExists(ctx context.Context, parent do.ID) error {
 // each class.
 func (m *mistakes) checkParent(o *repository.Object) {
 	parent := o.At.Parent
-	if parent.IsZero() || m.a.Objects[parent] != nil || m.parents[parent] || !m.a.Config.Dev && m.placed[o.Class] {
+	if m.knows(parent) || !m.a.Config.Dev && m.placed[o.Class] {
 		return
 	}
 	if m.placed == nil {
 		m.placed = make(map[*do.Class]bool)
 	}
 	m.placed[o.Class] = true
-	m.a.Spawn(&repository.Activity{What: "create " + o.String(), Task: func(ctx context.Context) error { return m.checkParentExists(ctx, parent) }})
+	m.reportMissing("create", o, parent)
+}
+
+// checkMove reports, in dev mode, a move below a parent that does not exist, once its write is applied.
+func (m *mistakes) checkMove(w *repository.Write, move *repository.Op) {
+	if o, parent := move.Object, move.To.Parent; m.a.Config.Dev && move.Reparents() && !m.knows(parent) {
+		w.Done = append(w.Done, func(err error) {
+			if err == nil {
+				m.reportMissing("move", o, parent)
+			}
+		})
+	}
+}
+
+func (m *mistakes) reportMissing(verb string, o *repository.Object, parent do.ID) {
+	m.a.Spawn(&repository.Activity{What: verb + " " + o.String(), Task: func(ctx context.Context) error { return m.checkParentExists(ctx, verb, parent) }})
 }

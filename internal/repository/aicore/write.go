@@ -18,6 +18,8 @@ func (a *AI) SendWrite(w *repository.Write) {
 		if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpCreate {
 			mayGo := i < lastDeletion && a.Objects[o.At.Parent] != nil
 			w.Done = append(w.Done, func(err error) { a.creations.answered(o, mayGo, err) })
+		} else if w.Ops[i].Kind == repository.OpMove {
+			a.mistakes.checkMove(w, &w.Ops[i])
 		}
 	}
 	if a.failure != nil {

@@ -56,7 +56,7 @@ internal/test/coretest : internal/repository do fields  # the game that the test
 internal/test/testcluster : *                                # every role in one process, for tests alone: nobody's dependency
 internal/test/compat/game : ai ai/jobs client uberdog/... wire do fields              # a game as its author wrote it for the released commit
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
-server              : internal/daemon/... ai messagedirector do # a game's main, and the daemon in its process
+server              : internal/daemon/... internal/repository ai messagedirector do # a game's main, and the daemon in its process
 internal/admin/api  : do                                # the JSON shapes, for daemon and commands
 internal/admin/...  : internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
 internal/daemon/... : *                                 # the only place where roles are wired together

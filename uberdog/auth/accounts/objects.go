@@ -21,16 +21,35 @@ import (
 //		return []ai.Place{{ID: id, At: home}}, err
 //	}
 //
-// The objects are activated in order before the login is answered. This process is their AI, and the session their owner.
+// The objects are activated in order before the login is answered. The session is their owner. This process is their AI, unless a
+// place has NoAI: then the AI of the object's map runs it, from the login on and after each move to another map. While no process runs that
+// map, the login fails with the code NoAI.
+//
 // When the session ends, for whatever reason, OnDelete runs and changed db fields are written. The account's next login waits
 // for that, up to Config.ObjectsTime, even if another process ran the objects. An object that is still owned by a session which has
 // ended is removed in the same way by the next login.
 type Objects func(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 
-// ErrObjects is wrapped by errors about a place that Objects must not return.
-var ErrObjects = errors.New("an account's object has an id, this process as its AI and the session as its owner")
+// ErrObjects is wrapped by errors about a place that Objects must not return. They are logged, and the player is not told the details.
+var ErrObjects = errors.New("wrong ai.Place")
 
-func ownPlace(p ai.Place) bool { return !p.ID.IsZero() && p.AI.IsZero() && p.Owner.IsZero() && !p.NoAI }
+// checkPlace returns what is wrong with the place of an account's object.
+func checkPlace(p ai.Place) error {
+	var fault string
+	switch {
+	case p.ID.IsZero():
+		fault = "ID is missing: set it to the id of the stored object"
+	case !p.AI.IsZero():
+		fault = "AI is set: leave it out, and set NoAI if the AI of the map is to run the object"
+	case !p.Owner.IsZero():
+		fault = "Owner is set: leave it out, since the session becomes the owner"
+	case p.NoAI && p.At.IsZero():
+		fault = "NoAI needs At: set it to a location on the map whose AI is to run the object"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s (%w)", ErrObjects, fault, refused(wire.CodeHandler, "the game has a bug, which its log describes"))
+}
 
 // Pauses between attempts to activate an object that the previous session still has.
 const (
@@ -52,8 +71,8 @@ func (s *service) activateObjects(ctx context.Context, a *account, session do.Ch
 		return nil, fmt.Errorf("accounts: objects of %s: %w", a.name, err)
 	}
 	for i, p := range places {
-		if !ownPlace(p) {
-			return nil, fmt.Errorf("accounts: objects of %s: %w: number %d", a.name, ErrObjects, i)
+		if err := checkPlace(p); err != nil {
+			return nil, fmt.Errorf("accounts: objects of %s: place %d from Config.Objects: %w", a.name, i, err)
 		}
 	}
 	end := s.now().Add(s.cfg.ObjectsTime)
@@ -77,7 +96,10 @@ func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.P
 	if err := s.acquire(ctx, session, p, end); err != nil {
 		return err
 	}
-	err := s.sessions.deleteWithSession(ctx, session, p.ID)
+	err := s.sessions.checkAI(ctx, p)
+	if err == nil {
+		err = s.sessions.deleteWithSession(ctx, session, p.ID)
+	}
 	if err != nil {
 		s.unloadObjects(ctx, session, []ai.Place{p})
 	}
@@ -142,7 +164,9 @@ func (s *service) logFailure(ctx context.Context, text string, session do.Channe
 	level := slog.LevelInfo
 	switch {
 	case errors.Is(err, ai.ErrClosed):
-	case errors.Is(err, errStillActive), errors.Is(err, wire.CodeTimeout), errors.Is(err, wire.CodeAway),
+	case errors.Is(err, ErrObjects):
+		level = slog.LevelError
+	case errors.Is(err, errStillActive), errors.Is(err, errNoMap), errors.Is(err, wire.CodeTimeout), errors.Is(err, wire.CodeAway),
 		errors.Is(err, ai.ErrUnanswered), errors.Is(err, context.DeadlineExceeded):
 		level = slog.LevelWarn
 	}
@@ -169,6 +193,19 @@ func (s *service) unloadObjects(ctx context.Context, session do.Channel, places 
 
 func (s *clusterSessions) activate(ctx context.Context, p ai.Place) error {
 	_, err := s.r.Activate(ctx, p.ID, p)
+	return err
+}
+
+var errNoMap = refused(wire.CodeNoAI, "the map is not running")
+
+func (s *clusterSessions) checkAI(ctx context.Context, p ai.Place) error {
+	if !p.NoAI {
+		return nil
+	}
+	runs, err := s.r.AIOf(ctx, p.ID)
+	if err == nil && runs.IsZero() {
+		return errNoMap
+	}
 	return err
 }
 
@@ -245,7 +282,7 @@ const characterKey = "otpd.character"
 
 // Play does for one stored object what [Config].Objects does at a login, for a game whose players first choose a character. It is called in
 // the handler of a player's call, after the game has checked that the character is that player's. p has its id and location, and no AI or
-// owner. This process becomes its AI, the caller's session its owner, and it ends with that session.
+// owner. This process becomes its AI, or with NoAI that of its map. The caller's session becomes its owner, and it ends with that session.
 //
 // A session plays one character at a time: the one of an earlier Play leaves the world first, as at a logout. If that is the same one, nothing
 // happens. If an earlier session still has the character, Play waits for it to go, up to Config.ObjectsTime or the call's deadline.
@@ -257,11 +294,10 @@ func (u *AuthUD) Play(ctx context.Context, p ai.Place) error {
 	if who.Channel.Kind != do.KindSession || who.Account.IsZero() {
 		return refused(wire.CodeDenied, "login required")
 	}
-	if !ownPlace(p) {
-		return fmt.Errorf("accounts: play %s: %w", p.ID, ErrObjects)
+	err := checkPlace(p)
+	if p.Owner = who.Channel; err == nil {
+		err = u.locks.lock(ctx, who.Account)
 	}
-	p.Owner = who.Channel
-	err := u.locks.lock(ctx, who.Account)
 	if err == nil {
 		defer u.locks.unlock(who.Account)
 		err = u.play(ctx, p)

@@ -3,6 +3,8 @@ package accounts
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,6 +98,24 @@ func TestObjectsOfALoginThatFailsGo(t *testing.T) {
 			require.Equal(t, c.last, dismissed)
 			require.True(t, w.rows.list[0].holder.IsZero(), "another may log in")
 		})
+	}
+}
+
+func TestAWrongPlaceIsExplainedInTheLogAndNotToThePlayer(t *testing.T) {
+	other := do.AI(do.NewID(0, 1, 9))
+	for says, p := range map[string]ai.Place{
+		"ID is missing": {At: at(2).At}, "AI is set": {ID: at(2).ID, AI: other}, "Owner is set": {ID: at(2).ID, Owner: other},
+		"NoAI needs At": {ID: at(2).ID, NoAI: true},
+	} {
+		var log strings.Builder
+		w := newWorld(t, func(c *Config) {
+			owning(at(1), p)(c)
+			c.Log = slog.New(slog.NewTextHandler(&log, nil))
+		})
+		_, err := w.OnRegister(context.Background(), flippy)
+		told, _ := errors.AsType[*wire.Error](err)
+		require.Equal(t, "the game has a bug, which its log describes", told.Text)
+		require.Regexp(t, "ERROR.*place 1 from Config.Objects: wrong ai.Place: "+says, log.String())
 	}
 }
 

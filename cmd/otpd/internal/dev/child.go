@@ -108,7 +108,7 @@ const maxErrors = 100
 
 var (
 	// busLog matches the lines in which the game reports joining and leaving the bus. Each save would print several.
-	busLog   = regexp.MustCompile(`^\S+ (INF (node \w+|ai: rejoined the cluster) self=|WRN (lease not renewed |ai: the link to the daemon is gone))`)
+	busLog   = regexp.MustCompile(`^\S+ (INF (node \w+|ai: rejoined the cluster) (game=\S+ )?self=|WRN (lease not renewed |ai: the link to the daemon is gone))`)
 	errorLog = regexp.MustCompile(`^\S+ ERR (.*)`)
 	objectID = regexp.MustCompile(` do=\S+`)
 	panicLog = regexp.MustCompile(`handler panicked: (.*)"`)
