@@ -186,6 +186,8 @@ func TestALoginWaitsForItsMap(t *testing.T) {
 		launch(w, "logins", logins)
 		c := w.Client("ann")
 		require.ErrorIs(t, ann.login(c), client.CodeNoAI)
+		w.Settle()
+		require.Empty(t, client.FindAll[Explorer](c), "it was unloaded")
 		w.Do(home.repo, func(ctx context.Context) error { return home.restore(ctx, home.repo) })
 		require.NoError(t, ann.login(c))
 		ann.sees(land)

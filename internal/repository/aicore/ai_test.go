@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,7 @@ func reply(paid int) []byte {
 func TestRule27CreateFillsInAIAndOwner(t *testing.T) {
 	x := newAITest(t)
 	parent := do.NewID(3, 1, 1)
-	x.a.mistakes.parents[parent] = true
+	x.a.mistakes.parents[parent] = math.MaxInt64
 	a := do.New[coretest.AvatarAI]()
 	a.World, a.Name, a.Mood = x.World, "Flippy", "glad"
 	require.NoError(t, x.a.Create(a, Place{At: do.Location{Parent: parent, Zone: 5}}))

@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -268,7 +269,7 @@ func TestInterestCompletesDuringSavePoint(t *testing.T) {
 // The object ends with the answer, although its State has it. So the zone has to bring it again.
 func TestZoneIsOpenedAgainWhenAVisibleCreationHasNoOutcome(t *testing.T) {
 	x := newAITest(t)
-	x.a.mistakes.parents[coretest.Street] = true
+	x.a.mistakes.parents[coretest.Street] = math.MaxInt64
 	_, q := x.open(20)
 	x.step(&wire.ZonesObjects{Context: q.Context, Parent: coretest.Street, Last: true})
 	e := x.entry(1, 1, 20, "A", 1)

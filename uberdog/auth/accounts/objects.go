@@ -96,10 +96,7 @@ func (s *service) activateObject(ctx context.Context, session do.Channel, p ai.P
 	if err := s.acquire(ctx, session, p, end); err != nil {
 		return err
 	}
-	err := s.sessions.checkAI(ctx, p)
-	if err == nil {
-		err = s.sessions.deleteWithSession(ctx, session, p.ID)
-	}
+	err := s.sessions.deleteWithSession(ctx, session, p.ID)
 	if err != nil {
 		s.unloadObjects(ctx, session, []ai.Place{p})
 	}
@@ -125,7 +122,7 @@ func (s *service) acquire(ctx context.Context, session do.Channel, p ai.Place, e
 	for pause := firstLook; ; pause = min(2*pause, lastLook) {
 		err := s.sessions.activate(ctx, p)
 		if !errors.Is(err, wire.CodeActive) {
-			if outcomeUnknown(err) {
+			if outcomeUnknown(err) || errors.Is(err, errNoMap) {
 				s.unloadObjects(ctx, session, []ai.Place{p})
 			}
 			return err
@@ -191,16 +188,12 @@ func (s *service) unloadObjects(ctx context.Context, session do.Channel, places 
 	}
 }
 
-func (s *clusterSessions) activate(ctx context.Context, p ai.Place) error {
-	_, err := s.r.Activate(ctx, p.ID, p)
-	return err
-}
-
+// errNoMap is for an object that is active, and was to get the AI of its map. Its player would see nothing, and get no answers.
 var errNoMap = refused(wire.CodeNoAI, "the map is not running")
 
-func (s *clusterSessions) checkAI(ctx context.Context, p ai.Place) error {
-	if !p.NoAI {
-		return nil
+func (s *clusterSessions) activate(ctx context.Context, p ai.Place) error {
+	if _, err := s.r.Activate(ctx, p.ID, p); err != nil || !p.NoAI {
+		return err
 	}
 	runs, err := s.r.AIOf(ctx, p.ID)
 	if err == nil && runs.IsZero() {

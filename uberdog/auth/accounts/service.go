@@ -72,8 +72,6 @@ type sessionControl interface {
 	activate(ctx context.Context, p ai.Place) error
 	deleteWithSession(ctx context.Context, session do.Channel, id do.ID) error
 	unload(ctx context.Context, session do.Channel, id do.ID) error
-	// checkAI fails if an object that was to get the AI of its map has none. Its player would see nothing, and get no answers.
-	checkAI(ctx context.Context, p ai.Place) error
 	// deleteIfOwnedAtEnd makes the session's agent delete an object when the session ends, if the session owns it then.
 	deleteIfOwnedAtEnd(ctx context.Context, session do.Channel, id do.ID) error
 	// tenureOf says who has an object that a session wants. deleteOrphan deletes it from memory if it still has that owner.

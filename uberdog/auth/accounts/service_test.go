@@ -113,8 +113,6 @@ func (w *world) activate(_ context.Context, p ai.Place) error {
 	return nil
 }
 
-func (w *world) checkAI(context.Context, ai.Place) error { return nil }
-
 func (w *world) deleteWithSession(_ context.Context, session do.Channel, id do.ID) error {
 	w.rows.log = append(w.rows.log, "tie "+session.String()+" "+id.String())
 	return w.tieing
