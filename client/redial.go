@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // A client dials again when its connection is lost, and beside it when the agent does not answer. For dialHard it begins to dial
@@ -68,9 +69,7 @@ func (r *Repository) stayConnected() {
 		second = dialHeir
 	}
 	r.work.Go(func() {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait) {
 			return
 		}
 		conn, addr := dialAgain(ctx, reportingPin(r.dial, r.log), &r.addresses, second)

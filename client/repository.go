@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/link"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -150,9 +151,7 @@ func Dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 			h.Wait(ctx, func() bool { return h.Now() >= end })
 			continue
 		}
-		select {
-		case <-time.After(wait/2 + rand.N(wait)):
-		case <-ctx.Done():
+		if !sleep.For(ctx, wait/2+rand.N(wait)) {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -165,12 +166,7 @@ func (k OpKind) writes() bool {
 
 // writes reports whether any of the operations may change anything.
 func writes(ops []Op) bool {
-	for i := range ops {
-		if ops[i].Kind.writes() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ops, func(op Op) bool { return op.Kind.writes() })
 }
 
 func (k OpKind) String() string {

@@ -22,6 +22,8 @@ import (
 	"golang.org/x/crypto/acme"
 	"golang.org/x/crypto/acme/autocert"
 	"golang.org/x/net/idna"
+
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // acmeFolder, in the data directory, has the account's key and the certificates.
@@ -114,22 +116,13 @@ func (d *Daemon) followACME(ctx context.Context) error {
 
 // lookACME takes the certificate from the manager, which orders the first one and renews it by itself.
 func (d *Daemon) lookACME(ctx context.Context) error {
-	var cert *tls.Certificate
-	done := make(chan error, 1)
-	go func() { // the manager takes no context, and gives up after five minutes
-		var err error
-		cert, err = d.acme.GetCertificate(&tls.ClientHelloInfo{
+	cert, err := sleep.Call(ctx, func() (*tls.Certificate, error) { // the manager takes no context, and gives up after five minutes
+		return d.acme.GetCertificate(&tls.ClientHelloInfo{
 			ServerName: d.cfg.Domain, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}, // asks for an ECDSA key
 		})
-		done <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case err := <-done:
-		if err != nil {
-			return err
-		}
+	})
+	if err != nil {
+		return err
 	}
 	d.acme.trouble.check(time.Now(), cert.Leaf)
 	fresh := &certified{*cert, cert.Leaf.NotAfter}

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"encoding/json"
 	"log/slog"
 	"net"
 	"net/http"
@@ -74,8 +73,7 @@ func (d *Daemon) serveAgents(w http.ResponseWriter, r *http.Request) {
 	slices.Sort(all)
 	w.Header().Set("Access-Control-Allow-Origin", "*")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(slices.Compact(all)) // the client may be gone
+	WriteJSON(w, slices.Compact(all))
 }
 
 // serveAgent is /agent: it sends a browser to /client.json of the least-loaded agent.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/registry"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // ErrCut ends a node, with all its participants, that could not renew its lease for too long or that several other nodes did not
@@ -86,14 +87,10 @@ func (n *Node) succeed(ctx context.Context, before do.ID) error {
 }
 
 func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
+	if sleep.For(ctx, d) {
 		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("messagedirector: join: %w", ctx.Err())
 	}
+	return fmt.Errorf("messagedirector: join: %w", ctx.Err())
 }
 
 // elsewhere has a process find another daemon if its own one dies, or is cut off from the others. Both connections try the daemons in the same

@@ -3,6 +3,7 @@ package messagedirector
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 	"sort"
 	"sync/atomic"
 
@@ -184,23 +185,11 @@ func (s segments) add(seg segment) segments {
 	if len(seg.members) == 0 {
 		return s
 	}
-	if n := len(s) - 1; n >= 0 && adjacent(s[n].hi, seg.lo) && same(s[n].members, seg.members) {
+	if n := len(s) - 1; n >= 0 && adjacent(s[n].hi, seg.lo) && slices.Equal(s[n].members, seg.members) {
 		s[n].hi = seg.hi
 		return s
 	}
 	return append(s, seg)
-}
-
-func same(a, b []*Member) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // adjacent reports whether no channel lies between a and b.

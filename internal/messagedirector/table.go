@@ -370,12 +370,7 @@ func (t *Table) Receivers(m *wire.Message, sender *Member) []*Member {
 
 // anyLocal reports whether a member is a participant of this node.
 func anyLocal(members []*Member) bool {
-	for _, m := range members {
-		if !m.peer {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(members, func(m *Member) bool { return !m.peer })
 }
 
 // insert returns a copy of members with m, in order of joining.

@@ -15,3 +15,20 @@ func For(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// Call returns the result of f, or the error of ctx if that ends first. f then goes on by itself.
+func Call[T any](ctx context.Context, f func() (T, error)) (T, error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return *new(T), ctx.Err()
+	}
+}

@@ -23,6 +23,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // answerTime is longer than a daemon works on a request.
@@ -286,19 +287,11 @@ func askPassword(ctx context.Context, prompt string) (string, error) {
 
 // interruptible returns the result of read, unless ctx ends first.
 func interruptible(ctx context.Context, read func() (string, error)) (string, error) {
-	var text string
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		text, err = read()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return text, err
-	case <-ctx.Done():
-		return "", errors.New("interrupted: nothing was changed")
+	text, err := sleep.Call(ctx, read)
+	if err != nil && ctx.Err() != nil {
+		err = errors.New("interrupted: nothing was changed")
 	}
+	return text, err
 }
 
 func firstLine() (string, error) {

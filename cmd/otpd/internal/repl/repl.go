@@ -18,6 +18,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/sleep"
 )
 
 // Config configures Run.
@@ -94,7 +95,7 @@ func (o *output) redirect(w io.Writer) (before io.Writer) {
 func (s *session) lines(ctx context.Context, in io.Reader) error {
 	lines := bufio.NewReader(in)
 	for n := 1; ; n++ {
-		line, ended := awaitLine(ctx, func() (string, error) { return lines.ReadString('\n') })
+		line, ended := sleep.Call(ctx, func() (string, error) { return lines.ReadString('\n') })
 		st, err := parseStep(strings.TrimPrefix(line, "\ufeff"))
 		if err == nil && st.verb != "" {
 			if err = s.do(ctx, &st); err != nil && st.try && !errors.Is(err, errEnded) {
@@ -110,23 +111,6 @@ func (s *session) lines(ctx context.Context, in io.Reader) error {
 		case ended != nil:
 			return ended
 		}
-	}
-}
-
-// awaitLine reads a line until ctx ends. The process ends then, and with it the read.
-func awaitLine(ctx context.Context, read func() (string, error)) (string, error) {
-	var line string
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		line, err = read()
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return line, err
-	case <-ctx.Done():
-		return "", ctx.Err()
 	}
 }
 
@@ -169,7 +153,7 @@ func (s *session) prompt(ctx context.Context, in io.Reader, out *output, size fu
 		if width, height, err := size(); err == nil && width > 0 {
 			_ = t.SetSize(width, height) // it only redraws
 		}
-		line, err := awaitLine(ctx, t.ReadLine)
+		line, err := sleep.Call(ctx, t.ReadLine)
 		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil && !errors.Is(err, term.ErrPasteIndicator) {
