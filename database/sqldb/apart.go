@@ -196,10 +196,7 @@ func (j *job) onTables() []*job {
 
 // findUnreadable notes why reads of one table would fail or wait.
 func (b *batch) findUnreadable(ctx context.Context, tx transaction, t *table, reads []*job, blocked map[*job]error) error {
-	err := inSavepoint(ctx, tx, func() error {
-		_, err := tx.query(ctx, statement{sql: "SELECT FROM " + t.name + " WHERE false"})
-		return err
-	})
+	err := inSavepoint(ctx, tx, func() error { return execute(ctx, tx, statement{sql: "SELECT FROM " + t.name + " WHERE false"}) })
 	return blockAll(ctx, tx, t, reads, err, blocked)
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -90,22 +91,36 @@ func (b *Backend) Close() error {
 	if b.depart != nil {
 		b.depart()
 	}
-	if err := b.engine.close(); err != nil {
-		return fmt.Errorf("database: close: %w", err)
-	}
-	return nil
+	return during("close", b.engine.close())
 }
 
 // Probe implements database.Backend.
 func (b *Backend) Probe(ctx context.Context) error {
-	err := b.engine.transact(ctx, writing, func(tx transaction) error {
-		_, err := tx.query(ctx, statement{sql: "UPDATE otpd_meta SET format = format"})
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("database: probe: %w", b.standby(ctx, ownTables(err)))
+	err := b.engine.transact(ctx, writing, running(ctx, statement{sql: "UPDATE otpd_meta SET format = format"}))
+	return during("probe", b.standby(ctx, ownTables(err)))
+}
+
+// during says in an error what was being done. It returns nil for nil.
+func during(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("database: %s: %w", what, err)
+}
+
+// execute runs statements one by one, and drops their rows.
+func execute(ctx context.Context, tx transaction, statements ...statement) error {
+	for _, s := range statements {
+		if _, err := tx.query(ctx, s); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// running returns the body of a transaction that has one statement.
+func running(ctx context.Context, s statement) func(transaction) error {
+	return func(tx transaction) error { return execute(ctx, tx, s) }
 }
 
 // ownTables interprets an error about one of otpd's own tables. No value in these can be too large, and nothing works without
@@ -361,11 +376,7 @@ func attemptsWhile(ctx context.Context, more func(n int) bool, f func() error) e
 		if !more(n) {
 			return fmt.Errorf("%w: after %d attempts: %w", database.ErrUnavailable, n, err)
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !sleep.For(ctx, pause) {
 			return fmt.Errorf("%w: %w: %w", database.ErrUnavailable, ctx.Err(), err)
 		}
 		pause = min(2*pause, maxPause)
@@ -428,17 +439,14 @@ func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
 		use = ds.server().useFresh
 	}
 	// Also on a fresh connection, since a pooler accepts those without its server.
-	if err := use(ctx, func(conn *pgx.Conn) (bool, error) {
+	return during("ping", use(ctx, func(conn *pgx.Conn) (bool, error) {
 		began := time.Now()
 		err := conn.Ping(ctx)
 		if err == nil {
 			ds.server().noteTrip(began)
 		}
 		return false, postgresError(err)
-	}); err != nil {
-		return fmt.Errorf("database: ping: %w", err)
-	}
-	return nil
+	}))
 }
 
 // RoundTrip is for otpd's own daemon, and may change with any release. It returns how far away the server is: the fastest of the last three

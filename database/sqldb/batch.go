@@ -271,34 +271,22 @@ func checkEpoch(op *database.Op, epochs map[do.Partition]uint32) error {
 	return nil
 }
 
-// outcome sets the result of a job from the error of a statement or of judge. If the error ends the whole batch instead, it is
-// returned.
-func (j *job) outcome(err error) bool {
-	if err == nil {
-		return true
-	}
-	for _, known := range []error{
-		database.ErrNotFound, database.ErrExists, database.ErrUnique, database.ErrVersion,
-		database.ErrCondition, database.ErrField, database.ErrValue, database.ErrSchema, database.ErrAborted, database.ErrFailed,
-	} {
-		if errors.Is(err, known) {
-			fail(j.op, j.result, err)
-			return true
-		}
-	}
-	if _, ok := errors.AsType[*refusedError](err); ok && errors.Is(err, database.ErrDenied) { // other tables may be writable
-		fail(j.op, j.result, err)
-		return true
-	}
-	return false
+// outcomes are the errors that concern only one job.
+var outcomes = []error{
+	database.ErrNotFound, database.ErrExists, database.ErrUnique, database.ErrVersion,
+	database.ErrCondition, database.ErrField, database.ErrValue, database.ErrSchema, database.ErrAborted, database.ErrFailed,
 }
 
-// ignoreOutcome returns err unless it is the result of the job.
+// ignoreOutcome sets the result of a job from the error of a statement or of judge. If the error ends the whole batch instead, it is
+// returned.
 func ignoreOutcome(j *job, err error) error {
-	if j.outcome(err) {
-		return nil
+	_, refused := errors.AsType[*refusedError](err)
+	denied := refused && errors.Is(err, database.ErrDenied) // other tables may be writable
+	if err == nil || !denied && !slices.ContainsFunc(outcomes, func(known error) bool { return errors.Is(err, known) }) {
+		return err
 	}
-	return err
+	fail(j.op, j.result, err)
+	return nil
 }
 
 // run runs the statements of a job and reads the answers.
@@ -349,8 +337,8 @@ func (e *uniqueError) Error() string { return "unique violation of " + e.index +
 
 // explain returns what a unique violation means for the job.
 func (j *job) explain(err error) error {
-	var violation *uniqueError
-	if !errors.As(err, &violation) {
+	violation, ok := errors.AsType[*uniqueError](err)
+	if !ok {
 		return err
 	}
 	class := j.result.Class

@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -52,9 +53,7 @@ func (b *Backend) Complete(ctx context.Context) error {
 		default:
 			return fmt.Errorf("database: complete the tables: %w: %s", database.ErrLocked, chores[0].text(false))
 		}
-		select {
-		case <-time.After(chorePause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, chorePause) {
 			return fmt.Errorf("database: complete the tables: %w: %w", database.ErrUnavailable, ctx.Err())
 		}
 	}
@@ -62,13 +61,9 @@ func (b *Backend) Complete(ctx context.Context) error {
 
 // openChores returns the chores for the schema record. It reads that itself: the caller's schema may be older, and lack an index.
 func (b *Backend) openChores(ctx context.Context, tx transaction) ([]chore, error) {
-	record, err := b.readSchema(ctx, tx)
-	if err != nil || record.Version == 0 {
+	s, err := b.storedSchema(ctx, tx)
+	if s == nil {
 		return nil, err
-	}
-	s, err := do.ParseSchema(record.Text)
-	if err != nil {
-		return nil, fmt.Errorf("schema record %d: %w", record.Version, err)
 	}
 	have, err := b.readCatalog(ctx, tx)
 	if err != nil {
@@ -96,10 +91,7 @@ func (b *Backend) doChores(ctx context.Context, chores []chore) (err error) {
 		case concurrently:
 			err = server.alone(ctx, text)
 		default:
-			err = b.change(ctx, func(tx transaction) error {
-				_, err := tx.query(ctx, statement{sql: text})
-				return err
-			})
+			err = b.change(ctx, running(ctx, statement{sql: text}))
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", text, err)

@@ -192,7 +192,11 @@ type copier struct {
 
 // fill makes the tables of the target, and copies the rows.
 func (c *copier) fill(ctx context.Context, source, target transaction) error {
-	have, schema, err := c.survey(ctx, source)
+	var schema *do.Schema
+	have, err := c.from.readCatalog(ctx, source)
+	if err == nil {
+		schema, err = c.from.storedSchema(ctx, source)
+	}
 	if err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
@@ -209,18 +213,6 @@ func (c *copier) fill(ctx context.Context, source, target transaction) error {
 		}
 	}
 	return nil
-}
-
-// survey reads which tables the source has, and its schema, which is nil if it has none yet.
-func (c *copier) survey(ctx context.Context, source transaction) (have *catalog, schema *do.Schema, err error) {
-	if have, err = c.from.readCatalog(ctx, source); err != nil {
-		return nil, nil, err
-	}
-	record, err := c.from.readSchema(ctx, source)
-	if err == nil && record.Version > 0 {
-		schema, err = do.ParseSchema(record.Text)
-	}
-	return have, schema, err
 }
 
 // prepare makes empty tables with their indexes, and returns them.

@@ -45,11 +45,9 @@ func (c *copier) newTable(name string, have, made *catalog, schema *do.Schema) c
 	}
 	describe := func(b *Backend) (columns []copyColumn) {
 		fields := map[string]*column{}
-		if schema != nil {
-			if i := slices.IndexFunc(schema.Classes(), func(c *do.Class) bool { return c.Name() == name }); i >= 0 {
-				for _, col := range b.tables.of(schema.Classes()[i]).byNum {
-					fields[col.field.Name] = col
-				}
+		if schema != nil && schema.Class(name) != nil {
+			for _, col := range b.tables.of(schema.Class(name)).byNum {
+				fields[col.field.Name] = col
 			}
 		}
 		for _, n := range t.names {
@@ -221,20 +219,7 @@ type streamer interface {
 
 func (t *postgresTx) stream(ctx context.Context, text string, each func(sqlRow) error) error {
 	rows, err := t.tx.Query(ctx, text)
-	if err != nil {
-		return postgresError(err)
-	}
-	defer rows.Close()
-	for rows.Next() {
-		values, err := rows.Values()
-		if err != nil {
-			return postgresError(err)
-		}
-		if err := each(values); err != nil {
-			return err
-		}
-	}
-	return postgresError(rows.Err())
+	return eachPostgresRow(rows, err, each)
 }
 
 func (t *postgresTx) load(ctx context.Context, table string, columns []string, next func() ([]any, error)) error {

@@ -285,10 +285,7 @@ func (ds *Daemons) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID
 
 // Leads returns an error if another daemon has kept the registry since a term: who had it then gives no orders any more.
 func (ds *Daemons) Leads(ctx context.Context, term uint64) error {
-	if err := ds.b.engine.transact(ctx, reading, func(tx transaction) error { return leads(ctx, tx, term) }); err != nil {
-		return fmt.Errorf("database: who leads: %w", err)
-	}
-	return nil
+	return during("who leads", ds.b.engine.transact(ctx, reading, func(tx transaction) error { return leads(ctx, tx, term) }))
 }
 
 func leads(ctx context.Context, tx transaction, term uint64) error {
@@ -345,14 +342,7 @@ func (b *Backend) Authority(ctx context.Context, made func() (sealed string, err
 
 // ReplaceAuthority stores the cluster's authority anew, after it was sealed with another secret.
 func (b *Backend) ReplaceAuthority(ctx context.Context, sealed string) error {
-	err := b.change(ctx, func(tx transaction) error {
-		_, err := tx.query(ctx, statement{"UPDATE otpd_authority SET sealed = $1", []any{sealed}})
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("database: store the cluster's authority: %w", err)
-	}
-	return nil
+	return during("store the cluster's authority", b.change(ctx, running(ctx, statement{"UPDATE otpd_authority SET sealed = $1", []any{sealed}})))
 }
 
 // authority returns what is stored, which is fresh if there was nothing.
@@ -402,10 +392,7 @@ func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		// The database role reports a database that does not write.
-		_ = b.engine.transact(ctx, writing, func(tx transaction) error {
-			_, err := tx.query(ctx, statement{text, []any{b.d.id(daemon)}})
-			return err
-		})
+		_ = b.engine.transact(ctx, writing, running(ctx, statement{text, []any{b.d.id(daemon)}}))
 	}
 	write(ctx, alive, attendText)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -478,10 +465,5 @@ func (b *Backend) excludeDaemons(ctx context.Context, tx transaction) error {
 
 // awaitConversion takes a lock that a conversion has from its beginning to its end.
 func (b *Backend) awaitConversion(ctx context.Context, tx transaction) error {
-	for _, s := range b.d.lockEpochs() {
-		if _, err := tx.query(ctx, s); err != nil {
-			return err
-		}
-	}
-	return nil
+	return execute(ctx, tx, b.d.lockEpochs()...)
 }

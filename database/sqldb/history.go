@@ -68,22 +68,11 @@ func (b *Backend) addToHistory(ctx context.Context, tx transaction, version uint
 
 // EarlierSchema returns the schema with that fingerprint, or nil if the database does not remember having had it.
 func (b *Backend) EarlierSchema(ctx context.Context, fingerprint []byte) (*do.Schema, error) {
-	var rows []sqlRow
-	err := b.engine.transact(ctx, reading, func(tx transaction) error {
-		have, err := b.readCatalog(ctx, tx)
-		if err != nil || have.columns[historyName] == nil {
-			return err
-		}
-		q := builder{d: b.d}
-		q.text("SELECT text FROM %s WHERE fingerprint = %s", historyName, q.param(hex.EncodeToString(fingerprint)))
-		rows, err = tx.query(ctx, q.statement())
-		return err
+	rows, err := read(ctx, b, "read an earlier schema", func(tx transaction) ([]sqlRow, error) {
+		return b.history(ctx, tx, "WHERE fingerprint = "+b.d.placeholder(1), hex.EncodeToString(fingerprint))
 	})
-	if err != nil {
-		return nil, fmt.Errorf("database: read an earlier schema: %w", err)
-	}
 	if len(rows) == 0 {
-		return nil, nil
+		return nil, err
 	}
 	text, _ := rows[0][0].(string)
 	return do.ParseSchema([]byte(text))
@@ -92,30 +81,23 @@ func (b *Backend) EarlierSchema(ctx context.Context, fingerprint []byte) (*do.Sc
 // Superseded returns the earlier schemas of the database that are incompatible with its present one: the first difference, by the
 // fingerprint in hex. The database remembers the last 100 schemas, up to 8 MiB of text.
 func (b *Backend) Superseded(ctx context.Context) (map[string]string, error) {
-	var record database.SchemaRecord
-	var rows []sqlRow
-	err := b.engine.transact(ctx, reading, func(tx transaction) error {
-		have, err := b.readCatalog(ctx, tx)
-		if err != nil || have.columns[historyName] == nil {
-			return err
+	var present *do.Schema
+	rows, err := read(ctx, b, "read earlier schemas", func(tx transaction) (rows []sqlRow, err error) {
+		if rows, err = b.history(ctx, tx, ""); len(rows) > 0 {
+			present, err = b.storedSchema(ctx, tx)
 		}
-		if record, err = b.readSchema(ctx, tx); err != nil {
-			return err
+		if present == nil {
+			return nil, err
 		}
-		rows, err = tx.query(ctx, statement{sql: "SELECT fingerprint, text FROM " + historyName})
-		return err
+		return rows, nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("database: read earlier schemas: %w", err)
-	}
-	present, err := do.ParseSchema(record.Text)
-	if err != nil {
-		return nil, fmt.Errorf("database: schema record %d: %w", record.Version, err)
+		return nil, err
 	}
 	superseded := map[string]string{}
 	for _, row := range rows {
-		fingerprint, _ := row[0].(string)
-		text, _ := row[1].(string)
+		text, _ := row[0].(string)
+		fingerprint, _ := row[1].(string)
 		earlier, err := do.ParseSchema([]byte(text))
 		if err != nil {
 			return nil, fmt.Errorf("database: earlier schema %s: %w", fingerprint, err)
@@ -241,8 +223,8 @@ func (b *Backend) checkRetired(ctx context.Context, tx transaction, record datab
 	}
 	r := replacement{Backend: b}
 	var err error
-	if r.before, err = do.ParseSchema(record.Text); err != nil {
-		return fmt.Errorf("schema record %d: %w", record.Version, err)
+	if r.before, err = parseRecord(record); err != nil {
+		return err
 	}
 	if r.have, err = b.readCatalog(ctx, tx); err != nil {
 		return err
@@ -285,7 +267,7 @@ func (b *Backend) checkRevived(ctx context.Context, tx transaction, record datab
 				continue
 			}
 			if history == nil {
-				if history, err = b.history(ctx, tx); err != nil {
+				if history, err = b.history(ctx, tx, "ORDER BY version DESC"); err != nil {
 					return err
 				}
 			}
@@ -298,13 +280,13 @@ func (b *Backend) checkRevived(ctx context.Context, tx transaction, record datab
 	return nil
 }
 
-// history returns the texts of the earlier schemas, the newest first.
-func (b *Backend) history(ctx context.Context, tx transaction) ([]sqlRow, error) {
+// history returns text and fingerprint of the earlier schemas that the end of a select asks for, none if there is no such table.
+func (b *Backend) history(ctx context.Context, tx transaction, clauses string, args ...any) ([]sqlRow, error) {
 	have, err := b.readCatalog(ctx, tx)
 	if err != nil || have.columns[historyName] == nil {
 		return nil, err
 	}
-	return tx.query(ctx, statement{sql: "SELECT text FROM " + historyName + " ORDER BY version DESC"})
+	return tx.query(ctx, statement{"SELECT text, fingerprint FROM " + historyName + " " + clauses, args})
 }
 
 // declAt returns what the class of that name in s declares at an index, or nil.

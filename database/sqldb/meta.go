@@ -15,12 +15,7 @@ import (
 // lockSchema keeps others from changing tables until the transaction ends. It comes before all DDL, which then fails with
 // database.ErrLocked rather than wait long for a table.
 func (b *Backend) lockSchema(ctx context.Context, tx transaction) error {
-	for _, s := range b.d.lockSchema() {
-		if _, err := tx.query(ctx, s); err != nil {
-			return err
-		}
-	}
-	return nil
+	return execute(ctx, tx, b.d.lockSchema()...)
 }
 
 // Cluster implements database.Backend.
@@ -88,6 +83,23 @@ func (b *Backend) readSchema(ctx context.Context, tx transaction) (database.Sche
 	return database.SchemaRecord{Version: uint64(version), Text: []byte(text)}, nil
 }
 
+// storedSchema returns the schema of the record, nil if there is none yet.
+func (b *Backend) storedSchema(ctx context.Context, tx transaction) (*do.Schema, error) {
+	record, err := b.readSchema(ctx, tx)
+	if err != nil || record.Version == 0 {
+		return nil, err
+	}
+	return parseRecord(record)
+}
+
+func parseRecord(record database.SchemaRecord) (*do.Schema, error) {
+	s, err := do.ParseSchema(record.Text)
+	if err != nil {
+		return nil, fmt.Errorf("schema record %d: %w", record.Version, err)
+	}
+	return s, nil
+}
+
 // SetSchema implements database.Backend. The chores of large tables follow its transaction, so that a daemon can keep using them: see
 // Complete. If these fail, the schema is stored nevertheless, and the error says so.
 func (b *Backend) SetSchema(ctx context.Context, expect uint64, s *do.Schema) (uint64, error) {
@@ -153,8 +165,7 @@ func (b *Backend) writeSchema(ctx context.Context, tx transaction, before databa
 	q := builder{d: b.d}
 	q.text("INSERT INTO otpd_schema (one, version, text, updated) VALUES (1, %s, %s, %s)", q.param(int64(version)), q.param(string(text)), b.d.now())
 	q.text(" ON CONFLICT (one) DO UPDATE SET version = excluded.version, text = excluded.text, updated = excluded.updated")
-	_, err := tx.query(ctx, q.statement())
-	return err
+	return execute(ctx, tx, q.statement())
 }
 
 // migrate runs the additive statements of the plan for s, unless there are destructive ones.

@@ -39,11 +39,10 @@ func (b *Backend) MakeAdminTables(ctx context.Context) error {
 			if err := b.lockSchema(ctx, tx); err != nil {
 				return err
 			}
-			there, err := exist(tx) // another daemon may have been faster
-			for i := 0; err == nil && !there && i < len(adminTables); i++ {
-				_, err = tx.query(ctx, statement{sql: adminTables[i]})
+			if there, err := exist(tx); there || err != nil { // another daemon may have been faster
+				return err
 			}
-			return err
+			return b.define(ctx, tx, adminTables)
 		})
 	}
 	if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {

@@ -276,24 +276,33 @@ func rollback(ctx context.Context, tx pgx.Tx) error {
 type postgresTx struct{ tx pgx.Tx }
 
 func (t *postgresTx) query(ctx context.Context, s statement) ([]sqlRow, error) {
-	rows, err := t.tx.Query(ctx, s.sql, s.args...)
-	if err != nil {
-		return nil, postgresError(err)
-	}
-	return readPostgresRows(rows)
+	return readPostgresRows(t.tx.Query(ctx, s.sql, s.args...))
 }
 
-func readPostgresRows(rows pgx.Rows) ([]sqlRow, error) {
+func readPostgresRows(rows pgx.Rows, err error) (all []sqlRow, _ error) {
+	err = eachPostgresRow(rows, err, func(row sqlRow) error {
+		all = append(all, row)
+		return nil
+	})
+	return all, err
+}
+
+// eachPostgresRow takes the results of a query, and calls each for its rows until that returns an error.
+func eachPostgresRow(rows pgx.Rows, err error, each func(sqlRow) error) error {
+	if err != nil {
+		return postgresError(err)
+	}
 	defer rows.Close()
-	var out []sqlRow
 	for rows.Next() {
 		values, err := valuesOf(rows)
 		if err != nil {
-			return nil, postgresError(err)
+			return postgresError(err)
 		}
-		out = append(out, values)
+		if err := each(values); err != nil {
+			return err
+		}
 	}
-	return out, postgresError(rows.Err())
+	return postgresError(rows.Err())
 }
 
 // valuesOf is rows.Values, with a short way for the id and the version that each write returns.
@@ -345,13 +354,7 @@ func sendBatch(ctx context.Context, send func(context.Context, *pgx.Batch) pgx.B
 	}()
 	read = make([][]sqlRow, len(statements))
 	for i := range read {
-		rows, err := answers.Query()
-		if err == nil {
-			read[i], err = readPostgresRows(rows)
-		} else {
-			err = postgresError(err)
-		}
-		if err != nil {
+		if read[i], err = readPostgresRows(answers.Query()); err != nil {
 			return nil, &statementError{i, err}
 		}
 	}
@@ -434,9 +437,7 @@ const (
 
 // isFatal reports whether the error ended the connection. PgBouncer sends only one of the two forms of the severity.
 func isFatal(pg *pgconn.PgError) bool {
-	severity := pg.SeverityUnlocalized
-	severity = cmp.Or(severity, pg.Severity)
-	return severity != "ERROR"
+	return cmp.Or(pg.SeverityUnlocalized, pg.Severity) != "ERROR"
 }
 
 // lackingPrivileges is a query for each table on which the role lacks privileges, and their names.
@@ -450,15 +451,9 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 	if !b.isPostgres() {
 		return nil, nil, nil
 	}
-	record, err := b.Schema(ctx)
+	schema, err := read(ctx, b, "schema record", func(tx transaction) (*do.Schema, error) { return b.storedSchema(ctx, tx) })
 	if err != nil {
 		return nil, nil, err
-	}
-	var schema *do.Schema
-	if record.Version > 0 {
-		if schema, err = do.ParseSchema(record.Text); err != nil {
-			return nil, nil, fmt.Errorf("database: schema record %d: %w", record.Version, err)
-		}
 	}
 	rows, err := b.readRows(ctx, "read privileges", lackingPrivileges)
 	for _, row := range rows {

@@ -3,7 +3,6 @@ package sqldb
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/otpd/otpd/database"
@@ -113,8 +112,8 @@ func (r *replacement) begin(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.before, err = do.ParseSchema(r.record.Text); err != nil {
-		return fmt.Errorf("schema record %d: %w", r.record.Version, err)
+	if r.before, err = parseRecord(r.record); err != nil {
+		return err
 	}
 	if r.have, err = r.readCatalog(ctx, r.tx); err != nil {
 		return err
@@ -266,20 +265,11 @@ func (r *replacement) snapshots(ctx context.Context, stored epochs) (list []migr
 	if r.have.columns["otpd_saved"] == nil {
 		return nil, nil
 	}
-	valid := map[uint32][]do.Partition{}
-	for _, p := range stored.partitions() {
-		valid[stored[p]] = append(valid[stored[p]], p)
+	saved, err := (&Daemons{b: r.Backend}).savedFor(ctx, r.tx, stored)
+	for _, s := range saved {
+		list = append(list, migration.Snapshot(s))
 	}
-	for _, epoch := range slices.Sorted(maps.Keys(valid)) {
-		data, err := (&Daemons{b: r.Backend}).readSaved(ctx, r.tx, epoch)
-		if err != nil {
-			return nil, err
-		}
-		if len(data) > 0 {
-			list = append(list, migration.Snapshot{Partitions: valid[epoch], Data: data})
-		}
-	}
-	return list, nil
+	return list, err
 }
 
 func (r *replacement) saveWorld(ctx context.Context, s *do.Schema, world *migration.World) error {

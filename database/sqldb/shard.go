@@ -85,7 +85,10 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 		if err != nil {
 			return err
 		}
-		if saved, err = ds.takeSaved(ctx, tx, before); err != nil {
+		if saved, err = ds.savedFor(ctx, tx, before); err != nil {
+			return err
+		}
+		if err := execute(ctx, tx, statement{sql: "DELETE FROM otpd_saved WHERE epoch NOT IN (SELECT epoch FROM otpd_partition)"}); err != nil {
 			return err
 		}
 		if earlier, ok := ds.inDoubt.Load(row); ok { // this daemon's last claim was committed, but the answer was lost
@@ -102,23 +105,22 @@ func (ds *Daemons) ClaimShard(ctx context.Context, partitions []do.Partition, se
 	return epoch, saved, nil
 }
 
-// takeSaved reads the snapshots that were valid for the epochs before a takeover, and deletes those that are of no use any more.
-func (ds *Daemons) takeSaved(ctx context.Context, tx transaction, before epochs) (saved []Saved, err error) {
+// savedFor reads the snapshots that are valid for some epochs.
+func (ds *Daemons) savedFor(ctx context.Context, tx transaction, stored epochs) (saved []Saved, err error) {
 	valid := map[uint32][]do.Partition{}
-	for _, p := range before.partitions() {
-		valid[before[p]] = append(valid[before[p]], p)
+	for _, p := range stored.partitions() {
+		valid[stored[p]] = append(valid[stored[p]], p)
 	}
-	for epoch, partitions := range valid {
+	for _, epoch := range slices.Sorted(maps.Keys(valid)) {
 		data, err := ds.readSaved(ctx, tx, epoch)
 		if err != nil {
 			return nil, err
 		}
 		if len(data) > 0 {
-			saved = append(saved, Saved{partitions, data})
+			saved = append(saved, Saved{valid[epoch], data})
 		}
 	}
-	_, err = tx.query(ctx, statement{sql: "DELETE FROM otpd_saved WHERE epoch NOT IN (SELECT epoch FROM otpd_partition)"})
-	return saved, err
+	return saved, nil
 }
 
 // readSaved reads a snapshot one part at a time, so that no statement and no pause takes longer for a large one.
@@ -165,10 +167,7 @@ func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, row
 		}
 		return nil
 	})
-	if err != nil {
-		return fmt.Errorf("database: save shard %d: %w", partitions[0], err)
-	}
-	return nil
+	return during(fmt.Sprint("save shard ", partitions[0]), err)
 }
 
 // The owner of a shard and its standby agree on a version. When they lose each other, both ask for the next one, and the first gets it.
@@ -177,19 +176,15 @@ func (ds *Daemons) SaveShard(ctx context.Context, partitions []do.Partition, row
 // Own enters this daemon as the owner of a shard, with its complete standby or the zero id: after a change, and regularly, which restores a
 // row that has gone back. It returns database.ErrEpoch if the shard has a later epoch or version, or another daemon has this one.
 func (ds *Daemons) Own(ctx context.Context, partitions []do.Partition, row ShardRow, standby do.ID) error {
-	if err := ds.b.engine.transact(ctx, writing, func(tx transaction) error { return ds.own(ctx, tx, partitions, row, standby) }); err != nil {
-		return fmt.Errorf("database: own shard %d: %w", partitions[0], err)
-	}
-	return nil
+	err := ds.b.engine.transact(ctx, writing, func(tx transaction) error { return ds.own(ctx, tx, partitions, row, standby) })
+	return during(fmt.Sprint("own shard ", partitions[0]), err)
 }
 
 // DropStandby is Own for an owner whose standby is gone, and may be asking for the same version. For 3 s after a failover it returns
 // ErrFailover: the standby may have won on the previous server.
 func (ds *Daemons) DropStandby(ctx context.Context, partitions []do.Partition, row ShardRow) error {
-	if err := ds.b.decide(ctx, lease, func(tx transaction, _ uint32) error { return ds.own(ctx, tx, partitions, row, do.ID{}) }); err != nil {
-		return fmt.Errorf("database: drop the standby of shard %d: %w", partitions[0], err)
-	}
-	return nil
+	err := ds.b.decide(ctx, lease, func(tx transaction, _ uint32) error { return ds.own(ctx, tx, partitions, row, do.ID{}) })
+	return during(fmt.Sprint("drop the standby of shard ", partitions[0]), err)
 }
 
 // TakeOver is DropStandby for a standby whose owner is gone. It returns a new epoch, which fences the writes of that one.

@@ -237,8 +237,7 @@ type sqliteRunner interface {
 type sqliteTx struct{ sqliteRunner }
 
 func (t sqliteTx) query(ctx context.Context, s statement) ([]sqlRow, error) {
-	rows, err := t.QueryContext(ctx, s.sql, s.args...)
-	return readSQLiteRows(rows, err)
+	return readSQLiteRows(t.QueryContext(ctx, s.sql, s.args...))
 }
 
 func (t sqliteTx) exec(ctx context.Context, text string) error {
@@ -359,8 +358,8 @@ func sqliteError(err error) error {
 	if err == nil {
 		return nil
 	}
-	var lite *sqlite.Error
-	if !errors.As(err, &lite) {
+	lite, ok := errors.AsType[*sqlite.Error](err)
+	if !ok {
 		return fmt.Errorf("%w: %w", database.ErrUnavailable, err)
 	}
 	switch lite.Code() {

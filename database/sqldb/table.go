@@ -136,13 +136,9 @@ func (t *table) column(n fields.Number) (*column, error) {
 
 // wanted returns the columns that an operation wants, ascending by number.
 func (t *table) wanted(op *database.Op) []*column {
-	wants := make(map[fields.Number]bool, len(op.Want))
-	for _, n := range op.Want {
-		wants[n] = true
-	}
 	var cols []*column
 	for i := range t.columns {
-		if col := &t.columns[i]; op.All || wants[col.field.Number] {
+		if col := &t.columns[i]; op.All || slices.Contains(op.Want, col.field.Number) {
 			cols = append(cols, col)
 		}
 	}
