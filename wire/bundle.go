@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"strconv"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
@@ -56,23 +54,7 @@ const (
 
 // String is "set", "move", "reply", "unset", "create", "delete" or "zone".
 func (k OpKind) String() string {
-	switch k {
-	case OpSet:
-		return "set"
-	case OpMove:
-		return "move"
-	case OpReply:
-		return "reply"
-	case OpUnset:
-		return "unset"
-	case OpCreate:
-		return "create"
-	case OpDelete:
-		return "delete"
-	case OpZone:
-		return "zone"
-	}
-	return "op " + strconv.Itoa(int(k))
+	return enumName(k, "op", []string{OpSet: "set", OpMove: "move", OpReply: "reply", OpUnset: "unset", OpCreate: "create", OpDelete: "delete", OpZone: "zone"})
 }
 
 // Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects.

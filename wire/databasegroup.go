@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"strconv"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
@@ -77,19 +75,7 @@ const (
 
 // String is "set", "create", "delete", "put" or "erase".
 func (k DBWriteKind) String() string {
-	switch k {
-	case DBWriteSet:
-		return "set"
-	case DBWriteCreate:
-		return "create"
-	case DBWriteDelete:
-		return "delete"
-	case DBWritePut:
-		return "put"
-	case DBWriteErase:
-		return "erase"
-	}
-	return "write " + strconv.Itoa(int(k))
+	return enumName(k, "write", []string{DBWriteSet: "set", DBWriteCreate: "create", DBWriteDelete: "delete", DBWritePut: "put", DBWriteErase: "erase"})
 }
 
 // DBWritten says that a DBWriteAll was done, and what was left out of it.

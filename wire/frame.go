@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"strconv"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -40,15 +39,7 @@ const (
 
 // String is "moved", "interest" or "deleted".
 func (r LeaveReason) String() string {
-	switch r {
-	case LeaveMoved:
-		return "moved"
-	case LeaveInterest:
-		return "interest"
-	case LeaveDeleted:
-		return "deleted"
-	}
-	return "leave " + strconv.Itoa(int(r))
+	return enumName(r, "leave", []string{LeaveMoved: "moved", LeaveInterest: "interest", LeaveDeleted: "deleted"})
 }
 
 // The limits of the client link.

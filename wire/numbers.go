@@ -263,3 +263,11 @@ func Messages() iter.Seq[Body] {
 
 // String returns the name of the message, or its number if there is none.
 func (t Type) String() string { return messages.nameOf(t, "message") }
+
+// enumName returns the name of a value, or its kind and its number if it has none.
+func enumName[T ~uint8](v T, kind string, names []string) string {
+	if int(v) < len(names) && names[v] != "" {
+		return names[v]
+	}
+	return kind + " " + strconv.Itoa(int(v))
+}

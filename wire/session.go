@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"strconv"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 )
@@ -21,15 +19,7 @@ const (
 
 // String is "new", "anonymous" or "established".
 func (s SessionState) String() string {
-	switch s {
-	case StateNew:
-		return "new"
-	case StateAnonymous:
-		return "anonymous"
-	case StateEstablished:
-		return "established"
-	}
-	return "state " + strconv.Itoa(int(s))
+	return enumName(s, "state", []string{StateNew: "new", StateAnonymous: "anonymous", StateEstablished: "established"})
 }
 
 // SetState changes a session's state in any direction. Lowering it closes the session's interests.
