@@ -53,18 +53,12 @@ func (c schemaExportCmd) Run(out io.Writer, notices noticeWriter) error {
 	if from == "" || c.Schema != "" && from != c.Schema {
 		return fmt.Errorf("schema export: name one place to take the schema from: a file, --db, --data or --join: %w", daemon.ErrConfig)
 	}
-	s, _, err := loadSchema(from, notices)
-	if err != nil {
-		return fmt.Errorf("schema export: %w", err)
-	}
-	text := s.Text()
-	if c.Panda3D {
-		if text, err = dc.PandaText(s); err != nil {
-			return fmt.Errorf("schema export: %w", err)
+	return printSource(out, notices, "export", from, func(s *do.Schema, _ map[string]string) ([]byte, error) {
+		if c.Panda3D {
+			return dc.PandaText(s)
 		}
-	}
-	_, err = out.Write(text)
-	return err
+		return s.Text(), nil
+	})
 }
 
 // schemaImportCmd is `otpd schema import`.
@@ -78,28 +72,34 @@ var errGo = errors.New("schema import: the printed types are not the whole schem
 
 // Run prints the source.
 func (c schemaImportCmd) Run(out io.Writer, notices noticeWriter) error {
-	s, files, err := loadSchema(c.Schema, notices)
+	var problems []string
+	err := printSource(out, notices, "import", c.Schema, func(s *do.Schema, names map[string]string) (source []byte, err error) {
+		source, problems, err = dc.GoSource(s, c.Package, names)
+		return source, err
+	})
+	if err != nil || len(problems) == 0 {
+		return err
+	}
+	fmt.Fprintln(notices, strings.Join(problems, "\n"))
+	return errGo
+}
+
+// printSource prints what a command generates from a schema. generate gets the names of structs if the schema is from .dc files.
+func printSource(out, notices io.Writer, command, from string, generate func(s *do.Schema, names map[string]string) ([]byte, error)) error {
+	s, files, err := loadSchema(from, notices)
 	if err != nil {
-		return fmt.Errorf("schema import: %w", err)
+		return fmt.Errorf("schema %s: %w", command, err)
 	}
 	var names map[string]string
 	if files != nil {
 		names = files.TypeNames()
 	}
-	source, problems, err := dc.GoSource(s, c.Package, names)
+	source, err := generate(s, names)
 	if err != nil {
-		return fmt.Errorf("schema import: %w", err)
+		return fmt.Errorf("schema %s: %w", command, err)
 	}
-	for _, p := range problems {
-		fmt.Fprintln(notices, p)
-	}
-	if _, err := out.Write(source); err != nil {
-		return err
-	}
-	if len(problems) > 0 {
-		return errGo
-	}
-	return nil
+	_, err = out.Write(source)
+	return err
 }
 
 // schemaTSCmd is `otpd schema ts`.
@@ -110,26 +110,12 @@ type schemaTSCmd struct {
 
 // Run prints the module.
 func (c schemaTSCmd) Run(out io.Writer, notices noticeWriter) error {
-	s, files, err := loadSchema(c.Schema, notices)
-	if err != nil {
-		return fmt.Errorf("schema ts: %w", err)
-	}
-	source, err := c.module(s, files)
-	if err != nil {
-		return fmt.Errorf("schema ts: %w", err)
-	}
-	_, err = out.Write(source)
-	return err
+	return printSource(out, notices, "ts", c.Schema, c.module)
 }
 
-// module returns the source. files is nil unless the schema is from .dc files.
-func (c schemaTSCmd) module(s *do.Schema, files *dc.File) ([]byte, error) {
+func (c schemaTSCmd) module(s *do.Schema, names map[string]string) ([]byte, error) {
 	if !c.Strict {
 		return dc.TypeScript(s)
-	}
-	var names map[string]string
-	if files != nil {
-		names = files.TypeNames()
 	}
 	source, err := dc.StrictTypeScript(s, names)
 	if err != nil {
@@ -305,17 +291,13 @@ type schemaCSCmd struct {
 
 // Run prints the source.
 func (c schemaCSCmd) Run(out io.Writer, notices noticeWriter) error {
-	s, files, err := loadSchema(c.Schema, notices)
-	if err != nil {
-		return fmt.Errorf("schema cs: %w", err)
-	}
-	var names map[string]string
-	if files != nil {
-		names = files.TypeNames()
-	}
+	return printSource(out, notices, "cs", c.Schema, c.file)
+}
+
+func (c schemaCSCmd) file(s *do.Schema, names map[string]string) ([]byte, error) {
 	source, err := dc.CSharp(s, c.Namespace, names)
 	if err != nil {
-		return fmt.Errorf("schema cs: %w", err)
+		return nil, err
 	}
 	const (
 		head     = "    /// <summary>%s: the %s of a ServerException.</summary>\n    public static class %[2]s\n    {\n"
@@ -330,8 +312,7 @@ func (c schemaCSCmd) Run(out io.Writer, notices noticeWriter) error {
 	for _, r := range wire.Reasons() {
 		source = fmt.Appendf(source, constant, r.Text, r.Name, uint16(r.Reason))
 	}
-	_, err = out.Write(append(source, "    }\n}\n"...))
-	return err
+	return append(source, "    }\n}\n"...), nil
 }
 
 // schemaGDCmd is `otpd schema gd`.
@@ -343,20 +324,9 @@ type schemaGDCmd struct {
 
 // Run prints the script.
 func (c schemaGDCmd) Run(out io.Writer, notices noticeWriter) error {
-	s, files, err := loadSchema(c.Schema, notices)
-	if err != nil {
-		return fmt.Errorf("schema gd: %w", err)
-	}
-	options := dc.GDScriptOptions{Name: c.Name, Prefix: c.Prefix}
-	if files != nil {
-		options.Names = files.TypeNames()
-	}
-	source, err := gdScript(s, options)
-	if err != nil {
-		return fmt.Errorf("schema gd: %w", err)
-	}
-	_, err = out.Write(source)
-	return err
+	return printSource(out, notices, "gd", c.Schema, func(s *do.Schema, names map[string]string) ([]byte, error) {
+		return gdScript(s, dc.GDScriptOptions{Name: c.Name, Prefix: c.Prefix, Names: names})
+	})
 }
 
 // gdScript is dc.GDScript with the protocol's codes and reasons.
