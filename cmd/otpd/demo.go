@@ -64,7 +64,7 @@ func (c *demoCmd) Run() error {
 	}
 	ctx := untilSignal()
 	opts := demo.Options{
-		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, JSON: c.JSON, Split: c.Split, Cluster: c.Cluster, Shards: c.Shards, Replace: c.Replace, Chaos: c.Chaos, From: c.From, Record: c.Record,
+		Bots: c.Bots, For: c.For, Hz: c.Hz, DB: c.DB, Data: c.Data, Seed: c.Seed, Split: c.Split, Cluster: c.Cluster, Shards: c.Shards, Replace: c.Replace, Chaos: c.Chaos, From: c.From, Record: c.Record,
 		Out: os.Stdout, Errs: os.Stderr, Log: logger(level, "auto"),
 	}
 	if c.JSON {

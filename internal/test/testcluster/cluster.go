@@ -45,7 +45,7 @@ type Cluster struct {
 // New starts the roles. The test's cleanup ends them in reverse order.
 func New(t testing.TB) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, Log: slog.New(slog.NewTextHandler(logTo{t}, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+	c := &Cluster{t: t, Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	var err error
 	c.Director, err = messagedirector.New(messagedirector.Config{Log: c.Log})
 	require.NoError(t, err)
@@ -148,12 +148,4 @@ func (c *Cluster) Truth() map[do.ID]stateserver.Scanned {
 		}))
 	}
 	return found
-}
-
-// logTo writes what is logged to the test's log.
-type logTo struct{ t testing.TB }
-
-func (l logTo) Write(b []byte) (int, error) {
-	l.t.Log(string(b))
-	return len(b), nil
 }

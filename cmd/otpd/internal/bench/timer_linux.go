@@ -3,9 +3,9 @@ package bench
 import (
 	"fmt"
 	"os"
-	"syscall"
 	"time"
-	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // timer waits until a time, to some microseconds: Go's own timers are late by up to a millisecond in a process that
@@ -13,21 +13,15 @@ import (
 // neither a thread nor a slot of the scheduler meanwhile. One goroutine owns it.
 type timer struct {
 	file *os.File
-	fd   uintptr
+	fd   int
 }
 
-// Of timerfd_create(2): the clock and flags have the same numbers on all of Linux.
-const (
-	clockMonotonic = 1
-	timerFlags     = syscall.O_NONBLOCK | syscall.O_CLOEXEC
-)
-
 func newTimer() (*timer, error) {
-	fd, _, errno := syscall.Syscall(syscall.SYS_TIMERFD_CREATE, clockMonotonic, timerFlags, 0)
-	if errno != 0 {
-		return nil, fmt.Errorf("bench: make a timer: %w", errno)
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("bench: make a timer: %w", err)
 	}
-	return &timer{file: os.NewFile(fd, "timerfd"), fd: fd}, nil
+	return &timer{file: os.NewFile(uintptr(fd), "timerfd"), fd: fd}, nil
 }
 
 // until waits until t.
@@ -36,10 +30,8 @@ func (w *timer) until(t time.Time) error {
 	if d <= 0 {
 		return nil
 	}
-	spec := struct{ interval, value syscall.Timespec }{value: syscall.NsecToTimespec(int64(d))}
-	_, _, errno := syscall.Syscall6(syscall.SYS_TIMERFD_SETTIME, w.fd, 0, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
-	if errno != 0 {
-		return fmt.Errorf("bench: set a timer: %w", errno)
+	if err := unix.TimerfdSettime(w.fd, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}, nil); err != nil {
+		return fmt.Errorf("bench: set a timer: %w", err)
 	}
 	var expired [8]byte
 	if _, err := w.file.Read(expired[:]); err != nil {

@@ -32,7 +32,6 @@ type Options struct {
 	DB    string
 	Data  string
 	Seed  uint64
-	JSON  bool
 	Split bool
 	// Cluster is how many daemons share the world, each a process; 0: one. It needs a PostgreSQL, and starts one if DB is empty.
 	Cluster int
