@@ -350,22 +350,21 @@ func TestRolesInACluster(t *testing.T) {
 		t.Cleanup(func() { _ = s.Stop() })
 		return s, data
 	}
-	has := func(s *server.Server, parts ...string) {
+	has := func(s *server.Server, role string) {
 		t.Helper()
 		require.Eventually(t, func() bool {
-			text := strings.Join(strings.Fields(get(t, http.DefaultClient, "http://"+s.AdminAddr()+"/metrics")), " ")
-			return strings.Contains(text, strings.Join(parts, " "))
-		}, patience, 20*time.Millisecond)
+			return strings.Contains(get(t, http.DefaultClient, "http://"+s.AdminAddr()+"/metrics"), `otpd_ai_connected{role="`+role+`"} 1`)
+		}, patience, 20*time.Millisecond, role)
 	}
 	alpha, _ := start("alpha", "--ai-roles=cave")
-	has(alpha, `otpd_ai_connected{role="cave"} 1`)
+	has(alpha, "cave")
 	beta, data := start("beta")
-	has(beta, `gauge otpd_ai_connected{role="land"} 1`)
+	has(beta, "land")
 	ann.dial(data)
 	call(ann, &ann.Pick, struct{}{})
 	call(ann, &ann.Descend, struct{}{})
 	ann.sees(cave, land)
 	require.NoError(t, alpha.Stop())
-	has(beta, `otpd_ai_connected{role="cave"} 1`)
+	has(beta, "cave")
 	ann.sees(cave, land)
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -58,6 +59,7 @@ type tallyOptions struct {
 	hangTimeout    time.Duration
 	newer, once    bool
 	restoring      func()
+	others         []HostedAI
 }
 
 func tryTally(t *testing.T, o tallyOptions) (s *wholeServer, err error) {
@@ -98,7 +100,7 @@ func tryTally(t *testing.T, o tallyOptions) (s *wholeServer, err error) {
 	s.Daemon, err = StartWith(t.Context(), Config{
 		NodeName: o.name, Listen: "127.0.0.1:0", Bus: "127.0.0.1:0", Data: o.data, Dev: true, Migrate: "auto", Partitions: 4, Shards: 1, Agents: 1,
 		DB: o.db, Cluster: o.db != "", BusToken: "secret", World: worldEnd,
-	}, log, Hosted{Schema: registry.Schema(), AIs: []HostedAI{{Role: "tally", Restartable: !o.once, Run: run}}})
+	}, log, Hosted{Schema: registry.Schema(), AIs: append(o.others, HostedAI{Role: "tally", Restartable: !o.once, Run: run})})
 	if err == nil {
 		t.Cleanup(func() {
 			if _ = s.Stop(); t.Failed() {
@@ -248,6 +250,40 @@ func TestRoleFollowsTheOwner(t *testing.T) {
 		beta = gamma
 	}
 	require.EqualValues(t, 4, beta.count(t), "a rolling update")
+}
+
+func TestOneOfTwoRolesFollowsTheOwner(t *testing.T) {
+	t.Parallel()
+	o := tallyOptions{name: "alpha", db: testpg.URL(t)}
+	o.others = []HostedAI{{Role: "fixed", Run: func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
+		repo, err := ai.Connect(ctx, ai.Config{Director: director, Registry: do.NewRegistry(), Guest: true, Role: "fixed", Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			return nil // it has waited until the end; if not, the daemon fails because it has returned
+		}
+		ready(repo)
+		return repo.Run(ctx)
+	}}}
+	alpha := startTally(t, o)
+	shows := func(want ...string) {
+		t.Helper()
+		eventually(t, strings.Join(want, " "), func() bool {
+			var got []string
+			for _, r := range alpha.Status(t.Context()).AIRoles {
+				if r.Active != nil {
+					got = append(got, fmt.Sprint(r.Role, ": ", r.Active.Name, "+", len(r.Waiting)))
+				}
+			}
+			return slices.Equal(got, want)
+		})
+	}
+	shows("fixed: alpha+0", "tally: alpha+0")
+	require.EqualValues(t, 1, alpha.count(t))
+	o.name = "beta"
+	beta := startTally(t, o)
+	alpha.moveWorld(t, beta)
+	require.EqualValues(t, 2, beta.count(t))
+	require.False(t, beta.cluster.askForRole(t.Context(), "fixed"))
+	shows("fixed: alpha+1", "tally: beta+1")
 }
 
 func TestRoleDoesNotFollowTheOwner(t *testing.T) {
