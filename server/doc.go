@@ -15,8 +15,7 @@
 // If a game's server listens on loopback, uses SQLite and has no certificate, it runs in dev mode without being told.
 //
 // A program can have several roles, such as one for each map: see [Game].OtherRoles. The flag --ai-roles splits them over processes.
-//
-// In a cluster, one daemon at a time runs the game. The others serve players and wait for its role.
+// In a cluster, one daemon at a time runs each role. The others serve players and wait for it.
 //
 // This package links the NATS server and both database drivers. A program that only ever joins can avoid them with ai.Connect.
 package server
