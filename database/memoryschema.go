@@ -12,6 +12,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/wire"
 )
 
 // Schema implements Backend.
@@ -229,6 +230,9 @@ func (b *Memory) convert(job *migration.Job) (*migration.Result, error) {
 		err = b.setSchema(s)
 	}
 	if err == nil {
+		err = b.settlePlaces(change)
+	}
+	if err == nil {
 		_, err = job.Keeper.Save(b.epoch, s, world)
 	}
 	if err != nil {
@@ -316,7 +320,25 @@ func (b *Memory) convertTables(change *migration.Change) error {
 	return nil
 }
 
-// placeFields returns the fields that only the rows of a persistent class have. A migration leaves them as they are.
+// The columns of do.PlaceField and do.ParentField. They stay if their class is not persistent any more.
+const placeColumn, parentColumn = "otpd_place", "otpd_parent"
+
+// settlePlaces marks the parents of new locations, and the zones that count as generated.
+func (b *Memory) settlePlaces(change *migration.Change) error {
+	for _, at := range change.Generated() {
+		b.objects[wire.MarkID(at.Parent, at.String())] = &memoryRow{do.PlaceMark, 1, map[string][]byte{placeColumn: fields.AppendString(nil, at.String())}}
+	}
+	return change.MarkParents(func(ids []do.ID) (found []do.ID, _ error) {
+		for _, id := range ids {
+			if row := b.objects[id]; row != nil && change.To.Class(row.class) != nil && change.To.Class(row.class).Traits().Persistent {
+				row.values[parentColumn], found = fields.AppendBool(nil, true), append(found, id)
+			}
+		}
+		return found, nil
+	})
+}
+
+// placeFields returns the fields that only the rows of a persistent class have.
 func placeFields(c *do.Class) []*do.Field { return c.RowFields()[len(c.Fields()):] }
 
 func (row *memoryRow) convert(k *migration.Class, id do.ID) error {
@@ -329,12 +351,15 @@ func (row *memoryRow) convert(k *migration.Class, id do.ID) error {
 			values[s.Name] = old[i]
 		}
 	}
-	for _, f := range placeFields(k.To) {
-		if v := row.values[f.Name]; v != nil {
-			values[f.Name] = v
-		}
+	if v := row.values[parentColumn]; v != nil {
+		values[parentColumn] = v
 	}
-	next, _, err := k.Row(id, row.version, old)
+	text, _, _ := fields.ReadString(row.values[placeColumn]) // empty without a value
+	place := string(text)
+	next, _, err := k.Row(id, row.version, old, &place)
+	if place != "" {
+		values[placeColumn] = fields.AppendString(nil, place)
+	}
 	for i, t := range k.Targets {
 		if err == nil && t.InRow() && next[i] != nil {
 			if values[t.Field.Name], err = Normal(t.Field, next[i]); err != nil {

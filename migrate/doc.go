@@ -15,6 +15,7 @@
 //   - A migration is all or nothing. If a step returns an error or panics, nothing is changed.
 //   - A step may be called for objects whose changes are then discarded, as by "mygame migrate plan". So it must change only its [Row].
 //   - A database that has skipped releases runs their steps in turn. Only then are the values fitted to the present classes.
+//   - A class with rows becomes persistent only if a step gives each row its location: see [Row.SetLocation].
 //   - A new database counts all steps as done.
 //
 // Package server gives a game's program the command migrate. A game that calls ai.Connect itself passes its Classes to server.Main in a

@@ -59,3 +59,15 @@ func (r *Row) Set(field string, v any) error { return r.row.Set(field, v) }
 
 // Delete resets a field to its default. The old value is set aside.
 func (r *Row) Delete(field string) { r.row.Delete(field) }
+
+// Location returns the location of a persistent object, as earlier steps have left it. It is zero if the object has none yet.
+func (r *Row) Location() do.Location { return r.row.Location() }
+
+// SetLocation gives a persistent object its location. When a class becomes persistent, each of its rows needs one, unless the class belongs
+// to accounts. The parent is well-known, or a stored object of a persistent class. With the zero Location, only ai.Activate loads the
+// object. The migration fails if SetLocation does, or if there is no such parent.
+func (r *Row) SetLocation(at do.Location) error { return r.row.SetLocation(at) }
+
+// MarkGenerated says that a zone of a paged parent has its terrain already, so that OnZoneGenerate never runs for it. A step of any class
+// may mark any zone, any number of times. The migration fails if MarkGenerated does, or if there is no such parent.
+func (r *Row) MarkGenerated(at do.Location) error { return r.row.MarkGenerated(at) }

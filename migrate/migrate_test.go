@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
 	"github.com/otpd/otpd/migrate"
 )
@@ -55,22 +54,23 @@ func convert(t *testing.T, class string, done int, steps ...migrate.Step) (strin
 		return "", err
 	}
 	require.Equal(t, max(done, r.Schema().Step()), change.To.Step())
-	var pairs []fields.Pair
-	for name, text := range map[string]string{"Name": `"Ann Lee"`, "Gold": "5000", "Bag": "[{ID:7 N:250}]"} {
-		f := old.Class(class).FieldByName(name)
-		v, err := f.Type.ParseText(text)
-		require.NoError(t, err)
-		pairs = append(pairs, fields.Pair{Number: f.Number, Value: v})
-	}
 	k := change.Class(old.Class(class))
-	values, _, err := k.Values(ann, 1, fields.MapOf(pairs...))
+	stored := make([][]byte, len(k.Sources))
+	for i, s := range k.Sources {
+		if text := map[string]string{"Name": `"Ann Lee"`, "Gold": "5000", "Bag": "[{ID:7 N:250}]"}[s.Name]; text != "" {
+			stored[i], err = s.Type.ParseText(text)
+			require.NoError(t, err)
+		}
+	}
+	values, _, err := k.Row(ann, 1, stored, new(string))
 	if err != nil {
 		return "", err
 	}
 	var words []string
-	for it := values.Iter(); it.Next(); {
-		f := k.To.Field(it.Number())
-		words = append(words, f.Name+":"+f.Type.Text(it.Value()))
+	for i, target := range k.Targets {
+		if f := target.Field; values[i] != nil {
+			words = append(words, f.Name+":"+f.Type.Text(values[i]))
+		}
 	}
 	return strings.Join(words, " "), nil
 }

@@ -26,9 +26,15 @@ func TestANameOfTwoFieldsIsRefused(t *testing.T) {
 		require.NoError(t, errors.Join(r.Class(Hero{}), migrate.Register(r, step(1, f))))
 		change, err := migration.New(old, r.Schema(), migration.Options{Steps: migration.StepsOf(r)})
 		require.NoError(t, err)
-		seven := fields.Pair{Number: old.Class("Hero").Fields()[0].Number, Value: fields.AppendInt(nil, 7)}
-		values, _, err := change.Class(old.Class("Hero")).Values(ann, 1, fields.MapOf(seven))
-		return values, err
+		k := change.Class(old.Class("Hero"))
+		values, _, err := k.Row(ann, 1, [][]byte{fields.AppendInt(nil, 7)}, new(string))
+		var pairs []fields.Pair
+		for i, value := range values {
+			if value != nil {
+				pairs = append(pairs, fields.Pair{Number: k.Targets[i].Field.Number, Value: value})
+			}
+		}
+		return fields.MapOf(pairs...), err
 	}
 	for _, f := range []func(*migrate.Row) error{
 		func(row *migrate.Row) error { return row.Get("Gold", new(int64)) },

@@ -46,11 +46,10 @@ var byGame = removal{tellParent: true, rows: wire.RowsErased, named: true}
 // the same way (rule 75). Deleted also goes to the children's channel, because an interest below the object has to close even if
 // the session does not see the object itself (rule 123). States ignore it there.
 func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox) {
-	if s.observer != nil {
+	at, below := o.location(), removal{unloaded: how.unloaded}
+	if below.rows = s.settleRow(o, &how); s.observer != nil {
 		s.observer.Remove(Object{o}, from)
 	}
-	at, below := o.location(), removal{unloaded: how.unloaded}
-	below.rows = s.settleRow(o, &how)
 	if how.tellParent {
 		if parent := o.place.foreignParent(); !parent.IsZero() {
 			s.told(o)

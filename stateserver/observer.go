@@ -28,7 +28,7 @@ type Observer interface {
 	Give(o Object, owner, by do.Channel)
 	// Add is called before a new or activated object gets its location.
 	Add(o Object, at do.Location, by do.Channel)
-	// Remove is called before an object leaves memory.
+	// Remove is called before an object leaves memory. If its row goes with it, it has none by then.
 	Remove(o Object, by do.Channel)
 }
 
@@ -73,6 +73,9 @@ func (o Object) Owner() do.Channel { return o.o.owner() }
 
 // HasRow reports whether the object has a row in the database.
 func (o Object) HasRow() bool { return o.o.row() != nil }
+
+// Loaded reports, in Observer.Add, whether the object comes from a row that was there before.
+func (o Object) Loaded() bool { return o.HasRow() && o.o.row().row != 0 }
 
 // Value returns the value of a field of the object's class, or nil if it has none in memory. The next Step may overwrite it.
 func (o Object) Value(f *do.Field) []byte {
@@ -121,6 +124,18 @@ func (s *State) Children(parent do.ID) iter.Seq[Object] {
 
 // HasChildren reports whether an object of this State has children, here or in other States.
 func (s *State) HasChildren(id do.ID) bool { return s.families[id] != nil }
+
+// Zones returns the zones of a paged parent of this State that are not asleep, in no particular order. held says that an agent or an AI
+// keeps the zone awake.
+func (s *State) Zones(parent do.ID) iter.Seq2[wire.ZoneState, bool] {
+	return func(yield func(z wire.ZoneState, held bool) bool) {
+		for _, z := range s.paging.byParent[parent] {
+			if !z.Whole && z.Phase != wire.ZoneAsleep && !yield(z.ZoneState, z.heldUntil > s.now) {
+				return
+			}
+		}
+	}
+}
 
 // observeWrite tells the observer of the write that a row has just accepted, before the dormant has it.
 func (d *dormant) observeWrite() {

@@ -39,6 +39,7 @@ type zone struct {
 	done      []do.Partition // of the States that have answered that
 	generated bool
 	heldUntil int64
+	queuedAt  int64
 	parked    []wire.Message // wait until it is awake
 }
 
@@ -76,7 +77,7 @@ func (p *paging) below(parent do.ID) []*zone {
 
 // add makes a record without a phase.
 func (p *paging) add(at do.Location, whole bool) *zone {
-	z := &zone{ZoneState: wire.ZoneState{DO: markID(at.Parent, at.String()), At: at, Whole: whole}}
+	z := &zone{ZoneState: wire.ZoneState{DO: wire.MarkID(at.Parent, at.String()), At: at, Whole: whole}}
 	if p.byParent[at.Parent] == nil {
 		p.byParent[at.Parent] = make(map[do.Zone]*zone)
 	}
@@ -361,6 +362,7 @@ func (p *paging) open(z *zone, out *wire.Outbox) {
 		p.drop(z, out)
 		return
 	}
+	p.counters.Wakes, p.counters.WakeTime = p.counters.Wakes+1, p.counters.WakeTime+p.now-cmp.Or(z.queuedAt, p.now)
 	p.release(z, out)
 }
 
@@ -470,7 +472,7 @@ func (p *paging) release(z *zone, out *wire.Outbox) {
 
 // enqueue gives a zone its turn. The children of a parent that is not paged go first, since the zone of that parent may wait for them.
 func (p *paging) enqueue(z *zone) {
-	if z.Whole {
+	if z.queuedAt = p.now; z.Whole {
 		p.queue = slices.Insert(p.queue, 0, z)
 	} else {
 		p.queue = append(p.queue, z)

@@ -1,8 +1,6 @@
 package stateserver
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -181,18 +179,12 @@ func (ms *moves) keeps(parent do.ID, class uint32, planned func() bool) (code wi
 	return wire.CodeOK, ""
 }
 
-// markID returns the id of a row of do.PlaceMark. It is in the partition of the parent, and the same each time.
-func markID(parent do.ID, place string) do.ID {
-	sum := sha256.Sum256([]byte(place))
-	return do.NewID(parent.Partition(), int64(binary.BigEndian.Uint64(sum[8:])>>1), binary.BigEndian.Uint64(sum[:]))
-}
-
 // deleted begins the place of a tombstone: the mark that rows below a deleted object are still to be removed. The object's id follows.
 const deleted = "deleted/"
 
 func tombstone(parent do.ID) (id do.ID, pairs []fields.Pair) {
 	place := deleted + parent.String()
-	return markID(parent, place), []fields.Pair{putRow, placePair(place)}
+	return wire.MarkID(parent, place), []fields.Pair{putRow, placePair(place)}
 }
 
 // hasRowsBelow reports whether there may be rows below a persistent object.

@@ -59,6 +59,11 @@ type Counters struct {
 	Lost     uint64 // writes that the database refused for good
 	Calls    uint64 // calls that wait for their AI
 	Digests  uint64 // Deprecated: always 0
+
+	Zones       uint64 // of paged parents, that are not asleep. Another parent counts as one while its children are loaded or removed
+	ZonesWaking uint64 // those that are being read, or wait for their turn
+	Wakes       uint64 // zones that have opened
+	WakeTime    int64  // nanoseconds that they have taken, together
 }
 
 // ErrUnexpected is wrapped by the error about a message that is no state server's business.
@@ -143,6 +148,7 @@ func (s *State) Counters() Counters {
 	c.Calls = uint64(len(s.calls.open))
 	c.Parked = uint64(s.waits.count)
 	c.Dirty, c.WriteLag = s.rows.lag()
+	c.Zones, c.ZonesWaking = uint64(len(s.paging.byID)), uint64(len(s.paging.queue)+s.paging.loading)
 	return c
 }
 

@@ -90,7 +90,7 @@ func (zr *zoneReads) unload(b *wire.PageZone, from do.Channel, out *wire.Outbox)
 			s.remove(o, from, removal{tellParent: true, unloaded: true, asleep: true}, out)
 		}
 	}
-	if c := s.closures.byRoot[markID(b.At.Parent, b.At.String())]; c != nil {
+	if c := s.closures.byRoot[wire.MarkID(b.At.Parent, b.At.String())]; c != nil {
 		for _, id := range c.ids {
 			if zr.objects[id] != nil { // it has left the zone since it was closed
 				s.closures.reborn(id)

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"strconv"
 
 	"github.com/otpd/otpd/do"
@@ -10,6 +12,12 @@ import (
 
 // HoldEvery is how often a HoldZones is repeated, in nanoseconds. A hold lasts twice as long.
 const HoldEvery = int64(1e9)
+
+// MarkID returns the id of a row of do.PlaceMark. It is in the partition of the parent, and the same each time.
+func MarkID(parent do.ID, place string) do.ID {
+	sum := sha256.Sum256([]byte(place))
+	return do.NewID(parent.Partition(), int64(binary.BigEndian.Uint64(sum[8:])>>1), binary.BigEndian.Uint64(sum[:]))
+}
 
 // HoldZones wakes some zones of a paged parent, and keeps them awake for a moment. It has no answer. A GetZonesObjects that follows it is
 // answered when they are awake. Without zones, the AI of a well-known parent that is not paged asks for its ZoneState, now and later.

@@ -31,7 +31,7 @@ import (
 //	as Flippy sleep 2m        the repl prints the end of its session only during a command
 //	heard Flippy 'Gold'       until the repl of the player has printed a match
 //
-// Knights are in zone 1 of the Keep #1, and players look at that zone. The Portal #2 is in zone 2.
+// Knights are in zone 1 of the Keep #1, and players look at that zone. The Portal #2 is in zone 2. With TOWN=1 it has places: see town_test.go.
 
 // Keep is the root.
 type Keep struct {
@@ -120,7 +120,11 @@ func scriptGame() whole.Game {
 // runScriptGame does not return if the test binary was called as the game.
 func runScriptGame() {
 	if filepath.Base(os.Args[0]) == "game" {
-		whole.Main(scriptGame())
+		game := scriptGame()
+		if os.Getenv("TOWN") != "" {
+			game = withTown(game)
+		}
+		whole.Main(game)
 	}
 }
 

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
+	"github.com/otpd/otpd/wire"
 )
 
 // Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are
@@ -186,7 +189,59 @@ func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.
 	}
 	r.result.Report = change.Report()
 	r.result.Report.Notes = append(r.result.Report.Notes, r.notes...)
-	return s, world, r.store(ctx, s)
+	if err = r.store(ctx, s); err == nil {
+		err = change.MarkParents(func(ids []do.ID) ([]do.ID, error) { return r.markParents(ctx, change, ids) })
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, world, r.markGenerated(ctx, s, change.Generated())
+}
+
+// markParents is for migration.Change.MarkParents. The rows keep their versions, as in convertRow.
+func (r *replacement) markParents(ctx context.Context, change *migration.Change, ids []do.ID) (found []do.ID, err error) {
+	q, in := builder{d: r.d}, make([]string, len(ids))
+	for i, id := range ids {
+		in[i] = q.param(r.d.id(id))
+	}
+	for _, k := range change.Classes {
+		if !k.To.Traits().Persistent || !r.hasTable(k.OldName()) {
+			continue
+		}
+		text := fmt.Sprintf("UPDATE %s SET otpd_parent = TRUE WHERE otpd_id IN (%s) RETURNING otpd_id", quote(k.To.Name()), strings.Join(in, ", "))
+		if r.job.DryRun {
+			text = fmt.Sprintf("SELECT otpd_id FROM %s WHERE otpd_id IN (%s)", quote(k.OldName()), strings.Join(in, ", "))
+		}
+		rows, err := r.tx.query(ctx, statement{text, q.args})
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			id, _ := row.id() // it is one of ids
+			found = append(found, id)
+		}
+	}
+	return found, nil
+}
+
+// markGenerated writes the marks that States write at a zone's first wake.
+func (r *replacement) markGenerated(ctx context.Context, s *do.Schema, zones []do.Location) error {
+	for page := range slices.Chunk(zones, maxPage) {
+		var statements []statement
+		for _, at := range page {
+			place := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, at.String())})
+			op := &database.Op{Kind: database.OpCreate, ID: wire.MarkID(at.Parent, at.String()), Fields: place, Repeatable: true}
+			j, err := newJob(r.d, r.tables.of(s.Class(do.PlaceMark)), op, nil)
+			if err != nil {
+				return err
+			}
+			statements = append(statements, j.statements...)
+		}
+		if err := r.write(ctx, statements...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // hasTable reports whether a class has a table that otpd has made.

@@ -99,6 +99,7 @@ type tableChange struct {
 	inPlace []bool            // by target: its column is that of its source
 	keyed   []bool            // by target: the index of its nocase keys stays
 	spent   []string          // columns to drop at the end, quoted
+	place   *column           // of do.PlaceField; nil unless the class is persistent
 }
 
 // convertTable changes a table so that migrate only has to add to it.
@@ -185,8 +186,11 @@ func (t *tableChange) alterColumns(ctx context.Context) error {
 	}
 	if next := t.tables.of(t.k.To); next != nil {
 		var plan database.Plan
+		if t.place = next.byNum[do.PlaceField]; t.place != nil && t.columns[t.place.field.Name] == "" {
+			plan.Additive = []string{fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s", t.name, declare(t.place))}
+		}
 		next.planUnique(t.have, &plan)
-		for _, text := range plan.Destructive {
+		for _, text := range append(plan.Additive, plan.Destructive...) {
 			if err := t.alter(ctx, "%s", text); err != nil {
 				return err
 			}
@@ -354,6 +358,11 @@ func (t *tableChange) convertRows(ctx context.Context) error {
 			list += ", " + fmt.Sprintf(col.read, col.name)
 		}
 	}
+	if t.place != nil && t.columns[t.place.field.Name] != "" {
+		list += ", " + t.place.name
+	} else {
+		list += ", NULL"
+	}
 	return t.scan(ctx, t.name, list, func(rows []sqlRow) error {
 		var updates []statement
 		var aside []migration.Aside
@@ -399,7 +408,9 @@ func (t *tableChange) convertRow(row sqlRow) (update statement, aside []migratio
 			aside, cleared[i] = append(aside, t.k.Unreadable(id, s, fmt.Sprint(row[2+i]))), true
 		}
 	}
-	next, more, err := t.k.Row(id, version, old)
+	was, _ := row[len(row)-1].(string)
+	place := was
+	next, more, err := t.k.Row(id, version, old, &place)
 	if err != nil {
 		return update, nil, err
 	}
@@ -427,6 +438,9 @@ func (t *tableChange) convertRow(row sqlRow) (update statement, aside []migratio
 			}
 			sets = append(sets, col.name+" = "+fmt.Sprintf(col.write, q.param(v)))
 		}
+	}
+	if t.place != nil && place != was {
+		sets = append(sets, t.place.name+" = "+q.param(place))
 	}
 	if len(sets) > 0 {
 		q.text("UPDATE %s SET %s WHERE otpd_id = %s", t.name, strings.Join(sets, ", "), q.param(row[0]))

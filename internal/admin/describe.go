@@ -30,7 +30,10 @@ func (s *Server) describeSchema(r *Request) (any, error) {
 		out.UberDOGs = append(out.UberDOGs, api.UberDOG{ID: u.ID, Class: u.Class, Anonymous: u.Anonymous})
 	}
 	for _, c := range schema.Classes() {
-		class := api.Class{Name: c.Name()}
+		if isMark(c) {
+			continue
+		}
+		class := api.Class{Name: c.Name(), Stored: c.Traits().Persistent, Traits: c.Traits().String()}
 		for _, p := range c.Parents() {
 			class.Parents = append(class.Parents, p.Name())
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -24,25 +25,29 @@ const (
 )
 
 // search is one request for a page of objects. It goes through memory, and then through the table of each class, each by id.
+// A search by location follows the index of do.PlaceField instead.
 type search struct {
 	r *Request
 	filter
-	memory, stored bool   // where it looks
-	table          string // the class whose table it has reached; empty: it is in memory
+	memory, stored bool        // where it looks
+	table          string      // the class whose table it has reached; empty: it is in memory
+	reached        do.Location // that of the row After, in a search by location
 	found          api.Found
 }
 
-// newSearch reads the parameters for paging. A cursor is TABLE:ID.
+// newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION.
 func newSearch(r *Request) (q *search, err error) {
 	q = &search{r: r, memory: true}
 	if q.Limit, err = r.Int("limit", usualPage, 1, maxPage); err != nil || r.Param("after") == "" {
 		return q, err
 	}
 	table, id, _ := strings.Cut(r.Param("after"), ":")
-	if q.After, err = do.ParseID(id); err != nil {
+	id, at, _ := strings.Cut(id, ":")
+	reached, bad := do.ParseLocation(cmp.Or(at, "none"))
+	if q.After, err = do.ParseID(id); err != nil || bad != nil {
 		return nil, errCursor()
 	}
-	q.table = table
+	q.table, q.reached = table, reached
 	return q, nil
 }
 
@@ -110,6 +115,12 @@ func (q *search) narrow(schema *do.Schema) error {
 	if q.table != "" && schema.Class(q.table) == nil {
 		return errCursor()
 	}
+	if text := r.Param("zone"); text != "" {
+		parent, zone, err := parseZone(text)
+		if q.Parent, q.Zone = &parent, zone; err != nil {
+			return err
+		}
+	}
 	if q.Class == "" && schema.Class(q.Name) != nil {
 		q.Class, q.Name = q.Name, ""
 	}
@@ -150,7 +161,8 @@ func (q *search) byID(id do.ID) (found bool, err error) {
 	}
 	role, rest := q.r.Operator.Role, q.filter
 	rest.Name = ""
-	if k := rest.of(role, o.Class); k.wanted && (q.Field == "" || q.has(k.field, o.value(k.field))) && (q.memory && o.Live || q.stored && o.HasRow) {
+	if k := rest.of(role, o.Class); k.wanted && q.covers(o.Location) && (q.Field == "" || q.has(k.field, o.value(k.field))) &&
+		(q.memory && o.Live || q.stored && o.HasRow) {
 		q.found.Objects = []api.Listed{{ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Parent: o.Location.Parent, Zone: o.Location.Zone, Children: o.Children}}
 	}
 	return true, nil
@@ -180,18 +192,24 @@ func (q *search) inDatabase(schema *do.Schema) error {
 		k := q.of(q.r.Operator.Role, c)
 		for op, more := q.operation(c, k); more; {
 			if budget <= 0 || len(q.found.Objects) == q.Limit {
-				q.found.Next = c.Name() + ":" + q.After.String()
+				if q.found.Next = c.Name() + ":" + q.After.String(); !q.reached.IsZero() {
+					q.found.Next += ":" + q.reached.String()
+				}
 				return nil
 			}
-			op.After = q.After
+			if op.After = q.After; q.Parent != nil { // the locations below one parent follow each other in the index, from zone 0
+				from := cmp.Or(q.reached, do.Location{Parent: *q.Parent, Zone: *cmp.Or(q.Zone, new(do.Zone))})
+				op.Order = &database.Order{Field: do.PlaceField, Value: fields.AppendString(nil, from.String())}
+			}
 			page, err := q.r.server.readRows(q.r.Context(), op)
 			if err != nil {
 				return err
 			}
 			budget -= len(page.Rows)
+			page.Rows = slices.DeleteFunc(page.Rows, func(row database.Row) bool { return !q.covers(storedAt(row.Fields)) }) // they are beyond it
 			more = !q.add(c, k, op, page.Rows) || len(page.Rows) == op.Limit
 		}
-		q.After = do.ID{}
+		q.After, q.reached = do.ID{}, do.Location{}
 	}
 	return nil
 }
@@ -200,17 +218,21 @@ func (q *search) inDatabase(schema *do.Schema) error {
 func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool) {
 	const indexed = fields.Index | fields.Unique
 	inRow := func(f *do.Field) bool { return f != nil && f.Keywords.Has(fields.DB) }
-	if !k.wanted || !slices.ContainsFunc(c.Fields(), inRow) || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
+	place := c.Field(do.PlaceField)
+	if !k.wanted || isMark(c) || !slices.ContainsFunc(c.RowFields(), inRow) ||
+		q.Parent != nil && place == nil || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
 		return op, false
 	}
 	op = database.Op{Kind: database.OpList, Class: c, Limit: database.MaxPage}
-	for _, f := range []*do.Field{k.field, k.name} {
+	for _, f := range []*do.Field{k.field, k.name, place} {
 		if inRow(f) && !slices.Contains(op.Want, f.Number) {
 			op.Want = append(op.Want, f.Number)
 		}
 	}
 	slices.Sort(op.Want)
 	switch {
+	case q.Parent != nil:
+		op.Limit = max(q.Limit, usualPage) // the last page reaches beyond the location
 	case q.Name != "" && k.name.Keywords.Any(indexed):
 		op.Kind, op.Field, op.Value = database.OpFind, k.name.Number, fields.AppendString(nil, q.Name)
 	case q.Field != "" && k.field.Keywords.Any(indexed):
@@ -249,13 +271,16 @@ func (q *search) add(c *do.Class, k classFilter, op database.Op, rows []database
 		}
 	}
 	for _, row := range rows {
+		at := storedAt(row.Fields)
 		if ref, ok := passed[row.ID]; ok {
 			if len(q.found.Objects) == q.Limit {
 				return false
 			}
-			q.found.Objects = append(q.found.Objects, api.Listed{ObjectRef: ref})
+			q.found.Objects = append(q.found.Objects, api.Listed{ObjectRef: ref, Parent: at.Parent, Zone: at.Zone})
 		}
-		q.After = row.ID
+		if q.After = row.ID; q.Parent != nil {
+			q.reached = at
+		}
 	}
 	return true
 }
@@ -273,11 +298,17 @@ func rowValue(row database.Row, f *do.Field) []byte {
 type filter struct {
 	Class  string // or an heir
 	Field  string
-	Value  []byte // of Field, canonical
-	Name   string // in memory a part of the name, in any case
-	Parent *do.ID // zero for objects without one
+	Value  []byte   // of Field, canonical
+	Name   string   // in memory a part of the name, in any case
+	Parent *do.ID   // zero for objects without one
+	Zone   *do.Zone // of Parent
 	After  do.ID
 	Limit  int
+}
+
+// covers reports whether objects at a location are wanted.
+func (f *filter) covers(at do.Location) bool {
+	return f.Parent == nil || at.Parent == *f.Parent && (f.Zone == nil || at.Zone == *f.Zone)
 }
 
 // classFilter is a filter for the objects of one class.
@@ -308,7 +339,7 @@ func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Liste
 	classes, part := map[*do.Class]classFilter{}, bytes.ToLower([]byte(f.Name))
 	visit := func(st *stateserver.State, o stateserver.Object) {
 		id, at := o.ID(), o.Location()
-		if id.Compare(f.After) <= 0 || !beyond.IsZero() && id.Compare(beyond) >= 0 || f.Parent != nil && at.Parent != *f.Parent {
+		if id.Compare(f.After) <= 0 || !beyond.IsZero() && id.Compare(beyond) >= 0 || !f.covers(at) {
 			return
 		}
 		k, known := classes[o.Class()]

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 
 func objectSubject() Subject {
 	return Subject{Title: "Objects", Routes: []Route{
-		{"GET", "/objects", api.RoleViewer, "Searches memory and database by `q`, `class`, `field` and `value`, page by page.", (*Server).find},
+		{"GET", "/objects", api.RoleViewer, "Searches memory and database by `q`, `class`, `zone`, `field` and `value`, page by page.", (*Server).find},
 		{"GET", "/tree", api.RoleViewer, "The children of `parent`, or the objects that have no parent, page by page.", (*Server).tree},
 		{"GET", "/objects/{id}", api.RoleViewer, "A live or stored object: its fields, location, owner, AI and shard, and whether it is saved.", (*Server).object},
 		{"PATCH", "/objects/{id}", api.RoleDeveloper, "Sets `fields`, all or none, if they still have the values in `expect`.", (*Server).set},
@@ -28,7 +29,7 @@ func objectSubject() Subject {
 	}, Questions: []question{lookQuestion, scanQuestion, liveQuestion, clientSchemaQuestion}}
 }
 
-// Snapshot is an object as it was read a moment ago. Its values include secrets.
+// Snapshot is an object as it was read a moment ago. Its values include secrets. Unless it is live, its Location is the stored one.
 type Snapshot struct {
 	wire.Entry
 	Class  *do.Class
@@ -74,7 +75,7 @@ func (r *Request) Read(id do.ID) (*Snapshot, error) {
 		if o.sighting = seen; seen.Live != (o.Version.Inc != 0) {
 			continue // it was loaded or unloaded between the two questions
 		}
-		if seen.HasRow && slices.ContainsFunc(o.Class.Fields(), onlyInRow) {
+		if seen.HasRow && slices.ContainsFunc(o.Class.Fields(), onlyInRow) || !seen.Live && o.Class.Traits().Persistent {
 			o.rowErr = r.server.addRow(r.Context(), o)
 		} else if !seen.Live {
 			o.Row = uint64(o.Version.N)
@@ -102,6 +103,8 @@ func (r *Request) entry(id do.ID) (*Snapshot, error) {
 		return nil, fmt.Errorf("read %s: %w", id, unquoted(err))
 	case schema.ByNumber(all.Entry.Class) == nil:
 		return nil, Errorf(http.StatusServiceUnavailable, "the class of %s is new, and this daemon does not know it yet: try again", id)
+	case isMark(schema.ByNumber(all.Entry.Class)):
+		return nil, errNoObject(id)
 	}
 	return &Snapshot{Entry: all.Entry, Class: schema.ByNumber(all.Entry.Class)}, nil
 }
@@ -111,7 +114,7 @@ func onlyInRow(f *do.Field) bool {
 	return f.Kind == do.FieldState && f.Keywords.Has(fields.DB) && !f.Stored()
 }
 
-// addRow adds the fields that only the object's row has.
+// addRow adds the fields that only the object's row has, and the location of an object that is not live.
 func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 	op := database.Op{Kind: database.OpGet, ID: o.DO, Class: o.Class}
 	for _, f := range o.Class.Fields() {
@@ -119,11 +122,15 @@ func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 			op.Want = append(op.Want, f.Number)
 		}
 	}
+	if !o.Live && o.Class.Traits().Persistent {
+		op.Want = append(op.Want, do.PlaceField)
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	row, err := s.readRows(ctx, op)
 	if err == nil {
-		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields)
+		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields.Without(do.PlaceField))
+		o.Location = cmp.Or(o.Location, storedAt(row.Fields))
 	}
 	return err
 }

@@ -100,13 +100,8 @@ func (r *Request) filter(party string) (f watch.Filter, err error) {
 		return f, err
 	}
 	if text := r.Param("zone"); text != "" {
-		parent, zone, one := strings.Cut(text, "/")
-		n, bad := strconv.ParseUint(zone, 10, 32)
-		if f.Parent, err = ParseID(parent); err != nil || one && bad != nil {
-			return f, Errorf(http.StatusBadRequest, "zone: %.60q is neither PARENT/ZONE nor PARENT, where PARENT is the id of an object", text)
-		}
-		if one {
-			f.Zone = new(do.Zone(n))
+		if f.Parent, f.Zone, err = parseZone(text); err != nil {
+			return f, err
 		}
 	}
 	if f.Class, f.Field = r.Param("class"), r.Param("field"); f.Class+f.Field == "" {
@@ -125,6 +120,19 @@ func (r *Request) filter(party string) (f watch.Filter, err error) {
 		return f, Errorf(http.StatusNotFound, "there is no field %.60q%s", strings.TrimPrefix(f.Class+"."+f.Field, "."), similarField(f.Field, classes...))
 	}
 	return f, nil
+}
+
+// parseZone parses PARENT/ZONE, or PARENT, for which the zone is nil.
+func parseZone(text string) (parent do.ID, zone *do.Zone, err error) {
+	id, number, one := strings.Cut(text, "/")
+	n, bad := strconv.ParseUint(number, 10, 32)
+	if parent, err = ParseID(id); err != nil || one && bad != nil {
+		return parent, nil, Errorf(http.StatusBadRequest, "zone: %.60q is neither PARENT/ZONE nor PARENT, where PARENT is the id of an object", text)
+	}
+	if one {
+		zone = new(do.Zone(n))
+	}
+	return parent, zone, nil
 }
 
 // lens shows what was copied from States to one role.

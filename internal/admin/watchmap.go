@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
 	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
 )
 
 const (
@@ -31,9 +32,11 @@ type census struct {
 }
 
 type zoneCount struct {
-	At      do.Location `json:"at"`
-	Objects int         `json:"objects"`
-	Owned   int         `json:"owned"`
+	At      do.Location    `json:"at"`
+	Objects int            `json:"objects"`
+	Owned   int            `json:"owned"`
+	Phase   wire.ZonePhase `json:"phase,omitempty"` // only from the parent's daemon
+	Held    bool           `json:"held,omitempty"`
 }
 
 // runCount is how many objects of a class an AI runs.
@@ -96,7 +99,14 @@ func (last *lastCensus) take(ctx context.Context, w *watch.Watch) error {
 			}
 			zones[at] = z
 		}
-		if class.Marks().Any(fields.Grid|fields.Edges) || s.HasChildren(o.ID()) {
+		if class.Traits().Paged != 0 {
+			for state, held := range s.Zones(o.ID()) {
+				z := zones[state.At]
+				z.At, z.Phase, z.Held = state.At, state.Phase, held
+				zones[z.At] = z
+			}
+		}
+		if class.Marks().Any(fields.Grid|fields.Edges) || class.Traits().Paged != 0 || s.HasChildren(o.ID()) {
 			containers = append(containers, container{watch.PresentDot(o), slices.Clone(o.Value(class.Marked(fields.Grid))), slices.Clone(o.Value(class.Marked(fields.Edges)))})
 		}
 	})
@@ -116,7 +126,7 @@ func (last *lastCensus) take(ctx context.Context, w *watch.Watch) error {
 func (l *lens) container(c *container) api.Container {
 	shown := api.Container{
 		ID: c.ID.String(), Class: c.Class.Name(), Name: l.name(&c.Dot), Parent: unlessZero(c.Location.Parent), Zone: uint32(c.Location.Zone),
-		Doors: []api.MapDoor{},
+		Doors: []api.MapDoor{}, Paged: c.Class.Traits().Paged != 0,
 	}
 	if g, _ := do.ParseGrid(c.grid); g.Cols > 0 && l.hides(c.Class, c.Class.Marked(fields.Grid)) == "" { // zero if there is none
 		shown.Grid = &api.MapGrid{Start: uint32(g.Start), Cols: g.Cols, Rows: g.Rows, Cell: g.Cell, Radius: g.Radius}
@@ -152,6 +162,9 @@ func (s *Server) worldMap(r *Request) (any, error) {
 		for _, count := range a.Value.Zones {
 			z := zone(count.At)
 			z.Objects, z.Owned = z.Objects+count.Objects, z.Owned+count.Owned
+			if count.Phase != 0 {
+				z.Phase, z.Held = count.Phase.String(), count.Held
+			}
 		}
 	}
 	for _, f := range t.flows {

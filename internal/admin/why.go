@@ -19,6 +19,7 @@ import (
 const (
 	causeOffline    = "offline"
 	causeOnlyStored = "only_stored"
+	causeNotLoaded  = "not_loaded"
 	causeNoAnswer   = "no_answer"
 )
 
@@ -156,7 +157,10 @@ func (s *Server) whyOnline(r *Request, all []api.Why, object do.ID) api.Why {
 func (s *Server) whyNoObject(r *Request, why *api.Why, object do.ID) {
 	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
-	switch _, class, err := s.loadRow(ctx, object); {
+	switch row, class, err := s.loadRow(ctx, object); {
+	case err == nil && class.ComesWithZone() && !isMark(class) && !storedAt(row.Fields).IsZero():
+		why.Cause, why.Object.Class = causeNotLoaded, class.Name()
+		s.whyNotLoaded(r, why, storedAt(row.Fields))
 	case err == nil:
 		why.Cause, why.Object.Class = causeOnlyStored, class.Name()
 		why.Because[0] = "It is only in the database. Clients see only objects that are in memory."
@@ -166,6 +170,49 @@ func (s *Server) whyNoObject(r *Request, why *api.Why, object do.ID) {
 	default:
 		why.Object, why.Because = nil, append(why.Because, fmt.Sprintf("It may be in the database, which cannot be asked: %v.", err))
 	}
+}
+
+// whyNotLoaded explains a row that would be loaded with its location. It climbs to the first parent that is in memory.
+func (s *Server) whyNotLoaded(r *Request, why *api.Why, at do.Location) {
+	const deepest = 64
+	why.Because = []string{"It is not loaded: its parent is not in memory."}
+	why.Fix = []string{"Create or activate that parent in an AI. What is stored below it comes with it."}
+	for subject := "It"; len(why.Because) <= deepest; subject = "That" {
+		parent, err := r.Read(at.Parent)
+		if err != nil {
+			why.Because = append(why.Because, fmt.Sprintf("%s is stored in zone %d of %s, but: %v.", subject, at.Zone, at.Parent, err))
+			return
+		}
+		label := objectLabel(api.Seen{ID: at.Parent.String(), Class: parent.Class.Name(), Name: Ref(r.Operator.Role, at.Parent, parent.Class, parent.Fields).Name})
+		why.Because = append(why.Because, fmt.Sprintf("%s is stored in zone %d of %s.", subject, at.Zone, label))
+		if parent.Live {
+			why.Because[0], why.Fix[0] = notLoadedIn(r, at, parent.Class, label)
+			return
+		}
+		if at = parent.Location; at.IsZero() || !parent.Class.ComesWithZone() {
+			return
+		}
+	}
+}
+
+// notLoadedIn says why a zone whose parent is in memory lacks one of its rows, and what to do. It knows the zone as the map does.
+func notLoadedIn(r *Request, at do.Location, class *do.Class, parent string) (because, fix string) {
+	c, err := censusQuestion.AskHost(r, at.Parent, struct{}{})
+	var phase wire.ZonePhase
+	if i := slices.IndexFunc(c.Zones, func(z zoneCount) bool { return z.At == at }); i >= 0 {
+		phase = c.Zones[i].Phase
+	}
+	switch {
+	case err != nil:
+		return "It is not loaded, and the shard of its parent does not answer.", "Look at otpd status for a daemon that is dead or overloaded."
+	case class.Traits().Paged == 0, phase == wire.ZoneAwake:
+		return "It is not loaded, although its zone does not sleep.", "Ask again in a moment. If its row cannot be loaded, the daemon's log says why."
+	case phase == wire.ZoneTooLarge:
+		return "It is not loaded: its zone has too many rows, and stays closed.", "Move or delete some of them. The daemon's log has the limit."
+	case phase >= wire.ZoneQueued && phase < wire.ZoneAwake:
+		return fmt.Sprintf("It is not loaded: its zone is still waking (%s).", phase), "If that lasts, look at otpd status for the database and the AI."
+	}
+	return "It is not loaded: its zone sleeps.", fmt.Sprintf("Open an interest in zone %d of %s, which wakes it.", at.Zone, parent)
 }
 
 func (s *Server) whyOffline(r *Request, p player, object do.ID, silent []api.Silent) api.Why {

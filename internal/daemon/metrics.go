@@ -97,6 +97,11 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		count("lost_writes_total", "Accepted values that the database rejected permanently; they exist in memory only.", c.Lost, state)
 		gauge("write_lag_seconds", "Age of the oldest unwritten change.", float64(c.WriteLag)/1e9, state)
 		gauge("calls_waiting", "Calls waiting for an answer from their AI.", float64(c.Calls), state)
+		gauge("zones_awake", "Zones of paged parents that are in memory, or on their way in or out.", float64(c.Zones), state)
+		gauge("zones_waking", "Zones that are being read from the database, or wait for their turn.", float64(c.ZonesWaking), state)
+		count("zone_wakes_total", "Zones that have woken.", c.Wakes, state)
+		wakeTime := describe("zone_wake_seconds_total", "Time from the first request for each of these zones until it opened.", state)
+		ch <- prometheus.MustNewConstMetric(wakeTime, prometheus.CounterValue, float64(c.WakeTime)/1e9)
 	}
 	for i, c := range stats.Agents {
 		agent := prometheus.Labels{"agent": number(i)}

@@ -22,7 +22,8 @@ type Options struct {
 	Retired func(class string) []Column
 }
 
-// Change converts the objects of one schema to another. It is used once, by one goroutine: Class.Row for each row, then Finish.
+// Change converts the objects of one schema to another. It is used once, by one goroutine: Class.Row for each row, then Finish,
+// MarkParents and Generated.
 type Change struct {
 	From *do.Schema
 	// To is the schema to store: the offered one, with the other classes of From that still fit, and with the was= of earlier renames.
@@ -35,6 +36,7 @@ type Change struct {
 	left    []string          // classes that do not fit with the others any more
 	hints   []string
 	world   worldChange
+	places  places
 }
 
 // Column describes stored values.
@@ -66,6 +68,7 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	}
 	o.Hook = cmp.Or(hook, o.Hook)
 	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
+	c.places = places{map[do.ID]string{}, map[do.Location]struct{}{}}
 	offered = withEarlierNames(offered, o.Earlier)
 	classes := match(classNames(from), classNames(offered), o.Earlier != nil)
 	sources := map[string]*do.Class{}
@@ -269,12 +272,16 @@ func Pending(have, offered *do.Schema) string {
 
 func hasWas(s *do.Schema) bool { return strings.Contains(string(s.Text()), `was="`) }
 
-// Hint returns a sentence for the refusal of a schema that may have a rename without was=, with ". " before it; or "".
+// Hint returns a sentence for the refusal of a schema, with ". " before it, if it may have a rename without was= or needs locations; or "".
 func Hint(have, offered *do.Schema) string {
 	c := &Change{}
 	for _, to := range offered.Classes() {
 		if from := have.Class(to.Name()); from != nil {
-			if hints := c.newClass(from, to, to).hints(); len(hints) > 0 {
+			k := c.newClass(from, to, to)
+			if k.needsLocations() {
+				return ". If " + to.Name() + " has rows, a step has to give them their locations: see package migrate"
+			}
+			if hints := k.hints(); len(hints) > 0 {
 				return ". I" + hints[0][1:] + ", which keeps the values"
 			}
 		}

@@ -23,6 +23,7 @@ type Class struct {
 	change        *Change
 	hooked        bool
 	rows, objects int64 // in the database, and only in memory
+	moved         int64 // objects that a step has given a location
 }
 
 // Source is where old values are.
@@ -183,7 +184,8 @@ func (k *Class) nameOf(s *Source) string {
 
 // ReadsRows reports whether each row has to go through Row. Otherwise it is enough to rename columns, and to call Count.
 func (k *Class) ReadsRows() bool {
-	return k.hooked || slices.ContainsFunc(k.Sources, func(s *Source) bool { return s.InRow() && s.displaced && s.Target == nil }) ||
+	return k.hooked || k.needsLocations() ||
+		slices.ContainsFunc(k.Sources, func(s *Source) bool { return s.InRow() && s.displaced && s.Target == nil }) ||
 		slices.ContainsFunc(k.Targets, func(t *Target) bool {
 			return t.late != nil || t.oldDefault != nil || t.Source != nil && (t.InRow() != t.Source.InRow() || t.InRow() && (!t.Keeps() || k.namesClasses(t)))
 		})
@@ -206,10 +208,10 @@ func (k *Class) Count(rows int64, values []int64) {
 }
 
 // Row converts a row, together with what the world has of its object. old has a value or nil for each source; next has one for each
-// target with a column. version is that of the row.
-func (k *Class) Row(id do.ID, version uint64, old [][]byte) (next [][]byte, aside []Aside, err error) {
+// target with a column. version is that of the row. place has the text of its do.PlaceField, empty for none, and gets the new one.
+func (k *Class) Row(id do.ID, version uint64, old [][]byte, place *string) (next [][]byte, aside []Aside, err error) {
 	k.rows++
-	o := object{id: id, old: old, stored: old, hasRow: true}
+	o := object{id: id, old: old, stored: old, hasRow: true, place: *place}
 	img := k.change.world.take(k, id)
 	if img != nil {
 		o.join(k, img, version)
@@ -217,21 +219,13 @@ func (k *Class) Row(id do.ID, version uint64, old [][]byte) (next [][]byte, asid
 	if err := k.convert(&o); err != nil {
 		return nil, nil, err
 	}
-	if img != nil {
+	if o.place == "" && k.needsLocations() {
+		return nil, nil, fmt.Errorf("%s %s: %w", k.To, id, errNoLocation)
+	}
+	if *place = o.place; img != nil {
 		o.split(k, img, true)
 	}
 	return o.next, o.aside, nil
-}
-
-// Values is Row for values by their field numbers.
-func (k *Class) Values(id do.ID, version uint64, values fields.Map) (fields.Map, []Aside, error) {
-	old := make([][]byte, len(k.Sources))
-	k.spread(values, old)
-	next, aside, err := k.Row(id, version, old)
-	if err != nil {
-		return nil, nil, err
-	}
-	return k.gather(next, (*Target).InRow), aside, nil
 }
 
 // spread puts values in the places of their sources.
@@ -267,6 +261,8 @@ type object struct {
 	old      [][]byte // by source
 	next     [][]byte // by target
 	aside    []Aside
+	place    string // as for Class.Row
+	moved    bool   // a step has set place
 }
 
 // holds reports whether the object has a place for a value of the field.
@@ -285,6 +281,13 @@ func (k *Class) convert(o *object) error {
 	row, err := k.edit(o)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", k.To, o.id, err)
+	}
+	if row != nil && row.moved {
+		o.place, o.moved = row.place, true
+		k.moved++
+	}
+	if at, err := do.ParseLocation(o.place); err == nil && o.hasRow && (k.needsLocations() || o.moved && k.To.ComesWithZone()) {
+		k.change.places.needParent(at.Parent, k, o.id)
 	}
 	o.next = make([][]byte, len(k.Targets))
 	for _, t := range k.Targets {
@@ -311,7 +314,7 @@ func (k *Class) edit(o *object) (*Row, error) {
 	if !k.hooked {
 		return nil, nil
 	}
-	row := &Row{ID: o.id, From: k.From, To: k.To, class: k, Values: make([]Value, 0, len(k.Sources))}
+	row := &Row{ID: o.id, From: k.From, To: k.To, class: k, place: o.place, Values: make([]Value, 0, len(k.Sources))}
 	for i, s := range k.Sources {
 		if o.old[i] != nil {
 			row.Values = append(row.Values, Value{Name: k.nameOf(s), Was: s.Name, Type: s.Type, Data: o.old[i]})

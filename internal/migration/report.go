@@ -15,6 +15,8 @@ type Report struct {
 	Classes []ClassReport `json:"classes"` // those that have objects
 	Notes   []string      `json:"notes,omitempty"`
 	Hints   []string      `json:"hints,omitempty"`
+
+	Generated int64 `json:"zones_generated,omitempty"` // zones that steps have marked
 }
 
 // ClassReport is about the objects of one class.
@@ -24,6 +26,7 @@ type ClassReport struct {
 	Rows    int64         `json:"rows"`
 	Objects int64         `json:"objects"` // in memory, without a row
 	Fields  []FieldReport `json:"fields"`
+	Located int64         `json:"located,omitempty"` // objects that steps have given a location
 }
 
 // FieldReport is about the values of one field.
@@ -122,7 +125,7 @@ func (t *tally) into(f FieldReport) FieldReport {
 
 // Report returns what has happened so far.
 func (c *Change) Report() *Report {
-	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints)}
+	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.places.generated))}
 	for _, name := range c.left {
 		r.Notes = append(r.Notes, fmt.Sprintf("class %s does not fit with the others any more: its objects stay in the table of this name", name))
 	}
@@ -133,12 +136,15 @@ func (c *Change) Report() *Report {
 		if k.rows+k.objects > 0 {
 			r.Classes, r.Hints = append(r.Classes, k.report()), append(r.Hints, k.hints()...)
 		}
+		if k.rows > 0 && k.From != nil && k.From.Traits().Persistent && !k.To.Traits().Persistent {
+			r.Notes = append(r.Notes, fmt.Sprintf("class %s is not persistent any more: no zone loads its rows, whose locations stay in the column otpd_place", k.To))
+		}
 	}
 	return r
 }
 
 func (k *Class) report() ClassReport {
-	r := ClassReport{Name: k.To.Name(), Rows: k.rows, Objects: k.objects}
+	r := ClassReport{Name: k.To.Name(), Rows: k.rows, Objects: k.objects, Located: k.moved}
 	if k.OldName() != r.Name {
 		r.Was = k.OldName()
 	}
@@ -193,6 +199,9 @@ func (r *Report) Lines() (lines []string) {
 		if c.Objects > 0 {
 			head += ", " + count(c.Objects, "object") + " in memory"
 		}
+		if c.Located > 0 {
+			head += ", " + count(c.Located, "new location")
+		}
 		var kept, changed []string
 		for _, f := range c.Fields {
 			if more := f.lines(); len(more) > 0 {
@@ -205,6 +214,9 @@ func (r *Report) Lines() (lines []string) {
 			lines = append(lines, "  kept: "+strings.Join(kept, ", "))
 		}
 		lines = append(lines, changed...)
+	}
+	if r.Generated > 0 {
+		lines = append(lines, "marked as generated: "+count(r.Generated, "zone"))
 	}
 	for _, note := range r.Notes {
 		lines = append(lines, "set aside: "+note)

@@ -23,6 +23,8 @@ type Row struct {
 	Values   []Value   // those that the object has, also of removed fields
 
 	class *Class
+	place string // the text of its location; empty if it has none
+	moved bool   // a step has set that
 }
 
 // Value is a value with its own type.
@@ -122,12 +124,18 @@ func (w *worldChange) take(k *Class, id do.ID) *wire.Image {
 // join adds the values in memory, and the unwritten changes unless the row has another version than they were made for.
 func (o *object) join(k *Class, img *wire.Image, version uint64) {
 	o.old, o.inMemory = slices.Clone(o.old), img.Is != 0
-	k.spread(img.Entry.Fields, o.old)
+	if k.spread(img.Entry.Fields, o.old); o.inMemory && k.From.Traits().Persistent {
+		o.place = img.Entry.Location.String()
+	}
 	if len(img.Row) == 0 {
 		return
 	}
 	if row := img.Row[0]; row.Row == 0 || version == 0 || row.Row == version {
 		k.spread(row.Fields, o.old)
+		if value, ok := row.Fields.Get(do.PlaceField); ok && !o.inMemory {
+			text, _, _ := fields.ReadString(value)
+			o.place = string(text)
+		}
 		for _, n := range row.Delete {
 			if i := k.sourceOf(n); i >= 0 {
 				o.old[i] = nil
@@ -138,7 +146,10 @@ func (o *object) join(k *Class, img *wire.Image, version uint64) {
 
 // split gives the image its new values. written says that the caller writes those with a column.
 func (o *object) split(k *Class, img *wire.Image, written bool) {
-	hasRow := len(img.Row) > 0 && slices.ContainsFunc(k.Targets, (*Target).InRow)
+	hasRow := len(img.Row) > 0 && (k.To.Traits().Persistent || slices.ContainsFunc(k.Targets, (*Target).InRow))
+	if o.inMemory && o.moved { // or it would take its row back to where it was
+		img.Entry.Location, _ = do.ParseLocation(o.place)
+	}
 	if o.inMemory {
 		img.Entry.Class = k.To.Number()
 		img.Entry.Fields = k.gather(o.next, func(t *Target) bool { return t.Field.Stored() && !(hasRow && t.InRow()) })
@@ -158,6 +169,9 @@ func (o *object) split(k *Class, img *wire.Image, written bool) {
 	}
 	if k.To.Traits().Persistent {
 		row.Fields = fields.Merge(row.Fields, unwrittenPlace(img.Row[0].Fields, written))
+	}
+	if o.moved {
+		row.Fields = fields.Merge(row.Fields, fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, o.place)}))
 	}
 	img.Row = []wire.RowImage{row}
 }

@@ -85,7 +85,7 @@ func TestLimitsFollowARenamedClass(t *testing.T) {
 	value, err := f.Type.ParseText("{Box:3}")
 	require.NoError(t, err)
 	require.True(t, c.Classes[0].ReadsRows())
-	next, _, err := c.Classes[0].Row(do.WellKnown(1), 1, [][]byte{value})
+	next, _, err := c.Classes[0].Row(do.WellKnown(1), 1, [][]byte{value}, new(string))
 	require.NoError(t, err)
 	require.Equal(t, `{"Chest":3}`, f.Type.Text(next[0]))
 }

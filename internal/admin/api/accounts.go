@@ -80,6 +80,8 @@ type ExportedObject struct {
 	ID     string                     `json:"id"`
 	Class  string                     `json:"class"`
 	Fields map[string]json.RawMessage `json:"fields"`
+
+	Location string `json:"location,omitempty"` // PARENT/ZONE, if it is persistent
 }
 
 // AccountDeletion answers DELETE /api/v1/accounts/{account}. With ?dry_run=true nothing is deleted. After an error the request can be

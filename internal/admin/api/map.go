@@ -12,7 +12,7 @@ type WorldMap struct {
 	Silent     []Silent    `json:"silent,omitempty"`
 }
 
-// Container is an object that has children, a grid or doors.
+// Container is an object that has children, a grid, doors or zones that sleep.
 type Container struct {
 	ID      string    `json:"id"`
 	Class   string    `json:"class"`            // empty if its children are there, but it is not
@@ -22,7 +22,8 @@ type Container struct {
 	Objects int       `json:"objects"`          // its children
 	Grid    *MapGrid  `json:"grid,omitempty"`
 	Doors   []MapDoor `json:"doors"`
-	Zones   []MapZone `json:"zones"` // those with objects or traffic, ascending
+	Zones   []MapZone `json:"zones"`           // those with objects, traffic or a phase, ascending
+	Paged   bool      `json:"paged,omitempty"` // its zones without a phase are asleep
 }
 
 // MapGrid is a do.Grid: cell (col, row) is zone Start + row*Cols + col, and the origin of coordinates is the centre of the rectangle.
@@ -51,6 +52,10 @@ type MapZone struct {
 	Watchers int     `json:"watchers"` // sessions that have the zone open
 	Updates  float64 `json:"updates"`  // values that were set and events, of its objects, per second
 	Bytes    float64 `json:"bytes"`    // of their values, per second, before they are multiplied by watchers
+	// Phase is absent unless the container is paged. A zone wakes by queued, loading and, the first time, generating. Then it is awake, or
+	// toolarge. It goes to sleep by closing and unloading.
+	Phase string `json:"phase,omitempty"`
+	Held  bool   `json:"held,omitempty"` // it is kept awake for an interest, for a player who sees the next cell, or by the game
 }
 
 // MapObjects answers GET /api/v1/map/{parent}: the children of a container. Parameters:

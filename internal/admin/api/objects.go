@@ -20,7 +20,7 @@ type Object struct {
 	Saved    Saved      `json:"saved"`             // whether the database has its db fields
 	Version  string     `json:"version,omitempty"` // in memory; it changes with every set and move
 	Row      uint64     `json:"row,omitempty"`     // the version of its row, if that was read
-	Parent   *ObjectRef `json:"parent,omitempty"`
+	Parent   *ObjectRef `json:"parent,omitempty"`  // unless it is live: where a persistent object is stored
 	Zone     do.Zone    `json:"zone"`
 	Children int        `json:"children"`
 	Owner    string     `json:"owner,omitempty"` // a channel, such as "session ID"
@@ -81,6 +81,7 @@ type Called struct {
 //	                    database, where it needs an index or class
 //	class=NAME          of this class or one that inherits from it
 //	field=NAME&value=V  with this value, as JSON or plain text; needs class
+//	zone=PARENT[/ZONE]  in this zone, or below this parent; in the database only persistent objects. It wakes no zone
 //	in=memory|database  only there; by default in both, memory first
 //	after=NEXT&limit=N  paging; 100 objects by default and 1,000 at most
 //
@@ -96,8 +97,8 @@ type Found struct {
 // parent, of the objects that have none.
 type Listed struct {
 	ObjectRef
-	Live     bool    `json:"live"` // it was found in memory
-	Parent   do.ID   `json:"parent,omitzero"`
+	Live     bool    `json:"live"`            // it was found in memory
+	Parent   do.ID   `json:"parent,omitzero"` // unless it is live: where a persistent object is stored
 	Zone     do.Zone `json:"zone"`
 	Children int     `json:"children"`
 }
@@ -114,8 +115,9 @@ type Schema struct {
 type Class struct {
 	Name    string       `json:"name"`
 	Parents []string     `json:"parents"`
-	Stored  bool         `json:"stored"` // it has db fields
-	Fields  []ClassField `json:"fields"` // including inherited ones
+	Stored  bool         `json:"stored"`           // it has db fields, or is persistent
+	Traits  string       `json:"traits,omitempty"` // the tag of its do.Object, such as persistent, with what it inherits
+	Fields  []ClassField `json:"fields"`           // including inherited ones
 }
 
 // UberDOG is a global object that takes calls.

@@ -113,7 +113,7 @@ func (s *Sum) addends(schema *do.Schema) (all []sqldb.Addend, err error) {
 			}
 			a := sqldb.Addend{Class: c, Field: c.FieldByName(t.Field), Key: t.Key}
 			switch {
-			case t.Field == "" && !slices.ContainsFunc(c.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }):
+			case t.Field == "" && !slices.ContainsFunc(c.RowFields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }):
 				continue
 			case t.Field == "":
 			case a.Field == nil:

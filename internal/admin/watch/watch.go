@@ -223,7 +223,7 @@ func (o *observer) Add(object stateserver.Object, at do.Location, by do.Channel)
 		return
 	}
 	c := &Change{Kind: Created, Dot: PastDot(object)}
-	if c.Location = at; object.HasRow() {
+	if c.Location = at; object.Loaded() {
 		c.Kind = Activated
 	}
 	o.record(c, by)

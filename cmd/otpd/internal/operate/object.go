@@ -59,14 +59,16 @@ func printObject(p *Printer, o *api.Object) {
 	p.Linef("%s", text(o.ObjectRef))
 	if o.Live {
 		p.Row("  state", "in memory, version "+o.Version)
-		if o.Parent != nil {
-			p.Row("  location", fmt.Sprintf("zone %d of %s", o.Zone, text(*o.Parent)))
-		}
+	} else {
+		p.Row("  state", fmt.Sprintf("only in the database, version %d", o.Row))
+	}
+	if o.Parent != nil {
+		p.Row("  location", fmt.Sprintf("zone %d of %s", o.Zone, text(*o.Parent)))
+	}
+	if o.Live {
 		p.Row("  children", o.Children)
 		p.Row("  owner", o.Owner)
 		p.Row("  AI", o.AI)
-	} else {
-		p.Row("  state", fmt.Sprintf("only in the database, version %d", o.Row))
 	}
 	p.Row("  saved", o.Saved)
 	p.Row("  shard", fmt.Sprintf("%d, on %s (partition %d)", o.Shard, o.Daemon, o.Partition))
@@ -180,6 +182,7 @@ type objectFindCmd struct {
 	Flags
 	Text  string   `arg:"" optional:"" help:"An id, a class, or an object's name."`
 	Class string   `help:"Only objects of this class or its heirs."`
+	Zone  string   `placeholder:"PARENT[/ZONE]" help:"Only objects in this zone, or below this parent. It wakes no zone."`
 	Where []string `placeholder:"FIELD=VALUE" sep:"none" help:"Only objects whose field equals this value; needs a class. There are no other comparisons."`
 	In    string   `enum:"memory,database," default:"" help:"Search only memory or only the database."`
 	Limit int      `default:"100" help:"The most objects to print."`
@@ -200,7 +203,7 @@ func (c *objectFindCmd) Run() error {
 	}
 	field, value, _ := strings.Cut(where, "=")
 	return c.With(func(ctx context.Context, d *Client) error {
-		found, err := list(ctx, d, "/objects", query{"q": c.Text, "class": c.Class, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
+		found, err := list(ctx, d, "/objects", query{"q": c.Text, "class": c.Class, "zone": c.Zone, "field": field, "value": value, "in": c.In, "after": c.After}, c.Limit)
 		if err != nil {
 			return err
 		}

@@ -20,6 +20,7 @@ type mapCmd struct {
 	Parent string `arg:"" optional:"" placeholder:"PARENT[/ZONE]" help:"List the objects below this parent, or in one of its zones."`
 	At     string `placeholder:"TIME" help:"As they were then. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
 	Limit  int    `default:"100" help:"The most objects to list, those of players first."`
+	Zones  bool   `help:"List the zones of all paged parents that are not asleep."`
 	Flags
 }
 
@@ -28,8 +29,14 @@ func (c *mapCmd) Run() error {
 	if c.Parent == "" && c.At != "" {
 		return errors.New("--at needs a parent")
 	}
+	if c.Parent != "" && c.Zones {
+		return usageError("--zones takes no parent")
+	}
 	if c.Parent != "" {
 		return c.children()
+	}
+	if c.Zones {
+		return show(&c.Flags, get("/map", nil), printZones)
 	}
 	return show(&c.Flags, get("/map", nil), func(p *Printer, m api.WorldMap) {
 		p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "OWNED")
@@ -53,11 +60,23 @@ func (c *mapCmd) Run() error {
 	})
 }
 
+func printZones(p *Printer, m api.WorldMap) {
+	p.Row("ZONE", "PHASE", "HELD", "WATCHERS", "OBJECTS", "OWNED")
+	for _, parent := range m.Containers {
+		for _, z := range parent.Zones {
+			if z.Phase != "" {
+				p.Row(fmt.Sprintf("%s/%d", parent.ID, z.Zone), z.Phase, z.Held, z.Watchers, z.Objects, z.Owned)
+			}
+		}
+	}
+	p.Linef("All other zones of paged parents are asleep.")
+}
+
 func (c *mapCmd) children() error {
 	parent, zone, _ := strings.Cut(c.Parent, "/")
 	return show(&c.Flags, get(Path("map", parent), query{"zone": zone, "at": moment(c.At, time.Now()), "limit": strconv.Itoa(c.Limit)}), func(p *Printer, m api.MapObjects) {
 		if m.Total == 0 {
-			p.Linef("No objects are in %s. otpd map lists the parents.", c.Parent)
+			p.Linef("No objects are in %s. otpd map lists the parents, and otpd object find --zone=%[1]s what is stored there.", c.Parent)
 			return
 		}
 		p.Row("OBJECT", "ZONE", "POSITION", "SESSION")

@@ -145,6 +145,7 @@ export type Class = {
   name: string
   parents: string[]
   stored: boolean
+  traits?: string
   fields: ClassField[]
 }
 
@@ -184,6 +185,7 @@ export type Container = {
   grid?: MapGrid
   doors: MapDoor[]
   zones: MapZone[]
+  paged?: boolean
 }
 
 export type Cost = {
@@ -243,6 +245,7 @@ export type ExportedObject = {
   id: string
   class: string
   fields: Record<string, unknown>
+  location?: string
 }
 
 export type Eyes = {
@@ -374,6 +377,8 @@ export type MapZone = {
   watchers: number
   updates: number
   bytes: number
+  phase?: string
+  held?: boolean
 }
 
 export type Member = {

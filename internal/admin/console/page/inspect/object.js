@@ -51,7 +51,7 @@ function about(o) {
   return [
     facts([
       ['ID', html`<code>${id}</code>`],
-      ['In', parent && html`${objectLink(parent)}, <a href=${inspect('place', `${parent.id}/${o.zone}`)}>zone ${o.zone}</a>`],
+      [o.live ? 'In' : 'Stored in', parent && html`${objectLink(parent)}, <a href=${inspect('place', `${parent.id}/${o.zone}`)}>zone ${o.zone}</a>`],
       ['Children', o.children > 0 && html`<a href=${link('objects', { parent: id, object: id })}>${count(o.children)}</a>`],
       ['Owner', o.owner && channel(o.owner)],
       ['AI', o.ai && channel(o.ai)],

@@ -4,6 +4,7 @@ import { icon } from '../parts.js'
 import { go, inspect, route } from '../route.js'
 import { theme } from '../theme.js'
 import { draw } from './draw.js'
+import { stateOf } from './phase.js'
 
 /** @import { Scene } from './scene.js' */
 
@@ -72,7 +73,8 @@ export function Canvas({ scene, label }) {
     if (!at) return undefined
     const zone = at.panel.zones.get(at.zone)
     const more = zone && !scene.past ? `${count(zone.objects)} objects, ${count(zone.watchers)} watching, ${count(zone.updates)} updates/s` : ''
-    return { href: inspect('place', `${at.panel.container.id}/${at.zone}`), name: `Zone ${at.zone}`, more }
+    const state = scene.past ? undefined : stateOf(at.panel.container, zone)
+    return { href: inspect('place', `${at.panel.container.id}/${at.zone}`), name: `Zone ${at.zone}${state ? `, ${state.name}` : ''}`, more }
   }
 
   /** @param {PointerEvent} e */

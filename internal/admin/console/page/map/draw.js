@@ -1,5 +1,6 @@
 import { count, title } from '../format.js'
 import { colour } from '../theme.js'
+import { stateOf } from './phase.js'
 
 /** @import { Panel } from './layout.js' */
 /** @import { Dot, Kind, Scene } from './scene.js' */
@@ -9,6 +10,8 @@ const font = 'Inter, "Inter Variable", system-ui, sans-serif'
 const mostLabels = 120
 /** With more dots in view, they are squares, which a canvas fills several times faster than circles. */
 const mostCircles = 1500
+/** A zone that is not asleep has at least this many pixels each way, so that it can be found on a huge grid. */
+const leastZone = 3
 
 /**
  * Draws one frame, in CSS pixels.
@@ -31,7 +34,8 @@ function drawPanel(pen, scene, panel) {
   const { x, y, w, h } = scene.toScreen(panel)
   const { container } = panel
   const side = panel.cell * scene.scale
-  pen.fillStyle = colour('panel')
+  const paged = container.paged && !scene.past // the history does not have the phases
+  pen.fillStyle = colour(paged ? 'ground' : 'panel')
   pen.fillRect(x, y, w, h)
 
   const open = scene.eyes && new Set(scene.eyes.zones.filter(z => z.parent === container.id).map(z => z.zone))
@@ -39,6 +43,13 @@ function drawPanel(pen, scene, panel) {
     const cell = scene.layout.cellOf(container.id, zone.zone)
     return cell?.panel === panel && scene.shows(cell) ? { zone, r: scene.toScreen(cell) } : []
   })
+  pen.globalAlpha = side < leastZone ? 1 : 0.2
+  for (const { zone, r } of paged ? cells : []) {
+    const tone = stateOf(container, zone)?.tone
+    if (!tone) continue
+    pen.fillStyle = colour(tone)
+    pen.fillRect(r.x, r.y, Math.max(r.w, leastZone), Math.max(r.h, leastZone))
+  }
   pen.fillStyle = colour('heat')
   for (const { zone, r } of scene.past ? [] : cells.filter(c => c.zone.updates > 0)) {
     pen.globalAlpha = (0.04 + 0.46 * zone.updates / scene.hottest) * (open && !open.has(zone.zone) ? 0.45 : 1)

@@ -2,6 +2,7 @@ import * as api from '../api.js'
 import { clock, count, counted, duration } from '../format.js'
 import { h, html, useEffect, useMemo, useRef, useState } from '../lib/preact.js'
 import { Canvas } from '../map/canvas.js'
+import { stateOf, states } from '../map/phase.js'
 import { Scene } from '../map/scene.js'
 import { bar, note, sessionLink, shortIDs, spacer, trouble, typed } from '../parts.js'
 import { usePoll } from '../poll.js'
@@ -73,17 +74,32 @@ export function MapView() {
     (left > 0 || !!data?.world.truncated) && note('', `Too many to draw: ${count(left)} objects and ${count(data?.world.truncated ?? 0)} containers are left out.`),
     html`<div class="map" key="map">
       ${h(Canvas, { scene, label: `Map with ${counted(listed, 'object')}${eyes ? `, of which the player sees ${count(eyes.objects.length)}` : ''}` })}
-      ${data?.world.containers.length === 0 ? html`<p class="empty">No object has a location yet. The map shows objects by parent and zone.</p>` : legend(scene)}
+      ${data?.world.containers.length === 0 ? html`<p class="empty">No object has a location yet. The map shows objects by parent and zone.</p>` : legend(scene, data?.world.containers ?? [])}
     </div>`,
     h(Timeline, { key: 'timeline', at }),
   ]
 }
 
-/** @param {Scene} scene */
-const legend = scene => html`<div class="legend row wrap">
+/**
+ * Counts the zones of paged containers by their state.
+ * @param {import('../shapes.js').Container[]} containers
+ */
+function zoneLegend(containers) {
+  const all = Map.groupBy(containers.flatMap(c => c.zones.map(z => stateOf(c, z))), state => state)
+  return containers.some(c => c.paged) && [
+    states.map(state => all.has(state) && html`<span class="row">
+      <span class="zone" style=${{ color: `var(--${state.tone})` }} />${state.name}<span class="dim">${count(all.get(state)?.length ?? 0)}</span>
+    </span>`),
+    html`<span class="row"><span class="zone asleep" />asleep</span>`,
+  ]
+}
+
+/** @type {(scene: Scene, containers: import('../shapes.js').Container[]) => import('../lib/preact.js').Content} */
+const legend = (scene, containers) => html`<div class="legend row wrap">
   ${scene.kinds.toReversed().slice(0, 8).map(kind => html`<span class="row" title=${kind.owned ? 'Owned by a session' : undefined}>
     <span class="dot" style=${{ color: `var(--${kind.colour})` }} />${kind.name}<span class="dim">${count(kind.dots.length)}</span>
   </span>`)}
+  ${!scene.past && zoneLegend(containers)}
   ${!scene.past && html`<span class="row dim" title="Updates per second in a zone">0<span class="ramp" />${count(scene.hottest)}/s</span>`}
 </div>`
 

@@ -21,11 +21,11 @@ const columns = [
 
 /** @param {{schema?: Schema}} props */
 export function ObjectsView({ schema }) {
-  const { q, class: of, field, value, in: where, parent, object } = route.value.params
+  const { q, class: of, field, value, in: where, parent, zone, object } = route.value.params
   const fields = schema?.classes.find(c => c.name === of)?.fields.filter(f => f.kind === 'state' && !f.hidden) ?? []
   const byField = fields.some(f => f.name === field) && value ? { field, value } : {}
-  const pages = usePages([q, of, byField, where, parent], async after => {
-    const found = await (parent ? api.tree({ parent, after, limit: 1000 }) : api.objects({ q, class: of, ...byField, in: where, after, limit: 1000 }))
+  const pages = usePages([q, of, byField, where, parent, zone], async after => {
+    const found = await (parent ? api.tree({ parent, after, limit: 1000 }) : api.objects({ q, class: of, ...byField, zone, in: where, after, limit: 1000 }))
     return { ...found, rows: found.objects }
   }, 0)
   /** @type {(all: {name: string}[]) => [string, string][]} */
@@ -37,6 +37,7 @@ export function ObjectsView({ schema }) {
         choice('class', 'Class', [['', 'Any class'], ...names(schema?.classes ?? [])]),
         of && choice('field', 'Field', [['', 'Any field'], ...names(fields)]),
         of && field && filter('value', 'Value', 10),
+        filter('zone', 'Parent or parent/zone', 18),
         choice('in', 'Where', [['', 'Everywhere'], ['memory', 'In memory'], ['database', 'In the database']]),
       ],
       spacer(),

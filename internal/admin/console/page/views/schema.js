@@ -32,7 +32,7 @@ function classCard(c, schema) {
   return html`<section class="card stack class" key=${c.name} aria-label=${c.name}>
     <div class="row">
       <h2>${c.name}</h2>${c.parents.length > 0 && html`<span class="dim">extends ${c.parents.join(', ')}</span>`}
-      ${c.stored && tag('stored')}${uberdog && tag('UberDOG')}${spacer()}
+      ${c.stored && tag('stored')}${c.traits?.split(',').map(word => tag(word))}${uberdog && tag('UberDOG')}${spacer()}
       ${uberdog ? html`<a href=${inspect('object', uberdog.id)}>Make a call</a>` : html`<a href=${link('objects', { class: c.name })}>Objects</a>`}
     </div>
     ${grid(['Field', 'Kind', 'Type', 'Keywords'], c.fields.map(f => [
