@@ -11,6 +11,7 @@ import (
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 // counting is an engine that counts transactions and exchanges with the database. In SQLite each statement is one.
@@ -212,4 +213,55 @@ func TestLockedRowsDelayNobodyElse(t *testing.T) {
 		_, err = conn.Exec(t.Context(), "ROLLBACK")
 		require.NoError(t, err)
 	}
+}
+
+// Rows that share their statements are the same as one that is written alone.
+func TestRepeatableCreatesShareStatements(t *testing.T) {
+	both(t, func(t *testing.T, address string) {
+		b := opened(t, address)
+		s := declared(t, "Wall", "Wood db int64", "Name db string", "Tilt db float32", "Seen db time", "Bag db map int32", "Level db,required,index int32")
+		_, err := b.SetSchema(t.Context(), 0, s)
+		require.NoError(t, err)
+		count, class := &counting{engine: b.engine}, s.Class("Wall")
+		b.engine = count
+		create := func(n uint64, wood int64, values int) database.Op {
+			var pairs []fields.Pair
+			for i, value := range [][]byte{
+				fields.AppendInt(nil, wood), fields.AppendString(nil, "it's"), fields.AppendFloat32(nil, 0.5), fields.AppendInt(nil, 1e18),
+				fields.AppendInt(fields.AppendString(fields.AppendMapHeader(nil, 1), "nails"), 3), fields.AppendInt(nil, 0),
+			}[:values] {
+				pairs = append(pairs, fields.Pair{Number: class.Fields()[i].Number, Value: value})
+			}
+			return database.Op{Kind: database.OpCreate, ID: do.NewID(1, 9, n), Class: class, Fields: fields.MapOf(pairs...), Repeatable: true}
+		}
+		write := func(from, to uint64, wood int64, values int) (exchanges int) {
+			var ops []database.Op
+			for n := from; n < to; n += 2 {
+				ops = append(ops, database.Op{Kind: database.OpGroup, Parts: []database.Op{create(n, wood, values), create(n+1, wood, values)}})
+			}
+			count.exchanges = 0
+			done(t, b, s, ops...)
+			return count.exchanges
+		}
+		has := func(n, version uint64, wood int64) {
+			t.Helper()
+			row := done(t, b, s, database.Op{Kind: database.OpGet, ID: do.NewID(1, 9, n), All: true})[0] // otpd_object has its class
+			require.Equal(t, create(n, wood, 6).Fields, row.Fields)
+			require.Equal(t, version, row.Version)
+		}
+
+		require.LessOrEqual(t, write(0, 128, 5, 6), 4)
+		has(0, 1, 5)
+		has(127, 1, 5)
+
+		write(100, 200, 6, 6) // as after an unknown outcome
+		has(99, 1, 5)
+		has(100, 2, 6)
+		has(199, 1, 6)
+
+		write(200, 208, 7, 5)
+		has(200, 1, 7)
+		found := done(t, b, s, database.Op{Kind: database.OpFind, Class: class, Field: class.FieldByName("Level").Number, Value: fields.AppendInt(nil, 0)})
+		require.Len(t, found[0].Rows, 208)
+	})
 }

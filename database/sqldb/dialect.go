@@ -24,8 +24,9 @@ type dialect interface {
 	scalarParam(v any) any
 	// id returns a DoID as a parameter.
 	id(id do.ID) any
-	// bulk returns the statement that does the first n of some sets, which have the same table and fields.
-	bulk(sets []*job) (s statement, n int)
+	// bulk returns the table otpd_new with the first n of some writes that have the same fields. Its columns are the id, the expected
+	// version, and the values of columns, which are the first of these fields.
+	bulk(writes []*job, columns []*column) (from statement, n int)
 	// lockRow ends the select of a row that the transaction is about to change.
 	lockRow() string
 	// fence returns the statement with which a batch keeps the epochs of its partitions from being raised, before it reads them.

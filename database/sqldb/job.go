@@ -37,7 +37,7 @@ type job struct {
 	// it, guarded finds out why. So usually one statement is enough.
 	guarded *job
 	missed  bool
-	// row is for a set that can share a statement with sets of other objects.
+	// row is for a write that can share a statement with those of other objects.
 	row *bulkRow
 	// parts is for a group of writes: the job of each.
 	parts   []*job
@@ -84,7 +84,7 @@ func newJob(d dialect, t *table, op *database.Op, result *database.Result) (*job
 	case database.OpGet:
 		j.get(d, t)
 	case database.OpCreate:
-		err = j.create(d, t)
+		j.row, err = new(bulkRow).fill(d, t, op), j.create(d, t)
 	case database.OpSet:
 		err = j.set(d, t)
 	case database.OpDelete:

@@ -321,10 +321,13 @@ func (b *batch) compileGroup(op *database.Op, result *database.Result, epochs ma
 	return nil
 }
 
-// complete makes the statements of a set that was expected to share one.
+// complete makes the statements of a write that was expected to share one.
 func (j *job) complete(d dialect) error {
 	if j.row == nil || j.statements != nil {
 		return nil
+	}
+	if j.op.Kind == database.OpCreate {
+		return j.create(d, j.row.table)
 	}
 	return j.set(d, j.row.table)
 }
