@@ -119,12 +119,15 @@ func scriptGame() whole.Game {
 
 // runScriptGame does not return if the test binary was called as the game.
 func runScriptGame() {
-	if filepath.Base(os.Args[0]) == "game" {
+	switch filepath.Base(os.Args[0]) {
+	case "game":
 		game := scriptGame()
 		if os.Getenv("TOWN") != "" {
 			game = withTown(game)
 		}
 		whole.Main(game)
+	case forestProgram:
+		whole.Main(new(forest).game())
 	}
 }
 
