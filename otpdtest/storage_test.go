@@ -14,7 +14,7 @@ import (
 	"github.com/otpd/otpd/otpdtest"
 )
 
-// docs/games/storage.md shows this code.
+// The manual shows parts of this code.
 
 // Garden is the root of the world.
 type Garden struct{ do.Object }

@@ -34,7 +34,6 @@ func TestClassesOfPagesAreValid(t *testing.T) {
 	for _, behaviour := range []any{
 		func() *HeroAI { return nil }, func() *ChestAI { return nil }, func() *ChestView { return nil },
 		func() *DuelistAI { return nil }, func() *DoorUD { return nil }, func() *HouseAI { return nil },
-		func() *BuilderAI { return nil }, func() *LandAI { return nil },
 	} {
 		require.NoError(t, do.NewRegistry().Behave(behaviour))
 	}
@@ -308,53 +307,6 @@ func (d *DoorUD) OnConnect(_ context.Context, c sessions.Client) (map[string]str
 func (d *DoorUD) OnEnd(e sessions.Ended) { log.Println(e.Account, "played on", e.Data["platform"]) }
 
 // storage.md
-
-type Builder struct {
-	do.Object
-	Wood     int32                    `do:"required,db,min=0"`
-	Build    do.Call[struct{}, do.ID] `do:"ownsend"`
-	Demolish do.Call[do.ID, int32]    `do:"ownsend"`
-}
-
-type BuilderAI struct {
-	Builder
-	repo *ai.Repository
-}
-
-type LandAI struct {
-	Land
-	repo *ai.Repository
-}
-
-type Fence struct {
-	do.Object `do:"persistent"`
-	Wood      int32 `do:"required,db,broadcast"`
-}
-
-func (b *BuilderAI) OnBuild(struct{}) (do.ID, error) {
-	fence := do.New[Fence]()
-	fence.Wood, b.Wood = 5, b.Wood-5
-	err := b.repo.Create(fence, b.Location())
-	return fence.ID(), err
-}
-
-func (b *BuilderAI) OnDemolish(id do.ID) (int32, error) {
-	fence := ai.Find[Fence](b.repo, id)
-	if fence == nil {
-		return 0, errors.New("there is no such fence")
-	}
-	b.Wood += fence.Wood
-	return b.Wood, fence.Delete()
-}
-
-type Land struct {
-	do.Object `do:"paged=30s"`
-	Cells     do.Grid `do:"required,broadcast,grid"`
-}
-
-func (l *LandAI) OnZoneGenerate(zone do.Zone) error {
-	return l.repo.Create(do.New[Fence](), do.Location{Parent: l.ID(), Zone: zone})
-}
 
 type Trader struct {
 	do.Object

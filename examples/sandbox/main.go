@@ -1,0 +1,76 @@
+// Command sandbox is a survival game on an endless map, where everything stays as the players leave it. Run it, and open
+// http://127.0.0.1:7198. It has no code that loads or saves the map: docs/games/storage.md explains why.
+package main
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/server"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+)
+
+//go:embed page
+var files embed.FS
+
+func main() { server.Main(program(&game{land: surface}, &game{land: cave})) }
+
+// game is what the handlers of one map share. Each map is a role with a loop of its own, and runs the players who are on it.
+type game struct {
+	land do.ID
+	repo *ai.Repository
+}
+
+func program(above, below *game) server.Game {
+	p := above.role("surface")
+	p.Page, _ = fs.Sub(files, "page") // the name is valid
+	p.OtherRoles = []server.Game{below.role("cave")}
+	return p
+}
+
+func (g *game) role(name string) server.Game {
+	return server.Game{Name: name, Classes: g.classes, Start: g.start, Restore: g.restore, Restartable: true}
+}
+
+func (g *game) classes(r *do.Registry) error {
+	return errors.Join(
+		auth.Register(r), accounts.Register(r), r.Class(Thing{}), r.Class(Boat{}), r.Class(Wolf{}),
+		r.Behave(func() *LandAI { return &LandAI{game: g} }),
+		r.Behave(func() *PlayerAI { return &PlayerAI{game: g} }),
+	)
+}
+
+func (g *game) start(repo *ai.Repository) (err error) {
+	g.repo = repo
+	ai.TickEach(repo, 100*time.Millisecond, g.hunt)
+	if g.land == surface {
+		_, err = accounts.Serve(repo, accounts.Config{Guests: true, Objects: g.login})
+	}
+	return err
+}
+
+// restore creates the map. What is on it comes back by itself.
+func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
+	if ai.Find[Land](repo, g.land) != nil {
+		return nil
+	}
+	return repo.CreateWait(ctx, &LandAI{Land{Cells: cells}, g}, ai.Place{ID: g.land})
+}
+
+// login names the player of an account. It goes on where it was, so the place counts only the first time.
+func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
+	place := ai.Place{At: cellAt(surface, Spot{}), NoAI: true}
+	rows, err := ai.Query[Player](ctx, g.repo, "Account", who.Account, 1)
+	if len(rows) > 0 {
+		place.ID = rows[0].ID
+	} else if err == nil {
+		place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account}, place)
+	}
+	return []ai.Place{place}, err
+}
