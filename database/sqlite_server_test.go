@@ -72,7 +72,7 @@ func TestServerFillsOldRowsByItself(t *testing.T) {
 	first.ask(&wire.DBCreate{Context: 2, DO: do.NewID(1, 1, 1)})
 	require.IsType(t, &wire.Done{}, first.next())
 	first.end()
-	db, err := sql.Open("sqlite", path)
+	db, err := sql.Open("sqlite", path+"?_pragma=busy_timeout(10000)") // a connection whose query was cancelled closes a moment later
 	require.NoError(t, err)
 	defer db.Close()
 	_, err = db.Exec(`UPDATE "Hero" SET "Rating" = NULL`)

@@ -91,7 +91,7 @@ func (t *keptTx) appendOps(ops []Op) []Op {
 
 // unconditional returns a copy of an operation without its conditions. They held when it was done, and its epoch may be over.
 func (t *keptTx) unconditional(op *Op) Op {
-	kept := Op{Kind: op.Kind, ID: op.ID, Class: op.Class, Fields: slices.Clone(op.Fields), Unset: op.Unset}
+	kept := Op{Kind: op.Kind, ID: op.ID, Class: op.Class, Fields: slices.Clone(op.Fields), Unset: op.Unset, Repeatable: op.Repeatable}
 	t.bytes += 384 + len(op.Fields)
 	for i := range op.Parts {
 		kept.Parts = append(kept.Parts, t.unconditional(&op.Parts[i]))
