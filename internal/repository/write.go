@@ -180,7 +180,9 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 				}
 			}
 		case OpMove:
-			o.moving.confirmed = p.To
+			if w.Commit == nil || w.spreads || !o.Runs { // or the State has told of this move long ago, and perhaps of later ones
+				o.moving.confirmed = p.To
+			}
 			o.endMove()
 		}
 	}
