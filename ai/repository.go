@@ -269,7 +269,9 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	if !r.core.Ready() {
 		why := "no schema record yet"
-		if told {
+		if r.core.Loads() {
+			why = "the objects of the role " + cfg.Role + " are still arriving"
+		} else if told {
 			why = "another process has the role " + cfg.Role
 		}
 		r.Close()

@@ -1,8 +1,6 @@
 package stateserver
 
 import (
-	"slices"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
@@ -100,6 +98,9 @@ func (s *State) changeAI(o *object, ai, from do.Channel, out *wire.Outbox) {
 	}
 	out.Send(s.audience(old, elsewhere), from, &wire.ChangingAI{DO: o.id, Version: o.version(), New: ai, Old: old})
 	if !ai.IsZero() {
+		if f != nil && s.hasPlaces { // the new AI must not look into it before all children have followed
+			s.paging.readAgain(o, out)
+		}
 		s.paging.enterAI(o, out)
 	}
 	if f == nil {
@@ -145,37 +146,6 @@ func (s *State) setOwner(m *wire.Message, b *wire.SetOwner, out *wire.Outbox) er
 	}
 	s.done(r, o, out)
 	return nil
-}
-
-// resendEntries sends objects again to owners and an AI that may have missed something.
-func (q *queries) resendEntries(b *wire.AskHeld, out *wire.Outbox) {
-	owners := make(map[do.Channel]bool, len(b.Owners))
-	for _, c := range b.Owners {
-		owners[c] = !c.IsZero()
-	}
-	var list []*object
-	for _, id := range b.DOs {
-		if o := q.objects[id]; o != nil {
-			list = append(list, o)
-		}
-	}
-	if len(b.DOs) == 0 && len(q.fresh) < len(q.objects) {
-		for _, o := range q.objects {
-			if _, fresh := q.fresh[o.id]; !fresh && (owners[o.owner()] || o.ai == b.AI && !b.AI.IsZero()) {
-				list = append(list, o)
-			}
-		}
-		slices.SortFunc(list, func(a, b *object) int { return a.id.Compare(b.id) })
-	}
-	for _, o := range list {
-		q.note(o.id)
-		if o.ai == b.AI && !b.AI.IsZero() {
-			q.paging.enterAI(o, out)
-		}
-		if owners[o.owner()] {
-			out.SendTo(o.owner(), o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})
-		}
-	}
 }
 
 // sayEntered tells an AI that it has the entries of some objects, and of all that inherit the AI from them here. The States of

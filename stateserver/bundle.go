@@ -45,7 +45,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil && d.review && m.From.Kind == do.KindSession {
 		refusal = refused(wire.CodeDenied, "a field with review is set by itself")
 	}
-	if refusal == nil && (d.elsewhere || len(b.Rows) > 0) {
+	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut()) {
 		return s.coordinator.begin(&asked, out)
 	}
 	if refusal == nil && d.unique != nil {

@@ -211,7 +211,7 @@ func TestBundlesOverStates(t *testing.T) {
 	done, refusals := 0, make(map[wire.Code]int)
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMarket(t, schema)
-		for context := range uint32(rapid.IntRange(1, 40).Draw(t, "bundles")) {
+		for context := range uint32(rapid.IntRange(10, 40).Draw(t, "bundles")) {
 			m.act(context + 1)
 			for len(m.order) > 0 && rapid.IntRange(0, 12).Draw(t, "go on") > 0 {
 				m.deliver()

@@ -144,6 +144,7 @@ type env struct {
 	refusals refusals
 	resting  map[do.Channel]*resting // AIs between two processes
 	awake    map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
+	backlogs map[do.Channel]*backlog // by AI
 	fresh    map[do.ID]struct{}      // objects that came back to life in this Step: their AI has their entries
 	changed  *changes                // the cursor of Images.Follow, for the world file; nil: there is none
 	unlogged *changes                // the cursor of the log; nil: there is no standby

@@ -138,29 +138,28 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		if p.family.foreign {
 			out.SendTo(do.ObjectChannel(at.Parent), from, o.changing(at, do.Location{}))
 		}
-		// A persistent object is as it will be when its zone wakes: it follows the AI of its parent.
-		if parents, known := s.parentsAI(p.family); known && (!o.explicit || o.class.comesWithZone && parents == ai) {
-			o.ai, o.explicit = parents, false
+		if parents, known := s.parentsAI(p.family); known && !o.explicit {
+			o.ai = parents
 		}
+		// A persistent object is as it will be when its zone wakes: it follows the AI of its parent.
+		o.explicit = o.explicit && (woken || !o.class.comesWithZone || ai != from)
 		s.paging.arrived(at, o.class.number, out)
 	}
-	if s.paging.parentAdded(o, out); !o.ai.IsZero() {
+	s.paging.parentAdded(o, out)
+	later := woken && s.backlogged(o)
+	if !o.ai.IsZero() && !later {
 		s.paging.enterAI(o, out)
 	}
-	if !o.owner().IsZero() {
+	if !o.owner().IsZero() && (!later || o.owner() != o.ai) {
 		out.SendTo(o.owner(), o.channel(), &wire.EnterOwner{Entry: o.entry(ownerView)})
 	}
 	if o.place != nil && o.place.family.parent != nil {
+		if !o.explicit { // whoever has created it has had its entry
+			s.inherit(o, from, out)
+		}
 		s.enter(o, out)
 	}
 	s.wakeChildren(o, from, out)
-	// A persistent object also follows a parent whose AI is not its creator, or is not known yet. Its creator has to see it enter first.
-	if o.explicit && o.class.comesWithZone && ai == from && !woken && o.place != nil {
-		o.explicit = false
-		if parents, known := s.parentsAI(o.place.family); known {
-			s.changeAI(o, parents, from, out)
-		}
-	}
 }
 
 // parentsAI returns the AI that a new child inherits, if it is known. If the parent is in another State it may have changed since.

@@ -226,6 +226,7 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 		slices.SortFunc(found, func(a, b *object) int { return a.id.Compare(b.id) })
 		s.waits.deadAIs.add(b.AI.ID, struct{}{}, s.now)
 		s.sleepers.dropAll(b.AI)
+		delete(s.backlogs, b.AI)
 		s.refuseCreations(b.AI, out)
 		s.coordinator.aiGone(b.AI, out)
 		s.participant.aiGone(b.AI)

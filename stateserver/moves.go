@@ -342,6 +342,10 @@ func (s *State) setLocation(m *wire.Message, b *wire.SetLocation, out *wire.Outb
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
 	if parent := b.Location.Parent; parent != o.location().Parent {
+		if o.insideForeign() { // see takesOut
+			bundle := wire.Message{To: m.To, From: m.From, Body: &wire.Bundle{Context: b.Context, DO: b.DO, Ops: []wire.Op{{Kind: wire.OpMove, DO: b.DO, Location: b.Location}}}}
+			return s.bundles.handle(&bundle, bundle.Body.(*wire.Bundle), out)
+		}
 		if refusal, waits := s.moves.mayCome(m, nil, out, planned{id: o.id, parent: parent, class: o.class.number, step: -1}); waits {
 			return nil
 		} else if refusal != nil {

@@ -135,7 +135,10 @@ func (p *paging) arrived(at do.Location, class uint32, out *wire.Outbox) {
 	if !p.state.hasPlaces {
 		return
 	}
-	if p.state.markParent(at.Parent, class); p.paged(at.Parent) != nil {
+	if w := p.state.markParent(at.Parent, class); w != nil { // in one group, the child's row cannot overtake that of its parent
+		p.state.rows.place(w, isParent)
+	}
+	if p.paged(at.Parent) != nil {
 		p.wake(at, out)
 	}
 }
@@ -195,14 +198,28 @@ func (p *paging) stateDied(b *wire.LinkLost, out *wire.Outbox) {
 		return
 	}
 	for _, id := range sortedIDs(p.objects) {
-		if o := p.objects[id]; id.IsWellKnown() || o.persistent() && o.row().parent {
-			p.lost(do.Location{Parent: id}, out)
-		}
-		for _, z := range p.below(id) {
-			p.lost(z.At, out)
-		}
+		p.readAgain(p.objects[id], out)
 	}
 	p.state.reads.cancel(func(r *zoneRead) bool { return !r.At.IsZero() && b.Holds(r.At.Parent) })
+}
+
+// readAgain has all zones of a parent count as incomplete until they have been read again.
+func (p *paging) readAgain(o *object, out *wire.Outbox) {
+	if o.id.IsWellKnown() || o.persistent() && o.row().parent {
+		p.lost(do.Location{Parent: o.id}, out)
+	}
+	for _, z := range p.below(o.id) {
+		p.lost(z.At, out)
+	}
+}
+
+// markAgain writes the marks of the zones in memory, which a database that has gone back may lack.
+func (p *paging) markAgain() {
+	for _, id := range sortedIDs(p.byID) {
+		if z := p.byID[id]; z.generated || z.Hooked {
+			p.state.rows.placeGone(id, p.state.markClass, generatedMark(&wire.Op{Location: z.At})...)
+		}
+	}
 }
 
 // sweep begins to remove the rows below a deleted object, once its tombstone is written.

@@ -150,7 +150,7 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 		return
 	}
 	v := ps.vote(&p.Prepare, nil)
-	v.Stores, v.Unique = len(p.Writes) > 0, d.unique != nil
+	v.Stores, v.Unique = len(p.Writes) > 0, d.unique != nil || d.takesOut()
 	for i := 0; i < len(p.Writes) && v.Unwritable == wire.CodeOK; i++ {
 		if code, text := ps.rows.mayWrite(p.Writes[i].Class); text != wire.NoDatabaseRole { // a role that moves is soon back
 			v.Unwritable = code
@@ -422,7 +422,9 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	for i := range p.Writes {
 		switch w := &p.Writes[i]; {
 		case p.Recorded:
-			written[w.DO] = w
+			if written[w.DO] = w; w.Kind == wire.DBWriteErase && ps.world.objects[w.DO] == nil { // it was unloaded meanwhile
+				s.paging.sweep(w.DO)
+			}
 		case ps.world.objects[w.DO] != nil:
 		case w.Kind == wire.DBWriteSet:
 			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
@@ -440,6 +442,8 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		op := &ops[i]
 		o := ps.world.objects[op.DO]
 		switch {
+		case op.Kind == wire.OpMove && o == nil && s.hasPlaces && ps.world.mine(op.DO): // only its row has moved
+			s.paging.lost(op.Location, out)
 		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate && op.Kind != wire.OpZone:
 		case op.Kind == wire.OpCreate && written[op.DO] != nil && written[op.DO].Kind != wire.DBWriteErase:
 			s.createStep(op, written[op.DO], p.Writer, out)

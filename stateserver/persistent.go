@@ -97,6 +97,25 @@ func (rs *rows) awaitRows(m *wire.Message, b *wire.AwaitRows, out *wire.Outbox) 
 	})...)
 }
 
+// takesOut reports whether a bundle takes a persistent object out of one in another State. The database has to decide that. Otherwise the
+// other State could delete the parent, and after a crash of this one the row would still be below it.
+func (d *draft) takesOut() bool {
+	return slices.ContainsFunc(d.moves, func(mv planned) bool {
+		o := d.state.objects[mv.id]
+		return o != nil && d.ops[mv.step].Kind == wire.OpMove && o.insideForeign()
+	})
+}
+
+// insideForeign reports whether the object's row would be swept with that of an object in another State, other than a well-known one.
+func (o *object) insideForeign() bool {
+	for ; o != nil && o.class.comesWithZone && o.place != nil && !o.place.loc.Parent.IsWellKnown(); o = o.place.family.parent {
+		if o.place.family.foreign {
+			return true
+		}
+	}
+	return false
+}
+
 // firstRow returns the row with which a persistent or inserted object is created.
 func (o *object) firstRow(given fields.Map, at do.Location) []fields.Pair {
 	pairs := o.class.forRow(&wire.Op{Fields: given.Filter(func(n fields.Number) bool {
@@ -133,6 +152,12 @@ func (s *State) moved(o *object, from do.Location) {
 		return
 	}
 	s.rows.place(o.row(), placePair(to.String()))
+	// If what it has left were deleted first, a crash would have its row swept. In one group with these rows, it cannot be overtaken.
+	for p := s.objects[from.Parent]; to.Parent != from.Parent && o.class.comesWithZone && p != nil && p.persistent(); p = s.objects[p.location().Parent] {
+		if p.row().parent && s.waits.blockOf(p.id) == nil {
+			s.rows.place(p.row(), isParent)
+		}
+	}
 }
 
 // placeOfLogin returns where an object is activated. A persistent one that a session is to own goes on where it was, if that parent is

@@ -252,9 +252,11 @@ func (sl *sleepers) expire() {
 func (sl *sleepers) hear(m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.WakeAI:
-		sl.wake(b.AI, out)
+		if b.Page == 0 { // or sendPage does
+			sl.wake(b.AI, out)
+		}
 	case *wire.AskHeld:
-		if len(b.DOs) == 0 {
+		if b.Page == 0 && len(b.DOs) == 0 {
 			sl.wake(b.AI, out)
 		}
 	case *wire.GetAll:
@@ -268,9 +270,6 @@ func (sl *sleepers) hear(m *wire.Message, out *wire.Outbox) {
 func (sl *sleepers) wake(ai do.Channel, out *wire.Outbox) {
 	ids := sl.byAI[ai]
 	delete(sl.byAI, ai)
-	if len(ids) > 0 && sl.state.fresh == nil {
-		sl.state.fresh = make(map[do.ID]struct{}, len(ids))
-	}
 	for _, id := range ids {
 		img := sl.of[id]
 		if img == nil || img.Entry.AI != ai {

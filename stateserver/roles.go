@@ -198,20 +198,24 @@ func (r *resting) keep(k keptMessage) {
 func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 	s.note(b.AI.ID)
 	if b.Turn < s.awake[b.AI] { // the next process is there already
-		s.stateDone(m, b.Context, out)
+		s.stateDone(m, b.Context, s.cfg.Partitions, out)
 		return
 	}
 	s.roles.unserve(b.AI)
-	r := s.resting[b.AI]
-	if r == nil {
-		r = &resting{}
-		s.resting[b.AI] = r
-	}
-	if b.Gone {
+	if r := s.rest(b.AI); b.Gone {
 		r.gone = true
+		delete(s.backlogs, b.AI)
 		s.aiGone(b.AI, out)
 	}
-	s.stateDone(m, b.Context, out)
+	s.stateDone(m, b.Context, s.cfg.Partitions, out)
+}
+
+// rest returns what is kept for an AI. It begins to keep if it has not.
+func (s *State) rest(ai do.Channel) *resting {
+	if s.resting[ai] == nil {
+		s.resting[ai] = &resting{}
+	}
+	return s.resting[ai]
 }
 
 // aiGone ends what the process of an AI was asked.
@@ -222,19 +226,29 @@ func (s *State) aiGone(ai do.Channel, out *wire.Outbox) {
 
 // wakeAI sends the new process of an AI its objects, then the kept messages, and then the answer that this was all.
 func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
-	if late := append(s.sleepers.late(b.AI), s.revivals.late(b.AI)...); len(late) > 0 {
-		s.waits.queue(m, distinct(late), false)
+	if b.Page == 0 && s.waitsForLate(m, b.AI) {
 		return
 	}
-	if b.Turn > s.awake[b.AI] {
+	switch {
+	case b.Turn > s.awake[b.AI]:
 		if !s.isGone(b.AI) {
 			s.aiGone(b.AI, out) // the news of it is late
 		}
 		s.note(b.AI.ID)
 		s.awake[b.AI] = b.Turn
+		delete(s.backlogs, b.AI)
+		if b.Page != 0 { // calls and events must not come before their objects
+			s.rest(b.AI).gone = false
+		}
+	case b.Page != 0 && (b.Turn < s.awake[b.AI] || s.isGone(b.AI)): // the process has ended since it asked
+		s.stateDone(m, b.Context, nil, out)
+		return
 	}
-	s.queries.resendEntries(&wire.AskHeld{Owners: []do.Channel{b.AI}, AI: b.AI}, out)
-	s.waits.deadAIs.drop(b.AI.ID)
+	if s.waits.deadAIs.drop(b.AI.ID); b.Page == 0 {
+		s.askHeld(m, &wire.AskHeld{Owners: []do.Channel{b.AI}, AI: b.AI}, out)
+	} else if !s.sendPage(m, b.AI, b.Context, b.Page, out) || s.waitsForLate(m, b.AI) {
+		return
+	}
 	if r := s.resting[b.AI]; r != nil {
 		s.note(b.AI.ID)
 		delete(s.resting, b.AI)
@@ -248,13 +262,22 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 			}
 		}
 	}
-	s.stateDone(m, b.Context, out)
+	s.stateDone(m, b.Context, s.cfg.Partitions, out)
 }
 
-// stateDone answers a request to all States.
-func (s *State) stateDone(m *wire.Message, context uint32, out *wire.Outbox) {
+// waitsForLate has a message wait for the objects of an AI that still lack their rows, and reports whether there are any.
+func (s *State) waitsForLate(m *wire.Message, ai do.Channel) bool {
+	late := append(s.sleepers.late(ai), s.revivals.late(ai)...)
+	if len(late) > 0 {
+		s.waits.queue(m, distinct(late), false)
+	}
+	return len(late) > 0
+}
+
+// stateDone answers a request to all States, for the partitions in which it is done.
+func (s *State) stateDone(m *wire.Message, context uint32, partitions []do.Partition, out *wire.Outbox) {
 	if context != 0 {
-		out.SendTo(m.From, s.self, &wire.StateDone{Context: context, Partitions: s.cfg.Partitions})
+		out.SendTo(m.From, s.self, &wire.StateDone{Context: context, Partitions: partitions})
 	}
 }
 

@@ -383,9 +383,10 @@ var errWentBack = errors.New("the database has gone back")
 
 // rewrite writes all active objects again, after the database has gone back and the database role could not repair it.
 type rewrite struct {
-	world *world
-	rows  *rows
-	waits *waits
+	world  *world
+	rows   *rows
+	waits  *waits
+	paging *paging
 
 	left []do.ID
 }
@@ -396,6 +397,7 @@ func (rw *rewrite) begin() {
 	for _, id := range rw.left {
 		rw.rows.wrote(id, 0)
 	}
+	rw.paging.markAgain()
 }
 
 // step writes the objects as one group, since nothing tells which of them belong together. A blocked object follows later: a

@@ -80,9 +80,10 @@ func New(cfg Config) (*State, error) {
 	s := &State{
 		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance), resting: make(map[do.Channel]*resting), awake: make(map[do.Channel]uint64)},
 	}
+	s.backlogs = make(map[do.Channel]*backlog)
 	s.rows = newRows(&s.env, s)
 	s.requests = requests{env: &s.env, open: make(map[uint32]*dbRequest)}
-	s.rewrite = rewrite{world: &s.world, rows: &s.rows, waits: &s.waits}
+	s.rewrite = rewrite{world: &s.world, rows: &s.rows, waits: &s.waits, paging: &s.paging}
 	s.world = newWorld(&s.env)
 	s.schemas = schemas{env: &s.env, state: s}
 	s.moves = newMoves(s)
@@ -317,7 +318,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.AskAIEntered:
 		s.sayEntered(b.Root, b.DOs, b.AI, out)
 	case *wire.AskHeld:
-		s.queries.resendEntries(b, out)
+		s.askHeld(m, b, out)
 	case *wire.TakeRole:
 		return s.roles.take(m, b, out)
 	case *wire.LeaveRole:

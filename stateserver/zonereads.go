@@ -35,7 +35,6 @@ type zoneRead struct {
 	touched map[do.ID]struct{}        // rows that may have been written since they were asked for
 	waits   []do.ID                   // it goes on when these have settled
 	again   bool                      // a row was left out
-	entered bool                      // it has activated objects for a parent in another State
 	rows    int
 	answer  wire.ZonePaged
 }
@@ -191,7 +190,7 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 			return true
 		default:
 			r.answer.Order, r.answer.At, r.answer.Partitions = r.Order, r.At, zr.cfg.Partitions
-			if ended = true; r.entered && !r.AI.IsZero() {
+			if ended = true; !r.AI.IsZero() && zr.families[r.At.Parent] != nil && !zr.mine(r.At.Parent) { // behind the entries
 				out.SendTo(r.AI, zr.self, &r.answer)
 			} else if r.Order != 0 {
 				s.post.send(&r.answer, out, do.ObjectChannel(r.At.Parent))
@@ -288,7 +287,7 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 	if err != nil {
 		return fmt.Errorf("stateserver: the row of %s %s is %w: %w", k.Name(), row.DO, errNotLoaded, err)
 	}
-	r.entered, s.moves.walked = !zr.mine(at.Parent), map[do.ID]do.Channel{at.Parent: r.AI}
+	s.moves.walked = map[do.ID]do.Channel{at.Parent: r.AI}
 	s.addObject(o, at, do.Channel{}, zr.self, out)
 	if s.moves.walked = nil; parent {
 		r.waits = append(r.waits, row.DO)

@@ -178,6 +178,7 @@ type AskHeld struct {
 	Owners []do.Channel
 	AI     do.Channel // none if the sender is no AI
 	DOs    []do.ID    // of one State, addressed by the channel of the first; empty: all objects
+	Page   uint32     // as in WakeAI, for all objects that AI runs or owns. A StateDone comes before each page but the last
 }
 
 func (*AskHeld) Type() Type       { return 5013 }
@@ -188,6 +189,9 @@ func (m *AskHeld) code(c *coder) {
 	list(c, "owners", &m.Owners, 1, plainChannel)
 	c.channel("ai", &m.AI)
 	list(c, "dos", &m.DOs, 1, plainID)
+	if c.optional(m.Page == 0) {
+		num(c, "page", &m.Page)
+	}
 }
 
 // How an AI that was given an object finds out that everything below it has entered, too (rule 48).

@@ -83,14 +83,19 @@ func (m *RestAI) code(c *coder) {
 }
 
 // WakeAI asks the States for all that an AI runs and owns: EnterAI and EnterOwner, as AskHeld does. Behind these come the calls and
-// events that were kept for it, then StateDone.
+// events that were kept for it, then StateDone. With Page, a State sends them in pages, without EnterOwner for what the AI runs. Then the question
+// may be repeated with the same context without anything being sent twice.
 //
 //	AI process that has just taken a role → control stateserver
 type WakeAI struct {
 	Context uint32
 	AI      do.Channel
 	Turn    uint64
+	Page    uint32 // FirstPage, or StateDone.Next; 0: all at once. Only for a State of BusProtocol 3 or later
 }
+
+// FirstPage is the Page with which WakeAI and AskHeld begin.
+const FirstPage = 1
 
 func (*WakeAI) Type() Type       { return 5033 }
 func (m *WakeAI) String() string { return text(m) }
@@ -100,6 +105,9 @@ func (m *WakeAI) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.channel("ai", &m.AI)
 	num(c, "turn", &m.Turn)
+	if c.optional(m.Page == 0) {
+		num(c, "page", &m.Page)
+	}
 }
 
 // StateDone answers what all state servers are asked: one of them has done it, for these partitions. The last one is the answer that
@@ -109,6 +117,7 @@ func (m *WakeAI) code(c *coder) {
 type StateDone struct {
 	Context    uint32
 	Partitions []do.Partition
+	Next       uint32 // not 0: a page of entries follows, and the State is to be asked for this next one
 }
 
 func (*StateDone) Type() Type       { return 5034 }
@@ -118,6 +127,9 @@ func (m *StateDone) Facts() Facts   { return Facts{Kind: Part, Context: m.Contex
 func (m *StateDone) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "partitions", &m.Partitions, 1, plainPartition)
+	if c.optional(m.Next == 0) {
+		num(c, "next", &m.Next)
+	}
 }
 
 // ServeUberDOG says that the sender, which has a role, serves an UberDOG from now on. What came for the UberDOG since the process before

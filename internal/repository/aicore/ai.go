@@ -306,7 +306,7 @@ func (a *AI) handle(m wire.Message) {
 	case *wire.TakeRole:
 		a.role.claim()
 	case *wire.StateDone:
-		a.role.stateDone(b)
+		a.role.stateDone(m.From, b)
 	case *wire.LinkLost:
 		a.ownerChanged(b)
 	case *wire.GetAllResp:

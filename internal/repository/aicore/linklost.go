@@ -182,8 +182,9 @@ type restorer struct {
 // lose notes that an object is gone although nobody has deleted it. Objects that this AI only sees are another one's concern.
 func (a *AI) lose(o *repository.Object) {
 	if o.Runs || o.Owned {
-		a.restorer.need = true
-		a.ObjectsLost.Add(1)
+		if a.restorer.need = true; o.Creating == nil {
+			a.ObjectsLost.Add(1)
+		}
 	}
 }
 

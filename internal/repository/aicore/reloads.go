@@ -19,6 +19,8 @@ type reloads struct {
 	a     *AI
 	timer *repository.Timer // for look; nil: there is nothing to ask for
 	left  int               // objects in doubt when it was last looked
+	pages int               // how many it has asked for, besides first ones
+	paged int               // that number when it was last looked
 	away  bool              // there is no link, so that nobody hears questions
 }
 
@@ -84,7 +86,7 @@ func (l *reloads) askAgain() { l.ask(false) }
 
 func (l *reloads) ask(heldAsked bool) {
 	l.a.Timers.Stop(l.timer)
-	l.timer, l.left = nil, l.a.LinksLost
+	l.timer, l.left, l.paged = nil, l.a.LinksLost, l.pages
 	if l.away {
 		return
 	}
@@ -120,8 +122,8 @@ func (l *reloads) askLater() {
 
 // look asks again, unless answers are still coming: to many questions they take long, and more questions would make it longer.
 func (l *reloads) look() {
-	if left := l.a.LinksLost; left > 0 && left < l.left {
-		l.timer, l.left = nil, left
+	if left := l.a.LinksLost; left > 0 && (left < l.left || l.pages != l.paged) {
+		l.timer, l.left, l.paged = nil, left, l.pages
 		l.askLater()
 		return
 	}
@@ -133,13 +135,14 @@ type reload struct {
 	o       *repository.Object // it may have gone since
 	context uint32
 	others  []*repository.Object // that AskHeld has brought when the answer comes, if they are still there
+	pages   int                  // reloads.pages when it was sent
 }
 
 // getAll asks for all values of an object.
 func (l *reloads) getAll(o *repository.Object) (context uint32) { return l.send(&reload{o: o}) }
 
 func (l *reloads) send(r *reload) (context uint32) {
-	r.context = l.a.Requests.Add(r)
+	r.context, r.pages = l.a.Requests.Add(r), l.pages
 	l.a.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
 	return r.context
 }
@@ -155,8 +158,8 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 		if !o.Runs {
 			o.StartInputs()
 		}
-		o.Runs = true
-		o.AI = l.a.channel
+		o.Runs, o.AI = true, l.a.channel
+		o.Owned = o.Owned || e.Owner == l.a.channel && e.Version.Compare(o.Version) >= 0 // a page has no EnterOwner besides
 	})
 	if told && o != nil {
 		o.Doubt.Told()
@@ -164,8 +167,12 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 	return o
 }
 
-// askMissing asks for objects that AskHeld has not brought.
+// askMissing asks for objects that AskHeld has not brought. While pages are still coming, it only asks for another answer behind them.
 func (l *reloads) askMissing(r *reload) {
+	if len(r.others) > 0 && r.pages != l.pages {
+		l.send(&reload{o: r.o, others: r.others})
+		return
+	}
 	missing := slices.DeleteFunc(r.others, func(o *repository.Object) bool { return o.Gone || o.Doubt == nil || !o.Doubt.Brought })
 	slices.SortFunc(missing, func(a, b *repository.Object) int { return a.ID.Compare(b.ID) })
 	for _, o := range missing {
@@ -280,7 +287,25 @@ func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write
 
 // askHeld asks all States for the objects that this AI runs and owns.
 func (l *reloads) askHeld() {
-	l.a.send(do.Control(do.RoleStateServer), &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel})
+	l.a.send(do.Control(do.RoleStateServer), &wire.AskHeld{Owners: []do.Channel{l.a.channel}, AI: l.a.channel, Page: l.a.firstPage()})
+}
+
+// firstPage is the Page with which to ask for all objects. Older States send them at once.
+func (a *AI) firstPage() uint32 {
+	if a.bus < 3 {
+		return 0
+	}
+	return wire.FirstPage
+}
+
+// askPage asks a State for the next page of objects.
+func (l *reloads) askPage(state do.Channel, page uint32) {
+	l.pages++
+	if w := l.a.role.wake; w != nil {
+		l.a.send(state, &wire.WakeAI{Context: w.Context, AI: w.AI, Turn: w.Turn, Page: page})
+	} else {
+		l.a.send(state, &wire.AskHeld{AI: l.a.channel, Page: page})
+	}
 }
 
 // endDead ends the objects of dead States, which are gone from memory.

@@ -53,8 +53,9 @@ type role struct {
 	claimed uint32            // of the newest roleClaim
 	timer   *repository.Timer // repeats it: the State may not be there yet
 	pause   time.Duration
-	leaving bool // the States keep what comes for the next process
-	silent  bool // and nothing is under way any more
+	wake    *wire.WakeAI // the question, while it is for pages of objects
+	leaving bool         // the States keep what comes for the next process
+	silent  bool         // and nothing is under way any more
 
 	answered map[do.Partition]bool    // whose States have answered the question
 	early    map[do.ID][]wire.Message // by UberDOG: what comes before that which was kept for it
@@ -78,9 +79,7 @@ func (r *role) wanted() bool { return !r.ai.IsZero() }
 // ask sends a question, and again until it is answered. The one before it is over.
 func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 	a := r.a
-	a.Requests.Remove(r.context)
-	a.Timers.Stop(r.timer)
-	if a.failure != nil {
+	if r.end(); a.failure != nil {
 		return
 	}
 	r.context = a.Requests.Add(roleQuestion{})
@@ -89,19 +88,31 @@ func (r *role) ask(to do.Channel, question func(context uint32) wire.Body) {
 	if r.taken {
 		from = r.ai
 	}
-	a.out.SendTo(to, from, question(r.context))
-	r.timer = a.Timers.After(r.pause, func() {
+	b := question(r.context)
+	if w, ok := b.(*wire.WakeAI); ok && w.Page != 0 {
+		r.wake = w
+	}
+	a.out.SendTo(to, from, b)
+	var again func()
+	again = func() {
 		if r.taken { // the answer may be large, and asking again makes it later
-			r.pause *= 2
+			r.pause = min(2*r.pause, time.Minute)
 		}
-		r.ask(to, question)
-	})
+		if r.wake == nil || a.failure != nil {
+			r.ask(to, question)
+			return
+		}
+		a.out.SendTo(to, from, b) // with the same context, so that what is on its way still counts
+		r.timer = a.Timers.After(r.pause, again)
+	}
+	r.timer = a.Timers.After(r.pause, again)
 }
 
 // end stops repeating the question.
 func (r *role) end() {
 	r.a.Requests.Remove(r.context)
 	r.a.Timers.Stop(r.timer)
+	r.wake = nil
 }
 
 // join asks for the role. again: this process had it before it was cut off.
@@ -154,7 +165,9 @@ func (r *role) take(turn uint64) {
 		r.a.control(&wire.AddChannels{Channels: []do.Channel{r.ai}})
 		r.a.schemas.claim()
 	}
-	r.askStates(func(context uint32) wire.Body { return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn} })
+	r.askStates(func(context uint32) wire.Body {
+		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage()}
+	})
 }
 
 // claim tells the State of the role, which may be another one now, that this process has it.
@@ -185,8 +198,11 @@ func (r *role) refused(b *wire.Failed) {
 }
 
 // stateDone takes in the answer of one State. The last one completes the objects, or the end of what comes.
-func (r *role) stateDone(b *wire.StateDone) {
-	if b.Context != r.context {
+func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
+	if b.Next != 0 {
+		r.a.reloads.askPage(from, b.Next)
+	}
+	if b.Context != r.context || len(b.Partitions) == 0 {
 		return
 	}
 	for _, p := range b.Partitions {
@@ -261,7 +277,8 @@ func (r *role) Begin() {
 	early := a.earlyMessages
 	a.earlyMessages = nil
 	a.Scheduler.Paused = true
-	for _, m := range early {
+	for i, m := range early {
+		early[i] = wire.Message{} // or the world would be in memory twice
 		a.dispatch(m)
 		a.Scheduler.Drain()
 	}
@@ -269,6 +286,9 @@ func (r *role) Begin() {
 	a.Scheduler.Drain()
 	a.settleLocal()
 }
+
+// Loads reports whether this process has its role, and waits for the objects.
+func (r *role) Loads() bool { return r.taken && !r.loaded }
 
 // Waits reports whether another process has the role of this one.
 func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 }
