@@ -24,6 +24,7 @@ type town struct {
 	policy    accounts.Sessions
 	goroutine uint64
 	met       TownCounters
+	annex     annex // nil: none
 
 	programs  [3]*program // two with the role, and the clerk
 	started   int
@@ -41,6 +42,15 @@ type town struct {
 	orphaned map[tie]int64          // since when an object has had an owner that no agent has
 	cleared  map[do.Channel]sending // the deletions at the end of a session
 	given    map[do.Channel]sending // the last activation for a session
+}
+
+// annex is more of a game, which a test adds to a town together with its oracles.
+type annex interface {
+	register(r *do.Registry, g *program) error // g is nil for the clients' classes
+	start(g *program)
+	restore(ctx context.Context, g *program) error
+	written(s *do.Schema) // after each piece of work that has changed rows
+	judge()
 }
 
 // sending says who has sent a message, and when.
@@ -68,10 +78,14 @@ const (
 // RunTown simulates a cluster with three agents, and a game with accounts, jobs and groups. Of opts it reads Tail and Only. The libraries
 // use package context and crypto/rand, so the run has a clock of package synctest, and t must not be parallel.
 func RunTown(t *testing.T, seed uint64, opts Options) (r Report, met TownCounters, err error) {
+	return runTown(t, seed, opts, func(*town) annex { return nil })
+}
+
+func runTown(t *testing.T, seed uint64, opts Options, add func(*town) annex) (r Report, met TownCounters, err error) {
 	cryptotest.SetGlobalRandom(t, seed)
 	synctest.Test(t, func(*testing.T) {
 		w := emptyWorld(seed, Options{Tail: opts.Tail, Only: opts.Only})
-		if err = w.buildTown(seed); err != nil {
+		if err = w.buildTown(seed, add); err != nil {
 			return
 		}
 		w.town.play()
@@ -96,7 +110,7 @@ func RunTown(t *testing.T, seed uint64, opts Options) (r Report, met TownCounter
 	return r, met, err
 }
 
-func (w *world) buildTown(seed uint64) (err error) {
+func (w *world) buildTown(seed uint64, add func(*town) annex) (err error) {
 	t := &town{
 		w: w, rough: seed%3 == 0, policy: accounts.KickOld, goroutine: repository.GoroutineID(),
 		worked: map[string]bool{}, orphaned: map[tie]int64{}, cleared: map[do.Channel]sending{}, given: map[do.Channel]sending{},
@@ -104,7 +118,8 @@ func (w *world) buildTown(seed uint64) (err error) {
 	if w.town = t; w.chance(25) {
 		t.policy = accounts.RefuseNew
 	}
-	if w.game, err = townClasses(); err != nil {
+	t.annex = add(t)
+	if w.game, err = t.classes(nil); err != nil {
 		return err
 	}
 	w.schema, w.trace.schema = w.game.Schema(), w.game.Schema()
@@ -288,6 +303,10 @@ func (t *town) observe(from *participant, m wire.Message) {
 func (t *town) judge() {
 	w := t.w
 	w.playing, w.mild, t.fault = false, true, "the end"
+	if t.annex != nil {
+		t.annex.judge()
+		return
+	}
 	t.await("all play", longestPause, func() bool {
 		return !slices.ContainsFunc(t.residents, func(r *resident) bool { return r.session.IsZero() })
 	})

@@ -35,6 +35,7 @@ type Hero struct {
 	do.Object
 	Account do.ID                     `do:"required,db,unique"`
 	Gold    int64                     `do:"required,db,index,ownrecv"`
+	Wood    []uint32                  `do:"required,db"`
 	Cheers  uint32                    `do:"ram,broadcast"`
 	Cheer   do.Call[struct{}, uint32] `do:"ownsend"`
 	Dig     do.Call[struct{}, uint32] `do:"ownsend"`
@@ -53,9 +54,11 @@ const (
 	guildSize = 4
 )
 
-func townClasses() (*do.Registry, error) {
-	r := do.NewRegistry()
-	return r, errors.Join(auth.Register(r), jobs.Register(r), groups.Register(r), r.Class(Square{}), r.Class(Cellar{}), r.Class(Parcel{}), r.Class(Hero{}))
+func (t *town) classes(g *program) (r *do.Registry, err error) {
+	if r = do.NewRegistry(); t.annex != nil {
+		err = t.annex.register(r, g)
+	}
+	return r, errors.Join(err, auth.Register(r), jobs.Register(r), groups.Register(r), r.Class(Square{}), r.Class(Cellar{}), r.Class(Parcel{}), r.Class(Hero{}))
 }
 
 type heroAI struct {
@@ -106,13 +109,13 @@ func (h *heroAI) OnRank(ctx context.Context, _ struct{}) (uint32, error) {
 }
 
 func (g *program) main(ctx context.Context) error {
-	r, err := townClasses()
+	r, err := g.t.classes(g)
 	if err = errors.Join(err, accounts.Register(r), r.BehaveAs(do.SideAI, func() *heroAI { return &heroAI{g: g} })); err != nil {
 		return err
 	}
 	cfg := ai.Config{Registry: r, Name: g.name, Role: g.role, Build: "sim"}
-	if g.role != "" {
-		cfg.Restore, cfg.RestoreAtStart = restoreSquare, true
+	if g.role != "" || g.t.annex != nil {
+		cfg.Restore, cfg.RestoreAtStart = g.restore, true
 	}
 	repo, err := ai.Connect(ctx, cfg)
 	if err != nil {
@@ -129,14 +132,20 @@ func (g *program) main(ctx context.Context) error {
 		return err
 	}
 	repo.Every(700*time.Millisecond, g.runGuild)
+	if g.t.annex != nil {
+		g.t.annex.start(g)
+	}
 	return repo.Run(ctx)
 }
 
-func restoreSquare(ctx context.Context, r *ai.Repository) error {
-	if r.Runs(inSquare.Parent) {
-		return nil
+func (g *program) restore(ctx context.Context, r *ai.Repository) (err error) {
+	if g.role != "" && !r.Runs(inSquare.Parent) {
+		err = r.CreateWait(ctx, do.New[Square](), ai.Place{ID: inSquare.Parent})
 	}
-	return r.CreateWait(ctx, do.New[Square](), ai.Place{ID: inSquare.Parent})
+	if err == nil && g.t.annex != nil {
+		err = g.t.annex.restore(ctx, g)
+	}
+	return err
 }
 
 func (g *program) heroOf(ctx context.Context, who auth.Identity) ([]ai.Place, error) {

@@ -75,6 +75,9 @@ func (b *witness) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		b.readDiaries(ctx, s)
 		b.readCoffers(ctx, s)
 		b.w.trades.audit(ctx, b.Memory, s)
+		if t := b.w.town; t != nil && t.annex != nil {
+			t.annex.written(s)
+		}
 		if b.losesCommit {
 			b.losesCommit = false
 			return results, database.ErrUnavailable
