@@ -292,7 +292,7 @@ type place struct {
 	objects  []*object     // objects in view
 	ready    bool          // the subscription is acknowledged, so no message is missed from now on
 	absent   bool          // The parent does not exist, and nothing has entered since that is known. Objects that move here are not in view.
-	held     bool          // see holds.go
+	held     bool          // see zones.go
 	withheld bool          // an object was not shown, since the schema does not explain its entry
 	refresh  *opening      // the current repair; may be nil
 	feed     feed          // latest values of its objects

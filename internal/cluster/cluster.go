@@ -285,3 +285,62 @@ func (c *Cluster) Tick(d time.Duration) {
 		c.Route(p, p.step(wire.Message{Body: &wire.Tick{Unix: c.now}}))
 	}
 }
+
+// enter gives a part its place on one of the nodes, in turn.
+func (c *Cluster) enter(p *Part) {
+	if n := len(c.cfg.Nodes); n > 0 {
+		p.place = c.cfg.Nodes[c.joined%n].Join(p.Name)
+		c.joined++
+	}
+}
+
+// overBus sends a message by way of the part's node. When it returns, the message has arrived everywhere, or has taken effect. So there
+// is only one order in which anything can happen.
+func (c *Cluster) overBus(from *Part, m wire.Message) {
+	from.place.Route([]wire.Message{m})
+	c.collect(from.place)
+}
+
+// collect takes what has arrived at all parts since the last time.
+func (c *Cluster) collect(sender *messagedirector.Participant) {
+	if err := sender.Sync(context.Background()); err != nil {
+		panic(fmt.Sprintf("cluster: %s: %v", sender.Name(), err))
+	}
+	for _, p := range c.parts {
+		var batch []wire.Message
+		if _, err := p.place.Inbox().Take(&batch); err != nil {
+			panic(fmt.Sprintf("cluster: %s: %v", p.Name, err))
+		}
+		for _, m := range batch {
+			c.queue = append(c.queue, delivery{nil, p, m})
+		}
+	}
+}
+
+// Close frees the nodes.
+func (c *Cluster) Close() {
+	for _, p := range c.parts {
+		if p.place != nil {
+			p.place.Leave()
+		}
+	}
+}
+
+// Last returns the objects of each State, as a daemon writes them into its world file. The cluster must not be used afterwards.
+func (c *Cluster) Last() (replicas []*wire.Replica) {
+	for _, s := range c.shard {
+		replicas = append(replicas, s.Images().All())
+	}
+	return replicas
+}
+
+// restore gives a State its part of Config.World.
+func (c *Cluster) restore(state *Part, partitions []do.Partition) {
+	if c.cfg.World == nil {
+		return
+	}
+	mine := *c.cfg.World
+	mine.Images = slices.DeleteFunc(slices.Clone(mine.Images), func(img wire.Image) bool { return !slices.Contains(partitions, img.Entry.DO.Partition()) })
+	c.Route(state, state.step(wire.Message{Body: &wire.Tick{Unix: c.now}})) // the objects wait for their AIs from now on
+	c.Route(state, state.step(wire.Message{Body: &mine}))
+}

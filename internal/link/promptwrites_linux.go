@@ -29,7 +29,7 @@ type promptWrites struct {
 	closed bool
 	file   *os.File // of a detached socket that was attached again
 
-	detached atomic.Bool // see detach_linux.go
+	detached atomic.Bool // see socket_linux.go
 	readable int         // Owned by the reader of a detached socket. Bytes that it may still read in this turn
 
 	// Set by begin.

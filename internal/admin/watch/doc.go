@@ -11,6 +11,6 @@
 //
 // # Where to read
 //
-// watch.go attaches observers, and reads objects without holding players up. trace.go says which request a change belongs to. history.go, trace.go and traffic.go
+// watch.go attaches observers, and reads objects without holding players up. trace.go says which request a change belongs to. history.go and trace.go
 // each have what an observer does for them, and how that is read. sums.go needs no observer.
 package watch

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/groups"
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/wire"
 )
@@ -185,4 +188,177 @@ func (l programLog) Handle(_ context.Context, r slog.Record) error {
 		t.w.problem("%s logs %s", l.g.name, text)
 	}
 	return nil
+}
+
+// townFault is one kind of fault. g is the program that has the role.
+type townFault struct {
+	name   string
+	weight int
+	rough  bool // it is more than one fault, and ends sessions
+	cause  func(t *town, g *program)
+}
+
+var townFaults = []townFault{
+	{"the game dies during a login", 8, false, (*town).cutLogin},
+	{"the clerk dies while it adds a member", 2, false, (*town).cutJoin},
+	{"the game dies", 1, false, func(t *town, g *program) { g.kill(t.unnoticed()) }},
+	{"the game is cut off", 1, false, func(_ *town, g *program) { g.cutOff() }},
+	{"the game is updated", 1, false, func(_ *town, g *program) { g.stop() }},
+	{"the clerk dies", 1, false, func(t *town, _ *program) { t.programs[2].kill(t.unnoticed()) }},
+	{"an agent dies", 2, false, func(t *town, _ *program) { t.w.killAgent(t.busyAgent().place) }},
+	{"an agent is updated", 7, false, func(t *town, _ *program) { t.w.endAgent(t.busyAgent().place) }},
+	{"players cannot reach an agent", 2, false, (*town).hideAgent},
+	{"a shard's owner dies", 1, false, (*town).killOwner},
+	{"the database role dies", 1, false, func(t *town, _ *program) { t.w.killDatabase() }},
+	{"the database is silent", 2, false, func(t *town, _ *program) { t.burden(true, &t.met.Outages) }},
+	{"ranks are slow", 2, false, func(t *town, _ *program) { t.burden(false, &t.met.SlowQueries) }},
+	{"a shard is lost", 1, true, func(t *town, _ *program) { t.w.killState(t.w.rand.IntN(len(t.w.states))) }},
+	{"all daemons die", 1, true, func(t *town, _ *program) { t.w.killDaemon() }},
+}
+
+// disturb causes one fault.
+func (t *town) disturb() {
+	w, g := t.w, t.active()
+	if g == nil || w.down || len(w.problems) > 0 {
+		return
+	}
+	var urn []townFault
+	for _, f := range townFaults {
+		if t.rough || !f.rough {
+			urn = append(urn, slices.Repeat([]townFault{f}, f.weight)...)
+		}
+	}
+	f := pick(w, urn)
+	w.note("fault", "%s", f.name)
+	t.fault, t.over = f.name, max(t.over, w.now+500*ms)
+	t.met.Faults++
+	f.cause(t, g)
+}
+
+// unnoticed draws how long the cluster takes a dead process for alive: its port is closed, or its machine is silent.
+func (t *town) unnoticed() int64 {
+	if t.w.chance(70) {
+		return t.w.within(300 * ms)
+	}
+	return lease
+}
+
+// killed ends the connections of an agent that dies, and returns for how long nobody notices. t may be nil.
+func (t *town) killed(a *agent) (unnoticed int64) {
+	if t == nil {
+		return 0
+	}
+	unnoticed = t.unnoticed()
+	t.over = max(t.over, t.w.now+unnoticed)
+	for _, r := range t.residents {
+		if r.client != nil && r.cable.agent == a && unnoticed < lease {
+			r.cable.reset()
+		}
+	}
+	return unnoticed
+}
+
+// busyAgent returns the agent of a random resident.
+func (t *town) busyAgent() *agent {
+	if c := pick(t.w, t.residents).cable; c != nil {
+		return t.w.agents[c.agent.place]
+	}
+	return pick(t.w, t.w.agents)
+}
+
+func (t *town) hideAgent(*program) {
+	if w := t.w; !slices.ContainsFunc(w.agents, func(a *agent) bool { return w.now < a.unreachable }) {
+		t.over = max(t.over, w.now+longestPause+second)
+		t.busyAgent().unreachable = t.over
+	}
+}
+
+func (t *town) killOwner(*program) {
+	if s := pick(t.w, t.w.states); s.protected() {
+		t.w.failOver(s)
+	}
+}
+
+// cutLogin has a resident log in again, and kills the game at one of the steps that concern its session or its hero.
+func (t *town) cutLogin(g *program) {
+	w := t.w
+	if r := pick(w, t.residents); r.client != nil {
+		r.leave(w.chance(70))
+	}
+	step := pick(w, []wire.Body{
+		&wire.Eject{}, &wire.SessionPostRemove{}, &wire.Activate{}, &wire.Activate{}, &wire.Activate{}, &wire.Activate{},
+		&wire.AddSessionObject{}, &wire.SetClientID{}, &wire.SetClientID{}, &wire.SetClientID{},
+	}).Type()
+	t.lieInWait(func(from *participant, m wire.Message) bool { return from == g.part && m.Body.Type() == step }, func() {
+		t.met.LoginsCut++
+		w.after(w.within(2*ms), func() { g.kill(t.unnoticed()) })
+	})
+}
+
+// cutJoin holds up the row of a new member until the game has deleted the guild. Then it kills the clerk, who would have removed that row.
+func (t *town) cutJoin(g *program) {
+	w, clerk := t.w, t.programs[2]
+	if clerk.repo == nil {
+		return
+	}
+	_ = clerk.repo.Do(func(ctx context.Context) error {
+		group := groups.Named(clerk.repo, guild)
+		_ = group.Create(ctx, 0)
+		_ = group.Add(ctx, guildMember(guildSize))
+		return nil
+	})
+	member := w.schema.Class("GroupMember").Number()
+	t.lieInWait(func(from *participant, m wire.Message) bool {
+		b, ok := m.Body.(*wire.DBCreate)
+		return ok && from == clerk.part && b.Class == member
+	}, func() {
+		t.met.JoinsCut++
+		l := w.net.link(clerk.part, w.db.participant)
+		l.cut = max(l.cut, w.now+600*ms)
+		w.net.link(w.db.participant, clerk.part).cut = w.now + 800*ms
+		w.after(700*ms, func() { clerk.kill(0) })
+		_ = g.repo.Do(func(ctx context.Context) error {
+			_ = groups.Named(g.repo, guild).Delete(ctx)
+			return nil
+		})
+	})
+}
+
+// lieInWait strikes when the moment has come, if it does within a few seconds.
+func (t *town) lieInWait(moment func(from *participant, m wire.Message) bool, strike func()) {
+	t.over = max(t.over, t.w.now+4*second)
+	t.ambush = func(from *participant, m wire.Message) {
+		if moment(from, m) {
+			t.ambush = nil
+			if !t.rough {
+				t.over = t.w.now + second
+			}
+			strike()
+		}
+	}
+}
+
+// burden makes the database silent or slow for a while.
+func (t *town) burden(silent bool, count *int) {
+	*count++
+	t.strained, t.silent = t.w.now+5*second+t.w.within(5*second), silent
+	t.over = max(t.over, t.strained)
+}
+
+// workTime is how long the database role waits for a piece of work.
+const workTime = 4 * second
+
+// strain returns how much longer than usual a piece of work takes, and whether it then fails. t may be nil.
+func (t *town) strain(work *database.Work) (takes int64, unanswered bool) {
+	if t == nil || t.w.now >= t.strained {
+		return 0, false
+	}
+	left := t.strained - t.w.now
+	if t.silent {
+		return min(left, workTime), left > workTime
+	}
+	if slices.ContainsFunc(work.Ops, func(op database.Op) bool { return op.Kind == database.OpCount }) {
+		return min(left, workTime-500*ms), false
+	}
+	return 0, false
 }

@@ -3,5 +3,5 @@
 // row are small models.
 //
 // Any message may be late for any time, and is lost if its node dies. Records and acknowledgements are repeated, and a record may be
-// missing. A standby may claim the shard from an owner that is still alive. oracle.go has what must hold.
+// missing. A standby may claim the shard from an owner that is still alive. world.go has what must hold.
 package failover

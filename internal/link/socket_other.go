@@ -1,0 +1,71 @@
+//go:build !linux
+
+package link
+
+import (
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+func tcpRoundTrip(Conn) time.Duration { return 0 }
+
+func keepLittle(*net.TCPConn) {}
+
+func limitUnacknowledged(syscall.Conn, time.Duration) {}
+
+// Yielder lets others run. On Linux these include everybody who has something to read.
+type Yielder struct{}
+
+// NewYielder returns one, which must be closed.
+func NewYielder() *Yielder { return &Yielder{} }
+
+// Yield lets others run.
+func (*Yielder) Yield() { runtime.Gosched() }
+
+// Close does nothing.
+func (*Yielder) Close() {}
+
+// gather returns the socket: other systems send one packet with each call.
+func gather(udp *net.UDPConn) net.PacketConn { return udp }
+
+// promptWrites exist on Linux only. Elsewhere each write waits.
+type promptWrites struct{ io.ReadWriter }
+
+func (*promptWrites) begin(*net.TCPConn) {}
+func (*promptWrites) begun() bool        { return false }
+func (*promptWrites) close()             {}
+func (*promptWrites) cork()              {}
+func (*promptWrites) uncork()            {}
+func (*promptWrites) flushed() bool      { return true }
+func (*promptWrites) flush() error       { return nil }
+func (*promptWrites) polled() bool       { return false }
+
+// Poller exists on Linux only. Elsewhere it takes no connection, and each has a goroutine.
+type Poller struct{}
+
+// Polled is a connection of a Poller.
+type Polled struct{}
+
+// NewPoller returns a Poller.
+func NewPoller() (*Poller, error) { return &Poller{}, nil }
+
+// Add returns nil.
+func (*Poller) Add(Conn, int, func([]byte, error)) *Polled { return nil }
+
+// Poll returns an error at once.
+func (*Poller) Poll() (more bool, err error) { return false, net.ErrClosed }
+
+// Close does nothing.
+func (*Poller) Close() {}
+
+// Pause does nothing.
+func (*Polled) Pause() {}
+
+// Resume does nothing.
+func (*Polled) Resume() {}
+
+func (*Polled) closing() *os.File { return nil }
