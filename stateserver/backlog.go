@@ -31,7 +31,7 @@ func (s *State) sendPage(m *wire.Message, ai do.Channel, context, page uint32, o
 	if b == nil || page == wire.FirstPage && (context == 0 || context != b.context) {
 		b = &backlog{left: s.held(ai, map[do.Channel]bool{ai: true})}
 		s.backlogs[ai] = b
-		s.sleepers.wake(ai, out)
+		s.restorer.restore(ai, out)
 	}
 	if b.next != 0 && b.next != page { // a repetition, or about an earlier backlog
 		s.stateDone(m, context, nil, out)

@@ -320,7 +320,7 @@ func (s *State) depose(out *wire.Outbox) {
 		s.calls.end(s.calls.deadlines.First(), wire.CodeUnknown, out)
 	}
 	for _, mo := range s.moves.order {
-		if !mo.decided && mo.block.dormant == nil { // else refuseParked refuses it
+		if !mo.decided && mo.block.inactive == nil { // else refuseParked refuses it
 			_ = s.fail(requestOf(&mo.message), wire.CodeEpoch, "", out)
 		}
 	}

@@ -59,8 +59,8 @@ func (cs *calls) forward(m *wire.Message, b *wire.Call, out *wire.Outbox) error 
 	if err := f.Check(b.Args); err != nil {
 		return cs.refuse(b, wire.ValueCode(err), f.Name+": "+err.Error(), out)
 	}
-	if s.resting[o.answers(f)].full() {
-		return cs.refuse(b, wire.CodeOverload, restingFull(), out)
+	if s.mailboxes[o.answers(f)].full() {
+		return cs.refuse(b, wire.CodeOverload, mailboxFull(), out)
 	}
 	key := callKey{b.Caller, b.Context}
 	if cs.open[key] != nil {
@@ -96,7 +96,7 @@ func (cs *calls) ask(c *call, from do.Channel, out *wire.Outbox) {
 	if c.set != nil {
 		asks = &wire.ReviewFields{Context: c.set.Context, DO: c.set.DO, Fields: c.object.class.parts(c.set.Fields)}
 	}
-	if r := cs.resting[to]; r != nil {
+	if r := cs.mailboxes[to]; r != nil {
 		c.kept = true
 		r.keep(keptMessage{from, asks, c})
 		return

@@ -121,8 +121,8 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 		s.observer.Add(Object{o}, at, from)
 	}
 	o.ai, o.explicit = ai, !ai.IsZero()
-	woken := s.sleepers.woken(o)
-	if !woken {
+	restored := s.restorer.restored(o)
+	if !restored {
 		s.lives++
 		o.inc = do.NewIncarnation(s.cfg.Epoch, s.lives)
 	}
@@ -142,11 +142,11 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 			o.ai = parents
 		}
 		// A persistent object is as it will be when its zone wakes: it follows the AI of its parent.
-		o.explicit = o.explicit && (woken || !o.class.comesWithZone || ai != from)
+		o.explicit = o.explicit && (restored || !o.class.comesWithZone || ai != from)
 		s.paging.arrived(at, o.class.number, out)
 	}
 	s.paging.parentAdded(o, out)
-	later := woken && s.backlogged(o)
+	later := restored && s.backlogged(o)
 	if !o.ai.IsZero() && !later {
 		s.paging.enterAI(o, out)
 	}

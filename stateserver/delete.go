@@ -69,7 +69,7 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 		s.rows.retire(w)
 		s.waits.awaitWord(o, out)
 	} else {
-		s.dormants.recentlyDeleted.add(o.id, struct{}{}, s.now)
+		s.inactives.recentlyDeleted.add(o.id, struct{}{}, s.now)
 	}
 	s.uniques.objectGone(o, out)
 	s.waits.beginWord(o.id)
@@ -225,7 +225,7 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 		}
 		slices.SortFunc(found, func(a, b *object) int { return a.id.Compare(b.id) })
 		s.waits.deadAIs.add(b.AI.ID, struct{}{}, s.now)
-		s.sleepers.dropAll(b.AI)
+		s.restorer.dropAll(b.AI)
 		delete(s.backlogs, b.AI)
 		s.refuseCreations(b.AI, out)
 		s.coordinator.aiGone(b.AI, out)
@@ -240,8 +240,8 @@ func (s *State) deleteAIObjects(m *wire.Message, b *wire.DeleteAIObjects, out *w
 	if !one {
 		s.aiGone(b.AI, out)
 		s.note(b.AI.ID)
-		delete(s.resting, b.AI)
-		delete(s.awake, b.AI)
+		delete(s.mailboxes, b.AI)
+		delete(s.turns, b.AI)
 	}
 	s.done(r, nil, out)
 	return nil
@@ -297,7 +297,7 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 	r := requestOf(m)
 	o := s.objects[b.DO]
 	switch {
-	case s.cfg.NoDatabase || b.DO.IsZero() || !s.mine(b.DO) || o == nil && s.dormants.recentlyDeleted.has(b.DO, s.now):
+	case s.cfg.NoDatabase || b.DO.IsZero() || !s.mine(b.DO) || o == nil && s.inactives.recentlyDeleted.has(b.DO, s.now):
 		return s.fail(r, wire.CodeNoObject, "", out)
 	case o != nil && o.row() == nil:
 		return s.fail(r, wire.CodeNotDB, errNoRow.Error(), out)
@@ -328,7 +328,7 @@ func (e *erasure) done(out *wire.Outbox) {
 	id := e.block.ids[0]
 	o := s.objects[id]
 	if o == nil {
-		s.dormants.recentlyDeleted.add(id, struct{}{}, s.now)
+		s.inactives.recentlyDeleted.add(id, struct{}{}, s.now)
 	} else if o.row() != nil {
 		s.rows.detach(o)
 		s.note(id)

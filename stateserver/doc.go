@@ -26,6 +26,9 @@
 //     object are handled in the order of their arrival. A bundle waits for all of its objects.
 //   - Stored bytes are copies. What was sent is never changed.
 //
+// An object is active while it is in memory, and inactive while it has only its row (inactive.go). Only zones sleep and wake. After a
+// restart, objects are restored (restore.go). An AI between two processes has a mailbox, from RestAI until WakeAI (roles.go).
+//
 // # Places
 //
 // The row of a persistent object knows its location (persistent.go). paging.go wakes zones and puts them to sleep, and zonereads.go is each
@@ -34,13 +37,13 @@
 // # Another State goes on
 //
 // Images of a State say all that another one needs to go on in its place: images.go makes them and notes what changes, imagetake.go takes
-// them in. They are how a world is kept while its daemon is down (remains.go), and what a standby gets: log.go makes the records and
+// them in. They are how a world is kept while its daemon is down (restore.go), and what a standby gets: log.go makes the records and
 // holds the outputs, logreader.go takes them in, and loose.go has the exception for latest fields. standby.go has their shells.
 //
 // # Where to read
 //
 // testdata/ tells one story per file. state.go has the State and its switch; object.go how an object lies in memory;
 // place.go which objects are where. The State is composed of parts that own their fields: remotes.go, waits.go, moves.go, rows.go, requests.go,
-// dormant.go, bundle.go, calls.go, autodelete.go, coordinator.go and participant.go begin with what each part knows. observer.go is how operators look in. Each other file has one concern. run.go is
+// inactive.go, bundle.go, calls.go, autodelete.go, coordinator.go and participant.go begin with what each part knows. observer.go is how operators look in. Each other file has one concern. run.go is
 // the goroutine around it.
 package stateserver

@@ -77,7 +77,7 @@ func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, t
 func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) error {
 	o := s.objects[b.DO]
 	if o == nil {
-		return s.dormants.ask(m, requestOf(m), out)
+		return s.inactives.ask(m, requestOf(m), out)
 	}
 	if s.sets.hasLateInputs(o, m.From, b.Fields) {
 		return s.fail(requestOf(m), wire.CodeDenied, lateInputs, out)
@@ -197,7 +197,7 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 	if c.any.Has(fields.Latest) {
 		o.serial++
 	}
-	if len(fs.resting) > 0 {
+	if len(fs.mailboxes) > 0 {
 		to = fs.keepEvents(o, set, to, writer, out)
 	}
 	if len(to) == 0 {
@@ -292,7 +292,7 @@ func (s *State) deleteFields(m *wire.Message, b *wire.DeleteFields, out *wire.Ou
 	r := requestOf(m)
 	o := s.objects[b.DO]
 	if o == nil {
-		return s.dormants.ask(m, r, out)
+		return s.inactives.ask(m, r, out)
 	}
 	switch {
 	case endsSession(m, b, o):
@@ -418,8 +418,8 @@ func (s *State) review(m *wire.Message, b *wire.SetFields, o *object, out *wire.
 	if s.calls.open[c.key] != nil {
 		return s.sets.refuseSet(m, b, o, wire.CodeOverload, "the context is in use", out)
 	}
-	if s.resting[o.ai].full() {
-		return s.sets.refuseSet(m, b, o, wire.CodeOverload, restingFull(), out)
+	if s.mailboxes[o.ai].full() {
+		return s.sets.refuseSet(m, b, o, wire.CodeOverload, mailboxFull(), out)
 	}
 	s.calls.ask(c, m.From, out)
 	return nil

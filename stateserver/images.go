@@ -85,14 +85,14 @@ func (im *Images) All() *wire.Replica { return im.replica(distinct(im.known())) 
 // known returns the ids about which the State knows something, in no order, and some more than once.
 func (im *Images) known() []do.ID {
 	s := im.state
-	ids := make([]do.ID, 0, len(s.objects)+len(s.away)+len(s.rows.all)+len(s.sleepers.of))
+	ids := make([]do.ID, 0, len(s.objects)+len(s.away)+len(s.rows.all)+len(s.restorer.pending))
 	ids = slices.AppendSeq(ids, maps.Keys(s.objects))
 	ids = slices.AppendSeq(ids, maps.Keys(s.away))
 	ids = slices.AppendSeq(ids, maps.Keys(s.rows.all))
 	ids = slices.AppendSeq(ids, maps.Keys(s.waits.lines))
 	ids = slices.AppendSeq(ids, maps.Keys(s.moves.expected))
 	ids = slices.AppendSeq(ids, maps.Keys(s.remotes.awaited))
-	ids = slices.AppendSeq(ids, maps.Keys(s.sleepers.of))
+	ids = slices.AppendSeq(ids, maps.Keys(s.restorer.pending))
 	ids = slices.AppendSeq(ids, maps.Keys(s.closures.byObject))
 	ids = slices.AppendSeq(ids, maps.Keys(im.open))
 	ids = slices.AppendSeq(ids, maps.Keys(s.paging.byID))
@@ -160,8 +160,8 @@ func (im *Images) fill(img *wire.Image, id do.ID, buf []byte) []byte {
 		img.Is |= wire.ImageChild
 		img.Entry.Class, img.Entry.Version, img.Entry.Location = c.class, c.version, c.place.loc
 	}
-	if sleeper := s.sleepers.of[id]; sleeper != nil {
-		*img = *sleeper
+	if pending := s.restorer.pending[id]; pending != nil {
+		*img = *pending
 	}
 	o := s.objects[id]
 	if o != nil {
@@ -227,7 +227,7 @@ func (im *Images) row(w *rowWriter) wire.RowImage {
 func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
 	s := im.state
 	to := []do.Channel{s.self}
-	for ai, r := range s.resting {
+	for ai, r := range s.mailboxes {
 		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.RestAI{AI: ai, Gone: r.gone}})
 		for _, k := range r.kept {
 			if k.call == nil {
@@ -235,7 +235,7 @@ func (im *Images) openRoles(add func(id do.ID, m wire.Message)) {
 			}
 		}
 	}
-	for ai, turn := range s.awake {
+	for ai, turn := range s.turns {
 		add(ai.ID, wire.Message{To: to, From: s.self, Body: &wire.WakeAI{AI: ai, Turn: turn}})
 	}
 	for ai, x := range s.roles.all {
@@ -275,11 +275,11 @@ func (s *State) goOnWithRole(m *wire.Message) {
 	rs := &s.roles
 	switch b := m.Body.(type) {
 	case *wire.RestAI:
-		s.resting[b.AI] = &resting{gone: b.Gone}
+		s.mailboxes[b.AI] = &mailbox{gone: b.Gone}
 	case *wire.WakeAI:
-		s.awake[b.AI] = b.Turn
+		s.turns[b.AI] = b.Turn
 	case *wire.SendFields:
-		s.resting[m.To[0]].keep(keptMessage{from: m.From, body: b})
+		s.mailboxes[m.To[0]].keep(keptMessage{from: m.From, body: b})
 	case *wire.TakeRole:
 		if x := rs.of(b.Role); x.process.IsZero() {
 			x.process, x.turn, x.joins = m.From, b.Turn, b.Joins

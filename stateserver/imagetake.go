@@ -23,7 +23,7 @@ func (im *Images) take(b *wire.Replica, out *wire.Outbox) error {
 		im.state.lives = max(im.state.lives, b.Lives)
 	}
 	for _, id := range b.Gone {
-		im.state.sleepers.drop(id)
+		im.state.restorer.drop(id)
 		im.drop(id)
 	}
 	for i := range b.Images {
@@ -64,7 +64,7 @@ func (im *Images) takeOne(img *wire.Image) error {
 		s.takeLatest(img)
 		return nil
 	}
-	s.sleepers.drop(id)
+	s.restorer.drop(id)
 	if !img.Is.Has(wire.ImageAlive) {
 		im.drop(id)
 	}
@@ -82,11 +82,11 @@ func (im *Images) takeOne(img *wire.Image) error {
 		im.open[id], im.turns[id] = img.Open, img.Turns
 	}
 	if img.Is.Has(wire.ImageAsleep) {
-		sleeper := wire.Image{Entry: img.Entry, Is: img.Is & (wire.ImageAsleep | wire.ImageExplicit)}
+		pending := wire.Image{Entry: img.Entry, Is: img.Is & (wire.ImageAsleep | wire.ImageExplicit)}
 		if len(img.Row) > 0 {
-			sleeper.Row = []wire.RowImage{{Class: img.Entry.Class}}
+			pending.Row = []wire.RowImage{{Class: img.Entry.Class}}
 		}
-		s.sleepers.add(&sleeper)
+		s.restorer.add(&pending)
 	}
 	w := s.rows.takeImage(id, img.Row, !img.Is.Has(wire.ImageAlive))
 	if !img.Is.Has(wire.ImageAlive) {
@@ -216,7 +216,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 	im.goOnWithOpen(out)
 	// Nobody has heard what others said meanwhile to the parents and children of the objects here.
 	s.remotes.compare(&wire.LinkLost{Hosts: []do.Range{{Lo: do.Channel{Kind: do.KindObject}, Hi: do.PartitionRange(do.KindObject, math.MaxUint16).Hi}}}, out)
-	s.sleepers.wake(do.Channel{}, out) // these need no AI
+	s.restorer.restore(do.Channel{}, out) // these need no AI
 }
 
 func sortedIDs[V any](m map[do.ID]V) []do.ID { return slices.SortedFunc(maps.Keys(m), do.ID.Compare) }
@@ -302,23 +302,23 @@ func (b *block) message(id do.ID) (m wire.Message) {
 		return b.held.message
 	case b.erase != nil:
 		return b.erase.message
-	case b.move != nil && b.dormant == nil:
+	case b.move != nil && b.inactive == nil:
 		return b.move.message
 	}
 	return m
 }
 
-// unanswered returns the write to a dormant row, or the deletion of a row, that the database may have done, or nil. It has the sender and
+// unanswered returns the write to an inactive row, or the deletion of a row, that the database may have done, or nil. It has the sender and
 // the context of the request that it serves.
 func (b *block) unanswered() *wire.Message {
 	switch {
 	case b == nil:
-	case b.dormant != nil && b.until == untilWritten:
-		w := *b.dormant.write
+	case b.inactive != nil && b.until == untilWritten:
+		w := *b.inactive.write
 		w.Context = requestOf(&b.served.Message).Context
 		return &wire.Message{To: []do.Channel{database}, From: b.served.From, Body: &w}
-	case b.dormant != nil:
-		return b.dormant.unsure
+	case b.inactive != nil:
+		return b.inactive.unsure
 	case b.erase != nil && (b.until == untilWritten || b.erase.again):
 		return &wire.Message{To: []do.Channel{database}, From: b.erase.message.From, Body: &wire.DBDelete{DO: b.ids[0]}}
 	}

@@ -92,7 +92,7 @@ func (ms *moves) mayCome(m *wire.Message, b *block, out *wire.Outbox, plan ...pl
 // simple reports whether a move makes no cycle without any check. That is the usual case. After a restart, objects come back to where
 // they were: too many do at once to ask for each.
 func (ms *moves) simple(mv planned) bool {
-	return mv.parent.IsZero() || ms.state.sleepers.waking[mv.id] != nil ||
+	return mv.parent.IsZero() || ms.state.restorer.loading[mv.id] != nil ||
 		mv.parent != mv.id && len(ms.pending) == 0 && ms.state.mine(mv.parent) && ms.leaf(mv.id)
 }
 
@@ -228,13 +228,13 @@ func (ms *moves) decided(p *pendingMove, refusal *wire.Failed, out *wire.Outbox)
 	switch {
 	case b.held != nil:
 		s.uniques.walked(b, refusal, out)
-	case b.dormant != nil:
+	case b.inactive != nil:
 		if refusal != nil {
 			_ = s.failWith(requestOf(&p.message), refusal, out)
 			s.waits.remove(b.served)
 		}
 		ms.cleared = refusal == nil
-		b.dormant.resume(out)
+		b.inactive.resume(out)
 		ms.cleared = false
 	default:
 		s.release(b)

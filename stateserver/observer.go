@@ -137,8 +137,8 @@ func (s *State) Zones(parent do.ID) iter.Seq2[wire.ZoneState, bool] {
 	}
 }
 
-// observeWrite tells the observer of the write that a row has just accepted, before the dormant has it.
-func (d *dormant) observeWrite() {
+// observeWrite tells the observer of the write that a row has just accepted, before d has it.
+func (d *inactive) observeWrite() {
 	values := make([][]byte, len(d.class.stored))
 	for slot, f := range d.class.stored {
 		values[slot] = d.value(f.Field)
@@ -187,7 +187,7 @@ type Scanned struct {
 	Owner    do.Channel
 	Serial   uint16
 	Entered  bool       // its parent has it in its list, so that views must have it, too
-	Dormant  bool       // it has a row in the database
+	Dormant  bool       // it has a row in the database; like all that Scan visits, it is active
 	Fields   fields.Map // everything stored
 }
 

@@ -513,7 +513,7 @@ func (p *paging) tick(out *wire.Outbox) {
 	for p.due.Due(p.now) {
 		z := p.due.First()
 		switch p.due.Remove(z); {
-		case z.Phase == wire.ZoneAsleep && p.state.sleepers.awaits(z.At.Parent):
+		case z.Phase == wire.ZoneAsleep && p.state.restorer.awaits(z.At.Parent):
 			p.due.Add(p.now+repeatHook, z)
 		case z.Phase == wire.ZoneAsleep:
 			p.drop(z, out)

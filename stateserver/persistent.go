@@ -134,7 +134,7 @@ func (s *State) giveRow(o *object, given fields.Map, at do.Location, inserted *w
 		return
 	}
 	w := s.rows.attach(o, 0)
-	if s.dormants.recentlyDeleted.drop(o.id); inserted == nil {
+	if s.inactives.recentlyDeleted.drop(o.id); inserted == nil {
 		s.rows.place(w, o.firstRow(given, at)...)
 		return
 	}

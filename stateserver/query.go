@@ -19,7 +19,7 @@ const (
 // queries answers questions about objects and zones. It does not change them.
 type queries struct {
 	*world
-	dormants   *dormants
+	inactives  *inactives
 	paging     *paging
 	prefetched uint32 // keeps the compiler from removing the reads in prefetch
 }
@@ -256,7 +256,7 @@ func (q *queries) getField(m *wire.Message, b *wire.GetField, out *wire.Outbox) 
 	r := requestOf(m)
 	o := q.objects[b.DO]
 	if o == nil {
-		return q.dormants.ask(m, r, out)
+		return q.inactives.ask(m, r, out)
 	}
 	pairs, code, text := o.get(nil, b.Field)
 	if code == wire.CodeOK && len(pairs) == 0 {
@@ -275,7 +275,7 @@ func (q *queries) getFields(m *wire.Message, b *wire.GetFields, out *wire.Outbox
 	r := requestOf(m)
 	o := q.objects[b.DO]
 	if o == nil {
-		return q.dormants.ask(m, r, out)
+		return q.inactives.ask(m, r, out)
 	}
 	var pairs []fields.Pair
 	var code wire.Code
@@ -326,7 +326,7 @@ func (q *queries) getAll(m *wire.Message, b *wire.GetAll, out *wire.Outbox) erro
 	r := requestOf(m)
 	o := q.objects[b.DO]
 	if o == nil {
-		return q.dormants.ask(m, r, out)
+		return q.inactives.ask(m, r, out)
 	}
 	out.SendTo(m.From, o.channel(), &wire.GetAllResp{Context: b.Context, Entry: o.entry(aiView)})
 	return nil
@@ -337,7 +337,7 @@ func (q *queries) getClass(m *wire.Message, b *wire.GetClass, out *wire.Outbox) 
 	r := requestOf(m)
 	o := q.objects[b.DO]
 	if o == nil {
-		return q.dormants.ask(m, r, out)
+		return q.inactives.ask(m, r, out)
 	}
 	out.SendTo(m.From, o.channel(), &wire.GetClassResp{Context: b.Context, DO: b.DO, Class: o.class.number})
 	return nil

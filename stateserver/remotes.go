@@ -290,7 +290,7 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 			return mv.refused(code, text)
 		}
 		inPlan := func() bool {
-			return ms.state.sleepers.waking[mv.id] != nil || slices.ContainsFunc(plan, func(other planned) bool { return other.id == mv.parent })
+			return ms.state.restorer.loading[mv.id] != nil || slices.ContainsFunc(plan, func(other planned) bool { return other.id == mv.parent })
 		}
 		if code, text := ms.keeps(mv.parent, mv.class, inPlan); code != wire.CodeOK {
 			return mv.refused(code, text)

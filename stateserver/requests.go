@@ -23,7 +23,7 @@ type requests struct {
 // dbRequest is an unanswered request to the database.
 type dbRequest struct {
 	at      int64
-	block   *block   // a load, a dormant set, a unique value, or a deletion
+	block   *block   // a load, an inactive set, a unique value, or a deletion
 	revival *revival // or this
 }
 
@@ -80,7 +80,7 @@ func (s *State) databaseLoaded(b *wire.DBObject, out *wire.Outbox) {
 		s.revivals.loaded(r.revival, b.Fields, out)
 	case r.block.until == untilLoaded:
 		s.rows.away = retry{}
-		r.block.dormant.loaded(b, out)
+		r.block.inactive.loaded(b, out)
 	}
 }
 
@@ -94,8 +94,8 @@ func (s *State) databaseDone(b *wire.Done, out *wire.Outbox) {
 	switch p := r.block; {
 	case p.erase != nil:
 		p.erase.done(out)
-	case p.dormant != nil:
-		p.dormant.written(b.Row, out)
+	case p.inactive != nil:
+		p.inactive.written(b.Row, out)
 	case !p.held.dropped:
 		s.uniques.accepted(p, b.Row, out)
 	}
@@ -140,8 +140,8 @@ func (s *State) requestRefused(context uint32, code wire.Code, text string, out 
 		s.revivals.refused(r.revival, code, out)
 	case r.block.erase != nil:
 		r.block.erase.refused(code, text, out)
-	case r.block.dormant != nil:
-		r.block.dormant.refused(code, text, out)
+	case r.block.inactive != nil:
+		r.block.inactive.refused(code, text, out)
 	case !r.block.held.dropped:
 		s.uniques.refused(r.block, code, text, out)
 	}
@@ -159,7 +159,7 @@ func (s *State) rowWritten(id do.ID, out *wire.Outbox) {
 	case p.erase != nil:
 		p.erase.ask(out)
 	default:
-		p.dormant.fetch(out)
+		p.inactive.fetch(out)
 	}
 }
 

@@ -156,7 +156,7 @@ func (rm *remotes) childrenReported(m *wire.Message, b *wire.ChildrenHere, out *
 		}
 		_, waits := rm.awaited[b.Parent][c.DO]
 		// A child whose State has moved may not have heard that its parent was deleted.
-		orphan := parent == nil && !waits && rm.state.dormants.recentlyDeleted.has(b.Parent, rm.state.now)
+		orphan := parent == nil && !waits && rm.state.inactives.recentlyDeleted.has(b.Parent, rm.state.now)
 		if parent == nil && !orphan {
 			rm.awaits(b.Parent, c.DO)
 		}

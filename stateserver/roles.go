@@ -94,7 +94,7 @@ func (rs *roles) of(ai do.Channel) *roleState {
 func (rs *roles) give(x *roleState, to candidate, out *wire.Outbox) {
 	rs.ends.Remove(x)
 	if x.process != to.From {
-		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.awake[x.ai]+1)
+		x.process, x.turn = to.From, max(uint64(rs.state.now), x.turn+1, rs.state.turns[x.ai]+1)
 	}
 	x.joins, x.vacant = to.joins, false
 	to.Done(rs.state.self, out).Version.Inc = do.Incarnation(x.turn)
@@ -158,9 +158,9 @@ func (rs *roles) tellAll(b wire.Body, out *wire.Outbox) {
 	_ = rs.state.dispatch(&m, out) // neither message is refused
 }
 
-// resting is an AI between two processes. The calls and events for it are kept for the next process. Values need not be kept,
+// mailbox keeps the calls and events for an AI that is between two processes, for the next one. Values need not be kept,
 // because the next process gets the objects.
-type resting struct {
+type mailbox struct {
 	gone   bool // the process has ended; before that it still gets values and answers
 	kept   []keptMessage
 	weight int // of what is kept
@@ -180,16 +180,16 @@ const (
 	maxKeptWeight = 8 << 20
 )
 
-func (r *resting) full() bool {
+func (r *mailbox) full() bool {
 	return r != nil && (len(r.kept) >= maxKept || r.weight >= maxKeptWeight)
 }
 
-// restingFull is the text of a refusal because of these limits.
-func restingFull() string {
+// mailboxFull is the text of a refusal because of these limits.
+func mailboxFull() string {
 	return fmt.Sprintf("too many messages are waiting for the next AI process: the limit is %d messages or %d bytes", maxKept, maxKeptWeight)
 }
 
-func (r *resting) keep(k keptMessage) {
+func (r *mailbox) keep(k keptMessage) {
 	r.kept = append(r.kept, k)
 	r.weight += r.scale.Weigh(k.body)
 }
@@ -197,12 +197,12 @@ func (r *resting) keep(k keptMessage) {
 // restAI begins to keep the messages for an AI. If its process is gone, its open calls end with an unknown outcome.
 func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 	s.note(b.AI.ID)
-	if b.Turn < s.awake[b.AI] { // the next process is there already
+	if b.Turn < s.turns[b.AI] { // the next process is there already
 		s.stateDone(m, b.Context, s.cfg.Partitions, out)
 		return
 	}
 	s.roles.unserve(b.AI)
-	if r := s.rest(b.AI); b.Gone {
+	if r := s.mailbox(b.AI); b.Gone {
 		r.gone = true
 		delete(s.backlogs, b.AI)
 		s.aiGone(b.AI, out)
@@ -210,12 +210,12 @@ func (s *State) restAI(m *wire.Message, b *wire.RestAI, out *wire.Outbox) {
 	s.stateDone(m, b.Context, s.cfg.Partitions, out)
 }
 
-// rest returns what is kept for an AI. It begins to keep if it has not.
-func (s *State) rest(ai do.Channel) *resting {
-	if s.resting[ai] == nil {
-		s.resting[ai] = &resting{}
+// mailbox returns the mailbox of an AI, and opens one if it has none.
+func (s *State) mailbox(ai do.Channel) *mailbox {
+	if s.mailboxes[ai] == nil {
+		s.mailboxes[ai] = &mailbox{}
 	}
-	return s.resting[ai]
+	return s.mailboxes[ai]
 }
 
 // aiGone ends what the process of an AI was asked.
@@ -230,17 +230,17 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 		return
 	}
 	switch {
-	case b.Turn > s.awake[b.AI]:
+	case b.Turn > s.turns[b.AI]:
 		if !s.isGone(b.AI) {
 			s.aiGone(b.AI, out) // the news of it is late
 		}
 		s.note(b.AI.ID)
-		s.awake[b.AI] = b.Turn
+		s.turns[b.AI] = b.Turn
 		delete(s.backlogs, b.AI)
 		if b.Page != 0 { // calls and events must not come before their objects
-			s.rest(b.AI).gone = false
+			s.mailbox(b.AI).gone = false
 		}
-	case b.Page != 0 && (b.Turn < s.awake[b.AI] || s.isGone(b.AI)): // the process has ended since it asked
+	case b.Page != 0 && (b.Turn < s.turns[b.AI] || s.isGone(b.AI)): // the process has ended since it asked
 		s.stateDone(m, b.Context, nil, out)
 		return
 	}
@@ -249,9 +249,9 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 	} else if !s.sendPage(m, b.AI, b.Context, b.Page, out) || s.waitsForLate(m, b.AI) {
 		return
 	}
-	if r := s.resting[b.AI]; r != nil {
+	if r := s.mailboxes[b.AI]; r != nil {
 		s.note(b.AI.ID)
-		delete(s.resting, b.AI)
+		delete(s.mailboxes, b.AI)
 		for _, k := range r.kept {
 			if k.call == nil || k.call.kept {
 				out.SendTo(b.AI, k.from, k.body)
@@ -267,7 +267,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 
 // waitsForLate has a message wait for the objects of an AI that still lack their rows, and reports whether there are any.
 func (s *State) waitsForLate(m *wire.Message, ai do.Channel) bool {
-	late := append(s.sleepers.late(ai), s.revivals.late(ai)...)
+	late := append(s.restorer.late(ai), s.revivals.late(ai)...)
 	if len(late) > 0 {
 		s.waits.queue(m, distinct(late), false)
 	}
@@ -281,7 +281,7 @@ func (s *State) stateDone(m *wire.Message, context uint32, partitions []do.Parti
 	}
 }
 
-// keepEvents keeps the events of an update for recipients that rest, and returns the other recipients. A resting recipient that
+// keepEvents keeps the events of an update for recipients that have a mailbox, and returns the other recipients. One that
 // still gets values gets them in a message without the events.
 func (e *env) keepEvents(o *object, set fields.Map, to []do.Channel, writer do.Channel, out *wire.Outbox) []do.Channel {
 	isEvent := func(n fields.Number) bool { return !o.class.Field(n).HasValue() }
@@ -291,7 +291,7 @@ func (e *env) keepEvents(o *object, set fields.Map, to []do.Channel, writer do.C
 	}
 	var others []do.Channel
 	for _, c := range to {
-		r := e.resting[c]
+		r := e.mailboxes[c]
 		if r == nil {
 			others = append(others, c)
 			continue
@@ -311,7 +311,7 @@ func (e *env) keepEvents(o *object, set fields.Map, to []do.Channel, writer do.C
 
 // isGone reports whether this AI has no process now.
 func (e *env) isGone(ai do.Channel) bool {
-	r := e.resting[ai]
+	r := e.mailboxes[ai]
 	return r != nil && r.gone
 }
 

@@ -82,8 +82,8 @@ func (ss *schemas) schemaRecord(b *wire.SchemaRecord, out *wire.Outbox) error {
 			ss.forSchema = append(ss.forSchema, p)
 			continue
 		}
-		if p.dormant != nil {
-			p.dormant.resume(out)
+		if p.inactive != nil {
+			p.inactive.resume(out)
 		} else {
 			ss.createAgain(p, out)
 		}

@@ -212,7 +212,7 @@ func (s *State) wholeBundle(b *wire.Bundle) (*wire.Bundle, *wire.Failed) {
 }
 
 // whole returns a set for the row with its patches applied. Patches of fields that the row does not have are left out.
-func (d *dormant) whole(set fields.Map) (fields.Map, *wire.Failed) {
+func (d *inactive) whole(set fields.Map) (fields.Map, *wire.Failed) {
 	if !d.class.Patchable() || set.Valid() != nil {
 		return set, nil
 	}

@@ -19,22 +19,22 @@ type State struct {
 	lives    uint32 // incarnations given in this epoch
 	nextIdle int64  // when to look for unused objects
 
-	moves    moves     // objects on their way below another parent
-	remotes  remotes   // parents and children in different States
-	waits    waits     // messages that cannot be handled yet
-	rows     rows      // what is written to the database
-	requests requests  // what else is asked of the database
-	rewrite  rewrite   // rows that the database may have lost
-	revivals revivals  // active objects that lack the values of fields that have come back
-	dormants dormants  // stored objects that are not in memory
-	sets     fieldSets // changes of fields
-	bundles  bundles   // changes of several objects
-	uniques  uniques   // those with a value that the database has to accept first
-	queries  queries   // questions about objects and zones
-	calls    calls     // questions to AIs and owners
-	roles    roles     // which process each role has
-	images   Images    // let another State go on where this one ends
-	sleepers sleepers  // objects that wait for their AIs
+	moves     moves     // objects on their way below another parent
+	remotes   remotes   // parents and children in different States
+	waits     waits     // messages that cannot be handled yet
+	rows      rows      // what is written to the database
+	requests  requests  // what else is asked of the database
+	rewrite   rewrite   // rows that the database may have lost
+	revivals  revivals  // active objects that lack the values of fields that have come back
+	inactives inactives // stored objects that are not in memory
+	sets      fieldSets // changes of fields
+	bundles   bundles   // changes of several objects
+	uniques   uniques   // those with a value that the database has to accept first
+	queries   queries   // questions about objects and zones
+	calls     calls     // questions to AIs and owners
+	roles     roles     // which process each role has
+	images    Images    // let another State go on where this one ends
+	restorer  restorer  // objects of an earlier daemon that wait for their AIs
 
 	autoDeletes autoDeletes // objects that go when their last player has left
 	paging      paging      // the zones of this State's parents that wake and sleep
@@ -78,7 +78,7 @@ func New(cfg Config) (*State, error) {
 		return nil, err
 	}
 	s := &State{
-		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance), resting: make(map[do.Channel]*resting), awake: make(map[do.Channel]uint64)},
+		env: env{cfg: cfg.withDefaults(), self: do.ControlOf(do.RoleStateServer, cfg.Instance), mailboxes: make(map[do.Channel]*mailbox), turns: make(map[do.Channel]uint64)},
 	}
 	s.backlogs = make(map[do.Channel]*backlog)
 	s.rows = newRows(&s.env, s)
@@ -88,11 +88,11 @@ func New(cfg Config) (*State, error) {
 	s.schemas = schemas{env: &s.env, state: s}
 	s.moves = newMoves(s)
 	s.remotes = remotes{world: &s.world, state: s, awaited: make(map[do.ID]map[do.ID]struct{})}
-	s.dormants = dormants{state: s}
+	s.inactives = inactives{state: s}
 	s.bundles = bundles{state: s}
 	s.sets = fieldSets{env: &s.env, rows: &s.rows}
 	s.uniques = uniques{env: &s.env, state: s}
-	s.queries = queries{world: &s.world, dormants: &s.dormants}
+	s.queries = queries{world: &s.world, inactives: &s.inactives}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
 	s.roles = roles{state: s, all: make(map[do.Channel]*roleState), uberdogs: make(map[do.ID]*uberdog)}
 	s.post = loopback{world: &s.world}
@@ -105,7 +105,7 @@ func New(cfg Config) (*State, error) {
 		open: make(map[uint32]*transaction), ranks: make(map[do.Partition]do.Partition),
 	}
 	s.images = Images{state: s}
-	s.sleepers = sleepers{state: s}
+	s.restorer = restorer{state: s}
 	s.waits = waits{env: &s.env, world: &s.world, lines: make(map[do.ID]*line)}
 	s.closures = closures{env: &s.env}
 	s.autoDeletes = autoDeletes{
@@ -187,8 +187,8 @@ func (s *State) step(m *wire.Message, out *wire.Outbox) error {
 	if s.cfg.IdleUnload > 0 {
 		s.use(m)
 	}
-	if len(s.sleepers.byAI) > 0 {
-		s.sleepers.hear(m, out)
+	if len(s.restorer.byAI) > 0 {
+		s.restorer.hear(m, out)
 	}
 	if len(s.waits.lines) > 0 {
 		word, own := s.waits.wordBefore(m)
@@ -229,7 +229,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.Create:
 		return s.create(m, b, out)
 	case *wire.Activate:
-		return s.dormants.activate(m, b, out)
+		return s.inactives.activate(m, b, out)
 	case *wire.GetClass:
 		return s.queries.getClass(m, b, out)
 	case *wire.GetActivated:
@@ -435,7 +435,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.participant.expire(out)
 	s.waits.expire()
 	s.refusals.sweep(s.now, s.waits.lines, s.note)
-	s.sleepers.expire()
+	s.restorer.expire()
 	s.unloadIdle(out)
 	if s.images.serves {
 		s.autoDeletes.tick(out)
@@ -482,8 +482,8 @@ func (s *State) Next() int64 {
 	if len(s.loose.jumped) > 0 {
 		at(s.now)
 	}
-	if s.sleepers.until != 0 {
-		at(s.sleepers.until)
+	if s.restorer.until != 0 {
+		at(s.restorer.until)
 	}
 	if s.roles.again != 0 {
 		at(s.roles.again)

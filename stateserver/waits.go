@@ -55,11 +55,11 @@ type block struct {
 	needs  uint32 // untilSchema: the context of a SchemaGet that was sent after it began to wait
 	served *waiting
 
-	dormant *dormant     // an object that is not in memory
-	held    *held        // a set or bundle with a unique value
-	move    *pendingMove // untilWalked
-	erase   *erasure
-	part    *part // untilDecided
+	inactive *inactive    // an object that is not in memory
+	held     *held        // a set or bundle with a unique value
+	move     *pendingMove // untilWalked
+	erase    *erasure
+	part     *part // untilDecided
 }
 
 // blockEnd is the event that ends a block, or its current stage.

@@ -11,16 +11,16 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// dormants serves messages for stored objects that are not in memory.
-type dormants struct {
+// inactives serves messages for stored objects that are not in memory.
+type inactives struct {
 	state *State // handles the messages
 
 	recentlyDeleted recent[do.ID, struct{}] // objects without a row: the database is not asked about late messages for them
 }
 
-// dormant is a stored object that is not in memory. Messages for it are served from its row, in order, until one of them
-// activates it or none are left. Then the dormant is dropped.
-type dormant struct {
+// inactive is a stored object that is not in memory. Messages for it are served from its row, in order, until one of them
+// activates it or none are left. Then it is forgotten.
+type inactive struct {
 	state *State // handles the messages
 	block *block
 
@@ -34,11 +34,11 @@ type dormant struct {
 	failure  *wire.Failed  // why the row could not be loaded; nil if it was
 }
 
-// version returns the version for answers about a dormant object. It has no incarnation, and the version of the row as n.
-func (d *dormant) version() do.Version { return do.Version{N: uint32(d.row)} }
+// version returns the version for answers about an inactive object. It has no incarnation, and the version of the row as n.
+func (d *inactive) version() do.Version { return do.Version{N: uint32(d.row)} }
 
 // activate loads a stored object into memory (rules 125 to 132). If it is there already, the request is refused (rule 128).
-func (ds *dormants) activate(m *wire.Message, b *wire.Activate, out *wire.Outbox) error {
+func (ds *inactives) activate(m *wire.Message, b *wire.Activate, out *wire.Outbox) error {
 	s := ds.state
 	r := requestOf(m)
 	switch {
@@ -58,7 +58,7 @@ func (ds *dormants) activate(m *wire.Message, b *wire.Activate, out *wire.Outbox
 }
 
 // ask serves a request for an object that is not in memory from the database, if the object may be there (rules 126, 134).
-func (ds *dormants) ask(m *wire.Message, r request, out *wire.Outbox) error {
+func (ds *inactives) ask(m *wire.Message, r request, out *wire.Outbox) error {
 	s := ds.state
 	if s.waits.blockOf(r.DO) == nil && (s.cfg.NoDatabase || r.DO.IsZero() || !s.mine(r.DO) || ds.recentlyDeleted.has(r.DO, s.now)) {
 		return s.fail(r, wire.CodeNoObject, "", out)
@@ -67,13 +67,13 @@ func (ds *dormants) ask(m *wire.Message, r request, out *wire.Outbox) error {
 }
 
 // load serves m from the row of the object. m waits until earlier writes are finished and the row is loaded.
-func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
+func (ds *inactives) load(m *wire.Message, r request, out *wire.Outbox) error {
 	s := ds.state
 	if b := s.waits.blockOf(r.DO); b != nil { // resume is handling it
-		return b.dormant.serve(m, r, out)
+		return b.inactive.serve(m, r, out)
 	}
-	d := &dormant{state: s, block: &block{ids: []do.ID{r.DO}}, unsure: s.images.unsure[r.DO], patience: s.now + int64(s.cfg.AnswerTimeout)}
-	d.block.dormant = d
+	d := &inactive{state: s, block: &block{ids: []do.ID{r.DO}}, unsure: s.images.unsure[r.DO], patience: s.now + int64(s.cfg.AnswerTimeout)}
+	d.block.inactive = d
 	s.waits.blockFor(d.block, m)
 	if w := s.rows.all[r.DO]; w != nil {
 		d.block.until = untilDrained
@@ -84,7 +84,7 @@ func (ds *dormants) load(m *wire.Message, r request, out *wire.Outbox) error {
 	return nil
 }
 
-func (d *dormant) fetch(out *wire.Outbox) {
+func (d *inactive) fetch(out *wire.Outbox) {
 	s := d.state
 	d.block.until = untilLoaded
 	s.note(d.block.ids[0])
@@ -92,14 +92,14 @@ func (d *dormant) fetch(out *wire.Outbox) {
 }
 
 // loaded handles the answer to fetch.
-func (d *dormant) loaded(b *wire.DBObject, out *wire.Outbox) {
+func (d *inactive) loaded(b *wire.DBObject, out *wire.Outbox) {
 	d.number, d.row, d.fields = b.Class, b.Row, b.Fields
 	d.resume(out)
 }
 
 // resume serves the waiting messages until one has to wait for something else, or until the object is active. An active object
 // handles the rest itself, after its entry was sent (rule 132).
-func (d *dormant) resume(out *wire.Outbox) {
+func (d *inactive) resume(out *wire.Outbox) {
 	s, b := d.state, d.block
 	if d.failure == nil {
 		d.class = s.class(d.number)
@@ -124,7 +124,7 @@ func (d *dormant) resume(out *wire.Outbox) {
 }
 
 // serve handles a message with the data of the row. If the row could not be loaded, the message is refused (rules 130, 131).
-func (d *dormant) serve(m *wire.Message, r request, out *wire.Outbox) error {
+func (d *inactive) serve(m *wire.Message, r request, out *wire.Outbox) error {
 	if d.unsure != nil && d.unsure.From == r.From && d.unsure.Body.Facts().Context == r.Context {
 		w, _ := d.unsure.Body.(*wire.DBSet)
 		switch d.unsure = nil; {
@@ -159,7 +159,7 @@ func (d *dormant) serve(m *wire.Message, r request, out *wire.Outbox) error {
 
 // activate creates the object. The value of a required field comes from the request, else from the database, else it is the
 // declared default or zero. A ram field has no default (rule 129).
-func (d *dormant) activate(m *wire.Message, b *wire.Activate, r request, out *wire.Outbox) error {
+func (d *inactive) activate(m *wire.Message, b *wire.Activate, r request, out *wire.Outbox) error {
 	s, k := d.state, d.class
 	was, _ := d.fields.Get(do.PlaceField)
 	at := s.placeOfLogin(b, was)
@@ -204,14 +204,14 @@ func (s *State) objectOf(k *class, id do.ID, version uint64, row, more fields.Ma
 		}
 	}
 	o := &object{id: id, class: k, values: packValues(values)}
-	s.dormants.recentlyDeleted.drop(id)
+	s.inactives.recentlyDeleted.drop(id)
 	_, s.rows.attach(o, version).parent = row.Get(do.ParentField)
 	return o, wire.CodeOK, nil
 }
 
 // set writes the db fields of a set. Other fields are dropped, and there is no Update (rule 126). A client cannot set a field
 // with review, because there is no AI to review it.
-func (d *dormant) set(b *wire.SetFields, r request, out *wire.Outbox) error {
+func (d *inactive) set(b *wire.SetFields, r request, out *wire.Outbox) error {
 	set, refusal := d.whole(b.Fields)
 	switch {
 	case refusal != nil:
@@ -233,7 +233,7 @@ func (d *dormant) set(b *wire.SetFields, r request, out *wire.Outbox) error {
 }
 
 // unset removes db fields from the row.
-func (d *dormant) unset(b *wire.DeleteFields, r request, out *wire.Outbox) error {
+func (d *inactive) unset(b *wire.DeleteFields, r request, out *wire.Outbox) error {
 	set, _, code, text := unsetting(d.class, slices.Values(b.Fields))
 	if code == wire.CodeOK && !d.had(set, b.Had) {
 		code, text = wire.CodeConflict, overwrites
@@ -247,7 +247,7 @@ func (d *dormant) unset(b *wire.DeleteFields, r request, out *wire.Outbox) error
 
 // store writes to the row. row is the version of the row that the last write of an AI is based on, or 0 for other writes. If the
 // row has another version, the write was already done or comes too late.
-func (d *dormant) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox) error {
+func (d *inactive) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox) error {
 	s := d.state
 	late := row != 0 && row != d.version().N
 	switch {
@@ -265,7 +265,7 @@ func (d *dormant) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox) 
 }
 
 // has reports whether the row already has the result of w.
-func (d *dormant) has(w *wire.DBSet) bool {
+func (d *inactive) has(w *wire.DBSet) bool {
 	for it := w.Fields.Iter(); it.Next(); {
 		if v, _ := d.fields.Get(it.Number()); !bytes.Equal(v, it.Value()) {
 			return false
@@ -279,7 +279,7 @@ func (d *dormant) has(w *wire.DBSet) bool {
 
 // had reports whether the row has the values that a set replaces. If some of them were only in memory, they cannot be compared
 // any more, and had returns true.
-func (d *dormant) had(set fields.Map, sum uint32) bool {
+func (d *inactive) had(set fields.Map, sum uint32) bool {
 	if sum == 0 {
 		return true
 	}
@@ -292,18 +292,18 @@ func (d *dormant) had(set fields.Map, sum uint32) bool {
 }
 
 // refuse refuses a request. The answer has the version of the row.
-func (d *dormant) refuse(r request, code wire.Code, text string, out *wire.Outbox) error {
+func (d *inactive) refuse(r request, code wire.Code, text string, out *wire.Outbox) error {
 	return d.state.failWith(r, &wire.Failed{Code: code, Text: text, Version: d.version()}, out)
 }
 
 // done acknowledges a request with the version of the row.
-func (d *dormant) done(r request, out *wire.Outbox) {
+func (d *inactive) done(r request, out *wire.Outbox) {
 	a := r.Done(d.state.speaker(r.DO), out)
 	a.Version, a.Row = d.version(), d.row
 }
 
 // written is called when a write was done.
-func (d *dormant) written(row uint64, out *wire.Outbox) {
+func (d *inactive) written(row uint64, out *wire.Outbox) {
 	if d.state.observer != nil {
 		d.observeWrite()
 	}
@@ -322,7 +322,7 @@ func (d *dormant) written(row uint64, out *wire.Outbox) {
 }
 
 // refused handles the refusal of a fetch or a write.
-func (d *dormant) refused(code wire.Code, text string, out *wire.Outbox) {
+func (d *inactive) refused(code wire.Code, text string, out *wire.Outbox) {
 	s, b := d.state, d.block
 	switch {
 	case b.until == untilLoaded && d.unsure != nil && passes(code) && s.now < d.patience: // the database role may have died with that State
@@ -352,7 +352,7 @@ func (d *dormant) refused(code wire.Code, text string, out *wire.Outbox) {
 
 // get returns fields from the row. Only fields that an active object keeps in memory can be read. Fields that are not in the
 // database have their declared default, if there is one (rule 134).
-func (d *dormant) get(numbers []fields.Number, one bool, r request, out *wire.Outbox) error {
+func (d *inactive) get(numbers []fields.Number, one bool, r request, out *wire.Outbox) error {
 	s := d.state
 	var pairs []fields.Pair
 	for _, n := range numbers {
@@ -371,7 +371,7 @@ func (d *dormant) get(numbers []fields.Number, one bool, r request, out *wire.Ou
 }
 
 // value returns the value of a field in the database, else its declared default, else nil.
-func (d *dormant) value(f *do.Field) []byte {
+func (d *inactive) value(f *do.Field) []byte {
 	if f.Keywords.Has(fields.DB) {
 		if v, ok := d.fields.Get(f.Number); ok {
 			return v
@@ -381,7 +381,7 @@ func (d *dormant) value(f *do.Field) []byte {
 }
 
 // getAll returns all fields. The object has no location, and required fields have their defaults (rule 134).
-func (d *dormant) getAll(r request, out *wire.Outbox) {
+func (d *inactive) getAll(r request, out *wire.Outbox) {
 	var pairs []fields.Pair
 	for _, f := range d.class.stored {
 		v, ok := d.fields.Get(f.Number)

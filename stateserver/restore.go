@@ -46,8 +46,8 @@ func (r *Remains) Add(b *wire.Replica) {
 	}
 }
 
-// Asleep returns the images for the States of a new world: see wire.ImageAsleep. If the old one was killed, its sessions had no time to
-// take their objects with them: these are left out, and what is below them.
+// Asleep returns the images from which the States of a new world restore it (wire.ImageAsleep). If the old one was killed, its sessions
+// had no time to take their objects with them: these are left out, and what is below them.
 func (r *Remains) Asleep(schema *do.Schema, killed bool) (*wire.Replica, error) {
 	if err := r.finishCommits(schema); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (r *Remains) Asleep(schema *do.Schema, killed bool) (*wire.Replica, error) 
 	r.end(gone)
 	b := &wire.Replica{Epoch: r.epoch, Images: make([]wire.Image, 0, len(r.images))}
 	for _, id := range sortedIDs(r.images) {
-		if img := asleep(r.images[id], schema); img.Is != 0 || len(img.Row)+len(img.Open) > 0 {
+		if img := restorable(r.images[id], schema); img.Is != 0 || len(img.Row)+len(img.Open) > 0 {
 			b.Images = append(b.Images, img)
 		}
 	}
@@ -95,9 +95,9 @@ func (r *Remains) end(gone []do.ID) {
 	}
 }
 
-// asleep is the image of an object that waits for its AI. The row of a stored object may be newer than its image, so that the object gets
+// restorable returns the image of an object that waits for its AI. The row of a stored object may be newer than its image, so that the object gets
 // its db fields from there.
-func asleep(img *wire.Image, schema *do.Schema) wire.Image {
+func restorable(img *wire.Image, schema *do.Schema) wire.Image {
 	a := wire.Image{Entry: wire.Entry{DO: img.Entry.DO}, Row: img.Row}
 	if len(img.Row) > 0 && img.Row[0].Fields.Len()+len(img.Row[0].Delete) == 0 && img.Is&(wire.ImageAlive|wire.ImageAsleep) == 0 {
 		a.Row = nil
@@ -187,125 +187,125 @@ func (r *Remains) finish(m *wire.Message, schema *do.Schema) error {
 	return nil
 }
 
-// sleepers are the objects of a daemon that has ended. Nobody sees them. An object comes back to life when the AI that ran it is there
+// restorer restores the objects of a daemon that has ended. Until then nobody sees them. An object is restored when the AI that ran it is there
 // again: before that, another process may make the same world anew, and it would be there twice.
-type sleepers struct {
+type restorer struct {
 	state *State
 
-	of     map[do.ID]*wire.Image
-	byAI   map[do.Channel][]do.ID // those that are not in of any more are ignored
-	waking map[do.ID]*wire.Image  // on their way into the world
-	until  int64                  // when the rest is forgotten
+	pending map[do.ID]*wire.Image
+	byAI    map[do.Channel][]do.ID // those that are no longer pending are ignored
+	loading map[do.ID]*wire.Image  // on their way into the world
+	until   int64                  // when the pending ones are dropped
 }
 
-// sleepFor is how long objects wait for their AI.
-const sleepFor = time.Hour
+// restoreTimeout is how long objects wait for their AI.
+const restoreTimeout = time.Hour
 
 // add takes in an object that waits for its AI.
-func (sl *sleepers) add(img *wire.Image) {
-	if sl.of == nil {
-		sl.of, sl.byAI, sl.waking = make(map[do.ID]*wire.Image), make(map[do.Channel][]do.ID), make(map[do.ID]*wire.Image)
+func (re *restorer) add(img *wire.Image) {
+	if re.pending == nil {
+		re.pending, re.byAI, re.loading = make(map[do.ID]*wire.Image), make(map[do.Channel][]do.ID), make(map[do.ID]*wire.Image)
 	}
-	sl.until = sl.state.now + int64(sleepFor)
-	sl.state.note(img.Entry.DO)
-	sl.of[img.Entry.DO] = img
-	sl.byAI[img.Entry.AI] = append(sl.byAI[img.Entry.AI], img.Entry.DO)
+	re.until = re.state.now + int64(restoreTimeout)
+	re.state.note(img.Entry.DO)
+	re.pending[img.Entry.DO] = img
+	re.byAI[img.Entry.AI] = append(re.byAI[img.Entry.AI], img.Entry.DO)
 }
 
 // awaits reports whether an object is still to come back.
-func (sl *sleepers) awaits(id do.ID) bool { return sl.of[id] != nil || sl.waking[id] != nil }
+func (re *restorer) awaits(id do.ID) bool { return re.pending[id] != nil || re.loading[id] != nil }
 
 // drop forgets an object, because its id has another life.
-func (sl *sleepers) drop(id do.ID) {
-	if sl.of[id] != nil {
-		delete(sl.of, id)
-		sl.state.note(id)
+func (re *restorer) drop(id do.ID) {
+	if re.pending[id] != nil {
+		delete(re.pending, id)
+		re.state.note(id)
 	}
 }
 
 // dropAll forgets the objects of an AI that will not come back.
-func (sl *sleepers) dropAll(ai do.Channel) {
-	for _, id := range sl.byAI[ai] {
-		sl.drop(id)
+func (re *restorer) dropAll(ai do.Channel) {
+	for _, id := range re.byAI[ai] {
+		re.drop(id)
 	}
-	delete(sl.byAI, ai)
+	delete(re.byAI, ai)
 }
 
 // expire forgets what has waited for too long.
-func (sl *sleepers) expire() {
-	for id := range sl.waking {
-		if !sl.state.waits.busy(id) {
-			delete(sl.waking, id) // it was refused
+func (re *restorer) expire() {
+	for id := range re.loading {
+		if !re.state.waits.busy(id) {
+			delete(re.loading, id) // it was refused
 		}
 	}
-	if len(sl.byAI) > 0 && sl.state.now >= sl.until {
-		for ai := range sl.byAI {
-			sl.dropAll(ai)
+	if len(re.byAI) > 0 && re.state.now >= re.until {
+		for ai := range re.byAI {
+			re.dropAll(ai)
 		}
 	}
-	if len(sl.byAI) == 0 {
-		sl.until = 0
+	if len(re.byAI) == 0 {
+		re.until = 0
 	}
 }
 
-// hear wakes the objects of an AI that is there again: it asks for what it ran.
-func (sl *sleepers) hear(m *wire.Message, out *wire.Outbox) {
+// hear restores the objects of an AI that is there again: it asks for what it ran.
+func (re *restorer) hear(m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.WakeAI:
 		if b.Page == 0 { // or sendPage does
-			sl.wake(b.AI, out)
+			re.restore(b.AI, out)
 		}
 	case *wire.AskHeld:
 		if b.Page == 0 && len(b.DOs) == 0 {
-			sl.wake(b.AI, out)
+			re.restore(b.AI, out)
 		}
 	case *wire.GetAll:
-		if img := sl.of[b.DO]; img != nil && img.Entry.AI == m.From {
-			sl.wake(m.From, out)
+		if img := re.pending[b.DO]; img != nil && img.Entry.AI == m.From {
+			re.restore(m.From, out)
 		}
 	}
 }
 
-// wake has the objects of an AI created, or loaded if they have a row: that may be newer.
-func (sl *sleepers) wake(ai do.Channel, out *wire.Outbox) {
-	ids := sl.byAI[ai]
-	delete(sl.byAI, ai)
+// restore has the objects of an AI created, or loaded if they have a row: that may be newer.
+func (re *restorer) restore(ai do.Channel, out *wire.Outbox) {
+	ids := re.byAI[ai]
+	delete(re.byAI, ai)
 	for _, id := range ids {
-		img := sl.of[id]
+		img := re.pending[id]
 		if img == nil || img.Entry.AI != ai {
 			continue
 		}
-		sl.drop(id)
-		sl.waking[id] = img
+		re.drop(id)
+		re.loading[id] = img
 		e := &img.Entry
 		m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: ai}
 		if ai.IsZero() {
-			m.From = sl.state.self
+			m.From = re.state.self
 		}
 		if len(img.Row) > 0 {
 			m.Body = &wire.Activate{DO: id, Class: e.Class, Location: e.Location, AI: ai, Owner: e.Owner, Fields: e.Fields}
 		} else {
 			m.Body = &wire.Create{DO: id, Class: e.Class, Location: e.Location, AI: ai, Owner: e.Owner, Fields: e.Fields}
 		}
-		_ = sl.state.step(&m, out)
-		if sl.state.relieve != nil && len(out.Messages) >= routeAt {
-			sl.state.relieve()
+		_ = re.state.step(&m, out)
+		if re.state.relieve != nil && len(out.Messages) >= routeAt {
+			re.state.relieve()
 		}
 	}
 }
 
-// woken gives an object that comes back the version that it had, so that its AI goes on with it. It returns false for a new life.
-func (sl *sleepers) woken(o *object) bool {
-	sl.drop(o.id)
-	img := sl.waking[o.id]
+// restored gives an object that comes back the version that it had, so that its AI goes on with it. It returns false for a new life.
+func (re *restorer) restored(o *object) bool {
+	re.drop(o.id)
+	img := re.loading[o.id]
 	if img == nil {
 		return false
 	}
-	delete(sl.waking, o.id)
-	if sl.state.fresh == nil { // its row was loaded
-		sl.state.fresh = make(map[do.ID]struct{})
+	delete(re.loading, o.id)
+	if re.state.fresh == nil { // its row was loaded
+		re.state.fresh = make(map[do.ID]struct{})
 	}
-	sl.state.fresh[o.id] = struct{}{}
+	re.state.fresh[o.id] = struct{}{}
 	v := img.Entry.Version
 	o.inc, o.n, o.m = v.Inc, v.N, v.M
 	o.explicit, o.serial = img.Is.Has(wire.ImageExplicit), img.Entry.Serial
@@ -313,9 +313,9 @@ func (sl *sleepers) woken(o *object) bool {
 }
 
 // late returns the objects of an AI that are still on their way into the world.
-func (sl *sleepers) late(ai do.Channel) (ids []do.ID) {
-	for _, id := range sortedIDs(sl.waking) {
-		if sl.waking[id].Entry.AI == ai && sl.state.waits.busy(id) {
+func (re *restorer) late(ai do.Channel) (ids []do.ID) {
+	for _, id := range sortedIDs(re.loading) {
+		if re.loading[id].Entry.AI == ai && re.state.waits.busy(id) {
 			ids = append(ids, id)
 		}
 	}
