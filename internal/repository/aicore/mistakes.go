@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,6 +69,27 @@ func (m *mistakes) checkSubclass(b *do.Behaviour) {
 	if f, ok := b.GoType().FieldByName(name); ok && f.Anonymous && name != b.Class().Name() && f.Type.Kind() == reflect.Struct &&
 		f.Type.NumField() == 1 && f.Type.Field(0).Name == b.Class().Name() {
 		m.a.Advise(fmt.Sprintf("a %sAI is of class %s: if %[1]s is meant as a class, call Registry.Class(%[1]s{}) before Behave", name, b.Class()))
+	}
+}
+
+// checkRowLeft is told that an object has gone and kept its row. In dev mode it advises against that if a handler has deleted the object
+// and changed what is stored of another one, as in a harvest. A player's own objects leave like that at each logout.
+func (m *mistakes) checkRowLeft(id do.ID) {
+	if !m.a.Config.Dev {
+		return
+	}
+	pays := func(p repository.Op) bool {
+		stored := func(old repository.OldValue) bool { return old.Field.Keywords.Has(fields.DB) }
+		return p.Object.ID != id && (p.CreatesOrErases() || slices.ContainsFunc(p.Old, stored))
+	}
+	for _, r := range m.a.Requests.Open {
+		w, _ := r.(*repository.Write)
+		for i := 0; w != nil && i < len(w.Ops); i++ {
+			if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpDelete && o.ID == id && o.Owner.Kind != do.KindSession && slices.ContainsFunc(w.Ops, pays) {
+				m.a.Advise(fmt.Sprintf("a handler has deleted a %s and changed other stored objects, but its row stays and can be loaded again: "+
+					"give the class the word persistent, or call ai.Remove after Delete. To keep the row, call Unload", o.Class))
+			}
+		}
 	}
 }
 
