@@ -27,11 +27,11 @@ func (h *HeroAI) OnBefriend(ctx context.Context, id do.ID) (none, error) {
 
 // OnUnfriend ends a friendship on both sides. Transact changes the other hero whether that is in the world or only in the database.
 func (h *HeroAI) OnUnfriend(ctx context.Context, id do.ID) (none, error) {
-	if !slices.Contains(h.Friends, id) {
-		return none{}, nil
-	}
 	row, err := ai.Load[Hero](ctx, h.game.repo, id)
-	if err != nil {
+	if !slices.Contains(h.Friends, id) || errors.Is(err, ai.CodeNoObject) { // no friend, or one whose account was deleted
+		h.forget(id)
+		return none{}, nil
+	} else if err != nil {
 		return none{}, err
 	}
 	return none{}, h.game.repo.Transact(ctx, func() error {

@@ -14,6 +14,7 @@ type Letter struct {
 	do.Object
 	Recipient do.ID  `do:"required,db,index"`
 	Parcel    Parcel `do:"required,db"`
+	Account   do.ID  `do:"required,db,index"` // the recipient's: the letter is exported and deleted with it
 }
 
 type Parcel struct {
@@ -32,7 +33,7 @@ func (h *HeroAI) OnPost(ctx context.Context, p Parcel) (none, error) {
 		return none{}, cmp.Or(err, errors.New("that inbox is full"))
 	}
 	letter, notice := do.New[Letter](), Line{"mail", h.Name, "a letter for " + to.Object.Name}
-	letter.Recipient, letter.Parcel = to.ID, Parcel{h.Name, p.Text, p.Goods}
+	letter.Recipient, letter.Account, letter.Parcel = to.ID, to.Object.Account, Parcel{h.Name, p.Text, p.Goods}
 	_, err = ai.Insert(h.game.repo, letter)
 	return none{}, cmp.Or(err, h.spend(p.Goods), h.game.realm.Hear.SendTo(do.Account(to.Object.Account), notice))
 }

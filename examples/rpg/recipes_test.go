@@ -245,6 +245,25 @@ func TestFriends(t *testing.T) {
 	})
 }
 
+func TestADeletedAccountLeavesNoLetterAndCanBeUnfriended(t *testing.T) {
+	play(t, func(t *testing.T, w *world) {
+		anna, bert := w.join("Anna"), w.join("Bert")
+		hero, account := bert.me.ID(), do.ID{}
+		call(anna, &anna.me.Befriend, hero)
+		call(anna, &anna.me.Post, Parcel{Name: "bert", Text: "for you"})
+		w.Do(w.game.repo, func(context.Context) error { account = ai.Find[Hero](w.game.repo, hero).Account; return nil })
+		bert.logout()
+		w.Do(w.game.repo, func(ctx context.Context) error { _, err := w.game.accounts.OnDeleteAccount(ctx, account); return err })
+		w.Do(w.game.repo, func(ctx context.Context) error {
+			n, err := ai.Count[Letter](ctx, w.game.repo)
+			require.Zero(t, n)
+			return err
+		})
+		call(anna, &anna.me.Unfriend, hero)
+		require.Empty(t, anna.me.Friends)
+	})
+}
+
 func TestMail(t *testing.T) {
 	play(t, func(t *testing.T, w *world) {
 		anna, bert := w.join("Anna"), w.join("Bert")
