@@ -239,7 +239,12 @@ type whichDaemon struct {
 	Data       string `default:"otpd-data" env:"OTPD_DATA" path:"" help:"The daemon's data directory."`
 }
 
-func (w *whichDaemon) find() (*running, error) { return findDaemon(w.Data) }
+func (w *whichDaemon) find() (*running, error) {
+	if os.Getenv("OTPD_URL") != "" {
+		operate.Notef("this command ignores OTPD_URL, and asks the daemon that uses %s", w.Data)
+	}
+	return findDaemon(w.Data)
+}
 
 // running is the daemon that uses a data directory.
 type running struct{ data, admin, key string }

@@ -3,6 +3,7 @@ package operate
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -15,9 +16,11 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
 	"github.com/otpd/otpd/internal/admin/api"
@@ -43,6 +46,19 @@ type Flags struct {
 	Operator string `env:"OTPD_OPERATOR" placeholder:"NAME" help:"Log in as this operator. The password is read from OTPD_PASSWORD, or asked for."`
 	Pin      string `env:"OTPD_PIN" placeholder:"HEX" help:"With --url: the SHA-256 in client.pin, if the daemon's certificate is its own or its cluster's."`
 	JSON     bool   `help:"Print JSON."`
+}
+
+// AfterApply lets --data and -c win over OTPD_URL, and over the login that the environment has for that other world.
+func (f *Flags) AfterApply(k *kong.Context) error {
+	given := func(name string) bool {
+		return slices.ContainsFunc(k.Path, func(e *kong.Path) bool { return e.Flag != nil && e.Flag.Name == name && !e.Resolved })
+	}
+	if f.URL != "" && !given("url") && (given("data") || given("config")) {
+		if f.URL = ""; !given("operator") {
+			f.Operator = ""
+		}
+	}
+	return nil
 }
 
 // With connects to the daemon and calls run. The context ends with SIGINT or SIGTERM.
@@ -147,6 +163,9 @@ func ask[A any](f *Flags, r request) (answer A, err error) {
 			if r.body, err = later(ctx, d); err != nil {
 				return err
 			}
+		}
+		if r.method != http.MethodGet {
+			Notef("world: %s", cmp.Or(f.URL, f.Data))
 		}
 		return d.Do(ctx, r.method, r.path, r.body, &answer)
 	})
