@@ -164,7 +164,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The process {{ $labels.name }} is falling behind."
-          description: "It is declared dead when its queue is full. See docs/operations/tuning.md."
+          description: "It is declared dead when its queue is full. See docs/operations/monitoring.md."
       - alert: OtpdGameDisconnected
         expr: otpd_ai_connected == 0
         for: 1m

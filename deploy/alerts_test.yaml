@@ -279,7 +279,7 @@ tests:
           - exp_labels: {severity: warning, job: "otpd", name: "tavern"}
             exp_annotations:
               summary: "The process tavern is falling behind."
-              description: "It is declared dead when its queue is full. See docs/operations/tuning.md."
+              description: "It is declared dead when its queue is full. See docs/operations/monitoring.md."
   - name: OtpdGameDisconnected
     interval: 1m
     input_series:

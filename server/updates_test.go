@@ -18,7 +18,7 @@ import (
 )
 
 func updatesPage(t *testing.T) string {
-	text, err := os.ReadFile("../docs/games/updates.md")
+	text, err := os.ReadFile("../docs/games/server.md")
 	require.NoError(t, err)
 	return string(text)
 }

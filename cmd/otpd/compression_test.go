@@ -51,7 +51,7 @@ type overheard struct {
 
 func (o overheard) Read(p []byte) (int, error) { return o.in.Read(p) }
 
-// BenchmarkCompression shows what compressing each player's stream would save and cost: see "Compression" in docs/performance.md. It records
+// BenchmarkCompression shows what compressing each player's stream would save and cost: see "Compression" in docs/games/writing-a-client.md. It records
 // what a player gets who sees the demo's street, and deflates that as WebSocket's permessage-deflate does. One operation is one write.
 func BenchmarkCompression(b *testing.B) {
 	demo := start(b, nil, otpd(b), "demo", "--data="+b.TempDir())

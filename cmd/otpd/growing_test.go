@@ -22,8 +22,10 @@ import (
 // The commands and settings come from the page. A porter's bag is in his row, and his hand only in memory.
 func TestPageLeadsFromOneDaemonToACluster(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/operations/growing.md")
+	page, err := os.ReadFile("../../docs/operations/cluster.md")
 	require.NoError(t, err)
+	text := regexp.MustCompile(`(?s)\n### From one daemon to a cluster\n.*?\n## `).Find(page)
+	require.NotNil(t, text)
 	commands := regexp.MustCompile(`(?m)^    otpd (.*)$`).FindAllStringSubmatch(string(text), -1)
 	added := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(text))[1]
 	db, first, second := testpg.URL(t), t.TempDir(), t.TempDir()

@@ -13,7 +13,7 @@ using System.Threading.Tasks;
 
 namespace Otpd.Tests
 {
-    /// <summary>Plays one scenario of docs/games/client-suite.md with the library's public API.</summary>
+    /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
         private static readonly string[] Cancel = { "cancel" };

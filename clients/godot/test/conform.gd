@@ -1,5 +1,5 @@
 extends SceneTree
-## The conformance driver (docs/games/client-suite.md). It plays several scenarios at once.
+## The conformance driver (docs/games/writing-a-client.md). It plays several scenarios at once.
 
 const Play = preload("play.gd")
 

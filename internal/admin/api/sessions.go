@@ -155,7 +155,7 @@ type Viewer struct {
 // does not exist are answers, not errors.
 type Why struct {
 	Sees    bool   `json:"sees"`
-	Cause   string `json:"cause"`   // one word for programs, such as no_interest; docs/operations/players.md lists them
+	Cause   string `json:"cause"`   // one word for programs, such as no_interest; docs/operations/console.md lists them
 	Verdict string `json:"verdict"` // one sentence
 	// Because has the facts that lead to the verdict, and Fix what a programmer can do about it. Each entry is a sentence.
 	Because []string `json:"because"`

@@ -153,7 +153,7 @@ var _ = func(cfg *accounts.Config, repo *ai.Repository, home do.Location, avatar
 	}
 }
 
-// entries.md
+// handlers.md: large maps
 
 type Item struct{ Icon string }
 
@@ -183,7 +183,7 @@ func (c *ChestView) OnItemsEntry(e do.EntryChange[string, Item]) {
 	}
 }
 
-// hooks.md
+// handlers.md and handlers-in-depth.md: middleware and routes
 
 var _ = func(repo *ai.Repository, admins map[do.ID]bool) {
 	repo.Use(func(ctx context.Context, in ai.Invocation, next ai.Next) (any, error) {
@@ -343,7 +343,7 @@ type Safe struct {
 	Unlock do.Call[string, bool] `do:"ownsend,secret"`
 }
 
-// docs/games/concepts.md
+// keywords.md: subclasses
 
 type Placed struct {
 	do.Object `do:"subclasses"`

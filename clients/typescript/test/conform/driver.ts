@@ -1,4 +1,4 @@
-// The conformance driver (docs/games/client-suite.md). It uses the library as a game does, by its public API alone.
+// The conformance driver (docs/games/writing-a-client.md). It uses the library as a game does, by its public API alone.
 
 import { ServerError, Smoother, connect, type Carrier, type Field, type Interest, type Schema, type Thing, type Type, type World } from '@otpd/client'
 import { predict, type Predictor } from '@otpd/client/predict'

@@ -1,5 +1,5 @@
-// Package conform is the conformance suite for client libraries, behind `otpd conform`. docs/games/client-suite.md describes the
-// driver protocol and the scenario language.
+// Package conform is the conformance suite for client libraries, behind `otpd conform`. docs/games/writing-a-client.md describes the
+// driver protocol, and README.md the scenario language.
 //
 // A driver is a thin program around a client library. Each WebSocket that it opens to the [Suite] is one [Driver], which plays one
 // [Scenario] in a world of its own: a daemon, the test game, and relays between client and daemon that can cut and delay.

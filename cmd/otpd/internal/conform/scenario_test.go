@@ -45,7 +45,7 @@ func FuzzScenario(f *testing.F) {
 	})
 }
 
-// Each scenario names a rule of docs/development/conformance.md. Each kind of step is used, and is on the suite's page.
+// Each scenario names a rule of docs/development/conformance.md. Each kind of step is used, and is in README.md.
 func TestScenariosNameTheirRulesAndUseEveryStep(t *testing.T) {
 	scenarios, err := Scenarios("")
 	require.NoError(t, err)
@@ -56,11 +56,11 @@ func TestScenariosNameTheirRulesAndUseEveryStep(t *testing.T) {
 			used[st.verb] = true
 		}
 	}
-	page, err := os.ReadFile("../../../../docs/games/client-suite.md")
+	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	for name := range verbs {
 		require.True(t, used[name], "no scenario has the step %q", name)
-		require.True(t, regexp.MustCompile("`"+name+"[ `]").Match(page), "docs/games/client-suite.md lacks the step %q", name)
+		require.True(t, regexp.MustCompile("`"+name+"[ `]").Match(page), "README.md lacks the step %q", name)
 	}
 }
 

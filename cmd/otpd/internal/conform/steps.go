@@ -20,7 +20,7 @@ type verb struct {
 	ask  func(p *play, ctx context.Context, args []string) (request, error)
 }
 
-// verbs is the scenario language. docs/games/client-suite.md describes each.
+// verbs is the scenario language. README.md describes each.
 var verbs = map[string]verb{
 	"client connect":    {ask: (*play).connect},
 	"client disconnect": {ask: plain("disconnect")},
