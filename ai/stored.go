@@ -40,8 +40,8 @@ var ErrTransaction = repository.ErrTransaction
 // this repository is saved on its own, even if the transaction then fails; dev mode warns of that.
 //
 // It is a save point. When it returns nil the changes are durable and broadcast; when it returns an error nothing was
-// done, and the objects are as before, except with CodeUnknown: then even the question what became of it was not
-// answered. The error's text has the id, which Outcome can be asked about.
+// done, and the objects are as before, except with CodeUnknown: then the transaction may or may not have been
+// committed. The error's text has its id, which you can pass to Outcome.
 func (r *Repository) Transact(ctx context.Context, fn func() error, objects ...*do.Object) error {
 	return r.core.Transact(ctx, fn, objects)
 }

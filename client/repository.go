@@ -82,7 +82,7 @@ type Config struct {
 	// missed is 0 then, because nobody has counted.
 	CaughtUp func(ctx context.Context, missed uint64) error
 
-	// Draining, if set, runs as a handler when the server is about to end, so that the player can finish what he does. The server waits
+	// Draining, if set, runs as a handler when the server is about to shut down, so that the game can warn the player. The server waits
 	// for players whose games have a Draining, until they have left (Goodbye), and for the others only if its operator says so. Whoever
 	// is there at until, a time of Now, is ejected with reason 155. Then one can go on at to, an address that the operator has set, or if
 	// it is empty, at the same one, as soon as a server is there again. A client with a Login does so by itself. With a zero until, the

@@ -354,7 +354,7 @@ func TestReferenceListsAllRoutes(t *testing.T) {
 	require.True(t, ok)
 	want := prose + heading
 	for _, subject := range Subjects() {
-		want += fmt.Sprintf("\n### %s\n\n| route | role | what it does |\n|---|---|---|\n", subject.Title)
+		want += fmt.Sprintf("\n### %s\n\n| route | level | what it does |\n|---|---|---|\n", subject.Title)
 		for _, r := range subject.Routes {
 			want += fmt.Sprintf("| `%s %s` | %s | %s |\n", r.Method, r.Path, r.Role, strings.ReplaceAll(r.Summary, "|", `\|`))
 		}

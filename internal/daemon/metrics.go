@@ -73,9 +73,9 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	count("routed_copies_total", "Copies of routed messages that were delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)
 	for _, p := range stats.Director.Participants {
 		participant := prometheus.Labels{"participant": p.Name}
-		gauge("inbox_messages", "Messages waiting in the inbox of a role.", float64(p.Inbox.Depth), participant)
-		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a role.", float64(p.Inbox.Bytes), participant)
-		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a role.", p.Inbox.Age.Seconds(), participant)
+		gauge("inbox_messages", "Messages waiting in the inbox of a component.", float64(p.Inbox.Depth), participant)
+		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a component.", float64(p.Inbox.Bytes), participant)
+		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a component.", p.Inbox.Age.Seconds(), participant)
 	}
 	gauge("node_queue_limit_bytes", "Queue size at which a process is declared dead (bus_queue).", float64(stats.Director.PeerLimit), nil)
 	gauge("node_queues_limit_bytes", "Limit of the queues of all processes together (bus_queues).", float64(stats.Director.PeersLimit), nil)
