@@ -77,14 +77,15 @@ stage_godot() {
 stage_deploy() { go -C internal/test/deploycheck run . && bash scripts/alerts.sh; }
 
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
-# The console's page and the C# client's .jslib are checked with the same tools.
+# The pages of the console and of examples/sandbox, and the C# client's .jslib, are checked with the same tools.
 stage_typescript() {
 	local out
 	out=$(mktemp -d)
 	cp -r clients/typescript/{src,test,*.json} "$out"
 	cp clients/csharp/package/Runtime/Otpd.jslib "$out/test/jslib.js" # the linter goes by the extension
 	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint) ||
-		! bash scripts/console.sh "$out/node_modules"; then
+		! bash scripts/console.sh "$out/node_modules" ||
+		! (PATH=$out/node_modules/.bin:$PATH && tsc --project examples/sandbox && oxlint --deny-warnings examples/sandbox); then
 		rm -rf "$out"
 		return 1
 	fi

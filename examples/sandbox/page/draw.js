@@ -2,21 +2,32 @@
 
 import { amount, depth, distance, reach, ripeAfter, surface, wet } from './rules.js'
 
-const canvas = document.querySelector('canvas'), c = canvas.getContext('2d')
-const shade = document.createElement('canvas'), dark = shade.getContext('2d')
+/** @import { Look, Player, Playing, Spot, Sprite, Thing, Wolf } from '../types/page.js' */
+
+const canvas = /** @type {HTMLCanvasElement} */ (document.querySelector('canvas')), shade = document.createElement('canvas')
+const c = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'))
+const dark = /** @type {CanvasRenderingContext2D} */ (shade.getContext('2d'))
 const camera = { X: 0, Y: 0, zoom: 1 }, turn = 2 * Math.PI, day = 240_000
 
+/** @type {Record<string, string>} */
 export const colours = {
   wood: '#d9a066', stone: '#b8bcc4', seeds: '#f2d16b', gems: '#7fe7f7',
   tree: '#d9a066', wall: '#d9a066', chest: '#d9a066', boat: '#d9a066', sack: '#d9a066', rock: '#b8bcc4', lamp: '#b8bcc4', crystal: '#7fe7f7', crop: '#9be564', wolf: '#e5605a',
 }
 
-/** The place in the world of a point of the window. */
+/**
+ * The place in the world of a point of the window.
+ * @type {(point: { x: number, y: number }) => Spot}
+ */
 export const toWorld = ({ x, y }) => ({ X: camera.X + (x - innerWidth / 2) / camera.zoom, Y: camera.Y + (y - innerHeight / 2) / camera.zoom })
 
-/** A fixed random number from 0 to 1 for a tile, so that all players see the same scenery. */
+/**
+ * A fixed random number from 0 to 1 for a tile, so that all players see the same scenery.
+ * @type {(x: number, y: number, n?: number) => number}
+ */
 const noise = (x, y, n = 0) => Math.abs(Math.sin(x * 127.1 + y * 311.7 + n * 74.7) * 43758.5453) % 1
 
+/** @type {(colour: string, x: number, y: number, rx: number, ry?: number) => void} */
 function oval(colour, x, y, rx, ry = rx) {
   c.fillStyle = colour
   c.beginPath()
@@ -24,18 +35,21 @@ function oval(colour, x, y, rx, ry = rx) {
   c.fill()
 }
 
+/** @type {(colour: string, x: number, y: number, w: number, h: number) => void} */
 function box(colour, x, y, w, h) {
   c.fillStyle = colour
   c.fillRect(x, y, w, h)
 }
 
+/** @type {(colour: string, ...xy: number[]) => void} */
 function shape(colour, ...xy) {
   c.fillStyle = colour
   c.beginPath()
-  for (let i = 0; i < xy.length; i += 2) c.lineTo(xy[i], xy[i + 1])
+  for (let i = 0; i < xy.length; i += 2) c.lineTo(xy[i] ?? 0, xy[i + 1] ?? 0)
   c.fill()
 }
 
+/** @type {(text: string, x: number, y: number, colour?: string) => void} */
 function label(text, x, y, colour = '#fff') {
   c.save()
   c.translate(x, y)
@@ -46,9 +60,13 @@ function label(text, x, y, colour = '#fff') {
   c.restore()
 }
 
+/** @type {(r: number) => void} */
 const shadow = r => oval('#0003', 0, 0.3, r, r * 0.4)
 
-/** How each kind of thing looks, around its position. */
+/**
+ * How each kind of thing looks, around its position.
+ * @type {Record<string, Look> & { chest: Look }}
+ */
 const looks = {
   tree({ Pos }, _, game) {
     shadow(0.7)
@@ -83,8 +101,8 @@ const looks = {
     oval('#c9a877', 0, 0, 0.38)
     shape('#a8865a', 0, -0.25, -0.2, -0.6, 0.2, -0.6)
   },
-  crop({ Since = 0 }, now) {
-    const grown = Math.max(0, Math.min(1, (now - Since) / ripeAfter)), height = 0.25 + 0.6 * grown
+  crop({ Since = new Date(0) }, now) {
+    const grown = Math.max(0, Math.min(1, (now - Since.getTime()) / ripeAfter)), height = 0.25 + 0.6 * grown
     oval('#6b4a32', 0, 0.15, 0.45, 0.25)
     for (const x of [-0.25, 0, 0.25]) {
       shape(grown < 1 ? '#a8e56e' : '#d9b64a', x - 0.07, 0.2, x * 1.3, 0.2 - height, x + 0.07, 0.2)
@@ -111,7 +129,7 @@ const looks = {
     shape('#f6efdc', 0.58, -1.65, 1.35, -0.3, 0.58, -0.3)
     for (const chest of boat.id ? game.cargo(boat) : []) {
       c.translate(-0.7, -0.15)
-      looks.chest(chest)
+      looks.chest(chest, now, game)
       c.translate(0.7, 0.15)
     }
     shape('#8a5f38', -1.35, 0, 1.45, 0, 0.95, 0.55, -1, 0.55)
@@ -119,6 +137,7 @@ const looks = {
   },
 }
 
+/** @type {(p: Player, now: number, game: Playing) => void} */
 function player(p, now, game) {
   const me = p === game.me, at = game.at(p), swims = wet(at) && !at.Sailing, swing = me ? Math.min(1, (performance.now() - game.swungAt) / 200) : 1
   if (swims) oval('#fff5', 0, -0.2, 0.55, 0.22)
@@ -137,6 +156,7 @@ function player(p, now, game) {
   shape('#d5d9e0', 0, -0.6, 0.28, -0.72, 0.28, -0.36, 0, -0.46)
 }
 
+/** @type {(w: Wolf, now: number, game: Playing) => void} */
 function wolf(w, now, game) {
   const at = game.at(w), me = game.at(game.me), hunts = distance(at, me) < 9, stride = hunts ? Math.sin(now / 60) * 0.1 : 0
   shadow(0.6)
@@ -149,6 +169,7 @@ function wolf(w, now, game) {
   for (let i = w.Hits; w.Hits && i < 4; i++) box('#e5605a', -0.65 + i * 0.25, -1, 0.2, 0.1)
 }
 
+/** @type {(outside: boolean, now: number) => void} */
 function ground(outside, now) {
   const low = toWorld({ x: 0, y: 0 }), high = toWorld({ x: innerWidth, y: innerHeight })
   const [grass, sand, shallow, deep] = outside ? ['#62a659', '#dcc88f', '#58b0cf', '#4596c0'] : ['#57506a', '#6b6380', '#2f5f85', '#254c70']
@@ -158,14 +179,17 @@ function ground(outside, now) {
       const d = depth(x, y), n = noise(x, y)
       if (d > -0.2) box(d > 0.3 ? deep : d > 0 ? shallow : sand, x - 0.5, y - 0.5, 1.03, 1.03)
       else if (n < 0.3) box(n < 0.15 ? '#ffffff08' : '#00000009', x - 0.5, y - 0.5, 1, 1)
-      else if (n > 0.97 && outside) oval(['#fff', '#ffe08a', '#ffb3d1'][Math.floor(n * 1000) % 3], x, y, 0.09)
+      else if (n > 0.97 && outside) oval(['#fff', '#ffe08a', '#ffb3d1'][Math.floor(n * 1000) % 3] ?? '#fff', x, y, 0.09)
       if (d > 0.1 && n < 0.08) box('#fff4', x - 0.3 + Math.sin(now / 700 + x) * 0.15, y, 0.5, 0.05)
     }
   }
   if (outside) oval('#d2bb8a', 0, 0, 1.6, 1.2)
 }
 
-/** Darkens all but the surroundings of lights, which are positions with radii. The shade is small, since it is blurred anyway. */
+/**
+ * Darkens all but the surroundings of lights, which are positions with radii. The shade is small, since it is blurred anyway.
+ * @type {(darkness: number, lights: { at: Spot, r: number }[]) => void}
+ */
 function night(darkness, lights) {
   const scale = camera.zoom / 8
   Object.assign(shade, { width: Math.ceil(innerWidth / 8), height: Math.ceil(innerHeight / 8) })
@@ -173,7 +197,7 @@ function night(darkness, lights) {
   dark.fillRect(0, 0, shade.width, shade.height)
   dark.globalCompositeOperation = 'destination-out'
   dark.setTransform(scale, 0, 0, scale, shade.width / 2 - camera.X * scale, shade.height / 2 - camera.Y * scale)
-  for (const [{ X, Y }, r] of lights) {
+  for (const { at: { X, Y }, r } of lights) {
     const glow = (dark.fillStyle = dark.createRadialGradient(X, Y, r / 4, X, Y, r))
     glow.addColorStop(0, '#000')
     glow.addColorStop(1, '#0000')
@@ -183,12 +207,14 @@ function night(darkness, lights) {
   c.drawImage(shade, corner.X, corner.Y, innerWidth / camera.zoom, innerHeight / camera.zoom)
 }
 
+/** @type {(thing: Thing, game: Playing) => string} */
 function hint(thing, game) {
   const stock = Object.entries(thing.Stock).filter(([, n]) => n).map(amount).join(', ')
   if (thing.Kind === 'chest') return stock ? `E: take ${stock}` : 'E: put everything in'
   return thing.Kind === 'ladder' ? 'E: climb' : game.cargo(thing).length ? 'E on land: unload' : 'E: load a chest'
 }
 
+/** @type {(at: Spot, paint: () => void) => void} */
 function place({ X, Y }, paint) {
   c.save()
   c.translate(X, Y)
@@ -196,6 +222,7 @@ function place({ X, Y }, paint) {
   c.restore()
 }
 
+/** @type {(game: Playing, things: Thing[], now: number) => void} */
 export function draw(game, things, now) {
   const width = Math.round(innerWidth * devicePixelRatio), height = Math.round(innerHeight * devicePixelRatio)
   if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height })
@@ -206,13 +233,17 @@ export function draw(game, things, now) {
   ground(outside, now)
 
   const shown = things.filter(t => distance(t.Pos, me) < 25)
-  const sprites = [...shown.map(t => [t, looks[t.Kind]]), ...game.here('Wolf').map(w => [w, wolf]), ...players.map(p => [p, player])]
+  /** @type {Sprite[]} */
+  const sprites = [...shown, ...game.here('Wolf'), ...players]
+  /** @type {(o: Sprite) => number} */
   const row = o => game.at(o).Y + (o.Kind === 'boat' ? 0.5 : 0) // a hull hides its sailor's legs
-  for (const [o, paint] of sprites.toSorted(([a], [b]) => row(a) - row(b))) {
+  for (const o of sprites.toSorted((a, b) => row(a) - row(b))) {
     const since = performance.now() - (game.struck.get(o) ?? -Infinity)
     place(game.at(o), () => {
       if (since < 200) c.rotate(Math.sin(since / 20) * 0.12)
-      paint(o, now, game)
+      if (o.Body) player(o, now, game)
+      else if (o.Kind === undefined) wolf(o, now, game)
+      else looks[o.Kind]?.(o, now, game)
     })
   }
   if (game.tool !== 'axe') {
@@ -220,20 +251,20 @@ export function draw(game, things, now) {
     place(at, () => {
       box(fits ? '#fff5' : '#f005', -0.5, -0.5, 1, 1)
       c.globalAlpha = 0.5
-      looks[game.tool]({}, now, game)
+      looks[game.tool]?.({ Pos: at }, now, game)
     })
   }
 
   const darkness = outside ? Math.min(0.75, 1.5 * Math.sin(now / day * turn) - 0.5) : 0.93
-  const lights = [...players.map(p => [game.at(p), 7]), ...shown.map(t => [t.Pos, { lamp: 9, crystal: 1.8, ladder: 3 }[t.Kind]]).filter(([, r]) => r)]
-  if (darkness > 0) night(darkness, lights)
+  const lights = [...players.map(p => ({ at: game.at(p), r: 7 })), ...shown.map(t => ({ at: t.Pos, r: { lamp: 9, crystal: 1.8, ladder: 3 }[t.Kind] ?? 0 }))]
+  if (darkness > 0) night(darkness, lights.filter(light => light.r))
 
   const usable = game.usable()
   if (usable) label(hint(usable, game), game.at(usable).X, game.at(usable).Y + 1.1)
   game.effects = game.effects.filter(e => performance.now() - e.since < (e.text ? 1200 : 350))
-  game.effects.forEach(({ at, since, text, colour, chips }, i) => {
+  game.effects.forEach(({ at, since, text, colour = '#fff' }, i) => {
     const f = (performance.now() - since) / 350
     if (text) label(text, at.X, at.Y - 1.3 - f / 3 - 0.45 * (i % 3), colour)
-    else for (let k = 0; k < 7; k++) box(chips, at.X + Math.cos(k * 2.4) * f, at.Y - 0.3 + Math.sin(k * 2.4) * f * 0.7, 0.14, 0.14)
+    else for (let k = 0; k < 7; k++) box(colour, at.X + Math.cos(k * 2.4) * f, at.Y - 0.3 + Math.sin(k * 2.4) * f * 0.7, 0.14, 0.14)
   })
 }
