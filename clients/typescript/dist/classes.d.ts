@@ -1,13 +1,5 @@
-import type { Class, Field, Schema, Thing } from './schema.js';
-/** A class with its fields indexed. */
-export interface Kind extends Class {
-    number: Map<number, Field>;
-    named: Map<string, Field>;
-    /** The fields as the server declares them, by number. Its limits are the ones that count. */
-    served: Map<number, Field>;
-    /** The prototype of its objects, which has a method for each event and call. */
-    make: Record<string, any>;
-}
+import type { Kind } from './entry.js';
+import type { Field, Schema, Thing } from './schema.js';
 export declare class Classes {
     schema: Schema<unknown>;
     readonly follows: boolean;

@@ -1,6 +1,5 @@
-import type { Options } from './options.js';
 import type { Game, Schema } from './schema.js';
-import { type World } from './world.js';
+import { type World, type Options } from './world.js';
 /**
  * Connects to a server and runs `options.login`. It rejects with a ServerError if the server refuses the client, with the error of the login,
  * with the reason of `options.signal`, or with an Error if no server answers.

@@ -1,6 +1,14 @@
-import type { Kind } from './classes.js';
-import type { Field } from './schema.js';
+import type { Class, Field } from './schema.js';
 import type { Snapshots } from './stores.js';
+/** A class with its fields indexed. */
+export interface Kind extends Class {
+    number: Map<number, Field>;
+    named: Map<string, Field>;
+    /** The fields as the server declares them, by number. Its limits are the ones that count. */
+    served: Map<number, Field>;
+    /** The prototype of its objects, which has a method for each event and call. */
+    make: Record<string, any>;
+}
 export interface Place {
     parent: string;
     zone: number;

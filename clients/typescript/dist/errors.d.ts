@@ -17,3 +17,5 @@ export declare class ServerError extends Error {
  * process that serves logins, and that is there before the objects of the world.
  */
 export declare function notReady(error: unknown): boolean;
+/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
+export declare function run(f: () => unknown): void;

@@ -16,5 +16,3 @@ export declare function place(r: Reader): Place;
 export declare function fields(e: Entry, r: Reader, tell: (f: Field, v: any) => void, bases?: boolean): void;
 export declare function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) => void, bases?: boolean): void;
 export declare function zero(f: Field): any;
-/** Whether two values of a field are the same. */
-export declare function same(a: any, b: any): boolean;

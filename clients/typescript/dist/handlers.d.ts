@@ -10,5 +10,3 @@ export declare class Listeners {
     private all;
     private of;
 }
-/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
-export declare function run(f: () => unknown): void;

@@ -4,7 +4,7 @@ import type { Gate, Run } from './gate.js';
 import type { Grids } from './grid.js';
 import type { Interests } from './interests.js';
 import type { Line } from './line.js';
-import type { Options } from './options.js';
+import type { OptionsFor } from './options.js';
 import { type Requests } from './requests.js';
 import type { View } from './view.js';
 /** Reasons for which a daemon takes no players at the moment: Full, NotReady and Shutdown. */
@@ -41,7 +41,7 @@ export declare class Life {
     private ready;
     private refuse;
     /** @param login calls the game's function. `first`: the game does not have the world yet. */
-    constructor(given: string[], options: Options<any>, parts: Parts, login: (run: Run, first: boolean) => unknown);
+    constructor(given: string[], options: OptionsFor<any>, parts: Parts, login: (run: Run, first: boolean) => unknown);
     /** Connects and logs in, or resumes the session that the page before has saved. */
     start(): Promise<void>;
     /** Ends the session for good. */

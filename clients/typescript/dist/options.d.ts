@@ -1,8 +1,6 @@
 import type { Carrier } from './link.js';
-import type { Game } from './schema.js';
-import type { World } from './world.js';
-/** The options of `connect`. */
-export interface Options<G extends Game = Game> {
+/** The options of `connect`. W is the game's `World`. */
+export interface OptionsFor<W> {
     /** The version of the game, if the server asks for one. */
     version?: string;
     /** Free text for the server's log. */
@@ -17,7 +15,7 @@ export interface Options<G extends Game = Game> {
      * network, or because a restarted server is not ready. To decide that yourself, set `retry` to true or false on the error that you throw.
      * It does not run when a page resumes a saved session: see `player`.
      */
-    login?(world: World<G>): Promise<unknown>;
+    login?(world: W): Promise<unknown>;
     /**
      * Who is playing, such as the name of the account. The next page in the same tab resumes the session if it names the same player. Without
      * it only a reload does.

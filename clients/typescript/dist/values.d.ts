@@ -19,4 +19,6 @@ export declare const checked: (t: Type, v: any, name: string) => any;
 /** Checks the parent and a zone of a location or an interest. */
 export declare const checkParent: (v: unknown) => string;
 export declare const checkZone: (v: unknown) => number;
+/** Whether two values of a field are the same. */
+export declare function same(a: any, b: any): boolean;
 export {};

@@ -1,12 +1,15 @@
 import { ServerError } from './errors.js';
 import { type Interest } from './interests.js';
 import type { Carrier } from './link.js';
-import type { CallOptions } from './options.js';
+import type { CallOptions, OptionsFor } from './options.js';
 import type { Allowed, Game, Handlers, Own, Thing, Values } from './schema.js';
 import type { Store } from './stores.js';
 import type { Clock } from './time.js';
 /** A session with the game's UberDOGs by their names, as in `world.Auth.Login(...)`. */
 export type World<G extends Game = Game> = Session<G> & G['uberdogs'];
+/** The options of `connect`. */
+export interface Options<G extends Game = Game> extends OptionsFor<World<G>> {
+}
 /** A session with its view of the world. */
 export declare class Session<G extends Game = Game> {
     private options;

@@ -1,18 +1,9 @@
 // The classes of the game, by the numbers that the server uses for them.
 
 import { difference } from './compare.js'
+import type { Kind } from './entry.js'
 import { grow } from './longer.js'
 import type { Class, Field, Schema, Thing } from './schema.js'
-
-/** A class with its fields indexed. */
-export interface Kind extends Class {
-  number: Map<number, Field>
-  named: Map<string, Field>
-  /** The fields as the server declares them, by number. Its limits are the ones that count. */
-  served: Map<number, Field>
-  /** The prototype of its objects, which has a method for each event and call. */
-  make: Record<string, any>
-}
 
 export class Classes {
   /** By the server's numbers. A class that this client does not know leaves a gap. */

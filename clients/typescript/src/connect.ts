@@ -1,10 +1,9 @@
 import { address, fetchJSON, shuffled, split } from './address.js'
 import { ServerError } from './errors.js'
 import { refusals } from './life.js'
-import type { Options } from './options.js'
 import { abortable, sleep } from './requests.js'
 import type { Game, Schema } from './schema.js'
-import { Session, type World } from './world.js'
+import { Session, type World, type Options } from './world.js'
 
 /** A server that takes no players is asked again after 50 ms, then after twice as long each time, up to this many milliseconds. */
 const longestWait = 3000

@@ -2,8 +2,8 @@
 
 import { Reader, Writer, order, utf8, type Type } from './codec.js'
 import type { Entry } from './entry.js'
-import { same } from './fields.js'
 import type { Field } from './schema.js'
+import { same } from './values.js'
 
 export const hasEntries = (f: Field) => !f.kind && (f.type!.is === 'map' || f.type!.is === 'list')
 

@@ -30,3 +30,15 @@ export function notReady(error: unknown): boolean {
   // Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly, DiskFull, DBError
   return error instanceof ServerError && [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33, 34, 35].includes(error.code)
 }
+
+const report = (error: unknown) => console.error('otpd: A handler failed:', error)
+
+/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
+export function run(f: () => unknown): void {
+  try {
+    const result = f()
+    if (result instanceof Promise) result.catch(report)
+  } catch (error) {
+    report(error)
+  }
+}

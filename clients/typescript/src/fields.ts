@@ -56,11 +56,3 @@ export function field(e: Entry, n: number, r: Reader, tell: (f: Field, v: any) =
 export function zero(f: Field): any {
   return f.zero && read(new Reader(unhex(f.zero)), f.type!)
 }
-
-/** Whether two values of a field are the same. */
-export function same(a: any, b: any): boolean {
-  if (a === b || typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b || Object.is(a, b)
-  if (a instanceof Date) return a.getTime() === b.getTime()
-  const keys = Object.keys(a)
-  return keys.length === Object.keys(b).length && keys.every(k => same(a[k], b[k]))
-}

@@ -1,6 +1,7 @@
 // The game's handlers, which are told what happens to objects.
 
 import type { Entry } from './entry.js'
+import { run } from './errors.js'
 
 export class Listeners {
   /** By class. The lists are replaced, not changed, because handlers may add and remove handlers. */
@@ -33,17 +34,5 @@ export class Listeners {
 
   private of(type: string): { handlers: any }[] {
     return this.lists.get(type) ?? []
-  }
-}
-
-const report = (error: unknown) => console.error('otpd: A handler failed:', error)
-
-/** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
-export function run(f: () => unknown): void {
-  try {
-    const result = f()
-    if (result instanceof Promise) result.catch(report)
-  } catch (error) {
-    report(error)
   }
 }

@@ -9,8 +9,8 @@ export type { Type } from './codec.js'
 export type { Interest } from './interests.js'
 export type { Carrier } from './link.js'
 export type { Store } from './stores.js'
-export type { CallOptions, Options } from './options.js'
-export type { World } from './world.js'
+export type { CallOptions } from './options.js'
+export type { Options, World } from './world.js'
 export { Clock, Smoother } from './time.js'
 export { ServerError, Session }
 

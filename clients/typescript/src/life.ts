@@ -1,14 +1,13 @@
 // The life of a session: it starts or is resumed, the player is logged in, it ends, and another one takes its place.
 
 import type { Classes } from './classes.js'
-import { ServerError, notReady } from './errors.js'
+import { ServerError, notReady, run } from './errors.js'
 import { F } from './frames.js'
 import type { Gate, Run } from './gate.js'
 import type { Grids } from './grid.js'
-import { run } from './handlers.js'
 import type { Interests } from './interests.js'
 import type { Line } from './line.js'
-import type { Options } from './options.js'
+import type { OptionsFor } from './options.js'
 import { sleep, type Requests } from './requests.js'
 import { find, fits, remove, save, type Saved } from './saved.js'
 import type { View } from './view.js'
@@ -72,7 +71,7 @@ export class Life {
   private refuse!: (error: unknown) => void
 
   /** @param login calls the game's function. `first`: the game does not have the world yet. */
-  constructor(private given: string[], private options: Options<any>, private parts: Parts, private login: (run: Run, first: boolean) => unknown) {
+  constructor(private given: string[], private options: OptionsFor<any>, private parts: Parts, private login: (run: Run, first: boolean) => unknown) {
     this.closed = new Promise(resolve => (this.end = resolve))
   }
 

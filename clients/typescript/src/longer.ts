@@ -3,9 +3,8 @@
 
 import type { Type } from './codec.js'
 import { splices } from './entries.js'
-import { same } from './fields.js'
 import type { Field, Schema } from './schema.js'
-import { choices, limits } from './values.js'
+import { choices, limits, same } from './values.js'
 
 const members = (t: Type) => Object.entries(t.of as Record<string, Type>)
 

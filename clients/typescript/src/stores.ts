@@ -1,6 +1,6 @@
 // Snapshots of objects, for frameworks that render from immutable values.
 
-import { run } from './handlers.js'
+import { run } from './errors.js'
 
 /** The two arguments of React's useSyncExternalStore. Both functions keep their identity, and need no `this`. */
 export interface Store<T> {

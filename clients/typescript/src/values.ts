@@ -155,3 +155,11 @@ export const checked = (t: Type, v: any, name: string) => read(new Reader(bytesO
 /** Checks the parent and a zone of a location or an interest. */
 export const checkParent = (v: unknown): string => checked({ is: 'id' }, v, 'The parent') || refuse('The parent', v, 'be the id of an object')
 export const checkZone = (v: unknown): number => checked({ is: 'int', min: 0, max: 2 ** 32 - 1 }, v, 'A zone')
+
+/** Whether two values of a field are the same. */
+export function same(a: any, b: any): boolean {
+  if (a === b || typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b || Object.is(a, b)
+  if (a instanceof Date) return a.getTime() === b.getTime()
+  const keys = Object.keys(a)
+  return keys.length === Object.keys(b).length && keys.every(k => same(a[k], b[k]))
+}

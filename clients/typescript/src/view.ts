@@ -1,14 +1,15 @@
 // The objects that the session sees or owns, kept up to date by the server's frames.
 
-import type { Classes, Kind } from './classes.js'
+import type { Classes } from './classes.js'
 import { Reader } from './codec.js'
 import { changes, hasEntries } from './entries.js'
-import { fresh, type Entry, type Place } from './entry.js'
-import { field, fields, has, place, same, zero } from './fields.js'
+import { fresh, type Entry, type Place, type Kind } from './entry.js'
+import { field, fields, has, place, zero } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Field, Thing } from './schema.js'
 import { Snapshots, type Store } from './stores.js'
+import { same } from './values.js'
 
 /** Aliases from here on name UberDOGs. */
 const uberdogs = 2 ** 31

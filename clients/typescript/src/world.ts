@@ -3,19 +3,19 @@
 import { Calls, callTimeout } from './calls.js'
 import { Classes } from './classes.js'
 import { Writer, unhex, type Reader } from './codec.js'
-import { ServerError } from './errors.js'
+import { ServerError, run } from './errors.js'
 import { encode } from './fields.js'
 import { F } from './frames.js'
 import { Gate, type Run } from './gate.js'
 import { Grids } from './grid.js'
-import { Listeners, run } from './handlers.js'
+import { Listeners } from './handlers.js'
 import { Interests, type Interest } from './interests.js'
 import { Latest } from './latest.js'
 import { Life } from './life.js'
 import { Line } from './line.js'
 import type { Carrier } from './link.js'
 import { filled } from './longer.js'
-import type { CallOptions, Options } from './options.js'
+import type { CallOptions, OptionsFor } from './options.js'
 import { Requests, abortable } from './requests.js'
 import type { Allowed, Field, Game, Handlers, Own, Schema, Thing, Values } from './schema.js'
 import type { Store } from './stores.js'
@@ -26,6 +26,9 @@ import { Writes } from './writes.js'
 
 /** A session with the game's UberDOGs by their names, as in `world.Auth.Login(...)`. */
 export type World<G extends Game = Game> = Session<G> & G['uberdogs']
+
+/** The options of `connect`. */
+export interface Options<G extends Game = Game> extends OptionsFor<World<G>> {}
 
 /** A session with its view of the world. */
 export class Session<G extends Game = Game> {
