@@ -1,5 +1,13 @@
 // Package ai is the library for a game's server code. An "AI" is a process that runs the game's rules, not a computer-controlled creature.
 //
+// Most games need only these names:
+//
+//   - Objects: [Repository.Create], [Repository.CreateWait], [Place], [Repository.Change], [Repository.SetOwner].
+//   - Finding them: [Find], [FindAll], [In], [Near], [Remote].
+//   - Rows: [Repository.CreateStored], [Insert], [Remove], [Load], [Query], [Select], [Where], [Activate], [Repository.Unload].
+//   - Time: [Repository.Tick], [TickEach], [Atomic], [Repository.After], [Repository.Every], [Repository.Now].
+//   - Players and services: [CallerOf], [Session], [Repository.Serve], [UberDOG], [Repository.Do].
+//
 // An AI creates, moves and deletes objects, and handles what clients send. Its [Repository] holds the objects that it runs, owns or
 // watches. Most games get one from server.Main. A program with its own main function calls [Connect]:
 //

@@ -13,15 +13,15 @@ import (
 )
 
 // Invocation is a call or an event that is about to be handled. [CallerOf] tells who has sent it.
-//
-//	Class  string // of the object
-//	Field  string // Buy for OnBuy
-//	Object do.ID
-//	Arg    any    // has the type of the On method's argument; nil if that takes none
-type Invocation = repository.Invocation
+type Invocation struct {
+	Class  string // of the object
+	Field  string // Buy for OnBuy
+	Object do.ID
+	Arg    any // has the type of the On method's argument; nil if that takes none
+}
 
 // Next runs the rest of the middleware and then the On method, and returns the method's results. The reply of an event is nil.
-type Next = repository.Next
+type Next = func(ctx context.Context, arg any) (reply any, err error)
 
 // Use adds middleware, which runs around the On method of each call and event, of all objects and UberDOGs. The first one that was added is
 // the outermost. It does not see changes of fields, inputs or timers.
@@ -37,7 +37,9 @@ type Next = repository.Next
 // handler does. It may replace the argument and the reply by others of the same Go type. Any other type fails the handler. When next returns,
 // the method's changes have not been sent yet, and can still be refused.
 func (r *Repository) Use(middleware func(ctx context.Context, in Invocation, next Next) (reply any, err error)) {
-	r.core.Use(middleware)
+	r.core.Use(func(ctx context.Context, in repository.Invocation, next Next) (any, error) {
+		return middleware(ctx, Invocation(in), next)
+	})
 }
 
 // Route decides which process gets each call to an UberDOG that several processes serve. Each of them calls it after Serve, with its own name
@@ -54,7 +56,9 @@ func (r *Repository) Use(middleware func(ctx context.Context, in Invocation, nex
 //
 // A caller's calls keep their order only if they go to the same name and choose does not wait. Events still reach all processes.
 func (r *Repository) Route(id do.ID, name string, choose func(ctx context.Context, call Invocation) (name string, err error)) error {
-	return r.core.Route(id, name, choose)
+	return r.core.Route(id, name, func(ctx context.Context, in repository.Invocation) (string, error) {
+		return choose(ctx, Invocation(in))
+	})
 }
 
 // stopTime is how long the functions of OnStop may take together.

@@ -15,9 +15,8 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Create creates an object at a place for obj, which was made by do.New of a registered type. This AI is its AI and owner.
-// The object has its id at once. Create does not wait for the State: CreateWait does. Within a handler it leaves when the
-// handler returns nil.
+// Create creates an object at a place for obj, which was made by do.New of a registered type. This AI is its AI and owner. The object has its id
+// at once. Create does not wait: CreateWait does. Within a handler it is sent when the handler returns nil.
 //
 // The object has a row if its class is persistent, or the same handler passes it to [Insert]. Otherwise the values of its db fields are in
 // memory only. See docs/games/storage.md.
@@ -28,14 +27,14 @@ func (r *Repository) Create(obj any, at do.Location) error { return r.CreateAs(o
 //	bell := do.New[BellAI]()
 //	err := repo.CreateWait(ctx, bell, ai.Place{At: square()})
 func (r *Repository) CreateWait(ctx context.Context, obj any, p Place) error {
-	err := r.core.CreateWait(ctx, obj, p)
+	err := r.core.CreateWait(ctx, obj, aicore.Place(p))
 	r.noteRowless(obj, err)
 	return err
 }
 
 // CreateAs is Create with a choice of id, partition, AI and owner.
 func (r *Repository) CreateAs(obj any, p Place) error {
-	err := r.core.Create(obj, p)
+	err := r.core.Create(obj, aicore.Place(p))
 	r.noteRowless(obj, err)
 	return err
 }
@@ -90,7 +89,7 @@ func (r *Repository) Unload(ctx context.Context, id do.ID) error { return r.core
 // Activate loads an object from the database and waits until it has entered. Unless p says otherwise, this AI is its AI and
 // owner. Fields that are db without required or ram are not loaded.
 func (r *Repository) Activate(ctx context.Context, id do.ID, p Place) (any, error) {
-	x, err := r.core.Activate(ctx, id, p, nil)
+	x, err := r.core.Activate(ctx, id, aicore.Place(p), nil)
 	if o, ok := x.(interface{ Class() *do.Class }); ok && err == nil {
 		r.warnRowOnly(o.Class())
 	}
@@ -184,7 +183,7 @@ type Row[T any] struct {
 // that of p's parent, or a random one. It is a save point, so the row is no part of the handler's transaction: [Insert] makes one
 // that is. See docs/games/storage.md.
 func (r *Repository) CreateStored(ctx context.Context, obj any, p Place) (do.ID, error) {
-	return r.core.Stored(ctx, obj, p)
+	return r.core.Stored(ctx, obj, aicore.Place(p))
 }
 
 // Load reads a row as it is in the database, whether the object is active or not. Changes that a State or an AI has not
@@ -226,12 +225,14 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	return row, it.Err()
 }
 
-// Query returns the rows of T's class with a value in an indexed field, in the order of their ids; limit 0 is 100.
+// Query returns the rows of T's class with a value in an indexed field, in the order of their ids; limit 0 is 100. [Select] has pages.
 func Query[T any](ctx context.Context, r *Repository, field string, value any, limit int) ([]Row[T], error) {
 	return QueryAfter[T](ctx, r, field, value, do.ID{}, limit)
 }
 
-// QueryAfter is Query for ids after the given one: the next page.
+// QueryAfter returns the page of Query after an id.
+//
+// Deprecated: use [Select] with [Where].
 func QueryAfter[T any](ctx context.Context, r *Repository, field string, value any, after do.ID, limit int) ([]Row[T], error) {
 	find, err := findOf[T](r, field, value, limit)
 	if err != nil {

@@ -162,20 +162,20 @@ type Repository struct {
 }
 
 // Place says where and how an object is created. The zero value of all but At is the usual choice.
-//
-//	At        do.Location
-//	ID        do.ID        // zero: a new one; a well-known one for a root
-//	Partition do.Partition // zero: the parent's, or a random one
-//	AI        do.Channel   // zero: this AI
-//	Owner     do.Channel   // zero: this AI; a session's channel for a player's object
-//	NoAI      bool         // no AI of its own: that of its parent runs it, also after a move to another parent
-type Place = aicore.Place
+type Place struct {
+	At        do.Location
+	ID        do.ID        // zero: a new one; a well-known one for a root
+	Partition do.Partition // zero: the parent's, or a random one
+	AI        do.Channel   // zero: this AI
+	Owner     do.Channel   // zero: this AI; a session's channel for a player's object
+	NoAI      bool         // no AI of its own: that of its parent runs it, also after a move to another parent
+}
 
 // Caller is the sender of the event or call that a handler handles.
-//
-//	Channel do.Channel // of the session or process; zero for timers and tasks
-//	Account do.ID      // of the session; zero before login, and for processes
-type Caller = repository.Caller
+type Caller struct {
+	Channel do.Channel // of the session or process; zero for timers and tasks
+	Account do.ID      // of the session; zero before login, and for processes
+}
 
 // Interest makes the objects in some zones visible.
 //
@@ -194,7 +194,7 @@ type Interest = repository.Interest
 type Timer = repository.Timer
 
 // CallerOf returns the caller of the handler with this context.
-func CallerOf(ctx context.Context) Caller { return repository.CallerOf(ctx) }
+func CallerOf(ctx context.Context) Caller { return Caller(repository.CallerOf(ctx)) }
 
 // Again reports whether the handler with this context is repeated, because somebody else had changed or deleted what it sets. Its
 // changes of objects were undone. Other effects, on Go variables or other services, were not.
@@ -502,4 +502,7 @@ func (r *Repository) Every(d time.Duration, fn func(ctx context.Context) error) 
 func (r *Repository) Stop(t *Timer) { r.core.StopTimer(t) }
 
 // View returns a copy of all objects, for tests and tools.
-func (r *Repository) View() []repository.ObjectView { return r.core.View() }
+func (r *Repository) View() []ObjectView { return r.core.View() }
+
+// ObjectView is as in package client: ID, Class, Location, Version, Visible, Owned, AI, Declared, Pending and Fields.
+type ObjectView = repository.ObjectView

@@ -211,8 +211,9 @@ type Order struct {
 	ThenDesc bool
 }
 
-// QueryBy is Query in another order, such as the ten richest members of a guild. last is the last row of the previous page,
-// as it was returned, or nil. A row that does not change between two requests is on exactly one page.
+// QueryBy is Query in another order. last is the last row of the previous page, or nil.
+//
+// Deprecated: use [Select] with [Where].
 func QueryBy[T any](ctx context.Context, r *Repository, field string, value any, o Order, last *Row[T], limit int) ([]Row[T], error) {
 	find, err := findOf[T](r, field, value, limit)
 	if err != nil {
@@ -227,7 +228,9 @@ func QueryBy[T any](ctx context.Context, r *Repository, field string, value any,
 	})
 }
 
-// ListBy is ListPage in another order, with pages as QueryBy has them.
+// ListBy is ListPage in another order. last is the last row of the previous page, or nil.
+//
+// Deprecated: use [Select].
 func ListBy[T any](ctx context.Context, r *Repository, o Order, last *Row[T], limit int) ([]Row[T], error) {
 	class, err := classOf[T](r)
 	if err != nil {

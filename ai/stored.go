@@ -71,8 +71,9 @@ func (r *Repository) DeleteFields(ctx context.Context, id do.ID, class *do.Class
 	return err
 }
 
-// ListPage returns a page of the rows of T's class, active or not, after an id, in the order of their ids. limit 0
-// is 100, and the most is 1000.
+// ListPage returns the rows of T's class after an id, in the order of their ids. limit 0 is 100, and the most is 1000.
+//
+// Deprecated: use [Select], or [List] for all rows.
 func ListPage[T any](ctx context.Context, r *Repository, after do.ID, limit int) ([]Row[T], error) {
 	class, err := classOf[T](r)
 	if err != nil {

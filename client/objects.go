@@ -36,9 +36,11 @@ func (r *Repository) AddInterest(parent do.ID, zones ...do.Zone) (Interest, erro
 	return r.core.AddInterest(parent, zones...)
 }
 
-// Interests returns the open interests, including those that the server has opened. Each is an Interest, and its Where
-// returns parent and zones.
-func (r *Repository) Interests() []*clientcore.Handle { return r.core.Handles() }
+// Interests returns the open interests, including those that the server has opened.
+func (r *Repository) Interests() []*Handle { return r.core.Handles() }
+
+// Handle is an [Interest], with its Wait, Done, Alter and Remove. It also has Where() (parent do.ID, zones []do.Zone) and Closed() bool.
+type Handle = clientcore.Handle
 
 // UberDOG returns an UberDOG to send and call through.
 func UberDOG[T any](r *Repository, id do.ID) (*T, error) {
@@ -92,7 +94,7 @@ func (r *Repository) Schema() *do.Schema { return r.core.Schema() }
 func (r *Repository) Quiet() bool { return r.core.Quiet() }
 
 // View returns a copy of all objects, for tests and tools.
-func (r *Repository) View() []repository.ObjectView { return r.core.View() }
+func (r *Repository) View() []ObjectView { return r.core.View() }
 
 // Traffic counts what was sent and received.
 //

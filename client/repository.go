@@ -57,8 +57,21 @@ type Interest = repository.Interest
 type Timer = repository.Timer
 
 // Dialer is for processes with many sessions, such as bots. Sessions with the same Dialer in their Config share UDP sockets
-// and the work of reading them. The zero value is ready. Its Dial makes connections for Open.
+// and the work of reading them. The zero value is ready. Its Dial(ctx, "host:port", DialConfig{}) returns a [Conn] over QUIC.
 type Dialer = link.Dialer
+
+// DialConfig configures Dialer.Dial. TLS and NoDatagrams are as in [Config]. Leave IdleTimeout, Protocol and Tickets zero.
+type DialConfig = link.DialConfig
+
+// Conn is a connection for [Open]. Get one from a [Dialer], and embed it to watch or delay its traffic. Read, Write, LocalAddr and RemoteAddr
+// are those of a net.Conn.
+//
+//	TryWrite(p []byte) bool                              // writes all of p without blocking, or nothing
+//	Datagrams() bool                                     // whether both ends can send them
+//	SendDatagram(p []byte) error                         // may lose p, and does not keep it
+//	ReceiveDatagram(ctx context.Context) ([]byte, error) // waits for the next one
+//	Close(reason wire.Reason, text string) error         // 0 is a goodbye; only the first call counts
+type Conn = link.Conn
 
 // Config configures a client. Only Registry is needed.
 type Config struct {
@@ -231,7 +244,7 @@ const followMost = 3
 
 // Open is Dial over an existing connection. The repository owns the connection, and closes it on failure. The session ends with
 // it.
-func Open(ctx context.Context, conn link.Conn, cfg Config) (*Repository, error) {
+func Open(ctx context.Context, conn Conn, cfg Config) (*Repository, error) {
 	if cfg.Registry == nil {
 		return nil, errors.Join(errNoRegistry, conn.Close(0, ""))
 	}

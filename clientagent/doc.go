@@ -1,4 +1,4 @@
-// Package clientagent is the role between clients and the cluster. It is the only place where untrusted bytes enter.
+// Package clientagent, for otpd's own packages, is the role between clients and the cluster. It is the only place where untrusted bytes enter.
 //
 // A [State] has the sessions of some clients. It decides what each client may do, shows it the objects that its interests
 // cover, and forwards what it sends. Like every role it is a pure core: messages in, messages out. Output to clients is

@@ -1,4 +1,4 @@
-// Package database is the database role: it stores the fields with the keyword db.
+// Package database, for otpd's own packages, is the database role: it stores the fields with the keyword db.
 //
 // [State] is its core. Requests (wire.DBCreate, DBGet, DBSet, DBDelete, DBFind, DBWriteAll, SchemaGet, SchemaSet) come on the
 // channel of the service, and each has exactly one answer. Without a context only questions and failures are answered.

@@ -188,8 +188,7 @@ func (b *Memory) migrated(class *do.Class) error {
 	return nil
 }
 
-// Migrate is for otpdtest, and may change with any release. It converts the rows as package sqldb does, but only reports the values
-// that it sets aside, so that they cannot be restored.
+// Migrate converts the rows as package sqldb does, but only reports the values that it sets aside, so that they cannot be restored.
 func (b *Memory) Migrate(ctx context.Context, job *migration.Job) (*migration.Result, error) {
 	if err := b.beginWrite(ctx); err != nil {
 		return nil, err

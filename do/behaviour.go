@@ -32,8 +32,8 @@ func (s Side) suffix() string {
 	return [...]string{"", "", "AI", "UD", "OV"}[min(s, SideOwner)]
 }
 
-// Behaviour is how a process treats the objects of a class: its Go type, and its handlers by field. It is immutable. Repositories
-// use it. Games register one with Registry.Behave.
+// Behaviour, for otpd's own packages, is how a process treats the objects of a class: its Go type, and its handlers by field. It is immutable.
+// Games register one with Registry.Behave.
 type Behaviour struct {
 	plan     *plan
 	side     Side
@@ -155,7 +155,8 @@ func (b *Behaviour) Handle(ctx context.Context, in *Instance, n fields.Number, a
 	return b.HandleThrough(ctx, in, n, arg, nil)
 }
 
-// Around runs in the place of an On method, which it may call. Argument and reply have the method's Go types, and are nil if it has none.
+// Around, for otpd's own packages, runs in the place of an On method, which it may call. Argument and reply have the method's Go types, and are
+// nil if it has none.
 type Around func(ctx context.Context, arg any, method func(ctx context.Context, arg any) (reply any, err error)) (reply any, err error)
 
 // HandleThrough is Handle with a function around the method, unless that is nil. An argument or a reply of another type than the method's

@@ -513,8 +513,8 @@ func (c *Class) checkThenBy() error {
 	return nil
 }
 
-// TextFor returns the text of a cluster's schema for a program with a compatible schema. It means the same as Text, but shows the keyword
-// index to programs of otpd's first three releases exactly where they have it themselves. program may be nil.
+// TextFor, for otpd's own packages, returns the text of a cluster's schema for a program with a compatible schema. It means the same as Text, but
+// shows the keyword index to programs of otpd's first three releases exactly where they have it themselves. program may be nil.
 func (s *Schema) TextFor(program *Schema) []byte {
 	text := s.Text()
 	if program == nil {

@@ -120,7 +120,7 @@ func (s *Schema) uberdog(id ID) (Binding, bool) {
 // difference, with the cluster's schema as the old one. If nothing changes, the result is cluster itself.
 func Merge(cluster, offered *Schema) (*Schema, error) { return merge(cluster, offered, true) }
 
-// Extend is Merge for a program that does not run yet: the fields that are in use stay the same, but for new ones.
+// Extend, for otpd's own packages, is Merge for a program that does not run yet: the fields that are in use stay the same, but for new ones.
 func Extend(cluster, offered *Schema) (*Schema, error) { return merge(cluster, offered, false) }
 
 func merge(cluster, offered *Schema, runs bool) (s *Schema, err error) {
@@ -217,7 +217,8 @@ type Difference struct {
 
 const tighterLimit = ": a tighter limit; "
 
-// Tighter reports whether the new schema refuses values or rates that the old one allows. Text then says who enforces that.
+// Tighter, for otpd's own packages, reports whether the new schema refuses values or rates that the old one allows. Text then says who enforces
+// that.
 func (d Difference) Tighter() bool { return d.Compatible && strings.Contains(d.Text, tighterLimit) }
 
 // Differences returns all differences that Compare looks for, in the order of old, followed by additions in new. The schemas are

@@ -39,7 +39,7 @@
 //   - District: one copy of the game's map, an object below which an AI keeps its zones.
 //   - Owner view (OV): a second view that a client has of an object that it owns, separate from the visible one.
 //   - Generate: an object enters a view. Disable: it leaves that view and may return. Delete: it is removed from the world.
-//   - Activate: load a stored object into memory. A dormant object exists only in the database.
+//   - Activate: load a stored object into memory. An inactive object exists only in the database.
 //   - Session object: an object that is deleted when its client's session ends.
 //   - State field: a value of an object. It is required, ram or db, or a combination.
 //   - Event ([Event]): a message that is delivered but not stored.

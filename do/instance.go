@@ -12,8 +12,8 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// Instance is an Object as its repository sees it: what the cluster knows of it, and where its Go values are. Games do not use
-// it. It is owned by the repository's loop.
+// Instance, for otpd's own packages, is an Object as its repository sees it: what the cluster knows of it, and where its Go values are. It is
+// owned by the repository's loop.
 type Instance struct {
 	plan    *plan
 	target  any // pointer to the class or behaviour struct
@@ -226,7 +226,7 @@ func (in *Instance) Changed(dst *fields.MapBuilder) (err error) {
 // type refuses the value.
 func (in *Instance) EachChanged(fn func(f *Field, value []byte, err error)) { in.eachChanged(true, fn) }
 
-// Skim is for otpd's own packages, and may change with any release. It is EachChanged without a look at db fields that are not latest.
+// Skim is EachChanged without a look at db fields that are not latest.
 func (in *Instance) Skim(fn func(f *Field, value []byte, err error)) { in.eachChanged(false, fn) }
 
 func (in *Instance) eachChanged(kept bool, fn func(f *Field, value []byte, err error)) {
@@ -280,7 +280,7 @@ func (in *Instance) MarkSaved() {
 	in.unsets = false
 }
 
-// MarkSavedAs is for otpd's own packages, and may change with any release. It is MarkSavedField for a state field just encoded as value.
+// MarkSavedAs is MarkSavedField for a state field just encoded as value.
 func (in *Instance) MarkSavedAs(n fields.Number, value []byte) {
 	i := in.plan.find(n)
 	in.setSaved(i, value)

@@ -21,7 +21,7 @@ type Object struct {
 	in *Instance // nil until bound by New or Bind
 }
 
-// Link is the repository behind an Object.
+// Link, for otpd's own packages, is the repository behind an Object.
 type Link interface {
 	Save(o *Object) error
 	Commit(ctx context.Context, o *Object) error

@@ -11,8 +11,8 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-// The row of a persistent object has two more fields than its class declares. Class.Field and Class.RowFields know them; no Go type, client
-// or entry does. They are for otpd's own packages.
+// These two fields, for otpd's own packages, are in the row of a persistent object besides those of its class. Class.Field and Class.RowFields
+// know them; no Go type, client or entry does.
 const (
 	// PlaceField is the column otpd_place: the object's location, as Location.String writes it.
 	PlaceField = fields.MaxNumber - 1
@@ -20,11 +20,11 @@ const (
 	ParentField = fields.MaxNumber
 )
 
-// PlaceMark is the name of a class that otpd adds to a schema with persistent or paged classes. Its rows are never objects. They say which
-// zones have been generated, and below which deleted objects there are still rows to remove.
+// PlaceMark, for otpd's own packages, is the name of a class that otpd adds to a schema with persistent or paged classes. Its rows are never
+// objects. They say which zones have been generated, and below which deleted objects there are still rows to remove.
 const PlaceMark = "PlaceMark"
 
-// RowFields is Fields, with PlaceField and ParentField if the class is persistent. It is for otpd's own packages.
+// RowFields, for otpd's own packages, is Fields, with PlaceField and ParentField if the class is persistent.
 func (c *Class) RowFields() []*Field {
 	if !c.traits.Persistent {
 		return c.fields
@@ -32,8 +32,8 @@ func (c *Class) RowFields() []*Field {
 	return c.rowFields
 }
 
-// ComesWithZone reports whether the objects of the class are loaded, and deleted, with the place where they are. That is so if it is
-// persistent, unless it belongs to an account: it has a db field Account that is a do.ID.
+// ComesWithZone, for otpd's own packages, reports whether the objects of the class are loaded, and deleted, with the place where they are. That
+// is so if it is persistent, unless it belongs to an account: it has a db field Account that is a do.ID.
 func (c *Class) ComesWithZone() bool {
 	if !c.traits.Persistent {
 		return false
@@ -98,7 +98,7 @@ func (b *Behaviour) matchZoneHook(method reflect.Method) (ok bool, err error) {
 	return true, err
 }
 
-// ZoneHook calls OnZoneGenerate, OnZoneWake or OnZoneSleep by its name, if the behaviour has it. It is for otpd's own packages.
+// ZoneHook calls OnZoneGenerate, OnZoneWake or OnZoneSleep by its name, if the behaviour has it.
 func (b *Behaviour) ZoneHook(ctx context.Context, in *Instance, name string, zone Zone) (err error) {
 	if h := b.zones[slices.Index(zoneHooks[:], name)]; h != nil {
 		_, err = h.invoke(ctx, in, unsafe.Pointer(&zone))

@@ -110,8 +110,8 @@ func Unbind(s, other *Schema) (*Schema, error) {
 // cluster it is the last one that has run. It is part of Text, but not of the fingerprint, and Compare ignores it.
 func (s *Schema) Step() int { return s.step }
 
-// WithStep returns the same classes with another Step. [Merge], [Grow], [Replace] and [Unbind] keep that of their first argument, so that only
-// a migration that has run the steps changes a cluster's.
+// WithStep, for otpd's own packages, returns the same classes with another Step. [Merge], [Grow], [Replace] and [Unbind] keep that of their first
+// argument, so that only a migration that has run the steps changes a cluster's.
 func (s *Schema) WithStep(n int) *Schema {
 	if n = max(n, 0); n == s.step {
 		return s
@@ -132,12 +132,12 @@ func stepText(n int) []byte {
 	return []byte(fourthOpen + " step " + strconv.Itoa(n) + "; " + laterClose + "\n")
 }
 
-// SetSteps is how package migrate keeps a game's steps with its classes. last becomes the schema's Step. Games call migrate.Register.
+// SetSteps, for otpd's own packages, keeps a game's steps with its classes. last becomes the schema's Step. Games call migrate.Register.
 func (r *Registry) SetSteps(last int, steps any) {
 	r.step, r.steps, r.schema = last, steps, sync.OnceValue(r.build)
 }
 
-// Steps returns what SetSteps was given, or nil.
+// Steps, for otpd's own packages, returns what SetSteps was given, or nil.
 func (r *Registry) Steps() any { return r.steps }
 
 // Grow returns s with the types that other has made longer: structs with more members at their end, and longer arrays, at any

@@ -135,8 +135,8 @@ func hasMember(t *fields.Type, path []string) bool {
 // idleWords are the keywords that have no effect on a retired field.
 const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch
 
-// Enforced returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set them, and they mark
-// nothing. Text and Fingerprint are those of s. Games do not use it.
+// Enforced, for otpd's own packages, returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
+// them, and they mark nothing. Text and Fingerprint are those of s.
 func (s *Schema) Enforced() *Schema {
 	if !slices.ContainsFunc(s.classes, func(c *Class) bool { return slices.ContainsFunc(c.own, isRetired) }) {
 		return s
@@ -161,8 +161,8 @@ func (s *Schema) Enforced() *Schema {
 	return e
 }
 
-// Retired reports whether the game has replaced the field by Gone, and the cluster only keeps it for a rollback. A molecular field is retired
-// if a part is.
+// Retired, for otpd's own packages, reports whether the game has replaced the field by Gone, and the cluster only keeps it for a rollback. A
+// molecular field is retired if a part is.
 func (f *Field) Retired() bool {
 	return f.Class.own[f.Number.Index()].Retired || slices.ContainsFunc(f.Parts, (*Field).Retired)
 }

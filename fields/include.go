@@ -92,8 +92,8 @@ func (t *Type) oneOf() (list [][]byte) {
 	return list
 }
 
-// Union returns a type that includes t and u, with limits as tight as a tag can express: two ranges become one that covers both, and
-// two different patterns become none. It returns nil if the types differ in more than their limits. Neither may be nil.
+// Union, for otpd's own packages, returns a type that includes t and u, with limits as tight as a tag can express: two ranges become one that
+// covers both, and two different patterns become none. It returns nil if the types differ in more than their limits. Neither may be nil.
 func (t *Type) Union(u *Type) *Type {
 	switch {
 	case t.Includes(u):

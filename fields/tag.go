@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Tag is the contents of a do:"..." tag. Words are separated by commas. A value with commas, spaces or quotes is written between
-// single quotes, in which a single quote is doubled:
+// Tag, for otpd's own packages, is the contents of a do:"..." tag. Words are separated by commas. A value with commas, spaces or quotes is
+// written between single quotes, in which a single quote is doubled:
 //
 //	required,db,broadcast,max=24,pattern='[a-z]{1,8}'
 //

@@ -1,5 +1,5 @@
-// Package messagedirector carries messages between the participants of a cluster: states, agents and repositories.
-// It routes by channel and knows no game.
+// Package messagedirector, for otpd's own packages, carries messages between the participants of a cluster: states, agents and repositories. It
+// routes by channel and knows no game.
 //
 // Importing this package links the NATS server; importing ai does not. The types here are aliases of those in
 // [github.com/otpd/otpd/internal/messagedirector], where each method has its full documentation.

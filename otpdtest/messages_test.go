@@ -352,10 +352,10 @@ func TestGroupsLeaveNoRowsBehind(t *testing.T) {
 			for range 20 {
 				require.NoError(t, last.Add(ctx, do.WellKnown(1)))
 			}
-			all, err := ai.ListPage[groups.AccountGroup](ctx, w.first, do.ID{}, 0)
+			all, err := ai.Select[groups.AccountGroup](ctx, w.first, ai.Order{}, nil, 0)
 			require.NoError(t, err)
 			require.Len(t, all, 1, "seed %d", seed+1)
-			members, err := ai.ListPage[groups.GroupMember](ctx, w.first, do.ID{}, 0)
+			members, err := ai.Select[groups.GroupMember](ctx, w.first, ai.Order{}, nil, 0)
 			require.Len(t, members, 1, "seed %d", seed+1)
 			return err
 		})
@@ -370,7 +370,7 @@ func TestMemberOfAGroupThatIsGoneIsRemoved(t *testing.T) {
 		list, err := groups.Of(ctx, w.first, do.WellKnown(1))
 		require.NoError(t, err)
 		require.Empty(t, list)
-		members, err := ai.ListPage[groups.GroupMember](ctx, w.first, do.ID{}, 0)
+		members, err := ai.Select[groups.GroupMember](ctx, w.first, ai.Order{}, nil, 0)
 		require.Empty(t, members)
 		return err
 	})

@@ -151,6 +151,7 @@ func TestQueriesLeaveOutASubclassThatTheProgramLacks(t *testing.T) {
 	next, err := ai.Connect(w.Context("next"), ai.Config{Registry: reg, Name: "next", Log: slog.New(slog.NewTextHandler(log, nil))})
 	require.NoError(t, err)
 	w.Do(next, func(ctx context.Context) error {
+		//lint:ignore SA1019 it has to keep working
 		rows, err := ai.ListPage[Placed](ctx, next, do.ID{}, 0)
 		require.Empty(t, rows)
 		return err

@@ -1,5 +1,5 @@
-// Package stateserver holds the objects of a world: their fields, where they are, who owns them and which AI runs
-// them. It knows no game and no client; it gets messages, and each message causes others.
+// Package stateserver, for otpd's own packages, holds the objects of a world: their fields, where they are, who owns them and which AI runs them.
+// It knows no game and no client; it gets messages, and each message causes others.
 //
 // # The story
 //

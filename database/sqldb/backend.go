@@ -431,8 +431,8 @@ func (u undoing) transact(ctx context.Context, mode mode, f func(tx transaction)
 	return err
 }
 
-// Ping is for otpd's own daemon, and may change with any release. It returns nil if the server answers, and waits for no lock. With fresh
-// it opens a connection of its own, which tells a pool that is busy from a server that is out of reach.
+// Ping returns nil if the server answers, and waits for no lock. With fresh it opens a connection of its own, which tells a pool that is busy
+// from a server that is out of reach.
 func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
 	use := ds.server().use
 	if fresh {
@@ -449,8 +449,8 @@ func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
 	}))
 }
 
-// RoundTrip is for otpd's own daemon, and may change with any release. It returns how far away the server is: the fastest of the last three
-// answers to a ping or a BEGIN, rounded down to 5 ms and at most 500 ms. It is 0 for SQLite.
+// RoundTrip returns how far away the server is: the fastest of the last three answers to a ping or a BEGIN, rounded down to 5 ms and at most 500
+// ms. It is 0 for SQLite.
 func (b *Backend) RoundTrip() time.Duration {
 	p, ok := b.engine.(*postgres)
 	if !ok {

@@ -272,8 +272,8 @@ const holdText = `WITH kept AS (UPDATE otpd_daemon SET term = $2, held = stateme
 		WHERE id <> $1 AND id = ANY($3::uuid[]) AND seen > statement_timestamp() - interval '1 minute' AND EXISTS (SELECT 1 FROM kept))
 	SELECT term FROM kept`
 
-// HoldAgainst is for otpd's own daemon, and may change with any release. It is Hold for a leader that takes some daemons for dead. If it
-// succeeds they are barred for 3 s, or until the next election: a Claim of theirs fails, and helps no other daemon to a majority.
+// HoldAgainst is Hold for a leader that takes some daemons for dead. If it succeeds they are barred for 3 s, or until the next election: a Claim
+// of theirs fails, and helps no other daemon to a majority.
 func (ds *Daemons) HoldAgainst(ctx context.Context, term uint64, daemons []do.ID) (bool, error) {
 	ids := make([][16]byte, len(daemons))
 	for i, id := range daemons {
@@ -383,7 +383,7 @@ const (
 	attendEvery = time.Second
 )
 
-// Attend is for otpd's own daemon, and may change with any release. Until Close, it keeps conversions away from the database.
+// Attend keeps conversions away from the database, until Close.
 func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 	if !b.isPostgres() {
 		return
@@ -431,8 +431,7 @@ func (b *Backend) lastSign(ctx context.Context, tx transaction) (string, error) 
 	return sign, nil
 }
 
-// CheckStopped is for otpd's own commands, and may change with any release. It returns ErrInUse if a daemon runs on a PostgreSQL database.
-// After a daemon was killed, it takes up to 5 s to tell.
+// CheckStopped returns ErrInUse if a daemon runs on a PostgreSQL database. After a daemon was killed, it takes up to 5 s to tell.
 func CheckStopped(ctx context.Context, address string) (err error) {
 	b, err := openFor(ctx, address, bare)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package sqldb stores objects in SQL databases: PostgreSQL by pgx, and SQLite, embedded, by modernc.org/sqlite. It is separate
-// from package database so that the database role imports no driver.
+// Package sqldb, for otpd's own packages, stores objects in SQL databases: PostgreSQL by pgx, and SQLite, embedded, by modernc.org/sqlite. It is
+// separate from package database so that the database role imports no driver.
 //
 // Each class with db fields has a table with the name of the class, and a column with the name of each db field, including
 // inherited ones. So anybody who knows SQL can read, index and constrain it:

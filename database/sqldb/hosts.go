@@ -26,8 +26,8 @@ const (
 	hostTimeout     = 3 * time.Second // of several
 )
 
-// ConnectTime is for otpd's own daemon, and may change with any release. It returns how long [Open] may need to connect if it has to wait
-// for each host of an address in turn. It is 0 for SQLite and for a malformed address.
+// ConnectTime returns how long [Open] may need to connect if it has to wait for each host of an address in turn. It is 0 for SQLite and for a
+// malformed address.
 func ConnectTime(address string) time.Duration {
 	if !strings.HasPrefix(address, "postgres") {
 		return 0

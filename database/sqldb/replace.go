@@ -29,7 +29,7 @@ func (b *Backend) Replace(ctx context.Context, s *do.Schema) (aside []string, er
 	return aside, nil
 }
 
-// Migrate is for otpd's own commands, and may change with any release. Other programs call Replace.
+// Migrate is what the command migrate runs. Other programs call Replace.
 func (b *Backend) Migrate(ctx context.Context, job *migration.Job) (result *migration.Result, err error) {
 	run := func(tx transaction) error {
 		r := replacement{Backend: b, tx: tx, job: job, result: &migration.Result{InMemory: -1}}

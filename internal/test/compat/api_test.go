@@ -39,23 +39,24 @@ var spoken = []string{"Code", "Codes", "Error", "Reason", "Reasons", "Frame", "A
 // ai.Repository.Request for example.
 var between = []string{module + "/wire.Body", module + "/wire.Outbox", module + "/wire.Type"}
 
-// Each package still has everything that a released one exported, with the same types.
+// Each package still has everything that a released one exported, with the same types, unless that release had marked it: see marked.
 func TestAPIHasWhatItHad(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		old, err := load(must(t, r.source), must(t, releaseFlags))
 		require.NoError(t, err)
 		now := must(t, presentAPI)
 		var broken []string
-		shown := shownBy(old)
+		own := ownNames(t, must(t, r.source))
+		shown := shownBy(old, own)
 		for path, was := range old {
 			is := now[path]
 			if is == nil {
-				broken = append(broken, path+": the package is gone")
+				broken = append(broken, strings.TrimPrefix(path, module+"/")+": the package is gone")
 				continue
 			}
 			broken = append(broken, incompatible(was, is, shown[path])...)
 		}
-		broken = slices.DeleteFunc(broken, func(change string) bool { return accepted(r.commit, change) })
+		broken = slices.DeleteFunc(broken, func(change string) bool { return accepted(r.commit, change) || own.covers(change) })
 		slices.Sort(broken)
 		require.Empty(t, broken, "programs that were written for %s do not compile any more, or behave differently. Keep what was there, "+
 			"as an alias or deprecated, and add the new beside it", r)
@@ -115,6 +116,9 @@ func load(dir string, flags []string) (map[string]*types.Package, error) {
 			}
 		}
 	}
+	for _, name := range []string{"Place", "Caller", "Invocation"} {
+		declareIn(found[module+"/ai"], name)
+	}
 	for _, part := range parts {
 		moveInto(found[module+"/internal/repository"], part)
 	}
@@ -130,6 +134,15 @@ func asOnePackage(public, core *types.Package) *types.Package {
 		core.Scope().Insert(public.Scope().Lookup(name))
 	}
 	return core
+}
+
+// declareIn makes the internal type behind an alias a type of the alias's package. Programs knew it by that name alone, so they do not
+// notice that a later release declares it there.
+func declareIn(public *types.Package, name string) {
+	if alias, ok := public.Scope().Lookup(name).(*types.TypeName); ok && alias.IsAlias() {
+		named := types.Unalias(alias.Type()).(*types.Named)
+		*named.Obj() = *types.NewTypeName(alias.Pos(), public, name, named)
+	}
 }
 
 // cores were part of internal/repository in earlier releases.
@@ -164,14 +177,14 @@ func incompatible(was, is *types.Package, names map[string]bool) (broken []strin
 
 // shownBy lists, for the packages of partly, the names that programs see: types that they get from what they import, and
 // the constants of these types. For the others it has nothing.
-func shownBy(all map[string]*types.Package) map[string]map[string]bool {
-	s := shown{all: all, names: map[string]map[string]bool{}, seen: map[types.Type]bool{}}
+func shownBy(all map[string]*types.Package, own marked) map[string]map[string]bool {
+	s := shown{all: all, own: own, names: map[string]map[string]bool{}, seen: map[types.Type]bool{}}
 	for _, p := range partly {
 		s.names[module+strings.TrimPrefix(p, ".")] = map[string]bool{}
 	}
 	for path, p := range all {
 		for _, name := range p.Scope().Names() {
-			if o := p.Scope().Lookup(name); o.Exported() && s.names[path] == nil {
+			if o := p.Scope().Lookup(name); o.Exported() && s.names[path] == nil && !own.has(path, name, "") {
 				s.walk(o.Type())
 			}
 		}
@@ -201,6 +214,7 @@ func shownBy(all map[string]*types.Package) map[string]map[string]bool {
 // shown walks from exported names to the types that one can get at from them.
 type shown struct {
 	all   map[string]*types.Package
+	own   marked
 	names map[string]map[string]bool // by package
 	seen  map[types.Type]bool
 }
@@ -241,7 +255,7 @@ func (s shown) walk(t types.Type) {
 
 func (s shown) named(t *types.Named) {
 	o := t.Obj()
-	if o.Pkg() == nil || s.all[o.Pkg().Path()] == nil || slices.Contains(between, t.String()) {
+	if o.Pkg() == nil || s.all[o.Pkg().Path()] == nil || slices.Contains(between, t.String()) || s.own.has(o.Pkg().Path(), o.Name(), "") {
 		return
 	}
 	if names := s.names[o.Pkg().Path()]; names != nil {
@@ -252,7 +266,7 @@ func (s shown) named(t *types.Named) {
 	}
 	s.walk(t.Underlying())
 	for m := range t.Methods() {
-		if m.Exported() {
+		if m.Exported() && !s.own.has(o.Pkg().Path(), o.Name(), m.Name()) {
 			s.walk(m.Type())
 		}
 	}
@@ -262,10 +276,10 @@ func (s shown) named(t *types.Named) {
 func TestAPIComparisonSees(t *testing.T) {
 	tier.Integration(t)
 	now := must(t, presentAPI)
-	names := shownBy(now)
+	names := shownBy(now, ownNames(t, "../../.."))
 	for path, want := range map[string][]string{
 		"wire":                {"Code", "CodeGone", "ReasonKicked", "ClientHello", "StateEstablished", "Error", "FrameType", "NextFrame"},
-		"internal/repository": {"Place", "Interest", "Timer", "Caller"},
+		"internal/repository": {"Interest", "Timer", "ObjectView"},
 		"internal/link":       {"Dialer"},
 	} {
 		for _, name := range want {
@@ -274,6 +288,7 @@ func TestAPIComparisonSees(t *testing.T) {
 	}
 	require.False(t, names[module+"/internal/repository"]["AI"], "the core is not")
 	require.False(t, names[module+"/wire"]["CreateObject"], "nor is what processes say to each other")
+	require.False(t, names[module+"/wire"]["ZoneState"], "nor what only the machinery shows")
 	require.Nil(t, names[module+"/ai"], "all of it counts")
 	p := now[module+"/do"]
 	less := types.NewPackage(p.Path(), p.Name())

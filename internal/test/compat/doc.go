@@ -1,6 +1,6 @@
 // Package compat checks that what was released keeps working. Its tests compare the checkout with each commit in released.txt:
 //
-//   - The exported API of every public package has everything that it had (api_test.go).
+//   - The exported API of every public package has everything that it had (api_test.go), but for what was marked as otpd's own.
 //   - So have the command line, the configuration, the HTTP routes and the metrics (surface_test.go).
 //   - A released client binary plays on today's daemon, with databases that the released daemon wrote. The world is run by an AI
 //     that was written against the released API and is built with today's packages (world_test.go). The program is package game.

@@ -86,7 +86,7 @@ func operate[Req, Res any](g *managed, c *do.Call[Req, Res], req Req) (res Res, 
 
 func rowsOf[T any](g *managed) (rows []ai.Row[T]) {
 	require.NoError(g.t, g.repo.DoWait(g.t.Context(), func(ctx context.Context) (err error) {
-		rows, err = ai.ListPage[T](ctx, g.repo, do.ID{}, 1000)
+		rows, err = ai.Select[T](ctx, g.repo, ai.Order{}, nil, 1000)
 		return err
 	}))
 	return rows
