@@ -326,6 +326,11 @@ func TestAPIComparisonLooksBehindAliases(t *testing.T) {
 		is := asOnePackage(check("/bus", `import core "core"; type Config = core.Config`, core), core)
 		require.Equal(t, want, incompatible(was, is, nil), source)
 	}
+	for source, want := range map[string][]string{config: nil, "type Config struct{}": {"bus: Config.Port: removed"}} {
+		aliased := check("/bus", `import core "core"; type Config = core.Config`, check("/internal/bus", config, nil))
+		declareIn(aliased, "Config")
+		require.Equal(t, want, incompatible(aliased, check("/bus", source, nil), nil), source)
+	}
 	require.True(t, accepted(firstRelease, "client: Config: old is comparable, new is not"))
 	require.False(t, accepted(firstRelease, "ai: Config: old is comparable, new is not"))
 	require.False(t, accepted(latest().commit, "client: Config: old is comparable, new is not"))
