@@ -87,7 +87,8 @@ func (r *Repository) SetAI(ctx context.Context, id do.ID, ai do.Channel) error {
 func (r *Repository) Unload(ctx context.Context, id do.ID) error { return r.core.Unload(ctx, id) }
 
 // Activate loads an object from the database and waits until it has entered. Unless p says otherwise, this AI is its AI and
-// owner. Fields that are db without required or ram are not loaded.
+// owner. Fields that are db without required or ram are not loaded. A persistent object goes back to where it was, if p has no location
+// or a session as the owner, and that place still exists.
 func (r *Repository) Activate(ctx context.Context, id do.ID, p Place) (any, error) {
 	x, err := r.core.Activate(ctx, id, aicore.Place(p), nil)
 	if o, ok := x.(interface{ Class() *do.Class }); ok && err == nil {
@@ -214,7 +215,9 @@ func rowOf[T any](r *Repository, o *wire.DBObject) (Row[T], error) {
 	if class == nil || !repository.IsA(class, want.Name()) {
 		return row, fmt.Errorf("ai: load %s: %w: it is of class %d, not %s", o.DO, &wire.Error{Code: wire.CodeNoClass}, o.Class, want)
 	}
-	in.Attach(o.DO, class, nil)
+	if in.Attach(o.DO, class, nil); class.Traits().Persistent {
+		in.SetLocation(wire.StoredAt(o.Fields))
+	}
 	it := o.Fields.Iter()
 	for it.Next() {
 		if _, _, err := in.Apply(it.Number(), it.Value()); err != nil {

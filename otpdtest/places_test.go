@@ -421,6 +421,63 @@ func TestALoginGoesOnWhereItWas(t *testing.T) {
 	require.Equal(t, cell(7), man.Location())
 }
 
+func TestALoginWakesTheShipThatItWasOn(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		w := newIsland(t, shards)
+		man, raft, dinghy := new(Castaway), &Raft{Pos: Spot{shore + 75, shore}}, new(Raft)
+		w.Do(w.game, func(context.Context) error {
+			return errors.Join(w.game.CreateAs(raft, ai.Place{At: cell(7), Partition: 1}), w.game.CreateAs(dinghy, ai.Place{At: do.Location{Parent: raft.ID()}, Partition: 2}),
+				w.game.CreateAs(man, ai.Place{At: do.Location{Parent: dinghy.ID(), Zone: 3}, Partition: 3}))
+		})
+		id, aboard := man.ID(), man.Location()
+		activate := func(id do.ID, p ai.Place) (at do.Location) {
+			w.Advance(time.Minute)
+			require.Empty(t, ai.FindAll[Raft](w.game))
+			w.Do(w.game, func(ctx context.Context) error {
+				_, err := w.game.Activate(ctx, id, p)
+				if err == nil {
+					at, err = w.game.LocationOf(ctx, id)
+				}
+				return err
+			})
+			return at
+		}
+		login := func() do.Location {
+			defer w.Kill("ann")
+			at := activate(id, ai.Place{At: cell(0), Owner: do.Session(w.Client("ann", w.LetIn).Session().ID)})
+			w.Do(w.game, func(ctx context.Context) error { return w.game.Unload(ctx, id) })
+			return at
+		}
+		w.Advance(time.Second)
+		require.Equal(t, aboard, rowsOf[Castaway](w)[0].Object.Location())
+		require.Equal(t, aboard, login())
+		require.Equal(t, cell(7), activate(raft.ID(), ai.Place{}), "it stays where it was put")
+
+		w.Do(w.game, func(context.Context) error { return ai.Find[Raft](w.game, raft.ID()).Delete() })
+		require.Equal(t, cell(0), login(), "the ship has sunk")
+	})
+}
+
+func TestAnInterestWaitsForTerrainInAllShards(t *testing.T) {
+	w := newIsland(t, Shards(4))
+	w.generate = func(_ context.Context, z do.Zone) (err error) {
+		for p := range do.Partition(4) {
+			err = errors.Join(err, w.game.CreateAs(new(Pile), ai.Place{At: cell(z), Partition: p + 1}))
+		}
+		return err
+	}
+	bob, found := w.Client("bob", w.LetIn), 0
+	w.Do(bob, func(ctx context.Context) error {
+		view, err := bob.AddInterest(islandID, 505)
+		if err == nil {
+			err = view.Wait(ctx)
+		}
+		found = len(client.FindAll[Pile](bob))
+		return err
+	})
+	require.Equal(t, 7, found)
+}
+
 type Harbor struct {
 	do.Object `do:"persistent,paged=1s"`
 }

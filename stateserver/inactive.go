@@ -160,9 +160,7 @@ func (d *inactive) serve(m *wire.Message, r request, out *wire.Outbox) error {
 // activate creates the object. The value of a required field comes from the request, else from the database, else it is the
 // declared default or zero. A ram field has no default (rule 129).
 func (d *inactive) activate(m *wire.Message, b *wire.Activate, r request, out *wire.Outbox) error {
-	s, k := d.state, d.class
-	was, _ := d.fields.Get(do.PlaceField)
-	at := s.placeOfLogin(b, was)
+	s, k, at := d.state, d.class, b.Location
 	if refusal, waits := s.moves.mayCome(m, d.block, out, planned{id: b.DO, parent: at.Parent, class: d.number, step: -1}); waits {
 		return nil
 	} else if refusal != nil {
@@ -176,7 +174,7 @@ func (d *inactive) activate(m *wire.Message, b *wire.Activate, r request, out *w
 		return s.fail(r, code, err.Error(), out)
 	}
 	o.setOwner(b.Owner)
-	if k.persistent && placeOf(was) != at.String() {
+	if k.persistent && wire.StoredAt(d.fields) != at {
 		s.rows.place(o.row(), placePair(at.String()))
 	}
 	s.addObject(o, at, b.AI, m.From, out)
@@ -380,7 +378,7 @@ func (d *inactive) value(f *do.Field) []byte {
 	return f.Default
 }
 
-// getAll returns all fields. The object has no location, and required fields have their defaults (rule 134).
+// getAll returns all fields. Only a persistent object has a location. Required fields have their defaults (rule 134).
 func (d *inactive) getAll(r request, out *wire.Outbox) {
 	var pairs []fields.Pair
 	for _, f := range d.class.stored {
@@ -393,7 +391,7 @@ func (d *inactive) getAll(r request, out *wire.Outbox) {
 		}
 	}
 	out.SendTo(r.From, d.state.speaker(r.DO), &wire.GetAllResp{Context: r.Context, Entry: wire.Entry{
-		DO: r.DO, Class: d.number, Version: d.version(), Fields: fields.MapOf(pairs...),
+		DO: r.DO, Class: d.number, Version: d.version(), Location: wire.StoredAt(d.fields), Fields: fields.MapOf(pairs...),
 	}})
 }
 

@@ -445,8 +445,11 @@ func (p *paging) afterHook(z *zone, out *wire.Outbox) {
 	switch {
 	case z == nil || z.Turn != 0:
 	case z.Phase == wire.ZoneGenerating:
-		z.generated = true
-		p.open(z, out)
+		if z.generated = true; len(p.cfg.Partitions) == p.state.partitions {
+			p.open(z, out)
+		} else { // other States answer when they have announced what the hook has created there
+			p.enter(z, wire.ZoneQueued, out)
+		}
 	case z.Phase == wire.ZoneClosing:
 		p.enter(z, wire.ZoneUnloading, out)
 	}

@@ -160,16 +160,6 @@ func (s *State) moved(o *object, from do.Location) {
 	}
 }
 
-// placeOfLogin returns where an object is activated. A persistent one that a session is to own goes on where it was, if that parent is
-// well-known, or in memory here.
-func (s *State) placeOfLogin(b *wire.Activate, stored []byte) do.Location {
-	was, err := do.ParseLocation(placeOf(stored))
-	if err == nil && b.Owner.Kind == do.KindSession && (s.objects[was.Parent] != nil || was.Parent.IsWellKnown() && !s.mine(was.Parent)) {
-		return was
-	}
-	return b.Location
-}
-
 // markParent notes in the row of a parent that an object of a class may come below it. It returns the row while the database lacks that.
 func (s *State) markParent(parent do.ID, class uint32) *rowWriter {
 	o, k := s.objects[parent], s.class(class)

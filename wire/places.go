@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 )
 
 // How zones wake and sleep: see do.Traits.Paged. docs/development/consistency.md has the steps.
@@ -17,6 +18,14 @@ const HoldEvery = int64(1e9)
 func MarkID(parent do.ID, place string) do.ID {
 	sum := sha256.Sum256([]byte(place))
 	return do.NewID(parent.Partition(), int64(binary.BigEndian.Uint64(sum[8:])>>1), binary.BigEndian.Uint64(sum[:]))
+}
+
+// StoredAt returns the location in the row of a persistent object, zero if it has none.
+func StoredAt(row fields.Map) do.Location {
+	value, _ := row.Get(do.PlaceField)
+	text, _, _ := fields.ReadString(value)
+	at, _ := do.ParseLocation(string(text))
+	return at
 }
 
 // HoldZones wakes some zones of a paged parent, and keeps them awake for a moment. It has no answer. A GetZonesObjects that follows it is

@@ -400,7 +400,7 @@ func (s *Server) exportAccount(r *Request) (any, error) {
 	err = r.Audit(Change{Action: "account export", Target: a.Name}, func(*Change) error {
 		all, err := s.belongings(r, a)
 		for _, b := range all {
-			o := api.ExportedObject{ID: b.row.DO.String(), Class: b.class.Name(), Fields: map[string]json.RawMessage{}, Location: unlessZero(storedAt(b.row.Fields))}
+			o := api.ExportedObject{ID: b.row.DO.String(), Class: b.class.Name(), Fields: map[string]json.RawMessage{}, Location: unlessZero(wire.StoredAt(b.row.Fields))}
 			for name, v := range ShowAll(r.Operator.Role, b.class, b.row.Fields) {
 				if v.Value != nil {
 					o.Fields[name] = v.Value

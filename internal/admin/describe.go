@@ -230,14 +230,6 @@ func ShowAll(role api.Role, c *do.Class, values fields.Map) map[string]api.Value
 // isMark reports whether the rows of a class are otpd's own notes about zones, and no objects. A game without places may use that name.
 func isMark(c *do.Class) bool { return c.Name() == do.PlaceMark && c.Traits().Persistent }
 
-// storedAt returns the location in the row of a persistent object, zero if it has none.
-func storedAt(row fields.Map) do.Location {
-	value, _ := row.Get(do.PlaceField)
-	text, _, _ := fields.ReadString(value)
-	at, _ := do.ParseLocation(string(text))
-	return at
-}
-
 // NameField returns the field that names the objects of a class for a role, or nil.
 func NameField(role api.Role, c *do.Class) *do.Field {
 	f := c.FieldByName("Name")

@@ -15,6 +15,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/stateserver"
+	"github.com/otpd/otpd/wire"
 )
 
 const (
@@ -206,7 +207,7 @@ func (q *search) inDatabase(schema *do.Schema) error {
 				return err
 			}
 			budget -= len(page.Rows)
-			page.Rows = slices.DeleteFunc(page.Rows, func(row database.Row) bool { return !q.covers(storedAt(row.Fields)) }) // they are beyond it
+			page.Rows = slices.DeleteFunc(page.Rows, func(row database.Row) bool { return !q.covers(wire.StoredAt(row.Fields)) }) // they are beyond it
 			more = !q.add(c, k, op, page.Rows) || len(page.Rows) == op.Limit
 		}
 		q.After, q.reached = do.ID{}, do.Location{}
@@ -271,7 +272,7 @@ func (q *search) add(c *do.Class, k classFilter, op database.Op, rows []database
 		}
 	}
 	for _, row := range rows {
-		at := storedAt(row.Fields)
+		at := wire.StoredAt(row.Fields)
 		if ref, ok := passed[row.ID]; ok {
 			if len(q.found.Objects) == q.Limit {
 				return false

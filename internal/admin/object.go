@@ -130,7 +130,7 @@ func (s *Server) addRow(ctx context.Context, o *Snapshot) error {
 	row, err := s.readRows(ctx, op)
 	if err == nil {
 		o.Row, o.Fields = row.Version, fields.Merge(o.Fields, row.Fields.Without(do.PlaceField))
-		o.Location = cmp.Or(o.Location, storedAt(row.Fields))
+		o.Location = cmp.Or(o.Location, wire.StoredAt(row.Fields))
 	}
 	return err
 }

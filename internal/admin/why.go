@@ -158,9 +158,9 @@ func (s *Server) whyNoObject(r *Request, why *api.Why, object do.ID) {
 	ctx, cancel := context.WithTimeout(r.Context(), s.Patience)
 	defer cancel()
 	switch row, class, err := s.loadRow(ctx, object); {
-	case err == nil && class.ComesWithZone() && !isMark(class) && !storedAt(row.Fields).IsZero():
+	case err == nil && class.ComesWithZone() && !isMark(class) && !wire.StoredAt(row.Fields).IsZero():
 		why.Cause, why.Object.Class = causeNotLoaded, class.Name()
-		s.whyNotLoaded(r, why, storedAt(row.Fields))
+		s.whyNotLoaded(r, why, wire.StoredAt(row.Fields))
 	case err == nil:
 		why.Cause, why.Object.Class = causeOnlyStored, class.Name()
 		why.Because[0] = "It is only in the database. Clients see only objects that are in memory."

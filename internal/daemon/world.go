@@ -46,7 +46,7 @@ const (
 	goesOn     = "world restored: objects wait for the AI processes that ran them"
 	crashed    = "the last daemon crashed or was killed"
 
-	lostMemory  = "objects without a row, ram fields, locations, and changes to db fields that were not written yet"
+	lostMemory  = "objects without a row, ram fields, locations of objects that are not persistent, and changes to db fields that were not written yet"
 	lostPlayers = "sessions, and what the objects of players had only in memory"
 	lostAgent   = "the outcome of its players' open calls, and sessions that no other daemon has adopted"
 )

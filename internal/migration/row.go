@@ -263,7 +263,7 @@ func (c *Change) MarkParents(mark func(ids []do.ID) (found []do.ID, err error)) 
 		}
 		if i := slices.IndexFunc(ids, func(id do.ID) bool { return !slices.Contains(found, id) }); i >= 0 {
 			return fmt.Errorf("%s: its parent %s is not well-known, and has no row of a persistent class: "+
-				"make that class persistent too, or let a step choose another location", c.places.parents[ids[i]], ids[i])
+				"if the parent was deleted, remove the rows below it first; else make its class persistent too, or let a step choose another location", c.places.parents[ids[i]], ids[i])
 		}
 	}
 	return nil

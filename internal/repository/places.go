@@ -70,12 +70,14 @@ func (p places) remove(o *Object) {
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	if z := s.zones[parent]; z != nil && z.loading {
 		s.look(parent, []do.Zone{0})
+	} else if z != nil && len(zones) == 0 { // those that are being read again
+		s.look(parent, slices.DeleteFunc(SortedKeys(z.awake), func(zone do.Zone) bool { return z.awake[zone] }))
 	}
 	s.look(parent, zones)
 	var list []*Object
 	add := func(set objectSet) {
 		for o := range set {
-			if s.sees(o.At) {
+			if len(zones) == 0 || s.sees(o.At) {
 				list = append(list, o)
 			}
 		}

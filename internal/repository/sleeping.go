@@ -17,7 +17,7 @@ import (
 // parentZones is what an AI knows about the zones of a parent that it runs.
 type parentZones struct {
 	loading bool               // the parent is not paged, and its children are not all there yet
-	awake   map[do.Zone]bool   // of a paged one
+	awake   map[do.Zone]bool   // of a paged one. false: it was awake, and is being read again
 	hooks   map[do.Zone]uint32 // the turns of the hooks that have been started
 	waiting []*Write           // stand for the zones that handlers wait for, which are the locations of their ops
 }
@@ -121,8 +121,8 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 			s.askLoaded(b.At.Parent, z)
 		}
 	case b.Whole:
-	case b.Phase == wire.ZoneAwake:
-		z.awake[b.At.Zone] = true
+	case b.Phase == wire.ZoneAwake, b.Hooked && b.Phase <= wire.ZoneLoading:
+		z.awake[b.At.Zone] = b.Phase == wire.ZoneAwake
 	default:
 		delete(z.awake, b.At.Zone)
 	}
@@ -157,7 +157,7 @@ func (s *State) zoneHook(parent *Object, z *parentZones, b wire.ZoneState, refus
 		if z.hooks[b.At.Zone] == b.Turn {
 			delete(z.hooks, b.At.Zone)
 		}
-		if err == nil || errors.Is(err, ErrClosed) || errors.Is(err, wire.CodeGone) {
+		if err == nil || errors.Is(err, ErrClosed) || errors.Is(err, wire.CodeGone) || parent.Gone {
 			return
 		}
 		if b.Phase == wire.ZoneGenerating {

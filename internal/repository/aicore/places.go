@@ -2,6 +2,7 @@ package aicore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -64,6 +65,47 @@ func (cs *creations) createRow(id do.ID, class *do.Class, p Place) error {
 		return nil
 	}
 	return a.InsertRow(id, class, fields.EmptyMap(), nil)
+}
+
+// wakePlaceOf returns the stored location of an object that is not in memory, once its parent is: the ship in a cell that sleeps. It is zero
+// if there is none, or if an ancestor is gone or is not loaded with its zone.
+func (a *AI) wakePlaceOf(ctx context.Context, id do.ID) (do.Location, error) {
+	const deepest, patience = 64, int64(5 * time.Second)
+	var chain []do.Location // of the object and of its ancestors, up to one that is in memory
+	for {
+		b, err := a.Request(ctx, "find the place of "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: id} })
+		all, ok := b.(*wire.GetAllResp)
+		if errors.Is(err, wire.CodeNoObject) {
+			return do.Location{}, nil
+		} else if !ok {
+			return do.Location{}, err
+		}
+		e, class := &all.Entry, a.ClusterSchema.ByNumber(all.Entry.Class)
+		if e.Version.Inc != 0 && len(chain) > 0 {
+			break
+		}
+		if e.Version.Inc != 0 || e.Location.IsZero() || class == nil || len(chain) > 0 && !class.ComesWithZone() || len(chain) == deepest {
+			return do.Location{}, nil
+		}
+		chain, id = append(chain, e.Location), e.Location.Parent
+	}
+	for i, began := len(chain)-1, a.Now(); i > 0; {
+		at, child := chain[i], chain[i-1].Parent
+		a.HoldZones(at.Parent, []do.Zone{at.Zone})
+		b, err := a.Request(ctx, "wake "+at.String(), do.ObjectChannel(child), func(c uint32) wire.Body { return &wire.GetActivated{Context: c, DO: child} })
+		switch is, _ := b.(*wire.Activated); {
+		case is != nil && is.Active:
+			i--
+		case err == nil && a.Now()-began > patience:
+			err = fmt.Errorf("zone %s: %w", at, &wire.Error{Code: wire.CodeAsleep})
+		case err == nil:
+			err = a.Sleep(ctx, 5*time.Millisecond+time.Duration(a.Now()-began)/4)
+		}
+		if err != nil {
+			return do.Location{}, err
+		}
+	}
+	return chain[0], nil
 }
 
 // unstored has, by shard, how many writes have created or deleted persistent objects, and how many of these the database is known to have.

@@ -1,6 +1,7 @@
 package aicore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,6 +132,12 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	}
 	if err := a.lastWrites.wait(ctx, id); err != nil {
 		return nil, fmt.Errorf("repository: activate %s: %w", id, err)
+	}
+	if a.ClusterSchema.Traits().Persistent && (p.At.IsZero() || owner.Kind == do.KindSession) {
+		was, err := a.wakePlaceOf(ctx, id)
+		if p.At = cmp.Or(was, p.At); err != nil {
+			return nil, fmt.Errorf("repository: activate %s: %w", id, err)
+		}
 	}
 	err := a.ask(ctx, "activate "+id.String(), do.ObjectChannel(id), func(c uint32) wire.Body {
 		return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass, Location: p.At, AI: ai, Owner: owner, Fields: override}
