@@ -478,6 +478,18 @@ func TestAnInterestWaitsForTerrainInAllShards(t *testing.T) {
 	require.Equal(t, 7, found)
 }
 
+func TestAHandlerWaitsOnceForAllZonesThatItBuildsIn(t *testing.T) {
+	w, runs := newIsland(t), 0
+	w.Do(w.game, func(context.Context) (err error) {
+		runs++
+		for z := range do.Zone(50) {
+			err = errors.Join(err, w.game.Create(new(Pile), cell(z)))
+		}
+		return err
+	})
+	require.Equal(t, 2, runs)
+}
+
 type Harbor struct {
 	do.Object `do:"persistent,paged=1s"`
 }

@@ -23,18 +23,26 @@ const (
 	// pageBytes is about the size of a page. Each entry counts with its values and entryBytes.
 	pageBytes  = 256 << 10
 	entryBytes = 128
+	// restoredAtOnce is how many objects of the world file come back for one page. Each with a row is a request to the database.
+	restoredAtOnce = 1024
 )
 
 // sendPage answers a request for a page of the objects that an AI runs or owns. After the last page it reports true instead of answering.
 func (s *State) sendPage(m *wire.Message, ai do.Channel, context, page uint32, out *wire.Outbox) (done bool) {
 	b := s.backlogs[ai]
 	if b == nil || page == wire.FirstPage && (context == 0 || context != b.context) {
-		b = &backlog{left: s.held(ai, map[do.Channel]bool{ai: true})}
+		s.fresh = nil // their entries may be in the backlog before
+		b = &backlog{context: context, left: s.held(ai, map[do.Channel]bool{ai: true})}
 		s.backlogs[ai] = b
-		s.restorer.restore(ai, out)
 	}
 	if b.next != 0 && b.next != page { // a repetition, or about an earlier backlog
 		s.stateDone(m, context, nil, out)
+		return false
+	}
+	if len(b.left) == 0 && s.restorer.late(ai) == nil {
+		s.restorer.restore(ai, restoredAtOnce, out)
+	}
+	if s.waitsForLate(m, ai) {
 		return false
 	}
 	n := 0
@@ -44,7 +52,7 @@ func (s *State) sendPage(m *wire.Message, ai do.Channel, context, page uint32, o
 		}
 	}
 	ids := b.left[:n]
-	if b.context, b.left, b.next = context, b.left[n:], 0; len(b.left) > 0 {
+	if b.context, b.left, b.next = context, b.left[n:], 0; len(b.left)+len(s.restorer.byAI[ai]) > 0 {
 		b.next = max(s.newContext(), wire.FirstPage+1)
 		out.SendTo(m.From, s.self, &wire.StateDone{Context: context, Next: b.next})
 	}
@@ -74,7 +82,9 @@ func (e *env) backlogged(o *object) bool {
 // askHeld sends objects again to owners and an AI that may have missed something.
 func (s *State) askHeld(m *wire.Message, b *wire.AskHeld, out *wire.Outbox) {
 	if b.Page != 0 && !b.AI.IsZero() {
-		s.sendPage(m, b.AI, 0, b.Page, out)
+		if s.sendPage(m, b.AI, 0, b.Page, out) {
+			out.SendTo(m.From, s.self, &wire.StateDone{Partitions: s.cfg.Partitions})
+		}
 		return
 	}
 	owners := make(map[do.Channel]bool, len(b.Owners))

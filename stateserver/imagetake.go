@@ -216,7 +216,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 	im.goOnWithOpen(out)
 	// Nobody has heard what others said meanwhile to the parents and children of the objects here.
 	s.remotes.compare(&wire.LinkLost{Hosts: []do.Range{{Lo: do.Channel{Kind: do.KindObject}, Hi: do.PartitionRange(do.KindObject, math.MaxUint16).Hi}}}, out)
-	s.restorer.restore(do.Channel{}, out) // these need no AI
+	s.restorer.restore(do.Channel{}, math.MaxInt, out) // these need no AI
 }
 
 func sortedIDs[V any](m map[do.ID]V) []do.ID { return slices.SortedFunc(maps.Keys(m), do.ID.Compare) }

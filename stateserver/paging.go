@@ -345,6 +345,7 @@ func (p *paging) answered(b *wire.ZonePaged, out *wire.Outbox) {
 	}
 	if z.generated = z.generated || b.Generated; b.TooLarge {
 		p.enter(z, wire.ZoneTooLarge, out)
+		p.order(&wire.PageZone{At: z.At, Phase: wire.ZoneUnloading}, out)
 		p.release(z, out)
 		return
 	}

@@ -1,7 +1,9 @@
 package stateserver
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -248,49 +250,59 @@ func (re *restorer) expire() {
 	}
 }
 
-// hear restores the objects of an AI that is there again: it asks for what it ran.
+// hear restores the objects of an AI that is there again: it asks for what it ran. If it asks for pages, they are restored with these.
 func (re *restorer) hear(m *wire.Message, out *wire.Outbox) {
 	switch b := m.Body.(type) {
 	case *wire.WakeAI:
-		if b.Page == 0 { // or sendPage does
-			re.restore(b.AI, out)
+		if b.Page == 0 {
+			re.restore(b.AI, math.MaxInt, out)
 		}
 	case *wire.AskHeld:
 		if b.Page == 0 && len(b.DOs) == 0 {
-			re.restore(b.AI, out)
+			re.restore(b.AI, math.MaxInt, out)
 		}
 	case *wire.GetAll:
-		if img := re.pending[b.DO]; img != nil && img.Entry.AI == m.From {
-			re.restore(m.From, out)
+		if img := re.pending[b.DO]; img != nil && img.Entry.AI == m.From && re.comes(b.DO) {
+			re.load(img, out)
+		} else if img != nil && img.Entry.AI == m.From {
+			re.restore(m.From, math.MaxInt, out)
 		}
 	}
 }
 
-// restore has the objects of an AI created, or loaded if they have a row: that may be newer.
-func (re *restorer) restore(ai do.Channel, out *wire.Outbox) {
+// comes reports whether an object will be restored with a later page.
+func (re *restorer) comes(id do.ID) bool {
+	img := re.pending[id]
+	return img != nil && re.state.backlogs[img.Entry.AI] != nil
+}
+
+// restore begins to restore the next objects of an AI.
+func (re *restorer) restore(ai do.Channel, most int, out *wire.Outbox) {
 	ids := re.byAI[ai]
-	delete(re.byAI, ai)
+	if delete(re.byAI, ai); len(ids) > most {
+		ids, re.byAI[ai] = ids[:most], ids[most:]
+	}
 	for _, id := range ids {
-		img := re.pending[id]
-		if img == nil || img.Entry.AI != ai {
-			continue
+		if img := re.pending[id]; img != nil && img.Entry.AI == ai {
+			re.load(img, out)
 		}
-		re.drop(id)
-		re.loading[id] = img
-		e := &img.Entry
-		m := wire.Message{To: []do.Channel{do.ObjectChannel(id)}, From: ai}
-		if ai.IsZero() {
-			m.From = re.state.self
-		}
-		if len(img.Row) > 0 {
-			m.Body = &wire.Activate{DO: id, Class: e.Class, Location: e.Location, AI: ai, Owner: e.Owner, Fields: e.Fields}
-		} else {
-			m.Body = &wire.Create{DO: id, Class: e.Class, Location: e.Location, AI: ai, Owner: e.Owner, Fields: e.Fields}
-		}
-		_ = re.state.step(&m, out)
-		if re.state.relieve != nil && len(out.Messages) >= routeAt {
-			re.state.relieve()
-		}
+	}
+}
+
+// load has an object created, or loaded if it has a row: that may be newer.
+func (re *restorer) load(img *wire.Image, out *wire.Outbox) {
+	e := &img.Entry
+	re.drop(e.DO)
+	re.loading[e.DO] = img
+	m := wire.Message{To: []do.Channel{do.ObjectChannel(e.DO)}, From: cmp.Or(e.AI, re.state.self)}
+	if len(img.Row) > 0 {
+		m.Body = &wire.Activate{DO: e.DO, Class: e.Class, Location: e.Location, AI: e.AI, Owner: e.Owner, Fields: e.Fields}
+	} else {
+		m.Body = &wire.Create{DO: e.DO, Class: e.Class, Location: e.Location, AI: e.AI, Owner: e.Owner, Fields: e.Fields}
+	}
+	_ = re.state.step(&m, out)
+	if re.state.relieve != nil && len(out.Messages) >= routeAt {
+		re.state.relieve()
 	}
 }
 
@@ -312,12 +324,12 @@ func (re *restorer) restored(o *object) bool {
 	return true
 }
 
-// late returns the objects of an AI that are still on their way into the world.
-func (re *restorer) late(ai do.Channel) (ids []do.ID) {
-	for _, id := range sortedIDs(re.loading) {
+// late returns an object of an AI that is still on its way into the world, if there is one: the last, which is likely to come after all others.
+func (re *restorer) late(ai do.Channel) []do.ID {
+	for _, id := range slices.Backward(sortedIDs(re.loading)) {
 		if re.loading[id].Entry.AI == ai && re.state.waits.busy(id) {
-			ids = append(ids, id)
+			return []do.ID{id}
 		}
 	}
-	return ids
+	return nil
 }

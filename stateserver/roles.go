@@ -246,7 +246,7 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 	}
 	if s.waits.deadAIs.drop(b.AI.ID); b.Page == 0 {
 		s.askHeld(m, &wire.AskHeld{Owners: []do.Channel{b.AI}, AI: b.AI}, out)
-	} else if !s.sendPage(m, b.AI, b.Context, b.Page, out) || s.waitsForLate(m, b.AI) {
+	} else if !s.sendPage(m, b.AI, b.Context, b.Page, out) {
 		return
 	}
 	if r := s.mailboxes[b.AI]; r != nil {

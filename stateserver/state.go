@@ -408,7 +408,7 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 	case *wire.Failed:
 		switch b.Of {
 		case wire.TypeDBSelect:
-			s.reads.refused(b.Context)
+			return s.reads.refused(b)
 		case new(wire.TakeRole).Type():
 			s.roles.nobody(b.Context, out)
 		default:

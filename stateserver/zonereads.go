@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -19,10 +20,11 @@ type zoneReads struct {
 	*world
 	state *State // activates, unloads and erases
 
-	open      []*zoneRead
-	byContext map[uint32]*zoneRead // of the questions to the database
-	scanned   bool                 // the tombstones of earlier States have been read
-	scanAt    int64
+	open       []*zoneRead
+	byContext  map[uint32]*zoneRead // of the questions to the database
+	scanned    bool                 // the tombstones of earlier States have been read
+	scanAt     int64
+	quietUntil int64 // no read that fails is reported before
 }
 
 // zoneRead is an order that is being done. With a zero location it looks for tombstones.
@@ -158,7 +160,7 @@ func (zr *zoneReads) settled(id do.ID) bool {
 		z := s.paging.byParent[id][0]
 		return z == nil || !z.Whole
 	}
-	return s.rows.all[id] == nil && s.waits.lines[id] == nil && (s.paging.byID[id] == nil || !s.paging.byID[id].Whole)
+	return !s.restorer.comes(id) && s.rows.all[id] == nil && s.waits.lines[id] == nil && (s.paging.byID[id] == nil || !s.paging.byID[id].Whole)
 }
 
 // step lets each read go on that can, and reports whether one has ended.
@@ -213,13 +215,18 @@ func (zr *zoneReads) ask(r *zoneRead, out *wire.Outbox) {
 	r.next = nil
 }
 
-// refused ends the read of a question that has failed. Its order is repeated.
-func (zr *zoneReads) refused(context uint32) {
-	failed := zr.byContext[context]
+// refused ends the read of a question that has failed. Its order is repeated. The error is about a row that cannot be read.
+func (zr *zoneReads) refused(b *wire.Failed) error {
+	failed := zr.byContext[b.Context]
 	zr.cancel(func(r *zoneRead) bool { return r == failed })
 	if failed != nil && failed.At.IsZero() {
 		zr.scanAt = zr.now + repeatOrder
 	}
+	if failed == nil || passes(b.Code) || zr.now < zr.quietUntil {
+		return nil
+	}
+	zr.quietUntil = zr.now + int64(10*time.Second)
+	return fmt.Errorf("stateserver: zone %s is %w: %s", failed.At, errNotLoaded, b.Text)
 }
 
 // found takes a page of rows. The error is about the first one that cannot be loaded; it stays in the database.

@@ -178,7 +178,7 @@ type AskHeld struct {
 	Owners []do.Channel
 	AI     do.Channel // none if the sender is no AI
 	DOs    []do.ID    // of one State, addressed by the channel of the first; empty: all objects
-	Page   uint32     // as in WakeAI, for all objects that AI runs or owns. A StateDone comes before each page but the last
+	Page   uint32     // as in WakeAI, for all objects that AI runs or owns. StateDone names the next page, and follows the last
 }
 
 func (*AskHeld) Type() Type       { return 5013 }

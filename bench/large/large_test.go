@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"runtime/pprof"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -39,9 +40,16 @@ type Tree struct {
 	Kind uint8   `do:"required,broadcast"`
 }
 
+type Wall struct {
+	do.Object `do:"persistent"`
+	Height    int32 `do:"required,db"`
+	Lit       bool  `do:"ram"`
+}
+
 type Chunk struct {
 	do.Object
 	Blocks []byte `do:"required,broadcast"`
+	Turn   int32  `do:"ram"`
 }
 
 var (
@@ -82,7 +90,7 @@ type game struct {
 
 func (w *world) join(url string) *game {
 	classes := do.NewRegistry()
-	require.NoError(w.tb, errors.Join(classes.Class(Land{}), classes.Class(Tree{}), classes.Class(Chunk{})))
+	require.NoError(w.tb, errors.Join(classes.Class(Land{}), classes.Class(Tree{}), classes.Class(Chunk{}), classes.Class(Wall{})))
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	repo, err := ai.Connect(ctx, ai.Config{URL: url, Registry: classes, Role: "land", Grace: -1, Log: quiet, Timeout: 5 * time.Minute})
 	require.NoError(w.tb, err)
@@ -154,7 +162,13 @@ func TestALargeWorldIsHandedOverInPages(t *testing.T) {
 
 	require.NoError(t, w.Stop())
 	w.start()
-	require.Eventually(t, func() bool { return carried.Load() >= chunks*size }, time.Minute, 10*time.Millisecond)
+	changeAll := func(context.Context) error { // fails while one of them is in doubt
+		for _, c := range ai.FindAll[Chunk](next.Repository) {
+			c.Turn++
+		}
+		return nil
+	}
+	require.Eventually(t, func() bool { return carried.Load() >= chunks*size && next.DoWait(t.Context(), changeAll) == nil }, time.Minute, 10*time.Millisecond)
 	arrives("the process that has outlived its daemon", next)
 
 	next.stop()
@@ -163,6 +177,26 @@ func TestALargeWorldIsHandedOverInPages(t *testing.T) {
 	last := w.join(far.String())
 	defer last.stop()
 	arrives("the first process of a restarted server", last)
+}
+
+// Each object with a row is read again after a restart. There are more of them than the database role lets wait.
+func TestARestartedServerHasAllItsWallsAgain(t *testing.T) {
+	tier.Integration(t)
+	const walls = 70_000
+	w := start(t, 1, 512)
+	g := w.join(w.JoinURL())
+	g.fill(walls, 1000, func(int) any { return &Wall{Height: 3, Lit: true} })
+	g.stop()
+	require.NoError(t, w.Stop())
+	w.start()
+	g = w.join(w.JoinURL())
+	defer g.stop()
+	g.do(func(context.Context) error {
+		all := ai.FindAll[Wall](g.Repository)
+		require.Len(t, all, walls)
+		require.False(t, slices.ContainsFunc(all, func(w *Wall) bool { return w.Height != 3 || !w.Lit }), "with what only memory had")
+		return nil
+	})
 }
 
 func liveBytes() float64 {

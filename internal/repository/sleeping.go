@@ -218,8 +218,14 @@ func (s *State) asleep(parent do.ID, zones []do.Zone) *asleepError {
 // look has the running handler run again if some zones are not awake, whatever it returns. Ticks and the hooks of zones only see less: a
 // hook that woke its neighbors would wake the whole map.
 func (s *State) look(parent do.ID, zones []do.Zone) {
-	if a, e := s.running(), s.asleep(parent, zones); e != nil && a != nil && a.tick == nil && a.zone == nil && a.stale == nil {
+	a, e := s.running(), s.asleep(parent, zones)
+	if e == nil || a == nil || a.tick != nil || a.zone != nil {
+		return
+	}
+	if first, ok := errors.AsType[*asleepError](a.stale); a.stale == nil {
 		a.stale = fmt.Errorf("repository: %w", e)
+	} else if ok && first.parent == parent && len(first.zones)+len(e.zones) <= MostZonesAtOnce { // one wait is enough for all
+		first.zones = append(first.zones, slices.DeleteFunc(e.zones, func(z do.Zone) bool { return slices.Contains(first.zones, z) })...)
 	}
 }
 

@@ -61,7 +61,7 @@ func (l *reloads) inDoubt(heldAsked bool) (list []*reload) {
 	last := make(map[do.Partition]*reload)
 	for _, o := range l.a.Objects {
 		switch p := o.ID.Partition(); {
-		case o.Doubt == nil || !o.Doubt.LinkLost:
+		case o.Doubt == nil || !o.Doubt.LinkLost, heldAsked && o.Doubt.Brought && l.a.firstPage() != 0: // see lastPage
 		case !heldAsked || !o.Doubt.Brought || last[p] == nil:
 			r := &reload{o: o}
 			if list = append(list, r); heldAsked && o.Doubt.Brought {
@@ -135,14 +135,13 @@ type reload struct {
 	o       *repository.Object // it may have gone since
 	context uint32
 	others  []*repository.Object // that AskHeld has brought when the answer comes, if they are still there
-	pages   int                  // reloads.pages when it was sent
 }
 
 // getAll asks for all values of an object.
 func (l *reloads) getAll(o *repository.Object) (context uint32) { return l.send(&reload{o: o}) }
 
 func (l *reloads) send(r *reload) (context uint32) {
-	r.context, r.pages = l.a.Requests.Add(r), l.pages
+	r.context = l.a.Requests.Add(r)
 	l.a.send(do.ObjectChannel(r.o.ID), &wire.GetAll{Context: r.context, DO: r.o.ID})
 	return r.context
 }
@@ -167,12 +166,8 @@ func (l *reloads) brought(e *wire.Entry) *repository.Object {
 	return o
 }
 
-// askMissing asks for objects that AskHeld has not brought. While pages are still coming, it only asks for another answer behind them.
+// askMissing asks for objects that AskHeld has not brought.
 func (l *reloads) askMissing(r *reload) {
-	if len(r.others) > 0 && r.pages != l.pages {
-		l.send(&reload{o: r.o, others: r.others})
-		return
-	}
 	missing := slices.DeleteFunc(r.others, func(o *repository.Object) bool { return o.Gone || o.Doubt == nil || !o.Doubt.Brought })
 	slices.SortFunc(missing, func(a, b *repository.Object) int { return a.ID.Compare(b.ID) })
 	for _, o := range missing {
@@ -296,6 +291,17 @@ func (a *AI) firstPage() uint32 {
 		return 0
 	}
 	return wire.FirstPage
+}
+
+// lastPage is called when a State has sent all objects of some partitions.
+func (l *reloads) lastPage(partitions []do.Partition) {
+	var rest reload
+	for _, o := range l.a.Objects {
+		if o.Doubt != nil && o.Doubt.Asked == 0 && slices.Contains(partitions, o.ID.Partition()) {
+			rest.others = append(rest.others, o)
+		}
+	}
+	l.askMissing(&rest)
 }
 
 // askPage asks a State for the next page of objects.

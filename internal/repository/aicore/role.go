@@ -201,8 +201,10 @@ func (r *role) refused(b *wire.Failed) {
 func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 	if b.Next != 0 {
 		r.a.reloads.askPage(from, b.Next)
+	} else if r.a.LinksLost > 0 {
+		r.a.reloads.lastPage(b.Partitions)
 	}
-	if b.Context != r.context || len(b.Partitions) == 0 {
+	if b.Context == 0 || b.Context != r.context || len(b.Partitions) == 0 {
 		return
 	}
 	for _, p := range b.Partitions {
