@@ -46,7 +46,7 @@ func figure(v float64, digits int) string {
 func notes(x load.Result) string {
 	var list []string
 	if x.Came < 0.99 {
-		list = append(list, figure(100*x.Came, 0)+" % came")
+		list = append(list, figure(100*x.Came, 0)+" % delivered")
 	}
 	if x.Generator > 0.9 {
 		list = append(list, "generator full")

@@ -107,7 +107,7 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 		missed = a.state.Stats().Missed - missed
 		var waits []*conn
 		for _, c := range list {
-			_, seen := c.written.since[b.DO]
+			since, seen := c.written.since[b.DO]
 			switch {
 			case !seen || c.over || c.written.said[b.DO] == string(said):
 			case c.away:
@@ -115,8 +115,12 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 			case missed > 0:
 				missed--
 				c.written.heard(b.DO, string(said))
-			default:
-				a.w.problem("%s sees %s, and was not told by %s that it said %s", c.who.name, a.w.nameOf(b.DO), a.name, text(a.w.say(), said))
+			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms.
+				a.w.after(100*ms, func() {
+					if c.written.since[b.DO] == since && !c.over {
+						a.w.problem("%s sees %s, and was not told by %s that it said %s", c.who.name, a.w.nameOf(b.DO), a.name, text(a.w.say(), said))
+					}
+				})
 			}
 		}
 		for _, c := range waits {
