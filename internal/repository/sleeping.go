@@ -197,7 +197,7 @@ type asleepError struct {
 }
 
 func (e *asleepError) Error() string {
-	return fmt.Sprintf("zone %s is not awake. A handler that has waited before, or has just created the parent, calls WakeZones first",
+	return fmt.Sprintf("zone %s did not wake in time, or the handler cannot wait for it. One that has waited before, or has just created the parent, calls WakeZones first",
 		do.Location{Parent: e.parent, Zone: e.zones[0]})
 }
 

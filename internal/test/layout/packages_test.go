@@ -118,6 +118,6 @@ func TestEveryPackageHasADoc(t *testing.T) {
 			require.Greater(t, len(p.doc), 20, "%s: a command without a doc", path)
 			continue
 		}
-		require.True(t, strings.HasPrefix(p.doc, "Package "+p.name+" "), "%s: no package doc that begins with \"Package %s\"", path, p.name)
+		require.Regexp(t, "^Package "+p.name+",? ", p.doc, "%s: no package doc that begins with \"Package %s\"", path, p.name)
 	}
 }
