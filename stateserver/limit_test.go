@@ -100,3 +100,61 @@ func TestSuccessorKeepsRoom(t *testing.T) {
 	f.succeeds = true
 	require.IsType(t, &wire.Done{}, create(3))
 }
+
+// Messages of another State about one object must not free the last place in a room, which an earlier or a later move has been promised.
+func TestPromisedRoomStaysTaken(t *testing.T) {
+	schema := readSchema(t, "testdata/rooms.dc")
+	room, near, far, third := do.NewID(1, 1, 1), do.NewID(1, 1, 2), do.NewID(2, 1, 1), do.NewID(3, 1, 1)
+	inside, player := do.Location{Parent: room, Zone: 1}, schema.Class("Player").Number()
+	farState, coordinator := do.ControlOf(do.RoleStateServer, do.WellKnown(2)), do.ControlOf(do.RoleStateServer, do.WellKnown(3))
+	prepare := func(ops ...wire.Op) wire.Message {
+		return wire.Message{From: coordinator, Body: &wire.Prepare{Context: 7, Writer: tester, Bundle: wire.Bundle{DO: third, Ops: ops}}}
+	}
+	for name, c := range map[string]struct {
+		promise []wire.Message
+		release wire.Message
+	}{
+		"the withdrawal of an aborted bundle comes after the next one holds the object": {
+			[]wire.Message{
+				prepare(wire.Op{Kind: wire.OpMove, DO: third}, wire.Op{Kind: wire.OpMove, DO: near, Location: inside}),
+				{From: coordinator, Body: &wire.Probe{Asker: coordinator, Mover: near, At: room, Withdrawn: true}},
+			},
+			wire.Message{From: coordinator, Body: &wire.Decision{Context: 7, DO: third}},
+		},
+		"a bundle names an object that is already on its way": {
+			[]wire.Message{
+				{From: farState, Body: &wire.Probe{Context: 1, Asker: farState, Mover: far, At: room, Arrival: true, Leaf: true, Class: player}},
+				prepare(wire.Op{Kind: wire.OpMove, DO: near, Location: do.Location{Parent: third, Zone: 1}}, wire.Op{Kind: wire.OpMove, DO: far, Location: inside}),
+			},
+			wire.Message{From: farState, Body: &wire.Probe{Asker: farState, Mover: far, At: room, Withdrawn: true}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, err := New(Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema, NoDatabase: true})
+			require.NoError(t, err)
+			step := func(m wire.Message) (last wire.Body) {
+				var out wire.Outbox
+				m.To = []do.Channel{do.ObjectChannel(near)}
+				_ = s.Step(m, &out)
+				for _, m := range out.Messages {
+					last = m.Body
+				}
+				return last
+			}
+			create := func(id do.ID, class uint32, at do.Location) wire.Body {
+				return step(wire.Message{From: tester, Body: &wire.Create{Context: 1, DO: id, Class: class, Location: at}})
+			}
+			create(room, schema.Class("Room").Number(), do.Location{})
+			create(near, player, do.Location{})
+			require.IsType(t, &wire.Done{}, create(do.NewID(1, 1, 3), player, inside))
+			for _, m := range c.promise {
+				step(m)
+			}
+			refusal, refused := create(do.NewID(1, 1, 4), player, inside).(*wire.Failed)
+			require.True(t, refused, "the last place is promised")
+			require.Equal(t, wire.CodeFull, refusal.Code)
+			step(c.release)
+			require.IsType(t, &wire.Done{}, create(do.NewID(1, 1, 4), player, inside))
+		})
+	}
+}

@@ -229,8 +229,10 @@ func (ms *moves) expect(parent do.ID, come ...arrival) {
 		e.others, come = e.until, nil
 	}
 	for _, a := range come {
-		a.until = e.until
-		e.coming = append(e.without(a.id, now), a)
+		known := func(b arrival) bool { return b.id == a.id && b.until > now }
+		if a.until = e.until; a.class != wire.AnyClass || !slices.ContainsFunc(e.coming, known) { // only a class takes room
+			e.coming = append(e.without(a.id, now), a)
+		}
 	}
 	ms.expected[parent] = e
 	ms.state.note(parent)
@@ -373,9 +375,9 @@ func (ms *moves) withdraw(plan []planned, out *wire.Outbox) {
 	}
 }
 
-// withdrawn is the parent's side of withdraw.
+// withdrawn is the parent's side of withdraw. For an object of this State settle has done it, and the next bundle may hold it by now.
 func (ms *moves) withdrawn(p *wire.Probe) {
-	if slices.ContainsFunc(ms.expected[p.At].coming, func(a arrival) bool { return a.id == p.Mover && a.by == p.Asker }) {
+	if !ms.state.mine(p.Mover) && slices.ContainsFunc(ms.expected[p.At].coming, func(a arrival) bool { return a.id == p.Mover && a.by == p.Asker }) {
 		ms.arrived(p.At, p.Mover)
 	}
 }

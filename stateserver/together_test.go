@@ -148,6 +148,7 @@ func (p *pairs) deliver() {
 	if len(p.queues[key]) == 0 {
 		p.order = slices.Delete(p.order, i, i+1)
 	}
+	p.t.Log(key, m.Body)
 	var out wire.Outbox
 	_ = p.states[key[1]].Step(m, &out)
 	p.keep(p.states[key[1]])
