@@ -37,6 +37,7 @@ type stage struct {
 	moves   int
 	kept    []wire.Message       // by a standby
 	control bool                 // print what goes to the director
+	gathers bool                 // nothing is flushed
 	called  map[string]wire.Call // last calls to UberDOGs and AIs, by name of the caller
 }
 
@@ -59,7 +60,8 @@ type testClient struct {
 type relay struct {
 	*State
 	lose  []wire.Type
-	added []uint32 // subscriptions without an acknowledgement
+	got   []wire.Message // also those that were lost
+	added []uint32       // subscriptions without an acknowledgement
 	slow  bool
 	dead  bool
 	wills map[do.Channel]wire.Message // of sessions that fail over
@@ -70,6 +72,9 @@ func (r *relay) Step(m wire.Message, out *wire.Outbox) error {
 	if r.kept != nil && len(m.To) > 0 && m.To[0].Kind != do.KindControl && m.Stamp.Sender == 0 {
 		m.Stamp = wire.Stamp{Sender: wire.ShardSender(1, do.WellKnown(1)), Number: uint64(len(*r.kept) + 1)}
 		*r.kept = append(*r.kept, m)
+	}
+	if !m.From.IsZero() {
+		r.got = append(r.got, m)
 	}
 	if i := slices.Index(r.lose, m.Body.Type()); i >= 0 {
 		r.lose = slices.Delete(r.lose, i, i+1)
@@ -166,7 +171,7 @@ func (s *stage) run(cmd scenario.Command) (string, error) {
 
 // flush prints the output for clients.
 func (s *stage) flush() {
-	if s.agent == nil {
+	if s.agent == nil || s.gathers {
 		return
 	}
 	deliver := func(o *Out) {
@@ -178,6 +183,7 @@ func (s *stage) flush() {
 		c.frames += n
 		begin := 0
 		for _, end := range o.Ends {
+			require.Greater(s.t, end, begin, "an empty datagram")
 			s.show(c, " <~ ", o.Datagrams[begin:end])
 			begin = end
 		}
@@ -356,6 +362,9 @@ func (s *stage) do(cmd *scenario.Command) error {
 		return s.why(cmd)
 	case "stats":
 		return s.stats(cmd)
+	}
+	if verb := viewVerbs[cmd.Name]; verb != nil {
+		return verb(s, cmd)
 	}
 	if ok, err := s.client(cmd); ok {
 		return err
