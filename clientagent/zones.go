@@ -347,10 +347,10 @@ func (in *interests) settleAutos() {
 		if a.t.ended {
 			continue
 		}
-		number := a.t.autos[a.id]
+		number, had := a.t.autos[a.id]
 		h := a.t.handle(number)
-		if h != nil && h.parent != a.id {
-			h = nil // the interest was closed, and its handle is used for something else
+		if h != nil && (!had || h.parent != a.id) {
+			h = nil // it is the client's handle 0, or the interest was closed and its handle is used for something else
 		}
 		k := in.objects.known(a.t, a.id)
 		if k == nil || k.view < 0 {
