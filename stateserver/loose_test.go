@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -141,4 +142,46 @@ func TestStepsOfInputsAreNoTick(t *testing.T) {
 	require.Len(t, outputs, 2)
 	require.IsType(t, &wire.Update{}, outputs[0].Body)
 	require.IsType(t, &wire.DoneEach{}, outputs[1].Body)
+}
+
+// Without the serials of the writer, a successor would accept a datagram that a later one has overtaken.
+func TestStandbyKnowsTheSerialsOfLoneSets(t *testing.T) {
+	l := newTicking(t, 1)
+	turn := l.set("Turn", "7", true)
+	for turn.Serial = 1; turn.Serial <= 3; turn.Serial++ {
+		require.NoError(t, l.Step(wire.Message{From: writer, Body: turn}))
+		l.now += heartbeat
+		l.flush()
+		l.requireEqualStandby(t)
+	}
+}
+
+func TestLooseObjectsMayBeDeletedAtAnyTime(t *testing.T) {
+	l := newTicking(t, 2)
+	l.tick(t, "Turn", "1")
+	require.NoError(t, l.Step(wire.Message{From: ticker, Body: &wire.DeleteRAM{DO: l.ids[0]}})) // before the record with its value
+	l.flush()
+	l.requireEqualStandby(t)
+
+	p, err := l.standby.Promote(2)
+	require.NoError(t, err)
+	p.Log.Start()
+	require.NoError(t, p.Log.Step(wire.Message{From: ticker, Body: &wire.DeleteRAM{DO: l.ids[1]}})) // before its value is announced
+	require.NoError(t, p.Log.Step(wire.Message{Body: &wire.Tick{Unix: l.now + 1}}))
+	_, outputs := p.Log.Ready(l.now + 1)
+	require.False(t, slices.ContainsFunc(outputs, is[*wire.Update]))
+}
+
+func TestTicksDuringAFillReachObjectsThatTheStandbyGetsLater(t *testing.T) {
+	l := newLoggedOf(t, "testdata/inputs.dc", fillAtOnce+100)
+	l.standby = NewLogReader(standbyName, Config{Partitions: []do.Partition{1}, NoDatabase: true})
+	l.Attach(standbyName)
+	l.tick(t, "Turn", "5")
+	for l.flush(); !l.standby.Complete(); l.flush() {
+		l.now += heartbeat
+		l.BeginRound()
+		l.Settle()
+	}
+	o, _ := l.standby.State().Object(l.ids[len(l.ids)-1])
+	require.Equal(t, fields.AppendInt(nil, 5), o.Value(o.Class().FieldByName("Turn")))
 }

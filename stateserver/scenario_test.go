@@ -196,6 +196,7 @@ func (s *stage) state(cmd *scenario.Command) error {
 			return fmt.Errorf("commits=%s", n)
 		}
 	}
+	cfg.MaxParked = numberArg(cmd, "parked")
 	st, err := New(cfg)
 	if err != nil {
 		return err
