@@ -31,11 +31,11 @@ func (f *follower) follow(s *State) {
 }
 
 func (f *follower) take(r *wire.Replica) {
-	if r == nil {
-		return
-	}
 	if f.second.schema != f.first.schema {
 		f.second.learn(f.first.schema)
+	}
+	if r == nil {
+		return
 	}
 	b := wire.AppendMessage(nil, &wire.Message{To: f.first.audience(f.first.self), Body: r})
 	m, err := wire.DecodeMessage(b)

@@ -24,7 +24,7 @@ import (
 //	get avatar1 HP / getfields avatar1 HP Name / getall avatar1
 //	move avatar1 to=street/21 / where avatar1
 //	setai avatar1 ai=ai2 / setai avatar1 inherit / getai avatar1
-//	setowner avatar1 owner=client1 / getowner avatar1
+//	setowner avatar1 owner=client1 / getowner avatar1 / owneraway avatar1 away
 //	askheld avatar1 owner=client1 ai=ai1
 //	takerole ai1 again / leaverole ai1 grace=30s / restai ai1 gone / wakeai ai1
 //	delete avatar1 owned / deletedisk avatar1 / deletechildren street / deletezones street zones=20,21 / deleteai ai1 to=avatar1
@@ -76,7 +76,7 @@ var requests = map[string]wire.Body{
 	"get": &wire.GetField{}, "getfields": &wire.GetFields{}, "getall": &wire.GetAll{}, "getclass": &wire.GetClass{},
 	"move": &wire.SetLocation{}, "where": &wire.GetLocation{},
 	"setai": &wire.SetAI{}, "getai": &wire.GetAI{}, "setowner": &wire.SetOwner{}, "getowner": &wire.GetOwner{}, "askheld": &wire.AskHeld{},
-	"claim": &wire.ClaimObject{}, "passevents": &wire.PassEvents{},
+	"claim": &wire.ClaimObject{}, "passevents": &wire.PassEvents{}, "owneraway": &wire.OwnerAway{},
 	"takerole": &wire.TakeRole{}, "leaverole": &wire.LeaveRole{}, "restai": &wire.RestAI{}, "wakeai": &wire.WakeAI{},
 	"serveuberdog": &wire.ServeUberDOG{}, "unserved": &wire.Unserved{}, "call": &wire.Call{},
 	"query": &wire.GetZonesObjects{}, "ask": &wire.AskEntries{}, "children": &wire.GetChildren{},
