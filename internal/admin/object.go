@@ -100,7 +100,7 @@ func (r *Request) entry(id do.ID) (*Snapshot, error) {
 	case errors.Is(err, wire.CodeNoObject):
 		return nil, errNoObject(id)
 	case !ok:
-		return nil, fmt.Errorf("read %s: %w", id, unquoted(err))
+		return nil, fmt.Errorf("read %s: %w", id, cmp.Or(unquoted(err), errors.New("the answer is not an object")))
 	case schema.ByNumber(all.Entry.Class) == nil:
 		return nil, Errorf(http.StatusServiceUnavailable, "the class of %s is new, and this daemon does not know it yet: try again", id)
 	case isMark(schema.ByNumber(all.Entry.Class)):
