@@ -287,7 +287,7 @@ type notDoneError struct{ cause error }
 func NotDone(cause error) error { return notDoneError{cause} }
 
 func (e notDoneError) Error() string {
-	return strings.ReplaceAll(e.cause.Error(), " (outcome unknown)", "")
+	return strings.NewReplacer(" (outcome unknown)", "", "\noutcome unknown", "").Replace(e.cause.Error())
 }
 
 func (e notDoneError) Is(target error) bool {
