@@ -442,18 +442,14 @@ func (w *Write) Size() (n int) {
 	return n
 }
 
+// verbs name a write by its first op. Any other is a set.
+var verbs = map[opKind]string{OpCreate: "create", OpDelete: "delete", OpMove: "move", OpInsert: "insert", OpRemove: "remove"}
+
 func (w *Write) describe() string {
-	switch {
-	case len(w.Ops) == 0:
+	if len(w.Ops) == 0 {
 		return "reply"
-	case w.Ops[0].Kind == OpCreate:
-		return "create " + w.Ops[0].Object.String()
-	case w.Ops[0].Kind == OpInsert:
-		return "insert " + w.Ops[0].Object.String()
-	case w.Ops[0].Kind == OpRemove:
-		return "remove " + w.Ops[0].Object.String()
 	}
-	return "set " + w.Ops[0].Object.String()
+	return cmp.Or(verbs[w.Ops[0].Kind], "set") + " " + w.Ops[0].Object.String()
 }
 
 // endWrites ends the field writes of a settled op. Fields without other writes get their confirmed values.
