@@ -340,3 +340,21 @@ func TestStackOfAPanicHasOnlyTheGamesFunctions(t *testing.T) {
 	x.step(&wire.Update{DO: x.made("Flippy", Place{}).ID(), Version: do.Version{Inc: 1, N: 2}, Fields: coretest.Values(t, x.class, "Say", "hi")})
 	require.Regexp(t, `nil map, in \S+aicore\.explode \(.*, called by \S+\.OnSay \([^,]*\)$`, x.reported().Error())
 }
+
+func TestOnlyDevModeRefusesARowFromAnotherGoroutine(t *testing.T) {
+	for dev, want := range map[bool]error{true: repository.ErrOffLoop, false: repository.ErrNoHandler} {
+		x := newAITest(t, func(c *repository.Config) { c.Dev = dev })
+		x.a.OwnLoop()
+		require.Equal(t, dev, x.a.OnLoop())
+		result := make(chan error)
+		go func() { result <- x.a.RemoveRow(coretest.PetID(1), x.class, 0) }()
+		require.ErrorIs(t, <-result, want)
+	}
+}
+
+// A wait that works only when it need not wait would fail at random.
+func TestWaitOutsideOfAHandlerFailsEvenIfItIsOver(t *testing.T) {
+	x := newAITest(t)
+	var list repository.Waitlist
+	require.ErrorIs(t, list.Until(&x.a.State, t.Context(), "wait", func() bool { return true }), repository.ErrNoHandler)
+}
