@@ -150,3 +150,23 @@ func TestOpenCallsCanBeLookedUp(t *testing.T) {
 	_, _, _, ok := s.states[0].OpenCall(client, 3)
 	require.False(t, ok)
 }
+
+// Operators see which zones of a paged parent are not asleep, and whether somebody holds them.
+func TestZonesThatAreNotAsleepAreListed(t *testing.T) {
+	schema, err := do.ParseSchema([]byte(`dclass Forest /*3 paged="4s" */ { }; dclass Deer { };`))
+	require.NoError(t, err)
+	s, forest := started(t, Config{Instance: do.WellKnown(1), Partitions: []do.Partition{1}, Epoch: 1, Schema: schema}), do.NewID(1, 1, 1)
+	step(t, s, &wire.Create{DO: forest})
+	step(t, s, &wire.HoldZones{Parent: forest, Zones: []do.Zone{5}})
+	step(t, s, &wire.Create{DO: do.NewID(1, 1, 2), Class: schema.Class("Deer").Number(), Location: do.Location{Parent: forest, Zone: 6}})
+	held := map[do.Zone]bool{}
+	for z, is := range s.Zones(forest) {
+		require.Equal(t, wire.ZoneLoading, z.Phase)
+		held[z.At.Zone] = is
+	}
+	require.Equal(t, map[do.Zone]bool{5: true, 6: false}, held)
+	for z := range s.Zones(forest) {
+		require.Equal(t, forest, z.At.Parent)
+		break
+	}
+}
