@@ -23,7 +23,7 @@ func (o *Object) EachValue(m fields.Map, fn func(f *do.Field, value []byte)) {
 			// The field belongs to a newer schema.
 		case f.Kind == do.FieldMolecular:
 			if err := f.Split(it.Value(), fn); err != nil {
-				o.s.Report(err)
+				o.s.Report(fmt.Errorf("repository: update %s of %s: %w", f, o.ID, err))
 			}
 		case f.Slot >= 0:
 			fn(f, it.Value())
