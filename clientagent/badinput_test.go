@@ -38,6 +38,7 @@ type world struct {
 	street do.ID
 	npc    do.ID
 	stop   func() // ends the agent and the State
+	fails  error  // with which the agent has to end; usually nil
 }
 
 func newWorld(t *testing.T, change func(*AgentConfig)) *world {
@@ -49,13 +50,15 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 	w.stop = cancel
 	ended := make(chan error, 2)
 	go func() { ended <- runState(ctx, d, w.schema) }()
-	w.cert, err = link.DevCertificate(time.Now(), "127.0.0.1")
-	require.NoError(t, err)
-	listener, err := link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(w.cert), Web: &link.WebConfig{Plain: true}})
-	require.NoError(t, err)
-	cfg := AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9)}, Director: d, Listener: listener, Grace: 300 * time.Millisecond}
+	cfg := AgentConfig{Config: Config{Instance: do.NewID(0, 9, 9)}, Director: d, Grace: 300 * time.Millisecond}
 	if change != nil {
 		change(&cfg)
+	}
+	if cfg.Listener == nil {
+		w.cert, err = link.DevCertificate(time.Now(), "127.0.0.1")
+		require.NoError(t, err)
+		cfg.Listener, err = link.Listen(link.ListenConfig{Addr: "127.0.0.1:0", TLS: link.Serving(w.cert), Web: &link.WebConfig{Plain: true}})
+		require.NoError(t, err)
 	}
 	w.agent, err = NewAgent(cfg)
 	require.NoError(t, err)
@@ -63,8 +66,7 @@ func newWorld(t *testing.T, change func(*AgentConfig)) *world {
 	w.ai = d.Join("ai")
 	t.Cleanup(func() {
 		cancel()
-		require.NoError(t, <-ended)
-		require.NoError(t, <-ended)
+		require.ErrorIs(t, errors.Join(<-ended, <-ended), w.fails)
 		w.ai.Leave()
 		require.Zero(t, w.agent.Stats().Panics, w.agent.Stats().LastPanic)
 	})
@@ -145,6 +147,9 @@ func (w *world) dial() link.Conn {
 	}
 	if w.web {
 		dial = func() (link.Conn, error) { return link.DialWebSocket(w.t.Context(), "ws://"+addr, nil) }
+	}
+	if memory, ok := w.agent.cfg.Listener.(*link.Memory); ok {
+		dial = func() (link.Conn, error) { return memory.Dial(w.t.Context()) }
 	}
 	c, err := dial()
 	require.NoError(w.t, err)

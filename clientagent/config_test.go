@@ -29,3 +29,27 @@ func TestWrongConfigurationIsNamed(t *testing.T) {
 	require.Equal(t, 10*time.Second, s.cfg.HelloTimeout)
 	require.Equal(t, 1<<20, s.cfg.Backlog)
 }
+
+func TestInterestPolicyAsText(t *testing.T) {
+	for text, want := range map[string]InterestPolicy{"any": InterestAny, "visible": InterestVisible, "disabled": InterestDisabled, "permitted": InterestPermitted} {
+		var p InterestPolicy
+		require.NoError(t, p.UnmarshalText([]byte(text)))
+		require.Equal(t, want, p)
+		require.Equal(t, text, p.String())
+	}
+	p := InterestDisabled
+	require.EqualError(t, p.UnmarshalText([]byte("all")), `clientagent: "all" is no interest policy: any, visible, permitted or disabled`)
+	require.Equal(t, InterestDisabled, p, "a typing error opens nothing")
+	require.NoError(t, p.UnmarshalText(nil))
+	require.Equal(t, InterestAny, p)
+	require.Equal(t, "policy 9", InterestPolicy(9).String())
+}
+
+func TestConfigurationIsReadFromARecording(t *testing.T) {
+	want := Config{Instance: do.NewID(0, 1, 1), Interests: InterestPermitted, Linger: -1, Superseded: &Superseded{Differences: map[string]string{"00": "why"}}}
+	got, err := ParseConfig(want.Text())
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	_, err = ParseConfig("{")
+	require.EqualError(t, err, "clientagent: parse configuration: unexpected end of JSON input")
+}

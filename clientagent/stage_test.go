@@ -35,6 +35,7 @@ type stage struct {
 	now     time.Duration
 	returns uint64
 	moves   int
+	piece   *wire.SessionFrames  // gathers frames that arrive together
 	kept    []wire.Message       // by a standby
 	control bool                 // print what goes to the director
 	gathers bool                 // nothing is flushed
@@ -175,6 +176,7 @@ func (s *stage) flush() {
 		return
 	}
 	deliver := func(o *Out) {
+		require.False(s.t, o.Session.IsZero(), "output for no connection")
 		c := s.clientOf(o.Session)
 		if c.deaf {
 			return
@@ -366,6 +368,9 @@ func (s *stage) do(cmd *scenario.Command) error {
 	if verb := viewVerbs[cmd.Name]; verb != nil {
 		return verb(s, cmd)
 	}
+	if ok, err := s.sessionCommand(cmd); ok {
+		return err
+	}
 	if ok, err := s.client(cmd); ok {
 		return err
 	}
@@ -544,7 +549,7 @@ func (s *stage) stats(cmd *scenario.Command) error {
 			"sessions": st.Sessions, "objects": st.Objects, "places": st.Places, "gaps": st.Gaps, "repairs": st.Repairs,
 			"repeats": st.Repeats, "reused": st.AliasesReused, "panics": st.Panics, "timeouts": st.OpeningTimeouts,
 			"dropped": st.DatagramsDropped, "refused": st.Refused, "pauses": st.Pauses, "away": st.Away, "returns": st.Returns, "missed": st.Missed,
-			"left": st.Left.All, "told": st.Left.Told,
+			"left": st.Left.All, "told": st.Left.Told, "unknown": st.CallsUnknown, "unreachable": st.Unreachable,
 		}[word]
 		if !ok {
 			return fmt.Errorf("no counter %q", word)

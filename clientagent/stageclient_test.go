@@ -22,7 +22,7 @@ import (
 //	ask client1 avatar1 Buy={Item:"hat"} call=1 [timeout=500]
 //	return client1 avatar1 Confirm=yes call=1 / return client1 avatar1 call=1 fail     to a call of an owner
 //	back client1 [token=N] [frames=N] [anew [schema]]   returns on a new connection, with its N-th token, having received N frames
-//	beat client1 / aliases client1 (taken) / ping client1 / bye client1 / gone client1 / raw client1 HEX / deaf client1 / ears client1
+//	beat client1 / aliases client1 (taken) / ping client1 / bye client1 / gone client1 [goodbye] / raw client1 HEX / deaf client1 / ears client1
 func (s *stage) client(cmd *scenario.Command) (ok bool, err error) {
 	name := cmd.Word(0)
 	if !strings.HasPrefix(name, "client") {
@@ -53,7 +53,7 @@ func (s *stage) client(cmd *scenario.Command) (ok bool, err error) {
 		c.deaf = cmd.Name == "deaf"
 		return true, nil
 	case "gone":
-		s.give(&wire.SessionClosed{Session: c.id, Reason: "connection lost"})
+		s.give(&wire.SessionClosed{Session: c.id, Reason: "connection lost", Goodbye: cmd.Has("goodbye")})
 		return true, nil
 	case "back":
 		return true, s.back(c, cmd)
@@ -79,6 +79,10 @@ var clientWords = strings.Fields("interest uninterest follow beat ping bye alias
 
 // give passes an input to the agent.
 func (s *stage) give(b wire.Body) {
+	if f, ok := b.(*wire.SessionFrames); ok && s.piece != nil {
+		s.piece.Session, s.piece.Bytes = f.Session, append(s.piece.Bytes, f.Bytes...)
+		return
+	}
 	s.net.Send(wire.Message{To: []do.Channel{s.agent.self}, Body: b})
 }
 
