@@ -64,6 +64,7 @@ func (w *waitingInputs) askGame(t *session, f *wire.ClientHello) {
 	if h.to.IsZero() {
 		return
 	}
+	t.waiting.asked, t.waiting.until = s.context(), s.now+int64(s.cfg.HelloTimeout) // first, so that a client which is refused here is not welcomed
 	args := client(t, f)
 	if err := h.connect.Type.Check(args); err != nil {
 		t.eject(wire.ReasonConstraint, fmt.Sprintf("hello: %v", err))
@@ -71,7 +72,6 @@ func (w *waitingInputs) askGame(t *session, f *wire.ClientHello) {
 	}
 	t.hooked = true
 	t.mirrorPostRemoves()
-	t.waiting.asked, t.waiting.until = s.context(), s.now+int64(s.cfg.HelloTimeout)
 	s.out.SendTo(do.UberDOG(h.to), t.channel, &wire.Call{
 		Context: t.waiting.asked, Caller: t.channel, DO: h.to, Field: h.connect.Number, Args: args, Deadline: t.waiting.until,
 	})
