@@ -17,7 +17,6 @@ import (
 //	stuck client1 / unstuck client1                  its output is printed, but does not count as written
 //	unwritten client1 10                             so many bytes of it are left
 //	deny client1 avatar1 [serial=2]                  the object's State refuses a set without a context, or a latest value
-//	upgrade upgraded.dc version=3                    the database announces a schema
 //	choose agent2 / sendoff                          the two halves of give
 //	trace SchemaGet OfferHeir                        prints these messages from now on
 //	refusals                                         prints the errors of the first agent's Steps since the last time
@@ -49,11 +48,6 @@ func (s *stage) sessionCommand(cmd *scenario.Command) (ok bool, err error) {
 			_, err = fmt.Sscan(text, &b.Serial)
 		}
 		s.net.Send(wire.Message{To: []do.Channel{do.Session(c.session)}, From: do.ObjectChannel(b.DO), Body: b})
-	case "upgrade":
-		text, _ := cmd.Get("version")
-		n, err := strconv.Atoi(text)
-		s.announce(uint32(n), readSchema(s.t, "testdata/"+cmd.Word(0)))
-		return true, err
 	case "choose":
 		to := s.agents[cmd.Word(0)]
 		s.give(&wire.MoveSessions{To: to.self, Addr: to.cfg.Address, Most: 10})
