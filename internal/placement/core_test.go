@@ -10,7 +10,7 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// The simulation in internal/test/sim/fleet tests this package. This order comes up there only once in thousands of seeds.
+// In the simulation, internal/test/sim/fleet, this order comes up only once in thousands of seeds.
 func TestNewcomerClaimsOnlyWhenAllKnowIt(t *testing.T) {
 	self, leader := do.WellKnown(1), do.WellKnown(2)
 	c := New(Config{Self: self, Shards: 1, State: true})

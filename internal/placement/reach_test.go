@@ -213,3 +213,17 @@ func TestDaemonThatMayBeDeadIsNotReportedAsLost(t *testing.T) {
 	w.run(time.Minute, allBut(1))
 	require.Empty(t, w.reports[len(w.reports)-1].Lost)
 }
+
+// What is known of a daemon is forgotten when it leaves the view. If it comes back, it has to prove again that it reaches the database.
+func TestDaemonThatComesBackIsNoSuccessorAtOnce(t *testing.T) {
+	w := newTrio(t, true, false, true)
+	third := w.daemons[2]
+	w.daemons, w.cores = w.daemons[:2], w.cores[:2]
+	w.leader = 1
+	w.run(2*LostTime, allBut(0))
+	w.daemons, w.cores = append(w.daemons, third), append(w.cores, New(Config{Self: third.ID, Shards: 1, Database: true}))
+	w.run(steadyTime-TickEvery, allBut(0))
+	require.Empty(t, w.starts)
+	w.run(4*TickEvery, allBut(0))
+	require.Equal(t, []int{2}, w.starts)
+}
