@@ -169,3 +169,30 @@ func TestQueryDoesNotOvertakeAWrite(t *testing.T) {
 		require.Equal(t, 1, c.count("DBCounted context=2"))
 	})
 }
+
+func TestPageHasAHundredRowsUnlessTheAskerSaysOtherwise(t *testing.T) {
+	withRanks(t, Config{}, 0, func(t *testing.T, c *cluster, _ *large) {
+		account := c.schema.Class("Account").Number()
+		for n := range uint64(120) {
+			c.ask(&wire.DBCreate{DO: do.NewID(2, 1, n), Class: account})
+		}
+		c.heard()
+		for limit, rows := range map[uint32]int{0: 100, 110: 110} {
+			c.ask(&wire.DBList{Context: 1, Class: account, Limit: limit})
+			c.heard()
+			require.Len(t, c.batch[0].Body.(*wire.DBFound).Objects, rows)
+		}
+	})
+}
+
+// Players wait while a State reads the objects of a zone.
+func TestQueryForAPlaceDoesNotWaitForOtherQueries(t *testing.T) {
+	withRanks(t, Config{}, time.Second, func(t *testing.T, c *cluster, _ *large) {
+		c.ask(&wire.SchemaSet{Context: 1, Text: []byte("dclass Wall /*3 persistent */ {};")})
+		c.heard()
+		c.askRanks(1)
+		below := wire.DBCondition{Field: do.PlaceField, Is: wire.Prefix, Value: fields.AppendString(nil, "#1/")}
+		c.ask(&wire.DBSelect{Context: 2, Class: uint32(len(c.schema.Classes())), Where: []wire.DBCondition{below}})
+		require.Equal(t, []string{"DBFound context=2"}, c.heard())
+	})
+}

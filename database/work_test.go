@@ -147,6 +147,8 @@ func TestCodesOfOutcomes(t *testing.T) {
 	}
 	got := resultOf(OpSet, &Result{Err: fmt.Errorf("database: set #1: %w: 3, expected 2", ErrVersion)})
 	require.Equal(t, "3, expected 2", got.Text)
+	got = resultOf(OpSet, &Result{Err: fmt.Errorf("database: set #1: %w: permission denied for table Avatar", ErrDenied)})
+	require.Equal(t, "permission denied for table Avatar", got.Text)
 	require.Equal(t, wire.CodeDBError, resultOf(OpGet, &Result{Err: ErrDenied}).Code)
 	require.Equal(t, wire.CodeSchema, resultOf(OpTransact, &Result{Err: ErrSchema}).Code)
 }

@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -67,6 +68,36 @@ func schemas(t testing.TB) map[string][]do.ClassDecl {
 	return map[string][]do.ClassDecl{"clash": clash, "tavern": tavern(t), "small": small, "grown": grown, "wrong": wrong, "guild": guild}
 }
 
+// schemaTexts are more of them.
+var schemaTexts = map[string]string{
+	"empty":      "",
+	"hero":       "dclass Hero { int32 Gold db; int32 XP db; };",
+	"goldless":   "dclass Hero { //! gone;\n int32 XP db; int32 Level db; };",
+	"renamed":    `dclass Hero { int32 Coins db /*3 was="Gold" */; int32 XP db; };`,
+	"stepped":    "dclass Hero { int32 Gold db; int32 XP db; }; /*3 step 1; */",
+	"otherguild": "dclass Guild { int32 Name db; };",
+	"roster":     "dclass Hero { string(0-8) Name db unique nocase; string Guild db index; };",
+	"ladder":     "dclass Hero { string(0-8) Name db unique nocase; string Guild db index; int32 Seat = 7 db unique; };",
+}
+
+func parsed(t testing.TB, text string) *do.Schema {
+	t.Helper()
+	s, err := do.ParseSchema([]byte(text))
+	require.NoError(t, err, text)
+	return s
+}
+
+// schemaNamed returns one of schemas or schemaTexts, or nil.
+func schemaNamed(t testing.TB, name string) *do.Schema {
+	if text, ok := schemaTexts[name]; ok {
+		return parsed(t, text)
+	}
+	if decls, ok := schemas(t)[name]; ok {
+		return schemaOf(t, decls)
+	}
+	return nil
+}
+
 func schemaOf(t testing.TB, decls []do.ClassDecl) *do.Schema {
 	t.Helper()
 	s, err := do.NewSchema(decls, nil)
@@ -100,6 +131,7 @@ func newStage(t testing.TB) *stage {
 // run is one command of a scenario.
 //
 //	start workers=2 batch=3 waiting=9 schema=tavern manual   a State that knows the schema; without: none
+//	start schema=roster names=ladder replace                 the scenario has the names of another schema than grown
 //	dbcreate avatar1 class=Avatar from=ai1 Name=Flippy
 //	dbget avatar1 Name HP from=ai1
 //	dbset avatar1 from=ai1 epoch=1 row=2 Gold=8       and below it: if Gold=7 / empty Team / delete Name
@@ -107,15 +139,16 @@ func newStage(t testing.TB) *stage {
 //	dbfind Avatar Team=red limit=2 from=ai1
 //	dblist Avatar limit=2 after=avatar1 from=ai1
 //	transact trade from=ai1, and below it: part avatar1 row=2 Gold=3 / if Gold=4 / empty Team
-//	together from=state1, and below it: set avatar1 row=2 epoch=1 Gold=3 / create avatar2 class=Avatar / delete avatar3
+//	together from=state1, and below it: set avatar1 row=2 epoch=1 Gold=3 / create avatar2 class=Avatar / delete avatar3 / put / erase
 //	commit trade from=state1 epoch=1, with the same below it, or with what together has
 //	outcome trade from=ai1
 //	wait 5s   time passes
-//	schemaget from=ai1 / offer grown from=ai1 / offer raw=garbage from=ai1
+//	schemaget from=ai1 / offer grown from=ai1 [standby] / offer raw=garbage from=ai1
 //	begin     a Tick: the work that it makes is printed and taken
 //	end 3     the work of that number is run
 //	do 3      the same, but its outcome comes with end
-//	refuse 3 ReadOnly class=Avatar text=why   the same, but each of its operations has that outcome
+//	refuse 3 ReadOnly class=Avatar text=why   the same, but each of its operations has that outcome; with results=0 none has any
+//	counters / schema / replacement   what the State reports
 //	run       begin and end until there is nothing to do
 //	refusing  what is told of a database that takes no writes
 //	replica / promote   a replica stops following, and later takes the place of the database
@@ -153,6 +186,19 @@ func (s *stage) command(cmd *scenario.Command) error {
 	case "refusing":
 		c := s.state.Counters()
 		s.lines.Line(strings.TrimSpace(c.Refusing.Name() + " " + c.Reason))
+		return nil
+	case "counters":
+		c := s.state.Counters()
+		s.lines.Line(fmt.Sprintf("waiting=%d underway=%d lag=%v errors=%d %q away=%t %q",
+			c.Waiting, c.UnderWay, time.Duration(c.Lag).Round(time.Millisecond), c.Errors, c.LastError, c.Away, c.Reason))
+		return nil
+	case "schema":
+		s.lines.Line(strings.Join(strings.Fields(string(s.state.Schema().Text())), " "))
+		return nil
+	case "replacement":
+		if r := s.state.Replacement(); r != nil {
+			s.lines.Line("start over: " + r.Difference)
+		}
 		return nil
 	case "run":
 		return s.all()
@@ -193,7 +239,7 @@ func (s *stage) command(cmd *scenario.Command) error {
 	case "other":
 		record, err := s.mem.Schema(context.Background())
 		if err == nil {
-			_, err = s.mem.SetSchema(context.Background(), record.Version, schemaOf(s.t, schemas(s.t)[cmd.Word(0)]))
+			_, err = s.mem.SetSchema(context.Background(), record.Version, schemaNamed(s.t, cmd.Word(0)))
 		}
 		return err
 	}
@@ -205,7 +251,11 @@ func (s *stage) command(cmd *scenario.Command) error {
 }
 
 func (s *stage) start(cmd *scenario.Command) error {
-	cfg := Config{Partitions: 4, Manual: cmd.Has("manual")}
+	cfg := Config{Partitions: 4, Manual: cmd.Has("manual"), Replace: cmd.Has("replace")}
+	if name, ok := cmd.Get("names"); ok {
+		s.world = scenario.NewWorld(schemaNamed(s.t, name))
+		s.lines.Printer = s.world.Printer
+	}
 	for name, v := range map[string]*int{"workers": &cfg.Workers, "batch": &cfg.Batch, "waiting": &cfg.Waiting} {
 		if text, ok := cmd.Get(name); ok {
 			*v, _ = strconv.Atoi(text)
@@ -216,7 +266,7 @@ func (s *stage) start(cmd *scenario.Command) error {
 		return err
 	}
 	if name, ok := cmd.Get("schema"); ok {
-		if _, err := s.mem.SetSchema(context.Background(), 0, schemaOf(s.t, schemas(s.t)[name])); err != nil {
+		if _, err := s.mem.SetSchema(context.Background(), 0, schemaNamed(s.t, name)); err != nil {
 			return err
 		}
 		s.begin()
@@ -270,8 +320,11 @@ func (s *stage) message(cmd *scenario.Command) (m wire.Message, err error) {
 		m.Body = &wire.SchemaGet{Context: context}
 	case "offer":
 		text := []byte(cmd.Word(0))
-		if decls, ok := schemas(s.t)[cmd.Word(0)]; ok {
-			text = schemaOf(s.t, decls).Text()
+		if schema := schemaNamed(s.t, cmd.Word(0)); schema != nil {
+			text = schema.Text()
+		}
+		if cmd.Has("standby") {
+			text = append([]byte(wire.StandbyOffer), text...)
 		}
 		m.Body = &wire.SchemaSet{Context: context, Text: text}
 	case "send":
@@ -293,7 +346,7 @@ func (s *stage) number(cmd *scenario.Command, key string, otherwise uint64) uint
 }
 
 // reserved are the keys of commands that are no fields.
-var reserved = []string{"group", "from", "context", "class", "epoch", "row", "limit", "after", "by", "behind"}
+var reserved = []string{"group", "from", "context", "class", "epoch", "row", "limit", "after", "by", "behind", "unset"}
 
 func (s *stage) create(cmd *scenario.Command, context uint32, id do.ID) (wire.Body, error) {
 	name, _ := cmd.Get("class")
@@ -396,7 +449,7 @@ func (s *stage) commit(cmd *scenario.Command, context uint32, tx do.ID) (wire.Bo
 	asked, err := s.transact(cmd, context, tx)
 	require.NoError(s.t, err)
 	b.Parts = asked.Parts
-	b.Epochs = slices.Repeat([]uint32{uint32(s.number(cmd, "epoch", 0))}, len(b.Parts))
+	b.Epochs = slices.Repeat([]uint32{uint32(s.number(cmd, "epoch", 0))}, int(s.number(cmd, "epochs", uint64(len(b.Parts)))))
 	return b, nil
 }
 
@@ -407,8 +460,18 @@ func (s *stage) together(cmd *scenario.Command, context uint32) (b *wire.DBWrite
 		w := wire.DBWrite{DO: s.world.ID(sub.Word(0)), Epoch: uint32(s.number(sub, "epoch", 0)), Row: s.number(sub, "row", 0)}
 		class := s.classOf(w.DO)
 		w.Class = class.Number()
+		if name, ok := sub.Get("class"); ok {
+			if w.Class = wire.AnyClass; s.world.Schema.Class(name) != nil {
+				w.Class = s.world.Schema.Class(name).Number()
+			}
+		}
+		if name, ok := sub.Get("unset"); ok {
+			if w.Delete, err = s.numbers(class, []string{name}); err != nil {
+				return nil, err
+			}
+		}
 		w.Group = s.number(sub, "group", 0)
-		for kind := wire.DBWriteSet; kind <= wire.DBWriteDelete; kind++ {
+		for kind := wire.DBWriteSet; kind <= wire.DBWriteErase; kind++ {
 			if kind.String() == sub.Name {
 				w.Kind = kind
 			}
@@ -441,7 +504,8 @@ func (s *stage) find(cmd *scenario.Command, context uint32) (wire.Body, error) {
 	return b, err
 }
 
-// orderOf is the order of a find or list: by=Team, desc; behind=red is the value of the last object of the page before.
+// orderOf is the order of a find or list: by=Team, desc; behind=red is the value of the last object of the page before, and
+// raw=01 the same in hexadecimal. Each then=Name adds a field.
 func (s *stage) orderOf(cmd *scenario.Command, name string) ([]wire.DBOrder, error) {
 	by, ok := cmd.Get("by")
 	if !ok {
@@ -461,7 +525,15 @@ func (s *stage) orderOf(cmd *scenario.Command, name string) ([]wire.DBOrder, err
 			o.Value, err = f.Type.ParseText(text)
 		}
 	}
+	if text, ok := cmd.Get("raw"); ok {
+		o.Value, err = hex.DecodeString(text)
+	}
 	list := []wire.DBOrder{o}
+	for _, a := range cmd.Args {
+		if a.Key == "then" {
+			list = append(list, wire.DBOrder{Field: class.FieldByName(a.Value).Number})
+		}
+	}
 	if cmd.Has("twice") {
 		list = append(list, o)
 	}
@@ -552,7 +624,7 @@ func (s *stage) refuse(cmd *scenario.Command) error {
 		return err
 	}
 	n := uint32(number)
-	worked := &wire.DBWorked{Work: n, Results: make([]wire.DBResult, len(s.work[n].Ops))}
+	worked := &wire.DBWorked{Work: n, Results: make([]wire.DBResult, s.number(cmd, "results", uint64(len(s.work[n].Ops))))}
 	for i := range worked.Results {
 		r := &worked.Results[i]
 		r.Class, r.Code = wire.AnyClass, codeNamed(cmd.Word(1))
@@ -601,17 +673,17 @@ func (s *stage) all() error {
 	}
 }
 
-// query parses dbselect Avatar count rank=avatar1 by=Team, and below it: where Name ge B.
+// query parses dbselect Avatar count keyed rank=avatar1 by=Team, and below it: where Name ge B.
 func (s *stage) query(cmd *scenario.Command, context uint32) (b *wire.DBSelect, err error) {
 	rank, _ := cmd.Get("rank")
-	b = &wire.DBSelect{Context: context, Class: 99, Count: cmd.Has("count"), Rank: s.world.ID(rank)}
+	b = &wire.DBSelect{Context: context, Class: 99, Count: cmd.Has("count"), Keyed: cmd.Has("keyed"), Rank: s.world.ID(rank)}
 	class, err := s.world.Class(cmd.Word(0))
 	if err != nil {
 		return b, nil
 	}
 	b.Class = class.Number()
 	for _, sub := range cmd.Sub {
-		c := wire.DBCondition{Is: wire.Comparison(slices.Index([]string{"", "eq", "lt", "le", "gt", "ge"}, sub.Word(1)))}
+		c := wire.DBCondition{Is: wire.Comparison(slices.Index([]string{"", "eq", "lt", "le", "gt", "ge", "prefix"}, sub.Word(1)))}
 		if c.Field, c.Value, err = s.world.Value(class, scenario.Arg{Key: sub.Word(0), Value: sub.Word(2)}); err != nil {
 			return nil, err
 		}
