@@ -273,24 +273,26 @@ func checkOp(class *do.Class, op *Op) error {
 }
 
 func (b *Memory) create(class *do.Class, op *Op, r *Result) error {
-	version := uint64(1)
-	if old := b.objects[op.ID]; old != nil && (!op.Repeatable || old.class != class.Name()) {
+	old := b.objects[op.ID]
+	if old != nil && (!op.Repeatable || old.class != class.Name()) {
 		return ErrExists
-	} else if old != nil {
-		version = old.version + 1
-		_ = b.remove(old, &Op{ID: op.ID}, r) // which has no condition
 	}
 	values, err := normalAll(class, op.Fields)
 	if err != nil {
 		return err
 	}
-	row := &memoryRow{class: class.Name(), version: version, values: make(map[string][]byte)}
+	row := &memoryRow{class: class.Name(), version: 1, values: make(map[string][]byte)}
+	if old != nil {
+		row.version = old.version + 1
+		_ = b.remove(old.clone(), &Op{ID: op.ID}, new(Result)) // which has no condition, and empties the row that it gets
+	}
 	if err := b.write(class, op.ID, row, values, nil, r); err != nil {
+		b.restore(map[do.ID]*memoryRow{op.ID: old})
 		return err
 	}
 	row.fill(class)
 	b.objects[op.ID] = row
-	r.Version = version
+	r.Version = row.version
 	return nil
 }
 
@@ -305,10 +307,7 @@ func (b *Memory) set(class *do.Class, row *memoryRow, op *Op, r *Result) error {
 	if err := compare(class, row, op, r); err != nil {
 		return err
 	}
-	values, err := normalAll(class, op.Fields)
-	if err != nil {
-		return err
-	}
+	values, _ := normalAll(class, op.Fields) // checkOp has checked them
 	if err := b.write(class, op.ID, row, values, op.Unset, r); err != nil {
 		return err
 	}

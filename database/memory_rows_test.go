@@ -176,3 +176,23 @@ func TestMemoryListOfAnotherTypeNeedsAMigration(t *testing.T) {
 	const list = "blob Bag db; //! type=\"[]int8\"\n"
 	require.ErrorIs(t, newHeroes(t, list).declare(strings.Replace(list, "int8", "string", 1)), ErrDestructive)
 }
+
+func TestMemoryReplacesARowOnlyAsAWhole(t *testing.T) {
+	h := newHeroes(t, "string Name db unique; int8 Gold db;")
+	h.must(h.op(OpCreate, 1, "Name=fay Gold=1"))
+	h.must(h.op(OpCreate, 2, "Name=joe"))
+	put := func(values string) Result {
+		op := h.op(OpCreate, 1, values)
+		op.Repeatable = true
+		return h.do(op)
+	}
+	require.ErrorIs(t, put("Name=joe").Err, ErrUnique)
+	h.has(1, "Name=fay Gold=1")
+	require.ErrorIs(t, put("Gold:raw=0xa178").Err, ErrValue)
+	h.has(1, "Name=fay Gold=1")
+	require.ErrorIs(t, h.do(h.op(OpCreate, 3, "Name=fay")).Err, ErrUnique)
+
+	require.EqualValues(t, 2, put("Name=ann").Version)
+	h.has(1, "Name=ann")
+	h.must(h.op(OpCreate, 3, "Name=fay"))
+}
