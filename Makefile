@@ -2,7 +2,7 @@
 
 export GOFLAGS ?= -buildvcs=false
 
-.PHONY: build test test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants
+.PHONY: build test test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants mutation
 
 # A program carries its commit where git can tell it: otpd version and otpd bench show it.
 STAMP := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
@@ -75,6 +75,11 @@ bench-check:
 MUTANT ?=
 mutants:
 	@bash scripts/mutants.sh '$(MUTANT)'
+
+# mutation breaks COUNT random conditions, one at a time, and fails if the short tests notice fewer than 80 %. SEED picks them.
+COUNT ?= 200
+mutation:
+	go test ./internal/test/mutation -run RandomMutants -count=1 -v -timeout 0 -mutants $(COUNT) -seed $(SEED)
 
 # performance measures all that docs/performance.md shows, and rewrites its tables. It wants a machine of its own.
 performance:

@@ -15,7 +15,9 @@ linters=(format tidy typescript vet staticcheck)
 # What does not fit into the 12 minutes of make test.
 long=(csharp godot panda3d race systems deploy sim fuzz)
 
+# No test reads debug information, which is slow to compile and link. Stack traces do not need it.
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
+[[ $GOFLAGS == *-dwarf=* ]] || GOFLAGS="-gcflags=all=-dwarf=false -ldflags=-w $GOFLAGS"
 : "${FUZZTIME:=20000x}"
 : "${SEEDS:=300}" "${SEED:=1}"
 # The go command needs a place for its caches, even for a user without a home.
@@ -35,7 +37,8 @@ stage_tools() {
 	bash scripts/need.sh
 }
 
-stage_build() { go build ./...; }
+# Compiles every package. go build would also link every program, only to discard it.
+stage_build() { go list -export ./... >/dev/null; }
 
 # A release, for one processor of each system. Other systems have files of their own, which nothing else here compiles.
 stage_systems() {
@@ -124,8 +127,9 @@ packages() {
 	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
 }
 
-# All tests but the long ones: see internal/test/tier. They include the stage above.
-stage_tests() { go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
+# All tests but the long ones: see internal/test/tier. They include the stage above. The properties get the same cases each time, so
+# that a change fails here because of what it changed. The stage below gives them fresh ones.
+stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
 
 # All tests, the long ones too, with the race detector.
 stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }

@@ -44,7 +44,8 @@ func TestGameIsMadeFromTheModule(t *testing.T) {
 	home, installed := t.TempDir(), side{bin: t.TempDir()}
 	env := []string{
 		"GOPROXY=file://" + proxy + "," + line(t, "go", "env", "GOPROXY"), "GONOPROXY=none", "GOSUMDB=off", "GOWORK=off",
-		"PATH=" + installed.bin + string(os.PathListSeparator) + os.Getenv("PATH"), "GOBIN=" + installed.bin, "GOFLAGS=-buildvcs=false " + quickLink,
+		"PATH=" + installed.bin + string(os.PathListSeparator) + os.Getenv("PATH"), "GOBIN=" + installed.bin,
+		"GOFLAGS=" + os.Getenv("GOFLAGS") + " -buildvcs=false " + quickLink,
 	}
 	for _, script := range []string{string(commands[1]) + "go test", copyHello} {
 		_, err = runWith(env, home, "sh", "-ec", script)
