@@ -136,7 +136,7 @@ stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shu
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
-stage_sim() { go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns' -count=1 -v -timeout "$((1200 + SEEDS))s" ./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)); }
+stage_sim() { go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns' -count=1 -v -timeout 20m ./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)); }
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {
