@@ -192,7 +192,7 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 	}
 	switch t.state {
 	case wire.StateNew:
-		if f.kind == wire.FrameClientHeartbeat && t.seeks.ask != nil {
+		if f.kind == wire.FrameClientHeartbeat && (t.seeks.ask != nil || t.offered) { // see partFrames
 			return verdict{}
 		}
 		if f.kind != wire.FrameClientHello && f.kind != wire.FrameClientReturn {
@@ -237,7 +237,7 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 		return
 	}
 	t.state, t.schema, t.enters, t.reads = wire.StateAnonymous, string(f.Schema), f.Enters, f.Reads
-	t.welcomed = true
+	t.welcomed, t.conn.heard = true, s.now
 	s.sessions.welcomed++
 	s.waiting.askGame(t, f)
 	t.conn.send(&wire.ClientWelcome{

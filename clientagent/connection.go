@@ -278,7 +278,10 @@ func (c *connection) behind() bool {
 // hear notes that n bytes came from the client, and ejects a client that sends too many.
 func (c *connection) hear(n int) {
 	cfg, now := &c.output.cfg, c.output.now
-	if c.heard, c.overdue.unheard = now, false; n > 0 {
+	if t := c.session; t.welcomed || !t.offered { // nothing puts off the deadline of the second hello
+		c.heard = now
+	}
+	if c.overdue.unheard = false; n > 0 {
 		c.spoke()
 	}
 	c.bytesIn += uint64(n)

@@ -97,6 +97,26 @@ func TestTimeDoesNotGoBack(t *testing.T) {
 	require.Equal(t, []wire.Frame{&wire.ClientPong{T2: int64(time.Hour), T3: int64(time.Hour)}}, l.say(id, &wire.ClientPing{}))
 }
 
+// The shell reports a part of a frame as a heartbeat, and the second hello is such a frame.
+func TestSecondHelloMayArriveInParts(t *testing.T) {
+	l := newLobby(t, Config{}, "world.dc")
+	hello := &wire.ClientHello{Schema: make([]byte, sha256.Size)}
+	id, answer := l.connect(hello)
+	require.IsType(t, &wire.ClientSchema{}, answer[0])
+	require.Empty(t, l.say(id, &wire.ClientHeartbeat{}))
+	hello.Early = true
+	require.IsType(t, &wire.ClientWelcome{}, l.say(id, hello)[0])
+}
+
+func TestSecondHelloHasItsDeadline(t *testing.T) {
+	l := newLobby(t, Config{}, "world.dc")
+	id, _ := l.connect(&wire.ClientHello{Schema: make([]byte, sha256.Size)})
+	l.give(&wire.Tick{Unix: int64(time.Hour + 9*time.Second)})
+	require.Equal(t, []wire.Frame{&wire.ServerHeartbeat{Frames: 1}}, l.say(id, &wire.ClientHeartbeat{}))
+	l.give(&wire.Tick{Unix: int64(time.Hour + 11*time.Second)})
+	require.Equal(t, []wire.Frame{&wire.ClientEject{Reason: wire.ReasonHeartbeat, Text: "no Hello within 10s"}}, l.flush()[id])
+}
+
 func TestDataOfASessionIsLimited(t *testing.T) {
 	l := newLobby(t, Config{}, "world.dc")
 	id, _ := l.connect(l.hello(0))
