@@ -141,6 +141,17 @@ func TestRegistryComparesAndSets(t *testing.T) {
 	require.Equal(t, []Record{renewed}, r.serve(Request{Op: OpList, Record: &first}).Records)
 }
 
+// A registrar that is cut off counts revisions on its own, so its record may have the revision at which its successor declared it dead.
+func TestDeadNodeCannotRenew(t *testing.T) {
+	r := newLeader(t)
+	rec := r.enter(2, false)
+	rec.State, rec.By = Dead, r.k.Own().Node
+	dead := r.serve(Request{Op: OpSwap, Record: &rec, Certain: true}).Records[0]
+	rec.State, rec.By, rec.Revision = Alive, do.ID{}, dead.Revision
+	require.True(t, r.serve(Request{Op: OpSwap, Record: &rec}).Lost)
+	require.Equal(t, []Record{dead}, r.serve(Request{Op: OpList, Record: &rec}).Records)
+}
+
 // Nobody can renew a lease while there is no registrar. After two daemons have died in a row, that can be a whole lease, which an AI
 // process would hold against the last daemon.
 func TestNoLeaseRunsOutRightAfterATakeover(t *testing.T) {

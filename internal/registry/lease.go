@@ -236,7 +236,7 @@ func (k *Keeper) allows(q Request) bool {
 	switch {
 	case n == nil:
 		return q.Record.Revision == 0
-	case q.Record.Revision != n.Revision:
+	case q.Record.Revision != n.Revision, n.State == Dead && q.Record.State == Alive: // a former registrar has counted revisions, too
 		return false
 	case k.arbiter && n.Daemon && by != nil && !by.Daemon: // only daemons have the wills of sessions
 		return false
