@@ -601,7 +601,7 @@ func TestOneHandlerInsertsAndCreatesOrDeletesAndRemoves(t *testing.T) {
 
 // Handlers build, fell, load and sink at random, without waiting for each other, while cells sleep, processes die and the daemon crashes.
 func TestNoWoodIsLostOrDoubled(t *testing.T) {
-	seeds := uint64(12)
+	seeds := uint64(17) // in the last one a zone sleeps and wakes while a bundle for two shards is on its way
 	if tier.All() {
 		seeds = 300
 	}

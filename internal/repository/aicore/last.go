@@ -35,18 +35,21 @@ func (x *lastWrites) Begin(o *repository.Object) {
 }
 
 // awaitSaved waits for the answers to what was saved just before the object went. Its State keeps nothing of it, so what the database
-// cannot take now is a last write, too. Where a handler waits for the answer, that decides what to do.
+// cannot take now is a last write, too. Where a handler waits for the answer, that decides what to do. A bundle for several States is tried
+// again for a while: the last word waits for its answer, or the bundle would set values in the object's next life.
 func (x *lastWrites) awaitSaved(w *objectWrites, o *repository.Object) {
 	for _, r := range slices.Compact(slices.Clone(o.Unanswered)) {
-		if r.Run != nil || r.Waited || slices.ContainsFunc(r.Ops, func(p repository.Op) bool {
-			return p.Object != o || p.Kind != repository.OpSet && p.Kind != repository.OpUnset
-		}) {
+		sets := func(p repository.Op) bool {
+			return p.Object == o && (p.Kind == repository.OpSet || p.Kind == repository.OpUnset)
+		}
+		alone := !slices.ContainsFunc(r.Ops, func(p repository.Op) bool { return !sets(p) })
+		if alone && (r.Run != nil || r.Waited) || !alone && !slices.ContainsFunc(r.Ops, sets) {
 			continue
 		}
 		w.handlers++
 		r.Done = append(r.Done, func(err error) {
 			w.handlers--
-			if mayPass(err) && !errors.Is(err, wire.CodeLinkLost) && !errors.Is(err, wire.CodeTimeout) {
+			if alone && mayPass(err) && !errors.Is(err, wire.CodeLinkLost) && !errors.Is(err, wire.CodeTimeout) {
 				x.saveAgain(w, o, r.Ops)
 			}
 			x.sendNext(w)

@@ -85,7 +85,8 @@ func (m *mistakes) checkRowLeft(id do.ID) {
 	for _, r := range m.a.Requests.Open {
 		w, _ := r.(*repository.Write)
 		for i := 0; w != nil && i < len(w.Ops); i++ {
-			if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpDelete && o.ID == id && o.Owner.Kind != do.KindSession && slices.ContainsFunc(w.Ops, pays) {
+			if o := w.Ops[i].Object; w.Ops[i].Kind == repository.OpDelete && o.ID == id && o.Owner.Kind != do.KindSession &&
+				!o.Class.Traits().Persistent && slices.ContainsFunc(w.Ops, pays) {
 				m.a.Advise(fmt.Sprintf("a handler has deleted a %s and changed other stored objects, but its row stays and can be loaded again: "+
 					"give the class the word persistent, or call ai.Remove after Delete. To keep the row, call Unload", o.Class))
 			}
