@@ -63,10 +63,11 @@ func (s *host) Together(n int, f func(i int)) {
 
 // spawn adds a program, which begins at its first turn.
 func (w *World) spawn(ctx context.Context, name string, f func(ctx context.Context) error) {
-	p := &program{w: w, name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { return true }}
-	known := make(chan struct{})
+	known := make(chan struct{}) // the driver waits for it: a program that waits on a channel loses its turn
+	p := &program{w: w, name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { <-known; return true }}
 	go func() {
 		p.id = repository.GoroutineID()
+		w.known.Store(p.id, p)
 		close(known)
 		<-p.turn
 		p.failed = true
@@ -77,9 +78,7 @@ func (w *World) spawn(ctx context.Context, name string, f func(ctx context.Conte
 		p.err = f(ctx)
 		p.failed = false
 	}()
-	<-known
 	w.programs = append(w.programs, p)
-	w.known.Store(p.id, p)
 }
 
 // programOf returns the program of a goroutine, or nil.
