@@ -521,8 +521,8 @@ func (nearlyFull) Probe(context.Context) error { return nil }
 
 func TestFullDiskIsNotLoggedEverySecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
-		c := newCluster(t, ServerConfig{Log: slog.New(slog.NewTextHandler(&log, nil))})
+		var log logbook
+		c := newCluster(t, ServerConfig{Log: log.logger(slog.LevelInfo)})
 		c.server.backend = nearlyFull{c.mem}
 		c.run()
 		defer func() { require.NoError(t, c.end()) }()

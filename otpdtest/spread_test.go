@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,8 +44,26 @@ func (roles) Advance(d time.Duration) { time.Sleep(d); synctest.Wait() } // on t
 type flock struct {
 	world
 	game, other *ai.Repository
-	log         strings.Builder
+	log         lockedLog
 	ids         []do.ID
+}
+
+// lockedLog can be read while the game writes to it.
+type lockedLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *lockedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
 const (
@@ -192,11 +212,11 @@ func TestASpreadTickNeverStoresWhatItMayNotChange(t *testing.T) {
 			})
 		},
 		"Atomic": func(f *flock, _ *Sheep) {
-			var loop *ai.Timer
-			loop = f.each(func(ctx context.Context, s *Sheep, _ time.Duration) error {
-				f.game.Stop(loop)
+			var loop atomic.Pointer[ai.Timer]
+			loop.Store(f.each(func(ctx context.Context, s *Sheep, _ time.Duration) error {
+				f.game.Stop(loop.Load())
 				return ai.Atomic(ctx, func(context.Context) error { return shear(s) })
-			})
+			}))
 		},
 		"the scan for untracked changes": func(f *flock, _ *Sheep) {
 			f.Advance(3 * time.Second)
@@ -204,17 +224,20 @@ func TestASpreadTickNeverStoresWhatItMayNotChange(t *testing.T) {
 		},
 	} {
 		test := func(t *testing.T, f *flock) {
-			var kept *Sheep
+			var kept atomic.Pointer[Sheep]
 			f.each(func(_ context.Context, s *Sheep, _ time.Duration) error {
-				kept, s.Wool["forged"], s.Steps = s, 1, s.Steps+1
+				s.Wool["forged"], s.Steps = 1, s.Steps+1
+				kept.Store(s)
 				return nil
 			})
 			f.Advance(period)
 			require.NotContains(t, f.log.String(), "Wool", "the tick does not look")
-			next(f, kept)
+			next(f, kept.Load())
 			f.Advance(3 * period)
 			require.Equal(t, map[string]int32{"shorn": 1}, f.truth(0).Wool)
-			require.Equal(t, kept.Steps, f.truth(0).Steps)
+			var steps int32
+			f.Do(f.game, func(context.Context) error { steps = kept.Load().Steps; return nil })
+			require.Equal(t, steps, f.truth(0).Steps)
 			require.Contains(t, f.log.String(), fmt.Sprint("undid a change of Sheep.Wool of ", f.ids[0]))
 		}
 		t.Run(name, func(t *testing.T) { inProduction(t, 1, test) })
