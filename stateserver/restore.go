@@ -327,7 +327,9 @@ func (re *restorer) restored(o *object) bool {
 // late returns an object of an AI that is still on its way into the world, if there is one: the last, which is likely to come after all others.
 func (re *restorer) late(ai do.Channel) []do.ID {
 	for _, id := range slices.Backward(sortedIDs(re.loading)) {
-		if re.loading[id].Entry.AI == ai && re.state.waits.busy(id) {
+		b := re.state.waits.blockOf(id)
+		refused := b != nil && b.inactive != nil && b.served != nil && b.served.Body.Facts().DO != id // what waited behind the load has its turn
+		if re.loading[id].Entry.AI == ai && re.state.waits.busy(id) && !refused {
 			return []do.ID{id}
 		}
 	}

@@ -105,6 +105,19 @@ func TestLargeWorldIsRestoredPageByPage(t *testing.T) {
 	require.Zero(t, s.Next())
 }
 
+// The request for a page waits behind the load of a row. If that fails, the request must not wait behind it again.
+func TestPageIsAnsweredWhenARowCannotBeLoaded(t *testing.T) {
+	img := imageOf(do.NewID(1, 1, 1), wire.ImageAsleep, do.Location{})
+	img.Row = []wire.RowImage{{Row: 1}}
+	s := started(t, firstShard(t, "world.dc"), &wire.Replica{Images: []wire.Image{img}})
+	sent := step(t, s, &wire.WakeAI{Context: 1, AI: tester, Turn: 1, Page: wire.FirstPage})
+	require.Empty(t, bodiesOf[*wire.StateDone](sent))
+	get, out := bodiesOf[*wire.DBGet](sent)[0], new(wire.Outbox)
+	failed := &wire.Failed{Context: get.Context, Of: wire.TypeDBGet, DO: get.DO, Code: wire.CodeDBError}
+	require.NoError(t, s.Step(wire.Message{To: []do.Channel{s.self}, From: database, Body: failed}, out))
+	require.Len(t, bodiesOf[*wire.StateDone](out.Messages), 1)
+}
+
 // Images come in any order, and a later one replaces an earlier one. A successor has the graph that the last ones describe.
 func TestImagesMakeTheGraphInAnyOrder(t *testing.T) {
 	cfg := firstShard(t, "rooms.dc")
