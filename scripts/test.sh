@@ -131,11 +131,8 @@ packages() {
 # that a change fails here because of what it changed. The stage below gives them fresh ones.
 stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
 
-# All tests, the long ones too, with the race detector. It leaves out SQLite, which is translated from C and many times slower with it.
-stage_race() {
-	bash scripts/need.sh --long
-	OTPD_TEST_ALL=1 go_test -race -gcflags='modernc.org/...=-dwarf=false -race=false -d=checkptr=0' -shuffle=on -timeout 30m $(packages)
-}
+# All tests, the long ones too, with the race detector.
+stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
