@@ -190,6 +190,7 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 		if errors.Is(err, wire.CodeUnique) {
 			return auth.Identity{}, nameTaken()
 		}
+		s.names.giveBack(a.name) // as in OnLogin
 		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", a.displayName(), err)
 	}
 	s.counts.registered.Add(1)
@@ -242,6 +243,7 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 	}
 	a, err := s.store.byName(ctx, name)
 	if err != nil && !errors.Is(err, wire.CodeNoObject) {
+		s.names.giveBack(name) // no password was tried, and clients repeat their logins during an outage
 		return auth.Identity{}, fmt.Errorf("accounts: log in %s: %w", name, err)
 	}
 	v, err := s.check(ctx, from.session, a, c.Password)

@@ -48,6 +48,9 @@ func (m *memory) byID(_ context.Context, id do.ID) (*account, error) {
 }
 
 func (m *memory) create(ctx context.Context, a *account) error {
+	if m.away {
+		return &wire.Error{Code: wire.CodeAway}
+	}
 	if _, err := m.byName(ctx, a.name); err == nil {
 		return fmt.Errorf("repository: create stored: %w", &wire.Error{Code: wire.CodeUnique, Text: "Name"})
 	}
@@ -274,6 +277,20 @@ func TestAttemptsAreLimitedByName(t *testing.T) {
 	w.logsIn()
 	_, err = w.OnLogin(ctx, flippy)
 	require.NoError(t, err, "a success forgives")
+}
+
+func TestAttemptsDuringAnOutageDoNotCountForTheName(t *testing.T) {
+	w, ctx := newWorld(t), context.Background()
+	for _, try := range []func(context.Context, auth.Credentials) (auth.Identity, error){w.OnRegister, w.OnLogin} {
+		w.rows.away = true
+		for range 5 { // the limit is 3
+			_, err := try(ctx, flippy)
+			require.ErrorIs(t, err, wire.CodeAway)
+		}
+		w.rows.away = false
+		_, err := try(ctx, flippy)
+		require.NoError(t, err)
+	}
 }
 
 func TestSessionHasOneAccount(t *testing.T) {
