@@ -70,6 +70,8 @@ func TestStuckStandbyIsReplaced(t *testing.T) {
 	third := sharing(t, db, 1)[0]
 	protected(owner, third)
 	owner.kill()
+	// The new owner does not know of the ban, and has no other daemon to choose. No zone opens while it waits for that one.
+	third.until(func() bool { return strings.Contains(third.errs.String(), "shard 0 drops its standby") }, "it is dropped again")
 	require.Zero(t, a.audit(stuck))
 	require.EqualValues(t, 1, third.metric("otpd_failovers_total"))
 }
