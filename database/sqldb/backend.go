@@ -452,12 +452,14 @@ func (ds *Daemons) Ping(ctx context.Context, fresh bool) error {
 // RoundTrip returns how far away the server is: the fastest of the last three answers to a ping or a BEGIN, rounded down to 5 ms and at most 500
 // ms. It is 0 for SQLite.
 func (b *Backend) RoundTrip() time.Duration {
-	p, ok := b.engine.(*postgres)
-	if !ok {
-		return 0
+	if p, ok := b.engine.(*postgres); ok {
+		return min(p.roundTrip(), 500*time.Millisecond).Truncate(5 * time.Millisecond)
 	}
-	fastest := time.Duration(min(p.trips[0].Load(), p.trips[1].Load(), p.trips[2].Load()))
-	return min(fastest, 500*time.Millisecond).Truncate(5 * time.Millisecond)
+	return 0
+}
+
+func (p *postgres) roundTrip() time.Duration {
+	return time.Duration(min(p.trips[0].Load(), p.trips[1].Load(), p.trips[2].Load()))
 }
 
 // noteTrip takes the time of a statement that has just been answered, and waits for no lock and no disk.

@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"context"
 	"net"
 	"net/url"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/testpg"
@@ -87,6 +89,29 @@ func TestClusterNeedsFewRoundTrips(t *testing.T) {
 		_, err := standby.TakeOver(ctx, partitions, ShardRow{Epoch: epoch, Version: 1})
 		return err
 	})
+}
+
+// A claim that wins without hearing so keeps all other daemons from the lead, and they take themselves for cut off.
+func TestClaimIsNotSentIfConnectingHasTakenItsTime(t *testing.T) {
+	t.Parallel()
+	address := testpg.URL(t)
+	b, relay, _ := overRelay(t, address)
+	far, near := entered(t, b, 1, 1), entered(t, opened(t, address), 2, 1)
+	const roundTrip = 300 * time.Millisecond
+	relay.Set(linktest.Fault{Delay: roundTrip / 2})
+	for range 3 {
+		require.NoError(t, far.Ping(t.Context(), false))
+	}
+	far.server().pool.Reset()
+
+	ctx, cancel := context.WithTimeout(t.Context(), roundTrip*7/2) // two to connect, and the transaction needs two more
+	defer cancel()
+	_, err := far.Claim(ctx, time.Minute, false)
+	require.ErrorIs(t, err, database.ErrUnavailable)
+	require.NoError(t, far.Ping(t.Context(), false)) // by now, whatever it sent has arrived
+	term, err := near.Claim(t.Context(), time.Minute, false)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, term)
 }
 
 func TestRoundTripIsMeasuredByPingsAndTransactions(t *testing.T) {

@@ -135,9 +135,14 @@ func (p *postgres) transact(ctx context.Context, mode mode, f func(tx transactio
 // atOnce runs a whole transaction in one round trip, or two if the connection has not prepared it yet. The server never waits for this
 // process in between, so a slow link does not make it hold locks for longer. It must be safe to repeat.
 func (p *postgres) atOnce(ctx context.Context, statements ...statement) (answers [][]sqlRow, err error) {
+	began := time.Now()
 	err = p.try(ctx, func(conn *pgx.Conn) (bool, error) {
 		limit := statement{"SELECT set_config('statement_timeout', $1, true)", []any{"0"}}
 		if deadline, ok := ctx.Deadline(); ok {
+			// It would commit without an answer and lose the connection, and so would each later attempt.
+			if time.Until(deadline) < min(time.Since(began), 2*p.roundTrip()) {
+				return false, fmt.Errorf("%w: connecting has left no time for the transaction", database.ErrUnavailable)
+			}
 			limit.args[0] = fmt.Sprint(max(1, time.Until(deadline).Milliseconds()/2))
 		}
 		data, begin := conn.PgConn().CustomData(), []statement{{sql: "BEGIN ISOLATION LEVEL READ COMMITTED"}, limit}
