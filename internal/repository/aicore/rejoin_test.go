@@ -124,6 +124,26 @@ func TestCreateThatNobodyHeard(t *testing.T) {
 	require.Empty(t, x.sent())
 }
 
+// The State would say that there is no such object, and then make it: the game would have one that it takes for refused.
+func TestCreateThatIsStillQueuedIsNotAskedFor(t *testing.T) {
+	x, purse, _, far := twoShards(t)
+	x.do(func(context.Context) error { x.find(purse).Gold = 1; return nil })
+	first := x.one()
+	made := x.do(func(context.Context) error {
+		a := do.New[coretest.AvatarAI]()
+		a.World, a.Name, a.Gold = x.World, "Flippy", x.find(purse).Gold
+		return x.a.Create(a, Place{Partition: far.ID().Partition()})
+	})
+	for range 2 { // as after the answers to two other Creates
+		x.a.reloads.askAgain()
+	}
+	x.tick(1)
+	require.Empty(t, x.sent())
+	x.accept(first)
+	x.accept(x.one())
+	require.NoError(t, *made)
+}
+
 // createInTwoStates has a handler create an object in each of two States.
 func (x *aiTest) createInTwoStates() (ids []do.ID, made *error) {
 	ids = []do.ID{do.NewID(1, 1, 7), do.NewID(2, 1, 7)}

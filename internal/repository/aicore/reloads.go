@@ -101,7 +101,7 @@ func (l *reloads) ask(heldAsked bool) {
 		for i := range w.Ops {
 			if p := &w.Ops[i]; p.Kind == repository.OpCreate && !w.Settled {
 				again = true
-				if w.Slow {
+				if w.Slow && !w.Queued() { // the question must not overtake it
 					l.getAll(p.Object)
 				}
 			}
