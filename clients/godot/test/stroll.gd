@@ -12,6 +12,7 @@ func _initialize() -> void:
 	RenderingServer.render_loop_enabled = false
 	var street: Street = (load("res://street/street.tscn") as PackedScene).instantiate()
 	root.add_child(street)
+	create_timer(100).timeout.connect(_tell_state.bind(street))
 	while not street.me:
 		await process_frame
 	var me := street.me
@@ -33,6 +34,13 @@ func _initialize() -> void:
 		await create_timer(1).timeout
 		root.get_texture().get_image().save_png(file)
 	quit()
+
+
+## The test gives up after two minutes, and shows only what was printed.
+func _tell_state(street: Street) -> void:
+	printerr("stuck: ", street.status.text)
+	if street.me:
+		printerr("at %f, %f in zone %d" % [street.me.pos.x, street.me.pos.y, street.me.zone])
 
 
 func _walk(me: Game.Avatar, to: Vector2) -> void:
