@@ -23,13 +23,13 @@
 //
 //   - Handlers run one at a time, on the repository's loop. Do not use objects anywhere else.
 //   - A handler is a transaction. Assign to fields, and the changes are sent when it returns. An error undoes all of them.
-//   - A wait, such as a call, a query, Commit or Sleep, ends that transaction and starts another. Other handlers run meanwhile.
+//   - A wait, such as a call, a query, Commit or Sleep, is a save point: it ends that transaction and starts another. Other handlers run meanwhile.
 //   - A handler may run again after a conflict. Changes to Go variables are not undone: see [Again].
 //   - A handler may change its own object, and those that it creates or gets from [Find], [FindAll], [In] or [Near]. Pass any other object
 //     to [Repository.Change] first.
 //   - Stored fields are written in the background. Commit waits until they are on disk.
 //   - [Repository.Tick] is the game loop. A tick is not a transaction and cannot wait; use [Atomic] for loot and rewards.
 //
-// The complete rules, including ordering, several AIs and reconnecting, are in docs/games/handlers.md:
+// The rules are in docs/games/handlers.md, which links to ordering and the rare cases:
 // https://github.com/otpd/otpd/blob/main/docs/games/handlers.md
 package ai
