@@ -131,13 +131,8 @@ packages() {
 # that a change fails here because of what it changed. The stage below gives them fresh ones.
 stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
 
-# All tests, the long ones too, with the race detector. A few take as long as the rest of their packages, and get a run of their own.
-stage_race() {
-	local slow='^Test(Faults|FaultsOfDistance|AHundredThousandRowsGetPlaces|SumOfAMillionRows)$'
-	bash scripts/need.sh --long
-	OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m -skip "$slow" $(packages)
-	OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m -run "$slow" ./cmd/otpd ./database/sqldb
-}
+# All tests, the long ones too, with the race detector.
+stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m $(packages); }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
