@@ -87,8 +87,7 @@ func NewLoop(d Driver, s Shell) *Loop {
 // monotonic returns a clock that begins at the wall clock's time and never jumps, in unix nanoseconds.
 func monotonic() func() int64 {
 	start := time.Now()
-	unix := start.UnixNano()
-	return func() int64 { return unix + int64(time.Since(start)) }
+	return func() int64 { return start.UnixNano() + int64(time.Since(start)) }
 }
 
 // Now is the loop's clock, unix nanoseconds.

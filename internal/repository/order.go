@@ -44,6 +44,7 @@ type order struct {
 	restarts   bool  // a refusal runs the handler again. Unlike repeats, that holds after a query, too
 	expires    int64 // the deadline of the call that it is all of; 0: none
 	releasedAt int64 // when it has left the queue
+	excused    int64 // of the time since it was sent, what does not count as its age: see sweep
 	putsOff    bool  // withdrawn handlers wait for its answer
 
 	spreads   bool           // it takes a two-phase commit: it changes objects of several shards, or inserts or removes rows

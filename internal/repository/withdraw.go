@@ -45,9 +45,10 @@ type sweeper struct {
 // sweepLater is called while writes are queued.
 func (ws *writes) sweepLater() {
 	if ws.sweeper.timer == nil {
+		latest := ws.s.now + 2*int64(sweepEvery)
 		ws.sweeper.timer = ws.s.Timers.After(sweepEvery, func() {
 			ws.sweeper.timer = nil
-			if ws.sweep(); ws.queued+ws.turns.waiting > 0 {
+			if ws.sweep(max(0, ws.s.now-latest)); ws.queued+ws.turns.waiting > 0 {
 				ws.sweepLater()
 			}
 		})
@@ -57,7 +58,7 @@ func (ws *writes) sweepLater() {
 // left returns when a write that is not queued was sent.
 func (w *Write) left() int64 { return max(w.sentAt, w.releasedAt) }
 
-func (ws *writes) age(w *Write) int64 { return ws.s.now - w.left() }
+func (ws *writes) age(w *Write) int64 { return ws.s.now - w.left() - w.excused }
 
 // noteAnswer is told of each write that was applied.
 func (sw *sweeper) noteAnswer(w *Write) {
@@ -85,14 +86,16 @@ func (w *Write) usesSeveral() bool {
 	return w.usesAny(func(o *Object) bool { return o != lead })
 }
 
-// sweep withdraws the bound writes that hold up others.
-func (ws *writes) sweep() {
+// sweep withdraws the bound writes that hold up others. It is late if the clock was set forward, which must age no write.
+func (ws *writes) sweep(late int64) {
 	oldest := &ws.s.overload.oldest
 	if *oldest = 0; ws.queued+ws.turns.waiting == 0 {
 		return
 	}
 	stuck := slices.DeleteFunc(RequestsOf[*Write](&ws.s.Requests), func(w *Write) bool {
-		if w.Queued() && w.expires != 0 {
+		if !w.Queued() {
+			w.excused += min(late, ws.age(w))
+		} else if w.expires != 0 {
 			*oldest = min(cmp.Or(*oldest, ws.s.now), w.by.queuedAt)
 		}
 		return w.Settled || w.Queued() || ws.age(w) < maxHeld || !w.awaited() && !w.putsOff
@@ -135,9 +138,7 @@ func waitingFor(stuck []*Write) []*Write {
 			}
 		}
 	}
-	list = list[len(stuck):]
-	slices.SortFunc(list, func(a, b *Write) int { return cmp.Compare(a.number, b.number) })
-	return list
+	return slices.SortedFunc(slices.Values(list[len(stuck):]), func(a, b *Write) int { return cmp.Compare(a.number, b.number) })
 }
 
 // boundTo returns, for each queued write that is bound, a stuck write that it is bound to.

@@ -77,6 +77,14 @@ func TestOrderOfHandlers(t *testing.T) {
 	require.Greater(t, sum.RanAgain, 12)
 }
 
+// In this world the clock of an AI is set forward by more than a second while handlers wait for a write that was just sent.
+func TestNoHandlerGivesWayToAClock(t *testing.T) {
+	r, err := Run(257251724983, Options{})
+	require.NoError(t, err)
+	require.Positive(t, r.Counters.ClockJumps)
+	require.Positive(t, r.Counters.Relays)
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)
