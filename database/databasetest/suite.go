@@ -89,7 +89,7 @@ type suite struct {
 	open       Open
 }
 
-// limit is the time limit of every call.
+// limit is the time limit of all calls to one open database together.
 const limit = 30 * time.Second
 
 // db is an open database with a schema applied, and a test around it.

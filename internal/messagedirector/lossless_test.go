@@ -78,11 +78,27 @@ func sent(t *testing.T, n *Node) {
 	require.NoError(t, n.conn.FlushTimeout(time.Minute))
 }
 
+// keepsDigest reports whether a digest is among the packets that the only peer of a node has not acknowledged.
+func keepsDigest(n *Node) bool {
+	n.director.mu.Lock()
+	defer n.director.mu.Unlock()
+	p := n.peers[0]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.line.kept, func(b []byte) bool {
+		packet, _ := wire.DecodePacket(b)
+		batch, ok := packet.(*wire.BusBatch)
+		return ok && slices.ContainsFunc(batch.Messages, func(m wire.Message) bool { _, ok := m.Body.(*wire.Tick); return ok })
+	})
+}
+
 // Nothing comes behind the last packet that would show a hole.
 func TestLostLastPacketIsFound(t *testing.T) {
 	n1, n2, p1, p2 := pairFor(t, longLease)
 	swallow(t, n2, func() {
 		p1.Route([]wire.Message{digest(0, zone20)})
+		// While the writer encodes it, it is neither in the inbox nor on the line.
+		require.Eventually(t, func() bool { return keepsDigest(n1) }, time.Minute, time.Millisecond)
 		sent(t, n1)
 	})
 	count(t, p2, 1)
