@@ -22,7 +22,11 @@ func TestRowsGetPlacesThatACopyKeeps(t *testing.T) {
 
 func TestAHundredThousandRowsGetPlaces(t *testing.T) {
 	tier.Long(t)
-	both(t, func(t *testing.T, address string) { placeWalls(t, address, 100_000) })
+	t.Parallel()
+	both(t, func(t *testing.T, address string) {
+		t.Parallel()
+		placeWalls(t, address, 100_000)
+	})
 }
 
 // placeWalls makes n walls persistent. Each odd one is below the one before, and the others are in 100 zones of a paged parent.

@@ -79,6 +79,7 @@ func TestSum(t *testing.T) {
 // It prints how long the count takes.
 func TestSumOfAMillionRows(t *testing.T) {
 	tier.Long(t)
+	t.Parallel()
 	both(t, func(t *testing.T, address string) {
 		b, s := hoards(t, address)
 		id := "printf('00010000-0000-0000-0000-%012d', i)"
