@@ -123,16 +123,20 @@ stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
 
 # The slowest packages come first, so that the others run while those wait.
 packages() {
-	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector "$@")
+	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector ./database/sqldb)
 	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
 }
 
 # All tests but the long ones: see internal/test/tier. They include the stage above. The properties get the same cases each time, so
 # that a change fails here because of what it changed. The stage below gives them fresh ones.
-stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages ./database/sqldb); }
+stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
 
-# All tests, the long ones too, with the race detector. It makes SQLite take whole processors, so sqldb does not start beside cmd/otpd.
-stage_race() { bash scripts/need.sh --long && OTPD_TEST_ALL=1 go_test -race -shuffle=on -parallel 4 -timeout 30m $(packages); }
+# All tests, the long ones too, with the race detector. With it, one package keeps two processors busy, and more would starve its servers.
+stage_race() {
+	bash scripts/need.sh --long
+	go list -race -export ./... >/dev/null # -p would hold back the compiler, too
+	OTPD_TEST_ALL=1 go_test -race -shuffle=on -p $((($(getconf _NPROCESSORS_ONLN) + 1) / 2)) -parallel 4 -timeout 30m $(packages)
+}
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.

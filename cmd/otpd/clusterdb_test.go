@@ -138,10 +138,9 @@ func TestWorldOutlivesItsShards(t *testing.T) {
 	}
 }
 
-// The AI keeps its objects while the daemons go one after the other, each with a part of them.
+// The AI keeps its objects while the daemons go one after the other, each with a part of them. It needs the processors for itself.
 func TestManyObjectsOutliveTheirCluster(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	for _, count := range []int{1000, largeWorld} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			s := newSite(t, testpg.URL(t), 3).start(3)
