@@ -266,12 +266,10 @@ func (d *Director) fail(cause error) {
 		p.inbox.mu.Lock()
 		d.failed[p.member.name] = Repeats{slices.Clone(p.inbox.repeats.last)}
 		p.inbox.mu.Unlock()
-	}
-	d.mu.Unlock()
-	for _, p := range failed {
-		p.inbox.fail(cause)
+		p.inbox.fail(cause) // under the lock, so that no Leave returns before it
 		d.gone.merge(&p.count)
 	}
+	d.mu.Unlock()
 }
 
 // Writers counts the agents of a process that are writing the output of a tick. A game in the same process looks at it.

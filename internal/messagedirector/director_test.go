@@ -2,6 +2,7 @@ package messagedirector
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -401,4 +402,24 @@ func TestRule12NothingComesBehindThePostRemoves(t *testing.T) {
 	_, err := b.Inbox().Take(&got)
 	require.NoError(t, err)
 	require.Zero(t, number(got[len(got)-1]))
+}
+
+// The first part of a daemon that fails with its node has the agents leave. One that then finds its inbox in order ejects its players.
+func TestLeaveDuringAFailureEndsTheInbox(t *testing.T) {
+	for range 20 {
+		d := newDirector(t)
+		var all []*Participant
+		for range 500 {
+			all = append(all, d.Join("part"))
+		}
+		first, last := all[0], all[len(all)-1]
+		var batch []wire.Message
+		go d.fail(ErrCut)
+		for err := error(nil); err == nil; runtime.Gosched() {
+			_, err = first.Inbox().Take(&batch)
+		}
+		last.Leave()
+		_, err := last.Inbox().Take(&batch)
+		require.ErrorIs(t, err, ErrCut)
+	}
 }
