@@ -42,7 +42,7 @@ type Echo struct {
 type EchoUD struct{ Echo }
 
 func (*EchoUD) OnPing(int8) (int8, error) {
-	time.Sleep(time.Millisecond)
+	time.Sleep(1001 * time.Microsecond) // so that it does not end at the very moment at which the watchdog looks
 	return 0, nil
 }
 

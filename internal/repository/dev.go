@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -75,10 +76,7 @@ func (l *loopOwner) CheckLoop(verb string, id do.ID) error {
 
 // handlerStack is the stack of the running handler, or of the loop itself.
 func (l *loopOwner) handlerStack() []byte {
-	if id := l.sched.running.Load(); id != 0 {
-		return stackOf(id)
-	}
-	return stackOf(l.goroutine.Load())
+	return stackOf(cmp.Or(l.sched.running.Load(), l.goroutine.Load()))
 }
 
 // stackOf is the stack of a goroutine.
