@@ -33,7 +33,6 @@ type State struct {
 
 	draining wire.Drain // Until is 0 if the agent does not drain
 	moving   moving
-	heard    heard        // by this agent. A will has none, so an adopted session begins with it
 	seekers  []*session   // connections whose clients wait for their sessions
 	unasked  []do.Channel // sessions that were adopted or have moved here since the last sweep
 
@@ -317,6 +316,7 @@ type env struct {
 	now      int64      // Unix nanoseconds, from the last Tick
 	seq      uint64     // number of the current Step
 	stamp    wire.Stamp // of its message
+	heard    heard      // by this agent. A will has none, so an adopted session begins with it
 	out      *wire.Outbox
 	contexts uint32     // last context that was used
 	closing  []*session // sessions that were ejected or dropped in this Step

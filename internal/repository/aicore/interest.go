@@ -288,10 +288,10 @@ func (v *zoneView) notThere(parent do.ID, l *wire.Listed) {
 	}
 }
 
-// account marks an object as accounted for in all openings.
+// account marks an object as accounted for in all openings that have asked. Until then, entries may be left from an earlier subscription.
 func (v *zoneView) account(id do.ID) {
 	for _, p := range v.openings {
-		p.here[id] = true
+		p.here[id] = p.asked
 	}
 }
 

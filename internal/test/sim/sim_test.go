@@ -85,6 +85,19 @@ func TestNoHandlerGivesWayToAClock(t *testing.T) {
 	require.Positive(t, r.Counters.Relays)
 }
 
+// In these worlds an entry comes late, and the deletion that has followed it never does.
+func TestNoLateEntryOutlivesItsObject(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"an AI opens a zone again":                          620060085888,
+		"a standby repeats it for a session that has moved": 620060087267,
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := Run(seed, Options{})
+			require.NoError(t, err)
+		})
+	}
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)
