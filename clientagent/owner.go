@@ -63,11 +63,10 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 	t.conn.charged = charged
 	vs.showOwner(o.owner, e)
 	t.conn.charged = nil
-	repeated := vs.heard.passed(vs.stamp) // by a standby, or it was kept: the inbox drops what followed it, such as a deletion
-	if repeated {
+	if vs.heard.passed(vs.stamp) { // a standby repeats it, or it was kept: the inbox drops what followed it, such as a deletion
 		vs.askEntry(o)
-	}
-	if old || repeated { // what followed is not taken for new when it comes
+		vs.askOwner(o)
+	} else if old { // what followed is not taken for new when it comes
 		vs.askOwner(o)
 	}
 }

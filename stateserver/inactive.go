@@ -322,8 +322,9 @@ func (d *inactive) written(row uint64, out *wire.Outbox) {
 // refused handles the refusal of a fetch or a write.
 func (d *inactive) refused(code wire.Code, text string, out *wire.Outbox) {
 	s, b := d.state, d.block
+	restores := s.restorer.loading[b.ids[0]] != nil && code != wire.CodeDBError // a slow database must not cost the world the object
 	switch {
-	case b.until == untilLoaded && d.unsure != nil && passes(code) && s.now < d.patience: // the database role may have died with that State
+	case b.until == untilLoaded && passes(code) && (restores || d.unsure != nil && s.now < d.patience): // the database role may have died with that State
 		if code == wire.CodeTimeout {
 			d.fetch(out)
 			return

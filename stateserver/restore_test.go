@@ -118,6 +118,34 @@ func TestPageIsAnsweredWhenARowCannotBeLoaded(t *testing.T) {
 	require.Len(t, bodiesOf[*wire.StateDone](out.Messages), 1)
 }
 
+// A database that is slow, busy or away for a while costs the restored world no object.
+func TestRestoreAsksForARowAgain(t *testing.T) {
+	for _, code := range []wire.Code{wire.CodeTimeout, wire.CodeOverload, wire.CodeAway} {
+		t.Run(code.String(), func(t *testing.T) {
+			img := imageOf(do.NewID(1, 1, 1), wire.ImageAsleep, do.Location{})
+			img.Row = []wire.RowImage{{Row: 1}}
+			s := started(t, firstShard(t, "world.dc"), &wire.Replica{Images: []wire.Image{img}})
+			answer := func(b wire.Body) []wire.Message {
+				var out wire.Outbox
+				require.NoError(t, s.Step(wire.Message{To: []do.Channel{s.self}, From: database, Body: b}, &out))
+				return out.Messages
+			}
+			sent := step(t, s, &wire.WakeAI{Context: 1, AI: tester, Turn: 1, Page: wire.FirstPage})
+			for range 5 {
+				get := bodiesOf[*wire.DBGet](sent)[0]
+				sent = answer(&wire.Failed{Context: get.Context, Of: wire.TypeDBGet, DO: get.DO, Code: code})
+				sent = append(sent, step(t, s, &wire.Tick{Unix: s.now + int64(2*time.Second)})...)
+				require.Empty(t, bodiesOf[*wire.StateDone](sent))
+				require.Len(t, bodiesOf[*wire.DBGet](sent), 1)
+			}
+			get := bodiesOf[*wire.DBGet](sent)[0]
+			sent = answer(&wire.DBObject{Context: get.Context, DO: get.DO, Class: img.Entry.Class, Row: 1})
+			require.Len(t, bodiesOf[*wire.EnterAI](sent), 1)
+			require.Len(t, bodiesOf[*wire.StateDone](sent), 1)
+		})
+	}
+}
+
 // Images come in any order, and a later one replaces an earlier one. A successor has the graph that the last ones describe.
 func TestImagesMakeTheGraphInAnyOrder(t *testing.T) {
 	cfg := firstShard(t, "rooms.dc")
