@@ -404,7 +404,7 @@ func TestRule12NothingComesBehindThePostRemoves(t *testing.T) {
 	require.Zero(t, number(got[len(got)-1]))
 }
 
-// The first part of a daemon that fails with its node has the agents leave. One that then finds its inbox in order ejects its players.
+// When its node fails, a daemon makes its agents leave. An agent whose inbox has not failed by then would eject its players.
 func TestLeaveDuringAFailureEndsTheInbox(t *testing.T) {
 	for range 20 {
 		d := newDirector(t)
