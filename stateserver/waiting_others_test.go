@@ -200,10 +200,10 @@ func (c *crowd) databaseDoes(b wire.Body) {
 			c.answer(b.DO, &wire.Done{Context: b.Context, Of: b.Type(), DO: b.DO, Row: c.rows[b.DO].version})
 		}
 	case *wire.DBWriteAll:
-		var rows []uint64
+		written := &wire.DBWritten{Context: b.Context}
 		var fault do.ID
 		code, lost := c.writes(fate, func() (code wire.Code) {
-			rows, fault, code = c.writeAll(b)
+			fault, code = c.writeAll(b, written)
 			return code
 		})
 		switch {
@@ -211,7 +211,7 @@ func (c *crowd) databaseDoes(b wire.Body) {
 		case code != wire.CodeOK:
 			c.answer(b.Writes[0].DO, &wire.Failed{Context: b.Context, Of: b.Type(), DO: fault, Code: code})
 		default:
-			c.answer(b.Writes[0].DO, &wire.DBWritten{Context: b.Context, Rows: rows})
+			c.answer(b.Writes[0].DO, written)
 		}
 	case *wire.DBDelete:
 		switch {
@@ -259,21 +259,28 @@ func (c *crowd) writes(fate string, do func() wire.Code) (code wire.Code, lost b
 	return do(), fate == "answer lost"
 }
 
-// writeAll writes all rows of a group or none.
-func (c *crowd) writeAll(b *wire.DBWriteAll) (rows []uint64, fault do.ID, code wire.Code) {
+// writeAll writes all rows of a group or none. Like the database role, it leaves out a unique value that is taken, and writes the rest.
+func (c *crowd) writeAll(b *wire.DBWriteAll, written *wire.DBWritten) (fault do.ID, code wire.Code) {
+	handle := c.schema.Class("Avatar").FieldByName("Handle").Number
 	before := make(map[do.ID]*plainRow, len(b.Writes))
 	for i := range b.Writes {
 		w := &b.Writes[i]
 		if r := c.rows[w.DO]; r != nil {
 			before[w.DO] = &plainRow{r.version, maps.Clone(r.fields)}
 		}
-		if code = c.write(&wire.DBSet{DO: w.DO, Row: w.Row, Fields: w.Fields, Delete: w.Delete}); code != wire.CodeOK {
-			maps.Copy(c.rows, before)
-			return nil, w.DO, code
+		set := &wire.DBSet{DO: w.DO, Row: w.Row, Fields: w.Fields, Delete: w.Delete}
+		if code = c.write(set); code == wire.CodeUnique {
+			written.Lost = append(written.Lost, wire.DBLost{DO: w.DO, Fields: []fields.Number{handle}, Code: code})
+			set.Fields = set.Fields.Filter(func(n fields.Number) bool { return n != handle })
+			code = c.write(set)
 		}
-		rows = append(rows, c.rows[w.DO].version)
+		if code != wire.CodeOK {
+			maps.Copy(c.rows, before)
+			return w.DO, code
+		}
+		written.Rows = append(written.Rows, c.rows[w.DO].version)
 	}
-	return rows, do.ID{}, wire.CodeOK
+	return do.ID{}, wire.CodeOK
 }
 
 // write is one write of the database.
