@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
@@ -243,9 +244,32 @@ func TestCopyKnowsAllOwnTables(t *testing.T) {
 	require.Equal(t, len(worldTables)+len(serverTables), found)
 }
 
-// A million objects are two million rows. The test is not parallel, because it measures the memory of the process.
+// inOwnProcess runs the test in a new process, beside the other tests and within their time limit. It reports whether this is that process.
+func inOwnProcess(t *testing.T) bool {
+	if os.Getenv("OTPD_TEST_ALONE") == t.Name() {
+		return true
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	if deadline, ok := t.Deadline(); ok {
+		cmd.Args = append(cmd.Args, "-test.timeout="+time.Until(deadline).String())
+	}
+	var out strings.Builder
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "OTPD_TEST_ALONE="+t.Name()), &out, &out
+	require.NoError(t, cmd.Start())
+	t.Parallel()
+	err := cmd.Wait()
+	t.Log(out.String())
+	require.NoError(t, err)
+	require.Contains(t, out.String(), "--- PASS: "+t.Name())
+	return false
+}
+
+// A million objects are two million rows. The test has its own process, because it measures the memory of that.
 func TestCopyOfAMillionObjectsNeedsLittleMemory(t *testing.T) {
 	tier.Long(t)
+	if !inOwnProcess(t) {
+		return
+	}
 	const objects = 1_000_000
 	from := populated(t, objects)
 	for _, to := range []string{newPostgres(t), newSQLite(t)} {
