@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/otpd/otpd/ai"
@@ -193,8 +194,8 @@ func TestARestartedServerHasAllItsWallsAgain(t *testing.T) {
 	defer g.stop()
 	g.do(func(context.Context) error {
 		all := ai.FindAll[Wall](g.Repository)
-		require.Len(t, all, walls)
-		require.False(t, slices.ContainsFunc(all, func(w *Wall) bool { return w.Height != 3 || !w.Lit }), "with what only memory had")
+		assert.Equal(t, walls, len(all)) // require would end the goroutine of the loop
+		assert.False(t, slices.ContainsFunc(all, func(w *Wall) bool { return w.Height != 3 || !w.Lit }), "with what only memory had")
 		return nil
 	})
 }
