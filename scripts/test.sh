@@ -82,22 +82,19 @@ stage_deploy() { go -C internal/test/deploycheck run . && bash scripts/alerts.sh
 # The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
 # The pages of the console and of examples/sandbox, and the C# client's .jslib, are checked with the same tools.
 stage_typescript() {
-	local out
 	out=$(mktemp -d)
+	trap 'rm -rf "$out"' EXIT
 	cp -r clients/typescript/{src,test,*.json} "$out"
 	cp clients/csharp/package/Runtime/Otpd.jslib "$out/test/jslib.js" # the linter goes by the extension
 	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint) ||
 		! bash scripts/console.sh "$out/node_modules" ||
 		! (PATH=$out/node_modules/.bin:$PATH && tsc --project examples/sandbox && oxlint --deny-warnings examples/sandbox); then
-		rm -rf "$out"
 		return 1
 	fi
 	if ! diff -r "$out/dist" clients/typescript/dist; then
 		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
-		rm -rf "$out"
 		return 1
 	fi
-	rm -rf "$out"
 }
 
 # The example for Panda3D, and Panda3D's own reader of .dc files.
@@ -186,12 +183,21 @@ fi
 
 run tools build
 lint_log=$(mktemp)
-trap 'rm -f "$lint_log"' EXIT
-nice -n 19 bash "$0" "${linters[@]}" >"$lint_log" 2>&1 &
+set -m # gives the linters a process group, by which they are ended
+nice -n 19 bash "$0" "${linters[@]}" </dev/null >"$lint_log" 2>&1 &
+set +m
+linting=$!
+stop_linters() { kill -- -$linting 2>/dev/null || true; }
+trap 'stop_linters; rm -f "$lint_log"' EXIT
 failed=0
 run tests || failed=1
-wait $! || failed=1
-cat "$lint_log"
+# On a busy machine the lowest priority gets almost no time, and only root can raise it. So those that have not passed yet start again.
+stop_linters
+wait $linting 2>/dev/null || true
+trap 'rm -f "$lint_log"' EXIT # the id of their group is free again
+for stage in "${linters[@]}"; do
+	grep -E "^    $stage: [0-9]+ s\$" "$lint_log" || run "$stage" || failed=1
+done
 if [ $failed = 1 ]; then
 	echo "==> FAILED, after $SECONDS s" >&2
 	exit 1
