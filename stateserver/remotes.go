@@ -71,13 +71,17 @@ func (rm *remotes) parentCreated(b *wire.WakeChildren, out *wire.Outbox) {
 		return
 	}
 	for _, c := range f.children() {
-		// Only the acknowledgment of this message may count. After an earlier one the child could enter, and be deleted by its
-		// parent, before the parent lists it for the second time.
-		if !c.entered {
-			rm.published(c) // nobody sees it yet
-			c.arrived = c.n
-		}
+		rm.ignoreEarlierAcks(c)
 		out.SendTo(do.ObjectChannel(b.Parent), c.channel(), c.changing(c.location(), do.Location{}))
+	}
+}
+
+// ignoreEarlierAcks is called before a child is announced to its parent again. After an earlier acknowledgment it could enter below a
+// parent that is gone by now, or enter and be deleted by its parent before the parent lists it for the second time.
+func (rm *remotes) ignoreEarlierAcks(c *object) {
+	if !c.entered {
+		rm.published(c) // nobody sees it yet
+		c.arrived = c.n
 	}
 }
 

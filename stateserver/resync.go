@@ -35,17 +35,14 @@ func (s *State) ownerChanged(b *wire.LinkLost, out *wire.Outbox) {
 func (rm *remotes) compare(b *wire.LinkLost, out *wire.Outbox) {
 	rm.askAwaiting(b, out)
 	var foreign, own []*family
-	for id, f := range rm.families {
-		switch {
+	for _, id := range sortedIDs(rm.families) {
+		switch f := rm.families[id]; {
 		case f.foreign && b.Holds(id):
 			foreign = append(foreign, f)
 		case f.away > 0:
 			own = append(own, f)
 		}
 	}
-	byID := func(a, b *family) int { return a.id.Compare(b.id) }
-	slices.SortFunc(foreign, byID)
-	slices.SortFunc(own, byID)
 	if b.Dead {
 		rm.stateDied(b, foreign, own, out)
 		return
@@ -87,13 +84,11 @@ func (rm *remotes) stateDied(b *wire.LinkLost, foreign, own []*family, out *wire
 
 // reportChildren tells a parent in another State which children it has here.
 func (rm *remotes) reportChildren(f *family, out *wire.Outbox) {
-	all := f.children()
-	for chunk := range slices.Chunk(all, chunkListed) {
+	for chunk := range slices.Chunk(f.children(), chunkListed) {
 		say := &wire.ChildrenHere{Parent: f.id, Children: make([]wire.Child, len(chunk))}
 		for i, o := range chunk {
-			say.Children[i] = wire.Child{
-				DO: o.id, Class: o.class.number, Zone: o.place.loc.Zone, Version: o.version(), Entered: o.entered,
-			}
+			rm.ignoreEarlierAcks(o)
+			say.Children[i] = wire.Child{DO: o.id, Class: o.class.number, Zone: o.place.loc.Zone, Version: o.version(), Entered: o.entered}
 		}
 		out.SendTo(do.ObjectChannel(f.id), rm.self, say)
 	}
