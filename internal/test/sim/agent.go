@@ -113,14 +113,17 @@ func (c *player) leaveSession() {
 
 // frames records the frames in b.
 func (t *trace) frames(note, from, to string, b []byte) {
-	for len(b) > 0 {
-		f, n, err := wire.NextFrame(b)
-		if err != nil {
-			return
-		}
+	for _, f := range framesOf(b) {
 		t.recordFrame(note, from, to, f)
-		b = b[n:]
 	}
+}
+
+// framesOf returns the frames in b, up to the first that is short or bad.
+func framesOf(b []byte) (all []wire.Frame) {
+	for f, n, err := wire.NextFrame(b); err == nil; f, n, err = wire.NextFrame(b) {
+		all, b = append(all, f), b[n:]
+	}
+	return all
 }
 
 // heardOf is where things are as one agent last heard it. What a DONE says holds by that at least.

@@ -182,6 +182,11 @@ func (l *line) send(stream []byte, datagrams [][]byte) {
 		l.w.at(l.up.last, func() { l.post(l.up.arrives(l.w, stream), false) })
 	}
 	for _, d := range datagrams {
+		for _, f := range framesOf(d) {
+			if set, ok := f.(*wire.ClientSetLatest); ok {
+				l.conn.view.writes(set.Ref, fields.MapOf(fields.Pair{Number: set.Field, Value: set.Value}))
+			}
+		}
 		if !l.w.opts.Calm && l.w.chance(lossy) {
 			l.w.count.DatagramsLost++
 			continue

@@ -89,12 +89,7 @@ func (v *view) aliasOf(id do.ID) uint32 {
 // asked notes the requests in what the client wrote.
 func (v *view) asked(b []byte) {
 	w := v.c.w
-	for len(b) > 0 {
-		f, n, err := wire.NextFrame(b)
-		if err != nil {
-			return
-		}
-		b = b[n:]
+	for _, f := range framesOf(b) {
 		w.recordFrame("", v.c.who.name, v.c.agent.name, f)
 		if v.again(f) {
 			continue
@@ -166,17 +161,12 @@ func (v *view) writes(ref wire.Ref, m fields.Map) {
 // datagram notes what one is about.
 func (v *view) datagram(b []byte) {
 	v.touched = v.touched[:0]
-	for len(b) > 0 {
-		f, n, err := wire.NextFrame(b)
-		if err != nil {
-			return
-		}
+	for _, f := range framesOf(b) {
 		for _, x := range v.c.w.latestOf(f) {
 			if a := v.aliases[x.Alias]; a != nil {
 				v.touched = append(v.touched, a.id)
 			}
 		}
-		b = b[n:]
 	}
 }
 
