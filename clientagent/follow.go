@@ -169,17 +169,15 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 	see := func(r *zoneRules, l do.Location, certain, granted, placed bool) {
 		from := len(locs)
 		locs = r.sees(locs, l)
+		drop := func(unseen func(do.Location) bool) { locs = locs[:from+len(slices.DeleteFunc(locs[from:], unseen))] }
 		if !granted && in.limits(h) {
-			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return !t.isPermitted(r, x) })
-			locs = locs[:from+len(rest)]
+			drop(func(x do.Location) bool { return !t.isPermitted(r, x) })
 		}
 		if !(granted && placed) && in.schema.mayBePrivate(r) {
-			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return !t.admitted(r, x.Zone) })
-			locs = locs[:from+len(rest)]
+			drop(func(x do.Location) bool { return !t.admitted(r, x.Zone) })
 		}
 		if !certain || !r.sure() {
-			rest := slices.DeleteFunc(locs[from:], func(x do.Location) bool { return (!certain || x != l) && !among(f.locs, x) })
-			locs = locs[:from+len(rest)]
+			drop(func(x do.Location) bool { return (!certain || x != l) && !among(f.locs, x) })
 		}
 	}
 	if l := o.location; !l.IsZero() {

@@ -111,7 +111,8 @@ func (vs *views) showAll(p *place, e *wire.Entry) {
 	}
 	vs.objects.learn(o, e)
 	for _, w := range p.watches {
-		if !w.session.ahead(e) {
+		// A repair may make up for the session's own opening. Then no newer entry follows one that the session has had.
+		if !w.session.ahead(e) || vs.repairing && e.Version == w.session.versions[e.DO] {
 			vs.addViewer(w.session, o, e, false)
 		}
 	}

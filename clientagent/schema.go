@@ -68,6 +68,9 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	}
 	s.schema.private = schema.Traits().Private
 	s.schema.zoned = s.schema.private || schema.Marks().Any(fields.Grid|fields.Edges|fields.Open)
+	for _, r := range s.zones.all() {
+		s.zones.ask(r) // the last answer was read with the schema before, which may have lacked its class or its grid
+	}
 	for _, o := range s.objects.sorted() {
 		if o.class == nil || schema.ByNumber(o.number).Marks().Has(fields.Watch) {
 			s.views.askOwner(o) // it was sent no updates, or none of a new watch field
