@@ -250,7 +250,7 @@ func (v *written) complete(context uint32, a *added) {
 	if v.astray(a.at) {
 		return
 	}
-	before := max(a.at, w.told.heardUpTo()+heard) - arriving // while a shard has no owner, its last entries are not on their way
+	before := max(a.at, w.told.heardUpTo()+heard) - arriving // while a shard has no owner, its last words are not on their way
 	if above := w.told.at(w.told.at(a.follow.id).Parent); a.follow.outer > 0 && !above.IsZero() {
 		w.count.OuterOpened++
 	}
@@ -260,7 +260,7 @@ func (v *written) complete(context uint32, a *added) {
 			continue
 		}
 		covered, moved := a.covers(w, p.at)
-		if covered && moved < w.now-arriving || !a.follow.id.IsZero() && sees(&v.c.agent.heard, a.follow.id, a.follow.outer, p.at) {
+		if covered && moved < before || !a.follow.id.IsZero() && sees(&v.c.agent.heard, a.follow.id, a.follow.outer, p.at) {
 			w.problem("%s is told that interest %d is open, and does not see %s", v.c.who.name, context, w.nameOf(id))
 		}
 	}
