@@ -208,7 +208,8 @@ func (v *written) opened(f *wire.ClientInterestOpened) {
 	if v.astray(w.now) {
 		return
 	}
-	said := slices.ContainsFunc(w.told.lately(f.Parent), func(l land) bool { return slices.Equal(l.inside, f.Zones) })
+	lands := w.told.since(f.Parent, w.told.heardUpTo()+heard-late) // a promoted standby repeats what a new agent has not had
+	said := slices.ContainsFunc(lands, func(l land) bool { return slices.Equal(l.inside, f.Zones) })
 	if !said || !v.seen[f.Parent] && !v.owned[f.Parent] {
 		w.problem("%s has zones %v below %s opened, which does not say so, or is not in its view", v.c.who.name, f.Zones, w.nameOf(f.Parent))
 	}
