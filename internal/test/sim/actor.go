@@ -139,7 +139,7 @@ func (w *world) startAI(i int) {
 		return
 	}
 	a := &process{actor: actor{w: w, place: i, sight: newSight()}, instance: do.NewID(0, w.now/ms, w.rand.Uint64())}
-	a.process, a.openings.a = a, a
+	a.process, a.openings.a, a.passed = a, a, map[string]int{}
 	a.name = w.name(a.instance, fmt.Sprint("ai", i+1, "."))
 	cfg := a.config(do.SideAI)
 	if w.chance(30) {

@@ -37,15 +37,10 @@ func (a *actor) hearsSay(id do.ID, said string) {
 // isPassed notes an event that an avatar's former AI has passed on. It may come after later ones, and the AI may have heard it as a
 // viewer before.
 func (a *process) isPassed(b *wire.SendFields) {
-	said, ok := b.Fields.Get(a.w.say().Number)
-	if !ok || isUberDOG(b.DO) {
-		return
+	if said, ok := b.Fields.Get(a.w.say().Number); ok && !isUberDOG(b.DO) {
+		a.passed[string(said)]++
+		a.w.count.EventsPassed++
 	}
-	if a.passed == nil {
-		a.passed = map[string]int{}
-	}
-	a.passed[string(said)]++
-	a.w.count.EventsPassed++
 }
 
 func (x *avatarCL) OnSay(_ context.Context, said string) error {
@@ -68,11 +63,9 @@ func (w *world) saidTo(m wire.Message, b *wire.Update) {
 	}
 	for _, a := range w.agents {
 		for _, c := range w.clients {
-			if c.conn == nil || c.conn.agent != a || m.From == do.Session(c.conn.session) || a.gone {
+			// A tied object may be out of view, and its owner is not told so (rules 103, 120).
+			if c.conn == nil || c.conn.agent != a || m.From == do.Session(c.conn.session) || a.gone || w.tied[tie{do.Session(c.conn.session), b.DO}] {
 				continue
-			}
-			if w.tied[tie{do.Session(c.conn.session), b.DO}] {
-				continue // it may be out of view, and its owner is not told so (rules 103, 120)
 			}
 			v := &c.conn.written
 			if since, seen := v.since[b.DO]; seen && since < w.now-arriving && !a.astray(w.now) {
@@ -115,9 +108,9 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 			case missed > 0:
 				missed--
 				c.written.heard(b.DO, string(said))
-			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms.
+			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms, unless the agent dies.
 				a.w.after(100*ms, func() {
-					if c.written.since[b.DO] == since && !c.over {
+					if c.written.since[b.DO] == since && !c.over && !a.gone {
 						a.w.problem("%s sees %s, and was not told by %s that it said %s", c.who.name, a.w.nameOf(b.DO), a.name, text(a.w.say(), said))
 					}
 				})

@@ -70,10 +70,8 @@ func (c *player) open(a *agent) *line {
 
 // write carries what the agent wrote.
 func (l *line) write(o *clientagent.Out) {
-	if o.GoesOn {
-		if c := l.agent.conns[o.Of]; c != nil {
-			c.away = true
-		}
+	if c := l.agent.conns[o.Of]; o.GoesOn && c != nil {
+		c.away = true
 	}
 	if len(o.Stream) > 0 {
 		l.conn.written.stream(l, o.Stream)

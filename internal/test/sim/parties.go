@@ -58,6 +58,19 @@ func partyOf(o stateserver.Scanned) []byte {
 	return valueOf(o.Fields, f)
 }
 
+// planIn is the id of an avatar, and the encoded values of its plan and its party.
+type planIn [3]string
+
+// notePlan notes the party in which an avatar has its plan. If two AIs write at once, each may win one field, and the plan names another party.
+func (t *tellings) notePlan(id do.ID) {
+	told := func(name string) []string {
+		return t.list[slot{id, int(t.w.schema.Class("Avatar").FieldByName(name).Number)}]
+	}
+	if plans, parties := told("Plan"), told("Party"); len(plans) > 0 && len(parties) > 0 {
+		t.plans[planIn{string(id[:]), plans[len(plans)-1], parties[len(parties)-1]}] = true
+	}
+}
+
 // sawPlan checks that a client was ever in the party whose plan it sees.
 func (a *actor) sawPlan(v *repository.ObjectView, f *do.Field, value []byte) {
 	plan, _, _ := fields.ReadString(value)
@@ -68,7 +81,9 @@ func (a *actor) sawPlan(v *repository.ObjectView, f *do.Field, value []byte) {
 		return
 	}
 	for id := range owned { // only whether there is one counts, and not which
-		if slices.ContainsFunc(a.w.tellings.list[slot{id, int(party.Number)}], func(told string) bool { return party.Type.Text([]byte(told)) == number }) {
+		if slices.ContainsFunc(a.w.tellings.list[slot{id, int(party.Number)}], func(told string) bool {
+			return party.Type.Text([]byte(told)) == number || a.w.tellings.plans[planIn{string(v.ID[:]), string(value), told}]
+		}) {
 			a.w.count.Plans++
 			return
 		}

@@ -98,6 +98,20 @@ func TestNoLateEntryOutlivesItsObject(t *testing.T) {
 	}
 }
 
+// These worlds are right, in ways that few others are.
+func TestRareWorlds(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"two AIs write a party and a plan at once":                558229002255,
+		"an agent dies before it has written a leave":             558229002758,
+		"a queued set uses an alias that has left and comes back": 558229015038,
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := Run(seed, Options{})
+			require.NoError(t, err)
+		})
+	}
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)

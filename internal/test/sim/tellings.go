@@ -23,6 +23,7 @@ type tellings struct {
 	class map[do.ID]*do.Class
 	list  map[slot][]string             // in the order of telling; not again what was told last
 	owned map[do.Channel]map[do.ID]bool // what somebody was ever told to own
+	plans map[planIn]bool               // see notePlan
 }
 
 // slot is a field of an object, or its place.
@@ -92,6 +93,7 @@ func (t *tellings) observe(from *participant, m wire.Message) {
 	case *wire.Update:
 		t.w.observeInputs(m.From, b)
 		t.all(b.DO, b.Fields)
+		t.notePlan(b.DO)
 	case *wire.SendFields:
 		t.all(b.DO, b.Fields)
 	case *wire.GetFieldsResp:
@@ -140,10 +142,7 @@ func (w *world) actorOf(p *participant) *process {
 }
 
 func (t *tellings) all(id do.ID, m fields.Map) {
-	class := t.class[id]
-	if class == nil {
-		class = t.w.schema.Class(cmp.Or(t.w.tool.wildClass[id], "Avatar"))
-	}
+	class := cmp.Or(t.class[id], t.w.schema.Class(cmp.Or(t.w.tool.wildClass[id], "Avatar")))
 	for it := m.Iter(); it.Next(); {
 		if f := class.Field(it.Number()); f != nil && f.Kind == do.FieldMolecular {
 			if err := f.Split(it.Value(), func(part *do.Field, value []byte) { t.one(slot{id, int(part.Number)}, string(value)) }); err != nil {

@@ -20,18 +20,19 @@ type view struct {
 	former  []map[uint32]*aliased // that the client uses until it has said that it has others
 	waits   map[wait]int          // requests without their answer
 	order   []wait
-	adds    map[uint32]added          // interests that are being opened, by context
-	open    map[uint16]uint32         // of each handle that is open, the context of what opened it as it is
-	autos   map[uint16]added          // the same of those that opened by themselves
-	led     map[uint16]added          // those that AIs opened
-	meant   map[string]map[do.ID]bool // objects that the client meant by each set of fields that it sent
-	touched []do.ID                   // what the last frames were about
+	adds    map[uint32]added   // interests that are being opened, by context
+	open    map[uint16]uint32  // of each handle that is open, the context of what opened it as it is
+	autos   map[uint16]added   // the same of those that opened by themselves
+	led     map[uint16]added   // those that AIs opened
+	left    map[uint32]do.ID   // what each forgotten alias stood for: frames that the client has queued may still use it
+	meant   map[string][]do.ID // objects that the client meant by each set of fields that it sent
+	touched []do.ID            // what the last frames were about
 }
 
 func newView(c *conn) view {
 	return view{
 		c: c, aliases: map[uint32]*aliased{}, waits: map[wait]int{}, adds: map[uint32]added{}, open: map[uint16]uint32{},
-		autos: map[uint16]added{}, led: map[uint16]added{}, meant: map[string]map[do.ID]bool{},
+		autos: map[uint16]added{}, led: map[uint16]added{}, left: map[uint32]do.ID{}, meant: map[string][]do.ID{},
 	}
 }
 
@@ -58,8 +59,7 @@ func (a *added) covers(w *world, l do.Location) (ok bool, moved int64) {
 // wants notes a wish to follow.
 func (v *view) wants(f *wire.ClientFollow) {
 	if id, ok := v.refers(f.Ref); ok {
-		x := followed{id, int(f.Outer)}
-		v.adds[f.Context] = added{at: v.c.w.now, handle: f.Handle, follow: x}
+		v.adds[f.Context] = added{at: v.c.w.now, handle: f.Handle, follow: followed{id, int(f.Outer)}}
 	}
 }
 
@@ -146,7 +146,7 @@ func (v *view) refers(ref wire.Ref) (id do.ID, ok bool) {
 	}
 	alias, ok := ref.Alias()
 	if !ok || aliases[alias] == nil {
-		return do.ID{}, false
+		return v.left[alias], ok && len(v.former) == 0 && !v.left[alias].IsZero()
 	}
 	return aliases[alias].id, true
 }
@@ -172,14 +172,9 @@ func (v *view) datagram(b []byte) {
 
 // means notes which object the client means: what an alias was last told to it to be.
 func (v *view) means(ref wire.Ref, set fields.Map) {
-	id, ok := v.refers(ref)
-	if !ok {
-		return
+	if id, ok := v.refers(ref); ok {
+		v.meant[string(set)] = append(v.meant[string(set)], id)
 	}
-	if v.meant[string(set)] == nil {
-		v.meant[string(set)] = map[do.ID]bool{}
-	}
-	v.meant[string(set)][id] = true
 }
 
 // forwarded checks what an agent forwards for a client, if a message is that.
@@ -193,7 +188,7 @@ func (w *world) forwarded(from *participant, session do.Channel, id do.ID, set f
 
 // forwarded checks that a set is for an object that the client meant, and that the client may set the fields.
 func (v *view) forwarded(id do.ID, set fields.Map, latest bool) {
-	if meant := v.meant[string(set)]; !latest && !meant[id] {
+	if !latest && !slices.Contains(v.meant[string(set)], id) {
 		v.c.w.problem("%s set %s, which it did not mean", v.c.who.name, v.c.w.nameOf(id))
 	}
 	secret := v.c.w.game.Schema().Class("Avatar").FieldByName("Secret").Number
@@ -274,13 +269,12 @@ func (v *view) inOrder(b []byte) {
 func (v *view) frame(f wire.Frame) {
 	switch f := f.(type) {
 	case *wire.ClientEnter:
-		v.enters(f.Alias, f.DO).seen = true
-		if f.Owned {
-			v.aliases[f.Alias].owned = true
-		}
+		a := v.enters(f.Alias, f.DO)
+		a.seen, a.owned = true, a.owned || f.Owned
 	case *wire.ClientAliases:
 		v.former = append(v.former, v.aliases)
 		v.aliases = renamed(v.aliases, f)
+		clear(v.left)
 	case *wire.ClientEnters:
 		for e := range f.All() {
 			v.frame(e)
@@ -410,6 +404,7 @@ func (v *view) known(alias uint32, what string) *aliased {
 
 func (v *view) forget(alias uint32, a *aliased) {
 	if !a.seen && !a.owned && !a.told {
+		v.left[alias] = a.id
 		delete(v.aliases, alias)
 	}
 }

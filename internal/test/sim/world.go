@@ -100,7 +100,7 @@ func emptyWorld(seed uint64, opts Options) *world {
 	w.servers.w, w.asks.w, w.ledger.w, w.watch.w, w.keepers.w, w.watch.present = w, w, w, w, w, map[do.ID]presence{}
 	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}, ended: map[do.Channel]*participant{}}
 	w.told = chronicle{w: w, lands: map[do.ID]timeline[land]{}, stays: map[do.ID]timeline[do.Location]{}, died: map[do.ID]int64{}, moved: map[do.ID]do.Version{}}
-	w.tellings = tellings{w: w, class: map[do.ID]*do.Class{}, list: map[slot][]string{}, owned: map[do.Channel]map[do.ID]bool{}}
+	w.tellings = tellings{w: w, class: map[do.ID]*do.Class{}, list: map[slot][]string{}, owned: map[do.Channel]map[do.ID]bool{}, plans: map[planIn]bool{}}
 	w.departed, w.strides = newDeparted(), strides{}
 	w.diaries = diaries{w: w, stocked: map[do.ID]bool{}}
 	w.erasing = map[do.ID]bool{}
