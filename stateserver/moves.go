@@ -121,13 +121,7 @@ func (ms *moves) decide(m *wire.Message, plan []planned, b *block, out *wire.Out
 
 // lead returns the rank of the moves of a message: the lowest DoID.
 func lead(plan []planned) do.ID {
-	low := plan[0].id
-	for _, mv := range plan[1:] {
-		if mv.id.Compare(low) < 0 {
-			low = mv.id
-		}
-	}
-	return low
+	return slices.MinFunc(plan, func(a, b planned) int { return a.id.Compare(b.id) }).id
 }
 
 // leaf reports whether an object has no children, and none are on their way.

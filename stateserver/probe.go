@@ -114,7 +114,7 @@ func (ms *moves) walk(p *wire.Probe, out *wire.Outbox) *wire.Probed {
 		}
 		if met := ms.pending[at]; met != nil {
 			switch {
-			case met.isOf(p):
+			case met.isOf(p) && (p.Arrival || !met.votedChildless(at)):
 			case met.held && p.Leaf: // it cannot close a cycle, and later children of it have to wait here
 			case met.held && p.Attempt != 0:
 				answer.Code = wire.CodeNotReady
@@ -141,6 +141,12 @@ func (p *pendingMove) isOf(probe *wire.Probe) bool {
 		return p.of == attempt{probe.Asker, probe.Attempt}
 	}
 	return p.lead == probe.Lead
+}
+
+// votedChildless reports whether a prepared bundle gives an object another parent without a walk, because it had no children at the vote.
+// If a walk of the same bundle comes to it from below, it has got one since, and the bundle has to be prepared again.
+func (p *pendingMove) votedChildless(id do.ID) bool {
+	return p.held && slices.ContainsFunc(p.moves, func(mv planned) bool { return mv.id == id && !mv.walk && !mv.parent.IsZero() })
 }
 
 // plannedMove returns the index of the last move of an object in the plan of a walk, or -1. A long plan is searched only for an
