@@ -108,7 +108,7 @@ func (a *agent) passesOn(m wire.Message) (judge func()) {
 			case missed > 0:
 				missed--
 				c.written.heard(b.DO, string(said))
-			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms, unless the agent dies.
+			default: // The object may be out of view already: a leave waits for the last part of a spread tick, for up to 75 ms. A dead agent never writes it.
 				a.w.after(100*ms, func() {
 					if c.written.since[b.DO] == since && !c.over && !a.gone {
 						a.w.problem("%s sees %s, and was not told by %s that it said %s", c.who.name, a.w.nameOf(b.DO), a.name, text(a.w.say(), said))

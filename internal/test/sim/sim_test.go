@@ -98,7 +98,7 @@ func TestNoLateEntryOutlivesItsObject(t *testing.T) {
 	}
 }
 
-// These worlds are right, in ways that few others are.
+// In these worlds something rare but correct happens, which the checks must accept.
 func TestRareWorlds(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"two AIs write a party and a plan at once":                558229002255,
