@@ -308,8 +308,8 @@ func (ms *moves) hold(b *block, d *draft, of attempt) {
 }
 
 // mustWalk reports whether the parents above the target of a move must be looked at, for an object of this State. An object that leaves
-// the world needs no walk. One with nothing below it closes no cycle, but a parent in another State has to know that a child comes: one
-// walk for each such parent does, and seen has those that have one.
+// the world needs no walk. One with nothing below it closes no cycle, but a parent has to know that a child comes if it is in another
+// State, or waits for a move of its own. One walk for each such parent does, and seen has those that have one.
 func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 	if mv.parent.IsZero() || !ms.state.mine(mv.id) {
 		return false
@@ -321,7 +321,7 @@ func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 	if !ms.leaf(mv.id) || d.putsBelow(mv.id, until) {
 		return true
 	}
-	if ms.state.mine(mv.parent) || seen[mv.parent] && !ms.hearsOfEach(mv.parent) {
+	if met := ms.pending[mv.parent]; ms.state.mine(mv.parent) && (met == nil || met.held) || seen[mv.parent] && !ms.hearsOfEach(mv.parent) {
 		return false
 	}
 	seen[mv.parent] = true
@@ -439,11 +439,8 @@ func newLongWalks(plan []planned) *longWalks {
 	return l
 }
 
-// nothingBelow reports whether no move before a certain one puts something below an object. It is false if l is nil.
+// nothingBelow reports whether no move before a certain one puts something below an object.
 func (l *longWalks) nothingBelow(id do.ID, move int) bool {
-	if l == nil {
-		return false
-	}
 	first, ok := l.first[id]
 	return !ok || first > move
 }
@@ -456,7 +453,6 @@ func (l *longWalks) shorten(probe *wire.Probe) *wire.Probe {
 	case parent.IsZero():
 		return nil
 	case !l.visited[parent]:
-		l.visited[parent] = true
 	case probe.Leaf || free:
 		return nil
 	case !screened:

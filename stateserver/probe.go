@@ -53,17 +53,20 @@ func (ms *moves) nextProbe(p *pendingMove) *wire.Probe {
 	if p.held && !mv.walk {
 		return nil
 	}
+	// Children may come to the objects of a prepared bundle, so its first walk to each parent goes all the way up: see votedChildless.
+	short := p.next == 0 && !p.held || p.long != nil && p.long.nothingBelow(mv.id, p.next) && (!p.held || p.long.visited[mv.parent])
 	probe := &wire.Probe{
 		Asker: s.self, Mover: mv.id, Lead: p.lead, At: mv.parent, Class: mv.class, Arrival: true, Attempt: p.of.context,
-		Leaf: (p.next == 0 || p.long.nothingBelow(mv.id, p.next)) && s.mine(mv.id) && ms.leaf(mv.id),
+		Leaf: short && s.mine(mv.id) && ms.leaf(mv.id), Plan: slices.Clip(p.plan[:p.next]),
 	}
-	if p.next > 0 {
-		probe.Plan = slices.Clip(p.plan[:p.next])
-	}
-	if p.long == nil || ms.hearsOfEach(mv.parent) { // a choosy parent has to hear of each object
+	if p.long == nil {
 		return probe
 	}
-	return p.long.shorten(probe)
+	if !ms.hearsOfEach(mv.parent) { // a choosy parent has to hear of each object
+		probe = p.long.shorten(probe)
+	}
+	p.long.visited[mv.parent] = true
+	return probe
 }
 
 // refuse refuses a pending move because of the answer to a walk.

@@ -141,8 +141,12 @@ func (p *pairs) hears(i int, s *State, c do.Channel) bool {
 
 // deliver delivers one message.
 func (p *pairs) deliver() {
-	i := rapid.IntRange(0, len(p.order)-1).Draw(p.t, "pair")
-	key := p.order[i]
+	p.deliverOn(p.order[rapid.IntRange(0, len(p.order)-1).Draw(p.t, "pair")])
+}
+
+// deliverOn delivers the next message of a pair.
+func (p *pairs) deliverOn(key [2]int) {
+	i := slices.Index(p.order, key)
 	m := p.queues[key][0]
 	p.queues[key] = p.queues[key][1:]
 	if len(p.queues[key]) == 0 {
