@@ -174,6 +174,29 @@ func TestMovedOwnerIsNotShownOlderValues(t *testing.T) {
 	require.True(t, shown(&wire.Update{DO: avatarID(0), Version: version(6), Fields: gold}))
 }
 
+// If an entry comes after a later message of its shard, a deletion that followed it will be dropped as a repetition. So the agent asks.
+func TestRepeatedEntryDoesNotOutliveItsObject(t *testing.T) {
+	l := newLobby(t, Config{}, "world.dc")
+	session := do.NewID(0, 1, 1)
+	id := l.moveIn(wire.SessionImage{Session: session})
+	other, _ := l.connect(l.hello(0))
+	enter := func(owner, object do.ID, stamp uint64) []wire.Message {
+		sent, err := l.try(wire.Message{
+			To: []do.Channel{do.Session(owner)}, Stamp: wire.Stamp{Sender: wire.ShardSender(1, do.WellKnown(1)), Number: stamp},
+			Body: &wire.EnterOwner{Entry: wire.Entry{DO: object, Class: l.schema.Class("Avatar").Number(), Version: do.Version{Inc: 1, N: 1}, Owner: do.Session(owner)}},
+		})
+		require.NoError(t, err)
+		return slices.DeleteFunc(sent, func(m wire.Message) bool { return m.Body.Type() != (&wire.AskEntries{}).Type() })
+	}
+	require.Empty(t, enter(other, avatarID(1), 7))
+	asked := enter(session, avatarID(0), 5)
+	require.Len(t, asked, 1)
+	require.IsType(t, &wire.ClientEnterOwner{}, l.flush()[id][0])
+
+	l.give(&wire.ZoneEntries{Context: asked[0].Body.(*wire.AskEntries).Context, Gone: []wire.Listed{{DO: avatarID(0)}}}, l.s.self)
+	require.IsType(t, &wire.ClientLeaveOwner{}, l.flush()[id][0])
+}
+
 // The stamps that a session brings along count only for messages to it alone. One for several sessions is new to the others.
 func TestStampsOfAMovedSessionAreItsOwn(t *testing.T) {
 	l := newLobby(t, Config{}, "world.dc")

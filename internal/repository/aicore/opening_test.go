@@ -104,6 +104,23 @@ func (x *aiTest) openAgain(zones ...do.Zone) (*Watch, *wire.GetZonesObjects) {
 	return x.open(zones...)
 }
 
+// An entry from an earlier subscription may come late. If its object was deleted in between, only the new list tells.
+func TestLateEntryDoesNotOutliveItsObject(t *testing.T) {
+	x := newAITest(t)
+	w, _ := x.open(20)
+	require.NoError(t, w.Remove())
+	x.sent()
+	_, err := x.a.AddInterest(coretest.Street, 20)
+	require.NoError(t, err)
+	add := x.one().(*wire.AddChannels)
+	x.step(&wire.EnterLocation{Entry: x.entry(1, 1, 20, "Deleted", 1)})
+	x.step(&wire.ChannelsAdded{Context: add.Context})
+	q := x.one().(*wire.GetZonesObjects)
+	x.step(&wire.EnterLocation{Entry: x.entry(2, 2, 20, "New", 1)}) // it has come after the list was made
+	x.step(&wire.ZonesObjects{Context: q.Context, Parent: coretest.Street, Last: true})
+	require.Equal(t, []string{`generate Deleted mood=""`, `generate New mood=""`, "disable Deleted"}, x.Heard())
+}
+
 // rules 32, 120: moves between watched places keep the object; out of them it is disabled; deleted is deleted.
 func TestRule120Moves(t *testing.T) {
 	x := newAITest(t)

@@ -243,6 +243,8 @@ func (p *play) command(verb string, args []string, options map[string]string) {
 		p.a.StopTimer(p.timers[name])
 	case "wait": // DURATION
 		p.wait(p.duration(name))
+	case "jump": // DURATION: the clock is set forward
+		p.tick(int64(p.duration(name)))
 	case "close":
 		p.a.Close()
 	case "end": // all that is open is accepted, and then the game must see what the States have

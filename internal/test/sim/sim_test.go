@@ -77,27 +77,6 @@ func TestOrderOfHandlers(t *testing.T) {
 	require.Greater(t, sum.RanAgain, 12)
 }
 
-// In this world the clock of an AI is set forward by more than a second while handlers wait for a write that was just sent.
-func TestNoHandlerGivesWayToAClock(t *testing.T) {
-	r, err := Run(257251724983, Options{})
-	require.NoError(t, err)
-	require.Positive(t, r.Counters.ClockJumps)
-	require.Positive(t, r.Counters.Relays)
-}
-
-// In these worlds an entry comes late, and the deletion that has followed it never does.
-func TestNoLateEntryOutlivesItsObject(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"an AI opens a zone again":                          620060085888,
-		"a standby repeats it for a session that has moved": 620060087267,
-	} {
-		t.Run(name, func(t *testing.T) {
-			_, err := Run(seed, Options{})
-			require.NoError(t, err)
-		})
-	}
-}
-
 // In these worlds something rare but correct happens, which the checks must accept.
 func TestRareWorlds(t *testing.T) {
 	for name, seed := range map[string]uint64{
