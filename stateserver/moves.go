@@ -318,7 +318,7 @@ func (ms *moves) mustWalk(d *draft, mv planned, seen map[do.ID]bool) bool {
 	if len(d.moves) > longPlan { // a later move below the object has a walk of its own, if it can close a cycle
 		until = mv.step + 1
 	}
-	if !ms.leaf(mv.id) || d.putsBelow(mv.id, until) {
+	if !ms.leaf(mv.id) || d.putsBelow(mv.id, until) || d.earlier[d.lastMove(mv.id)] >= 0 { // one move would hide the next from votedChildless
 		return true
 	}
 	if met := ms.pending[mv.parent]; ms.state.mine(mv.parent) && (met == nil || met.held) || seen[mv.parent] && !ms.hearsOfEach(mv.parent) {
