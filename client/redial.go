@@ -22,12 +22,13 @@ import (
 // each dialEvery, without waiting for what it began before: on a bad network the newest attempt is often the first to get through.
 // After that it begins less and less often, up to each dialRarely. docs/games/writing-a-client.md has these rules for all clients.
 const (
-	dialEvery  = 250 * time.Millisecond
-	dialHard   = 5 * time.Second
-	dialRarely = 2 * time.Second
-	dialHeir   = 50 * time.Millisecond // after which the session is also sought where it goes on if its daemon has died
-	dialTime   = 10 * time.Second      // that one attempt may take
-	dialMost   = 4                     // attempts at once
+	dialEvery   = 250 * time.Millisecond
+	dialHard    = 5 * time.Second
+	dialRarely  = 2 * time.Second
+	dialHeir    = 50 * time.Millisecond // after which the session is also sought where it goes on if its daemon has died
+	dialTime    = 10 * time.Second      // that one attempt may take
+	dialMost    = 4                     // attempts at once
+	welcomeTime = 3 * time.Second       // that a new session waits for its welcome; it doubles each time, for slow links and busy agents
 )
 
 // dialFunc connects to the agent at addr.
@@ -137,6 +138,13 @@ func (r *Repository) connected(ctx context.Context, conn link.Conn, addr string)
 	r.at = addr
 	r.connect(conn)
 	r.core.Connected(conn.Datagrams(), now)
+	line := r.lines
+	r.core.Timers.After(welcomeTime<<min(r.core.Refusals(), 3), func() {
+		if line == r.lines && !r.core.Ready() {
+			r.lines++ // a welcome that comes now is for a session that has ended
+			r.core.Lost(errSilent, r.loop.Now())
+		}
+	})
 }
 
 // errNobody says that none of several servers answers.
@@ -201,10 +209,7 @@ func dialAgain(ctx context.Context, dial dialFunc, addresses *atomic.Pointer[[]s
 		attempts++
 		go func() {
 			defer cancel()
-			conn, err := dial(ctx, a.addr)
-			if err != nil {
-				conn = nil // why it failed is told by the one that follows
-			}
+			conn, _ := dial(ctx, a.addr) // nil if it fails; the next attempt follows anyway
 			made <- result{a, conn}
 		}()
 	}

@@ -143,22 +143,25 @@ type Repository struct {
 }
 
 // Dial connects to an agent (host:port) and waits for its welcome. Nothing runs until Run or Poll is called. With several addresses, which
-// are separated by commas, it takes any of them that answers, now and whenever it needs another one. If the server is about to end, and names
-// another one, Dial connects there. If the agent is busy, has no schema yet, or is about to be restarted, Dial tries again for some seconds,
-// as long as ctx lasts. Its errors are an *EjectError with the agent's reason, a wire.Error with CodeSchema and the first difference if the classes do not fit, or an
-// error of the network.
+// are separated by commas, it takes any of them that answers, now and whenever it needs another one. An agent then has 3 s for its welcome,
+// and twice as long in each later attempt. If the server is about to end, and names another one, Dial connects there. If the agent is busy,
+// has no schema yet, or is about to be restarted, Dial tries again for some seconds, as long as ctx lasts. Its errors are an *EjectError with
+// the agent's reason, a wire.Error with CodeSchema and the first difference if the classes do not fit, or an error of the network.
 //
 // An address can also be the URL of a reverse proxy, such as https://example.com/game/, which is dialed by WebSocket. WebSockets go through
 // the proxy that HTTPS_PROXY names (HTTP_PROXY for an http URL), unless NO_PROXY excludes the host. QUIC uses no proxy.
 func Dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
-	ends := false
-	for wait := againWait; ; wait *= 2 {
-		r, err := dial(ctx, addr, cfg)
-		var eject *EjectError
-		ends = ends || errors.As(err, &eject) && eject.Reason == wire.ReasonShutdown // then nobody answers until the next server is there
-		if err == nil || !ends && !passing(err, strings.Contains(addr, ",")) || wait > againWait<<againTries {
+	if cfg.Registry == nil {
+		return nil, errNoRegistry
+	}
+	for try, ends := 0, false; ; try++ {
+		r, err := dial(ctx, addr, cfg, welcomeTime<<try)
+		eject, ejected := errors.AsType[*EjectError](err)
+		ends = ends || ejected && eject.Reason == wire.ReasonShutdown // then nobody answers until the next server is there
+		if err == nil || !ends && !passing(err, strings.Contains(addr, ",")) || try > againTries {
 			return r, err
 		}
+		wait := againWait << try
 		if h := repository.HostOf(ctx); h != nil {
 			end := h.Now() + int64(wait)
 			h.Wait(ctx, func() bool { return h.Now() >= end })
@@ -177,26 +180,19 @@ const (
 )
 
 // passing reports whether another attempt is likely to succeed soon: a busy agent refuses some connections, and one that has
-// just started waits for the schema. If there are others, one that is full does not matter.
+// just started waits for the schema. If there are others, one that is full, silent or gone does not matter.
 func passing(err error, others bool) bool {
-	var eject *EjectError
-	switch {
-	case errors.Is(err, link.ErrRefused):
-		return true
-	case errors.As(err, &eject):
+	if eject, ok := errors.AsType[*EjectError](err); ok {
 		return eject.Reason == wire.ReasonNotReady || others && eject.Reason == wire.ReasonFull
 	}
-	return false
+	return errors.Is(err, link.ErrRefused) || others && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, CodeLinkLost))
 }
 
-func dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
+// dial makes one attempt. If there are several addresses, the agent that it reaches has only so long for its welcome.
+func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) (*Repository, error) {
 	if h := repository.HostOf(ctx); h != nil {
 		cfg.Log, cfg.Dev = h.Log(cfg.Log), true
 		return open(ctx, nil, nil, h, cfg)
-	}
-	dialer := cfg.Dialer
-	if dialer == nil {
-		dialer = new(Dialer)
 	}
 	var tickets sync.Map // *link.Tickets by address
 	all := strings.Split(addr, ",")
@@ -206,7 +202,7 @@ func dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 			return nil, err
 		}
 	}
-	by, err := cfg.Carrier.dial(dialer)
+	by, err := cfg.Carrier.dial(cmp.Or(cfg.Dialer, new(Dialer)))
 	if err != nil {
 		return nil, err
 	}
@@ -218,13 +214,15 @@ func dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client: dial %s: %w", addr, err)
 	}
-	if cfg.Registry == nil {
-		return nil, errors.Join(errNoRegistry, conn.Close(0, ""))
+	if len(all) > 1 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, patience)
+		defer cancel()
 	}
 	r, err := open(ctx, conn, again, nil, cfg)
 	for range followMost {
-		var eject *EjectError
-		if !errors.As(err, &eject) || eject.To == "" {
+		eject, ok := errors.AsType[*EjectError](err)
+		if !ok || eject.To == "" {
 			break
 		}
 		at = eject.To
@@ -255,9 +253,6 @@ var errNoRegistry = fmt.Errorf("client: open: %w: Registry is missing", ErrConfi
 
 // open connects over a connection, which dial can replace, or in the world of a host.
 func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Host, cfg Config) (*Repository, error) {
-	if cfg.Registry == nil {
-		return nil, errNoRegistry
-	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	r := &Repository{host: host, log: cfg.Log, dial: dial}
 	core := repository.Config{
@@ -368,8 +363,8 @@ func (r *Repository) receive(b []byte, datagram bool, at int64) {
 // lost tells the session that the connection with that number has ended.
 func (r *Repository) lost(err error, line int) {
 	now := r.loop.Now()
-	var closed *link.ClosedError
-	if errors.As(err, &closed) && closed.Remote && closed.Reason != 0 {
+	// This client always begins with a hello or a return. If the agent has had neither, the network is at fault.
+	if closed, ok := errors.AsType[*link.ClosedError](err); ok && closed.Remote && closed.Reason != 0 && closed.Reason != wire.ReasonNoHello {
 		err = &clientcore.EjectError{Reason: closed.Reason, Text: closed.Text}
 	}
 	r.loop.Post(func() {
