@@ -29,6 +29,7 @@ const (
 	dialTime    = 10 * time.Second      // that one attempt may take
 	dialMost    = 4                     // attempts at once
 	welcomeTime = 3 * time.Second       // that a new session waits for its welcome; it doubles each time, for slow links and busy agents
+	welcomeMost = 30 * time.Second      // that an attempt of Dial may take in all, as in the other clients
 )
 
 // dialFunc connects to the agent at addr.
@@ -147,23 +148,20 @@ func (r *Repository) connected(ctx context.Context, conn link.Conn, addr string)
 	})
 }
 
-// errNobody says that none of several servers answers.
-var errNobody = errors.New("no address answers")
-
 // dialAny makes the first connection: to the only address, or to any of several, beginning with a random one.
 func dialAny(ctx context.Context, dial dialFunc, all []string) (conn link.Conn, at string, err error) {
 	if len(all) == 1 {
 		conn, err = dial(ctx, all[0])
 		return conn, all[0], err
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTime)
+	limited, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
 	list := slices.Clone(all)
 	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	var addresses atomic.Pointer[[]string]
 	addresses.Store(&list)
-	if conn, at = dialAgain(ctx, dial, &addresses, dialEvery); conn == nil {
-		return nil, "", errNobody
+	if conn, at = dialAgain(limited, dial, &addresses, dialEvery); conn == nil {
+		return nil, "", cmp.Or(ctx.Err(), errors.New("no address answers"))
 	}
 	return conn, at, nil
 }

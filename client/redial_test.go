@@ -172,6 +172,34 @@ func TestClosedConnectionIsNoAnswer(t *testing.T) {
 	})
 }
 
+// A proxy whose server is gone may accept each connection and close it. The client asks no faster than when nobody answers.
+func TestClientWhoseConnectionsAreClosedKeepsItsPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var agents sync.WaitGroup
+		defer agents.Wait()
+		serve := func(script func(a *agent)) link.Conn {
+			here, there := link.Pipe(link.PipeConfig{})
+			agents.Go(func() {
+				script(&agent{t: t, conn: there})
+				time.Sleep(10 * time.Millisecond) // of this bubble
+				_ = there.Close(0, "")
+			})
+			return here
+		}
+		var attempts atomic.Int32
+		r, err := open(t.Context(), serve(func(a *agent) {
+			a.welcome()
+			a.send(&wire.ClientToken{Token: []byte("one"), Linger: 30_000})
+		}), func(context.Context, string) (link.Conn, error) {
+			attempts.Add(1)
+			return serve(func(a *agent) { a.next() }), nil
+		}, nil, config(t))
+		require.NoError(t, err)
+		require.ErrorIs(t, r.Run(t.Context()), CodeLinkLost)
+		require.InDelta(t, 25, attempts.Load(), 15, "in the 35 s until it gives the session up")
+	})
+}
+
 // Whatever is silent or slow, few attempts are open at once, and the server that answers is found.
 func TestFewAttemptsFindTheServer(t *testing.T) {
 	const s = time.Second

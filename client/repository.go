@@ -142,18 +142,15 @@ type Repository struct {
 	closing atomic.Bool
 }
 
-// Dial connects to an agent (host:port) and waits for its welcome. Nothing runs until Run or Poll is called. With several addresses, which
-// are separated by commas, it takes any of them that answers, now and whenever it needs another one. An agent then has 3 s for its welcome,
-// and twice as long in each later attempt. If the server is about to end, and names another one, Dial connects there. If the agent is busy,
-// has no schema yet, or is about to be restarted, Dial tries again for some seconds, as long as ctx lasts. Its errors are an *EjectError with
-// the agent's reason, a wire.Error with CodeSchema and the first difference if the classes do not fit, or an error of the network.
+// Dial connects to an agent (host:port) and waits up to 30 s for its welcome. Nothing runs until Run or Poll is called. With several addresses,
+// which are separated by commas, it takes any of them that answers, now and for each later session. It then makes up to eight attempts, which
+// wait for the welcome for 3 s, 6 s and so on, up to 30 s. If the server is about to end, and names another one, Dial connects there. If the
+// agent is busy, has no schema yet, or is about to be restarted, Dial tries again for some seconds, as long as ctx lasts. Its errors are an
+// *EjectError with the agent's reason, a wire.Error with CodeSchema and the first difference if the classes do not fit, or an error of the network.
 //
 // An address can also be the URL of a reverse proxy, such as https://example.com/game/, which is dialed by WebSocket. WebSockets go through
 // the proxy that HTTPS_PROXY names (HTTP_PROXY for an http URL), unless NO_PROXY excludes the host. QUIC uses no proxy.
 func Dial(ctx context.Context, addr string, cfg Config) (*Repository, error) {
-	if cfg.Registry == nil {
-		return nil, errNoRegistry
-	}
 	for try, ends := 0, false; ; try++ {
 		r, err := dial(ctx, addr, cfg, welcomeTime<<try)
 		eject, ejected := errors.AsType[*EjectError](err)
@@ -194,6 +191,8 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 		cfg.Log, cfg.Dev = h.Log(cfg.Log), true
 		return open(ctx, nil, nil, h, cfg)
 	}
+	ctx, cancel := context.WithTimeout(ctx, welcomeMost)
+	defer cancel()
 	var tickets sync.Map // *link.Tickets by address
 	all := strings.Split(addr, ",")
 	for i := range all {
@@ -215,7 +214,6 @@ func dial(ctx context.Context, addr string, cfg Config, patience time.Duration) 
 		return nil, fmt.Errorf("client: dial %s: %w", addr, err)
 	}
 	if len(all) > 1 {
-		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, patience)
 		defer cancel()
 	}
@@ -243,16 +241,17 @@ const followMost = 3
 // Open is Dial over an existing connection. The repository owns the connection, and closes it on failure. The session ends with
 // it.
 func Open(ctx context.Context, conn Conn, cfg Config) (*Repository, error) {
-	if cfg.Registry == nil {
-		return nil, errors.Join(errNoRegistry, conn.Close(0, ""))
-	}
 	return open(ctx, conn, nil, nil, cfg)
 }
 
-var errNoRegistry = fmt.Errorf("client: open: %w: Registry is missing", ErrConfig)
-
 // open connects over a connection, which dial can replace, or in the world of a host.
 func open(ctx context.Context, conn link.Conn, dial dialFunc, host repository.Host, cfg Config) (*Repository, error) {
+	if cfg.Registry == nil {
+		if conn != nil {
+			_ = conn.Close(0, "")
+		}
+		return nil, fmt.Errorf("client: open: %w: Registry is missing", ErrConfig)
+	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	r := &Repository{host: host, log: cfg.Log, dial: dial}
 	core := repository.Config{

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -145,4 +147,31 @@ func TestNextSessionLeavesAnAgentThatDoesNotWelcome(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Over TCP nothing else would end the wait for a server that accepts the connection and says nothing. Its error says why Dial has ended.
+func TestDialGivesUp(t *testing.T) {
+	t.Parallel()
+	silent := func() string {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, l.Close()) })
+		return l.Addr().String()
+	}
+	cfg := config(t)
+	cfg.Carrier = WebSocket
+	t.Run("when it is cancelled", func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(10*time.Millisecond, cancel)
+		_, err := Dial(ctx, silent()+","+silent(), cfg)
+		require.ErrorIs(t, err, context.Canceled)
+	})
+	t.Run("by itself", func(t *testing.T) {
+		tier.Long(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := Dial(ctx, silent(), cfg)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NoError(t, ctx.Err())
+	})
 }

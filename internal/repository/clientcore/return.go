@@ -109,7 +109,7 @@ func (c *Client) Lost(err error, now int64) {
 	case errors.Is(err, repository.ErrClosed):
 		c.fail(err)
 	case c.Away(): // so there was none to lose
-	case errors.As(err, &eject) && c.link.asks: // an agent that knows of the session answers with a frame; this one was too busy, or ended
+	case c.link.asks && (!c.link.doubtful || errors.As(err, &eject)): // an agent that knows of the session answers with a frame; this one was too busy, or ended
 		c.refusals++
 		c.link.lose()
 	case errors.As(err, &eject):
