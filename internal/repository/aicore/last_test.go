@@ -510,6 +510,23 @@ func TestK7SavedJustBeforeTheEnd(t *testing.T) {
 	require.Equal(t, &wire.LastWord{DO: coretest.PetID(1), Version: ask.Version}, x.one())
 }
 
+// A handler that finds an object saves its untracked change as its own. If the handler is told that this has failed, it is not written later.
+func TestK7NoLastWriteOfAHandlerThatFailed(t *testing.T) {
+	x := newLastTest(t)
+	x.end = func(context.Context, *ChestAI) error { return nil }
+	x.enter("Chest", 1).(*ChestAI).Gold = 11
+	result := coretest.ErrPending
+	x.a.Do(t.Context(), func(context.Context) error { x.a.Find(coretest.PetID(1)); return nil }, func(err error) { result = err })
+	saved := x.one().(*wire.SetFields)
+	require.Equal(t, x.gold(11), saved.Fields)
+	x.gone(1)
+	ask := &wire.AskLastWord{DO: coretest.PetID(1), Version: do.Version{Inc: 1, N: 2}}
+	x.step(ask)
+	x.step(&wire.Failed{Context: saved.Context, Of: saved.Type(), DO: saved.DO, Code: wire.CodeAway})
+	require.ErrorIs(t, result, wire.CodeAway)
+	require.Equal(t, &wire.LastWord{DO: coretest.PetID(1), Version: ask.Version}, x.one())
+}
+
 // An object went, and then its AI was cut off while it wrote the last of it: what it repeats must find the row as it was, or
 // as this side left it. Else the object had another life (K7).
 func TestK7LastWriteAfterAnAbsence(t *testing.T) {

@@ -40,6 +40,7 @@ type diaries struct {
 	turned    [aiCount]uint64 // the page that its State told last
 	borrowed  [aiCount]int64  // when another AI had it last
 	unwritten [aiCount]int64  // when a State died with pages that its row does not have
+	opening   [aiCount]int    // how many handlers wait for its activation
 }
 
 // farFor is how long after the loss of a link an AI may still go by an old state.
@@ -152,15 +153,16 @@ func (d *diaries) open(ctx context.Context, a *process) error {
 		return nil
 	}
 	if !d.stocked[id] {
-		x := made[diaryAI](a)
-		if _, err := a.ai.Stored(ctx, x, aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
+		if _, err := a.ai.Stored(ctx, made[diaryAI](a), aicore.Place{ID: id}); err != nil && !errors.Is(err, wire.CodeExists) {
 			return err
 		}
 		if d.stocked[id] = true; d.runs(a, a.place) { // another task was faster
 			return nil
 		}
 	}
+	d.opening[a.place]++
 	_, err := a.ai.Activate(ctx, id, aicore.Place{At: do.Location{Parent: hallOf(a.place)}}, nil)
+	d.opening[a.place]--
 	return err
 }
 
@@ -225,13 +227,14 @@ func (d *diaries) turnPage(a *process) {
 	if x.dirty > x.Page { // a handler that failed has turned it back
 		x.dirty = 0
 	}
-	switch a.w.rand.IntN(3) {
-	case 0:
-		x.Page++
-		a.attempt("turn", x.Save())
-	case 1:
-		x.Page++
-		x.dirty = x.Page
+	switch how := a.w.rand.IntN(3); how {
+	case 0, 1:
+		if x.Page++; how == 1 {
+			x.dirty = x.Page
+		}
+		if how == 0 || d.opening[a.place] > 0 { // a handler that gets the diary would save the page as its own, and could fail with it
+			a.attempt("turn", x.Save())
+		}
 	default:
 		a.try("commit", func(ctx context.Context) error {
 			if err := a.ai.Change(&x.Object); err != nil {
