@@ -53,10 +53,11 @@ type due struct {
 	id   do.ID
 	said string
 	at   int64
+	from *participant // if it dies, the event may arrive only when its standby repeats it
 }
 
 // saidTo notes the sessions that must hear an event.
-func (w *world) saidTo(m wire.Message, b *wire.Update) {
+func (w *world) saidTo(from *participant, m wire.Message, b *wire.Update) {
 	said, ok := b.Fields.Get(w.say().Number)
 	if !ok || w.tool.wildClass[b.DO] != "" {
 		return
@@ -69,7 +70,7 @@ func (w *world) saidTo(m wire.Message, b *wire.Update) {
 			}
 			v := &c.conn.written
 			if since, seen := v.since[b.DO]; seen && since < w.now-arriving && !a.astray(w.now) {
-				v.due = append(v.due, due{b.DO, string(said), w.now})
+				v.due = append(v.due, due{b.DO, string(said), w.now, from})
 			}
 		}
 	}

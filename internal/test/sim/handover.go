@@ -181,11 +181,11 @@ func (a *agent) takes(m wire.Message) {
 	}
 }
 
-// departs forgets what the session need not hear of its zones, because it has begun to move.
+// departs forgets the events that a session need not hear, because they are sent or repeated after it has begun to move.
 func (v *written) departs(began int64) {
 	v.c.away = true
 	clear(v.since)
-	v.due = slices.DeleteFunc(v.due, func(d due) bool { return d.at >= began })
+	v.due = slices.DeleteFunc(v.due, func(d due) bool { return max(d.at, d.from.pause.promoted) >= began })
 }
 
 // renamed gives what is known by alias the aliases of another agent.

@@ -192,7 +192,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 	w.tool.toldTool(from, m)
 	switch b := m.Body.(type) {
 	case *wire.Update:
-		w.saidTo(m, b)
+		w.saidTo(from, m, b)
 	case *wire.GetZonesObjects:
 		s.openings = append(s.openings, asking{question{m.From, b.Context}, b.Parent, b.Zones})
 	case *wire.ZonesObjects:

@@ -32,6 +32,7 @@ type participant struct {
 	repeats  core.Repeats
 	standsBy bool     // it is a standby, which the oracles do not see
 	history  *history // of the shard that it owns
+	pause    pause    // of that shard, if it has died with a standby
 	estate   *estate  // of an agent whose sessions have heirs
 }
 

@@ -83,6 +83,7 @@ func TestRareWorlds(t *testing.T) {
 		"two AIs write a party and a plan at once":                558229002255,
 		"an agent dies before it has written a leave":             558229002758,
 		"a queued set uses an alias that has left and comes back": 558229015038,
+		"a standby repeats an event while a session moves":        995229010239,
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Run(seed, Options{})

@@ -166,10 +166,10 @@ func (sv *servers) failOver(s *shard) {
 	lost := w.net.lost[s.participant]
 	lost.Hosts, lost.Alone = nil, nil
 	w.net.dead(s.participant)
-	p := &pause{died: w.now, promoted: w.now + 200*ms}
-	w.told.pauses = append(w.told.pauses, p)
+	s.pause = pause{died: w.now, promoted: w.now + 200*ms}
+	w.told.pauses = append(w.told.pauses, &s.pause)
 	sv.again(200*ms, func() {
-		p.promoted = w.now
+		s.pause.promoted = w.now
 		sv.takeWrites()
 		epoch, err := sv.backend.RaiseEpoch(context.Background(), sv.shards[s.place])
 		if err != nil {
@@ -189,8 +189,7 @@ func (sv *servers) promote(old *shard, epoch uint32) {
 		w.problem("%s: %v", b.name, err)
 		return
 	}
-	s := &shard{participant: b.participant, place: old.place, log: p.Log, state: p.Log.State(), epoch: epoch}
-	s.had = map[uint64]uint64{}
+	s := &shard{participant: b.participant, place: old.place, log: p.Log, state: p.Log.State(), epoch: epoch, had: map[uint64]uint64{}}
 	s.standsBy, s.history, s.receive = false, old.history, func(m wire.Message) { sv.stepShard(s, m) }
 	sv.states[s.place] = s
 	w.count.SentAgain += len(p.Again)
