@@ -67,10 +67,9 @@ func (a *process) runDungeons() {
 }
 
 func (a *process) makeDungeon() {
-	w := a.w
-	d := &dungeon{id: w.newID(0, "dungeon"), raft: w.newID(0, "raft"), made: w.now}
+	d := &dungeon{id: a.w.newID(0, "dungeon"), raft: a.w.newID(0, "raft"), made: a.w.now}
 	if a.create(made[dungeonHere](a), aicore.Place{ID: d.id}, "dungeon") {
-		w.dungeons, w.places[d.raft] = append(w.dungeons, d), true
+		a.w.dungeons, a.w.places[d.raft] = append(a.w.dungeons, d), true
 		a.create(made[placeHere](a), aicore.Place{ID: d.raft, At: do.Location{Parent: d.id, Zone: 1}}, "raft")
 	}
 }
@@ -112,14 +111,15 @@ func byState(m wire.Message) bool { return m.From == do.ControlOf(do.RoleStateSe
 
 // observeDungeons checks the moves and deletions that States announce.
 func (w *world) observeDungeons(m wire.Message) {
+	kind, last := m.Body.Type(), m.To[len(m.To)-1:] // the last recipient of a Deleted is the object's AI
+	ofDeadAI := kind == new(wire.Deleted).Type() && last[0].Kind == do.KindAI && len(w.net.table.Lookup(last, nil)) == 0
+	if byState(m) && (ofDeadAI || kind == new(wire.DeleteAIObjects).Type()) { // a State's order to itself is not sent
+		w.sweptAI = w.now
+	}
 	switch b := m.Body.(type) {
 	case *wire.ChangingLocation:
 		if m.From.Kind == do.KindSession && b.New.Parent != b.Old.Parent && w.dungeonOf(b.New.Parent) != nil {
 			w.problem("a client has moved %s into the private %s", w.nameOf(b.DO), w.nameOf(b.New.Parent))
-		}
-	case *wire.DeleteAIObjects:
-		if byState(m) {
-			w.sweptAI = w.now
 		}
 	case *wire.Deleted:
 		if !byState(m) || w.now < w.sweptAI+second { // else it is autodelete

@@ -84,6 +84,7 @@ func TestRareWorlds(t *testing.T) {
 		"an agent dies before it has written a leave":             558229002758,
 		"a queued set uses an alias that has left and comes back": 558229015038,
 		"a standby repeats an event while a session moves":        995229010239,
+		"players are in an object of a bundle whose AI dies":      996229016053,
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Run(seed, Options{})

@@ -19,7 +19,7 @@ import (
 type world struct {
 	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
-	sweptAI    int64        // when a State last had others delete what a dead AI has created
+	sweptAI    int64        // when a State last deleted what a dead AI has created, or had others do so
 	befriended map[tie]bool // the objects that each session was ever meant to watch
 
 	calendar
