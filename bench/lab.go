@@ -143,7 +143,7 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 		return result, err
 	}
 	defer func() { err = errors.Join(err, t.stop()) }()
-	ports, err := freePorts(7)
+	ports, err := freePorts(5)
 	if err != nil {
 		return result, err
 	}
@@ -216,7 +216,7 @@ func freePorts(n int) (ports []int, err error) {
 
 func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
-	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto"}
+	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--bus", "127.0.0.1:0"} // a cluster takes two ports
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
 	if t.workload == world.Transfers || t.system.standby {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
@@ -227,13 +227,13 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.system.standby {
 		daemon = append(daemon, "--cluster", "--bus-token", rand.Text())
 	}
-	second := slices.Concat([]string{t.path(t.commit, "otpd"), "run"}, daemon, []string{"--data", filepath.Join(t.dir, "standby"), "--listen", at(4), "--bus", at(5), "--admin", at(6)})
-	daemon = append(daemon, "--data", t.dir, "--listen", at(0), "--bus", at(1), "--admin", at(2))
+	second := slices.Concat([]string{t.path(t.commit, "otpd"), "run"}, daemon, []string{"--data", filepath.Join(t.dir, "standby"), "--listen", at(4), "--admin", at(1)})
+	daemon = append(daemon, "--data", t.dir, "--listen", at(0), "--admin", at(2))
 	if t.profiles["daemon"] = at(2); t.system.standby {
 		if err := t.start(ctx, "game", "READY", append(game, daemon...)...); err != nil {
 			return err
 		}
-		t.profiles["standby"] = at(6)
+		t.profiles["standby"] = at(1)
 		return t.startStandby(ctx, second)
 	}
 	if t.workload == world.Template {
