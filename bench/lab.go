@@ -336,14 +336,8 @@ func (t *trial) watch(ctx context.Context) (stop func() error) {
 			case <-tick:
 			case <-ctx.Done():
 			}
-			for _, path := range []string{"/map", "/map/" + root, "/costs"} {
-				if err == nil {
-					err = t.poll(ctx, path, nil)
-				}
-			}
-			if err == nil {
-				err = t.poll(ctx, "/trace?zone="+root+"/1&cursor="+trace.Cursor, &trace)
-			}
+			err = cmp.Or(t.poll(ctx, "/map", nil), t.poll(ctx, "/map/"+root, nil), t.poll(ctx, "/costs", nil),
+				t.poll(ctx, "/trace?zone="+root+"/1&cursor="+trace.Cursor, &trace))
 		}
 		if ctx.Err() != nil {
 			err = nil

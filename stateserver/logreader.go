@@ -33,7 +33,7 @@ type LogReader struct {
 type keptInput struct {
 	wire.Message
 	record uint64
-	will   wire.Stamp // of the will of the AI that sent it, if that came behind it
+	void   wire.Stamp // of its AI's will, or first question after a rejoin, if that came behind it
 }
 
 type keptOutputs struct {
@@ -116,7 +116,14 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.DeleteAIObjects:
 		for i := range r.inputs {
 			if m.From == b.AI && r.inputs[i].From == b.AI { // other States pass the will on for single objects
-				r.inputs[i].will = m.Stamp
+				r.inputs[i].void = m.Stamp
+			}
+		}
+	case *wire.AskHeld: // an AI that has joined again is another sender, and goes by the answer
+		for i := 0; m.From == b.AI && i < len(r.inputs); i++ {
+			in := &r.inputs[i]
+			if _, shard := in.Stamp.Shard(); !shard && in.From == b.AI && in.Stamp.Sender != m.Stamp.Sender && in.void.Sender == 0 {
+				in.void = m.Stamp
 			}
 		}
 	case *wire.LinkLost: // the owner hears it from its own director, unless it dies first
@@ -226,7 +233,7 @@ func (r *LogReader) Promote(epoch uint32) (p Promotion, err error) {
 	}
 	p.Again = r.withoutAnsweredCalls(p.Again)
 	for _, in := range r.inputs {
-		if in.will.Sender == 0 || !r.heard.has(in.will) { // else the owner never got it, and has deleted the AI's objects since
+		if in.void.Sender == 0 || !r.heard.has(in.void) { // else the owner never got it, and the AI has died or joined again since
 			p.Inputs = append(p.Inputs, in.Message)
 		}
 	}

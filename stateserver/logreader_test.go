@@ -166,6 +166,29 @@ func TestSuccessorDropsInputsThatAWillHasOvertaken(t *testing.T) {
 	require.NotContains(t, inputs, fromDead.Stamp)
 }
 
+// An AI that has joined again goes by what the owner tells it. What only the standby got before must not happen after that.
+func TestSuccessorDropsInputsThatARejoinHasOvertaken(t *testing.T) {
+	for _, answered := range []bool{true, false} {
+		l := newLogged(t, 1)
+		l.protect(t)
+		stale, passedOn, ofAnother := l.say(ticker, 1, 1), l.say(ticker, wire.ShardSender(2, elsewhere.ID), 1), l.say(tester, 2, 1)
+		for _, m := range []wire.Message{stale, passedOn, ofAnother} {
+			l.copied(t, m)
+		}
+		ask := wire.Message{From: ticker, Body: &wire.AskHeld{AI: ticker, Page: 1}, Stamp: wire.Stamp{Sender: 3, Number: 1}}
+		if answered {
+			l.both(t, ask)
+		} else {
+			l.copied(t, ask)
+		}
+		fresh := l.say(ticker, 3, 2)
+		l.copied(t, fresh)
+		inputs := stampsOf(l.promote(t).Inputs)
+		require.Subset(t, inputs, []wire.Stamp{passedOn.Stamp, ofAnother.Stamp, fresh.Stamp})
+		require.Equal(t, !answered, slices.Contains(inputs, stale.Stamp), "the owner has answered: %t", answered)
+	}
+}
+
 // The next process of a role could not tell that its predecessor has run a call. So only calls without an answer are sent again.
 func TestSuccessorDoesNotRepeatAnsweredCalls(t *testing.T) {
 	l := newLogged(t, 1)

@@ -93,6 +93,12 @@ func TestRareWorlds(t *testing.T) {
 	}
 }
 
+// Only the standby gets an AI's Create. The AI joins again and finds no object, and then the shard moves.
+func TestNoStaleInputAfterARejoin(t *testing.T) {
+	_, err := Run(2342, Options{Shards: 2})
+	require.NoError(t, err)
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)
