@@ -39,10 +39,10 @@ func (e *embedded) HasSubscriber(subject string) bool {
 
 // embed starts a NATS server.
 func embed(c *BusConfig) (core.Server, error) {
-	if err := free(c.Host, c.Port); err != nil {
+	e := &embedded{config: *c}
+	if err := cmp.Or(free(c.Host, c.Port), free(c.Host, max(0, e.Options().Cluster.Port))); err != nil {
 		return nil, err
 	}
-	e := &embedded{config: *c}
 	s, err := server.NewServer(e.Options())
 	if err != nil {
 		return nil, fmt.Errorf("messagedirector: serve: %w", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"strconv"
 	"testing"
 	"time"
 
@@ -207,6 +208,8 @@ func TestJoinErrors(t *testing.T) {
 	require.NotContains(t, err.Error(), "secret")
 	_, err = d.Serve(context.Background(), BusConfig{Port: portOf(t, n)})
 	require.ErrorContains(t, err, "address already in use")
+	_, err = d.Serve(context.Background(), BusConfig{Token: "secret", RoutePort: portOf(t, n), Arbiter: struct{ Arbiter }{}})
+	require.ErrorContains(t, err, strconv.Itoa(portOf(t, n))+": bind: address already in use")
 	_, err = d.Connect(context.Background(), n.URL(), NodeConfig{Lease: time.Millisecond})
 	require.ErrorContains(t, err, "lease of 1ms")
 	_, err = d.Connect(context.Background(), n.URL(), NodeConfig{Cluster: "a.b"})
