@@ -115,7 +115,7 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		keep = keep && (!b.Latest || len(r.inputs) < manyInputs)
 	case *wire.DeleteAIObjects:
 		for i := range r.inputs {
-			if m.From == b.AI && r.inputs[i].From == b.AI { // other States pass the will on for single objects
+			if _, shard := r.inputs[i].Stamp.Shard(); !shard && m.From == b.AI && r.inputs[i].From == b.AI { // States pass things on in its name
 				r.inputs[i].void = m.Stamp
 			}
 		}

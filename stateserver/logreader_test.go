@@ -158,11 +158,14 @@ func TestSuccessorDropsInputsThatAWillHasOvertaken(t *testing.T) {
 	l := newLogged(t, 1)
 	l.protect(t)
 	fromDead, fromLiving := l.say(ticker, 1, 1), l.say(tester, 2, 1)
+	passedOn := l.say(ticker, wire.ShardSender(2, elsewhere.ID), 1) // another shard has done it, and says so in the AI's name
+	l.copied(t, passedOn)
 	l.copied(t, fromDead)
 	l.copied(t, fromLiving)
 	l.both(t, wire.Message{From: ticker, Body: &wire.DeleteAIObjects{AI: ticker}, Stamp: wire.Stamp{Sender: 3, Number: 1}})
 	inputs := stampsOf(l.promote(t).Inputs)
 	require.Contains(t, inputs, fromLiving.Stamp)
+	require.Contains(t, inputs, passedOn.Stamp)
 	require.NotContains(t, inputs, fromDead.Stamp)
 }
 

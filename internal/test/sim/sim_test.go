@@ -99,6 +99,12 @@ func TestNoStaleInputAfterARejoin(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// An AI dies just after it has created a child in another shard than the parent's, and the parent's shard moves.
+func TestChildOfADeadAIEnters(t *testing.T) {
+	_, err := Run(998229015015, Options{})
+	require.NoError(t, err)
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)
