@@ -14,28 +14,27 @@ import (
 	"github.com/otpd/otpd/internal/relay"
 )
 
-// FreeAddr returns an address on loopback that is free in TCP and UDP, for a test that needs it before or after it is bound. The system gives
-// a port that it has chosen to others as soon as it is free again, so this one is below the range from which it chooses. The port is even,
-// which leaves the next one to the same test.
+// FreeAddr returns an unused address on loopback, for a test that needs it before or after it is bound. No other test gets it until this one
+// ends. The system gives a port that it has chosen to others as soon as it is free again, so this one is below the range from which it
+// chooses. The port is even, which leaves the next one to the same test.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	for range 100 {
-		if addr := fmt.Sprint("127.0.0.1:", 10_000+2*rand.IntN(5000)); isFree(addr) {
+		port := 10_000 + 2*rand.IntN(2500)
+		claim, err := net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", port+5000)) // tests in other processes see it, too
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = claim.Close() })
+		addr := fmt.Sprint("127.0.0.1:", port)
+		taken, err := net.Dial("tcp", addr) // a trial listener could live on in a child process that another test is starting
+		if err != nil {
 			return addr
 		}
+		_ = taken.Close()
 	}
 	require.FailNow(t, "no port is free")
 	return ""
-}
-
-func isFree(addr string) bool {
-	tcp, err := net.Listen("tcp", addr)
-	if err != nil {
-		return false
-	}
-	defer tcp.Close()
-	udp, err := net.ListenPacket("udp", addr)
-	return err == nil && udp.Close() == nil
 }
 
 // Fault is what is wrong with a path.
