@@ -39,20 +39,11 @@ type ServerConfig struct {
 
 func (c ServerConfig) withDefaults() ServerConfig {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	for _, d := range []struct {
-		value *time.Duration
-		zero  time.Duration
-	}{
-		{&c.CallTimeout, 4 * time.Second},
-		{&c.SchemaTimeout, 10 * time.Minute},
-		{&c.DrainTimeout, 5 * time.Second},
-		{&c.FirstBackoff, 50 * time.Millisecond},
-		{&c.MaxBackoff, time.Second},
-	} {
-		if *d.value <= 0 {
-			*d.value = d.zero
-		}
-	}
+	c.CallTimeout = cmp.Or(max(c.CallTimeout, 0), 4*time.Second)
+	c.SchemaTimeout = cmp.Or(max(c.SchemaTimeout, 0), 10*time.Minute)
+	c.DrainTimeout = cmp.Or(max(c.DrainTimeout, 0), 5*time.Second)
+	c.FirstBackoff = cmp.Or(max(c.FirstBackoff, 0), 50*time.Millisecond)
+	c.MaxBackoff = cmp.Or(max(c.MaxBackoff, 0), time.Second)
 	return c
 }
 

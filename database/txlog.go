@@ -124,6 +124,7 @@ type numbered struct {
 	Backend
 	numbering
 	inLane bool          // the work has expensive queries
+	adopts bool          // the work reads the schema record, with which a role begins, and begins again after an outage
 	back   []wire.DBBack // what was found
 }
 
@@ -206,6 +207,9 @@ func (b *numbered) inOrder(ctx context.Context, s *do.Schema, ops []Op, writes b
 		}
 		results, err := b.do(ctx, s, ops, Op{Expect: t.previous, Next: t.number})
 		if other, ok := errors.AsType[*NumberError](err); ok {
+			if other.Found > t.previous && other.Found != l.inDoubt.number && !b.adopts { // it may be a successor, with newer values
+				return nil, fmt.Errorf("%w: another database role has written to it", ErrUnavailable)
+			}
 			if err := b.reconcile(ctx, other.Found); err != nil {
 				return nil, fmt.Errorf("%w: it has gone back: %s", ErrUnavailable, err.Error())
 			}

@@ -37,6 +37,13 @@ func (w writer) set(team string) error {
 	return err
 }
 
+// readSchema is what a role does at its start, and after the database was away.
+func (w writer) readSchema() {
+	w.t.Helper()
+	is := (&Work{Kind: WorkReadSchema, numbering: w.numbering}).Run(w.t.Context(), w.Backend).Body.(*wire.DBSchemaIs)
+	require.Equal(w.t, wire.CodeOK, is.Code, is.Reason)
+}
+
 func (w writer) has(team string, version uint64) {
 	w.t.Helper()
 	got, err := w.Do(w.t.Context(), w.schema, []Op{{Kind: OpGet, ID: avatarID, All: true}})
@@ -84,8 +91,43 @@ func TestReplacedRoleRepairsNothing(t *testing.T) {
 		mem.Restore(replica)
 		require.NoError(t, newWriter(t, mem, now).set("blue"))
 		_, _ = old.Do(t.Context(), nil, nil)
+		old.readSchema()
 		old.has("blue", 2)
 	}
+}
+
+// The successor may have written newer values of the same rows. So a role that was replaced fails all that it was asked before.
+func TestReplacedRoleWritesNothingLate(t *testing.T) {
+	for name, first := range map[string]func(writer){
+		"a write finds the other number": func(writer) {},
+		"a read has found it":            func(w writer) { _, _ = w.Do(t.Context(), w.schema, []Op{{Kind: OpGet, ID: avatarID}}) },
+		"an idle check has found it":     func(w writer) { (&Work{numbering: w.numbering}).Run(t.Context(), w.Backend) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem := withAvatar(t)
+			old, next := newWriter(t, mem, 100), newWriter(t, mem, 50)
+			require.NoError(t, old.set("red"))
+			next.readSchema()
+			require.NoError(t, next.set("blue"))
+			first(old)
+			for range 2 {
+				require.ErrorIs(t, old.set("green"), ErrUnavailable)
+			}
+			next.has("blue", 3)
+		})
+	}
+}
+
+// The old role's last commit may arrive between the start of its successor and that one's first write.
+func TestRoleGoesOnAfterALateCommitOfItsPredecessor(t *testing.T) {
+	mem := withAvatar(t)
+	old, next := newWriter(t, mem, 100), newWriter(t, mem, 50)
+	next.readSchema()
+	require.NoError(t, old.set("red"))
+	require.ErrorContains(t, next.set("blue"), "another database role")
+	next.readSchema()
+	require.NoError(t, next.set("blue"))
+	next.has("blue", 3)
 }
 
 // Plain sets are kept in another form than the other writes. A repair needs all of them in their order.

@@ -50,7 +50,7 @@ type Replacer interface {
 
 // Run does the work with a backend and returns the outcome, which is an input for the State. Errors are part of the outcome.
 func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
-	b := &numbered{Backend: backend, numbering: w.numbering, inLane: w.inLane}
+	b := &numbered{Backend: backend, numbering: w.numbering, inLane: w.inLane, adopts: w.Kind == WorkReadSchema}
 	var is *wire.DBSchemaIs
 	switch w.Kind {
 	case WorkReadSchema:

@@ -105,6 +105,12 @@ func TestChildOfADeadAIEnters(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// A batch without versions is under way when the database role dies, and arrives after a newer one of the next role.
+func TestLateBatchOfADeadDatabaseRole(t *testing.T) {
+	_, err := Run(999229008229, Options{})
+	require.NoError(t, err)
+}
+
 // TestHandlersGiveWay simulates worlds in which handlers wait for a silent database, and those behind them are withdrawn.
 func TestHandlersGiveWay(t *testing.T) {
 	tier.Integration(t)
