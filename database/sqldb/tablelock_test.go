@@ -18,7 +18,7 @@ import (
 // role is the database role on a backend, with a clock that the test moves.
 type role struct {
 	t       *testing.T
-	b       *Backend
+	b       database.Backend
 	state   *database.State
 	now     time.Duration
 	answers map[uint32]wire.Body // by context
@@ -49,6 +49,20 @@ func (r *role) after(d time.Duration, requests ...wire.Body) {
 	}
 }
 
+// overtaking lets a write of the same role seem to commit just before the next transaction, which so expects the number before the last.
+type overtaking struct {
+	*Backend
+	next bool
+}
+
+func (b *overtaking) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]database.Result, error) {
+	if b.next {
+		b.next = false
+		ops[len(ops)-1].Expect--
+	}
+	return b.Backend.Do(ctx, s, ops)
+}
+
 // Requests that need a locked table or row wait in the role, and not in PostgreSQL, where the others would wait with them.
 func TestLockHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 	tier.Integration(t)
@@ -66,7 +80,8 @@ func TestLockHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 	thing, other, id := schema.Class("Thing").Number(), schema.Class("Other").Number(), do.NewID(1, 1, 1)
 	state, err := database.New(database.Config{Partitions: 1, Workers: 4})
 	require.NoError(t, err)
-	r := &role{t: t, b: b, state: state, answers: map[uint32]wire.Body{}}
+	writer := &overtaking{Backend: b}
+	r := &role{t: t, b: writer, state: state, answers: map[uint32]wire.Body{}}
 	r.after(time.Hour)
 	r.after(0, &wire.DBCreate{DO: id, Class: thing, Fields: thingA(schema, 0)})
 
@@ -96,8 +111,9 @@ func TestLockHoldsUpOnlyWhatNeedsIt(t *testing.T) {
 				&wire.DBList{Context: free + 1, Class: other}, &wire.DBSelect{Context: free + 2, Class: other, Count: true},
 			)
 			// With a number that the role does not know, as during a write, a count takes another path.
-			raw(t, address, "INSERT INTO otpd_transaction SELECT max(number), max(number) + 1 FROM otpd_transaction")
+			writer.next = true
 			r.after(0, &wire.DBSelect{Context: tally, Class: thing, Count: true})
+			require.False(t, writer.next)
 			for _, context := range c.waits {
 				require.Nil(t, r.answers[context], "%s: request %d waits", c.lock, context)
 			}
