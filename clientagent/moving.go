@@ -104,8 +104,9 @@ func (m *moving) choose(b *wire.MoveSessions) {
 }
 
 func (t *session) canMove() bool {
-	fits := t.conn.unread.Len()+len(t.conn.out.Stream) <= frameFields // into one member of its image
-	return fits && t.canReturnElsewhere() && t.adopted == adoptedNot && t.will.first.IsZero()
+	fits := t.conn.unread.Len()+len(t.conn.out.Stream) <= frameFields                                        // into one member of its image
+	ready := t.adopted == adoptedNot && fits || t.adopted != adoptedNot && !t.arriving && t.claim.since != 0 // its client may not reach this heir
+	return ready && t.canReturnElsewhere() && t.will.first.IsZero()
 }
 
 // leave withdraws this agent as an heir, so that the sessions which it gives away do not come back when the next agent dies.
@@ -317,8 +318,13 @@ func (t *session) essence() wire.SessionImage {
 // image returns all that another agent needs in order to go on with a session.
 func (m *moving) image(t *session) wire.SessionImage {
 	s := m.state
-	c := &t.conn
-	asked := s.requests.images(t) // which may refuse some
+	if t.adopted != adoptedNot { // its client counts the frames of a dead agent, so the next agent adopts it, too
+		t.abandonOwnerCalls("the owner's session moved")
+		i := t.writeWill().Body.(*wire.AdoptSession).Session
+		i.Stream.Heard = t.heard
+		return i
+	}
+	c, asked := &t.conn, s.requests.images(t) // which may refuse some
 	c.unread.Add(c.out.Stream, c.sent)
 	unread, acked := c.unread.All()
 	i := t.essence()
@@ -403,13 +409,21 @@ func (m *moving) take(asked *wire.Message, b *wire.TakeSessions) {
 	}
 }
 
-// reviveAll makes sessions from their images, and loads their views.
+// reviveAll makes sessions from their images, and loads their views. Those without a stream are adopted.
 func (m *moving) reviveAll(images []wire.SessionImage) (all []*session) {
 	s := m.state
 	var channels []do.Channel
 	for i := range images {
 		t, own := m.revive(&images[i])
-		m.reviveStream(t, &images[i])
+		if images[i].Stream.Sent > 0 {
+			m.reviveStream(t, &images[i])
+		} else {
+			t.adopted = adoptedOwned
+			for _, o := range t.owned {
+				o.owner.awaited = true // a standby that takes over repeats events and calls which the client may have heard, before the entry
+			}
+			s.tellSession(t)
+		}
 		all, channels = append(all, t), append(channels, own...)
 	}
 	s.listen(channels...) // all at once: then what has waited for them comes

@@ -107,12 +107,15 @@ func agentWithSchema(t *testing.T) (s *State, schema *do.Schema, step func(wire.
 	return s, schema, step
 }
 
+// welcomed is the least stream of a session that moves. One without any is adopted.
+var welcomed = wire.StreamImage{Sent: 1, Acked: 1}
+
 // A late answer to a request of which the client has heard that it has none is not taken for that to another one. And for a moment the
 // client may use rights that it has lost before.
 func TestMovedSessionGoesOnWithItsRequestsAndRights(t *testing.T) {
 	s, _, step := agentWithSchema(t)
 	step(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
-		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: wire.StreamImage{LastAsked: 7},
+		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: wire.StreamImage{Sent: 1, Acked: 1, LastAsked: 7},
 	}}})
 	c := s.sessions.order[0]
 	require.True(t, c.excused(do.NewID(1, 1, 1)))
@@ -126,7 +129,9 @@ func TestMovedSessionGoesOnWithItsRequestsAndRights(t *testing.T) {
 func TestSessionsFallSilentBeforeTheyMove(t *testing.T) {
 	s, _, step := agentWithSchema(t)
 	session, next := do.NewID(0, 1, 1), do.ControlOf(do.RoleClientAgent, do.NewID(0, 9, 10))
-	step(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{Session: session, State: wire.StateEstablished, Reads: wire.ReadsMoving}}})
+	step(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
+		Session: session, State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: welcomed,
+	}}})
 	step(&wire.MoveSessions{To: next, Most: 1})
 	for _, m := range step(&wire.SendSessions{}) {
 		require.NotContains(t, m.To, next)
@@ -147,7 +152,7 @@ func TestSessionsFallSilentBeforeTheyMove(t *testing.T) {
 func TestMovedSessionLeavesAtOnceWhatIsGone(t *testing.T) {
 	s, schema, step := agentWithSchema(t)
 	step(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
-		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving,
+		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: welcomed,
 		Known: []wire.KnownImage{{Alias: 1, DO: do.NewID(1, 1, 1), Class: schema.Class("Avatar").Number(), Seen: true}},
 	}}})
 	require.Zero(t, s.sessions.order[0].known.n)
@@ -159,7 +164,7 @@ func TestOwnedObjectChangedMeanwhile(t *testing.T) {
 	s, schema, step := agentWithSchema(t)
 	var images []wire.SessionImage
 	for n := range uint64(2) {
-		images = append(images, wire.SessionImage{Session: do.NewID(0, 1, n+1), State: wire.StateEstablished, Reads: wire.ReadsMoving})
+		images = append(images, wire.SessionImage{Session: do.NewID(0, 1, n+1), State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: welcomed})
 	}
 	step(&wire.TakeSessions{Context: 1, Sessions: images})
 	asked := func(n uint64, version uint32) *wire.AskHeld {
@@ -186,7 +191,7 @@ func TestOwnedObjectWentMeanwhile(t *testing.T) {
 	avatar := do.NewID(1, 1, 1)
 	asked := &wire.AskEntries{}
 	for _, m := range step(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
-		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving,
+		Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: wire.ReadsMoving, Stream: welcomed,
 		Known: []wire.KnownImage{{Alias: 1, DO: avatar, Class: schema.Class("Avatar").Number(), Owned: true, Location: do.Location{Parent: do.NewID(1, 1, 2), Zone: 1}}},
 	}}}) {
 		if b, ok := m.Body.(*wire.AskEntries); ok {
@@ -208,7 +213,7 @@ func TestAgentWithoutSchemaTakesOverTheLastHook(t *testing.T) {
 	last := &wire.AddPostRemove{Key: do.Session(session), Message: wire.Message{Body: &wire.SendFields{}}}
 	var out wire.Outbox
 	require.NoError(t, s.Step(wire.Message{Body: &wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{
-		Session: session, State: wire.StateEstablished, Hooked: true, Orders: []wire.Message{{Body: last}},
+		Session: session, State: wire.StateEstablished, Hooked: true, Orders: []wire.Message{{Body: last}}, Stream: welcomed,
 	}}}}, &out))
 	require.Contains(t, out.Messages, wire.Message{To: []do.Channel{do.Control(do.RoleDirector)}, From: s.self, Body: last})
 	require.Same(t, last, s.sessions.order[0].orders()[0].Body, "it may move on")

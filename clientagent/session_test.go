@@ -84,8 +84,9 @@ func (l *lobby) hello(reads wire.Reads) *wire.ClientHello {
 func (l *lobby) moveIn(image wire.SessionImage) do.ID {
 	token := sha256.Sum256(image.Session[:])
 	image.State, image.Reads, image.Stream.Tokens = wire.StateEstablished, comesBack, token[:]
+	image.Stream.Sent, image.Stream.Acked = 1, 1 // its welcome
 	l.give(&wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{image}})
-	id, answer := l.connect(&wire.ClientReturn{Session: image.Session, Token: image.Session[:]})
+	id, answer := l.connect(&wire.ClientReturn{Session: image.Session, Token: image.Session[:], Frames: 1})
 	require.IsType(l.t, &wire.ClientReturned{}, answer[0])
 	return id
 }

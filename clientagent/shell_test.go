@@ -482,7 +482,7 @@ func TestMoveWaitsForSessionsThatArrive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, inACluster, func(t *testing.T, w *bubble) {
 				say(w, &wire.OfferHeir{Daemon: before, Address: "before:1"})
-				say(w, &wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: comesBack}}})
+				say(w, &wire.TakeSessions{Context: 1, Sessions: []wire.SessionImage{{Session: do.NewID(0, 1, 1), State: wire.StateEstablished, Reads: comesBack, Stream: welcomed}}})
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 				defer cancel()
 				moved := make(chan error, 1)

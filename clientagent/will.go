@@ -271,15 +271,7 @@ func (m *moving) adopt(b *wire.AdoptSession) {
 	}
 	i.Stream.LastAsked, i.LastCall = i.Stream.LastAsked+skipRequests, i.LastCall+skipCalls
 	i.Stream.Heard = s.heard
-	t, channels := m.revive(&i)
-	t.adopted = adoptedOwned
-	for _, o := range t.owned {
-		o.owner.awaited = true // a standby that takes over repeats events and calls which the client may have heard, before the entry
-	}
-	s.listen(channels...)
-	s.tellSession(t)
-	m.resumeView(t, &i)
-	s.unasked = append(s.unasked, t.channel)
+	m.reviveAll([]wire.SessionImage{i})
 	s.stats.Adopted++
 }
 

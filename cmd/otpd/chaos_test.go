@@ -18,6 +18,7 @@ import (
 	"github.com/otpd/otpd/client"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 	"github.com/otpd/otpd/wire"
@@ -38,7 +39,7 @@ func TestClusterInChaos(t *testing.T) {
 	db := testpg.URL(t)
 	var all []*server
 	for range 3 {
-		all = append(all, serve(t, t.TempDir(), inChaos(db)...))
+		all = append(all, serve(t, t.TempDir(), inChaos(db, "--listen="+linktest.FreeAddr(t))...))
 	}
 	n := &inn{t: t, server: all[0]}
 	n.host()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/internal/link/linktest"
 	"github.com/otpd/otpd/internal/test/tier"
 	"github.com/otpd/otpd/internal/testpg"
 )
@@ -41,7 +43,7 @@ func TestLedger(t *testing.T) {
 	db := testpg.URL(t)
 	var all []*server
 	for range 3 {
-		all = append(all, serve(t, t.TempDir(), inChaos(db)...))
+		all = append(all, serve(t, t.TempDir(), inChaos(db, "--listen="+linktest.FreeAddr(t))...))
 	}
 	began := time.Now()
 	l := newLedger(t, newPit(t, ai.Config{URL: all[0].join, Name: "pit"}, *ledgerCrowd), func() time.Duration { return time.Since(began) })
@@ -361,4 +363,34 @@ func (b *bot) view(t require.TestingT) (all []string) {
 	}))
 	slices.Sort(all)
 	return all
+}
+
+// The heir of some sessions is a daemon that their players cannot reach: they need WebSocket, and its TCP port is taken.
+func TestSessionsLeaveAnHeirThatPlayersCannotReach(t *testing.T) {
+	tier.Integration(t)
+	t.Parallel()
+	taken, err := net.Listen("tcp", linktest.FreeAddr(t))
+	require.NoError(t, err)
+	defer taken.Close()
+	go func() {
+		for c, err := taken.Accept(); err == nil; c, err = taken.Accept() {
+			_ = c.Close()
+		}
+	}()
+	db := testpg.URL(t)
+	victim, reachable := serve(t, t.TempDir(), inChaos(db)...), serve(t, t.TempDir(), inChaos(db)...)
+	hidden := serve(t, t.TempDir(), inChaos(db, "--listen="+taken.Addr().String())...)
+	began := time.Now()
+	l := newLedger(t, newPit(t, ai.Config{URL: reachable.join, Name: "pit"}, 0), func() time.Duration { return time.Since(began) })
+	for range 40 {
+		l.enter(victim, victim.addr)
+	}
+	l.play()
+	protected(victim, reachable, hidden)
+	require.Equal(t, len(l.bots), l.expose(victim))
+	victim.kill()
+	l.goesOn()
+	l.stop()
+	l.audit(db)
+	hidden.says("players cannot reach this daemon, so their sessions go to one that they reach")
 }
