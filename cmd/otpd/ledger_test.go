@@ -367,7 +367,7 @@ func (b *bot) view(t require.TestingT) (all []string) {
 
 // The heir of some sessions is a daemon that their players cannot reach: they need WebSocket, and its TCP port is taken.
 func TestSessionsLeaveAnHeirThatPlayersCannotReach(t *testing.T) {
-	tier.Integration(t)
+	tier.Long(t)
 	t.Parallel()
 	taken, err := net.Listen("tcp", linktest.FreeAddr(t))
 	require.NoError(t, err)
