@@ -107,7 +107,7 @@ func agentWithSchema(t *testing.T) (s *State, schema *do.Schema, step func(wire.
 	return s, schema, step
 }
 
-// welcomed is the least stream of a session that moves. One without any is adopted.
+// welcomed is the stream of a session that has only been sent its welcome. A session that moves without a stream is adopted.
 var welcomed = wire.StreamImage{Sent: 1, Acked: 1}
 
 // A late answer to a request of which the client has heard that it has none is not taken for that to another one. And for a moment the

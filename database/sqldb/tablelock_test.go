@@ -49,7 +49,7 @@ func (r *role) after(d time.Duration, requests ...wire.Body) {
 	}
 }
 
-// overtaking lets a write of the same role seem to commit just before the next transaction, which so expects the number before the last.
+// overtaking makes the next transaction expect an outdated number, as if a write of the same role had committed just before it.
 type overtaking struct {
 	*Backend
 	next bool
