@@ -44,6 +44,7 @@ func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
 				d, err := s.Next(t.Context())
 				next <- err
 				require.NoError(t, err)
+				defer takeTurn(sc)()
 				if err = d.Play(t.Context(), sc); errors.Is(err, ErrSkipped) && !udp {
 					t.Skip(err)
 				}
@@ -59,6 +60,20 @@ func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
 	}
 	work.Wait()
 	s.Finish()
+}
+
+// turns is held by each scenario that playEach plays.
+var turns sync.RWMutex
+
+// takeTurn waits until a scenario may be played. In dial_first_slow the link uses up 3.5 of the 5 s that a daemon allows for a handshake.
+// With the race detector of make test-all, the other worlds of this process can take the rest, so there it is played alone.
+func takeTurn(sc *Scenario) (end func()) {
+	if sc.Name == "dial_first_slow" && tier.All() {
+		turns.Lock()
+		return turns.Unlock
+	}
+	turns.RLock()
+	return turns.RUnlock
 }
 
 func testGo(t *testing.T, carrier client.Carrier) {
