@@ -245,14 +245,13 @@ func TestCopyKnowsAllOwnTables(t *testing.T) {
 }
 
 // inOwnProcess runs the test in a new process, beside the other tests and within their time limit. It reports whether this is that process.
-// The process has no race detector, with which a million objects in SQLite take over twenty minutes.
 func inOwnProcess(t *testing.T) bool {
 	if os.Getenv("OTPD_TEST_ALONE") == t.Name() {
 		return true
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-race=false", "-vet=off", "-count=1", "-v", "-run=^"+t.Name()+"$")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
 	if deadline, ok := t.Deadline(); ok {
-		cmd.Args = append(cmd.Args, "-timeout="+time.Until(deadline).String())
+		cmd.Args = append(cmd.Args, "-test.timeout="+time.Until(deadline).String())
 	}
 	var out strings.Builder
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "OTPD_TEST_ALONE="+t.Name()), &out, &out
