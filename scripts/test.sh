@@ -132,7 +132,10 @@ stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4
 stage_race() {
 	bash scripts/need.sh --long
 	go list -race -export ./... >/dev/null # -p would hold back the compiler, too
-	OTPD_TEST_ALL=1 go_test -race -shuffle=on -p $((($(getconf _NPROCESSORS_ONLN) + 1) / 2)) -parallel 4 -timeout 30m $(packages)
+	local flags=(-race -shuffle=on -p $((($(getconf _NPROCESSORS_ONLN) + 1) / 2)) -parallel 4 -timeout 30m)
+	local apart=^TestCopyOfAMillionObjects # two tests, which keep two processors busy by themselves
+	OTPD_TEST_ALL=1 go_test "${flags[@]}" -skip "$apart" $(packages)
+	OTPD_TEST_ALL=1 go_test "${flags[@]}" -run "$apart" ./database/sqldb
 }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the

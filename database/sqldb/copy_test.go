@@ -264,28 +264,45 @@ func inOwnProcess(t *testing.T) bool {
 	return false
 }
 
-// A million objects are two million rows. The test has its own process, because it measures the memory of that.
-func TestCopyOfAMillionObjectsNeedsLittleMemory(t *testing.T) {
+// Each direction has its own process, because the memory of that is measured. With the race detector each keeps a processor busy for
+// a quarter of an hour, so scripts/test.sh runs the two apart from the other tests, by the beginning of their names.
+func TestCopyOfAMillionObjectsToPostgresNeedsLittleMemory(t *testing.T) {
+	tier.Long(t)
+	if inOwnProcess(t) {
+		copyAMillion(t, populated(t, million), newPostgres(t))
+	}
+}
+
+func TestCopyOfAMillionObjectsToSQLiteNeedsLittleMemory(t *testing.T) {
 	tier.Long(t)
 	if !inOwnProcess(t) {
 		return
 	}
-	const objects = 1_000_000
-	from := populated(t, objects)
-	for _, to := range []string{newPostgres(t), newSQLite(t)} {
-		began, most := time.Now(), uint64(0)
-		copied, err := Copy(t.Context(), from, to, func(p CopyProgress) {
-			if p.Done%(50*progressEvery) == 0 {
-				var m runtime.MemStats
-				runtime.GC()
-				runtime.ReadMemStats(&m)
-				most = max(most, m.HeapAlloc)
-			}
-		})
-		require.NoError(t, err)
-		require.Contains(t, copied.Tables, CopiedTable{"Thing", objects})
-		t.Logf("to %.6s: %v, live heap %d MiB", to, time.Since(began).Round(time.Second), most>>20)
-		require.Less(t, most, uint64(64<<20))
-		from = to
-	}
+	from := newPostgres(t)
+	_, err := Copy(t.Context(), populated(t, 1), from, nil)
+	require.NoError(t, err)
+	raw(t, from, fmt.Sprintf(`INSERT INTO "Thing" SELECT ('00010000-0000-8000-8000-' || lpad(to_hex(i), 12, '0'))::uuid, 1,
+		'2026-01-01T00:00:00Z', '2026-01-01T00:00:00Z', 'n' || i, i, "Bag" FROM "Thing", generate_series(2, %d) i`, million),
+		`INSERT INTO otpd_object SELECT otpd_id, 'Thing' FROM "Thing" WHERE "Gold" > 1`)
+	copyAMillion(t, from, newSQLite(t))
+}
+
+const million = 1_000_000
+
+// copyAMillion copies a million Things, which are two million rows, and watches the live heap.
+func copyAMillion(t *testing.T, from, to string) {
+	began, most := time.Now(), uint64(0)
+	copied, err := Copy(t.Context(), from, to, func(p CopyProgress) {
+		if p.Done%(50*progressEvery) == 0 {
+			var m runtime.MemStats
+			runtime.GC()
+			runtime.ReadMemStats(&m)
+			most = max(most, m.HeapAlloc)
+		}
+	})
+	require.NoError(t, err)
+	require.Contains(t, copied.Tables, CopiedTable{"Thing", million})
+	require.Contains(t, copied.Tables, CopiedTable{"otpd_object", million})
+	t.Logf("%v, live heap %d MiB", time.Since(began).Round(time.Second), most>>20)
+	require.Less(t, most, uint64(64<<20))
 }
