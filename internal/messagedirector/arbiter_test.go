@@ -104,18 +104,29 @@ func cuttable(t testing.TB, lease time.Duration, count int) (all []*Node, cut fu
 	return all, func(n *Node) {
 		n.arbiter.(*wayTo).cut.Store(true)
 		for _, each := range all {
-			options := each.serves.(reloadable).Options()
-			options.Cluster.Password = "of the others"
-			if each == n {
-				options.Cluster.Password = "of nobody else"
+			if each != n {
+				reload(t, each, "of the others", "")
 			}
-			for _, u := range options.Routes {
-				u.User = url.UserPassword(options.Cluster.Username, options.Cluster.Password)
-			}
-			require.NoError(t, each.serves.(reloadable).ReloadOptions(options))
 		}
-		require.Eventually(t, func() bool { return n.serves.(reloadable).NumRoutes() == 0 }, time.Minute, time.Millisecond)
+		// A new password does not close a route that is still in its handshake, nor one that both ends believe they have opened. Turning
+		// compression on or off closes every route that has finished its handshake.
+		modes := []string{server.CompressionS2Fast, server.CompressionOff}
+		for round, begun := 0, time.Now(); round == 0 || n.serves.(reloadable).NumRoutes() > 0; round++ {
+			require.Less(t, time.Since(begun), time.Minute, "a route outlives the cut")
+			reload(t, n, "of nobody else", modes[round%2])
+			time.Sleep(10 * time.Millisecond) // routes close in the background
+		}
 	}
+}
+
+// reload changes the password and the compression of a daemon's routes.
+func reload(t testing.TB, n *Node, password, compression string) {
+	options := n.serves.(reloadable).Options()
+	options.Cluster.Password, options.Cluster.Compression.Mode = password, compression
+	for _, u := range options.Routes {
+		u.User = url.UserPassword(options.Cluster.Username, password)
+	}
+	require.NoError(t, n.serves.(reloadable).ReloadOptions(options))
 }
 
 // kill takes a daemon away from all others, as the death of its process does.
