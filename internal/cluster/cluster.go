@@ -166,10 +166,8 @@ func (c *Cluster) Join(name string, step func(m wire.Message) []wire.Message) *P
 
 // Part is the part of a name, nil if there is none.
 func (c *Cluster) Part(name string) *Part {
-	for _, p := range c.parts {
-		if p.Name == name {
-			return p
-		}
+	if i := slices.IndexFunc(c.parts, func(p *Part) bool { return p.Name == name }); i >= 0 {
+		return c.parts[i]
 	}
 	return nil
 }
@@ -252,7 +250,8 @@ func (c *Cluster) next() delivery {
 		i = slices.IndexFunc(c.queue, func(x delivery) bool { return x.from == d.from && x.to == d.to })
 	}
 	d := c.queue[i]
-	c.queue = slices.Delete(c.queue, i, i+1)
+	copy(c.queue[1:], c.queue[:i]) // the older messages close the gap, since there are usually far fewer of them
+	c.queue[0], c.queue = delivery{}, c.queue[1:]
 	return d
 }
 
