@@ -253,7 +253,10 @@ func (p *pairs) acyclic() {
 			if up == id {
 				p.t.Fatalf("%v is its own ancestor", id)
 			}
-			up = parents[up]
+			var known bool
+			if up, known = parents[up]; !known {
+				break
+			}
 		}
 	}
 }

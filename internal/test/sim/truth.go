@@ -48,7 +48,7 @@ func digestOf(s *stateserver.State) [32]byte {
 	slices.SortFunc(list, func(a, b stateserver.Scanned) int { return a.ID.Compare(b.ID) })
 	h := sha256.New()
 	for _, o := range list {
-		fmt.Fprintln(h, o.ID, o.Version, o.Location, o.AI, o.Explicit, o.Owner, o.Serial, o.Entered, []byte(o.Fields))
+		fmt.Fprintln(h, o.ID, o.Version, o.Location, o.AI, o.Explicit, o.Owner, o.Serial, o.Entered, len(o.Fields), string(o.Fields)) // a []byte would be spelled out
 	}
 	return [32]byte(h.Sum(nil))
 }
