@@ -27,6 +27,7 @@ func (c chromium) prepare(profile string) ([]string, error) {
 	args := []string{
 		"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE " + reached, "--user-data-dir=" + profile, "--remote-debugging-port=0", "--window-size=1000,700",
+		"--no-startup-window", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup", // Chromium's own pages are most of the cost of a start
 	}
 	if os.Getuid() == 0 {
 		args = append(args, "--no-sandbox")
