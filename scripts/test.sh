@@ -56,11 +56,12 @@ stage_systems() {
 
 stage_vet() { go vet ./...; }
 
-stage_staticcheck() { go tool staticcheck ./...; }
+# go tool would ignore the compiler flags in GOFLAGS, and so compile the standard library a second time.
+stage_staticcheck() { go run honnef.co/go/tools/cmd/staticcheck ./...; }
 
 stage_format() {
 	local wrong
-	wrong=$(go tool gofumpt -l .)
+	wrong=$(go run mvdan.cc/gofumpt -l .)
 	if [ -n "$wrong" ]; then
 		printf 'not formatted (run: go tool gofumpt -w .):\n%s\n' "$wrong"
 		return 1

@@ -119,13 +119,13 @@ func buildNow(temp string) (side, error) {
 }
 
 // releaseFlags are the go command's flags in the tree of a release. It gets today's versions of its dependencies, which are compiled
-// already. Only make test-all builds it with its own.
+// already, and its own packages are compiled without inlining, which is quicker. Only make test-all builds it as it was released.
 func releaseFlags() ([]string, error) {
 	if tier.All() {
 		return []string{"-buildvcs=false"}, nil
 	}
 	mod, err := filepath.Abs("../../../go.mod")
-	return []string{"-buildvcs=false", "-modfile=" + mod}, err
+	return []string{"-buildvcs=false", "-modfile=" + mod, "-gcflags=" + module + "/...=-l -dwarf=false"}, err
 }
 
 // build builds the daemon of the release, and the game with the packages of the release.
