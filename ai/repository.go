@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -334,12 +335,8 @@ func (r *Repository) wrong() slog.Level {
 
 // passes reports whether the cause of an error is expected to pass by itself.
 func passes(err error) bool {
-	for _, code := range []wire.Code{wire.CodeUnknown, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload} {
-		if errors.Is(err, code) {
-			return true
-		}
-	}
-	return false
+	codes := []wire.Code{wire.CodeUnknown, wire.CodeAway, wire.CodeNotReady, wire.CodeOverload}
+	return slices.ContainsFunc(codes, func(code wire.Code) bool { return errors.Is(err, code) })
 }
 
 // wake returns a channel that receives when there are new messages; nil while the process is cut off.

@@ -1,6 +1,7 @@
 package do
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -203,12 +204,7 @@ func intRange(k fields.Kind, lo, hi string) string {
 		bits := 8 << (k - fields.KindInt8)
 		least, most = -1<<(bits-1), 1<<(bits-1)-1
 	}
-	if lo == "" {
-		lo = strconv.FormatInt(least, 10)
-	}
-	if hi == "" {
-		hi = strconv.FormatUint(most, 10)
-	}
+	lo, hi = cmp.Or(lo, strconv.FormatInt(least, 10)), cmp.Or(hi, strconv.FormatUint(most, 10))
 	return "(" + lo + "-" + hi + ")"
 }
 

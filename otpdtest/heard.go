@@ -150,8 +150,7 @@ const maxHistory = 300
 
 // logs receives the logs of all repositories in a world. A warning or an error fails the test, unless it is expected.
 type logs struct {
-	t   testing.TB
-	now func() time.Duration // since the world began
+	t testing.TB
 
 	mu       sync.Mutex
 	expected []*expectation // Guarded by mu.

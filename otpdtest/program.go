@@ -15,7 +15,6 @@ import (
 // program is a program of the game that runs in the world: see [World.Start]. It takes turns with the goroutine that drives the
 // world.
 type program struct {
-	w    *World
 	name string
 	ctx  context.Context
 	id   uint64        // of its goroutine
@@ -64,7 +63,7 @@ func (s *host) Together(n int, f func(i int)) {
 // spawn adds a program, which begins at its first turn.
 func (w *World) spawn(ctx context.Context, name string, f func(ctx context.Context) error) {
 	known := make(chan struct{}) // the driver waits for it: a program that waits on a channel loses its turn
-	p := &program{w: w, name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { <-known; return true }}
+	p := &program{name: name, ctx: ctx, turn: make(chan struct{}), back: make(chan struct{}, 1), ready: func() bool { <-known; return true }}
 	go func() {
 		p.id = repository.GoroutineID()
 		w.known.Store(p.id, p)

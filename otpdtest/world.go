@@ -93,7 +93,6 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))
 	w.chance = rand.New(rand.NewPCG(w.cfg.seed, 2))
-	w.log.now = func() time.Duration { return time.Duration(w.cluster.Now() - begins.UnixNano()) }
 	if err := w.start(begins, nil); err != nil {
 		t.Fatalf("otpdtest: %v", err)
 	}

@@ -166,7 +166,7 @@ func daemonTo(from int, daemons ...int) rigLink {
 			if to < from {
 				s.daemons[from].older[to].Set(f)
 			} else {
-				s.daemons[to].older[from].Set(f.Reversed())
+				s.daemons[to].older[from].Set(reversed(f))
 			}
 		}
 	}
@@ -184,8 +184,8 @@ func everythingOf(daemon int, others ...int) rigLink {
 	return func(s *rig, f linktest.Fault) {
 		daemonTo(daemon, others...)(s, f)
 		databaseOf(daemon)(s, f)
-		playersTo(daemon)(s, f.Reversed())
-		gameTo(daemon)(s, f.Reversed())
+		playersTo(daemon)(s, reversed(f))
+		gameTo(daemon)(s, reversed(f))
 	}
 }
 
@@ -220,4 +220,10 @@ func (s *rig) logs() (text string) {
 		text += d.errs.String()
 	}
 	return text
+}
+
+// reversed returns a fault with its directions swapped.
+func reversed(f relay.Fault) relay.Fault {
+	f.ToServer, f.ToClient = f.ToClient, f.ToServer
+	return f
 }

@@ -66,9 +66,7 @@ func (c *demoCmd) Run() error {
 	case c.Cluster > 0:
 		c.DB = cmp.Or(c.DB, os.Getenv("OTPD_DB"))
 	}
-	if c.Seed == 0 {
-		c.Seed = rand.Uint64N(1<<53) + 1 // fits a JSON number
-	}
+	c.Seed = cmp.Or(c.Seed, rand.Uint64N(1<<53)+1) // fits a JSON number
 	level := slog.LevelWarn
 	if c.Cluster > 0 {
 		level = slog.LevelError // who kills a daemon knows what its players say

@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -233,9 +234,7 @@ func ParseURL(addr string) (*url.URL, error) {
 	if u.Scheme == "" || u.Hostname() == "" {
 		return nil, fmt.Errorf("%q is not a URL such as https://example.com/game/", addr)
 	}
-	if u.Path == "" {
-		u.Path = "/"
-	}
+	u.Path = cmp.Or(u.Path, "/")
 	return u.JoinPath("/"), nil
 }
 

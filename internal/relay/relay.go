@@ -22,12 +22,6 @@ type Fault struct {
 	Delay    time.Duration // in each direction
 }
 
-// Reversed returns the fault with its directions swapped.
-func (f Fault) Reversed() Fault {
-	f.ToServer, f.ToClient = f.ToClient, f.ToServer
-	return f
-}
-
 // Silent reports whether nothing arrives in a direction.
 func (f Fault) Silent(toServer bool) bool { return toServer && f.ToServer || !toServer && f.ToClient }
 

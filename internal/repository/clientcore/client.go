@@ -371,7 +371,6 @@ type Clock struct {
 	lo, hi int64 // bounds of the server's clock minus the local one, at time at
 	at     int64 // local
 	known  bool
-	jumps  int
 	trip   int64 // of the newest sample
 }
 
@@ -391,8 +390,6 @@ func (c *Clock) Sample(t1, t2, t3, t4 int64) {
 		a, b := max(lo, c.lo-wide), min(hi, c.hi+wide)
 		if a <= b {
 			lo, hi = a, b
-		} else {
-			c.jumps++
 		}
 	}
 	c.lo, c.hi, c.at, c.known = lo, hi, t4, true
@@ -415,9 +412,6 @@ func (c *Clock) Time(local int64) (server, bound int64, known bool) {
 
 // RoundTrip returns the nanoseconds that the newest exchange took, without the time at the server. Before the first sample known is false.
 func (c *Clock) RoundTrip() (ns int64, known bool) { return c.trip, c.known }
-
-// Jumps counts how often one of the clocks has jumped.
-func (c *Clock) Jumps() int { return c.jumps }
 
 // owned lets handlers wait for objects that this client owns.
 type owned struct {

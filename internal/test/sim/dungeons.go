@@ -29,7 +29,6 @@ type dungeonHere struct {
 type dungeon struct {
 	id, raft do.ID // the raft is a public Place in it
 	made     int64
-	deleted  bool // by autodelete
 }
 
 func (w *world) dungeonOf(id do.ID) *dungeon {
@@ -125,8 +124,7 @@ func (w *world) observeDungeons(m wire.Message) {
 		if !byState(m) || w.now < w.sweptAI+second { // else it is autodelete
 			return
 		}
-		if d := w.dungeonOf(b.DO); d != nil {
-			d.deleted = true
+		if w.dungeonOf(b.DO) != nil {
 			w.count.DungeonsDeleted++
 		}
 		if slices.ContainsFunc(m.To, func(c do.Channel) bool { return c.Kind == do.KindSession }) {

@@ -39,7 +39,6 @@ func newView(c *conn) view {
 // added is an interest as it was requested.
 type added struct {
 	at      int64
-	handle  uint16
 	removed bool
 	parent  do.ID
 	zones   []do.Zone
@@ -59,7 +58,7 @@ func (a *added) covers(w *world, l do.Location) (ok bool, moved int64) {
 // wants notes a wish to follow.
 func (v *view) wants(f *wire.ClientFollow) {
 	if id, ok := v.refers(f.Ref); ok {
-		v.adds[f.Context] = added{at: v.c.w.now, handle: f.Handle, follow: followed{id, int(f.Outer)}}
+		v.adds[f.Context] = added{at: v.c.w.now, follow: followed{id, int(f.Outer)}}
 	}
 }
 
@@ -113,10 +112,10 @@ func (v *view) asked(b []byte) {
 			v.book("call", f.Call, 1)
 		case *wire.ClientAddInterest:
 			v.book("interest", f.Context, 1)
-			v.adds[f.Context] = added{at: w.now, handle: f.Handle, parent: f.Parent, zones: f.Zones}
+			v.adds[f.Context] = added{at: w.now, parent: f.Parent, zones: f.Zones}
 		case *wire.ClientRemoveInterest:
 			v.book("interest", f.Context, 1)
-			v.adds[f.Context] = added{at: w.now, handle: f.Handle, removed: true}
+			v.adds[f.Context] = added{at: w.now, removed: true}
 		case *wire.ClientFollow:
 			v.book("interest", f.Context, 1)
 			v.wants(f)
@@ -354,7 +353,7 @@ func (v *view) holds(f *wire.ClientInterestDone) {
 // mirror records an interest that the cluster opened or closed.
 func (v *view) mirror(f *wire.ClientInterestOpened) {
 	if isLed(f.Handle) {
-		if v.led[f.Handle] = (added{handle: f.Handle, parent: f.Parent, zones: f.Zones}); f.Closed {
+		if v.led[f.Handle] = (added{parent: f.Parent, zones: f.Zones}); f.Closed {
 			delete(v.led, f.Handle)
 		}
 		return
@@ -369,7 +368,7 @@ func (v *view) mirror(f *wire.ClientInterestOpened) {
 	} else {
 		v.c.w.count.AutosOpened++
 	}
-	v.autos[f.Handle] = added{at: v.c.w.now, handle: f.Handle, parent: f.Parent, zones: f.Zones}
+	v.autos[f.Handle] = added{at: v.c.w.now, parent: f.Parent, zones: f.Zones}
 }
 
 // refused reports whether an operation on an interest had no effect.

@@ -25,7 +25,6 @@ type node struct {
 
 // link carries packets in order. A packet is what its arrival does.
 type link struct {
-	to      *node
 	packets []func()
 	stalled int // steps for which nothing arrives
 }
@@ -37,9 +36,9 @@ func (w *world) join(receive func(wire.Message)) *node {
 	n := &node{w: w, index: len(w.nodes), table: messagedirector.NewTable(1), buried: map[*node]bool{}, receive: receive}
 	w.nodes = append(w.nodes, n)
 	for _, o := range w.nodes {
-		n.members, n.links, n.buried[o] = append(n.members, n.table.Join("")), append(n.links, &link{to: o}), o.dead
+		n.members, n.links, n.buried[o] = append(n.members, n.table.Join("")), append(n.links, new(link)), o.dead
 		if o != n {
-			o.members, o.links = append(o.members, o.table.Join("")), append(o.links, &link{to: n})
+			o.members, o.links = append(o.members, o.table.Join("")), append(o.links, new(link))
 		}
 		for _, change := range o.control {
 			if !o.dead {
