@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -711,4 +712,41 @@ func (w *islandWorld) woodwork(random *rand.Rand) func(done *int) error {
 		}
 		return errors.Join(rafts[0].Delete(), game.CreateAs(wreck, ai.Place{At: cell(here), Partition: partition}))
 	}
+}
+
+// Each deleted parent has a sweep, and all of them are under way at once.
+func TestSweepsOfManyParentsAllocateLinearly(t *testing.T) {
+	tier.Integration(t)
+	allocated := func(count int) float64 {
+		r := do.NewRegistry()
+		require.NoError(t, errors.Join(r.Class(Harbor{}), r.Class(Pile{}), r.Class(Raft{})))
+		w := &islandWorld{World: New(t, r, Database(sqlite(t)))}
+		w.game = w.AI("game")
+		id := do.WellKnown(71)
+		w.Do(w.game, func(ctx context.Context) error { return w.game.CreateWait(ctx, new(Harbor), ai.Place{ID: id}) })
+		w.Do(w.game, func(context.Context) (err error) {
+			for range count {
+				raft := new(Raft)
+				err = errors.Join(err, w.game.Create(raft, do.Location{Parent: id}), w.game.Create(new(Pile), do.Location{Parent: raft.ID()}))
+			}
+			return err
+		})
+		w.Advance(time.Second)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		w.Do(w.game, func(context.Context) (err error) {
+			for _, raft := range ai.FindAll[Raft](w.game) {
+				err = errors.Join(err, raft.Delete())
+			}
+			return err
+		})
+		w.Advance(10 * time.Second)
+		runtime.ReadMemStats(&after)
+		require.Empty(t, rowsOf[Pile](w))
+		require.Len(t, rowsOf[PlaceMark](w), 1, "that of the harbor's zone, and no tombstone")
+		return float64(after.TotalAlloc-before.TotalAlloc) / float64(count)
+	}
+	few, many := allocated(200), allocated(2000)
+	t.Logf("bytes for each parent: %.0f and %.0f", few, many)
+	require.Less(t, many, 1.4*few)
 }

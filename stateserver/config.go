@@ -150,7 +150,7 @@ type env struct {
 	unlogged  *changes                // the cursor of the log; nil: there is no standby
 	loose     loose                   // objects whose latest fields may be ahead of the standbys
 	deposed   bool                    // the partitions have a newer owner: see depose
-	reading   *[]*zoneRead            // see touch
+	reading   *zoneReads              // see touch
 	observer  Observer                // nil: none
 	channels  []do.Channel            // slab of recipients for messages to several audiences
 	relieve   func()                  // sends what is in the outbox, in the middle of a Step that sends very much; nil: that waits for its end

@@ -200,7 +200,11 @@ func (p *paging) stateDied(b *wire.LinkLost, out *wire.Outbox) {
 	for _, id := range sortedIDs(p.objects) {
 		p.readAgain(p.objects[id], out)
 	}
-	p.state.reads.cancel(func(r *zoneRead) bool { return !r.At.IsZero() && b.Holds(r.At.Parent) })
+	for _, r := range p.state.reads.open {
+		if !r.At.IsZero() && b.Holds(r.At.Parent) {
+			p.state.reads.cancel(r)
+		}
+	}
 }
 
 // readAgain has all zones of a parent count as incomplete until they have been read again.

@@ -291,12 +291,17 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 	if !ms.anyChoosy() {
 		return nil
 	}
+	last := make(map[do.ID]int, len(plan)) // the last move of each object
+	for i, mv := range plan {
+		last[mv.id] = i
+	}
 	for _, mv := range plan {
 		if code, text := ms.closed(mv.parent); code != wire.CodeOK && ms.state.mine(mv.id) {
 			return mv.refused(code, text)
 		}
 		inPlan := func() bool {
-			return ms.state.restorer.loading[mv.id] != nil || slices.ContainsFunc(plan, func(other planned) bool { return other.id == mv.parent })
+			_, found := last[mv.parent]
+			return found || ms.state.restorer.loading[mv.id] != nil
 		}
 		if code, text := ms.keeps(mv.parent, mv.class, inPlan); code != wire.CodeOK {
 			return mv.refused(code, text)
@@ -304,10 +309,6 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 	}
 	if !slices.ContainsFunc(plan, func(mv planned) bool { return ms.choosy(mv.parent) != nil }) {
 		return nil
-	}
-	last := make(map[do.ID]int, len(plan)) // the last move of each object
-	for i, mv := range plan {
-		last[mv.id] = i
 	}
 	come := make(map[do.ID][]arrival)
 	for i, mv := range plan {

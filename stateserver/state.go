@@ -113,8 +113,8 @@ func New(cfg Config) (*State, error) {
 	}
 	s.autoDeletes.sleep = s.paging.sleep
 	s.paging = paging{world: &s.world, state: s, byID: make(map[do.ID]*zone), byParent: make(map[do.ID]map[do.Zone]*zone), askers: make(map[do.ID]do.Channel)}
-	s.reads = zoneReads{world: &s.world, state: s, byContext: make(map[uint32]*zoneRead)}
-	s.reading, s.queries.paging = &s.reads.open, &s.paging
+	s.reads = zoneReads{world: &s.world, state: s, open: make(map[readKey]*zoneRead), byContext: make(map[uint32]*zoneRead), touched: make(map[do.ID]uint64)}
+	s.reading, s.queries.paging = &s.reads, &s.paging
 	s.revivals.state = s
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
@@ -420,9 +420,7 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 
 // tick does what is due at the time.
 func (s *State) tick(now int64, out *wire.Outbox) {
-	if now > s.now {
-		s.now = now
-	}
+	s.now = max(s.now, now)
 	if s.images.partial {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,21 +21,33 @@ type zoneReads struct {
 	*world
 	state *State // activates, unloads and erases
 
-	open       []*zoneRead
+	open       map[readKey]*zoneRead
+	idle       []*zoneRead          // those without a question to the database, oldest first
 	byContext  map[uint32]*zoneRead // of the questions to the database
+	clock      uint64               // counts orders and questions
+	touched    map[do.ID]uint64     // rows that may have been written while a question was open, and the clock then
+	kept       int                  // how many of those forget has left
 	scanned    bool                 // the tombstones of earlier States have been read
 	scanAt     int64
 	quietUntil int64 // no read that fails is reported before
 }
 
+// readKey is what an order has in common with the one that it replaces.
+type readKey struct {
+	at     do.Location
+	sweeps bool
+}
+
+func keyOfRead(b *wire.PageZone) readKey { return readKey{b.At, b.Phase == wire.ZoneSweeping} }
+
 // zoneRead is an order that is being done. With a zero location it looks for tombstones.
 type zoneRead struct {
 	wire.PageZone
-	asker   do.Channel
 	next    []*wire.DBSelect          // the pages to ask for, one for each class
 	asked   map[uint32]*wire.DBSelect // those without an answer
 	until   int64                     // then they count as lost
-	touched map[do.ID]struct{}        // rows that may have been written since they were asked for
+	ordered uint64                    // the clock at its order
+	since   uint64                    // the clock at its last questions
 	waits   []do.ID                   // it goes on when these have settled
 	again   bool                      // a row was left out
 	rows    int
@@ -53,7 +66,7 @@ var errNotLoaded = errors.New("not loaded")
 
 // handle handles a PageZone.
 func (zr *zoneReads) handle(m *wire.Message, b *wire.PageZone, out *wire.Outbox) {
-	s := zr.state
+	s, old := zr.state, zr.open[keyOfRead(b)]
 	switch {
 	case b.Phase == wire.ZoneQueued:
 		s.paging.lost(b.At, out)
@@ -63,16 +76,16 @@ func (zr *zoneReads) handle(m *wire.Message, b *wire.PageZone, out *wire.Outbox)
 	case !s.hasPlaces: // the order is repeated
 		s.askSchema(out)
 		return
-	case slices.ContainsFunc(zr.open, func(r *zoneRead) bool { return r.PageZone == *b && (len(r.asked) == 0 || r.until > zr.now) }):
+	case old != nil && old.PageZone == *b && (len(old.asked) == 0 || old.until > zr.now):
 		return
 	}
-	sweeps := b.Phase == wire.ZoneSweeping
-	zr.cancel(func(r *zoneRead) bool { return r.At == b.At && (r.Phase == wire.ZoneSweeping) == sweeps })
-	r := &zoneRead{PageZone: *b, asker: m.From}
+	zr.cancel(old)
+	zr.clock++
+	r := &zoneRead{PageZone: *b, ordered: zr.clock}
 	if b.Phase != wire.ZoneLoading {
 		zr.unload(b, m.From, out)
 	}
-	if zr.open = append(zr.open, r); b.Phase != wire.ZoneUnloading {
+	if zr.open[keyOfRead(b)], zr.idle = r, append(zr.idle, r); b.Phase != wire.ZoneUnloading {
 		zr.begin(r)
 	}
 }
@@ -131,25 +144,32 @@ func (zr *zoneReads) begin(r *zoneRead) {
 	}
 }
 
-// cancel ends some reads without an answer.
-func (zr *zoneReads) cancel(which func(*zoneRead) bool) {
-	zr.open = slices.DeleteFunc(zr.open, func(r *zoneRead) bool {
-		if !which(r) {
-			return false
-		}
+// cancel ends a read without an answer. It may be nil. The next step drops it from idle.
+func (zr *zoneReads) cancel(r *zoneRead) {
+	if r != nil {
+		delete(zr.open, keyOfRead(&r.PageZone))
 		for context := range r.asked {
 			delete(zr.byContext, context)
 		}
-		return true
-	})
+	}
 }
 
 // touch notes that the row of an object may have been written.
 func (e *env) touch(id do.ID) {
-	for _, r := range *e.reading {
-		if len(r.asked) > 0 {
-			r.touched[id] = struct{}{}
+	if zr := e.reading; len(zr.byContext) > 0 {
+		zr.touched[id] = zr.clock
+	}
+}
+
+// forget drops the rows that were touched before the oldest open question, once there are enough to be worth the search.
+func (zr *zoneReads) forget() {
+	if len(zr.touched) > 2*zr.kept+len(zr.byContext)+pageRows {
+		oldest := zr.clock + 1
+		for _, r := range zr.byContext {
+			oldest = min(oldest, r.since)
 		}
+		maps.DeleteFunc(zr.touched, func(_ do.ID, at uint64) bool { return at < oldest })
+		zr.kept = len(zr.touched)
 	}
 }
 
@@ -173,9 +193,9 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 		zr.scanAt = zr.now + int64(zr.cfg.AnswerTimeout)
 		zr.handle(&wire.Message{}, &wire.PageZone{Phase: wire.ZoneLoading}, out)
 	}
-	zr.cancel(func(r *zoneRead) bool {
-		if len(r.asked) > 0 {
-			return false
+	zr.idle = slices.DeleteFunc(zr.idle, func(r *zoneRead) bool {
+		if zr.open[keyOfRead(&r.PageZone)] != r {
+			return true
 		}
 		for n := len(r.waits); n > 0 && zr.settled(r.waits[n-1]); n-- {
 			r.waits = r.waits[:n-1]
@@ -185,11 +205,12 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 		}
 		switch {
 		case len(r.waits) > 0:
+			return false
 		case len(r.next) > 0:
 			zr.ask(r, out)
+			return true
 		case r.At.IsZero():
 			zr.scanned = true
-			return true
 		default:
 			r.answer.Order, r.answer.At, r.answer.Partitions = r.Order, r.At, zr.cfg.Partitions
 			if ended = true; !r.AI.IsZero() && zr.families[r.At.Parent] != nil && !zr.mine(r.At.Parent) { // behind the entries
@@ -197,16 +218,18 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 			} else if r.Order != 0 {
 				s.post.send(&r.answer, out, do.ObjectChannel(r.At.Parent))
 			}
-			return true
 		}
-		return false
+		zr.cancel(r)
+		return true
 	})
 	return ended
 }
 
 // ask asks for the next pages. The database role reads them in one transaction.
 func (zr *zoneReads) ask(r *zoneRead, out *wire.Outbox) {
-	r.asked, r.touched, r.until = make(map[uint32]*wire.DBSelect), make(map[do.ID]struct{}), zr.now+int64(zr.cfg.AnswerTimeout)
+	zr.forget()
+	zr.clock++
+	r.asked, r.since, r.until = make(map[uint32]*wire.DBSelect), zr.clock, zr.now+int64(zr.cfg.AnswerTimeout)
 	for _, q := range r.next {
 		q.Context = zr.newContext()
 		r.asked[q.Context], zr.byContext[q.Context] = q, r
@@ -218,7 +241,7 @@ func (zr *zoneReads) ask(r *zoneRead, out *wire.Outbox) {
 // refused ends the read of a question that has failed. Its order is repeated. The error is about a row that cannot be read.
 func (zr *zoneReads) refused(b *wire.Failed) error {
 	failed := zr.byContext[b.Context]
-	zr.cancel(func(r *zoneRead) bool { return r == failed })
+	zr.cancel(failed)
 	if failed != nil && failed.At.IsZero() {
 		zr.scanAt = zr.now + repeatOrder
 	}
@@ -241,8 +264,11 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 		}
 	}
 	q := *r.asked[b.Context]
-	delete(r.asked, b.Context)
 	delete(zr.byContext, b.Context)
+	if delete(r.asked, b.Context); len(r.asked) == 0 {
+		i, _ := slices.BinarySearchFunc(zr.idle, r, func(a, b *zoneRead) int { return cmp.Compare(a.ordered, b.ordered) })
+		zr.idle = slices.Insert(zr.idle, i, r)
+	}
 	switch r.rows += len(b.Objects); {
 	case r.rows > mostZoneRows && !r.Whole:
 		r.next, r.again, r.answer.TooLarge = nil, false, true
@@ -262,7 +288,7 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) error {
 	s, k := zr.state, zr.state.class(row.Class)
 	value, _ := row.Fields.Get(do.PlaceField)
-	_, touched := r.touched[row.DO]
+	touched := zr.touched[row.DO] >= r.since
 	switch parent, err := do.ParseID(strings.TrimPrefix(placeOf(value), deleted)); {
 	case r.At.IsZero() && err == nil && !touched && s.rows.all[row.DO] == nil:
 		s.paging.sweep(parent)
