@@ -189,7 +189,7 @@ func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 	ad.due.Remove(r)
 	switch {
 	case sr == nil || !sr.closes:
-	case r.zone != nil && !found:
+	case r.zone != nil && !found && !ad.waits.busy(r.id): // or what a hook is creating in another State would arrive after the unloading
 		delete(ad.roots, r.id)
 		ad.sleep(r.zone, out)
 		return

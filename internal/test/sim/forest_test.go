@@ -439,6 +439,25 @@ func (f *woods) judge() {
 	f.written(w.schema)
 }
 
+// runForest simulates a town with forests, and counts in met what has happened there.
+func runForest(t *testing.T, seed uint64, met map[string]int) (Report, error) {
+	r, _, err := runTown(t, seed, opts, func(t *town) annex {
+		f := &woods{town: t, looks: map[*clientcore.Client]*clientcore.Handle{}, heroes: map[*resident]do.ID{}, removed: map[do.ID]bool{}, met: met}
+		if seed%4 == 1 {
+			f.fur = 60 << 10
+		}
+		return f
+	})
+	return r, err
+}
+
+// In this forest a cell is due to sleep while its OnZoneWake is creating the wolf in another shard.
+func TestACellDoesNotSleepDuringItsHook(t *testing.T) {
+	tier.Integration(t)
+	_, err := runForest(t, 1230033, map[string]int{})
+	require.NoError(t, err)
+}
+
 // TestForests counts all wood in rows, memory and bags through the faults of a town. The first one runs twice.
 func TestForests(t *testing.T) {
 	tier.Integration(t)
@@ -448,16 +467,7 @@ func TestForests(t *testing.T) {
 	}
 	t.Logf("seeds %d to %d", first, first+uint64(*forests)-1)
 	met := map[string]int{}
-	run := func(seed uint64) (Report, error) {
-		r, _, err := runTown(t, seed, opts, func(t *town) annex {
-			f := &woods{town: t, looks: map[*clientcore.Client]*clientcore.Handle{}, heroes: map[*resident]do.ID{}, removed: map[do.ID]bool{}, met: met}
-			if seed%4 == 1 {
-				f.fur = 60 << 10
-			}
-			return f
-		})
-		return r, err
-	}
+	run := func(seed uint64) (Report, error) { return runForest(t, seed, met) }
 	for s := first; s < first+uint64(*forests); s++ {
 		r, err := run(s)
 		if err != nil {
