@@ -191,6 +191,33 @@ func TestRule11SessionHasOneWill(t *testing.T) {
 	require.Equal(t, []int{5}, numbers(next(t, a, 1)))
 }
 
+// A session moves to the node that would run the will of its former one, and ends there. The former node's death does not bring it back.
+func TestRule11SessionThatHasMovedHereHasOneWill(t *testing.T) {
+	d, n := serve(t, time.Second)
+	here := d.Join("here")
+	hosting(here)
+	here.Route([]wire.Message{subscribe(zone20)})
+	d2, m2 := connect(t, n, "old")
+	old := d2.Join("old")
+	will := func(session uint64, epoch uint64) wire.Message {
+		id := do.NewID(0, 1, session)
+		b := &wire.AdoptSession{Session: wire.SessionImage{Session: id, Stream: wire.StreamImage{Epoch: epoch}}}
+		return control(&wire.AddPostRemove{Key: do.Session(id), Message: wire.Message{To: []do.Channel{zone21}, From: do.Session(id), Body: b}})
+	}
+	old.Route([]wire.Message{will(1, 0), will(2, 2), digest(1, zone20)}) // it has taken the second session back
+	require.Equal(t, []int{1}, numbers(next(t, here, 1)))
+	here.Route([]wire.Message{will(1, 1), will(2, 1), control(&wire.ClearPostRemoves{Key: do.Session(do.NewID(0, 1, 1))})})
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var left []do.Channel
+	for _, will := range n.named(m2.ID()).wills {
+		left = append(left, will.sorted()...)
+	}
+	require.Equal(t, []do.Channel{do.Session(do.NewID(0, 1, 2))}, left, "the wills that would be run if the old node died")
+	require.Len(t, here.member.posts.keys, 1, "a will does not replace itself")
+}
+
 func TestJoinErrors(t *testing.T) {
 	_, n := serve(t, time.Second)
 	d := newDirector(t)

@@ -172,6 +172,7 @@ func (p *peer) queue(packet wire.Packet) {
 
 // will tells all peers the post-removes that a member has under a key, even if there are none left. Called under the director's mu.
 func (n *Node) will(m *Member, key do.Channel) {
+	n.succeeded(m, willOf(m, key))
 	for _, p := range n.peers {
 		n.tellWill(p, m, key)
 	}
@@ -236,12 +237,9 @@ func (n *Node) await(p *Participant, to do.Channel, answer *wire.ChannelsAdded, 
 // acknowledged reports whether all nodes that may host partitions have applied the changes up to number. A peer that has not
 // sent all its subscriptions yet may host some.
 func (n *Node) acknowledged(number uint64, daemons bool) bool {
-	for _, p := range n.peers {
-		if (p.hosts || !p.synced || daemons && p.daemon && !p.closed) && p.acked < number {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(n.peers, func(p *peer) bool {
+		return (p.hosts || !p.synced || daemons && p.daemon && !p.closed) && p.acked < number
+	})
 }
 
 // settle sends the answers that need not wait any more. Called under the director's mu when a peer has acknowledged something, joined

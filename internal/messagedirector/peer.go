@@ -132,14 +132,16 @@ func join[T comparable](list, more []T) []T {
 	return list
 }
 
-// succeeded drops the post-removes that other nodes hold for a session that has moved to a peer. Otherwise the death of its former
-// node would end the session. Called under the director's mu.
-func (n *Node) succeeded(w *wire.BusWill) {
+// succeeded drops the post-removes that others hold for a session that has moved: to a member of this node, or to a peer if that is nil.
+// Otherwise the death of its former node would end the session, or bring it back after its end. Called under the director's mu.
+func (n *Node) succeeded(to *Member, w *wire.BusWill) {
 	if w.Key.Kind != do.KindSession || len(w.Messages) == 0 {
 		return
 	}
 	for _, q := range n.director.participants {
-		q.member.posts.supersede(w)
+		if q.member != to {
+			q.member.posts.supersede(w)
+		}
 	}
 	wills := slices.Collect(maps.Values(n.estates))
 	for _, q := range n.peers {

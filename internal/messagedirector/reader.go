@@ -105,7 +105,7 @@ func (n *Node) carryOut(p *peer, packet wire.Packet) {
 	case *wire.BusHello:
 		n.greeted(p, q)
 	case *wire.BusWill:
-		n.succeeded(q)
+		n.succeeded(nil, q)
 		p.keep(q)
 	case *wire.BusSubscribe:
 		n.subscribed(p, q)
