@@ -246,7 +246,7 @@ func (c *Cluster) Settle() (any bool) {
 func (c *Cluster) next() delivery {
 	i := 0
 	if c.cfg.Pick != nil && len(c.queue) > 1 {
-		d := c.queue[c.cfg.Pick(len(c.queue))]
+		d := c.queue[c.cfg.Pick(min(len(c.queue), 1024))] // a choice among all would take quadratic time
 		i = slices.IndexFunc(c.queue, func(x delivery) bool { return x.from == d.from && x.to == d.to })
 	}
 	d := c.queue[i]

@@ -29,6 +29,12 @@ func TestOnlyMessagesOfDifferentPairsOvertakeEachOther(t *testing.T) {
 	require.Equal(t, []int64{3, 5, 1, 4, 0, 2}, order(func(n int) int { return n - 1 }))
 }
 
+func TestTheChoiceIsAmongTheOldestMessages(t *testing.T) {
+	var offered int
+	queued(func(n int) int { offered = n; return 0 }, make([]*Part, 5000)...).next()
+	require.Equal(t, 1024, offered)
+}
+
 // If it did, a game's test with many objects would take quadratic time.
 func TestTakingAMessageDoesNotMoveThoseBehindIt(t *testing.T) {
 	c := queued(nil, make([]*Part, 100)...)
