@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -136,9 +137,7 @@ func (p *Predictor[V, T]) Shown() V {
 // eased returns how much of the last correction is shown, from 0 to 1.
 func (p *Predictor[V, T]) eased(now int64) float64 {
 	ease := p.Ease
-	if ease == 0 {
-		ease = defaultEase
-	}
+	ease = cmp.Or(ease, defaultEase)
 	if p.corrected == 0 || ease < 0 || p.Between == nil {
 		return 1
 	}

@@ -163,9 +163,7 @@ func (s *State) callOwner(m *wire.Message, b *wire.Call) {
 		return
 	}
 	c := ownerCall{context: b.Context, caller: b.Caller, do: b.DO, deadline: b.Deadline}
-	if c.deadline == 0 {
-		c.deadline = s.now + int64(s.cfg.CallTimeout)
-	}
+	c.deadline = cmp.Or(c.deadline, s.now+int64(s.cfg.CallTimeout))
 	k := s.objects.known(t, b.DO)
 	if k != nil && k.o.class == nil {
 		k.o.class = s.schema.class(k.o.number)

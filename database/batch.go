@@ -257,9 +257,7 @@ func (s *State) postpone(b *batch, results []wire.DBResult) []wire.DBResult {
 		r.postponed = postponed[r.DO]
 		if results[i].Code == codeLocked {
 			results[i].Code = wire.CodeDBError
-			if r.patientUntil == 0 {
-				r.patientUntil = max(r.at+int64(lockWait), s.now+int64(lockPause))
-			}
+			r.patientUntil = cmp.Or(r.patientUntil, max(r.at+int64(lockWait), s.now+int64(lockPause)))
 			if left := r.patientUntil - s.now; left > 0 && written[r.DO] <= i {
 				pause := max(int64(lockPause), int64(lockWait)-left) // as long as it has waited
 				r.postponed, r.due = true, s.now+min(pause, left)

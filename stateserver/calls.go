@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -67,9 +68,7 @@ func (cs *calls) forward(m *wire.Message, b *wire.Call, out *wire.Outbox) error 
 		return nil
 	}
 	c := &call{key: key, object: o, asked: b, owner: f.OwnerAnswers(), deadline: b.Deadline}
-	if c.deadline == 0 {
-		c.deadline = s.now + int64(s.cfg.CallTimeout)
-	}
+	c.deadline = cmp.Or(c.deadline, s.now+int64(s.cfg.CallTimeout))
 	cs.ask(c, m.From, out)
 	return nil
 }

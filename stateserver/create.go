@@ -215,16 +215,10 @@ func (ms *moves) closed(parent do.ID) (code wire.Code, text string) {
 	return wire.CodeOK, ""
 }
 
-// accepts decides whether a parent takes the objects that come to it, from this State or another one. leave has the children that the same
-// bundle takes away. Each reason to refuse an object has its place here: mayCome and the Probes of other States ask nothing but this
-// and closed.
+// accepts refuses objects that do not fit below a parent, from this State or another one. leave has the children that the same bundle
+// takes away. A field with the keyword limit says how many of a class fit: it is a map of class to number. Those on their way count, so
+// that two objects never get the last room.
 func (ms *moves) accepts(parent *object, come []arrival, leave []do.ID) (code wire.Code, text string) {
-	return ms.hasRoom(parent, come, leave)
-}
-
-// hasRoom refuses objects that do not fit below a parent. A field with the keyword limit says how many of a class do: it is a map of class
-// to number. Those on their way count, so that two objects never get the last room.
-func (ms *moves) hasRoom(parent *object, come []arrival, leave []do.ID) (code wire.Code, text string) {
 	f := parent.class.Marked(fields.Limit)
 	if f == nil || len(parent.value(f.Slot)) == 0 {
 		return wire.CodeOK, ""

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -141,9 +142,7 @@ func (k *Keeper) verdict(v Verdict) {
 	case v.Election == 0:
 		k.resign()
 		k.lost = max(k.lost, hold.Election)
-		if k.refused == 0 {
-			k.refused = k.now
-		}
+		k.refused = cmp.Or(k.refused, k.now)
 	case holds:
 		k.held = k.posed
 		k.bar(hold.Bars)

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -270,9 +271,7 @@ func (s *State) awaitZones(e *asleepError, until int64) *Write {
 
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Activity) waitsForZones(e *asleepError) bool {
-	if a.wakeUntil == 0 {
-		a.wakeUntil = a.s.now + int64(wakePatience)
-	}
+	a.wakeUntil = cmp.Or(a.wakeUntil, a.s.now+int64(wakePatience))
 	if a.s.Objects[e.parent] == nil || a.s.now >= a.wakeUntil || len(e.zones) > MostZonesAtOnce {
 		return false
 	}

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -61,9 +62,7 @@ func (c *child) Write(p []byte) (int, error) {
 		if end == 0 && len(c.partial) < keptOutput {
 			return len(p), nil
 		}
-		if end == 0 {
-			end = len(c.partial)
-		}
+		end = cmp.Or(end, len(c.partial))
 		if line := c.partial[:end]; c.readyText != "" && bytes.Contains(line, []byte(c.readyText)) {
 			c.readyText = ""
 			close(c.ready)
