@@ -352,6 +352,8 @@ func (a *AI) receiveDone(b *wire.Done) {
 		a.lastWrites.answered(r, b.Version.N, nil)
 	case *repository.Write:
 		a.applied(r, b)
+	case nil:
+		a.reloads.reloadInherited(b)
 	default:
 		a.Answer(b.Context, b, nil)
 	}

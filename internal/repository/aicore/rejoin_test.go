@@ -439,3 +439,25 @@ func TestRejoinOfAProcessThatWaitsForItsRole(t *testing.T) {
 	require.Greater(t, again.Joins, leave.Joins)
 	require.Equal(t, again.Joins, body[*wire.TakeRole](x, out).Joins)
 }
+
+// A bundle of the role's previous process is applied after this one has got its objects. Only the answer tells of it.
+func TestObjectsOfAnInheritedBundleAreLoadedAgain(t *testing.T) {
+	x := newAITest(t)
+	a := x.made("Flippy", Place{})
+	x.sent()
+	x.a.role.ai, x.a.role.taken, x.a.role.loaded, x.a.role.begun = x.a.Channel(), true, true, true
+	late := do.NewID(2, 1, 77) // its entry is on its way
+	x.step(&wire.Done{Context: 1 << 31, Of: new(wire.Bundle).Type(), DO: late, Others: []wire.Applied{{DO: a.ID(), Version: do.Version{Inc: 1, N: 5}}}})
+	get := map[do.ID]*wire.GetAll{}
+	for _, m := range x.sent() {
+		get[m.Body.Facts().DO] = m.Body.(*wire.GetAll)
+	}
+	require.Len(t, get, 2)
+	x.step(x.is(get[a.ID()], 5, "Name", "Flippy", "HP", 7, "Gold", 0))
+	require.EqualValues(t, 7, a.HP)
+
+	x.step(x.held(late, 1, "Name", "Dot", "HP", 1, "Gold", 0))
+	x.step(x.is(get[late], 2, "Name", "Dot", "HP", 9, "Gold", 0))
+	dot, _ := do.As[coretest.AvatarAI](x.a.Find(late))
+	require.EqualValues(t, 9, dot.HP)
+}

@@ -1,6 +1,7 @@
 package aicore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -263,6 +264,18 @@ func (l *reloads) reloadWritten(w *repository.Write) {
 		}
 		asked[o] = true
 		l.getAll(l.a.Objects[o.ID])
+	}
+}
+
+// reloadInherited asks for the objects of a bundle of the role's previous process. It may have been applied after their entries were sent,
+// and a State tells the writer of no change. Such an entry may still be on its way, ahead of the answer.
+func (l *reloads) reloadInherited(b *wire.Done) {
+	if b.Of == new(wire.Bundle).Type() && l.a.role.wanted() {
+		for _, changed := range append([]wire.Applied{{DO: b.DO}}, b.Others...) {
+			coming := new(repository.Object)
+			coming.ID = changed.DO
+			l.getAll(cmp.Or(l.a.Objects[changed.DO], coming))
+		}
 	}
 }
 

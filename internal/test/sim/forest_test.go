@@ -451,11 +451,18 @@ func runForest(t *testing.T, seed uint64, met map[string]int) (Report, error) {
 	return r, err
 }
 
-// In this forest a cell is due to sleep while its OnZoneWake is creating the wolf in another shard.
-func TestACellDoesNotSleepDuringItsHook(t *testing.T) {
+// In these forests something rare happens across shards, which once doubled an object or wood.
+func TestRareForests(t *testing.T) {
 	tier.Integration(t)
-	_, err := runForest(t, 1230033, map[string]int{})
-	require.NoError(t, err)
+	for name, seed := range map[string]uint64{
+		"a cell is due to sleep during its OnZoneWake":     1230033,
+		"a bundle is committed after the game was updated": 1230130,
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := runForest(t, seed, map[string]int{})
+			require.NoError(t, err)
+		})
+	}
 }
 
 // TestForests counts all wood in rows, memory and bags through the faults of a town. The first one runs twice.
