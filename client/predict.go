@@ -136,8 +136,7 @@ func (p *Predictor[V, T]) Shown() V {
 
 // eased returns how much of the last correction is shown, from 0 to 1.
 func (p *Predictor[V, T]) eased(now int64) float64 {
-	ease := p.Ease
-	ease = cmp.Or(ease, defaultEase)
+	ease := cmp.Or(p.Ease, defaultEase)
 	if p.corrected == 0 || ease < 0 || p.Between == nil {
 		return 1
 	}

@@ -223,7 +223,7 @@ func (s *rig) logs() (text string) {
 }
 
 // reversed returns a fault with its directions swapped.
-func reversed(f relay.Fault) relay.Fault {
+func reversed(f linktest.Fault) linktest.Fault {
 	f.ToServer, f.ToClient = f.ToClient, f.ToServer
 	return f
 }
