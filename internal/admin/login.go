@@ -81,11 +81,7 @@ func newLogins() *logins {
 func (l *logins) recent(token string, now time.Time) (sqldb.Login, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for token, u := range l.inUse {
-		if now.Sub(u.used) > idleLogin {
-			delete(l.inUse, token)
-		}
-	}
+	maps.DeleteFunc(l.inUse, func(_ string, u usedLogin) bool { return now.Sub(u.used) > idleLogin })
 	u, ok := l.inUse[token]
 	return u.Login, ok
 }

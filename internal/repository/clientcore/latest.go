@@ -192,11 +192,7 @@ func (l *latestSender) done(o *repository.Object, serial, now uint16) {
 
 // forgetAliases forgets the former aliases of an object, under which no answer is expected any more.
 func (l *latestSender) forgetAliases(o *repository.Object) {
-	for alias, x := range l.formerAliases {
-		if x == o {
-			delete(l.formerAliases, alias)
-		}
-	}
+	maps.DeleteFunc(l.formerAliases, func(_ uint32, x *repository.Object) bool { return x == o })
 }
 
 // forgetAllAliases forgets under which aliases answers are expected for objects that have left: another agent gives others.

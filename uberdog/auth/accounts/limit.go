@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"errors"
+	"maps"
 	"math"
 	"net/netip"
 	"slices"
@@ -72,11 +73,7 @@ func (l *limiter) sweep(now int64) {
 	if len(l.buckets) < l.sweepAt {
 		return
 	}
-	for key, b := range l.buckets {
-		if l.level(b, now) >= l.burst {
-			delete(l.buckets, key)
-		}
-	}
+	maps.DeleteFunc(l.buckets, func(_ string, b bucket) bool { return l.level(b, now) >= l.burst })
 	switch {
 	case len(l.buckets) < maxKeys:
 		l.sweepAt = maxKeys
