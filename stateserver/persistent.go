@@ -98,12 +98,13 @@ func (rs *rows) awaitRows(m *wire.Message, b *wire.AwaitRows, out *wire.Outbox) 
 }
 
 // takesOut reports whether a bundle takes a persistent object out of one in another State. The database has to decide that. Otherwise the
-// other State could delete the parent, and after a crash of this one the row would still be below it.
+// other State could delete the parent, and after a crash of this one the row would still be below it. A deletion counts if other rows
+// change with it: the parent would take the object along, and what was given for it would be lost.
 func (d *draft) takesOut() bool {
-	return slices.ContainsFunc(d.moves, func(mv planned) bool {
-		o := d.state.objects[mv.id]
-		return o != nil && d.ops[mv.step].Kind == wire.OpMove && o.insideForeign()
-	})
+	by := func(kind wire.OpKind) bool {
+		return slices.ContainsFunc(d.moves, func(mv planned) bool { return d.ops[mv.step].Kind == kind && d.state.objects[mv.id].insideForeign() })
+	}
+	return by(wire.OpMove) || by(wire.OpDelete) && len(d.state.participant.writes(&wire.Bundle{Ops: d.ops})) > 1
 }
 
 // insideForeign reports whether the object's row would be swept with that of an object in another State, other than a well-known one.
