@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -401,6 +402,40 @@ func TestCargoComesAndGoesWithItsRaft(t *testing.T) {
 		require.Len(t, rowsOf[Castaway](w), 1)
 		require.Len(t, rowsOf[PlaceMark](w), 1, "the tombstone has gone")
 	})
+}
+
+// The move of a pile onto a raft waits for another shard. Meanwhile the pile is unloaded, so the next handler finds the raft empty and sinks it.
+func TestAPileThatComesBackDoesNotSinkWithARaftThatLookedEmpty(t *testing.T) {
+	w := newIsland(t, Shards(5))
+	_, err := w.look("anna", 0)
+	require.NoError(t, err)
+	raft, pile, far := &Raft{Pos: Spot{shore, shore}}, &Pile{Wood: 1}, &Pile{Wood: 1}
+	w.Do(w.game, func(context.Context) error {
+		ai.In[Pile](w.game, islandID, 0)
+		here, there := ai.Place{At: cell(0), Partition: 1}, ai.Place{At: cell(0), Partition: 2}
+		return errors.Join(w.game.CreateAs(raft, here), w.game.CreateAs(pile, here), w.game.CreateAs(far, there))
+	})
+	id, other := pile.ID(), w.AI("other")
+	w.SetLink("game", Link{RoundTrip: 400 * time.Millisecond})
+	start := func(r *ai.Repository, f func(ctx context.Context) error) { require.NoError(t, r.Do(f)) }
+	start(w.game, func(context.Context) error { ai.Find[Pile](w.game, far.ID()).Wood++; return nil })
+	start(w.game, func(context.Context) error {
+		if p := ai.Find[Pile](w.game, id); p != nil && ai.Find[Pile](w.game, far.ID()).Wood > 1 {
+			return p.Move(do.Location{Parent: raft.ID()})
+		}
+		return nil
+	})
+	start(other, func(ctx context.Context) error { return other.Unload(ctx, id) })
+	w.Advance(300 * time.Millisecond)
+	require.Nil(t, ai.Find[Pile](w.game, id))
+	start(w.game, func(context.Context) error {
+		if len(ai.In[Pile](w.game, raft.ID())) > 0 {
+			return nil
+		}
+		return ai.Find[Raft](w.game, raft.ID()).Delete()
+	})
+	w.Advance(5 * time.Second)
+	require.True(t, slices.ContainsFunc(rowsOf[Pile](w), func(row ai.Row[Pile]) bool { return row.ID == id }))
 }
 
 func TestALoginGoesOnWhereItWas(t *testing.T) {

@@ -366,7 +366,7 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	if op.Kind == wire.OpCreate {
 		return d.checkCreate(step, k != nil)
 	}
-	if k == nil {
+	if k == nil || o != nil && changesParent(*op) && op.Had != 0 && op.Had != uint32(o.inc) { // its writer meant an earlier life
 		return refused(wire.CodeNoObject, "")
 	}
 	switch op.Kind {

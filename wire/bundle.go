@@ -7,7 +7,7 @@ import (
 
 // What handlers do: bundles, calls and their answers.
 
-// Op is one step of a Bundle.
+// Op is one step of a Bundle. A move or deletion with Had is refused (NoObject) unless that is the low half of the object's incarnation.
 type Op struct {
 	Kind     OpKind
 	DO       do.ID
@@ -15,7 +15,7 @@ type Op struct {
 	Location do.Location // OpMove, OpCreate
 	Reply    CallReply   // OpReply
 	Caller   do.Channel  // OpReply: the sender of the call
-	Had      uint32      // OpSet, OpUnset: as in SetFields
+	Had      uint32      // OpSet, OpUnset: as in SetFields; OpMove, OpDelete: see above. 0: not checked
 	Class    uint32      // OpCreate
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate

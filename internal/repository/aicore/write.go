@@ -27,7 +27,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	a.unstored.note(a, w)
-	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && w.Ops[0].Kind < repository.OpInsert && (w.Commit == nil || w.Commit == w.Ops[0].Object && w.Ops[0].Kind <= repository.OpUnset) {
+	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && hasPlainMessage(w, &w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])
 		return
 	}
@@ -41,6 +41,9 @@ func (a *AI) SendWrite(w *repository.Write) {
 	for i := range w.Ops {
 		p := &w.Ops[i]
 		step := wire.Op{DO: p.Object.ID}
+		if p.Reparents() { // a later life would enter here at its old place, and the next handlers would build on that
+			step.Had = uint32(p.Object.Version.Inc)
+		}
 		switch p.Kind {
 		case repository.OpInsert, repository.OpRemove:
 			b.Rows = append(b.Rows, rowWrite(p))
@@ -125,6 +128,12 @@ func nothing(numbers []fields.Number) fields.Map {
 		pairs[i] = fields.Pair{Number: n, Value: fields.AppendNil(nil)}
 	}
 	return fields.MapOf(pairs...)
+}
+
+// hasPlainMessage reports whether the only op of a write needs no bundle. SetLocation cannot name the life of a persistent object.
+func hasPlainMessage(w *repository.Write, p *repository.Op) bool {
+	return p.Kind < repository.OpInsert && (w.Commit == nil || w.Commit == p.Object && p.Kind <= repository.OpUnset) &&
+		(p.Kind != repository.OpMove || !p.Reparents() || !p.Object.Class.Traits().Persistent)
 }
 
 // writeOne sends a write of a single op as the plain message for it.

@@ -364,7 +364,9 @@ func (w *World) row(cmd *Command) (wire.DBWrite, error) {
 
 // op is a step of a bundle.
 func (w *World) op(cmd *Command, bundle do.ID) (op wire.Op, err error) {
-	op.DO = w.ID(cmd.Word(0))
+	life, _ := cmd.Get("life")
+	count, _ := strconv.ParseUint(life, 10, 32) // 0 if there is none
+	op.DO, op.Had = w.ID(cmd.Word(0)), uint32(count)
 	switch cmd.Name {
 	case "set":
 		op.Kind = wire.OpSet
