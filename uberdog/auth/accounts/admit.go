@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/uberdog/auth"
@@ -128,7 +129,9 @@ func (s *service) admitOnly(ctx context.Context, a *account, session do.Channel)
 			return nil
 		}
 		// It is ended before the row forgets it. If its login was interrupted, it may own the objects, and only the row names it.
-		return s.sessions.kick(do.Session(before), wire.ReasonLoggedInElsewhere, "")
+		err := s.sessions.kick(do.Session(before), wire.ReasonLoggedInElsewhere, "")
+		_, _ = s.sessions.address(ctx, do.Session(before)) // any answer follows the order, which a crash could lose on its way
+		return err
 	})
 	if err != nil {
 		return err
@@ -198,11 +201,8 @@ func (t *accountLocks) cancel(id do.ID, me *lockWaiter) {
 		t.unlock(id)
 		return
 	}
-	queue := t.waiting[id]
-	for i, o := range queue {
-		if o == me {
-			t.waiting[id] = append(queue[:i:i], queue[i+1:]...)
-		}
+	if i := slices.Index(t.waiting[id], me); i >= 0 {
+		t.waiting[id] = slices.Delete(t.waiting[id], i, i+1)
 	}
 }
 

@@ -47,6 +47,21 @@ func TestConfigIsChecked(t *testing.T) {
 	require.ErrorIs(t, err, ErrHash)
 }
 
+// A process that dies may lose the order to end the holder, and still write the row. Nothing would name that session any more.
+func TestTheRowNamesItsHolderUntilTheAgentHasTheOrderToEndIt(t *testing.T) {
+	w := newWorld(t)
+	w.registers()
+	first := w.who.Channel
+	w.heard()
+	w.as(2)
+	w.rows.before = func() {
+		require.Contains(t, w.rows.log, "kick "+first.String()+" 100")
+		require.Equal(t, first, w.answered)
+	}
+	w.logsIn()
+	require.Equal(t, w.who.Channel.ID, w.rows.list[0].holder)
+}
+
 func TestRefuseTheNewSession(t *testing.T) {
 	w, ctx := newWorld(t, with(RefuseNew)), context.Background()
 	made := w.registers()

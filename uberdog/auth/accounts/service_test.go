@@ -88,6 +88,7 @@ type world struct {
 	failed     error               // of bind
 	dead       map[do.Channel]bool // sessions that are gone
 	from       string              // address
+	answered   do.Channel          // the last session whose agent was waited for
 	offered    int                 // how often something was done beside the loop
 	places     []auth.Place        // what those who wait were told
 	binding    func()              // runs before each bind
@@ -121,7 +122,10 @@ func (w *world) deleteWithSession(_ context.Context, session do.Channel, id do.I
 	return w.tieing
 }
 
-func (w *world) address(context.Context, do.Channel) (string, error) { return w.from, nil }
+func (w *world) address(_ context.Context, session do.Channel) (string, error) {
+	w.answered = session
+	return w.from, nil
+}
 
 func (w *world) deleteIfOwnedAtEnd(context.Context, do.Channel, do.ID) error { return nil }
 
