@@ -141,7 +141,7 @@ stage_race() {
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
 # command that repeats it.
-stage_sim() { go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns' -count=1 -v -timeout 20m ./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)); }
+stage_sim() { go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns|TestForests' -count=1 -v -timeout 20m ./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)) -forests $((SEEDS / 10)); }
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {
