@@ -300,10 +300,7 @@ func (fo *fanout) update(m *wire.Message, u *wire.Update) {
 		fo.zones.update(u)
 	}
 	o := fo.objects.byID[u.DO]
-	if o == nil {
-		return
-	}
-	if u.Version.Compare(o.version) <= 0 {
+	if o == nil || u.Version.Compare(o.version) <= 0 {
 		return
 	}
 	writer := fo.sessions.sender(m)

@@ -57,10 +57,7 @@ func (vs *views) rebook(o *object, to do.Location) {
 func (vs *views) changingLocation(m *wire.Message, b *wire.ChangingLocation) {
 	vs.zones.moved(b.DO, b.Version, b.New)
 	o := vs.objects.byID[b.DO]
-	if o == nil {
-		return
-	}
-	if b.Version.Compare(o.version) <= 0 || o.newToNobody(b.Version) {
+	if o == nil || b.Version.Compare(o.version) <= 0 || o.newToNobody(b.Version) {
 		return
 	}
 	o.version = b.Version

@@ -139,14 +139,10 @@ func first(old []OldValue) []OldValue {
 		return old
 	}
 	out := old[:0:0]
-next:
 	for _, x := range old {
-		for _, y := range out {
-			if y.Field == x.Field {
-				continue next
-			}
+		if !slices.ContainsFunc(out, func(y OldValue) bool { return y.Field == x.Field }) {
+			out = append(out, x)
 		}
-		out = append(out, x)
 	}
 	return out
 }

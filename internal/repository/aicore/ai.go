@@ -453,10 +453,7 @@ func keptInMemory(code wire.Code) bool {
 // receiveUpdate applies what somebody set. An own write has no news: its answer follows.
 func (a *AI) receiveUpdate(m wire.Message, b *wire.Update) {
 	o := a.Objects[b.DO]
-	if o == nil || o.UberDOG {
-		return
-	}
-	if b.Version.Compare(o.Version) <= 0 {
+	if o == nil || o.UberDOG || b.Version.Compare(o.Version) <= 0 {
 		return
 	}
 	o.Renew(b.Version)

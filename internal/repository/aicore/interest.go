@@ -426,10 +426,7 @@ func (v *zoneView) receiveEnter(e *wire.Entry) {
 // receiveMoving handles a move out of view or to another watched location (rule 120).
 func (v *zoneView) receiveMoving(m wire.Message, b *wire.ChangingLocation) {
 	o := v.a.Objects[b.DO]
-	if o == nil {
-		return
-	}
-	if b.Version.Compare(o.Version) <= 0 {
+	if o == nil || b.Version.Compare(o.Version) <= 0 {
 		return
 	}
 	o.Version = b.Version
