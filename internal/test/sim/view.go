@@ -341,7 +341,8 @@ func (v *view) frame(f wire.Frame) {
 // holds notes the present state of a handle. A refused change leaves it as it was.
 func (v *view) holds(f *wire.ClientInterestDone) {
 	a, ok := v.adds[f.Context]
-	unknown := f.Code == wire.CodeNoParent && f.Text == "the parent is not known" // what a new session may not open yet
+	// What a new session may not open yet, or what might turn out to be private.
+	unknown := f.Code == wire.CodeNoParent && (f.Text == "the parent is not known" || f.Text == "the parent does not exist")
 	if !ok || refused(f.Code) || unknown || v.open[f.Handle]&^wire.ContextReopening > f.Context&^wire.ContextReopening {
 		return
 	}
