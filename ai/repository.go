@@ -421,7 +421,7 @@ func (r *Repository) leaveRole(ctx context.Context) {
 	}
 	began := r.loop.Now()
 	r.core.LeaveRole(began)
-	r.loop.Until(ctx, func() bool { return r.core.Left() || r.loop.Now()-began >= int64(lastCalls) })
+	r.loop.Until(ctx, func() bool { return r.ended() || r.core.Left() || r.loop.Now()-began >= int64(lastCalls) })
 }
 
 // ended reports whether the repository has ended.
