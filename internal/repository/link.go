@@ -116,12 +116,12 @@ func (o *Object) isDeleting() bool {
 		return false
 	}
 	for range len(o.s.Objects) {
-		if o == nil || o.deleting || o.doomed {
+		if o == nil || o.deleting || o.isDoomed() {
 			break
 		}
 		o = o.s.Objects[o.At.Parent]
 	}
-	return o != nil && (o.deleting || o.doomed)
+	return o != nil && (o.deleting || o.isDoomed())
 }
 
 // Move moves an object. Its changes leave with the move as one bundle (rule 169).

@@ -130,6 +130,7 @@ func (o *Object) noteAhead(p *Op, v do.Version) {
 type moving struct {
 	count     int
 	confirmed do.Location
+	lastOwn   uint64
 }
 
 // latestSerials are the serials of the latest values that were received.

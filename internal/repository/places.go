@@ -129,6 +129,11 @@ func (s *State) HideBelow(parent do.ID) {
 // setDoomed notes whether the object's parent was deleted.
 func (o *Object) setDoomed(doomed bool) { o.s.countDeletion(&o.doomed, doomed) }
 
+// isDoomed reports whether HideBelow hides the object. If its parent is persistent and here again, that was only unloaded.
+func (o *Object) isDoomed() bool {
+	return o.doomed && (o.s.Objects[o.At.Parent] == nil || !o.s.Objects[o.At.Parent].Class.Traits().Persistent)
+}
+
 // objectSet is a set of objects.
 type objectSet map[*Object]struct{}
 

@@ -145,6 +145,9 @@ func (a *Activity) runAgain(err error) bool {
 		behind.Doubt.queue = slices.Insert(queue, i, Runnable{start: a})
 	case c != nil && c.Run == a: // later handlers that failed with it may be ready already
 		c.again = true
+	case a.line().object != nil: // an earlier handler of its object may be refused, too, before it starts
+		a.joinLine()
+		fallthrough
 	default:
 		a.s.Spawn(a)
 	}

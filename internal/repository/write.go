@@ -179,6 +179,7 @@ func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, othe
 			if w.Commit == nil || w.spreads || !o.Runs { // or the State has told of this move long ago, and perhaps of later ones
 				o.moving.confirmed = p.To
 			}
+			o.moving.lastOwn = max(o.moving.lastOwn, w.number)
 			o.endMove()
 		}
 	}
@@ -321,7 +322,9 @@ func (w *Write) revert(r Refusal) {
 			}
 			p.Object.endMove()
 			if x, q := p.Object.uncovered(w, func(q *Op) bool { return q.Kind == OpMove }); x != nil && p.Object.moving.count > 0 {
-				p.Object.At = q.To
+				if p.Object.At = q.To; x.number < p.Object.moving.lastOwn { // a commit, which is answered after later moves
+					p.Object.At = p.Object.moving.confirmed
+				}
 				p.Object.UpdateTarget()
 			}
 		case OpDelete:

@@ -63,6 +63,43 @@ func TestRefusedValueGoesWhileAnEarlierWriteIsOpen(t *testing.T) {
 	require.EqualValues(t, 1, purse.Gold)
 }
 
+// The answer to a commit waits for the database, so later moves are settled first.
+func TestRefusedMoveGoesBackToTheLastOneAndNotToAnOpenCommit(t *testing.T) {
+	x, purse, _, _ := twoShards(t)
+	zone := func(z do.Zone) do.Location { return do.Location{Parent: coretest.Street, Zone: z} }
+	x.do(func(ctx context.Context) error { return errors.Join(purse.Move(zone(1)), purse.Commit(ctx)) })
+	x.one()
+	x.do(func(context.Context) error { return purse.Move(zone(2)) })
+	x.accept(x.one())
+	x.do(func(context.Context) error { return purse.Move(zone(3)) })
+	x.refuseWith(wire.CodeDenied, x.one())
+	require.Equal(t, zone(2), purse.Location())
+}
+
+// Two refusals come before any handler runs, that of the later call first.
+func TestCallsOfAnObjectRunAgainInTheirOrder(t *testing.T) {
+	x, purse, _, far := twoShards(t)
+	other := x.made("Other", Place{Partition: 3})
+	var sets []wire.Body
+	for _, a := range []*coretest.AvatarAI{far, other} {
+		x.do(func(context.Context) error { x.find(a).Gold = 1; return nil })
+		sets = append(sets, x.one())
+	}
+	var ran []string
+	x.Buy = func(_ context.Context, a *coretest.AvatarAI, o coretest.Order) (coretest.Receipt, error) {
+		a.HP -= 1 + int16(x.find(map[string]*coretest.AvatarAI{"first": far, "second": other}[o.Item]).Gold)
+		ran = append(ran, o.Item)
+		return coretest.Receipt{}, nil
+	}
+	x.step(x.call(purse, 1, "first"), x.call(purse, 2, "second"))
+	x.a.Scheduler.Paused = true
+	x.refuseWith(wire.CodeDenied, sets[1])
+	x.refuseWith(wire.CodeDenied, sets[0])
+	x.a.Scheduler.Release()
+	x.tick(1)
+	require.Equal(t, []string{"first", "second", "first", "second"}, ran)
+}
+
 func TestErrorThatWasDrawnFromARefusedWriteIsNotTold(t *testing.T) {
 	x, purse, _, _ := twoShards(t)
 	x.do(func(context.Context) error { x.find(purse).Gold = -1; return nil })

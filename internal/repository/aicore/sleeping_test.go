@@ -310,3 +310,27 @@ func TestMoveIntoASleepingZone(t *testing.T) {
 	require.NoError(t, err, "it is there already")
 	x.sends()
 }
+
+// A child in another shard may arrive just as its parent is unloaded, and so stay in memory.
+func TestChildThatHasStayedIsFoundWhenItsParentComesBack(t *testing.T) {
+	x := newIsleTest(t)
+	parent := x.entryLike("palm", do.New[Palm](), coretest.StreetAt)
+	child := x.entryLike("nut", do.New[Palm](), do.Location{Parent: parent.DO})
+	x.step(&wire.EnterAI{Entry: parent}, &wire.EnterAI{Entry: child}, &wire.Deleted{DO: parent.DO, Unloaded: true})
+	require.Nil(t, x.a.Find(child.DO))
+	parent.Version.Inc++
+	x.step(&wire.EnterAI{Entry: parent})
+	require.NotNil(t, x.a.Find(child.DO))
+}
+
+// A promoted standby learns late that a parent in another shard was unloaded, and unloads the children in its name.
+func TestPersistentChildThatIsUnloadedLateIsNotLost(t *testing.T) {
+	x := newIsleTest(t)
+	for _, owner := range []do.Channel{{}, sailor} {
+		require.Zero(t, x.a.ObjectsLost.Load())
+		e := x.entryLike("palm", do.New[Palm](), coretest.StreetAt)
+		e.Owner = owner
+		x.from(do.ObjectChannel(coretest.Street), &wire.EnterAI{Entry: e}, &wire.Deleted{DO: e.DO, Unloaded: true})
+	}
+	require.EqualValues(t, 1, x.a.ObjectsLost.Load(), "a player's does not come back by itself")
+}

@@ -213,7 +213,7 @@ func (a *AI) receiveDeleted(from do.Channel, b *wire.Deleted) {
 	if a.HideBelow(b.DO); o == nil {
 		return
 	}
-	if from.Kind == do.KindObject {
+	if comesBack := b.Unloaded && o.Class.Traits().Persistent && o.Owner.IsZero(); from.Kind == do.KindObject && !comesBack {
 		a.lose(o) // its parent was lost with another State, whose end may be known since long
 	}
 	if b.Unloaded {
