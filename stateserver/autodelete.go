@@ -283,9 +283,6 @@ func (cs *closures) close(root do.ID, ids []do.ID) {
 	if len(ids) == 0 {
 		return
 	}
-	if cs.byRoot == nil {
-		cs.byRoot, cs.byObject = make(map[do.ID]*closure), make(map[do.ID][]*closure)
-	}
 	c := cs.byRoot[root]
 	if c == nil || c.until <= cs.now {
 		cs.keepOpen(root)

@@ -107,7 +107,7 @@ func New(cfg Config) (*State, error) {
 	s.images = Images{state: s}
 	s.restorer = restorer{state: s}
 	s.waits = waits{env: &s.env, world: &s.world, lines: make(map[do.ID]*line)}
-	s.closures = closures{env: &s.env}
+	s.closures = closures{env: &s.env, byRoot: make(map[do.ID]*closure), byObject: make(map[do.ID][]*closure)}
 	s.autoDeletes = autoDeletes{
 		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
 	}

@@ -113,9 +113,6 @@ func (s *State) Advise(text string) {
 	if !s.Config.Dev || s.Config.Advise == nil || s.advised[text] {
 		return
 	}
-	if s.advised == nil {
-		s.advised = make(map[string]bool)
-	}
 	s.advised[text] = true
 	s.Config.Advise(text)
 }

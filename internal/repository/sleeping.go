@@ -38,9 +38,6 @@ const (
 
 func (s *State) zonesOf(parent do.ID) *parentZones {
 	if s.zones[parent] == nil {
-		if s.zones == nil {
-			s.zones = make(map[do.ID]*parentZones)
-		}
 		s.zones[parent] = &parentZones{awake: make(map[do.Zone]bool), hooks: make(map[do.Zone]uint32)}
 	}
 	return s.zones[parent]

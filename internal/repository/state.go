@@ -131,11 +131,11 @@ func (s *State) Setup(cfg Config, p port) {
 		cfg.Report = func(error) {}
 	}
 	s.Config, s.port, s.cache.size = cfg, p, cfg.Cache
-	s.Objects = make(map[do.ID]*Object)
+	s.Objects, s.zones = make(map[do.ID]*Object), make(map[do.ID]*parentZones)
 	s.byType, s.byZone, s.EverOwned = make(index[reflect.Type]), make(index[do.Location]), make(objectSet)
-	s.Writes.held, s.Writes.rows = make(objectSet), make(map[do.ID]*Object)
+	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Activity)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
-	s.listings = make(map[listing]bool)
+	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)

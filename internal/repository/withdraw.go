@@ -326,9 +326,6 @@ func (a *Activity) joinLine() *turn {
 	ts, l := &a.s.Writes.turns, a.line()
 	a.turn = &turn{line: l}
 	if ts.waiting++; l.object != nil {
-		if ts.lines == nil {
-			ts.lines = map[line][]*Activity{}
-		}
 		i, _ := slices.BinarySearchFunc(ts.lines[l], a, byArrival)
 		ts.lines[l] = slices.Insert(ts.lines[l], i, a)
 	}

@@ -76,14 +76,15 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a := &AI{ac: ac, clusterLink: clusterLink{channel: do.AI(ac.Instance), uberdogs: make(map[do.ID]*repository.Object)}}
 	a.Setup(cfg, a)
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
-	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a, a.mistakes.a = a, a, a, a, a
+	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
+	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}
 	a.view = zoneView{
 		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),
 	}
 	a.lastWrites = lastWrites{a: a, byID: make(map[do.ID]*objectWrites), words: make(map[do.ID]do.Version)}
-	a.LastWriter, a.unstored = &a.lastWrites, make(unstored)
-	a.role = role{a: a, process: a.channel}
+	a.LastWriter, a.unstored, a.routes = &a.lastWrites, make(unstored), make(map[do.ID]*route)
+	a.role = role{a: a, process: a.channel, early: make(map[do.ID][]wire.Message)}
 	if ac.Role != "" {
 		a.role.ai = RoleChannel(ac.Role)
 		a.Requests.Last = uint32(cfg.Random()) & repository.MaxContext // late answers to the process before are not for this one

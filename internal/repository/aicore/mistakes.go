@@ -36,9 +36,6 @@ func (m *mistakes) reportOverlooked(o *repository.Object) {
 	if o.Behaviour == nil || m.warned[o.Behaviour] || !o.Runs && !o.UberDOG {
 		return
 	}
-	if m.warned == nil {
-		m.warned = make(map[*do.Behaviour]bool)
-	}
 	m.warned[o.Behaviour] = true
 	m.checkSubclass(o.Behaviour)
 	side := do.SideAI
@@ -134,9 +131,6 @@ func (m *mistakes) checkParentExists(ctx context.Context, verb string, parent do
 	if active, ok := b.(*wire.Activated); ok && !active.Active {
 		return fmt.Errorf("repository: %s below %s: %w", verb, parent, ErrNoParent)
 	}
-	if m.parents == nil {
-		m.parents = make(map[do.ID]int64)
-	}
 	m.parents[parent] = m.a.Now() + parentLasts
 	return nil
 }
@@ -147,9 +141,6 @@ func (m *mistakes) checkParent(o *repository.Object) {
 	parent := o.At.Parent
 	if m.knows(parent) || !m.a.Config.Dev && m.placed[o.Class] {
 		return
-	}
-	if m.placed == nil {
-		m.placed = make(map[*do.Class]bool)
 	}
 	m.placed[o.Class] = true
 	m.reportMissing("create", o, parent)

@@ -224,9 +224,6 @@ func (r *role) serve(id do.ID) {
 	if !r.wanted() {
 		return
 	}
-	if r.early == nil {
-		r.early = make(map[do.ID][]wire.Message)
-	}
 	r.early[id] = nil
 	r.a.send(do.ObjectChannel(r.ai.ID), &wire.ServeUberDOG{Context: r.a.Requests.Add(serving{id}), Role: r.ai, UberDOG: id})
 }

@@ -88,9 +88,6 @@ func (a *AI) Route(id do.ID, name string, choose func(context.Context, repositor
 	case name == "" || choose == nil:
 		return fmt.Errorf("repository: route %s: it needs a name and a function", id)
 	}
-	if a.routes == nil {
-		a.routes = map[do.ID]*route{}
-	}
 	a.routes[id] = &route{name: name, choose: choose}
 	a.listen(namedID(id, name), o)
 	return nil
