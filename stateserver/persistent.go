@@ -152,9 +152,14 @@ func (s *State) moved(o *object, from do.Location) {
 		s.rows.postpone(o.row(), f.Save)
 		return
 	}
-	s.rows.place(o.row(), placePair(to.String()))
-	// If what it has left were deleted first, a crash would have its row swept. In one group with these rows, it cannot be overtaken.
-	for p := s.objects[from.Parent]; to.Parent != from.Parent && o.class.comesWithZone && p != nil && p.persistent(); p = s.objects[p.location().Parent] {
+	if s.rows.place(o.row(), placePair(to.String())); to.Parent != from.Parent {
+		s.left(o, from.Parent)
+	}
+}
+
+// left puts the rows that were above an object into one group with its own. If one were deleted first, a crash would have that row swept.
+func (s *State) left(o *object, parent do.ID) {
+	for p := s.objects[parent]; o.class.comesWithZone && p != nil && p.persistent(); p = s.objects[p.location().Parent] {
 		if p.row().parent && s.waits.blockOf(p.id) == nil {
 			s.rows.place(p.row(), isParent)
 		}
@@ -231,6 +236,7 @@ func (s *State) settleRow(o *object, how *removal) wire.RowFate {
 	case how.rows == wire.RowsErased:
 		s.rows.detach(o)
 		s.erase(o.id, o.class, w.parent)
+		s.left(o, o.location().Parent)
 		return wire.RowsErased
 	default:
 		return wire.RowsSwept
