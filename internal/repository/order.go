@@ -94,6 +94,12 @@ func (p *Op) Reparents() bool {
 	return p.Kind == OpDelete || p.Kind == OpMove && p.To.Parent != p.from.Parent
 }
 
+// leavesOtherShard reports whether the op takes a persistent object out of one in another shard, which the database decides.
+func (p *Op) leavesOtherShard() bool {
+	o, parent := p.Object, cmp.Or(p.from.Parent, p.Object.At.Parent)
+	return p.Reparents() && o.Class.Traits().Persistent && !parent.IsZero() && !parent.IsWellKnown() && o.s.Shards.Of(parent) != o.s.Shards.Of(o.ID)
+}
+
 // changesTree reports whether the write creates, moves or deletes something.
 func (w *Write) changesTree() bool { return w.has(OpCreate) || w.has(OpMove) || w.has(OpDelete) }
 
@@ -282,7 +288,7 @@ func (ws *writes) sameShard(w, x *Write) bool {
 func (ws *writes) follow(w *Write, list []earlier) {
 	lead, inDoubt := w.Lead(), false
 	w.eachObject(func(o *Object, p *Op) {
-		w.spreads = w.spreads || p != nil && p.isRow() || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
+		w.spreads = w.spreads || p != nil && (p.isRow() || p.leavesOtherShard()) || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
 		inDoubt = inDoubt || o.Doubt != nil && o.Doubt.writes // they build on a refused write, and do not name it
 	})
 	var commits []earlier

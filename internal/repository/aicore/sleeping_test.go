@@ -323,6 +323,21 @@ func TestChildThatHasStayedIsFoundWhenItsParentComesBack(t *testing.T) {
 	require.NotNil(t, x.a.Find(child.DO))
 }
 
+// The State has the database decide about such a write. What followed it there could not give way while the database is silent.
+func TestWriteIsQueuedBehindOneThatTakesAnObjectOutOfAnotherShard(t *testing.T) {
+	x := newIsleTest(t)
+	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{2}})
+	parent := x.entryLike("palm", do.New[Palm](), coretest.StreetAt)
+	parent.DO = do.NewID(2, 1, 1)
+	child := x.entryLike("nut", do.New[Palm](), do.Location{Parent: parent.DO})
+	x.step(&wire.EnterAI{Entry: parent}, &wire.EnterAI{Entry: child})
+	nut := x.a.Find(child.DO).(*Palm)
+	x.change(nut, func() error { return nut.Move(coretest.StreetAt) })
+	x.change(nut, func() error { return nut.Move(do.Location{Parent: coretest.Street, Zone: 21}) })
+	x.sends("move nut 20")
+	x.settles("move nut 21")
+}
+
 // A promoted standby learns late that a parent in another shard was unloaded, and unloads the children in its name.
 func TestPersistentChildThatIsUnloadedLateIsNotLost(t *testing.T) {
 	x := newIsleTest(t)
