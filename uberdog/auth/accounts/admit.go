@@ -155,14 +155,16 @@ func (s *service) startSession(ctx context.Context, a *account, session do.Chann
 	if err != nil {
 		return err
 	}
-	if err := s.sessions.bind(ctx, session, a.id); err != nil {
+	if err = s.sessions.bind(ctx, session, a.id); outcomeUnknown(err) { // its agent may have died, and another one has adopted it
+		err = s.sessions.bind(ctx, session, a.id)
+	}
+	if err != nil {
 		s.unloadObjects(ctx, session, brought)
 		if outcomeUnknown(err) { // it may be bound all the same, without being the holder
 			err = errors.Join(err, s.sessions.kick(session, wire.ReasonInternal, "the login was not finished"))
 		}
-		return err
 	}
-	return nil
+	return err
 }
 
 // accountLocks makes handlers that concern the same account run one after the other. Its owner is the repository's loop.

@@ -62,6 +62,16 @@ func TestTheRowNamesItsHolderUntilTheAgentHasTheOrderToEndIt(t *testing.T) {
 	require.Equal(t, w.who.Channel.ID, w.rows.list[0].holder)
 }
 
+// The agent dies with its answer, and another one adopts the session.
+func TestALoginAsksAgainIfTheAnswerToItsLastStepIsLost(t *testing.T) {
+	w := newWorld(t)
+	answers := []error{context.DeadlineExceeded, nil}
+	w.binding = func() { w.failed, answers = answers[0], answers[1:] }
+	w.registers()
+	require.Empty(t, answers)
+	require.Equal(t, w.who.Channel.ID, w.rows.list[0].holder)
+}
+
 func TestRefuseTheNewSession(t *testing.T) {
 	w, ctx := newWorld(t, with(RefuseNew)), context.Background()
 	made := w.registers()
