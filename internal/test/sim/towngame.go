@@ -139,7 +139,7 @@ func (g *program) main(ctx context.Context) error {
 }
 
 func (g *program) restore(ctx context.Context, r *ai.Repository) (err error) {
-	if g.role != "" && !r.Runs(inSquare.Parent) {
+	if g.repo = r; g.role != "" && !r.Runs(inSquare.Parent) { // it may run before Connect returns
 		err = r.CreateWait(ctx, do.New[Square](), ai.Place{ID: inSquare.Parent})
 	}
 	if err == nil && g.t.annex != nil {
