@@ -205,7 +205,8 @@ func (u *AuthUD) OnDeleteAccount(ctx context.Context, id do.ID) (auth.Identity, 
 }
 
 func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
-	if _, err := u.belongings(ctx, a); err != nil { // before anything changes
+	known, err := u.belongings(ctx, a)
+	if err != nil { // before anything changes
 		return err
 	}
 	if err := u.impose(ctx, a, accountrow.Ban{Reason: "it is being deleted"}); err != nil {
@@ -219,6 +220,7 @@ func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
 	if err := u.awaitOffline(ctx, a.id); err != nil {
 		return err
 	}
+	u.endObjects(ctx, known)
 	// The OnDelete of an object may store another one, so the list is made again until it has nothing new.
 	for deleted := map[do.ID]bool{}; ; {
 		ids, err := u.belongings(ctx, a)
@@ -246,6 +248,15 @@ func (u *AuthUD) awaitOffline(ctx context.Context, account do.ID) error {
 		if err := u.sleep(ctx, pause); err != nil {
 			return err
 		}
+	}
+}
+
+// endObjects takes objects out of the world while their rows are there: what an OnDelete stores may be found only through those. A State
+// answers GetAll after the last handler in another process. The time is limited, so that thousands of rows leave some for their deletion.
+func (u *AuthUD) endObjects(ctx context.Context, ids []do.ID) {
+	for end := u.now().Add(agentTime); len(ids) > 0 && u.now().Before(end); ids = ids[1:] { // errors show when they are deleted
+		_, _ = u.repo.Request(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: ids[0]} })
+		_, _ = u.repo.Request(ctx, do.ObjectChannel(ids[0]), func(c uint32) wire.Body { return &wire.GetAll{Context: c, DO: ids[0]} })
 	}
 }
 

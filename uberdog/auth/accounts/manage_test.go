@@ -212,6 +212,34 @@ func TestDeletingAnAccountCanBeRepeated(t *testing.T) {
 	require.Len(t, rowsOf[Hero](g), 1)
 }
 
+// The sword is stored only when the deletion ends the hero, and is found only through the hero's row.
+func TestDeletingAnAccountFindsWhatItsLastHandlersStore(t *testing.T) {
+	g := newManaged(t, func(g *managed) accounts.Config {
+		return accounts.Config{Belongings: func(ctx context.Context, _ auth.Identity, rows []do.ID) ([]do.ID, error) {
+			if len(rows) == 0 {
+				return nil, nil
+			}
+			swords, err := ai.Query[Sword](ctx, g.repo, "Hero", rows[0], 0)
+			for _, s := range swords {
+				rows = append(rows, s.ID)
+			}
+			return rows, err
+		}}
+	})
+	who, err := g.player().register("flippy")
+	require.NoError(t, err)
+	require.NoError(t, g.repo.DoWait(t.Context(), func(ctx context.Context) error {
+		id, err := g.repo.CreateStored(ctx, &Hero{Account: who.Account}, ai.Place{})
+		if err == nil {
+			_, err = g.repo.Activate(ctx, id, ai.Place{})
+		}
+		return err
+	}))
+	_, err = operate(g, &g.auth.DeleteAccount, who.Account)
+	require.NoError(t, err)
+	require.Empty(t, rowsOf[Sword](g))
+}
+
 func TestDeletingRefusesRowsThatItCannotFind(t *testing.T) {
 	t.Parallel()
 	g := newManaged(t, plain, Diary{})
