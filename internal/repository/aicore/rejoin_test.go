@@ -461,3 +461,24 @@ func TestObjectsOfAnInheritedBundleAreLoadedAgain(t *testing.T) {
 	dot, _ := do.As[coretest.AvatarAI](x.a.Find(late))
 	require.EqualValues(t, 9, dot.HP)
 }
+
+// Calls wait until the State of the role has passed on those that it has kept. If it dies first, its successor has to say that there are none.
+func TestUberDOGAnswersAlthoughTheStateOfItsRoleDiedAsItBegan(t *testing.T) {
+	x := newAITest(t)
+	x.a.role.ai, x.a.role.taken, x.a.role.loaded, x.a.role.begun = RoleChannel("street"), true, true, true
+	u, calls := &coretest.AuthUD{World: x.World}, 0
+	x.Login = func(context.Context, *coretest.AuthUD, string) (int64, error) { calls++; return 5, nil }
+	require.NoError(t, x.a.Serve(coretest.AuthID, u))
+	x.sent()
+	x.a.Step(wire.Message{To: []do.Channel{do.UberDOG(coretest.AuthID)}, Body: &wire.Call{
+		Context: 1, Caller: sailor, DO: coretest.AuthID, Field: u.Class().FieldByName("Login").Number, Args: coretest.Encode(t, "Flippy"),
+	}}, x.now)
+	x.step(&wire.LinkLost{Hosts: []do.Range{do.PartitionRange(do.KindObject, 0)}})
+	require.Zero(t, calls)
+	for _, b := range x.bodies() {
+		if serve, ok := b.(*wire.ServeUberDOG); ok && serve.Context != 0 {
+			x.step(&wire.Done{Context: serve.Context, Of: serve.Type()})
+		}
+	}
+	require.Equal(t, 1, calls)
+}

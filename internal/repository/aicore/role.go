@@ -180,7 +180,7 @@ func (r *role) claim() {
 	r.claimed = a.Requests.Add(roleClaim{})
 	a.out.SendTo(to, r.process, &wire.TakeRole{Context: r.claimed, Role: r.ai, Again: true, Joins: r.joins})
 	for _, id := range slices.SortedFunc(maps.Keys(a.uberdogs), do.ID.Compare) {
-		a.send(to, &wire.ServeUberDOG{Role: r.ai, UberDOG: id})
+		a.send(to, &wire.ServeUberDOG{Context: a.Requests.Add(serving{id}), Role: r.ai, UberDOG: id}) // the first answer may be lost
 	}
 }
 
