@@ -147,6 +147,14 @@ func (h *heardOf) observe(m wire.Message) {
 		h.note(b.DO, b.Version, b.New)
 	case *wire.Deleted:
 		h.note(b.DO, b.Version, do.Location{})
+	case *wire.TakeSessions: // the other agent may have heard more than a promoted standby repeats
+		for i := range b.Sessions {
+			for _, k := range b.Sessions[i].Known {
+				if k.Owned {
+					h.note(k.DO, k.Version, k.Location)
+				}
+			}
+		}
 	case *wire.ZoneEntries:
 		for _, l := range b.Gone {
 			if l.Version.IsZero() { // there is no such object
