@@ -48,9 +48,6 @@ func (r *Repository) noteRowless(obj any, err error) {
 	if !r.dev || !ok || err != nil || r.rowless[o.Class()] || o.Class().Traits().Persistent || r.core.Inserts(o.ID()) {
 		return
 	}
-	if r.rowless == nil {
-		r.rowless = make(map[*do.Class]bool)
-	}
 	r.rowless[o.Class()] = true
 	if slices.ContainsFunc(o.Class().Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }) {
 		r.log.Info("ai: an object with db fields was created in memory only; to keep one in the database, make its class persistent, or Insert it first",
@@ -101,9 +98,6 @@ func (r *Repository) Activate(ctx context.Context, id do.ID, p Place) (any, erro
 func (r *Repository) warnRowOnly(class *do.Class) {
 	if r.activated[class] {
 		return
-	}
-	if r.activated == nil {
-		r.activated = make(map[*do.Class]bool)
 	}
 	r.activated[class] = true
 	var names []string

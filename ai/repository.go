@@ -209,6 +209,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{log: cfg.Log, name: cfg.Name, dev: cfg.Dev, director: cfg.Director, host: host}
+	r.activated, r.rowless = make(map[*do.Class]bool), make(map[*do.Class]bool)
 	r.program = aicore.ProgramOf(cfg.Registry.Schema(), cmp.Or(cfg.Role, cfg.Name), cfg.Build)
 	if r.director == nil && host == nil {
 		if err := r.link.open(ctx, r, &cfg); err != nil {

@@ -55,9 +55,6 @@ func (rv *revivals) begin(before []*class, out *wire.Outbox) {
 		case r != nil:
 			r.numbers = slices.Concat(r.numbers, numbers)
 		default:
-			if rv.open == nil {
-				rv.open = map[do.ID]*revival{}
-			}
 			rv.open[id], rv.left = &revival{object: o, numbers: numbers}, append(rv.left, id)
 			rv.hold(rv.open[id])
 		}

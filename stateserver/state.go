@@ -115,7 +115,7 @@ func New(cfg Config) (*State, error) {
 	s.paging = paging{world: &s.world, state: s, byID: make(map[do.ID]*zone), byParent: make(map[do.ID]map[do.Zone]*zone), askers: make(map[do.ID]do.Channel)}
 	s.reads = zoneReads{world: &s.world, state: s, open: make(map[readKey]*zoneRead), byContext: make(map[uint32]*zoneRead), touched: make(map[do.ID]uint64)}
 	s.reading, s.queries.paging = &s.reads, &s.paging
-	s.revivals.state = s
+	s.revivals = revivals{state: s, open: make(map[do.ID]*revival)}
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
 	}

@@ -78,7 +78,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
-	a.takeovers = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}
+	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{
 		a: a, watched: make(map[do.Location]*watched), watchedBelow: make(map[do.ID]int),
 	}

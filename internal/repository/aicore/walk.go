@@ -63,9 +63,6 @@ func (a *AI) FarGrid(o *repository.Object) (do.Grid, bool) {
 }
 
 func (fs *farGrids) add(parent do.ID, now int64) *farGrid {
-	if fs.byParent == nil {
-		fs.byParent = map[do.ID]*farGrid{}
-	}
 	if len(fs.byParent) >= fs.sweepAt {
 		maps.DeleteFunc(fs.byParent, func(_ do.ID, g *farGrid) bool { return g.waiting == nil && now-g.asked >= farGridAge })
 		fs.sweepAt = 2*len(fs.byParent) + 64
