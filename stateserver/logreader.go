@@ -36,6 +36,13 @@ type keptInput struct {
 	void   wire.Stamp // of its AI's will, or first question after a rejoin, if that came behind it
 }
 
+// sentBy reports whether an AI has sent the input itself. States report moves in its name, and have no stamps before their first standby.
+func (in *keptInput) sentBy(ai do.Channel) bool {
+	_, shard := in.Stamp.Shard()
+	_, reported := in.Body.(*wire.ChangingLocation)
+	return in.From == ai && !shard && !reported
+}
+
 type keptOutputs struct {
 	encoded []byte
 	record  uint64
@@ -115,14 +122,13 @@ func (r *LogReader) Step(m wire.Message, out *wire.Outbox) error {
 		keep = keep && (!b.Latest || len(r.inputs) < manyInputs)
 	case *wire.DeleteAIObjects:
 		for i := range r.inputs {
-			if _, shard := r.inputs[i].Stamp.Shard(); !shard && m.From == b.AI && r.inputs[i].From == b.AI { // States pass things on in its name
+			if m.From == b.AI && r.inputs[i].sentBy(b.AI) {
 				r.inputs[i].void = m.Stamp
 			}
 		}
 	case *wire.AskHeld: // an AI that has joined again is another sender, and goes by the answer
 		for i := 0; m.From == b.AI && i < len(r.inputs); i++ {
-			in := &r.inputs[i]
-			if _, shard := in.Stamp.Shard(); !shard && in.From == b.AI && in.Stamp.Sender != m.Stamp.Sender && in.void.Sender == 0 {
+			if in := &r.inputs[i]; in.sentBy(b.AI) && in.Stamp.Sender != m.Stamp.Sender && in.void.Sender == 0 {
 				in.void = m.Stamp
 			}
 		}

@@ -307,3 +307,15 @@ func TestFillOfUnwrittenRowsIsBoundedInBytes(t *testing.T) {
 	records, _ := l.Ready(1)
 	require.Equal(t, 2, len(records[0].Body.(*wire.LogRecord).Replica.Images))
 }
+
+// A shard that has never had a standby has the stamps of its node. What it tells a parent in an AI's name is still not from that AI.
+func TestSuccessorKeepsAMoveThatAnUnprotectedShardReports(t *testing.T) {
+	for _, overtaking := range []wire.Body{&wire.AskHeld{AI: ticker, Page: 1}, &wire.DeleteAIObjects{AI: ticker}} {
+		l := newLogged(t, 1)
+		l.protect(t)
+		moved := wire.Message{From: ticker, Body: &wire.ChangingLocation{DO: elsewhere.ID}, Stamp: wire.Stamp{Sender: 2, Number: 1}}
+		l.copied(t, moved)
+		l.both(t, wire.Message{From: ticker, Body: overtaking, Stamp: wire.Stamp{Sender: 3, Number: 1}})
+		require.Contains(t, stampsOf(l.promote(t).Inputs), moved.Stamp, "%T", overtaking)
+	}
+}
