@@ -133,7 +133,7 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 }
 
 // Belongings returns the stored objects that are exported and deleted with an account. rows are the default: the objects of all classes
-// whose do.ID field Account has the account's id, and an index. A game can add to them, or leave out what it has to keep.
+// whose do.ID field Account has the account's id, and an index, without their children. A game can add rows, or leave some out to keep them.
 //
 // It runs as a handler, possibly several times, and must change nothing. Objects are deleted last to first. So append what is found
 // through another object after that one: an interrupted deletion then finds it again.

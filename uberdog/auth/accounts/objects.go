@@ -25,9 +25,9 @@ import (
 // place has NoAI: then the AI of the object's map runs it, from the login on and after each move to another map. While no process runs that
 // map, the login fails with the code NoAI.
 //
-// When the session ends, for whatever reason, OnDelete runs and changed db fields are written. The account's next login waits
-// for that, up to Config.ObjectsTime, even if another process ran the objects. An object that is still owned by a session which has
-// ended is removed in the same way by the next login.
+// When the session ends, for whatever reason, OnDelete runs, or OnDisable for a persistent class, and changed db fields are written.
+// The account's next login waits for that, up to Config.ObjectsTime, even if another process ran the objects. An object that is still
+// owned by a session which has ended is removed in the same way by the next login.
 type Objects func(ctx context.Context, who auth.Identity) ([]ai.Place, error)
 
 // ErrObjects is wrapped by errors about a place that Objects must not return. They are logged, and the player is not told the details.
