@@ -498,7 +498,11 @@ func (l *loopback) send(body wire.Body, out *wire.Outbox, to ...do.Channel) {
 // next removes and returns the oldest message for this State.
 func (l *loopback) next() *wire.Message {
 	m := l.local[0]
-	l.local = slices.Delete(l.local, 0, 1)
+	if len(l.local) > 16 { // moving all of a long list each time would be quadratic
+		l.local = l.local[1:]
+	} else {
+		l.local = slices.Delete(l.local, 0, 1)
+	}
 	return &m
 }
 

@@ -25,7 +25,9 @@ type paging struct {
 	byID     map[do.ID]*zone
 	byParent map[do.ID]map[do.Zone]*zone
 	queue    []*zone // in the order of their holds; some may have another phase by now
+	wholes   []*zone // of parents that are not paged. They do not queue, since the zone of that parent may wait for them
 	loading  int     // zones of paged parents in that phase
+	repeatAt int64   // no order is repeated before
 	due      agenda.List[*zone]
 	askers   map[do.ID]do.Channel // of well-known parents that are not paged: the AI that has asked for news. An older one cannot decode it
 }
@@ -46,6 +48,8 @@ type zone struct {
 const (
 	// mostLoading is how many zones are read at the same time.
 	mostLoading = 16
+	// mostRepeats is how many orders are repeated in a second. While a large world loads, most of them are only waiting.
+	mostRepeats = 1000
 	// repeatOrder and repeatHook are how long a State and an AI have to answer, before they are asked again.
 	repeatOrder, repeatHook = int64(time.Second), int64(5 * time.Second)
 )
@@ -495,10 +499,10 @@ func (p *paging) release(z *zone, out *wire.Outbox) {
 	z.parked = nil
 }
 
-// enqueue gives a zone its turn. The children of a parent that is not paged go first, since the zone of that parent may wait for them.
+// enqueue gives a zone its turn.
 func (p *paging) enqueue(z *zone) {
 	if z.queuedAt = p.now; z.Whole {
-		p.queue = slices.Insert(p.queue, 0, z)
+		p.wholes = append(p.wholes, z)
 	} else {
 		p.queue = append(p.queue, z)
 	}
@@ -506,20 +510,28 @@ func (p *paging) enqueue(z *zone) {
 
 // step begins to read the next zones, and reports whether it has.
 func (p *paging) step(out *wire.Outbox) (began bool) {
-	for len(p.queue) > 0 && (p.queue[0].Whole || p.loading < mostLoading) {
-		z := p.queue[0]
-		if p.queue = p.queue[1:]; z.Phase == wire.ZoneQueued {
+	begin := func(z *zone) {
+		if z.Phase == wire.ZoneQueued {
 			p.enter(z, wire.ZoneLoading, out)
 			began = true
 		}
+	}
+	for _, z := range slices.Backward(p.wholes) {
+		begin(z)
+	}
+	for p.wholes = nil; len(p.queue) > 0 && p.loading < mostLoading; p.queue = p.queue[1:] {
+		begin(p.queue[0])
 	}
 	return began
 }
 
 // tick repeats what has no answer, and forgets the zones of parents that have not come back after a restart.
 func (p *paging) tick(out *wire.Outbox) {
-	for p.due.Due(p.now) {
+	for p.due.Due(p.now) && p.repeatAt <= p.now {
 		z := p.due.First()
+		if z.order != 0 {
+			p.repeatAt = max(p.repeatAt, p.now-repeatOrder) + repeatOrder/mostRepeats
+		}
 		switch p.due.Remove(z); {
 		case z.Phase == wire.ZoneAsleep && p.state.restorer.awaits(z.At.Parent):
 			p.due.Add(p.now+repeatHook, z)

@@ -499,7 +499,10 @@ func (s *State) Next() int64 {
 		at(due.At(due.First()))
 	}
 	if due := &s.paging.due; due.Len() > 0 {
-		at(due.At(due.First()))
+		at(max(due.At(due.First()), s.paging.repeatAt))
+	}
+	if len(s.reads.idle) >= longIdle {
+		at(s.reads.lookAt)
 	}
 	if s.hasPlaces && !s.reads.scanned && s.images.serves && !s.images.partial {
 		at(s.reads.scanAt)

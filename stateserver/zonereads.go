@@ -22,13 +22,15 @@ type zoneReads struct {
 	state *State // activates, unloads and erases
 
 	open       map[readKey]*zoneRead
-	idle       []*zoneRead          // those without a question to the database, oldest first
+	idle       []*zoneRead          // those that may wait for rows or children, oldest first
+	ready      []*zoneRead          // those that wait only for their turn at the database
 	byContext  map[uint32]*zoneRead // of the questions to the database
 	clock      uint64               // counts orders and questions
 	touched    map[do.ID]uint64     // rows that may have been written while a question was open, and the clock then
 	kept       int                  // how many of those forget has left
 	scanned    bool                 // the tombstones of earlier States have been read
 	scanAt     int64
+	lookAt     int64 // when idle is gone through next, if it is long
 	quietUntil int64 // no read that fails is reported before
 }
 
@@ -57,6 +59,10 @@ type zoneRead struct {
 const (
 	// pageRows is how many rows of a class are asked for at once. They are activated in one Step.
 	pageRows = 500
+	// mostQuestions is how many may be open. A large world has more parents than the database reads before a question counts as lost.
+	mostQuestions = 256
+	// longIdle is how many waiting reads are too many to go through at each Step.
+	longIdle = 64
 	// mostZoneRows is the most persistent objects in a zone of a paged parent.
 	mostZoneRows = 100_000
 )
@@ -193,6 +199,20 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 		zr.scanAt = zr.now + int64(zr.cfg.AnswerTimeout)
 		zr.handle(&wire.Message{}, &wire.PageZone{Phase: wire.ZoneLoading}, out)
 	}
+	if len(zr.idle) < longIdle || zr.now >= zr.lookAt {
+		zr.lookAt = zr.now + int64(len(zr.idle))*int64(20*time.Microsecond) // far longer than it takes
+		ended = zr.goOn(out)
+	}
+	for ; len(zr.ready) > 0 && len(zr.byContext) < mostQuestions; zr.ready = zr.ready[1:] {
+		if r := zr.ready[0]; zr.open[keyOfRead(&r.PageZone)] == r {
+			zr.ask(r, out)
+		}
+	}
+	return ended
+}
+
+// goOn takes the reads that wait for nothing out of idle, and reports whether one has ended.
+func (zr *zoneReads) goOn(out *wire.Outbox) (ended bool) {
 	zr.idle = slices.DeleteFunc(zr.idle, func(r *zoneRead) bool {
 		if zr.open[keyOfRead(&r.PageZone)] != r {
 			return true
@@ -207,7 +227,7 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 		case len(r.waits) > 0:
 			return false
 		case len(r.next) > 0:
-			zr.ask(r, out)
+			zr.ready = append(zr.ready, r)
 			return true
 		case r.At.IsZero():
 			zr.scanned = true
@@ -216,7 +236,7 @@ func (zr *zoneReads) step(out *wire.Outbox) (ended bool) {
 			if ended = true; !r.AI.IsZero() && zr.families[r.At.Parent] != nil && !zr.mine(r.At.Parent) { // behind the entries
 				out.SendTo(r.AI, zr.self, &r.answer)
 			} else if r.Order != 0 {
-				s.post.send(&r.answer, out, do.ObjectChannel(r.At.Parent))
+				zr.state.post.send(&r.answer, out, do.ObjectChannel(r.At.Parent))
 			}
 		}
 		zr.cancel(r)
