@@ -133,10 +133,10 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 }
 
 // Belongings returns the stored objects that are exported and deleted with an account. rows are the default: the objects of all classes
-// whose do.ID field Account has the account's id, and an index, without their children. A game can add rows, or leave some out to keep them.
+// whose do.ID field Account has the account's id, and an index. A game can add to them, or leave out what it has to keep.
 //
 // It runs as a handler, possibly several times, and must change nothing. Objects are deleted last to first. So append what is found
-// through another object after that one: an interrupted deletion then finds it again.
+// through another object after that one: an interrupted deletion then finds it again. Persistent objects go with their parent, listed or not.
 type Belongings func(ctx context.Context, who auth.Identity, rows []do.ID) ([]do.ID, error)
 
 // OnBelongings returns what would be deleted with an account.
@@ -261,8 +261,19 @@ func (u *AuthUD) endObjects(ctx context.Context, ids []do.ID) {
 }
 
 // deleteObject takes an object out of the world, and then deletes its row. Its State holds that back until the object's last writes are done.
-func (u *AuthUD) deleteObject(ctx context.Context, id do.ID) error {
-	_, err := u.repo.Request(ctx, do.ObjectChannel(id), func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: id} })
+// A persistent object takes the rows below it along only if it is deleted from memory, so it is activated for that, without an AI.
+func (u *AuthUD) deleteObject(ctx context.Context, id do.ID) (err error) {
+	places := u.repo.Schema().Traits().Persistent
+	ask := func(body func(uint32) wire.Body) { _, err = u.repo.Request(ctx, do.ObjectChannel(id), body) }
+	if places {
+		ask(func(c uint32) wire.Body { return &wire.Activate{Context: c, DO: id, Class: wire.AnyClass} })
+	}
+	if err == nil || errors.Is(err, wire.CodeActive) {
+		ask(func(c uint32) wire.Body { return &wire.DeleteRAM{Context: c, DO: id, Erase: places} })
+	}
+	if err == nil && places { // the account must not go first
+		ask(func(c uint32) wire.Body { return &wire.AwaitRows{Context: c, DO: id} })
+	}
 	if err == nil || errors.Is(err, wire.CodeNoObject) {
 		err = u.repo.DeleteDisk(ctx, id)
 	}
