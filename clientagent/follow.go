@@ -58,8 +58,7 @@ func (in *interests) sessionFollow(m *wire.Message, b *wire.SessionFollow) error
 	return in.sessions.eachSession(m, func(t *session) {
 		op := &operation{t: t, asker: m.From, askerCtx: b.Context}
 		number := b.Handle | serverHandles
-		k := in.objects.known(t, b.DO)
-		if k == nil || !k.owned {
+		if k := in.objects.known(t, b.DO); k == nil || !k.owned {
 			in.out.SendTo(m.From, t.channel, &wire.Failed{
 				Context: b.Context, Of: m.Body.Type(), DO: b.DO, Code: wire.CodeDenied, Text: "the session does not own it",
 			})

@@ -329,8 +329,7 @@ func (s *slab) set() *wire.SetFields {
 
 // oneField returns a map with a copy of one field.
 func (s *slab) oneField(n fields.Number, value []byte) fields.Map {
-	need := len(value) + 8
-	if cap(s.bytes)-len(s.bytes) < need {
+	if need := len(value) + 8; cap(s.bytes)-len(s.bytes) < need {
 		s.bytes = make([]byte, 0, max(slabBytes, need))
 	}
 	at := len(s.bytes)

@@ -478,8 +478,7 @@ func (row *memoryRow) fill(class *do.Class) {
 func (row *memoryRow) wanted(class *do.Class, op *Op) fields.Map {
 	var pairs []fields.Pair
 	for _, f := range class.RowFields() {
-		value := row.values[f.Name]
-		if value != nil && isStored(f) && (op.All || slices.Contains(op.Want, f.Number)) {
+		if value := row.values[f.Name]; value != nil && isStored(f) && (op.All || slices.Contains(op.Want, f.Number)) {
 			pairs = append(pairs, fields.Pair{Number: f.Number, Value: value})
 		}
 	}

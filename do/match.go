@@ -34,8 +34,7 @@ func matchMethods(p *plan, side Side, construct func([]reflect.Value) []reflect.
 // cutVerb splits the name of a method: OnHP is On and HP. ok is false for other methods, such as Online.
 func cutVerb(name string) (verb, field string, ok bool) {
 	for _, verb := range []string{"On", "Clean", "Validate"} {
-		field, found := strings.CutPrefix(name, verb)
-		if found && field != "" && field[0] >= 'A' && field[0] <= 'Z' {
+		if field, found := strings.CutPrefix(name, verb); found && field != "" && field[0] >= 'A' && field[0] <= 'Z' {
 			return verb, field, true
 		}
 	}

@@ -145,8 +145,7 @@ func (o *Object) Unset(field any) error {
 	if err != nil {
 		return fmt.Errorf("do: unset: %w", err)
 	}
-	m := &in.plan.members[i]
-	if m.required() && m.field.Default == nil {
+	if m := &in.plan.members[i]; m.required() && m.field.Default == nil {
 		return fmt.Errorf("do: unset %s of %s: %w: it is required and has no default", m.field, o.ID(), ErrNoField)
 	}
 	in.decode(i, in.initial(i))
@@ -175,8 +174,7 @@ func (o *Object) find(field any) (*Instance, int, error) {
 	if ok && uintptr(p) >= uintptr(o.in.base) {
 		offset := uintptr(p) - uintptr(o.in.base)
 		for i := range o.in.plan.members {
-			m := &o.in.plan.members[i]
-			if m.offset == offset && m.rt == rt && m.field.Kind == FieldState {
+			if m := &o.in.plan.members[i]; m.offset == offset && m.rt == rt && m.field.Kind == FieldState {
 				return o.in, i, nil
 			}
 		}

@@ -139,8 +139,7 @@ func declares(rt reflect.Type) bool {
 	for i := range rt.NumField() {
 		f := rt.Field(i)
 		_, tagged := f.Tag.Lookup("do")
-		_, is := sentOf(f.Type)
-		if tagged || is || f.Type == goneType || f.Type == molecularType || f.Type == objectType {
+		if _, is := sentOf(f.Type); tagged || is || f.Type == goneType || f.Type == molecularType || f.Type == objectType {
 			return true
 		}
 	}

@@ -131,8 +131,7 @@ func (o *object) value(slot int) []byte {
 
 // put stores a copy of v, which must not be empty. A value of the same length is overwritten in place.
 func (o *object) put(slot int, v []byte) {
-	from, to := o.span(slot)
-	if to-from == len(v) && len(v) > 0 {
+	if from, to := o.span(slot); to-from == len(v) && len(v) > 0 {
 		copy(o.values[from:to], v)
 		return
 	}

@@ -3,6 +3,7 @@ package stateserver
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -235,11 +236,7 @@ func (re *restorer) dropAll(ai do.Channel) {
 
 // expire forgets what has waited for too long.
 func (re *restorer) expire() {
-	for id := range re.loading {
-		if !re.state.waits.busy(id) {
-			delete(re.loading, id) // it was refused
-		}
-	}
+	maps.DeleteFunc(re.loading, func(id do.ID, _ *wire.Image) bool { return !re.state.waits.busy(id) }) // they were refused
 	if len(re.byAI) > 0 && re.state.now >= re.until {
 		for ai := range re.byAI {
 			re.dropAll(ai)

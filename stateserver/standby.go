@@ -310,8 +310,7 @@ func (s *Server) reads() bool { return !s.paused && !s.log.Full() }
 // Pause stops the State, so that a complete standby can be promoted with the same epoch. It returns when that has everything, and all
 // outputs have arrived. Retire or Resume must follow. After an error, which may wrap ErrIncomplete, the server goes on.
 func (s *Server) Pause(ctx context.Context, name do.ID) error {
-	err := s.pause(ctx, name)
-	if err != nil {
+	if err := s.pause(ctx, name); err != nil {
 		return errors.Join(fmt.Errorf("stateserver: pause: %w", err), s.Resume(context.WithoutCancel(ctx)))
 	}
 	return nil

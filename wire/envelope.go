@@ -124,10 +124,7 @@ func (c *coder) stamp(v *Stamp) {
 
 // trace visits an optional member of a message.
 func (c *coder) trace(v **Trace) {
-	if c.mode == encoding && *v == nil || c.mode == decoding && (c.members == 0 || c.atStamp()) {
-		return
-	}
-	if !c.next("trace") {
+	if c.mode == encoding && *v == nil || c.mode == decoding && (c.members == 0 || c.atStamp()) || !c.next("trace") {
 		return
 	}
 	if c.mode == encoding {

@@ -269,8 +269,7 @@ func checkEpoch(op *database.Op, epochs map[do.Partition]uint32) error {
 	if !isWrite(op) || op.Epoch == 0 {
 		return nil
 	}
-	p := op.ID.Partition()
-	if epochs[p] > op.Epoch {
+	if p := op.ID.Partition(); epochs[p] > op.Epoch {
 		return fmt.Errorf("%w: partition %d has epoch %d, the writer %d", database.ErrEpoch, p, epochs[p], op.Epoch)
 	}
 	return nil

@@ -301,8 +301,7 @@ func (j *job) guardSet(d dialect, t *table) error {
 // compared is the present value of a compared field.
 func compared(op *database.Op, col *column, values fields.Map) ([]byte, error) {
 	got, ok := values.Get(col.field.Number)
-	_, equal := op.Equals.Get(col.field.Number)
-	if !ok && equal && op.Initial && col.field.Initial() != nil {
+	if _, equal := op.Equals.Get(col.field.Number); !ok && equal && op.Initial && col.field.Initial() != nil {
 		return database.Normal(col.field, col.field.Initial())
 	}
 	return got, nil

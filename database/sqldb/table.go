@@ -267,8 +267,7 @@ func (c *column) param(d dialect, encoded []byte) (any, error) {
 func (c *column) paramOf(d dialect, encoded []byte) (any, error) {
 	t := c.field.Type
 	if c.json {
-		text, err := jsonOf(t, encoded)
-		return text, err
+		return jsonOf(t, encoded)
 	}
 	if c.shape == shapeScalar {
 		v, _, err := scalar(t, encoded)

@@ -345,8 +345,7 @@ func (p *parser) field(c *class, f *field) {
 	if p.Is("(") {
 		p.Fail("want the name of the field before %s", p.Tok)
 	}
-	_, builtin := baseOf(p.Tok.Text)
-	if p.Tok.Kind != lex.Word || builtin || p.Is("struct") || p.Is("switch") {
+	if _, builtin := baseOf(p.Tok.Text); p.Tok.Kind != lex.Word || builtin || p.Is("struct") || p.Is("switch") {
 		p.parameter(f, p.typeName())
 		return
 	}

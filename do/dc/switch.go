@@ -260,10 +260,8 @@ func orZero(t *typ) *typ {
 // either returns a type with the values of both, nil if their kinds differ.
 func either(a, b *typ) *typ {
 	n := *a
-	if a.base != b.base || a.divisor != b.divisor || a.modulus != b.modulus {
-		return nil
-	}
-	if a.base == baseClass && (a.class.at != b.class.at || a.class.name != b.class.name) {
+	if a.base != b.base || a.divisor != b.divisor || a.modulus != b.modulus ||
+		a.base == baseClass && (a.class.at != b.class.at || a.class.name != b.class.name) {
 		return nil
 	}
 	if a.elem != nil {

@@ -230,8 +230,7 @@ func (c *Cluster) Settle() (any bool) {
 	for {
 		for len(c.queue) > 0 {
 			any = true
-			d := c.next()
-			if !d.to.gone {
+			if d := c.next(); !d.to.gone {
 				c.Route(d.to, d.to.step(d.m))
 			}
 		}

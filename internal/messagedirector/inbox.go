@@ -1,6 +1,7 @@
 package messagedirector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -258,11 +259,7 @@ func (in *Inbox) Stats() InboxStats {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	s := InboxStats{Depth: len(in.messages), Bytes: in.bytes + in.taken, Over: in.over}
-	oldest := in.working
-	if oldest == 0 {
-		oldest = in.since
-	}
-	if oldest != 0 {
+	if oldest := cmp.Or(in.working, in.since); oldest != 0 {
 		s.Age = time.Duration(now - oldest)
 	}
 	return s

@@ -272,9 +272,7 @@ func (l *line) takes(seq uint64, size int, now time.Duration) bool {
 	}
 	l.taken, l.missed = seq, 0
 	l.size += size
-	if l.size >= windowBytes/8 || l.taken-l.told >= windowPackets/8 {
-		l.answer = true
-	}
+	l.answer = l.answer || l.size >= windowBytes/8 || l.taken-l.told >= windowPackets/8
 	return true
 }
 

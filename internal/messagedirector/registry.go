@@ -314,8 +314,7 @@ func (n *Node) withoutHost(partitions []do.Partition) []do.Partition {
 // replaced announces that a node hosts partitions of one that is gone: messages that were sent to these in between are lost. Called under
 // the director's mu.
 func (n *Node) replaced(node do.ID, epoch uint64, fresh []do.Partition) {
-	back := minus(fresh, minus(fresh, n.vacant))
-	if len(back) > 0 {
+	if back := minus(fresh, minus(fresh, n.vacant)); len(back) > 0 {
 		n.vacant = minus(n.vacant, back)
 		n.announce(&wire.LinkLost{Node: node, Epoch: epoch, Hosts: rangesOf(back)})
 	}

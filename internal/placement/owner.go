@@ -85,9 +85,7 @@ func (c *Core) protect(s *shard) {
 		if gone { // it may have served the shard, so this copy is out of date
 			c.release(s, errGone)
 		}
-	case gone:
-		c.contest(s)
-	case s.stage == dismissed && s.behind >= lagTime:
+	case gone, s.stage == dismissed && s.behind >= lagTime:
 		c.contest(s)
 	case s.stage != protected:
 	case unfit != nil:

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"maps"
 	"math/bits"
 	"slices"
 	"time"
@@ -68,11 +69,7 @@ func (c *Core) TooFar() bool {
 // noteDoubts follows who reaches the database. After a stall this daemon cannot tell what has happened meanwhile, and begins again.
 func (c *Core) noteDoubts(passed time.Duration) {
 	r, v := &c.reach, c.view
-	for id := range r.seen {
-		if v.find(id) == nil {
-			delete(r.seen, id)
-		}
-	}
+	maps.DeleteFunc(r.seen, func(id do.ID, _ doubt) bool { return v.find(id) == nil })
 	for _, d := range v.Daemons {
 		if was, known := r.seen[d.ID]; !known || was.is != d.Doubts || passed >= stallTime {
 			r.seen[d.ID] = doubt{d.Doubts, c.now}

@@ -539,9 +539,7 @@ func whenSettled(writes []*Write, done func(err error)) {
 	open := 1
 	var failed error
 	settled := func(err error) {
-		if failed == nil {
-			failed = err
-		}
+		failed = cmp.Or(failed, err)
 		if open--; open == 0 {
 			done(failed)
 		}

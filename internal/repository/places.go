@@ -237,10 +237,8 @@ func listed[T any](s *State, set objectSet) bool {
 // baseOf returns the class that target's type declares, if o is of a subclass of it. It returns nil for a behaviour.
 func (s *State) baseOf(target any, o *Object) *do.Class {
 	b, err := s.Config.Registry.BehaviourOf(target)
-	if err != nil || b.Class().Name() == o.Class.Name() || !IsA(o.Class, b.Class().Name()) {
-		return nil
-	}
-	if s.Config.Registry.Behaviour(b.Class().Name(), do.SideAny).GoType() != b.GoType() {
+	if err != nil || b.Class().Name() == o.Class.Name() || !IsA(o.Class, b.Class().Name()) ||
+		s.Config.Registry.Behaviour(b.Class().Name(), do.SideAny).GoType() != b.GoType() {
 		return nil
 	}
 	return b.Class()

@@ -178,10 +178,7 @@ func (o *Object) stopTimers() {
 
 // orphaned reports whether the timer's object is not there for its runs. g may be nil.
 func (g *timerOfGame) orphaned() bool {
-	if g == nil || g.object == nil {
-		return false
-	}
-	return g.object.Gone || g.object.isDeleting() || g.ran && !g.object.Runs
+	return g != nil && g.object != nil && (g.object.Gone || g.object.isDeleting() || g.ran && !g.object.Runs)
 }
 
 // setBusy notes whether the run of a timer keeps the next one from starting.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -86,11 +87,7 @@ func (w *Watch) Attach(ctx context.Context) (needed bool) {
 	tracing, measuring := w.traces.expire(now), now.Sub(time.Unix(0, w.polled.Load())) < Patience
 	needed = w.history != nil || tracing || measuring
 	servers := w.cfg.States()
-	for server := range w.observers {
-		if !slices.Contains(servers, server) {
-			delete(w.observers, server)
-		}
-	}
+	maps.DeleteFunc(w.observers, func(s *stateserver.Server, _ *observer) bool { return !slices.Contains(servers, s) })
 	turn := w.traffic.due(now, measuring)
 	var counted []*meter
 	for _, server := range servers {

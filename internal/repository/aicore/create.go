@@ -150,10 +150,7 @@ func (cs *creations) newID(p Place) (do.ID, error) {
 	if a.Config.Random == nil {
 		return do.ID{}, errors.New("repository: create: no source of ids")
 	}
-	part := p.Partition
-	if part == 0 {
-		part = p.At.Parent.Partition()
-	}
+	part := cmp.Or(p.Partition, p.At.Parent.Partition())
 	if part == 0 {
 		part = do.Partition(a.Config.Random()%uint64(max(1, cs.partitions))) + 1
 	}

@@ -415,8 +415,7 @@ func (v *zoneView) reopenSoon() {
 // receiveEnter handles an object that came to a watched location (rule 32).
 func (v *zoneView) receiveEnter(e *wire.Entry) {
 	v.claim(e, true)
-	o := v.a.Objects[e.DO]
-	if !v.sees(e.Location) || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
+	if o := v.a.Objects[e.DO]; !v.sees(e.Location) || o != nil && o.Visible && e.Version.Compare(o.Version) < 0 {
 		return
 	}
 	v.see(e, false)

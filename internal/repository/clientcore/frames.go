@@ -267,8 +267,7 @@ func (c *Client) receiveDone(f *wire.ClientDone) {
 
 func (c *Client) receiveRefused(f *wire.ClientRefused) {
 	if f.Context == 0 {
-		o := c.latest.objectOfAlias(f.Alias)
-		if o != nil {
+		if o := c.latest.objectOfAlias(f.Alias); o != nil {
 			c.latest.refused(o, f)
 			if lateInput(o, f) {
 				return

@@ -40,8 +40,7 @@ func onlyLatest(w *repository.Write) bool {
 	}
 	p := &w.Ops[0]
 	for it := p.Fields.Iter(); it.Next(); {
-		f := p.Object.Class.Field(it.Number())
-		if f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.Latest) {
+		if f := p.Object.Class.Field(it.Number()); f == nil || f.Kind != do.FieldState || !f.Keywords.Has(fields.Latest) {
 			return false
 		}
 	}

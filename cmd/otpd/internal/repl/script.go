@@ -119,8 +119,7 @@ func (sc *script) run(ctx context.Context, steps []step, each func(*step) error)
 		if st.verb == "repeat" {
 			continue
 		}
-		err := each(st)
-		if err != nil && (!st.try || errors.Is(err, errEnded) || errors.Is(err, errQuit)) {
+		if err := each(st); err != nil && (!st.try || errors.Is(err, errEnded) || errors.Is(err, errQuit)) {
 			return fmt.Errorf("%s:%d: %s: %w", sc.name, st.line, st.verb, err)
 		}
 	}

@@ -174,8 +174,7 @@ func (p *player) input(m wire.Message) {
 	if d, ok := p.core.(*database.State); ok {
 		d.Work() // the results are among the recorded inputs
 	}
-	_, tick := m.Body.(*wire.Tick)
-	if !tick || len(p.out.Messages) > 0 || err != nil {
+	if _, tick := m.Body.(*wire.Tick); !tick || len(p.out.Messages) > 0 || err != nil {
 		p.line("%s", text)
 	}
 	if err != nil {
