@@ -143,6 +143,17 @@ func TestClientThatIsNotHeardHearsNothing(t *testing.T) {
 	}
 }
 
+// The first heartbeat is due 2 s after a client has logged in, or has followed its session to another agent.
+func TestClientThatIsNotHeardBeforeItsFirstHeartbeatHearsNothing(t *testing.T) {
+	const step = 100 * time.Millisecond
+	b := &tab{gallery: newGallery(t), mute: true}
+	b.u.conn.keeps, b.s.cfg.Linger = true, time.Second
+	require.Equal(t, 36, b.run(3600*time.Millisecond, step, b.talk))
+	require.Zero(t, b.run(10*time.Second, step, b.talk))
+	b.beat()
+	require.Equal(t, 10, b.run(time.Second, step, b.talk))
+}
+
 func TestOutputWaitsForAnUnheardClientOnlyIfThatIsHarmless(t *testing.T) {
 	b := newMute(t)
 	b.run(time.Minute, time.Second, nil)
