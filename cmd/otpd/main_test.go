@@ -78,6 +78,9 @@ func otpd(t testing.TB) string {
 		return path
 	}
 	hello(t) // now, and not in the middle of a test
+	if tier.All() {
+		faulty(t) // a cold build of it keeps both processors busy for longer than a lease
+	}
 	return built.build(t, "github.com/otpd/otpd/cmd/otpd", "")
 }
 
