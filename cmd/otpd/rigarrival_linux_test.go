@@ -15,9 +15,10 @@ import (
 
 // The route to a daemon falls silent while a player arrives there: during the handshake, before the welcome, or during the login. TestFaults
 // meets these moments only by chance.
+//
+// It is not parallel. All links lead through relays in this process, where busy tests would delay each packet, and so every login by seconds.
 func TestFaultsOnArrival(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	s := newRig(t)
 	for _, by := range []client.Carrier{client.QUIC, client.WebSocket} {
 		for name, toServer := range map[string]bool{"mute": true, "deaf": false} {
