@@ -77,6 +77,15 @@ func TestLoginWaitsForTheCluster(t *testing.T) {
 	require.ErrorIs(t, x.c.Err(), wire.CodeDenied)
 }
 
+// A client that has never played does not wait for the cluster: the game learns at once why it cannot begin.
+func TestFirstLoginIsNotRetried(t *testing.T) {
+	x := newClientTest(t)
+	x.c.cc.Login = func(context.Context) error { return wire.CodeTimeout.Err("") }
+	x.c.login() // as the first welcome does
+	x.tick(coretest.Second)
+	require.ErrorIs(t, x.c.Err(), wire.CodeTimeout)
+}
+
 // After a failover the root is missing until its AI has restored it. Only an object that stays missing ends the client.
 func TestLoginWaitsForTheRoot(t *testing.T) {
 	x := newClientTest(t)
