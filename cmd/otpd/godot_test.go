@@ -129,6 +129,14 @@ func TestGodotWithAScriptedServer(t *testing.T) {
 	out := g.run(g.command("-s", "scripted.gd")...).out.String()
 	require.Contains(t, out, "\nmessages: returns after 9 frames\nbytes: returns after 4 frames\n")
 	require.Contains(t, out, "\nthe game waits: true\nthe login waits: false\nthe game waits: true\nthe login waits: false\nsame interest: true\n")
+	require.Contains(t, out, "\ngoes on at the other: true\ngoes on at the other: true\n")
+	require.Contains(t, out, `
+./ is wss://one.test/game/
+//two.test:7198/ is wss://two.test:7198/
+http://two.test:7198/ is ws://two.test:7198/
+https://two.test/play is wss://two.test/play/
+two.test:7198 is wss://two.test:7198/game/
+`)
 }
 
 func TestGodotTemplateHasTwoPlayers(t *testing.T) {

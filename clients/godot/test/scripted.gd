@@ -1,6 +1,7 @@
 extends SceneTree
 ## What a daemon and the desktop's engine seldom do, with a scripted server on loopback.
 
+const Dialer = preload("res://addons/otpd/internal/dialer.gd")
 const F = preload("res://addons/otpd/internal/frames.gd")
 const Reader = preload("res://addons/otpd/internal/reader.gd")
 const Writer = preload("res://addons/otpd/internal/writer.gd")
@@ -22,6 +23,9 @@ func _initialize() -> void:
 	await _overflow("messages", 7, 1)
 	await _overflow("bytes", 2, 1 << 19)
 	await _log_in_twice()
+	await _go_elsewhere(false)
+	await _go_elsewhere(true)
+	_resolve()
 	quit()
 
 
@@ -87,6 +91,34 @@ func _log_in_twice() -> void:
 	print("same interest: ", _interests[0] == _interests[1])
 	_interests.clear()
 	_game.free()
+
+
+## The daemon is gone, and another one does not know the session. The next session must begin at the one that has answered.
+func _go_elsewhere(only_closes: bool) -> void:
+	await _connect(func() -> OtpdError: return null)
+	var dialer := _game._session.line.dialer
+	dialer.first = dialer.at + "other/"
+	_peer.close(-1)
+	await _accept()
+	await _next(F.RETURN)
+	if only_closes:
+		_peer.close(4128)
+	else:
+		_peer.send(Writer.new().array(3).integer(F.EJECT).integer(128).text("").take())
+	while not _server.is_connection_available():
+		_peer.poll()
+		await process_frame
+	await _welcome()
+	print("goes on at the other: ", _peer.get_requested_url().ends_with("/other/"))
+	_game.free()
+
+
+## Each form of an address that a daemon names.
+func _resolve() -> void:
+	var dialer := Dialer.new()
+	dialer.at = "wss://one.test/game/"
+	for to: String in ["./", "//two.test:7198/", "http://two.test:7198/", "https://two.test/play", "two.test:7198"]:
+		print(to, " is ", dialer.beside(to))
 
 
 func _connect(login: Callable) -> void:

@@ -84,6 +84,10 @@ static func normalize(text: String) -> String:
 
 ## Resolves an address that the current daemon has named. A host:port keeps the scheme and the path.
 func beside(to: String) -> String:
+	if to.begins_with("./"): # /agents has relative URLs, because a daemon may not know how players reach it
+		return normalize(at + to.substr(2))
+	if to.begins_with("//"):
+		return normalize(at.get_slice("//", 0) + to)
 	if to.is_empty() or to.contains("/"):
 		return normalize(to)
 	var parts := at.split("/")

@@ -60,6 +60,8 @@ var _running := false
 ## The agent has the session, or had it when the connection was lost. Until then frames wait: a hello comes first.
 var _begun := false
 var _link: Dialer.Link
+## Where that leads, or where the last one led.
+var _url := ""
 var _session := ""
 var _token: PackedByteArray
 ## How long the agent keeps a session without a connection.
@@ -114,9 +116,9 @@ func start(pause: float) -> void:
 	_give_up_at = Clock.local() + pause + WELCOME_WITHIN
 
 
-## Begins a session in place of one that has ended. [param refused]: the daemon takes no players now.
+## Begins a session in place of one that has ended, at the daemon that has just answered. [param refused]: that one takes no players now.
 func restart(refused: bool) -> void:
-	dialer.first = dialer.successor if dialer.successor or refused else dialer.at
+	dialer.first = dialer.successor if dialer.successor or refused else _url
 	_reset()
 
 
@@ -368,6 +370,7 @@ func _use(link: Dialer.Link) -> void:
 		_doubt_after = minf(2 * _doubt_after, DOUBT_AT_MOST)
 	_hang_up(true)
 	_link = link
+	_url = link.url
 	if not OS.has_feature("web"): # where it only prints an error
 		link.set_no_delay(true)
 	if _token:
