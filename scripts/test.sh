@@ -133,10 +133,14 @@ stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4
 stage_race() {
 	bash scripts/need.sh --long
 	go list -race -export ./... >/dev/null # -p would hold back the compiler, too
-	local flags=(-race -shuffle=on -p $((($(getconf _NPROCESSORS_ONLN) + 1) / 2)) -parallel 4 -timeout 30m)
-	local apart=^TestCopyOfAMillionObjects # two tests, which keep two processors busy by themselves
-	OTPD_TEST_ALL=1 go_test "${flags[@]}" -skip "$apart" $(packages)
-	OTPD_TEST_ALL=1 go_test "${flags[@]}" -run "$apart" ./database/sqldb
+	local processors flags
+	processors=$(getconf _NPROCESSORS_ONLN)
+	flags=(-race -shuffle=on -p $(((processors + 1) / 2)) -timeout 30m)
+	local copies=^TestCopyOfAMillionObjects # two tests, which keep two processors busy by themselves
+	local faults=^TestFaults                # they measure pauses, and each row is a cluster that keeps one processor busy
+	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel "$processors" -run "$faults" ./cmd/otpd
+	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel 4 -skip "$copies|$faults" $(packages)
+	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel 4 -run "$copies" ./database/sqldb
 }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the

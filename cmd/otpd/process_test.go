@@ -66,7 +66,7 @@ func start(t testing.TB, env []string, program string, args ...string) *process 
 		<-p.done
 		noStacks(t, p.errs.String())
 		if t.Failed() {
-			t.Logf("%s:\n%s", p.cmd, &p.errs)
+			t.Logf("%s:\n%s%s", p.cmd, &p.out, &p.errs)
 		}
 	})
 	return p
