@@ -126,3 +126,42 @@ await step('closed 1', 'out')
 return got`, &got)
 	require.Equal(t, []int{1, 2, 3, 4, 4, 4}, got)
 }
+
+func TestFormerHeirIsDialedForANewSession(t *testing.T) {
+	var got []string
+	scripted(t, map[string]wire.Frame{
+		"heirs": &wire.ClientHeirs{To: []string{"127.0.0.1:2"}},
+		"eject": &wire.ClientEject{Reason: wire.ReasonInternal},
+	}, `const dialed = []
+await say('heirs')
+globalThis.fetch = async url => { // the first step of each attempt
+  dialed.push(new URL(url).host)
+  throw new Error('no answer')
+}
+await say('eject')
+dialed.length = 0
+while (dialed.length < 4) await turn()
+return dialed`, &got)
+	require.Contains(t, got, "127.0.0.1:2")
+}
+
+func TestClusterIsAskedForUntilItIsKnown(t *testing.T) {
+	var got []int
+	scripted(t, map[string]wire.Frame{}, `const ticks = [], later = setTimeout, got = []
+globalThis.WebSocket = undefined // a new connection would begin the ticks again
+globalThis.setTimeout = (f, ms) => (String(f).includes('.tick(') ? ticks.push(f) : later(f, ms))
+while (!ticks.length) await turn()
+let seconds
+globalThis.fetch = async url => {
+  if (String(url).endsWith('agents') && got.push(seconds) === 3) return Response.json(['./'])
+  throw new Error('no answer')
+}
+const began = performance.now()
+for (seconds = 10; seconds <= 400; seconds += 10) {
+  performance.now = () => began + seconds * 1001
+  ticks.pop()()
+  await turn().then(turn)
+}
+return got`, &got)
+	require.Equal(t, []int{10, 30, 70, 370}, got)
+}

@@ -136,6 +136,8 @@ func TestGodotWithAScriptedServer(t *testing.T) {
 http://two.test:7198/ is ws://two.test:7198/
 https://two.test/play is wss://two.test/play/
 two.test:7198 is wss://two.test:7198/game/
+dials the heir: true
+asks for the cluster at [0, 10, 30, 70, 370]
 `)
 }
 

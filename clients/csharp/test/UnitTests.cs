@@ -22,7 +22,7 @@ namespace Otpd.Tests
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,
                 PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere, DrainingNamesTheNextServer, ForbiddenInterestIsDropped,
                 LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal, SlowAddressIsNotGivenUp, LoginTests.WithoutItsContextItIsAsQuick,
-                LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked,
+                LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked, SearchTests.FormerHeirIsDialed, SearchTests.ClusterIsAskedForUntilItIsKnown,
             };
             int failed = 0;
             foreach (var test in tests)

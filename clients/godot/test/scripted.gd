@@ -26,6 +26,8 @@ func _initialize() -> void:
 	await _go_elsewhere(false)
 	await _go_elsewhere(true)
 	_resolve()
+	await _remember_heirs()
+	await _ask_again()
 	quit()
 
 
@@ -119,6 +121,40 @@ func _resolve() -> void:
 	dialer.at = "wss://one.test/game/"
 	for to: String in ["./", "//two.test:7198/", "http://two.test:7198/", "https://two.test/play", "two.test:7198"]:
 		print(to, " is ", dialer.beside(to))
+
+
+## A daemon that the client knows only as an heir is still worth trying when the session has ended.
+func _remember_heirs() -> void:
+	await _connect(func() -> OtpdError: return null)
+	var dialer := _game._session.line.dialer
+	_peer.send(Writer.new().array(2).integer(F.HEIRS).array(1).text(dialer.at + "heir/").take())
+	_peer.send(Writer.new().array(3).integer(F.EJECT).integer(348).text("").take())
+	var paths := ""
+	for attempt in 4:
+		await _accept()
+		paths += _peer.get_requested_url()
+		_peer.close(-1)
+	print("dials the heir: ", paths.contains("/heir/"))
+	_game.free()
+
+
+## The client asks for the cluster, ever more rarely, until it gets a list. Its clock is set forward by ten seconds at a time.
+func _ask_again() -> void:
+	_server.stop() # forgets the attempts of the client before
+	_server.listen(0, "127.0.0.1")
+	await _connect(Callable())
+	_game.process_mode = Node.PROCESS_MODE_DISABLED
+	_game._session.line.dialer.roams = true
+	var asked: Array[int] = []
+	for seconds in range(0, 400, 10):
+		var before := _game._cluster_at
+		_game._learn_cluster()
+		if _game._cluster_at != before:
+			asked.append(seconds)
+			_game._cluster.request_completed.emit(0, 200, [], ('["./"]' if asked.size() == 4 else "").to_utf8_buffer())
+		_game._session.line.clock.offset += 10
+	print("asks for the cluster at ", asked)
+	_game.free()
 
 
 func _connect(login: Callable) -> void:

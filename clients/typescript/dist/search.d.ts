@@ -24,7 +24,9 @@ export declare class Search {
     private others;
     /** How many attempts this search has made. */
     private tries;
-    private refreshed;
+    /** When the addresses of the cluster are fetched again, and how much later once more if that brings none. */
+    private due;
+    private delay;
     /** The address of the next attempt, if one is likelier than the rest. */
     private first?;
     private turn;

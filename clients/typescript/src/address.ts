@@ -60,5 +60,5 @@ export async function cluster(base: string): Promise<string[]> {
 
 /** Returns a copy in random order, which spreads players over the servers. */
 export function shuffled(all: string[]): string[] {
-  return all.map(url => ({ url, rank: Math.random() })).sort((a, b) => a.rank - b.rank).map(x => x.url)
+  return all.map(url => [Math.random(), url] as const).sort(([a], [b]) => a - b).map(([, url]) => url)
 }

@@ -23,7 +23,7 @@ const transportEvery = 1000
 const moveBack = 10000
 /** How long a session dials only its own daemon before it also asks the others. */
 const elsewhereAfter = 3000
-/** How often the addresses of the cluster are fetched again. */
+/** How often the addresses of the cluster are fetched again. Until there are any, the interval doubles from dialTime. */
 const refreshEvery = 300000
 
 /** What the search needs of its line. */
@@ -49,7 +49,9 @@ export class Search {
   private others: string[] = []
   /** How many attempts this search has made. */
   private tries = 0
-  private refreshed = -Infinity
+  /** When the addresses of the cluster are fetched again, and how much later once more if that brings none. */
+  private due = 0
+  private delay = dialTime
   /** The address of the next attempt, if one is likelier than the rest. */
   private first?: string
   private turn = 0
@@ -134,7 +136,7 @@ export class Search {
   /** Ends the search: the session is on this link. Returns the timer that moves it back to WebTransport, if it had to leave that. */
   found(link: Link): ReturnType<typeof setTimeout> | undefined {
     if (link.url !== this.at) {
-      this.refreshed = -Infinity
+      this.due = 0
       this.successor = undefined
     }
     this.at = link.url
@@ -160,15 +162,20 @@ export class Search {
 
   /** Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies. */
   refresh(): void {
-    if (!this.roams || performance.now() - this.refreshed < refreshEvery) return
-    this.refreshed = performance.now()
-    void cluster(this.at).then(all => all.length && (this.others = all))
+    if (!this.roams || performance.now() < this.due) return
+    this.due = performance.now() + this.delay
+    this.delay = Math.min(2 * this.delay, refreshEvery)
+    void cluster(this.at).then(all => {
+      if (!all.length) return
+      this.others = all
+      this.due = performance.now() + refreshEvery
+    })
   }
 
   /** The daemon at `from` says that the session is at another one. */
   moved(from: string, to: string): void {
     this.first = this.at = beside(from, to)
-    this.refreshed = -Infinity
+    this.due = 0
   }
 
   /** The daemon names its heirs. */
@@ -188,8 +195,8 @@ export class Search {
   /** Prepares for a new session. It starts where the server said, or else at `here`, a daemon that has just answered and takes players. */
   restart(here?: string): void {
     this.first = this.successor ?? here
-    this.heirs = []
-    this.refreshed = -Infinity
+    this.others.push(...this.heirs.splice(0)) // they may have joined since the list was fetched
+    this.due = 0
   }
 
   /** Avoids WebTransport, each time for twice as long: one has opened and then carried nothing. */

@@ -114,7 +114,6 @@ namespace Otpd
         public void Restart(bool refused)
         {
             Search.Restart(refused || link == null ? null : url);
-            Search.Heirs.Clear();
             ways.Clear();
             HangUp(true);
             (token, begun, again, giveUpAt) = (null, false, Known, Never);

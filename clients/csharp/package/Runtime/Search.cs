@@ -17,8 +17,8 @@ namespace Otpd
         private const double DialHeir = 50;
         /// <summary>How long a session dials only its own daemon before it also asks the others.</summary>
         private const double ElsewhereAfter = 3000;
-        /// <summary>How often the addresses of the cluster are fetched again.</summary>
-        private const double RefreshEvery = 300_000;
+        /// <summary>How often the addresses of the cluster are fetched again. Until there are any, the interval doubles from RefreshSoon.</summary>
+        private const double RefreshEvery = 300_000, RefreshSoon = 10_000;
 
         private readonly Loop loop;
         private readonly Uri[] given;
@@ -31,6 +31,8 @@ namespace Otpd
         private Uri? successor;
         private Uri[] others = Array.Empty<Uri>();
         private double refreshed = double.NegativeInfinity, wait = DialEvery, next;
+        /// <summary>How long after a fetch the addresses of the cluster are fetched again.</summary>
+        private double fresh;
         private double? began;
         private int turn, tries;
 
@@ -66,7 +68,7 @@ namespace Otpd
         /// <summary>Learns the addresses of the cluster, unless they are fresh. They have to be known before the session's daemon dies.</summary>
         public void Refresh()
         {
-            if (roams && asks && loop.Now - refreshed >= RefreshEvery) Fetch(at);
+            if (roams && asks && loop.Now - refreshed >= fresh) Fetch(at);
         }
 
         /// <summary>A daemon says that the session is at another one.</summary>
@@ -90,14 +92,22 @@ namespace Otpd
         }
 
         /// <summary>Prepares for a new session. It starts where the server said, or else here: at a daemon that has just answered and takes players.</summary>
-        public void Restart(Uri? here) => (first, refreshed) = (successor ?? here, double.NegativeInfinity);
+        public void Restart(Uri? here)
+        {
+            (first, refreshed) = (successor ?? here, double.NegativeInfinity);
+            others = others.Union(Heirs).ToArray(); // they may have joined since the list was fetched
+            Heirs.Clear();
+        }
 
         private void Fetch(Uri from)
         {
-            refreshed = loop.Now;
+            (refreshed, fresh) = (loop.Now, Math.Clamp(2 * fresh, RefreshSoon, RefreshEvery));
 #if !UNITY_WEBGL || UNITY_EDITOR // a page has neither threads nor HttpClient
             var list = Task.Run(() => Address.Cluster(from));
-            loop.When(() => list.IsCompleted, () => others = list.Result.Length > 0 ? list.Result : others);
+            loop.When(() => list.IsCompleted, () =>
+            {
+                if (list.Result.Length > 0) (others, fresh) = (list.Result, RefreshEvery);
+            });
 #endif
         }
 

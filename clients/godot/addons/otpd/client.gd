@@ -21,8 +21,9 @@ const _Dialer = preload("internal/dialer.gd")
 const _Entry = preload("internal/entry.gd")
 const _Session = preload("internal/session.gd")
 
-## How often the addresses of the cluster are fetched, in seconds.
+## How often the addresses of the cluster are fetched, in seconds. Until there are any, the interval doubles from _REFRESH_SOON.
 const _REFRESH_EVERY = 300.0
+const _REFRESH_SOON = 10.0
 
 ## [code]host:port[/code] or a URL such as [code]wss://example.com/game/[/code]. Separate several daemons of one world by commas.
 ## A host other than this machine is reached by TLS.
@@ -58,6 +59,8 @@ var _session: _Session
 var _cluster: HTTPRequest
 var _cluster_of := ""
 var _cluster_at := 0.0
+## How long after that they are fetched again.
+var _cluster_fresh := 0.0
 
 
 func _init(schema: String, bindings: Dictionary) -> void:
@@ -106,6 +109,7 @@ func connect_to_server() -> OtpdError:
 		if dialer.given[-1].is_empty():
 			return OtpdError.new('"%s" is not a server address. Use one such as play.example.com:7198.' % text)
 	_cluster_of = ""
+	_cluster_fresh = 0
 	return await _session.start(version, login).wait()
 
 
@@ -174,10 +178,11 @@ func _on_refused(object: OtpdObject, error: OtpdError) -> void:
 ## The addresses of the other daemons have to be known before the session's own daemon dies.
 func _learn_cluster() -> void:
 	var line := _session.line
-	if not line.open or not line.dialer.roams or (line.dialer.at == _cluster_of and now() < _cluster_at + _REFRESH_EVERY):
+	if not line.open or not line.dialer.roams or (line.dialer.at == _cluster_of and now() < _cluster_at + _cluster_fresh):
 		return
 	_cluster_of = line.dialer.at
 	_cluster_at = now()
+	_cluster_fresh = clampf(2 * _cluster_fresh, _REFRESH_SOON, _REFRESH_EVERY)
 	_cluster.cancel_request()
 	_cluster.set_tls_options(tls if tls else TLSOptions.client())
 	_cluster.request("http%sagents" % _cluster_of.substr(2))
@@ -187,4 +192,5 @@ func _on_cluster(_result: int, _status: int, _headers: PackedStringArray, body: 
 	var json := JSON.new()
 	var dialer := _session.line.dialer
 	if json.parse(body.get_string_from_utf8()) == OK and json.data is Array and json.data:
+		_cluster_fresh = _REFRESH_EVERY
 		dialer.others.assign((json.data as Array).map(str).map(dialer.beside).filter(func(url: String) -> bool: return url != ""))

@@ -119,6 +119,9 @@ func start(pause: float) -> void:
 ## Begins a session in place of one that has ended, at the daemon that has just answered. [param refused]: that one takes no players now.
 func restart(refused: bool) -> void:
 	dialer.first = dialer.successor if dialer.successor or refused else _url
+	for heir in dialer.heirs:
+		if heir not in dialer.others: # it has joined since the list was fetched
+			dialer.others.append(heir)
 	_reset()
 
 
