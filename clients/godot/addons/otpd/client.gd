@@ -74,8 +74,7 @@ func _init(schema: String, bindings: Dictionary) -> void:
 	_session.connection_changed.connect(connection_changed.emit)
 	_session.draining.connect(draining.emit)
 	_session.closed.connect(closed.emit)
-	_cluster = HTTPRequest.new()
-	_cluster.timeout = _Dialer.PATIENCE
+	_cluster = HTTPRequest.new() # without a timeout, which a long frame would use up: the next request ends the one before
 	_cluster.request_completed.connect(_on_cluster)
 	add_child(_cluster, false, INTERNAL_MODE_BACK)
 
