@@ -66,9 +66,9 @@ func playEach(t *testing.T, s *Suite, scenarios []*Scenario, udp bool) {
 var turns sync.RWMutex
 
 // takeTurn waits until a scenario may be played. In dial_first_slow the link uses up 3.5 of the 5 s that a daemon allows for a handshake.
-// With the race detector of make test-all, the other worlds of this process can take the rest, so there it is played alone.
+// On a busy machine the other worlds of this process can take the rest, so it is played alone.
 func takeTurn(sc *Scenario) (end func()) {
-	if sc.Name == "dial_first_slow" && tier.All() {
+	if sc.Name == "dial_first_slow" {
 		turns.Lock()
 		return turns.Unlock
 	}
