@@ -133,14 +133,22 @@ stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4
 stage_race() {
 	bash scripts/need.sh --long
 	go list -race -export ./... >/dev/null # -p would hold back the compiler, too
-	local processors flags
+	local processors narrow others
 	processors=$(getconf _NPROCESSORS_ONLN)
-	flags=(-race -shuffle=on -p $(((processors + 1) / 2)) -timeout 30m)
-	local copies=^TestCopyOfAMillionObjects # two tests, which keep two processors busy by themselves
-	local faults=^TestFaults                # they measure pauses, and each row is a cluster that keeps one processor busy
-	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel "$processors" -run "$faults" ./cmd/otpd
-	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel 4 -skip "$copies|$faults" $(packages)
-	OTPD_TEST_ALL=1 go_test "${flags[@]}" -parallel 4 -run "$copies" ./database/sqldb
+	race() { OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m "$@"; }
+
+	# A test of cmd/otpd can keep a processor busy, and its cluster declares a process dead that gets too little time. The faults take so long
+	# that they need a time limit of their own.
+	race -parallel "$processors" -run ^TestFaults ./cmd/otpd
+	race -parallel "$processors" -skip ^TestFaults ./cmd/otpd
+
+	# These use only one processor for most of their time. The copies are two tests that use one each.
+	local copies=^TestCopyOfAMillionObjects
+	narrow=$(go list ./database/sqldb ./internal/test/sim/... ./internal/test/layout ./stateserver ./wire ./do)
+	others=$(packages | grep -vxF "$narrow"$'\n'"$(go list ./cmd/otpd)")
+	race -p $(((processors + 1) / 2)) -parallel 4 $others
+	race -p "$processors" -parallel 4 -skip "$copies" $narrow
+	race -parallel 4 -run "$copies" ./database/sqldb
 }
 
 # The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the

@@ -37,9 +37,11 @@ const turnEvery = 100 * time.Millisecond
 // TestLedger kills one of three daemons after the other while players trade, fight, and drop and take loot. The ledger knows nothing but the
 // answers that they got. At the end each player's view, and the rows, must be what these add up to. No session may end, no event be heard
 // twice, and only a player whose own daemon is killed may miss an answer or an event.
+//
+// The tests of a ledger run alone. Their players and their game share this process, which needs a whole processor with the race detector. If
+// it gets much less, the game loses its lease, and all sessions end.
 func TestLedger(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	db := testpg.URL(t)
 	var all []*server
 	for range 3 {
@@ -368,7 +370,6 @@ func (b *bot) view(t require.TestingT) (all []string) {
 // The heir of some sessions is a daemon that their players cannot reach: they need WebSocket, and its TCP port is taken.
 func TestSessionsLeaveAnHeirThatPlayersCannotReach(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	taken, err := net.Listen("tcp", linktest.FreeAddr(t))
 	require.NoError(t, err)
 	defer taken.Close()
