@@ -644,6 +644,7 @@ func TestNoWoodIsLostOrDoubled(t *testing.T) {
 	t.Parallel()
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
 			options := []Option{Seed(seed + 1), Shards(1 + int(seed%3))}
 			if seed%4 == 0 {
 				options = append(options, Database(sqlite(t)))
