@@ -38,7 +38,7 @@ const turnEvery = 100 * time.Millisecond
 // answers that they got. At the end each player's view, and the rows, must be what these add up to. No session may end, no event be heard
 // twice, and only a player whose own daemon is killed may miss an answer or an event.
 //
-// The tests of a ledger run alone. Their players and their game share this process, which needs a whole processor with the race detector. If
+// The tests of this file run alone. Their players and their game share this process, which needs a whole processor with the race detector. If
 // it gets much less, the game loses its lease, and all sessions end.
 func TestLedger(t *testing.T) {
 	tier.Long(t)
