@@ -142,7 +142,7 @@ stage_race() {
 	race -parallel "$processors" -run ^TestFaults ./cmd/otpd
 	race -parallel "$processors" -skip ^TestFaults ./cmd/otpd
 
-	# These use only one processor for most of their time. The copies are two tests that use one each.
+	# The narrow packages mostly use a single processor, so they run side by side. The two copy tests use one processor each.
 	local copies=^TestCopyOfAMillionObjects
 	narrow=$(go list ./database/sqldb ./internal/test/sim/... ./internal/test/layout ./stateserver ./wire ./do)
 	others=$(packages | grep -vxF "$narrow"$'\n'"$(go list ./cmd/otpd)")
