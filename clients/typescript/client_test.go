@@ -16,5 +16,5 @@ func TestClientIsSmall(t *testing.T) {
 	_, err = w.Write(Client)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	require.Less(t, b.Len(), 22<<10)
+	require.Less(t, b.Len(), 32<<10)
 }

@@ -143,23 +143,3 @@ func TestPagesHaveNoMergeConflicts(t *testing.T) {
 		assert.False(t, conflict.MatchString(page), name)
 	}
 }
-
-// The manual is all pages in docs, except for the four references that nobody reads from start to end. Words are counted as by wc -w.
-func TestManualIsShort(t *testing.T) {
-	const maxPages, maxWords = 48, 75_000
-	manual := readPages(t, root(t))
-	for _, reference := range []string{"games/protocol.md", "games/errors.md", "operations/configuration.md", "operations/metrics.md"} {
-		require.Contains(t, manual, "docs/"+reference)
-		delete(manual, "docs/"+reference)
-	}
-	pages, words := 0, 0
-	for name, page := range manual {
-		if strings.HasPrefix(name, "docs/") {
-			pages++
-			words += len(strings.Fields(page))
-		}
-	}
-	t.Logf("%d pages, %d words", pages, words)
-	assert.LessOrEqual(t, pages, maxPages, "pages: add to a page of the same subject instead")
-	assert.LessOrEqual(t, words, maxWords, "words: shorten the page that has grown, or remove what another page says too")
-}

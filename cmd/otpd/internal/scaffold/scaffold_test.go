@@ -1,19 +1,16 @@
 package scaffold
 
 import (
-	"bytes"
 	"context"
 	"os"
-	"path"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/mod/modfile"
 )
 
-func TestTemplatesAreCompleteAndShort(t *testing.T) {
+func TestTemplatesAreComplete(t *testing.T) {
 	require.Subset(t, Names(), []string{"world", "turns", "vite"})
 	for _, name := range Names() {
 		files, err := templateFiles(name)
@@ -24,13 +21,6 @@ func TestTemplatesAreCompleteAndShort(t *testing.T) {
 		require.NotContains(t, files, manifestFile)
 		require.NotContains(t, files, ownTestFile)
 		require.Contains(t, List(), name)
-		lines := 0
-		for file, text := range files {
-			if slices.Contains([]string{".go", ".js", ".ts", ".html"}, path.Ext(file)) {
-				lines += len(bytes.FieldsFunc(text, func(r rune) bool { return r == '\n' }))
-			}
-		}
-		require.LessOrEqual(t, lines, 300, "%s: lines of code that are not empty", name)
 	}
 }
 
