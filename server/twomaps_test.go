@@ -12,7 +12,8 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-// The game of docs/games/server.md, with two maps. Each zone is generated with one gem, which explorers pick up and carry.
+// The game of docs/games/several-maps.md, with two maps. Each zone is generated with one gem,
+// which explorers pick up and carry.
 
 // asTwoMaps makes the test binary its program.
 const asTwoMaps = "SERVER_TEST_AS_TWO_MAPS"

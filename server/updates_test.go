@@ -17,10 +17,14 @@ import (
 	"github.com/otpd/otpd/internal/testpg"
 )
 
+// updatesPage returns the manual's pages on updates and migrations as one text.
 func updatesPage(t *testing.T) string {
-	text, err := os.ReadFile("../docs/games/server.md")
+	updates, err := os.ReadFile("../docs/games/updates.md")
 	require.NoError(t, err)
-	return string(text)
+	migrations, err := os.ReadFile("../docs/games/migrations.md")
+	require.NoError(t, err)
+
+	return string(updates) + string(migrations)
 }
 
 // Each row of the page's table has examples here. Both the advice and the commands, on a real database, must agree with it.

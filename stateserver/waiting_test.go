@@ -21,7 +21,7 @@ import (
 // what was sent about it, and a request takes place when it is first in the queues of all its objects. So each answer must be
 // that of the first in its queues, and say what the model says; see plain.
 //
-// It is the test of park.go: rules 4, 63 and 131, DESIGN section 3 (a bundle waits whole) and 8 (what a transaction holds still).
+// It is the test of park.go: rules 4, 63 and 131. A bundle waits whole, and a transaction freezes its objects.
 func TestRule131WaitingInOrder(t *testing.T) {
 	schema := readSchema(t, "testdata/world.dc")
 	for _, v := range []struct {

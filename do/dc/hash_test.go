@@ -8,7 +8,7 @@ import (
 )
 
 // The numbers were computed by Panda3D's and Astron's own readers, built from their public sources, for these very
-// texts; README.md says which public files were compared as well.
+// texts; docs/games/dc-files.md says which public files were compared as well.
 func TestRule154LegacyHash(t *testing.T) {
 	tests := []struct {
 		dc            string

@@ -28,10 +28,10 @@ const (
 	notYetText    = "not yet"
 )
 
-// TestConformanceCoverage checks docs/development/conformance.md: every rule names where it is shown, a scenario or a Go test that
+// TestConformanceCoverage checks conformance.md: every rule names where it is shown, a scenario or a Go test that
 // exists and carries the rule's number, or says why it does not apply. With -v it prints the table.
 func TestConformanceCoverage(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/development/conformance.md")
+	page, err := os.ReadFile("conformance.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile(`(?m)^\| (\d+) \| ([^|]+) \| ([^|]+) \|$`).FindAllStringSubmatch(string(page), -1)
 	require.Len(t, rows, rules, "one row for each rule")

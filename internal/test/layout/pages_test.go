@@ -92,7 +92,7 @@ var (
 )
 
 // Files, tests and make targets that a page names exist. A path counts as one of this project if its first folder is there.
-// docs/development/parity.md quotes other systems, and has a test of its own.
+// parity.md quotes other systems, and has a test of its own.
 func TestPagesNameWhatExists(t *testing.T) {
 	top := root(t)
 	tests := map[string]bool{}
@@ -109,7 +109,7 @@ func TestPagesNameWhatExists(t *testing.T) {
 	makefile, err := os.ReadFile(filepath.Join(top, "Makefile"))
 	require.NoError(t, err)
 	pages := readPages(t, top)
-	delete(pages, "docs/development/parity.md")
+	delete(pages, "internal/test/layout/parity.md")
 	for name, page := range pages {
 		for _, m := range quoted.FindAllStringSubmatch(page, -1) {
 			if testName.MatchString(m[1]) {

@@ -12,10 +12,10 @@ import (
 
 var parityRow = regexp.MustCompile(`(?m)^\| ([KEPLT]\d+) \| .* \| (works|by other means|part|planned) \|(.*)\|$`)
 
-// A row of docs/development/parity.md that "works" names tests ("package TestName") or scenarios. One that says "by other means" names the
+// A row of parity.md that "works" names tests ("package TestName") or scenarios. One that says "by other means" names the
 // means and, after a colon, tests, scenarios or other files.
 func TestParityRowsNameWhatShowsThem(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/development/parity.md")
+	page, err := os.ReadFile("parity.md")
 	require.NoError(t, err)
 	rows := parityRow.FindAllStringSubmatch(string(page), -1)
 	require.Equal(t, 143, len(rows), "one row for each capability")

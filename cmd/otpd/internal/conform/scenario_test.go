@@ -45,7 +45,8 @@ func FuzzScenario(f *testing.F) {
 	})
 }
 
-// Each scenario names a rule of docs/development/conformance.md. Each kind of step is used, and is in README.md.
+// Each scenario names a rule of internal/test/layout/conformance.md. Each kind of step is used,
+// and is in README.md.
 func TestScenariosNameTheirRulesAndUseEveryStep(t *testing.T) {
 	scenarios, err := Scenarios("")
 	require.NoError(t, err)
