@@ -1,8 +1,9 @@
-# make test checks a change and make test-all a release. Both do their own set-up. The other targets are parts of them or tools.
+# make test checks a change quickly, with Go alone. make test-integration installs what it needs, and checks the rest
+# of what a change must pass. make test-all checks a release. The other targets are parts of these, or tools.
 
 export GOFLAGS ?= -buildvcs=false
 
-.PHONY: build test test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants mutation
+.PHONY: build test test-integration test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants mutation
 
 # A program carries its commit where git can tell it: otpd version and otpd bench show it.
 STAMP := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
@@ -16,6 +17,9 @@ build:
 test:
 	@bash scripts/test.sh
 
+test-integration:
+	@bash scripts/test.sh --integration
+
 test-all:
 	@bash scripts/test.sh --all
 
@@ -27,7 +31,7 @@ release:
 	@bash scripts/release.sh
 
 lint:
-	@bash scripts/test.sh build vet staticcheck format tidy bench
+	@bash scripts/test.sh format vet tidy shellcheck python pages typescript golangci staticcheck bench
 
 # FUZZTIME is the time for each target, e.g. make fuzz FUZZTIME=1m
 fuzz:

@@ -9,30 +9,15 @@
 # Nothing is written to the checkout, NuGet is not asked, and no build server stays behind.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/otpd
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 DOTNET_GENERATE_ASPNET_CERTIFICATE=false
 export DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
-
-# cached NAME PATH PACKAGE ADVICE prints the path of a program in the cache, which it installs first if needed.
-cached() {
-	if ! [ -e "$cache/$1/installed" ]; then
-		if ! command -v micromamba >/dev/null; then
-			echo "csharp.sh: $1 is missing. Install $4, or micromamba, with which this script installs it in $cache" >&2
-			return 1
-		fi
-		rm -rf "${cache:?}/$1"
-		micromamba create --quiet --yes --prefix "$cache/$1" --override-channels --channel conda-forge "$3" >&2 || return
-		touch "$cache/$1/installed"
-	fi
-	echo "$cache/$1/$2"
-}
 
 # Another version of the SDK may lack a reference pack, and would have to download it.
 find_dotnet() {
 	if command -v dotnet >/dev/null && [[ $(dotnet --version 2>/dev/null) == 8.* ]]; then
 		command -v dotnet
 	else
-		cached dotnet lib/dotnet/dotnet dotnet-sdk=8 "the .NET 8 SDK"
+		bash "$root/scripts/conda.sh" dotnet lib/dotnet/dotnet dotnet-sdk=8 "the .NET 8 SDK"
 	fi
 }
 
@@ -41,7 +26,7 @@ find_mono() {
 	if command -v mono >/dev/null && [ -e "$(dirname "$(readlink -f "$(command -v mono)")")/../lib/mono/4.5/Facades/netstandard.dll" ]; then
 		command -v mono
 	else
-		cached mono bin/mono mono=6.12 "Mono 6 (on Debian: mono-devel)"
+		bash "$root/scripts/conda.sh" mono bin/mono mono=6.12 "Mono 6 (on Debian: mono-devel)"
 	fi
 }
 

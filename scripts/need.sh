@@ -5,7 +5,7 @@
 # PostgreSQL (initdb, postgres) and PgBouncer, nginx, the ACME server Pebble, Chromium, Node.js with npm, which compiles the client for browsers, Python, in
 # which one client is written, ip, by which tests make networks, and systemd-analyze, which checks the unit in deploy. What is missing is installed by apt-get, as root or by sudo without a password. No server is
 # started here: internal/testpg starts its own, in a temporary directory.
-# --long adds what only the long tests need: Emscripten, which links the C# client's .jslib.
+# --long adds what only the tests of the C# client need: Emscripten, which links the C# client's .jslib.
 set -euo pipefail
 
 # The one that the go command would take, which must find the headers of the C library, too.

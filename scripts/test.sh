@@ -1,25 +1,30 @@
 #!/usr/bin/env bash
-# Usage: scripts/test.sh [--all | STAGE...]
+# Usage: scripts/test.sh [--integration | --all | STAGE...]
 #
-# Runs the stages of `make test`, with --all those of `make test-all`, or only those named. It stops at the first that fails, and names it.
-# Each stage is a function stage_NAME below and runs in a shell of its own, under set -e.
-# TESTFLAGS is passed to go test, for example -json.
-# FUZZTIME is how long each fuzz target is run, SEEDS how many worlds are simulated, from SEED on (0: fresh ones). By default FUZZTIME is a
-# number of inputs: when a time is over, go test before 1.27 sometimes fails with "context deadline exceeded" on a busy
-# machine (golang.org/issue/75804).
+# Runs the stages of make test, of make test-integration or of make test-all, or only those named. A stage that fails
+# does not stop the others, and the last line names all that have failed. Each stage is a function stage_NAME below, and
+# runs in a shell of its own, under set -e.
+#
+#   TESTFLAGS    is passed to go test, for example -json
+#   SEEDS, SEED  how many worlds are simulated, and the first seed. With 0, the default, the seeds are fresh
+#   FUZZTIME     how long each fuzz target runs. The default is a number of inputs, because go test before 1.27
+#                sometimes fails on a busy machine when a time is over (golang.org/issue/75804)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-# The tests mostly wait for processes and timers, so the linters run beside them, at the lowest priority.
-linters=(format tidy typescript vet staticcheck)
-# What does not fit into the 12 minutes of make test.
-long=(csharp godot panda3d race systems deploy sim fuzz)
+# make test. These stages need only Go, and install nothing.
+quick=(format vet short daemon)
+# make test-integration. Its tests mostly wait for processes and timers, so the linters run beside them.
+linters=(tidy shellcheck python pages typescript golangci staticcheck)
+integration=(csharp godot panda3d deploy systems race)
+# What make test-all adds to both.
+long=(long race-processes release sim fuzz mutants)
 
-# No test reads debug information, which is slow to compile and link. Stack traces do not need it.
+# No test reads debug information, which is slow to link. Flags for the compiler would give the tests a build cache of
+# their own, so that everything would be compiled twice.
 export GOFLAGS="${GOFLAGS:--buildvcs=false}"
-[[ $GOFLAGS == *-dwarf=* ]] || GOFLAGS="-gcflags=all=-dwarf=false -ldflags=-w $GOFLAGS"
-: "${FUZZTIME:=20000x}"
-: "${SEEDS:=300}" "${SEED:=1}"
+[[ $GOFLAGS == *-ldflags=* ]] || GOFLAGS="-ldflags=-w $GOFLAGS"
+: "${FUZZTIME:=20000x}" "${SEEDS:=300}" "${SEED:=0}"
 # The go command needs a place for its caches, even for a user without a home.
 if [ -z "${HOME:-}" ]; then
 	HOME=$(mktemp -d)
@@ -27,9 +32,68 @@ if [ -z "${HOME:-}" ]; then
 fi
 command -v go >/dev/null || PATH=$PATH:/usr/local/go/bin
 export PATH FUZZTIME SEEDS SEED
-# The compiler, the linker and the linters spend much of their time collecting garbage. The tests run with Go's defaults.
-export GOGC=400 GOMEMLIMIT=3GiB
-go_test() { go test ${TESTFLAGS:-} -vet=off -exec 'env -u GOGC -u GOMEMLIMIT' "$@"; }
+processors=$(getconf _NPROCESSORS_ONLN)
+
+# roomy runs a compiler or a linter, which would otherwise spend much of its time collecting garbage.
+roomy() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
+
+# compile compiles packages and their tests. go build would also link every program, only to discard it.
+compile() { roomy go list -export -test "$@" >/dev/null; }
+
+go_test() {
+	local flags
+	read -ra flags <<<"${TESTFLAGS:-}"
+	go test ${flags[@]+"${flags[@]}"} -vet=off "$@"
+}
+
+# read_packages COMMAND... sets the array packages to the lines that a command prints.
+read_packages() {
+	local lines
+	lines=$("$@")
+	read -ra packages <<<"${lines//$'\n'/ }"
+}
+
+# slowest_first lists all packages. The slowest come first, so that the others run while those wait.
+slowest_first() {
+	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector ./database/sqldb ./otpdtest)
+	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
+}
+
+# without PATTERN COMMAND... drops the packages whose paths end in a pattern from what a command lists.
+without() { "${@:2}" | grep -vE "/($1)\$"; }
+
+# The stages of make test.
+
+stage_format() {
+	local wrong
+	wrong=$(go tool gofumpt -l .)
+	if [ -n "$wrong" ]; then
+		printf 'not formatted (run: go tool gofumpt -w .):\n%s\n' "$wrong"
+		return 1
+	fi
+}
+
+stage_vet() { roomy go vet ./...; }
+
+# The short tests of every package: see internal/test/tier. Go repeats only those that a change may affect, as long as
+# no flag such as -shuffle or -exec turns its test cache off. The properties get the same cases each time, so that a
+# change fails here because of what it changed.
+stage_short() {
+	compile ./...
+	export RAPID_SEED=${RAPID_SEED:-1}
+
+	# These two ask the go command about other packages, and the cache does not see what that reads.
+	local failed=0
+	read_packages without 'otpd/link|internal/test/layout' slowest_first
+	go_test -short "${packages[@]}" || failed=1
+	go_test -short -count=1 ./link ./internal/test/layout || failed=1
+	return $failed
+}
+
+# A real daemon on SQLite, with a game and with players that connect by QUIC.
+stage_daemon() { go_test -count=1 -run '^(TestDemoJSONHasItsKeys|TestWorldOutlivesItsAI)$' ./cmd/otpd; }
+
+# The stages of make test-integration.
 
 # What the tests need besides Go: see scripts/need.sh.
 stage_tools() {
@@ -37,38 +101,57 @@ stage_tools() {
 	bash scripts/need.sh
 }
 
-# Compiles every package. go build would also link every program, only to discard it.
-stage_build() { go list -export ./... >/dev/null; }
+stage_build() { compile ./...; }
 
-# A release, for one processor of each system. Other systems have files of their own, which nothing else here compiles.
-stage_systems() {
-	out=$(mktemp -d)
-	trap 'rm -rf "$out"' EXIT
-	local native
-	native=$(go env GOOS)/$(go env GOARCH)
-	VERSION=test TARGETS="$native windows/amd64 darwin/arm64" bash scripts/release.sh "$out"
-	cd "$out"
-	sha256sum --check SHA256SUMS
-	"./otpd-test-${native/\//-}" version
-	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
-	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
+# All tests but the long ones, in a random order and never from the cache. They include the stage compat.
+stage_tests() {
+	read_packages slowest_first
+	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m "${packages[@]}"
 }
 
-stage_vet() { go vet ./...; }
+stage_tidy() { go mod tidy -diff; }
 
-# go tool would ignore the compiler flags in GOFLAGS, and so compile the standard library a second time.
-stage_staticcheck() { go run honnef.co/go/tools/cmd/staticcheck ./...; }
+stage_staticcheck() { roomy go tool staticcheck ./...; }
 
-stage_format() {
-	local wrong
-	wrong=$(go run mvdan.cc/gofumpt -l .)
-	if [ -n "$wrong" ]; then
-		printf 'not formatted (run: go tool gofumpt -w .):\n%s\n' "$wrong"
+# These four check only new code: see scripts/lint.sh.
+stage_golangci() { roomy bash scripts/lint.sh go; }
+stage_shellcheck() { bash scripts/lint.sh shell; }
+stage_python() { bash scripts/lint.sh python; }
+stage_pages() { bash scripts/lint.sh pages; }
+
+# The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its
+# sources say. The pages of the console and of examples/sandbox, and the C# client's .jslib, are checked with the same
+# tools.
+stage_typescript() {
+	out=$(mktemp -d)
+	trap 'rm -rf "$out"' EXIT
+	cp -r clients/typescript/{src,test,*.json} "$out"
+	cp clients/csharp/package/Runtime/Otpd.jslib "$out/test/jslib.js" # the linter goes by the extension
+	(
+		cd "$out"
+		npm ci --silent --no-audit --no-fund
+		npm run --silent build
+		npm run --silent check
+		npm run --silent lint
+	)
+
+	bash scripts/console.sh "$out/node_modules"
+	PATH=$out/node_modules/.bin:$PATH
+	tsc --project examples/sandbox
+	oxlint --deny-warnings examples/sandbox
+
+	if ! diff -r "$out/dist" clients/typescript/dist; then
+		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
 		return 1
 	fi
 }
 
-stage_tidy() { go mod tidy -diff; }
+# The client for C#, on .NET and on Mono, and its .jslib in Chromium.
+stage_csharp() {
+	bash scripts/csharp.sh test
+	bash scripts/need.sh --long
+	OTPD_TEST_ALL=1 go_test -count=1 -run CSharp ./cmd/otpd
+}
 
 # The addon in the real engine: its warnings as errors, the conformance suite, the street, and the template.
 stage_godot() {
@@ -76,92 +159,114 @@ stage_godot() {
 	OTPD_TEST_ALL=1 go_test -count=1 -run Godot ./cmd/otpd
 }
 
-# What Docker Compose, Kubernetes and Prometheus say to the examples.
-# The tests in cmd/otpd ask systemd, and compare them with the settings.
-stage_deploy() { go -C internal/test/deploycheck run . && bash scripts/alerts.sh; }
-
-# The client for browsers is compiled, and committed so that nobody needs Node.js to build otpd. It must be what its sources say.
-# The pages of the console and of examples/sandbox, and the C# client's .jslib, are checked with the same tools.
-stage_typescript() {
-	out=$(mktemp -d)
-	trap 'rm -rf "$out"' EXIT
-	cp -r clients/typescript/{src,test,*.json} "$out"
-	cp clients/csharp/package/Runtime/Otpd.jslib "$out/test/jslib.js" # the linter goes by the extension
-	if ! (cd "$out" && npm ci --silent --no-audit --no-fund && npm run --silent build && npm run --silent check && npm run --silent lint) ||
-		! bash scripts/console.sh "$out/node_modules" ||
-		! (PATH=$out/node_modules/.bin:$PATH && tsc --project examples/sandbox && oxlint --deny-warnings examples/sandbox); then
-		return 1
-	fi
-	if ! diff -r "$out/dist" clients/typescript/dist; then
-		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
-		return 1
-	fi
-}
-
 # The example for Panda3D, and Panda3D's own reader of .dc files.
 stage_panda3d() {
 	local python
 	python=$(bash scripts/panda3d.sh)
-	(cd examples/panda3d && "$python" -m ruff check --no-cache . && "$python" -m ruff format --no-cache --diff . && "$python" -m mypy --cache-dir=/dev/null .)
+	(
+		cd examples/panda3d
+		"$python" -m ruff check --no-cache .
+		"$python" -m ruff format --no-cache --diff .
+		"$python" -m mypy --cache-dir=/dev/null .
+	)
+
 	OTPD_TEST_ALL=1 go_test -count=1 -run Panda3D ./cmd/otpd
 }
 
-# The client for C#, on .NET and on Mono, and its .jslib in Chromium.
-stage_csharp() {
-	bash scripts/csharp.sh test
-	bash scripts/need.sh --long
-	OTPD_TEST_ALL=1 go_test -count=1 -run CSharpJslib ./cmd/otpd
+# What Docker Compose, Kubernetes and Prometheus say to the examples.
+# The tests in cmd/otpd ask systemd, and compare them with the settings.
+stage_deploy() {
+	roomy go -C internal/test/deploycheck run .
+	bash scripts/alerts.sh
 }
 
-# The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. Not part of make test: it measures.
-stage_bench() { go run ./internal/test/benchcheck; }
-
-# What was released keeps working. The old side is built from the git history: see internal/test/compat.
-stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
-
-# The slowest packages come first, so that the others run while those wait.
-packages() {
-	local first=(./cmd/otpd ./internal/test/compat ./internal/messagedirector ./database/sqldb)
-	{ go list "${first[@]}" && go list ./...; } | awk '!seen[$0]++'
+# Windows and macOS have files of their own. Nothing runs what is compiled here, so it is not optimised.
+stage_systems() {
+	local target
+	for target in windows/amd64 darwin/arm64; do
+		echo "$target"
+		CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} \
+			roomy go list -export -gcflags='all=-N -l -dwarf=false' ./... >/dev/null
+	done
 }
 
-# All tests but the long ones: see internal/test/tier. They include the stage above. The properties get the same cases each time, so
-# that a change fails here because of what it changed. The stage below gives them fresh ones.
-stage_tests() { RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m $(packages); }
+# with_goroutines lists the packages whose code or tests start a goroutine.
+with_goroutines() {
+	local starts='^[[:space:]]*go (func|[[:alnum:]_.]+\()|\.Go\(|time\.AfterFunc\('
+	local package dir
+	for package in $(slowest_first); do
+		dir=.${package#github.com/otpd/otpd}
+		if grep -qE "$starts" "$dir"/*.go; then
+			echo "$package"
+		fi
+	done
+}
 
-# All tests, the long ones too, with the race detector. With it, one package keeps two processors busy, and more would starve its servers.
+# race_test runs tests with the race detector. That has a build cache of its own in any case, so it can do without
+# debug information.
+race_test() { go_test -race -gcflags=all=-dwarf=false -shuffle=on -timeout 30m "$@"; }
+
 stage_race() {
-	bash scripts/need.sh --long
-	go list -race -export ./... >/dev/null # -p would hold back the compiler, too
-	local processors narrow others
-	processors=$(getconf _NPROCESSORS_ONLN)
-	race() { OTPD_TEST_ALL=1 go_test -race -shuffle=on -timeout 30m "$@"; }
-
-	# A test of cmd/otpd can keep a processor busy, and its cluster declares a process dead that gets too little time. The faults take so long
-	# that they need a time limit of their own.
-	race -parallel "$processors" -run ^TestFaults ./cmd/otpd
-	race -parallel "$processors" -skip ^TestFaults ./cmd/otpd
-
-	# The narrow packages mostly use a single processor, so they run side by side. The two copy tests use one processor each.
-	local copies=^TestCopyOfAMillionObjects
-	narrow=$(go list ./database/sqldb ./internal/test/sim/... ./internal/test/layout ./stateserver ./wire ./do)
-	others=$(packages | grep -vxF "$narrow"$'\n'"$(go list ./cmd/otpd)")
-	race -p $(((processors + 1) / 2)) -parallel 4 $others
-	race -p "$processors" -parallel 4 -skip "$copies" $narrow
-	race -parallel 4 -run "$copies" ./database/sqldb
+	read_packages without cmd/otpd with_goroutines
+	compile -race -gcflags=all=-dwarf=false "${packages[@]}"
+	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${packages[@]}"
 }
 
-# The same seeds each time, so that a change fails here because of what it changed. `make sim` takes fresh ones. A failure prints the
-# command that repeats it.
-stage_sim() { go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns|TestForests' -count=1 -v -timeout 20m ./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)) -forests $((SEEDS / 10)); }
+# The stages that make test-all adds.
+
+# All tests, the long ones too. The properties get fresh cases.
+stage_long() {
+	bash scripts/need.sh --long
+	compile ./...
+	export OTPD_TEST_ALL=1
+
+	# A test of cmd/otpd can keep a processor busy, and its cluster declares a process dead that gets too little time.
+	# The tests of the engines have stages of their own.
+	local failed=0
+	go_test -shuffle=on -parallel "$processors" -timeout 60m -skip 'Godot|CSharp|Panda3D' ./cmd/otpd || failed=1
+	read_packages without cmd/otpd slowest_first
+	go_test -shuffle=on -p "$processors" -parallel 4 -timeout 30m "${packages[@]}" || failed=1
+	return $failed
+}
+
+# Tests with real processes and databases, under the race detector. In cmd/otpd it watches the games and the players,
+# which run in the test's own process; in the other packages it watches the daemon, too.
+stage_race-processes() {
+	local failed=0
+	OTPD_TEST_ALL=1 race_test -parallel "$processors" -run '^Test(AI|K6|WorldOutlives|Crash$)' ./cmd/otpd || failed=1
+	race_test -p 1 ./internal/daemon ./internal/messagedirector ./server ./client || failed=1
+	return $failed
+}
+
+# A release, for one processor of each system.
+stage_release() {
+	out=$(mktemp -d)
+	trap 'rm -rf "$out"' EXIT
+	local native
+	native=$(go env GOOS)/$(go env GOARCH)
+	VERSION="test" TARGETS="$native windows/amd64 darwin/arm64" roomy bash scripts/release.sh "$out"
+
+	cd "$out"
+	sha256sum --check SHA256SUMS
+	"./otpd-test-${native/\//-}" version
+	npm install --silent --no-audit --no-fund --offline --prefix . ./otpd-client-*.tgz
+	node --input-type=module -e "import { connect } from '@otpd/client'; import '@otpd/client/predict'"
+}
+
+# A failure prints the command that repeats it.
+stage_sim() {
+	go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns|TestForests' -count=1 -v -timeout 0 \
+		./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)) -forests $((SEEDS / 10))
+}
 
 # go test fuzzes one target of one package at a time.
 stage_fuzz() {
 	local format='{{range .TestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}'
-	local files file target targets=0
+	local files file names target targets=0
 	files=$(go list -f "$format" ./...)
 	for file in $files; do
-		for target in $(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' "$file"); do
+		names=$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' "$file")
+		for target in $names; do
 			targets=$((targets + 1))
 			echo "$(dirname "$file") $target"
 			go test -run '^$' -fuzz "^$target\$" -fuzztime "$FUZZTIME" "$(dirname "$file")"
@@ -170,55 +275,104 @@ stage_fuzz() {
 	[ "$targets" -gt 0 ]
 }
 
-if [ "${1:-}" = --stage ]; then
-	"stage_$2"
-	exit
-fi
+stage_mutants() { bash scripts/mutants.sh; }
+
+# Stages that run only when they are named.
+
+# The hot path's micro-benchmarks against internal/test/benchcheck/baseline.txt. It measures, and needs a quiet machine.
+stage_bench() { go run ./internal/test/benchcheck; }
+
+# What was released keeps working. The old side is built from the git history: see internal/test/compat.
+stage_compat() { go_test -count=1 -timeout 20m ./internal/test/compat; }
+
+# failures has the names of the stages that have failed.
+failures=
 
 run() {
 	local stage start
 	for stage in "$@"; do
-		if ! declare -F "stage_$stage" >/dev/null; then
-			echo "scripts/test.sh: no stage $stage" >&2
-			exit 2
-		fi
 		echo "==> $stage"
 		start=$SECONDS
-		if ! bash "$0" --stage "$stage" </dev/null; then
-			echo "==> FAILED: $stage, after $((SECONDS - start)) s" >&2
-			return 1
+		if bash scripts/test.sh --stage "$stage" </dev/null; then
+			echo "    $stage: $((SECONDS - start)) s"
+		else
+			echo "    $stage: FAILED after $((SECONDS - start)) s" >&2
+			failures+=" $stage"
 		fi
-		echo "    $stage: $((SECONDS - start)) s"
 	done
 }
 
-if [ $# -gt 0 ] && [ "$1" != --all ]; then
-	run "$@"
-	exit
-fi
+# stop_if_failed ends the script if a stage has failed.
+stop_if_failed() {
+	if [ -n "$failures" ]; then
+		echo "==> FAILED after $SECONDS s:$failures" >&2
+		echo "    To repeat only what failed: bash scripts/test.sh$failures" >&2
+		exit 1
+	fi
+}
 
-run tools build
-lint_log=$(mktemp)
-set -m # gives the linters a process group, by which they are ended
-nice -n 19 bash "$0" "${linters[@]}" </dev/null >"$lint_log" 2>&1 &
-set +m
-linting=$!
-stop_linters() { kill -- -$linting 2>/dev/null || true; }
-trap 'stop_linters; rm -f "$lint_log"' EXIT
-failed=0
-run tests || failed=1
-# On a busy machine the lowest priority gets almost no time, and only root can raise it. So those that have not passed yet start again.
-stop_linters
-wait $linting 2>/dev/null || true
-trap 'rm -f "$lint_log"' EXIT # the id of their group is free again
-for stage in "${linters[@]}"; do
-	grep -E "^    $stage: [0-9]+ s\$" "$lint_log" || run "$stage" || failed=1
-done
-if [ $failed = 1 ]; then
-	echo "==> FAILED, after $SECONDS s" >&2
-	exit 1
-fi
-if [ "${1:-}" = --all ]; then
+run_integration() {
+	run tools build
+	stop_if_failed
+
+	lint_log=$(mktemp)
+	set -m # gives the linters a process group, by which they are ended
+	nice -n 19 bash scripts/test.sh "${linters[@]}" </dev/null >"$lint_log" 2>&1 &
+	set +m
+	linting=$!
+	trap 'kill -- -$linting 2>/dev/null || true; rm -f "$lint_log"' EXIT
+
+	run tests
+
+	# On a busy machine the lowest priority gets almost no time, and only root can raise it. So the linters that have
+	# not passed yet start again.
+	kill -- -$linting 2>/dev/null || true
+	wait $linting 2>/dev/null || true
+	trap 'rm -f "$lint_log"' EXIT # the id of their group is free again
+	local stage
+	for stage in "${linters[@]}"; do
+		grep -E "^    $stage: [0-9]+ s\$" "$lint_log" || run "$stage"
+	done
+
+	run "${integration[@]}"
+}
+
+left=
+case ${1:-} in
+--stage)
+	"stage_$2"
+	exit
+	;;
+"")
+	run "${quick[@]}"
+	left="Left to make test-integration: PostgreSQL, clusters, browsers, proxies, earlier releases, the clients for
+    TypeScript, C# and Godot, the linters, Windows and macOS, the files in deploy, and the race detector."
+	;;
+--integration)
+	run_integration
+	left="Left to make test-all: the long tests, processes under the race detector, the files of a release,
+    fresh seeds, fuzzing and the mutants."
+	;;
+--all)
+	run "${quick[@]}"
+	stop_if_failed
+	run_integration
 	run "${long[@]}"
-fi
+	;;
+*)
+	for stage in "$@"; do
+		if ! declare -F "stage_$stage" >/dev/null; then
+			echo "scripts/test.sh: there is no stage $stage. The stages are:" >&2
+			compgen -A function stage_ | sed 's/^stage_//' | xargs >&2
+			exit 2
+		fi
+	done
+	run "$@"
+	;;
+esac
+
+stop_if_failed
 echo "==> all passed in $SECONDS s"
+if [ -n "$left" ]; then
+	echo "    $left"
+fi

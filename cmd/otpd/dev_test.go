@@ -146,7 +146,7 @@ func collectCoin(page *browser.Page) (gain int) {
 func TestTemplateTurns(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "turns")
-	if tier.All() { // make test runs the same test in the template's folder
+	if tier.All() { // the lower tiers run the same test in the template's folder
 		p.sh("go test ./...").succeeds()
 	}
 	p.develop("otpd dev")

@@ -264,8 +264,7 @@ func inOwnProcess(t *testing.T) bool {
 	return false
 }
 
-// Each direction runs in its own process, so that no other test adds to the measured heap. With the race detector they take about
-// twenty minutes, so scripts/test.sh picks the two by name and runs them apart from the other tests.
+// Each direction runs in its own process, so that no other test adds to the measured heap.
 func TestCopyOfAMillionObjectsToPostgresNeedsLittleMemory(t *testing.T) {
 	tier.Long(t)
 	if inOwnProcess(t) {

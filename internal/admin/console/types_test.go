@@ -21,7 +21,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite page/shapes.d.ts")
 
-// The page is type-checked against page/shapes.d.ts, so a change of the API that breaks the page fails make test.
+// The page is type-checked against page/shapes.d.ts, so a change of the API that breaks the page fails
+// make test-integration.
 func TestTypesFollowTheAPI(t *testing.T) {
 	var out strings.Builder
 	out.WriteString("// Code generated from the Go types by go test ./internal/admin/console -run TestTypes -update. DO NOT EDIT.\n")

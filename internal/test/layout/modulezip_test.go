@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/mod/zip"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // trackedFile is a file of the checkout, by its path below the root.
@@ -22,6 +24,7 @@ func (f trackedFile) Open() (io.ReadCloser, error) { return os.Open(filepath.Joi
 
 // One file with a name that Windows reserves, or two that differ only in case, make go get fail for everybody.
 func TestTrackedFilesAreLegalInAModule(t *testing.T) {
+	tier.Integration(t) // it needs git, and a clone
 	top := root(t)
 	paths, err := exec.Command("git", "-C", top, "ls-files", "-z").Output()
 	require.NoError(t, err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 var mutantHeader = regexp.MustCompile(`^Rule: (\d+)\nFails: (\S+) (\w+)(?:/(\w+))?\nWrong: .+\n\n--- `)
@@ -35,6 +37,7 @@ func TestMutantsNameTheirTests(t *testing.T) {
 
 // A mutant that no longer applies tests nothing. The options are those of scripts/mutants.sh.
 func TestMutantsApply(t *testing.T) {
+	tier.Integration(t) // it needs git
 	paths, err := filepath.Glob("../../../testdata/mutants/*.patch")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

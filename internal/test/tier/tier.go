@@ -1,10 +1,10 @@
-// Package tier says which test command runs a test. There are three, and each includes the one before:
+// Package tier says which command runs a test:
 //
-//	go test -short ./...   unit tests and scenarios; needs nothing but Go
-//	make test              adds tests with real processes, PostgreSQL and browsers
-//	make test-all          adds long tests, and runs every case of those that make test samples
+//	make test               the short tests: unit tests and scenarios, which need nothing but Go
+//	make test-integration   adds tests with real processes, PostgreSQL and browsers
+//	make test-all           adds long tests, and runs every case of those that the tier before samples
 //
-// A tier is about time alone. A test that runs and lacks a server fails.
+// A test that runs and lacks a server fails.
 package tier
 
 import (
