@@ -108,20 +108,41 @@ func (c *player) tryDungeons() {
 
 func byState(m wire.Message) bool { return m.From == do.ControlOf(do.RoleStateServer, m.From.ID) }
 
+// sweeps tells the deletion of a dead AI's objects from an autodelete. A State is the sender of both.
+type sweeps struct {
+	ordered map[do.Channel]int64 // when a State last had other States delete the objects of an AI
+	objects map[do.ID]bool       // whether the last deletion of an object was part of a sweep
+}
+
+// isSwept reports whether a State has deleted an object because its AI is dead, or that of an object above it.
+func (w *world) isSwept(m wire.Message, b *wire.Deleted) bool {
+	if w.swept.objects[b.Location.Parent] {
+		return true
+	}
+
+	ai := m.To[len(m.To)-1] // the last recipient of a Deleted is the object's AI, if it has one
+	if ai.Kind != do.KindAI {
+		return false
+	}
+
+	// An AI that was declared dead may have rejoined by now. A State's order to itself is not sent, and so not seen.
+	return w.now < w.swept.ordered[ai]+second || len(w.net.table.Lookup([]do.Channel{ai}, nil)) == 0
+}
+
 // observeDungeons checks the moves and deletions that States announce.
 func (w *world) observeDungeons(m wire.Message) {
-	kind, last := m.Body.Type(), m.To[len(m.To)-1:] // the last recipient of a Deleted is the object's AI
-	ofDeadAI := kind == new(wire.Deleted).Type() && last[0].Kind == do.KindAI && len(w.net.table.Lookup(last, nil)) == 0
-	if byState(m) && (ofDeadAI || kind == new(wire.DeleteAIObjects).Type()) { // a State's order to itself is not sent
-		w.sweptAI = w.now
-	}
 	switch b := m.Body.(type) {
 	case *wire.ChangingLocation:
 		if m.From.Kind == do.KindSession && b.New.Parent != b.Old.Parent && w.dungeonOf(b.New.Parent) != nil {
 			w.problem("a client has moved %s into the private %s", w.nameOf(b.DO), w.nameOf(b.New.Parent))
 		}
+	case *wire.DeleteAIObjects:
+		if byState(m) {
+			w.swept.ordered[b.AI] = w.now
+		}
 	case *wire.Deleted:
-		if !byState(m) || w.now < w.sweptAI+second { // else it is autodelete
+		w.swept.objects[b.DO] = byState(m) && w.isSwept(m, b)
+		if !byState(m) || w.swept.objects[b.DO] { // else it is autodelete
 			return
 		}
 		if w.dungeonOf(b.DO) != nil {

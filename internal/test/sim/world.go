@@ -19,7 +19,7 @@ import (
 type world struct {
 	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
-	sweptAI    int64        // when a State last deleted what a dead AI has created, or had others do so
+	swept      sweeps       // of dead AIs' objects
 	befriended map[tie]bool // the objects that each session was ever meant to watch
 
 	calendar
@@ -96,6 +96,7 @@ func emptyWorld(seed uint64, opts Options) *world {
 	}
 	w.now = epoch
 	w.trace = trace{clock: &w.calendar, hash: sha256.New(), named: map[string]int{}, names: map[do.ID]string{gateID: "gate", sessions.ID(): "door"}}
+	w.swept = sweeps{ordered: map[do.Channel]int64{}, objects: map[do.ID]bool{}}
 	w.net = network{w: w, table: messagedirector.NewTable(seed), lost: map[*participant]*wire.LinkLost{}}
 	w.servers.w, w.asks.w, w.ledger.w, w.watch.w, w.keepers.w, w.watch.present = w, w, w, w, w, map[do.ID]presence{}
 	w.doors = doors{w: w, open: w.chance(50), visits: map[do.Channel]*visit{}, ended: map[do.Channel]*participant{}}
