@@ -21,6 +21,7 @@
 // clients reaches no State.
 //
 // [RunTown] checks liveness instead: that the players of a game with real accounts, jobs and groups play on after each fault.
+// [RunForest] adds persistent objects in zones that sleep, and checks that none is lost or doubled.
 //
 // Each run gives a hash of everything that happened, so that two runs of a seed can be compared, and counts the
 // situations that it met: over many seeds none of them may be missing.

@@ -2,10 +2,12 @@ package sim
 
 import (
 	"context"
+	cryptorand "crypto/rand"
+	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 
@@ -82,7 +84,8 @@ func RunTown(t *testing.T, seed uint64, opts Options) (r Report, met TownCounter
 }
 
 func runTown(t *testing.T, seed uint64, opts Options, add func(*town) annex) (r Report, met TownCounters, err error) {
-	cryptotest.SetGlobalRandom(t, seed)
+	defer seedCryptoRand(seed)()
+
 	synctest.Test(t, func(*testing.T) {
 		w := emptyWorld(seed, Options{Tail: opts.Tail, Only: opts.Only})
 		if err = w.buildTown(seed, add); err != nil {
@@ -108,6 +111,17 @@ func runTown(t *testing.T, seed uint64, opts Options, add func(*town) annex) (r 
 		}
 	})
 	return r, met, err
+}
+
+// seedCryptoRand makes crypto/rand deterministic until restore is called. Package testing/cryptotest does the same,
+// but refuses to run in a program that is no test.
+func seedCryptoRand(seed uint64) (restore func()) {
+	var key [32]byte
+	binary.LittleEndian.PutUint64(key[:], seed)
+
+	system := cryptorand.Reader
+	cryptorand.Reader = rand.NewChaCha8(key)
+	return func() { cryptorand.Reader = system }
 }
 
 func (w *world) buildTown(seed uint64, add func(*town) annex) (err error) {
