@@ -85,9 +85,7 @@ func tie(writers []*rowWriter) {
 // tieAll makes one group of all that a message has changed in rows, and returns these. Postponed values are part of it, if anything else is.
 func (rs *rows) tieAll(writers []*rowWriter) []*rowWriter {
 	if writers = append(writers, rs.placed...); rs.later.Len() > 0 && slices.ContainsFunc(writers, func(w *rowWriter) bool { return w != nil && w.group != nil }) {
-		for _, w := range writers {
-			rs.catchUp(w)
-		}
+		rs.catchUpAll(writers)
 	}
 	rs.placed = nil
 	tie(writers)
@@ -144,7 +142,13 @@ func (rs *rows) tick(out *wire.Outbox) {
 
 // send sends the next batch. Groups with a stuck row stay behind until their time has come, so that they do not slow down the others.
 func (rs *rows) send(out *wire.Outbox) {
-	groups, retries := rs.ready, rs.now >= rs.apart.at
+	retries := rs.now >= rs.apart.at
+	rs.catchUpGroups(rs.ready)
+	if retries {
+		rs.catchUpGroups(rs.stuck)
+	}
+
+	groups := rs.ready
 	if rs.ready, rs.readySince, rs.urgent = nil, 0, false; retries && len(rs.stuck) > 0 {
 		groups, rs.stuck, rs.stuckSince = append(rs.stuck, groups...), nil, 0
 	}
@@ -158,7 +162,6 @@ func (rs *rows) send(out *wire.Outbox) {
 			continue
 		}
 		for _, w := range g.members {
-			rs.catchUp(w)
 			w.inFlight, w.dirty, w.group, w.flying = w.dirty, nil, nil, len(w.commits)
 			set := rowWrite(w.id, w.class, w.inFlight)
 			if set.Epoch, set.Group = rs.cfg.Epoch, uint64(len(b.groups)); set.Kind == wire.DBWriteSet {

@@ -72,6 +72,7 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 	s := bs.state
 	s.handles(m.From, b)
 	writers := bs.writers[:0]
+	postponements := s.rows.postponements
 	about := s.objects[b.DO]
 	calls, passes := s.calls.take(b.Ops), passing(b.Ops)
 	for i := range b.Ops {
@@ -84,7 +85,11 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 			writers = append(writers, w)
 		}
 	}
+	if written != nil { // the database has a part of the bundle already, so the rest cannot wait
+		s.rows.catchUpAll(writers)
+	}
 	writers = s.rows.tieAll(writers)
+	s.rows.bind(writers, postponements)
 	bs.writers = writers
 	r, others := requestOf(m), s.changedBy(b, true)
 	if o := s.objects[b.DO]; o != nil {

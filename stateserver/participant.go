@@ -418,6 +418,7 @@ func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wir
 // applySteps does the steps of a bundle that concern this State, in order, without the replies.
 func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	var writers []*rowWriter
+	postponements := ps.rows.postponements
 	s, written := ps.bundles.state, map[do.ID]*wire.DBWrite{}
 	for i := range p.Writes {
 		switch w := &p.Writes[i]; {
@@ -460,7 +461,7 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 			writers = append(writers, ps.bundles.doStep(op, o, passes != nil && passes[i], p.Writer, nil, out))
 		}
 	}
-	ps.rows.tieAll(writers)
+	ps.rows.bind(ps.rows.tieAll(writers), postponements)
 }
 
 // applyPart sets in memory what a DBTransact has set in a row. Its writer is told, too: the answer may come before the object enters there.

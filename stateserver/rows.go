@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -14,7 +13,7 @@ import (
 )
 
 // rows writes changes of db fields to the database, shortly after they were made in memory. This file has what is known of each
-// row, and who waits for it. batch.go has how rows are written.
+// row, and who waits for it. batch.go has how rows are written, and postponed.go the changes that are written later.
 type rows struct {
 	*env
 	waiters rowWaiters
@@ -27,6 +26,8 @@ type rows struct {
 	placed   []*rowWriter            // by the present message: see place
 	later    agenda.List[*rowWriter] // those that are behind, by when they have to be written
 	stopping bool                    // nothing is postponed any more
+
+	postponements uint64 // how many changes were ever postponed
 
 	ready     []*group // for the next batch, oldest first
 	stuck     []*group // those with a row that the database has refused, until it is time to try them again
@@ -68,6 +69,9 @@ type rowWriter struct {
 	gone     bool          // the object has left memory
 	used     int64         // time of the last message for the object, if Config.IdleUnload is set
 
+	postponement uint64 // the number of its last postponed change, counted by rows.postponements
+	bond         *bond  // nil unless it is behind, together with other rows
+
 	commits []*commit
 	flying  int // how many of commits wait only for inFlight
 }
@@ -104,56 +108,9 @@ func (rs *rows) attach(o *object, version uint64) *rowWriter {
 // detach takes from an object the row that is removed.
 func (rs *rows) detach(o *object) {
 	w := o.row()
-	rs.later.Remove(w)
-	w.behind, o.extra.row = false, nil
+	rs.dropPostponed(w)
+	o.extra.row = nil
 	rs.retire(w)
-}
-
-// postpone has the fields with save=, and the location, written within some time. They are with any earlier write of the row.
-func (rs *rows) postpone(w *rowWriter, most time.Duration) {
-	if at := rs.now + int64(most); !w.behind || at < rs.later.At(w) {
-		rs.later.Remove(w)
-		rs.later.Add(at, w)
-	}
-	if w.behind = true; rs.stopping {
-		rs.catchUp(w)
-	}
-}
-
-// postponed returns what postpone has left out.
-func (w *rowWriter) postponed() (pairs []fields.Pair) {
-	if !w.behind {
-		return nil
-	}
-	o := w.object
-	for slot, f := range o.class.stored {
-		if f.Save > 0 {
-			pairs = append(pairs, fields.Pair{Number: f.Number, Value: o.value(slot)})
-		}
-	}
-	if o.class.persistent {
-		pairs = append(pairs, placePair(o.location().String()))
-	}
-	return pairs
-}
-
-// catchUp adds that to the next write of the row. w may be nil.
-func (rs *rows) catchUp(w *rowWriter) {
-	if w == nil || !w.behind {
-		return
-	}
-	for _, p := range w.postponed() {
-		rs.write(w, p.Number, p.Value)
-	}
-	w.behind = false
-	rs.later.Remove(w)
-}
-
-// stop has everything written that was postponed.
-func (rs *rows) stop() {
-	for rs.stopping = true; rs.later.Len() > 0; {
-		rs.catchUp(rs.later.First())
-	}
 }
 
 // writeGone writes to the row of an object that has left memory, and returns its writer.

@@ -29,6 +29,7 @@ func (us *uniques) hold(m *wire.Message, o *object, set fields.Map, out *wire.Ou
 		p.ids = bundleObjects(b)
 	}
 	us.state.waits.block(p)
+	us.state.rows.catchUp(o.row()) // the message may build on postponed changes
 	if w := o.row(); w.pending() {
 		p.until = untilDrained
 		us.state.rows.hurry(w)
