@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -23,26 +22,42 @@ type Loot struct {
 	Goods Goods `do:"required,broadcast"`
 }
 
-// drop leaves loot where a slime has died. Its timer ends with it.
+// lootItems has the item that a slime of each size may drop, from size 1.
+var lootItems = []string{"jelly", "potion", "gem", "crown"}
+
+// drop leaves loot where a slime has died. The loot disappears after a minute.
 func (g *game) drop(s *SlimeAI) error {
-	loot, item := do.New[Loot](), []string{"jelly", "potion", "gem", "crown"}[s.Size-1]
-	loot.Pos, loot.Goods = s.Pos, Goods{Gold: s.Size * (1 + g.rand.Int32N(5)), Item: item, Count: min(g.rand.Int32N(2)+s.Size/4, 1)}
-	err := g.repo.Create(loot, s.Location())
-	g.repo.After(time.Minute, func(context.Context) error { return loot.Delete() }).For(&loot.Object)
-	return err
+	loot := do.New[Loot]()
+	loot.Pos = s.Pos
+	loot.Goods.Gold = s.Size * (1 + g.rand.Int32N(5))
+	loot.Goods.Item = lootItems[s.Size-1]
+	if lucky := g.rand.Int32N(2) == 1; lucky || s.Size == bossSize {
+		loot.Goods.Count = 1
+	}
+	if err := g.repo.Create(loot, s.Location()); err != nil {
+		return err
+	}
+
+	// For stops the timer if a hero picks the loot up first.
+	timer := g.repo.After(time.Minute, func(context.Context) error { return loot.Delete() })
+	timer.For(&loot.Object)
+	return nil
 }
 
-// pickUp takes what is within reach. Find and Near do not return deleted objects, so of two heroes only one gets it.
-func (h *HeroAI) pickUp() (err error) {
+// pickUp takes the loot within reach. Near does not return deleted objects, so of two heroes only one gets it.
+func (h *HeroAI) pickUp() error {
 	for _, loot := range ai.Near[Loot](h.game.repo, &h.Object, 1.5) {
 		h.gain(loot.Goods)
-		err = errors.Join(err, loot.Delete())
+		if err := loot.Delete(); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (h *HeroAI) gain(g Goods) {
-	if h.Gold += g.Gold; g.Count > 0 {
+	h.Gold += g.Gold
+	if g.Count > 0 {
 		h.Bag[g.Item] += g.Count
 	}
 }
@@ -52,14 +67,19 @@ func (h *HeroAI) spend(g Goods) error {
 	if h.Gold < g.Gold || h.Bag[g.Item] < g.Count {
 		return fmt.Errorf("%s does not have that much", h.Name)
 	}
+
 	h.Gold -= g.Gold
-	if h.Bag[g.Item] -= g.Count; h.Bag[g.Item] == 0 {
+	h.Bag[g.Item] -= g.Count
+	if h.Bag[g.Item] == 0 {
 		delete(h.Bag, g.Item)
 	}
 	return nil
 }
 
 func (h *HeroAI) OnDrink(none) (none, error) {
+	if err := h.spend(Goods{Item: "potion", Count: 1}); err != nil {
+		return none{}, err
+	}
 	h.HP = min(h.HP+50, maxHP)
-	return none{}, h.spend(Goods{Item: "potion", Count: 1})
+	return none{}, nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +24,8 @@ type Character struct {
 	XP   int32
 }
 
+const maxHeroes = 3 // for each account
+
 func realmID() do.ID { return do.WellKnown(2) }
 
 type RealmUD struct {
@@ -32,44 +33,69 @@ type RealmUD struct {
 	game *game
 }
 
-func characters(rows []ai.Row[Hero]) (list []Character) {
+func characters(rows []ai.Row[Hero]) []Character {
+	var list []Character
 	for _, row := range rows {
-		list = append(list, Character{row.ID, row.Object.Name, row.Object.XP})
+		list = append(list, Character{ID: row.ID, Name: row.Object.Name, XP: row.Object.XP})
 	}
 	return list
 }
 
+// OnHeroes lists the heroes of the caller's account.
 func (u *RealmUD) OnHeroes(ctx context.Context, _ none) ([]Character, error) {
 	rows, err := ai.Query[Hero](ctx, u.game.repo, "Account", ai.CallerOf(ctx).Account, 0)
-	return characters(rows), err
+	if err != nil {
+		return nil, err
+	}
+	return characters(rows), nil
 }
 
-// OnCreate makes a hero. The database keeps names unique, regardless of case. Slot is unique, too, so two calls at once cannot pass the limit.
+// OnCreate makes a hero. The database keeps names unique, regardless of case. Slot is unique, too, so two calls at
+// once cannot pass the limit.
 func (u *RealmUD) OnCreate(ctx context.Context, name string) (do.ID, error) {
 	mine, err := u.OnHeroes(ctx, none{})
-	if err != nil || len(mine) >= 3 {
-		return do.ID{}, cmp.Or(err, errors.New("you have three heroes already"))
+	if err != nil {
+		return do.ID{}, err
 	}
-	hero, account := do.New[Hero](), ai.CallerOf(ctx).Account
-	hero.Account, hero.Slot, hero.Name, hero.Bag["potion"] = account, fmt.Sprint(account, len(mine)), name, 3
+	if len(mine) >= maxHeroes {
+		return do.ID{}, errors.New("you have three heroes already")
+	}
+
+	hero := do.New[Hero]()
+	hero.Account = ai.CallerOf(ctx).Account
+	hero.Slot = fmt.Sprint(hero.Account, len(mine))
+	hero.Name = name
+	hero.Bag["potion"] = 3
+
 	id, err := u.game.repo.CreateStored(ctx, hero, ai.Place{})
 	if errors.Is(err, ai.CodeUnique) {
-		return id, errors.New("that name is taken")
+		return do.ID{}, errors.New("that name is taken")
 	}
 	return id, err
 }
 
 // OnPlay brings a hero into the world until the session ends, and shows the player its surroundings.
 func (u *RealmUD) OnPlay(ctx context.Context, id do.ID) (none, error) {
+	caller := ai.CallerOf(ctx)
 	row, err := ai.Load[Hero](ctx, u.game.repo, id)
-	if err != nil || row.Object.Account != ai.CallerOf(ctx).Account {
-		return none{}, cmp.Or(err, errors.New("that is not your hero"))
+	if err != nil {
+		return none{}, err
 	}
+	if row.Object.Account != caller.Account {
+		return none{}, errors.New("that is not your hero")
+	}
+
 	if err := u.game.accounts.Play(ctx, ai.Place{ID: id, At: onLand(Spot{})}); err != nil {
 		return none{}, err
 	}
-	if h := ai.Find[HeroAI](u.game.repo, id); h != nil && h.Body.X == 0 && h.Body.Y == 0 { // it is new here
-		err = h.goHome()
+
+	// Body is not stored, so a hero that has just entered the world stands at 0, 0.
+	hero := ai.Find[HeroAI](u.game.repo, id)
+	if hero != nil && hero.Body.X == 0 && hero.Body.Y == 0 {
+		if err := hero.goHome(); err != nil {
+			return none{}, err
+		}
 	}
-	return none{}, cmp.Or(err, u.game.repo.Session(ai.CallerOf(ctx).Channel).Follow(ctx, 1, id, 0))
+
+	return none{}, u.game.repo.Session(caller.Channel).Follow(ctx, 1, id, 0)
 }

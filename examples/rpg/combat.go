@@ -1,34 +1,64 @@
 package main
 
 import (
-	"errors"
 	"math"
 	"time"
 
 	"github.com/otpd/otpd/ai"
 )
 
-const maxHP, reach = 100, 9.0 // reach is that of a shot, in metres
+const (
+	maxHP      = 100
+	reach      = 9.0 // of a shot, in metres
+	heroRadius = 0.6
+)
+
+// shot is the line along which a hero has fired.
+type shot struct {
+	from   Spot
+	aim    float64 // in radians
+	length float64
+}
+
+// meets reports whether the shot passes through a circle, and after what distance.
+func (s shot) meets(centre Spot, radius float64) (float64, bool) {
+	along := (centre.X-s.from.X)*math.Cos(s.aim) + (centre.Y-s.from.Y)*math.Sin(s.aim)
+	if along <= -radius || along >= s.length {
+		return 0, false
+	}
+	return max(along, 0), distance(centre, s.from.toward(s.aim, along)) < radius
+}
 
 // shoot hits the first target in a direction. Targets count where they were on the shooter's screen, at the time seen.
 func (h *HeroAI) shoot(aim float64, seen time.Time) error {
-	repo, from, length := h.game.repo, h.spot(), reach
+	repo := h.game.repo
+	line := shot{from: h.spot(), aim: aim, length: reach}
+
+	// Each hit shortens the line, so the last target that it meets is the nearest.
 	var hit func() error
-	try := func(past *ai.History[Spot], radius float64, effect func() error) {
-		then, ok := past.At(seen, repo.Now())
-		along := (then.X-from.X)*math.Cos(aim) + (then.Y-from.Y)*math.Sin(aim)
-		if ok && along > -radius && along < length && distance(then, from.toward(aim, along)) < radius {
-			length, hit = max(along, 0), effect
+	for _, slime := range ai.Near[SlimeAI](repo, &h.Object, reach+2) { // it may have moved away since
+		then, ok := slime.past.At(seen, repo.Now())
+		if !ok {
+			continue
+		}
+		if length, ok := line.meets(then, slime.radius()); ok {
+			line.length = length
+			hit = func() error { return h.wound(slime) }
 		}
 	}
-	for _, s := range ai.Near[SlimeAI](repo, &h.Object, reach+2) { // it may have moved away since
-		try(&s.past, 0.4+0.25*float64(s.Size), func() error { return h.wound(s) })
-	}
 	if foe := ai.Find[HeroAI](repo, h.Opponent); foe != nil {
-		try(&foe.past, 0.6, func() error { return foe.hurt(10) })
+		then, known := foe.past.At(seen, repo.Now())
+		if length, ok := line.meets(then, heroRadius); known && ok {
+			line.length = length
+			hit = func() error { return foe.hurt(10) }
+		}
 	}
-	if err := h.Shot.Send(from.toward(aim, length)); err != nil || hit == nil {
+
+	if err := h.Shot.Send(line.from.toward(aim, line.length)); err != nil {
 		return err
+	}
+	if hit == nil {
+		return nil
 	}
 	return hit()
 }
@@ -36,27 +66,38 @@ func (h *HeroAI) shoot(aim float64, seen time.Time) error {
 // wound damages a slime. Its death, the loot and the experience are one transaction, so none of them happens twice.
 func (h *HeroAI) wound(s *SlimeAI) error {
 	level := 1 + int32(math.Sqrt(float64(h.XP)/20))
-	if s.HP -= 8 + 2*level; s.HP > 0 {
+	s.HP -= 8 + 2*level
+	if s.HP > 0 {
 		return nil
 	}
+
 	for _, member := range h.party() {
 		if member.Location().Parent == h.Location().Parent && distance(member.spot(), s.Pos) < 20 {
 			member.XP += 5 * s.Size * s.Size
 		}
 	}
-	return errors.Join(h.game.drop(s), s.Delete())
+	if err := h.game.drop(s); err != nil {
+		return err
+	}
+	return s.Delete()
 }
 
 // hurt damages a hero. One who falls wakes up in the village.
 func (h *HeroAI) hurt(damage int32) error {
-	if h.HP -= damage; h.HP > 0 {
+	h.HP -= damage
+	if h.HP > 0 {
 		return nil
 	}
+
 	h.HP = maxHP / 2
 	return h.goHome()
 }
 
+// goHome returns the hero to the village. One who leaves a duel loses it.
 func (h *HeroAI) goHome() error {
 	home := Spot{}.toward(h.game.angle(), 2.5)
-	return errors.Join(h.loseDuel(), h.teleport(onLand(home), home.X, home.Y))
+	if err := h.loseDuel(); err != nil {
+		return err
+	}
+	return h.teleport(onLand(home), home.X, home.Y)
 }

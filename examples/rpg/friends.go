@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,47 +10,69 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// OnBefriend asks a player. Friends has the keyword watch, so a friend's hero enters the client at login and leaves it at logout.
+const maxFriends = 50
+
+// OnBefriend asks a player. Friends has the keyword watch, so a friend's hero enters the client at login and leaves
+// it at logout.
 func (h *HeroAI) OnBefriend(ctx context.Context, id do.ID) (none, error) {
 	other, err := h.ask(ctx, id, h.Name+" wants to be your friend.")
-	if err != nil || slices.Contains(h.Friends, id) {
+	if err != nil {
 		return none{}, err
 	}
-	if max(len(h.Friends), len(other.Friends)) >= 50 {
+	if slices.Contains(h.Friends, id) {
+		return none{}, nil
+	}
+	if len(h.Friends) >= maxFriends || len(other.Friends) >= maxFriends {
 		return none{}, errors.New("a list of friends is full")
 	}
-	h.Friends, h.FriendNames = append(h.Friends, id), append(h.FriendNames, other.Name)
-	other.Friends, other.FriendNames = append(other.Friends, h.ID()), append(other.FriendNames, h.Name)
+
+	h.remember(id, other.Name)
+	other.remember(h.ID(), h.Name)
 	return none{}, nil
 }
 
-// OnUnfriend ends a friendship on both sides. Transact changes the other hero whether that is in the world or only in the database.
+// OnUnfriend ends a friendship on both sides. Transact changes the other hero whether that is in the world or only in
+// the database.
 func (h *HeroAI) OnUnfriend(ctx context.Context, id do.ID) (none, error) {
 	row, err := ai.Load[Hero](ctx, h.game.repo, id)
-	if !slices.Contains(h.Friends, id) || errors.Is(err, ai.CodeNoObject) { // no friend, or one whose account was deleted
+	switch {
+	case !slices.Contains(h.Friends, id):
+		return none{}, nil
+	case errors.Is(err, ai.CodeNoObject): // the friend's account was deleted
 		h.forget(id)
 		return none{}, nil
-	} else if err != nil {
+	case err != nil:
 		return none{}, err
 	}
+
+	friend := row.Object
 	return none{}, h.game.repo.Transact(ctx, func() error {
 		h.forget(id)
-		row.Object.forget(h.ID())
+		friend.forget(h.ID())
 		return nil
-	}, &h.Object, &row.Object.Object)
+	}, &h.Object, &friend.Object)
+}
+
+func (h *Hero) remember(id do.ID, name string) {
+	h.Friends = append(h.Friends, id)
+	h.FriendNames = append(h.FriendNames, name)
 }
 
 func (h *Hero) forget(id do.ID) {
 	if i := slices.Index(h.Friends, id); i >= 0 {
-		h.Friends, h.FriendNames = slices.Delete(h.Friends, i, i+1), slices.Delete(h.FriendNames, i, i+1)
+		h.Friends = slices.Delete(h.Friends, i, i+1)
+		h.FriendNames = slices.Delete(h.FriendNames, i, i+1)
 	}
 }
 
 // named finds a hero in the database, regardless of case.
-func (g *game) named(ctx context.Context, name string) (row ai.Row[Hero], err error) {
+func (g *game) named(ctx context.Context, name string) (ai.Row[Hero], error) {
 	rows, err := ai.Select[Hero](ctx, g.repo, ai.Order{}, nil, 1, ai.Where("Name", "=", name))
+	if err != nil {
+		return ai.Row[Hero]{}, err
+	}
 	if len(rows) == 0 {
-		return row, cmp.Or(err, fmt.Errorf("there is no hero called %s", name))
+		return ai.Row[Hero]{}, fmt.Errorf("there is no hero called %s", name)
 	}
 	return rows[0], nil
 }
@@ -62,11 +83,14 @@ func (h *HeroAI) OnWhisper(ctx context.Context, l Line) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
+
 	other, err := ai.Remote[Hero](ctx, h.game.repo, row.ID)
 	if errors.Is(err, ai.CodeNoObject) {
 		return none{}, fmt.Errorf("%s is not online", row.Object.Name)
-	} else if err != nil {
+	}
+	if err != nil {
 		return none{}, err
 	}
-	return none{}, other.Hear.Send(Line{"whisper", h.Name, l.Text})
+
+	return none{}, other.Hear.Send(Line{Kind: "whisper", Name: h.Name, Text: l.Text})
 }

@@ -17,31 +17,40 @@ type Line struct {
 // OnGenerate looks up the guild. A guild is a group of accounts, so it has all heroes of a player.
 func (h *HeroAI) OnGenerate(ctx context.Context) error {
 	guilds, err := groups.Of(ctx, h.game.repo, h.Account)
+	if err != nil {
+		return err
+	}
 	if len(guilds) > 0 {
 		h.Guild = guilds[0].Name()
 	}
-	return err
+	return nil
 }
 
 // OnJoinGuild leaves the present guild, and joins or founds the one with that name. An empty name only leaves.
 func (h *HeroAI) OnJoinGuild(ctx context.Context, name string) (none, error) {
-	if err := groups.Named(h.game.repo, h.Guild).Remove(ctx, h.Account); err != nil && !errors.Is(err, ai.CodeNoObject) {
+	err := groups.Named(h.game.repo, h.Guild).Remove(ctx, h.Account)
+	if err != nil && !errors.Is(err, ai.CodeNoObject) {
 		return none{}, err
 	}
-	if h.Guild = ""; name == "" {
+	h.Guild = ""
+	if name == "" {
 		return none{}, nil
 	}
+
 	guild := groups.Named(h.game.repo, name)
 	if err := guild.Create(ctx, 0); err != nil && !errors.Is(err, ai.CodeExists) {
 		return none{}, err
 	}
-	err := guild.Add(ctx, h.Account)
+	if err := guild.Add(ctx, h.Account); err != nil {
+		return none{}, err
+	}
 	h.Guild = name
-	return none{}, err
+	return none{}, nil
 }
 
 // OnTellGuild sends a line to all members who are online.
 func (h *HeroAI) OnTellGuild(ctx context.Context, text string) (none, error) {
-	_, err := groups.Send(ctx, groups.Named(h.game.repo, h.Guild), &h.game.realm.Hear, Line{"guild", h.Name, text})
+	guild := groups.Named(h.game.repo, h.Guild)
+	_, err := groups.Send(ctx, guild, &h.game.realm.Hear, Line{Kind: "guild", Name: h.Name, Text: text})
 	return none{}, err
 }

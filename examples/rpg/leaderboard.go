@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/otpd/otpd/ai"
@@ -14,8 +13,19 @@ type Board struct {
 
 // OnRanking returns the ten best heroes, online or not, and this one's place among all. Equal heroes share a place.
 func (h *HeroAI) OnRanking(ctx context.Context, _ none) (Board, error) {
-	best, err1 := ai.Select[Hero](ctx, h.game.repo, ai.Order{By: "XP", Desc: true}, nil, 10)
-	better, err2 := ai.Count[Hero](ctx, h.game.repo, ai.Where("XP", ">", h.XP))
-	all, err3 := ai.Count[Hero](ctx, h.game.repo)
-	return Board{characters(best), int32(better + 1), int32(all)}, cmp.Or(err1, err2, err3)
+	repo := h.game.repo
+	best, err := ai.Select[Hero](ctx, repo, ai.Order{By: "XP", Desc: true}, nil, 10)
+	if err != nil {
+		return Board{}, err
+	}
+	better, err := ai.Count[Hero](ctx, repo, ai.Where("XP", ">", h.XP))
+	if err != nil {
+		return Board{}, err
+	}
+	all, err := ai.Count[Hero](ctx, repo)
+	if err != nil {
+		return Board{}, err
+	}
+
+	return Board{Best: characters(best), Rank: int32(better + 1), Of: int32(all)}, nil
 }

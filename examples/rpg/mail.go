@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -23,36 +22,63 @@ type Parcel struct {
 	Goods Goods
 }
 
-// OnPost sends a letter. It reads first and changes afterwards: the goods leave the bag and the letter exists, or neither.
+const maxLetters = 50 // in one inbox
+
+// OnPost sends a letter. It reads first and changes afterwards, so the goods leave the bag and the letter exists, or
+// neither happens.
 func (h *HeroAI) OnPost(ctx context.Context, p Parcel) (none, error) {
 	to, err := h.game.named(ctx, p.Name)
 	if err != nil {
 		return none{}, err
 	}
-	if n, err := ai.Count[Letter](ctx, h.game.repo, ai.Where("Recipient", "=", to.ID)); err != nil || n >= 50 {
-		return none{}, cmp.Or(err, errors.New("that inbox is full"))
+	waiting, err := ai.Count[Letter](ctx, h.game.repo, ai.Where("Recipient", "=", to.ID))
+	if err != nil {
+		return none{}, err
 	}
-	letter, notice := do.New[Letter](), Line{"mail", h.Name, "a letter for " + to.Object.Name}
-	letter.Recipient, letter.Account, letter.Parcel = to.ID, to.Object.Account, Parcel{h.Name, p.Text, p.Goods}
-	_, err = ai.Insert(h.game.repo, letter)
-	return none{}, cmp.Or(err, h.spend(p.Goods), h.game.realm.Hear.SendTo(do.Account(to.Object.Account), notice))
+	if waiting >= maxLetters {
+		return none{}, errors.New("that inbox is full")
+	}
+
+	// Nothing below waits, so it is one transaction.
+	if err := h.spend(p.Goods); err != nil {
+		return none{}, err
+	}
+	letter := do.New[Letter]()
+	letter.Recipient = to.ID
+	letter.Account = to.Object.Account
+	letter.Parcel = Parcel{Name: h.Name, Text: p.Text, Goods: p.Goods}
+	if _, err := ai.Insert(h.game.repo, letter); err != nil {
+		return none{}, err
+	}
+
+	notice := Line{Kind: "mail", Name: h.Name, Text: "a letter for " + to.Object.Name}
+	return none{}, h.game.realm.Hear.SendTo(do.Account(to.Object.Account), notice)
 }
 
+// OnInbox returns the hero's letters by their ids.
 func (h *HeroAI) OnInbox(ctx context.Context, _ none) (map[string]Parcel, error) {
 	rows, err := ai.Query[Letter](ctx, h.game.repo, "Recipient", h.ID(), 0)
+	if err != nil {
+		return nil, err
+	}
+
 	inbox := map[string]Parcel{}
 	for _, row := range rows {
 		inbox[row.ID.String()] = row.Object.Parcel
 	}
-	return inbox, err
+	return inbox, nil
 }
 
 // OnCollect takes the goods and deletes the letter. Of two calls at once, only one can remove the row.
 func (h *HeroAI) OnCollect(ctx context.Context, id do.ID) (none, error) {
 	row, err := ai.Load[Letter](ctx, h.game.repo, id)
-	if err != nil || row.Object.Recipient != h.ID() {
-		return none{}, cmp.Or(err, errors.New("that letter is not for you"))
+	if err != nil {
+		return none{}, err
 	}
+	if row.Object.Recipient != h.ID() {
+		return none{}, errors.New("that letter is not for you")
+	}
+
 	h.gain(row.Object.Parcel.Goods)
 	return none{}, ai.Remove(h.game.repo, row)
 }

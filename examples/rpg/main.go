@@ -1,5 +1,6 @@
 // Command rpg is a small online role-playing game, with one file for each recipe of docs/games/recipes.md.
-// Run it, and open http://127.0.0.1:7198. The server decides everything: clients send inputs and calls, and cannot move a hero.
+// Run it, and open http://127.0.0.1:7198. The server decides everything: clients send inputs and calls, and cannot
+// move a hero.
 package main
 
 import (
@@ -22,11 +23,17 @@ import (
 //go:embed page
 var files embed.FS
 
-func main() { server.Main((&game{slimes: 70}).program()) }
+func main() {
+	g := &game{slimes: 70}
+	server.Main(g.program())
+}
 
-// game is what all handlers share. The state of the world is in its objects, so it survives a restart of this program.
+// game is what all handlers share. The state of the world is in its objects, so it survives a restart of this
+// program.
 type game struct {
-	slimes   int // how many live on the land; start sets the rest
+	slimes int // how many live on the land
+
+	// Set by start.
 	repo     *ai.Repository
 	accounts *accounts.AuthUD
 	realm    *RealmUD
@@ -36,29 +43,53 @@ type game struct {
 func (g *game) program() server.Game {
 	page, _ := fs.Sub(files, "page") // the name is valid
 	return server.Game{
-		Name: "rpg", Classes: g.classes, Start: g.start, Restore: restore, Page: page,
-		AI: ai.Config{HangTimeout: 5 * time.Second}, Restartable: true,
+		Name:        "rpg",
+		Classes:     g.classes,
+		Start:       g.start,
+		Restore:     restore,
+		Page:        page,
+		AI:          ai.Config{HangTimeout: 5 * time.Second},
+		Restartable: true,
 	}
 }
 
+// classes registers the classes and behaviours, and reports all mistakes in them at once.
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
-		auth.Register(r), accounts.Register(r), groups.Register(r),
-		r.Class(Land{}), r.Class(Room{}), r.Class(Loot{}), r.Class(Letter{}), r.UberDOG(realmID(), Realm{}, false),
+		auth.Register(r),
+		accounts.Register(r),
+		groups.Register(r),
+		r.Class(Land{}),
+		r.Class(Room{}),
+		r.Class(Loot{}),
+		r.Class(Letter{}),
+		r.UberDOG(realmID(), Realm{}, false),
 		r.Behave(func() *RealmUD { return &RealmUD{game: g} }),
 		r.Behave(func() *HeroAI { return &HeroAI{game: g, past: ai.History[Spot]{Between: between}} }),
 		r.Behave(func() *SlimeAI { return &SlimeAI{past: ai.History[Spot]{Between: between}} }),
 	)
 }
 
-func (g *game) start(repo *ai.Repository) (err error) {
-	g.repo, g.realm, g.rand = repo, do.New[RealmUD](), rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
+// start serves the logins and the realm, and starts the game's loops and timers.
+func (g *game) start(repo *ai.Repository) error {
+	g.repo = repo
+	g.rand = rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
+
+	var err error
 	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true})
+	if err != nil {
+		return err
+	}
+	g.realm = do.New[RealmUD]()
+	if err := uberdog.Serve(repo, realmID(), g.realm); err != nil {
+		return err
+	}
+
 	ai.TickEach(repo, 100*time.Millisecond, g.think)
 	ai.TickEach(repo, 100*time.Millisecond, rest)
 	repo.Every(time.Second, g.spawnSlimes)
 	repo.Every(time.Second, g.matchDuels)
-	return errors.Join(err, uberdog.Serve(repo, realmID(), g.realm))
+	return nil
 }
 
 // restore creates the land, at the first start and after it was lost with a daemon.
@@ -66,6 +97,7 @@ func restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Land](repo, landID()) != nil {
 		return nil
 	}
+
 	land := do.New[Land]()
 	land.Ground = ground
 	return repo.CreateWait(ctx, land, ai.Place{ID: landID()})

@@ -45,19 +45,25 @@ type Body struct {
 	Inside bool      // in a Room, whose walls are closer
 }
 
-const reloadSteps = 10
+const (
+	reloadSteps = 10
+	landWall    = 39.0 // metres from the middle of the land
+	roomWall    = 11.0
+)
 
 // Step is one thirtieth of a second, at 6 m/s. page/play.js has the same function.
 func Step(b Body, in Stick) Body {
-	speed, wall := 0.2, 39.0
+	speed := 0.2
 	if in.X != 0 && in.Y != 0 {
 		speed = 0.14
 	}
+	wall := landWall
 	if b.Inside {
-		wall = 11
+		wall = roomWall
 	}
 	b.X = min(max(b.X+float64(in.X)*speed, -wall), wall)
 	b.Y = min(max(b.Y+float64(in.Y)*speed, -wall), wall)
+
 	if b.Reload > 0 {
 		b.Reload--
 	} else if in.Fire {
@@ -71,7 +77,8 @@ func (h *HeroAI) OnStick(in Stick) error {
 	h.Body = Step(h.Body, in)
 	h.Body.At = h.game.repo.Now()
 	h.past.Add(h.Body.At, h.spot())
-	if h.Body.Reload == reloadSteps {
+
+	if h.Body.Reload == reloadSteps { // this step has fired
 		return h.shoot(in.Aim, in.Seen)
 	}
 	return h.pickUp()
@@ -79,18 +86,24 @@ func (h *HeroAI) OnStick(in Stick) error {
 
 // teleport puts the hero somewhere else. The client's prediction corrects itself.
 func (h *HeroAI) teleport(to do.Location, x, y float64) error {
-	h.Body.X, h.Body.Y, h.Body.At, h.Body.Inside = x, y, h.game.repo.Now(), to.Parent != landID()
+	h.Body.X = x
+	h.Body.Y = y
+	h.Body.At = h.game.repo.Now()
+	h.Body.Inside = to.Parent != landID()
 	h.past.Add(h.Body.At, h.spot())
 	return h.Move(to)
 }
 
-func (h *HeroAI) spot() Spot { return Spot{h.Body.X, h.Body.Y, h.Body.At} }
+func (h *HeroAI) spot() Spot { return Spot{X: h.Body.X, Y: h.Body.Y, At: h.Body.At} }
 
 func distance(a, b Spot) float64 { return math.Hypot(a.X-b.X, a.Y-b.Y) }
 
-func between(a, b Spot, f float64) Spot { return Spot{a.X + (b.X-a.X)*f, a.Y + (b.Y-a.Y)*f, b.At} }
+// between returns the spot at a fraction f of the way from a to b.
+func between(a, b Spot, f float64) Spot {
+	return Spot{X: a.X + (b.X-a.X)*f, Y: a.Y + (b.Y-a.Y)*f, At: b.At}
+}
 
 // toward returns the spot at some distance in a direction.
 func (s Spot) toward(angle, d float64) Spot {
-	return Spot{s.X + math.Cos(angle)*d, s.Y + math.Sin(angle)*d, s.At}
+	return Spot{X: s.X + math.Cos(angle)*d, Y: s.Y + math.Sin(angle)*d, At: s.At}
 }

@@ -9,15 +9,21 @@ import (
 	"github.com/otpd/otpd/do"
 )
 
-// Room is an instance: a dungeon or an arena. Only those whom the game moves there see it, and it goes when they have left.
+// Room is an instance: a dungeon or an arena. Only those whom the game moves there see it, and it is deleted when
+// they have left.
 type Room struct {
 	do.Object `do:"private,autodelete=5s"`
 }
 
+const maxParty = 4
+
+// newRoom creates a room, and returns the location inside it.
 func (g *game) newRoom() (do.Location, error) {
 	room := do.New[Room]()
-	err := g.repo.Create(room, do.Location{Parent: landID(), Zone: 1})
-	return do.Location{Parent: room.ID(), Zone: 1}, err
+	if err := g.repo.Create(room, do.Location{Parent: landID(), Zone: 1}); err != nil {
+		return do.Location{}, err
+	}
+	return do.Location{Parent: room.ID(), Zone: 1}, nil
 }
 
 // party returns the hero and the other members.
@@ -37,12 +43,14 @@ func (h *HeroAI) OnInvite(ctx context.Context, id do.ID) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
+
 	guest.leaveParty()
-	if len(h.Party) >= 3 {
+	if 1+len(h.Party) >= maxParty {
 		return none{}, errors.New("the party is full")
 	}
 	for _, member := range h.party() {
-		member.Party, guest.Party = append(member.Party, id), append(guest.Party, member.ID())
+		member.Party = append(member.Party, id)
+		guest.Party = append(guest.Party, member.ID())
 	}
 	return none{}, nil
 }
@@ -69,11 +77,18 @@ func (h *HeroAI) OnDescend(none) (none, error) {
 			return none{}, h.teleport(other.Location(), 0, 10)
 		}
 	}
+
 	dungeon, err := h.game.newRoom()
-	for i, size := range []int32{1, 2, 2, 4, 2, 2, 1} {
-		err = errors.Join(err, h.game.spawn(dungeon, Spot{X: float64(3*i - 9), Y: float64(-2 * size)}, size))
+	if err != nil {
+		return none{}, err
 	}
-	return none{}, errors.Join(err, h.teleport(dungeon, 0, 10))
+	for i, size := range []int32{1, 2, 2, bossSize, 2, 2, 1} {
+		pos := Spot{X: float64(3*i - 9), Y: float64(-2 * size)}
+		if err := h.game.spawn(dungeon, pos, size); err != nil {
+			return none{}, err
+		}
+	}
+	return none{}, h.teleport(dungeon, 0, 10)
 }
 
 func (h *HeroAI) OnGoHome(none) (none, error) { return none{}, h.goHome() }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"math"
 	"time"
 
@@ -21,35 +20,49 @@ type Slime struct {
 type SlimeAI struct {
 	Slime
 	past    ai.History[Spot]
-	heading float64
-	bit     time.Time
+	heading float64   // in radians
+	bit     time.Time // when it last bit a hero
 }
 
-// village is the radius around the middle of the land in which heroes are safe.
-const village = 7
+const (
+	village  = 7 // the radius around the middle of the land in which heroes are safe
+	bossSize = 4 // of the slime at the end of a dungeon
+)
+
+func (s *SlimeAI) radius() float64 { return 0.4 + 0.25*float64(s.Size) }
 
 func (g *game) spawn(at do.Location, pos Spot, size int32) error {
 	s := do.New[SlimeAI]()
-	s.Pos, s.Size, s.HP, s.heading = Spot{pos.X, pos.Y, g.repo.Now()}, size, 20*size*size, g.angle()
+	s.Pos = Spot{X: pos.X, Y: pos.Y, At: g.repo.Now()}
+	s.Size = size
+	s.HP = 20 * size * size
+	s.heading = g.angle()
 	return g.repo.Create(s, at)
 }
 
+// angle returns a random direction.
 func (g *game) angle() float64 { return g.rand.Float64() * 2 * math.Pi }
 
-// spawnSlimes replaces the slimes that were killed, a few at a time.
-func (g *game) spawnSlimes(context.Context) (err error) {
+// spawnSlimes replaces the slimes that were killed, a tenth of them at a time.
+func (g *game) spawnSlimes(context.Context) error {
 	if ai.Find[Land](g.repo, landID()) == nil {
 		return nil
 	}
-	for range (g.slimes - len(ai.In[SlimeAI](g.repo, landID())) + 9) / 10 {
+
+	missing := g.slimes - len(ai.In[SlimeAI](g.repo, landID()))
+	for range (missing + 9) / 10 {
 		far := 10 + 28*g.rand.Float64()
 		pos := Spot{}.toward(g.angle(), far)
-		err = errors.Join(err, g.spawn(onLand(pos), pos, int32(far/11.5+0.2)))
+		size := int32(far/11.5 + 0.2) // from 1 to 3
+		if err := g.spawn(onLand(pos), pos, size); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
-// rest is a game loop, as think is. It is no transaction: a player who logs out meanwhile undoes nothing for the others.
+// rest heals a hero in the village. It runs in a tick, which is no transaction: a player who logs out meanwhile
+// undoes nothing for the others.
 func rest(_ context.Context, h *HeroAI, _ time.Duration) error {
 	if h.safe() {
 		h.HP = min(h.HP+1, maxHP)
@@ -57,30 +70,53 @@ func rest(_ context.Context, h *HeroAI, _ time.Duration) error {
 	return nil
 }
 
+// safe reports whether the hero is in the village.
 func (h *HeroAI) safe() bool { return !h.Body.Inside && distance(h.spot(), Spot{}) < village }
 
 // think lets a slime wander, or chase and bite the nearest hero.
-func (g *game) think(_ context.Context, s *SlimeAI, dt time.Duration) (err error) {
-	now, speed, seconds := g.repo.Now(), 1.0, min(dt.Seconds(), 0.3)
+func (g *game) think(_ context.Context, s *SlimeAI, dt time.Duration) error {
+	seconds := min(dt.Seconds(), 0.3) // a late tick must not make it jump
 	s.heading += g.rand.NormFloat64() * 0.2
-	if near := ai.Near[HeroAI](g.repo, &s.Object, 7); len(near) > 0 && !near[0].safe() {
-		h := near[0]
-		s.heading, speed = math.Atan2(h.Body.Y-s.Pos.Y, h.Body.X-s.Pos.X), 3.2
-		if distance(s.Pos, h.spot()) < 0.7+0.25*float64(s.Size) {
-			if speed = 0; now.Sub(s.bit) >= time.Second {
-				s.bit, err = now, h.hurt(5*s.Size)
-			}
+
+	near := ai.Near[HeroAI](g.repo, &s.Object, 7) // the nearest comes first
+	if len(near) == 0 || near[0].safe() {
+		return g.crawl(s, 1*seconds)
+	}
+
+	prey := near[0]
+	s.heading = math.Atan2(prey.Body.Y-s.Pos.Y, prey.Body.X-s.Pos.X)
+	if distance(s.Pos, prey.spot()) >= s.radius()+0.3 {
+		return g.crawl(s, 3.2*seconds)
+	}
+
+	if now := g.repo.Now(); now.Sub(s.bit) >= time.Second {
+		s.bit = now
+		if err := prey.hurt(5 * s.Size); err != nil {
+			return err
 		}
 	}
-	next := s.Pos.toward(s.heading, speed*seconds)
-	inner, wall := float64(village), 39.0
+	return g.crawl(s, 0)
+}
+
+// crawl moves a slime some metres ahead. At a wall, or at the edge of the village, it turns instead.
+func (g *game) crawl(s *SlimeAI, metres float64) error {
+	next := s.Pos.toward(s.heading, metres)
+	if s.mayEnter(next) {
+		s.Pos = next
+	} else {
+		s.heading = g.angle()
+	}
+
+	s.Pos.At = g.repo.Now()
+	s.past.Add(s.Pos.At, s.Pos)
+	return g.repo.Walk(&s.Object) // into the cell of its new position
+}
+
+// mayEnter reports whether a spot is within the walls, and outside of the village.
+func (s *SlimeAI) mayEnter(spot Spot) bool {
+	fromMiddle := max(math.Abs(spot.X), math.Abs(spot.Y))
 	if s.Location().Parent != landID() {
-		inner, wall = 0, 11
+		return fromMiddle <= roomWall
 	}
-	if distance(next, Spot{}) < inner || max(math.Abs(next.X), math.Abs(next.Y)) > wall {
-		next, s.heading = s.Pos, g.angle()
-	}
-	s.Pos, s.Pos.At = next, now
-	s.past.Add(now, s.Pos)
-	return errors.Join(err, g.repo.Walk(&s.Object))
+	return fromMiddle <= landWall && distance(spot, Spot{}) >= village
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"math"
 	"math/rand/v2"
 
@@ -19,12 +18,20 @@ type LandAI struct {
 	*game
 }
 
+const cellSize = 20 // metres, and tiles
+
 var (
-	surface, cave = do.WellKnown(1), do.WellKnown(2)
+	surface = do.WellKnown(1)
+	cave    = do.WellKnown(2)
+
 	// The edge is 600 km away: more than a day's walk.
-	cells = do.Grid{Cols: 60_001, Rows: 60_001, Cell: 20, Radius: 1, Hysteresis: 1}
+	cells = do.Grid{Cols: 60_001, Rows: 60_001, Cell: cellSize, Radius: 1, Hysteresis: 1}
+
 	// What a cell is generated with. Repetition makes a kind more likely.
-	wild = map[do.ID][]string{surface: {"tree", "tree", "tree", "tree", "tree", "rock", "crop"}, cave: {"rock", "rock", "rock", "rock", "crystal"}}
+	wild = map[do.ID][]string{
+		surface: {"tree", "tree", "tree", "tree", "tree", "rock", "crop"},
+		cave:    {"rock", "rock", "rock", "rock", "crystal"},
+	}
 )
 
 // Spot is a place on a map, in metres. Things stand at whole numbers.
@@ -32,8 +39,10 @@ type Spot struct {
 	X, Y float64 `do:"as=int32,scale=100"`
 }
 
+// tile returns the nearest spot at which a thing can stand.
 func (s Spot) tile() Spot { return Spot{math.Floor(s.X + 0.5), math.Floor(s.Y + 0.5)} }
 
+// to returns the distance to another spot.
 func (s Spot) to(o Spot) float64 { return math.Hypot(s.X-o.X, s.Y-o.Y) }
 
 // wet says where the lakes are. page/rules.js has the same function, so they are neither stored nor sent.
@@ -47,19 +56,34 @@ func cellAt(land do.ID, s Spot) do.Location {
 	return do.Location{Parent: land, Zone: zone}
 }
 
-// OnZoneGenerate runs once in the life of a cell.
-func (l *LandAI) OnZoneGenerate(zone do.Zone) (err error) {
+// OnZoneGenerate runs once in the life of a cell, and fills it with trees, rocks and crops.
+func (l *LandAI) OnZoneGenerate(zone do.Zone) error {
 	x, y := cells.Centre(zone)
-	ladder, random := Spot{x - 4, y - 3}, rand.New(rand.NewPCG(uint64(zone), l.land.Number()))
-	if int(x+y)%60 == 0 && !ladder.wet() { // at the same spots of both maps
-		err = l.create("ladder", ladder)
-	}
-	for _, n := range random.Perm(20 * 20)[:15+15*l.land.Number()] {
-		if s := (Spot{x + float64(n%20-10), y + float64(n/20-10)}); !s.wet() && s.to(ladder) > 2 && s.to(Spot{}) > 2 {
-			err = errors.Join(err, l.create(wild[l.land][random.IntN(len(wild[l.land]))], s))
+
+	// Every third cell has a ladder, at the same spot of both maps.
+	ladder := Spot{x - 4, y - 3}
+	if int(x+y)%(3*cellSize) == 0 && !ladder.wet() {
+		if err := l.create("ladder", ladder); err != nil {
+			return err
 		}
 	}
-	return err
+
+	count := 30
+	if l.land == cave {
+		count = 45
+	}
+	kinds := wild[l.land]
+	random := rand.New(rand.NewPCG(uint64(zone), l.land.Number()))
+	for _, tile := range random.Perm(cellSize * cellSize)[:count] {
+		spot := Spot{x + float64(tile%cellSize-cellSize/2), y + float64(tile/cellSize-cellSize/2)}
+		if spot.wet() || spot.to(ladder) <= 2 || spot.to(Spot{}) <= 2 { // players arrive at ladders, and at 0, 0
+			continue
+		}
+		if err := l.create(kinds[random.IntN(len(kinds))], spot); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // OnZoneWake runs each time that somebody comes near. The wolf has no row, so it goes when its cell sleeps.

@@ -1,5 +1,5 @@
-// Command sandbox is a survival game on an endless map, where everything stays as the players leave it. Run it, and open
-// http://127.0.0.1:7198. It has no code that loads or saves the map: docs/games/storage.md explains why.
+// Command sandbox is a survival game on an endless map, where everything stays as the players leave it. Run it, and
+// open http://127.0.0.1:7198. It has no code that loads or saves the map: docs/games/storage.md explains why.
 package main
 
 import (
@@ -21,7 +21,8 @@ var files embed.FS
 
 func main() { server.Main(program(&game{land: surface}, &game{land: cave})) }
 
-// game is what the handlers of one map share. Each map is a role with a loop of its own, and runs the players who are on it.
+// game is what the handlers of one map share. Each map is a role with a loop of its own, and runs the players who
+// are on it.
 type game struct {
 	land do.ID
 	repo *ai.Repository
@@ -38,21 +39,30 @@ func (g *game) role(name string) server.Game {
 	return server.Game{Name: name, Classes: g.classes, Start: g.start, Restore: g.restore, Restartable: true}
 }
 
+// classes registers the classes and behaviours, and reports all mistakes in them at once.
 func (g *game) classes(r *do.Registry) error {
 	return errors.Join(
-		auth.Register(r), accounts.Register(r), r.Class(Thing{}), r.Class(Boat{}), r.Class(Wolf{}),
+		auth.Register(r),
+		accounts.Register(r),
+		r.Class(Thing{}),
+		r.Class(Boat{}),
+		r.Class(Wolf{}),
 		r.Behave(func() *LandAI { return &LandAI{game: g} }),
 		r.Behave(func() *PlayerAI { return &PlayerAI{game: g} }),
 	)
 }
 
-func (g *game) start(repo *ai.Repository) (err error) {
+// start starts the wolves of one map. The surface also serves the logins of both.
+func (g *game) start(repo *ai.Repository) error {
 	g.repo = repo
-	ai.TickEach(repo, 100*time.Millisecond, g.hunt)
 	if g.land == surface {
-		_, err = accounts.Serve(repo, accounts.Config{Guests: true, Objects: g.login})
+		if _, err := accounts.Serve(repo, accounts.Config{Guests: true, Objects: g.login}); err != nil {
+			return err
+		}
 	}
-	return err
+
+	ai.TickEach(repo, 100*time.Millisecond, g.hunt)
+	return nil
 }
 
 // restore creates the map. What is on it comes back by itself.
@@ -60,17 +70,27 @@ func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
 	if ai.Find[Land](repo, g.land) != nil {
 		return nil
 	}
-	return repo.CreateWait(ctx, &LandAI{Land{Cells: cells}, g}, ai.Place{ID: g.land})
+
+	land := &LandAI{Land: Land{Cells: cells}, game: g}
+	return repo.CreateWait(ctx, land, ai.Place{ID: g.land})
 }
 
-// login names the player of an account. It goes on where it was, so the place counts only the first time.
+// login finds or creates the player of an account. A player continues where it was, so At counts only the first time.
 func (g *game) login(ctx context.Context, who auth.Identity) ([]ai.Place, error) {
 	place := ai.Place{At: cellAt(surface, Spot{}), NoAI: true}
+
 	rows, err := ai.Query[Player](ctx, g.repo, "Account", who.Account, 1)
+	if err != nil {
+		return nil, err
+	}
 	if len(rows) > 0 {
 		place.ID = rows[0].ID
-	} else if err == nil {
-		place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account}, place)
+		return []ai.Place{place}, nil
 	}
-	return []ai.Place{place}, err
+
+	place.ID, err = g.repo.CreateStored(ctx, &Player{Account: who.Account}, place)
+	if err != nil {
+		return nil, err
+	}
+	return []ai.Place{place}, nil
 }

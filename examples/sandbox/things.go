@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -30,25 +29,39 @@ type Goods = map[string]int32 // wood, stone, seeds and gems
 
 // madeOf is what a thing costs, and what it yields.
 var madeOf = map[string]Goods{
-	"tree": {"wood": 4}, "rock": {"stone": 2}, "crystal": {"gems": 1},
-	"wall": {"wood": 1}, "chest": {"wood": 4}, "crop": {"seeds": 1}, "boat": {"wood": 10}, "lamp": {"stone": 2, "gems": 1},
+	"tree":    {"wood": 4},
+	"rock":    {"stone": 2},
+	"crystal": {"gems": 1},
+	"wall":    {"wood": 1},
+	"chest":   {"wood": 4},
+	"crop":    {"seeds": 1},
+	"boat":    {"wood": 10},
+	"lamp":    {"stone": 2, "gems": 1},
 }
 
-const reach, ripeAfter, deck = 3.5, time.Minute, 1
+const (
+	reach     = 3.5 // of a player's arm, in metres
+	ripeAfter = time.Minute
+	deck      = 1 // the zone of a boat that holds its cargo
+)
 
 var errFar = errors.New("that is out of reach")
 
+// create puts a new thing on the map. Its class is persistent, so this also stores it.
 func (g *game) create(kind string, at Spot) error {
 	if kind == "boat" {
-		return g.repo.Create(&Boat{Thing{Kind: kind, Pos: at}, []do.Zone{deck}}, cellAt(g.land, at))
+		boat := &Boat{Thing: Thing{Kind: kind, Pos: at}, Deck: []do.Zone{deck}}
+		return g.repo.Create(boat, cellAt(g.land, at))
 	}
 	return g.repo.Create(&Thing{Kind: kind, Pos: at, Since: g.repo.Now()}, cellAt(g.land, at))
 }
 
-// add fails if too little is left. The handler that returns the error is undone as a whole.
+// add puts goods into a bag, or takes them out if times is -1. It fails if the bag has too little, and the handler
+// that returns this error is undone as a whole.
 func add(to, goods Goods, times int32) error {
 	for item, n := range goods {
-		if to[item] += n * times; to[item] < 0 {
+		to[item] += n * times
+		if to[item] < 0 {
 			return errors.New("you need more " + item)
 		}
 	}
@@ -69,31 +82,44 @@ func (p *PlayerAI) room(kind string, at Spot) error {
 	if at.to(p.spot()) > reach-1 {
 		return errFar
 	}
-	if at.wet() != (kind == "boat") || p.nearest(func(t *Thing) bool { return t.Pos.tile() == at }) != nil {
+
+	floats := kind == "boat"
+	taken := p.nearest(func(t *Thing) bool { return t.Pos.tile() == at }) != nil
+	if taken || at.wet() != floats {
 		return errors.New("there is no room for a " + kind)
 	}
 	return nil
 }
 
+// OnBuild pays for a thing from the bag, and creates it.
 func (p *PlayerAI) OnBuild(plan Plan) (none, error) {
-	if err := cmp.Or(p.room(plan.Kind, plan.At.tile()), add(p.Bag, madeOf[plan.Kind], -1)); err != nil {
+	at := plan.At.tile()
+	if err := p.room(plan.Kind, at); err != nil {
 		return none{}, err
 	}
-	return none{}, p.create(plan.Kind, plan.At.tile())
+	if err := add(p.Bag, madeOf[plan.Kind], -1); err != nil {
+		return none{}, err
+	}
+	return none{}, p.create(plan.Kind, at)
 }
 
-// OnHit takes a thing apart at the third blow.
+// OnHit strikes a thing or a wolf. A crop is harvested at once, and any other thing falls apart at the third blow.
 func (p *PlayerAI) OnHit(id do.ID) (_ none, err error) {
 	thing := p.nearest(func(t *Thing) bool { return t.ID() == id && t.Kind != "ladder" })
 	if thing == nil {
 		return none{}, p.strike(id)
 	}
-	if thing.Hits++; thing.Hits < 3 && thing.Kind != "crop" {
+
+	thing.Hits++
+	if thing.Hits < 3 && thing.Kind != "crop" {
 		return none{}, nil
 	}
 	if thing.Kind == "crop" && p.repo.Now().Sub(thing.Since) >= ripeAfter {
-		p.Bag["seeds"], p.HP = p.Bag["seeds"]+2, maxHP
+		p.Bag["seeds"] += 2
+		p.HP = maxHP
 	}
+
+	// The player gets what the thing and its cargo are made of, and what they contain.
 	for _, part := range append(ai.In[Thing](p.repo, id), thing) {
 		err = errors.Join(err, add(p.Bag, madeOf[part.Kind], 1), add(p.Bag, part.Stock, 1))
 	}
@@ -101,30 +127,65 @@ func (p *PlayerAI) OnHit(id do.ID) (_ none, err error) {
 }
 
 // OnUse climbs a ladder, loads or unloads a boat, or fills or empties a chest.
-func (p *PlayerAI) OnUse(id do.ID) (_ none, err error) {
-	switch thing := p.nearest(func(t *Thing) bool { return t.ID() == id }); {
-	case thing == nil:
-		err = errFar
-	case thing.Kind == "ladder":
-		err = p.Move(cellAt(map[do.ID]do.ID{surface: cave, cave: surface}[p.land], p.spot()))
-	case thing.Kind == "boat":
-		err = p.load(thing)
-	case thing.Kind == "chest" && len(thing.Stock) == 0:
-		thing.Stock, p.Bag = p.Bag, Goods{}
-	case thing.Kind == "chest":
-		err, thing.Stock = add(p.Bag, thing.Stock, 1), Goods{}
+func (p *PlayerAI) OnUse(id do.ID) (none, error) {
+	thing := p.nearest(func(t *Thing) bool { return t.ID() == id })
+	if thing == nil {
+		return none{}, errFar
 	}
-	return none{}, err
+
+	switch thing.Kind {
+	case "ladder":
+		return none{}, p.climb()
+	case "boat":
+		return none{}, p.load(thing)
+	case "chest":
+		return none{}, p.open(thing)
+	}
+	return none{}, nil
+}
+
+// climb moves the player to the same spot of the other map, whose role then runs it.
+func (p *PlayerAI) climb() error {
+	other := cave
+	if p.land == cave {
+		other = surface
+	}
+	return p.Move(cellAt(other, p.spot()))
+}
+
+// open puts the player's goods into an empty chest, or takes all that a chest holds.
+func (p *PlayerAI) open(chest *Thing) error {
+	if len(chest.Stock) == 0 {
+		chest.Stock = p.Bag
+		p.Bag = Goods{}
+		return nil
+	}
+
+	if err := add(p.Bag, chest.Stock, 1); err != nil {
+		return err
+	}
+	chest.Stock = Goods{}
+	return nil
 }
 
 // load puts the cargo of a boat ashore, where the player stands. An empty boat takes the nearest chest.
 func (p *PlayerAI) load(boat *Thing) error {
 	if cargo := ai.In[Thing](p.repo, boat.ID()); len(cargo) > 0 {
-		cargo[0].Pos = p.spot().tile()
-		return cmp.Or(p.room("chest", cargo[0].Pos), cargo[0].Move(cellAt(p.land, cargo[0].Pos)))
+		return p.putAshore(cargo[0])
 	}
-	if chest := p.nearest(func(t *Thing) bool { return t.Kind == "chest" }); chest != nil {
-		return chest.Move(do.Location{Parent: boat.ID(), Zone: deck})
+
+	chest := p.nearest(func(t *Thing) bool { return t.Kind == "chest" })
+	if chest == nil {
+		return errors.New("there is no chest nearby")
 	}
-	return errors.New("there is no chest nearby")
+	return chest.Move(do.Location{Parent: boat.ID(), Zone: deck})
+}
+
+func (p *PlayerAI) putAshore(chest *Thing) error {
+	at := p.spot().tile()
+	if err := p.room("chest", at); err != nil {
+		return err
+	}
+	chest.Pos = at
+	return chest.Move(cellAt(p.land, at))
 }
