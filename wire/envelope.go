@@ -124,9 +124,16 @@ func (c *coder) stamp(v *Stamp) {
 
 // trace visits an optional member of a message.
 func (c *coder) trace(v **Trace) {
-	if c.mode == encoding && *v == nil || c.mode == decoding && (c.members == 0 || c.atStamp()) || !c.next("trace") {
+	if c.mode == encoding && *v == nil {
 		return
 	}
+	if c.mode == decoding && (c.members == 0 || c.atStamp()) {
+		return
+	}
+	if !c.next("trace") {
+		return
+	}
+
 	if c.mode == encoding {
 		c.buf = fields.AppendBinHeader(c.buf, len((*v).ID)+len((*v).Span))
 		c.buf = append(append(c.buf, (*v).ID[:]...), (*v).Span[:]...)

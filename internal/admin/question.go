@@ -104,8 +104,12 @@ func (q Question[Q, A]) AskHost(r *Request, object do.ID, asked Q) (a A, err err
 		// If no daemon has it, this one says so.
 		i := max(0, slices.IndexFunc(daemons, func(d Daemon) bool { return slices.Contains(d.Hosts, object.Partition()) }))
 		a, err = q.Ask(r, daemons[i].ID, asked)
-		if err == nil || r.server.Cluster == nil || errorOf(err).Status != http.StatusServiceUnavailable || time.Now().After(end) ||
-			!sleep.For(r.Context(), pause) {
+		moving := err != nil && r.server.Cluster != nil && errorOf(err).Status == http.StatusServiceUnavailable
+		if !moving || time.Now().After(end) {
+			return a, err
+		}
+
+		if !sleep.For(r.Context(), pause) {
 			return a, err
 		}
 	}
