@@ -157,5 +157,5 @@ func (o *options) conditions() string {
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
 		cpu = string(m[1])
 	}
-	return fmt.Sprintf("Medians of runs of %.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
+	return fmt.Sprintf("Runs of %.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
 }
