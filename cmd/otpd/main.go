@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/internal/daemon/collector"
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/daemon/printable"
+	"github.com/otpd/otpd/internal/version"
 )
 
 // cli is the command line. Each command's Run is in the file with its name.
@@ -114,18 +115,10 @@ func habits(args []string) []string {
 
 type versionCmd struct{}
 
-// Run prints the module's version, the commit and the Go version.
+// Run prints the number of the release, the commit and the Go version.
 func (versionCmd) Run() error {
-	version, commit := "(devel)", ""
-	if info, ok := debug.ReadBuildInfo(); ok {
-		version = info.Main.Version
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				commit = " " + s.Value
-			}
-		}
-	}
-	fmt.Printf("otpd %s%s %s\n", version, commit, runtime.Version())
+	build, _ := debug.ReadBuildInfo()
+	fmt.Println("otpd", version.Describe(build), runtime.Version())
 	return nil
 }
 

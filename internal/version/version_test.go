@@ -1,0 +1,41 @@
+package version
+
+import (
+	"os"
+	"regexp"
+	"runtime/debug"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestChangelogAndPackagesHaveTheSameNumber(t *testing.T) {
+	const inJSON = `(?m)^  "version": "(.*)"`
+	for file, pattern := range map[string]string{
+		"CHANGELOG.md":                         `(?m)^## (\S+)`,
+		"clients/csharp/Otpd.csproj":           `<Version>(.*)</Version>`,
+		"clients/csharp/package/package.json":  inJSON,
+		"clients/typescript/package.json":      inJSON,
+		"clients/typescript/package-lock.json": inJSON,
+	} {
+		text, err := os.ReadFile("../../" + file)
+		require.NoError(t, err)
+
+		first := regexp.MustCompile(pattern).FindSubmatch(text)
+		require.NotNil(t, first, "%s has no version", file)
+		assert.Equal(t, Number, string(first[1]), file)
+	}
+}
+
+func TestDescribeNamesTheReleaseAndTheBuild(t *testing.T) {
+	const tag = "v" + Number
+	const pseudo = "v0.4.1-0.20270101000000-0123456789ab"
+	commit := []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: "0123abc"}}
+
+	assert.Equal(t, tag, Describe(nil))
+	assert.Equal(t, tag, Describe(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}))
+	assert.Equal(t, tag, Describe(&debug.BuildInfo{Main: debug.Module{Version: tag}}))
+	assert.Equal(t, tag+" "+pseudo, Describe(&debug.BuildInfo{Main: debug.Module{Version: pseudo}}))
+	assert.Equal(t, tag+" 0123abc", Describe(&debug.BuildInfo{Main: debug.Module{Version: pseudo}, Settings: commit}))
+}
