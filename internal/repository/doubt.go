@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -25,6 +26,7 @@ type doubt struct {
 	Transactions []OpenTransaction // of this repository, without an outcome, that set some of the fields
 	writes       bool              // own writes with a number above after have no answer: see unanswered.go
 	after        uint64
+	requests     Waitlist // wait until LinkLost is over: see awaitReport
 	queue        []Runnable
 	starts       int // handlers in queue that have not begun, without OnGenerate, OnDisable and OnDelete
 }
@@ -121,8 +123,40 @@ func (d *doubt) Told() {
 	if d != nil && d.LinkLost {
 		d.LinkLost, d.Asked, d.Brought = false, 0, false
 		d.o.s.LinksLost--
+		d.requests.Wake(d.o.s)
 		d.Settle()
 	}
+}
+
+// reloader is the port of an AI.
+type reloader interface {
+	// ReloadNow asks for the values of an object whose link was lost, unless that question is on its way already.
+	ReloadNow(o *Object)
+}
+
+// awaitReport lets a request to an object wait until the object's State has reported it after a lost link. A restarted
+// State reports a page at a time, and would meanwhile answer that there is no such object, although this process still
+// runs it, and although it may be about to come back from the world file.
+func (s *State) awaitReport(ctx context.Context, what string, to do.Channel, deadline int64) error {
+	for s.LinksLost > 0 && to.Kind == do.KindObject && s.port.Delivery(to) == Sent {
+		o := s.Objects[to.ID]
+		if o == nil || o.Doubt == nil || !o.Doubt.LinkLost {
+			return nil
+		}
+		s.port.(reloader).ReloadNow(o)
+
+		// As an open request, the wait ends if the link is lost again.
+		d, w := o.Doubt, &Waiter{what: what, To: to, ctx: ctx, delivery: NotSent}
+		d.requests = append(d.requests, w)
+		request := s.Requests.Add(w)
+		_, err := s.Scheduler.await(w, deadline)
+		s.Requests.Remove(request)
+		if err != nil {
+			d.requests = slices.DeleteFunc(d.requests, func(x *Waiter) bool { return x == w })
+			return err
+		}
+	}
+	return nil
 }
 
 // Settle ends the doubt if no reason is left, and runs the handlers that waited. d may be nil.
@@ -151,6 +185,7 @@ func (d *doubt) end() {
 	if d.LinkLost {
 		o.s.LinksLost--
 	}
+	d.requests.Wake(o.s)
 	for _, r := range d.queue {
 		switch a := r.start; {
 		case a == nil || a.ofLife():

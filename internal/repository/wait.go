@@ -192,6 +192,9 @@ func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, dea
 	if err := a.savePoint(true, to); err != nil {
 		return nil, err
 	}
+	if err := s.awaitReport(ctx, what, to, deadline); err != nil {
+		return nil, err
+	}
 	w := &Waiter{what: what, To: to, ctx: ctx, delivery: s.port.Delivery(to)}
 	context := s.Requests.Add(w)
 	defer s.Requests.Remove(context)

@@ -177,6 +177,14 @@ func (l *reloads) askMissing(r *reload) {
 	r.others = nil
 }
 
+// ReloadNow implements the port.
+func (a *AI) ReloadNow(o *repository.Object) {
+	if d := o.Doubt; d.Asked == 0 {
+		d.Asked = a.reloads.getAll(o)
+		d.Brought = false
+	}
+}
+
 // received applies the answer to getAll.
 func (l *reloads) received(r *reload, b *wire.GetAllResp) {
 	l.a.Requests.Remove(r.context)
