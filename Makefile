@@ -3,7 +3,7 @@
 
 export GOFLAGS ?= -buildvcs=false
 
-.PHONY: build test test-integration test-all install release lint fuzz sim bench bench-check performance crash chaos networks mutants mutation
+.PHONY: build test test-integration test-all install release site lint fuzz sim bench bench-check performance crash chaos networks mutants mutation
 
 # A program carries its commit where git can tell it: otpd version and otpd bench show it.
 STAMP := $(shell git rev-parse HEAD >/dev/null 2>&1 && echo auto || echo false)
@@ -29,6 +29,10 @@ install:
 # release builds static programs for Linux, macOS and Windows, the npm package and their checksums, into bin/release.
 release:
 	@bash scripts/release.sh
+
+# site builds the manual into a website with search, in bin/site.
+site:
+	@bash scripts/site.sh
 
 lint:
 	@bash scripts/test.sh format vet tidy shellcheck python pages typescript golangci staticcheck bench
