@@ -88,14 +88,18 @@ func (r *Repository) IsActive(ctx context.Context, id do.ID) (bool, error) {
 	return b.Active, err
 }
 
-// DeleteChildren deletes everything below an object, but not the object.
+// DeleteChildren deletes everything below an object, but not the object. It waits, as [Repository.DeleteZones] does.
 func (r *Repository) DeleteChildren(ctx context.Context, id do.ID) error {
+	r.core.DeleteUsedChildren(id)
 	_, err := answer[wire.Done](ctx, r, id, func(c uint32) wire.Body { return &wire.DeleteChildren{Context: c, Parent: id} })
 	return err
 }
 
-// DeleteZones deletes the objects in some zones of a parent, with everything below them.
+// DeleteZones deletes the objects in some zones of a parent, with everything below them. It waits, so it ends the
+// handler's transaction. If that changes something, the persistent objects that the handler has used in these zones are
+// deleted as a part of it. Everything else follows, also what has arrived since the handler looked.
 func (r *Repository) DeleteZones(ctx context.Context, parent do.ID, zones ...do.Zone) error {
+	r.core.DeleteUsedIn(parent, zones)
 	_, err := answer[wire.Done](ctx, r, parent, func(c uint32) wire.Body {
 		return &wire.DeleteZones{Context: c, Parent: parent, Zones: zones}
 	})

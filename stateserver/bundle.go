@@ -38,7 +38,7 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if m.Body = b; refusal != nil {
 		return s.failWith(r, refusal, out)
 	}
-	d, refusal := bs.check(b)
+	d, refusal := bs.check(b, m.From)
 	if d.unknown != wire.AnyClass {
 		return s.unknownClass(m, d.unknown, r, out)
 	}
@@ -188,6 +188,7 @@ func passing(ops []wire.Op) []bool {
 // draft is a bundle that is being checked. Each step is checked as if those before it were done.
 type draft struct {
 	state  *State
+	writer do.Channel
 	ops    []wire.Op
 	before []int32   // see stepsBefore
 	moves  []planned // to another parent, or out of the world
@@ -201,6 +202,7 @@ type draft struct {
 	uniqueFields fields.Map // all that the bundle sets of unique
 	review       bool       // sets a field with review
 	elsewhere    bool       // some steps concern objects of other States
+	unseen       []do.ID    // children in other States, of objects that it deletes, that it does not name
 	unknown      uint32     // with a refusal: the class that the schema does not have; AnyClass: none
 }
 
@@ -211,9 +213,10 @@ type departure struct {
 }
 
 // check looks at every step. refusal is that of the first one that cannot be done.
-func (bs *bundles) check(b *wire.Bundle) (d draft, refusal *wire.Failed) {
+func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *wire.Failed) {
 	s := bs.state
 	d.state, d.unknown = s, wire.AnyClass
+	d.writer = writer
 	if b.Durable {
 		if code, text := d.mayCommitAll(b); code != wire.CodeOK {
 			return d, &wire.Failed{Code: code, Text: text}
@@ -227,6 +230,9 @@ func (bs *bundles) check(b *wire.Bundle) (d draft, refusal *wire.Failed) {
 		}
 	}
 	if refusal = cmp.Or(s.moves.accepted(d.moves), s.checkRows(b)); refusal != nil {
+		return d, refusal
+	}
+	if refusal = d.checkExpected(b); refusal != nil {
 		return d, refusal
 	}
 	if d.unique == nil {
@@ -561,16 +567,22 @@ func bundleObjects(b *wire.Bundle) []do.ID {
 			ids = append(ids, op.DO)
 		}
 	}
-	if len(b.Rows) == 0 {
+	if len(b.Rows)+len(b.Expect) == 0 {
 		return ids
 	}
-	named := make(map[do.ID]bool, len(ids)+len(b.Rows))
+	named := make(map[do.ID]bool, len(ids)+len(b.Rows)+len(b.Expect))
 	for _, id := range ids {
 		named[id] = true
 	}
 	for i := range b.Rows {
 		if id := b.Rows[i].DO; !named[id] {
 			ids, named[id] = append(ids, id), true
+		}
+	}
+	for i := range b.Expect {
+		if id := b.Expect[i].DO; !named[id] {
+			ids = append(ids, id)
+			named[id] = true
 		}
 	}
 	return ids

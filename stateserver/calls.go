@@ -152,12 +152,13 @@ func (cs *calls) take(ops []wire.Op) (taken []*call) {
 }
 
 // reply forwards the answer to a call that take returned; c may be nil. If the AI was replaced before it started the call, it
-// answers that it does not run the object. Then the current AI is asked.
+// answers that it does not run the object. Then the current AI is asked. A handler's own error can have the same code,
+// so the AI marks the reply as final if the call may have had an effect. AIs before bus protocol 4 mark none.
 func (cs *calls) reply(c *call, op *wire.Op, out *wire.Outbox) {
 	if c == nil {
 		return
 	}
-	if !c.owner && c.moved && !c.object.ai.IsZero() && cs.state.objects[c.object.id] == c.object {
+	if !op.Final && !c.owner && c.moved && !c.object.ai.IsZero() && cs.state.objects[c.object.id] == c.object {
 		switch op.Reply.Code {
 		case wire.CodeNoObject, wire.CodeGone, wire.CodeNoAI:
 			cs.ask(c, c.key.caller, out)

@@ -168,6 +168,7 @@ func (c *coordinator) voted(m *wire.Message, v *wire.Vote, out *wire.Outbox) {
 	}
 	if len(v.Refusal) > 0 {
 		t.Voters = slices.Delete(t.Voters, i, i+1)
+		t.expectUnseen(v.Unseen)
 		f := v.Refusal[0]
 		// An earlier message of the writer took another way, and may not have arrived there yet.
 		c.failed(t, &f, m.From != c.self && (f.Code == wire.CodeConflict || f.Code == wire.CodeNoObject), out)

@@ -125,7 +125,7 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 		return
 	}
 	p.Bundle = *b
-	d, refusal := ps.bundles.check(b)
+	d, refusal := ps.bundles.check(b, p.Writer)
 	if d.unknown != wire.AnyClass && !ps.cfg.NoDatabase {
 		ps.schemas.askSchema(out)
 		refusal.Code = wire.CodeNotReady
@@ -141,6 +141,10 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 	}
 	if refusal != nil {
 		ps.refuse(p, refusal, out)
+		return
+	}
+	if len(d.unseen) > 0 {
+		ps.askForUnseen(p, d.unseen, out)
 		return
 	}
 	p.Held, p.Writes = true, ps.writes(&p.Bundle)
@@ -534,7 +538,7 @@ func (ps *participant) resume(m *wire.Message) *part {
 			op.Kind = wire.OpReply
 		}
 	}
-	d, _ := ps.bundles.check(&left)
+	d, _ := ps.bundles.check(&left, p.Writer)
 	ps.block(p, &d)
 	return p
 }

@@ -306,6 +306,9 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 		if code, text := ms.keeps(mv.parent, mv.class, inPlan); code != wire.CodeOK {
 			return mv.refused(code, text)
 		}
+		if ms.sealed(mv.parent, mv.id, mv.class) {
+			return mv.refused(wire.CodeConflict, parentGoes)
+		}
 	}
 	if !slices.ContainsFunc(plan, func(mv planned) bool { return ms.choosy(mv.parent) != nil }) {
 		return nil
@@ -345,6 +348,9 @@ func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (c
 	}
 	if code, text = ms.keeps(parent, a.class, inPlan); code != wire.CodeOK {
 		return code, text
+	}
+	if ms.sealed(parent, a.id, a.class) {
+		return wire.CodeConflict, parentGoes
 	}
 	if o := ms.choosy(parent); o != nil {
 		var leave []do.ID

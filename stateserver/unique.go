@@ -62,7 +62,7 @@ func (us *uniques) accepted(p *block, row uint64, out *wire.Outbox) {
 		us.state.sets.apply(h.object, h.set, c, m.From, false, out)
 		us.done(requestOf(m), h.object, out)
 	case *wire.Bundle:
-		d, refusal := us.state.bundles.check(b)
+		d, refusal := us.state.bundles.check(b, m.From)
 		if refusal == nil {
 			var waits bool
 			if refusal, waits = us.state.moves.mayCome(m, p, out, d.moves...); waits {
@@ -78,7 +78,7 @@ func (us *uniques) accepted(p *block, row uint64, out *wire.Outbox) {
 // walked continues with a bundle after its unique value was accepted and its moves were checked.
 func (us *uniques) walked(p *block, refusal *wire.Failed, out *wire.Outbox) {
 	if refusal == nil {
-		_, refusal = us.state.bundles.check(p.held.message.Body.(*wire.Bundle))
+		_, refusal = us.state.bundles.check(p.held.message.Body.(*wire.Bundle), p.held.message.From)
 	}
 	us.end(p, refusal, out)
 }

@@ -156,7 +156,8 @@ func (w *waits) mustWait(m *wire.Message) bool {
 			}
 		}
 		return slices.ContainsFunc(b.After, func(e wire.Earlier) bool { return w.busy(e.DO) }) ||
-			slices.ContainsFunc(b.Rows, func(row wire.DBWrite) bool { return w.busy(row.DO) })
+			slices.ContainsFunc(b.Rows, func(row wire.DBWrite) bool { return w.busy(row.DO) }) ||
+			slices.ContainsFunc(b.Expect, func(e wire.Expected) bool { return w.busy(e.DO) })
 	}
 	return false
 }

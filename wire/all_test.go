@@ -190,6 +190,8 @@ func fill(t *rapid.T, v reflect.Value, depth int) {
 		*p = LeaveReason(rapid.Uint8Range(uint8(LeaveMoved), uint8(LeaveDeleted)).Draw(t, "reason"))
 	case *ZonePhase:
 		*p = ZonePhase(rapid.Uint8Range(uint8(ZoneAsleep), uint8(ZoneSweeping)).Draw(t, "phase"))
+	case *ExpectKind:
+		*p = ExpectKind(rapid.Uint8Range(uint8(ExpectSame), uint8(ExpectUnseen)).Draw(t, "expect"))
 	case *OpKind:
 		*p = OpKind(rapid.Uint8Range(uint8(OpSet), uint8(OpReply)).Draw(t, "op"))
 	case *Comparison:

@@ -20,6 +20,7 @@ type Op struct {
 	AI       do.Channel  // OpCreate
 	Owner    do.Channel  // OpCreate
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
+	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked; since BusProtocol 4
 }
 
 func (m *Op) code(c *coder) {
@@ -33,8 +34,11 @@ func (m *Op) code(c *coder) {
 	num(c, "class", &m.Class)
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
-	if c.optional(!m.Within) {
+	if c.optional(!m.Within && !m.Final) {
 		c.bool("within", &m.Within)
+	}
+	if c.optional(!m.Final) {
+		c.bool("final", &m.Final)
 	}
 }
 
@@ -66,6 +70,10 @@ func (k OpKind) String() string {
 // A bundle with Rows is a two-phase commit that the database decides, even within one State. The objects of these rows must not be in
 // memory, unless the bundle creates or deletes them, too. A row to delete that is gone, or has another version, is a CodeConflict. No bundle may name one with Rows in its After.
 //
+// Expect is compared with the objects as they are before the first step, and a difference is a CodeConflict. Its
+// objects count as objects of the bundle. If the world has several States, no bundle may name one in its After that
+// expects Children.
+//
 //	AI, agent for a client → the object
 type Bundle struct {
 	Context uint32
@@ -73,7 +81,44 @@ type Bundle struct {
 	Durable bool // Done follows when the database has what is stored of it; DO must be stored (Commit)
 	Ops     []Op
 	After   []Earlier
-	Rows    []DBWrite // rows to create or delete, each once; a deletion with Row may have AnyClass
+	Rows    []DBWrite  // rows to create or delete, each once; a deletion with Row may have AnyClass
+	Expect  []Expected // what the sender has seen of the objects that the bundle deletes; since BusProtocol 4
+}
+
+// Expected is what the sender of a Bundle has seen of an object that the bundle deletes, by itself or with an ancestor.
+type Expected struct {
+	Kind     ExpectKind
+	DO       do.ID
+	Parent   do.ID      // ExpectSame: the object's parent; zero: it has none
+	Fields   fields.Map // ExpectSame: the fields that Had sums up, their values nil
+	Had      uint32     // ExpectSame: as in SetFields
+	Children bool       // the bundle names all children that the sender can see, and whose rows would go with it
+	Zones    []do.Zone  // with Children: the sender sees the children in these zones, besides those that it runs or owns
+}
+
+func (m *Expected) code(c *coder) {
+	enum(c, "kind", &m.Kind, ExpectSame, ExpectUnseen)
+	c.id("do", &m.DO)
+	c.id("parent", &m.Parent)
+	c.fields("fields", &m.Fields)
+	num(c, "had", &m.Had)
+	c.bool("children", &m.Children)
+	list(c, "zones", &m.Zones, 1, plainZone)
+}
+
+// ExpectKind says what is expected of an object.
+type ExpectKind uint8
+
+// The kinds of expectations.
+const (
+	ExpectSame   ExpectKind = 1 // the object exists, with the same parent and values
+	ExpectAny    ExpectKind = 2 // the sender knows of the object, and does not mind what has become of it
+	ExpectUnseen ExpectKind = 3 // a child that the sender has not named. The coordinator adds it to ask its State
+)
+
+// String is "same", "any" or "unseen".
+func (k ExpectKind) String() string {
+	return enumName(k, "expect", []string{ExpectSame: "same", ExpectAny: "any", ExpectUnseen: "unseen"})
 }
 
 // Earlier names a write that the sender of a Bundle has sent before it, and has no answer to yet.
@@ -98,11 +143,14 @@ func (m *Bundle) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("durable", &m.Durable)
 	list(c, "ops", &m.Ops, 7, nest[*Op])
-	if c.optional(len(m.After)+len(m.Rows) == 0) {
+	if c.optional(len(m.After)+len(m.Rows)+len(m.Expect) == 0) {
 		list(c, "after", &m.After, 3, nest[*Earlier])
 	}
-	if c.optional(len(m.Rows) == 0) {
+	if c.optional(len(m.Rows)+len(m.Expect) == 0) {
 		list(c, "rows", &m.Rows, 7, nest[*DBWrite])
+	}
+	if c.optional(len(m.Expect) == 0) {
+		list(c, "expect", &m.Expect, 7, nest[*Expected])
 	}
 }
 

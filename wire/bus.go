@@ -28,9 +28,9 @@ type PacketType uint16
 const (
 	// BusProtocol is the version of the packets, and of the messages that AI processes send or receive. These only grow, and an
 	// addition is sent only to a process that is known to understand it: see AskShard.
-	BusProtocol = 3
+	BusProtocol = 4
 	// DaemonProtocol is the version of the messages that only daemons exchange.
-	DaemonProtocol = 2
+	DaemonProtocol = 3
 )
 
 // packet returns the spec of a struct.

@@ -110,7 +110,13 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 }
 
 // optional is how many members there are with the first that may be missing.
-var optional = map[string]int{"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6, "Bundle": 5, "DBFind": 7, "DBList": 5, "DBSelect": 10, "DBFound": 3, "DeleteChildren": 3, "DeleteRAM": 3, "ClientHello": 5, "ClientReturn": 4, "Decision": 6, "DecisionDone": 6, "RowImage": 5, "Op": 11, "StreamImage": 9, "KnownImage": 9, "TakeRole": 7, "Health": 7, "SetEach": 2, "TickEnd": 2, "WakeAI": 4, "StateDone": 3, "AskHeld": 4}
+var optional = map[string]int{
+	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,
+	"Bundle": 5, "DBFind": 7, "DBList": 5, "DBSelect": 10, "DBFound": 3, "DeleteChildren": 3, "DeleteRAM": 3,
+	"ClientHello": 5, "ClientReturn": 4, "Decision": 6, "DecisionDone": 6, "RowImage": 5, "Op": 11,
+	"StreamImage": 9, "KnownImage": 9, "TakeRole": 7, "Health": 7, "SetEach": 2, "TickEnd": 2, "WakeAI": 4,
+	"StateDone": 3, "AskHeld": 4, "Vote": 12,
+}
 
 // A member that was added later is not written if it is zero, so that older programs can read the rest. It may be missing.
 func TestOptionalMembers(t *testing.T) {

@@ -57,6 +57,7 @@ type Vote struct {
 	Moves      []uint32       // steps that give an object another parent, whose ancestors have to be checked
 	Classes    []uint32       // of the objects in Moves
 	Writes     []DBWrite      // with Recorded: what the bundle sets in its rows
+	Unseen     []do.ID        // with CodeNotReady: children in other States, which the next attempt has to expect
 }
 
 func (*Vote) Type() Type       { return 5056 }
@@ -75,6 +76,9 @@ func (m *Vote) code(c *coder) {
 	list(c, "moves", &m.Moves, 1, plainStep)
 	list(c, "classes", &m.Classes, 1, plainStep)
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
+	if c.optional(len(m.Unseen) == 0) {
+		list(c, "unseen", &m.Unseen, 1, plainID)
+	}
 }
 
 func plainStep(c *coder, v *uint32) { num(c, "step", v) }

@@ -159,7 +159,7 @@ func (w *printing) plain(name string, value any) {
 		if v != 0 {
 			w.word(v.String())
 		}
-	case SessionState, LeaveReason, OpKind, Comparison:
+	case SessionState, LeaveReason, OpKind, ExpectKind, Comparison:
 		w.word(fmt.Sprint(v))
 	case Ref:
 		w.ref(v)
@@ -350,7 +350,16 @@ func (m *Op) print(w *printing) {
 		w.member("result", rawValue(m.Reply.Result))
 		w.member("caller", m.Caller)
 		w.member("call", m.Reply.Context)
+		w.member("final", m.Final)
 	}
+}
+
+// print is "same chest parent=boat children".
+func (m *Expected) print(w *printing) {
+	w.word(m.Kind.String())
+	w.member("do", m.DO)
+	w.member("parent", m.Parent)
+	w.member("children", m.Children)
 }
 
 // print is "Avatar [alias=7 avatar1 street/20 {Name:"Flippy"}, alias=8 avatar2 street/20 {Name:"Clarabelle"}]".

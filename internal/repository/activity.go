@@ -34,6 +34,7 @@ type Activity struct {
 	sent      bool          // something that it did has left: it cannot run again
 	wrote     bool          // it has sent changes before a wait
 	queried   bool          // it has read the database: see newWrite
+	listed    bool          // it has asked for a list of objects, and so may rely on having seen all: see expect.go
 	copies    []handlerCopy
 	runs      int       // number of runs before, which used values that had changed
 	Call      *Incoming // the call that it answers
@@ -126,7 +127,8 @@ type Incoming struct {
 	ID       do.ID
 	Field    fields.Number
 	Deadline int64
-	Session  int // in a client: how many sessions there were before that of the call
+	Session  int  // in a client: how many sessions there were before that of the call
+	Acted    bool // its handler may have had an effect, so no other AI must run the call
 }
 
 // handlerContext is the context of a handler. Its deadline is that of the call that the handler answers. Only handlers that
@@ -566,6 +568,7 @@ func (a *Activity) refuse(err error) (concealed bool) {
 		} else if a.lostToAnotherAI(err) {
 			err = errHandedOver
 		}
+		a.Call.Acted = a.HasActed(err)
 		reply := errorReply(a.Call, err)
 		if a.s.port.Bundles() { // a client answers the game, and has nothing to hide from it
 			reply, concealed = PublicReply(a.Call, err)
@@ -582,6 +585,9 @@ func (a *Activity) refuse(err error) (concealed bool) {
 	}
 	return concealed
 }
+
+// HasActed reports whether a handler that ends with err may have had an effect that cannot be undone.
+func (a *Activity) HasActed(err error) bool { return a.sent || errors.Is(err, wire.CodeUnknown) }
 
 // isReplaced reports whether the handler answers a call to an object's AI, has done nothing yet, and this side is not the AI
 // any more.

@@ -144,6 +144,7 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	} else {
 		s.look(at.Parent, []do.Zone{at.Zone})
 	}
+	s.noteListing()
 	var hits []hit
 	for t := range s.places[centre.At.Parent] {
 		if listed[T](s, s.byType[t]) {

@@ -284,8 +284,10 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 		return ws.emitSingly(ops)
 	}
 	var sends []Op
+	deletes := false
 	w.Ops = ops[:0]
 	for _, p := range ops {
+		deletes = deletes || p.Kind == OpDelete
 		switch {
 		case p.Kind == OpSend:
 			sends = append(sends, p)
@@ -297,6 +299,9 @@ func (ws *writes) Emit(ops []Op, w *Write) []*Write {
 		}
 	}
 	if w.Ops, w.sends = mergeSets(w.Ops, false), len(sends) > 0; w.Lead() != nil {
+		if deletes {
+			ws.expectDeleted(w)
+		}
 		ws.s.followUps.add(w, sends)
 		return append(ws.emitted[:0], ws.send(w))
 	}

@@ -287,6 +287,7 @@ func (ws *writes) sameShard(w, x *Write) bool {
 // follow makes a new write follow earlier ones.
 func (ws *writes) follow(w *Write, list []earlier) {
 	lead, inDoubt := w.Lead(), false
+	w.spreads = w.spreads || ws.mayHaveChildrenElsewhere(w)
 	w.eachObject(func(o *Object, p *Op) {
 		w.spreads = w.spreads || p != nil && (p.isRow() || p.leavesOtherShard()) || ws.s.Shards.Of(o.ID) != ws.s.Shards.Of(lead.ID)
 		inDoubt = inDoubt || o.Doubt != nil && o.Doubt.writes // they build on a refused write, and do not name it

@@ -74,6 +74,7 @@ func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 		s.look(parent, slices.DeleteFunc(SortedKeys(z.awake), func(zone do.Zone) bool { return z.awake[zone] }))
 	}
 	s.look(parent, zones)
+	s.noteListing()
 	var list []*Object
 	add := func(set objectSet) {
 		for o := range set {

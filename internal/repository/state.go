@@ -265,6 +265,7 @@ func FindAll[T any](s *State) []*T {
 		list = ofType[T](s)
 		s.found[t] = list
 	}
+	s.noteListing()
 	return useAs[T](list)
 }
 
@@ -397,6 +398,9 @@ func (s *Shards) Answered() bool { return s.answered }
 
 // Before reports whether the States have answered AskShard with a bus protocol that is older than the given one.
 func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol < protocol }
+
+// Since reports whether the States have answered AskShard with the given bus protocol, or a later one.
+func (s *Shards) Since(protocol uint64) bool { return s.answered && s.protocol >= protocol }
 
 // awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
 func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }

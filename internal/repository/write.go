@@ -39,9 +39,10 @@ type Write struct {
 	Context  uint32
 	number   uint64 // increasing; a State applies the writes of one object in this order
 	Ops      []Op
-	Run      *Activity // the handler that ends with it; nil: the handler has ended, or continues
-	Commit   *Object   // the database must have this object's changes; nil: no commit
-	Call     *Incoming // the call that its last op replies to
+	Expect   []wire.Expected // what its handler has seen of the objects that it deletes: see expect.go
+	Run      *Activity       // the handler that ends with it; nil: the handler has ended, or continues
+	Commit   *Object         // the database must have this object's changes; nil: no commit
+	Call     *Incoming       // the call that its last op replies to
 	Reply    *wire.CallReply
 	Owner    *Object // with call: the object whose State gets the bundle
 	Done     []func(error)

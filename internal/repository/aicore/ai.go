@@ -432,6 +432,9 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 			a.Requests.Remove(b.Context)
 			return
 		}
+		if len(r.Expect) > 0 && b.Code == wire.CodeConflict {
+			a.takePresentValues(b)
+		}
 		a.Writes.Refuse(r, repository.Refusal{Err: err, ID: b.DO, Fields: b.Fields})
 		if r.Commit != nil && keptInMemory(b.Code) {
 			a.reloads.reloadWritten(r)

@@ -57,8 +57,12 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 			a.answerReview(o, in, set, err)
 		}
 	}
-	refused := func(err error) { answer(nil, err) }
-	a.Spawn(&repository.Activity{What: "review", Object: o, Refused: refused, From: repository.Caller{Channel: m.From}, Task: func(ctx context.Context) error {
+	run := &repository.Activity{What: "review", Object: o, From: repository.Caller{Channel: m.From}}
+	run.Refused = func(err error) {
+		in.Acted = run.HasActed(err)
+		answer(nil, err)
+	}
+	run.Task = func(ctx context.Context) error {
 		var pairs []fields.Pair
 		for it := set.Iter(); it.Next(); {
 			v := it.Value()
@@ -70,9 +74,11 @@ func (a *AI) receiveReview(m wire.Message, b *wire.ReviewFields) {
 			}
 			pairs = append(pairs, fields.Pair{Number: it.Number(), Value: v})
 		}
+		in.Acted = run.HasActed(nil) // the State may yet refuse the values
 		answer(fields.MapOf(pairs...), nil)
 		return nil
-	}})
+	}
+	a.Spawn(run)
 }
 
 // answerReview sends the values that passed a review, or why it refused them. On handlers run as for any client's set.

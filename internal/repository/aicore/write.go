@@ -27,11 +27,12 @@ func (a *AI) SendWrite(w *repository.Write) {
 		return
 	}
 	a.unstored.note(a, w)
-	if w.Reply == nil && len(w.After) == 0 && len(w.Ops) == 1 && hasPlainMessage(w, &w.Ops[0]) {
+	if w.Reply == nil && len(w.After)+len(w.Expect) == 0 && len(w.Ops) == 1 && hasPlainMessage(w, &w.Ops[0]) {
 		a.writeOne(w, &w.Ops[0])
 		return
 	}
 	b := &wire.Bundle{Context: w.Context, DO: w.Lead().ID, Durable: w.Commit != nil, After: w.After}
+	b.Expect = a.view.withZones(w.Expect)
 	steps := len(w.Ops)
 	if w.Reply != nil {
 		steps++
@@ -75,10 +76,19 @@ func (a *AI) SendWrite(w *repository.Write) {
 		b.Ops = append(b.Ops, step)
 	}
 	if w.Reply != nil {
-		b.Ops = append(b.Ops, wire.Op{Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller})
+		b.Ops = append(b.Ops, wire.Op{
+			Kind: wire.OpReply, DO: w.Owner.ID, Reply: *w.Reply, Caller: w.Call.Caller,
+			Final: w.Call.Acted && a.Shards.Since(4) && meansNotHere(w.Reply.Code),
+		})
 	}
 	a.post(w, do.ObjectChannel(b.DO), b)
 	a.creations.sent(w)
+}
+
+// meansNotHere reports whether a State takes a reply with this code to mean that the AI does not run the object, unless
+// the reply is final.
+func meansNotHere(code wire.Code) bool {
+	return code == wire.CodeNoObject || code == wire.CodeGone || code == wire.CodeNoAI
 }
 
 // post sends the message of a write, now or when the writes that it waits for allow it.

@@ -34,7 +34,8 @@ import (
 //	seteach avatar1 phase=2/10 (a part of 50 ms), and below it: set avatar1 HP=3 had={HP:5}, whose contexts count from 1
 //	bundle avatar1 durable, and below it: set avatar1 HP=3 had={HP:5} / unset avatar1 Nick / move avatar1 to=street/20 /
 //	  create avatar2 class=Avatar at=street/20 Name=Sam / delete avatar2 / reply client1 Buy {Paid:3} call=1 /
-//	  insert letter1 class=Letter Gold=5 / remove letter1 row=1
+//	  insert letter1 class=Letter Gold=5 / remove letter1 row=1 /
+//	  expect chest1 Gold had={Gold:5} parent=boat1 / know boat1 children zones=1,2
 func (w *World) Request(cmd *Command) (m wire.Message, ok bool, err error) {
 	kind := requests[cmd.Name]
 	if kind == nil {
@@ -194,6 +195,14 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 					return err
 				}
 				b.Rows = append(b.Rows, row)
+				continue
+			}
+			if sub := &cmd.Sub[i]; sub.Name == "expect" || sub.Name == "know" {
+				e, err := w.expected(sub)
+				if err != nil {
+					return err
+				}
+				b.Expect = append(b.Expect, e)
 				continue
 			}
 			op, err := w.op(&cmd.Sub[i], b.DO)
@@ -362,6 +371,28 @@ func (w *World) row(cmd *Command) (wire.DBWrite, error) {
 	return wire.DBWrite{Kind: wire.DBWriteDelete, DO: b.DO, Class: wire.AnyClass, Row: version}, err
 }
 
+// expected is what a bundle expects of an object: parent and values with expect, and at most its children with know.
+func (w *World) expected(cmd *Command) (e wire.Expected, err error) {
+	e.DO = w.ID(cmd.Word(0))
+	if cmd.Name == "know" {
+		e.Kind = wire.ExpectAny
+		e.Children = cmd.Has("children")
+		if zones, ok := cmd.Get("zones"); ok {
+			e.Zones, err = w.Zones(zones)
+		}
+		return e, err
+	}
+
+	e.Kind = wire.ExpectSame
+	if parent, ok := cmd.Get("parent"); ok {
+		e.Parent = w.ID(parent)
+	}
+	var numbers []fields.Number
+	numbers, e.Had, err = w.numbers(cmd, e.DO)
+	e.Fields = nils(numbers)
+	return e, err
+}
+
 // op is a step of a bundle.
 func (w *World) op(cmd *Command, bundle do.ID) (op wire.Op, err error) {
 	life, _ := cmd.Get("life")
@@ -395,8 +426,10 @@ func (w *World) op(cmd *Command, bundle do.ID) (op wire.Op, err error) {
 }
 
 // replyOp parses reply client1 Buy {Paid:3} call=1. Instead of the result there may be error="too poor" or refused=NoAI.
+// The word final marks a call that must not be passed on.
 func (w *World) replyOp(cmd *Command, bundle do.ID) (op wire.Op, err error) {
 	op.Kind, op.DO = wire.OpReply, bundle
+	op.Final = cmd.Has("final")
 	if op.Caller, err = w.Channel(cmd.Word(0)); err != nil {
 		return op, err
 	}
