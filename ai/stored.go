@@ -35,9 +35,13 @@ var ErrTransaction = repository.ErrTransaction
 // excepted. If one arrives late, fn runs again. If fn changes that field, that is a conflict, since the handler may have checked the old
 // value: it runs again if it can, whatever it returns. A row has the values with which it was read.
 //
-// fn only changes fields, and may be called twice: what it would save, send, create or wait for is refused with ErrTransaction. So is a
-// change of a row that is not among the objects, if it is one of the last 128 that the handler has read. The change of another object of
-// this repository is saved on its own, even if the transaction then fails; dev mode warns of that.
+// fn may also call [Insert] and [Remove]. Those rows are part of the transaction, and are dropped if fn fails. One that
+// the handler inserts or removes before Transact is not: it is written first, and dev mode warns of that.
+//
+// fn may be called twice, and only its last call counts. What it would save, send, create or wait for is refused with
+// ErrTransaction. So is a change of a row that is not among the objects, if it is one of the last 128 that the handler
+// has read. The change of another object of this repository is saved on its own, even if the transaction then fails;
+// dev mode warns of that.
 //
 // It is a save point. When it returns nil the changes are durable and broadcast; when it returns an error nothing was
 // done, and the objects are as before, except with CodeUnknown: then the transaction may or may not have been
@@ -172,7 +176,7 @@ func found[T any](ctx context.Context, r *Repository, ask func(context uint32) w
 
 // Insert creates a row with the db fields of obj, which was made by do.New of a registered type, and returns its id. It does not wait.
 // The row is part of the running handler's transaction: it exists together with everything else that the handler did since its last
-// wait, or none of that happens.
+// wait, or none of that happens. Inside the function of [Repository.Transact], it is part of that transaction.
 //
 //	hero.Gold -= letter.Gold
 //	_, err := ai.Insert(repo, letter)

@@ -68,7 +68,7 @@ func (c *coordinator) begin(m *wire.Message, out *wire.Outbox) error {
 		if len(b.Parts) == 0 || !c.world.mine(b.Parts[0].DO) {
 			return c.answerFailed(t, refused(wire.CodeMalformed, "not for this State"), out)
 		}
-		t.Prepare.Bundle.DO = b.Parts[0].DO
+		t.Prepare.Bundle = wire.Bundle{DO: b.Parts[0].DO, Rows: b.Rows}
 	}
 	if len(c.open) >= c.cfg.MaxCommits {
 		return c.answerFailed(t, refused(wire.CodeOverload, fmt.Sprintf("too many transactions: the limit is %d", c.cfg.MaxCommits)), out)
@@ -271,18 +271,32 @@ var writeOrder = [...]int{wire.DBWriteDelete: 0, wire.DBWriteSet: 1, wire.DBWrit
 // submit sends the rows to the database. From now on only the outcome record tells what is decided.
 func (c *coordinator) submit(t *transaction, out *wire.Outbox) {
 	p := &t.Prepare
-	b := &wire.DBCommit{Context: p.Context, Tx: p.Tx, Writer: p.Writer, Parts: p.Parts}
+	b := &wire.DBCommit{Context: p.Context, Tx: p.Tx, Writer: p.Writer, Parts: partsToWrite(p)}
 	for _, v := range t.votes {
 		b.Writes = append(b.Writes, v.Writes...)
 	}
 	slices.SortStableFunc(b.Writes, func(x, y wire.DBWrite) int { return writeOrder[x.Kind] - writeOrder[y.Kind] })
-	for _, part := range p.Parts {
+	for _, part := range b.Parts {
 		i := slices.IndexFunc(t.votes, func(v *wire.Vote) bool { return slices.Contains(v.Partitions, part.DO.Partition()) })
 		b.Epochs = append(b.Epochs, t.votes[i].Epoch)
 	}
 	t.awaitAll()
 	c.enter(t, committing, c.now+int64(c.cfg.AnswerTimeout))
 	out.SendTo(database, c.self, b)
+}
+
+// partsToWrite returns the parts of a DBTransact without those whose rows it removes. The database takes each row only
+// once, and a removal compares the version of the whole row.
+func partsToWrite(p *wire.Prepare) []wire.DBPart {
+	if len(p.Parts) == 0 || len(p.Bundle.Rows) == 0 {
+		return p.Parts
+	}
+
+	removed := make(map[do.ID]bool, len(p.Bundle.Rows))
+	for _, row := range p.Bundle.Rows {
+		removed[row.DO] = row.Kind == wire.DBWriteDelete
+	}
+	return slices.DeleteFunc(slices.Clone(p.Parts), func(part wire.DBPart) bool { return removed[part.DO] })
 }
 
 // databaseAnswered handles an answer to DBCommit or DBOutcome. It returns false if no transaction waits for it.
@@ -456,6 +470,20 @@ func objectsOf(p *wire.Prepare) []do.ID {
 	ids := make([]do.ID, len(p.Parts))
 	for i := range p.Parts {
 		ids[i] = p.Parts[i].DO
+	}
+	if len(p.Bundle.Rows) == 0 {
+		return ids
+	}
+
+	named := make(map[do.ID]bool, len(ids)+len(p.Bundle.Rows))
+	for _, id := range ids {
+		named[id] = true
+	}
+	for _, row := range p.Bundle.Rows {
+		if !named[row.DO] {
+			ids = append(ids, row.DO)
+			named[row.DO] = true
+		}
 	}
 	return ids
 }

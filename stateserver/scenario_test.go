@@ -314,9 +314,19 @@ func (s *stage) part(cmd *scenario.Command) (part wire.DBPart, err error) {
 }
 
 // transact is what the database role passes on: transact trade from=ai1, and below it: part avatar1 Gold=3.
+// Rows are inserted and removed as in a bundle.
 func (s *stage) transact(cmd *scenario.Command) error {
 	b := &wire.DBTransact{Context: 1, Tx: s.world.ID(cmd.Word(0))}
 	for i := range cmd.Sub {
+		if cmd.Sub[i].Name != "part" {
+			row, err := s.world.Row(&cmd.Sub[i])
+			if err != nil {
+				return err
+			}
+			b.Rows = append(b.Rows, row)
+			continue
+		}
+
 		part, err := s.part(&cmd.Sub[i])
 		if err != nil {
 			return err

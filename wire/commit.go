@@ -13,7 +13,7 @@ import (
 type Prepare struct {
 	Context  uint32
 	Writer   do.Channel // the sender of the Bundle or DBTransact
-	Bundle   Bundle     // its DO is in the coordinator's State. For a DBTransact it has nothing else
+	Bundle   Bundle     // its DO is in the coordinator's State. For a DBTransact it has only Rows besides
 	Unused   []Image    // world files of the previous release end with this member
 	Parts    []DBPart   // of a DBTransact
 	Tx       do.ID      // names the outcome record
@@ -185,7 +185,7 @@ type DBCommit struct {
 	Context uint32
 	Tx      do.ID
 	Writer  do.Channel // as in Prepare
-	Writes  []DBWrite  // of a Bundle
+	Writes  []DBWrite  // of a Bundle, or the Rows of a DBTransact
 	Parts   []DBPart   // of a DBTransact
 	Epochs  []uint32   // of the objects in Parts
 }

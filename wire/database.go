@@ -393,6 +393,7 @@ type DBTransact struct {
 	Context uint32
 	Tx      do.ID
 	Parts   []DBPart
+	Rows    []DBWrite // inserted and removed with the parts, as by a Bundle. Since bus protocol 4
 }
 
 func (*DBTransact) Type() Type       { return TypeDBTransact }
@@ -403,6 +404,9 @@ func (m *DBTransact) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.id("tx", &m.Tx)
 	list(c, "parts", &m.Parts, 6, nest[*DBPart])
+	if c.optional(len(m.Rows) == 0) {
+		list(c, "rows", &m.Rows, 7, nest[*DBWrite])
+	}
 }
 
 // DBPart is what a transaction does to one object: it sets Fields, which must be db fields, if Row, Expect and Absent hold as in

@@ -262,5 +262,6 @@ func (s *State) OnlyFields() error {
 	if !s.InTransaction {
 		return nil
 	}
-	return fmt.Errorf("%w: its function may only change fields; do everything else before or after it", ErrTransaction)
+	return fmt.Errorf("%w: its function may only change fields, and insert and remove rows; "+
+		"do everything else before or after it", ErrTransaction)
 }

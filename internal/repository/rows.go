@@ -82,9 +82,6 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 	}
 	a, err := s.Scheduler.Handler()
 	if err == nil {
-		err = s.OnlyFields()
-	}
-	if err == nil {
 		err = s.NotInTick("insert and remove rows")
 	}
 	if err != nil {
@@ -108,9 +105,59 @@ func (s *State) addRow(id do.ID, class *do.Class, p Op) error {
 	if a.rows == nil {
 		a.rows = make(map[do.ID]int)
 	}
-	a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return p.Kind == OpRemove && c.in.Object().ID() == id })
+	if p.Kind == OpRemove && !s.InTransaction { // the function of a transaction may run again
+		a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool { return c.in.Object().ID() == id })
+	}
 	a.rows[id], a.ops = len(a.ops), append(a.ops, p)
 	return nil
+}
+
+// TakenRows are the insertions and removals that the function of a transaction has made. They leave with the
+// transaction, and not with the handler's other changes.
+type TakenRows struct {
+	Ops    []Op
+	copies []handlerCopy // of the inserted objects
+}
+
+// TakeRows runs the function of a transaction, and takes the rows that it inserts and removes away from the handler,
+// also if it fails or panics.
+func (a *Activity) TakeRows(fn func() error) (rows TakenRows, err error) {
+	before := len(a.ops)
+	defer func() {
+		rows.Ops = slices.Clone(a.ops[before:])
+		a.ops = a.ops[:before]
+
+		inserted := make(map[*do.Object]bool, len(rows.Ops))
+		for i := range rows.Ops {
+			inserted[rows.Ops[i].of] = true
+		}
+		a.copies = slices.DeleteFunc(a.copies, func(c handlerCopy) bool {
+			if inserted[c.in.Object()] {
+				rows.copies = append(rows.copies, c)
+			}
+			return inserted[c.in.Object()]
+		})
+	}()
+	return rows, fn()
+}
+
+// WatchCopies has the inserted objects of a committed transaction compared when the handler ends, like any others.
+func (a *Activity) WatchCopies(rows TakenRows) { a.copies = append(a.copies, rows.copies...) }
+
+// AdviseOfRows gives advice if the handler has inserted or removed a row that a Transact is about to send on its own.
+func (a *Activity) AdviseOfRows() {
+	i := slices.IndexFunc(a.ops, Op.isRow)
+	if i < 0 || !a.s.Config.Dev {
+		return
+	}
+
+	verb := "Insert"
+	if a.ops[i].Kind == OpRemove {
+		verb = "Remove"
+	}
+	a.s.Advise(fmt.Sprintf("%s calls %s for a %s right before Transact%s: that row is written first, and stays so if "+
+		"the transaction fails. To have both or neither, call %[2]s inside the function of Transact",
+		a.handlerName(), verb, a.ops[i].Object.Class.Name(), atGameLine()))
 }
 
 // Reading names the rows that a request to the database is about: one, or all of a class.
@@ -276,7 +323,10 @@ func (a *Activity) OnlyChanging(listed func(*do.Object) bool, fn func() error) e
 	err, forgotten := fn(), ""
 	for _, c := range others {
 		for _, before := range c.changed(a.s) {
-			if forgotten = c.name(before.Number); before.Value == nil {
+			if !a.hasRow(c.in.Object().ID()) { // the change of a row that is removed is not missed
+				forgotten = c.name(before.Number)
+			}
+			if before.Value == nil {
 				c.in.UndoField(before.Number)
 			} else {
 				_, _, _ = c.in.Apply(before.Number, before.Value) // it has had that value

@@ -91,15 +91,20 @@ func (cs *creations) sent(w *repository.Write) {
 
 // creatable checks that an object can be created for target.
 func (cs *creations) creatable(target any) (*do.Instance, *do.Behaviour, *do.Class, error) {
+	if err := cs.a.OnlyFields(); err != nil {
+		return nil, nil, nil, err
+	}
+	return cs.bindNew(target)
+}
+
+// bindNew returns the instance, behaviour and class of a Go object that is in no repository.
+func (cs *creations) bindNew(target any) (*do.Instance, *do.Behaviour, *do.Class, error) {
 	a := cs.a
 	if !a.ready {
 		return nil, nil, nil, repository.ErrSchema
 	}
 	if a.failure != nil {
 		return nil, nil, nil, a.failure
-	}
-	if err := a.OnlyFields(); err != nil {
-		return nil, nil, nil, err
 	}
 	b, err := a.Config.Registry.BehaviourOf(target)
 	if err != nil {
@@ -280,7 +285,7 @@ func (cs *creations) Insert(target any) (do.ID, error) {
 // rowOf returns the class of a Go object that is in no repository, and the values of its db fields.
 func (cs *creations) rowOf(target any) (*do.Class, fields.Map, error) {
 	a := cs.a
-	in, _, class, err := cs.creatable(target)
+	in, _, class, err := cs.bindNew(target)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -41,3 +41,29 @@ func TestRowsWithAnOlderDaemonSayToUpgrade(t *testing.T) {
 	x.step(&wire.Shard{Protocol: wire.BusProtocol, Partitions: []do.Partition{0, 1, 2, 3}})
 	require.Len(t, x.one().(*wire.Bundle).Rows, 1)
 }
+
+// Before bus protocol 4, a daemon could not decode a DBTransact with rows.
+func TestRowsInATransactionNeedANewDaemon(t *testing.T) {
+	for protocol, sends := range map[uint64]bool{3: false, 4: true} {
+		x := newAITest(t)
+		purse := x.row(do.NewID(2, 1, 5), "Flippy", 10)
+		x.sent()
+		result := x.do(func(ctx context.Context) error {
+			return x.a.Transact(ctx, func() error {
+				purse.Gold++
+				return x.a.RemoveRow(do.NewID(2, 1, 6), x.class, 1)
+			}, []*do.Object{&purse.Object})
+		})
+		require.Empty(t, x.sent(), "no State has said what it understands")
+
+		x.step(&wire.Shard{Protocol: protocol, Partitions: []do.Partition{0, 1, 2, 3}})
+		if sends {
+			require.Len(t, x.one().(*wire.DBTransact).Rows, 1)
+			continue
+		}
+		require.ErrorIs(t, *result, repository.ErrTransaction)
+		require.ErrorContains(t, *result, "upgrade it")
+		require.EqualValues(t, 10, purse.Gold)
+		require.Empty(t, x.sent())
+	}
+}

@@ -26,6 +26,7 @@ type transactions struct {
 type transaction struct {
 	tx    do.ID
 	parts []transactionPart
+	rows  repository.TakenRows // of the last run of its function
 }
 
 // transactionPart is its effect on one object.
@@ -51,10 +52,10 @@ type transactionSet struct {
 // that in one transaction of the database, or nothing. If a changed field no longer has the value known here, the error is
 // CodeConflict, and the objects are as before. A handler that returns it can run again. fn may be called twice: see prepare.
 //
-// It is a save point: what the handler did before is sent first, and fn only changes fields. When Transact returns nil, the
-// changes are on disk and were broadcast. If the answer does not come, the database is asked for the outcome. CodeUnknown
-// means that this has no answer yet either. The request is then repeated in the background. Until the outcome is known,
-// handlers of the objects here wait, and the fields cannot be saved.
+// It is a save point: what the handler did before is sent first. fn only changes fields, and inserts and removes rows.
+// When Transact returns nil, the changes are on disk and were broadcast. If the answer does not come, the database is
+// asked for the outcome. CodeUnknown means that this has no answer yet either. The request is then repeated in the
+// background. Until the outcome is known, handlers of the objects here wait, and the fields cannot be saved.
 func (ts *transactions) Transact(ctx context.Context, fn func() error, objects []*do.Object) error {
 	a := ts.a
 	h, err := a.Scheduler.Handler()
@@ -79,6 +80,9 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 			a.Spawn(&repository.Activity{What: "outcome", Task: func(ctx context.Context) error { return ts.findOut(ctx, t) }})
 		}
 		return err
+	}
+	if err == nil {
+		h.WatchCopies(t.rows)
 	}
 	ts.decided(t, err == nil)
 	return errors.Join(err, h.AwaitDoubts())
@@ -138,6 +142,10 @@ func (ts *transactions) decided(t *transaction, committed bool) {
 
 // decide requests a transaction, and its outcome if there is no answer. CodeUnknown: there is still none.
 func (ts *transactions) decide(ctx context.Context, t *transaction) error {
+	if err := ts.checkDaemon(ctx, t); err != nil {
+		return err
+	}
+
 	// The State of the first object answers, so the request has to end when that is lost. With bus protocol 1 the database role does.
 	to := do.ObjectChannel(t.parts[0].id)
 	if !ts.a.Shards.Answered() {
@@ -151,12 +159,34 @@ func (ts *transactions) decide(ctx context.Context, t *transaction) error {
 		for i := range t.parts {
 			b.Parts = append(b.Parts, t.parts[i].where)
 		}
+		for i := range t.rows.Ops {
+			b.Rows = append(b.Rows, rowWrite(&t.rows.Ops[i]))
+		}
 		return b
 	})
 	if unsure(err) {
 		return ts.settle(ctx, t, err)
 	}
 	return err
+}
+
+// rowsProtocol is the first bus protocol in which a DBTransact has rows.
+const rowsProtocol = 4
+
+// checkDaemon refuses a transaction with rows that the daemon could not decode. It waits until that is known.
+func (ts *transactions) checkDaemon(ctx context.Context, t *transaction) error {
+	if len(t.rows.Ops) == 0 {
+		return nil
+	}
+
+	if err := ts.a.AwaitRows(ctx, "transact "+t.tx.String(), repository.Reading{New: true}); err != nil {
+		return err
+	}
+	if ts.a.Shards.Before(rowsProtocol) {
+		return fmt.Errorf("repository: transact: %w: this daemon is too old for Insert and Remove inside Transact: "+
+			"upgrade it", repository.ErrTransaction)
+	}
+	return nil
 }
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
@@ -183,6 +213,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 	if len(t.parts) == 0 {
 		return fmt.Errorf("repository: transact: %w: no objects", repository.ErrTransaction)
 	}
+	h.AdviseOfRows()
 	return h.SavePoint()
 }
 
@@ -198,15 +229,17 @@ func (ts *transactions) collect(h *repository.Activity, t *transaction, fn func(
 	listed := func(x *do.Object) bool {
 		return slices.ContainsFunc(t.parts, func(p transactionPart) bool { return p.in.Object() == x })
 	}
-	if err := h.OnlyChanging(listed, fn); err != nil {
+	rows, err := h.TakeRows(func() error { return h.OnlyChanging(listed, fn) })
+	if err != nil {
 		return err
 	}
+	t.rows = rows
 	return t.gather()
 }
 
 // gather takes what fn changed, and the values before.
 func (t *transaction) gather() error {
-	changed := false
+	changed := len(t.rows.Ops) > 0
 	for i := range t.parts {
 		p := &t.parts[i]
 		var build fields.MapBuilder
@@ -231,6 +264,10 @@ func (t *transaction) gather() error {
 			}
 			p.sets, pairs = append(p.sets, set), append(pairs, set.Pair)
 		}
+		if len(pairs) > 0 && t.removesAnyVersion(p.id) {
+			return fmt.Errorf("repository: transact %s: %w: its row is changed and removed, but Remove got no version "+
+				"to compare: pass it the Row that was read", p.id, repository.ErrTransaction)
+		}
 		p.where.Fields, p.where.Expect = fields.MapOf(pairs...), fields.MapOf(expect...)
 		changed = changed || len(pairs) > 0
 	}
@@ -238,6 +275,13 @@ func (t *transaction) gather() error {
 		return fmt.Errorf("repository: transact: %w: nothing is changed", repository.ErrTransaction)
 	}
 	return nil
+}
+
+// removesAnyVersion reports whether the transaction removes a row, whatever that contains by now.
+func (t *transaction) removesAnyVersion(id do.ID) bool {
+	return slices.ContainsFunc(t.rows.Ops, func(p repository.Op) bool {
+		return p.Kind == repository.OpRemove && p.Object.ID == id && p.Row == 0
+	})
 }
 
 // unsure reports whether the transaction may have been done in spite of the error.

@@ -190,7 +190,7 @@ func (w *World) complete(b wire.Body, cmd *Command) (err error) {
 				continue
 			}
 			if sub := &cmd.Sub[i]; sub.Name == "insert" || sub.Name == "remove" {
-				row, err := w.row(sub)
+				row, err := w.Row(sub)
 				if err != nil {
 					return err
 				}
@@ -359,8 +359,8 @@ func (w *World) call(b *wire.Call, cmd *Command) error {
 	return err
 }
 
-// row is a row that a bundle inserts or removes.
-func (w *World) row(cmd *Command) (wire.DBWrite, error) {
+// Row is a row that a bundle or a transaction inserts or removes.
+func (w *World) Row(cmd *Command) (wire.DBWrite, error) {
 	b := &wire.Create{DO: w.ID(cmd.Word(0))}
 	if cmd.Name == "insert" {
 		err := w.birth(b, cmd)
