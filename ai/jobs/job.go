@@ -4,7 +4,6 @@ import (
 	"context"
 	cryptorand "crypto/rand"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -126,18 +125,6 @@ func checkKey(verb, name, key string) error {
 		return fmt.Errorf("jobs: %s %s: key of %d bytes: %w", verb, name, len(key), ErrKey)
 	}
 	return nil
-}
-
-// encode returns the value of Job.Args.
-func encode(args any) (string, error) {
-	text, err := json.Marshal(args)
-	if err == nil && len(text) > maxArgs {
-		err = fmt.Errorf("%d bytes", len(text))
-	}
-	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrArgs, err)
-	}
-	return string(text), nil
 }
 
 // Added is the result of Add.

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -94,6 +93,9 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 // Handle sets the function for the jobs of a name. f runs as a handler on the repository's loop. Its context ends at the
 // policy's timeout, when the lease is lost (ErrLease is its cause), or with the repository. A job whose arguments are not an
 // A fails at once.
+//
+// A member of A with was= in its do tag gets the value that a waiting job has under that name, and so does the earlier
+// member after a rollback. A job fails if it seems to have a renamed member that no tag names. See docs/games/jobs.md.
 func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context, t Task, args A) error) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -111,9 +113,9 @@ func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context,
 		return fmt.Errorf("jobs: handle %s: %w: it already has a handler", name, ErrConfig)
 	}
 	w.handlers = append(w.handlers, &handler{name: name, policy: p, run: func(ctx context.Context, t Task, text string) error {
-		var args A
-		if err := json.Unmarshal([]byte(text), &args); err != nil {
-			return fmt.Errorf("%w: %w: %w", ErrPermanent, ErrArgs, err)
+		args, err := decode[A](text)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrPermanent, err)
 		}
 		return f(ctx, t, args)
 	}})
