@@ -47,6 +47,8 @@ type Activity struct {
 	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
 	outdated error     // the same, but only if it can when it returns: see Outdated
 
+	saved map[savedField]bool // in dev mode: see NoteSaved
+
 	// One of the two: the On method of a field with its argument, or a function.
 	Field *do.Field
 	Arg   []byte
@@ -674,13 +676,18 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 // sendAndWait sends ops as the write w and waits until it is applied. If it is refused because of old values, the handler
 // may still run again.
 func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
-	before := a.sent
+	before, saved := a.sent, a.savedBy(ops)
 	a.sent, a.wrote = before || len(ops) > 0 || w.Commit != nil, a.wrote || len(ops) > 0
 	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
 	wait.delivery = w.Delivery
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
 	w.restarts = false // if it is still queued, the handler goes on without it
 	a.s.Writes.keepOps(w)
+	if err == nil {
+		for _, f := range saved {
+			a.NoteSaved(f.id, f.number)
+		}
+	}
 	if err = staleness(err); errors.Is(err, errStale) {
 		a.sent = before
 		if builtOnRefused(err) && a.repeatable() { // the game may take the error for that of its request, and replace it
@@ -695,6 +702,7 @@ func (a *Activity) undo() { a.undoAfter(0) }
 
 // undoAfter reverts everything that was not sent, except for the first n ops.
 func (a *Activity) undoAfter(n int) {
+	a.adviseOfRefunds(a.ops[n:])
 	for i := len(a.ops) - 1; i >= n; i-- {
 		a.ops[i].undo()
 	}

@@ -3,6 +3,7 @@ package repository
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"reflect"
 	"regexp"
 	"runtime"
@@ -112,7 +113,8 @@ func (a *Activity) name() string {
 const taskName = "task"
 
 // The caller of an AI's handler may be a player. It is told what the game wrote, but not what otpd wrote: that names ids, private
-// fields and the hosts of the database. It goes to the log.
+// fields and the hosts of the database. It goes to the log. So does a *url.Error, whose URL may contain the key of a
+// service.
 
 // internalText replaces an error of otpd in what the caller is told.
 const internalText = "internal error"
@@ -156,8 +158,13 @@ func PublicReply(in *Incoming, err error) (r wire.CallReply, concealed bool) {
 	return r, concealed
 }
 
-// withoutOwnErrors returns the text of err with internalText in place of each error of otpd that it wraps.
+// withoutOwnErrors returns the text of err with internalText in place of each error of otpd, and each *url.Error, that
+// it wraps.
 func withoutOwnErrors(err error) string {
+	if _, ok := err.(*url.Error); ok {
+		return internalText
+	}
+
 	text := err.Error()
 	var parts []error
 	switch e := err.(type) {
@@ -183,8 +190,16 @@ func withoutOwnErrors(err error) string {
 	return cutOwnText(text)
 }
 
-// cutOwnText removes an error of the repository that a game has copied into its own text, as with %v.
+// urlErrorText matches the beginning of the text of a *url.Error from net/http or url.Parse, which may be quoted again.
+var urlErrorText = regexp.MustCompile(
+	`\b(Get|Head|Post|Put|Patch|Delete|Connect|Options|Trace|parse) \\?"[^"]*://`)
+
+// cutOwnText removes an error of the repository, or a *url.Error, that a game has copied into its own text, as with %v.
 func cutOwnText(text string) string {
+	if at := urlErrorText.FindStringIndex(text); at != nil {
+		text = text[:at[0]] + internalText
+	}
+
 	before, _, found := strings.Cut(text, ownPrefixes[0])
 	if found && (before == "" || strings.HasSuffix(before, ": ")) {
 		return before + internalText

@@ -3,6 +3,8 @@ package repository
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,6 +18,7 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 	refusal := func(code wire.Code, text string) error {
 		return fmt.Errorf("repository: commit: %w", clusterError{code.Err(text)})
 	}
+	request := &url.Error{Op: "Post", URL: `https://oracle.example/?key="SECRET"`, Err: errors.New("no such host")}
 	for _, c := range []struct {
 		err       error
 		code      wire.Code
@@ -34,6 +37,14 @@ func TestCallersAreToldTheGamesErrorsButNotOurs(t *testing.T) {
 		{errors.Join(errors.New("sold out"), save), wire.CodeHandler, "sold out\ninternal error", true},
 		{fmt.Errorf("buy: %v", save), wire.CodeHandler, "buy: internal error", true},
 		{wire.CodeDenied.Err(save.Error()), wire.CodeDenied, "internal error", true},
+		{request, wire.CodeHandler, "internal error", true},
+		{&url.Error{Op: "dial", URL: "SECRET", Err: io.EOF}, wire.CodeHandler, "internal error", true},
+		{fmt.Errorf("a: %w", fmt.Errorf("[%w]", request)), wire.CodeHandler, "a: [internal error]", true},
+		{errors.Join(request, errors.New("sold out")), wire.CodeHandler, "internal error\nsold out", true},
+		{fmt.Errorf("ask (%v)", request), wire.CodeHandler, "ask (internal error", true},
+		{fmt.Errorf("ask %q", request), wire.CodeHandler, `ask "internal error`, true},
+		{wire.CodeDenied.Err("ask: " + request.Error()), wire.CodeDenied, "ask: internal error", true},
+		{errors.New(`Get "wood": https://a.example/`), wire.CodeHandler, `Get "wood": https://a.example/`, false},
 	} {
 		r, concealed := PublicReply(&Incoming{}, c.err)
 		require.Equal(t, wire.CallReply{Code: c.code, Text: c.text}, r, c.err)

@@ -83,6 +83,7 @@ func (ts *transactions) Transact(ctx context.Context, fn func() error, objects [
 	}
 	if err == nil {
 		h.WatchCopies(t.rows)
+		t.noteSaved(h)
 	}
 	ts.decided(t, err == nil)
 	return errors.Join(err, h.AwaitDoubts())
@@ -275,6 +276,15 @@ func (t *transaction) gather() error {
 		return fmt.Errorf("repository: transact: %w: nothing is changed", repository.ErrTransaction)
 	}
 	return nil
+}
+
+// noteSaved tells the handler of a committed transaction which fields that has changed.
+func (t *transaction) noteSaved(h *repository.Activity) {
+	for i := range t.parts {
+		for _, set := range t.parts[i].sets {
+			h.NoteSaved(t.parts[i].id, set.Number)
+		}
+	}
 }
 
 // removesAnyVersion reports whether the transaction removes a row, whatever that contains by now.
