@@ -30,7 +30,7 @@
 // Several processes can serve one id. Each of them gets every event. A call goes to one of them: always the same one for a given
 // caller, as long as the set of processes stays the same, so that a caller's calls stay in order. A process that serves the id
 // handles its own calls. When a process ends, later calls go to the others. Calls that it had not answered are not repeated, and
-// end at their deadline with an unknown outcome.
+// fail with an unknown outcome as soon as its end is known.
 //
 // To choose the process by the session's data or the call's argument, see [ai.Repository.Route].
 package uberdog

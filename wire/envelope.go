@@ -265,8 +265,11 @@ func (m *LinkLost) Holds(id do.ID) bool {
 }
 
 // Ends reports whether nobody will answer a request to a channel any more. A request to an object is answered by its State,
-// regardless of its AI.
+// regardless of its AI. A call to an UberDOG may be lost with the State that keeps it between two processes.
 func (m *LinkLost) Ends(c do.Channel) bool {
+	if c.Kind == do.KindUberDOG && m.Holds(c.ID) {
+		return true
+	}
 	return slices.ContainsFunc(m.Hosts, func(r do.Range) bool { return r.Contains(c) }) || slices.Contains(m.Alone, c)
 }
 

@@ -274,6 +274,9 @@ func (c *Cluster) Leave(p *Part) {
 	for _, q := range slices.Clone(c.parts) {
 		c.Route(q, q.step(wire.Message{Body: lost}))
 	}
+	for _, m := range messagedirector.Abandoned(c.table, p.member, c.now) {
+		c.send(p, m)
+	}
 }
 
 // Tick lets time go by, Stride at most, and tells the parts.

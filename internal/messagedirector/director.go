@@ -231,6 +231,7 @@ func (d *Director) remove(p *Participant, cause error) {
 	p.routing.Lock() // a batch that it is just routing comes first
 	d.gone.merge(&p.count)
 	p.routing.Unlock()
+	posts = append(posts, Abandoned(d.table, p.member, time.Now().UnixNano())...)
 	count := d.route(nil, posts)
 	d.gone.merge(&count.count)
 

@@ -340,6 +340,7 @@ func (n *Node) bury(p *peer, why string) {
 	n.deaths++
 	n.orphan(p)
 	n.part(p, why)
+	n.failCalls(p)
 	if p.synced {
 		n.estates[p.id] = p.wills
 	}

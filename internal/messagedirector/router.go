@@ -55,10 +55,17 @@ func (r *router) find(to []do.Channel, sender *Member) []*Member {
 	return r.found
 }
 
-// receivers is find for a message. A call to an UberDOG has exactly one receiver (rule 171). It is always the same for one caller
-// as long as the subscribers are the same, so that the calls stay in order. So has a message to the database role: a refusal must not
-// come from one node while another one carries the request out.
+// receivers returns the members that get a message, and notes which of them owes the answer to a call.
 func (r *router) receivers(m *wire.Message, sender *Member) []*Member {
+	found := r.choose(m, sender)
+	r.table.calls.note(m, found)
+	return found
+}
+
+// choose is find for a message. A call to an UberDOG has exactly one receiver (rule 171). It is always the same for one
+// caller as long as the subscribers are the same, so that the calls stay in order. So has a message to the database
+// role: a refusal must not come from one node while another one carries the request out.
+func (r *router) choose(m *wire.Message, sender *Member) []*Member {
 	found := r.find(m.To, sender)
 	if len(found) < 2 || len(m.To) != 1 || !passesOn(m.To[0]) {
 		return found

@@ -39,6 +39,8 @@ type Table struct {
 	// sender could look up a process that is leaving, and deliver after that process has read its inbox for the last time.
 	serving sync.RWMutex
 
+	calls openCalls // to UberDOGs; it has a lock of its own
+
 	// Owned by the goroutine that changes the table.
 	joined uint64
 	backed []do.Partition // that have or had a standby, ascending

@@ -302,6 +302,9 @@ func (n *network) takeOut(p *participant) {
 	n.lost[p] = linkLost(p, n.table.Hosts(p.member))
 	var silent messagedirector.Delta
 	silent, p.will = n.table.Leave(p.member)
+	if n.w.town != nil { // only there can an UberDOG have a successor before the death of its process is known
+		p.will = append(p.will, core.Abandoned(n.table, p.member, n.w.now)...)
+	}
 	n.lost[p].Dead, n.lost[p].Alone = true, messagedirector.Services(silent.Remove)
 	p.gone = true
 }
