@@ -88,6 +88,7 @@ type Auth struct {
 	Revoke do.Call[Revocation, Identity] `do:"clsend,rate=5"`
 
 	// SignUp makes an account and logs in. In a guest's session it gives the guest's account a name and a password.
+	// If its answer was lost, it can be repeated with the same name and password.
 	SignUp do.Call[Login, Identity] `do:"clsend,rate=5"`
 	// SignIn logs in. By default an account has one session: a login ends the older one, with reason 100.
 	SignIn do.Call[Login, Identity] `do:"clsend,rate=5"`

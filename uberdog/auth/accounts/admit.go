@@ -64,6 +64,7 @@ func (s *service) admit(ctx context.Context, a *account, from loginAttempt) (aut
 		return auth.Identity{}, err
 	}
 	s.counts.admitted.Add(1)
+	s.forgetMaker(a)
 	return a.identity(), nil
 }
 
@@ -75,6 +76,7 @@ func (s *service) admitAgain(ctx context.Context, a *account) (auth.Identity, er
 			return auth.Identity{}, fmt.Errorf("accounts: admit %s: %w", a.name, err)
 		}
 	}
+	s.forgetMaker(a)
 	return a.identity(), nil
 }
 

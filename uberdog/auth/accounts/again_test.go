@@ -66,3 +66,39 @@ func TestEveryLoginCanBeRepeatedInItsSession(t *testing.T) {
 		})
 	}
 }
+
+func TestASignUpCanBeRepeatedInItsSession(t *testing.T) {
+	for name, asGuest := range map[string]bool{"anonymous": false, "guest": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, withGuests)
+			if asGuest {
+				w.guest(1, "")
+			}
+			who := w.registers()
+			w.who.Account = who.Account
+			require.Equal(t, who, w.registers())
+
+			_, err := w.OnRegister(t.Context(), auth.Credentials{Name: flippy.Name, Password: "another password"})
+			require.Equal(t, loggedIn(), err)
+			require.Len(t, w.rows.list, 1)
+		})
+	}
+}
+
+func TestAGuestDoesNotGetTheAccountThatHasItsName(t *testing.T) {
+	w := newWorld(t, withGuests)
+	first := w.guest(1, "").Identity
+	w.rows.list[0].maker = do.NewID(0, 1, 2) // as if the digests of two sessions began alike
+
+	second := w.guest(1, "").Identity
+	require.NotEqual(t, first.Account, second.Account)
+	require.Len(t, second.Name, len(first.Name)+1)
+}
+
+func TestTheMakerIsNoToken(t *testing.T) {
+	session := do.NewID(0, 1, 1)
+	named := []auth.StoredToken{{Sum: make([]byte, 32), Device: makerDevice}} // a player may call a device that
+	tokens, maker := splitMaker(withMaker(named, session))
+	require.Equal(t, named, tokens)
+	require.Equal(t, session, maker)
+}

@@ -39,9 +39,10 @@ func (s *accountRows) byID(ctx context.Context, id do.ID) (*account, error) {
 func (s *accountRows) accountOf(row ai.Row[auth.Account]) *account {
 	o := row.Object
 	roles, ban := accountrow.ReadRoles(o.Roles, s.r.Now())
+	tokens, maker := splitMaker(o.Tokens)
 	return &account{
 		id: row.ID, row: row.Version, name: o.Name, hash: o.Hash, created: o.Created, roles: roles, ban: ban,
-		holder: o.Holder, tokens: o.Tokens, label: o.Outside,
+		holder: o.Holder, tokens: tokens, label: o.Outside, maker: maker,
 	}
 }
 
@@ -62,7 +63,7 @@ func (s *accountRows) create(ctx context.Context, a *account) error {
 func objectOf(a *account) *auth.Account {
 	o := do.New[auth.Account]()
 	o.Name, o.Hash, o.Created, o.Roles = a.name, a.hash, a.created, accountrow.WriteRoles(a.roles, a.ban)
-	o.Holder, o.Tokens, o.Outside = a.holder, a.tokens, a.label
+	o.Holder, o.Tokens, o.Outside = a.holder, withMaker(a.tokens, a.maker), a.label
 	for _, field := range []any{&o.Roles, &o.Holder, &o.Tokens} {
 		// These are fields of the class.
 		_ = o.Touch(field)

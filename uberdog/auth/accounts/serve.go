@@ -124,6 +124,12 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 	s.store, s.sessions = &accountRows{r}, &clusterSessions{r}
 	s.locks.wait = r.Elsewhere
 	s.now, s.caller, s.offload, s.sleep = r.Now, uberdog.CallerOf, r.Offload, r.Sleep
+	s.afterAnswer = func(fn func(context.Context)) {
+		_ = r.Do(func(ctx context.Context) error { // it only fails if the process is ending
+			fn(ctx)
+			return nil
+		})
+	}
 	s.waiting = func(session do.Channel, p auth.Place) {
 		if session.Kind != do.KindSession { // a process creates an account
 			return
@@ -152,6 +158,7 @@ func newService(cfg Config) (*service, error) {
 		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: queue(maxAuthenticating, 0),
 		names: newLimiter(cfg.Burst, cfg.Interval), addresses: newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
+		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
 	}, nil
 }
 

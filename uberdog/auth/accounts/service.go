@@ -28,6 +28,7 @@ type account struct {
 	holder  do.ID          // the session that is logged in
 	tokens  []auth.StoredToken
 	label   string // the name to show, if it differs from the key
+	maker   do.ID  // the session that has created it, until a login to it has been answered: see again.go
 }
 
 // displayName is the name as its owner wrote it.
@@ -36,6 +37,12 @@ func (a *account) displayName() string {
 		return a.name
 	}
 	return a.label
+}
+
+// isNamed reports whether a name that a player has typed is the account's.
+func (a *account) isNamed(typed string) bool {
+	name, err := accountrow.Spelled(typed)
+	return err == nil && accountrow.Key(name) == a.name
 }
 
 func (a *account) identity() auth.Identity {
@@ -100,6 +107,8 @@ type service struct {
 	// offload runs fn on another goroutine while the handler waits.
 	offload func(ctx context.Context, what string, fn func() error) error
 	sleep   func(ctx context.Context, d time.Duration) error
+	// afterAnswer runs fn as a handler of its own, when the running one has ended.
+	afterAnswer func(fn func(ctx context.Context))
 }
 
 // refused makes an error whose text the client sees.
@@ -176,6 +185,8 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 		return auth.Identity{}, err
 	} else if a != nil && a.identity().IsGuest() {
 		return s.signUpGuest(ctx, a, c)
+	} else if a != nil && a.isNamed(c.Name) {
+		return s.signUpAgain(ctx, a, c)
 	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {
@@ -186,9 +197,10 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 	if err != nil {
 		return auth.Identity{}, err
 	}
+	a.maker = from.session.ID
 	if err := s.store.create(ctx, a); err != nil {
 		if errors.Is(err, wire.CodeUnique) {
-			return auth.Identity{}, nameTaken()
+			return s.continueSignUp(ctx, a.name, c.Password, from)
 		}
 		s.names.giveBack(a.name) // as in OnLogin
 		return auth.Identity{}, fmt.Errorf("accounts: register %s: %w", a.displayName(), err)
@@ -222,10 +234,8 @@ func (s *service) OnLogin(ctx context.Context, c auth.Credentials) (auth.Identit
 	}
 	if a, err := s.accountSoFar(ctx); err != nil {
 		return auth.Identity{}, err
-	} else if a != nil {
-		if name, err := accountrow.Spelled(c.Name); err == nil && accountrow.Key(name) == a.name {
-			return s.admitAgain(ctx, a)
-		}
+	} else if a != nil && a.isNamed(c.Name) {
+		return s.admitAgain(ctx, a)
 	}
 	from, end, err := s.beginLogin(ctx)
 	if err != nil {

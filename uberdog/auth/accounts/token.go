@@ -178,7 +178,7 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	if a != nil {
 		s.addresses.giveBack(from.network)
 		s.counts.resumed.Add(1)
-	} else if a, err = s.createGuest(ctx); err != nil { // this attempt counts for its address, which limits new rows
+	} else if a, err = s.createGuest(ctx, from.session); err != nil { // the address is charged, which limits new rows
 		return auth.GuestLogin{}, fmt.Errorf("accounts: create a guest: %w", err)
 	}
 	login, err := s.guestLogin(ctx, a, r.Secret)
@@ -191,20 +191,26 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	return login, nil
 }
 
-// createGuest makes an account with a random name. A name that is taken is drawn again, one character longer.
-func (s *service) createGuest(ctx context.Context) (*account, error) {
+// createGuest makes a guest account, or returns the one that an interrupted login of the session has made. To find
+// that, the name is a digest of the session's id. If another account has the name, it gets one character longer.
+func (s *service) createGuest(ctx context.Context, session do.Channel) (*account, error) {
+	digest := accountrow.Digest(string(session.ID[:]))
 	for length := 6; ; length++ {
-		random, err := s.hasher.bytes(tokenSecret)
-		if err != nil {
-			return nil, err
-		}
-		a := &account{name: auth.GuestPrefix + accountrow.Digest(string(random))[:length], created: s.stamp()}
-		err = s.store.create(ctx, a)
+		a := &account{name: auth.GuestPrefix + digest[:length], created: s.stamp(), maker: session.ID}
+		err := s.store.create(ctx, a)
 		if err == nil {
 			s.counts.registered.Add(1)
 		}
 		if !errors.Is(err, wire.CodeUnique) || length == 12 {
 			return a, err
+		}
+
+		a, err = s.store.byName(ctx, a.name)
+		if err != nil && !errors.Is(err, wire.CodeNoObject) {
+			return nil, err
+		}
+		if err == nil && a.maker == session.ID {
+			return a, nil
 		}
 	}
 }
