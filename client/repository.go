@@ -111,7 +111,8 @@ type Config struct {
 	// One that is no longer allowed is closed, and its Done reports CodeDenied. If the parent of an interest that Login has opened is deleted, as when
 	// its shard is lost, the client asks for that interest again for a minute. Other interests close with their parent.
 	// Without it the end of a session is the end of Run. Functions given to Do do not wait for it, but their requests that need a login
-	// do. In a later session it is tried again if the cluster is not ready, or if it fails with a *net.OpError or *url.Error.
+	// do. It is tried again if the cluster is not ready, or if it fails with a *net.OpError or *url.Error: in the first
+	// session for 10 s, and in later ones without a limit. Any other error, such as a wrong password, ends Run at once.
 	Login func(ctx context.Context, r *Repository) error
 }
 

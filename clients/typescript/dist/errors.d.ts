@@ -17,5 +17,7 @@ export declare class ServerError extends Error {
  * process that serves logins, and that is there before the objects of the world.
  */
 export declare function notReady(error: unknown): boolean;
+/** Whether the cluster is not ready. Overload and Rate do not count: the server works then, and has refused. */
+export declare const outage: (error: any) => boolean;
 /** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */
 export declare function run(f: () => unknown): void;

@@ -31,6 +31,9 @@ export function notReady(error: unknown): boolean {
   return error instanceof ServerError && [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33, 34, 35].includes(error.code)
 }
 
+/** Whether the cluster is not ready. Overload and Rate do not count: the server works then, and has refused. */
+export const outage = (error: any): boolean => notReady(error) && error.code !== 21 && error.code !== 29
+
 const report = (error: unknown) => console.error('otpd: A handler failed:', error)
 
 /** Runs the game's code and logs its errors. That includes those of async functions, because an unhandled rejection ends Node.js. */

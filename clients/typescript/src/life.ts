@@ -1,7 +1,7 @@
 // The life of a session: it starts or is resumed, the player is logged in, it ends, and another one takes its place.
 
 import type { Classes } from './classes.js'
-import { ServerError, notReady, run } from './errors.js'
+import { ServerError, notReady, outage, run } from './errors.js'
 import { F } from './frames.js'
 import type { Gate, Run } from './gate.js'
 import type { Grids } from './grid.js'
@@ -27,6 +27,8 @@ const established = 2
 const loginAgain = 500
 /** How often the network may fail the first login before `connect` does. */
 const firstRetries = 2
+/** For how long the first login waits for the cluster, from its first failure on. A failover or an update is over by then. */
+const firstPatience = 10_000
 /** How often a later login may fail with an error that may or may not be temporary: for about a minute. */
 const unclearRetries = 20
 /** How long other requests wait for a login that has established the session and then asks the server for nothing. */
@@ -144,7 +146,7 @@ export class Life {
   async welcomed(): Promise<void> {
     const { session } = this
     const { gate, interests, requests } = this.parts
-    for (let failures = 1, unclear = 0; session === this.session; failures++) {
+    for (let failures = 1, unclear = 0, until = 0; session === this.session; failures++) {
       try {
         const login = gate.login(attempt => this.login(attempt, !session))
         if (session) void this.watchLogin()
@@ -156,10 +158,12 @@ export class Life {
         return this.ready()
       } catch (error: any) {
         if (session !== this.session) return
+        if (outage(error)) until ||= performance.now() + firstPatience
+        const waits = session > 0 || performance.now() < until
         // A SyntaxError may be a proxy's error page that was parsed as JSON, and a missing object may not be restored yet. Both may also last.
-        const maybe = error?.name === 'SyntaxError' || (session && error instanceof ServerError && error.code === 1)
-        const retry = error?.retry ?? (maybe ? ++unclear <= unclearRetries : ofNetwork(error) || ((session || requests.failedOver) && notReady(error)))
-        if (!retry || (!session && failures > firstRetries)) {
+        const maybe = error?.name === 'SyntaxError' || (waits && error instanceof ServerError && error.code === 1)
+        const retry = error?.retry ?? (maybe ? ++unclear <= unclearRetries : ofNetwork(error) || ((waits || requests.failedOver) && notReady(error)))
+        if (!retry || (!waits && failures > firstRetries)) {
           this.refuse(error)
           return this.close(error instanceof ServerError ? error : new ServerError(`The login failed: ${error}`, 0))
         }

@@ -13,7 +13,8 @@ export interface OptionsFor<W> {
   /**
    * Logs the player in at the start of each session: the first one, and any that replaces one which has ended, after a restart of the
    * server for example. Make its requests through its argument: all others wait until it is done. It runs again if it fails because of the
-   * network, or because a restarted server is not ready. To decide that yourself, set `retry` to true or false on the error that you throw.
+   * network, or because the server is not ready, for which the first login waits 10 s. To decide that yourself, set `retry` to true or false
+   * on the error that you throw.
    * It does not run when a page resumes a saved session: see `player`.
    */
   login?(world: W): Promise<unknown>

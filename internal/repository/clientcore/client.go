@@ -55,6 +55,8 @@ type Client struct {
 	loginRun    *repository.Activity // of this session's Login, whose own requests do not wait
 	failover
 
+	firstLoginUntil int64 // when the first Login is no longer repeated; 0: no outage has failed it
+
 	// What the session sees.
 	byAlias map[uint32]*repository.Object
 	handles

@@ -299,8 +299,29 @@ func missing(err error) bool {
 	return errors.Is(err, wire.CodeNoObject) || errors.Is(err, repository.ErrNoObject) || errors.Is(err, repository.ErrClosed)
 }
 
-// login runs the game's Login at the beginning of a session, and then opens again what was open before. In a session that follows
-// another one it is repeated until the cluster is ready for it.
+// busy reports whether the server works, and has refused a request because it gets too many.
+func busy(err error) bool { return errors.Is(err, wire.CodeRate) || errors.Is(err, wire.CodeOverload) }
+
+// firstLoginPatience is for how long the first Login is repeated, from its first failure on. A failover or an update
+// is over by then.
+const firstLoginPatience = int64(10 * time.Second)
+
+// waitsForCluster reports whether a Login that has just failed may wait for the cluster. A client that has had a
+// session does so without a limit. For a new one, only an outage starts the wait: its player is told of a refusal at
+// once.
+func (c *Client) waitsForCluster(err error) bool {
+	if c.sessions > 0 || c.failedOver {
+		return true
+	}
+
+	if c.firstLoginUntil == 0 && notReady(err) && !busy(err) {
+		c.firstLoginUntil = c.Now() + firstLoginPatience
+	}
+	return c.Now() < c.firstLoginUntil
+}
+
+// login runs the game's Login at the beginning of a session, and then opens again what was open before. It is repeated
+// while the cluster is not ready for it.
 func (c *Client) login() { c.tryLogin(restoreTries) }
 
 // tryLogin is login. tries is how often an object may still be missing.
@@ -310,9 +331,13 @@ func (c *Client) tryLogin(tries int) {
 	}
 	l := c.link
 	c.loginRun = &repository.Activity{What: "login", Task: c.cc.Login, After: func(err error) {
+		if c.link != l || c.failure != nil { // that session is over
+			return
+		}
+
+		waits := c.waitsForCluster(err)
 		switch {
-		case c.link != l || c.failure != nil: // that session is over
-		case (c.sessions > 0 || c.failedOver) && (notReady(err) || missing(err) && tries > 0):
+		case waits && (notReady(err) || (missing(err) && tries > 0)):
 			if !notReady(err) {
 				tries--
 			}

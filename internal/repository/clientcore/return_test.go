@@ -77,13 +77,34 @@ func TestLoginWaitsForTheCluster(t *testing.T) {
 	require.ErrorIs(t, x.c.Err(), wire.CodeDenied)
 }
 
-// A client that has never played does not wait for the cluster: the game learns at once why it cannot begin.
-func TestFirstLoginIsNotRetried(t *testing.T) {
+// A client that has never played waits for the cluster, too, but not for long. The time counts from the first failure,
+// which may come only at the deadline of a call.
+func TestFirstLoginWaitsForAWhile(t *testing.T) {
 	x := newClientTest(t)
-	x.c.cc.Login = func(context.Context) error { return wire.CodeTimeout.Err("") }
+	x.tick(60 * coretest.Second)
+	answer := wire.CodeTimeout.Err("")
+	x.c.cc.Login = func(context.Context) error { return answer }
 	x.c.login() // as the first welcome does
-	x.tick(coretest.Second)
-	require.ErrorIs(t, x.c.Err(), wire.CodeTimeout)
+	x.tick(1)
+
+	for i := range 20 {
+		require.NoError(t, x.c.Err())
+		answer = []wire.Code{wire.CodeRate, wire.CodeNoObject, wire.CodeUnknown, wire.CodeNoAI}[i%4].Err("")
+		x.tick(coretest.Second / 2)
+	}
+	require.ErrorIs(t, x.c.Err(), wire.CodeNoAI)
+}
+
+func TestFirstLoginIsRefusedAtOnce(t *testing.T) {
+	for _, code := range []wire.Code{
+		wire.CodeDenied, wire.CodeUnique, wire.CodeHandler, wire.CodeNoObject, wire.CodeRate, wire.CodeOverload,
+	} {
+		x := newClientTest(t)
+		x.c.cc.Login = func(context.Context) error { return code.Err("") }
+		x.c.login()
+		x.tick(1)
+		require.ErrorIs(t, x.c.Err(), code)
+	}
 }
 
 // After a failover the root is missing until its AI has restored it. Only an object that stays missing ends the client.

@@ -14,6 +14,23 @@ import (
 
 var towns = flag.Int("towns", 10, "how many towns to simulate")
 
+// In these worlds logins once waited for their whole deadline, or ended their client.
+func TestRareLogins(t *testing.T) {
+	tier.Integration(t)
+	t.Run("the game is killed while it hands over", func(t *testing.T) {
+		_, _, err := RunTown(t, 1230700014, opts)
+		require.NoError(t, err)
+	})
+	t.Run("the game dies before it answers a first login", func(t *testing.T) {
+		_, _, err := RunTown(t, 1230700426, opts)
+		require.NoError(t, err)
+	})
+	t.Run("the game and the first shard are both gone", func(t *testing.T) {
+		_, _, err := RunForest(t, 1235016, opts)
+		require.NoError(t, err)
+	})
+}
+
 // TestTowns checks that players can play after each fault. The first town runs twice.
 func TestTowns(t *testing.T) {
 	tier.Integration(t)

@@ -37,7 +37,8 @@ namespace Otpd
 
         /// <summary>
         /// Logs the player in at the start of each session: the first one, and any that replaces one which has ended. Other requests wait until it
-        /// is done. Without it the client ends with its first session. It runs again if the network fails it, or a restarted server is not ready.
+        /// is done. Without it the client ends with its first session. It runs again if the network fails it, or if the server is not ready,
+        /// for which the first login waits 10 s.
         /// </summary>
         public Func<Task>? Login { get; set; }
 

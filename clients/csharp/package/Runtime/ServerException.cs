@@ -31,6 +31,9 @@ namespace Otpd
         internal bool NotReady => OutcomeUnknown || Code is Codes.Away or Codes.Timeout or Codes.NotReady or Codes.Overload or Codes.NoAI
             or Codes.NoParent or Codes.Rate or Codes.Closed or Codes.ReadOnly or Codes.DiskFull or Codes.DBError;
 
+        /// <summary>The cluster is not ready. Overload and Rate do not count: the server works then, and has refused.</summary>
+        internal bool Outage => NotReady && Code is not (Codes.Overload or Codes.Rate);
+
         /// <summary>The daemon takes no players at the moment.</summary>
         internal bool Refuses => Reason is Reasons.Full or Reasons.NotReady or Reasons.Shutdown;
 

@@ -17,6 +17,8 @@ namespace Otpd
         private const double LoginAgain = 500;
         /// <summary>How often the network may fail the first login, and how often a later one may miss an object: for about a minute.</summary>
         private const int FirstRetries = 2, UnclearRetries = 20;
+        /// <summary>For how long the first login waits for the cluster, from its first failure on. A failover or an update is over by then.</summary>
+        private const double FirstPatience = 10_000;
         /// <summary>How long other requests wait for a login that has established the session and then asks the server for nothing.</summary>
         private const double LoginIdle = 3000;
         /// <summary>A server that takes no players is asked again after 50 ms, then after twice as long each time, up to this.</summary>
@@ -30,6 +32,8 @@ namespace Otpd
         private TaskCompletionSource<bool>? ready;
         private Action? start;
         private double refusedWait = 50;
+        /// <summary>When the first login stops waiting for the cluster. Null: no outage has failed it.</summary>
+        private double? firstLoginUntil;
 
         public Session(Client game, Schema schema, Func<Origin, DistributedObject> make)
         {
@@ -275,10 +279,12 @@ namespace Otpd
         {
             bool? wanted = null;
             Loop.Tell(() => wanted = game.RetryLogin?.Invoke(error));
-            return (session > 0 || attempt <= FirstRetries) && (wanted ?? error switch
+            if (error is ServerException { Outage: true }) firstLoginUntil ??= Loop.Now + FirstPatience;
+            bool waits = session > 0 || Loop.Now < firstLoginUntil;
+            return (waits || attempt <= FirstRetries) && (wanted ?? error switch
             {
                 // A missing object may not be restored yet, or be gone for good.
-                ServerException e => (session > 0 || Requests.FailedOver) && (e.NotReady || e.Code == Codes.NoObject && attempt <= UnclearRetries),
+                ServerException e => (waits || Requests.FailedOver) && (e.NotReady || e.Code == Codes.NoObject && attempt <= UnclearRetries),
                 // HttpClient reports its timeout as a cancellation.
                 _ => error is HttpRequestException or WebException or SocketException or IOException or TimeoutException or TaskCanceledException,
             });

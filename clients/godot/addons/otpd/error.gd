@@ -53,5 +53,10 @@ func _not_ready() -> bool:
 	return code in [15, 16, 17, 18, 19, 21, 23, 24, 28, 29, 30, 33, 34, 35]
 
 
+## Whether the cluster is not ready. Overload and Rate do not count: the server works then, and has refused.
+func _is_outage() -> bool:
+	return _not_ready() and code not in [OVERLOAD, 29]
+
+
 func _to_string() -> String:
 	return message

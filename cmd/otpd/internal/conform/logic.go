@@ -43,10 +43,13 @@ func (l *logic) lock() {
 }
 
 // databaseErrors makes the next two logins fail as if the database had refused them.
-func (l *logic) databaseErrors() {
+func (l *logic) databaseErrors() { l.failLogins(ai.CodeDBError, ai.CodeDiskFull) }
+
+// failLogins makes the next logins fail, one with each code.
+func (l *logic) failLogins(codes ...ai.Code) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.fails = []ai.Code{ai.CodeDBError, ai.CodeDiskFull}
+	l.fails = codes
 }
 
 // refusal returns why a session's login fails, or nil.

@@ -61,6 +61,7 @@ var verbs = map[string]verb{
 	"game has":       {args: 2, do: (*play).gameHas},
 
 	"game database-errors": {do: withLogic((*logic).databaseErrors)},
+	"game fail-logins":     {args: 1, do: (*play).gameFailLogins},
 
 	"daemon restart": {do: (*play).restart},
 	"daemon crash":   {do: (*play).crash},

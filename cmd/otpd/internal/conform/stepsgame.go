@@ -1,11 +1,13 @@
 package conform
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -219,6 +221,27 @@ func (p *play) gameOpen(ctx context.Context, args []string) error {
 func (p *play) gameClose(ctx context.Context, _ []string) error {
 	delete(p.interests, serverInterest)
 	return p.world.repo.DoWait(ctx, func(ctx context.Context) error { return p.world.session().RemoveInterest(ctx, 1) })
+}
+
+// gameFailLogins is CODE..., where 23*50 repeats a code.
+func (p *play) gameFailLogins(_ context.Context, args []string) error {
+	var codes []ai.Code
+	for _, arg := range args {
+		number, times, _ := strings.Cut(arg, "*")
+		code, err := strconv.ParseUint(number, 10, 16)
+		if err != nil {
+			return err
+		}
+
+		n, err := strconv.ParseUint(cmp.Or(times, "1"), 10, 16)
+		if err != nil {
+			return err
+		}
+		codes = append(codes, slices.Repeat([]ai.Code{ai.Code(code)}, int(n))...)
+	}
+
+	p.world.logic.failLogins(codes...)
+	return nil
 }
 
 // gameEject is REASON "text".

@@ -39,7 +39,9 @@ const FIRST_PAUSE = 0.05
 const LONGEST_PAUSE = 3.0
 ## The pause before a failed login runs again. It grows with each failure, up to ten times as much.
 const LOGIN_AGAIN = 0.5
-## How often the first login runs again.
+## For how long the first login waits for the cluster, from its first failure on. A failover or an update is over by then.
+const FIRST_PATIENCE = 10.0
+## How often the first login runs again at the game's wish.
 const FIRST_RETRIES = 2
 ## How often a later one does if an object is missing, which may not be restored yet: for about a minute.
 const MISSING_RETRIES = 20
@@ -256,6 +258,7 @@ func _lose(why: OtpdError) -> void:
 func _log_in() -> void:
 	var session := _session
 	var failures := 0
+	var until := 0.0
 	while session == _session:
 		var error := await _run_login()
 		if session != _session:
@@ -269,7 +272,10 @@ func _log_in() -> void:
 			return
 		failures += 1
 		var missing := error.code == OtpdError.NO_OBJECT and failures <= MISSING_RETRIES
-		if not ((error.retry and failures <= FIRST_RETRIES) if _start and not requests.failed_over else (error.retry or missing or error._not_ready())):
+		if until == 0 and error._is_outage():
+			until = Clock.local() + FIRST_PATIENCE
+		var waits := _start == null or requests.failed_over or Clock.local() < until
+		if not ((error.retry or missing or error._not_ready()) if waits else (error.retry and failures <= FIRST_RETRIES)):
 			close(error)
 			return
 		await requests.sleep(LOGIN_AGAIN * mini(failures, 10) * randf_range(0.5, 1)).wait()
