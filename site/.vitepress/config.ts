@@ -23,7 +23,10 @@ export default defineConfig({
   base,
   srcDir: 'pages',
   rewrites: withIndex,
-  head: [['link', { rel: 'icon', href: 'data:,' }]],
+  head: [
+    ['link', { rel: 'icon', href: 'data:,' }],
+    ['style', {}, '.vp-doc table :is(th, td) { padding: 6px 8px }'], // so that wide tables fit
+  ],
   vite: { build: { chunkSizeWarningLimit: 2000 } }, // the search index, which is fetched at the first search
 
   markdown: {
