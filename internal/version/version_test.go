@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/mod/semver"
 )
 
 func TestChangelogAndPackagesHaveTheSameNumber(t *testing.T) {
@@ -38,4 +39,21 @@ func TestDescribeNamesTheReleaseAndTheBuild(t *testing.T) {
 	assert.Equal(t, tag, Describe(&debug.BuildInfo{Main: debug.Module{Version: tag}}))
 	assert.Equal(t, tag+" "+pseudo, Describe(&debug.BuildInfo{Main: debug.Module{Version: pseudo}}))
 	assert.Equal(t, tag+" 0123abc", Describe(&debug.BuildInfo{Main: debug.Module{Version: pseudo}, Settings: commit}))
+}
+
+// Git merges the changelog by union, which keeps both forms of a heading that was changed, and reports no conflict.
+func TestChangelogHasOneNumberedHeadingForEachRelease(t *testing.T) {
+	text, err := os.ReadFile("../../CHANGELOG.md")
+	require.NoError(t, err)
+
+	newer := ""
+	for _, heading := range regexp.MustCompile(`(?m)^## (\S+).*`).FindAllStringSubmatch(string(text), -1) {
+		tag := "v" + heading[1]
+		require.Equal(t, tag, semver.Canonical(tag), "%q does not begin with a release's number", heading[0])
+		if newer != "" {
+			require.Negative(t, semver.Compare(tag, newer), "%q follows %s", heading[0], newer)
+		}
+		newer = tag
+	}
+	require.Equal(t, "v0.1.0", newer)
 }
