@@ -59,10 +59,13 @@ func readPackages(t *testing.T) map[string]*pkg {
 	return packages
 }
 
-// skipDir leaves out what the go command leaves out, and modules within the module.
+// skipDir leaves out what the go command leaves out, modules within the module, and what make has built.
 func skipDir(top, path, name string) error {
 	if path == top {
 		return nil
+	}
+	if path == filepath.Join(top, "bin") {
+		return filepath.SkipDir
 	}
 	if name == "testdata" || name == "node_modules" || name[0] == '.' || name[0] == '_' {
 		return filepath.SkipDir

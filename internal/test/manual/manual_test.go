@@ -26,6 +26,8 @@ var project = sync.OnceValues(func() (map[string]string, error) {
 		switch {
 		case err != nil || name == ".":
 			return err
+		case name == "bin" && entry.IsDir(): // make site copies the pages there
+			return fs.SkipDir
 		case entry.IsDir():
 			_, noModule := fs.Stat(top, name+"/go.mod")
 			if base := entry.Name(); noModule == nil || base == "testdata" || base == "node_modules" || base[0] == '.' || base[0] == '_' {
