@@ -280,6 +280,32 @@ func TestDeletionThatCannotRunAgainIsRefused(t *testing.T) {
 	require.ErrorIs(t, *handled, ai.CodeConflict)
 }
 
+// Atomic in a tick is refused as a whole, and the next tick does it with the new values.
+func TestDeletionInATickIsRefused(t *testing.T) {
+	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+		w := newWreck(t, shards)
+		w.SetLink("game", Link{RoundTrip: 200 * time.Millisecond})
+		w.Expect("has changed since its writer saw it")
+		w.begin(w.game, func(context.Context) error {
+			w.game.Tick(20*time.Millisecond, func(ctx context.Context, _ time.Duration) error {
+				if ai.Find[Coffer](w.game, w.hull) == nil {
+					return nil
+				}
+				return ai.Atomic(ctx, w.salvage)
+			})
+			return nil
+		})
+		meddled := meddlers["the rival withdraws"](w, w.cask)
+
+		require.EqualValues(t, wreckGold, w.storedGold())
+		require.NoError(t, *meddled)
+		w.Do(w.game, func(context.Context) error {
+			require.Nil(t, ai.Find[Coffer](w.game, w.hull))
+			return nil
+		})
+	})
+}
+
 // The rival changes something in each millisecond, so every run of the game's handler has an old value of it.
 func TestDeletionDoesNotFailForWhatItCannotHavePaid(t *testing.T) {
 	reward := func(w *wreck) error {

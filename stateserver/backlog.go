@@ -1,6 +1,7 @@
 package stateserver
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/otpd/otpd/do"
@@ -67,6 +68,41 @@ func (s *State) sendPage(m *wire.Message, ai do.Channel, context, page uint32, o
 		}
 	}
 	return b.done
+}
+
+// unansweredOf returns the writes of an AI that wait here, or whose transactions this State coordinates, in the order
+// of their contexts. The entries of their objects may lack what they change, and their writer gets no updates for that.
+func (s *State) unansweredOf(ai do.Channel) (list []wire.UnansweredWrite) {
+	objects := make(map[uint32][]do.ID)
+	add := func(m *wire.Message) {
+		context := m.Body.Facts().Asked()
+		if m.From == ai && context != 0 && objects[context] == nil && isWrite(m.Body.Type()) {
+			objects[context] = concerns(m)
+		}
+	}
+
+	for _, l := range s.waits.lines {
+		for _, w := range l.queue {
+			add(&w.Message)
+		}
+		switch b := l.block; {
+		case b == nil:
+		case b.held != nil:
+			add(&b.held.message)
+		case b.move != nil && !b.move.held:
+			add(&b.move.message)
+		}
+	}
+	for _, t := range s.coordinator.open {
+		if t.Prepare.Writer == ai && t.Asked != 0 {
+			objects[t.Asked] = objectsOf(&t.Prepare)
+		}
+	}
+
+	for _, context := range slices.Sorted(maps.Keys(objects)) {
+		list = append(list, wire.UnansweredWrite{Context: context, DOs: objects[context]})
+	}
+	return list
 }
 
 // backlogged adds an object that has just come back from the world file to the backlog of its AI, and reports whether there is one.

@@ -262,6 +262,11 @@ func (s *State) wakeAI(m *wire.Message, b *wire.WakeAI, out *wire.Outbox) {
 			}
 		}
 	}
+	if b.Inherit && b.Context != 0 {
+		done := &wire.StateDone{Context: b.Context, Partitions: s.cfg.Partitions, Unanswered: s.unansweredOf(b.AI)}
+		out.SendTo(m.From, s.self, done)
+		return
+	}
 	s.stateDone(m, b.Context, s.cfg.Partitions, out)
 }
 

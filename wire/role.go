@@ -92,6 +92,7 @@ type WakeAI struct {
 	AI      do.Channel
 	Turn    uint64
 	Page    uint32 // FirstPage, or StateDone.Next; 0: all at once. Only for a State of BusProtocol 3 or later
+	Inherit bool   // asks for StateDone.Unanswered. Only for a State of BusProtocol 4 or later
 }
 
 // FirstPage is the Page with which WakeAI and AskHeld begin.
@@ -105,8 +106,11 @@ func (m *WakeAI) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.channel("ai", &m.AI)
 	num(c, "turn", &m.Turn)
-	if c.optional(m.Page == 0) {
+	if c.optional(m.Page == 0 && !m.Inherit) {
 		num(c, "page", &m.Page)
+	}
+	if c.optional(!m.Inherit) {
+		c.bool("inherit", &m.Inherit)
 	}
 }
 
@@ -117,7 +121,19 @@ func (m *WakeAI) code(c *coder) {
 type StateDone struct {
 	Context    uint32
 	Partitions []do.Partition
-	Next       uint32 // not 0: a page of entries follows, and the State is to be asked for this next one
+	Next       uint32            // not 0: a page of entries follows, and the State is to be asked for this next one
+	Unanswered []UnansweredWrite // with WakeAI.Inherit: what the role's earlier processes have left in this State
+}
+
+// UnansweredWrite is a write that a State has neither applied nor refused yet. Its answer will go to the role.
+type UnansweredWrite struct {
+	Context uint32
+	DOs     []do.ID // its objects. The first belongs to the State that answers
+}
+
+func (m *UnansweredWrite) code(c *coder) {
+	num(c, "context", &m.Context)
+	list(c, "dos", &m.DOs, 1, plainID)
 }
 
 func (*StateDone) Type() Type       { return 5034 }
@@ -127,8 +143,11 @@ func (m *StateDone) Facts() Facts   { return Facts{Kind: Part, Context: m.Contex
 func (m *StateDone) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "partitions", &m.Partitions, 1, plainPartition)
-	if c.optional(m.Next == 0) {
+	if c.optional(m.Next == 0 && len(m.Unanswered) == 0) {
 		num(c, "next", &m.Next)
+	}
+	if c.optional(len(m.Unanswered) == 0) {
+		list(c, "unanswered", &m.Unanswered, 3, nest[*UnansweredWrite])
 	}
 }
 

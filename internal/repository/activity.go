@@ -276,6 +276,9 @@ func (a *Activity) perform() {
 		a.finishTick(err)
 		return
 	}
+	if a.s.inherited > 0 && err != nil && a.repeatable() && !errors.Is(err, ErrPanic) {
+		err = cmp.Or(a.checkInherited(), err) // it may have drawn its error from an old value
+	}
 	if a.stale != nil {
 		err = a.stale
 	} else if a.outdated != nil && a.hasRunsLeft() && !errors.Is(err, ErrPanic) {
@@ -479,6 +482,9 @@ func (a *Activity) gatherAll() error {
 		if err := a.gather(o); err != nil {
 			return err
 		}
+	}
+	if a.s.inherited > 0 {
+		return a.checkInherited()
 	}
 	return nil
 }

@@ -24,6 +24,7 @@ type doubt struct {
 	LinkLost     bool              // the link was lost, or values came in an unknown order: the State has to say what it has
 	Brought      bool              // the State says that in response to AskHeld, if the object is still there
 	Transactions []OpenTransaction // of this repository, without an outcome, that set some of the fields
+	inherited    int               // open writes of the role's previous process, and requests for the values after them
 	writes       bool              // own writes with a number above after have no answer: see unanswered.go
 	after        uint64
 	requests     Waitlist // wait until LinkLost is over: see awaitReport
@@ -62,6 +63,40 @@ func (o *Object) checkDoubt(m fields.Map, removed []fields.Number) error {
 			return fmt.Errorf("repository: save %s: %w", o.ID, staleness(clusterError{&wire.Error{
 				Code: wire.CodeConflict, Text: "a transaction that sets it is under way",
 			}}))
+		}
+	}
+	return nil
+}
+
+// Inherit puts the object in doubt because of a write of the role's previous process. The returned function ends that.
+func (o *Object) Inherit() (settle func()) {
+	d := o.RaiseDoubt()
+	d.inherited++
+	o.s.inherited++
+
+	return func() {
+		if o.Doubt == d { // otherwise the object is gone
+			d.inherited--
+			o.s.inherited--
+			d.Settle()
+		}
+	}
+}
+
+var errInherited = clusterError{&wire.Error{
+	Code: wire.CodeConflict, Text: "a change by the previous process of this role has no outcome yet",
+}}
+
+// checkInherited refuses a handler that has found an object which the role's previous process may yet change. The
+// handler runs again when the object's values are known. If it cannot, it fails only for what it is about to do.
+func (a *Activity) checkInherited() error {
+	if a.tick != nil || a.deadline != 0 || (len(a.ops) == 0 && !a.repeatable()) {
+		return nil
+	}
+
+	for o := range a.involved() {
+		if o.Doubt != nil && o.Doubt.inherited > 0 {
+			return fmt.Errorf("repository: use %s: %w", o, staleness(errInherited))
 		}
 	}
 	return nil
@@ -161,7 +196,7 @@ func (s *State) awaitReport(ctx context.Context, what string, to do.Channel, dea
 
 // Settle ends the doubt if no reason is left, and runs the handlers that waited. d may be nil.
 func (d *doubt) Settle() {
-	if d == nil || d.LinkLost || d.writes || len(d.Transactions) > 0 {
+	if d == nil || d.LinkLost || d.writes || len(d.Transactions)+d.inherited > 0 {
 		return
 	}
 	o := d.o
@@ -185,6 +220,7 @@ func (d *doubt) end() {
 	if d.LinkLost {
 		o.s.LinksLost--
 	}
+	o.s.inherited -= d.inherited
 	d.requests.Wake(o.s)
 	for _, r := range d.queue {
 		switch a := r.start; {

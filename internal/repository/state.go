@@ -82,6 +82,7 @@ type State struct {
 	Arrivals      map[do.ID]*Waitlist
 	Doubts        int  // objects in doubt
 	LinksLost     int  // of these, objects whose link was lost
+	inherited     int  // the sum of doubt.inherited
 	deletions     int  // objects that this side is deleting, or whose parent was deleted
 	InTransaction bool // the function of a transaction runs
 	strays        strays

@@ -121,7 +121,7 @@ func (a *Activity) runAgain(err error) bool {
 		if !a.waitsForZones(asleep) {
 			return false
 		}
-	case builtOnRefused(err):
+	case builtOnRefused(err), errors.Is(err, errInherited):
 		a.blameless++
 	case a.spared < maxSpared && a.usedWhatWent():
 		a.spared++

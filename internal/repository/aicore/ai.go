@@ -61,6 +61,7 @@ type AI struct {
 	schemas    schemaSync
 	view       zoneView
 	reloads    reloads
+	inherited  inheritance
 	lastWrites lastWrites
 	restorer   restorer
 	mistakes   mistakes
@@ -77,6 +78,7 @@ func NewAI(cfg repository.Config, ac AIConfig) *AI {
 	a.Setup(cfg, a)
 	a.Scheduler.HoldBack, a.Shards.Ask = a.HoldBack, a.askShards
 	a.schemas.a, a.reloads.a, a.creations.a, a.transactions.a = a, a, a, a
+	a.inherited.a = a
 	a.mistakes = mistakes{a: a, warned: make(map[*do.Behaviour]bool), placed: make(map[*do.Class]bool), parents: make(map[do.ID]int64)}
 	a.takeovers, a.farGrids.byParent = takeovers{a: a, byRoot: make(map[do.ID]*takeover)}, make(map[do.ID]*farGrid)
 	a.view = zoneView{
@@ -146,7 +148,9 @@ func (a *AI) Program() wire.Program {
 }
 
 // Ready reports whether the cluster's schema is known, so that objects can be made, and the AI has those of its role.
-func (a *AI) Ready() bool { return a.ready && (a.role.loaded || !a.role.wanted()) }
+func (a *AI) Ready() bool {
+	return a.ready && (a.role.loaded || !a.role.wanted()) && !a.inherited.delays()
+}
 
 // Err returns why the AI cannot continue, or nil.
 func (a *AI) Err() error { return a.failure }
@@ -226,6 +230,9 @@ func (a *AI) dispatch(m wire.Message) {
 	}
 	if m.From.Kind == do.KindObject && a.Shards.Heard(m.From.ID) {
 		a.askShards()
+	}
+	if a.inherited.awaits(m.Body) {
+		defer a.inherited.answered(m.Body.Facts().Context) // the handlers that have waited need the message's values
 	}
 	if (!a.ready || a.role.waitsForBegin()) && a.failure == nil && !beforeSchema(m.Body) {
 		a.earlyMessages = append(a.earlyMessages, m)
@@ -354,7 +361,7 @@ func (a *AI) receiveDone(b *wire.Done) {
 	case *repository.Write:
 		a.applied(r, b)
 	case nil:
-		a.reloads.reloadInherited(b)
+		a.inherited.applied(b)
 	default:
 		a.Answer(b.Context, b, nil)
 	}

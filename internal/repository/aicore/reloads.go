@@ -1,7 +1,6 @@
 package aicore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -275,18 +274,6 @@ func (l *reloads) reloadWritten(w *repository.Write) {
 	}
 }
 
-// reloadInherited asks for the objects of a bundle of the role's previous process. It may have been applied after their entries were sent,
-// and a State tells the writer of no change. Such an entry may still be on its way, ahead of the answer.
-func (l *reloads) reloadInherited(b *wire.Done) {
-	if b.Of == new(wire.Bundle).Type() && l.a.role.wanted() {
-		for _, changed := range append([]wire.Applied{{DO: b.DO}}, b.Others...) {
-			coming := new(repository.Object)
-			coming.ID = changed.DO
-			l.getAll(cmp.Or(l.a.Objects[changed.DO], coming))
-		}
-	}
-}
-
 // doubtOtherStates puts objects of other States in doubt whose part of a lost write may have been done.
 func (l *reloads) doubtOtherStates(b *wire.LinkLost, lost func(*repository.Write) bool) {
 	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
@@ -329,7 +316,7 @@ func (l *reloads) lastPage(partitions []do.Partition) {
 func (l *reloads) askPage(state do.Channel, page uint32) {
 	l.pages++
 	if w := l.a.role.wake; w != nil {
-		l.a.send(state, &wire.WakeAI{Context: w.Context, AI: w.AI, Turn: w.Turn, Page: page})
+		l.a.send(state, &wire.WakeAI{Context: w.Context, AI: w.AI, Turn: w.Turn, Page: page, Inherit: w.Inherit})
 	} else {
 		l.a.send(state, &wire.AskHeld{AI: l.a.channel, Page: page})
 	}

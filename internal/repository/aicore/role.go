@@ -166,7 +166,8 @@ func (r *role) take(turn uint64) {
 		r.a.schemas.claim()
 	}
 	r.askStates(func(context uint32) wire.Body {
-		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage()}
+		inherit := !r.loaded && r.a.Shards.Since(4)
+		return &wire.WakeAI{Context: context, AI: r.ai, Turn: turn, Page: r.a.firstPage(), Inherit: inherit}
 	})
 }
 
@@ -207,6 +208,7 @@ func (r *role) stateDone(from do.Channel, b *wire.StateDone) {
 	if b.Context == 0 || b.Context != r.context || len(b.Partitions) == 0 {
 		return
 	}
+	r.a.inherited.adopt(b.Unanswered)
 	for _, p := range b.Partitions {
 		r.answered[p] = true
 	}
@@ -281,13 +283,14 @@ func (r *role) Begin() {
 		a.dispatch(m)
 		a.Scheduler.Drain()
 	}
+	a.inherited.doubtAll()
 	a.Scheduler.Release()
 	a.Scheduler.Drain()
 	a.settleLocal()
 }
 
 // Loads reports whether this process has its role, and waits for the objects.
-func (r *role) Loads() bool { return r.taken && !r.loaded }
+func (r *role) Loads() bool { return r.taken && (!r.loaded || r.a.inherited.delays()) }
 
 // Waits reports whether another process has the role of this one.
 func (r *role) Waits() bool { return r.wanted() && !r.taken && r.asked > 1 }
