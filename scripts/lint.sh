@@ -15,7 +15,7 @@ templates=cmd/otpd/internal/scaffold/templates
 
 since=$(sed -n 's/^ *new-from-rev: //p' .golangci.yml)
 if ! git cat-file -e "$since^{commit}" 2>/dev/null; then
-	echo "lint.sh: the git history, which tells what is new, lacks $since: use a clone, or run git fetch --unshallow" >&2
+	echo "lint.sh: commit $since tells what is new, and is missing: use a clone, or run git fetch --unshallow" >&2
 	exit 1
 fi
 
