@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -41,16 +42,23 @@ func encode(args any) (string, error) {
 	return string(text), nil
 }
 
-// decode reads the value of Job.Args, which another release may have written.
-func decode[A any](stored string) (args A, err error) {
-	text, err := new(position).rewrite([]byte(stored), reflect.TypeFor[A](), (*position).applyNames)
+// decode reads the value of Job.Args, which another release may have written. warning is not empty if a value was
+// dropped that may belong to a renamed member.
+func decode[A any](stored string) (args A, warning string, err error) {
+	apply := func(p *position, o object, members []member) (bool, error) {
+		dropped, err := p.applyNames(o, members)
+		warning = cmp.Or(warning, dropped)
+		return true, err
+	}
+
+	text, err := new(position).rewrite([]byte(stored), reflect.TypeFor[A](), apply)
 	if err == nil {
 		err = json.Unmarshal(text, &args)
 	}
 	if err != nil {
-		return args, fmt.Errorf("%w: %w", ErrArgs, err)
+		return args, "", fmt.Errorf("%w: %w", ErrArgs, err)
 	}
-	return args, nil
+	return args, warning, nil
 }
 
 // position stands for all values that the same members lead to, whichever elements of lists and maps are on the way.
@@ -183,18 +191,18 @@ func (p *position) recordNames(o object, members []member) (changed bool, err er
 	return true, err
 }
 
-// applyNames is the editor that gives stored values the names that their members have in this program.
-func (p *position) applyNames(o object, members []member) (changed bool, err error) {
+// applyNames gives stored values the names that their members have in this program.
+func (p *position) applyNames(o object, members []member) (warning string, err error) {
 	if record, ok := o[wasKey]; ok {
 		if err := json.Unmarshal(record, &p.was); err != nil {
-			return false, fmt.Errorf("%s: %w", wasKey, err)
+			return "", fmt.Errorf("%s: %w", wasKey, err)
 		}
 		delete(o, wasKey)
 	}
 
-	sources, err := pair(o, p.was, members)
+	sources, warning, err := pair(o, p.was, members)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 
 	stored := maps.Clone(o)
@@ -202,7 +210,7 @@ func (p *position) applyNames(o object, members []member) (changed bool, err err
 	for key, source := range sources {
 		o[key] = stored[source]
 	}
-	return true, nil
+	return warning, nil
 }
 
 // member is a field of a struct, as encoding/json sees it.

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -20,11 +21,12 @@ type pairing struct {
 	taken   map[string]bool   // by stored key
 }
 
-// pair returns the stored key that has the value of each member, by the key of the member.
-func pair(stored object, was map[string]string, members []member) (map[string]string, error) {
+// pair returns the stored key that has the value of each member, by the key of the member, and the warning of
+// checkLeftovers.
+func pair(stored object, was map[string]string, members []member) (map[string]string, string, error) {
 	p := &pairing{stored: stored, was: was, members: members, sources: map[string]string{}, taken: map[string]bool{}}
 	if err := p.undoRenames(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 
 	if !p.renamedWithoutRecord() {
@@ -37,7 +39,9 @@ func pair(stored object, was map[string]string, members []member) (map[string]st
 	for _, m := range members {
 		p.take(m, m.key)
 	}
-	return p.sources, p.checkLeftovers()
+
+	warning, err := p.checkLeftovers()
+	return p.sources, warning, err
 }
 
 // take gives a member the stored value with a name, if both are free. It reports whether it did.
@@ -131,21 +135,28 @@ func (p *pairing) renamedWithoutRecord() bool {
 	return renamed
 }
 
-// checkLeftovers refuses what looks like a rename that no tag names: a stored value has no member, and a member that
-// could have had it has no value. The job would succeed with a zero. A member that was only added or removed is fine.
-func (p *pairing) checkLeftovers() error {
+// checkLeftovers looks for a rename that no tag names: a stored value has no member, and a member that could have had
+// it has no value. That is an error if the member is known to be renamed. Otherwise it is only worth a warning, because
+// a release may as well have removed one member and added another.
+func (p *pairing) checkLeftovers() (warning string, err error) {
 	for _, key := range slices.Sorted(maps.Keys(p.stored)) {
 		if p.taken[key] || isZero(p.stored[key]) {
 			continue
 		}
 
-		m, ok := p.find(func(m member) bool { return p.lacksValue(m) && m.couldHaveHad(p.stored[key]) })
-		if ok {
-			return fmt.Errorf("the job has a value for %[1]s, which is no member, and none for %[2]s: if that is "+
-				"its new name, add was=%[1]s to its do tag; if not, keep %[1]s while such jobs wait", key, m.name)
+		for _, m := range p.members {
+			if !p.lacksValue(m) || !m.couldHaveHad(p.stored[key]) {
+				continue
+			}
+			text := fmt.Sprintf("the job has a value for %[1]s, which is no member, and none for %[2]s: if that is "+
+				"its new name, add was=%[1]s to its do tag", key, m.name)
+			if m.was != "" {
+				return "", fmt.Errorf("%s; if not, keep %s while such jobs wait", text, key)
+			}
+			warning = cmp.Or(warning, text)
 		}
 	}
-	return nil
+	return warning, nil
 }
 
 // lacksValue reports whether a member has no stored value, and the reason is not just that a zero was left out.

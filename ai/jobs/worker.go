@@ -95,7 +95,7 @@ func NewWorker(r *ai.Repository, cfg Config) (*Worker, error) {
 // A fails at once.
 //
 // A member of A with was= in its do tag gets the value that a waiting job has under that name, and so does the earlier
-// member after a rollback. A job fails if it seems to have a renamed member that no tag names. See docs/games/jobs.md.
+// member after a rollback. The log warns of what looks like a rename without that tag. See docs/games/jobs.md.
 func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context, t Task, args A) error) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -113,9 +113,12 @@ func Handle[A any](w *Worker, name string, p Policy, f func(ctx context.Context,
 		return fmt.Errorf("jobs: handle %s: %w: it already has a handler", name, ErrConfig)
 	}
 	w.handlers = append(w.handlers, &handler{name: name, policy: p, run: func(ctx context.Context, t Task, text string) error {
-		args, err := decode[A](text)
+		args, warning, err := decode[A](text)
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrPermanent, err)
+		}
+		if warning != "" {
+			w.cfg.Log.Warn("jobs: an argument was dropped", "name", name, "err", warning)
 		}
 		return f(ctx, t, args)
 	}})
