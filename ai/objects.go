@@ -357,7 +357,7 @@ func Near[T any](r *Repository, obj *do.Object, radius float64) []*T {
 }
 
 // Runs reports whether this process is the AI of an object. The process also has the objects that it only owns or watches, and those are
-// for their own AI to simulate.
+// for their own AI to simulate. In a tick it is also false for an object that is on its way to another AI.
 func (r *Repository) Runs(id do.ID) bool { return r.core.Runs(id) }
 
 // TakeZones makes this process the AI of all objects in some zones below a parent, and of all that are created there or move there

@@ -15,6 +15,9 @@ func (s *State) setAI(m *wire.Message, b *wire.SetAI, out *wire.Outbox) error {
 	if o == nil {
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
+	if b.Inherit && o.explicit && !o.ai.IsZero() { // the AI has to know that it can now lose the object by a move
+		out.SendTo(o.ai, m.From, &wire.ChangingAI{DO: o.id, Version: o.version(), New: o.ai, Old: o.ai})
+	}
 	o.explicit = !b.Inherit
 	s.note(o.id)
 	if b.Inherit {

@@ -425,6 +425,7 @@ func (q *queries) getAI(m *wire.Message, b *wire.GetAI, out *wire.Outbox) error 
 	if o == nil {
 		return q.fail(requestOf(m), wire.CodeNoObject, "", out)
 	}
-	out.SendTo(m.From, o.channel(), &wire.GetAIResp{Context: b.Context, DO: o.id, AI: o.ai})
+	inherited := b.How && !o.explicit
+	out.SendTo(m.From, o.channel(), &wire.GetAIResp{Context: b.Context, DO: o.id, AI: o.ai, Inherited: inherited})
 	return nil
 }

@@ -28,6 +28,7 @@ func (m *SetAI) code(c *coder) {
 }
 
 // ChangingAI tells the old AI of a change, and on the children channel the objects that inherit the AI.
+// If Old is New, the object inherits its AI from now on. If that is another one, a second ChangingAI follows.
 //
 //	state server, as the sender of the change → the old AI, the object's children
 type ChangingAI struct {
@@ -64,20 +65,28 @@ func (m *EnterAI) code(c *coder)  { c.nested("entry", &m.Entry) }
 type GetAI struct {
 	Context uint32
 	DO      do.ID
+	How     bool // the answer is to say whether the AI is inherited. Only for a State of BusProtocol 4 or later
 }
 
 func (*GetAI) Type() Type       { return 2054 }
 func (m *GetAI) String() string { return text(m) }
 func (m *GetAI) Facts() Facts   { return Facts{Request, m.Context, m.DO, WhileBusy} }
-func (m *GetAI) code(c *coder)  { c.about(&m.Context, &m.DO) }
+
+func (m *GetAI) code(c *coder) {
+	c.about(&m.Context, &m.DO)
+	if c.optional(!m.How) {
+		c.bool("how", &m.How)
+	}
+}
 
 // GetAIResp answers GetAI.
 //
 //	state server → asker
 type GetAIResp struct {
-	Context uint32
-	DO      do.ID
-	AI      do.Channel
+	Context   uint32
+	DO        do.ID
+	AI        do.Channel
+	Inherited bool // only if GetAI.How has asked: the object has no AI of its own, and follows that of its parent
 }
 
 func (*GetAIResp) Type() Type       { return 2055 }
@@ -87,6 +96,9 @@ func (m *GetAIResp) Facts() Facts   { return Facts{Answer, m.Context, m.DO, Neve
 func (m *GetAIResp) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.channel("ai", &m.AI)
+	if c.optional(!m.Inherited) {
+		c.bool("inherited", &m.Inherited)
+	}
 }
 
 // SetOwner changes an object's owner.

@@ -78,6 +78,10 @@ type Activity struct {
 	turn        *turn           // what it waits for before it starts; nil: nothing
 	withdrawals int             // how often it has given way to writes that were then accepted
 
+	ranObject bool  // this side was the AI of Object when the run started
+	movedAway bool  // the run has put an object in transit: see transit.go
+	movedTo   do.ID // the new parent of the last such object
+
 	replied  bool // its caller has been sent its error
 	reusable bool // the game cannot have kept it
 	forAI    bool // it handles an event that this side was sent as the object's AI
@@ -248,7 +252,11 @@ func (a *Activity) perform() {
 	if a.runs == 0 {
 		a.arrival = a.number
 	}
-	waited, err := a.awaitTurn()
+	if a.tick != nil && a.Object.inTransit() != nil { // the next one gets a larger dt
+		a.setBusy(false)
+		return
+	}
+	waited, err := a.awaitStart()
 	if err != nil {
 		a.setBusy(false)
 		a.ended(err)
@@ -451,7 +459,7 @@ func (a *Activity) ended(err error) {
 		if a.Call != nil && !errors.Is(err, ErrPanic) {
 			err = fmt.Errorf("%w: %w", ErrAnswered, err)
 		}
-		if a.After == nil && !errors.Is(err, ErrClosed) {
+		if a.After == nil && !errors.Is(err, ErrClosed) && !isTransit(err) {
 			a.s.Report(a.failed(err))
 		}
 	}
@@ -612,7 +620,7 @@ func (a *Activity) lostToAnotherAI(err error) bool {
 		return false
 	}
 	for o := range a.involved() {
-		if o.RanBefore && !o.Runs && !o.RanAtEnd {
+		if o.wentToAnotherAI() {
 			return true
 		}
 	}

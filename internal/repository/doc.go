@@ -19,6 +19,7 @@
 //	writes         sends the effects of handlers, and settles them by their answers
 //	strays         finds changes of objects that no handler has named
 //	doubt          makes the handlers of an object wait until its present values are known
+//	transit        makes them wait until it is known which AI runs an object that has moved
 //
 // # Handlers
 //

@@ -114,6 +114,9 @@ func (a *Activity) objectInDoubt() *Object {
 
 // HoldBack queues what must wait for an object in doubt. It returns false for what can run now.
 func (s *State) HoldBack(r Runnable) bool {
+	if s.holdsForTransit(r) {
+		return true
+	}
 	if s.Doubts == 0 {
 		return false
 	}

@@ -83,7 +83,7 @@ type step struct {
 // takeInput marks the next input as used and returns it, if it is due.
 func (o *Object) takeInput() (_ step, ok bool) {
 	x := o.inputs
-	if x == nil || !o.Runs {
+	if x == nil || !o.Runs || o.inTransit() != nil {
 		return step{}, false
 	}
 	number, arg, ok := o.Instance.NextInput()

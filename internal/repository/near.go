@@ -120,6 +120,7 @@ const maxRadius = 1e150
 // Near returns the Go objects that are listed as a *T within a radius of x's present position, without x, the nearest first. They are
 // in x's zone, or on the same grid if gridOf has one for its parent.
 func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.ID) (do.Grid, bool)) []*T {
+	s.lookAbroad(x.Location().Parent)
 	centre := s.Objects[x.ID()]
 	if centre == nil || centre.Instance == nil || !(radius >= 0) {
 		return nil

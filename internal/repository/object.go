@@ -50,6 +50,7 @@ type Object struct {
 	doomed       bool        // its parent was deleted: see HideBelow
 	place        placeEntry
 	zone         zoneEntry
+	residence    residence
 	inputs       *inputs       // nil: this side has never been its AI, or the class has none
 	attached     uint64        // State.attached when it got its Go object
 	usedBy       uint64        // number of the last handler that used it
@@ -63,6 +64,7 @@ type Object struct {
 	Grants           []fields.Number     // fields that a client may set beyond their keywords
 	RanAtEnd         bool                // this side was its AI when it went
 	RanBefore        bool                // this side was its AI, and has the values of that time
+	OwnAI            bool                // this side is its AI, and knows that this is not inherited
 	LastHandlerDone  bool                // OnDisable or OnDelete has ended
 	Unconfirmed      bool                // it went while its State had not answered after a lost link
 	RowVersion       uint32              // of its row, if it ended because it is only in the database any more

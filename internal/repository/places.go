@@ -22,6 +22,8 @@ type placeEntry struct {
 
 // reindexPlace is called when the object may have another location, or is gone.
 func (o *Object) reindexPlace() {
+	o.checkTransit()
+
 	now := placeEntry{}
 	if !o.Gone && !o.At.IsZero() && o.s.port.Bundles() {
 		if now.at = o.At; o.Instance != nil {
@@ -68,6 +70,7 @@ func (p places) remove(o *Object) {
 // In returns the Go objects in some zones below a parent, or in all if none is given, that are listed as a *T, in the order of their
 // ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
+	s.lookAbroad(parent)
 	if z := s.zones[parent]; z != nil && z.loading {
 		s.look(parent, []do.Zone{0})
 	} else if z != nil && len(zones) == 0 { // those that are being read again

@@ -117,12 +117,15 @@ func (sp *spread) run(ctx context.Context, a *Activity) {
 func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 	s, list, n := sp.s, l.parts[sp.next], 0
 	a.tick = l.ticker
+	paused := l.timer.game.object.inTransit() != nil
 	for i, o := range list {
 		if i%prefetched == 0 {
 			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
 		}
-		if o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load() {
+		goesOn := !paused && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load()
+		if goesOn && o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() {
 			s.handlers++
+			a.movedAway = false
 			a.number, a.Object, a.used, a.builtOn = s.handlers, o, a.used[:0], nil
 			o.UndoSuspect()
 			l.failed(o, s.guarded(func() error { return l.visit(ctx, o, sp.dt) }))

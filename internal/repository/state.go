@@ -69,6 +69,7 @@ type State struct {
 	byZone    index[do.Location]         // those that an AI sees, by their confirmed location
 	places    places
 	zones     map[do.ID]*parentZones // of those parents that have any which are not awake
+	transits  index[do.ID]           // those in transit by themselves, by their parent
 	near      near
 	lastGrid  parsedGrid
 	EverOwned objectSet // those that a client owns or has owned
@@ -137,6 +138,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Activity)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
+	s.transits = make(index[do.ID])
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
 	s.Arrivals = make(map[do.ID]*Waitlist)
@@ -247,7 +249,11 @@ func (s *State) ClassOf(n uint32) (*do.Class, error) {
 // Find returns the Go object of id, or nil if it is not here, not generated yet, or has none.
 func (s *State) Find(id do.ID) any {
 	o := s.Objects[id]
-	if o == nil || o.Instance == nil || o.Deferred || o.hidden() {
+	if o == nil {
+		s.missParent(id)
+		return nil
+	}
+	if o.Instance == nil || o.Deferred || o.hidden() || (o.hiddenFromTick() && !s.running().uses(o)) {
 		return nil
 	}
 	o.use()
@@ -288,7 +294,9 @@ func useAs[T any](list []*Object) []*T {
 }
 
 // findable reports whether the object has a Go object that the game may find, unless it is hidden.
-func (o *Object) findable() bool { return !o.Gone && o.Instance != nil && !o.UberDOG && !o.Deferred }
+func (o *Object) findable() bool {
+	return !o.Gone && o.Instance != nil && !o.UberDOG && !o.Deferred && !o.hiddenFromTick()
+}
 
 // useAll returns the Go objects of a list that the game may find and wants, and adds them to the running handler.
 func useAll(list []*Object, want func(target any) bool) (out []any) {
@@ -315,8 +323,10 @@ func (s *State) Quiet() bool {
 	return s.Doubts == 0 && !s.Scheduler.Waits(func(*Activity) bool { return true })
 }
 
-// Runs reports whether this side is the AI of an object.
-func (s *State) Runs(id do.ID) bool {
+// Runs reports whether this side is the AI of an object. For a tick it is not while the object is in transit.
+func (s *State) Runs(id do.ID) bool { return s.runs(id) && !s.Objects[id].hiddenFromTick() }
+
+func (s *State) runs(id do.ID) bool {
 	o := s.Objects[id]
 	return o != nil && o.Runs
 }

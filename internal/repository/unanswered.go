@@ -116,7 +116,11 @@ func (a *Activity) runAgain(err error) bool {
 	if asleep == nil && !errors.Is(err, errStale) || !a.repeatable() {
 		return false
 	}
-	switch {
+	switch away, _ := errors.AsType[*transitError](err); {
+	case away != nil:
+		if !a.waitsForTransit(away) {
+			return false
+		}
 	case asleep != nil:
 		if !a.waitsForZones(asleep) {
 			return false

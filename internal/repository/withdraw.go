@@ -291,11 +291,16 @@ func (a *Activity) line() line {
 	if o == nil || o.UberDOG || o.Gone {
 		return line{}
 	}
-	input, _ := o.Class.Inputs()
-	if a.timer != nil || a.Field != nil && a.Field.Keywords.Has(fields.Latest) || input != nil && a.What == "On"+input.Name {
+	if a.timer != nil || (a.Field != nil && a.Field.Keywords.Has(fields.Latest)) || a.handlesInput() {
 		return line{o, a.handlerName()}
 	}
 	return line{object: o}
+}
+
+// handlesInput reports whether the handler is that of its object's input field.
+func (a *Activity) handlesInput() bool {
+	input, _ := a.Object.Class.Inputs()
+	return input != nil && a.What == "On"+input.Name
 }
 
 // putOff lets the handler's next run wait until a write is answered.
@@ -357,15 +362,23 @@ func (a *Activity) leaveLine() {
 // awaitTurn waits until the handler may start, and reports whether it had to. After an error it does not start. It is still in its line.
 func (a *Activity) awaitTurn() (waited bool, err error) {
 	ts := &a.s.Writes.turns
-	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) {
+	if a.turn == nil && (len(ts.lines) == 0 || ts.lines[a.line()] == nil) && a.Object.inTransit() == nil {
 		return false, nil
 	}
 	if a.turn == nil && a.runs == 0 && ts.waiting >= maxQueued {
 		return false, errTooManyQueued
 	}
-	t, timer := a.joinLine(), a.timer
+	t, timer, follows := a.joinLine(), a.timer, a.followsObject()
 	a.timer = nil // the run stays busy, so that its timer starts no others
-	for err == nil && (t.blocked || t.line.object != nil && ts.lines[t.line][0] != a) {
+	for err == nil {
+		if !t.blocked && (t.line.object == nil || ts.lines[t.line][0] == a) {
+			transit := a.Object.inTransit()
+			if transit == nil || !follows {
+				break
+			}
+			a.putOff(&transit.wait)
+		}
+
 		t.wait = &Waiter{what: a.name(), ctx: handlerContext{a}}
 		deadline, limited := a.s.due(t.wait.ctx)
 		if !limited {

@@ -278,6 +278,8 @@ func (a *AI) handle(m wire.Message) {
 		a.receiveEnterOwner(&b.Entry)
 	case *wire.ChangingAI:
 		a.receiveChangingAI(b)
+	case *wire.GetAIResp:
+		a.receiveAI(b)
 	case *wire.OwnerAway:
 		a.receiveOwnerAway(b)
 	case *wire.ChangingOwner:
@@ -428,6 +430,8 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 		}
 	case *setBack: // the fields were set again
 		a.Requests.Remove(b.Context)
+	case *repository.TransitQuestion:
+		r.Refused(b.Code)
 	case *opening:
 		a.view.opened(r, err)
 	case *objectWrites:

@@ -136,6 +136,7 @@ func (cs *creations) newRecord(id do.ID, class *do.Class, p Place, m fields.Map)
 		o.Owner = a.channel
 	}
 	o.Runs, o.Owned = o.AI == a.channel, o.Owner == a.channel
+	o.OwnAI = o.Runs && !class.ComesWithZone()
 	if o.StartInputs(); o.Runs {
 		a.ExpectZones(id, class, true)
 	}

@@ -145,6 +145,9 @@ func (a *AI) Activate(ctx context.Context, id do.ID, p Place, override fields.Ma
 	if err != nil {
 		return nil, err
 	}
+	if o := a.Objects[id]; o != nil && o.Runs && ai == a.channel && !o.Class.ComesWithZone() {
+		o.KeepsAI()
+	}
 	if ai != a.channel && owner != a.channel {
 		return nil, nil
 	}

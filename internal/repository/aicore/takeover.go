@@ -156,8 +156,16 @@ func (a *AI) receiveEnterAI(e *wire.Entry) {
 	if class := a.ClusterSchema.ByNumber(e.Class); class != nil {
 		a.ExpectZones(e.DO, class, false)
 	}
+
+	zone := a.view.watched[e.Location]
+	claimed := zone != nil && zone.takers > 0
+	arrives := !a.Runs(e.DO)
 	if o := a.reloads.brought(e); o != nil {
+		if arrives && !claimed {
+			o.MayHaveOvertaken()
+		}
 		a.mistakes.reportOverlooked(o)
+		o.TakenOver()
 	}
 	a.view.claimed(e.DO)
 }
@@ -171,13 +179,32 @@ func (a *AI) receiveEnterOwner(e *wire.Entry) {
 
 func (a *AI) receiveChangingAI(b *wire.ChangingAI) {
 	o := a.Objects[b.DO]
-	if o == nil || b.Old != a.channel || b.New == a.channel {
+	if o == nil || b.Old != a.channel {
 		return
 	}
+	if b.New == a.channel {
+		o.BeginsToInherit()
+		return
+	}
+
 	o.Runs, o.RanBefore, o.AI = false, true, b.New
+	o.HandedOver()
 	a.ForgetZones(o.ID)
 	o.Renew(b.Version)
 	o.EndIfUnreferenced()
+}
+
+// AskAI implements the port.
+func (a *AI) AskAI(context uint32, id do.ID) {
+	a.send(do.ObjectChannel(id), &wire.GetAI{Context: context, DO: id, How: true})
+}
+
+func (a *AI) receiveAI(b *wire.GetAIResp) {
+	if q, ok := a.Requests.Open[b.Context].(*repository.TransitQuestion); ok {
+		q.Answered(b)
+		return
+	}
+	a.Answer(b.Context, b, nil)
 }
 
 func (a *AI) receiveChangingOwner(b *wire.ChangingOwner) {

@@ -1,0 +1,400 @@
+package repository
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+// An object that inherits its AI is run by the AI of its parent. But a move shows here at once, and the change of AI
+// only when the State reports it. In between, this process runs an object in a place of which it sees nothing, so
+// every check of the surroundings would pass. The same goes for an object whose parent has gone to another AI, and
+// for one that has come here ahead of its parent.
+//
+// Such an object is in transit, together with the descendants that inherit their AI from it:
+//
+//   - Its calls, events, reviews, inputs and timers wait in their lines (withdraw.go). Afterwards they run here if the
+//     object has stayed, and otherwise go to the new AI or end with the object.
+//   - Ticks do not find it.
+//   - Any other handler that looks into its new place is undone, and runs again after the transit.
+//
+// Entries do not say whether an AI is inherited. Unless this process knows that it is not, the transit begins, and the
+// State is asked.
+
+const (
+	// transitProtocol is the first bus protocol whose States say whether an AI is inherited.
+	transitProtocol = 4
+	// transitAskEvery is how often the questions about a transit are repeated, since a failover may lose them.
+	transitAskEvery = time.Second
+	// transitRounds is after how many such rounds an object stays here, if the State has nothing more to say.
+	transitRounds = 5
+)
+
+// residence is what an AI knows about the right to run an object below its present parent.
+type residence struct {
+	tracked bool     // this side runs the object, and has looked at its parent
+	settled bool     // it goes on running the object below parent, whoever runs that
+	parent  do.ID    // with settled
+	transit *transit // nil: the object is not in transit by itself, though it may be with an ancestor
+}
+
+// transit is the time until it is known which AI runs an object.
+type transit struct {
+	o        *Object
+	parent   do.ID // the key in State.transits
+	wait     Write // stands for the wait, as for zones
+	timer    *Timer
+	requests []uint32 // the contexts of its open questions
+	rounds   int      // of questions, since the object has had no open move
+}
+
+// TransitQuestion is the request for the AI of an object in transit, or of its parent.
+type TransitQuestion struct {
+	t     *transit
+	about do.ID
+}
+
+// transitAsker is the port of an AI.
+type transitAsker interface {
+	// AskAI asks for the AI of an object, and whether that is inherited.
+	AskAI(context uint32, id do.ID)
+}
+
+// checkTransit is called when an object may have another parent or another AI.
+func (o *Object) checkTransit() {
+	r := &o.residence
+	if !o.Runs {
+		r.transit.end()
+		*r = residence{}
+		return
+	}
+	if !r.tracked {
+		*r = residence{tracked: true, settled: true, parent: o.ConfirmedLocation().Parent}
+	}
+
+	s, parent := o.s, o.At.Parent
+	switch {
+	case r.settled && r.parent == parent:
+		r.transit.end()
+	case o.OwnAI, s.runs(parent), !s.Shards.Answered(), s.Shards.Before(transitProtocol):
+		o.stay()
+	case r.transit == nil:
+		o.beginTransit()
+	case r.transit.parent != parent:
+		s.transits.remove(r.transit.parent, o)
+		s.transits.add(parent, o)
+		r.transit.parent = parent
+	}
+}
+
+// stay notes that this side goes on running the object below its present parent.
+func (o *Object) stay() {
+	o.residence.settled = true
+	o.residence.parent = o.At.Parent
+	o.residence.transit.end()
+}
+
+func (o *Object) beginTransit() {
+	s, t := o.s, &transit{o: o, parent: o.At.Parent}
+	o.residence.transit = t
+	s.transits.add(t.parent, o)
+	t.timer = s.Timers.After(0, t.ask) // not at once: the move may be undone, or the news be in the same batch
+
+	if a := s.running(); a != nil {
+		a.movedAway = true
+		a.movedTo = t.parent
+	}
+}
+
+// end lets the handlers go on that have waited for the transit. t may be nil.
+func (t *transit) end() {
+	if t == nil {
+		return
+	}
+	s := t.o.s
+	t.o.residence.transit = nil
+	s.transits.remove(t.parent, t.o)
+	s.Timers.Stop(t.timer)
+	t.forgetQuestions()
+	t.wait.endWait(nil)
+}
+
+func (t *transit) forgetQuestions() {
+	for _, context := range t.requests {
+		t.o.s.Requests.Remove(context)
+	}
+	t.requests = nil
+}
+
+// ask asks for the two reasons why an object keeps its AI: that is not inherited, or the parent does not exist.
+func (t *transit) ask() {
+	o, s := t.o, t.o.s
+	if o.moving.count == 0 && o.Doubt == nil {
+		t.rounds++
+	}
+	if t.rounds > transitRounds {
+		o.stay()
+		return
+	}
+
+	t.forgetQuestions()
+	for _, id := range []do.ID{o.ID, t.parent} {
+		if !id.IsZero() {
+			context := s.Requests.Add(&TransitQuestion{t, id})
+			t.requests = append(t.requests, context)
+			s.port.(transitAsker).AskAI(context, id)
+		}
+	}
+	t.timer = s.Timers.After(transitAskEvery, t.ask)
+}
+
+// Answered takes the State's answer.
+func (q *TransitQuestion) Answered(b *wire.GetAIResp) {
+	if o := q.t.o; q.about == o.ID && !b.Inherited {
+		o.KeepsAI()
+	}
+}
+
+// Refused takes the reason why the State has no answer.
+func (q *TransitQuestion) Refused(code wire.Code) {
+	o := q.t.o
+	if code == wire.CodeNoObject && q.about == o.At.Parent && o.s.Objects[q.about] == nil {
+		o.stay()
+	}
+}
+
+// KeepsAI is called when this side learns that it is the object's own AI, and not that of its parent.
+func (o *Object) KeepsAI() {
+	o.OwnAI = true
+	o.checkTransit()
+}
+
+// BeginsToInherit is called when the State says that the object's AI, which is this side, is inherited from now on.
+func (o *Object) BeginsToInherit() {
+	o.OwnAI = false
+	o.unsettle()
+}
+
+// unsettle stops relying on what was known about the object's parent.
+func (o *Object) unsettle() {
+	o.checkTransit()
+	o.residence.settled = false
+	o.checkTransit()
+}
+
+// HandedOver is called when this side has stopped running the object, whose children may follow it.
+func (o *Object) HandedOver() {
+	o.OwnAI = false
+	o.checkTransit()
+
+	var children []*Object
+	for _, byZone := range o.s.places[o.ID] {
+		for _, set := range byZone {
+			for child := range set {
+				children = append(children, child)
+			}
+		}
+	}
+	for _, child := range sortByID(children) {
+		child.unsettle()
+	}
+}
+
+// TakenOver is called when this side has begun to run the object, whose children then stay with it.
+func (o *Object) TakenOver() {
+	if waiting := o.s.transits[o.ID]; waiting != nil {
+		for _, child := range waiting.Sorted() {
+			child.checkTransit()
+		}
+	}
+}
+
+// MayHaveOvertaken is called when an object has come to this AI, perhaps by inheritance. What a ship carries can arrive
+// before the ship if they are in different shards, and is then in transit until that is here. The children of a
+// well-known object are not: maps do not travel, and many games give each object on a map an AI of its own.
+func (o *Object) MayHaveOvertaken() {
+	parent, shards := o.At.Parent, &o.s.Shards
+	if !parent.IsZero() && !parent.IsWellKnown() && shards.Of(parent) != shards.Of(o.ID) {
+		o.unsettle()
+	}
+}
+
+// inTransit returns the transit of the object, or of an ancestor whose AI it may inherit, or nil. o may be nil.
+func (o *Object) inTransit() *transit {
+	if o == nil || len(o.s.transits) == 0 {
+		return nil
+	}
+
+	s := o.s
+	for range len(s.Objects) { // own moves may have made a cycle, which the State will refuse
+		if o == nil || !o.Runs || o.OwnAI {
+			return nil
+		}
+		if t := o.residence.transit; t != nil {
+			return t
+		}
+		o = s.Objects[o.At.Parent]
+	}
+	return nil
+}
+
+// hiddenFromTick reports whether the object is in transit, and the running handler is a tick, which cannot wait.
+func (o *Object) hiddenFromTick() bool {
+	if len(o.s.transits) == 0 {
+		return false
+	}
+	a := o.s.running()
+	return a != nil && a.tick != nil && o.inTransit() != nil
+}
+
+// wentToAnotherAI reports whether this side has run the object, and has lost it to another AI.
+func (o *Object) wentToAnotherAI() bool { return o.RanBefore && !o.Runs && !o.RanAtEnd }
+
+// followsObject reports whether the handler is one that only the AI of its object runs, and that the next AI gets too,
+// or starts for itself. Any other would be lost if it waited for a transit.
+func (a *Activity) followsObject() bool {
+	switch {
+	case a.Object == nil || a.Object.UberDOG:
+		return false
+	case a.Call != nil:
+		return a.Field != nil && !a.Field.OwnerAnswers()
+	case a.timer != nil:
+		return a.timer.ran
+	}
+	return a.forAI || a.Refused != nil || a.handlesInput()
+}
+
+// awaitStart is awaitTurn, which also waits for the transit of the handler's object. It fails if the handler is for
+// the AI of an object that has another one by now.
+func (a *Activity) awaitStart() (waited bool, err error) {
+	o := a.Object
+	a.ranObject = o != nil && o.Runs
+	a.movedAway = false
+	inTransit := o.inTransit() != nil
+	if inTransit && a.turn == nil && !a.followsObject() {
+		return false, nil // nor must it wait behind those that do follow
+	}
+
+	waited, err = a.awaitTurn()
+	left := err == nil && o != nil && o.wentToAnotherAI() && a.followsObject()
+	if left || (inTransit && errors.Is(err, errStale)) {
+		err = &transitError{cause: clusterError{&wire.Error{Code: wire.CodeGone}}}
+	}
+	return waited, err
+}
+
+// holdsForTransit keeps a handler that has waited for something else from continuing while its object is in transit,
+// and reports whether it does. The handler that has moved the object goes on, and so does one whose transaction may be
+// what the move waits for.
+func (s *State) holdsForTransit(r Runnable) bool {
+	if len(s.transits) == 0 || r.resume == nil {
+		return false
+	}
+	a := r.resume.Run
+	if a == nil || a.movedAway || a.AwaitsTransaction || a.turn != nil {
+		return false
+	}
+
+	t := a.Object.inTransit()
+	if t != nil {
+		t.wait.Done = append(t.wait.Done, func(error) { s.Scheduler.Enqueue(r) })
+	}
+	return t != nil
+}
+
+// transitError is the error of a handler that cannot act here, because an object is going or has gone to another AI.
+// It is no fault of the game, and is not logged.
+type transitError struct {
+	until *transit // after which the handler can run again; nil: it cannot
+	cause error
+}
+
+func (e *transitError) Error() string   { return e.cause.Error() }
+func (e *transitError) Unwrap() []error { return []error{errStale, e.cause} }
+
+func isTransit(err error) bool {
+	_, is := errors.AsType[*transitError](err)
+	return is
+}
+
+// waitsForTransit lets the next run of a handler wait for a transit. It reports false if there is to be none.
+func (a *Activity) waitsForTransit(e *transitError) bool {
+	if e.until == nil {
+		return false
+	}
+	a.blameless++
+	if !e.until.wait.Settled {
+		a.putOff(&e.until.wait)
+	}
+	return true
+}
+
+// lookAbroad is called when the running handler lists what is below a parent. If that is another AI's, and the handler
+// looks there because of an object that is going or has gone there, it would take the place for empty.
+func (s *State) lookAbroad(parent do.ID) {
+	a := s.running()
+	if a == nil || (len(s.transits) == 0 && !a.waited) || s.runs(parent) {
+		return
+	}
+
+	if a.movedAway && a.movedTo == parent {
+		s.adviseOfBlindLook("has moved an object below a parent that this process does not run")
+		return
+	}
+	if a.ranObject && !a.movedAway && a.Object.wentToAnotherAI() {
+		a.failForTransit(nil)
+		return
+	}
+
+	t := a.usedTransit(parent)
+	switch {
+	case t == nil:
+	case a.repeatable():
+		a.failForTransit(t)
+	default:
+		s.adviseOfBlindLook("cannot run again, uses an object that is on its way to another AI")
+	}
+}
+
+// missParent is called when the running handler does not find an object, which may be the new parent of one in transit.
+func (s *State) missParent(id do.ID) {
+	a := s.running()
+	if a == nil || len(s.transits) == 0 || a.movedAway || !a.repeatable() {
+		return
+	}
+	if t := a.usedTransit(id); t != nil {
+		a.failForTransit(t)
+	}
+}
+
+// usedTransit returns the transit of one of the handler's objects that has a certain parent, or nil.
+func (a *Activity) usedTransit(parent do.ID) *transit {
+	var first *Object
+	for o := range a.s.transits[parent] {
+		if a.uses(o) && (first == nil || o.ID.Compare(first.ID) < 0) {
+			first = o
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	return first.residence.transit
+}
+
+// failForTransit undoes the running handler, whatever it returns.
+func (a *Activity) failForTransit(until *transit) {
+	if a.stale == nil {
+		a.stale = fmt.Errorf("repository: %w", &transitError{until: until, cause: errHandedOver})
+	}
+}
+
+func (s *State) adviseOfBlindLook(why string) {
+	if !s.Config.Dev {
+		return
+	}
+	s.Advise(fmt.Sprintf("a handler or tick that %s, and then looks around in that place at %s: In and Near find only "+
+		"what this process watches there. Look in OnGenerate, which the object's next AI runs", why, callers().gameLine()))
+}
