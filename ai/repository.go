@@ -484,8 +484,9 @@ func (r *Repository) Now() time.Time { return time.Unix(0, r.loop.Now()) }
 
 // After runs fn as a handler once, d from now.
 //
-// Timers are not undone with the handler that starts them, and a handler that runs again starts them again. So keep what is due in a
-// field, and let fn check and clear that. Then a reward is paid once, and only if the handler that earned it was applied.
+// Timers are not undone with the handler that starts them. So keep what is due in a field, and let fn check and clear
+// that. Then a reward is paid only if the handler that earned it was applied. If the handler runs again, the timers
+// that it starts replace those of its earlier runs from the same line and for the same object.
 func (r *Repository) After(d time.Duration, fn func(ctx context.Context) error) *Timer {
 	return r.core.After(d, fn)
 }

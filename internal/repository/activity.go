@@ -71,6 +71,9 @@ type Activity struct {
 	blameless int          // runs that do not count either, because they built on a write that was refused
 	spared    int          // runs that do not count towards maxRuns, because an object went
 
+	timers    []*Timer // that its runs have started, while it may run again: see timeragain.go
+	tentative bool     // sent becomes false again if what it waits for is refused
+
 	zone        *wire.ZoneState // whose hook it is; nil: none
 	wakeUntil   int64           // until when it may wait for zones; 0: it has not yet
 	arrival     uint64          // its number in its first run
@@ -113,6 +116,7 @@ const maxSpare = 256
 // recycle keeps a run for reuse.
 func (a *Activity) recycle() {
 	s := a.s
+	a.releaseTimers()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Activity{Arg: a.Arg[:0]}
 		s.Spare = append(s.Spare, a)
@@ -274,11 +278,13 @@ func (a *Activity) perform() {
 	}
 	if a.timer.orphaned() || a.passOn() {
 		a.setBusy(false)
+		a.releaseTimers()
 		return
 	}
 	a.awaitDoomed()
 	a.undoSuspects()
 	reply, err := a.invoke()
+	a.replaceTimers()
 	a.setBusy(false)
 	if a.tick != nil {
 		a.finishTick(err)
@@ -691,10 +697,12 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 // may still run again.
 func (a *Activity) sendAndWait(ops []Op, w *Write, wait *Waiter) error {
 	before, saved := a.sent, a.savedBy(ops)
+	tentative := a.sendsTentatively()
 	a.sent, a.wrote = before || len(ops) > 0 || w.Commit != nil, a.wrote || len(ops) > 0
 	whenSettled(a.s.Writes.Emit(ops, w), func(err error) { a.s.Scheduler.wake(wait, nil, err) })
 	wait.delivery = w.Delivery
 	_, err := a.s.Scheduler.await(wait, a.s.Deadline(wait.ctx))
+	a.tentative = tentative
 	w.restarts = false // if it is still queued, the handler goes on without it
 	a.s.Writes.keepOps(w)
 	if err == nil {

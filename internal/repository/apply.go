@@ -449,5 +449,6 @@ func (a *Activity) passOn() bool {
 		return false
 	}
 	a.s.port.(directSender).PassEvents(o, fields.MapOf(fields.Pair{Number: a.Field.Number, Value: a.Arg}), a.From.Channel)
+	a.releaseTimers()
 	return true
 }

@@ -2,29 +2,43 @@ package repository
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
-	"strings"
 )
 
+// library matches the functions between the game's code and the repository.
+var library = regexp.MustCompile(`^github\.com/otpd/otpd/(ai|do|internal/repository(/\w+core)?)\.`)
+
+// gameLine returns FILE:LINE of the game's innermost call on a stack, or "" if there is none. Unlike a program counter,
+// that is the same wherever the compiler has inlined the call.
+func gameLine(callers []uintptr) string {
+	frames := runtime.CallersFrames(callers)
+	for more := true; more; {
+		var f runtime.Frame
+		f, more = frames.Next()
+		if f.File != "" && !library.MatchString(f.Function) && !dispatcher.MatchString(f.Function) {
+			return fmt.Sprintf("%s:%d", f.File, f.Line)
+		}
+	}
+	return ""
+}
+
+// atGameLine returns " at FILE:LINE" for the game's call that has led here, or "" if that is not on the stack.
+func atGameLine() string {
+	var callers [maxFrames]uintptr
+	line := gameLine(callers[:runtime.Callers(2, callers[:])])
+	if line == "" {
+		return ""
+	}
+	return " at " + line
+}
+
 // callStack is the top of a stack, which is much cheaper to take than to resolve. It is deep enough to reach from the
-// repository, through package ai, to the game.
+// start of a timer, through package ai, to the game.
 type callStack [8]uintptr
 
 // callers returns the stack of its caller.
 func callers() (c callStack) {
 	runtime.Callers(2, c[:])
 	return c
-}
-
-// gameLine returns FILE:LINE of the game's call that has led to the stack. Unlike a program counter, that is the same
-// wherever the compiler has inlined the call.
-func (c callStack) gameLine() string {
-	frames := runtime.CallersFrames(c[:])
-	for {
-		f, more := frames.Next()
-		own := dispatcher.MatchString(f.Function) || strings.HasPrefix(f.Function, "github.com/otpd/otpd/ai.")
-		if !more || !own || strings.HasSuffix(f.File, "_test.go") {
-			return fmt.Sprintf("%s:%d", f.File, f.Line)
-		}
-	}
 }

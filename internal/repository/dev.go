@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
-	"regexp"
 	"runtime"
 	"strconv"
 	"sync/atomic"
@@ -116,23 +115,6 @@ func (s *State) Advise(text string) {
 	}
 	s.advised[text] = true
 	s.Config.Advise(text)
-}
-
-// library matches the functions between the game's code and the repository.
-var library = regexp.MustCompile(`^github\.com/otpd/otpd/(ai|do|internal/repository(/\w+core)?)\.`)
-
-// atGameLine returns " at FILE:LINE" for the game's call that has led here, or "" if that is not on the stack.
-func atGameLine() string {
-	var callers [maxFrames]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for more := true; more; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		if !library.MatchString(f.Function) && !dispatcher.MatchString(f.Function) {
-			return fmt.Sprintf(" at %s:%d", f.File, f.Line)
-		}
-	}
-	return ""
 }
 
 // Assigning a map or slice does not copy it. If a game gives one to two objects, a handler of either changes both. That looks like a stray

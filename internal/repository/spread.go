@@ -60,6 +60,7 @@ func TickEach[T any](s *State, period time.Duration, fn func(ctx context.Context
 		s.spreads[i].schedule()
 	}
 	s.spreads[i].loops = append(s.spreads[i].loops, l)
+	s.noteTimer(l.timer)
 	return l.timer
 }
 

@@ -428,15 +428,17 @@ func (a *Activity) checkDecided() error {
 
 // Query runs fn, whose requests change nothing, so that the handler can still run again.
 func (a *Activity) Query(fn func()) {
-	sent := a.sent
+	sent, tentative := a.sent, a.sendsTentatively()
 	fn()
+	a.tentative = tentative
 	a.sent, a.queried = sent || a.wrote, true
 }
 
 // Attempt runs fn, whose requests change nothing if it fails with CodeConflict. A handler that returns that error can run again.
 func (a *Activity) Attempt(fn func() error) error {
-	sent := a.sent
+	sent, tentative := a.sent, a.sendsTentatively()
 	err := fn()
+	a.tentative = tentative
 	if errors.Is(err, wire.CodeConflict) && !errors.Is(err, wire.CodeUnknown) && !errors.Is(err, errStale) {
 		a.sent, a.queried = sent || a.wrote, true
 		return staleness(err)

@@ -105,6 +105,8 @@ type timerOfGame struct {
 	stopped bool    // it will not fire again
 	object  *Object // with which it ends; nil: none
 	ran     bool    // this side was the object's AI when the timer was tied to it
+
+	origin *timerOrigin // nil: the handler that has started it will not run again
 }
 
 // After runs fn as a handler once, d from now.
@@ -121,6 +123,9 @@ func (s *State) gameTimer(after, every int64, run func() *Activity) *Timer {
 	t := s.Timers.Add(later(s.now, time.Duration(after)), every, nil)
 	g := &timerOfGame{s: s}
 	t.game, t.fire = g, func() {
+		if t.holdBack() {
+			return
+		}
 		if every == 0 {
 			s.StopTimer(t)
 		}
@@ -132,6 +137,7 @@ func (s *State) gameTimer(after, every int64, run func() *Activity) *Timer {
 		a.setBusy(true)
 		s.Spawn(a)
 	}
+	s.noteTimer(t)
 	return t
 }
 

@@ -395,6 +395,6 @@ func (s *State) adviseOfBlindLook(why string) {
 	if !s.Config.Dev {
 		return
 	}
-	s.Advise(fmt.Sprintf("a handler or tick that %s, and then looks around in that place at %s: In and Near find only "+
-		"what this process watches there. Look in OnGenerate, which the object's next AI runs", why, callers().gameLine()))
+	s.Advise(fmt.Sprintf("a handler or tick that %s, and then looks around in that place%s: In and Near find only "+
+		"what this process watches there. Look in OnGenerate, which the object's next AI runs", why, atGameLine()))
 }

@@ -142,6 +142,7 @@ func (d *scheduler) await(w *Waiter, deadline int64) (_ any, err error) {
 		d.cancels = append(d.cancels, w)
 	}
 	a.setBusy(false)
+	a.replaceTimers()
 	ok := d.suspend(w.co)
 	a.setBusy(true)
 	d.timers.Stop(&w.co.timeout)
