@@ -104,7 +104,7 @@ func (p *PlayerAI) OnBuild(plan Plan) (none, error) {
 }
 
 // OnHit strikes a thing or a wolf. A crop is harvested at once, and any other thing falls apart at the third blow.
-func (p *PlayerAI) OnHit(id do.ID) (_ none, err error) {
+func (p *PlayerAI) OnHit(id do.ID) (none, error) {
 	thing := p.nearest(func(t *Thing) bool { return t.ID() == id && t.Kind != "ladder" })
 	if thing == nil {
 		return none{}, p.strike(id)
@@ -121,9 +121,14 @@ func (p *PlayerAI) OnHit(id do.ID) (_ none, err error) {
 
 	// The player gets what the thing and its cargo are made of, and what they contain.
 	for _, part := range append(ai.In[Thing](p.repo, id), thing) {
-		err = errors.Join(err, add(p.Bag, madeOf[part.Kind], 1), add(p.Bag, part.Stock, 1))
+		if err := add(p.Bag, madeOf[part.Kind], 1); err != nil {
+			return none{}, err
+		}
+		if err := add(p.Bag, part.Stock, 1); err != nil {
+			return none{}, err
+		}
 	}
-	return none{}, errors.Join(err, thing.Delete())
+	return none{}, thing.Delete()
 }
 
 // OnUse climbs a ladder, loads or unloads a boat, or fills or empties a chest.
