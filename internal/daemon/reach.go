@@ -19,6 +19,7 @@ import (
 	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/placement"
 	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/wire"
 )
 
 // newcomer is what a daemon that joins tells the others, who say whether they can live with it.
@@ -28,6 +29,10 @@ type newcomer struct {
 	Pin    []byte    `json:"pin"`   // of its certificate
 	Clock  time.Time `json:"clock"`
 	Shards int       `json:"shards"`
+
+	// Protocol is its wire.DaemonProtocol. Daemons of version 2 leave it out. They would join those of version 3,
+	// because on the bus they accept the neighbours of their own version.
+	Protocol uint64 `json:"protocol"`
 }
 
 const (
@@ -46,7 +51,11 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 	for i, d := range daemons {
 		asked.Go(func() {
 			var done result
-			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: &newcomer{c.d.node.ID(), route, pinOf(c.cert), c.d.director.Now(), c.d.cfg.Shards}}, &done)
+			me := &newcomer{
+				ID: c.d.node.ID(), Route: route, Pin: pinOf(c.cert), Clock: c.d.director.Now(), Shards: c.d.cfg.Shards,
+				Protocol: wire.DaemonProtocol,
+			}
+			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: me}, &done)
 			if err == nil && done.Error != "" { // with an error it has ended meanwhile
 				errs[i] = fmt.Errorf("cluster: daemon %s refuses this one: %s", d.Name, done.Error)
 			}
@@ -56,8 +65,14 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 	return errors.Join(errs...)
 }
 
+var errOtherRelease = errors.New("they are of different releases, which cannot share a cluster: " +
+	"stop all daemons of one release before you start those of another")
+
 // accept returns why this daemon cannot live with another one.
 func (c *cluster) accept(ctx context.Context, n *newcomer) error {
+	if n.Protocol != wire.DaemonProtocol {
+		return errOtherRelease
+	}
 	if n.Shards != c.d.cfg.Shards { // it has taken the running daemons for dead, after an outage of the database
 		return sqldb.ErrShards
 	}

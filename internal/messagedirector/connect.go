@@ -254,8 +254,11 @@ func (n *Node) daemonProtocol() uint64 {
 // under the director's mu.
 func (n *Node) greeted(p *peer, hello *wire.BusHello) {
 	err := speaks(p.name, "bus", hello.Protocol, helloProtocol)
-	if own := n.daemonProtocol(); err == nil && own != 0 && hello.Daemon != 0 { // the database refuses daemons without a version
-		err = speaks(p.name, "daemon", hello.Daemon, own)
+	own := n.daemonProtocol()
+	bothDaemons := own != 0 && hello.Daemon != 0 // the database refuses daemons without a version
+	if err == nil && bothDaemons && hello.Daemon != own {
+		err = fmt.Errorf("%w: %s speaks version %d of the daemon protocol, this process version %d: "+
+			"stop all daemons of one release before you start those of another", ErrProtocol, p.name, hello.Daemon, own)
 	}
 	if err != nil {
 		n.log.Error("node is incompatible", "node", p.id, "name", p.name, "err", err)

@@ -1,6 +1,7 @@
 package messagedirector
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -34,10 +35,10 @@ func TestNodeOfAnotherProtocolEnds(t *testing.T) {
 	require.NoError(t, n1.Err())
 }
 
-// What daemons say among themselves may change without AI processes noticing.
+// What daemons say among themselves may change without AI processes noticing. Daemons need the same version.
 func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
 	daemon, ai, _, _ := pair(t)
-	hello := &wire.BusHello{Protocol: wire.BusProtocol, Daemon: wire.DaemonProtocol + 2}
+	hello := &wire.BusHello{Protocol: wire.BusProtocol, Daemon: wire.DaemonProtocol - 1}
 	ai.director.mu.Lock()
 	ai.greeted(ai.peers[0], hello)
 	ai.director.mu.Unlock()
@@ -47,7 +48,7 @@ func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
 	daemon.greeted(&peer{name: "older"}, hello)
 	daemon.director.mu.Unlock()
 	<-daemon.Done()
-	require.ErrorContains(t, daemon.Err(), "older speaks version 4 of the daemon protocol")
+	require.ErrorContains(t, daemon.Err(), fmt.Sprintf("older speaks version %d of the daemon protocol", hello.Daemon))
 }
 
 // A process of the first release looks for the registry in JetStream. Its error quotes what it is told.
