@@ -18,38 +18,48 @@ func TestClusterIsUpgradedByStoppingIt(t *testing.T) {
 	eachSinceSecond(t, upgradedByStopping)
 }
 
+// clusterOn returns the flags of a daemon of a cluster.
+func clusterOn(url string) []string {
+	return []string{"--cluster", "--db=" + url, "--bus-token=secret", "--migrate=auto"}
+}
+
+// refusals returns what today's daemon says beside a cluster of the release, and what the release's daemon says beside
+// today's. Either the format of the database keeps them apart, or their protocol.
+func (r *release) refusals() (ofToday, ofRelease string) {
+	if r.hasPlaces() {
+		return "speaks version 2 of the daemon protocol, this process version 3: stop all daemons",
+			"refuses this one: they are of different releases"
+	}
+	return "daemons of an older release are running", "database has a newer format: 6, and this release knows up to"
+}
+
 func upgradedByStopping(t *testing.T, r *release) {
-	if r != latest() {
-		tier.Long(t)
+	old, now, url := must(t, r.built), must(t, checkout), testpg.URL(t)
+	db, args := "--db="+url, clusterOn(url)
+	refused := func(s side) string {
+		return refusal(t, s.program("otpd"), []string{"run", "--db-wait=0"}, onLoopback(t.TempDir()), args)
 	}
-	old, now := must(t, r.built), must(t, checkout)
-	db := "--db=" + testpg.URL(t)
-	args := []string{"--cluster", db, "--bus-token=secret", "--migrate=auto"}
-	refusal := func(s side, more ...string) string {
-		_, err := run(".", s.program("otpd"), append(append([]string{
-			"run", "--dev", "--data=" + t.TempDir(), "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
-		}, args...), more...)...)
-		require.Error(t, err)
-		return err.Error()
-	}
+	ofToday, ofRelease := r.refusals()
 	before := open(t, old, t.TempDir(), args)
 	require.Contains(t, before.play(old, "flippy"), "paid 3 has 17\n")
-	rows := before.rows(old)
 
-	require.Contains(t, refusal(now, "--db-wait=0"), "daemons of an older release are running")
-	_, err := run(".", now.program("otpd"), "migrate", "up", db)
-	require.ErrorContains(t, err, "daemons of an older release are running")
-	_, err = run(".", now.program("otpd"), "migrate", "status", db)
+	require.Contains(t, refused(now), ofToday)
+	if !r.hasPlaces() {
+		require.Contains(t, refusal(t, now.program("otpd"), []string{"migrate", "up", db}), ofToday)
+	}
+	_, err := run(".", now.program("otpd"), "migrate", "status", db)
 	require.NoError(t, err)
+	require.Contains(t, before.play(old, "duke"), "paid 3 has 17\n", "the cluster plays on")
 	late := &world{t: t}
 	late.serve(old, t.TempDir(), args) // the database is as it was
 	late.daemon.end()
+	rows := before.rows(old)
 	before.close()
 
 	first, second := &world{t: t}, &world{t: t}
 	first.serve(now, t.TempDir(), args)
 	second.serve(now, t.TempDir(), args)
-	require.Contains(t, refusal(old), "database has a newer format: 6, and this release knows up to")
+	require.Contains(t, refused(old), ofRelease)
 
 	// A released AI binary starts with the join.url of a daemon that is down.
 	first.daemon.until("both daemons in join.url", func() bool {
@@ -96,7 +106,8 @@ func TestDemoShowsThatReleasesDoNotMix(t *testing.T) {
 	old, now := must(t, latest().built), must(t, checkout)
 	_, err := run(".", now.program("otpd"), "demo", "--cluster=2", "--bots=0", "--for=20s", "--replace=1s", "--from="+old.program("otpd"),
 		"--db="+testpg.URL(t), "--data="+t.TempDir())
-	require.ErrorContains(t, err, "daemons of an older release are running")
+	ofToday, _ := latest().refusals()
+	require.ErrorContains(t, err, ofToday)
 }
 
 // An AI process of the second release numbers no messages and sends no copies to a standby. It keeps its messages while a shard moves, and

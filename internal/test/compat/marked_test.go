@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // mark, in the first sentence of a comment, keeps a package, type, function or constant out of a release's promise, with all that it contains.
@@ -134,9 +136,8 @@ func TestOnlyMachineryIsLeftOutOfThePromise(t *testing.T) {
 
 // The first three releases had no marks, and promised all that they exported.
 func TestMarksTakeBackNoPromise(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		if r == releases[0] || r == releases[1] || r == releases[2] {
-			require.Empty(t, ownNames(t, must(t, r.source)))
-		}
-	})
+	tier.Integration(t)
+	for _, r := range releases[:3] {
+		require.Empty(t, ownNames(t, must(t, r.source)), "marks in %s", r)
+	}
 }

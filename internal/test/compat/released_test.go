@@ -33,6 +33,9 @@ const (
 	secondRelease = "ca94e5aaf2d37b3acdc78fec1d2cedca13ef3306"
 )
 
+// firstWithPlaces is the index of the first release that has persistent objects, and the database format 6.
+const firstWithPlaces = 3
+
 // release is a released commit. Its source and its programs are made when a test first needs them.
 type release struct {
 	commit string // the full hash
@@ -77,20 +80,28 @@ func (r *release) String() string { return r.commit[:8] }
 // latest is the newest release.
 func latest() *release { return releases[len(releases)-1] }
 
-// eachRelease runs a subtest for each release.
-func eachRelease(t *testing.T, test func(*testing.T, *release)) {
+// eachOf runs a subtest for each of some releases. It may build them, so all but the latest are in the long tier.
+func eachOf(t *testing.T, some []*release, test func(*testing.T, *release)) {
 	tier.Integration(t)
-	for _, r := range releases {
-		t.Run(r.String(), func(t *testing.T) { test(t, r) })
+	for _, r := range some {
+		t.Run(r.String(), func(t *testing.T) {
+			if r != latest() {
+				tier.Long(t)
+			}
+			test(t, r)
+		})
 	}
 }
 
+// eachRelease is eachOf all releases.
+func eachRelease(t *testing.T, test func(*testing.T, *release)) { eachOf(t, releases, test) }
+
 // eachSinceSecond is eachRelease without the first, which had no world file and no cluster, and whose AI binaries are refused.
 func eachSinceSecond(t *testing.T, test func(*testing.T, *release)) {
-	tier.Integration(t)
-	for _, r := range releases[1:] {
-		t.Run(r.String(), func(t *testing.T) { t.Parallel(); test(t, r) })
-	}
+	eachOf(t, releases[1:], func(t *testing.T, r *release) {
+		t.Parallel()
+		test(t, r)
+	})
 }
 
 // must returns what was made for all tests, or fails this one.
@@ -111,9 +122,10 @@ func buildNow(temp string) (side, error) {
 	if err != nil {
 		return s, err
 	}
-	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd", "./internal/test/compat/game", "./internal/test/compat/roles")
+	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
+		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/roles")
 	if err != nil {
-		err = fmt.Errorf("a program that was written for the first release does not compile any more, or the checkout does not: %w", err)
+		err = fmt.Errorf("a program that was written for a release does not compile any more, or the checkout does not: %w", err)
 	}
 	return s, err
 }
@@ -128,17 +140,24 @@ func releaseFlags() ([]string, error) {
 	return []string{"-buildvcs=false", "-modfile=" + mod, "-gcflags=" + module + "/...=-l -dwarf=false"}, err
 }
 
-// build builds the daemon of the release, and the game with the packages of the release.
+// hasPlaces reports whether package places compiles with the release.
+func (r *release) hasPlaces() bool { return slices.Index(releases, r) >= firstWithPlaces }
+
+// build builds the daemon of the release, and the games with the packages of the release.
 func (r *release) build(temp string) (side, error) {
 	src, err := r.source()
 	s := side{src: src, bin: filepath.Join(temp, r.commit)}
 	if err != nil {
 		return s, err
 	}
-	// The game stands in the old tree by an overlay, under a name that no release has.
-	const game = "internal/test/compat/present/game"
+	// The games stand in the old tree by an overlay, under a name that no release has.
+	const present = "internal/test/compat/present/"
+	programs := []string{"./cmd/otpd", "./" + present + "game"}
+	if r.hasPlaces() {
+		programs = append(programs, "./"+present+"places")
+	}
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	files, err := filepath.Glob("game/*.go")
+	files, err := filepath.Glob("*/*.go")
 	if err != nil {
 		return s, err
 	}
@@ -147,7 +166,7 @@ func (r *release) build(temp string) (side, error) {
 		if err != nil {
 			return s, err
 		}
-		overlay.Replace[filepath.Join(src, game, filepath.Base(f))] = path
+		overlay.Replace[filepath.Join(src, present, f)] = path
 	}
 	text, err := json.Marshal(overlay)
 	if err != nil {
@@ -161,9 +180,10 @@ func (r *release) build(temp string) (side, error) {
 	if err != nil {
 		return s, err
 	}
-	_, err = run(src, "go", slices.Concat([]string{"build", quickLink, "-overlay", list, "-o", s.bin + "/"}, flags, []string{"./cmd/otpd", "./" + game})...)
+	build := []string{"build", quickLink, "-overlay", list, "-o", s.bin + "/"}
+	_, err = run(src, "go", slices.Concat(build, flags, programs)...)
 	if err != nil {
-		err = fmt.Errorf("the daemon of %s, and package game with its packages, have to compile with %v: %w", r, flags, err)
+		err = fmt.Errorf("the daemon of %s, and the games with its packages, have to compile with %v: %w", r, flags, err)
 	}
 	return s, err
 }

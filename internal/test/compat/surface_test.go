@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
 )
 
 // Scripts that start otpd find its commands and their flags.
@@ -96,11 +98,10 @@ func TestAdminAPIHasWhatItHad(t *testing.T) {
 		require.Greater(t, len(all), 40)
 		return all
 	}
-	eachSinceSecond(t, func(t *testing.T, r *release) {
-		if r.commit != secondRelease { // it had no admin API
-			require.Empty(t, missing(routes(t, must(t, r.source)), routes(t, "../../..")))
-		}
-	})
+	tier.Integration(t)
+	for _, r := range releases[2:] { // the first two had no admin API
+		require.Empty(t, missing(routes(t, must(t, r.source)), routes(t, "../../..")), "routes of %s", r)
+	}
 }
 
 var pathInSource = regexp.MustCompile(`(?:HandleFunc|Handle|serve)\([^,]*"(?:[A-Z]* )?(/[^" ]*)"|"(/[^" ]*\.js)":`)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -249,11 +250,20 @@ func open(t *testing.T, s side, data string, args []string) *world {
 // serve starts the daemon of a side.
 func (w *world) serve(s side, data string, args []string) {
 	w.t.Helper()
+	w.serveBy(data, s.program("otpd"), append([]string{"run"}, args...)...)
+}
+
+// onLoopback returns the flags of a daemon in dev mode whose ports the system chooses.
+func onLoopback(data string) []string {
+	return []string{"--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0"}
+}
+
+// serveBy starts a program that contains a daemon.
+func (w *world) serveBy(data, program string, args ...string) {
+	w.t.Helper()
 	ready := filepath.Join(data, "client.addr") // written last
 	require.NoError(w.t, os.RemoveAll(ready))   // a daemon that was killed leaves it behind
-	w.daemon = start(w.t, s.program("otpd"), append([]string{
-		"run", "--dev", "--data=" + data, "--listen=127.0.0.1:0", "--bus=127.0.0.1:0", "--admin=127.0.0.1:0",
-	}, args...)...)
+	w.daemon = start(w.t, program, slices.Concat(args, onLoopback(data))...)
 	w.daemon.until("the daemon to be ready", func() bool {
 		_, err := os.Stat(ready)
 		return err == nil
@@ -272,6 +282,17 @@ func (w *world) objects() (all []map[string]any) {
 	w.t.Helper()
 	require.NoError(w.t, json.Unmarshal([]byte(w.get("/truth")), &all))
 	return all
+}
+
+// refusal runs a program that has to fail, and returns what it has said.
+func refusal(t *testing.T, program string, args ...[]string) string {
+	t.Helper()
+	p := start(t, "sh", slices.Concat([]string{"-c", `exec "$@" 2>&1`, "sh", program}, slices.Concat(args...))...)
+	served := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
+	err := p.Wait()
+	require.True(t, served.Stop(), "it was not refused: %s", p.said())
+	require.Error(t, err, p.said())
+	return p.said()
 }
 
 // tells is what a program of a side prints until it ends.
