@@ -22,6 +22,7 @@ type schemas struct {
 	record   *wire.SchemaRecord
 	json     []byte     // current for clients that read JSON; nil until one needs it
 	earlier  [][32]byte // fingerprints of current as earlier releases read it; nil until a client needs them
+	skipping [][32]byte // the same for later releases, which skip only guarded keywords; made with earlier
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
 	zoned    bool  // a class has a grid, edges, or zones to open, or is private
@@ -159,7 +160,7 @@ func (sc *schemas) agreeOnSchema(t *session, f *wire.ClientHello) bool {
 }
 
 // laterWords match the comments of a schema's text that each earlier release skips: the third, the second and the first.
-var laterWords = [...]*regexp.Regexp{commentsOf("3"), commentsOf("32"), commentsOf("32!")}
+var laterWords = [...]*regexp.Regexp{commentsOf("43"), commentsOf("432"), commentsOf("432!")}
 
 // commentsOf matches the comments that begin with one of the marks, behind other text or as a line of their own.
 func commentsOf(marks string) *regexp.Regexp {
@@ -175,10 +176,16 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 	}
 	if sc.earlier == nil {
 		for _, words := range laterWords {
-			sc.earlier = append(sc.earlier, sha256.Sum256(words.ReplaceAll(sc.current.Text(), nil)))
+			sc.earlier = append(sc.earlier, sha256.Sum256(words.ReplaceAll(sc.current.TextFor(nil), nil)))
 		}
+		sc.skipping = sc.current.SkippingFingerprints()
 	}
-	if f.Reads&wire.ReadsLonger == 0 && slices.ContainsFunc(sc.earlier, func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }) {
+
+	isTheirs := func(sum [32]byte) bool { return string(f.Schema) == string(sum[:]) }
+	if f.Reads&wire.ReadsLonger == 0 && slices.ContainsFunc(sc.earlier, isTheirs) {
+		return f.Schema
+	}
+	if f.Reads&wire.ReadsSchemaJSON == 0 && slices.ContainsFunc(sc.skipping, isTheirs) {
 		return f.Schema
 	}
 	return ours[:]
@@ -187,7 +194,7 @@ func (sc *schemas) fingerprintFor(f *wire.ClientHello) []byte {
 // tell sends the cluster's schema in the form that the client reads.
 func (sc *schemas) tell(t *session, reads wire.Reads) {
 	if reads&wire.ReadsSchemaJSON == 0 {
-		t.conn.send(&wire.ClientSchema{Text: sc.current.Text()})
+		t.conn.send(&wire.ClientSchema{Text: sc.current.TextFor(nil)})
 		return
 	}
 	if sc.json == nil {

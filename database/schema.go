@@ -123,7 +123,7 @@ const maxPrograms = 256
 // again. The others never will need one: how the cluster's schema shows an index does not change.
 func (s *State) accept(o *offer, out *wire.Outbox) {
 	delete(s.programs, o.From)
-	if !bytes.Equal(s.schema.TextFor(o.schema), s.schema.Text()) {
+	if !bytes.Equal(s.schema.TextFor(o.schema), s.schema.TextFor(nil)) {
 		if s.programs == nil || len(s.programs) >= maxPrograms {
 			s.programs = map[do.Channel]*do.Schema{}
 		}
@@ -145,7 +145,7 @@ func (s *State) tellSchema(r *request, out *wire.Outbox) {
 func (s *State) record() *wire.SchemaRecord {
 	record := &wire.SchemaRecord{Version: s.version, Partitions: s.cfg.Partitions}
 	if s.schema != nil {
-		record.Text = s.schema.Text()
+		record.Text = s.schema.TextFor(nil)
 	}
 	return record
 }

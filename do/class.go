@@ -515,8 +515,9 @@ func (c *Class) checkThenBy() error {
 
 // TextFor, for otpd's own packages, returns the text of a cluster's schema for a program with a compatible schema. It means the same as Text, but
 // shows the keyword index to programs of otpd's first three releases exactly where they have it themselves. program may be nil.
+// The text has no guard, so that programs which do not know all keywords can read it.
 func (s *Schema) TextFor(program *Schema) []byte {
-	text := s.Text()
+	text := s.unguardedText()
 	if program == nil {
 		return text
 	}

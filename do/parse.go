@@ -72,6 +72,7 @@ func (p *parser) top() {
 	case p.Accept("keyword"):
 		p.keyword("a keyword")
 		p.Expect(";")
+	case p.Guard():
 	case p.Tok.Kind == lex.Note:
 		p.uberdog()
 	default:

@@ -60,6 +60,7 @@ func (s *Schema) UberDOGs() []Binding { return s.uberdogs }
 func (s *Schema) Marks() fields.Keyword { return s.marks }
 
 // Text returns the canonical text of the schema, which ParseSchema parses. The caller must not change it.
+// If the schema has keywords that some releases would skip, a line names them, and these releases refuse the text.
 func (s *Schema) Text() []byte { return s.text }
 
 // Fingerprint returns the SHA-256 of Text, without the marks of secret fields and earlier names.

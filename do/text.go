@@ -42,6 +42,9 @@ func schemaText(s *Schema, marks bool) []byte {
 		}
 		b.WriteString(";\n")
 	}
+	if marks {
+		b.WriteString(s.guard())
+	}
 	return []byte(b.String())
 }
 
@@ -89,7 +92,8 @@ const laterWords = ^(fields.Open<<1 - 1)
 // /*2 WORD */, like timeout="30s". Readers skip comments with a higher number than they know.
 const thirdWords = ^(fields.PartyID<<1 - 1)
 
-// fourthWords are those that the third release does not know either. They stand in /*3 WORD */.
+// fourthWords are those that the third release does not know either. They stand in /*3 WORD */, except for
+// fields.Guarded: see guard.go.
 const fourthWords = ^(fields.Watch<<1 - 1)
 
 const (
@@ -159,11 +163,12 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	}
 	b.WriteString(comment(thirdOpen, third))
 	b.WriteString(f.Indexes.text())
-	fourth := strings.Fields((f.Keywords & fourthWords).String())
+	fourth := strings.Fields((f.Keywords & fourthWords &^ fields.Guarded).String())
 	if f.Save != 0 {
 		fourth = append(fourth, "save="+strconv.Quote(f.Save.String()))
 	}
 	b.WriteString(comment(fourthOpen, fourth))
+	b.WriteString(strings.Join(guardedComments(f.Keywords), ""))
 	if marks {
 		b.WriteString(wasText(f.Was))
 	}

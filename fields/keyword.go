@@ -107,16 +107,34 @@ const (
 // field with each of them. Package do has the types of these fields.
 const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 
-// keywordNames is in the order of the bits.
-const keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike"
+// Guarded, for otpd's own packages, is the keywords after NoLookalike. A daemon that skipped one of them would serve
+// the game without it, so a schema that has one is refused by every daemon that does not know it: see do.Schema.Text.
+const Guarded = ^(NoLookalike<<1 - 1)
+
+// keywordNames is the table of keywords, in the order of their bits. A new one is appended, which makes it Guarded.
+// It is a variable so that the linker can add a made-up keyword for the tests in internal/test/compat.
+var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
+	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike"
 
 var allKeywords = strings.Fields(keywordNames)
+
+// Known, for otpd's own packages, returns all keywords that this release has.
+func Known() Keyword { return 1<<len(allKeywords) - 1 }
 
 // Has reports whether all of o are in k.
 func (k Keyword) Has(o Keyword) bool { return k&o == o }
 
 // Any reports whether at least one of o is in k.
 func (k Keyword) Any(o Keyword) bool { return k&o != 0 }
+
+// Without, for otpd's own packages, returns k without the keywords that a text names. Other words in it are ignored.
+func (k Keyword) Without(text string) Keyword {
+	for word := range strings.FieldsSeq(text) {
+		named, _ := keywordOf(word)
+		k &^= named
+	}
+	return k
+}
 
 // String returns the keywords as ParseKeyword reads them: "required ram db".
 func (k Keyword) String() string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,7 +48,7 @@ const daemonTable = `CREATE TABLE IF NOT EXISTS otpd_daemon (id uuid PRIMARY KEY
 func (ds *Daemons) insertMe() statement {
 	return statement{
 		"INSERT INTO otpd_daemon (id, name, route, clients, seen) VALUES ($1, $2, $3, $4, statement_timestamp()) ON CONFLICT DO NOTHING",
-		[]any{ds.b.d.id(ds.me.ID), ds.me.Name, ds.me.Route, ds.me.Clients},
+		[]any{ds.b.d.id(ds.me.ID), ds.me.Name, ds.me.Route, withKeywords(ds.me.Clients)},
 	}
 }
 
@@ -194,7 +195,8 @@ func daemonOf(row sqlRow) (d Daemon) {
 	d.ID = do.ID(id)
 	d.Name, _ = row[1].(string)
 	d.Route, _ = row[2].(string)
-	d.Clients, _ = row[3].(string)
+	clients, _ := row[3].(string)
+	d.Clients, _, _ = strings.Cut(clients, " ") // see withKeywords
 	return d
 }
 
@@ -374,7 +376,8 @@ func (b *Backend) authority(ctx context.Context, fresh string) (sealed string, e
 // A single daemon on PostgreSQL shows that it runs by the column asked of a row in otpd_daemon. The row has no route and has never been
 // seen, so clusters overlook it. Neither a lock nor a connection would do: a pooler shares them, and a lost machine keeps them for hours.
 const (
-	attendText = `INSERT INTO otpd_daemon (id, name, route, clients, seen, asked) VALUES ($1, '', '', '', '-infinity', statement_timestamp())
+	attendText = `INSERT INTO otpd_daemon (id, name, route, clients, seen, asked)
+		VALUES ($1, '', '', $2, '-infinity', statement_timestamp())
 		ON CONFLICT (id) DO UPDATE SET asked = excluded.asked`
 	departText = `DELETE FROM otpd_daemon WHERE route = '' AND (id = $1 OR asked < statement_timestamp() - interval '1 hour')`
 	signText   = `SELECT max(sign)::text FROM (SELECT CASE route WHEN '' THEN asked ELSE seen END AS sign FROM otpd_daemon) d
@@ -388,13 +391,14 @@ func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 	if !b.isPostgres() {
 		return
 	}
-	write := func(ctx context.Context, limit time.Duration, text string) {
+	attend := statement{attendText, []any{b.d.id(daemon), withKeywords("")}}
+	write := func(ctx context.Context, limit time.Duration, s statement) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		// The database role reports a database that does not write.
-		_ = b.engine.transact(ctx, writing, running(ctx, statement{text, []any{b.d.id(daemon)}}))
+		_ = b.engine.transact(ctx, writing, running(ctx, s))
 	}
-	write(ctx, alive, attendText)
+	write(ctx, alive, attend)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
 	go func() {
@@ -402,7 +406,7 @@ func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 		for tick := time.Tick(attendEvery); ; {
 			select {
 			case <-tick:
-				write(ctx, alive, attendText)
+				write(ctx, alive, attend)
 			case <-ctx.Done():
 				return
 			}
@@ -411,7 +415,7 @@ func (b *Backend) Attend(ctx context.Context, daemon do.ID) {
 	b.depart = func() {
 		cancel()
 		<-ended
-		write(context.Background(), closeTimeout, departText)
+		write(context.Background(), closeTimeout, statement{departText, []any{b.d.id(daemon)}})
 	}
 }
 

@@ -92,6 +92,7 @@ func (p *parser) top() {
 		p.imports()
 	case p.Is("switch"):
 		p.switchType(true)
+	case p.Guard():
 	case p.Tok.Kind == lex.Note:
 		p.uberdog()
 	default:

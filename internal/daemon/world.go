@@ -32,6 +32,7 @@ const (
 )
 
 // runningFile exists from the start of a daemon to its orderly end, so the next one can tell a crash.
+// It has the keywords that the daemon knows: see UnknownKeywords.
 const runningFile = "running"
 
 // Values of Config.World. Without one nothing is kept.
@@ -95,10 +96,16 @@ func (d *Daemon) followsCrash() bool {
 	path := filepath.Join(d.cfg.Data, runningFile)
 	_, missing := os.Stat(path)
 	d.written = append(d.written, path)
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(fields.Known().String()), 0o600); err != nil {
 		d.log.Warn("the next daemon will not be able to report a crash of this one", "err", err)
 	}
 	return missing == nil
+}
+
+// UnknownKeywords returns which of some guarded keywords the daemon that runs on a data directory does not know.
+func UnknownKeywords(data string, k fields.Keyword) fields.Keyword {
+	text, _ := os.ReadFile(filepath.Join(data, runningFile)) // without the file, none is known
+	return k.Without(string(text))
 }
 
 func (c *Config) keepsWorld() bool { return c.World == worldEnd || c.World == worldAlways }

@@ -218,6 +218,8 @@ func (p *Parser[P]) space() error {
 			p.skip(p.lineEnd())
 		case strings.HasPrefix(p.rest, "/*!"), strings.HasPrefix(p.rest, "/*2 "), strings.HasPrefix(p.rest, "/*3 "): // keywords that other readers skip
 			p.skip(3)
+		case opensKnownKeyword(p.rest):
+			p.skip(len(GuardedOpen))
 		case strings.HasPrefix(p.rest, "*/"):
 			p.skip(2)
 		case strings.HasPrefix(p.rest, "/*"):

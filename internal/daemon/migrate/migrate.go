@@ -287,6 +287,9 @@ func (c *Command) Up(ctx context.Context) error {
 	}
 	return c.with(ctx, true, func(s *session) error {
 		if !s.convert {
+			if err := s.checkDaemons(ctx); err != nil {
+				return err
+			}
 			if err := s.printStatements(); err != nil {
 				return err
 			}
@@ -307,6 +310,28 @@ func (c *Command) Up(ctx context.Context) error {
 		c.log().Info("migrated", "version", version)
 		return nil
 	})
+}
+
+// checkDaemons refuses a schema with keywords that a running daemon does not know. That daemon could neither read the
+// stored schema nor start again.
+func (s *session) checkDaemons(ctx context.Context) error {
+	if s.schema == nil || s.schema.Guarded() == 0 {
+		return nil
+	}
+
+	unknown, err := s.backend.UnknownKeywords(ctx, s.schema.Guarded())
+	if err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
+	if s.dataInUse() {
+		unknown |= daemon.UnknownKeywords(s.dataDir(), s.schema.Guarded())
+	}
+
+	if unknown != 0 {
+		return fmt.Errorf("migrate: nothing was changed: a daemon of an older release is running, "+
+			"and the schema %s %s. Update otpd first, or stop the daemon", do.GuardNotice, unknown)
+	}
+	return nil
 }
 
 // explained adds what to do to the error of a change.

@@ -428,6 +428,9 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 		if b.Code == wire.CodeSchema || b.Code == wire.CodeDenied {
 			a.schemas.refused(b.Code, fmt.Errorf("repository: offer schema: %w", err))
 		}
+		if b.Code == wire.CodeMalformed {
+			a.schemas.unreadable(b.Text)
+		}
 	case *setBack: // the fields were set again
 		a.Requests.Remove(b.Context)
 	case *repository.TransitQuestion:

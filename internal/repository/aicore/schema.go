@@ -138,6 +138,19 @@ func (y *schemaSync) refused(code wire.Code, err error) {
 	y.offer()
 }
 
+// unreadable handles that the daemon could not parse an offer. If it has stopped at the guard, it does not know a
+// keyword of the game, and must not serve it.
+func (y *schemaSync) unreadable(why string) {
+	_, rest, guarded := strings.Cut(why, do.GuardNotice)
+	if !guarded {
+		return
+	}
+
+	keywords := strings.TrimSpace(rest[:strings.IndexAny(rest+";", ";.")])
+	text := "the daemon is older than this game, which " + do.GuardNotice + " " + keywords + ". Update otpd first"
+	y.a.fail(fmt.Errorf("repository: offer schema: %w", &wire.Error{Code: wire.CodeSchema, Text: text}))
+}
+
 // fit compares the cluster's schema with the game's. adds reports whether the game's has something that the cluster's lacks.
 func (y *schemaSync) fit(cluster *do.Schema) (adds bool, err error) {
 	own := y.a.Config.Registry.Schema()

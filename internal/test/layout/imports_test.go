@@ -17,7 +17,7 @@ const module = "github.com/otpd/otpd"
 // Files of tests are exempt.
 const importMap = `
 fields              :                                   # value types are vocabulary for everybody
-do/internal/lex     :                                   # tokens, for both parsers of schemas
+do/internal/lex     : fields                            # tokens, for both parsers of schemas
 do/internal/shadow  :                                   # copies of Go values, to find changes
 do                  : do/internal/lex do/internal/shadow fields            # ids, channels, classes, schema: no message, no role
 do/dc               : do do/internal/lex fields         # reads .dc files into a schema, and writes its Go

@@ -1,0 +1,41 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/otpd/otpd/fields"
+)
+
+// withKeywords returns the column clients of a row in otpd_daemon: the address, followed by the guarded keywords that
+// this daemon knows. A column of their own would need a new format, which earlier releases refuse.
+func withKeywords(address string) string {
+	return strings.TrimRight(address+" "+(fields.Known()&fields.Guarded).String(), " ")
+}
+
+// runningText reads the column clients of the daemons that run, alone or in a cluster.
+const runningText = `SELECT clients FROM otpd_daemon
+	WHERE CASE route WHEN '' THEN asked ELSE seen END > statement_timestamp() - interval '%d ms'`
+
+// UnknownKeywords returns which of some guarded keywords a daemon that runs on a PostgreSQL database does not know.
+// An SQLite file does not show who uses it, so there the result is empty.
+func (b *Backend) UnknownKeywords(ctx context.Context, k fields.Keyword) (fields.Keyword, error) {
+	if !b.isPostgres() {
+		return 0, nil
+	}
+
+	return read(ctx, b, "running daemons", func(tx transaction) (unknown fields.Keyword, err error) {
+		rows, err := tx.query(ctx, statement{sql: tableExists("otpd_daemon")})
+		if err != nil || len(rows) == 0 {
+			return 0, err
+		}
+
+		rows, err = tx.query(ctx, statement{sql: fmt.Sprintf(runningText, alive.Milliseconds())})
+		for _, row := range rows {
+			clients, _ := row[0].(string)
+			unknown |= k.Without(clients)
+		}
+		return unknown, err
+	})
+}
