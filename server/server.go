@@ -43,12 +43,10 @@ func Start(ctx context.Context, game Game, flags ...string) (*Server, error) {
 
 func start(ctx context.Context, game Game, o *options, log *slog.Logger) (*daemon.Daemon, error) {
 	hosted, registry, err := game.hosted(ai.Config{Log: log, Dev: o.Settings.Dev}, o.AIRoles)
-	if err == nil {
-		err = runSteps(ctx, registry, o.config(), log)
-	}
 	if err != nil {
 		return nil, err
 	}
+	hosted.Steps = func(ctx context.Context) error { return runSteps(ctx, registry, o.config(), log) }
 	return daemon.StartWith(ctx, o.config(), log, hosted)
 }
 

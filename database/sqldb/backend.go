@@ -47,6 +47,8 @@ type Backend struct {
 	hasAdminTables atomic.Bool
 	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
 	depart         func()       // ends Attend; nil without it
+
+	trial atomic.Pointer[trial] // nil unless a daemon is starting: see OpenOnTrial
 }
 
 var _ database.Backend = (*Backend)(nil)
@@ -393,8 +395,8 @@ const (
 	examined     // all transactions are undone
 )
 
-// OpenAsIs is Open for tools that only read the cluster record, the schema and plans. It leaves the format of an older release as it
-// is, so that daemons of that release can still start.
+// OpenAsIs is Open for tools. It leaves the format of an older release as it is, so that daemons of that release can
+// still start. Before Convert, it serves to read the cluster record, the schema and plans, and to change the schema.
 func OpenAsIs(ctx context.Context, address string) (*Backend, error) {
 	return openFor(ctx, address, asIs)
 }

@@ -33,6 +33,9 @@ func (b *Backend) Complete(ctx context.Context) error {
 	if _, examined := b.engine.(undoing); examined {
 		return nil
 	}
+	if err := b.awaitTrial(ctx); err != nil {
+		return err
+	}
 	var failed error
 	for round := 0; ; {
 		chores, err := read(ctx, b, "complete the tables", func(tx transaction) ([]chore, error) { return b.openChores(ctx, tx) })

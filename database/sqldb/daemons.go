@@ -98,7 +98,11 @@ func (b *Backend) Enter(ctx context.Context, me Daemon) (ds *Daemons, others []D
 			{sql: "SELECT shards FROM otpd_cluster"},
 			{sql: "DELETE FROM otpd_daemon WHERE seen < statement_timestamp() - interval '1 day' AND term < (SELECT max(term) FROM otpd_daemon)"},
 			ds.insertMe(),
+			{sql: "SELECT format FROM otpd_meta"},
 		})
+		if err == nil {
+			err = checkNotUndone(answers[len(answers)-1])
+		}
 		if err == nil {
 			others, err = ds.others(ctx, tx)
 		}

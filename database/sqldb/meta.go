@@ -130,6 +130,9 @@ func (b *Backend) setSchema(ctx context.Context, expect uint64, s *do.Schema) (l
 		if err := b.lockSchema(ctx, tx); err != nil {
 			return err
 		}
+		if err := b.upgrade(ctx, tx); err != nil {
+			return err
+		}
 		record, err := b.readSchema(ctx, tx)
 		if err != nil {
 			return err
@@ -161,7 +164,14 @@ func (b *Backend) writeSchema(ctx context.Context, tx transaction, before databa
 			return err
 		}
 	}
-	version := before.Version + 1
+	if t := b.trial.Load(); t != nil {
+		t.replaces(before)
+	}
+	return b.storeRecord(ctx, tx, before.Version+1, text)
+}
+
+// storeRecord writes the row of otpd_schema.
+func (b *Backend) storeRecord(ctx context.Context, tx transaction, version uint64, text []byte) error {
 	q := builder{d: b.d}
 	q.text("INSERT INTO otpd_schema (one, version, text, updated) VALUES (1, %s, %s, %s)", q.param(int64(version)), q.param(string(text)), b.d.now())
 	q.text(" ON CONFLICT (one) DO UPDATE SET version = excluded.version, text = excluded.text, updated = excluded.updated")
@@ -262,23 +272,33 @@ func (b *Backend) checkFormat(ctx context.Context, asIs bool) error {
 		if err := b.lockSchema(ctx, tx); err != nil {
 			return err
 		}
-		got, err := b.readFormat(ctx, tx) // another process may have been faster
-		switch {
-		case err != nil || got == format:
-			return err
-		case got == 0:
-			return b.makeTables(ctx, tx, 0)
-		}
-		err = b.convert(ctx, tx, got)
-		if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {
-			err = fmt.Errorf("run otpd migrate up as the owner of the tables: %w", err)
-		}
-		if err != nil {
-			return fmt.Errorf("convert from format %d to %d: %w", got, format, err)
-		}
-		return nil
+		return b.upgrade(ctx, tx)
 	})
 }
+
+// upgrade gives the database the present format, unless it has that. The caller has called lockSchema.
+func (b *Backend) upgrade(ctx context.Context, tx transaction) error {
+	got, err := b.readFormat(ctx, tx)
+	switch {
+	case err != nil || got == format:
+		return err
+	case got == 0:
+		return b.makeTables(ctx, tx, 0)
+	}
+
+	err = b.convert(ctx, tx, got)
+	if errors.Is(err, database.ErrDenied) && !errors.Is(err, database.ErrReadOnly) {
+		err = fmt.Errorf("run otpd migrate up as the owner of the tables: %w", err)
+	}
+	if err != nil {
+		return fmt.Errorf("convert from format %d to %d: %w", got, format, err)
+	}
+	return nil
+}
+
+// Convert gives a database that was opened by OpenAsIs the present format. SetSchema and Migrate do that themselves, in
+// their own transaction, so that the format stays as it is if they are refused.
+func (b *Backend) Convert(ctx context.Context) error { return during("open", b.checkFormat(ctx, false)) }
 
 // makeTables runs the statements that lead from a format to the present one. An empty database has the format 0.
 func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) error {

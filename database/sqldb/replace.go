@@ -47,6 +47,9 @@ func (b *Backend) Migrate(ctx context.Context, job *migration.Job) (result *migr
 	if err != nil {
 		return nil, fmt.Errorf("database: replace schema: %w", err)
 	}
+	if !job.DryRun {
+		b.Keep() // the rows do not fit the earlier schema any more
+	}
 	return result, nil
 }
 
@@ -98,6 +101,9 @@ func (r *replacement) begin(ctx context.Context) (err error) {
 	}
 	if !r.job.DryRun {
 		if err := r.lockSchema(ctx, r.tx); err != nil {
+			return err
+		}
+		if err := r.upgrade(ctx, r.tx); err != nil {
 			return err
 		}
 	}

@@ -77,14 +77,14 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 		me.Clients = d.cfg.endpoints(0)[0].String()
 	}
 	others, err := c.enter(ctx, me)
-	if err == nil && len(others) == 0 && c.awaitSilent(ctx) {
-		others, err = c.enter(ctx, me)
-	}
-	if err == nil {
-		err = c.adoptWorldFile(ctx, opening.Cluster.ID)
-	}
 	if err != nil {
 		return err
+	}
+	d.entered = c
+	if len(others) == 0 && c.awaitSilent(ctx) {
+		if others, err = c.enter(ctx, me); err != nil {
+			return err
+		}
 	}
 	if err := c.unreached(ctx, others); err != nil { // no warning: if it lasts, startBus fails with the same list
 		d.log.Info("cluster: some daemons do not answer; they may be starting, or may just have stopped", "reason", err)
@@ -99,6 +99,9 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 		return errors.Join(err, c.unreached(ctx, others), d.tokenAdvice())
 	}
 	if err := c.introduce(ctx, route); err != nil {
+		return err
+	}
+	if err := c.adoptWorldFile(ctx, opening.Cluster.ID); err != nil { // not before: it moves the file away
 		return err
 	}
 	if err := d.reseal(ctx); err != nil {
@@ -121,9 +124,12 @@ func (d *Daemon) join(ctx context.Context, opening database.Opening) error {
 const killedTime = 6 * time.Second
 
 // enter adds this daemon to those in the database, and returns the others. It waits while the database cannot tell who is alive.
-func (c *cluster) enter(ctx context.Context, me sqldb.Daemon) (others []sqldb.Daemon, err error) {
+func (c *cluster) enter(ctx context.Context, me sqldb.Daemon) ([]sqldb.Daemon, error) {
 	for first, began := true, time.Now(); ; first = false {
-		c.daemons, others, err = c.d.backend.Enter(ctx, me)
+		daemons, others, err := c.d.backend.Enter(ctx, me)
+		if err == nil {
+			c.daemons = daemons
+		}
 		switch differs := errors.Is(err, sqldb.ErrShards); {
 		case differs && time.Since(began) > killedTime:
 			return nil, fmt.Errorf("shards: %w: %w", err, ErrConfig)

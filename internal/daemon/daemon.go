@@ -45,6 +45,7 @@ type Daemon struct {
 	ais        []*runningAI         // of game
 	acme       *acmeManager         // nil without a domain
 	cluster    *cluster             // nil: there is one daemon
+	entered    *cluster             // the same, but set as soon as this daemon is among those in the database
 	authority  *authority.Authority // of the cluster, or nil
 	resealing  bool                 // the authority is sealed with a token other than the first
 	agents     []*clientagent.Agent
@@ -134,7 +135,8 @@ func (d *Daemon) Pin() [32]byte {
 	return link.Pin(cert)
 }
 
-// Start starts all roles, or none: after an error, those that were started are stopped again.
+// Start starts all roles, or none: after an error, those that were started are stopped again, and the database
+// and the saved world are left so that the program before this one can run on them.
 func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Daemon, error) {
 	return start(ctx, cfg, log, origin{})
 }
@@ -200,6 +202,16 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := free(cfg); err != nil {
 		return d, err
 	}
+	if cfg.Record != "" { // now, while a refusal has nothing to take back
+		if err := os.MkdirAll(cfg.Record, 0o700); err != nil {
+			return d, fmt.Errorf("record: %w", err)
+		}
+	}
+	if d.game.Steps != nil {
+		if err := d.game.Steps(ctx); err != nil {
+			return d, err
+		}
+	}
 	d.records.dir = cfg.Record
 	d.traces.start(d)
 	if d.director, err = messagedirector.New(messagedirector.Config{
@@ -242,6 +254,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if d.cluster != nil {
 		d.serve(s, sctx, "cluster", d.turnAway)
 	}
+	d.backend.Keep()
 	d.up.Store(true)
 	go d.watch()
 	return d, nil
@@ -254,7 +267,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 			return err
 		}
 	}
-	opening, err := d.awaitDatabase(ctx)
+	opening, err := d.awaitDatabase(ctx, schema)
 	if err != nil {
 		return err
 	}
@@ -264,9 +277,6 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 	d.readSuperseded(ctx)
 	d.hosting.prepare(d)
 	if d.cfg.Cluster {
-		if err := errors.Join(d.fits(ctx, schema), d.gameFits(ctx)); err != nil {
-			return err
-		}
 		if err := d.join(ctx, opening); err != nil {
 			return err
 		}
@@ -275,7 +285,7 @@ func (d *Daemon) startRoles(ctx context.Context, schema *do.Schema, from origin)
 		}
 		return d.offerConfigured(ctx, schema)
 	}
-	if err := d.world.open(ctx, d, opening); err != nil {
+	if err := d.world.open(ctx); err != nil {
 		return err
 	}
 	if err := errors.Join(d.startDatabase(), d.offerConfigured(ctx, schema)); err != nil {
@@ -370,6 +380,9 @@ func (d *Daemon) stop(reason error) error {
 	if orderly && d.cluster.placer.err != nil {
 		errs = append(errs, fmt.Errorf("cluster: %w", d.cluster.placer.err))
 	}
+	if !d.cfg.Cluster { // before the world is saved, since its file names the schema
+		errs = append(errs, d.undoStart())
+	}
 	if !d.world.save() {
 		errs = append(errs, d.lostRows())
 	}
@@ -384,8 +397,11 @@ func (d *Daemon) stop(reason error) error {
 		cancel()
 	}
 	// Not before: as long as it is on the bus, it may claim the registry. One that was declared dead stays in the status as dead.
-	if d.cluster != nil && !d.replaced(reason) {
-		d.cluster.tell(context.Background(), d.cluster.daemons.Leave)
+	if d.entered != nil && !d.replaced(reason) {
+		d.entered.tell(context.Background(), d.entered.daemons.Leave)
+	}
+	if d.cfg.Cluster { // after it has left, or it would count as another daemon
+		errs = append(errs, d.undoStart())
 	}
 	if d.backend != nil {
 		errs = append(errs, d.backend.Close())
@@ -436,10 +452,10 @@ func (d *Daemon) fail(part string, err error) {
 }
 
 // awaitDatabase is openDatabase for a database that may still be starting, failing over, or in use by daemons of an older release.
-func (d *Daemon) awaitDatabase(ctx context.Context) (opening database.Opening, err error) {
+func (d *Daemon) awaitDatabase(ctx context.Context, schema *do.Schema) (opening database.Opening, err error) {
 	const pause = 250 * time.Millisecond
 	for end, waits := time.Now().Add(d.cfg.DBWait), false; ; waits = true {
-		opening, err = d.openDatabase(ctx)
+		opening, err = d.openDatabase(ctx, schema)
 		failsOver := errors.Is(err, database.ErrReadOnly) && strings.HasPrefix(d.cfg.DB, "postgres") // a file does not become writable by itself
 		if !errors.Is(err, database.ErrUnavailable) && !errors.Is(err, sqldb.ErrOlderDaemons) && !failsOver || !time.Now().Before(end) {
 			return opening, err
@@ -448,7 +464,7 @@ func (d *Daemon) awaitDatabase(ctx context.Context) (opening database.Opening, e
 			d.log.Warn("waiting for the database", "db_wait", d.cfg.DBWait, "err", err)
 		}
 		if d.backend != nil {
-			err = errors.Join(err, d.backend.Close())
+			err = errors.Join(err, d.undoStart(), d.backend.Close())
 			d.backend = nil
 		}
 		if !sleep.For(ctx, pause) {
@@ -458,7 +474,8 @@ func (d *Daemon) awaitDatabase(ctx context.Context) (opening database.Opening, e
 }
 
 // openDatabase opens the backend, reads or creates the cluster record, and takes over the partitions, unless other daemons have some.
-func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, err error) {
+// schema is the configured one, or nil.
+func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening database.Opening, err error) {
 	address := d.cfg.DB
 	if address == "" {
 		path := filepath.Join(d.cfg.Data, DatabaseFile)
@@ -470,29 +487,39 @@ func (d *Daemon) openDatabase(ctx context.Context) (opening database.Opening, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, sqldb.ConnectTime(address)+10*time.Second)
 	defer cancel()
-	backend, err := sqldb.Open(ctx, address)
+	backend, err := sqldb.OpenOnTrial(ctx, address)
 	if err != nil {
 		return opening, fmt.Errorf("db: %w", err) // d.backend stays nil, so that nothing is closed
 	}
 	d.backend = backend
-	begin := database.Begin
-	if d.cfg.Cluster {
-		begin = database.Read
-	} else {
+	if !d.cfg.Cluster {
 		if err := d.alone(ctx); err != nil {
 			return opening, err
 		}
 		backend.Attend(ctx, newID())
 	}
-	if _, err := d.storedPartitions(ctx); err != nil { // before Begin, which takes the database away from another daemon
+	if _, err := d.storedPartitions(ctx); err != nil {
 		return opening, err
 	}
-	opening, err = begin(ctx, d.backend, database.Cluster{
+	opening, err = database.Read(ctx, d.backend, database.Cluster{
 		ID: newID(), Partitions: d.cfg.Partitions, Created: time.Now().UTC().Truncate(time.Microsecond),
 	})
 	if err != nil {
 		return opening, fmt.Errorf("db: %w", err)
 	}
+
+	// After Read, which waits for a migration, and before the new epoch takes the database away from another daemon.
+	if err := errors.Join(d.fits(ctx, schema), d.gameFits(ctx)); err != nil {
+		return opening, err
+	}
+	if !d.cfg.Cluster {
+		opening.Epoch, err = backend.RaiseEpoch(ctx, opening.Partitions)
+		if err != nil {
+			return opening, fmt.Errorf("db: %w", err)
+		}
+		d.world.prepare(d, opening)
+	}
+
 	if made := opening.Cluster.Partitions; made != d.cfg.Partitions {
 		d.log.Info(partitionsIgnored, "configured", d.cfg.Partitions, "partitions", made)
 		d.cfg.Partitions = made

@@ -27,6 +27,8 @@ type Hosted struct {
 	Page http.Handler
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema
+	// Steps converts the game's data. It is called before the database is opened, once files and ports are checked.
+	Steps func(ctx context.Context) error
 	// Build and Guest are those of the game's ai.Config.
 	Build string
 	Guest bool
@@ -78,7 +80,8 @@ func (d *Daemon) gameMetrics() (all []ai.Metric) {
 	return all
 }
 
-// gameFits returns an error if the cluster would refuse the game's classes, so that a daemon whose migration was forgotten does not join.
+// gameFits returns an error if the cluster would refuse the game's classes, so that a daemon whose migration
+// was forgotten neither joins a cluster nor takes the database over.
 func (d *Daemon) gameFits(ctx context.Context) error {
 	if d.ais == nil || d.game.Schema == nil || d.game.Guest || d.cfg.forgives() {
 		return nil
@@ -92,7 +95,7 @@ func (d *Daemon) gameFits(ctx context.Context) error {
 		schema = do.Grow(schema, have)
 	}
 	if err := database.Fits(ctx, d.backend, schema, d.cfg.manual()); err != nil {
-		return fmt.Errorf("game: %w", err)
+		return fmt.Errorf("game: %w", asRefusal(err))
 	}
 	return nil
 }

@@ -86,13 +86,21 @@ const (
 
 // fits returns an error if the cluster would refuse the configured schema, so that a daemon with a wrong one does not join at all.
 func (d *Daemon) fits(ctx context.Context, schema *do.Schema) error {
-	if schema == nil {
+	if schema == nil || d.cfg.forgives() {
 		return nil
 	}
 	if err := database.Fits(ctx, d.backend, schema, d.cfg.manual()); err != nil {
-		return fmt.Errorf("schema: %s: %w", d.cfg.Schema, err)
+		return fmt.Errorf("schema: %s: %w", d.cfg.Schema, asRefusal(err))
 	}
 	return nil
+}
+
+// asRefusal gives an error of database.Fits the code with which the database role refuses the same schema.
+func asRefusal(err error) error {
+	if !errors.Is(err, database.ErrSchema) && !errors.Is(err, database.ErrDestructive) {
+		return err
+	}
+	return namedError{errors.Join(err, wire.CodeSchema.Err(err.Error())), err.Error()}
 }
 
 // offerConfigured merges the schema that is configured, if there is one.

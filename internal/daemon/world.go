@@ -64,10 +64,14 @@ type world struct {
 	journal journal // with worldAlways
 }
 
-// open takes in what the daemon before this one has left, and begins to keep what the States of this one know.
-func (w *world) open(ctx context.Context, d *Daemon, opening database.Opening) error {
+// prepare is called as soon as the daemon has taken over the partitions.
+func (w *world) prepare(d *Daemon, opening database.Opening) {
 	w.d, w.path, w.epoch = d, filepath.Join(d.cfg.Data, worldFile), opening.Epoch
 	w.header = worldfile.Header{Cluster: opening.Cluster.ID, Always: true, Boot: worldfile.BootID()}
+}
+
+// open takes in what the daemon before this one has left, and begins to keep what the States of this one know.
+func (w *world) open(ctx context.Context) error {
 	if w.kept() {
 		if err := w.load(ctx); err != nil {
 			return err
@@ -242,12 +246,12 @@ func (w *world) begin() {
 func (w *world) save() bool {
 	var err error
 	switch {
+	case w.d != nil && !w.serves: // this daemon could not start, and the next one may
+		err = w.passOn()
 	case !w.kept():
 		return false
-	case w.serves:
+	default:
 		err = w.write()
-	case w.left != nil: // this daemon could not start, and the next one may
-		err = worldfile.Restamp(w.path, w.epoch)
 	}
 	if err != nil && w.journal.file.Load() != nil {
 		w.d.log.Warn("could not write the world file at shutdown: the next daemon will recover from the journal, as after a crash", "err", err)

@@ -166,15 +166,9 @@ func (s *session) restore(ctx context.Context, r migration.Restore, dryRun bool)
 // ErrSteps refuses a schema with steps that have not run.
 var ErrSteps = errors.New("stop the daemon and run the game's own program, as in: mygame migrate up --replace")
 
-// RunSteps is Up with Replace if the game has steps that have not run, for a daemon that is about to start. A database that cannot be
-// read, or a data directory that is in use, is left to that daemon, which waits or says why it cannot start.
+// RunSteps is Up with Replace if the game has steps that have not run, for a daemon that is starting and has locked the
+// data directory. A database that cannot be read is left to that daemon, which waits or says why it cannot start.
 func (c Command) RunSteps(ctx context.Context) error {
-	unlock, err := daemon.Lock(c.Data)
-	if err == nil {
-		defer func() { _ = unlock() }() // the daemon says so if it cannot get the lock
-	} else if errors.Is(err, daemon.ErrLocked) {
-		return nil
-	}
 	pending := false
 	c.Replace, c.hasLock = true, true
 	_ = c.with(ctx, false, func(s *session) error {

@@ -76,7 +76,8 @@ type session struct {
 	convert bool       // it takes a conversion
 }
 
-// with opens the database for f. Only if makes is true does it create a missing SQLite file, or convert an older format.
+// with opens the database for f. Only if makes is true does it create a missing SQLite file. An older format stays
+// until f changes the database.
 func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) (err error) {
 	address := c.DB
 	if address == "" && c.Data == "" {
@@ -96,11 +97,7 @@ func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) 
 	}
 	opening, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	open := sqldb.OpenAsIs
-	if makes {
-		open = sqldb.Open
-	}
-	b, err := open(opening, address)
+	b, err := sqldb.OpenAsIs(opening, address)
 	if err != nil {
 		return fmt.Errorf("migrate: %w", err)
 	}
@@ -286,30 +283,42 @@ func (c *Command) Up(ctx context.Context) error {
 		}
 	}
 	return c.with(ctx, true, func(s *session) error {
-		if !s.convert {
-			if err := s.checkDaemons(ctx); err != nil {
-				return err
-			}
-			if err := s.printStatements(); err != nil {
-				return err
-			}
+		if err := s.up(ctx); err != nil {
+			return err
 		}
 		if err := s.backend.MakeAdminTables(ctx); err != nil { // a daemon may not be allowed to
 			c.log().Warn("cannot create the tables of the admin API", "err", err)
 		}
-		if s.convert {
-			return s.conversion(ctx, false)
-		}
-		if len(s.state.Additive) == 0 && !s.state.NewVersion {
-			return nil
-		}
-		version, err := s.backend.SetSchema(ctx, s.record.Version, s.schema)
-		if err != nil {
-			return explained(err)
-		}
-		c.log().Info("migrated", "version", version)
 		return nil
 	})
+}
+
+// up changes the format, the tables and the schema record in one transaction, so a refusal leaves all as they were.
+func (s *session) up(ctx context.Context) error {
+	if s.convert {
+		return s.conversion(ctx, false)
+	}
+
+	if err := s.checkDaemons(ctx); err != nil {
+		return err
+	}
+	if err := s.printStatements(); err != nil {
+		return err
+	}
+
+	if len(s.state.Additive) == 0 && !s.state.NewVersion {
+		if err := s.backend.Convert(ctx); err != nil {
+			return explained(err)
+		}
+		return nil
+	}
+
+	version, err := s.backend.SetSchema(ctx, s.record.Version, s.schema)
+	if err != nil {
+		return explained(err)
+	}
+	s.log().Info("migrated", "version", version)
+	return nil
 }
 
 // checkDaemons refuses a schema with keywords that a running daemon does not know. That daemon could neither read the
