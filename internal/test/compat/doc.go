@@ -6,6 +6,9 @@
 //     that was written against the released API and is built with today's packages (world_test.go). The program is package game.
 //   - An AI binary of each release but the first joins today's daemon, which opens the world file of that release.
 //   - A released cluster is stopped, and today's daemons go on with its world (cluster_test.go).
+//   - Persistent objects and sleeping zones outlive the upgrade (places_test.go). The program is package places.
+//   - After a start or a migration that is refused, the release goes on with its world (refused_test.go).
+//   - A game with a new keyword is served by no daemon that does not know it (keywords_test.go).
 //   - Recordings of a released daemon print.
 //   - The messages of AI processes are only extended, and BusProtocol rises when they are. DaemonProtocol rises when those among
 //     daemons change (bus_test.go).
@@ -19,4 +22,5 @@
 //
 // Each release is built from the git history, once for all tests. Its source stays in the user's cache directory, so that
 // the next run finds it compiled. After a release, append its commit to released.txt.
+// Tests that build a release are in the long tier, except for the latest release.
 package compat

@@ -52,6 +52,8 @@ func (s side) program(name string) string { return filepath.Join(s.bin, name) }
 var (
 	releases []*release // oldest first
 	checkout func() (side, error)
+
+	withKeyword func() (side, error) // see buildWithKeyword
 )
 
 func TestMain(m *testing.M) {
@@ -67,6 +69,7 @@ func TestMain(m *testing.M) {
 		releases = append(releases, r)
 	}
 	checkout = sync.OnceValues(func() (side, error) { return buildNow(temp) })
+	withKeyword = sync.OnceValues(func() (side, error) { return buildWithKeyword(temp) })
 	code := testpg.Main(m)
 	if err := os.RemoveAll(temp); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -125,7 +128,7 @@ func buildNow(temp string) (side, error) {
 	_, err = run(s.src, "go", "build", "-buildvcs=false", quickLink, "-o", s.bin+"/", "./cmd/otpd",
 		"./internal/test/compat/game", "./internal/test/compat/places", "./internal/test/compat/roles")
 	if err != nil {
-		err = fmt.Errorf("a program that was written for a release does not compile any more, or the checkout does not: %w", err)
+		err = fmt.Errorf("a program for a release does not compile any more, or the checkout does not: %w", err)
 	}
 	return s, err
 }

@@ -199,6 +199,12 @@ func start(t *testing.T, program string, args ...string) *process {
 	return p
 }
 
+// startTalking is start for a program whose standard error counts as what it has said.
+func startTalking(t *testing.T, program string, args ...string) *process {
+	t.Helper()
+	return start(t, "sh", append([]string{"-c", `exec "$@" 2>&1`, "sh", program}, args...)...)
+}
+
 // end lets the process end in order, and gives its standard output.
 func (p *process) end() string {
 	p.t.Helper()
@@ -287,7 +293,7 @@ func (w *world) objects() (all []map[string]any) {
 // refusal runs a program that has to fail, and returns what it has said.
 func refusal(t *testing.T, program string, args ...[]string) string {
 	t.Helper()
-	p := start(t, "sh", slices.Concat([]string{"-c", `exec "$@" 2>&1`, "sh", program}, slices.Concat(args...))...)
+	p := startTalking(t, program, slices.Concat(args...)...)
 	served := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
 	err := p.Wait()
 	require.True(t, served.Stop(), "it was not refused: %s", p.said())
