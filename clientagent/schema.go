@@ -164,7 +164,7 @@ var laterWords = [...]*regexp.Regexp{commentsOf("43"), commentsOf("432"), commen
 
 // commentsOf matches the comments that begin with one of the marks, behind other text or as a line of their own.
 func commentsOf(marks string) *regexp.Regexp {
-	return regexp.MustCompile(fmt.Sprintf(`(?m)^/\*[%[1]s] .*? \*/\n| /\*([%[1]s] .*?| secret) \*/`, marks))
+	return regexp.MustCompile(fmt.Sprintf(`(?m)^/\*[%[1]s] .*? \*/\n| /\*([%[1]s] .*?| secret| tightened) \*/`, marks))
 }
 
 // fingerprintFor returns the fingerprint of the cluster's schema as the client of a hello computes it. One of an earlier release

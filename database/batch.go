@@ -85,7 +85,9 @@ func (s *State) giveUp(text string, out *wire.Outbox) {
 		writing = 1 // the first is being written: its outcome comes
 	}
 	for _, o := range s.offers[writing:] {
-		_ = s.fail(&o.request, wire.CodeAway, text, out)
+		if !o.answered {
+			_ = s.fail(&o.request, wire.CodeAway, text, out)
+		}
 	}
 	s.offers = s.offers[:writing]
 }

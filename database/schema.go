@@ -17,6 +17,9 @@ type offer struct {
 	request
 	schema  *do.Schema
 	standby bool // see wire.StandbyOffer
+	// answered says that the offer was accepted at once. Only its tighter limits are still to be marked, and no game
+	// is refused if that fails.
+	answered bool
 }
 
 // lockedTables remembers that the tables could not be changed because of somebody else's lock.
@@ -71,6 +74,9 @@ func (s *State) schemaSet(m *wire.Message, b *wire.SchemaSet, out *wire.Outbox) 
 		return s.fail(&o.request, wire.CodeSchema, text+whatToDo(s.schema, o.schema), out)
 	case merged == s.schema && s.version > 0:
 		s.accept(&o, out)
+		if do.MarkTightened(s.schema, o.schema) != s.schema {
+			s.offers = append(s.offers, offer{request: o.request, schema: o.schema, standby: true, answered: true})
+		}
 	case s.now < s.locked.until:
 		return s.fail(&o.request, wire.CodeNotReady, s.locked.reason, out)
 	default:
@@ -169,6 +175,9 @@ func (s *State) offerSchema(out *wire.Outbox) bool {
 		}
 		o := &s.offers[0]
 		merged, text := s.merge(o)
+		if text == "" {
+			merged = do.MarkTightened(merged, o.schema)
+		}
 		if text == "" && (merged != s.schema || s.version == 0) {
 			if s.lane.running > 0 { // only a change waits for queries, since all other requests wait with it
 				return true
@@ -189,6 +198,9 @@ func (s *State) offerSchema(out *wire.Outbox) bool {
 func (s *State) endOffer(code wire.Code, text string, out *wire.Outbox) {
 	o := s.offers[0]
 	s.offers = s.offers[1:]
+	if o.answered {
+		return
+	}
 	if text == "" {
 		s.accept(&o, out)
 		return
@@ -230,7 +242,7 @@ func (s *State) schemaIs(b *wire.DBSchemaIs, out *wire.Outbox) error {
 			s.endOffer(b.Code, s.locked.reason, out)
 		}
 	case wrote && b.Code != wire.CodeAway:
-		if takesNone(b.Code) {
+		if takesNone(b.Code) && !s.offers[0].answered {
 			s.refusesWrites(b.Code, b.Reason)
 		}
 		s.endOffer(b.Code, reasonOr(b), out)

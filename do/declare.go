@@ -38,6 +38,9 @@ type FieldDecl struct {
 	Indexes  Indexes
 	Gone     bool     // the field was removed, only its number is left
 	At       Position // for error messages
+
+	// Tightened, for otpd's own packages, says that a release with tighter limits for the field has been deployed.
+	Tightened bool
 }
 
 // Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.

@@ -181,6 +181,7 @@ func (p *parser) tail(d *FieldDecl, dc, value string) {
 		}
 	}
 	d.Secret = d.Secret || p.Secret
+	d.Tightened = p.Tightened
 	d.Keywords |= d.Indexes.hidden()
 	p.Expect(";")
 	var n note

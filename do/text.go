@@ -178,6 +178,9 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 	if marks && f.Secret {
 		b.WriteString(" " + lex.SecretMark)
 	}
+	if marks && f.Tightened {
+		b.WriteString(" " + lex.TightenedMark)
+	}
 	b.WriteByte(';')
 	if len(extra) > 0 {
 		b.WriteString(" //! " + strings.Join(extra, " "))

@@ -32,7 +32,9 @@ func wasText(was map[string]string) string {
 
 // hasMarks reports whether the text of c in a schema has more than its fingerprint covers.
 func (c *Class) hasMarks() bool {
-	return c.was != "" || slices.ContainsFunc(c.own, func(f FieldDecl) bool { return f.Secret || f.Retired || len(f.Was) > 0 })
+	return c.was != "" || slices.ContainsFunc(c.own, func(f FieldDecl) bool {
+		return f.Secret || f.Retired || f.Tightened || len(f.Was) > 0
+	})
 }
 
 // cutWas takes was= out of the tag of an embedded Object.

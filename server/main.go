@@ -419,6 +419,7 @@ type migrateOptions struct {
 type conversion struct {
 	Replace bool `help:"Also run the game's steps, and accept incompatible classes. Values that no longer fit are set aside. Stop the daemon before up."`
 	Grow    bool `help:"Also accept longer structs and arrays. Stop the daemon before up."`
+	Tighten bool `help:"With --replace: also apply the limits that earlier releases have tightened. Values beyond them are reset, and set aside."`
 }
 
 // AfterApply chooses the database as otpd migrate does: a flag wins over a variable, and OTPD_DB over OTPD_DATA.
@@ -452,6 +453,7 @@ func (g Game) migrate(args []string) error {
 	}
 	c := migrationOf(registry, o.DB, o.Data)
 	c.JSON, c.Replace, c.Grow = o.JSON, o.Plan.Replace || o.Up.Replace, o.Plan.Grow || o.Up.Grow
+	c.Tighten = o.Plan.Tighten || o.Up.Tighten
 	switch ctx, r := context.Background(), o.Restore; parsed.Context.Command() {
 	case "status":
 		return c.Status(ctx)

@@ -238,6 +238,7 @@ type migratePlanCmd struct {
 	place
 	Replace bool `help:"Show what otpd migrate up --replace would do. The daemon may be running."`
 	Grow    bool `help:"Show what otpd migrate up --grow would do. The daemon may be running."`
+	Tighten bool `help:"With --replace: show what otpd migrate up --replace --tighten would do."`
 }
 
 // Run prints the plan.
@@ -247,6 +248,7 @@ func (c migratePlanCmd) Run(out io.Writer, notices noticeWriter) error {
 		return err
 	}
 	m.Replace, m.Grow = c.Replace, c.Grow
+	m.Tighten = c.Tighten
 	return m.Plan(context.Background())
 }
 
@@ -255,6 +257,7 @@ type migrateUpCmd struct {
 	place
 	Replace bool `help:"Also accept a schema that is incompatible with the database's. Values are carried over by name, including those of the saved world; those that no longer fit are set aside and listed. Stop the daemon first."`
 	Grow    bool `help:"Also accept a schema with longer structs or arrays. All values are kept, including those of the saved world. Stop the daemon first."`
+	Tighten bool `help:"With --replace: also apply the limits that earlier releases have tightened. Values beyond them are reset, and set aside."`
 }
 
 // Run applies the plan.
@@ -264,6 +267,7 @@ func (c migrateUpCmd) Run(out io.Writer, notices noticeWriter) error {
 		return err
 	}
 	m.Replace, m.Grow = c.Replace, c.Grow
+	m.Tighten = c.Tighten
 	return m.Up(context.Background())
 }
 

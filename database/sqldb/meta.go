@@ -1,10 +1,12 @@
 package sqldb
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,7 +72,18 @@ func (b *Backend) Schema(ctx context.Context) (database.SchemaRecord, error) {
 	return read(ctx, b, "schema record", func(tx transaction) (database.SchemaRecord, error) { return b.readSchema(ctx, tx) })
 }
 
+// marksKept is the last line of the text in otpd_schema, unless an earlier release has written that. These keep no
+// do.FieldDecl.Tightened, so in their record any limit may have been tightened.
+const marksKept = "// tightened limits are marked\n"
+
 func (b *Backend) readSchema(ctx context.Context, tx transaction) (database.SchemaRecord, error) {
+	record, err := b.readRecord(ctx, tx)
+	record.Text = bytes.TrimSuffix(record.Text, []byte(marksKept))
+	return record, err
+}
+
+// readRecord reads the row of otpd_schema as it is.
+func (b *Backend) readRecord(ctx context.Context, tx transaction) (database.SchemaRecord, error) {
 	rows, err := tx.query(ctx, statement{sql: "SELECT version, text FROM otpd_schema"})
 	if err != nil || len(rows) == 0 {
 		return database.SchemaRecord{}, err
@@ -165,9 +178,13 @@ func (b *Backend) writeSchema(ctx context.Context, tx transaction, before databa
 		}
 	}
 	if t := b.trial.Load(); t != nil {
-		t.replaces(before)
+		stored, err := b.readRecord(ctx, tx)
+		if err != nil {
+			return err
+		}
+		t.replaces(stored)
 	}
-	return b.storeRecord(ctx, tx, before.Version+1, text)
+	return b.storeRecord(ctx, tx, before.Version+1, slices.Concat(text, []byte(marksKept)))
 }
 
 // storeRecord writes the row of otpd_schema.
@@ -298,7 +315,9 @@ func (b *Backend) upgrade(ctx context.Context, tx transaction) error {
 
 // Convert gives a database that was opened by OpenAsIs the present format. SetSchema and Migrate do that themselves, in
 // their own transaction, so that the format stays as it is if they are refused.
-func (b *Backend) Convert(ctx context.Context) error { return during("open", b.checkFormat(ctx, false)) }
+func (b *Backend) Convert(ctx context.Context) error {
+	return during("open", b.checkFormat(ctx, false))
+}
 
 // makeTables runs the statements that lead from a format to the present one. An empty database has the format 0.
 func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) error {

@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -161,6 +162,11 @@ func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.
 	offered, options := r.job.Schema, r.job.Options
 	options.World, options.Earlier = world, r.past.like(offered, r.record)
 	options.Retired = func(class string) []migration.Column { return r.retired(class, offered) }
+	stored, err := r.readRecord(ctx, r.tx)
+	if err != nil {
+		return nil, nil, err
+	}
+	options.Unmarked = !bytes.HasSuffix(stored.Text, []byte(marksKept))
 	change, err := migration.New(r.before, offered, options)
 	if err != nil {
 		return nil, nil, err

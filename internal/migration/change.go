@@ -20,6 +20,10 @@ type Options struct {
 	Earlier *do.Schema
 	// Retired returns the columns of a table that only earlier schemas have had fields for.
 	Retired func(class string) []Column
+	// Tighten also applies the limits that earlier releases have tightened, which resets the values beyond them.
+	Tighten bool
+	// Unmarked says that the cluster's schema does not tell which limits those are, so any may be one.
+	Unmarked bool
 }
 
 // Change converts the objects of one schema to another. It is used once, by one goroutine: Class.Row for each row, then Finish,
@@ -35,6 +39,7 @@ type Change struct {
 	renamed map[string]string // the new names of classes
 	left    []string          // classes that do not fit with the others any more
 	hints   []string
+	loose   []LooseLimit
 	world   worldChange
 	places  places
 }
@@ -77,6 +82,7 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 			sources[name], c.renamed[from.Classes()[j].Name()] = from.Classes()[j], name
 		}
 	}
+	offered = c.keepLooseLimits(offered, sources)
 	others, err := c.withNewNames(offered)
 	if err != nil {
 		return nil, fmt.Errorf("rename classes: %w", err)

@@ -17,6 +17,8 @@ type Report struct {
 	Hints   []string      `json:"hints,omitempty"`
 
 	Generated int64 `json:"zones_generated,omitempty"` // zones that steps have marked
+
+	Loose []LooseLimit `json:"loose_limits,omitempty"`
 }
 
 // ClassReport is about the objects of one class.
@@ -126,6 +128,7 @@ func (t *tally) into(f FieldReport) FieldReport {
 // Report returns what has happened so far.
 func (c *Change) Report() *Report {
 	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.places.generated))}
+	r.Loose = slices.Clone(c.loose)
 	for _, name := range c.left {
 		r.Notes = append(r.Notes, fmt.Sprintf("class %s does not fit with the others any more: its objects stay in the table of this name", name))
 	}
@@ -220,6 +223,9 @@ func (r *Report) Lines() (lines []string) {
 	}
 	for _, note := range r.Notes {
 		lines = append(lines, "set aside: "+note)
+	}
+	for _, l := range r.Loose {
+		lines = append(lines, l.line())
 	}
 	for _, hint := range r.Hints {
 		lines = append(lines, "hint: "+hint)

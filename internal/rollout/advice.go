@@ -89,7 +89,8 @@ func tightened(deployed, next *do.Schema) (notes []string) {
 		for _, t := range class.Targets {
 			f := t.Field
 			if t.Moves() && f.Class == class.To && t.Source.Type.Bare().Equal(f.Type.Bare()) && !f.Type.Includes(t.Source.Type) {
-				notes = append(notes, fmt.Sprintf("%s has a tighter limit: the next `migrate up --replace` resets the stored values beyond it, unless a step clamps them", f))
+				notes = append(notes, fmt.Sprintf("%s has a tighter limit: stored values beyond it stay, "+
+					"until `migrate up --replace --tighten` resets them", f))
 			}
 		}
 	}

@@ -58,6 +58,8 @@ type Parser[P Place] struct {
 	Err  error // the first one
 	// Secret says that SecretMark stands before Tok.
 	Secret bool
+	// Tightened says the same of TightenedMark.
+	Tightened bool
 
 	wrong     func(at P, format string, args ...any) error
 	rest      string
@@ -78,6 +80,7 @@ func (p *Parser[P]) Advance() {
 		return
 	}
 	p.Last, p.Secret = p.Tok.At, false
+	p.Tightened = false
 	t, err := p.next()
 	p.Tok = t
 	p.Stop(err)
@@ -209,6 +212,9 @@ const noteMark = "//! "
 // SecretMark stands among the keywords of a secret field. It is a plain comment, so that it changes no hash, and every reader accepts it.
 const SecretMark = "/* secret */"
 
+// TightenedMark is such a comment, too. It stands at the end of a field's keywords in the schema of a cluster.
+const TightenedMark = "/* tightened */"
+
 // space skips white space and plain comments.
 func (p *Parser[P]) space() error {
 	for {
@@ -228,6 +234,7 @@ func (p *Parser[P]) space() error {
 				return p.wrong(p.at(), "a comment /* without its end")
 			}
 			p.Secret = p.Secret || strings.TrimSpace(p.rest[2:2+end]) == "secret"
+			p.Tightened = p.Tightened || strings.HasPrefix(p.rest, TightenedMark)
 			p.skip(end + 4)
 		default:
 			return nil

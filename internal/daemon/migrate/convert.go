@@ -46,7 +46,8 @@ func (s *session) run(ctx context.Context, job *migration.Job) (*migration.Resul
 
 // conversion converts the stored values, or finds out what that would do, and prints the report.
 func (s *session) conversion(ctx context.Context, dryRun bool) error {
-	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: migration.Options{Steps: s.Steps}, Unbind: s.Replace, DryRun: dryRun})
+	options := migration.Options{Steps: s.Steps, Tighten: s.Tighten}
+	result, err := s.run(ctx, &migration.Job{Schema: s.schema, Options: options, Unbind: s.Replace, DryRun: dryRun})
 	if errors.Is(err, database.ErrSchemaVersion) {
 		if done := s.doneMeanwhile(ctx); done != nil {
 			return done.printStatements()
@@ -92,8 +93,11 @@ func (s *session) doneMeanwhile(ctx context.Context) *session {
 	plain := *s.Command
 	plain.Replace, plain.Grow = false, false
 	now := &session{Command: &plain, backend: s.backend, state: state{Address: s.state.Address}}
-	if now.read(ctx) != nil || now.state.NewVersion || len(now.state.Tighter)+len(now.state.Additive)+len(now.state.Destructive) > 0 {
+	if now.read(ctx) != nil || now.state.NewVersion || len(now.state.Additive)+len(now.state.Destructive) > 0 {
 		return nil
+	}
+	if len(now.state.Tighter) > 0 && (s.Tighten || do.MarkTightened(now.schema, s.Schema) != now.schema) {
+		return nil // without Tighten, the marked limits would stay in this conversion, too
 	}
 	return now
 }

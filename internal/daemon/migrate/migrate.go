@@ -32,6 +32,7 @@ type Command struct {
 	Steps   migration.Steps // of the game; those that have not run need Replace
 	Replace bool            // accept an incompatible schema
 	Grow    bool            // accept longer structs and arrays
+	Tighten bool            // with Replace: see migration.Options
 
 	JSON         bool
 	Out, Notices io.Writer
@@ -91,6 +92,9 @@ func (c *Command) with(ctx context.Context, makes bool, f func(*session) error) 
 	}
 	if c.Schema == nil && c.Replace {
 		return fmt.Errorf("migrate: name the schema that should replace the current one: %w", daemon.ErrConfig)
+	}
+	if c.Tighten && !c.Replace {
+		return fmt.Errorf("migrate: --tighten needs --replace: %w", daemon.ErrConfig)
 	}
 	if c.Schema == nil && c.Grow {
 		return fmt.Errorf("migrate: name the schema with the longer types: %w", daemon.ErrConfig)
@@ -306,14 +310,18 @@ func (s *session) up(ctx context.Context) error {
 		return err
 	}
 
-	if len(s.state.Additive) == 0 && !s.state.NewVersion {
+	next := s.schema
+	if s.Schema != nil {
+		next = do.MarkTightened(next, s.Schema)
+	}
+	if len(s.state.Additive) == 0 && !s.state.NewVersion && next == s.schema {
 		if err := s.backend.Convert(ctx); err != nil {
 			return explained(err)
 		}
 		return nil
 	}
 
-	version, err := s.backend.SetSchema(ctx, s.record.Version, s.schema)
+	version, err := s.backend.SetSchema(ctx, s.record.Version, next)
 	if err != nil {
 		return explained(err)
 	}

@@ -1,0 +1,84 @@
+package migration
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+)
+
+// LooseLimit is a field that keeps looser limits in the cluster than the game declares.
+type LooseLimit struct {
+	Field    string `json:"field"` // as Class.Field
+	Kept     string `json:"kept"`  // its type in the cluster
+	Declared string `json:"declared"`
+}
+
+func (l LooseLimit) line() string {
+	return fmt.Sprintf("%s stays %s in the cluster, although the game has %s: stored values may exceed a limit "+
+		"that an earlier release has tightened. Add --tighten to apply it, and reset these values",
+		l.Field, l.Kept, l.Declared)
+}
+
+// keepLooseLimits returns offered with the cluster's looser limits in the fields that an earlier release has tightened.
+// That release was deployed without a conversion, so nobody expects this one to reset the values beyond its limits.
+// sources has the class of From that each offered class continues.
+func (c *Change) keepLooseLimits(offered *do.Schema, sources map[string]*do.Class) *do.Schema {
+	if c.options.Tighten {
+		return offered
+	}
+
+	kept := offered
+	for _, class := range offered.Classes() {
+		for _, t := range c.newClass(sources[class.Name()], class, class).Targets {
+			if t.Source != nil && c.wasTightened(t.Source.Field) {
+				kept = loosened(kept, offered, t.Field, t.Source.Type)
+			}
+		}
+	}
+
+	for i, class := range offered.Classes() {
+		for j, declared := range class.Own() {
+			if f := kept.Classes()[i].Own()[j]; !f.Type.Equal(declared.Type) {
+				c.loose = append(c.loose, LooseLimit{
+					Field: class.Name() + "." + f.Name, Kept: f.Type.String(), Declared: declared.Type.String(),
+				})
+			}
+		}
+	}
+	return kept
+}
+
+// wasTightened reports whether a release may have tightened the limits of a field of From, which may be nil.
+func (c *Change) wasTightened(f *do.Field) bool {
+	return f != nil && (c.options.Unmarked || f.Class.Own()[f.Number.Index()].Tightened)
+}
+
+// loosened returns s with limits for the field f that also allow the values of the type old. It returns s itself if f
+// allows them already, if the types differ in more than limits and new parts, or if the game could not join then.
+func loosened(s, game *do.Schema, f *do.Field, old *fields.Type) *do.Schema {
+	class := slices.Index(game.Classes(), f.Class)
+	has := s.Classes()[class].Own()[f.Number.Index()].Type
+	both := has.Union(old.Grown(has))
+	if both == nil || both.Equal(has) {
+		return s
+	}
+
+	var decls []do.ClassDecl
+	for _, c := range s.Classes() {
+		decls = append(decls, declOf(c))
+	}
+	d := &decls[class].Fields[f.Number.Index()]
+	d.Type = both
+	d.Tightened = true
+
+	next, err := do.NewSchema(decls, s.UberDOGs())
+	if err != nil {
+		return s
+	}
+	if fit, _ := do.Compare(next, game); fit == do.Incompatible { // as when the limits change the initial value
+		return s
+	}
+	return next.WithStep(s.Step())
+}
