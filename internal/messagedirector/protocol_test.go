@@ -38,7 +38,7 @@ func TestNodeOfAnotherProtocolEnds(t *testing.T) {
 // What daemons say among themselves may change without AI processes noticing. Daemons need the same version.
 func TestOnlyDaemonsCompareTheirProtocol(t *testing.T) {
 	daemon, ai, _, _ := pair(t)
-	hello := &wire.BusHello{Protocol: wire.BusProtocol, Daemon: wire.DaemonProtocol - 1}
+	hello := &wire.BusHello{Protocol: helloProtocol, Daemon: wire.DaemonProtocol - 1}
 	ai.director.mu.Lock()
 	ai.greeted(ai.peers[0], hello)
 	ai.director.mu.Unlock()
