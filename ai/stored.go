@@ -35,6 +35,9 @@ var ErrTransaction = repository.ErrTransaction
 // excepted. If one arrives late, fn runs again. If fn changes that field, that is a conflict, since the handler may have checked the old
 // value: it runs again if it can, whatever it returns. A row has the values with which it was read.
 //
+// Do not let fn change a latest field of an active object: its AI's next set overwrites that change without a conflict.
+// Dev mode warns of it, except for a position. If fn changes nothing, the error is ErrTransaction.
+//
 // fn may also call [Insert] and [Remove]. Those rows are part of the transaction, and are dropped if fn fails. One that
 // the handler inserts or removes before Transact is not: it is written first, and dev mode warns of that.
 //
@@ -189,6 +192,9 @@ func found[T any](ctx context.Context, r *Repository, ask func(context uint32) w
 // obj stays outside of the repository, unless the same handler also passes it to Create. Later, [Activate] brings the row into the world. Outside of a handler the error is [ErrNoHandler], and in
 // a tick outside of [Atomic] it is [ErrTick]. See docs/games/storage.md.
 func Insert(r *Repository, obj any) (do.ID, error) { return r.core.Insert(obj) }
+
+// InsertAs is [Insert] with a choice of the id, which [do.NewID] makes. If a row has that id, the handler is undone.
+func InsertAs(r *Repository, obj any, id do.ID) (do.ID, error) { return r.core.InsertAs(obj, id) }
 
 // Remove deletes a row within the running handler's transaction, as [Insert] creates one. It does not wait. If the row was changed or
 // removed since it was read, the whole handler is undone, and runs again or fails with [CodeConflict]. So of two handlers that take the

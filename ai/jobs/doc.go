@@ -10,7 +10,8 @@
 //	err = jobs.Handle(w, "wages", jobs.Policy{}, func(ctx context.Context, t jobs.Task, a Wages) error { ... })
 //	w.Start()
 //
-// [AddAt] adds a job for later. [Move], [Schedule] and [Cancel] change one that exists, and [Repeat] makes one run periodically.
+// [Insert] adds a job together with a handler's other changes, and [AddAt] adds one for later. [Move], [Schedule] and
+// [Cancel] change one that exists, and [Repeat] makes one run periodically.
 //
 // # At least once
 //

@@ -137,28 +137,19 @@ type Added struct {
 // key identifies the job among those of its name: if there is one already, nothing is added. With an empty key the job gets
 // a unique one, and an Add of unknown outcome cannot be repeated.
 //
-// It is a save point of the calling handler, whose later changes are not one with the job. So the job comes first, and its
-// handler checks whether it is still wanted.
+// It is a save point of the calling handler, so the job may run before that handler's later changes are made. Use
+// [Insert] for a job that belongs to a change.
 func Add[A any](ctx context.Context, r *ai.Repository, name, key string, args A) (Added, error) {
 	return AddAt(ctx, r, name, key, args, r.Now())
 }
 
 // AddAt is Add for a job that must not begin before a time. A job that exists keeps its time: see [Move] and [Schedule].
 func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args A, at time.Time) (Added, error) {
-	if err := checkName(name); err != nil {
-		return Added{}, err
-	}
-	if key == "" {
-		key = do.NewID(1, r.Now().UnixMilli(), random().Uint64()).String()
-	}
-	if err := checkKey("add", name, key); err != nil {
-		return Added{}, err
-	}
-	text, err := encode(args)
+	row, err := newJob(r, name, key, args, at)
 	if err != nil {
-		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
+		return Added{}, err
 	}
-	row := (&plan{args: text, at: at}).row(name, key, r.Now())
+
 	id, err := r.CreateStored(ctx, row.Object, ai.Place{ID: row.ID})
 	switch {
 	case err == nil:
@@ -166,11 +157,55 @@ func AddAt[A any](ctx context.Context, r *ai.Repository, name, key string, args 
 	case !errors.Is(err, ai.CodeUnique):
 		return Added{}, fmt.Errorf("jobs: add %s: %w", name, err)
 	}
-	old, err := Find(ctx, r, name, key)
+	old, err := Find(ctx, r, name, infoOf(row).Key)
 	if err != nil {
 		return Added{}, err
 	}
 	return Added{ID: old.ID}, nil
+}
+
+// Insert adds a job within the running handler's transaction, as [ai.Insert] adds a row, and returns its id. It does
+// not wait. The job exists together with everything else that the handler did since its last wait, or none of that
+// happens. The job does not begin before the time at; the zero time means now.
+//
+//	hero.Gold -= price
+//	_, err := jobs.Insert(repo, "deliver", "", Order{Hero: hero.ID(), Item: item}, time.Time{})
+//	return err
+//
+// If there is a job of that name and key already, the handler is undone with ai.CodeUnique.
+func Insert[A any](r *ai.Repository, name, key string, args A, at time.Time) (do.ID, error) {
+	if at.IsZero() {
+		at = r.Now()
+	}
+	row, err := newJob(r, name, key, args, at)
+	if err != nil {
+		return do.ID{}, err
+	}
+
+	id, err := ai.InsertAs(r, row.Object, row.ID)
+	if err != nil {
+		return do.ID{}, fmt.Errorf("jobs: insert %s: %w", name, err)
+	}
+	return id, nil
+}
+
+// newJob returns the row of a job that runs once. With an empty key it gets a unique one.
+func newJob(r *ai.Repository, name, key string, args any, at time.Time) (ai.Row[Job], error) {
+	if err := checkName(name); err != nil {
+		return ai.Row[Job]{}, err
+	}
+	if key == "" {
+		key = do.NewID(1, r.Now().UnixMilli(), random().Uint64()).String()
+	}
+	if err := checkKey("add", name, key); err != nil {
+		return ai.Row[Job]{}, err
+	}
+
+	text, err := encode(args)
+	if err != nil {
+		return ai.Row[Job]{}, fmt.Errorf("jobs: add %s: %w", name, err)
+	}
+	return (&plan{args: text, at: at}).row(name, key, r.Now()), nil
 }
 
 // jobID makes the id of a job. Ids of a partition sort by time, and rows are found in the order of their ids. So the

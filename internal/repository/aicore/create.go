@@ -260,10 +260,16 @@ func (cs *creations) Stored(ctx context.Context, target any, p Place) (do.ID, er
 }
 
 // Insert has a row created with the db fields of target, together with what else the running handler does.
-func (cs *creations) Insert(target any) (do.ID, error) {
+func (cs *creations) Insert(target any) (do.ID, error) { return cs.InsertAs(target, do.ID{}) }
+
+// InsertAs is Insert with a choice of the id. If that is zero, the row gets a new one.
+func (cs *creations) InsertAs(target any, id do.ID) (do.ID, error) {
 	in, err := do.Bind(target)
 	if err == nil && cs.a.Objects[in.Object().ID()] != nil && cs.a.Does(repository.OpCreate, in.Object().ID()) { // the State takes the values from the creation
 		o := cs.a.Objects[in.Object().ID()]
+		if !id.IsZero() && id != o.ID {
+			return do.ID{}, fmt.Errorf("repository: insert %s: %w: it was created as %s", id, wire.CodeExists, o.ID)
+		}
 		return o.ID, cs.a.InsertRow(o.ID, o.Class, fields.EmptyMap(), nil)
 	}
 	class, values, err := cs.rowOf(target)
@@ -273,7 +279,9 @@ func (cs *creations) Insert(target any) (do.ID, error) {
 	if !slices.ContainsFunc(class.Fields(), func(f *do.Field) bool { return f.Keywords.Has(fields.DB) }) {
 		return do.ID{}, fmt.Errorf("repository: insert %s: %w: it has no db field", class, &wire.Error{Code: wire.CodeNotDB})
 	}
-	id, err := cs.newID(Place{})
+	if id.IsZero() {
+		id, err = cs.newID(Place{})
+	}
 	if err == nil {
 		err = cs.a.InsertRow(id, class, values, in.Object())
 	}
