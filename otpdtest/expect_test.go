@@ -243,6 +243,28 @@ func TestPayingOutWhatIsDeletedKeepsTheSum(t *testing.T) {
 	}
 }
 
+// The payment of an empty coffer changes nothing, so the handler's write is a mere deletion.
+func TestPayingOutAnEmptyCofferKeepsWhatWasJustPutIn(t *testing.T) {
+	for _, name := range []string{"the rival deposits by Transact", "the rival moves the barge into it"} {
+		t.Run(name, func(t *testing.T) {
+			withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+				sweepGaps(t, func(gap time.Duration, seed Option) bool {
+					w := newWreck(t, shards, seed)
+					w.Do(w.game, w.transact(w.game, w.cask, 100, true))
+					w.Advance(time.Second)
+
+					smash := func(context.Context) error {
+						cask := ai.Find[Coffer](w.game, w.cask)
+						ai.Find[Coffer](w.game, w.bag).Gold += w.worth(cask)
+						return cask.Delete()
+					}
+					return w.race(t, gap, smash, func() *error { return meddlers[name](w, w.cask) })
+				})
+			})
+		})
+	}
+}
+
 // What a handler has paid out before DeleteZones or DeleteChildren is deleted in the same transaction.
 func TestPayingOutBeforeDeleteZonesKeepsTheSum(t *testing.T) {
 	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
@@ -326,6 +348,14 @@ func TestDeletionDoesNotFailForWhatItCannotHavePaid(t *testing.T) {
 			},
 			runs: 1,
 		},
+		"a bare deletion by somebody who might have been paid": {
+			change: func(c *Coffer) { c.Gold++ },
+			handler: func(w *wreck) error {
+				require.NotNil(w.t, ai.Find[Coffer](w.game, w.bag))
+				return ai.Find[Coffer](w.game, w.cask).Delete()
+			},
+			runs: 3,
+		},
 		"things that move": {
 			change:  func(c *Coffer) { c.Drift++; c.Creak++ },
 			handler: func(w *wreck) error { return w.salvage(context.Background()) },
@@ -398,4 +428,26 @@ func TestDeletionByAFormerAIGetsThePresentValues(t *testing.T) {
 		w.Do(w.game, w.salvage)
 		require.EqualValues(t, wreckGold, w.storedGold())
 	})
+}
+
+// No comparison protects a latest field, so dev mode has to warn.
+func TestTransactOverALatestFieldGetsAdvice(t *testing.T) {
+	t.Parallel()
+	w := newWreck(t)
+	game, log := advised(t, w.World, "developed")
+	change := func(fn func(*Coffer)) {
+		w.Do(game, func(ctx context.Context) error {
+			row, err := ai.Load[Coffer](ctx, game, w.cask)
+			if err != nil {
+				return err
+			}
+			return game.Transact(ctx, func() error { fn(row.Object); return nil }, &row.Object.Object)
+		})
+	}
+
+	change(func(c *Coffer) { c.Gold++ })
+	require.Empty(t, log.String())
+
+	change(func(c *Coffer) { c.Drift++ })
+	require.Regexp(t, `Coffer.Drift by Transact at \S*expect_test.go:\d+, but that field is latest`, log.String())
 }

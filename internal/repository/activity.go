@@ -398,6 +398,13 @@ func (a *Activity) newWrite(does bool) *Write {
 	return w
 }
 
+// lastWrite is newWrite for a handler that has returned.
+func (a *Activity) lastWrite(does bool) *Write {
+	w := a.newWrite(does)
+	w.last = true
+	return w
+}
+
 // answersByState reports whether the handler's reply goes through its object's State.
 func (a *Activity) answersByState() bool {
 	return a.Call != nil && a.s.port.Bundles() && a.Object != nil && !a.Object.UberDOG
@@ -532,13 +539,13 @@ func (a *Activity) send(reply []byte) {
 	}
 	switch {
 	case a.answersByState():
-		w := a.newWrite(len(ops) > 0)
+		w := a.lastWrite(len(ops) > 0)
 		w.Run, w.Call, w.Reply, w.Owner = a, a.Call, new(a.Call.reply(reply)), a.Object
 		a.s.Writes.Emit(ops, w)
 	case len(ops) == 0 && !a.repeatable(): // as after a Commit: it builds on nothing, see newWrite
 		a.answer(reply, nil)
 	default:
-		whenSettled(a.s.Writes.Emit(ops, a.newWrite(len(ops) > 0)), func(err error) { a.answer(reply, err) })
+		whenSettled(a.s.Writes.Emit(ops, a.lastWrite(len(ops) > 0)), func(err error) { a.answer(reply, err) })
 	}
 }
 

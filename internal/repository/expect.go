@@ -15,9 +15,16 @@ import (
 // While a conflict only makes the handler run again, everything that it could have seen is expected. In its last run,
 // only what it has used is, and the set of children only if it has asked for a list. So a handler never fails because
 // of objects that it has not looked at.
+//
+// A handler that pays out an empty chest changes nothing else, and yet must not delete what has just been put in. So
+// one that deletes a persistent object, and has used another that stays, expects what it has used. It does so only
+// while it can run again, so that a mere deletion never fails.
 
 // expectProtocol is the first bus protocol with wire.Expected.
 const expectProtocol = 4
+
+// maxExpected keeps the deletion of a whole map within wire.MaxFrame. Beyond it, a write names only what was used.
+const maxExpected = 100_000
 
 // noteListing notes that the running handler, if there is one, has asked for a list of objects.
 func (s *State) noteListing() {
@@ -29,7 +36,7 @@ func (s *State) noteListing() {
 // expectations collects what a write expects.
 type expectations struct {
 	run      *Activity
-	lastRun  bool // a conflict would make the handler fail
+	onlyUsed bool // the objects that the handler has not used may differ
 	children bool // the write names all children that this side has
 
 	before map[*Object]*beforeWrite // of the objects that the write changes
@@ -45,15 +52,35 @@ type beforeWrite struct {
 	values  []OldValue // the first of a field counts
 }
 
-// expectDeleted completes a write with deletions, unless these are all that it does.
+// expectDeleted completes a write with deletions, if its handler may have paid out what it deletes.
 func (ws *writes) expectDeleted(w *Write) {
-	if w.by == nil || !ws.s.Shards.Since(expectProtocol) || !w.changesBesidesDeleting() {
+	if w.by == nil || !ws.s.Shards.Since(expectProtocol) {
 		return
 	}
 
-	x := expectations{run: w.by, before: stateBefore(w.Ops)}
-	x.lastRun = w.by.tick != nil || !w.by.hasRunsLeft()
-	x.children = !x.lastRun || w.by.listed
+	lastRun := w.by.tick != nil || !w.by.hasRunsLeft() // a conflict would make the handler fail
+	paid := w.changesBesidesDeleting()
+	mayHavePaidNothing := w.last && !lastRun && w.erases() && w.by.usesWhatStays()
+	if !paid && !mayHavePaidNothing {
+		return
+	}
+
+	onlyUsed := lastRun || !paid
+	x := collectExpectations(w, onlyUsed, !onlyUsed || w.by.listed)
+	if len(x.list) > maxExpected {
+		x = collectExpectations(w, true, false)
+	}
+
+	if !paid && len(x.ops) > len(w.Ops) { // rows of several shards: it would fail while the database is away
+		return
+	}
+	w.Ops = x.ops
+	w.Expect = x.list
+}
+
+// collectExpectations returns what a write expects of the objects that it deletes.
+func collectExpectations(w *Write, onlyUsed, children bool) *expectations {
+	x := &expectations{run: w.by, before: stateBefore(w.Ops), onlyUsed: onlyUsed, children: children}
 	for _, p := range w.Ops {
 		if p.Kind == OpDelete {
 			x.addBelow(p.Object)
@@ -61,9 +88,22 @@ func (ws *writes) expectDeleted(w *Write) {
 		}
 		x.ops = append(x.ops, p)
 	}
+	return x
+}
 
-	w.Ops = x.ops
-	w.Expect = x.list
+// erases reports whether the write deletes a persistent object.
+func (w *Write) erases() bool {
+	return slices.ContainsFunc(w.Ops, func(p Op) bool { return p.Kind == OpDelete && p.CreatesOrErases() })
+}
+
+// usesWhatStays reports whether the handler has used an object that it does not delete, and may have paid to.
+func (a *Activity) usesWhatStays() bool {
+	for o := range a.involved() {
+		if !o.Gone && !o.isDeleting() {
+			return true
+		}
+	}
+	return false
 }
 
 // changesBesidesDeleting reports whether the write deletes one object and changes another, or sends a message.
@@ -109,7 +149,7 @@ func (x *expectations) addBelow(parent *Object) (anySame bool) {
 	shards := &parent.s.Shards
 	for _, o := range parent.erasedWith() {
 		sameBelow := x.addBelow(o)
-		if x.lastRun && !sameBelow && !x.run.uses(o) {
+		if x.onlyUsed && !sameBelow && !x.run.uses(o) {
 			x.add(o, wire.ExpectAny, false)
 			continue
 		}

@@ -160,6 +160,18 @@ func (a *Activity) AdviseOfRows() {
 		a.handlerName(), verb, a.ops[i].Object.Class.Name(), atGameLine()))
 }
 
+// AdviseOfLatest gives advice if a field that Transact changes is latest. Sets of such a field are not compared with
+// its present value, so one that is under way overwrites the transaction. For a position that is what games want.
+func (a *Activity) AdviseOfLatest(f *do.Field) {
+	if !a.s.Config.Dev || !f.Keywords.Has(fields.Latest) || f.Keywords.Has(fields.Position) {
+		return
+	}
+
+	a.s.Advise(fmt.Sprintf("%s changes %s by Transact%s, but that field is latest: while its object is active, a "+
+		"handler can overwrite the change without a conflict, which doubles or loses what was moved. Remove latest "+
+		"and save= from the field, or change it only in handlers of its object's AI", a.handlerName(), f, atGameLine()))
+}
+
 // Reading names the rows that a request to the database is about: one, or all of a class.
 type Reading struct {
 	ID    do.ID

@@ -54,6 +54,7 @@ type Write struct {
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
 	Copied   bool    // the port has sent a copy of its values, and keeps nothing of it
+	last     bool    // its handler has returned, so a refusal is not the error of a wait
 	spare    bool    // it comes from writes.spare
 	sentAt   int64
 	order

@@ -235,7 +235,16 @@ func (ts *transactions) collect(h *repository.Activity, t *transaction, fn func(
 		return err
 	}
 	t.rows = rows
-	return t.gather()
+	if err := t.gather(); err != nil {
+		return err
+	}
+
+	for _, p := range t.parts {
+		for _, set := range p.sets {
+			h.AdviseOfLatest(p.in.Object().Class().Field(set.Number))
+		}
+	}
+	return nil
 }
 
 // gather takes what fn changed, and the values before.
