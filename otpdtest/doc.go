@@ -24,6 +24,7 @@
 // # Latency and loss
 //
 // By default messages take no time, and none is lost. [World.SetLink] gives a client or an AI a real network.
+// [World.SetDatabaseLink] makes the database slow, or stalls it.
 //
 // # What fails a test
 //

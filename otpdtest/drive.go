@@ -47,6 +47,9 @@ func (w *World) settle() (any bool) {
 				w.moved = true
 			}
 		}
+		if w.storage.deliver() {
+			w.moved = true
+		}
 		w.removeEnded()
 		if w.cluster.Settle() || w.moved || w.runPrograms() || w.runWork() {
 			continue
@@ -71,6 +74,7 @@ func (w *World) pass(d time.Duration) {
 		}
 		step = m.down.shorten(m.up.shorten(step))
 	}
+	step = w.storage.shorten(step)
 	w.cluster.Tick(min(d, step))
 	w.busy = w.settle()
 }

@@ -23,11 +23,17 @@ type Link struct {
 // Messages then need time, which [World.Settle] does not give them: use [World.Advance].
 func (w *World) SetLink(name string, l Link) {
 	w.t.Helper()
+	w.checkLink(name, l)
+	defer w.take()()
+	w.host(name).link = l
+}
+
+// checkLink ends the test if a link is impossible.
+func (w *World) checkLink(name string, l Link) {
+	w.t.Helper()
 	if l.RoundTrip < 0 || l.Jitter < 0 || !(l.Loss >= 0 && l.Loss <= 1) {
 		w.t.Fatalf("otpdtest: link of %s: %+v: times cannot be negative, and Loss is from 0 to 1", name, l)
 	}
-	defer w.take()()
-	w.host(name).link = l
 }
 
 // minResend is the shortest time after which a stream sends a lost packet again.
@@ -54,6 +60,11 @@ func (p *pipe) send(datagram bool, arrive func()) {
 		arrive()
 		return
 	}
+	p.queue(datagram, arrive)
+}
+
+// queue leaves a packet for deliver.
+func (p *pipe) queue(datagram bool, arrive func()) {
 	w, l := p.host.w, p.host.link
 	x := packet{w.cluster.Now() + int64(l.RoundTrip/2) + w.chance.Int64N(int64(l.Jitter)+1), arrive}
 	if !datagram {

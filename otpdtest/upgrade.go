@@ -127,6 +127,7 @@ func (w *World) stopAIs() {
 
 // stopDaemon ends sessions and AIs in the order of a daemon, and returns the objects of its world file.
 func (w *World) stopDaemon(schema *do.Schema) *wire.Replica {
+	defer w.storage.bypass()() // a daemon waits for its last writes
 	w.cutClients()
 	w.stopAIs()
 	w.cutClients() // that have reconnected meanwhile

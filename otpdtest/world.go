@@ -41,6 +41,7 @@ type World struct {
 	chance   *rand.Rand // for links, so that they do not change the IDs
 	cluster  *cluster.Cluster
 	tool     *cluster.Part // lets clients in
+	storage  storageLink   // between the daemon and its database
 	hosts    []*host       // in the order of creation
 	members  []*member     // in the order of joining
 	programs []*program
@@ -93,6 +94,7 @@ func New(t testing.TB, registry *do.Registry, options ...Option) *World {
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.rand = rand.New(rand.NewPCG(w.cfg.seed, 1))
 	w.chance = rand.New(rand.NewPCG(w.cfg.seed, 2))
+	w.storage = newStorageLink(w)
 	if err := w.start(begins, nil); err != nil {
 		t.Fatalf("otpdtest: %v", err)
 	}
@@ -106,6 +108,8 @@ func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 		Now: now, World: saved, Backend: w.cfg.data, Partitions: 4, Shards: max(w.cfg.shards, 1),
 		ID: func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
 	}
+	w.storage.drop()
+	cfg.Postpone = w.storage.carry
 	if w.cfg.seed != 0 {
 		cfg.Pick = w.rand.IntN
 	}

@@ -17,7 +17,7 @@ import (
 // Stride is the longest time for which no role looks at the clock.
 const Stride = 25 * time.Millisecond
 
-// Config says what a cluster consists of. All but World, Nodes, Pick, Sent and Carried is needed.
+// Config says what a cluster consists of. All but World, Nodes, Pick, Postpone, Sent and Carried is needed.
 type Config struct {
 	Now        time.Time // when it begins
 	Backend    database.Backend
@@ -32,6 +32,9 @@ type Config struct {
 	// Pick chooses which of n messages is delivered next, where they are between different pairs and so may overtake
 	// each other. nil: the oldest.
 	Pick func(n int) int
+	// Postpone may take over a piece of the database's work, and reports whether it has. It then calls work when the
+	// backend is to do it, and answer when the database role is to learn the outcome.
+	Postpone func(work func() (answer func())) bool
 	// Sent sees each message that leaves a role or an AI.
 	Sent func(m wire.Message)
 	// Carried sees the frames that pass between a client and the agent, in a datagram or on the stream.
@@ -146,11 +149,26 @@ func (c *Cluster) addDatabase(partitions uint16) error {
 					}
 					asked = c.now
 				}
+				if c.cfg.Postpone != nil && c.cfg.Postpone(c.later(w)) {
+					continue
+				}
 				_ = s.Step(w.Run(context.Background(), c.cfg.Backend), out)
 			}
 		}
 	})
 	return nil
+}
+
+// later returns a piece of the database's work in the form that Config.Postpone takes.
+func (c *Cluster) later(w database.Work) func() (answer func()) {
+	return func() func() {
+		outcome := w.Run(context.Background(), c.cfg.Backend)
+
+		return func() {
+			role := c.Part("database")
+			c.Route(role, role.step(outcome))
+		}
+	}
 }
 
 // Now is the time, unix nanoseconds.
