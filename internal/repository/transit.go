@@ -11,8 +11,8 @@ import (
 
 // An object that inherits its AI is run by the AI of its parent. But a move shows here at once, and the change of AI
 // only when the State reports it. In between, this process runs an object in a place of which it sees nothing, so
-// every check of the surroundings would pass. The same goes for an object whose parent has gone to another AI, and
-// for one that has come here ahead of its parent.
+// every check of the surroundings would pass. The same goes for an object whose parent has gone to another AI, for
+// one that has come here ahead of its parent, and for a persistent one that is created below another AI's parent.
 //
 // Such an object is in transit, together with the descendants that inherit their AI from it:
 //
@@ -72,7 +72,9 @@ func (o *Object) checkTransit() {
 		return
 	}
 	if !r.tracked {
-		*r = residence{tracked: true, settled: true, parent: o.ConfirmedLocation().Parent}
+		// A new persistent object has its creator as its AI only until it inherits that of its parent.
+		arriving := o.Creating != nil && !o.At.IsZero()
+		*r = residence{tracked: true, settled: !arriving, parent: o.ConfirmedLocation().Parent}
 	}
 
 	s, parent := o.s, o.At.Parent
@@ -132,7 +134,7 @@ func (t *transit) forgetQuestions() {
 // ask asks for the two reasons why an object keeps its AI: that is not inherited, or the parent does not exist.
 func (t *transit) ask() {
 	o, s := t.o, t.o.s
-	if o.moving.count == 0 && o.Doubt == nil {
+	if o.moving.count == 0 && o.Creating == nil && o.Doubt == nil {
 		t.rounds++
 	}
 	if t.rounds > transitRounds {
