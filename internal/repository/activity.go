@@ -46,6 +46,7 @@ type Activity struct {
 	skimmed  uint64    // the same of strays.skimmed
 	stale    error     // not nil: it has to run again, whatever it returns: see checkNamed
 	outdated error     // the same, but only if it can when it returns: see Outdated
+	torn     error     // not nil: its present transaction has lost a change: see tear
 
 	saved map[savedField]bool // in dev mode: see NoteSaved
 
@@ -490,6 +491,9 @@ func (a *Activity) gatherAll() error {
 	if a.stale != nil {
 		return a.stale
 	}
+	if a.torn != nil {
+		return a.torn
+	}
 	a.findStrays()
 	if a.OwnerView != nil {
 		if err := a.OwnerView.checkUnchanged(); err != nil {
@@ -676,7 +680,7 @@ func (a *Activity) savePoint(request bool, to do.Channel) error {
 	if err := cmp.Or(a.mayWait(), a.s.OnlyFields()); err != nil {
 		return fmt.Errorf("repository: wait: %w", err)
 	}
-	if err := a.gatherToSend(); err != nil {
+	if err := a.gatherBeforeWait(); err != nil {
 		return err
 	}
 	if err := a.checkQueue(); err != nil {
@@ -744,6 +748,7 @@ func (a *Activity) undoAfter(n int) {
 		a.OwnerView.inst.Undo()
 	}
 	a.ops = a.ops[:n]
+	a.torn = nil
 }
 
 // involved returns the objects that the handler used.

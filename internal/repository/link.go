@@ -62,7 +62,7 @@ func (s *State) Commit(ctx context.Context, x *do.Object) error {
 		return fmt.Errorf("repository: commit %s: %w", o.ID, err)
 	}
 	a.involve(o)
-	if err := a.gatherToSend(); err != nil {
+	if err := a.gatherBeforeWait(); err != nil {
 		return err
 	}
 	if err := a.checkQueue(); err != nil {

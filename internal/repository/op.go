@@ -198,6 +198,7 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 	}
 	if err := o.checkDoubt(m, removed); err != nil {
 		o.Instance.Undo()
+		o.s.running().tear(err)
 		return nil, nil, nil, err
 	}
 	if o.s.running().inTick() {

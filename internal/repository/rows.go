@@ -427,6 +427,10 @@ func (a *Activity) commitLast() error {
 // checkWhole refuses what could only be done in part: what changes on an object that is gone is written by itself, so nothing else may
 // change with it. Last handlers may do so all the same, since they have no later chance, unless they insert or remove rows.
 func (a *Activity) checkWhole() error {
+	if a.deadline != 0 {
+		a.adviseSplit()
+	}
+
 	isGone := func(o *Object) bool { return o.Gone }
 	if a.deadline != 0 && !slices.ContainsFunc(a.ops, Op.isRow) || (a.Object == nil || !a.Object.Gone) && !slices.ContainsFunc(a.used, isGone) {
 		return nil

@@ -355,6 +355,7 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 	}
 	if !a.inTick() {
 		if err := a.gatherAll(); err != nil {
+			a.tear(err) // it is about earlier changes, but the game takes it for the failure of fn
 			return err
 		}
 		return a.allOrNothing(func() error { return fn(ctx) }, func() error { return nil })

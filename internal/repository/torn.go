@@ -1,0 +1,66 @@
+package repository
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+)
+
+// This side refuses some changes before it sends them: a value beyond its limits, or a field that an undecided
+// transaction sets. It then takes back that change alone, and the game may not stop at the error. It may be the error
+// of a Send, or look like the failure of an Atomic or a query. The rest of the transaction must not leave without the
+// change, or a handler would get its goods without paying.
+
+// tear notes that the present transaction of a handler has lost a change, so that it can only be undone. a may be nil.
+func (a *Activity) tear(err error) {
+	if a != nil && a.s.port.Bundles() && !a.inTick() && a.torn == nil {
+		a.torn = err
+	}
+}
+
+// gatherBeforeWait is gatherToSend for a handler that goes on after an error. It then undoes all changes since the last
+// wait, as the refusal of a State does.
+func (a *Activity) gatherBeforeWait() error {
+	err := a.gatherToSend()
+	if err != nil && a.s.port.Bundles() {
+		a.undo()
+		a.takes++ // an Atomic around the wait has no earlier ops to keep
+	}
+
+	return err
+}
+
+// adviseSplit warns of a last handler that changes the row of its object together with other rows.
+func (a *Activity) adviseSplit() {
+	own := a.Object
+	if !a.s.Config.Dev || own == nil || !own.Gone || !own.ChangedAfterEnd(own.InDatabase) {
+		return
+	}
+
+	split := slices.ContainsFunc(a.ops, func(p Op) bool { return p.CreatesOrErases() || p.setsRow() })
+	for o := range a.involved() {
+		split = split || (o != own && o.changesRow())
+	}
+
+	if split {
+		a.s.Advise(fmt.Sprintf("%s of %s has changed db fields of its object, which has left memory, together with "+
+			"other stored objects. These are separate writes, so a crash can keep one without the other: use Transact",
+			a.handlerName(), own.Class))
+	}
+}
+
+// setsRow reports whether the op changes a db field.
+func (p *Op) setsRow() bool {
+	stored := func(old OldValue) bool { return p.Object.InDatabase(old.Field.Number) }
+	return len(p.rowOnly) > 0 || slices.ContainsFunc(p.Old, stored)
+}
+
+// changesRow reports whether a db field of the object has an unsaved change.
+func (o *Object) changesRow() (changed bool) {
+	if o.Instance != nil {
+		o.Instance.EachChanged(func(f *do.Field, _ []byte, _ error) { changed = changed || o.InDatabase(f.Number) })
+	}
+
+	return changed
+}
