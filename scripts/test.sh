@@ -257,6 +257,7 @@ stage_release() {
 stage_sim() {
 	go_test -run 'TestSeeds|TestPayments|TestHandlersGiveWay|TestTowns|TestForests' -count=1 -v -timeout 0 \
 		./internal/test/sim -seed "$SEED" -seeds "$SEEDS" -towns $((SEEDS / 3)) -forests $((SEEDS / 10))
+	go_test -run TestGames -count=1 -v -timeout 0 ./internal/test/games -seed "$SEED" -games "$SEEDS"
 }
 
 # go test fuzzes one target of one package at a time.

@@ -1,0 +1,210 @@
+package games
+
+import (
+	"context"
+	"errors"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/jobs"
+	"github.com/otpd/otpd/do"
+)
+
+// All games have the same classes and the same small world: two maps of two cells, each run by a role of its own.
+const (
+	realms       = 2
+	cellsOfRealm = 2
+	cells        = realms * cellsOfRealm
+	players      = 3
+)
+
+// Realm is a map.
+type Realm struct {
+	do.Object `do:"paged=1s"`
+}
+
+// Stone is in each cell, and never moves. Code that finds none has been shown an empty cell that is not empty.
+type Stone struct {
+	do.Object `do:"persistent"`
+}
+
+// Hero is a player's avatar. The game of its map runs it.
+type Hero struct {
+	do.Object `do:"persistent"`
+	Account   do.ID                    `do:"required,db"`
+	Stock     []string                 `do:"required,db,ownrecv"`
+	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
+	Blind     string                   `do:"required,db"` // the stamp of a Look that found no stone
+	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
+}
+
+// Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero.
+type Chest struct {
+	do.Object `do:"persistent"`
+	Stock     []string                 `do:"required,db,broadcast"`
+	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
+	Blind     string                   `do:"required,db"`
+	Act       do.Call[int32, []string] `do:"ai"`
+}
+
+// Letter is a row without a place.
+type Letter struct {
+	do.Object
+	Stock []string `do:"required,db"`
+}
+
+func realmID(realm int) do.ID { return do.WellKnown(uint64(70 + realm)) }
+
+// cellAt numbers the cells of all maps.
+func cellAt(n int) do.Location {
+	return do.Location{Parent: realmID(n % cells / cellsOfRealm), Zone: do.Zone(n % cellsOfRealm)}
+}
+
+// holder is a Hero or a Chest.
+type holder struct {
+	*do.Object
+	stock, tank *[]string
+	blind       *string
+	act         *do.Call[int32, []string]
+}
+
+func (h *Hero) holder() *holder {
+	if h == nil {
+		return nil
+	}
+
+	return &holder{&h.Object, &h.Stock, &h.Tank, &h.Blind, &h.Act}
+}
+
+func (c *Chest) holder() *holder {
+	if c == nil {
+		return nil
+	}
+
+	return &holder{&c.Object, &c.Stock, &c.Tank, &c.Blind, &c.Act}
+}
+
+// behaviour is what heroes and chests do in an AI: they run the scripts of the game.
+type behaviour struct {
+	p     *process
+	hooks map[Event]*order // of this stay in the process
+}
+
+// hook runs the script for an event. A repeated run is one of the same order, so it must not take effect twice.
+func (b *behaviour) hook(ctx context.Context, event Event, me *holder) error {
+	if b.hooks == nil {
+		b.hooks = map[Event]*order{}
+	}
+
+	if b.hooks[event] == nil || !ai.Again(ctx) {
+		b.hooks[event] = b.p.t.hookOrder(event)
+	}
+
+	_, err := b.p.perform(ctx, b.hooks[event], scope{me: me, last: event == HeroDisable})
+
+	return err
+}
+
+type heroAI struct {
+	Hero
+	b behaviour
+}
+
+func (h *heroAI) OnGenerate(ctx context.Context) error {
+	return h.b.hook(ctx, HeroGenerate, h.holder())
+}
+
+func (h *heroAI) OnDisable(ctx context.Context) error { return h.b.hook(ctx, HeroDisable, h.holder()) }
+
+func (h *heroAI) OnAct(ctx context.Context, n int32) ([]string, error) {
+	return h.b.p.perform(ctx, h.b.p.t.orders[n], scope{me: h.holder()})
+}
+
+type chestAI struct {
+	Chest
+	b behaviour
+}
+
+func (c *chestAI) OnGenerate(ctx context.Context) error {
+	return c.b.hook(ctx, ChestGenerate, c.holder())
+}
+
+func (c *chestAI) OnAct(ctx context.Context, n int32) ([]string, error) {
+	return c.b.p.perform(ctx, c.b.p.t.orders[n], scope{me: c.holder()})
+}
+
+type realmAI struct {
+	Realm
+	p *process
+}
+
+// OnZoneGenerate fills a cell with its stone and some chests, every other of which contains one more. Most happens in
+// the first cell, so that has enough to outlast the verbs that destroy them.
+func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
+	at := do.Location{Parent: r.ID(), Zone: zone}
+	if err := r.p.create(new(Stone), at); err != nil {
+		return err
+	}
+
+	chests := 2
+	if at == cellAt(0) {
+		chests = 6
+	}
+
+	for i := range chests {
+		outer := r.filledChest()
+		if err := r.p.create(outer, at); err != nil {
+			return err
+		}
+
+		if i%2 == 1 {
+			continue
+		}
+
+		if err := r.p.create(r.filledChest(), do.Location{Parent: outer.ID()}); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+func (r *realmAI) filledChest() *chestAI {
+	c := r.p.newChest()
+	c.Stock = r.p.t.ledger.mint("gold", 3)
+	c.Tank = r.p.t.ledger.mint("oil", 1)
+
+	return c
+}
+
+func (r *realmAI) OnZoneWake(ctx context.Context, zone do.Zone) error {
+	return r.hook(ctx, ZoneWake, zone)
+}
+
+func (r *realmAI) OnZoneSleep(ctx context.Context, zone do.Zone) error {
+	return r.hook(ctx, ZoneSleep, zone)
+}
+
+func (r *realmAI) hook(ctx context.Context, event Event, zone do.Zone) error {
+	s := scope{cell: do.Location{Parent: r.ID(), Zone: zone}, wakesNothing: true}
+	_, err := r.p.perform(ctx, r.p.t.hookOrder(event), s)
+
+	return err
+}
+
+// classes returns the registry of a process. With nil it is one without behaviours.
+func classes(p *process) (*do.Registry, error) {
+	r := do.NewRegistry()
+	err := errors.Join(
+		r.Class(Realm{}), r.Class(Stone{}), r.Class(Hero{}), r.Class(Chest{}), r.Class(Letter{}), jobs.Register(r),
+	)
+
+	if err != nil || p == nil {
+		return r, err
+	}
+
+	return r, errors.Join(
+		r.Behave(func() *realmAI { return &realmAI{p: p} }),
+		r.Behave(func() *heroAI { return &heroAI{b: behaviour{p: p}} }),
+		r.Behave(p.newChest),
+	)
+}

@@ -1,0 +1,55 @@
+package games
+
+import (
+	"testing"
+
+	"github.com/otpd/otpd/wire"
+)
+
+// found has the games that once failed, as they were printed.
+var found = map[string]Game{
+	"Atomic meets a Transact of what the handler has changed": {DatabaseLag: 8, Steps: []Step{
+		Call{Player: 1, Do: Script{Give{From: Me, To: Me}, Transact{From: Me, To: First}}},
+		Call{Do: Script{Post{From: First}, Atomic{}}},
+	}},
+	"the same within a tick": {Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Do: Script{Transact{From: Me, To: NextDoor}}},
+		Tick{Do: Instant{Build{From: Me, At: Here}, Atomic{}}},
+	}},
+	"a chest is smashed while Transact takes from it": {Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Do: Script{Transact{From: First, To: Second}}},
+		Call{Do: Script{Ask{Who: Me, Do: Script{Smash{Chest: First, To: Me}}}}},
+	}},
+	"a call fails after it has paid, while its hero changes maps": {Lag: [2]Millis{8, 0}, Steps: []Step{
+		Call{Do: Script{Give{From: Me, To: Me}, Sleep{For: 5}, Fail{Code: wire.CodeNoObject}}},
+		Wait{For: 9},
+		Travel{},
+	}},
+	"the next process smashes a chest whose transaction is undecided": {Steps: []Step{
+		Call{},
+		Stall{},
+		Do{Do: Script{Post{From: First}}},
+		Update{},
+		Call{Do: Script{Smash{Chest: First, To: Me}}},
+	}},
+	"a tick visits a chest that was just built on the other map": {Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Do: Script{Build{From: Me, At: OtherMap}}},
+		Tick{Chests: true, Do: Instant{Look{}}},
+	}},
+	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
+		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
+		Call{Do: Script{Post{From: Me}}},
+	}},
+}
+
+func TestFound(t *testing.T) {
+	for name, g := range found {
+		t.Run(name, func(t *testing.T) {
+			if r := play(t, g); r.fault != "" {
+				t.Errorf("%s: %s\n%s", r.fault, r.detail, r.story())
+			} else if *trace {
+				t.Log("\n" + r.story())
+			}
+		})
+	}
+}

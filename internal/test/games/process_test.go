@@ -1,0 +1,86 @@
+package games
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/ai/jobs"
+	"github.com/otpd/otpd/do"
+)
+
+// process is one life of the program that runs a map.
+type process struct {
+	t      *table
+	name   string
+	realm  int
+	repo   *ai.Repository
+	worker *jobs.Worker // nil in a game without jobs
+}
+
+// start starts the process of a map, unless it runs, and returns it.
+func (t *table) start(realm int) *process {
+	realm %= realms
+	if p := t.processes[realm]; p != nil {
+		return p
+	}
+
+	role := fmt.Sprint("map", realm)
+	p := &process{t: t, name: t.newName(role), realm: realm}
+	registry, err := classes(p)
+	t.must(err)
+
+	t.w.SetLink(p.name, link(t.game.Lag[realm]))
+	p.repo, err = ai.Connect(t.w.Context(p.name), ai.Config{
+		Registry: registry, Name: p.name, Role: role, Grace: time.Hour, Restore: p.restore, RestoreAtStart: true,
+	})
+	t.must(err)
+
+	if uses[Job](t.game) {
+		p.work()
+	}
+
+	t.processes[realm] = p
+	t.note("%s has started", p.name)
+
+	return p
+}
+
+func (p *process) restore(ctx context.Context, r *ai.Repository) error {
+	if !r.Runs(realmID(p.realm)) {
+		if err := r.CreateWait(ctx, &realmAI{p: p}, ai.Place{ID: realmID(p.realm)}); err != nil {
+			return err
+		}
+	}
+
+	p.t.restored[p.realm] = true
+
+	return nil
+}
+
+// work starts the worker for the verb Job. A job may run twice, so each attempt is an order of its own.
+func (p *process) work() {
+	var err error
+	p.worker, err = jobs.NewWorker(p.repo, jobs.Config{Lease: 3 * time.Second, Log: p.t.w.Log(p.name)})
+	p.t.must(err)
+
+	policy := jobs.Policy{Attempts: 2, Backoff: 100 * time.Millisecond}
+	p.t.must(jobs.Handle(p.worker, "script", policy, func(ctx context.Context, _ jobs.Task, n int) error {
+		job := p.t.orders[n]
+		job.runs++
+		_, err := p.perform(ctx, p.t.order("an attempt of "+job.String(), job.script), scope{cell: job.cell})
+
+		return err
+	}))
+
+	p.worker.Start()
+}
+
+func (p *process) newChest() *chestAI { return &chestAI{b: behaviour{p: p}} }
+
+// create spreads objects over the partitions, and so over the shards.
+func (p *process) create(obj any, at do.Location) error {
+	p.t.created++
+	return p.repo.CreateAs(obj, ai.Place{At: at, Partition: do.Partition(1 + p.t.created%4)})
+}

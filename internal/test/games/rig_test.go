@@ -1,0 +1,91 @@
+package games
+
+import (
+	"context"
+	"go/parser"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/wire"
+)
+
+// These tests are about the generator, the oracle and the shrinking. Their verbs break the rules on purpose.
+
+// cheat is a verb that does what a faulty otpd might.
+type cheat func(h *handler, me *holder)
+
+func (c cheat) run(h *handler) error {
+	c(h, h.find(Me))
+	return nil
+}
+
+func TestTheOracleNoticesEachFault(t *testing.T) {
+	for want, script := range map[fault]Script{
+		"": {Give{From: Me, To: First}, Commit{}},
+		tokenDoubled: {cheat(func(h *handler, me *holder) {
+			h.put((*me.stock)[:1], me, h.find(First).stock)
+		})},
+		tokenLost: {cheat(func(h *handler, me *holder) { h.take(me.stock) })},
+		ranTwice: {cheat(func(h *handler, me *holder) {
+			h.put(h.take(me.stock), me, me.stock)
+			h.put(h.take(me.stock), me, me.stock)
+		})},
+		sawNothing: {cheat(func(h *handler, me *holder) {
+			h.p.t.must(ai.In[Stone](h.repo, me.Location().Parent, me.Location().Zone)[0].Delete())
+		}), Look{}},
+		timerDoubled: {cheat(func(h *handler, _ *holder) {
+			first := h.newTimer()
+			h.newTimer()
+			h.repo.After(0, func(ctx context.Context) error { return first.fire(ctx, new(order)) })
+		})},
+		effectLost:  {cheat(func(h *handler, _ *holder) { h.stamped("nothing") })},
+		effectStays: {Give{From: Me, To: First}, cheat(func(h *handler, _ *holder) { h.stamps = nil })},
+		notStored:   {Give{From: Me, To: First}, cheat(func(h *handler, _ *holder) { h.lastPut = "9.9" }), Commit{}},
+		panicked:    {cheat(func(*handler, *holder) { panic("oops") })},
+	} {
+		r := play(t, Game{Steps: []Step{Call{Do: script}}})
+		require.Equal(t, want, r.fault, r.story())
+	}
+}
+
+func TestASeedGivesTheSameGameAndTheSameRun(t *testing.T) {
+	for seed := range uint64(3) {
+		first, again := generate(seed), generate(seed)
+		require.Equal(t, first, again)
+		require.Equal(t, play(t, first).trace, play(t, again).trace)
+	}
+}
+
+func TestAFailureShrinksToWhatCausesIt(t *testing.T) {
+	fails := func(g Game) bool { return uses[Stall](g) && uses[Smash](g) && g.DatabaseLag > 0 }
+
+	seed := uint64(1)
+	for !fails(generate(seed)) {
+		seed++
+	}
+
+	small := shrink(generate(seed), fails)
+	require.True(t, fails(small))
+	require.Len(t, small.Steps, 2)
+	require.LessOrEqual(t, count(small), 2+maxDepth)
+	require.Zero(t, small.Lag)
+	require.Greater(t, count(generate(seed)), 100)
+}
+
+func TestAGameIsPrintedAsGo(t *testing.T) {
+	g := Game{Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Player: 1, Do: Script{Move{Who: Me, To: OtherMap}, Fail{Code: wire.CodeGone}}},
+		Tick{Chests: true, Do: Instant{Look{}}},
+	}}
+	require.Equal(t, `Game{Lag: [2]Millis{2, 0}, Steps: []Step{
+	Call{Player: 1, Do: Script{Move{Who: Me, To: OtherMap}, Fail{Code: wire.CodeGone}}},
+	Tick{Chests: true, Do: Instant{Look{}}},
+}}`, goText(g))
+
+	for seed := range uint64(20) {
+		_, err := parser.ParseExpr(goText(generate(seed)))
+		require.NoError(t, err)
+	}
+}

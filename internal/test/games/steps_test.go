@@ -1,0 +1,335 @@
+package games
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/wire"
+)
+
+// Step is something that happens to a game. It does not wait for what it causes, and is possible in any state, so any
+// part of a game is a game, too.
+type Step interface {
+	take(t *table)
+}
+
+// steps lists what happens to games. The generator fills in the members of a step by their types.
+var steps = []kind[Step]{
+	{zero: Call{}, weight: 16, always: true},
+	{zero: Wait{}, weight: 5, always: true},
+	{zero: Do{}, weight: 3},
+	{zero: Tick{}, weight: 2},
+	{zero: On{}, weight: 2},
+	{zero: Travel{}, weight: 3},
+	{zero: Logout{}, weight: 2},
+	{zero: Rest{}, weight: 1},
+	{zero: Edit{}, weight: 2},
+	{zero: Update{}, weight: 4},
+	{zero: Stall{}, weight: 4},
+	{zero: Outage{}, weight: 1},
+	{zero: Kill{}, weight: 1},
+	{zero: Crash{}, weight: 1},
+}
+
+// Millis is a time in milliseconds.
+type Millis int
+
+func (m Millis) duration() time.Duration { return time.Duration(m) * time.Millisecond }
+
+// Wait lets time pass.
+type Wait struct{ For Millis }
+
+func (s Wait) take(t *table) { t.w.Advance(s.For.duration()) }
+
+// Rest lets the cells without a player go to sleep.
+type Rest struct{}
+
+func (Rest) take(t *table) { t.w.Advance(4 * time.Second) }
+
+// Player is the number of a player.
+type Player int
+
+// Cell is the number of a cell: see cellAt.
+type Cell int
+
+// Map is the number of a map, and of the role that runs it.
+type Map int
+
+// Call has a player call a script of their hero. A player who is offline logs in first.
+type Call struct {
+	Player Player
+	Do     Script
+}
+
+func (s Call) take(t *table) {
+	c := t.login(s.Player)
+	hero := client.Find[Hero](c, t.heroes[s.Player])
+	if hero == nil {
+		return
+	}
+
+	o := t.order(fmt.Sprintf("a call by %#v", Ann+Who(s.Player)), s.Do)
+	_ = c.Do(func(ctx context.Context) error { // a client that has ended makes no call
+		stamps, err := hero.Act.Call(ctx, o.number)
+		t.answered(o, stamps, err)
+
+		return nil
+	})
+	t.w.Settle()
+}
+
+// Travel has a player go to the other map.
+type Travel struct{ Player Player }
+
+func (s Travel) take(t *table) { Call{s.Player, Script{Move{Who: Me, To: OtherMap}}}.take(t) }
+
+// session is one connection of a player.
+type session struct {
+	name string
+	repo *client.Repository
+}
+
+// login returns the client of a player. If it has to connect, it waits a while for the hero.
+func (t *table) login(player Player) *client.Repository {
+	if s := t.sessions[player]; s != nil && s.repo.Err() == nil {
+		return s.repo
+	}
+
+	Logout{player}.take(t)
+
+	name := t.newName(fmt.Sprintf("%#v", Ann+Who(player)))
+	c := t.w.Client(name, t.w.LetIn)
+	t.sessions[player] = &session{name, c}
+
+	id, home := t.heroes[player], t.game.Homes[player]
+	repo, owner := t.operator, c.Session().Channel()
+	t.must(repo.Do(func(ctx context.Context) error {
+		if err := repo.Session(owner).AddObject(ctx, id); err != nil {
+			return err
+		}
+
+		_, err := repo.Activate(ctx, id, ai.Place{At: cellAt(int(home)), Owner: owner, NoAI: true})
+
+		return err
+	}))
+
+	t.w.Settle()
+	for i := 0; i < 20 && client.Find[Hero](c, id) == nil; i++ {
+		t.w.Advance(5 * time.Millisecond)
+	}
+
+	return c
+}
+
+// Logout ends a player's session.
+type Logout struct{ Player Player }
+
+func (s Logout) take(t *table) {
+	if old := t.sessions[s.Player]; old != nil {
+		t.sessions[s.Player] = nil
+		old.repo.Close()
+		t.w.Settle()
+	}
+}
+
+// Do runs a script as a handler without an object.
+type Do struct {
+	Cell Cell
+	Do   Script
+}
+
+func (s Do) take(t *table) {
+	p := t.start(int(s.Cell) / cellsOfRealm)
+	o := t.order("a task", s.Do)
+
+	var stamps []string
+	t.must(p.repo.DoThen(context.Background(), func(ctx context.Context) (err error) {
+		stamps, err = p.perform(ctx, o, scope{cell: cellAt(int(s.Cell))})
+		return err
+	}, func(err error) { t.answered(o, stamps, err) }))
+	t.w.Settle()
+}
+
+// Tick runs a game loop on both maps for three periods. Each visit of a hero, or of a chest, runs a script in Atomic.
+type Tick struct {
+	Chests bool
+	Period Millis
+	Do     Instant
+}
+
+func (s Tick) take(t *table) {
+	period := min(max(s.Period.duration(), 2*time.Millisecond), 50*time.Millisecond)
+
+	for realm := range realms {
+		p := t.start(realm)
+
+		var loop *ai.Timer
+		if s.Chests {
+			loop = tickEach(p, period, s.Do, (*Chest).holder)
+		} else {
+			loop = tickEach(p, period, s.Do, (*Hero).holder)
+		}
+
+		p.repo.After(period*7/2, func(context.Context) error {
+			p.repo.Stop(loop)
+			return nil
+		})
+	}
+}
+
+// maxVisits limits a game loop, or chests that build chests would fill the world.
+const maxVisits = 16
+
+func tickEach[T any](p *process, period time.Duration, script Instant, holderOf func(*T) *holder) *ai.Timer {
+	visits := 0
+
+	return ai.TickEach(p.repo, period, func(ctx context.Context, obj *T, _ time.Duration) error {
+		visits++
+		if visits > maxVisits {
+			return nil
+		}
+
+		o := p.t.order("a tick", Script{Atomic{script}})
+		_, err := p.perform(ctx, o, scope{me: holderOf(obj), wakesNothing: true})
+
+		return err
+	})
+}
+
+// Event is a method that otpd calls by itself.
+type Event int
+
+const (
+	HeroGenerate Event = iota
+	HeroDisable
+	ChestGenerate
+	ZoneWake
+	ZoneSleep
+	events
+)
+
+func (e Event) GoString() string {
+	return [...]string{"HeroGenerate", "HeroDisable", "ChestGenerate", "ZoneWake", "ZoneSleep"}[e]
+}
+
+// On has the next few events of a kind run a script. They are few, because a script may cause further ones.
+type On struct {
+	Event Event
+	Do    Script
+}
+
+func (s On) take(t *table) { t.hooks[s.Event] = slices.Repeat([]Script{s.Do}, 4) }
+
+// hookOrder returns what is to be done for an event, which is often nothing.
+func (t *table) hookOrder(event Event) *order {
+	scripts := t.hooks[event]
+	if len(scripts) == 0 {
+		return new(order)
+	}
+
+	t.hooks[event] = scripts[1:]
+
+	return t.order(event.GoString(), scripts[0])
+}
+
+// Edit has an operator stamp a token in a hero or chest, active or not. Like the admin API, it sends the State a set
+// that is refused unless the field has the value that the operator saw.
+type Edit struct{ Row int }
+
+func (s Edit) take(t *table) {
+	rows := slices.DeleteFunc(slices.Clone(t.ledger.rows), func(r row) bool {
+		return len(r.stock) == 0 || r.class == "Letter"
+	})
+	if len(rows) == 0 {
+		return
+	}
+
+	seen := rows[s.Row%len(rows)]
+	h := &handler{order: t.order("an edit of "+seen.id.String(), nil)}
+	class := t.operator.Schema().Class(seen.class)
+	set := fields.MapOf(fields.Pair{Number: class.FieldByName("Stock").Number, Value: encode(h.stamped(seen.stock...))})
+	had := class.Had(set, func(int) []byte { return encode(seen.stock) })
+
+	t.must(t.operator.Do(func(ctx context.Context) error {
+		_, err := t.operator.Request(ctx, do.ObjectChannel(seen.id), func(context uint32) wire.Body {
+			return &wire.SetFields{Context: context, DO: seen.id, Fields: set, Had: had}
+		})
+		t.answered(h.order, h.stamps, err)
+
+		return nil
+	}))
+	t.w.Settle()
+}
+
+// Update shuts the process of a map down cleanly, and starts the next one. With Late, that is left to the first step
+// that needs it, and calls wait meanwhile.
+type Update struct {
+	Map  Map
+	Late bool
+}
+
+func (s Update) take(t *table) {
+	p := t.start(int(s.Map))
+	t.processes[s.Map] = nil
+
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+
+	if err := p.repo.Run(ended); err != nil && !errors.Is(err, context.Canceled) {
+		t.note("%s ends: %v", p.name, err)
+	}
+
+	t.w.Settle()
+
+	if !s.Late {
+		t.start(int(s.Map))
+	}
+}
+
+// Kill has the process of a map crash, and starts the next one.
+type Kill struct{ Map Map }
+
+func (s Kill) take(t *table) {
+	t.w.Kill(t.start(int(s.Map)).name)
+	t.processes[s.Map] = nil
+	t.start(int(s.Map))
+}
+
+// Crash kills the daemon, and starts it again.
+type Crash struct{}
+
+func (Crash) take(t *table) {
+	for realm := range realms {
+		t.start(realm)
+	}
+
+	t.crashes++
+	t.restored = [realms]bool{}
+	t.ledger.Fail(nil) // a daemon does not start without its database
+	t.w.RestartDaemon()
+}
+
+// Stall has the database answer nothing for half a second and a while. The game goes on meanwhile.
+type Stall struct{ For Millis }
+
+func (s Stall) take(t *table) {
+	t.w.SetDatabaseLink(otpdtest.Link{Loss: 1})
+	t.later(500*time.Millisecond+s.For.duration(), func() { t.w.SetDatabaseLink(link(t.game.DatabaseLag)) })
+}
+
+// Outage has the database fail for a while.
+type Outage struct{ For Millis }
+
+func (s Outage) take(t *table) {
+	t.ledger.Fail(database.ErrUnavailable)
+	t.later(s.For.duration(), func() { t.ledger.Fail(nil) })
+}

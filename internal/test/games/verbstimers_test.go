@@ -1,0 +1,83 @@
+package games
+
+import (
+	"context"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+)
+
+// After starts a timer of the handler's object that runs a script once.
+type After struct {
+	In Millis
+	Do Script
+}
+
+func (v After) run(h *handler) error {
+	t := h.newTimer()
+	o := h.p.t.order("a timer of "+t.stamp, v.Do)
+	t.tie(h.repo.After(v.In.duration(), func(ctx context.Context) error { return t.fire(ctx, o) }))
+
+	return nil
+}
+
+// Every starts a timer of the handler's object that runs a script three times.
+type Every struct {
+	Period Millis
+	Do     Script
+}
+
+func (v Every) run(h *handler) error {
+	t := h.newTimer()
+	t.tie(h.repo.Every(max(v.Period.duration(), 5*time.Millisecond), func(ctx context.Context) error {
+		if t.fired >= 2 {
+			t.p.repo.Stop(t.timer)
+		}
+
+		return t.fire(ctx, t.p.t.order("a timer of "+t.stamp, v.Do))
+	}))
+
+	return nil
+}
+
+// timer is a timer that a verb has started.
+type timer struct {
+	scope
+	p     *process
+	stamp string
+	timer *ai.Timer
+	fired int
+	next  *timer // that the same verb has started in the next run of the handler
+}
+
+func (h *handler) newTimer() *timer {
+	t := &timer{scope: scope{me: h.me, cell: h.cell}, p: h.p, stamp: h.stamp()}
+	if earlier := h.order.timers[h.verb]; earlier != nil {
+		earlier.next = t
+	}
+
+	h.order.timers[h.verb] = t
+
+	return t
+}
+
+func (t *timer) tie(started *ai.Timer) {
+	t.timer = started
+	if t.me != nil {
+		started.For(t.me.Object)
+	}
+}
+
+func (t *timer) fire(ctx context.Context, o *order) error {
+	if !ai.Again(ctx) {
+		t.fired++
+
+		if t.next != nil {
+			t.p.t.accuse(timerDoubled, "the timer of %s fires, although a repeated run has started it again", t.stamp)
+		}
+	}
+
+	_, err := t.p.perform(ctx, o, t.scope)
+
+	return err
+}
