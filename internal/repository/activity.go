@@ -508,6 +508,9 @@ func (a *Activity) gatherAll() error {
 			return err
 		}
 	}
+	if err := a.checkLatestInTransit(); err != nil {
+		return err
+	}
 	if a.s.inherited > 0 {
 		return a.checkInherited()
 	}

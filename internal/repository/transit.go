@@ -3,9 +3,11 @@ package repository
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -19,7 +21,8 @@ import (
 //   - Its calls, events, reviews, inputs and timers wait in their lines (withdraw.go). Afterwards they run here if the
 //     object has stayed, and otherwise go to the new AI or end with the object.
 //   - Ticks do not find it.
-//   - Any other handler that looks into its new place is undone, and runs again after the transit.
+//   - Any other handler that looks into its new place, or sets one of its stored latest fields, is undone, and runs
+//     again after the transit.
 //
 // Entries do not say whether an AI is inherited. Unless this process knows that it is not, the transit begins, and the
 // State is asked.
@@ -391,6 +394,42 @@ func (a *Activity) failForTransit(until *transit) {
 	if a.stale == nil {
 		a.stale = fmt.Errorf("repository: %w", &transitError{until: until, cause: errHandedOver})
 	}
+}
+
+// checkLatestInTransit refuses a transaction that sets a stored latest field of an object that an earlier one has put
+// in transit. The set would arrive behind the change of AI, and States do not tell an AI of latest values. So the new
+// AI would go on with the old value, which the handler may have paid out. A lone set pays nothing, and is let through
+// if the handler would otherwise fail.
+func (a *Activity) checkLatestInTransit() error {
+	if len(a.s.transits) == 0 {
+		return nil
+	}
+	if len(a.ops) == 1 && len(a.ops[0].Old) == 1 && !a.repeatable() {
+		return nil
+	}
+
+	for i := range a.ops {
+		p := &a.ops[i]
+		if !slices.ContainsFunc(p.Old, isStoredLatest) {
+			continue
+		}
+
+		if t := p.Object.inTransit(); t != nil && !a.sendsAway(t.o) {
+			return fmt.Errorf("repository: save %s: %w", p.Object, &transitError{until: t, cause: errHandedOver})
+		}
+	}
+	return nil
+}
+
+func isStoredLatest(x OldValue) bool {
+	return x.Field.Keywords.Has(fields.DB) && x.Field.Keywords.Has(fields.Latest)
+}
+
+// sendsAway reports whether the handler's present transaction moves or creates an object.
+func (a *Activity) sendsAway(o *Object) bool {
+	return slices.ContainsFunc(a.ops, func(p Op) bool {
+		return p.Object == o && (p.Kind == OpMove || p.Kind == OpCreate)
+	})
 }
 
 func (s *State) adviseOfBlindLook(why string) {

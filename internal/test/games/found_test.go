@@ -36,6 +36,11 @@ var found = map[string]Game{
 		Call{Do: Script{Build{From: Me, At: OtherMap}}},
 		Tick{Chests: true, Do: Instant{Look{}}},
 	}},
+	"the tank of a hero is drained behind its change of map": {Lag: [2]Millis{8, 0}, Steps: []Step{
+		Call{Player: 1},
+		Travel{},
+		Call{Player: 1, Do: Script{Give{From: Ann, To: Me, FromTank: true}}},
+	}},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},
