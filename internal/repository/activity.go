@@ -666,7 +666,7 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 
 // take returns the ops in the order in which they leave, and removes them.
 func (a *Activity) take() []Op {
-	ops := deletionsOf(a.ops).setsFirst(a.ops)
+	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops = nil
 	a.takes++
 	return ops

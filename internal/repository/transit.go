@@ -421,6 +421,41 @@ func (a *Activity) checkLatestInTransit() error {
 	return nil
 }
 
+// setsBeforeTransit serves the same purpose within one transaction. It moves the sets of an object in transit in front
+// of the first move, if one of them has a stored latest field. The object's next AI then gets the values in its entry.
+func (s *State) setsBeforeTransit(ops []Op) []Op {
+	if len(s.transits) == 0 {
+		return ops
+	}
+
+	first := slices.IndexFunc(ops, func(p Op) bool { return p.Kind == OpMove })
+	if first < 0 {
+		return ops
+	}
+
+	early := map[*Object]bool{}
+	for _, p := range ops[first:] {
+		if slices.ContainsFunc(p.Old, isStoredLatest) && p.Object.inTransit() != nil {
+			early[p.Object] = true
+		}
+	}
+	for _, p := range ops[first:] {
+		if p.Kind == OpCreate { // no set can precede that
+			delete(early, p.Object)
+		}
+	}
+
+	var sets, rest []Op
+	for _, p := range ops[first:] {
+		if early[p.Object] && (p.Kind == OpSet || p.Kind == OpUnset) {
+			sets = append(sets, p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	return slices.Concat(ops[:first], sets, rest)
+}
+
 func isStoredLatest(x OldValue) bool {
 	return x.Field.Keywords.Has(fields.DB) && x.Field.Keywords.Has(fields.Latest)
 }

@@ -41,6 +41,10 @@ var found = map[string]Game{
 		Travel{},
 		Call{Player: 1, Do: Script{Give{From: Ann, To: Me, FromTank: true}}},
 	}},
+	"a handler drains its hero's tank after it has moved the hero": {Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Do: Script{Move{Who: First, To: OtherMap}}},
+		Call{Do: Script{Move{Who: Me, To: OtherMap}, Give{From: Me, To: First, FromTank: true}}},
+	}},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},
