@@ -192,6 +192,15 @@ func (ts *transactions) checkDaemon(ctx context.Context, t *transaction) error {
 
 // begin sends what the handler and the objects have not sent yet, so that fn's changes stand alone.
 func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []*do.Object) error {
+	// The changes of rows are dropped, but only behind the save point. An object that is gone counts as a row, and its
+	// changes belong to the handler's earlier transaction, which must not leave without them.
+	var rows []*do.Instance
+	defer func() {
+		for _, in := range rows {
+			in.Undo()
+		}
+	}()
+
 	for i, x := range objects {
 		in := do.InstanceOf(x)
 		if in == nil || x.ID().IsZero() {
@@ -206,7 +215,7 @@ func (ts *transactions) begin(h *repository.Activity, t *transaction, objects []
 				return err
 			}
 		} else {
-			in.Undo()
+			rows = append(rows, in)
 			ts.a.ForgetCopy(in)
 		}
 		t.parts = append(t.parts, transactionPart{in: in, id: x.ID(), where: wire.DBPart{DO: x.ID()}})

@@ -45,6 +45,12 @@ var found = map[string]Game{
 		Call{Do: Script{Move{Who: First, To: OtherMap}}},
 		Call{Do: Script{Move{Who: Me, To: OtherMap}, Give{From: Me, To: First, FromTank: true}}},
 	}},
+	"Transact takes a hero that has logged out since it was paid": {Lag: [2]Millis{2, 0}, Steps: []Step{
+		Call{Do: Script{
+			Transact{From: Me, To: Me, Rows: true}, Smash{Chest: NextDoor, To: Me}, Transact{From: Second, To: Me},
+		}},
+		Logout{},
+	}},
 	"one side of a transfer between tanks is written": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Do: Script{Give{From: Me, To: First, FromTank: true, ToTank: true}}},
 		Call{Do: Script{Post{From: Me}}},
