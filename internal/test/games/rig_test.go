@@ -56,6 +56,9 @@ func TestASeedGivesTheSameGameAndTheSameRun(t *testing.T) {
 		require.Equal(t, first, again)
 		require.Equal(t, play(t, first).trace, play(t, again).trace)
 	}
+
+	retried := Game{Steps: []Step{Call{Do: Script{Job{Do: Script{Fail{}}}}}}}
+	require.Equal(t, play(t, retried).trace, play(t, retried).trace)
 }
 
 func TestAFailureShrinksToWhatCausesIt(t *testing.T) {

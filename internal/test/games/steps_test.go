@@ -312,6 +312,7 @@ func (Crash) take(t *table) {
 		t.start(realm)
 	}
 
+	t.w.Settle() // what the new processes do at once is before the crash
 	t.crashes++
 	t.restored = [realms]bool{}
 	t.ledger.Fail(nil) // a daemon does not start without its database

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/cryptotest"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -74,7 +75,9 @@ func (r result) story() string {
 }
 
 // play plays a game, and judges it.
-func play(tb testing.TB, g Game) result {
+func play(tb *testing.T, g Game) result {
+	cryptotest.SetGlobalRandom(tb, g.Seed) // workers draw the pauses between a job's attempts from it
+
 	t := &table{game: g}
 	world := &worldTest{TB: tb, t: t}
 
