@@ -330,8 +330,11 @@ func (a *Activity) waitsForTransit(e *transitError) bool {
 	if e.until == nil {
 		return false
 	}
-	a.blameless++
+
+	// A transit that the run has begun itself has ended with its rollback, and the next run would begin it again. So
+	// that run counts, or the handler would be repeated for ever.
 	if !e.until.wait.Settled {
+		a.blameless++
 		a.putOff(&e.until.wait)
 	}
 	return true

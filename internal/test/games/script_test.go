@@ -68,6 +68,9 @@ type handler struct {
 	strayed bool // it has waited or moved its object, so it cannot assume that this process runs the map around it
 }
 
+// maxRuns is more than any order needs, however often its handler is undone.
+const maxRuns = 200
+
 // perform runs the script of an order, and returns the stamps that it has put on tokens.
 func (p *process) perform(ctx context.Context, o *order, s scope) ([]string, error) {
 	if len(o.script) == 0 {
@@ -79,6 +82,11 @@ func (p *process) perform(ctx context.Context, o *order, s scope) ([]string, err
 	}
 
 	o.runs++
+	if o.runs > maxRuns {
+		p.t.accuse(stuck, "%s runs again and again", o)
+		return nil, nil
+	}
+
 	p.t.note("%s runs %s", p.name, o)
 
 	h := &handler{scope: s, ctx: ctx, p: p, repo: p.repo, order: o}
