@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
+	"runtime/debug"
 	"sync"
 
 	"github.com/otpd/otpd/ai"
@@ -182,10 +183,28 @@ func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registr
 	}
 	h.Schema, h.Build, h.Guest = roles[0].classes.Schema(), g.AI.Build, g.AI.Guest
 	for _, r := range roles {
+		r.Start = withoutPanic(r.Start)
 		run := func(ctx context.Context, director *messagedirector.Director, ready func(ai.Measured)) error {
 			return r.named(r.run(ctx, ai.Config{Director: director, Log: cfg.Log, Dev: cfg.Dev}, ready))
 		}
 		h.AIs = append(h.AIs, daemon.HostedAI{Role: r.roleName(), Run: run, Restartable: r.Restartable})
 	}
 	return h, roles[0].classes, nil
+}
+
+// withoutPanic makes an error of a panic in a game's Start, which may be nil. The daemon in the same process has loaded
+// the saved world by then, and saves it again only if it ends in order.
+func withoutPanic(start func(*ai.Repository) error) func(*ai.Repository) error {
+	if start == nil {
+		return nil
+	}
+
+	return func(repo *ai.Repository) (err error) {
+		defer func() {
+			if value := recover(); value != nil {
+				err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
+			}
+		}()
+		return start(repo)
+	}
 }

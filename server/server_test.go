@@ -213,6 +213,22 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 	require.NoError(t, s.Stop())
 }
 
+func TestPanicInStartKeepsTheSavedWorld(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	s, err := server.Start(t.Context(), game(), freePorts(data)...)
+	require.NoError(t, err)
+	require.NoError(t, s.Stop())
+	require.FileExists(t, filepath.Join(data, "world"))
+
+	g := game()
+	g.Start = func(*ai.Repository) error { panic("no key") }
+	_, err = server.Start(t.Context(), g, freePorts(data)...)
+	require.ErrorContains(t, err, "panic: no key")
+	require.ErrorContains(t, err, "server_test.go", "the stack")
+	require.FileExists(t, filepath.Join(data, "world"))
+}
+
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
