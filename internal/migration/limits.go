@@ -16,8 +16,8 @@ type LooseLimit struct {
 }
 
 func (l LooseLimit) line() string {
-	return fmt.Sprintf("%s stays %s in the cluster, although the game has %s: stored values may exceed a limit "+
-		"that an earlier release has tightened. Add --tighten to apply it, and reset these values",
+	return fmt.Sprintf("%s stays %s in the cluster, although the game has %s: an earlier release may have "+
+		"tightened that limit, and kept values beyond it. Add --tighten to apply it: these values get the default",
 		l.Field, l.Kept, l.Declared)
 }
 
