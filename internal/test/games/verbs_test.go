@@ -154,7 +154,11 @@ func (v Look) run(h *handler) error {
 		at = nextDoor(at)
 	}
 
-	if me == nil || at.IsZero() || (h.strayed && !h.repo.Runs(at.Parent)) {
+	if me == nil || at.IsZero() {
+		return nil
+	}
+
+	if h.strayed && (h.wakesNothing || !h.repo.Runs(at.Parent)) { // it may be in a sleeping cell, or on the other map
 		return nil
 	}
 
