@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -213,6 +214,17 @@ type Wages struct {
 
 var _ = func(ctx context.Context, repo *ai.Repository, id do.ID) error {
 	_, err := jobs.Add(ctx, repo, "wages", "flippy/17", Wages{Avatar: id, Shift: 17})
+	return err
+}
+
+type Order struct {
+	Hero  do.ID
+	Price int64
+}
+
+var _ = func(repo *ai.Repository, hero *Hero, price int64) error {
+	hero.Gold -= price
+	_, err := jobs.Insert(repo, "deliver", "", Order{Hero: hero.ID(), Price: price}, time.Time{})
 	return err
 }
 
