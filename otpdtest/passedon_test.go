@@ -86,12 +86,12 @@ func TestCallWithAnEffectIsNotPassedOn(t *testing.T) {
 	t.Parallel()
 	changes := map[string]func(w *pilgrimage){
 		"portal": func(w *pilgrimage) {
-			w.valley.Do(func(context.Context) error {
+			require.NoError(w.t, w.valley.Do(func(context.Context) error {
 				return ai.Find[PilgrimAI](w.valley, w.id).Move(aboard(do.WellKnown(2)))
-			})
+			}))
 		},
 		"takeover": func(w *pilgrimage) {
-			w.summit.Do(func(ctx context.Context) error { return w.summit.TakeOver(ctx, w.id) })
+			require.NoError(w.t, w.summit.Do(func(ctx context.Context) error { return w.summit.TakeOver(ctx, w.id) }))
 		},
 	}
 	requests := map[string]func(ctx context.Context, p *Pilgrim){
@@ -113,10 +113,10 @@ func TestCallWithAnEffectIsNotPassedOn(t *testing.T) {
 							w.Expect("handler=review")
 							w.Expect("set Pilgrim")
 						}
-						w.player.Do(func(ctx context.Context) error {
+						require.NoError(t, w.player.Do(func(ctx context.Context) error {
 							request(ctx, client.Find[Pilgrim](w.player, w.id))
 							return nil
-						})
+						}))
 						w.Advance(time.Duration(gap) * time.Millisecond)
 						change(w)
 						w.Advance(time.Second)

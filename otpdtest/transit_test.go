@@ -309,7 +309,8 @@ func TestPassengersWithAnAIOfTheirOwnStayWithIt(t *testing.T) {
 		w.Do(w.west, func(ctx context.Context) error { return w.west.SetAI(ctx, given.ID(), w.east.Channel()) })
 
 		visits := map[do.ID]int{}
-		ai.TickEach(w.east.Repository, 10*time.Millisecond, func(_ context.Context, x *Wayfarer, _ time.Duration) error {
+		const period = 10 * time.Millisecond
+		ai.TickEach(w.east.Repository, period, func(_ context.Context, x *Wayfarer, _ time.Duration) error {
 			visits[x.ID()]++
 			return nil
 		})

@@ -12,7 +12,8 @@ import (
 	"github.com/otpd/otpd/server"
 )
 
-// asRelease makes the test binary a release of the game in docs/games/migrations.md: 1, 2 or 3. With any other value it is a daemon.
+// asRelease makes the test binary a release of the game in docs/games/migrations.md: 1, 2 or 3. With any other
+// value it is a daemon.
 const asRelease = "SERVER_TEST_AS_RELEASE"
 
 type Hero struct {

@@ -93,7 +93,7 @@ type Expected struct {
 	Fields   fields.Map // ExpectSame: the fields that Had sums up, their values nil
 	Had      uint32     // ExpectSame: as in SetFields
 	Children bool       // the bundle names all children that the sender can see, and whose rows would go with it
-	Zones    []do.Zone  // with Children: the sender sees the children in these zones, besides those that it runs or owns
+	Zones    []do.Zone  // with Children: the sender sees the children in these zones, besides those it runs or owns
 }
 
 func (m *Expected) code(c *coder) {

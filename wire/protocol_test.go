@@ -240,7 +240,8 @@ This page is made from package wire by ` + "`go test ./wire -run TestProtocolDoc
     [context uint32, do id]                     its members in order, each with its type
 
 A request with a context has exactly one answer, which carries the same context: the message that the entry names,
-[Done](#5300-done) or [Failed](#5301-failed). "Rule 31" and the like are the rules of [conformance.md](../../internal/test/layout/conformance.md).
+[Done](#5300-done) or [Failed](#5301-failed). "Rule 31" and the like are the rules of
+[conformance.md](../../internal/test/layout/conformance.md).
 
 ## Encoding
 

@@ -75,8 +75,10 @@ func (h *heroes) replace(tighten bool) (values [2]int, output string) {
 
 func TestReplaceLeavesLimitsThatWereTightenedEarlier(t *testing.T) {
 	for name, deploy := range map[string]func(*heroes){
-		"by a start":    func(h *heroes) { h.run(tightHero) },
-		"by migrate up": func(h *heroes) { require.NoError(h.t, command(h.t, "", h.data, tightHero).Up(h.t.Context())) },
+		"by a start": func(h *heroes) { h.run(tightHero) },
+		"by migrate up": func(h *heroes) {
+			require.NoError(h.t, command(h.t, "", h.data, tightHero).Up(h.t.Context()))
+		},
 		"with a new class": func(h *heroes) {
 			h.run(tightHero + "dclass Sign {};")
 			h.run(looseHero) // a rollback changes nothing

@@ -186,7 +186,7 @@ func (r *release) build(temp string) (side, error) {
 	build := []string{"build", quickLink, "-overlay", list, "-o", s.bin + "/"}
 	_, err = run(src, "go", slices.Concat(build, flags, programs)...)
 	if err != nil {
-		err = fmt.Errorf("the daemon of %s, and the games with its packages, have to compile with %v: %w", r, flags, err)
+		err = fmt.Errorf("the daemon of %s and the games with its packages have to compile with %v: %w", r, flags, err)
 	}
 	return s, err
 }

@@ -12,8 +12,8 @@ import (
 
 var parityRow = regexp.MustCompile(`(?m)^\| ([KEPLT]\d+) \| .* \| (works|by other means|part|planned) \|(.*)\|$`)
 
-// A row of parity.md that "works" names tests ("package TestName") or scenarios. One that says "by other means" names the
-// means and, after a colon, tests, scenarios or other files.
+// A row of parity.md that "works" names tests ("package TestName") or scenarios. One that says "by other means" names
+// the means and, after a colon, tests, scenarios or other files.
 func TestParityRowsNameWhatShowsThem(t *testing.T) {
 	page, err := os.ReadFile("parity.md")
 	require.NoError(t, err)
