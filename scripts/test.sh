@@ -180,13 +180,15 @@ stage_deploy() {
 	bash scripts/alerts.sh
 }
 
-# Windows and macOS have files of their own. Nothing runs what is compiled here, so it is not optimised.
+# Windows and macOS have files of their own. This compiles what users build or import, with all that it needs; the
+# project's own test tools need Unix. Nothing runs the result, so it is not optimised.
 stage_systems() {
+	read_packages without 'internal/.*|bench(/.*)?' go list ./...
 	local target
 	for target in windows/amd64 darwin/arm64; do
 		echo "$target"
 		CGO_ENABLED=0 GOOS=${target%/*} GOARCH=${target#*/} \
-			roomy go list -export -gcflags='all=-N -l -dwarf=false' ./... >/dev/null
+			roomy go list -export -gcflags='all=-N -l -dwarf=false' "${packages[@]}" >/dev/null
 	done
 }
 
