@@ -208,8 +208,9 @@ with_goroutines() {
 # debug information.
 race_test() { go_test -race -gcflags=all=-dwarf=false -shuffle=on -timeout 30m "$@"; }
 
+# The stage race-processes has the three packages that take too long with the detector.
 stage_race() {
-	read_packages without cmd/otpd with_goroutines
+	read_packages without 'cmd/otpd|database/sqldb|otpdtest' with_goroutines
 	compile -race -gcflags=all=-dwarf=false "${packages[@]}"
 	RAPID_SEED=${RAPID_SEED:-1} race_test -short -p "$processors" "${packages[@]}"
 }
@@ -237,6 +238,9 @@ stage_race-processes() {
 	local failed=0
 	OTPD_TEST_ALL=1 race_test -parallel "$processors" -run '^Test(AI|K6|WorldOutlives|Crash$)' ./cmd/otpd || failed=1
 	race_test -p 1 ./internal/daemon ./internal/messagedirector ./server ./client || failed=1
+
+	# SQLite is so slow with the detector that its queries miss their deadlines beside other tests.
+	race_test -short -p 1 ./database/sqldb ./otpdtest || failed=1
 	return $failed
 }
 
