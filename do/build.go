@@ -152,6 +152,9 @@ func (s *Schema) add(d *ClassDecl) error {
 	for _, a := range c.linear {
 		c.traits = a.ownTraits.with(c.traits)
 	}
+	if c.traits.OnMap && !c.traits.Persistent {
+		return fmt.Errorf("%w: onmap needs persistent", ErrSchema)
+	}
 	if err := c.checkOwn(); err != nil {
 		return err
 	}

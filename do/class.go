@@ -355,17 +355,24 @@ type Traits struct {
 	// Paged (paged=), from 1s to 1h: each zone below the object is in memory only while it is needed, and for that long afterwards.
 	// Zero: all of them are, while the object is.
 	Paged time.Duration
+
+	// OnMap (onmap): a persistent object is loaded and deleted with its parent or its zone even if it has a field
+	// Account, as a player's building is. It is still exported and deleted with that account.
+	OnMap bool
 }
 
 // String returns the traits as they are written in a tag.
 func (t Traits) String() string {
-	return strings.Join(append(t.words(time.Duration.String), t.fourthWords(time.Duration.String)...), ",")
+	format := time.Duration.String
+	words := slices.Concat(t.words(format), t.fourthWords(format), strings.Fields(t.guarded().String()))
+	return strings.Join(words, ",")
 }
 
 // text returns the traits as they are written in a schema, behind the head of a class.
 func (t Traits) text() string {
 	quoted := func(d time.Duration) string { return strconv.Quote(d.String()) }
-	return comment(thirdOpen, t.words(quoted)) + comment(fourthOpen, t.fourthWords(quoted))
+	return comment(thirdOpen, t.words(quoted)) + comment(fourthOpen, t.fourthWords(quoted)) +
+		strings.Join(guardedComments(t.guarded()), "")
 }
 
 // fourthWords returns the words that the third release does not know.
@@ -385,6 +392,7 @@ func (t Traits) fourthWords(format func(time.Duration) string) (words []string) 
 // enforced returns the traits on which all programs of a cluster must agree.
 func (t Traits) enforced() Traits {
 	t.Subclasses = false
+	t.OnMap = false // it needs a migration only where it changes Class.ComesWithZone
 	return t
 }
 
@@ -405,6 +413,7 @@ func (t Traits) words(format func(time.Duration) string) (words []string) {
 func (t Traits) with(o Traits) Traits {
 	t.AIMove, t.Private, t.AutoDelete = t.AIMove || o.AIMove, t.Private || o.Private, cmp.Or(t.AutoDelete, o.AutoDelete)
 	t.Persistent, t.Paged = t.Persistent || o.Persistent, cmp.Or(t.Paged, o.Paged)
+	t.OnMap = t.OnMap || o.OnMap
 	return t
 }
 
@@ -425,6 +434,8 @@ func parseTraits(tag string) (t Traits, err error) {
 			t.Subclasses = true
 		case word == "persistent":
 			t.Persistent = true
+		case word == "onmap":
+			t.OnMap = true
 		case name == "paged":
 			if t.Paged, err = time.ParseDuration(value); err != nil || t.Paged == 0 {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in paged=30s", word)
@@ -434,7 +445,8 @@ func parseTraits(tag string) (t Traits, err error) {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
 			}
 		default:
-			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, persistent, paged=, autodelete= and was=", word)
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, persistent, onmap, "+
+				"paged=, autodelete= and was=", word)
 		}
 	}
 	return t, nil

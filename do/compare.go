@@ -152,6 +152,7 @@ func mergeClasses(cluster, offered *Schema, runs bool, keep keeper) (decls []Cla
 		if b := offered.byName[a.name]; b != nil {
 			d.Fields = mergeFields(a, b, runs, keep)
 			d.Traits.Subclasses = d.Traits.Subclasses || b.ownTraits.Subclasses
+			d.Traits.OnMap = d.Traits.OnMap || b.ownTraits.OnMap
 		}
 		decls = append(decls, d)
 	}

@@ -21,6 +21,8 @@ import (
 // The last line is the guard. No program parses it without knowing the keywords. It is in every text that can reach a
 // daemon or its tools: in a game's offer, in a file, and in the database. A daemon leaves it out only when it tells
 // others the schema that it enforces: see Schema.TextFor.
+//
+// A word of do.Object is guarded in the same way, and stands before the brace of its class.
 
 // GuardNotice, for otpd's own packages, is in the error of any release that cannot parse a schema because of its guard.
 const GuardNotice = lex.Guard
@@ -28,11 +30,20 @@ const GuardNotice = lex.Guard
 // Guarded, for otpd's own packages, returns which of the keywords in fields.Guarded the schema has.
 func (s *Schema) Guarded() (k fields.Keyword) {
 	for _, c := range s.classes {
+		k |= c.ownTraits.guarded()
 		for i := range c.own {
 			k |= c.own[i].Keywords
 		}
 	}
 	return k & fields.Guarded
+}
+
+// guarded returns the traits that are in fields.Guarded, as each new one must be.
+func (t Traits) guarded() (k fields.Keyword) {
+	if t.OnMap {
+		k |= fields.OnMap
+	}
+	return k
 }
 
 // guard returns the line of the guard, or "" if the schema needs none.

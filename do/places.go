@@ -33,13 +33,19 @@ func (c *Class) RowFields() []*Field {
 }
 
 // ComesWithZone, for otpd's own packages, reports whether the objects of the class are loaded, and deleted, with the place where they are. That
-// is so if it is persistent, unless it belongs to an account: it has a db field Account that is a do.ID.
+// is so if it is persistent, unless it has an AccountField and lacks the word onmap.
 func (c *Class) ComesWithZone() bool {
-	if !c.traits.Persistent {
-		return false
-	}
+	return c.traits.Persistent && (c.traits.OnMap || c.AccountField() == nil)
+}
+
+// AccountField, for otpd's own packages, returns the field that says which account an object belongs to: a db field
+// Account that is a do.ID. It returns nil if the class has none.
+func (c *Class) AccountField() *Field {
 	f := c.byName["Account"]
-	return f == nil || !f.Keywords.Has(fields.DB) || f.Type.Kind() != fields.KindID
+	if f == nil || !f.Keywords.Has(fields.DB) || f.Type == nil || f.Type.Kind() != fields.KindID {
+		return nil
+	}
+	return f
 }
 
 // addPlaceFields gives a persistent class PlaceField and ParentField.

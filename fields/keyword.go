@@ -101,6 +101,10 @@ const (
 	// NoLookalike: a nocase string is also unique, found and ordered regardless of characters that look alike or are invisible, as the
 	// names of accounts are: "Admin" with a Cyrillic A or a zero-width space is "Admin". ASCII characters all differ from each other.
 	NoLookalike
+
+	// OnMap, for otpd's own packages, is do.Traits.OnMap. No field has it. A new word of do.Object is in this table
+	// so that it is Guarded.
+	OnMap
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -114,7 +118,7 @@ const Guarded = ^(NoLookalike<<1 - 1)
 // keywordNames is the table of keywords, in the order of their bits. A new one is appended, which makes it Guarded.
 // It is a variable so that the linker can add a made-up keyword for the tests in internal/test/compat.
 var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
-	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike"
+	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike onmap"
 
 var allKeywords = strings.Fields(keywordNames)
 

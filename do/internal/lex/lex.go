@@ -151,6 +151,7 @@ type Traits struct {
 	Subclasses bool
 	Persistent bool
 	Paged      time.Duration
+	OnMap      bool
 }
 
 // Traits parses the words between the head of a class and its fields.
@@ -165,6 +166,8 @@ func (p *Parser[P]) Traits() (t Traits) {
 			t.Subclasses = true
 		case p.Accept("persistent"):
 			t.Persistent = true
+		case p.Accept("onmap"):
+			t.OnMap = true
 		case !p.duration("autodelete", &t.AutoDelete) && !p.duration("paged", &t.Paged):
 			return t
 		}

@@ -150,9 +150,9 @@ func (u *AuthUD) OnBelongings(ctx context.Context, id do.ID) ([]do.ID, error) {
 
 func (u *AuthUD) belongings(ctx context.Context, a *account) (ids []do.ID, err error) {
 	for _, class := range u.repo.Schema().Classes() {
-		f := class.FieldByName("Account")
+		f := class.AccountField()
 		switch {
-		case f == nil || !f.Keywords.Has(fields.DB) || f.Type == nil || f.Type.Kind() != fields.KindID:
+		case f == nil:
 		case f.Keywords.Any(fields.Index | fields.Unique):
 			if ids, err = u.appendRows(ctx, ids, class, f, a.id); err != nil {
 				return nil, fmt.Errorf("accounts: find the %s rows of %s: %w", class.Name(), a.id, err)
