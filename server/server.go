@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net/http"
 	"runtime/debug"
 	"sync"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/static"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -168,11 +168,7 @@ func (r role) run(ctx context.Context, at ai.Config, ready func(ai.Measured)) er
 // hosted returns the game as a daemon runs it, and its registry, which is nil for the zero Game. list is that of --ai-roles.
 func (g Game) hosted(cfg ai.Config, list string) (h daemon.Hosted, _ *do.Registry, _ error) {
 	if g.Page != nil {
-		files := http.FileServerFS(g.Page)
-		h.Page = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Cache-Control", "no-cache") // a page must not be older than its server
-			files.ServeHTTP(w, r)
-		})
+		h.Page = static.New(g.Page, cfg.Log)
 	}
 	if g.isZero() {
 		return h, nil, nil

@@ -20,7 +20,7 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-//go:embed page
+//go:embed all:page
 var files embed.FS
 
 func main() {

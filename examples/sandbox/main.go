@@ -16,7 +16,7 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-//go:embed page
+//go:embed all:page
 var files embed.FS
 
 func main() { server.Main(program(&game{land: surface}, &game{land: cave})) }

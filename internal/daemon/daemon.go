@@ -543,6 +543,7 @@ func (d *Daemon) startAgents() error {
 		var served atomic.Pointer[clientagent.Agent]
 		l, err := link.Listen(link.ListenConfig{
 			Sockets: sockets, TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(&served),
+			MaxPendingTCP: maxPendingTCP,
 		})
 		if err != nil {
 			return fmt.Errorf("listen: %w", err)

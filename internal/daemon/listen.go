@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,6 +22,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/static"
 )
 
 // endpoints returns the addresses of an agent, counted from 0: those of listen, each that many ports further. Validate has checked them.
@@ -155,6 +155,9 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 	return mux
 }
 
+// maxPendingTCP is how many TCP connections of an agent may wait for their handshake or first request.
+const maxPendingTCP = 4096
+
 // web is how browsers are let in at an agent.
 func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
 	plain := !d.cfg.trusted()
@@ -175,9 +178,7 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
 	pages := Pages(info, schema)
 	pages.HandleFunc("GET /agent", d.serveAgent)
 	pages.HandleFunc("GET /agents", d.serveAgents)
-	if d.game.Page != nil {
-		pages.Handle("/", d.game.Page)
-	}
+	site := &site{own: pages, page: d.game.Page}
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &link.WebConfig{
@@ -187,9 +188,11 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
 		PlainFrom:  plainFrom,
 		Log:        d.log,
 		NoRelocate: d.cfg.NoRelocate,
-		Pages:      pages,
 		Schema:     schema,
 		Heartbeat:  d.cfg.Heartbeat,
+
+		Pages:        http.HandlerFunc(site.serveDirect),
+		ProxiedPages: http.HandlerFunc(site.serveProxied),
 	}
 }
 
@@ -273,7 +276,7 @@ func newPageFile(kind string, content []byte) *pageFile {
 // ServeHTTP implements http.Handler.
 func (f *pageFile) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	content, tag := f.plain, f.tag
-	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
+	if static.Accepts(r, "gzip") {
 		content, tag = f.zipped, tag+"-gzip"
 		w.Header().Set("Content-Encoding", "gzip")
 	}
@@ -282,17 +285,6 @@ func (f *pageFile) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Vary", "Accept-Encoding")
 	w.Header().Set("ETag", `"`+tag+`"`)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
-}
-
-// acceptsGzip reads an Accept-Encoding header (RFC 9110, 12.5.3).
-func acceptsGzip(header string) bool {
-	for coding := range strings.SplitSeq(strings.ToLower(strings.ReplaceAll(header, " ", "")), ",") {
-		if name, weight, weighted := strings.Cut(coding, ";q="); name == "gzip" {
-			q, _ := strconv.ParseFloat(weight, 64)
-			return !weighted || q > 0
-		}
-	}
-	return false
 }
 
 // schemaFile makes /schema.json once for each schema. It is safe for concurrent use.

@@ -46,6 +46,9 @@ type ListenConfig struct {
 	// oldest one that has not opened its stream. Clients open theirs at once, so connections without a stream keep nobody out.
 	// Default 256.
 	MaxPending int
+	// MaxPendingTCP gives connections over TCP a limit of their own, because each browser opens several for a page.
+	// 0: they count towards MaxPending.
+	MaxPendingTCP int
 	// StreamTimeout is how long a connection may take to open its stream. Default 5 s.
 	StreamTimeout time.Duration
 	// Unproven is how many handshakes may start in a second with clients that have not yet proved their address. Further clients
@@ -289,7 +292,7 @@ func newArrival(conn *quic.Conn) *arrival {
 func (l *listener) arrive(a *arrival) bool {
 	late := l.book(a)
 	if late != nil {
-		late.drop(wire.ReasonFull, fmt.Sprintf("too many connections at once: the limit is %d", l.cfg.MaxPending))
+		late.drop(wire.ReasonFull, fmt.Sprintf("too many connections at once: the limit is %d", l.maxPending(a)))
 	}
 	return late != a
 }
@@ -298,8 +301,8 @@ func (l *listener) arrive(a *arrival) bool {
 func (l *listener) book(a *arrival) (late *arrival) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.pending) >= l.cfg.MaxPending {
-		i := slices.IndexFunc(l.pending, func(a *arrival) bool { return !a.opened })
+	if l.isFull(a) {
+		i := slices.IndexFunc(l.pending, func(o *arrival) bool { return !o.opened && l.compete(a, o) })
 		if i < 0 {
 			return a
 		}
@@ -308,6 +311,34 @@ func (l *listener) book(a *arrival) (late *arrival) {
 	}
 	l.pending = append(l.pending, a)
 	return late
+}
+
+// maxPending returns the limit that a connection counts towards.
+func (l *listener) maxPending(a *arrival) int {
+	if a.conn == nil && l.cfg.MaxPendingTCP > 0 {
+		return l.cfg.MaxPendingTCP
+	}
+	return l.cfg.MaxPending
+}
+
+// compete reports whether two connections count towards the same limit.
+func (l *listener) compete(a, b *arrival) bool {
+	return l.cfg.MaxPendingTCP == 0 || (a.conn == nil) == (b.conn == nil)
+}
+
+// isFull reports whether a new connection finds its limit reached. It is called with mu held.
+func (l *listener) isFull(a *arrival) bool {
+	room := l.maxPending(a)
+	if len(l.pending) < room {
+		return false
+	}
+
+	for _, other := range l.pending {
+		if l.compete(a, other) {
+			room--
+		}
+	}
+	return room <= 0
 }
 
 // accepted takes a connection out of those that nobody has accepted.

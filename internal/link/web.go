@@ -46,6 +46,9 @@ type WebConfig struct {
 	Log *slog.Logger
 	// Pages answers what is no WebSocket. nil: 404.
 	Pages http.Handler
+	// ProxiedPages takes the place of Pages for requests through Proxies. Their path may begin with a prefix of the
+	// proxy, and their RemoteAddr is the client's. nil: Pages gets the last segment of the path.
+	ProxiedPages http.Handler
 	// Schema returns the agent's schema for clients that play in JSON, or nil until it is known. If it is not set, there are none.
 	Schema func() *do.Schema
 	// NoRelocate says that clients may not move objects, so that those in JSON are not moved from cell to cell of a grid.

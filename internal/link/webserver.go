@@ -27,6 +27,7 @@ type webSockets struct {
 	http     *http.Server
 	mistakes proxyLog
 	others   handedOver     // connections for http
+	visitors *httpConns     // those that http has
 	meeting  sync.WaitGroup // accept, and connections whose first request has not come
 
 	open sync.WaitGroup // connections
@@ -35,9 +36,6 @@ type webSockets struct {
 	conns  map[*webSocketConn]struct{}
 	closed bool
 }
-
-// pageTimeout is how long one may take to get a page. It does not hold for WebSockets.
-const pageTimeout = time.Minute
 
 // suitesOfTLS12 are for proxies and game engines that lack TLS 1.3. All have forward secrecy and authenticated encryption.
 var suitesOfTLS12 = []uint16{
@@ -52,11 +50,12 @@ type connKey struct{}
 func newWebSockets(l *listener, tcp *net.TCPListener) *webSockets {
 	s := &webSockets{l: l, conns: map[*webSocketConn]struct{}{}, others: handedOver{l: l, conns: make(chan net.Conn)}}
 	s.mistakes.log = l.cfg.Web.Log
+	s.visitors = newHTTPConns()
 	s.http = &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: l.cfg.StreamTimeout,
-		ReadTimeout:       pageTimeout,
-		WriteTimeout:      pageTimeout,
+		ReadTimeout:       stallTime,
+		ConnState:         s.visitors.follow,
 		IdleTimeout:       l.cfg.StreamTimeout,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          log.New(io.Discard, "", 0), // of clients that do not finish a handshake
@@ -91,15 +90,29 @@ func (s *webSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case denied != nil:
 		w.Header().Set("Connection", "close")
 		http.Error(w, denied.text, denied.status)
-	case r.Header.Get("Upgrade") != "" || r.Header.Get("Sec-WebSocket-Key") != "":
+	case wantsUpgrade(r):
 		s.takeOver(w, r, conn)
-	case web.Pages != nil:
+	case conn.proxied && web.ProxiedPages != nil:
+		client, _ := conn.clientOf(r) // admit has checked it
 		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath = conn.pathOf(r), ""
+		r.RemoteAddr = client.String()
+		web.ProxiedPages.ServeHTTP(w, r)
+	case web.Pages != nil:
+		if conn.proxied {
+			r = r.Clone(r.Context())
+			r.URL.Path, r.URL.RawPath = conn.pathOf(r), ""
+		}
 		web.Pages.ServeHTTP(w, r)
 	default:
 		http.NotFound(w, r)
 	}
+}
+
+// wantsUpgrade reports whether a request asks for another protocol. Some libraries offer HTTP/2 with every request,
+// and go on without it.
+func wantsUpgrade(r *http.Request) bool {
+	protocol := r.Header.Get("Upgrade")
+	return (protocol != "" && protocol != "h2c") || r.Header.Get("Sec-WebSocket-Key") != ""
 }
 
 // denial is the answer to a request that is not served.
@@ -175,7 +188,10 @@ func (s *webSockets) takeOver(w http.ResponseWriter, r *http.Request, below *tcp
 		return
 	}
 	early, _ := buffers.Peek(buffers.Reader.Buffered())
-	s.upgrade(conn, early, r, below)
+
+	if room := s.l.arrive(below.arrival); room { // it waits for Accept like any other
+		s.upgrade(conn.(*httpConn).Conn, early, r, below)
+	}
 }
 
 // upgrade makes a connection of a request. A page that may not connect is let in to hear that: it would not see an HTTP status.
@@ -290,7 +306,8 @@ func (s *webSockets) meet(below *tcpConn) {
 			conn = &rereadConn{conn, read}
 		}
 		below.met()
-		s.others.give(conn)
+		s.l.accepted(below.arrival)
+		s.others.give(s.visitors.add(conn, below.hangUp))
 	}
 }
 
@@ -368,6 +385,8 @@ func belowOf(c net.Conn) *tcpConn {
 	switch c := c.(type) {
 	case *tls.Conn:
 		return belowOf(c.NetConn())
+	case *httpConn:
+		return belowOf(c.Conn)
 	case *rereadConn:
 		return belowOf(c.Conn)
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -25,6 +26,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/static"
 )
 
 //go:embed overlay.js
@@ -52,7 +54,7 @@ func newPage() *page {
 }
 
 func folderHandler(folder string) http.Handler {
-	files := http.FileServer(http.Dir(folder))
+	files := static.New(os.DirFS(folder), slog.Default())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/" && !exists(folder) {
 			notice(w, "The game is running. It has neither Game.Page nor a folder named "+pageDir+", so there is no page to show.")
@@ -100,8 +102,11 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, overlay)
 		return
 	}
-	for _, name := range []string{"If-Modified-Since", "If-None-Match", "Accept-Encoding"} {
+	for _, name := range []string{"If-Modified-Since", "If-None-Match"} {
 		r.Header.Del(name) // the script can only be added to a whole, uncompressed page
+	}
+	if extension := filepath.Ext(r.URL.Path); extension == "" || strings.HasPrefix(extension, ".htm") {
+		r.Header.Del("Accept-Encoding")
 	}
 	out := &htmlDetector{ResponseWriter: w}
 	if files != nil {
@@ -127,7 +132,9 @@ type htmlDetector struct {
 }
 
 func (d *htmlDetector) WriteHeader(status int) {
-	if d.html = status == http.StatusOK && strings.HasPrefix(d.Header().Get("Content-Type"), "text/html"); d.html {
+	whole := status == http.StatusOK && d.Header().Get("Content-Encoding") == ""
+	d.html = whole && strings.HasPrefix(d.Header().Get("Content-Type"), "text/html")
+	if d.html {
 		d.Header().Del("Content-Length")
 	}
 	d.ResponseWriter.WriteHeader(status)
