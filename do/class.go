@@ -237,7 +237,7 @@ func (c *Class) Marked(k fields.Keyword) *Field {
 	return nil
 }
 
-// Marks returns which of fields.Marks and fields.Watch the fields of the class have.
+// Marks returns which of fields.Marks, fields.Watch and fields.Awake the fields of the class have.
 func (c *Class) Marks() fields.Keyword { return c.marks }
 
 func (c *Class) String() string { return c.name }

@@ -44,7 +44,8 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 // more than limits: those of the type, of the reply, the rate and the times.
 func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	f = *a
-	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || (a.Keywords^b.Keywords)&^fields.Index != 0 || !slices.Equal(a.Parts, b.Parts) {
+	otherWords := (a.Keywords^b.Keywords)&^(fields.Index|fields.Awake) != 0
+	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || otherWords || !slices.Equal(a.Parts, b.Parts) {
 		return f, false
 	}
 	if f.Type, ok = looser(a.Type, b.Type); !ok || a.reachesClients() && dropsPattern(f.Type, a.Type, b.Type) {

@@ -190,6 +190,12 @@ var keywordRules = []keywordRule{
 	{inEvent, has(fields.ClRecv), "clrecv is about the value at entry, which an event does not have"},
 	{inCall, has(fields.Broadcast | fields.ClRecv), "a call goes to one process, which answers: it cannot be broadcast or clrecv"},
 	{inCall, both(fields.OwnRecv, clients|fields.AIRecv), "one side answers a call: with ownrecv it is the owner, whom AIs call, else the AI, whom clients call with clsend or ownsend"},
+	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+		stored := f.Keywords.Has(fields.DB) && f.Keywords.Any(inMemory)
+		return f.Keywords.Has(fields.Awake) && (!stored || f.Type.Kind() != fields.KindBool)
+	}, "awake needs a bool with db, and with required or ram"},
+	{inState, without(fields.Awake, fields.Index), "awake needs index: state servers look for its rows"},
+	{inState, both(fields.Awake, fields.Latest|fields.Unique), "awake cannot be latest or unique"},
 	{inEvent | inCall, has(fields.Index | fields.Unique), "index and unique are about database columns, which only db state fields have"},
 	{inEvent | inCall, has(fields.Latest), "latest is last-wins, which holds for state fields only"},
 	{inEvent | inCall, has(fields.Review), "review is about setting a value, which only state fields have"},
@@ -250,7 +256,7 @@ func (c *Class) ownAt(name string) Position {
 // setMarks finds the keywords of fields.Marks. Each may be used once, and other keywords may need one of them.
 func (c *Class) setMarks() error {
 	for _, f := range c.fields {
-		c.marks |= f.Keywords & fields.Watch
+		c.marks |= f.Keywords & (fields.Watch | fields.Awake)
 		k := f.Keywords & fields.Marks
 		if f.Kind != FieldState || k == 0 {
 			continue

@@ -103,6 +103,8 @@ func addInputWords(tag fields.Tag, rt reflect.Type) (fields.Keyword, error) {
 		return k, fmt.Errorf("%w: input is for a member of the type do.Input", ErrSchema)
 	case k.Has(fields.Predicted):
 		return k | predictedWords, nil
+	case k.Has(fields.Awake | fields.DB): // state servers look for the rows in which it is true
+		return k | fields.Index, nil
 	}
 	return k, nil
 }

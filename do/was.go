@@ -135,7 +135,7 @@ func hasMember(t *fields.Type, path []string) bool {
 // only marked as retired. Programs that do not know the mark take the field for one that is in use, which is what a rollback needs.
 
 // idleWords are the keywords that have no effect on a retired field.
-const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch
+const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch | fields.Awake
 
 // Enforced, for otpd's own packages, returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
 // them, and they mark nothing. Text and Fingerprint are those of s.
@@ -156,7 +156,7 @@ func (s *Schema) Enforced() *Schema {
 					f.Keywords |= fields.RAM
 				}
 			}
-			c.marks |= f.Keywords & (fields.Marks | fields.Watch)
+			c.marks |= f.Keywords & (fields.Marks | fields.Watch | fields.Awake)
 		}
 		e.marks |= c.marks
 	}

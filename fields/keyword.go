@@ -102,6 +102,10 @@ const (
 	// names of accounts are: "Admin" with a Cyrillic A or a zero-width space is "Admin". ASCII characters all differ from each other.
 	NoLookalike
 
+	// Awake: while this bool is true, the object holds its zone as a player does, also after a crash. It needs db, and
+	// implies index. See docs/games/sleeping.md.
+	Awake
+
 	// OnMap, for otpd's own packages, is do.Traits.OnMap. No field has it. A new word of do.Object is in this table
 	// so that it is Guarded.
 	OnMap
@@ -118,7 +122,7 @@ const Guarded = ^(NoLookalike<<1 - 1)
 // keywordNames is the table of keywords, in the order of their bits. A new one is appended, which makes it Guarded.
 // It is a variable so that the linker can add a made-up keyword for the tests in internal/test/compat.
 var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
-	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike onmap"
+	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake onmap"
 
 var allKeywords = strings.Fields(keywordNames)
 

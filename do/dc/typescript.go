@@ -160,11 +160,12 @@ func tsFieldOf(f *do.Field) tsField {
 	if f.Kind != do.FieldState {
 		out.Kind = f.Kind.String()
 	}
+	words := f.Keywords &^ fields.Awake // clients compare keywords, and a field may get this one while they play
 	if f.Kind != do.FieldMolecular {
-		out.Keywords = f.Keywords.String()
+		out.Keywords = words.String()
 	}
 	if f.Indexes.Added { // released clients would take it for an incompatible change
-		out.Keywords = (f.Keywords &^ fields.Index).String()
+		out.Keywords = (words &^ fields.Index).String()
 	}
 	switch {
 	case f.Kind != do.FieldState || alwaysShown(f, fields.Views):
