@@ -16,7 +16,8 @@ import (
 // When the searches have found nobody for long enough, a last one closes each object that it visits: see closures. It counts a child
 // that is on its way as a player. So each move of a player into the subtree is either found or refused, and only then is the root deleted.
 //
-// The zones of paged parents are roots, too. They go to sleep instead, and a hold counts as a player.
+// The zones of paged parents are roots, too. They go to sleep instead, and a hold counts as a player. So does an
+// object with a true awake field: see reasons.go.
 type autoDeletes struct {
 	*world
 	waits    *waits
@@ -24,6 +25,8 @@ type autoDeletes struct {
 	closures *closures
 	remove   func(o *object, out *wire.Outbox)
 	sleep    func(z *zone, out *wire.Outbox)
+	searched func(z *zone, found wire.WakeReasons, out *wire.Outbox)
+	owners   *owners
 
 	roots map[do.ID]*root
 	due   agenda.List[*root] // by the time of the next search, or the timeout of the present one
@@ -45,6 +48,7 @@ type playerSearch struct {
 	context    uint32
 	closes     bool
 	unanswered int
+	why        wire.WakeReasons
 	asked      []do.ID // an object of each partition that was asked
 }
 
@@ -81,7 +85,8 @@ func (ad *autoDeletes) begin(r *root) *wire.PlayersFound {
 	if r.zone == nil {
 		return ad.visit(&wire.FindPlayers{Root: r.id, DOs: []do.ID{r.id}, Close: r.search.closes})
 	}
-	found := &wire.PlayersFound{Found: r.zone.heldUntil > ad.now}
+	r.search.closes = r.search.closes && r.zone.heldUntil <= ad.now
+	found := &wire.PlayersFound{Found: r.zone.holds.lasting(ad.now).Held()}
 	if p := ad.places[r.zone.At]; p != nil && !found.Found {
 		for _, o := range p.members {
 			found.Elsewhere = append(found.Elsewhere, o.id)
@@ -121,7 +126,12 @@ func (ad *autoDeletes) visit(b *wire.FindPlayers) *wire.PlayersFound {
 	var visited []do.ID
 	var walk func(o *object) (found bool)
 	walk = func(o *object) bool {
-		if o.owner().Kind == do.KindSession || b.Close && ad.moves.awaitsChild(o.id) {
+		if b.Zone { // the walk goes on, so that all owners are asked about at once
+			answer.Why |= ad.owners.reasons(o)
+		} else if o.owner().Kind == do.KindSession {
+			return true
+		}
+		if b.Close && ad.moves.awaitsChild(o.id) {
 			return true
 		}
 		if b.Close {
@@ -141,9 +151,18 @@ func (ad *autoDeletes) visit(b *wire.FindPlayers) *wire.PlayersFound {
 			return answer
 		}
 	}
+	if answer.Why != 0 {
+		answer.Found, answer.Elsewhere = true, nil
+		return answer
+	}
 	slices.SortFunc(answer.Elsewhere, do.ID.Compare)
 	ad.closures.close(b.Root, visited)
 	return answer
+}
+
+// hasPlayer reports whether an object in a zone is a player, or has one below it in this State.
+func (ad *autoDeletes) hasPlayer(o *object) bool {
+	return ad.visit(&wire.FindPlayers{DOs: []do.ID{o.id}, Zone: true}).Why&wire.ForPlayer != 0
 }
 
 // answered handles the answer of another State. Those to earlier searches are ignored.
@@ -160,6 +179,11 @@ func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) 
 	if sr.closes {
 		ad.note(r.id)
 	}
+	sr.why |= b.Why
+	find := func(ids []do.ID) *wire.FindPlayers {
+		return &wire.FindPlayers{Context: sr.context, Root: r.id, DOs: ids, Close: sr.closes, Zone: r.zone != nil}
+	}
+
 	var here []do.ID // below an object of another State
 	for part := range byPartition(slices.Clone(b.Elsewhere)) {
 		if ad.mine(part[0]) {
@@ -170,12 +194,16 @@ func (ad *autoDeletes) advance(r *root, b *wire.PlayersFound, out *wire.Outbox) 
 		if !slices.ContainsFunc(sr.asked, func(id do.ID) bool { return id.Partition() == part[0].Partition() }) {
 			sr.asked = append(sr.asked, part[0])
 		}
-		out.SendTo(do.ObjectChannel(part[0]), ad.self, &wire.FindPlayers{Context: sr.context, Root: r.id, DOs: part, Close: sr.closes})
+		out.SendTo(do.ObjectChannel(part[0]), ad.self, find(part))
 	}
 	switch {
 	case len(here) > 0 && !b.Found:
-		ad.advance(r, ad.visit(&wire.FindPlayers{Root: r.id, DOs: here, Close: sr.closes}), out)
-	case b.Found || sr.unanswered == 0:
+		ad.advance(r, ad.visit(find(here)), out)
+	case !b.Found && sr.unanswered > 0:
+	case r.zone != nil:
+		ad.searched(r.zone, sr.why, out)
+		ad.end(r, b.Found || r.zone.heldUntil > ad.now, out)
+	default:
 		ad.end(r, b.Found, out)
 	}
 }

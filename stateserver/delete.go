@@ -75,6 +75,7 @@ func (s *State) remove(o *object, from do.Channel, how removal, out *wire.Outbox
 	s.waits.beginWord(o.id)
 	if s.hasPlaces {
 		s.paging.parentRemoved(o.id, out)
+		s.awakeRows.removed(o)
 		if how.tellParent && !how.asleep && o.class.comesWithZone && o.row() != nil {
 			s.paging.lost(at, out)
 		}

@@ -305,6 +305,7 @@ func (d *inactive) written(row uint64, out *wire.Outbox) {
 	if d.state.observer != nil {
 		d.observeWrite()
 	}
+	d.state.awakeRows.wrote(d.block.ids[0], d.write.Fields)
 	d.row = row
 	d.fields = fields.Merge(d.fields, d.write.Fields)
 	for _, n := range d.write.Delete {

@@ -29,7 +29,7 @@ type paging struct {
 	loading  int     // zones of paged parents in that phase
 	repeatAt int64   // no order is repeated before
 	due      agenda.List[*zone]
-	askers   map[do.ID]do.Channel // of well-known parents that are not paged: the AI that has asked for news. An older one cannot decode it
+	askers   map[do.ID]do.Channel // who has asked for news of a parent, which an older AI could not decode
 }
 
 // zone is a zone of a paged parent that is not asleep. Other parents have one for all of their zones, while their children are loaded or
@@ -41,6 +41,8 @@ type zone struct {
 	done      []do.Partition // of the States that have answered that
 	generated bool
 	heldUntil int64
+	holds     holdEnds
+	why       wire.WakeReasons // see reasons.go
 	queuedAt  int64
 	parked    []wire.Message // wait until it is awake
 }
@@ -111,6 +113,9 @@ func (p *paging) hold(from do.Channel, b *wire.HoldZones, out *wire.Outbox) {
 			at := do.Location{Parent: o.id}
 			p.tell(cmp.Or(p.find(at), &zone{ZoneState: wire.ZoneState{At: at, Whole: true, Phase: wire.ZoneAwake}}), out)
 		}
+		if o == nil && b.Why == wire.ForKeyword {
+			p.state.awakeRows.holdCarrier(b.Parent, out)
+		}
 		return
 	}
 	var grid do.Grid
@@ -118,19 +123,15 @@ func (p *paging) hold(from do.Channel, b *wire.HoldZones, out *wire.Outbox) {
 		grid, _ = do.ParseGrid(o.value(f.Slot)) // without one, no cell has neighbors
 		grid.Radius = 1
 	}
-	hold := func(n do.Zone) *zone {
-		z := p.wake(do.Location{Parent: b.Parent, Zone: n}, out)
-		z.heldUntil = p.now + 2*wire.HoldEvery
-		return z
-	}
 	var ahead []do.Zone
 	for _, n := range b.Zones {
-		if hold(n).Phase == wire.ZoneAwake { // or somebody who jumps about would wake many more than they see
+		z := p.holdFor(do.Location{Parent: b.Parent, Zone: n}, reasonOf(b), out)
+		if z.Phase == wire.ZoneAwake { // or somebody who jumps about would wake many more than they see
 			ahead = grid.Around(ahead, n)
 		}
 	}
 	for _, n := range ahead {
-		hold(n)
+		p.holdFor(do.Location{Parent: b.Parent, Zone: n}, wire.ForAhead, out)
 	}
 }
 
@@ -404,6 +405,7 @@ func (p *paging) sleep(z *zone, out *wire.Outbox) {
 
 // drop forgets a record.
 func (p *paging) drop(z *zone, out *wire.Outbox) {
+	p.setReasons(z, 0, out)
 	if !z.Whole || z.Phase != wire.ZoneAwake && z.Phase != wire.ZoneSweeping {
 		p.enter(z, wire.ZoneAsleep, out)
 	}

@@ -424,7 +424,11 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	var writers []*rowWriter
 	postponements := ps.rows.postponements
 	s, written := ps.bundles.state, map[do.ID]*wire.DBWrite{}
+	for i := range p.Parts {
+		s.awakeRows.wrote(p.Parts[i].DO, p.Parts[i].Fields)
+	}
 	for i := range p.Writes {
+		s.awakeRows.wrote(p.Writes[i].DO, p.Writes[i].Fields)
 		switch w := &p.Writes[i]; {
 		case p.Recorded:
 			if written[w.DO] = w; w.Kind == wire.DBWriteErase && ps.world.objects[w.DO] == nil { // it was unloaded meanwhile

@@ -123,6 +123,7 @@ func (ss *schemas) newSchema(b *wire.SchemaRecord, out *wire.Outbox) error {
 	before := ss.classes
 	ss.learn(schema)
 	ss.schemaVersion = b.Version
+	ss.state.awakeRows.restart()
 	ss.state.revivals.begin(before, out)
 	return nil
 }
@@ -155,6 +156,7 @@ type class struct {
 	stored []storedField    // by slot
 	seen   [audiences][]int // the slots that an audience may see, in the order of field numbers
 	latest []int            // the slots of latest fields
+	awake  []int            // those of awake fields
 
 	persistent, comesWithZone bool
 	retires                   bool // it has a retired field
@@ -179,6 +181,9 @@ func newClass(c *do.Class) *class {
 		k.stored = append(k.stored, sf)
 		if f.Keywords.Has(fields.Latest) {
 			k.latest = append(k.latest, slot)
+		}
+		if f.Keywords.Has(fields.Awake) {
+			k.awake = append(k.awake, slot)
 		}
 		for a := range audiences {
 			if f.Keywords.ShownTo(relations[a]) {

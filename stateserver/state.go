@@ -39,6 +39,8 @@ type State struct {
 	autoDeletes autoDeletes // objects that go when their last player has left
 	paging      paging      // the zones of this State's parents that wake and sleep
 	reads       zoneReads   // its part in those of all States
+	awakeRows   awakeRows   // rows that have to wake their zones
+	owners      owners      // whether the players in zones still play
 	closures    closures    // objects that are about to go with these
 
 	coordinator coordinator // of transactions
@@ -112,6 +114,13 @@ func New(cfg Config) (*State, error) {
 		world: &s.world, waits: &s.waits, moves: &s.moves, closures: &s.closures, remove: s.removeUnused, roots: make(map[do.ID]*root),
 	}
 	s.autoDeletes.sleep = s.paging.sleep
+	s.autoDeletes.searched = s.paging.searched
+	s.autoDeletes.owners = &s.owners
+	s.owners = owners{env: &s.env, bySession: map[do.Channel]*ownerRecord{}, byContext: map[uint32]*ownerRecord{}}
+	s.awakeRows = awakeRows{
+		world: &s.world, schemas: &s.schemas, post: &s.post, settled: s.reads.settled,
+		carriers: make(map[do.ID]*carrier), changed: make(map[do.ID]bool),
+	}
 	s.paging = paging{world: &s.world, state: s, byID: make(map[do.ID]*zone), byParent: make(map[do.ID]map[do.Zone]*zone), askers: make(map[do.ID]do.Channel)}
 	s.reads = zoneReads{world: &s.world, state: s, open: make(map[readKey]*zoneRead), byContext: make(map[uint32]*zoneRead), touched: make(map[do.ID]uint64)}
 	s.reading, s.queries.paging = &s.reads, &s.paging
@@ -215,7 +224,9 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.Bundle:
 		return s.bundles.handle(m, b, out)
 	case *wire.AskShard:
-		out.SendTo(m.From, s.self, &wire.Shard{Protocol: wire.BusProtocol, Partitions: s.cfg.Partitions})
+		out.SendTo(m.From, s.self, &wire.Shard{
+			Protocol: wire.BusProtocol, Partitions: s.cfg.Partitions, Reasons: b.Protocol >= 4 && !s.cfg.NoDatabase,
+		})
 	case *wire.GetField:
 		return s.queries.getField(m, b, out)
 	case *wire.GetFields:
@@ -283,6 +294,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	// Zones that wake and sleep.
 	case *wire.HoldZones:
 		s.paging.hold(m.From, b, out)
+	case *wire.AskHeldZones:
+		s.paging.askHeld(m.From, b, out)
+	case *wire.NetworkAddress:
+		s.owners.answered(b.Context, false)
 	case *wire.PageZone:
 		s.reads.handle(m, b, out)
 	case *wire.ZonePaged:
@@ -290,7 +305,10 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 	case *wire.ZoneState:
 		s.paging.afterHook(s.paging.byID[b.DO], out)
 	case *wire.DBFound:
-		return s.reads.found(b, out)
+		if !s.awakeRows.asked(b.Context) {
+			return s.reads.found(b, out)
+		}
+		s.awakeRows.found(b, out)
 	case *wire.AwaitRows:
 		s.rows.awaitRows(m, b, out)
 
@@ -395,7 +413,8 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 // answer handles an answer to the State's own channel: mostly from the database. Answers to an object,
 // to a child's question for its parent's AI, say, have contexts of their own.
 func (s *State) answer(b wire.Body, out *wire.Outbox) error {
-	if s.coordinator.databaseAnswered(b, out) || s.participant.databaseAnswered(b, out) {
+	if s.coordinator.databaseAnswered(b, out) || s.participant.databaseAnswered(b, out) ||
+		s.awakeRows.databaseAnswered(b, out) {
 		return nil
 	}
 	switch b := b.(type) {
@@ -409,6 +428,8 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 		switch b.Of {
 		case wire.TypeDBSelect:
 			return s.reads.refused(b)
+		case new(wire.GetNetworkAddress).Type():
+			s.owners.answered(b.Context, b.Code == wire.CodeGone)
 		case new(wire.TakeRole).Type():
 			s.roles.nobody(b.Context, out)
 		default:
@@ -438,6 +459,8 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	if s.images.serves {
 		s.autoDeletes.tick(out)
 		s.paging.tick(out)
+		s.awakeRows.tick(out)
+		s.owners.ask(out)
 	}
 	s.rows.tick(out)
 	if s.asked != 0 && s.now-s.askedAt >= schemaRetry {
@@ -506,6 +529,12 @@ func (s *State) Next() int64 {
 	}
 	if s.hasPlaces && !s.reads.scanned && s.images.serves && !s.images.partial {
 		at(s.reads.scanAt)
+	}
+	if s.awakeRows.wanted() && s.images.serves && !s.images.partial {
+		at(s.awakeRows.due())
+	}
+	if len(s.owners.toAsk) > 0 && s.hasPlaces && s.images.serves && !s.images.partial {
+		at(s.now)
 	}
 	if later := &s.rows.later; later.Len() > 0 {
 		at(later.At(later.First()))

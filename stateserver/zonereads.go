@@ -106,7 +106,7 @@ func (zr *zoneReads) unload(b *wire.PageZone, from do.Channel, out *wire.Outbox)
 		members = slices.Clone(p.ordered())
 	}
 	for _, o := range members {
-		if zr.objects[o.id] == o && (!b.Whole || o.class.comesWithZone) && !s.autoDeletes.visit(&wire.FindPlayers{DOs: []do.ID{o.id}}).Found {
+		if zr.objects[o.id] == o && (!b.Whole || o.class.comesWithZone) && !s.autoDeletes.hasPlayer(o) {
 			s.remove(o, from, removal{tellParent: true, unloaded: true, asleep: true}, out)
 		}
 	}

@@ -320,6 +320,7 @@ func (m *AskShard) code(c *coder) { num(c, "protocol", &m.Protocol) }
 type Shard struct {
 	Protocol   uint64 // the State's BusProtocol
 	Partitions []do.Partition
+	Reasons    bool // it has a database, and knows why zones are awake. Only for an asker of BusProtocol 4 or later
 }
 
 func (*Shard) Type() Type       { return 5062 }
@@ -329,6 +330,9 @@ func (m *Shard) Facts() Facts   { return Facts{} }
 func (m *Shard) code(c *coder) {
 	num(c, "protocol", &m.Protocol)
 	list(c, "partitions", &m.Partitions, 1, plainPartition)
+	if c.optional(!m.Reasons) {
+		c.bool("reasons", &m.Reasons)
+	}
 }
 
 // How a daemon adds its spans to OpenTelemetry traces.

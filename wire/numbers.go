@@ -242,6 +242,8 @@ var messages = specs[Type, Body]{
 	of[PageZone](),
 	of[ZonePaged](),
 	of[AwaitRows](),
+	of[AskHeldZones](),
+	of[HeldZones](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

@@ -289,6 +289,7 @@ type FindPlayers struct {
 	Root    do.ID // the object that may be deleted
 	DOs     []do.ID
 	Close   bool // if there is no player, the visited objects take no children and no client as owner, for a minute or until KeepOpen
+	Zone    bool // Root stands for a zone: awake fields count, too, and owners whose sessions have ended do not
 }
 
 func (*FindPlayers) Type() Type       { return 5080 }
@@ -300,6 +301,9 @@ func (m *FindPlayers) code(c *coder) {
 	c.id("root", &m.Root)
 	list(c, "dos", &m.DOs, 1, plainID)
 	c.bool("close", &m.Close)
+	if c.optional(!m.Zone) {
+		c.bool("zone", &m.Zone)
+	}
 }
 
 // PlayersFound answers FindPlayers.
@@ -310,6 +314,8 @@ type PlayersFound struct {
 	Root      do.ID
 	Found     bool    // there is a player, or there may be one in a moment
 	Elsewhere []do.ID // if not: the children of the visited objects that other States hold
+
+	Why WakeReasons // what the search of a zone has found
 }
 
 func (*PlayersFound) Type() Type       { return 5081 }
@@ -321,6 +327,9 @@ func (m *PlayersFound) code(c *coder) {
 	c.id("root", &m.Root)
 	c.bool("found", &m.Found)
 	list(c, "elsewhere", &m.Elsewhere, 1, plainID)
+	if c.optional(m.Why == 0) {
+		num(c, "why", &m.Why)
+	}
 }
 
 // KeepOpen says that Root stays, and undoes the Close of its FindPlayers.

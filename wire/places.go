@@ -36,6 +36,9 @@ type HoldZones struct {
 	Parent do.ID
 	Zones  []do.Zone
 	Ahead  bool // on a grid, also the cells next to those that are awake: a walker sees them next
+
+	// Why is ForInterest with Ahead, and otherwise ForGame, if it is missing. Only for a State whose Shard has Reasons.
+	Why WakeReasons
 }
 
 func (*HoldZones) Type() Type       { return 5500 }
@@ -46,6 +49,9 @@ func (m *HoldZones) code(c *coder) {
 	c.id("parent", &m.Parent)
 	list(c, "zones", &m.Zones, 1, plainZone)
 	c.bool("ahead", &m.Ahead)
+	if c.optional(m.Why == 0) {
+		num(c, "why", &m.Why)
+	}
 }
 
 // ZonePhase says how far a zone is on its way into memory, or out of it.

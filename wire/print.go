@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -161,6 +162,10 @@ func (w *printing) plain(name string, value any) {
 		}
 	case SessionState, LeaveReason, OpKind, ExpectKind, Comparison:
 		w.word(fmt.Sprint(v))
+	case WakeReasons:
+		if v != 0 {
+			w.named(name, strings.ReplaceAll(v.String(), " ", ","))
+		}
 	case Ref:
 		w.ref(v)
 	case string:
