@@ -150,7 +150,8 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	switch r.program() {
 	case "colyseus":
 		err = t.start(ctx, "colyseus", "READY", l.path("colyseus/node_modules/@oven/bun-linux-x64/bin/bun"), "--no-install",
-			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"), strconv.Itoa(r.creatures), strconv.Itoa(r.group))
+			l.path("colyseus/server.mjs"), strconv.Itoa(ports[0]), l.path("cert.pem"), l.path("key.pem"),
+			strconv.Itoa(r.creatures), strconv.Itoa(r.group), strconv.FormatBool(r.unrewarded))
 	case "floor":
 		err = t.start(ctx, "floor", "READY", l.path("floor"), "-listen", fmt.Sprint("127.0.0.1:", ports[0]), "-cert", l.path("cert.pem"), "-key", l.path("key.pem"),
 			"-workload", string(r.workload), "-creatures", strconv.Itoa(r.creatures))
@@ -180,6 +181,12 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 				}
 			}
 		},
+	}
+	if cfg.Warm < 0 {
+		cfg.Warm = r.warmUp()
+	}
+	if r.halved {
+		cfg.Together = 2
 	}
 	for _, cmd := range t.running {
 		cfg.Processes = append(cfg.Processes, cmd.Cmd.Process.Pid)
@@ -218,6 +225,12 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--bus", "127.0.0.1:0"} // a cluster takes two ports
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
+	if t.unrewarded {
+		game = append(game, "--unrewarded")
+	}
+	if t.halved {
+		daemon = append(daemon, "--beat", (2 * time.Second / world.TemplateRate).String())
+	}
 	if t.workload == world.Transfers || t.system.standby {
 		if err := onServerCore(func() (err error) { t.database, err = testpg.Start(ctx, testpg.WithFsync()); return err }); err != nil {
 			return err

@@ -80,9 +80,9 @@ func (all results) have(rows ...row) bool {
 // title names a row's server, with the notes of its result.
 func title(r row, x load.Result) string {
 	if n := notes(x); n != "" {
-		return r.system.title + " (" + n + ")"
+		return r.title() + " (" + n + ")"
 	}
-	return r.system.title
+	return r.title()
 }
 
 // table is a table in Markdown.
@@ -145,6 +145,11 @@ func (all results) writePage(o *options) error {
 			table = all.transfers
 		}
 		page = between.ReplaceAllLiteral(page, []byte(begin+table(rows).String()+"\n"+o.conditions()+" <!-- end -->"))
+	}
+
+	if t := all.capacity(); t != nil {
+		between := regexp.MustCompile(`(?s)<!-- capacity -->.*?<!-- end -->`)
+		page = between.ReplaceAllLiteral(page, []byte("<!-- capacity -->\n"+t.String()+"\n<!-- end -->"))
 	}
 	return os.WriteFile(o.page, page, 0o644)
 }

@@ -1,11 +1,12 @@
-// The Colyseus side: bun server.mjs PORT CERT KEY CREATURES GROUP. Each group is a room, whose state is synchronised by its schema.
+// The Colyseus side: bun server.mjs PORT CERT KEY CREATURES GROUP UNREWARDED. Each group is a room, whose state is synchronised by its schema.
 import fs from 'node:fs'
 import https from 'node:https'
 import { Room, Server } from '@colyseus/core'
 import { Encoder, StateView, schema, t } from '@colyseus/schema'
 import { WebSocketTransport } from '@colyseus/ws-transport'
 
-const [port, cert, key, creatures, group] = process.argv.slice(2)
+const [port, cert, key, creatures, group, unrewarded] = process.argv.slice(2)
+const rewarded = unrewarded !== 'true'
 const Entity = schema({ x: t.float32(), y: t.float32(), ack: t.uint32() }, 'Entity')
 const State = schema({ entities: t.map(Entity) }, 'State')
 
@@ -110,7 +111,7 @@ class Grid extends Room {
       u.hero.y += u.steer[1] * 0.05
       u.hero.ack = u.steer[2]
       this.walk(u)
-      if (++u.ticks % every) continue
+      if (!rewarded || ++u.ticks % every) continue
       const own = u.hero.own, item = 'item' + ++own.gold % ENTRIES
       own.items.set(item, own.items.get(item) + 1)
     }

@@ -25,6 +25,7 @@ func main() {
 	flags.StringVar((*string)(&g.workload), "workload", string(world.Tick), "grid, groups, tick or transfers")
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
+	flags.BoolVar(&g.unrewarded, "unrewarded", false, "give no rewards on the grid")
 	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
 	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
 }
@@ -33,6 +34,7 @@ type gateAI struct {
 	world.Gate
 	workload          world.Workload
 	groups, creatures int
+	unrewarded        bool
 	pprof             string
 
 	repo     *ai.Repository

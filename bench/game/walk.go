@@ -49,7 +49,7 @@ func (g *gateAI) tickHero(ctx context.Context, h *heroAI, dt time.Duration) erro
 	if err := g.repo.Walk(&h.Object); err != nil {
 		return err
 	}
-	if h.ticks++; h.ticks%max(1, g.heroes/world.Rewards) != 0 {
+	if h.ticks++; g.unrewarded || h.ticks%max(1, g.heroes/world.Rewards) != 0 {
 		return nil
 	}
 	return ai.Atomic(ctx, func(context.Context) error {

@@ -15,6 +15,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -45,6 +46,7 @@ type Config struct {
 	Players   int        // a multiple of Group; for transfers, connections
 	Group     int        // players in a zone or room; on a grid, all
 	Creatures int        // in each group
+	Together  int        // inputs that share a packet; 0 means one
 	Hot       bool       // transfers: one account is a side of each
 
 	Port      int
@@ -271,6 +273,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	}
 	var a, b usage
 	sent, expected := 0, 0
+	together := max(1, r.Together)
 	_, err := r.until(ctx, r.to+time.Second, func() bool {
 		now := r.now()
 		if a.at == 0 && now >= r.from {
@@ -289,7 +292,9 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 			if due >= r.from && due < r.to {
 				expected += viewers
 			}
-			p.send(n)
+			if (n+p.i)%together == 0 {
+				p.send(n)
+			}
 		}
 		return b.at != 0 && len(r.latency) >= expected
 	})
@@ -305,7 +310,7 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	case world.Groups, world.Tick:
 		result.Came = result.Rate / float64(r.Players*(r.Group+r.Creatures)*world.TickRate)
 	default:
-		result.Came = float64(r.exact) / float64(expected)
+		result.Came = min(1, float64(r.exact*together)/float64(expected)) // the inputs of a packet share a state
 	}
 	return result, err
 }
@@ -335,7 +340,8 @@ func (r *run) usage() usage {
 		u.server += cpuTime(pid)
 		u.memory += float64(cputime.Resident(strconv.Itoa(pid))) / 1e6
 	}
-	u.machine = cputime.Sum("/proc/stat", 1, 2, 3, 8) / 100 // user, nice, system and steal
+	// The kernel measures idle and iowait. It only samples the other columns, which errs in step with a game's tick.
+	u.machine = float64(runtime.NumCPU())*u.at.Seconds() - cputime.Sum("/proc/stat", 4, 5)/100
 	return u
 }
 
