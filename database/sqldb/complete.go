@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
@@ -134,12 +137,49 @@ func (b *Backend) fill(ctx context.Context, c chore) error {
 	}
 }
 
-// alone runs a statement outside of a transaction. It may take long, so it gets a connection that is not of the pool.
+// alone runs a statement outside of a transaction, and without the server's statement_timeout. It may take long, so it
+// gets a connection that is not of the pool.
 func (p *postgres) alone(ctx context.Context, text string) error {
 	return p.useFresh(ctx, func(conn *pgx.Conn) (bool, error) {
-		_, err := conn.Exec(ctx, text)
-		return true, postgresError(err)
+		return true, postgresError(execUnlimited(ctx, conn.PgConn(), text))
 	})
+}
+
+// execUnlimited lifts the session's statement_timeout, runs a statement, and restores the timeout, also after an error.
+// Each is a transaction of its own, as CREATE INDEX CONCURRENTLY demands. All three are sent at once, because a pooler
+// keeps its connection to the server for a client only while that has requests open.
+func execUnlimited(ctx context.Context, conn *pgconn.PgConn, text string) error {
+	steps := []string{"SET statement_timeout = 0", text, "RESET statement_timeout"}
+	for _, step := range steps {
+		conn.Frontend().SendQuery(&pgproto3.Query{String: step})
+	}
+	if err := conn.Frontend().Flush(); err != nil {
+		return err
+	}
+
+	var failed error
+	for left := len(steps); left > 0; {
+		message, err := conn.ReceiveMessage(ctx)
+		if err != nil {
+			cancelStatement(ctx, conn)
+			return cmp.Or(failed, err)
+		}
+
+		switch message := message.(type) {
+		case *pgproto3.ErrorResponse:
+			failed = cmp.Or[error](failed, pgconn.ErrorResponseToPgError(message))
+		case *pgproto3.ReadyForQuery:
+			left--
+		}
+	}
+	return failed
+}
+
+// cancelStatement asks the server to end a statement that nobody waits for any more, because it holds locks.
+func cancelStatement(ctx context.Context, conn *pgconn.PgConn) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	_ = conn.CancelRequest(ctx) // otherwise it runs to its end
 }
 
 // Queries see database.Implied where a row has NULL. An index cannot, so that value is written to the rows: see chore. Until all rows have it,

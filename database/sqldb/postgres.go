@@ -251,10 +251,12 @@ func beginSQL(ctx context.Context, mode mode) string {
 		text = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" // one snapshot for all statements
 	}
 	text += fmt.Sprintf("; SET LOCAL idle_in_transaction_session_timeout = %d", idleLimit.Milliseconds())
-	if mode != changing {
-		text += statementLimit(ctx, 2)
+
+	// A migration, its dry run and the like have no deadline, and must outlast the limit of a hosted server.
+	if _, limited := ctx.Deadline(); mode == changing || !limited {
+		return text + "; SET LOCAL statement_timeout = 0"
 	}
-	return text
+	return text + statementLimit(ctx, 2)
 }
 
 // statementLimit gives each following statement a share of the time that ctx has left, so that a statement that waits for a lock,

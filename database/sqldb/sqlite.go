@@ -3,7 +3,6 @@ package sqldb
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"net/url"
@@ -43,7 +42,8 @@ func openSQLite(ctx context.Context, path string, of use) (*Backend, error) {
 		return nil, fmt.Errorf("database: open: %w: %w", database.ErrDenied, err)
 	}
 	// A statement that changes many rows saves their pages, to be able to undo itself. In a temporary file that doubles its cost.
-	writer, err := sql.Open("sqlite", sqliteDSN(path, "_pragma=temp_store(MEMORY)"))
+	pragmas := fmt.Sprintf("_pragma=temp_store(MEMORY)&_pragma=journal_size_limit(%d)", journalLimit/2)
+	writer, err := sql.Open("sqlite", sqliteDSN(path, pragmas))
 	if err != nil {
 		return nil, fmt.Errorf("database: open %s: %w", path, sqliteError(err))
 	}
@@ -52,8 +52,11 @@ func openSQLite(ctx context.Context, path string, of use) (*Backend, error) {
 	if err != nil {
 		return nil, fmt.Errorf("database: open %s: %w", path, errors.Join(sqliteError(err), writer.Close()))
 	}
-	reader.SetMaxOpenConns(sqliteReaders)
 	s := &sqliteEngine{writer: writer, reader: reader, journal: path + "-wal", turn: make(chan struct{}, 1)}
+	s.readers = make(chan *sqliteConn, sqliteReaders)
+	for range sqliteReaders {
+		s.readers <- new(sqliteConn)
+	}
 	if err := s.connect(ctx); err != nil {
 		return nil, fmt.Errorf("database: open %s: %w", path, errors.Join(err, s.close()))
 	}
@@ -87,38 +90,60 @@ type sqliteEngine struct {
 	// Set before run, then read-only.
 	writer  *sql.DB // one connection
 	reader  *sql.DB
-	journal string        // the file of the write-ahead log
-	turn    chan struct{} // holds one element while somebody writes
+	journal string           // the file of the write-ahead log
+	turn    chan struct{}    // holds one element while somebody writes
+	readers chan *sqliteConn // those that are not in use
 
-	conn     *sql.Conn            // of the writer, nil before the first write; owned by the writer
-	prepared map[string]*sql.Stmt // on conn, because the same few statements are repeated
-	kept     int64                // size of the journal when it was last emptied, or should have been
+	// Owned by the holder of the turn.
+	sqliteConn       // of the writer
+	kept       int64 // size of the journal when it was last emptied, or should have been
 
 	asking atomic.Int64 // since when the writer has been asking for the file's write lock, in unix nanoseconds; 0 if it is not
 
-	reading sync.RWMutex // held by readers; taken exclusively to empty the journal
+	mu     sync.Mutex
+	closed bool // Guarded by mu.
 }
 
-// maxPrepared is the most statements that are kept. A game has a few for each class.
-const maxPrepared = 512
-
+// close does not wait for reads. Those that are under way close their own connections.
 func (s *sqliteEngine) close() error {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	return errors.Join(s.hangUp(), s.reader.Close(), s.writer.Close())
+
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+
+	readers := s.reader.Close()
+	s.release(s.takeReaders(0)...)
+	return errors.Join(readers, s.hangUp(), s.writer.Close())
 }
 
-// hangUp closes the connection with its statements. The caller holds the turn.
-func (s *sqliteEngine) hangUp() (err error) {
-	if s.conn == nil {
-		return nil
+// takeReaders takes the connections for reading that are free, or become so in time.
+func (s *sqliteEngine) takeReaders(patience time.Duration) (taken []*sqliteConn) {
+	for until := time.Now().Add(patience); len(taken) < sqliteReaders; {
+		select {
+		case c := <-s.readers:
+			taken = append(taken, c)
+		case <-time.After(time.Until(until)):
+			if len(s.readers) == 0 {
+				return taken
+			}
+		}
 	}
-	for _, stmt := range s.prepared {
-		err = errors.Join(err, stmt.Close())
+	return taken
+}
+
+// release gives back connections for reading.
+func (s *sqliteEngine) release(conns ...*sqliteConn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, c := range conns {
+		if s.closed {
+			_ = c.hangUp() // it has written nothing
+		}
+		s.readers <- c
 	}
-	err = errors.Join(err, s.conn.Close())
-	s.conn, s.prepared = nil, nil
-	return err
 }
 
 func (s *sqliteEngine) transact(ctx context.Context, mode mode, f func(tx transaction) error) error {
@@ -136,13 +161,10 @@ func (s *sqliteEngine) write(ctx context.Context, f func(tx transaction) error) 
 	case <-ctx.Done():
 		return s.blameLock(sqliteError(ctx.Err()))
 	}
-	if s.conn == nil {
-		if s.conn, err = s.writer.Conn(ctx); err != nil {
-			return sqliteError(err)
-		}
-		s.prepared = make(map[string]*sql.Stmt)
+	if err := s.dial(ctx, s.writer); err != nil {
+		return err
 	}
-	w := sqliteTx{&sqliteWriter{s}}
+	w := sqliteTx{&s.sqliteConn}
 	ended := false
 	// The only connection must never stay in a transaction. This includes a panic of f, and an error of BEGIN: if ctx ends while
 	// SQLite waits for the lock, the driver reports that even though the transaction has begun.
@@ -187,35 +209,34 @@ func (s *sqliteEngine) blameLock(err error) error {
 	return fmt.Errorf("another program has locked the SQLite file: %w", err)
 }
 
-// rollback ends the writer's transaction, if there is one: BEGIN may have failed, or SQLite has rolled back by itself, as it does
-// on a full disk. If that fails, it discards the connection. The caller holds the turn.
-func (s *sqliteEngine) rollback() {
-	_, err := s.conn.ExecContext(context.Background(), "ROLLBACK")
-	if err == nil || strings.Contains(err.Error(), "no transaction is active") {
-		return
-	}
-	// Close alone would put the connection back into the pool, in its transaction.
-	_ = s.conn.Raw(func(any) error { return driver.ErrBadConn })
-	_ = s.hangUp() // it can only report that the connection is closed
-}
-
 const (
 	// journalLimit is the size in bytes at which readers are held off so that the journal can be emptied. SQLite writes it back
 	// at 4 MB, and restarts it when no reader is active.
 	journalLimit = 16 << 20
-	// emptyPatience is how long to wait for readers of other processes, in ms.
+	// emptyPatience is how long to wait for reads to end, in ms.
 	emptyPatience = 100
 )
 
-// emptyJournal empties a journal that grows because there is always a reader. The caller holds the turn. If another process reads
-// for too long, the next attempt comes when the journal has grown by as much again.
+// emptyJournal empties a journal that grows because there is always a reader. The caller holds the turn. If a read of
+// this process or of another takes too long, the next attempt comes when the journal has grown by as much again.
 func (s *sqliteEngine) emptyJournal() {
 	info, err := os.Stat(s.journal)
-	if err != nil || info.Size() < s.kept+journalLimit {
+	if err != nil {
 		return
 	}
-	s.reading.Lock()
-	defer s.reading.Unlock()
+
+	s.kept = min(s.kept, info.Size()) // SQLite has cut it: see journal_size_limit
+	if info.Size() < s.kept+journalLimit {
+		return
+	}
+
+	readers := s.takeReaders(emptyPatience * time.Millisecond)
+	defer s.release(readers...)
+	if len(readers) < sqliteReaders {
+		s.kept = info.Size()
+		return
+	}
+
 	// After an error everything is as before: the contents of the journal are stored.
 	for _, text := range []string{
 		fmt.Sprintf("PRAGMA busy_timeout = %d", emptyPatience), "PRAGMA wal_checkpoint(TRUNCATE)", fmt.Sprintf("PRAGMA busy_timeout = %d", busyTimeout),
@@ -227,14 +248,8 @@ func (s *sqliteEngine) emptyJournal() {
 	}
 }
 
-// sqliteRunner runs statements in a transaction: *sql.Tx, or sqliteWriter.
-type sqliteRunner interface {
-	QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error)
-	ExecContext(ctx context.Context, text string, args ...any) (sql.Result, error)
-}
-
 // sqliteTx is a transaction.
-type sqliteTx struct{ sqliteRunner }
+type sqliteTx struct{ *sqliteConn }
 
 func (t sqliteTx) query(ctx context.Context, s statement) ([]sqlRow, error) {
 	return readSQLiteRows(t.QueryContext(ctx, s.sql, s.args...))
@@ -255,66 +270,26 @@ func (t sqliteTx) undo(ctx context.Context) error {
 	return t.release(ctx)
 }
 
-// sqliteWriter runs prepared statements on the connection of the writer.
-type sqliteWriter struct{ s *sqliteEngine }
-
-// prepare returns a prepared statement, which is kept for the next time.
-func (w *sqliteWriter) prepare(ctx context.Context, text string) (*sql.Stmt, error) {
-	if stmt := w.s.prepared[text]; stmt != nil {
-		return stmt, nil
-	}
-	if len(w.s.prepared) >= maxPrepared {
-		for text, stmt := range w.s.prepared {
-			delete(w.s.prepared, text)
-			if err := stmt.Close(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	stmt, err := w.s.conn.PrepareContext(ctx, text)
-	if err == nil {
-		w.s.prepared[text] = stmt
-	}
-	return stmt, err
-}
-
-// QueryContext implements sqliteRunner.
-func (w *sqliteWriter) QueryContext(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
-	stmt, err := w.prepare(ctx, text)
-	if err != nil {
-		return nil, err
-	}
-	return stmt.QueryContext(ctx, args...)
-}
-
-// ExecContext implements sqliteRunner.
-func (w *sqliteWriter) ExecContext(ctx context.Context, text string, args ...any) (sql.Result, error) {
-	stmt, err := w.prepare(ctx, text)
-	if err != nil {
-		return nil, err
-	}
-	return stmt.ExecContext(ctx, args...)
-}
-
 // read runs f in a transaction with its own snapshot.
 func (s *sqliteEngine) read(ctx context.Context, f func(tx transaction) error) error {
-	return attempts(ctx, func() (err error) {
-		s.reading.RLock()
-		defer s.reading.RUnlock()
-		tx, err := s.reader.BeginTx(ctx, nil)
-		if err != nil {
-			return sqliteError(err)
+	return attempts(ctx, func() error {
+		var tx sqliteTx
+		select {
+		case tx.sqliteConn = <-s.readers:
+			defer s.release(tx.sqliteConn)
+		case <-ctx.Done():
+			return sqliteError(ctx.Err())
 		}
-		// Also if f panics, so that the connection is released.
-		defer func() {
-			if undoErr := tx.Rollback(); undoErr != nil && !errors.Is(undoErr, sql.ErrTxDone) {
-				err = errors.Join(err, sqliteError(undoErr))
-			}
-		}()
-		if err := f(sqliteTx{tx}); err != nil {
+
+		if err := tx.dial(ctx, s.reader); err != nil {
 			return err
 		}
-		return sqliteError(tx.Commit())
+
+		defer tx.rollback() // there is nothing to commit
+		if err := tx.exec(ctx, "BEGIN"); err != nil {
+			return err
+		}
+		return f(tx)
 	})
 }
 
