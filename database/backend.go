@@ -231,6 +231,8 @@ type Op struct {
 	// Backward reverses the whole order of a select, that of ids included. So it returns the rows before After, the nearest first.
 	// Without an Order, a zero After stands for the end.
 	Backward bool
+	// Survey asks a select whose only condition is about do.PlaceField for [Result.Vacant]. A backend may ignore it.
+	Survey bool
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value
@@ -267,6 +269,9 @@ type Result struct {
 	Committed bool
 	// Count is the result of a count or rank.
 	Count uint64
+	// Vacant has persistent classes of which no row meets the condition of a select with [Op.Survey]. It need not have
+	// all of them. Each saves a waking zone a query.
+	Vacant []*do.Class
 }
 
 // Row is one object of a find or list.

@@ -194,7 +194,7 @@ func (s *State) answer(r *request, res *wire.DBResult, out *wire.Outbox) {
 		out.SendTo(r.From, service, &wire.DBObject{Context: r.Context, DO: r.DO, Class: res.Class, Row: res.Row, Fields: res.Fields})
 		return
 	case wire.TypeDBFind, wire.TypeDBList, wire.TypeDBSelect:
-		found := &wire.DBFound{Context: r.Context}
+		found := &wire.DBFound{Context: r.Context, Vacant: res.Vacant}
 		for _, row := range res.Rows {
 			found.Objects = append(found.Objects, wire.DBObject{DO: row.DO, Class: r.class, Row: row.Row, Fields: row.Fields})
 			if r.keyed {

@@ -206,6 +206,7 @@ func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
 	case OpList:
 		return b.page(class, op, r, func(*memoryRow) bool { return true })
 	case OpSelect, OpCount, OpRank:
+		r.Vacant = b.survey(s, class, op)
 		return b.query(class, op, r)
 	}
 	row := b.objects[op.ID]

@@ -40,6 +40,32 @@ func (b *Memory) query(class *do.Class, op *Op, r *Result) error {
 	return nil
 }
 
+// survey returns the classes that have no row in the place of a select: see Op.Survey.
+func (b *Memory) survey(s *do.Schema, class *do.Class, op *Op) (vacant []*do.Class) {
+	if !op.Survey || s == nil || len(op.Where) != 1 || op.Where[0].Field != do.PlaceField {
+		return nil
+	}
+
+	fits, err := memoryConditions(class, op.Where)
+	if err != nil { // the select reports it
+		return nil
+	}
+
+	present := map[string]bool{}
+	for _, row := range b.objects {
+		if fits(row) {
+			present[row.class] = true
+		}
+	}
+
+	for _, c := range s.Classes() {
+		if c.ComesWithZone() && !present[c.Name()] {
+			vacant = append(vacant, c)
+		}
+	}
+	return vacant
+}
+
 // notAfter returns a test for the row of a rank, and those before it.
 func (b *Memory) notAfter(class *do.Class, op *Op, fits func(*memoryRow) bool) (func(do.ID, *memoryRow) bool, error) {
 	if op.Order == nil {

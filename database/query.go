@@ -133,6 +133,7 @@ func (s *State) query(m *wire.Message, b *wire.DBSelect, out *wire.Outbox) error
 	}
 	r.class, r.op = b.Class, Op{Kind: OpSelect, Limit: pageOf(b.Limit), After: b.After, All: true, Order: order, Backward: b.Backward}
 	r.keyed = b.Keyed
+	r.op.Survey = b.Survey
 	switch {
 	case b.Count:
 		r.op = Op{Kind: OpCount}

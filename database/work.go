@@ -281,6 +281,9 @@ func resultOf(kind OpKind, r *Result) wire.DBResult {
 	if r.Committed {
 		out.Row = 1
 	}
+	for _, class := range r.Vacant {
+		out.Vacant = append(out.Vacant, class.Number())
+	}
 	out.Rows = slices.Grow(out.Rows, len(r.Rows))
 	for _, row := range r.Rows {
 		out.Rows = append(out.Rows, wire.DBRow{DO: row.ID, Row: row.Version, Fields: row.Fields})

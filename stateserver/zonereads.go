@@ -46,6 +46,7 @@ func keyOfRead(b *wire.PageZone) readKey { return readKey{b.At, b.Phase == wire.
 type zoneRead struct {
 	wire.PageZone
 	next    []*wire.DBSelect          // the pages to ask for, one for each class
+	later   []*wire.DBSelect          // the first pages of the classes that wait for a survey
 	asked   map[uint32]*wire.DBSelect // those without an answer
 	until   int64                     // then they count as lost
 	ordered uint64                    // the clock at its order
@@ -59,6 +60,8 @@ type zoneRead struct {
 const (
 	// pageRows is how many rows of a class are asked for at once. They are activated in one Step.
 	pageRows = 500
+	// fewClasses is how many classes are read without a survey, which takes another round trip.
+	fewClasses = 4
 	// mostQuestions is how many may be open. A large world has more parents than the database reads before a question counts as lost.
 	mostQuestions = 256
 	// longIdle is how many waiting reads are too many to go through at each Step.
@@ -141,6 +144,7 @@ func (zr *zoneReads) begin(r *zoneRead) {
 		}
 		r.next = append(r.next, q)
 	}
+	r.planSurvey(s.markClass)
 	for _, w := range s.rows.dirtyRows() {
 		value, _ := w.unwritten(do.PlaceField)
 		if at := placeOf(value); w.gone && (at == place || where.Is == wire.Prefix && strings.HasPrefix(at, place)) {
@@ -148,6 +152,30 @@ func (zr *zoneReads) begin(r *zoneRead) {
 			s.rows.hurry(w)
 		}
 	}
+}
+
+// planSurvey keeps back the questions about the game's classes if there are many, since most of them have nothing in
+// any one place. The question for the marks finds out which.
+func (r *zoneRead) planSurvey(markClass uint32) {
+	i := slices.IndexFunc(r.next, func(q *wire.DBSelect) bool { return q.Class == markClass })
+	if i < 0 || len(r.next) <= fewClasses {
+		return
+	}
+
+	marks := r.next[i]
+	marks.Survey = true
+	r.later = slices.Delete(r.next, i, i+1)
+	r.next = []*wire.DBSelect{marks}
+}
+
+// surveyed plans the questions that were kept back, except those about vacant classes.
+func (r *zoneRead) surveyed(vacant []uint32) {
+	for _, q := range r.later {
+		if !slices.Contains(vacant, q.Class) {
+			r.next = append(r.next, q)
+		}
+	}
+	r.later = nil
 }
 
 // cancel ends a read without an answer. It may be nil. The next step drops it from idle.
@@ -284,6 +312,10 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 		}
 	}
 	q := *r.asked[b.Context]
+	if q.Survey {
+		q.Survey = false
+		r.surveyed(b.Vacant)
+	}
 	delete(zr.byContext, b.Context)
 	if delete(r.asked, b.Context); len(r.asked) == 0 {
 		i, _ := slices.BinarySearchFunc(zr.idle, r, func(a, b *zoneRead) int { return cmp.Compare(a.ordered, b.ordered) })

@@ -111,6 +111,8 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 
 // optional is how many members there are with the first that may be missing.
 var optional = map[string]int{
+	"DBResult": 9,
+
 	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,
 	"Bundle": 5, "DBFind": 7, "DBList": 5, "DBSelect": 10, "DBFound": 3, "DeleteChildren": 3, "DeleteRAM": 3,
 	"ClientHello": 5, "ClientReturn": 4, "Decision": 6, "DecisionDone": 6, "RowImage": 5, "Op": 11,

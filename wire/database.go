@@ -196,6 +196,8 @@ type DBFound struct {
 	// Keys has, for each object and each field of the order, what it is ordered by: its value, or the key of a nocase one. The member is
 	// missing unless DBSelect.Keyed asks for it.
 	Keys []DBKey
+	// Vacant has classes without a row in the place that DBSelect.Survey asks about. The member may be missing.
+	Vacant []uint32
 }
 
 // DBKey is what an object is ordered by in one field.
@@ -210,8 +212,16 @@ func (m *DBFound) Facts() Facts   { return Facts{Kind: Answer, Context: m.Contex
 func (m *DBFound) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "objects", &m.Objects, 6, nest[*DBObject])
-	if c.optional(len(m.Keys) == 0) {
+	if c.optional(len(m.Keys) == 0 && len(m.Vacant) == 0) {
 		list(c, "keys", &m.Keys, 2, nest[*DBKey])
+	}
+	vacant(c, &m.Vacant)
+}
+
+// vacant visits the result of a survey, which is the last member if there is one.
+func vacant(c *coder, classes *[]uint32) {
+	if c.optional(len(*classes) == 0) {
+		list(c, "vacant", classes, 1, func(c *coder, class *uint32) { num(c, "class", class) })
 	}
 }
 
@@ -307,6 +317,8 @@ type DBSelect struct {
 	Backward bool
 	// Keyed asks for DBFound.Keys. The member may be missing; since BusProtocol 3.
 	Keyed bool
+	// Survey asks for DBFound.Vacant, in a select of a place. The member may be missing; since BusProtocol 4.
+	Survey bool
 }
 
 func (*DBSelect) Type() Type       { return TypeDBSelect }
@@ -323,8 +335,11 @@ func (m *DBSelect) code(c *coder) {
 	c.bool("count", &m.Count)
 	c.id("rank", &m.Rank)
 	c.bool("backward", &m.Backward)
-	if c.optional(!m.Keyed) {
+	if c.optional(!m.Keyed && !m.Survey) {
 		c.bool("keyed", &m.Keyed)
+	}
+	if c.optional(!m.Survey) {
+		c.bool("survey", &m.Survey)
 	}
 }
 

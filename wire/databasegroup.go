@@ -197,6 +197,7 @@ type DBResult struct {
 	Fields fields.Map // the wanted fields; with CodeConflict the present values of the compared ones
 	Rows   []DBRow
 	Lost   []DBLost // of a group
+	Vacant []uint32 // as in DBFound
 }
 
 func (m *DBResult) code(c *coder) {
@@ -208,6 +209,7 @@ func (m *DBResult) code(c *coder) {
 	c.fields("fields", &m.Fields)
 	list(c, "rows", &m.Rows, 4, nest[*DBRow])
 	list(c, "lost", &m.Lost, 5, nest[*DBLost])
+	vacant(c, &m.Vacant)
 }
 
 // DBRow is one object that was found.

@@ -157,6 +157,9 @@ func (b *batch) compile(op *database.Op, result *database.Result, classes map[do
 	if err != nil {
 		return err
 	}
+	if op.Survey {
+		b.survey(j)
+	}
 	b.jobs = append(b.jobs, j)
 	if op.Kind == database.OpCreate {
 		noteClass(classes, op.ID, result.Class)

@@ -126,6 +126,11 @@ func (t *table) create(d dialect) string {
 		}
 	}
 	b.WriteString(")")
+
+	// With room on its page, an updated row needs no new entries in the indexes: it is a heap-only tuple.
+	if _, ok := d.(postgresDialect); ok {
+		b.WriteString(" WITH (fillfactor = 90)")
+	}
 	return b.String()
 }
 

@@ -37,6 +37,9 @@ func conditionsOf(op *database.Op) []database.Condition {
 
 // query compiles a find, list, select, count or rank. args are the parameters in the name of t: see withImplied.
 func (j *job) query(d dialect, t *table, args ...any) error {
+	if walksPlace(d, j.op) {
+		return j.placePage(d, t, j.op.Where[0])
+	}
 	if j.op.Kind == database.OpFind {
 		col, err := t.indexed(j.op.Field)
 		if err == nil && !col.nocase() { // another spelling may be outside of the limits
