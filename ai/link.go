@@ -245,6 +245,11 @@ func (r *Repository) Metrics() []Metric {
 		{Name: "otpd_ai_blocked_seconds", Help: "For how long handlers have been blocking the loop of this AI process; 0 while it is idle.", Value: r.loop.Blocked().Seconds()},
 		{Name: "otpd_ai_ticks_total", Help: "Game loop ticks that have run.", Counter: true, Value: float64(r.core.TickCounts.Ticks.Load())},
 		{Name: "otpd_ai_ticks_late_total", Help: "Ticks that started at least one period late.", Counter: true, Value: float64(r.core.TickCounts.Late.Load())},
+		{
+			Name:  "otpd_ai_parents_loading",
+			Help:  "Parents that are not paged, and whose stored children are being loaded.",
+			Value: float64(r.core.ParentsLoading.Load()),
+		},
 	}
 }
 

@@ -112,9 +112,16 @@ func (p *process) join(ctx context.Context) error {
 			go first.Do(func() { _ = page.Serve(metrics) }) // until the listener is closed
 		}
 		if all {
-			p.log.Info("ready", "game", p.game.Name)
+			go p.announceJoined(ctx, m) // this is the game's loop, which has to go on
 		}
 	})
+}
+
+// announceJoined says that a game which has joined is ready, once its zones can open.
+func (p *process) announceJoined(ctx context.Context, game ai.Measured) {
+	if daemon.AwaitLoaded(ctx, game, p.log) {
+		p.log.Info("ready", "game", p.game.Name)
+	}
 }
 
 // serve runs a whole server.
@@ -130,7 +137,9 @@ func (p *process) serve() error {
 	if err != nil {
 		return err
 	}
-	p.announce(d)
+	if d.AwaitWorld(ctx) {
+		p.announce(d)
+	}
 	for {
 		err := p.await(ctx, hurried, d, hangups)
 		var over daemon.StartOver

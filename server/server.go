@@ -39,6 +39,9 @@ func Start(ctx context.Context, game Game, flags ...string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !d.AwaitWorld(ctx) {
+		return nil, errors.Join(ctx.Err(), d.Stop())
+	}
 	return &Server{d}, nil
 }
 

@@ -183,6 +183,9 @@ func (d *Daemon) Ready() error {
 			return errNoSchema
 		}
 	}
+	if d.loading.Load() > 0 {
+		return errLoading
+	}
 	if err := d.gameBlocked(); err != nil {
 		return err
 	}

@@ -72,6 +72,8 @@ type Daemon struct {
 	drainOrder sync.Mutex
 	draining   atomic.Pointer[draining] // changed with drainOrder held; nil: it does not drain
 
+	loading atomic.Int64 // games in this process that are loading their worlds: see holdReadiness
+
 	up     atomic.Bool // Start is done: others may ask how this daemon is
 	once   sync.Once
 	failed chan error // the first role that ended on its own

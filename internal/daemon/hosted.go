@@ -232,6 +232,7 @@ func (d *Daemon) nearOwner(ctx context.Context, a *runningAI, ready func()) erro
 			if a.metrics.Store(&m); a.Restartable {
 				a.yield.Store(&yield)
 			}
+			d.holdReadiness(turn, m)
 			ready()
 		})
 		yielded := turn.Err() != nil && ctx.Err() == nil

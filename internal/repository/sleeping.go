@@ -64,8 +64,17 @@ func (s *State) ExpectZones(id do.ID, class *do.Class, created bool) {
 	if !id.IsWellKnown() || s.ClusterSchema.Class(do.PlaceMark) == nil {
 		return
 	}
-	if s.zonesOf(id).loading = true; !created {
+	s.beginLoading(s.zonesOf(id))
+	if !created {
 		s.askLoaded(id, s.zones[id])
+	}
+}
+
+// beginLoading notes that a parent which is not paged lacks children. ForgetZones ends that.
+func (s *State) beginLoading(z *parentZones) {
+	if !z.loading {
+		z.loading = true
+		s.ParentsLoading.Add(1)
 	}
 }
 
@@ -80,6 +89,9 @@ func (s *State) askLoaded(id do.ID, z *parentZones) {
 // ForgetZones is called when this side does not run an object any more.
 func (s *State) ForgetZones(parent do.ID) {
 	if z := s.zones[parent]; z != nil {
+		if z.loading {
+			s.ParentsLoading.Add(-1)
+		}
 		delete(s.zones, parent)
 		s.letWaitingGo(z)
 	}
@@ -115,7 +127,8 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 	case b.Whole && (b.Phase == wire.ZoneAwake || b.Phase == wire.ZoneAsleep):
 		s.ForgetZones(b.At.Parent)
 	case b.Whole && !z.loading:
-		if z.loading = true; b.At.Parent.IsWellKnown() { // the State's successor does not know that it has asked
+		s.beginLoading(z)
+		if b.At.Parent.IsWellKnown() { // the State's successor does not know that it has asked
 			s.askLoaded(b.At.Parent, z)
 		}
 	case b.Whole:

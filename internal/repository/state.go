@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -91,9 +92,11 @@ type State struct {
 	spreads    []*spread
 	Phase      wire.Phase // of the running part of a spread tick, if agents are to gather its output
 	TickCounts TickCounts
-	health     health
-	overload   overload
-	advised    map[string]bool
+	// ParentsLoading counts the parents that are not paged and still lack children. It can be read on any goroutine.
+	ParentsLoading atomic.Int64
+	health         health
+	overload       overload
+	advised        map[string]bool
 
 	// What was sent.
 	Requests   requests
