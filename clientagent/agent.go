@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"runtime"
 	"sync"
@@ -63,6 +62,7 @@ type Agent struct {
 	log   *slog.Logger
 	part  *messagedirector.Participant
 	grace time.Duration
+	pool  *Pool // nil if NewAgent was called directly
 
 	// Sent by other goroutines, received by run.
 	opened  chan *peer
@@ -74,11 +74,15 @@ type Agent struct {
 
 	stats   atomic.Pointer[Stats]
 	schema  atomic.Pointer[do.Schema] // the State's, nil before it has one
-	perAddr link.PerAddress
+	perAddr *link.PerAddress
 	latency Histogram
 	wg      sync.WaitGroup
 	cutting sync.WaitGroup // see cut
 	moves   sync.Mutex     // held for a move of sessions
+
+	// Written by run, for the pool.
+	load          atomic.Int64
+	schemaVersion atomic.Uint32
 
 	// Owned by run.
 	state   *State
@@ -115,10 +119,12 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{
-		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state,
+		cfg: cfg, log: cfg.Log, grace: cfg.Grace, state: state, perAddr: new(link.PerAddress),
 		opened: make(chan *peer), input: make(chan timed, inputQueue), orders: make(chan func()), ended: make(chan struct{}), closed: make(chan error, 1),
 		peers: map[do.ID]*peer{}, pace: newPace(cfg.FlushMost), polling: polling{inputs: make(chan polledInputs, inputQueue/most)},
 	}
+	a.pace.divide(cfg.Workers)
+	a.inputs.workers = cfg.Workers
 	a.stats.Store(&Stats{})
 	a.SetPerAddress(cfg.PerAddress)
 	return a, nil
@@ -376,7 +382,7 @@ func (a *Agent) takeInbox() error {
 		runtime.Gosched()
 		a.takeWaiting()
 	}
-	a.schema.Store(a.state.schema.current)
+	a.publishSchema()
 	return nil
 }
 
@@ -389,6 +395,7 @@ func (a *Agent) route() {
 		a.part.Route(a.out.Messages)
 	}
 	a.out.Reset()
+	a.publishLoad()
 }
 
 // flush hands output to the writers. It does so at once after a quiet period, and otherwise at an interval that follows
@@ -542,7 +549,11 @@ func (a *Agent) open(p *peer) {
 		Session: p.id, Remote: p.conn.RemoteAddr().String(), Local: p.conn.LocalAddr().String(), Datagrams: p.conn.Datagrams(),
 		Token: token, Carrier: link.Carrier(p.conn),
 	}})
-	p.startReading()
+	if a.sharesPort() && p.stream == nil {
+		a.wg.Go(p.findWorker)
+	} else {
+		p.startReading()
+	}
 	if p.conn.Datagrams() {
 		a.wg.Go(p.readDatagrams)
 	}
@@ -558,7 +569,12 @@ func (a *Agent) accept(ctx context.Context) {
 			}
 			return
 		}
-		p := newPeer(a, conn, do.NewID(0, time.Now().UnixMilli(), rand.Uint64()))
+		if a.sharesPort() {
+			a.pool.place(conn)
+			continue
+		}
+
+		p := newPeer(a, conn, a.newSessionID())
 		select {
 		case a.opened <- p:
 		case <-ctx.Done():
@@ -603,5 +619,8 @@ func (a *Agent) publish() {
 func (a *Agent) publishNow() {
 	a.counted = 0
 	s := a.state.Stats()
+	if a.pool != nil {
+		a.pool.noteReach(a.stats.Load(), &s)
+	}
 	a.stats.Store(&s)
 }

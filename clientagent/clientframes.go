@@ -229,7 +229,7 @@ func (s *State) hello(t *session, f *wire.ClientHello) {
 	case s.schema.current == nil:
 		t.eject(wire.ReasonNotReady, "not ready, retry")
 		return
-	case s.sessions.welcomed >= s.cfg.MaxSessions:
+	case s.full():
 		t.eject(wire.ReasonFull, fmt.Sprintf("this agent is full: the limit is %d sessions", s.cfg.MaxSessions))
 		return
 	}

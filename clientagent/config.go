@@ -57,6 +57,8 @@ type Config struct {
 	// Daemon is the node of this agent, if that is one of several daemons. With it and Address, the agents of other daemons adopt this
 	// agent's sessions when it dies. Zero: sessions end with the agent.
 	Daemon do.ID `json:",omitzero"`
+	// Workers is how many States share Address and MaxSessions, and Worker is the index of this one. 0 means one.
+	Worker, Workers int `json:",omitzero"`
 	// Version is the game version that clients must have (reason 124). Empty means any.
 	Version string
 	// Interests says which interests clients may open.
@@ -93,7 +95,7 @@ type Config struct {
 	// Superseded has the schemas whose clients are refused. It may be nil.
 	Superseded *Superseded `json:",omitempty"`
 
-	// MaxSessions limits the sessions of this State (reason 1). Default 10,000.
+	// MaxSessions limits the sessions of all workers together (reason 1). Default 10,000.
 	MaxSessions int
 	// MaxFrame limits the size of a client's frame in bytes (reason 106). Default wire.MaxClientFrame.
 	MaxFrame int
@@ -170,6 +172,10 @@ func (c *Config) validate() error {
 		if *n.value < 0 {
 			return fmt.Errorf("clientagent: config: %s is %d", n.name, *n.value)
 		}
+	}
+
+	if limit := min(maxWorkers, c.MaxSessions); c.Workers > limit {
+		return fmt.Errorf("clientagent: config: %d workers, and the limit is %d", c.Workers, limit)
 	}
 	return nil
 }

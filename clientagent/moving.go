@@ -79,7 +79,7 @@ func (t *session) canReturnElsewhere() bool {
 	return t.conn.keeps && t.reads&wire.ReadsMoving != 0 && t.state != wire.StateNew && t.waiting.asked == 0 && !t.closing.set
 }
 
-// choose chooses the next sessions to move.
+// choose chooses the next sessions to move. They all belong to one worker of the other agent.
 func (m *moving) choose(b *wire.MoveSessions) {
 	s := m.state
 	if m.context != 0 { // the last caller has stopped waiting
@@ -94,7 +94,15 @@ func (m *moving) choose(b *wire.MoveSessions) {
 		m.leave()
 	}
 	for _, t := range from {
-		if t.canMove() && len(m.chosen) < most {
+		if !t.canMove() || len(m.chosen) == most {
+			continue
+		}
+
+		worker := s.wills.workerFor(b.To, t.id)
+		if len(m.chosen) == 0 {
+			m.order.To = worker
+		}
+		if worker == m.order.To {
 			m.chosen = append(m.chosen, t)
 		}
 	}

@@ -67,8 +67,21 @@ func newPace(most time.Duration) pace {
 	if most <= 0 {
 		most = flushMost
 	}
-	share := max(1, float64(runtime.GOMAXPROCS(0))/2)
-	return pace{most: most, atOnce: flushAtOnce * share, packets: flushPackets * share, latest: flushLatest * share, window: 1}
+
+	p := pace{most: most, window: 1}
+	p.divide(1)
+	return p
+}
+
+// divide sets the limits of one among so many workers.
+func (p *pace) divide(workers int) {
+	share := corePairs(workers)
+	p.atOnce, p.packets, p.latest = flushAtOnce*share, flushPackets*share, flushLatest*share
+}
+
+// corePairs returns how many pairs of cores each of so many workers has, and at least one.
+func corePairs(workers int) float64 {
+	return max(1, float64(runtime.GOMAXPROCS(0)/max(workers, 1))/2)
 }
 
 // measure updates the load at the end of each window. frames is the number of frames so far. An agent that is late counts fewer frames and
@@ -161,6 +174,8 @@ const (
 
 // inputPace decides whether input is gathered.
 type inputPace struct {
+	workers int // of the agent
+
 	began  time.Time // of the current window
 	inputs int       // in it
 	rest   time.Duration
@@ -170,7 +185,7 @@ type inputPace struct {
 func (p *inputPace) after(inputs int, now time.Time) time.Duration {
 	p.inputs += inputs
 	if passed := now.Sub(p.began); passed >= paceWindow {
-		if p.rest = 0; float64(p.inputs)/passed.Seconds() > inputAtOnce*max(1, float64(runtime.GOMAXPROCS(0))/2) {
+		if p.rest = 0; float64(p.inputs)/passed.Seconds() > inputAtOnce*corePairs(p.workers) {
 			p.rest = inputRest
 		}
 		p.began, p.inputs = now, 0
@@ -199,7 +214,7 @@ type polling struct {
 // their connections.
 func (a *Agent) poll() {
 	q := &a.polling
-	for pace := (inputPace{}); ; {
+	for pace := (inputPace{workers: a.cfg.Workers}); ; {
 		more, err := q.poller.Poll()
 		if err != nil {
 			return

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"runtime"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,6 +28,7 @@ type peer struct {
 
 	a      *Agent
 	id     do.ID
+	stream io.Reader       // read in place of conn; nil unless findWorker has read the first frame
 	host   string          // as link.PerAddress counts it
 	ended  context.Context // done when the connection is closed
 	closed context.CancelFunc
@@ -42,12 +43,17 @@ type peer struct {
 
 func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {
 	p := &peer{a: a, id: id, conn: conn, reads: make(chan struct{})}
-	// QUIC only takes the bytes over. A write to TCP does all the work, which other cores should do if there are some.
-	p.direct = !link.OverTCP(link.Carrier(conn)) || runtime.GOMAXPROCS(0) <= 2
+	p.direct = writesDirectly(conn, 1)
 	p.w.honest = link.Carrier(conn) == "websocket"
 	p.ended, p.closed = context.WithCancel(context.Background())
 	p.w.wake = make(chan struct{}, 1)
 	return p
+}
+
+// writesDirectly reports whether one of so many workers may write to a connection itself. QUIC only takes the bytes
+// over. A write to TCP does all the work, which other cores should do if there are some.
+func writesDirectly(conn link.Conn, workers int) bool {
+	return !link.OverTCP(link.Carrier(conn)) || corePairs(workers) == 1
 }
 
 // session returns the id of the session that the connection belongs to.
@@ -62,7 +68,7 @@ func (p *peer) session() do.ID {
 // overloaded.
 func (p *peer) read() {
 	defer close(p.reads)
-	r := link.NewReader(p.conn, p.a.cfg.maxFrame())
+	r := link.NewReader(cmp.Or[io.Reader](p.stream, p.conn), p.a.cfg.maxFrame())
 	r.Part = func() {
 		if b := p.partFrames(); b != nil {
 			p.post(&wire.SessionFrames{Session: p.id, Bytes: b})

@@ -108,7 +108,7 @@ func (s *State) sessionOpened(b *wire.SessionOpened) error {
 	t := s.newSession(b.Session)
 	t.conn.open(b)
 	s.listen(t.channel)
-	if len(s.sessions.order) > 2*s.cfg.MaxSessions {
+	if len(s.sessions.order) > 2*s.cfg.sessionShare() {
 		t.eject(wire.ReasonFull, fmt.Sprintf("too many connections: the limit is %d", 2*s.cfg.MaxSessions))
 	}
 	return nil

@@ -27,7 +27,7 @@ type wills struct {
 	confirming map[uint32][]wire.Message // the same until all daemons have the wills, by the context of that question
 }
 
-// heir is an agent of another daemon.
+// heir is an agent of another daemon, or one of its workers.
 type heir struct {
 	wire.OfferHeir
 	channel do.Channel
@@ -46,8 +46,8 @@ type will struct {
 const (
 	// heirsMost is how many heirs a will names.
 	heirsMost = 3
-	// endedMost is how many agents are remembered that have ended.
-	endedMost = 16
+	// endedMost is how many agents are remembered that have ended. Each worker counts as one.
+	endedMost = 256
 	// offerEvery is how often an agent offers to be an heir, in nanoseconds.
 	offerEvery = int64(1e9)
 	// willsEachSecond limits how often a client has its will written by changing interests. Beyond it the will is up to a second old.
@@ -70,7 +70,7 @@ func (s *State) offer() {
 	if !s.inCluster() {
 		return
 	}
-	b := &wire.OfferHeir{Daemon: s.cfg.Daemon}
+	b := &wire.OfferHeir{Daemon: s.cfg.Daemon, Worker: uint8(s.cfg.Worker), Workers: uint8(s.cfg.Workers)}
 	if !s.leaves() {
 		b.Address = s.cfg.Address
 	}
@@ -116,7 +116,8 @@ func (w *wills) heirsOf(session do.ID) []heir {
 		hi, lo := bits.Mul64(binary.LittleEndian.Uint64(session[8:])^binary.LittleEndian.Uint64(h.channel.ID[8:]), 0xa0761d6478bd642f)
 		return hi ^ lo
 	}
-	all := slices.SortedFunc(slices.Values(w.heirs), func(a, b heir) int { return cmp.Compare(rank(a), rank(b)) })
+	all := slices.DeleteFunc(slices.Clone(w.heirs), func(h heir) bool { return !h.serves(session) })
+	slices.SortFunc(all, func(a, b heir) int { return cmp.Compare(rank(a), rank(b)) })
 	return all[:min(len(all), heirsMost)]
 }
 
@@ -138,10 +139,15 @@ func (s *State) cutOff(is bool) {
 
 // toHeir returns the frame that sends a client to its heir, or nil if it is to stay, or has none.
 func (s *State) toHeir(t *session) []byte {
-	if !s.wills.cutOff || !t.failsOver() || !t.canReturnElsewhere() || len(s.wills.heirs) == 0 {
+	if !s.wills.cutOff || !t.failsOver() || !t.canReturnElsewhere() {
 		return nil
 	}
-	return wire.AppendFrame(nil, &wire.ClientMoving{To: s.wills.heirsOf(t.id)[0].Address})
+
+	heirs := s.wills.heirsOf(t.id)
+	if len(heirs) == 0 {
+		return nil
+	}
+	return wire.AppendFrame(nil, &wire.ClientMoving{To: heirs[0].Address})
 }
 
 // failsOver reports whether the session's post-removes are part of a will.
@@ -265,8 +271,8 @@ func (m *moving) adopt(b *wire.AdoptSession) {
 	if s.sessions.byID[i.Session] != nil || m.onItsWay(i.Session) {
 		return // a will may be run twice, and that of a session which was taken back is void
 	}
-	if s.leaves() && len(s.wills.heirs) > 0 { // the session would end here
-		s.out.SendTo(s.wills.heirsOf(i.Session)[0].channel, do.Session(i.Session), b)
+	if heirs := s.wills.heirsOf(i.Session); s.leaves() && len(heirs) > 0 { // the session would end here
+		s.out.SendTo(heirs[0].channel, do.Session(i.Session), b)
 		return
 	}
 	i.Stream.LastAsked, i.LastCall = i.Stream.LastAsked+skipRequests, i.LastCall+skipCalls

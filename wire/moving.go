@@ -324,6 +324,8 @@ func (m *AdoptSession) code(c *coder) {
 type OfferHeir struct {
 	Daemon  do.ID  // the node of the agent
 	Address string // where clients reach the agent; empty: it adopts none any more
+	Worker  uint8  // the sender's index among the workers of its agent
+	Workers uint8  // their number, or 0 for one; the id of a session says which of them adopts it
 }
 
 func (*OfferHeir) Type() Type       { return 5166 }
@@ -333,6 +335,12 @@ func (*OfferHeir) Facts() Facts     { return Facts{} }
 func (m *OfferHeir) code(c *coder) {
 	c.id("daemon", &m.Daemon)
 	c.string("address", &m.Address)
+	if c.optional(m.Worker == 0 && m.Workers == 0) {
+		num(c, "worker", &m.Worker)
+	}
+	if c.optional(m.Workers == 0) {
+		num(c, "workers", &m.Workers)
+	}
 }
 
 // ClaimSession says that the client of a session has come to the sender, which does not have it. If that happens again and the client

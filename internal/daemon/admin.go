@@ -302,7 +302,7 @@ func withTLS(next http.Handler) http.HandlerFunc {
 func (d *Daemon) startAPI() {
 	cfg := adminapi.Config{
 		Log: d.log, Name: d.cfg.name(), Key: d.adminKey, Shards: d.cfg.Shards, Partitions: d.cfg.Partitions,
-		Director: d.director, Database: d.backend, Agents: d.agents,
+		Director: d.director, Database: d.backend, Agents: d.workers(),
 		Status:   func(ctx context.Context) any { return d.Status(ctx) },
 		Watching: d.watching(),
 		Access:   d.access(),

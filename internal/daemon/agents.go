@@ -185,7 +185,7 @@ func (c *cluster) otherAgents(ctx context.Context) (all []Agent) {
 
 // hasSessions reports whether any agent of this daemon has a session.
 func (d *Daemon) hasSessions() bool {
-	return slices.ContainsFunc(d.agents, func(a *clientagent.Agent) bool { return a.Stats().Sessions > 0 })
+	return slices.ContainsFunc(d.agents, func(a *clientagent.Pool) bool { return a.Stats().Sessions > 0 })
 }
 
 // moveSessions hands the sessions of this daemon over to others, as far as their clients can follow. It returns where other players can go
@@ -194,7 +194,7 @@ func (c *cluster) moveSessions(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, orderTime)
 	defer cancel()
 	members := func() int { daemons, _ := c.d.node.Daemons(); return len(daemons) }
-	return spreadSessions(ctx, c.d.log, c.d.agents, c.otherAgents, members)
+	return spreadSessions(ctx, c.d.log, c.d.workers(), c.otherAgents, members)
 }
 
 // sessionMover is what spreadSessions needs of an agent.

@@ -31,6 +31,7 @@ type Config struct {
 	Data         string        `yaml:"data" default:"otpd-data" env:"OTPD_DATA" path:"" help:"Data directory, for the SQLite database, the world file, keys and the join URL."`
 	DB           string        `yaml:"db" env:"OTPD_DB" secret:"password" help:"Database: a postgres:// URL, or empty for SQLite in the data directory."`
 	DBWait       time.Duration `yaml:"db_wait" default:"30s" env:"OTPD_DB_WAIT" help:"How long to wait at startup for a database that is not up yet, or that is read-only; 0: do not wait. At shutdown, a daemon of a cluster that can neither hand over nor save its shards waits this long, and at least 5s."`
+	WriteEvery   time.Duration `yaml:"write_every" default:"10ms" env:"OTPD_WRITE_EVERY" help:"How often changed rows are written to the database; at most 1s. A longer interval saves CPU, but a crash loses more uncommitted changes, and queries see older rows. Commit does not wait for it. 0: 10ms."`
 	Migrate      string        `yaml:"migrate" enum:"auto,manual," default:"" env:"OTPD_MIGRATE" help:"How the tables, columns and indexes for the game's schema are created: auto, by the daemon; manual, by otpd migrate up. Empty: manual, but with dev the daemon migrates and accepts any change to a class."`
 	Cert         string        `yaml:"cert" env:"OTPD_CERT" path:"" live:"" help:"TLS certificate chain (PEM). Required unless domain, dev, cluster or proxies is set."`
 	Key          string        `yaml:"key" env:"OTPD_KEY" path:"" live:"" help:"TLS private key (PEM)."`
@@ -50,6 +51,7 @@ type Config struct {
 	States       int           `yaml:"states" default:"0" env:"OTPD_STATES" help:"Has no effect: see shards."`
 	IdleUnload   time.Duration `yaml:"idle_unload" env:"OTPD_IDLE_UNLOAD" default:"0s" help:"Unload a stored object from memory if it has received no message for this long and no client owns it; 0: never."`
 	Agents       int           `yaml:"agents" default:"1" env:"OTPD_AGENTS" help:"Number of client agents in this process. Each listens on the next port, or on a free one if the port is 0."`
+	Workers      int           `yaml:"workers" default:"0" env:"OTPD_WORKERS" help:"Number of workers that share each agent's port and sessions, so that it can use several cores; at most 16. 0: one for every two cores, divided among the agents, and at most 4."`
 	Bus          string        `yaml:"bus" default:"127.0.0.1:7199" env:"OTPD_BUS" help:"TCP address where AI processes and tools join. :PORT means loopback only, 0.0.0.0:PORT all interfaces; empty: no bus."`
 	Cluster      bool          `yaml:"cluster" env:"OTPD_CLUSTER" help:"Run as one of several daemons that share a world. All need the same PostgreSQL database (db) and the same bus_token. The others connect to this one at the port of bus and at the next port."`
 	Roles        string        `yaml:"roles" env:"OTPD_ROLES" list:"" help:"Comma-separated components of this daemon in a cluster: agent accepts clients, state hosts objects, database writes them. Empty: all three."`
@@ -155,6 +157,10 @@ func (c *Config) Validate() error {
 		return bad("shards", "%d is not between 1 and %d: a shard needs one of the partitions 0 to %d", c.Shards, c.Partitions+1, c.Partitions)
 	case c.Agents < 1 || c.Agents > 64:
 		return bad("agents", "%d is not between 1 and 64", c.Agents)
+	case c.Workers < 0 || c.Workers > maxWorkers:
+		return bad("workers", "%d is not between 1 and %d, or 0 to go by the number of cores", c.Workers, maxWorkers)
+	case c.WriteEvery < 0 || c.WriteEvery > time.Second:
+		return bad("write_every", "%v is not between 0 and 1s", c.WriteEvery)
 	case c.lastPort() > 65535:
 		return bad("agents", "each listens on the next port, up to %d", c.lastPort())
 	case (c.Cert == "") != (c.Key == ""):

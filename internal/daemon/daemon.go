@@ -48,7 +48,7 @@ type Daemon struct {
 	entered    *cluster             // the same, but set as soon as this daemon is among those in the database
 	authority  *authority.Authority // of the cluster, or nil
 	resealing  bool                 // the authority is sealed with a token other than the first
-	agents     []*clientagent.Agent
+	agents     []*clientagent.Pool
 	sockets    []link.Sockets        // of each agent
 	node       *messagedirector.Node // nil without a bus
 	admin      *admin                // nil without one
@@ -337,7 +337,7 @@ func (d *Daemon) watch() {
 		d.log.Error("the daemon is stopping because one of its parts failed: fix the cause and restart it", "err", reason)
 	}
 	if d.cluster != nil && reason != nil {
-		for _, a := range d.agents {
+		for _, a := range d.workers() {
 			a.Abandon() // an orderly end would end the sessions, which heirs can adopt, or have adopted already
 		}
 	}
@@ -527,64 +527,6 @@ func (d *Daemon) openDatabase(ctx context.Context, schema *do.Schema) (opening d
 		d.cfg.Partitions = made
 	}
 	return opening, nil
-}
-
-func (d *Daemon) startAgents() error {
-	s, ctx := d.begin()
-	if d.sockets == nil {
-		if err := d.bind(); err != nil {
-			return err
-		}
-	}
-	reset, err := resetKey(d.cfg.Data)
-	if err != nil {
-		return err
-	}
-	places := link.NewPlaces()
-	for i, sockets := range d.sockets {
-		var served atomic.Pointer[clientagent.Agent]
-		l, err := link.Listen(link.ListenConfig{
-			Sockets: sockets, TLS: d.serving(), ResetKey: reset, Places: places, Web: d.web(&served),
-			MaxPendingTCP: maxPendingTCP,
-		})
-		if err != nil {
-			return fmt.Errorf("listen: %w", err)
-		}
-		name := fmt.Sprintf("clientagent-%d", i+1)
-		cfg := clientagent.Config{Instance: newID(), Version: d.cfg.Version, Heartbeat: d.cfg.Heartbeat, Linger: d.cfg.Linger, NoRelocate: d.cfg.NoRelocate}
-		if err := cfg.Interests.UnmarshalText([]byte(d.cfg.Interests)); err != nil {
-			return fmt.Errorf("interests: %w: %w", err, ErrConfig)
-		}
-		cfg.Superseded = d.superseded
-		if d.cluster != nil {
-			cfg.Address, cfg.Daemon = d.publicAddr(i, l.Addr()), d.node.ID()
-		}
-		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, -1)
-		if d.game.Heirs != nil {
-			cfg.Address, cfg.Daemon = d.game.Heirs[i], cfg.Instance
-		}
-		cfg.Linger = cmp.Or(cfg.Linger, -1)
-		faults, err := newFaults(d.log)
-		if err != nil {
-			return errors.Join(err, l.Close())
-		}
-		faults.configure(&cfg)
-		rec, err := d.records.open(name, "clientagent", cfg.Text())
-		if err != nil {
-			return errors.Join(err, l.Close())
-		}
-		agent, err := clientagent.NewAgent(clientagent.AgentConfig{
-			Config: cfg, Name: name, Director: d.director, Listener: faults.listener(l), Log: d.log, Record: rec.input(),
-			Lose: faults.lose(), FlushMost: d.cfg.FlushMost, PerAddress: d.cfg.PerAddress, Observer: d.traces.agent(&served),
-		})
-		if err != nil {
-			return errors.Join(err, l.Close())
-		}
-		served.Store(agent)
-		d.agents = append(d.agents, agent)
-		d.serve(s, ctx, name, agent.Run)
-	}
-	return nil
 }
 
 // newID returns a random id for an instance, which is no object.

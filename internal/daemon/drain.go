@@ -48,7 +48,7 @@ func (d *Daemon) Drain(o Drain) {
 	if moves {
 		s.To = d.cluster.moveSessions(context.Background())
 	}
-	for _, a := range d.agents {
+	for _, a := range d.workers() {
 		a.Drain(s.until, s.To)
 	}
 	if moves { // who has come meanwhile
@@ -67,7 +67,7 @@ func (d *Daemon) Undrain() bool {
 	if d.draining.Swap(nil) == nil {
 		return false
 	}
-	for _, a := range d.agents {
+	for _, a := range d.workers() {
 		a.Drain(time.Time{}, "")
 	}
 	d.log.Info("accepting new players again")
@@ -130,7 +130,7 @@ func (d *Daemon) cutOff(is bool) {
 	} else {
 		d.log.Info("this daemon is no longer cut off")
 	}
-	for _, a := range d.agents {
+	for _, a := range d.workers() {
 		if d.draining.Load() == nil {
 			a.Drain(until, "")
 		}

@@ -101,7 +101,11 @@ func (d *Daemon) gameFits(ctx context.Context) error {
 }
 
 // Crash ends one of the agents of Hosted.Heirs as the death of a daemon would.
-func (d *Daemon) Crash(agent int) { d.agents[agent].Abandon() }
+func (d *Daemon) Crash(agent int) {
+	for _, worker := range d.agents[agent].Workers() {
+		worker.Abandon()
+	}
+}
 
 // StartWith is Start for a daemon with a game in its process.
 func StartWith(ctx context.Context, cfg Config, log *slog.Logger, game Hosted) (*Daemon, error) {

@@ -138,7 +138,8 @@ func (d *Daemon) startStates(epoch uint32, all []do.Partition, left func([]do.Pa
 
 // newState makes a state server. world is what another one has left, or nil.
 func (d *Daemon) newState(epoch uint32, partitions []do.Partition, world *wire.Replica, stored func() (*do.Schema, error)) (hosted, error) {
-	cfg := stateserver.Config{Instance: newID(), Partitions: partitions, Epoch: epoch, IdleUnload: d.cfg.IdleUnload}
+	cfg := d.cfg.stateConfig(partitions)
+	cfg.Instance, cfg.Epoch = newID(), epoch
 	var err error
 	switch {
 	case world != nil && len(world.Schema) > 0: // the database may be away
@@ -295,4 +296,9 @@ func (p *placer) awaitRequests(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_ = p.part.Sync(ctx) // whoever is late hears LinkLost
+}
+
+// stateConfig returns the settings of a State, which are the same for one that begins as a standby.
+func (c *Config) stateConfig(partitions []do.Partition) stateserver.Config {
+	return stateserver.Config{Partitions: partitions, IdleUnload: c.IdleUnload, WriteInterval: c.WriteEvery}
 }

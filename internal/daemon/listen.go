@@ -159,7 +159,7 @@ func Pages(info func(*http.Request) ClientInfo, schema func() *do.Schema) *http.
 const maxPendingTCP = 4096
 
 // web is how browsers are let in at an agent.
-func (d *Daemon) web(agent *atomic.Pointer[clientagent.Agent]) *link.WebConfig {
+func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
 	plain := !d.cfg.trusted()
 	info := func(r *http.Request) ClientInfo {
 		info := ClientInfo{Addr: r.Host, URL: d.cfg.publicURL(), NoRelocate: d.cfg.NoRelocate}

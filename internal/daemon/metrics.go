@@ -71,11 +71,11 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	one := map[bool]float64{true: 1}
 	count("routed_total", "Messages routed, from this process and from others.", stats.Director.Routed, nil)
 	count("routed_copies_total", "Copies of routed messages that were delivered to inboxes, or queued for other processes.", stats.Director.Delivered, nil)
-	for _, p := range stats.Director.Participants {
-		participant := prometheus.Labels{"participant": p.Name}
-		gauge("inbox_messages", "Messages waiting in the inbox of a component.", float64(p.Inbox.Depth), participant)
-		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a component.", float64(p.Inbox.Bytes), participant)
-		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a component.", p.Inbox.Age.Seconds(), participant)
+	for name, inbox := range inboxesByName(stats.Director) {
+		participant := prometheus.Labels{"participant": name}
+		gauge("inbox_messages", "Messages waiting in the inbox of a component.", float64(inbox.Depth), participant)
+		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a component.", float64(inbox.Bytes), participant)
+		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a component.", inbox.Age.Seconds(), participant)
 	}
 	gauge("node_queue_limit_bytes", "Queue size at which a process is declared dead (bus_queue).", float64(stats.Director.PeerLimit), nil)
 	gauge("node_queues_limit_bytes", "Limit of the queues of all processes together (bus_queues).", float64(stats.Director.PeersLimit), nil)
@@ -106,6 +106,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	for i, c := range stats.Agents {
 		agent := prometheus.Labels{"agent": number(i)}
 		gauge("sessions", "Client sessions.", float64(c.Sessions), agent)
+		gauge("agent_workers", "Workers that share the agent's sessions.", float64(len(m.d.agents[i].Workers())), agent)
 		count("deliveries_total", "Updates queued for sessions.", c.Deliveries, agent)
 		for _, e := range c.Ejects {
 			count("ejects_total", "Sessions ended by the agent, by reason.", e.Count, prometheus.Labels{"agent": number(i), "reason": e.Reason.Name()})
@@ -148,6 +149,19 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 	count("database_refused_writes_total", "Writes refused by a read-only database or a full disk; they are retried.", stats.Database.Refusals, nil)
 	gauge("database_lag_seconds", "Age of the oldest unanswered database request.", float64(stats.Database.Lag)/1e9, nil)
+}
+
+// inboxesByName adds up the inboxes of participants with one name, which are the workers of an agent.
+func inboxesByName(stats messagedirector.Stats) map[string]messagedirector.InboxStats {
+	sums := map[string]messagedirector.InboxStats{}
+	for _, p := range stats.Participants {
+		sum := sums[p.Name]
+		sum.Depth += p.Inbox.Depth
+		sum.Bytes += p.Inbox.Bytes
+		sum.Age = max(sum.Age, p.Inbox.Age)
+		sums[p.Name] = sum
+	}
+	return sums
 }
 
 // histogram converts an agent's latency buckets to cumulative ones.

@@ -84,7 +84,7 @@ func (p *placer) release(server *hosted, w placement.Work) {
 // take the shard for vacant.
 func (p *placer) follow(ctx context.Context, w placement.Work) error {
 	d, next := p.c.d, newHosted(p.shards[w.Shard], w.Row.Epoch)
-	cfg := stateserver.Config{Partitions: next.partitions, IdleUnload: d.cfg.IdleUnload}
+	cfg := d.cfg.stateConfig(next.partitions)
 	part := d.director.Join(next.name)
 	standby := stateserver.NewStandby(standbyName(w.Row), cfg, part, d.log.With("role", next.name))
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))

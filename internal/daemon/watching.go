@@ -92,12 +92,12 @@ func (t *traces) start(d *Daemon) {
 	}
 }
 
-// agent observes an agent that is made afterwards.
-func (t *traces) agent(made *atomic.Pointer[clientagent.Agent]) wire.Observer {
+// worker observes the worker with index i of an agent that is made afterwards.
+func (t *traces) worker(made *atomic.Pointer[clientagent.Pool], i int) wire.Observer {
 	if t.of == nil {
 		return nil
 	}
-	return t.of.Agent(func(id do.ID) *do.Class { return made.Load().ClassOf(id) })
+	return t.of.Agent(func(id do.ID) *do.Class { return made.Load().Workers()[i].ClassOf(id) })
 }
 
 func (t *traces) database(engine string) wire.Observer {

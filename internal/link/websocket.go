@@ -50,6 +50,7 @@ type webSocketConn struct {
 	in         wsReader // Owned by the reader
 	controlled bool     // Owned by the reader. A control frame has come
 	early      []byte   // Owned by the reader. What came behind the handshake
+	unread     []byte   // Owned by the reader. See Unread
 
 	page  bool       // the client is a web page
 	pings *pagePings // Owned by the reader. nil: see PingPage
@@ -153,6 +154,10 @@ func wsAccept(key string) string {
 }
 
 func (c *webSocketConn) Read(p []byte) (int, error) {
+	if len(c.unread) > 0 {
+		return takeFrom(&c.unread, p), nil
+	}
+
 	for {
 		n, err := c.receive(p)
 		if n = c.take(p[:n]); n > 0 {

@@ -87,6 +87,7 @@ func (w *world) start(ctx context.Context, schema string) (err error) {
 	w.daemon, err = daemon.StartWith(ctx, daemon.Config{
 		Listen: "127.0.0.1:0", Data: w.dir, Dev: true, Migrate: "auto", Version: gameVersion, World: "never",
 		Partitions: 2, Shards: 1, Agents: max(1, len(hosted.Heirs)), Linger: time.Hour, // no session ends because the machine is slow
+		Workers: 3, // the same on every machine
 	}, log, hosted)
 	if err != nil {
 		return fmt.Errorf("daemon: %w", err)

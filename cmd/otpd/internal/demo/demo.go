@@ -150,6 +150,7 @@ func (d *demo) config() daemon.Config {
 		Listen: "127.0.0.1:0", Data: d.opts.Data, DB: d.opts.DB, Dev: true, Migrate: "auto", Partitions: 16, Shards: max(d.opts.Shards, 1), Agents: 1,
 		Bus: "127.0.0.1:0", Admin: "127.0.0.1:0", Heartbeat: 30 * time.Second, Linger: 30 * time.Second, Record: d.record,
 		LogLevel: "warn", LogFormat: "auto", Sums: "gold=Avatar.Gold, avatars=Avatar",
+		Workers: 1, // so that one recording shows what all bots were sent
 	}
 }
 
