@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"runtime"
 	"sync"
@@ -93,6 +94,8 @@ type Agent struct {
 	flushed time.Time
 	owes    bool // there was output when it was last to be flushed
 	pace    pace
+	reading reading
+	sends   link.Batch
 	inputs  inputPace // of input
 	ticking bool      // the last flush was for a tick, and so does not count for the pace
 	slot    int       // slot of the last flush
@@ -125,6 +128,7 @@ func NewAgent(cfg AgentConfig) (*Agent, error) {
 	}
 	a.pace.divide(cfg.Workers)
 	a.inputs.workers = cfg.Workers
+	a.polling.resume = make(chan struct{}, 1)
 	a.stats.Store(&Stats{})
 	a.SetPerAddress(cfg.PerAddress)
 	return a, nil
@@ -190,7 +194,15 @@ func (a *Agent) loop(ctx context.Context) error {
 	defer rested.Stop()
 	others := link.NewYielder()
 	defer others.Close()
+	a.reading.timer = time.NewTimer(time.Hour)
+	defer a.reading.timer.Stop()
 	for {
+		a.followBeat()
+		prompt := input
+		if a.reading.beats() {
+			prompt = nil
+		}
+
 		select {
 		case <-ctx.Done():
 			return nil
@@ -205,7 +217,9 @@ func (a *Agent) loop(ctx context.Context) error {
 		case p := <-a.opened:
 			a.tick(time.Now())
 			a.open(p)
-		case in := <-input:
+		case <-a.reading.timer.C:
+			a.beat()
+		case in := <-prompt:
 			now := time.Now()
 			a.tick(now)
 			if rest := a.inputs.after(a.take(in), now); rest > 0 && len(a.input) == 0 {
@@ -227,6 +241,7 @@ func (a *Agent) loop(ctx context.Context) error {
 			}
 		}
 		a.route()
+		a.flushTicked()
 		if begin := time.Now(); a.readsFirst(begin) {
 			if err := a.catchUp(others); err != nil {
 				return fmt.Errorf("clientagent: %s: %w", a.cfg.Name, err)
@@ -270,8 +285,11 @@ func (a *Agent) catchUp(others *link.Yielder) error {
 	}
 }
 
-// takeWaiting handles the input that has been read, and about one more from each client.
+// takeWaiting handles the input that has been read, and about one more from each client, unless that waits for a beat.
 func (a *Agent) takeWaiting() {
+	if a.reading.beats() {
+		return
+	}
 	a.tick(time.Now())
 	for n := len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; n -= most { // each reader may wait with one
 		a.take(<-a.input)
@@ -336,8 +354,13 @@ const most = 256
 // take handles in, and up to most inputs behind it. It returns their number.
 func (a *Agent) take(in timed) int {
 	now := time.Now()
+	sinceBeat := time.Duration(math.MaxInt64)
+	if a.reading.beats() {
+		sinceBeat = now.Sub(a.reading.began) // the wait for a beat is no sign of overload
+	}
+
 	for n := 1; ; n++ {
-		a.latency.Observe(now.Sub(in.at))
+		a.latency.Observe(min(now.Sub(in.at), sinceBeat))
 		a.step(in.m)
 		if n > most {
 			return n
@@ -371,19 +394,28 @@ func (a *Agent) takeInbox() error {
 		}
 	}
 	a.part.Inbox().Worked()
+	if a.state.Ticked() || len(a.state.output.beat.awaited) > 0 {
+		a.pace.exempt += a.state.Owed() - owed
+	}
 	if a.state.Ticked() {
 		writers := messagedirector.Writers(a.cfg.Director)
 		writers.Add(1)
 		defer writers.Add(-1)
-		a.pace.exempt += a.state.Owed() - owed
 		a.route()
-		a.flushPart(&wire.Flush{Slots: 1, Ticked: true})
+		a.flushTicked()
 		// If the writes take as long as a tick, the next one is here already. It must not keep input waiting.
 		runtime.Gosched()
 		a.takeWaiting()
 	}
 	a.publishSchema()
 	return nil
+}
+
+// flushTicked writes to the sessions whose tick is through, or for which the steps of a beat have come.
+func (a *Agent) flushTicked() {
+	if a.state.Ticked() {
+		a.flushPart(&wire.Flush{Slots: 1, Ticked: true})
+	}
 }
 
 // route sends the messages that the State has produced.
@@ -446,6 +478,7 @@ func (a *Agent) flushPart(f *wire.Flush) {
 	}
 	a.ticking = f.Ticked
 	a.state.FlushPart(f, a.deliver)
+	a.sends.Send()
 	if f.Slots == 1 { // otherwise the next tick is about as near
 		a.drained(drainedSoon)
 	}
@@ -598,6 +631,7 @@ func (a *Agent) shutdown() {
 	a.ejectAll("shutting down")
 	a.state.moving.letGo()
 	a.state.Flush(a.deliver)
+	a.sends.Send()
 	a.cutting.Wait()
 	a.publishNow()
 }

@@ -158,7 +158,8 @@ func (fo *fanout) deliverTo(t *session, frames []byte, n int, c *cut) {
 		t.miss(c.events)
 		return
 	}
-	if t.conn.append(frames, n); t.conn.ride.place != 0 && !t.conn.closed {
+	t.conn.append(frames, n)
+	if t.conn.rides() && !t.conn.closed {
 		t.conn.schedule() // events and other values do not wait for a tick
 	}
 	fo.stats.Deliveries++

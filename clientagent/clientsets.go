@@ -136,6 +136,9 @@ func (rq *requests) clientSetLatest(t *session, f *wire.ClientSetLatest, datagra
 	}
 	body := rq.slab.set()
 	*body = wire.SetFields{Context: latestContext, DO: to.id, Fields: rq.slab.oneField(f.Field, f.Value), Serial: f.Serial, Latest: true}
+	if input, _ := to.k.o.class.Inputs(); input != nil && input.Number == f.Field {
+		t.conn.output.beat.noteInput(to.k.o, input, rq.now)
+	}
 	if in.acked = to.k.needsNoAnswer(in); in.acked {
 		body.Context = 0
 		t.conn.holdAck(wire.AppendClientLatestDone(t.conn.out.Stream, to.k.o.alias, f.Serial, 0))

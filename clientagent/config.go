@@ -92,6 +92,12 @@ type Config struct {
 	// WriteStall is how long output may wait without progress before the session ends. Default 90 s.
 	WriteStall time.Duration
 
+	// BeatAbove is the number of packets with inputs per second above which the agent works in beats. 0 means never.
+	// Each worker has its share of it. Whoever drives such a State must follow State.Ticked.
+	BeatAbove int `json:",omitempty"`
+	// Beat is the longest time between two beats. Default: the period of the fastest input, and 50 ms at most.
+	Beat time.Duration `json:",omitempty"`
+
 	// Superseded has the schemas whose clients are refused. It may be nil.
 	Superseded *Superseded `json:",omitempty"`
 
@@ -132,6 +138,9 @@ func (c *Config) validate() error {
 	if c.Interests > InterestPermitted {
 		return fmt.Errorf("clientagent: config: no interest policy %d", c.Interests)
 	}
+	if c.Beat != 0 && (c.Beat < MinBeat || c.Beat > MaxBeat) {
+		return fmt.Errorf("clientagent: config: Beat is %v, and not between %v and %v", c.Beat, MinBeat, MaxBeat)
+	}
 	for _, d := range []struct {
 		name  string
 		value *time.Duration
@@ -167,6 +176,7 @@ func (c *Config) validate() error {
 		{"Bytes", &c.Bytes, 256 << 10},
 		{"Backlog", &c.Backlog, 1 << 20},
 		{"Behind", &c.Behind, 8 << 10},
+		{"BeatAbove", &c.BeatAbove, 0},
 	} {
 		*n.value = cmp.Or(*n.value, n.or)
 		if *n.value < 0 {

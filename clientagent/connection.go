@@ -25,6 +25,7 @@ type connection struct {
 	dirty     bool       // in output.dirty
 	unwritten bool       // in output.unwritten
 	paused    bool       // the client does not read: see backlog.go
+	inBeat    bool       // in beat.held
 	pending   int        // bytes that were flushed and are not known to be written
 	allowed   int        // bytes of pending and out.Stream that do not count as backlog: see backlog.go
 	acks      int        // bytes of out.Stream that acknowledge latest values, or wait for a tick
@@ -148,7 +149,7 @@ func (c *connection) prompt() bool { return len(c.out.Stream) > c.acks }
 
 // sendAcks has acknowledgements flushed that no other output has taken along.
 func (c *connection) sendAcks() {
-	if c.acks > 0 && !c.dirty && c.output.now >= c.nextTick {
+	if c.acks > 0 && !c.dirty && !c.inBeat && c.output.now >= c.nextTick {
 		c.acks = 0
 		c.markDirty()
 	}
@@ -246,12 +247,25 @@ func (c *connection) schedule() {
 	}
 }
 
+// scheduleView is schedule for output that waits for a spread tick or for the steps of a beat.
+func (c *connection) scheduleView() {
+	switch {
+	case c.ride.place != 0:
+	case c.output.beat.holds:
+		c.output.beat.hold(c)
+	default:
+		c.schedule()
+	}
+}
+
+// rides reports whether such output may be waiting.
+func (c *connection) rides() bool { return c.ride.place != 0 || c.output.beat.holds }
+
 // markView is markDirty for latest values and for objects that enter, move or leave, which ride with a spread tick.
 func (c *connection) markView() {
 	q := c.output
-	if q.owed++; c.ride.place == 0 {
-		c.schedule()
-	}
+	q.owed++
+	c.scheduleView()
 	if waits := c.pending + len(c.out.Stream) - c.allowed; waits > q.backlog {
 		c.overflow(waits)
 	}

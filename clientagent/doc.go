@@ -68,4 +68,5 @@
 // output counts for that, and how a client is noticed that reads but does not run. output.go says how an object travels that is larger than a frame.
 //
 // The shell decides when to flush: at the end of a game's tick, and otherwise at an interval that follows the load (pace.go).
+// While there are many inputs, it reads and writes in beats (beat.go).
 package clientagent

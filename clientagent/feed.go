@@ -275,9 +275,7 @@ func (q *output) sendFed(t *session, frames []byte, n, values int) {
 	}
 	q.stats.Deliveries += uint64(values)
 	t.conn.sendLatest(frames, n, true)
-	if t.conn.ride.place == 0 {
-		t.conn.schedule()
-	}
+	t.conn.scheduleView()
 }
 
 // fanout sends changed values of objects to the clients that may see them.

@@ -112,6 +112,7 @@ type SessionInfo struct {
 
 	Backlog           int    // bytes that wait to be written
 	BytesIn, BytesOut uint64 // since it came to this agent
+	Beats             uint64 // how often all clients were read at once
 	Missed            uint64 // events that it has missed while it is paused
 	Known, Zones      int    // objects that the client has, and locations that its interests cover
 

@@ -427,6 +427,7 @@ func (m *moving) reviveAll(images []wire.SessionImage) (all []*session) {
 			m.reviveStream(t, &images[i])
 		} else {
 			t.adopted = adoptedOwned
+			t.env.hurrySweeps()
 			for _, o := range t.owned {
 				o.owner.awaited = true // a standby that takes over repeats events and calls which the client may have heard, before the entry
 			}

@@ -53,6 +53,7 @@ type output struct {
 	batch     latestBatch
 
 	ticks ticks
+	beat  beat
 }
 
 // Backlog is the output of a session that may not be written yet.
@@ -89,14 +90,18 @@ type part struct {
 	slot, slots, turn, turns uint32
 	now, gathered            int64  // the time, and for how long output is gathered, in nanoseconds
 	ticked                   uint64 // instead: the sessions with this connection.ticked; 0: no
+	beat                     bool   // with ticked: all sessions, since the steps of a beat have come
 }
 
 func (q *output) partOf(f *wire.Flush) part {
 	if f.Ticked {
-		return part{slots: 1, turns: 1, now: q.now, ticked: q.ticks.flush()}
+		return part{slots: 1, turns: 1, now: q.now, ticked: q.ticks.flush(), beat: q.beat.due}
 	}
 	slots := max(uint32(f.Slots), 1)
-	return part{uint32(f.Slot), slots, uint32(f.Turn), max(uint32(f.Turns), 1), q.now, int64(slots) * int64(flushSlot), 0}
+	return part{
+		slot: uint32(f.Slot), slots: slots, turn: uint32(f.Turn), turns: max(uint32(f.Turns), 1),
+		now: q.now, gathered: int64(slots) * int64(flushSlot),
+	}
 }
 
 // ackSoon is how soon after its client was heard a session is flushed, in nanoseconds, if output is gathered for longer. After 25 ms, QUIC
@@ -107,7 +112,7 @@ const ackSoon = int64(20e6)
 // client must be sent anyway, and then skips its slot if that comes soon after.
 func (p *part) has(t *session) bool {
 	if p.ticked != 0 {
-		return t.conn.ticked == p.ticked
+		return p.beat || t.conn.ticked == p.ticked
 	}
 	c, own := &t.conn, uint32(t.number)%p.slots == p.slot
 	if p.bySlot(c.byTCP()) {
@@ -157,6 +162,9 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 	clear(s.output.cuts)
 	s.output.cuts = s.output.cuts[:0]
 	s.output.flushFeeds(&part)
+	if part.beat {
+		s.output.beat.release()
+	}
 	keep := s.output.dirty[:0]
 	for _, t := range s.output.dirty {
 		if !part.has(t) || !part.due(t) && !t.conn.closed {

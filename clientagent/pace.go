@@ -4,6 +4,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -198,12 +199,16 @@ type polledInputs struct {
 	bodies []wire.Body
 	at     time.Time
 	more   bool // other connections can be read already
+	parks  bool // the poller waits for polling.resume now
 }
 
 // polling reads the connections that need no goroutine of their own.
 type polling struct {
 	poller *link.Poller // nil until the first WebSocket
 	inputs chan polledInputs
+	beats  atomic.Bool   // the poller parks when it has read everything
+	resume chan struct{} // has room for one
+	parked bool          // Owned by Agent.Run.
 
 	// Owned by poll.
 	bodies []wire.Body
@@ -214,13 +219,19 @@ type polling struct {
 // their connections.
 func (a *Agent) poll() {
 	q := &a.polling
+	inBeat := false // the agent may be waiting for what is read, even if that is nothing
 	for pace := (inputPace{workers: a.cfg.Workers}); ; {
-		more, err := q.poller.Poll()
+		poll := (*link.Poller).Poll
+		if inBeat {
+			poll = (*link.Poller).PollNow
+		}
+		more, err := poll(q.poller)
 		if err != nil {
 			return
 		}
-		in := polledInputs{q.bodies, time.Now(), more}
-		if len(in.bodies) == 0 {
+
+		in := polledInputs{bodies: q.bodies, at: time.Now(), more: more, parks: !more && q.beats.Load()}
+		if len(in.bodies) == 0 && !inBeat {
 			continue
 		}
 		q.bodies = q.bodies[len(q.bodies):]
@@ -228,7 +239,18 @@ func (a *Agent) poll() {
 		case q.inputs <- in:
 		case <-a.ended:
 		}
-		if rest := pace.after(len(in.bodies), in.at); !more {
+
+		rest := pace.after(len(in.bodies), in.at)
+		switch {
+		case in.parks:
+			select {
+			case <-q.resume:
+				inBeat = true
+			case <-a.ended:
+				inBeat = false
+			}
+		case !more:
+			inBeat = false
 			time.Sleep(rest)
 		}
 	}
@@ -315,6 +337,7 @@ func (p *peer) takePolled(polled *link.Polled, frames []byte, err error) {
 
 // takePolled handles what the poller has read.
 func (a *Agent) takePolled(in polledInputs) {
+	a.polling.parked = in.parks
 	waited := time.Since(in.at)
 	for _, b := range in.bodies {
 		a.latency.Observe(waited)
@@ -357,19 +380,31 @@ type heldAck struct {
 const tickMost = int64(75e6)
 
 // Ticked reports whether sessions wait for a wire.Flush with Ticked.
-func (s *State) Ticked() bool { return s.output.ticks.due }
+func (s *State) Ticked() bool { return s.output.ticks.due || s.output.beat.due }
 
-// end notes that a tick has changed objects at a place, which is nil if nobody watches it.
-func (k *ticks) end(p *place, phase wire.Phase) {
-	if p == nil {
-		return
+// tickEnd has the sessions flushed that see what a tick has changed.
+func (s *State) tickEnd(b *wire.TickEnd) {
+	watched := false
+	for _, at := range b.Locations {
+		if p := s.views.places[at]; p != nil {
+			watched = true
+			s.output.ticks.end(p, b.Phase)
+		}
 	}
+
+	if watched {
+		s.output.beat.noteTick(b.Phase, s.now)
+	}
+}
+
+// end notes that a tick has changed objects at a place.
+func (k *ticks) end(p *place, phase wire.Phase) {
 	k.due = true
 	for _, w := range p.watches {
 		c := &w.session.conn
 		if c.ticked = k.flushes + 1; phase.Parts > 0 {
 			k.notePart(c, phase)
-		} else if c.ride.place != 0 {
+		} else if c.rides() {
 			c.schedule()
 		}
 	}
@@ -392,7 +427,7 @@ func (k *ticks) notePart(c *connection, phase wire.Phase) {
 	if again {
 		return
 	}
-	if wait+rideLate > tickMost {
+	if wait > tickMost {
 		k.endRide(c)
 		c.schedule()
 		return
@@ -459,13 +494,17 @@ func (c *connection) ackWithTick(stream []byte) bool {
 	return true
 }
 
-// holdAck is extend for an acknowledgement that waits for other output, for at most tickMost.
+// holdAck is extend for an acknowledgement that waits for other output, for at most tickMost or a beat.
 func (c *connection) holdAck(stream []byte) {
 	if q := c.output; !c.closed {
 		c.acks += len(stream) - len(c.out.Stream)
 		c.out.Stream = stream
 		c.sent++
-		q.ticks.acks.add(heldAck{c, q.now + tickMost})
+		if q.beat.holds && c.ride.place == 0 {
+			q.beat.hold(c)
+		} else {
+			q.ticks.acks.add(heldAck{c, q.now + tickMost})
+		}
 	}
 }
 

@@ -45,6 +45,7 @@ func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {
 	p := &peer{a: a, id: id, conn: conn, reads: make(chan struct{})}
 	p.direct = writesDirectly(conn, 1)
 	p.w.honest = link.Carrier(conn) == "websocket"
+	p.w.batch = &a.sends
 	p.ended, p.closed = context.WithCancel(context.Background())
 	p.w.wake = make(chan struct{}, 1)
 	return p
@@ -211,6 +212,7 @@ type writer struct {
 	unwritten atomic.Int64 // bytes, including those that are being written
 	directly  int          // Owned by Agent.Run. Bytes written by direct since the writer was used.
 	honest    bool         // TryWrite buffers no more than Write, so direct needs no limits
+	batch     *link.Batch  // Owned by Agent.Run. Gathers the writes of direct; may be nil
 
 	mu     sync.Mutex
 	stream []byte // This and all fields below are guarded by mu.
@@ -234,7 +236,8 @@ const (
 // sessions get a few bytes at a time, and waking a goroutine for them is more expensive than the write.
 func (w *writer) direct(conn link.Conn, o *Out) bool {
 	n := len(o.Stream)
-	if much := !w.honest && (n > directOnce || w.directly+n > directMost); n == 0 || much || len(o.Ends) > 0 || o.Close || w.unwritten.Load() > 0 || !conn.TryWrite(o.Stream) {
+	much := !w.honest && (n > directOnce || w.directly+n > directMost)
+	if n == 0 || much || len(o.Ends) > 0 || o.Close || w.unwritten.Load() > 0 || !w.batch.TryWrite(conn, o.Stream) {
 		w.directly = 0
 		return false
 	}

@@ -62,6 +62,8 @@ func (s *Stats) add(o *Stats) {
 	s.Adopted += o.Adopted
 	s.Pauses += o.Pauses
 	s.Missed += o.Missed
+	s.Beats += o.Beats
+	s.BeatFlushes += o.BeatFlushes
 	s.Gaps += o.Gaps
 	s.Repairs += o.Repairs
 	s.Refused += o.Refused

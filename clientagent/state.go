@@ -99,6 +99,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	err := s.step(&m)
 	s.settleAreas()
 	s.settle()
+	s.output.beat.checkSteps()
 	s.out = nil
 	return err
 }
@@ -148,9 +149,7 @@ func (s *State) step(m *wire.Message) error {
 	case *wire.Update:
 		s.fanout.update(m, b)
 	case *wire.TickEnd:
-		for _, at := range b.Locations {
-			s.output.ticks.end(s.views.places[at], b.Phase)
-		}
+		s.tickEnd(b)
 	case *wire.SendFields:
 		s.fanout.directed(m, b.DO, b.Fields)
 	case *wire.EnterLocation:
@@ -289,8 +288,9 @@ func (s *State) tick(unix int64) {
 	s.fanout.repeatLatest()
 	s.output.ticks.releaseAcks(unix)
 	s.output.ticks.endRides(unix)
+	s.output.beat.tick(&s.cfg, unix)
 	if unix < s.sweepAt {
-		s.sweepSessions(int(int64(sweepShare(len(s.sessions.order))) * (s.sweepAt - unix) / sweepEvery))
+		s.sweepSessions(int(int64(s.sweepShare()) * (s.sweepAt - unix) / sweepEvery))
 		return
 	}
 	s.sweepAt = unix + sweepEvery
@@ -321,6 +321,7 @@ type env struct {
 	contexts uint32     // last context that was used
 	closing  []*session // sessions that were ejected or dropped in this Step
 	loaded   []*session // sessions from another agent for which an interest was loaded in this Step
+	hurried  int64      // until when: see hurrySweeps
 	stats    Stats
 	wills    wills
 	hooks    hooks // what the game wants to hear of sessions
@@ -376,17 +377,29 @@ const (
 	// sweepRound is the number of sweeps that check all of them. Their deadlines are seconds away, so that is often
 	// enough.
 	sweepRound = 16
+	// sweepFew replaces sweepSome in an agent that is busy enough to work in beats.
+	sweepFew = 16
 )
 
-// sweepShare returns how many of n sessions or requests one sweep checks.
-func sweepShare(n int) int { return min(n, max(sweepSome, n/sweepRound)) }
+// sweepShare returns how many sessions one sweep checks.
+func (s *State) sweepShare() int {
+	n, least := len(s.sessions.order), sweepSome
+	if s.output.beat.period != 0 && s.now >= s.hurried {
+		least = sweepFew
+	}
+	return min(n, max(least, n/sweepRound))
+}
+
+// hurrySweeps keeps the next round of sweeps at full speed, because a failover depends on it.
+func (e *env) hurrySweeps() { e.hurried = e.now + sweepRound*sweepEvery }
 
 // beginSweep ends the last sweep of sessions, and begins the next. If there are many it is spread over the ticks to come: each session may
 // need a packet, and players would wait for hundreds of them.
 func (s *State) beginSweep() {
 	s.sweepSessions(0)
 	n := len(s.sessions.order)
-	if s.unswept = sweepShare(n); n <= sweepSome {
+	s.unswept = s.sweepShare()
+	if n <= sweepSome {
 		s.sweepSessions(0)
 	}
 }
@@ -420,6 +433,7 @@ func (s *State) sweepSession(t *session) {
 	t.sweepWill()
 	if t.adopted == adoptedOwned {
 		s.loaded = append(s.loaded, t) // another session may have got what it waits for
+		s.hurrySweeps()
 	}
 	if t.unacked.len() > s.cfg.Backlog/leastLeave {
 		t.eject(wire.ReasonSlow, fmt.Sprintf("the client is not acknowledging objects that left: more than %d objects", s.cfg.Backlog/leastLeave))

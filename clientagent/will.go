@@ -92,6 +92,7 @@ func (s *State) offered(from do.Channel, b *wire.OfferHeir) {
 	if b.Address != "" {
 		s.wills.heirs = append(s.wills.heirs, h)
 		s.wills.round++
+		s.hurrySweeps()
 		s.offer()
 	}
 }
@@ -169,6 +170,7 @@ func (t *session) changeInterests() {
 		t.changeWill()
 	default:
 		t.will.late = true
+		t.env.hurrySweeps()
 	}
 }
 

@@ -16,16 +16,23 @@ type SetEach struct {
 	Phase Phase
 }
 
-// Phase says which part of a tick that is spread over its period a message belongs to. It is zero for any other tick. Part 1 of 0 marks steps of inputs, which no TickEnd follows.
+// Phase says which part of a tick that is spread over its period a message belongs to. Parts is 0 for any other
+// tick. Part 1 of 0 marks steps of inputs, which no TickEnd follows.
 type Phase struct {
 	Part, Parts uint8  // Part counts from 0
 	Step        uint32 // nanoseconds between two parts
+	// Due is when this part was due, in Unix nanoseconds, if the tick takes inputs. Step is then set for any tick, and
+	// busy agents read their clients just before the next part. The member may be missing.
+	Due int64
 }
 
 func (p *Phase) code(c *coder) {
 	num(c, "part", &p.Part)
 	num(c, "parts", &p.Parts)
 	num(c, "step", &p.Step)
+	if c.optional(p.Due == 0) {
+		c.int("due", &p.Due)
+	}
 }
 
 // visit codes a phase as the last member of a message.

@@ -128,6 +128,7 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 		count("sessions_returned_total", "Sessions resumed by their client.", c.Returns, agent)
 		count("sessions_adopted_total", "Sessions taken over from a daemon that has died.", c.Adopted, agent)
 		gauge("agent_unreachable", "1 if its players have had to go to other daemons, and none has reached it since.", one[c.Unreachable], agent)
+		count("beats_total", "Times that a busy worker read all its clients at once.", c.Beats, agent)
 		count("pauses_total", "Times that a session was paused because its client did not read.", c.Pauses, agent)
 		count("missed_events_total", "Events that paused sessions missed.", c.Missed, agent)
 		count("frame_panics_total", "Panics recovered while checking a client's frame; anything but 0 is a bug in otpd.", c.Panics, agent)

@@ -99,6 +99,7 @@ func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, e
 	if err := cfg.Interests.UnmarshalText([]byte(d.cfg.Interests)); err != nil {
 		return cfg, fmt.Errorf("interests: %w: %w", err, ErrConfig)
 	}
+	cfg.BeatAbove, cfg.Beat, _ = parseBeat(d.cfg.Beat) // the settings were checked
 
 	switch {
 	case d.game.Heirs != nil:

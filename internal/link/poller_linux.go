@@ -150,12 +150,31 @@ func (p *Poller) Poll() (more bool, err error) {
 		return false, fmt.Errorf("link: poll: %w", err)
 	}
 	p.disarm()
+	p.readReady(n)
+	return n == len(p.events), nil
+}
+
+// PollNow is Poll without the wait, for a caller that polls seldom. So more also says that a connection may have more
+// than one turn could read.
+func (p *Poller) PollNow() (more bool, err error) {
+	n := 0
+	if err := p.raw.Control(func(uintptr) { n = p.look() }); err != nil {
+		return false, fmt.Errorf("link: poll: %w", err)
+	}
+
+	cutShort := p.readReady(n)
+	return cutShort || n == len(p.events), nil
+}
+
+// readReady gives a turn to the connections of the first n events. It reports whether one of them needs another.
+func (p *Poller) readReady(n int) (cutShort bool) {
 	p.findReady(p.events[:n])
 	for _, x := range p.ready {
 		x.read()
+		cutShort = cutShort || x.conn.prompt.cutShort
 	}
 	clear(p.ready)
-	return n == len(p.events), nil
+	return cutShort
 }
 
 // look fills events, and returns their number. It never waits, so Go need not know of the system call.

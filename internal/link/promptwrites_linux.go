@@ -22,8 +22,9 @@ type promptWrites struct {
 	mu sync.Mutex
 	// Guarded by mu.
 	fd   uintptr
-	rest []byte // what the system had no room for
-	err  error  // the first one
+	rest []byte  // what was written while it was corked, or what the system had no room for
+	lent *[]byte // of restBuffers, while there is a rest
+	err  error   // the first one
 
 	corked bool // Write only keeps
 	closed bool
@@ -31,6 +32,7 @@ type promptWrites struct {
 
 	detached atomic.Bool // see socket_linux.go
 	readable int         // Owned by the reader of a detached socket. Bytes that it may still read in this turn
+	cutShort bool        // Owned by that reader. Its last read filled the buffer, so the socket may have more
 
 	// Set by begin.
 	conn *net.TCPConn
@@ -97,11 +99,18 @@ func (w *promptWrites) Write(p []byte) (int, error) {
 	if w.err != nil {
 		return 0, w.err
 	}
+	if len(p) > 0 && w.lent == nil {
+		w.lent = restBuffers.Get().(*[]byte)
+		w.rest = *w.lent
+	}
 	w.rest = append(w.rest, p...)
 	return all, nil
 }
 
-// cork has writes kept until uncork, so that they need one system call.
+// restBuffers are empty buffers for promptWrites.rest. A connection has one only until its output is sent.
+var restBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// cork has the writes until uncork kept for send or flush, so that they need one system call.
 func (w *promptWrites) cork() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,42 +121,48 @@ func (w *promptWrites) uncork() {
 	w.mu.Lock()
 	w.corked = false
 	w.mu.Unlock()
-	w.drain(0)
-}
-
-// flushed reports whether the system has everything.
-func (w *promptWrites) flushed() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.rest) == 0
 }
 
 // flush waits until the system has everything. Only one goroutine at a time may call it.
 func (w *promptWrites) flush() error {
-	if w.flushed() {
-		return nil
+	if w.send() {
+		return w.failure()
 	}
 	raw, err := w.raw, error(nil)
 	if w.polled() {
 		raw, err = w.attach().SyscallConn()
 	}
 	if err == nil {
-		err = raw.Write(w.drain)
+		err = raw.Write(func(uintptr) bool { return w.send() })
 	}
 	if err != nil {
 		return err
 	}
+	return w.failure()
+}
+
+// failure returns the error that has ended all writes, or nil.
+func (w *promptWrites) failure() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// drain writes what was kept, and reports whether there is nothing more to wait for.
-func (w *promptWrites) drain(uintptr) bool {
+// send writes what was kept as far as the system has room, and reports whether there is nothing more to wait for.
+func (w *promptWrites) send() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.rest = w.some(w.rest); len(w.rest) == 0 {
-		w.rest = nil
+	if w.lent == nil {
+		return true
 	}
-	return w.rest == nil || w.err != nil
+
+	if left := w.some(w.rest); len(left) > 0 && w.err == nil {
+		w.rest = w.rest[:copy(w.rest, left)]
+		return false
+	}
+
+	*w.lent = w.rest[:0]
+	restBuffers.Put(w.lent)
+	w.rest, w.lent = nil, nil
+	return true
 }

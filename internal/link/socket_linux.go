@@ -155,6 +155,7 @@ func (w *promptWrites) Read(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, w.fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_DONTWAIT, 0, 0)
+	w.cutShort = errno == 0 && int(n) == len(p)
 	switch {
 	case errno == unix.EAGAIN || errno == unix.EINTR:
 		return 0, errNothing

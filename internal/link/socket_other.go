@@ -40,7 +40,7 @@ func (*promptWrites) begun() bool        { return false }
 func (*promptWrites) close()             {}
 func (*promptWrites) cork()              {}
 func (*promptWrites) uncork()            {}
-func (*promptWrites) flushed() bool      { return true }
+func (*promptWrites) send() bool         { return true }
 func (*promptWrites) flush() error       { return nil }
 func (*promptWrites) polled() bool       { return false }
 
@@ -58,6 +58,9 @@ func (*Poller) Add(Conn, int, func([]byte, error)) *Polled { return nil }
 
 // Poll returns an error at once.
 func (*Poller) Poll() (more bool, err error) { return false, net.ErrClosed }
+
+// PollNow returns an error at once.
+func (*Poller) PollNow() (more bool, err error) { return false, net.ErrClosed }
 
 // Close does nothing.
 func (*Poller) Close() {}

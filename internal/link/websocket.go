@@ -307,6 +307,15 @@ func (c *webSocketConn) appendFrame(b []byte, kind byte, p []byte) []byte {
 func (c *webSocketConn) TryWrite(p []byte) bool { return c.tryFrame(wsBinary, p) }
 
 func (c *webSocketConn) tryFrame(kind byte, p []byte) bool {
+	sealed := c.trySeal(kind, p)
+	if sealed && c.prompt != nil {
+		c.sendSealed()
+	}
+	return sealed
+}
+
+// trySeal frames and encrypts p for sendSealed. It returns false if that would have to wait for earlier output.
+func (c *webSocketConn) trySeal(kind byte, p []byte) bool {
 	switch {
 	case c.closed.Load() != nil:
 		return true // Read has told
@@ -314,7 +323,7 @@ func (c *webSocketConn) tryFrame(kind byte, p []byte) bool {
 		return false
 	}
 	defer c.writing.Unlock()
-	if !c.prompt.flushed() {
+	if !c.prompt.send() {
 		return false
 	}
 	buf := wsBuffers.Get().(*[]byte)
@@ -325,14 +334,18 @@ func (c *webSocketConn) tryFrame(kind byte, p []byte) bool {
 		*buf = c.appendFrame((*buf)[:0], kind, p)
 	}
 	_ = c.writeRecords(*buf, smallestPiece+wsHeaderMax) // after an error Read ends, too
-	if !c.prompt.flushed() {
+	return true
+}
+
+// sendSealed gives the sealed records to the system. If that has no room for all of them, a goroutine waits for it.
+func (c *webSocketConn) sendSealed() {
+	if !c.prompt.send() {
 		go func() {
 			c.writing.Lock()
 			defer c.writing.Unlock()
 			_ = c.prompt.flush()
 		}()
 	}
-	return true
 }
 
 func (c *webSocketConn) Datagrams() bool { return false }
@@ -479,15 +492,16 @@ func (c *webSocketConn) appendPieces(b, p []byte, size int) []byte {
 	return c.appendFrame(b, wsBinary, p)
 }
 
-// writeRecords writes b, with TLS in records of at most size bytes. The caller holds writing.
+// writeRecords writes b, with TLS in records of at most size bytes. The caller holds writing, and has to send or flush
+// prompt writes afterwards.
 func (c *webSocketConn) writeRecords(b []byte, size int) error {
-	if _, secure := c.conn.(*tls.Conn); !secure || len(b) <= size {
-		_, err := c.conn.Write(b)
-		return err
-	}
 	if c.prompt != nil {
 		c.prompt.cork()
 		defer c.prompt.uncork()
+	}
+	if _, secure := c.conn.(*tls.Conn); !secure || len(b) <= size {
+		_, err := c.conn.Write(b)
+		return err
 	}
 	for record := range slices.Chunk(b, size) {
 		if _, err := c.conn.Write(record); err != nil {

@@ -116,6 +116,9 @@ func (s *State) TakeInput(x *do.Object) (arg []byte, ok bool) {
 	if err != nil {
 		return nil, false
 	}
+	if a := s.running(); a != nil && a.tick != nil {
+		a.tick.takes = true
+	}
 	for {
 		taken, ok := o.takeInput()
 		if !ok {

@@ -106,6 +106,10 @@ func (sp *spread) run(ctx context.Context, a *Activity) {
 		if n := sp.parts(); n > 1 && sp.period <= gatheredMost {
 			s.Phase = wire.Phase{Part: uint8(sp.next), Parts: uint8(n), Step: uint32(sp.period / int64(n))}
 		}
+		if slices.ContainsFunc(sp.loops, func(l *loop) bool { return l.takes }) {
+			step := sp.period / int64(sp.parts())
+			s.announceDue(sp.last+step*int64(sp.next), step)
+		}
 		for _, l := range sp.loops {
 			sp.runPart(ctx, a, l)
 		}

@@ -46,6 +46,7 @@ type ticker struct {
 	period int64
 	last   int64 // when the last tick was due, or the periods that it has made up for
 	skims  bool  // it does not look at the fields that it may not change
+	takes  bool  // it has asked for inputs
 
 	lateSince, lateLast, lateReported int64 // 0: never
 
@@ -69,6 +70,9 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 	t := s.newTicker(funcName(fn), period)
 	task := func(ctx context.Context) error {
 		if dt := t.begin(); dt > 0 {
+			if t.takes {
+				s.announceDue(t.last, t.period)
+			}
 			return fn(ctx, dt)
 		}
 		return nil
@@ -76,6 +80,15 @@ func (s *State) StartTicks(period time.Duration, fn func(ctx context.Context, dt
 	x := s.gameTimer(t.period, t.period, func() *Activity { return &Activity{What: t.name, Task: task, tick: t, sent: true} })
 	x.keepsPhase, x.yields, x.patience = true, s.Config.Writing, maxYield*t.period
 	return x
+}
+
+// announceDue adds the timetable of the running tick to its sets, so that agents can read inputs just before the next
+// part. That of a slow tick is of no use to them.
+func (s *State) announceDue(due, step int64) {
+	if s.Shards.Since(4) && step <= int64(time.Second) {
+		s.Phase.Due = due
+		s.Phase.Step = uint32(step)
+	}
 }
 
 func (s *State) newTicker(name string, period time.Duration) *ticker {
@@ -235,6 +248,7 @@ func (a *Activity) finishTick(err error) {
 	}
 	a.findStrays()
 	a.sendTick()
+	a.s.Phase = wire.Phase{}
 	a.tick.failed(nil, err)
 }
 

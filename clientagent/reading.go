@@ -1,0 +1,125 @@
+package clientagent
+
+import (
+	"runtime"
+	"time"
+)
+
+// This is the shell's part of working in beats (beat.go). Between two beats, what clients send waits in the sockets of
+// the poller, which is parked, and in Agent.input for QUIC and other connections that have a goroutine.
+
+const (
+	// leadLeast is how long before a tick the agent reads if that takes no time. Timers are up to so much late.
+	leadLeast = time.Millisecond
+	// stepsCheck is how often the State is told the time while it waits for the steps of a beat.
+	stepsCheck = 2 * time.Millisecond
+)
+
+// reading is the timetable of an agent's beats. It is owned by Agent.Run.
+type reading struct {
+	timer *time.Timer
+	next  int64         // time of the next beat in Unix nanoseconds; 0: input is read as it comes
+	began time.Time     // of the last beat
+	takes time.Duration // moving average of how long the reading of a beat takes
+	lead  time.Duration // how long before a tick the next beat is
+}
+
+func (r *reading) beats() bool { return r.next != 0 }
+
+// followBeat starts and stops the beats, as the State has decided.
+func (a *Agent) followBeat() {
+	r, period := &a.reading, time.Duration(a.state.output.beat.period)
+	if beats := period != 0; beats != r.beats() {
+		a.log.Debug("the beat has changed", "period", period)
+		a.polling.beats.Store(beats)
+
+		r.next = 0
+		if beats {
+			r.next = a.state.now
+			r.timer.Reset(0)
+		}
+	}
+
+	if !r.beats() {
+		a.polling.unpark()
+	}
+}
+
+// beat reads all clients if it is time for that, and sets the timer again.
+func (a *Agent) beat() {
+	r, b := &a.reading, &a.state.output.beat
+	a.tick(time.Now())
+	if b.period == 0 || !r.beats() {
+		return
+	}
+
+	if now := a.cfg.Director.Now().UnixNano(); now >= r.next {
+		a.flushTicked() // the steps of the last beat have had their time
+		r.began = time.Now()
+		a.readAll()
+		a.state.stats.Beats++
+		r.plan(b, now, time.Since(r.began))
+	}
+
+	wait := time.Duration(r.next - a.cfg.Director.Now().UnixNano())
+	if len(b.awaited) > 0 {
+		wait = min(wait, stepsCheck)
+	}
+	r.timer.Reset(wait)
+}
+
+// plan sets the time of the beat after one that began at now.
+func (r *reading) plan(b *beat, now int64, took time.Duration) {
+	// A pause of the process says nothing about the next beat.
+	r.takes += (min(took, 2*r.takes+leadLeast) - r.takes) / 8
+
+	// The State needs time for the inputs, too. A shorter lead must not cause a second beat for the same part.
+	lead := leadLeast + r.takes*3/2
+	r.next = b.next(now+int64(max(0, r.lead-lead)), int64(lead))
+	r.lead = lead
+}
+
+// readAll handles what all clients have sent since the last beat. Clients that keep sending cannot prolong it.
+func (a *Agent) readAll() {
+	q := &a.polling
+	more := q.unpark()
+	for turns := len(a.peers)/pollSlab + 2; more && turns > 0; {
+		select {
+		case in := <-q.inputs:
+			a.takePolled(in)
+			more = in.more
+			turns--
+		case in := <-a.input: // the poller may be waiting for room there
+			a.take(in)
+		}
+		a.route()
+	}
+
+	for n := beatReads*len(a.peers) + inputQueue; n > 0 && len(a.input) > 0; {
+		full := len(a.input) == cap(a.input)
+		for waiting := len(a.input); waiting > 0 && len(a.input) > 0; {
+			taken := a.take(<-a.input)
+			a.route()
+			waiting -= taken
+			n -= taken
+		}
+		if full {
+			runtime.Gosched() // readers that have waited for room may have more
+		}
+	}
+}
+
+// beatReads is how many reads for each client a beat takes from Agent.input at most: the highest rate of inputs
+// causes 13 in the longest beat.
+const beatReads = 16
+
+// unpark lets the poller read again. It returns false if the poller was not parked.
+func (q *polling) unpark() bool {
+	if !q.parked {
+		return false
+	}
+
+	q.parked = false
+	q.resume <- struct{}{}
+	return true
+}
