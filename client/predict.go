@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -31,6 +32,10 @@ type Predictor[V, T any] struct {
 	// Corrected, if set, is called when a value of the server has changed the prediction. The member Input and members of the type
 	// time.Time are not compared, because only the server sets them.
 	Corrected func(from, to V)
+	// SendRate is how many packets with inputs are sent per second. With half of the field's rate, two inputs share a
+	// packet, which saves the server CPU time. Due sends a packet that does not fill up. No input waits for more than
+	// 200 ms. 0: each input is sent at once.
+	SendRate float64
 
 	r      *Repository
 	object *do.Object
@@ -38,7 +43,7 @@ type Predictor[V, T any] struct {
 
 	credit float64 // steps that are due as of at; the fraction is how far Shown is into the last one
 	at     int64
-	sent   int64
+	sent   int64 // when inputs were last sent, or when the first one came that is not sent yet
 
 	before    V     // Value before the last input
 	wrong     [2]V  // before and Value as they would be without the corrections that are being eased
@@ -56,6 +61,8 @@ const (
 	catchUpPace = 0.9
 	// resendInputs is after how long unconfirmed inputs are sent again without a new one. The last send may have been refused.
 	resendInputs = time.Second
+	// leastSendRate keeps inputs well within the time by which an AI lets them be late.
+	leastSendRate = 5
 )
 
 // Predict returns a Predictor for the object of which input is a member. step returns the value after one input, as the AI computes it.
@@ -85,17 +92,31 @@ func (p *Predictor[V, T]) Due() int {
 	if !p.r.Owned(p.object) {
 		return 0
 	}
-	if p.state.Unused() > 0 && now-p.sent >= int64(resendInputs) {
+
+	patience := resendInputs
+	if p.state.Unsent() > 0 {
+		patience = time.Duration(float64(p.packetSize()) / p.state.Rate() * float64(time.Second))
+	}
+	if p.state.Unused() > 0 && now-p.sent >= int64(patience) {
 		p.sent = now
 		_ = p.state.Send() // the next Input reports what is wrong
 	}
 	return min(int(p.credit+1e-6), p.state.Room())
 }
 
+// packetSize returns how many new inputs a packet has.
+func (p *Predictor[V, T]) packetSize() int {
+	if p.SendRate > 0 && p.r.Owned(p.object) { // otherwise Save has an error to return
+		rate := p.state.Rate()
+		return max(1, int(min(math.Ceil(rate/p.SendRate), rate/leastSendRate)))
+	}
+	return 1
+}
+
 // stepsUntil returns the number of steps between the last Due and now.
 func (p *Predictor[V, T]) stepsUntil(now int64) float64 {
 	rate := p.state.Rate()
-	if rtt, ok := p.r.RoundTrip(); ok && float64(p.state.Unused()-1) > (rtt+inputSlack).Seconds()*rate {
+	if rtt, ok := p.r.RoundTrip(); ok && float64(p.state.Unused()-p.packetSize()) > (rtt+inputSlack).Seconds()*rate {
 		rate *= catchUpPace
 	}
 	return min(time.Duration(max(0, now-p.at)), longestFrame).Seconds() * rate
@@ -105,13 +126,16 @@ func (p *Predictor[V, T]) stepsUntil(now int64) float64 {
 // Save: the input is outside of its limits, or the object has left or is not owned.
 func (p *Predictor[V, T]) Input(in T) error {
 	now := p.reconcile()
-	if err := p.state.Add(in); err != nil {
+	if err := p.state.AddToPacket(in, p.packetSize()); err != nil {
 		return fmt.Errorf("client: input: %w", err)
 	}
 	if p.eased(now) < 1 {
 		p.wrong = [2]V{p.wrong[1], p.state.Step(p.wrong[1], in)}
 	}
-	p.before, p.credit, p.sent = p.state.Before(), max(0, p.credit-1), now
+	if p.state.Unsent() <= 1 {
+		p.sent = now
+	}
+	p.before, p.credit = p.state.Before(), max(0, p.credit-1)
 	return nil
 }
 

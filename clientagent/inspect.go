@@ -112,7 +112,6 @@ type SessionInfo struct {
 
 	Backlog           int    // bytes that wait to be written
 	BytesIn, BytesOut uint64 // since it came to this agent
-	Beats             uint64 // how often all clients were read at once
 	Missed            uint64 // events that it has missed while it is paused
 	Known, Zones      int    // objects that the client has, and locations that its interests cover
 
@@ -238,6 +237,8 @@ type Stats struct {
 	Adopted                        uint64 // sessions that were taken over from dead agents
 	Pauses                         uint64 // how often a session was paused because its client did not read
 	Missed                         uint64 // events that paused sessions did not get
+	Beats                          uint64 // how often all clients were read at once
+	BeatFlushes                    uint64 // how often the output left that was held for the steps of a beat
 	Gaps, Repairs                  uint64 // lost messages that were noticed
 	Refused, Calls                 uint64
 	CallsUnknown                   uint64 // calls that were answered with CodeUnknown

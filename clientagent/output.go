@@ -164,6 +164,7 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 	s.output.flushFeeds(&part)
 	if part.beat {
 		s.output.beat.release()
+		s.stats.BeatFlushes++
 	}
 	keep := s.output.dirty[:0]
 	for _, t := range s.output.dirty {

@@ -429,6 +429,7 @@ func (s *stage) startAgent(cmd *scenario.Command) error {
 	for key, n := range map[string]*int{
 		"zones": &cfg.MaxZones, "sessions": &cfg.MaxSessions, "frames": &cfg.Frames, "bytes": &cfg.Bytes, "backlog": &cfg.Backlog,
 		"behind": &cfg.Behind, "requests": &cfg.MaxRequests, "frame": &cfg.MaxFrame, "handles": &cfg.MaxHandles,
+		"beat": &cfg.BeatAbove,
 	} {
 		if v, ok := cmd.Get(key); ok {
 			*n, _ = strconv.Atoi(v)

@@ -34,6 +34,7 @@ type State[V, T any] struct {
 	before []byte   // before the last one, if that is unused; else the same
 	last   uint32   // the number of the last input
 	unused [][]byte // the inputs up to last that truth does not include
+	unsent int      // inputs since the last Send
 }
 
 // New starts from the value that the object has.
@@ -101,7 +102,13 @@ func (s *State[V, T]) Step(v V, in T) V {
 }
 
 // Add sends an input and applies it.
-func (s *State[V, T]) Add(in T) error {
+func (s *State[V, T]) Add(in T) error { return s.AddToPacket(in, 1) }
+
+// Unsent returns how many inputs wait for the rest of their packet.
+func (s *State[V, T]) Unsent() int { return min(s.unsent, len(s.unused)) }
+
+// AddToPacket applies an input. It sends the inputs once size of them have not been sent.
+func (s *State[V, T]) AddToPacket(in T, size int) error {
 	if s.Room() <= 0 {
 		return ErrAhead
 	}
@@ -109,8 +116,13 @@ func (s *State[V, T]) Add(in T) error {
 	if err := s.inputType().Check(b); err != nil {
 		return err
 	}
+
+	unsent := s.Unsent()
 	s.unused, s.last = append(s.unused, b), s.last+1
-	if err := s.Send(); err != nil {
+	if unsent+1 < size {
+		s.unsent = unsent + 1
+	} else if err := s.Send(); err != nil {
+		s.unsent = unsent
 		s.unused, s.last = s.unused[:len(s.unused)-1], s.last-1
 		return err
 	}
@@ -120,6 +132,7 @@ func (s *State[V, T]) Add(in T) error {
 
 // Send sends all inputs that are not confirmed.
 func (s *State[V, T]) Send() error {
+	s.unsent = 0
 	f, o := s.field, s.field.Object()
 	f.First, f.Inputs = s.last-uint32(len(s.unused))+1, make([]T, len(s.unused))
 	for i, b := range s.unused {

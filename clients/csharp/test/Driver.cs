@@ -16,7 +16,7 @@ namespace Otpd.Tests
     /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
-        private static readonly string[] Cancel = { "cancel" };
+        private static readonly string[] Abilities = { "cancel", "send-rate" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
@@ -49,7 +49,7 @@ namespace Otpd.Tests
             suite.Options.Proxy = null;
             await suite.ConnectAsync(url, default);
             new Thread(Speak) { IsBackground = true }.Start();
-            Say(new { can = Cancel });
+            Say(new { can = Abilities });
             byte[] buffer = new byte[1 << 20];
             for (int n = 0; ;)
             {
@@ -131,11 +131,14 @@ namespace Otpd.Tests
                     var kart = (Kart)Target();
                     (predictor, corrections) = (kart.Pedal.Predict(kart.Ride, Step), 0);
                     predictor.Corrected += (_, _) => corrections++;
+                    predictor.SendRate = c["rate"]?.Number ?? 0;
                     break;
                 case "input":
                     foreach (var pedal in Get<IReadOnlyList<KartPedalInput>>("inputs")) predictor!.Input(pedal);
                     break;
-                case "predicted": return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
+                case "predicted" or "frame":
+                    if (c["do"]!.Text == "frame") predictor!.Due();
+                    return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
                 case "smooth": return Smooth(Get<IReadOnlyList<IReadOnlyList<double>>>("samples"), Get<IReadOnlyList<double>>("at"));
                 default: throw new NotSupportedException($"The driver has no command {c["do"]!.Text}.");
             }

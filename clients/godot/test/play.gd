@@ -43,7 +43,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel"]})
+		_say({"can": ["cancel", "send-rate"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -107,13 +107,16 @@ func _run(c: Dictionary) -> Variant:
 			_kart = o
 			_corrections = 0
 			_predictor = OtpdPredictor.new(o, _drive)
+			_predictor.send_rate = c.get("rate", 0.0)
 			_predictor.corrected.connect(func(_from: OtpdStruct, _to: OtpdStruct) -> void: _corrections += 1)
 		"input":
 			for pedal: Dictionary in c.inputs:
 				var error := _predictor.input(Game.KartPedalInputsItem.new(int(pedal.X)))
 				if error:
 					return error
-		"predicted":
+		"predicted", "frame":
+			if c.do == "frame":
+				_predictor.due()
 			return {"X": (_predictor.value as Game.KartRide).x, "used": _kart.ride.input, "corrections": _corrections}
 		"smooth":
 			return _smooth(c.samples, c.at)

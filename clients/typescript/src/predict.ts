@@ -18,6 +18,11 @@ export interface PredictOptions<V> {
   ease?: number
   /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
   corrected?(from: V, to: V): void
+  /**
+   * How many packets with inputs are sent per second. With half of the field's rate, two inputs share a packet, which saves the server
+   * CPU time. `due` sends a packet that does not fill up. No input waits for more than 200 ms. By default each input is sent at once.
+   */
+  sendRate?: number
 }
 
 /** The most time that `due` makes up for. */
@@ -30,6 +35,8 @@ const slack = 200
 const catchUpPace = 0.9
 /** After how long unconfirmed inputs are sent again without a new one. The last set may have been refused. */
 const resendAfter = 1000
+/** It keeps inputs well within the time by which the server lets them be late. */
+const leastSendRate = 5
 
 /**
  * Returns a predictor for the predicted field of an object that this client owns. `step` returns the value after one input, as the server
@@ -63,7 +70,10 @@ export class Predictor<V, T> {
   /** Steps that are due as of `at`. The fraction is how far `shown` is into the last one. */
   private credit = 1
   private at = performance.now()
+  /** When inputs were last sent, or when the first one came that is not sent yet. */
   private sent = 0
+  /** How many of `unused` wait for the rest of their packet. */
+  private unsent = 0
   /** `ends` as they would be without the corrections that are being eased, and when the last of these came. */
   private wrong: [V, V]
   private correctedAt = -Infinity
@@ -91,7 +101,8 @@ export class Predictor<V, T> {
     this.credit = this.credit >= 1 ? 1 : this.credit + this.stepsUntil(now)
     this.at = now
     if (!this.o.here || !this.o.owned) return 0
-    if (this.unused.length && now - this.sent >= resendAfter) this.send(this.unused, this.last, now)
+    const patience = this.unsent ? this.packetSize * 1000 / this.stick.input! : resendAfter
+    if (this.unused.length && now - this.sent >= patience) this.send(this.unused, this.last, now)
     return Math.min(Math.floor(this.credit + 1e-6), this.room)
   }
 
@@ -104,7 +115,8 @@ export class Predictor<V, T> {
     if (this.room <= 0) throw new RangeError('Too many inputs are unconfirmed. Send no more than due() allows.')
     const rounded: T = this.world.round(this.o, this.stick, { First: 0, Inputs: [input] }).Inputs[0]
     const value = this.apply(this.ends[1], rounded)
-    this.send([...this.unused, rounded], (this.last + 1) >>> 0, now)
+    if (this.unsent + 1 < this.packetSize) this.keep(rounded, now)
+    else this.send([...this.unused, rounded], (this.last + 1) >>> 0, now)
     this.ends = [this.ends[1], value]
     if (this.eased(now) < 1) this.wrong = [this.wrong[1], this.apply(this.wrong[1], rounded)]
     this.credit = Math.max(0, this.credit - 1)
@@ -128,10 +140,18 @@ export class Predictor<V, T> {
     return Math.ceil(this.stick.input!) - this.unused.length
   }
 
+  /** How many new inputs a packet has. */
+  private get packetSize(): number {
+    const { sendRate = 0 } = this.options
+    const rate = this.stick.input!
+    if (!(sendRate > 0 && this.o.here && this.o.owned)) return 1 // for another's object, the set has an error to throw
+    return Math.max(1, Math.min(Math.ceil(rate / sendRate), Math.floor(rate / leastSendRate)))
+  }
+
   /** The number of steps between the last `due` and now. */
   private stepsUntil(now: number): number {
     const rate = this.stick.input! / 1000
-    const waiting = this.unused.length - 1 > ((this.world.roundTrip ?? Infinity) + slack) * rate
+    const waiting = this.unused.length - this.packetSize > ((this.world.roundTrip ?? Infinity) + slack) * rate
     return Math.min(now - this.at, longestFrame) * rate * (waiting ? catchUpPace : 1)
   }
 
@@ -140,6 +160,15 @@ export class Predictor<V, T> {
     this.unused = unused
     this.last = last
     this.sent = now
+    this.unsent = 0
+  }
+
+  /** Adds an input that leaves with a later one. */
+  private keep(input: T, now: number): void {
+    if (!this.unsent) this.sent = now
+    this.unsent++
+    this.unused = [...this.unused, input]
+    this.last = (this.last + 1) >>> 0
   }
 
   /** Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there. */
@@ -177,6 +206,7 @@ export class Predictor<V, T> {
     const ahead = (this.last - truth.Input) | 0
     if (ahead < 0) this.last = truth.Input // the inputs of an earlier session or owner
     this.unused = this.unused.slice(Math.max(0, this.unused.length - ahead))
+    this.unsent = Math.min(this.unsent, this.unused.length)
     const ends = this.unused.reduce<[V, V]>(([, v], input) => [v, this.apply(v, input)], [truth, truth])
     const [from, to]: any[] = [this.ends[1], ends[1]]
     if (Object.keys(to).every(k => k === 'Input' || to[k] instanceof Date || same(from[k], to[k]))) {

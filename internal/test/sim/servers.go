@@ -265,6 +265,9 @@ func (sv *servers) buildAgent(i int) error {
 	if w.town != nil {
 		cfg = clientagent.Config{Instance: id, Address: addr(i), Daemon: nodeOf(len(w.net.all)), Linger: time.Duration(linger)}
 	}
+	if w.opts.Beats {
+		cfg.BeatAbove = 1
+	}
 	var err error
 	if a.state, err = clientagent.New(cfg); err != nil {
 		return err

@@ -31,6 +31,8 @@ type Options struct {
 	Dungeons bool
 	// Silences has the database fall silent for more than a second while handlers wait for it, so that others give way.
 	Silences bool
+	// Beats has players steer more, and agents work in beats after any input.
+	Beats bool
 }
 
 // Flags adds the options to a command line.
@@ -45,6 +47,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
+	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
@@ -202,6 +205,7 @@ type Counters struct {
 	Activated            int `count:"activated objects"`        // objects of the database that came to life
 	Unique               int `count:"unique values set"`        // sets of unique values that were accepted
 	SwapsDone            int `count:"bundles over two objects"` // bundles over two objects
+	Beats                int `count:"flushes for a beat,rare"`
 	Ticks                int `count:"ticks"`
 	TickSets             int `count:"sets in a SetEach"`
 	LatestBatches        int `count:"batches of latest values"`

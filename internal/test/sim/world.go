@@ -285,6 +285,7 @@ func (w *world) counters() Counters {
 		c.AliasesReused += int(s.AliasesReused)
 		c.Repairs += int(s.Repairs + s.Gaps)
 		c.Pauses += int(s.Pauses)
+		c.Beats += int(s.BeatFlushes)
 		c.Returns += int(s.Returns)
 		for _, e := range s.Ejects {
 			c.Ejects += int(e.Count)

@@ -20,6 +20,8 @@ namespace Otpd
         private const double Slack = 200, CatchUpPace = 0.9;
         /// <summary>After how long unconfirmed inputs are sent again without a new one. The last set may have been refused.</summary>
         private const double ResendAfter = 1000;
+        /// <summary>It keeps inputs well within the time by which the server lets them be late.</summary>
+        private const double LeastSendRate = 5;
 
         private readonly InputField<TInput> stick;
         private readonly Field<TValue> body;
@@ -28,6 +30,8 @@ namespace Otpd
         /// <summary>The inputs up to the number last that the server's value does not include.</summary>
         private readonly List<TInput> unused = new();
         private uint last;
+        /// <summary>How many of the unused inputs wait for the rest of their packet. sentAt is then the time of the first.</summary>
+        private int unsent;
         /// <summary>The version of the server's value as of the last Reconcile.</summary>
         private long version;
         /// <summary>The prediction before the last input and after it, and the same without the corrections that are being eased.</summary>
@@ -56,6 +60,12 @@ namespace Otpd
         /// <summary>How long <see cref="Shown"/> takes to follow a correction.</summary>
         public TimeSpan Ease { get; set; } = TimeSpan.FromMilliseconds(100);
 
+        /// <summary>
+        /// How many packets with inputs are sent per second. With half of the field's rate, two inputs share a packet, which saves the server
+        /// CPU time. <see cref="Due"/> sends a packet that does not fill up. No input waits for more than 200 ms. With 0 each is sent at once.
+        /// </summary>
+        public double SendRate { get; set; }
+
         /// <summary>The server's value, after all inputs that the server has not used yet.</summary>
         public TValue Value
         {
@@ -83,6 +93,10 @@ namespace Otpd
 
         private int Room => (int)Math.Ceiling(stick.Spec.Rate) - unused.Count;
 
+        /// <summary>How many new inputs a packet has. For another's object, the set has an error to throw.</summary>
+        private int PacketSize =>
+            SendRate > 0 && Ours ? Math.Max(1, (int)Math.Min(Math.Ceiling(stick.Spec.Rate / SendRate), stick.Spec.Rate / LeastSendRate)) : 1;
+
         /// <summary>
         /// Returns how many inputs the rate allows now. Call it in each frame. While nothing is pressed and nothing moves, a game need not use
         /// them. It is 0 while the inputs of a second are unconfirmed, and when the object has left or is not owned.
@@ -92,7 +106,8 @@ namespace Otpd
             double now = Reconcile();
             (credit, dueAt) = (credit >= 1 ? 1 : credit + StepsUntil(now), now);
             if (!Ours) return 0;
-            if (unused.Count > 0 && now - sentAt >= ResendAfter) Send(now);
+            double patience = unsent > 0 ? PacketSize * 1000.0 / stick.Spec.Rate : ResendAfter;
+            if (unused.Count > 0 && now - sentAt >= patience) Send(now);
             return Math.Min((int)(credit + 1e-6), Room);
         }
 
@@ -112,7 +127,8 @@ namespace Otpd
             last++;
             try
             {
-                Send(now);
+                if (unsent + 1 < PacketSize) Keep(now);
+                else Send(now);
             }
             catch (ArgumentException) // all of them together do not fit into a frame
             {
@@ -129,7 +145,7 @@ namespace Otpd
         private double StepsUntil(double now)
         {
             double rate = stick.Spec.Rate / 1000;
-            bool waiting = unused.Count - 1 > (body.Session.Line.Clock.RoundTrip + Slack) * rate;
+            bool waiting = unused.Count - PacketSize > (body.Session.Line.Clock.RoundTrip + Slack) * rate;
             return Math.Min(now - dueAt, LongestFrame) * rate * (waiting ? CatchUpPace : 1);
         }
 
@@ -137,6 +153,14 @@ namespace Otpd
         {
             stick.Set(new InputWindow<TInput>(last - (uint)unused.Count + 1, unused));
             sentAt = now;
+            unsent = 0;
+        }
+
+        /// <summary>Lets the last input leave with a later one.</summary>
+        private void Keep(double now)
+        {
+            if (unsent == 0) sentAt = now;
+            unsent++;
         }
 
         /// <summary>Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there.</summary>
@@ -177,6 +201,7 @@ namespace Otpd
             int ahead = (int)(last - Used);
             if (ahead < 0) last = Used; // the inputs of an earlier session or owner
             unused.RemoveRange(0, unused.Count - Math.Clamp(ahead, 0, unused.Count));
+            unsent = Math.Min(unsent, unused.Count);
             (TValue From, TValue To) again = (body.Value, body.Value);
             foreach (var input in unused) again = (again.To, Apply(again.To, input));
             var before = ends.To;

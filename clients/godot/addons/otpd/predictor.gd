@@ -24,12 +24,17 @@ const _SLACK = 0.2
 const _CATCH_UP_PACE = 0.9
 ## After how long unconfirmed inputs are sent again without a new one. The last set may have been refused.
 const _RESEND_AFTER = 1.0
+## It keeps inputs well within the time by which the server lets them be late.
+const _LEAST_SEND_RATE = 5.0
 const _NUMBERS = 0xffffffff
 
 ## Takes two values and a weight from 0 to 1, and returns a new value between them. Without it [member shown] is [member value].
 var between: Callable
 ## How many seconds [member shown] takes to follow a correction.
 var ease_time := 0.1
+## How many packets with inputs are sent per second. With half of the field's rate, two inputs share a packet, which saves the server CPU
+## time. [method due] sends a packet that does not fill up. No input waits for more than 0.2 seconds. With 0 each is sent at once.
+var send_rate := 0.0
 ## The predicted value: the server's, after all inputs that the server has not used yet.
 var value: OtpdStruct:
 	get:
@@ -54,6 +59,8 @@ var _ends: Array[OtpdStruct]
 ## The number of the last input, and the inputs up to it that _truth does not include.
 var _last: int
 var _unused := []
+## How many of them wait for the rest of their packet. _sent_at is then the time of the first.
+var _unsent := 0
 ## Steps that are due as of _at. The fraction is how far shown is into the last one.
 var _credit := 1.0
 var _at := _Clock.local()
@@ -86,7 +93,8 @@ func due() -> int:
 	_at = now
 	if not _object.here or not _object.owned:
 		return 0
-	if _unused and now - _sent_at >= _RESEND_AFTER:
+	var patience: float = _packet_size() / float(_stick.input) if _unsent > 0 else _RESEND_AFTER
+	if _unused and now - _sent_at >= patience:
 		_send(_unused, _last, now)
 	return mini(floori(_credit + 1e-6), _room())
 
@@ -98,7 +106,7 @@ func input(next: Variant) -> OtpdError:
 	if _room() <= 0:
 		return OtpdError.new("Too many inputs are unconfirmed. Send no more than due() allows.", OtpdError.OVERLOAD)
 	var x := _Encoded.of_type(_stick, _stick.type.members[1].element, next)
-	var error := x.error if x.error else _send(_unused + [x.value], (_last + 1) & _NUMBERS, now)
+	var error := x.error if x.error else _add(x.value, now)
 	if error:
 		return error
 	_ends = [_ends[1], _apply(_ends[1], x.value)]
@@ -112,6 +120,13 @@ func _room() -> int:
 	return ceili(_stick.input) - _unused.size()
 
 
+## How many new inputs a packet has. For another's object, the set has an error to return.
+func _packet_size() -> int:
+	if send_rate > 0 and _object.here and _object.owned:
+		return maxi(1, floori(minf(ceilf(_stick.input / send_rate), _stick.input / _LEAST_SEND_RATE)))
+	return 1
+
+
 func _number_of(body: OtpdStruct) -> int:
 	return body._all()[_body.type.names.find("Input")]
 
@@ -119,8 +134,22 @@ func _number_of(body: OtpdStruct) -> int:
 ## The number of steps between the last due and now.
 func _steps_until(now: float) -> float:
 	var round_trip := _object._session.line.clock.round_trip
-	var waiting := round_trip >= 0 and _unused.size() - 1 > (round_trip + _SLACK) * _stick.input
+	var waiting := round_trip >= 0 and _unused.size() - _packet_size() > (round_trip + _SLACK) * _stick.input
 	return minf(now - _at, _LONGEST_FRAME) * _stick.input * (_CATCH_UP_PACE if waiting else 1.0)
+
+
+## Adds an input, and sends its packet if that is full.
+func _add(next: Variant, now: float) -> OtpdError:
+	var number := (_last + 1) & _NUMBERS
+	if _unsent + 1 >= _packet_size():
+		return _send(_unused + [next], number, now)
+
+	if _unsent == 0:
+		_sent_at = now
+	_unsent += 1
+	_unused = _unused + [next]
+	_last = number
+	return null
 
 
 func _send(unused: Array, last: int, now: float) -> OtpdError:
@@ -130,6 +159,7 @@ func _send(unused: Array, last: int, now: float) -> OtpdError:
 		_unused = unused
 		_last = last
 		_sent_at = now
+		_unsent = 0
 	return error
 
 
@@ -172,6 +202,7 @@ func _reconcile() -> float:
 		_last = _number_of(truth)
 		ahead = 0
 	_unused = _unused.slice(maxi(0, _unused.size() - ahead))
+	_unsent = mini(_unsent, _unused.size())
 	var ends: Array[OtpdStruct] = [truth, truth]
 	for next: Variant in _unused:
 		ends = [ends[1], _apply(ends[1], next)]

@@ -13,7 +13,8 @@ type Command = { n: number } & (
   | { do: 'set'; id: string; values: Record<string, Json> }
   | { do: 'move'; id: string; parent: string; zone: number; values: Record<string, Json> | null }
   | { do: 'send' | 'call'; id: string; field: string; value: Json; timeout?: number }
-  | { do: 'predict' | 'predicted'; id: string }
+  | { do: 'predict'; id: string; rate?: number }
+  | { do: 'predicted' | 'frame'; id: string }
   | { do: 'input'; id: string; inputs: Pedal[] }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
@@ -38,7 +39,7 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === 'webtransport' ? ['cancel', 'udp'] : ['cancel'] }))
+    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === 'webtransport' ? ['cancel', 'send-rate', 'udp'] : ['cancel', 'send-rate'] }))
     socket.onmessage = m => {
       const c: Command = JSON.parse(m.data)
       if (c.do === 'exit') resolve(false)
@@ -113,10 +114,16 @@ class Driver {
         return void (this.calls = new AbortController())
       case 'predict': {
         const kart = this.find(c.id) as Kart
-        const predictor = predict(this.world, kart, 'Ride', (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), { corrected: () => this.predicted!.corrections++ })
+        const predictor = predict(this.world, kart, 'Ride', (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), {
+          corrected: () => this.predicted!.corrections++,
+          sendRate: c.rate ?? 0,
+        })
         return void (this.predicted = { kart, predictor, corrections: 0 })
       }
       case 'input': return c.inputs.forEach(pedal => this.predicted!.predictor.input(pedal))
+      case 'frame':
+        this.predicted!.predictor.due()
+        return this.run({ ...c, do: 'predicted' })
       case 'predicted': return { X: this.predicted!.predictor.value.X, used: this.predicted!.kart.Ride.Input, corrections: this.predicted!.corrections }
       case 'smooth': {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)

@@ -71,6 +71,7 @@ var verbs = map[string]verb{
 	"expect":   {args: 2, do: func(p *play, ctx context.Context, args []string) error { return p.expect(ctx, &p.client, args) }},
 	"shows":    {args: 2, do: (*play).shows},
 	"predicts": {args: 2, do: (*play).predicts},
+	"frames":   {args: 2, do: (*play).frames},
 	"refused":  {args: 1, do: (*play).refused},
 	"rising":   {args: 2, do: (*play).rising},
 	"offline":  {do: connection(true)},

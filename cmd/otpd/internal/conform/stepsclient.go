@@ -148,13 +148,18 @@ func (p *play) member(name, field string) (object, *do.Field, error) {
 	return o, f, err
 }
 
-// predict is OBJECT.
+// predict is OBJECT [SENDRATE].
 func (p *play) predict(ctx context.Context, args []string) (request, error) {
 	o, err := p.named(args[0])
 	if err != nil {
 		return request{}, err
 	}
-	return p.send(ctx, message{"do": "predict", "id": o.id}, request{})
+
+	command := message{"do": "predict", "id": o.id}
+	if len(args) > 1 {
+		command["rate"] = json.Number(args[1])
+	}
+	return p.send(ctx, command, request{})
 }
 
 // input is OBJECT X...: one input for each X, all in the same frame.
@@ -200,12 +205,21 @@ func (p *play) handOver(ctx context.Context, args []string) error {
 
 // predicts is OBJECT NAME=NUMBER...: it waits until the predictor has these members of the answer to "predicted".
 func (p *play) predicts(ctx context.Context, args []string) error {
+	return p.awaitPrediction(ctx, "predicted", args)
+}
+
+// frames is predicts for a game that goes on asking for due inputs, and gives none.
+func (p *play) frames(ctx context.Context, args []string) error {
+	return p.awaitPrediction(ctx, "frame", args)
+}
+
+func (p *play) awaitPrediction(ctx context.Context, command string, args []string) error {
 	o, err := p.named(args[0])
 	if err != nil {
 		return err
 	}
 	return p.eventually(ctx, func(ctx context.Context) error {
-		text, err := p.command(ctx, message{"do": "predicted", "id": o.id})
+		text, err := p.command(ctx, message{"do": command, "id": o.id})
 		if err != nil {
 			return err
 		}

@@ -57,6 +57,7 @@ type command struct {
 	Values     map[string]json.RawMessage
 	Timeout    int64 // milliseconds
 	Inputs     []game.Pedal
+	Rate       float64
 
 	Samples [][2]float64
 	At      []float64
@@ -98,7 +99,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": can})
+	d.say(message{"can": append(can, "send-rate")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
@@ -244,7 +245,7 @@ func (d *driver) act(r *client.Repository, c command) (any, error) {
 	switch c.Do {
 	case "view":
 		return view(r), nil
-	case "predict", "input", "predicted":
+	case "predict", "input", "predicted", "frame":
 		return d.predict(r, c)
 	case "disconnect":
 		r.Goodbye()

@@ -180,12 +180,16 @@ func (d *driver) predict(r *client.Repository, c command) (_ any, err error) {
 		if p.Predictor, err = client.Predict(r, &p.kart.Pedal, game.Drive); err != nil {
 			return nil, err
 		}
+		p.SendRate = c.Rate
 		p.Corrected, d.predictor = func(_, _ game.Ride) { p.corrections++ }, p
 		return nil, nil
 	}
 	p := d.predictor
 	if p == nil {
 		return nil, errors.New("nothing is predicted")
+	}
+	if c.Do == "frame" {
+		p.Due()
 	}
 	for _, in := range c.Inputs {
 		if err = p.Input(in); err != nil {
