@@ -575,6 +575,7 @@ func (a *Agent) open(p *peer) {
 		return
 	}
 	a.peers[p.id] = p
+	p.w.batch = &a.sends
 	a.log.Debug("session opened", "session", p.id, "remote", p.conn.RemoteAddr())
 	token := make([]byte, wire.TokenSize)
 	_, _ = crand.Read(token) // never fails

@@ -250,7 +250,7 @@ func (c *connection) schedule() {
 // scheduleView is schedule for output that waits for a spread tick or for the steps of a beat.
 func (c *connection) scheduleView() {
 	switch {
-	case c.ride.place != 0:
+	case c.dirty || c.ride.place != 0:
 	case c.output.beat.holds:
 		c.output.beat.hold(c)
 	default:

@@ -45,7 +45,6 @@ func newPeer(a *Agent, conn link.Conn, id do.ID) *peer {
 	p := &peer{a: a, id: id, conn: conn, reads: make(chan struct{})}
 	p.direct = writesDirectly(conn, 1)
 	p.w.honest = link.Carrier(conn) == "websocket"
-	p.w.batch = &a.sends
 	p.ended, p.closed = context.WithCancel(context.Background())
 	p.w.wake = make(chan struct{}, 1)
 	return p

@@ -90,7 +90,7 @@ func TestPollNowAsksForMoreUntilALargeFrameIsRead(t *testing.T) {
 	defer p.Close()
 	x := newPolledPair(t, p, false)
 
-	frame := fields.AppendBytes(fields.AppendArrayHeader(nil, 1), make([]byte, 3*pollMost))
+	frame := fields.AppendString(fields.AppendArrayHeader(nil, 1), string(make([]byte, 3*pollMost)))
 	_, err = x.client.Write(frame)
 	require.NoError(t, err)
 	for queued := 0; queued < len(frame); {

@@ -25,7 +25,7 @@ func (c *player) actClient() {
 			c.tryDungeons()
 			return
 		}
-		if c.w.chance(15) {
+		if c.w.opts.Beats || c.w.chance(15) {
 			c.steer()
 		}
 		switch n := c.w.rand.IntN(1000); {
