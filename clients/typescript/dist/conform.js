@@ -55,7 +55,7 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === "webtransport" ? ["cancel", "udp"] : ["cancel"] }));
+    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === "webtransport" ? ["cancel", "send-rate", "udp"] : ["cancel", "send-rate"] }));
     socket.onmessage = (m) => {
       const c = JSON.parse(m.data);
       if (c.do === "exit") resolve(false);
@@ -138,11 +138,17 @@ var Driver = class {
         return void (this.calls = new AbortController());
       case "predict": {
         const kart = this.find(c.id);
-        const predictor = predict(this.world, kart, "Ride", (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), { corrected: () => this.predicted.corrections++ });
+        const predictor = predict(this.world, kart, "Ride", (ride, pedal) => ({ X: ride.X + pedal.X / 10 }), {
+          corrected: () => this.predicted.corrections++,
+          sendRate: c.rate ?? 0
+        });
         return void (this.predicted = { kart, predictor, corrections: 0 });
       }
       case "input":
         return c.inputs.forEach((pedal) => this.predicted.predictor.input(pedal));
+      case "frame":
+        this.predicted.predictor.due();
+        return this.run({ ...c, do: "predicted" });
       case "predicted":
         return { X: this.predicted.predictor.value.X, used: this.predicted.kart.Ride.Input, corrections: this.predicted.corrections };
       case "smooth": {

@@ -20,6 +20,11 @@ export interface PredictOptions<V> {
     ease?: number;
     /** A value of the server has changed the prediction. The member Input and Dates are not compared, because only the server sets them. */
     corrected?(from: V, to: V): void;
+    /**
+     * How many packets with inputs are sent per second. With half of the field's rate, two inputs share a packet, which saves the server
+     * CPU time. `due` sends a packet that does not fill up. No input waits for more than 200 ms. By default each input is sent at once.
+     */
+    sendRate?: number;
 }
 /**
  * Returns a predictor for the predicted field of an object that this client owns. `step` returns the value after one input, as the server
@@ -51,7 +56,10 @@ export declare class Predictor<V, T> {
     /** Steps that are due as of `at`. The fraction is how far `shown` is into the last one. */
     private credit;
     private at;
+    /** When inputs were last sent, or when the first one came that is not sent yet. */
     private sent;
+    /** How many of `unused` wait for the rest of their packet. */
+    private unsent;
     /** `ends` as they would be without the corrections that are being eased, and when the last of these came. */
     private wrong;
     private correctedAt;
@@ -72,9 +80,13 @@ export declare class Predictor<V, T> {
     /** The value to draw. It moves evenly between steps, and follows corrections within `ease`. */
     get shown(): V;
     private get room();
+    /** How many new inputs a packet has. */
+    private get packetSize();
     /** The number of steps between the last `due` and now. */
     private stepsUntil;
     private send;
+    /** Adds an input that leaves with a later one. */
+    private keep;
     /** Makes one step, rounded as the server rounds it. A result that the field cannot hold is dropped, as it is there. */
     private apply;
     /** How much of the last correction is shown, from 0 to 1. */
