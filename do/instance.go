@@ -161,7 +161,13 @@ func (in *Instance) pointer(i int) unsafe.Pointer {
 func (in *Instance) encode(i int) []byte {
 	in.restoreUsed(i)
 	m := &in.plan.members[i]
-	if in.scratch = m.codec.Append(in.scratch[:0], in.pointer(i)); in.longer {
+	if m.reencode != nil {
+		in.scratch = m.reencode(in.scratch[:0], in.pointer(i), in.saved(i))
+	} else {
+		in.scratch = m.codec.Append(in.scratch[:0], in.pointer(i))
+	}
+
+	if in.longer {
 		in.scratch = in.widened(m, in.scratch, in.saved(i))
 	}
 	return in.scratch
@@ -467,6 +473,7 @@ func (p *plan) groupMembers() {
 		if m.field.Kind != FieldState {
 			continue
 		}
+		m.reencode = fields.ReencoderOf(m.rt, m.field.Type.Bare())
 		t, k := shadow.Of(m.rt), m.field.Keywords
 		g := group{i, i + 1, m.offset, p.copies.Field(n).Offset, m.rt.Size(), nil, k&(fields.DB|fields.Latest) == fields.DB, k.Has(fields.Latest)}
 		if m.copy, m.copyAt, n = t.Copy, g.copyAt, n+1; !t.Flat {

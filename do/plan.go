@@ -53,6 +53,8 @@ type member struct {
 	group  int
 	copyAt uintptr
 	copy   func(to, value unsafe.Pointer)
+
+	reencode fields.Reencoder // nil unless it is a state field and a map
 }
 
 func (m *member) required() bool { return m.field.Keywords.Has(fields.Required) }

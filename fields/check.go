@@ -25,6 +25,12 @@ func (t *Type) Check(b []byte) error {
 // If min or max is declared, NaN is refused, because it is neither above nor below them. Without bounds it is a value like any
 // other.
 func (t *Type) CheckPrefix(b []byte) (rest []byte, err error) {
+	if t.HasEntries() {
+		if end := t.scan(b, 0); end != refused && end <= MaxValueLen {
+			return b[end:], nil
+		}
+	}
+
 	rest, err = t.check(b)
 	if err == nil && len(b)-len(rest) > MaxValueLen {
 		err = tooLong(len(b) - len(rest))
@@ -302,50 +308,6 @@ func appendLittleEndian(dst []byte, v int64, kind Kind) []byte {
 
 // idLen is the length of a KindID.
 const idLen = 16
-
-// HoldsNUL reports whether any text within a checked value has a NUL character, which databases cannot store.
-func (t *Type) HoldsNUL(b []byte) bool {
-	if bytes.IndexByte(b, 0) < 0 { // almost always the case
-		return false
-	}
-	found, _ := t.holdsNUL(b)
-	return found
-}
-
-// holdsNUL also returns the bytes after the value.
-func (t *Type) holdsNUL(b []byte) (found bool, rest []byte) {
-	n := 0
-	switch {
-	case t.kind == KindString:
-		v, rest, _ := ReadString(b)
-		return bytes.IndexByte(v, 0) >= 0, rest
-	case t.kind == KindArray, t.kind == KindSlice:
-		n, rest, _ = ReadArrayHeader(b)
-	case t.kind == KindMap:
-		n, rest, _ = ReadMapHeader(b)
-	case t.kind == KindStruct && t.binLen == 0:
-		_, rest, _ = ReadArrayHeader(b)
-		for _, m := range t.members {
-			in := false
-			in, rest = m.Type.holdsNUL(rest)
-			found = found || in
-		}
-		return found, rest
-	default:
-		n, _ := Skip(b)
-		return false, b[n:]
-	}
-	for range n {
-		in := false
-		if t.key != nil {
-			in, rest = t.key.holdsNUL(rest)
-			found = found || in
-		}
-		in, rest = t.elem.holdsNUL(rest)
-		found = found || in
-	}
-	return found, rest
-}
 
 // AppendCanonical appends the canonical encoding of a value that Check accepts: ints, lengths and counts in their smallest form,
 // floats in their own width. Readers accept any form of msgpack, so one value may have several encodings, but only one canonical

@@ -317,10 +317,13 @@ func mapCoder(rt reflect.Type, t *Type) (coder, error) {
 		read: func(p unsafe.Pointer, b []byte) []byte {
 			n, rest, _ := ReadMapHeader(b)
 			made := reflect.MakeMapWithSize(rt, n) // also if it is empty, because the game writes to it
+			var k, v reflect.Value
+			if n > 0 {
+				k, v = reflect.New(rt.Key()).Elem(), reflect.New(rt.Elem()) // read overwrites all of v
+			}
 			for range n {
 				var key []byte
 				key, rest, _ = ReadString(rest)
-				k, v := reflect.New(rt.Key()).Elem(), reflect.New(rt.Elem())
 				k.SetString(string(key))
 				rest = elem.read(v.UnsafePointer(), rest)
 				made.SetMapIndex(k, v.Elem())

@@ -123,7 +123,7 @@ func (t *Type) origins(from *Type, list, earlier [][]byte) [][]byte {
 			origins[j] = earlier[i]
 		}
 	}
-	for s := range splices(seen, list, t.kind == KindArray) {
+	for s := range splices(trimEqual(seen, list), t.kind == KindArray) {
 		copyUntil(s.index)
 		for k := range max(len(s.old), len(s.new)) {
 			switch old, new := at(s.old, k), at(s.new, k); {

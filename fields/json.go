@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -82,7 +81,7 @@ func (j *JSON) appendStruct(dst []byte, t *Type, b []byte) (out, rest []byte, er
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = append(strconv.AppendQuote(dst, m.Name), ':')
+		dst = append(append(append(dst, '"'), m.Name...), '"', ':') // an identifier needs no escapes
 		if t.binLen == 0 {
 			dst, rest, err = j.AppendValue(dst, m.Type, rest)
 			continue

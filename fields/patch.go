@@ -61,7 +61,7 @@ func (t *Type) diff(base, value []byte) []byte {
 			}
 		}
 	} else {
-		for s := range splices(elements(base), elements(value), t.kind == KindArray) {
+		for s := range splices(changedPart(base, value), t.kind == KindArray) {
 			body = AppendUint(AppendUint(AppendArrayHeader(body, 3), uint64(s.index)), uint64(len(s.old)))
 			body, n = appendElements(body, s.new), n+1
 		}
@@ -118,7 +118,9 @@ func patchMap(dst, base, body []byte) (out []byte, n int, err error) {
 	for a.key != nil || b.key != nil {
 		order := a.compare(&b)
 		if order < 0 {
-			dst, n = append(append(dst, a.key...), a.value...), n+1
+			run, count := a.takeBefore(&b)
+			dst = append(append(append(dst, a.key...), a.value...), run...)
+			n += 1 + count
 			a.next()
 			continue
 		}
@@ -226,7 +228,7 @@ func (t *Type) EntryChanges(old, new []byte) iter.Seq[EntryChange] {
 			compareMaps(old, new, yield)
 			return
 		}
-		for s := range splices(elements(old), elements(new), t.kind == KindArray) {
+		for s := range splices(changedPart(old, new), t.kind == KindArray) {
 			for i := range max(len(s.old), len(s.new)) {
 				c := EntryChange{Index: s.index + min(i, len(s.new)), Old: at(s.old, i), New: at(s.new, i)}
 				if !bytes.Equal(c.Old, c.New) && !yield(c) {
@@ -298,6 +300,9 @@ func compareMaps(old, new []byte, yield func(EntryChange) bool) {
 		var c EntryChange
 		order := a.compare(&b)
 		same := order == 0 && bytes.Equal(a.value, b.value) && bytes.Equal(a.key, b.key)
+		if same {
+			a.skipSame(&b)
+		}
 		if order <= 0 {
 			c.Key, c.Old = a.key, a.value
 			a.next()
@@ -332,27 +337,33 @@ type splice struct {
 	old, new [][]byte
 }
 
-// splices returns runs whose replacement turns a into b, in linear time. They are the shortest for what games do to lists: single
-// entries that change, are inserted or are removed, and a log that drops its head. With fixed, no entry changes its place.
-func splices(a, b [][]byte, fixed bool) iter.Seq[splice] {
+// trimEqual returns the splice that turns a into b, and leaves their common head and tail alone.
+func trimEqual(a, b [][]byte) splice {
+	index := 0
+	for len(a) > 0 && len(b) > 0 && bytes.Equal(a[0], b[0]) {
+		a, b, index = a[1:], b[1:], index+1
+	}
+	for len(a) > 0 && len(b) > 0 && bytes.Equal(a[len(a)-1], b[len(b)-1]) {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return splice{index, a, b}
+}
+
+// splices divides the result of trimEqual into runs, in linear time. They are the shortest for what games do to
+// lists: single entries that change, are inserted or are removed, and a log that drops its head.
+// With fixed, no entry changes its place.
+func splices(changed splice, fixed bool) iter.Seq[splice] {
 	return func(yield func(splice) bool) {
-		a, b, index := a, b, 0
-		skipEqual := func() {
-			for len(a) > 0 && len(b) > 0 && bytes.Equal(a[0], b[0]) {
-				a, b, index = a[1:], b[1:], index+1
-			}
-		}
-		skipEqual()
-		for len(a) > 0 && len(b) > 0 && bytes.Equal(a[len(a)-1], b[len(b)-1]) {
-			a, b = a[:len(a)-1], b[:len(b)-1]
-		}
+		a, b, index := changed.old, changed.new, changed.index
 		for len(a) > 0 || len(b) > 0 {
 			i, j := nextMatch(a, b, fixed)
 			if !yield(splice{index, a[:i], b[:j]}) {
 				return
 			}
 			a, b, index = a[i:], b[j:], index+j
-			skipEqual()
+			for len(a) > 0 && len(b) > 0 && bytes.Equal(a[0], b[0]) {
+				a, b, index = a[1:], b[1:], index+1
+			}
 		}
 	}
 }

@@ -280,6 +280,24 @@ func fixedLen(b []byte) int {
 
 // skipChildren skips n values in a container.
 func skipChildren(rest []byte, children uint64) ([]byte, error) {
+	// Most containers have only numbers and short strings, or begin with them.
+	at := 0
+	for ; children > 0 && at < len(rest); children-- {
+		n := int(fixedLens[rest[at]])
+		if n == 0 || at+n > len(rest) {
+			break
+		}
+		at += n
+	}
+
+	if children == 0 {
+		return rest[at:], nil
+	}
+	return skipNested(rest[at:], children)
+}
+
+// skipNested is skipChildren for any values.
+func skipNested(rest []byte, children uint64) ([]byte, error) {
 	// left[d] is the number of remaining values in the container at depth d.
 	var left [MaxDepth]uint64
 	left[0] = children

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -236,14 +235,27 @@ func jsonOf(t *fields.Type, b []byte) (string, error) {
 	return string(dst), err
 }
 
+// appendJSONScalar is appendAnyJSONScalar with shortcuts, because an inventory is hundreds of short keys and counts.
 func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err error) {
-	// An inventory is hundreds of short keys and counts.
-	if k := t.Kind(); k >= fields.KindInt8 && k <= fields.KindInt64 {
+	switch k := t.Kind(); {
+	case k == fields.KindString:
+		if text, rest, err := fields.ReadString(b); err == nil && plainText(text) {
+			return append(append(append(dst, '"'), text...), '"'), rest, nil
+		}
+	case k >= fields.KindInt8 && k <= fields.KindUint32:
 		n, rest, err := fields.ReadInt(b)
 		return strconv.AppendInt(dst, n, 10), rest, err
-	} else if text, rest, err := fields.ReadString(b); k == fields.KindString && err == nil && !slices.ContainsFunc(text, escaped) {
-		return append(append(append(dst, '"'), text...), '"'), rest, nil
+	case k == fields.KindUint64:
+		n, rest, err := fields.ReadUint(b)
+		return strconv.AppendUint(dst, n, 10), rest, err
+	case k == fields.KindBool:
+		is, rest, err := fields.ReadBool(b)
+		return strconv.AppendBool(dst, is), rest, err
 	}
+	return appendAnyJSONScalar(dst, t, b)
+}
+
+func appendAnyJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, err error) {
 	v, rest, err := scalar(t, b)
 	if err != nil {
 		return nil, nil, err
@@ -265,9 +277,21 @@ func appendJSONScalar(dst []byte, t *fields.Type, b []byte) (out, rest []byte, e
 	}
 }
 
-// escaped reports whether package json may write a byte of a string in another way.
-func escaped(c byte) bool {
-	return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&'
+// plainBytes says which bytes of a string package json always writes as they are.
+var plainBytes = func() (plain [256]bool) {
+	for c := ' '; c <= '~'; c++ {
+		plain[c] = !strings.ContainsRune(`"\<>&`, c)
+	}
+	return plain
+}()
+
+func plainText(text []byte) bool {
+	for _, c := range text {
+		if !plainBytes[c] {
+			return false
+		}
+	}
+	return true
 }
 
 func appendJSONFloat(dst []byte, f float64, bits int) []byte {

@@ -27,7 +27,7 @@ func Of(rt reflect.Type) Type {
 	var parts []part
 	switch kind := rt.Kind(); {
 	case kind == reflect.Map:
-		return ofMap(rt)
+		return ofAnyMap(rt)
 	case kind == reflect.Slice:
 		return ofSlice(rt)
 	case kind == reflect.Array:
@@ -150,10 +150,18 @@ func ofMap(rt reflect.Type) Type {
 	return Type{
 		Copy: func(to, value unsafe.Pointer) {
 			m := reflect.NewAt(rt, value).Elem()
+			e := *(**entries)(to)
 			if *(**entries)(to) = nil; m.Len() == 0 {
 				return
 			}
-			e := &entries{make([]string, 0, m.Len()), reflect.MakeSlice(list, m.Len(), m.Len()).UnsafePointer(), reflect.New(rt.Key()).Elem(), reflect.New(rt.Elem()).Elem()}
+			if !e.fits(m.Len()) {
+				e = &entries{
+					keys: make([]string, m.Len()), values: reflect.MakeSlice(list, m.Len(), m.Len()).UnsafePointer(),
+					key: reflect.New(rt.Key()).Elem(), value: reflect.New(rt.Elem()).Elem(),
+				}
+			}
+
+			e.keys = e.keys[:0]
 			for it := m.MapRange(); it.Next(); {
 				e.key.SetIterKey(it)
 				e.value.SetIterValue(it)
