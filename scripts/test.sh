@@ -18,7 +18,7 @@ quick=(format vet short daemon)
 linters=(tidy shellcheck python pages typescript golangci staticcheck)
 integration=(csharp godot panda3d deploy systems race)
 # What make test-all adds to both.
-long=(long race-processes release sim fuzz mutants)
+long=(long workers race-processes release sim fuzz mutants)
 
 # No test reads debug information, which is slow to link. Flags for the compiler would give the tests a build cache of
 # their own, so that everything would be compiled twice.
@@ -229,6 +229,16 @@ stage_long() {
 	go_test -shuffle=on -parallel "$processors" -timeout 60m -skip 'Godot|CSharp|Panda3D' ./cmd/otpd || failed=1
 	read_packages without cmd/otpd slowest_first
 	go_test -shuffle=on -p "$processors" -parallel 4 -timeout 30m "${packages[@]}" || failed=1
+	return $failed
+}
+
+# Reconnecting, draining and failover with three workers in each agent, which is the default for six cores.
+stage_workers() {
+	local failed=0
+	GOMAXPROCS=6 go_test -count=1 -p 1 -parallel 4 ./internal/daemon ./server || failed=1
+	OTPD_WORKERS=3 OTPD_TEST_ALL=1 go_test -count=1 -parallel "$processors" -timeout 30m \
+		-run 'Session|Player|Drain|Terminated|ComesBack|Returns|Moves|OutlivesItsDaemon|Ledger|Nginx' \
+		-skip Godot ./cmd/otpd || failed=1
 	return $failed
 }
 
