@@ -269,12 +269,13 @@ func (r *Repository) join() {
 		r.member = r.host.Join(r.loop, r.Close)
 	} else {
 		p := r.director.Join(r.name)
-		r.member, channels = participant{p}, append(channels, wire.HealthChannel())
+		r.member, channels = participant{p}, append(channels, wire.StartingChannel(), wire.HealthChannel())
 		r.watchdog.seat.Store(&seat{p, r.link.node})
 	}
 	r.member.Route([]wire.Message{{
 		To: []do.Channel{do.Control(do.RoleDirector)}, From: r.core.Channel(), Body: &wire.AddChannels{Channels: channels},
 	}})
+	r.serveRoutes()
 }
 
 // tellHealth answers an AskHealth.

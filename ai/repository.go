@@ -17,6 +17,7 @@ import (
 	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/aicore"
+	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -147,8 +148,11 @@ type Repository struct {
 	dev      bool
 	director *messagedirector.Director // nil with a host
 	host     repository.Host           // of a test's world; nil: none
+	routes   *routes.Server
+	hasRole  bool
 
 	// Owned by the loop.
+	begun     bool // the loop has run
 	batch     []wire.Message
 	behind    int64 // how long the last batch took, nanoseconds
 	onStop    []func(context.Context) error
@@ -210,6 +214,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	}
 	r := &Repository{log: cfg.Log, name: cfg.Name, dev: cfg.Dev, director: cfg.Director, host: host}
 	r.activated, r.rowless = make(map[*do.Class]bool), make(map[*do.Class]bool)
+	r.routes, r.hasRole = routes.NewServer(cmp.Or(cfg.Role, cfg.Name), cfg.Log), cfg.Role != ""
 	r.program = aicore.ProgramOf(cfg.Registry.Schema(), cmp.Or(cfg.Role, cfg.Name), cfg.Build)
 	if r.director == nil && host == nil {
 		if err := r.link.open(ctx, r, &cfg); err != nil {
@@ -280,6 +285,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 		return nil, fmt.Errorf("ai: connect: %s: %w", why, ctx.Err())
 	}
 	r.loop.Post(r.core.Begin)
+	r.loop.Post(r.beginRoutes)
 	if cfg.RestoreAtStart {
 		r.loop.Post(func() {
 			if !r.closed.Load() { // Close runs what was posted, also for a game that has failed to start
@@ -403,6 +409,7 @@ func (r *Repository) run(ctx context.Context) error {
 	}
 	defer r.watchdog.stop() // also if a handler ends this goroutine
 	r.loop.Run(ctx)
+	r.drainRoutes()
 	if r.loop.Halted() {
 		r.loop.Close() // the watchdog has done the rest
 		return nil
@@ -450,6 +457,7 @@ func (r *Repository) Close() {
 	if r.closed.Swap(true) {
 		return // a handler that ends because of it may call it again
 	}
+	r.routes.Close()
 	r.loop.Close()
 	r.watchdog.stop()
 	r.link.close(r)
@@ -468,7 +476,8 @@ func (r *Repository) DoThen(ctx context.Context, fn func(ctx context.Context) er
 }
 
 // DoWait runs fn as a handler and waits until it has returned. It can be called on any goroutine but the loop's, where it
-// would wait for itself: in dev mode that is ErrOnLoop.
+// would wait for itself: in dev mode that is ErrOnLoop. When it returns nil, the changes are applied, but may not be
+// on disk: see [Repository.DoCommit]. If ctx ends after fn has begun, fn may go on, and the error matches CodeUnknown.
 func (r *Repository) DoWait(ctx context.Context, fn func(ctx context.Context) error) error {
 	return r.loop.DoWait(ctx, fn)
 }

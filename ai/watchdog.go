@@ -91,6 +91,7 @@ func (w *watchdog) giveUp(r *Repository) {
 	r.loop.Halt()
 	r.closed.Store(true)
 	s.participant.Leave() // before the log, whose lock the handler may hold
+	r.routes.Close()
 	r.log.Error("ai: the loop hangs, so this process has left the cluster: restart it, and fix the code in this stack",
 		"name", r.name, "blocked", w.limit.String(), "stack", stack)
 	if s.node != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/otpd/otpd/internal/cluster"
 	"github.com/otpd/otpd/internal/repository"
 	"github.com/otpd/otpd/internal/repository/clientcore"
+	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -42,8 +43,9 @@ type member struct {
 	up, down pipe // to the daemon, and from it
 
 	// Of an AI.
-	part  *cluster.Part
-	inbox []wire.Message
+	part   *cluster.Part
+	inbox  []wire.Message
+	routes *routes.Server // nil until it has begun to run
 
 	// Of a client.
 	conn      *cluster.Conn

@@ -44,6 +44,7 @@ type World struct {
 	storage  storageLink   // between the daemon and its database
 	hosts    []*host       // in the order of creation
 	members  []*member     // in the order of joining
+	routed   []*member     // the AIs that have begun to run, including those that have ended
 	programs []*program
 	runs     []*run
 	work     []chan func() // offloaded functions, the oldest first

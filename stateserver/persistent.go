@@ -82,8 +82,17 @@ func (rs *rows) dirtyRows() (list []*rowWriter) {
 	return list
 }
 
-// awaitRows answers when the database has the creations and deletions that an AI asks about.
+// awaitRows answers when the database has the creations, deletions or changes that an AI asks about.
 func (rs *rows) awaitRows(m *wire.Message, b *wire.AwaitRows, out *wire.Outbox) {
+	if len(b.Changed) > 0 {
+		writers := make([]*rowWriter, len(b.Changed))
+		for i, id := range b.Changed {
+			writers[i] = rs.all[id]
+		}
+		rs.commit(&commit{request: requestOf(m)}, out, writers...)
+		return
+	}
+
 	list := []*rowWriter{rs.all[b.DO]}
 	if b.All {
 		list = rs.dirtyRows()

@@ -158,7 +158,8 @@ func (m *ZonePaged) code(c *coder) {
 type AwaitRows struct {
 	Context uint32
 	DO      do.ID
-	All     bool // of all objects of its State
+	All     bool    // of all objects of its State
+	Changed []do.ID // instead: all changes so far of these objects. Only for a State of BusProtocol 4 or later
 }
 
 func (*AwaitRows) Type() Type       { return 5504 }
@@ -168,6 +169,9 @@ func (m *AwaitRows) Facts() Facts   { return Facts{Request, m.Context, m.DO, Whi
 func (m *AwaitRows) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("all", &m.All)
+	if c.optional(len(m.Changed) == 0) {
+		list(c, "changed", &m.Changed, 1, plainID)
+	}
 }
 
 // RowFate says what becomes of the rows of persistent objects that leave memory.

@@ -26,6 +26,7 @@ import (
 	"github.com/otpd/otpd/internal/authority"
 	"github.com/otpd/otpd/internal/daemon/cpu"
 	"github.com/otpd/otpd/internal/link"
+	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/internal/sleep"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/stateserver"
@@ -52,6 +53,7 @@ type Daemon struct {
 	sockets    []link.Sockets        // of each agent
 	node       *messagedirector.Node // nil without a bus
 	admin      *admin                // nil without one
+	gateway    *routes.Gateway       // nil until the bus runs
 	records    recordings
 	traces     traces
 	load       cpu.Meter
@@ -224,6 +226,7 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	if err := d.startRoles(ctx, schema, from); err != nil {
 		return d, err
 	}
+	d.startGateway()
 	if err := d.startGame(ctx); err != nil {
 		return d, err
 	}
@@ -367,6 +370,9 @@ func (d *Daemon) stop(reason error) error {
 	errs := []error{reason}
 	if d.admin != nil {
 		errs = append(errs, d.admin.stop())
+	}
+	if d.gateway != nil && reason == nil {
+		d.gateway.Drain()
 	}
 	orderly := d.cluster != nil && reason == nil
 	if orderly {

@@ -23,7 +23,7 @@ import (
 
 // Hosted is what a daemon has of a game in its own process. Every part is optional.
 type Hosted struct {
-	// Page answers, at the port for clients, all paths that are not the daemon's.
+	// Page answers, at the port for clients, all paths that are neither the daemon's nor those of a route.
 	Page http.Handler
 	// Schema has the game's classes. In dev mode it replaces a schema that contradicts it.
 	Schema *do.Schema

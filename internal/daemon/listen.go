@@ -178,7 +178,7 @@ func (d *Daemon) web(agent *atomic.Pointer[clientagent.Pool]) *link.WebConfig {
 	pages := Pages(info, schema)
 	pages.HandleFunc("GET /agent", d.serveAgent)
 	pages.HandleFunc("GET /agents", d.serveAgents)
-	site := &site{own: pages, page: d.game.Page}
+	site := &site{own: pages, gateway: d.gateway, page: d.game.Page}
 	proxies, _ := d.cfg.proxies() // Validate has seen them
 	plainFrom, _ := networks(d.cfg.PlainFrom)
 	return &link.WebConfig{

@@ -3,16 +3,31 @@ package daemon
 import (
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
+
+	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/internal/static"
 )
 
 // maxPrefix is how many segments of a path are tried as the prefix of a proxy.
 const maxPrefix = 16
 
-// site decides who answers an HTTP request on the players' port: the daemon, or else the game's page.
+// site decides who answers an HTTP request on the players' port: the daemon, a route, or else the game's page.
 type site struct {
-	own  *http.ServeMux // the daemon's paths, which all take GET
-	page http.Handler   // nil: none
+	own     *http.ServeMux // the daemon's paths, which all take GET
+	page    http.Handler   // nil: none
+	gateway *routes.Gateway
+}
+
+// pageFiles is a page that knows its files. That of otpd dev does not, because Vite may serve it.
+type pageFiles interface{ Has(path string) bool }
+
+// startGateway begins to learn the routes of games. It comes before the daemon's own game, so that it ends after it.
+func (d *Daemon) startGateway() {
+	d.gateway = routes.NewGateway(d.director, d.log)
+	s, ctx := d.begin()
+	d.serve(s, ctx, "routes", d.gateway.Run)
 }
 
 // serveDirect answers a request that has not come through a trusted proxy.
@@ -23,16 +38,42 @@ func (s *site) serveProxied(w http.ResponseWriter, r *http.Request) {
 	s.serve(w, r, s.withoutPrefix(r.URL.Path))
 }
 
-// serve answers a request. local is its path without the prefix of a proxy.
+// serve answers a request. local is its path without the prefix of a proxy. Routes get only the whole path, or a rule
+// of the proxy for one path could be evaded by another.
 func (s *site) serve(w http.ResponseWriter, r *http.Request, local string) {
+	table := s.gateway.Table()
+	pattern := table.Match(r)
+	files, listed := s.page.(pageFiles)
+	wrongMethod := table.Names(r.URL.Path) && path.Ext(local) == "" && !strings.HasSuffix(local, "/")
+
+	switch {
+	case s.isOwn(r.URL.Path), s.isOwn(local) && !claims(pattern, local):
+		s.own.ServeHTTP(w, withPath(r, local))
+	case pattern != "":
+		table.ServeHTTP(w, r)
+	case static.Reads(r) && listed && files.Has(local):
+		s.page.ServeHTTP(w, withPath(r, local))
+	case wrongMethod:
+		table.ServeHTTP(w, r)
+	case s.page != nil && !listed:
+		s.page.ServeHTTP(w, r)
+	case !s.gateway.GameRuns():
+		routes.Unavailable(w, routes.NoGame)
+	default:
+		s.gateway.Table().ServeHTTP(w, r) // the game may have started just now
+	}
+}
+
+// claims reports whether a route keeps a path that ends like one of the daemon's, which behind a proxy it might be.
+// /api/agents is the game's, but no wildcard takes the files that clients need.
+func claims(pattern, own string) bool {
+	return strings.HasSuffix(pattern, own) || (path.Ext(own) == "" && routes.PathOf(pattern) != "/")
+}
+
+func withPath(r *http.Request, local string) *http.Request {
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = local, ""
-
-	if s.page == nil || s.isOwn(local) {
-		s.own.ServeHTTP(w, r)
-		return
-	}
-	s.page.ServeHTTP(w, r)
+	return r
 }
 
 // isOwn reports whether a path is the daemon's.
@@ -44,12 +85,9 @@ func (s *site) isOwn(path string) bool {
 // withoutPrefix drops leading segments from a path until it names a file of the page, or only one is left.
 func (s *site) withoutPrefix(path string) string {
 	last := "/" + path[strings.LastIndexByte(path, '/')+1:]
-	files, ok := s.page.(interface{ Has(path string) bool })
-	if !ok {
-		if s.isOwn(last) {
-			return last
-		}
-		return path
+	files, listed := s.page.(pageFiles)
+	if !listed {
+		return last
 	}
 
 	for range maxPrefix + 1 {

@@ -768,6 +768,16 @@ func (a *Activity) involved() iter.Seq[*Object] {
 	}
 }
 
+// Used returns the ids of the objects that the handler has used.
+func (a *Activity) Used() (ids []do.ID) {
+	for o := range a.involved() {
+		if !o.UberDOG {
+			ids = append(ids, o.ID)
+		}
+	}
+	return ids
+}
+
 // Change names objects that the handler has kept from earlier, so that its changes there leave with the rest. Its own
 // object, and those that it finds or makes, need not be named.
 func (s *State) Change(objects ...*do.Object) error {

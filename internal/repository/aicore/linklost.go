@@ -75,6 +75,7 @@ func (a *AI) ownerChanged(b *wire.LinkLost) {
 	if len(b.Hosts) == 0 {
 		return
 	}
+	a.stateLosses++
 	a.Shards.Forget(b)
 	a.askShards()
 	if b.Holds(a.role.ai.ID) {

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/relay"
+	"github.com/otpd/otpd/internal/routes"
 	"github.com/otpd/otpd/internal/static"
 )
 
@@ -109,10 +110,13 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("Accept-Encoding")
 	}
 	out := &htmlDetector{ResponseWriter: w}
-	if files != nil {
+	switch {
+	case files != nil:
 		files.ServeHTTP(out, r)
-	} else {
+	case static.Reads(r) && (r.URL.Path == "/" || strings.HasPrefix(r.Header.Get("Accept"), "text/html")):
 		notice(out, "The game is not running yet. This page reloads when it is.")
+	default: // it may be for a route
+		routes.Unavailable(w, routes.NoGame)
 	}
 	if out.html {
 		fmt.Fprintf(w, "\n<script src=\"/.otpd-dev/overlay.js?version=%s\"></script>\n", version)

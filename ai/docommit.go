@@ -1,0 +1,32 @@
+package ai
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/repository/aicore"
+)
+
+// DoCommit is [Repository.DoWait], and returns nil only when the database has all that fn has changed, and the db
+// fields of all objects that it has used. So the repeat of a request, which finds its work done, is not confirmed
+// before the original is safe. It is meant for HTTP routes, and cannot be called in a handler.
+//
+// If the error matches [CodeUnknown], the changes may have been applied, and may or may not survive a crash.
+func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) error) error {
+	var used aicore.Footprint
+	err := r.DoWait(ctx, func(ctx context.Context) (err error) {
+		used, err = r.core.RunForCommit(ctx, fn)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	err = r.DoWait(ctx, func(ctx context.Context) error { return r.core.AwaitStored(ctx, used) })
+	if err != nil {
+		// The cause is not wrapped, because its code could say that nothing was done.
+		return repository.OutcomeUnknown(fmt.Errorf("ai: the handler has run, but may not be on disk: %s", err.Error()))
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package ai
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/routes"
+	"github.com/otpd/otpd/wire"
+)
+
+// HandleHTTP serves h on the players' port of every daemon, for as long as this process runs. pattern is that of an
+// [http.ServeMux], such as "POST /hooks/payment" or "/api/". It is an error if it is malformed, conflicts with another
+// one, or names a path of otpd. Requests arrive once the loop runs. HandleHTTP can be called on any goroutine.
+//
+// h runs on a goroutine of its own, so it uses objects only through [Repository.DoWait] and [Repository.DoCommit].
+// Requests and answers are buffered: a body may have 1 MiB, an answer 4 MiB, and the request's context ends after 30 s.
+// A request is never repeated, and a panic fails only its request. See docs/games/web.md.
+func (r *Repository) HandleHTTP(pattern string, h http.Handler) error {
+	if r.closed.Load() {
+		return ErrClosed
+	}
+
+	if err := r.routes.Handle(pattern, h); err != nil {
+		return fmt.Errorf("ai: route %q: %w", pattern, err)
+	}
+	return nil
+}
+
+// beginRoutes is called when the loop begins to run. By then the game has registered its routes.
+func (r *Repository) beginRoutes() {
+	r.begun = true
+	r.serveRoutes()
+}
+
+// serveRoutes offers the routes to the cluster that the process has joined.
+func (r *Repository) serveRoutes() {
+	if !r.begun || r.member == nil || r.closed.Load() {
+		return
+	}
+
+	if r.host != nil {
+		if world, ok := r.member.(interface{ ServeRoutes(*routes.Server) }); ok {
+			world.ServeRoutes(r.routes)
+		}
+		return
+	}
+
+	r.routes.Join(r.director)
+
+	var out wire.Outbox
+	if announced := r.routes.Routes(); r.hasRole && len(announced.Patterns) == 0 { // the last release may have had some
+		out.SendTo(wire.GatewaysChannel(), r.core.Channel(), announced)
+	}
+	started := &wire.RemoveChannels{Channels: []do.Channel{wire.StartingChannel()}}
+	out.SendTo(do.Control(do.RoleDirector), r.core.Channel(), started)
+	r.member.Route(out.Messages)
+}
+
+// drainRoutes keeps the loop running for the requests that are under way.
+func (r *Repository) drainRoutes() {
+	if answering := r.routes.Drain(); answering.Err() == nil && !r.ended() {
+		r.loop.Until(answering, r.ended)
+	}
+}

@@ -1,0 +1,67 @@
+package aicore
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/wire"
+)
+
+// Footprint has the objects that a handler has used, so that another one can wait for their rows. A durable write
+// would not do: it needs an object with a row, and leaves out what the handler has read, or sent before a wait.
+type Footprint struct {
+	objects []do.ID
+	losses  uint64 // AI.stateLosses when the handler began
+}
+
+// footprintProtocol is the first bus protocol with AwaitRows.Changed.
+const footprintProtocol = 4
+
+// RunForCommit runs fn in the present handler, and returns its footprint.
+func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (Footprint, error) {
+	h, err := a.Scheduler.Handler()
+	if err != nil {
+		return Footprint{}, err
+	}
+
+	if err := a.State.AwaitRows(ctx, "commit", repository.Reading{New: true}); err != nil {
+		return Footprint{}, err
+	}
+	if a.Shards.Before(footprintProtocol) {
+		return Footprint{}, errors.New("repository: this daemon is too old for DoCommit: upgrade it")
+	}
+
+	losses := a.stateLosses
+	if err := fn(ctx); err != nil {
+		return Footprint{}, err
+	}
+	return Footprint{objects: h.Used(), losses: losses}, nil
+}
+
+// AwaitStored waits until the database has the rows of a footprint, whose handler has been applied.
+func (a *AI) AwaitStored(ctx context.Context, f Footprint) error {
+	byShard := map[do.Partition][]do.ID{}
+	for _, id := range f.objects {
+		shard := a.Shards.Of(id)
+		byShard[shard] = append(byShard[shard], id)
+	}
+
+	for _, shard := range slices.Sorted(maps.Keys(byShard)) {
+		ids := byShard[shard]
+		err := a.ask(ctx, "commit", do.ObjectChannel(ids[0]), func(context uint32) wire.Body {
+			return &wire.AwaitRows{Context: context, DO: ids[0], Changed: ids}
+		})
+		if err != nil {
+			return err
+		}
+
+		if a.stateLosses != f.losses { // a State that has restarted has nothing to write, either
+			return errLinkLost
+		}
+	}
+	return nil
+}
