@@ -97,6 +97,9 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 	switch b.Work {
 	case 0: // see Server.check
 		return nil
+	case s.grids.work:
+		s.gridWorked(b, out)
+		return nil
 	case s.refusal.probe:
 		s.probed(b, out)
 		return nil

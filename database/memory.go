@@ -39,6 +39,7 @@ type memoryData struct {
 	unique  map[memoryKey]do.ID
 	// outcomes has the outcomes of transactions: whether they were done. Without a clock, none is forgotten.
 	outcomes map[do.ID]bool
+	grids    memoryGrids
 }
 
 // memoryRow is one object.
@@ -71,6 +72,7 @@ func NewMemory() *Memory {
 		objects:  make(map[do.ID]*memoryRow),
 		unique:   make(map[memoryKey]do.ID),
 		outcomes: make(map[do.ID]bool),
+		grids:    make(memoryGrids),
 	}}
 }
 

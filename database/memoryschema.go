@@ -12,7 +12,6 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
-	"github.com/otpd/otpd/wire"
 )
 
 // Schema implements Backend.
@@ -198,7 +197,7 @@ func (b *Memory) Migrate(ctx context.Context, job *migration.Job) (*migration.Re
 		return nil, fmt.Errorf("database: memory: migrate: %w", errors.ErrUnsupported)
 	}
 	before := b.clone()
-	result, err := b.convert(job)
+	result, err := b.convert(ctx, job)
 	if err != nil {
 		b.memoryData = before
 		return nil, fmt.Errorf("database: replace schema: %w", err)
@@ -206,7 +205,7 @@ func (b *Memory) Migrate(ctx context.Context, job *migration.Job) (*migration.Re
 	return result, nil
 }
 
-func (b *Memory) convert(job *migration.Job) (*migration.Result, error) {
+func (b *Memory) convert(ctx context.Context, job *migration.Job) (*migration.Result, error) {
 	from, options := b.schemas[len(b.schemas)-1], job.Options
 	world, err := job.Keeper.Load(migration.Stopped{Cluster: b.cluster.ID, Epoch: b.epoch, Schema: from})
 	if err != nil {
@@ -230,6 +229,9 @@ func (b *Memory) convert(job *migration.Job) (*migration.Result, error) {
 	}
 	if err == nil {
 		err = b.settlePlaces(change)
+	}
+	if err == nil {
+		err = change.RecordGrids(ctx, b.grids)
 	}
 	if err == nil {
 		_, err = job.Keeper.Save(b.epoch, s, world)
@@ -302,7 +304,11 @@ func (b *Memory) convertTables(change *migration.Change) error {
 			table[f.Name] = memoryColumn{decl: columnOf(f).decl}
 		}
 		for _, id := range rows[k.OldName()] {
-			if err := b.objects[id].convert(k, id); err != nil {
+			err := b.objects[id].convert(k, id)
+			if errors.Is(err, migration.ErrRemoved) {
+				k.Removed(id, b.objects[id].values[parentColumn] != nil)
+				delete(b.objects, id)
+			} else if err != nil {
 				return err
 			}
 		}
@@ -324,8 +330,9 @@ const placeColumn, parentColumn = "otpd_place", "otpd_parent"
 
 // settlePlaces marks the parents of new locations, and the zones that count as generated.
 func (b *Memory) settlePlaces(change *migration.Change) error {
-	for _, at := range change.Generated() {
-		b.objects[wire.MarkID(at.Parent, at.String())] = &memoryRow{do.PlaceMark, 1, map[string][]byte{placeColumn: fields.AppendString(nil, at.String())}}
+	for _, mark := range change.Marks() {
+		values := map[string][]byte{placeColumn: fields.AppendString(nil, mark.Place)}
+		b.objects[mark.ID] = &memoryRow{do.PlaceMark, 1, values}
 	}
 	return change.MarkParents(func(ids []do.ID) (found []do.ID, _ error) {
 		for _, id := range ids {

@@ -107,6 +107,7 @@ func (b *Memory) Restore(snapshot *Memory) {
 func (d memoryData) clone() memoryData {
 	d.epochs, d.tables, d.objects = maps.Clone(d.epochs), maps.Clone(d.tables), maps.Clone(d.objects)
 	d.unique, d.outcomes = maps.Clone(d.unique), maps.Clone(d.outcomes)
+	d.grids = maps.Clone(d.grids)
 	for name, table := range d.tables {
 		d.tables[name] = maps.Clone(table)
 	}

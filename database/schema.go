@@ -345,6 +345,9 @@ func whatToDo(have, offered *do.Schema) string {
 	if migration.PendingSteps(have, offered) != "" {
 		return ". Stop the daemon and run the game's own program with its --data or --db, as in: mygame migrate up --replace --data otpd-data"
 	}
+	if migration.PendingValues(have, offered) == "" && migration.Pending(have, offered) != "" {
+		return ". If that is intended, stop the daemon and run otpd migrate up --replace with the new schema"
+	}
 	if migration.Pending(have, offered) != "" {
 		return ". Stop the daemon and run otpd migrate up --replace with the new schema, which carries the values over"
 	}

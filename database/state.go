@@ -24,6 +24,7 @@ type State struct {
 
 	queue queue
 	lane  lane
+	grids gridQueue
 
 	// What the backend works on.
 	works       uint32 // the last number given
@@ -116,6 +117,8 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.commit(&m, b, out)
 	case *wire.DBOutcome:
 		return s.outcome(&m, b, out)
+	case *wire.DBGrid:
+		return s.grid(&m, b, out)
 	case *wire.SchemaGet:
 		return s.schemaGet(&m, out)
 	case *wire.SchemaSet:
@@ -124,6 +127,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	// Time, and outcomes of work.
 	case *wire.Tick:
 		s.now = max(s.now, b.Unix)
+		s.startGrid()
 		s.makeWork(out)
 	case *wire.DBWorked:
 		s.wentBack(b.Back, out)
@@ -156,7 +160,7 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers) == 0
+	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers)+len(s.grids.waiting) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

@@ -22,6 +22,7 @@ const (
 	WorkReadSchema                  // read the schema record
 	WorkWriteSchema                 // change the tables and the schema record
 	WorkProbe                       // ask whether the database takes writes again
+	workGrid                        // compare and record the geometry of a grid
 )
 
 // Work is something that the backend has to do for a State.
@@ -40,6 +41,8 @@ type Work struct {
 	numbering numbering
 
 	marksLocks bool // batch: an operation that meets a lock gets codeLocked
+
+	grid *wire.DBGrid
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -59,6 +62,8 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 		is = w.writeSchema(ctx, b)
 	case WorkProbe:
 		return wire.Message{From: service, Body: w.probe(ctx, b)}
+	case workGrid:
+		return wire.Message{From: service, Body: w.runGrid(ctx, backend)}
 	default:
 		run := w.batch
 		if w.inLane {

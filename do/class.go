@@ -445,8 +445,8 @@ func parseTraits(tag string) (t Traits, err error) {
 				return t, fmt.Errorf("%s: write a time from 1s to 1h, as in autodelete=5s", word)
 			}
 		default:
-			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, persistent, onmap, "+
-				"paged=, autodelete= and was=", word)
+			return t, fmt.Errorf("unknown word %q: allowed are aimove, private, subclasses, persistent, paged=, "+
+				"autodelete= and was=, and with persistent also onmap", word)
 		}
 	}
 	return t, nil

@@ -165,7 +165,7 @@ func has(k fields.Keyword) func(*FieldDecl) bool {
 // keywordRules are the contradictions among the keywords of a field. The first violated one is reported. A db field need be
 // neither required nor ram: then its updates are sent and written to the database, but not kept in memory (rule 21).
 var keywordRules = []keywordRule{
-	{inState | inEvent | inCall, has(fields.OnMap), "onmap is about the whole class: put it into the tag of do.Object"},
+	{inState | inEvent | inCall, has(fields.OnMap), "onmap is about the class: put it into the tag of do.Object"},
 	{inEvent | inCall, has(fields.Input | fields.Predicted), "input and predicted are about state fields"},
 	{inState, func(f *FieldDecl) bool {
 		return f.Keywords.Has(fields.Input) && (f.Keywords != inputWords || f.Default != nil)

@@ -165,7 +165,7 @@ func ParseKeyword(s string) (Keyword, error) {
 	for w := range strings.FieldsSeq(s) {
 		one, ok := keywordOf(w)
 		if !ok {
-			return 0, fmt.Errorf("fields: parse keyword %q: %w: allowed are %s", w, ErrText, keywordNames)
+			return 0, fmt.Errorf("fields: parse keyword %q: %w: allowed are %s", w, ErrText, Known()&^OnMap)
 		}
 		if k.Has(one) {
 			return 0, fmt.Errorf("fields: parse keyword %q: %w: it is there twice", w, ErrText)

@@ -167,7 +167,8 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 		return nil
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
-		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s", ErrTag, word, keywordNames, tagWords)
+		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s",
+			ErrTag, word, Known()&^OnMap, tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)

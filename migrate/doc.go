@@ -16,6 +16,7 @@
 //   - A step may be called for objects whose changes are then discarded, as by "mygame migrate plan". So it must change only its [Row].
 //   - A database that has skipped releases runs their steps in turn. Only then are the values fitted to the present classes.
 //   - A class with rows becomes persistent only if a step gives each row its location: see [Row.SetLocation].
+//   - A grid with stored cells changes its geometry only by a step: see [Regrid].
 //   - A new database counts all steps as done.
 //
 // Package server gives a game's program the command migrate. A game that calls ai.Connect itself passes its Classes to server.Main in a

@@ -23,8 +23,14 @@ func Register(r *do.Registry, steps ...Step) error {
 	var all migration.Steps
 	for _, s := range steps {
 		step := migration.Step{Number: s.Number, Class: s.Class}
-		if s.Run != nil {
-			step.Run = func(row *migration.StepRow) error { return s.Run(&Row{row}) }
+		if s.Class == regridClass && s.Run != nil {
+			var asked Row
+			if err := s.Run(&asked); err != nil {
+				return fmt.Errorf("migrate: register step %d: %w: %w", s.Number, do.ErrSchema, err)
+			}
+			step = migration.Step{Number: s.Number, Regrid: asked.regrid}
+		} else if s.Run != nil {
+			step.Run = func(row *migration.StepRow) error { return s.Run(&Row{row: row}) }
 		}
 		all = append(all, step)
 	}
@@ -37,7 +43,10 @@ func Register(r *do.Registry, steps ...Step) error {
 // Row has the values of one object by the names of their fields: those of the old release, with the changes of earlier steps. A field that
 // was renamed by was= can be called by either name. A name that passes from one field to another in the same migration, as in a swap, is
 // an error: "new.Gold" names the field that is Gold in the present class. A Row is valid until Run returns.
-type Row struct{ row *migration.StepRow }
+type Row struct {
+	row    *migration.StepRow
+	regrid *migration.Regrid // see regridClass
+}
 
 // ID returns the object's id.
 func (r *Row) ID() do.ID { return r.row.ID() }
@@ -59,6 +68,11 @@ func (r *Row) Set(field string, v any) error { return r.row.Set(field, v) }
 
 // Delete resets a field to its default. The old value is set aside.
 func (r *Row) Delete(field string) { r.row.Delete(field) }
+
+// Remove deletes the object and its row for good: nothing is set aside, no OnDelete runs, and later steps skip it. If
+// it is persistent, the next daemon deletes the persistent objects below it, as after a Delete. A step of their class
+// can save them with SetLocation.
+func (r *Row) Remove() { r.row.Remove() }
 
 // Location returns the location of a persistent object, as earlier steps have left it. It is zero if the object has none yet.
 func (r *Row) Location() do.Location { return r.row.Location() }

@@ -48,6 +48,12 @@ func (bs *bundles) handle(m *wire.Message, b *wire.Bundle, out *wire.Outbox) err
 	if refusal == nil && (d.elsewhere || len(b.Rows) > 0 || d.takesOut()) {
 		return s.coordinator.begin(&asked, out)
 	}
+	if refusal == nil && len(d.grids) > 0 {
+		var waits bool
+		if refusal, waits = s.grids.admit(&asked, nil, d.grids); waits {
+			return nil
+		}
+	}
 	if refusal == nil && d.unique != nil {
 		if refusal, _, _ = s.moves.checkHere(d.moves); refusal == nil {
 			s.uniques.hold(m, d.unique, d.uniqueFields, out)
@@ -204,6 +210,8 @@ type draft struct {
 	elsewhere    bool       // some steps concern objects of other States
 	unseen       []do.ID    // children in other States, of objects that it deletes, that it does not name
 	unknown      uint32     // with a refusal: the class that the schema does not have; AnyClass: none
+
+	grids []gridClaim
 }
 
 // departure is a deletion in a draft.
@@ -415,6 +423,9 @@ func (d *draft) checkSet(step int, k *class, o *object) *wire.Failed {
 	if code != wire.CodeOK {
 		return refused(code, text)
 	}
+	if c.any.Has(fields.Grid) {
+		d.grids = append(d.grids, s.grids.claims(d.ops[step].DO, k, d.ops[step].Fields)...)
+	}
 	d.review = d.review || c.any.Has(fields.Review)
 	if c.any.Has(fields.Unique|fields.DB) && o != nil && o.row() != nil {
 		if d.unique != nil && d.unique != o {
@@ -442,6 +453,7 @@ func (d *draft) checkCreate(step int, exists bool) *wire.Failed {
 	if code != wire.CodeOK {
 		return refused(code, text)
 	}
+	d.grids = append(d.grids, s.grids.claims(op.DO, k, op.Fields)...)
 	if !op.Location.IsZero() || k.persistent {
 		d.plan(op.DO, op.Location.Parent, k.number, step)
 	}

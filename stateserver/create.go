@@ -31,6 +31,12 @@ func (s *State) create(m *wire.Message, b *wire.Create, out *wire.Outbox) error 
 	if code != wire.CodeOK {
 		return s.fail(r, code, text, out)
 	}
+	if refusal, waits := s.grids.admit(m, nil, s.grids.claims(b.DO, k, b.Fields)); waits {
+		s.counters.Skipped = skipped
+		return nil
+	} else if refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	if refusal, waits := s.moves.mayCome(m, nil, out, planned{id: b.DO, parent: b.Location.Parent, class: b.Class, step: -1}); waits {
 		s.counters.Skipped = skipped // it is made anew then
 		return nil
@@ -130,6 +136,7 @@ func (s *State) addObject(o *object, at do.Location, ai, from do.Channel, out *w
 	s.note(o.id)
 	s.closures.reborn(o.id)
 	s.autoDeletes.added(o)
+	s.grids.changed(o)
 	s.remotes.ownParentCreated(o.id)
 	s.waits.deadAIs.drop(ai.ID)
 	if !at.IsZero() {

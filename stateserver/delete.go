@@ -136,7 +136,11 @@ func (s *State) deleteChildren(m *wire.Message, b *wire.DeleteChildren, out *wir
 		return s.fail(r, wire.CodeNoObject, "", out)
 	}
 	if s.paging.paged(o.id) != nil {
-		return s.fail(r, wire.CodeDenied, "most zones of a paged parent are not in memory: name them in DeleteZones, or delete the parent", out)
+		advice := "name them in DeleteZones or ResetZones"
+		if o.persistent() { // the deletion of any other parent leaves the rows
+			advice = "name them in DeleteZones, or delete the parent"
+		}
+		return s.fail(r, wire.CodeDenied, "most zones of a paged parent are not in memory: "+advice, out)
 	}
 	if s.paging.park(m, o.id, []do.Zone{0}, false, out) {
 		return nil

@@ -13,6 +13,7 @@ import (
 type fieldSets struct {
 	*env
 	rows    *rows
+	grids   *grids
 	scratch []found                     // see checked
 	drivers recent[ownership, struct{}] // former owners of objects with inputs
 }
@@ -106,6 +107,15 @@ func (s *State) setFields(m *wire.Message, b *wire.SetFields, out *wire.Outbox) 
 	if c.any.Has(fields.Review) && m.From != o.ai {
 		return s.review(m, b, o, out)
 	}
+	if c.any.Has(fields.Grid) {
+		refusal, waits := s.grids.admit(m, nil, s.grids.claims(o.id, o.class, b.Fields))
+		if waits {
+			return nil
+		}
+		if refusal != nil {
+			return s.sets.refuseSet(m, b, o, refusal.Code, refusal.Text, out)
+		}
+	}
 	set := b.Fields
 	if c.molecular {
 		set = o.class.parts(set)
@@ -175,6 +185,9 @@ func (fs *fieldSets) apply(o *object, set fields.Map, c checked, writer do.Chann
 func (fs *fieldSets) store(o *object, w *rowWriter, f *do.Field, v []byte) {
 	if f.Slot >= 0 {
 		o.put(f.Slot, v)
+	}
+	if f.Keywords.Has(fields.Grid) {
+		fs.grids.changed(o)
 	}
 	switch {
 	case w == nil || !f.Keywords.Has(fields.DB):

@@ -202,6 +202,7 @@ func (im *Images) serve(out *wire.Outbox) {
 // goOn goes on with what was under way when the images were made.
 func (im *Images) goOn(out *wire.Outbox) {
 	s := im.state
+	s.grids.reviewAll()
 	var unwritten []*rowWriter
 	for _, id := range sortedIDs(s.rows.all) {
 		w := s.rows.all[id]

@@ -85,7 +85,7 @@ func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
 	busy := slices.ContainsFunc(p.ids, func(id do.ID) bool { return ps.waits.blockOf(id) != nil || !first && ps.waits.busy(id) })
 	switch {
 	case word < 0 && !busy:
-		ps.hold(p, out)
+		ps.hold(m, p, out)
 	case uint32(slices.Min(ps.cfg.Partitions)) < p.After: // the coordinator did not know the rank, and learns it from the vote
 		ps.refuse(p, refused(wire.CodeNotReady, "its objects are in use"), out)
 	case word >= 0:
@@ -118,7 +118,7 @@ func (ps *participant) waitFor(p *part, nanos int64) {
 }
 
 // hold checks a part whose objects are free, holds them, and votes.
-func (ps *participant) hold(p *part, out *wire.Outbox) {
+func (ps *participant) hold(m *wire.Message, p *part, out *wire.Outbox) {
 	b, refusal := ps.whole(&p.Bundle)
 	if refusal != nil {
 		ps.refuse(p, refusal, out)
@@ -141,6 +141,9 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 	}
 	if refusal != nil {
 		ps.refuse(p, refusal, out)
+		return
+	}
+	if !ps.admitGrids(m, p, d.grids, out) {
 		return
 	}
 	if len(d.unseen) > 0 {
@@ -166,6 +169,22 @@ func (ps *participant) hold(p *part, out *wire.Outbox) {
 		}
 	}
 	ps.post.send(v, out, p.key.coordinator)
+}
+
+// admitGrids reports whether a part may give its objects their grids. If not, it is refused, or its Prepare waits.
+func (ps *participant) admitGrids(m *wire.Message, p *part, claims []gridClaim, out *wire.Outbox) bool {
+	gs := ps.sets.grids
+	for i := range p.Parts {
+		if o := ps.world.objects[p.Parts[i].DO]; o != nil {
+			claims = append(claims, gs.claims(o.id, o.class, p.Parts[i].Fields)...)
+		}
+	}
+
+	refusal, waits := gs.admit(m, p.ids, claims)
+	if refusal != nil {
+		ps.refuse(p, refusal, out)
+	}
+	return refusal == nil && !waits
 }
 
 // block makes messages for the objects of a part wait, and walks that come by an object that it moves.

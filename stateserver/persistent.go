@@ -184,6 +184,7 @@ func (s *State) markParent(parent do.ID, class uint32) *rowWriter {
 	w := o.row()
 	if !w.parent {
 		w.parent = true
+		s.grids.changed(o)
 		s.rows.place(w, isParent)
 	}
 	if _, lacks := w.unwritten(do.ParentField); !lacks {
@@ -210,7 +211,7 @@ func (ms *moves) keeps(parent do.ID, class uint32, planned func() bool) (code wi
 }
 
 // deleted begins the place of a tombstone: the mark that rows below a deleted object are still to be removed. The object's id follows.
-const deleted = "deleted/"
+const deleted = wire.TombstonePrefix
 
 func tombstone(parent do.ID) (id do.ID, pairs []fields.Pair) {
 	place := deleted + parent.String()
@@ -229,6 +230,9 @@ func (s *State) erase(id do.ID, k *class, parent bool) {
 		tomb, pairs := tombstone(id)
 		s.rows.placeGone(tomb, s.markClass, pairs...)
 		s.paging.sweep(id)
+		if k.Marks().Has(fields.Grid) {
+			s.grids.enqueue(id, true)
+		}
 	}
 }
 

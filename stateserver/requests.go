@@ -67,6 +67,9 @@ func (s *State) databaseLost(out *wire.Outbox) {
 	if s.rows.flight != nil {
 		_ = s.rows.failed(&wire.Failed{Code: wire.CodeLinkLost, Text: text}, out)
 	}
+	if s.grids.open != nil {
+		_ = s.grids.answered(wire.CodeLinkLost, text, out)
+	}
 	for _, context := range slices.Clone(s.requests.sent) {
 		s.requestRefused(context, wire.CodeLinkLost, text, out)
 	}

@@ -284,6 +284,8 @@ func (s *Server) step(m wire.Message) {
 		s.options.Log.Error("stateserver: a value is in memory only: fix the constraint, trigger or row that makes the database reject it", "err", err)
 	} else if errors.Is(err, errNotLoaded) {
 		s.options.Log.Error("stateserver: persistent objects stay in the database: fix or remove their rows", "err", err)
+	} else if errors.Is(err, errGridKept) {
+		s.options.Log.Error("stateserver: a grid was changed without a migration", "err", err)
 	} else if errors.Is(err, errWentBack) {
 		s.options.Log.Error("stateserver: all active objects are written again. Check the rows of the others: they may lack acknowledged changes, or half of one", "err", err)
 	} else if err != nil {

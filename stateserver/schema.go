@@ -125,6 +125,7 @@ func (ss *schemas) newSchema(b *wire.SchemaRecord, out *wire.Outbox) error {
 	ss.schemaVersion = b.Version
 	ss.state.awakeRows.restart()
 	ss.state.revivals.begin(before, out)
+	ss.state.grids.reviewAll()
 	return nil
 }
 

@@ -64,6 +64,9 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 		set.Had != 0 && o.class.Had(values, o.value) != set.Had {
 		return false
 	}
+	if c.any.Has(fields.Grid) { // it may need a trial
+		return false
+	}
 	if s.cfg.IdleUnload > 0 {
 		s.useOne(o.id)
 	}

@@ -41,6 +41,7 @@ type State struct {
 	reads       zoneReads   // its part in those of all States
 	awakeRows   awakeRows   // rows that have to wake their zones
 	owners      owners      // whether the players in zones still play
+	grids       grids       // the geometries with which cells are stored
 	closures    closures    // objects that are about to go with these
 
 	coordinator coordinator // of transactions
@@ -92,7 +93,8 @@ func New(cfg Config) (*State, error) {
 	s.remotes = remotes{world: &s.world, state: s, awaited: make(map[do.ID]map[do.ID]struct{})}
 	s.inactives = inactives{state: s}
 	s.bundles = bundles{state: s}
-	s.sets = fieldSets{env: &s.env, rows: &s.rows}
+	s.grids = grids{state: s, queued: make(map[do.ID]bool)}
+	s.sets = fieldSets{env: &s.env, rows: &s.rows, grids: &s.grids}
 	s.uniques = uniques{env: &s.env, state: s}
 	s.queries = queries{world: &s.world, inactives: &s.inactives}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
@@ -183,6 +185,7 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	if len(s.rewrite.left) > 0 && !s.deposed {
 		s.rewrite.step()
 	}
+	s.grids.step(out)
 	s.rows.flush(out)
 	s.fresh = nil
 	if s.observer != nil {
@@ -399,6 +402,7 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		return s.schemaRecord(b, out)
 	case *wire.DBWentBack:
 		s.rewrite.begin()
+		s.grids.reviewAll()
 	case *wire.DBObject, *wire.DBDecided, *wire.DBCommitted, *wire.DBWritten, *wire.Done, *wire.Failed:
 		if slices.Contains(m.To, s.self) {
 			return s.answer(b, out)
@@ -423,8 +427,14 @@ func (s *State) answer(b wire.Body, out *wire.Outbox) error {
 	case *wire.DBWritten:
 		return s.databaseWrote(b, out)
 	case *wire.Done:
+		if s.grids.awaits(b.Context) {
+			return s.grids.answered(wire.CodeOK, "", out)
+		}
 		s.databaseDone(b, out)
 	case *wire.Failed:
+		if s.grids.awaits(b.Context) {
+			return s.grids.answered(b.Code, b.Text, out)
+		}
 		switch b.Of {
 		case wire.TypeDBSelect:
 			return s.reads.refused(b)
@@ -449,6 +459,7 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 	s.roles.expire(out)
 	s.calls.expire(out)
 	s.expireRequests(out)
+	s.grids.expire(out)
 	s.moves.expire(out)
 	s.coordinator.expire(out)
 	s.participant.expire(out)
@@ -489,7 +500,7 @@ func (s *State) Next() int64 {
 			next = max(t, 1)
 		}
 	}
-	for _, t := range [...]int64{s.rows.due(), s.requests.due()} {
+	for _, t := range [...]int64{s.rows.due(), s.requests.due(), s.grids.due()} {
 		if t != 0 {
 			at(t)
 		}

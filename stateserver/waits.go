@@ -72,6 +72,8 @@ const (
 	untilWritten                 // the answer to DBSet or DBDelete
 	untilWalked                  // the answer to Probe
 	untilDecided                 // the decision about a transaction
+
+	untilGridTried // the answer to DBGrid
 )
 
 // wait makes m wait for its objects, or refuses it.

@@ -244,6 +244,7 @@ var messages = specs[Type, Body]{
 	of[AwaitRows](),
 	of[AskHeldZones](),
 	of[HeldZones](),
+	of[DBGrid](),
 	of[AskRoutes](),
 	of[Routes](),
 	of[HTTPRequest](),

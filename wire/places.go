@@ -20,6 +20,9 @@ func MarkID(parent do.ID, place string) do.ID {
 	return do.NewID(parent.Partition(), int64(binary.BigEndian.Uint64(sum[8:])>>1), binary.BigEndian.Uint64(sum[:]))
 }
 
+// TombstonePrefix begins the place of the mark that rows below a deleted object are still to be removed.
+const TombstonePrefix = "deleted/"
+
 // StoredAt returns the location in the row of a persistent object, zero if it has none.
 func StoredAt(row fields.Map) do.Location {
 	value, _ := row.Get(do.PlaceField)

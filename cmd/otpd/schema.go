@@ -140,11 +140,11 @@ type schemaDiffCmd struct {
 
 // Run prints the differences.
 func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
-	older, _, err := loadSchema(c.Old, notices)
+	older, err := loadClasses(c.Old, notices)
 	if err != nil {
 		return fmt.Errorf("schema diff: %w", err)
 	}
-	newer, _, err := loadSchema(c.New, notices)
+	newer, err := loadClasses(c.New, notices)
 	if err != nil {
 		return fmt.Errorf("schema diff: %w", err)
 	}
@@ -161,7 +161,8 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	if err != nil {
 		compat, err = do.Incompatible, fmt.Errorf("schema diff: %w", err)
 	}
-	if pending := migration.Pending(older, newer); pending != "" {
+	pending := cmp.Or(migration.Pending(older, newer), strings.Join(migration.LoadingChanges(older, newer), "; "))
+	if pending != "" {
 		fmt.Fprintf(out, "incompatible  %s\n", pending)
 		compat, err = do.Incompatible, cmp.Or(err, fmt.Errorf("schema diff: %w: %s", do.ErrIncompatible, pending))
 	} else if database.Grown(older, newer) != nil {
@@ -177,6 +178,18 @@ func (c schemaDiffCmd) Run(out io.Writer, notices noticeWriter) error {
 	}
 	fmt.Fprintf(out, "the schemas are %s\n", compat)
 	return err
+}
+
+// loadClasses is loadSchema for a comparison. It refuses an empty schema, which would be compatible with any other.
+func loadClasses(from string, notices io.Writer) (*do.Schema, error) {
+	s, _, err := loadSchema(from, notices)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.Classes()) == 0 {
+		return nil, fmt.Errorf("%s has no classes: a failed --print-schema leaves an empty file, so print it again", from)
+	}
+	return s, nil
 }
 
 // schemaHashCmd is `otpd schema hash`.

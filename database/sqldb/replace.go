@@ -11,7 +11,6 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/migration"
-	"github.com/otpd/otpd/wire"
 )
 
 // Replace makes the tables fit a schema that may contradict the old one (do.Replace), and stores it as the schema record. Values are
@@ -207,7 +206,10 @@ func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.
 	if err != nil {
 		return nil, nil, err
 	}
-	return s, world, r.markGenerated(ctx, s, change.Generated())
+	if err := change.RecordGrids(ctx, gridRecords{r.Backend, r.tx, r.job.DryRun}); err != nil {
+		return nil, nil, err
+	}
+	return s, world, r.writeMarks(ctx, s, change.Marks())
 }
 
 // markParents is for migration.Change.MarkParents. The rows keep their versions, as in convertRow.
@@ -236,13 +238,13 @@ func (r *replacement) markParents(ctx context.Context, change *migration.Change,
 	return found, nil
 }
 
-// markGenerated writes the marks that States write at a zone's first wake.
-func (r *replacement) markGenerated(ctx context.Context, s *do.Schema, zones []do.Location) error {
-	for page := range slices.Chunk(zones, maxPage) {
+// writeMarks writes the marks that States write at a zone's first wake, and when they delete a parent.
+func (r *replacement) writeMarks(ctx context.Context, s *do.Schema, marks []migration.Mark) error {
+	for page := range slices.Chunk(marks, maxPage) {
 		var statements []statement
-		for _, at := range page {
-			place := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, at.String())})
-			op := &database.Op{Kind: database.OpCreate, ID: wire.MarkID(at.Parent, at.String()), Fields: place, Repeatable: true}
+		for _, mark := range page {
+			place := fields.MapOf(fields.Pair{Number: do.PlaceField, Value: fields.AppendString(nil, mark.Place)})
+			op := &database.Op{Kind: database.OpCreate, ID: mark.ID, Fields: place, Repeatable: true}
 			j, err := newJob(r.d, r.tables.of(s.Class(do.PlaceMark)), op, nil)
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@ package sqldb
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -358,6 +359,11 @@ func (t *tableChange) convertRows(ctx context.Context) error {
 			list += ", " + fmt.Sprintf(col.read, col.name)
 		}
 	}
+	if t.columns["otpd_parent"] != "" {
+		list += ", otpd_parent"
+	} else {
+		list += ", NULL"
+	}
 	if t.place != nil && t.columns[t.place.field.Name] != "" {
 		list += ", " + t.place.name
 	} else {
@@ -368,6 +374,10 @@ func (t *tableChange) convertRows(ctx context.Context) error {
 		var aside []migration.Aside
 		for _, row := range rows {
 			update, more, err := t.convertRow(row)
+			if errors.Is(err, migration.ErrRemoved) {
+				updates = append(updates, t.removeRow(row)...)
+				continue
+			}
 			if err != nil {
 				return err
 			}
@@ -382,6 +392,19 @@ func (t *tableChange) convertRows(ctx context.Context) error {
 		t.progress(t.k.To.Name(), done, total)
 		return t.setAside(ctx, aside)
 	})
+}
+
+// removeRow returns the statements that delete a row which a step has removed.
+func (t *tableChange) removeRow(row sqlRow) (statements []statement) {
+	id, _ := row.id() // as in convertRow
+	t.k.Removed(id, isTrue(row[len(row)-2]))
+
+	for _, table := range []string{t.name, "otpd_object"} {
+		q := builder{d: t.d}
+		q.text("DELETE FROM %s WHERE otpd_id = %s", table, q.param(row[0]))
+		statements = append(statements, q.statement())
+	}
+	return statements
 }
 
 // stored returns the encoding of what a column has, whatever the limits of its type. ok is false if it is no value of the type.

@@ -159,8 +159,9 @@ func (m *mapper) field(f *field) (do.FieldDecl, error) {
 func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 	for _, k := range f.keywords {
 		one, err := fields.ParseKeyword(k.name)
-		if err != nil {
+		if err != nil || one == fields.OnMap {
 			m.notice(k.at, "field %s: the keyword %s has no meaning here and is left out", f.name, k.name)
+			continue
 		}
 		d.Keywords |= one
 	}

@@ -17,8 +17,12 @@ func landID() do.ID { return do.WellKnown(1) }
 
 var ground = do.Grid{Start: 100, Cols: 8, Rows: 8, Cell: 10, Radius: 2, Hysteresis: 1}
 
+// onLand returns the cell of a spawn point. One that is beside the land is a mistake, which fails its handler.
 func onLand(s Spot) do.Location {
-	zone, _ := ground.ZoneAt(s.X, s.Y)
+	zone, ok := ground.ZoneAt(s.X, s.Y)
+	if !ok {
+		panic("a spawn point is beside the land, whose middle is at 0, 0")
+	}
 	return do.Location{Parent: landID(), Zone: zone}
 }
 

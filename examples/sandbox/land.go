@@ -51,8 +51,13 @@ func (s Spot) wet() bool {
 	return math.Sin(s.X/11-0.8+2*math.Sin(s.Y/17))+math.Sin(s.Y/13+2*math.Sin(s.X/29)) > 0.7
 }
 
+// cellAt returns the cell of a spot. An arm reaches over the edge of the map, where the nearest cell counts.
 func cellAt(land do.ID, s Spot) do.Location {
-	zone, _ := cells.ZoneAt(s.X, s.Y)
+	zone, ok := cells.ZoneAt(s.X, s.Y)
+	if !ok {
+		x, y := cells.Centre(cells.Start) // the corner where both are smallest
+		zone, _ = cells.ZoneAt(min(max(s.X, x), -x), min(max(s.Y, y), -y))
+	}
 	return do.Location{Parent: land, Zone: zone}
 }
 

@@ -67,7 +67,8 @@ func (g *game) start(repo *ai.Repository) error {
 
 // restore creates the map. What is on it comes back by itself.
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
-	if ai.Find[Land](repo, g.land) != nil {
+	if saved := ai.Find[Land](repo, g.land); saved != nil {
+		saved.Cells = cells // refused if this release has changed the grid without a migration
 		return nil
 	}
 

@@ -209,7 +209,7 @@ func changedClass(c *worldfile.Content, schema *do.Schema) string {
 	if fit, difference := do.Compare(do.Grow(before, schema), schema); fit == do.Incompatible {
 		return "a class has changed: " + difference
 	}
-	if rename := migration.Pending(before, schema); rename != "" {
+	if rename := migration.PendingValues(before, schema); rename != "" {
 		return "a class has changed: " + rename
 	}
 	return ""

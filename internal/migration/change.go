@@ -27,7 +27,7 @@ type Options struct {
 }
 
 // Change converts the objects of one schema to another. It is used once, by one goroutine: Class.Row for each row, then Finish,
-// MarkParents and Generated.
+// MarkParents, Marks and RecordGrids.
 type Change struct {
 	From *do.Schema
 	// To is the schema to store: the offered one, with the other classes of From that still fit, and with the was= of earlier renames.
@@ -42,6 +42,7 @@ type Change struct {
 	loose   []LooseLimit
 	world   worldChange
 	places  places
+	regrids Steps // the pending ones
 }
 
 // Column describes stored values.
@@ -73,7 +74,12 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	}
 	o.Hook = cmp.Or(hook, o.Hook)
 	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
-	c.places = places{map[do.ID]string{}, map[do.Location]struct{}{}}
+	c.places = places{parents: map[do.ID]string{}, generated: map[stepZone]struct{}{}, tombs: map[do.ID]struct{}{}}
+	for _, s := range o.Steps {
+		if s.Regrid != nil && hook != nil && s.Number > from.Step() {
+			c.regrids = append(c.regrids, s)
+		}
+	}
 	offered = withEarlierNames(offered, o.Earlier)
 	classes := match(classNames(from), classNames(offered), o.Earlier != nil)
 	sources := map[string]*do.Class{}
@@ -245,9 +251,9 @@ func (c *Change) hintAtClasses(offered *do.Schema, m *matching) {
 // Class returns the conversion of a class of From, nil if To has none for it.
 func (c *Change) Class(from *do.Class) *Class { return c.byOld[from] }
 
-// Pending returns the steps of an offered schema that have not run, or else the first rename that it asks for, or rolls back. Merging the
-// schemas would lose values, even if they are compatible.
-func Pending(have, offered *do.Schema) string {
+// PendingValues returns the steps of an offered schema that have not run, or else the first rename that it asks for, or
+// rolls back. Merging the schemas would lose values, even if they are compatible.
+func PendingValues(have, offered *do.Schema) string {
 	if steps := PendingSteps(have, offered); steps != "" {
 		return steps
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,7 @@ type Class struct {
 	hooked        bool
 	rows, objects int64 // in the database, and only in memory
 	moved         int64 // objects that a step has given a location
+	removed       int64 // objects that a step has removed
 }
 
 // Source is where old values are.
@@ -217,6 +219,9 @@ func (k *Class) Row(id do.ID, version uint64, old [][]byte, place *string) (next
 		o.join(k, img, version)
 	}
 	if err := k.convert(&o); err != nil {
+		if img != nil && errors.Is(err, ErrRemoved) {
+			k.removeImage(img)
+		}
 		return nil, nil, err
 	}
 	if o.place == "" && k.needsLocations() {
@@ -263,6 +268,7 @@ type object struct {
 	aside    []Aside
 	place    string // as for Class.Row
 	moved    bool   // a step has set place
+	erased   bool   // as in Row
 }
 
 // holds reports whether the object has a place for a value of the field.
@@ -281,6 +287,10 @@ func (k *Class) convert(o *object) error {
 	row, err := k.edit(o)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", k.To, o.id, err)
+	}
+	if row != nil && row.removed {
+		k.removed++
+		return ErrRemoved
 	}
 	if row != nil && row.moved {
 		o.place, o.moved = row.place, true
@@ -315,6 +325,7 @@ func (k *Class) edit(o *object) (*Row, error) {
 		return nil, nil
 	}
 	row := &Row{ID: o.id, From: k.From, To: k.To, class: k, place: o.place, Values: make([]Value, 0, len(k.Sources))}
+	row.erased = o.erased
 	for i, s := range k.Sources {
 		if o.old[i] != nil {
 			row.Values = append(row.Values, Value{Name: k.nameOf(s), Was: s.Name, Type: s.Type, Data: o.old[i]})

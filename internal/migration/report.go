@@ -29,6 +29,7 @@ type ClassReport struct {
 	Objects int64         `json:"objects"` // in memory, without a row
 	Fields  []FieldReport `json:"fields"`
 	Located int64         `json:"located,omitempty"` // objects that steps have given a location
+	Removed int64         `json:"removed,omitempty"` // objects that steps have removed, without those below them
 }
 
 // FieldReport is about the values of one field.
@@ -127,7 +128,7 @@ func (t *tally) into(f FieldReport) FieldReport {
 
 // Report returns what has happened so far.
 func (c *Change) Report() *Report {
-	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.places.generated))}
+	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.generated()))}
 	r.Loose = slices.Clone(c.loose)
 	for _, name := range c.left {
 		r.Notes = append(r.Notes, fmt.Sprintf("class %s does not fit with the others any more: its objects stay in the table of this name", name))
@@ -139,6 +140,13 @@ func (c *Change) Report() *Report {
 		if k.rows+k.objects > 0 {
 			r.Classes, r.Hints = append(r.Classes, k.report()), append(r.Hints, k.hints()...)
 		}
+		switch change := loadingChange(k.From, k.To); {
+		case change == "" || k.rows == 0:
+		case k.To.ComesWithZone():
+			r.Hints = append(r.Hints, change)
+		default:
+			r.Notes = append(r.Notes, change)
+		}
 		if k.rows > 0 && k.From != nil && k.From.Traits().Persistent && !k.To.Traits().Persistent {
 			r.Notes = append(r.Notes, fmt.Sprintf("class %s is not persistent any more: no zone loads its rows, whose locations stay in the column otpd_place", k.To))
 		}
@@ -148,6 +156,9 @@ func (c *Change) Report() *Report {
 
 func (k *Class) report() ClassReport {
 	r := ClassReport{Name: k.To.Name(), Rows: k.rows, Objects: k.objects, Located: k.moved}
+	if r.Name != do.PlaceMark { // Regrid only replaces marks
+		r.Removed = k.removed
+	}
 	if k.OldName() != r.Name {
 		r.Was = k.OldName()
 	}
@@ -204,6 +215,9 @@ func (r *Report) Lines() (lines []string) {
 		}
 		if c.Located > 0 {
 			head += ", " + count(c.Located, "new location")
+		}
+		if c.Removed > 0 {
+			head += fmt.Sprintf(", %d removed for good", c.Removed)
 		}
 		var kept, changed []string
 		for _, f := range c.Fields {

@@ -29,6 +29,9 @@ type Row struct {
 	class *Class
 	place string // the text of its location; empty if it has none
 	moved bool   // a step has set that
+
+	removed bool // by a step
+	erased  bool // the game has deleted it, which the daemon had yet to write
 }
 
 // Value is a value with its own type.
@@ -96,6 +99,7 @@ type worldChange struct {
 	images  []wire.Image
 	waiting map[do.ID]*wire.Image // not converted yet
 	dropped int64
+	removed []do.ID // by steps
 }
 
 func (w *worldChange) begin(world *World) {
@@ -134,6 +138,7 @@ func (o *object) join(k *Class, img *wire.Image, version uint64) {
 	if len(img.Row) == 0 {
 		return
 	}
+	o.erased = erases(img.Row[0].Fields)
 	if row := img.Row[0]; row.Row == 0 || version == 0 || row.Row == version {
 		k.spread(row.Fields, o.old)
 		if value, ok := row.Fields.Get(do.PlaceField); ok && !o.inMemory {
@@ -183,10 +188,8 @@ func (o *object) split(k *Class, img *wire.Image, written bool) {
 // unwrittenPlace returns what a State has yet to write about a persistent object besides its values: its location, and under the number
 // before do.PlaceField, that its row is new or has to go. If the row has been written, it is not new.
 func unwrittenPlace(unwritten fields.Map, written bool) fields.Map {
-	kind, _ := unwritten.Get(do.PlaceField - 1)
-	n, _, _ := fields.ReadUint(kind)
 	return unwritten.Filter(func(f fields.Number) bool {
-		return f >= do.PlaceField || f == do.PlaceField-1 && (!written || n == uint64(wire.DBWriteErase))
+		return f >= do.PlaceField || f == do.PlaceField-1 && (!written || erases(unwritten))
 	})
 }
 
@@ -209,11 +212,22 @@ func (c *Change) Finish() (*World, []Aside, error) {
 			k.objects++
 		}
 		o.join(k, img, 0)
-		if err := k.convert(&o); err != nil {
+		err := k.convert(&o)
+		if errors.Is(err, ErrRemoved) {
+			k.removeImage(img)
+			continue
+		}
+		if err != nil {
 			return nil, nil, err
 		}
 		o.split(k, img, false)
 		aside = append(aside, o.aside...)
+	}
+	c.world.unloadBelowRemoved()
+	for _, s := range c.regrids {
+		if s.Regrid.moves() {
+			c.regridWorld(s.Regrid)
+		}
 	}
 	images := slices.DeleteFunc(c.world.images, func(img wire.Image) bool { return img.Is == 0 && len(img.Row)+len(img.Open) == 0 })
 	return &World{images}, aside, nil
@@ -242,7 +256,10 @@ var errNoLocation = errors.New("its class becomes persistent, but its row has no
 // places is what the locations of a Change ask of other rows.
 type places struct {
 	parents   map[do.ID]string // that are not well-known, each with an object below it
-	generated map[do.Location]struct{}
+	generated map[stepZone]struct{}
+
+	tombs      map[do.ID]struct{} // removed objects that may have rows below them
+	freedGrids []do.ID            // parents whose recorded geometry no longer counts
 }
 
 // needParent notes that a parent must have a persistent row.
@@ -256,6 +273,9 @@ func (p *places) needParent(parent do.ID, k *Class, child do.ID) {
 // Any other parent is an error.
 func (c *Change) MarkParents(mark func(ids []do.ID) (found []do.ID, err error)) error {
 	const page = 500
+	for removed := range c.places.tombs { // the rows below it follow it
+		delete(c.places.parents, removed)
+	}
 	for ids := range slices.Chunk(slices.SortedFunc(maps.Keys(c.places.parents), do.ID.Compare), page) {
 		found, err := mark(ids)
 		if err != nil {
@@ -269,9 +289,22 @@ func (c *Change) MarkParents(mark func(ids []do.ID) (found []do.ID, err error)) 
 	return nil
 }
 
-// Generated returns the zones that need a row of do.PlaceMark.
-func (c *Change) Generated() []do.Location {
-	return slices.SortedFunc(maps.Keys(c.places.generated), do.Location.Compare)
+// Mark is a row of do.PlaceMark.
+type Mark struct {
+	ID    do.ID
+	Place string
+}
+
+// Marks returns the rows to write after the last step: those of generated zones, and tombstones.
+func (c *Change) Marks() (marks []Mark) {
+	for _, at := range c.generated() {
+		marks = append(marks, Mark{wire.MarkID(at.Parent, at.String()), at.String()})
+	}
+	for _, parent := range slices.SortedFunc(maps.Keys(c.places.tombs), do.ID.Compare) {
+		place := wire.TombstonePrefix + parent.String()
+		marks = append(marks, Mark{wire.MarkID(parent, place), place})
+	}
+	return marks
 }
 
 // needsLocations reports whether the rows are loaded with their zones from now on.
@@ -303,7 +336,7 @@ func (r *StepRow) MarkGenerated(at do.Location) error {
 	if at.Parent.IsZero() || c.To.Traits().Paged == 0 {
 		return r.fail("mark a zone as generated: it needs a parent whose class has paged=")
 	}
-	c.places.generated[at] = struct{}{}
+	c.places.generated[stepZone{at, r.step}] = struct{}{}
 	c.places.needParent(at.Parent, r.row.class, r.row.ID)
 	return nil
 }

@@ -18,6 +18,7 @@ type Step struct {
 	Number int
 	Class  string
 	Run    func(*StepRow) error
+	Regrid *Regrid // instead of Class and Run
 }
 
 // Steps are those of a game, with consecutive numbers.
@@ -44,6 +45,11 @@ func (steps Steps) Register(r *do.Registry) error {
 			return fmt.Errorf("step %d needs both Class and Run", s.Number)
 		case s.Class != "" && r.Schema().Class(s.Class) == nil:
 			return fmt.Errorf("step %d: there is no class %q: use its present name, and register it before the steps", s.Number, s.Class)
+		case s.Regrid != nil:
+			if err := s.Regrid.check(); err != nil {
+				return fmt.Errorf("step %d: %w", s.Number, err)
+			}
+			steps[i].Run = s.Regrid.run
 		}
 	}
 	r.SetSteps(steps[len(steps)-1].Number, steps)
@@ -102,6 +108,9 @@ func (steps Steps) hook(have, offered *do.Schema) (*Hook, error) {
 }
 
 func (s *Step) isFor(class *do.Class) bool {
+	if s.Regrid != nil {
+		return class.Traits().Persistent || class.Marks().Has(fields.Grid)
+	}
 	return class.Name() == s.Class || slices.ContainsFunc(class.Ancestors(), func(c *do.Class) bool { return c.Name() == s.Class })
 }
 
@@ -119,7 +128,11 @@ func (r *runner) edit(row *Row) error {
 				return fmt.Errorf("step %d: %w", s.Number, err)
 			}
 		}
+		if row.removed {
+			return nil
+		}
 	}
+	row.class.change.noteGrid(row)
 	for _, v := range row.Values {
 		if f := row.To.FieldByName(v.Name); v.Step != 0 && (f == nil || f.Kind != do.FieldState) && slices.Contains(sr.unread, v.Name) {
 			return fmt.Errorf("step %d has set %s, but the class has no such field, and no later step gets or deletes it", v.Step, v.Name)

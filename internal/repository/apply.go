@@ -302,6 +302,7 @@ func (o *Object) ApplyFields(e Entry, want func(f *do.Field) bool) {
 
 // Generate runs OnGenerate once, now or when it is the object's turn.
 func (o *Object) Generate() {
+	o.adviseBesideGrid(false)
 	if !o.Generated && !o.Deferred && !o.deferGenerate() {
 		o.runGenerate()
 	}

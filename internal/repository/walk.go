@@ -32,6 +32,7 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 	g, ok := gridOf(o.At.Parent)
 	f := o.Class.Marked(fields.Position)
 	if !ok || f == nil || !g.Contains(o.At.Zone) {
+		o.adviseBesideGrid(true)
 		return s.Save(x)
 	}
 	value, ok := o.Instance.Value(f.Number)
@@ -112,6 +113,9 @@ func (a *Activity) followPositions() error {
 	var done objectSet // moved by the handler, or looked at; made for the first object that is out of its cell
 	for i := range len(a.ops) {
 		p := &a.ops[i]
+		if p.Kind == OpMove {
+			p.Object.adviseBesideGrid(false)
+		}
 		if p.Kind != OpSet && p.Kind != OpUnset && p.Kind != OpCreate {
 			continue
 		}

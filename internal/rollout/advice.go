@@ -43,6 +43,12 @@ func Advise(deployed, next *do.Schema) (Advice, error) {
 	if pending := migration.Pending(deployed, next); pending != "" {
 		a.Need, a.Flag, a.Notes = max(a.Need, Stop), " --replace", append(a.Notes, pending)
 	}
+	for _, change := range migration.LoadingChanges(deployed, next) {
+		a.Need, a.Flag = max(a.Need, Stop), " --replace"
+		if !slices.Contains(a.Notes, change) {
+			a.Notes = append(a.Notes, change)
+		}
+	}
 	if later := migration.LaterSteps(deployed, next); later != "" {
 		a.Notes = append(a.Notes, later)
 	}

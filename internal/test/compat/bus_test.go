@@ -40,7 +40,7 @@ var amongDaemons = strings.Fields(`
 	AdoptSession OfferHeir CutOff ClaimSession
 	Freeze Frozen Thaw Thawed PrepareBundle BundlePrepared DecideBundle BundleApplied AskBundle BundleHeard
 	Prepare Vote Decision DecisionDone AskDecision DecisionHeard DBCommit DBCommitted OpenTransaction
-	DBWriteAll DBWritten DBWentBack DBHeld DBWorked DBSchemaIs AskParts PartsSent`)
+	DBWriteAll DBWritten DBWentBack DBHeld DBWorked DBSchemaIs AskParts PartsSent DBGrid`)
 
 func isAmongDaemons(heading string) bool {
 	_, name, _ := strings.Cut(heading, " ")
