@@ -123,4 +123,5 @@ const (
 	CodeLinkLost = wire.CodeLinkLost
 	CodeTimeout  = wire.CodeTimeout
 	CodeAsleep   = wire.CodeAsleep
+	CodeFull     = wire.CodeFull
 )

@@ -2,6 +2,7 @@ package ai
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/otpd/otpd/do"
@@ -98,12 +99,23 @@ func (r *Repository) DeleteChildren(ctx context.Context, id do.ID) error {
 // DeleteZones deletes the objects in some zones of a parent, with everything below them. It waits, so it ends the
 // handler's transaction. If that changes something, the persistent objects that the handler has used in these zones are
 // deleted as a part of it. Everything else follows, also what has arrived since the handler looked.
+//
+// In a zone that is too full to wake, it removes the rows without loading them.
 func (r *Repository) DeleteZones(ctx context.Context, parent do.ID, zones ...do.Zone) error {
 	r.core.DeleteUsedIn(parent, zones)
-	_, err := answer[wire.Done](ctx, r, parent, func(c uint32) wire.Body {
-		return &wire.DeleteZones{Context: c, Parent: parent, Zones: zones}
-	})
-	return err
+	for {
+		_, refusal := answer[wire.Done](ctx, r, parent, func(c uint32) wire.Body {
+			return &wire.DeleteZones{Context: c, Parent: parent, Zones: zones}
+		})
+		if !errors.Is(refusal, wire.CodeOverload) {
+			return refusal
+		}
+
+		cleared, err := r.clearOverfull(ctx, parent, zones)
+		if err != nil || !cleared {
+			return errors.Join(refusal, err)
+		}
+	}
 }
 
 // InheritAI gives an object the AI of its parent again, after SetAI.

@@ -40,6 +40,7 @@ type root struct {
 	zone       *zone         // nil: it is an object
 	empty      bool          // no search has found a player since emptySince
 	emptySince int64
+	occupied   bool          // the last search has found one
 	search     *playerSearch // nil between searches
 }
 
@@ -240,6 +241,7 @@ func (ad *autoDeletes) end(r *root, found bool, out *wire.Outbox) {
 		r.emptySince = ad.now
 	}
 	r.empty = !found
+	r.occupied = found
 	next := ad.now + r.interval()
 	if last := r.emptySince + int64(r.after); r.empty && last > ad.now {
 		next = min(next, last)

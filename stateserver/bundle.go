@@ -153,6 +153,8 @@ func (bs *bundles) doStep(op *wire.Op, o *object, onward bool, from do.Channel, 
 		s.remove(o, from, byGame, out)
 	case wire.OpZone:
 		s.paging.hookDone(op, out)
+	case wire.OpReset:
+		s.resets.apply(op, out)
 	}
 	return nil
 }
@@ -241,6 +243,9 @@ func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *w
 		return d, refusal
 	}
 	if refusal = d.checkExpected(b); refusal != nil {
+		return d, refusal
+	}
+	if refusal = s.capacity.checkSteps(b.Ops); refusal != nil {
 		return d, refusal
 	}
 	if d.unique == nil {
@@ -373,13 +378,19 @@ func (d *draft) checkStep(step int) *wire.Failed {
 	}
 	if !s.mine(op.DO) {
 		d.elsewhere = true
-		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset && op.Kind != wire.OpZone {
+		if op.Kind != wire.OpSet && op.Kind != wire.OpUnset && op.Kind != wire.OpZone && op.Kind != wire.OpReset {
 			d.plan(op.DO, op.Location.Parent, wire.AnyClass, step)
 		}
 		return nil
 	}
 	if op.Kind == wire.OpZone {
 		return s.paging.checkHook(op)
+	}
+	if op.Kind == wire.OpReset {
+		if s.resets.stale(*op) {
+			return refused(wire.CodeConflict, zoneWoke)
+		}
+		return nil
 	}
 	k, o := d.drafted(step)
 	if op.Kind == wire.OpCreate {

@@ -26,6 +26,9 @@ func (s *State) create(m *wire.Message, b *wire.Create, out *wire.Outbox) error 
 	if k == nil {
 		return s.unknownClass(m, b.Class, r, out)
 	}
+	if refusal := s.capacity.checkOne(k, do.Location{}, b.Location); refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	skipped := s.counters.Skipped
 	o, code, text := s.newObject(b.DO, k, b.Fields)
 	if code != wire.CodeOK {

@@ -169,6 +169,9 @@ func (d *inactive) activate(m *wire.Message, b *wire.Activate, r request, out *w
 	if b.Class != wire.AnyClass && b.Class != d.number {
 		return s.fail(r, wire.CodeNoClass, "the database has "+k.Name(), out)
 	}
+	if refusal := s.capacity.checkOne(k, wire.StoredAt(d.fields), at); refusal != nil {
+		return s.failWith(r, refusal, out)
+	}
 	o, code, err := s.objectOf(k, b.DO, d.row, d.fields, b.Fields)
 	if err != nil {
 		return s.fail(r, code, err.Error(), out)

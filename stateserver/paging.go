@@ -40,6 +40,7 @@ type zone struct {
 	order     uint32         // the number of the PageZone of its phase
 	done      []do.Partition // of the States that have answered that
 	generated bool
+	outdated  bool // it may have got rows while it was being generated
 	heldUntil int64
 	holds     holdEnds
 	why       wire.WakeReasons // see reasons.go
@@ -145,6 +146,7 @@ func (p *paging) arrived(at do.Location, class uint32, out *wire.Outbox) {
 	}
 	if p.paged(at.Parent) != nil {
 		p.wake(at, out)
+		p.state.capacity.arrived(at)
 	}
 }
 
@@ -197,6 +199,30 @@ func (p *paging) lost(at do.Location, out *wire.Outbox) {
 	}
 }
 
+// rowsInserted has the zones read again into which a committed OnZoneGenerate has put rows. They were asleep when the
+// hook ran, but may have been read since.
+func (p *paging) rowsInserted(b *wire.Bundle, out *wire.Outbox) {
+	if len(b.Rows) == 0 || !p.mine(b.DO) {
+		return
+	}
+
+	seen := make(map[do.Location]bool)
+	for i := range b.Rows {
+		at := wire.StoredAt(b.Rows[i].Fields)
+		if seen[at] {
+			continue
+		}
+		seen[at] = true
+
+		if z := p.find(at); z != nil && z.Phase == wire.ZoneGenerating { // or its own hook would have to run again
+			z.outdated = true
+			p.note(z.DO)
+		} else {
+			p.lost(at, out)
+		}
+	}
+}
+
 // stateDied has all zones read again. The rows of that State may be in any of them: it may not have written their last moves.
 func (p *paging) stateDied(b *wire.LinkLost, out *wire.Outbox) {
 	if !p.state.hasPlaces {
@@ -244,6 +270,8 @@ func (p *paging) resume(state wire.ZoneState) {
 	if state.Phase != wire.ZoneSweeping { // which is only in byID, since the parent may be created again
 		z = p.add(state.At, state.Whole)
 	}
+	z.outdated = state.Outdated
+	state.Outdated = false // an AI of an earlier release could not decode it
 	z.ZoneState, z.heldUntil, p.byID[state.DO] = state, p.now+2*wire.HoldEvery, z
 	switch {
 	case z.Phase == wire.ZoneSweeping:
@@ -385,6 +413,7 @@ func (p *paging) advance(z *zone, out *wire.Outbox) {
 
 // open is called when all that is stored in a zone is in memory.
 func (p *paging) open(z *zone, out *wire.Outbox) {
+	p.state.capacity.report(z.At, out)
 	if p.enter(z, wire.ZoneAwake, out); z.Whole {
 		p.drop(z, out)
 		return
@@ -441,7 +470,10 @@ func generatedMark(op *wire.Op) []fields.Pair {
 func (p *paging) hookDone(op *wire.Op, out *wire.Outbox) {
 	mark, z := generatedMark(op), p.byID[op.DO]
 	if mark != nil {
-		p.state.rows.placeGone(op.DO, p.state.markClass, mark...)
+		p.state.rows.placeGone(cmp.Or(op.Mark, op.DO), p.state.markClass, mark...)
+	}
+	if mark != nil && z != nil { // a read that is under way may miss the mark
+		z.generated = true
 	}
 	if z != nil && (z.Turn == op.Had || mark != nil && z.Phase == wire.ZoneGenerating) {
 		z.Turn, z.Hooked = 0, z.Phase == wire.ZoneAwake
@@ -456,7 +488,7 @@ func (p *paging) afterHook(z *zone, out *wire.Outbox) {
 	switch {
 	case z == nil || z.Turn != 0:
 	case z.Phase == wire.ZoneGenerating:
-		if z.generated = true; len(p.cfg.Partitions) == p.state.partitions {
+		if z.generated = true; len(p.cfg.Partitions) == p.state.partitions && !z.outdated {
 			p.open(z, out)
 		} else { // other States answer when they have announced what the hook has created there
 			p.enter(z, wire.ZoneQueued, out)
@@ -503,6 +535,8 @@ func (p *paging) release(z *zone, out *wire.Outbox) {
 
 // enqueue gives a zone its turn.
 func (p *paging) enqueue(z *zone) {
+	p.state.resets.revoke(z.At)
+	z.outdated = false
 	if z.queuedAt = p.now; z.Whole {
 		p.wholes = append(p.wholes, z)
 	} else {
@@ -550,7 +584,9 @@ func (p *paging) tick(out *wire.Outbox) {
 // appendOpen adds the record that an id stands for.
 func (p *paging) appendOpen(img *wire.Image) {
 	if z := p.byID[img.Entry.DO]; z != nil {
-		img.Open = append(img.Open, wire.Message{To: []do.Channel{p.self}, Body: new(z.ZoneState)})
+		state := z.ZoneState
+		state.Outdated = z.outdated
+		img.Open = append(img.Open, wire.Message{To: []do.Channel{p.self}, Body: &state})
 		for _, m := range z.parked {
 			img.Open = append(img.Open, wire.Message{To: []do.Channel{do.ObjectChannel(z.DO)}, From: m.From, Body: m.Body})
 		}

@@ -70,6 +70,10 @@ func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
 	case b.Held && (p == nil || !p.Held || p.orphaned): // the State that was prepared has died
 		ps.post.send(ps.vote(b, &wire.Failed{Code: wire.CodeGone, DO: at[0]}), out, m.From)
 		return
+	case b.Held && !p.Recorded && slices.ContainsFunc(p.Bundle.Ops, ps.bundles.state.resets.stale):
+		p.Recorded = true // only now do all participants hold the rows
+		ps.refuse(p, refused(wire.CodeConflict, zoneWoke), out)
+		return
 	case b.Held:
 		p.Recorded = true
 		ps.flush(p, out)
@@ -81,7 +85,11 @@ func (ps *participant) prepare(m *wire.Message, first bool, out *wire.Outbox) {
 	default:
 		first = true
 	}
-	word := slices.IndexFunc(p.ids, func(id do.ID) bool { return ps.waits.awaitsWord(id, p.Writer) && p.usesRow(id) })
+	writer := p.Writer
+	if isReset(&p.Bundle) { // it also waits for what OnDisable saves in the process that sends it
+		writer = do.Channel{}
+	}
+	word := slices.IndexFunc(p.ids, func(id do.ID) bool { return ps.waits.awaitsWord(id, writer) && p.usesRow(id) })
 	busy := slices.ContainsFunc(p.ids, func(id do.ID) bool { return ps.waits.blockOf(id) != nil || !first && ps.waits.busy(id) })
 	switch {
 	case word < 0 && !busy:
@@ -253,7 +261,7 @@ func (ps *participant) writes(b *wire.Bundle) (writes []wire.DBWrite) {
 		switch _, inserted := named[op.DO]; {
 		case op.Kind == wire.OpReply || !s.mine(op.DO):
 		case op.Kind == wire.OpZone:
-			change(op.DO, s.class(s.markClass), generatedMark(op)...)
+			change(cmp.Or(op.Mark, op.DO), s.class(s.markClass), generatedMark(op)...)
 		case op.Kind == wire.OpCreate:
 			if classes[op.DO], k = nil, s.class(op.Class); k.persistent || inserted {
 				classes[op.DO] = k
@@ -434,6 +442,7 @@ func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wir
 	}
 	ps.deleteOrphans(p, out)
 	ps.applySteps(p, out)
+	ps.bundles.state.paging.rowsInserted(&p.Bundle, out)
 	ps.release(p)
 	return &wire.DecisionDone{Context: p.Context, DOs: []do.ID{p.at}, Changed: ps.world.changedBy(&p.Bundle, true)}
 }
@@ -472,6 +481,8 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		switch {
 		case op.Kind == wire.OpMove && o == nil && s.hasPlaces && ps.world.mine(op.DO): // only its row has moved
 			s.paging.lost(op.Location, out)
+		case op.Kind == wire.OpReset && ps.world.mine(op.DO):
+			s.resets.apply(op, out)
 		case op.Kind == wire.OpReply || !ps.world.mine(op.DO) || o == nil && op.Kind != wire.OpCreate && op.Kind != wire.OpZone:
 		case op.Kind == wire.OpCreate && written[op.DO] != nil && written[op.DO].Kind != wire.DBWriteErase:
 			s.createStep(op, written[op.DO], p.Writer, out)

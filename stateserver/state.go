@@ -42,6 +42,8 @@ type State struct {
 	awakeRows   awakeRows   // rows that have to wake their zones
 	owners      owners      // whether the players in zones still play
 	grids       grids       // the geometries with which cells are stored
+	resets      resets      // sleeping zones whose rows are being removed
+	capacity    capacity    // zones that are nearly full
 	closures    closures    // objects that are about to go with these
 
 	coordinator coordinator // of transactions
@@ -126,6 +128,14 @@ func New(cfg Config) (*State, error) {
 	s.paging = paging{world: &s.world, state: s, byID: make(map[do.ID]*zone), byParent: make(map[do.ID]map[do.Zone]*zone), askers: make(map[do.ID]do.Channel)}
 	s.reads = zoneReads{world: &s.world, state: s, open: make(map[readKey]*zoneRead), byContext: make(map[uint32]*zoneRead), touched: make(map[do.ID]uint64)}
 	s.reading, s.queries.paging = &s.reads, &s.paging
+	s.resets = resets{
+		env: &s.env, paging: &s.paging, autoDeletes: &s.autoDeletes, rows: &s.rows, schemas: &s.schemas,
+		hash: s.coordinator.hash, tickets: make(map[do.Location]resetTicket),
+	}
+	s.capacity = capacity{
+		world: &s.world, schemas: &s.schemas, paging: &s.paging,
+		crowded: make(map[do.Location]struct{}), reports: make(map[do.Location]crowdReport),
+	}
 	s.revivals = revivals{state: s, open: make(map[do.ID]*revival)}
 	if cfg.Schema != nil {
 		s.learn(cfg.Schema)
@@ -314,6 +324,12 @@ func (s *State) dispatch(m *wire.Message, out *wire.Outbox) error {
 		s.awakeRows.found(b, out)
 	case *wire.AwaitRows:
 		s.rows.awaitRows(m, b, out)
+	case *wire.SurveyZones:
+		return s.resets.survey(m, b, out)
+	case *wire.FlushPlaces:
+		s.resets.flush(m, b, out)
+	case *wire.ZoneCrowded:
+		s.capacity.reported(b)
 
 	// AI and owner.
 	case *wire.SetAI:
@@ -472,6 +488,8 @@ func (s *State) tick(now int64, out *wire.Outbox) {
 		s.paging.tick(out)
 		s.awakeRows.tick(out)
 		s.owners.ask(out)
+		s.resets.tick()
+		s.capacity.tick(out)
 	}
 	s.rows.tick(out)
 	if s.asked != 0 && s.now-s.askedAt >= schemaRetry {
@@ -534,6 +552,9 @@ func (s *State) Next() int64 {
 	}
 	if due := &s.paging.due; due.Len() > 0 {
 		at(max(due.At(due.First()), s.paging.repeatAt))
+	}
+	if len(s.capacity.crowded) > 0 && s.images.serves && !s.images.partial && !s.deposed {
+		at(s.capacity.reportAt)
 	}
 	if len(s.reads.idle) >= longIdle {
 		at(s.reads.lookAt)

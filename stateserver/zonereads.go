@@ -54,6 +54,7 @@ type zoneRead struct {
 	waits   []do.ID                   // it goes on when these have settled
 	again   bool                      // a row was left out
 	rows    int
+	margin  int // zoneMargin once a mark has been seen
 	answer  wire.ZonePaged
 }
 
@@ -307,6 +308,9 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 		return nil
 	}
 	for i := range b.Objects {
+		if b.Objects[i].Class == zr.state.markClass {
+			r.margin = zoneMargin
+		}
 		if row := &b.Objects[i]; zr.mine(row.DO) {
 			err = cmp.Or(err, zr.take(r, row, out))
 		}
@@ -322,7 +326,7 @@ func (zr *zoneReads) found(b *wire.DBFound, out *wire.Outbox) (err error) {
 		zr.idle = slices.Insert(zr.idle, i, r)
 	}
 	switch r.rows += len(b.Objects); {
-	case r.rows > mostZoneRows && !r.Whole:
+	case r.rows > mostZoneRows+r.margin && !r.Whole:
 		r.next, r.again, r.answer.TooLarge = nil, false, true
 		return fmt.Errorf("stateserver: zone %s is %w: it has more than %d persistent objects", r.At, errNotLoaded, mostZoneRows)
 	case len(b.Objects) == pageRows:
@@ -344,6 +348,10 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 	switch parent, err := do.ParseID(strings.TrimPrefix(placeOf(value), deleted)); {
 	case r.At.IsZero() && err == nil && !touched && s.rows.all[row.DO] == nil:
 		s.paging.sweep(parent)
+		return nil
+	case row.Class == s.markClass && !r.Whole && !r.At.IsZero() && (touched || s.waits.blockOf(row.DO) != nil):
+		r.again = true // a reset may be removing the mark
+		r.waits = append(r.waits, row.DO)
 		return nil
 	case row.Class == s.markClass && r.Phase == wire.ZoneLoading:
 		r.answer.Generated = true

@@ -21,10 +21,11 @@ type Op struct {
 	Owner    do.Channel  // OpCreate
 	Within   bool        // OpMove: refused unless the object has the parent of Location already
 	Final    bool        // OpReply: the call may have had an effect, so no other AI is asked; since BusProtocol 4
+	Mark     do.ID       // OpZone: the id of the mark, if that is not DO; since BusProtocol 4
 }
 
 func (m *Op) code(c *coder) {
-	enum(c, "kind", &m.Kind, OpSet, OpZone)
+	enum(c, "kind", &m.Kind, OpSet, OpReset)
 	c.id("do", &m.DO)
 	c.fields("fields", &m.Fields)
 	c.location("location", &m.Location)
@@ -34,11 +35,14 @@ func (m *Op) code(c *coder) {
 	num(c, "class", &m.Class)
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
-	if c.optional(!m.Within && !m.Final) {
+	if c.optional(!m.Within && !m.Final && m.Mark.IsZero()) {
 		c.bool("within", &m.Within)
 	}
-	if c.optional(!m.Final) {
+	if c.optional(!m.Final && m.Mark.IsZero()) {
 		c.bool("final", &m.Final)
+	}
+	if c.optional(m.Mark.IsZero()) {
+		c.id("mark", &m.Mark)
 	}
 }
 
@@ -54,11 +58,15 @@ const (
 	OpCreate OpKind = 5 // the object is created, as with Create
 	OpDelete OpKind = 6 // the object is deleted with everything below it, as with DeleteRAM. A persistent one loses its row
 	OpZone   OpKind = 7 // the hook of a ZoneState has run. Had is its Turn, Location its zone, and Class that of the mark if it has generated the zone
+	OpReset  OpKind = 8 // Rows has rows of the sleeping zone Location, with Final its last. Had is its Ticket
 )
 
-// String is "set", "move", "reply", "unset", "create", "delete" or "zone".
+// String is "set", "move", "reply", "unset", "create", "delete", "zone" or "reset".
 func (k OpKind) String() string {
-	return enumName(k, "op", []string{OpSet: "set", OpMove: "move", OpReply: "reply", OpUnset: "unset", OpCreate: "create", OpDelete: "delete", OpZone: "zone"})
+	return enumName(k, "op", []string{
+		OpSet: "set", OpMove: "move", OpReply: "reply", OpUnset: "unset", OpCreate: "create", OpDelete: "delete",
+		OpZone: "zone", OpReset: "reset",
+	})
 }
 
 // Bundle is everything that one handler did. It is applied in order, as a whole or not at all, and the reply follows the effects.

@@ -48,7 +48,7 @@ const (
 	CodeReadOnly       Code = 33 // the database takes no writes: nothing was done
 	CodeDiskFull       Code = 34 // as CodeReadOnly
 	CodeDBError        Code = 35 // the database failed for this object or table only, and did nothing: retry
-	CodeFull           Code = 36 // a limit field of the new parent allows no more objects of the class
+	CodeFull           Code = 36 // a limit field of the new parent allows no more of the class, or the zone is full
 	CodeAsleep         Code = 37 // a zone is not in memory: nothing was done, and it is being woken
 )
 

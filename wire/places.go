@@ -91,6 +91,8 @@ type ZoneState struct {
 	Phase  ZonePhase
 	Turn   uint32 // the AI runs the hook of the phase, and answers with an OpZone; 0: there is nothing to do
 	Hooked bool   // OnZoneWake has run, and OnZoneSleep has not
+
+	Outdated bool // only in an image: it has to be read again when it has been generated
 }
 
 func (*ZoneState) Type() Type       { return 5501 }
@@ -104,6 +106,9 @@ func (m *ZoneState) code(c *coder) {
 	enum(c, "phase", &m.Phase, ZoneAsleep, ZoneSweeping)
 	num(c, "turn", &m.Turn)
 	c.bool("hooked", &m.Hooked)
+	if c.optional(!m.Outdated) {
+		c.bool("outdated", &m.Outdated)
+	}
 }
 
 // PageZone has each State do its part of a phase: load its rows in a zone, unload its objects there, or remove its rows below a deleted

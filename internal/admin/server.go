@@ -119,6 +119,7 @@ func Subjects() []Subject {
 		// The world as a whole.
 		watchSubject(),
 		historySubject(),
+		zoneSubject(),
 
 		operatorSubject(),
 	}

@@ -354,6 +354,9 @@ func (a *Activity) finish(reply []byte, err error) {
 	if err == nil {
 		a.reportChangedCopy()
 	}
+	if err == nil && a.generates() {
+		err = a.finishTerrain()
+	}
 	if err == nil && a.After != nil {
 		err = a.commitLast()
 	}

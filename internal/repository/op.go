@@ -43,7 +43,7 @@ type Op struct {
 	of      *do.Object // OpInsert: the Go object with its values
 	walked  bool       // OpMove: to the cell of its position, which the game has not named
 	Send    func()     // OpSend: sends it
-	Channel do.Channel // OpSend: where to
+	Channel do.Channel // OpSend: where to; OpZone: that of the mark
 }
 
 // rowValue is a change of a field that is only in the database. Only the Go object has it here.

@@ -246,6 +246,7 @@ func (s *State) Put(o *Object, at do.Location) error {
 	a, e := s.running(), s.asleep(at.Parent, []do.Zone{at.Zone})
 	switch parent := s.Objects[at.Parent]; {
 	case e == nil || a == nil || parent == nil || parent.Class.Traits().Paged == 0:
+	case a.mayGenerateAsleep(o):
 	case a.zone != nil:
 		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What, e.Unwrap())
 	case a.tick != nil && (o == nil || o.Owner.Kind != do.KindSession):

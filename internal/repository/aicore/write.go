@@ -60,6 +60,7 @@ func (a *AI) SendWrite(w *repository.Write) {
 			step.Kind = wire.OpDelete
 		case repository.OpZone:
 			step.Kind, step.Had, step.Location, step.Class = wire.OpZone, uint32(p.Row), p.To, p.Class
+			step.Mark = p.Channel.ID
 		case repository.OpCreate:
 			step.Kind, step.Fields, step.Location = wire.OpCreate, p.Fields, p.To
 			step.Class, step.AI, step.Owner = p.Object.Class.Number(), p.Object.AI, p.Object.Owner

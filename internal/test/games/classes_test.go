@@ -141,6 +141,10 @@ type realmAI struct {
 // the first cell, so that has enough to outlast the verbs that destroy them.
 func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
 	at := do.Location{Parent: r.ID(), Zone: zone}
+	if zone == quarry || zone == heap {
+		return r.generateWorks(at)
+	}
+
 	if err := r.p.create(new(Stone), at); err != nil {
 		return err
 	}
@@ -150,8 +154,17 @@ func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
 		chests = 6
 	}
 
+	made := 0
+	filledChest := func() *chestAI {
+		c := r.p.newChest()
+		c.Stock, c.Tank = r.p.t.ledger.vein(at, made)
+		made++
+
+		return c
+	}
+
 	for i := range chests {
-		outer := r.filledChest()
+		outer := filledChest()
 		if err := r.p.create(outer, at); err != nil {
 			return err
 		}
@@ -160,20 +173,12 @@ func (r *realmAI) OnZoneGenerate(zone do.Zone) error {
 			continue
 		}
 
-		if err := r.p.create(r.filledChest(), do.Location{Parent: outer.ID()}); err != nil {
+		if err := r.p.create(filledChest(), do.Location{Parent: outer.ID()}); err != nil {
 			return err
 		}
 	}
 
 	return nil
-}
-
-func (r *realmAI) filledChest() *chestAI {
-	c := r.p.newChest()
-	c.Stock = r.p.t.ledger.mint("gold", 3)
-	c.Tank = r.p.t.ledger.mint("oil", 1)
-
-	return c
 }
 
 func (r *realmAI) OnZoneWake(ctx context.Context, zone do.Zone) error {
@@ -185,6 +190,10 @@ func (r *realmAI) OnZoneSleep(ctx context.Context, zone do.Zone) error {
 }
 
 func (r *realmAI) hook(ctx context.Context, event Event, zone do.Zone) error {
+	if zone == quarry || zone == heap { // no token gets there
+		return nil
+	}
+
 	s := scope{cell: do.Location{Parent: r.ID(), Zone: zone}, wakesNothing: true}
 	_, err := r.p.perform(ctx, r.p.t.hookOrder(event), s)
 

@@ -48,6 +48,7 @@ func (r row) String() string { return fmt.Sprintf("%s %s", r.class, r.id) }
 // ledger is the database of a game. It counts the tokens after each transaction, because a crash may follow any.
 type ledger struct {
 	*database.Memory
+	terrain
 	t      *table
 	schema *do.Schema
 	tokens map[string]bool // the names of all
@@ -59,7 +60,10 @@ type ledger struct {
 }
 
 func newLedger(t *table) *ledger {
-	return &ledger{Memory: database.NewMemory(), t: t, tokens: map[string]bool{}}
+	return &ledger{
+		Memory: database.NewMemory(), t: t, tokens: map[string]bool{},
+		terrain: terrain{veins: map[do.Location][]row{}, marks: map[do.Location]map[do.ID]bool{}},
+	}
 }
 
 // mint returns new tokens.
@@ -117,7 +121,12 @@ func (l *ledger) audit() {
 	}
 
 	l.rows = reachable(rows)
-	l.stamps = l.count("the database", l.rows)
+	before, coming := l.stamps, l.auditTerrain()
+	l.stamps = l.count("the database", slices.Concat(l.rows, coming))
+
+	if len(coming) > 0 {
+		l.checkStampsStay(before)
+	}
 }
 
 // reachable leaves out the chests below a deleted one, whose rows are removed in the background.

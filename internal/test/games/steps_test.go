@@ -33,6 +33,7 @@ var steps = []kind[Step]{
 	{zero: Logout{}, weight: 2},
 	{zero: Rest{}, weight: 1},
 	{zero: Edit{}, weight: 2},
+	{zero: Tend{}, weight: 3},
 	{zero: Update{}, weight: 4},
 	{zero: Stall{}, weight: 4},
 	{zero: Outage{}, weight: 1},

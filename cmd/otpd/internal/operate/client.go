@@ -107,6 +107,7 @@ func FindAdmin(data string) (addr, key string, err error) {
 type Client struct {
 	url, token string
 	transport  *http.Transport
+	extraTime  time.Duration // for routes that may take longer than answerTime
 }
 
 // Refusal is an error that the daemon has answered with.
@@ -186,7 +187,7 @@ func show[A any](f *Flags, r request, forPeople func(*Printer, A)) error {
 
 // Do sends body as JSON, and reads the answer into answer. Both may be nil.
 func (c *Client) Do(ctx context.Context, method, path string, body, answer any) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, answerTime+c.extraTime)
 	defer cancel()
 	var text []byte
 	if body != nil {

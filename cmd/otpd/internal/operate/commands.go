@@ -29,6 +29,7 @@ type Commands struct {
 
 	// The world.
 	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one, now or some minutes ago."`
+	Zones   zonesCmd   `cmd:"" help:"List, prune or reset the stored zones of a paged parent."`
 	Trace   traceCmd   `cmd:"" help:"Print the messages of an object, class, field, zone or session as they pass."`
 	History historyCmd `cmd:"" help:"Show who changed what in the last minutes, or an object as it was."`
 	Undo    undoCmd    `cmd:"" help:"Put back the value that a field had before a change in the history."`

@@ -616,6 +616,19 @@ export type Status = {
   stalling?: Stalling[]
 }
 
+export type StoredZone = {
+  zone: number
+  things: number
+  generated: boolean
+  changed: boolean
+  phase: string
+}
+
+export type StoredZones = {
+  zones: StoredZone[]
+  next?: string
+}
+
 export type Sum = {
   name: string
   terms: string[]
@@ -634,6 +647,25 @@ export type SumPoint = {
 export type Sums = {
   sums: Sum[]
   silent?: Silent[]
+}
+
+export type TendRequest = {
+  zones?: number[]
+  after?: string
+  dry_run?: boolean
+}
+
+export type TendedZone = {
+  zone: number
+  spared?: string
+  removed: number
+  kept: number
+}
+
+export type TendedZones = {
+  zones: TendedZone[]
+  next?: string
+  dry_run?: boolean
 }
 
 export type Trace = {

@@ -1,0 +1,36 @@
+package aicore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/tending"
+	"github.com/otpd/otpd/wire"
+)
+
+// Tending returns a paged parent for the running handler to tend. what names the operation in errors.
+func (a *AI) Tending(ctx context.Context, what string, parent do.ID) (*tending.Map, error) {
+	what += " of " + parent.String()
+	if err := a.SavePoint(what); err != nil {
+		return nil, err
+	}
+	if err := a.AwaitRows(ctx, what, repository.Reading{ID: parent, New: true}); err != nil { // for the handshake
+		return nil, err
+	}
+	if !a.Shards.Since(4) {
+		older := &wire.Error{Code: wire.CodeNotReady, Text: "the daemon is of an earlier release: upgrade it"}
+		return nil, fmt.Errorf("repository: %s: %w", what, repository.ClusterError(older))
+	}
+
+	return &tending.Map{
+		Parent: parent,
+		Schema: func() (*do.Schema, error) { return a.ClusterSchema, nil },
+		Ask: func(to do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+			return a.Request(ctx, what, to, build)
+		},
+		Sleep: func(d time.Duration) error { return a.Sleep(ctx, d) },
+	}, nil
+}
