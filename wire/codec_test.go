@@ -111,6 +111,8 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 
 // optional is how many members there are with the first that may be missing.
 var optional = map[string]int{
+	"AwaitRows": 4,
+
 	"DBResult": 9,
 
 	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,

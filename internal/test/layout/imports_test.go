@@ -15,6 +15,8 @@ const module = "github.com/otpd/otpd"
 // A package may always import what is below it, and packages that fall under the line "internal/..." here; those
 // can carry nothing past the map, since they know only what that line allows.
 // Files of tests are exempt.
+//
+//nolint:lll // a rule is one line
 const importMap = `
 fields              :                                   # value types are vocabulary for everybody
 do/internal/lex     : fields                            # tokens, for both parsers of schemas
