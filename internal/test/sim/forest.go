@@ -66,6 +66,7 @@ func firstLog(at do.Location) uint32 {
 type woods struct {
 	*town
 	fur     int
+	tended  bool                                      // cells are pruned, and most handlers only look, so that there are cells to prune
 	around  [2]do.Zone                                // where the work is, so that other cells sleep
 	looks   map[*clientcore.Client]*clientcore.Handle // of the residents
 	heroes  map[*resident]do.ID
@@ -83,7 +84,11 @@ func (a *forestAI) OnZoneGenerate(z do.Zone) error {
 	at, w := do.Location{Parent: a.ID(), Zone: z}, a.f.w
 	err := a.g.repo.CreateAs(new(Stone), a.f.anywhere(at))
 	for n := firstLog(at); n < firstLog(at)+logsOfCell; n += 3 {
-		err = errors.Join(err, a.g.repo.CreateAs(&Woodpile{Wood: []uint32{n, n + 1, n + 2}}, a.f.anywhere(at)))
+		place := a.f.anywhere(at)
+		if a.f.tended && z%6 == 5 && n == firstLog(at) { // a tree has fallen across the border
+			place.At.Zone--
+		}
+		err = errors.Join(err, a.g.repo.CreateAs(&Woodpile{Wood: []uint32{n, n + 1, n + 2}}, place))
 	}
 	if w.playing && a.f.town.met.Faults > 0 && w.chance(5) {
 		a.f.met["a first wake fails"]++
@@ -129,6 +134,9 @@ func (f *woods) restore(ctx context.Context, g *program) error {
 
 func (f *woods) start(g *program) {
 	g.repo.Every(120*time.Millisecond, func(context.Context) error { f.work(g); return nil })
+	if f.tended {
+		g.repo.Every(300*time.Millisecond, func(ctx context.Context) error { f.prune(ctx, g); return nil })
+	}
 	ai.TickEach(g.repo, 200*time.Millisecond, func(_ context.Context, c *Cart, _ time.Duration) error {
 		if !f.w.playing || !f.w.chance(20) {
 			return nil
@@ -140,6 +148,19 @@ func (f *woods) start(g *program) {
 		}
 		return nil
 	})
+}
+
+// prune prunes one of the forests. A cell always grows the same logs, so one that is regrown is doubled.
+func (f *woods) prune(ctx context.Context, g *program) {
+	if !f.w.playing {
+		return
+	}
+
+	pruned, err := g.repo.PruneZones(ctx, forestIDs[f.w.rand.IntN(2)])
+	f.w.note(g.name, "pruned %v: %v", pruned, err)
+	for range pruned {
+		f.met["a cell is pruned"]++
+	}
 }
 
 func (f *woods) cell(forest int) do.Location {
@@ -221,6 +242,10 @@ func (f *woods) work(g *program) {
 func (f *woods) act(
 	repo *ai.Repository, kind, luck int, here, there do.Location,
 ) (did string, deleted do.ID, err error) {
+	if f.tended && luck >= 20 {
+		return "nothing", deleted, nil
+	}
+
 	piles, carts := ai.In[Woodpile](repo, here.Parent, here.Zone), ai.In[Cart](repo, here.Parent, here.Zone)
 	for _, c := range carts {
 		piles = append(piles, ai.In[Woodpile](repo, c.ID())...)
@@ -454,6 +479,7 @@ func RunForest(t *testing.T, seed uint64, opts Options) (r Report, met map[strin
 			heroes:  map[*resident]do.ID{},
 			removed: map[do.ID]bool{},
 			met:     met,
+			tended:  seed%4 == 3,
 		}
 		if seed%4 == 1 {
 			f.fur = 60 << 10
