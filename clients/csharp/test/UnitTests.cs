@@ -17,6 +17,7 @@ namespace Otpd.Tests
         {
             Action[] tests =
             {
+                DialerTests.FamiliesTakeTurns, DialerTests.SilentAddressIsOvertaken,
                 UpdatesAllocateNothing, FramesMayBeCutAnywhere, DamagedFramesNeverThrow, DamagedJsonIsRefused, SerialsWrapAround, SnapshotsUnsetFields,
                 SessionMovesToAnotherDaemon, OnlyTheNewestPositionWaits, RefusedLatestValueIsUndone, LongFrameIsNoLostConnection, SilentServerIsLeft,
                 HandlersMayThrowAndClose, FullServerIsAskedAgain, DeadAddressesAreSkipped, AddressesAreNormalized, ClockFollowsTheServer,

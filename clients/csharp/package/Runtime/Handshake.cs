@@ -21,10 +21,38 @@ namespace Otpd
         /// <summary>RFC 6455, 1.3.</summary>
         private const string KeySuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-        public static async Task<WebSocket> Open(Uri url, CancellationToken cancel)
+        /// <summary>Mono, and so Unity, has the version of the .NET Framework.</summary>
+        private static bool OnMono => Environment.Version.Major == 4;
+
+        public static Task<WebSocket> Open(Uri url, CancellationToken cancel) =>
+            Open(url, Dns.GetHostAddressesAsync, cancel);
+
+        /// <summary>
+        /// Uses ClientWebSocket where that works. On Mono it cannot end a handshake that waits for its answer, and
+        /// knows no proxies. On .NET it never gets past a silent address to the next one.
+        /// </summary>
+        internal static async Task<WebSocket> Open(
+            Uri url, Func<string, Task<IPAddress[]>> resolve, CancellationToken cancel)
         {
-            // Mono, and so Unity, has the version of the .NET Framework. Its ClientWebSocket cannot end a handshake that waits for its answer.
-            if (Environment.Version.Major == 4) return await OpenOnMono(url, cancel).ConfigureAwait(false);
+            if (!OnMono && HasProxy(url)) return await OpenByRuntime(url, cancel).ConfigureAwait(false);
+
+            var addresses = await resolve(url.IdnHost).ConfigureAwait(false);
+            if (!OnMono && addresses.Length == 1) return await OpenByRuntime(url, cancel).ConfigureAwait(false);
+
+            var connection = await Dialer.Connect(addresses, url.Port, cancel).ConfigureAwait(false);
+            return await Upgrade(connection, url, cancel).ConfigureAwait(false);
+        }
+
+        private static bool HasProxy(Uri url)
+        {
+            if (url.IsLoopback) return false;
+
+            var proxy = WebRequest.GetSystemWebProxy();
+            return !proxy.IsBypassed(url) && proxy.GetProxy(url) is { } via && via != url;
+        }
+
+        private static async Task<WebSocket> OpenByRuntime(Uri url, CancellationToken cancel)
+        {
             var socket = new ClientWebSocket();
             cancel.Register(socket.Dispose);
             if (url.IsLoopback) socket.Options.Proxy = null;
@@ -33,10 +61,9 @@ namespace Otpd
             return socket;
         }
 
-        /// <summary>Like Mono's ClientWebSocket, it uses no proxy.</summary>
-        private static async Task<WebSocket> OpenOnMono(Uri url, CancellationToken cancel)
+        private static async Task<WebSocket> Upgrade(Socket connection, Uri url, CancellationToken cancel)
         {
-            Stream stream = new NetworkStream(await Connect(url, cancel).ConfigureAwait(false), true);
+            Stream stream = new NetworkStream(connection, true);
             if (url.Scheme == "wss")
             {
                 var tls = new SslStream(stream);
@@ -48,32 +75,18 @@ namespace Otpd
             string request = $"GET {url.PathAndQuery} HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
                 + $"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n\r\n";
             await stream.WriteAsync(Encoding.ASCII.GetBytes(request), cancel).ConfigureAwait(false);
-            Check(await ReadAnswer(stream, cancel).ConfigureAwait(false), key);
+
+            string answer = await ReadAnswer(stream, cancel).ConfigureAwait(false);
+            if (!OnMono && answer.StartsWith("HTTP/1.1 3", StringComparison.Ordinal))
+            {
+                stream.Dispose();
+                return await OpenByRuntime(url, cancel).ConfigureAwait(false); // which follows redirects
+            }
+
+            Check(answer, key);
             var socket = WebSocket.CreateFromStream(stream, false, null, TimeSpan.Zero);
             cancel.Register(socket.Dispose);
             return socket;
-        }
-
-        private static async Task<Socket> Connect(Uri url, CancellationToken cancel)
-        {
-            var failure = new SocketException((int)SocketError.HostNotFound);
-            foreach (var address in await Dns.GetHostAddressesAsync(url.IdnHost).ConfigureAwait(false))
-            {
-                Socket? socket = null;
-                try
-                {
-                    socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-                    cancel.Register(socket.Dispose);
-                    await socket.ConnectAsync(address, url.Port).ConfigureAwait(false);
-                    return socket;
-                }
-                catch (SocketException e)
-                {
-                    socket?.Dispose();
-                    failure = e;
-                }
-            }
-            throw failure;
         }
 
         /// <summary>Reads the status line and the headers, and not a byte more: a frame may follow.</summary>
