@@ -46,12 +46,28 @@ func startChild(cmd *exec.Cmd, out io.Writer, readyText string) *child {
 	c := &child{out: out, readyText: readyText, ready: make(chan struct{}), done: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = c, c
 	c.Process, _ = subprocess.Start(cmd)
+	release := tether(cmd)
 	go func() {
 		<-c.Done
+		release()
 		c.pass(c.partial)
 		close(c.done)
 	}()
 	return c
+}
+
+// tether ends a command's process if otpd dev is killed. A game that lived on would join the next otpd dev, and run
+// its world with the old code.
+func tether(cmd *exec.Cmd) (release func()) {
+	if cmd.Process == nil {
+		return func() {}
+	}
+
+	release, err := subprocess.Tether(cmd.Process)
+	if err != nil {
+		return func() {} // usually the process has ended already; if not, it is still stopped at an orderly exit
+	}
+	return release
 }
 
 // Write passes whole lines on, except for the one that says that the process is ready.
