@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -219,7 +220,10 @@ func UntilTerminated() (told, hurried context.Context) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
-		if <-signals == syscall.SIGTERM {
+		// On Windows, SIGTERM means that the console is closing or the system is shutting down. The process is killed
+		// about 5 s later, so it must save the world instead of waiting for players.
+		first := <-signals
+		if first == syscall.SIGTERM && runtime.GOOS != "windows" {
 			tell()
 			same := time.Now().Add(sameSignal)
 			for s := <-signals; s == syscall.SIGTERM && time.Now().Before(same); s = <-signals {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -324,7 +323,7 @@ func (k *keeper) closed(daemon do.ID) bool {
 		n.work.Go(func() {
 			defer p.dials.Store(false)
 			conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(n.life, "tcp", bus)
-			if p.refused.Store(errors.Is(err, syscall.ECONNREFUSED)); err == nil {
+			if p.refused.Store(connectionRefused(err)); err == nil {
 				_ = conn.Close() // nothing was sent
 			}
 		})
