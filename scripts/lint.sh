@@ -66,19 +66,12 @@ lint_python() {
 	done
 }
 
-# scaffold TEMPLATE FOLDER makes a game, with the types and packages that otpd dev would add.
+# scaffold TEMPLATE FOLDER makes a game, and installs its packages.
 scaffold() {
 	if ! [ -x "$work/otpd" ]; then
 		go build -o "$work/otpd" ./cmd/otpd
 	fi
 	"$work/otpd" new "$2" --template "$1" --otpd "$root" >/dev/null
-
-	mkdir -p "$2/gen/client"
-	cp -r clients/typescript/dist "$2/gen/client"
-	node -p 'JSON.stringify({ ...require("./clients/typescript/package.json"), devDependencies: {} })' \
-		>"$2/gen/client/package.json"
-	go -C "$2" run . --print-schema >"$work/game.dc"
-	"$work/otpd" schema ts "$work/game.dc" >"$2/gen/game.ts"
 
 	if [ -e "$2/package.json" ]; then
 		(cd "$2" && npm install --silent --no-audit --no-fund)
@@ -138,7 +131,7 @@ lint_pages() {
 	for extension in js jsx mjs ts tsx mts; do
 		patterns+=("examples/*.$extension" "$templates/*.$extension")
 	done
-	find_new "${patterns[@]}"
+	find_new "${patterns[@]}" ':!*/public/*.tsx' ':!*/testdata/*.tsx' # those are tilesets of Tiled
 	if [ ${#files[@]} = 0 ]; then
 		return
 	fi

@@ -17,8 +17,6 @@ import (
 
 	"github.com/otpd/otpd/cmd/otpd/internal/dev"
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
-	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/do/dc"
 	"github.com/otpd/otpd/internal/daemon"
 )
 
@@ -81,8 +79,7 @@ func (c devCmd) Run() error {
 	defer stop()
 	err := dev.Run(ctx, dev.Config{
 		Package: c.Package, Args: c.Args, Port: c.Port, LAN: dev.LAN(c.LAN), Latency: c.Latency, Loss: float64(c.Loss), Bots: c.Bots, Out: os.Stdout,
-		TypeScript: func(s *do.Schema) ([]byte, error) { return schemaTSCmd{Strict: true}.module(s, nil) },
-		GDScript:   func(s *do.Schema) ([]byte, error) { return gdScript(s, dc.GDScriptOptions{}) },
+		Generators: clientGenerators(),
 	})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
@@ -106,6 +103,9 @@ func (c newCmd) Run(out io.Writer, notices noticeWriter) error {
 	dir, err := scaffold.New(ctx, scaffold.Config{Name: c.Name, Template: c.Template, Checkout: c.Otpd, Progress: notices})
 	if err != nil {
 		return fmt.Errorf("new: %w", err)
+	}
+	if err := generateForNewGame(dir); err != nil {
+		return fmt.Errorf("new: %s was created without the types for its client, which otpd gen writes: %w", dir, err)
 	}
 	var use string
 	if work := scaffold.ForeignWorkspace(ctx, dir); work != "" {

@@ -41,6 +41,7 @@ type cli struct {
 	Bench      benchCmd      `cmd:"" help:"Run end-to-end benchmarks."`
 	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`
 	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
+	Gen        genCmd        `cmd:"" help:"Write the types and the client library for the game in this folder."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Migrate a database to a game's schema."`
 	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world between SQLite and PostgreSQL."`

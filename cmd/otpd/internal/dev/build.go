@@ -43,13 +43,9 @@ func compile(ctx context.Context, pkg string, number int) *build {
 	listed.Go(func() { b.embedded = embedPatterns(ctx) })
 	defer listed.Wait()
 
-	args := []string{"build", "-buildvcs=false", "-o", b.program}
-	if !strings.Contains(os.Getenv("GOFLAGS"), "-ldflags") {
-		args = append(args, "-ldflags=-w") // links faster; stack traces need no debug information
-	}
 	began := time.Now()
-	if out, err := command(ctx, "go", append(args, pkg)...).CombinedOutput(); err != nil {
-		b.err = failure("The game does not compile", out, err)
+	if err := goBuild(ctx, pkg, b.program); err != nil {
+		b.err = err
 		return b
 	}
 	b.finished = time.Now()
@@ -65,6 +61,20 @@ func compile(ctx context.Context, pkg string, number int) *build {
 		_ = os.Remove(b.program) // else it goes with the next removeBuilds
 	}
 	return b
+}
+
+// goBuild compiles a main package into the file program.
+func goBuild(ctx context.Context, pkg, program string) error {
+	args := []string{"build", "-buildvcs=false", "-o", program}
+	if !strings.Contains(os.Getenv("GOFLAGS"), "-ldflags") {
+		args = append(args, "-ldflags=-w") // links faster; stack traces need no debug information
+	}
+
+	out, err := command(ctx, "go", append(args, pkg)...).CombinedOutput()
+	if err != nil {
+		return failure("The game does not compile", out, err)
+	}
+	return nil
 }
 
 // pagePath is where the game exports its page.
@@ -116,18 +126,18 @@ func removeBuilds(keep ...*build) {
 const clientDir = "client"
 
 // writeTypes writes the game's types and the client library that they refer to, if the game has a project in JavaScript or TypeScript.
-func writeTypes(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
-	if !exists("jsconfig.json") && !exists("tsconfig.json") {
+func writeTypes(dir string, schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
+	if !hasScripts(dir) {
 		return nil
 	}
-	if err := writeTree(filepath.Join(typesDir, clientDir), typescript.Package); err != nil {
+	if err := writeTree(filepath.Join(dir, typesDir, clientDir), typescript.Package); err != nil {
 		return err
 	}
 	types, err := generate(schema)
 	if err != nil {
 		return err
 	}
-	return writeIfChanged(filepath.Join(typesDir, "game.ts"), types)
+	return writeIfChanged(filepath.Join(dir, typesDir, "game.ts"), types)
 }
 
 // writeTree copies a client library into a folder.
@@ -176,16 +186,16 @@ func writeIfChanged(path string, text []byte) error {
 const godotDir = "godot"
 
 // writeGodot writes the addon and the game's classes, if the game has a Godot project.
-func writeGodot(schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
-	if !exists(filepath.Join(godotDir, "project.godot")) {
+func writeGodot(dir string, schema *do.Schema, generate func(*do.Schema) ([]byte, error)) error {
+	if !hasGodot(dir) {
 		return nil
 	}
-	if err := writeTree(godotDir, godot.Addon); err != nil {
+	if err := writeTree(filepath.Join(dir, godotDir), godot.Addon); err != nil {
 		return err
 	}
 	script, err := generate(schema)
 	if err != nil {
 		return err
 	}
-	return writeIfChanged(filepath.Join(godotDir, "game.gd"), script)
+	return writeIfChanged(filepath.Join(dir, godotDir, "game.gd"), script)
 }

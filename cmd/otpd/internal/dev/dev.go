@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/cmd/otpd/internal/scaffold"
-	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/daemon"
 	"github.com/otpd/otpd/internal/daemon/logging"
 	"github.com/otpd/otpd/internal/relay"
@@ -44,9 +43,8 @@ type Config struct {
 	Loss    float64 // 0 to 1, in each direction
 	Bots    int
 
-	TypeScript func(*do.Schema) ([]byte, error) // generates the page's types
-	GDScript   func(*do.Schema) ([]byte, error) // generates the classes for Godot
-	Out        io.Writer                        // must be safe for concurrent use
+	Generators
+	Out io.Writer // must be safe for concurrent use
 }
 
 // Run runs the game of the current folder until ctx ends. When it returns, all processes that it has started have ended.

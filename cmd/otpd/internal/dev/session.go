@@ -177,10 +177,10 @@ func (s *session) joined(ctx context.Context) {
 		return
 	}
 	s.say("The new code is live: %v to compile, %v to start.", b.took.Round(time.Millisecond), time.Since(b.finished).Round(time.Millisecond))
-	if err := writeTypes(b.schema, s.TypeScript); err != nil {
+	if err := writeTypes(".", b.schema, s.TypeScript); err != nil {
 		s.report(fromGame, "The page's types could not be written: "+err.Error())
 	}
-	if err := writeGodot(b.schema, s.GDScript); err != nil {
+	if err := writeGodot(".", b.schema, s.GDScript); err != nil {
 		s.report(fromGame, "The classes for Godot could not be written: "+err.Error())
 	}
 	if !s.viteStarted && usesVite() {
