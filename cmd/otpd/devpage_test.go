@@ -19,7 +19,7 @@ func TestDevServesGamePage(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "turns")
 	require.NoError(t, os.Rename(filepath.Join(p.dir, "page"), filepath.Join(p.dir, "web")))
-	p.edit("main.go", "go:embed page", "go:embed web", `files, "page"`, `files, "web"`)
+	p.edit("main.go", "all:page", "all:web", `files, "page"`, `files, "web"`)
 	p.edit("otpd.yaml", "interests: permitted", "interests:")
 	p.develop("otpd dev")
 	require.Regexp(t, `interests: otpd.yaml:\d+ has no value`, p.dev.out.String())

@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-//go:embed page
+//go:embed all:page
 var files embed.FS
 
 func main() { server.Main(new(game).server()) }

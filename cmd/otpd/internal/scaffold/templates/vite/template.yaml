@@ -1,3 +1,3 @@
-about: the game of world, with a client in TypeScript that Vite builds; needs Node.js
+about: the game of world, with a bare client in TypeScript that Vite builds; needs Node.js
 base: world
-without: [page/main.js, jsconfig.json]
+without: [page, jsconfig.json]

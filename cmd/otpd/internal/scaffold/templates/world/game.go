@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -18,7 +20,10 @@ const (
 
 var (
 	worldID = do.WellKnown(1)
-	ground  = do.Grid{Start: 1, Cols: 3, Rows: 3, Cell: 16, Radius: 1, Hysteresis: 1} // players see the cells around their own
+
+	// Players see the cells around their own. A grid cannot grow once things are stored on it, so it starts far larger
+	// than the island. Empty cells cost nothing.
+	ground = do.Grid{Start: 1, Cols: 1001, Rows: 1001, Cell: 16, Radius: 1, Hysteresis: 1}
 )
 
 // World is the parent of everything else.
@@ -33,6 +38,12 @@ type Coin struct {
 	Pos struct{ X, Y float32 } `do:"required,broadcast,position"`
 }
 
+// Lantern is what players build. It is persistent, so it comes back with the world after a restart.
+type Lantern struct {
+	do.Object `do:"persistent"`
+	Pos       struct{ X, Y float32 } `do:"required,db,broadcast,position"`
+}
+
 // Avatar is a player. Fields with db are stored, and those with broadcast are sent to all who see it.
 type Avatar struct {
 	do.Object `do:"aimove"`
@@ -42,6 +53,7 @@ type Avatar struct {
 	Body      Body                      `do:"required,broadcast,position,predicted"`
 	Stick     do.Input[Stick]           `do:"rate=30"`
 	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
+	Place     do.Call[struct{}, do.ID]  `do:"ownsend,rate=5"`
 }
 
 // Stick is what the player presses. Clients send inputs, never positions, so they cannot teleport or speed.
@@ -72,6 +84,22 @@ func (a *AvatarAI) OnStick(in Stick) error {
 		return near[0].Delete()
 	}
 	return nil
+}
+
+// OnPlace buys a lantern where the avatar stands. The price and the lantern are stored in one transaction.
+func (a *AvatarAI) OnPlace(struct{}) (do.ID, error) {
+	if a.Score < 1 {
+		return do.ID{}, errors.New("a lantern costs a coin: collect one first")
+	}
+	if len(ai.Near[Lantern](a.game.repo, &a.Object, 2)) > 0 {
+		return do.ID{}, errors.New("there is a lantern here already")
+	}
+
+	a.Score--
+	lantern := do.New[Lantern]()
+	lantern.Pos.X, lantern.Pos.Y = a.Body.X, a.Body.Y
+	err := a.game.repo.Create(lantern, cellAt(a.Body.X, a.Body.Y))
+	return lantern.ID(), err
 }
 
 // OnRename takes the name of the account, after a guest has signed up.
@@ -107,7 +135,12 @@ func (g *game) dropCoin(x, y float32) error {
 	return g.repo.Create(coin, cellAt(x, y))
 }
 
+// cellAt returns the location for a position. One beside the grid is a mistake in the game: nobody would see what is
+// put there. The panic undoes the handler, and otpd dev shows it on the page.
 func cellAt(x, y float32) do.Location {
-	zone, _ := ground.ZoneAt(float64(x), float64(y)) // the grid reaches beyond the edge
+	zone, ok := ground.ZoneAt(float64(x), float64(y))
+	if !ok {
+		panic(fmt.Sprintf("%g, %g is outside of the grid, whose middle is 0, 0", x, y))
+	}
 	return do.Location{Parent: worldID, Zone: zone}
 }

@@ -45,6 +45,20 @@ func TestCoinsAreCollectedAndKept(t *testing.T) {
 
 	_, again := join("tomorrow")
 	require.Equal(t, me.Score, again.Score)
+
+	// A lantern costs a coin, and is still there after a crash of the server.
+	c, builder := join("builder")
+	_, err = otpdtest.Call(c, &builder.Place, struct{}{})
+	require.NoError(t, err)
+	w.Kill("builder")
+	w.Advance(time.Second)
+	w.RestartDaemon()
+	w.Advance(10 * time.Second)
+
+	c, visitor := join("visitor")
+	w.Settle()
+	require.Len(t, client.FindAll[Lantern](c), 1)
+	require.Equal(t, me.Score-1, visitor.Score)
 }
 
 // TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a migration.

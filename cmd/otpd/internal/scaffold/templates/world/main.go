@@ -15,7 +15,7 @@ import (
 	"github.com/otpd/otpd/uberdog/auth/accounts"
 )
 
-//go:embed page
+//go:embed all:page
 var files embed.FS
 
 func main() { server.Main(new(game).server()) }
@@ -37,6 +37,7 @@ func (g *game) classes(r *do.Registry) error {
 		auth.Register(r), accounts.Register(r),
 		r.Class(World{}), r.Class(Coin{}),
 		r.Behave(func() *AvatarAI { return &AvatarAI{game: g} }),
+		r.Class(Lantern{}),
 	)
 }
 

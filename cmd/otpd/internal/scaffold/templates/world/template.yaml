@@ -1,1 +1,1 @@
-about: players walk around and collect coins, with client-side prediction
+about: players collect coins and place lanterns that stay, with client-side prediction

@@ -14,9 +14,30 @@ func _ready() -> void:
 
 ## Runs at the start of each session: also after the server has restarted.
 func _login() -> OtpdError:
-	var guest := await auth.guest(FileAccess.get_file_as_string(token_file))
+	var secret := FileAccess.get_file_as_string(token_file)
+	if secret: # guest() alone would answer an expired token with a new, empty account
+		var resumed := await auth.resume(secret)
+		if resumed.error:
+			if resumed.error.code == OtpdError.DENIED:
+				_offer_new_guest(resumed.error)
+			return resumed.error
+
+	var guest := await auth.guest(secret)
 	if guest.error:
 		return guest.error
 	FileAccess.open(token_file, FileAccess.WRITE).store_string(guest.value.token.secret)
 	var around := await follow(await own(Avatar))
 	return around.error
+
+
+## A game in which players sign up would also offer auth.sign_in here.
+func _offer_new_guest(refusal: OtpdError) -> void:
+	var dialog := ConfirmationDialog.new()
+	dialog.dialog_text = refusal.message
+	dialog.ok_button_text = "Start as a new guest"
+	add_child(dialog)
+	dialog.popup_centered()
+
+	await dialog.confirmed
+	DirAccess.remove_absolute(token_file)
+	get_tree().reload_current_scene()

@@ -34,6 +34,13 @@ func _process(_delta: float) -> void:
 	position = place(predictor.shown)
 
 
+func _unhandled_input(event: InputEvent) -> void:
+	if object.owned and event.is_action_pressed("ui_accept"):
+		var placed := await object.place()
+		if placed.error:
+			print(placed.error.message)
+
+
 func _draw() -> void:
 	draw_circle(Vector2.ZERO, 9, Color.WHITE if object.owned else Color.SKY_BLUE)
 	draw_string(ThemeDB.fallback_font, Vector2(-100, -14), "%s: %d" % [object.name, object.score], HORIZONTAL_ALIGNMENT_CENTER, 200, 13)

@@ -1,18 +1,27 @@
 import { connect } from '/otpd.js'
+import { isRefusal, logIn, startAsGuest } from './login.js'
 
 const $ = selector => document.querySelector(selector)
 const show = text => ($('#status').textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 
-/** @type {import('/otpd.js').World<import('../gen/game').Game>} */
+function ended(error) {
+  show(error.message)
+  $('#guest').hidden = !isRefusal(error)
+}
+$('#guest').onclick = startAsGuest
+
+/** @type {import('./login.js').World} */
 const world = window.world = await connect(location.origin, null, {
   async login(world) {
-    const key = 'mygame' + location.search
-    localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
+    await logIn(world)
     await world.follow(await world.own('Player'))
   },
+}).catch(error => {
+  ended(error)
+  return new Promise(() => {}) // nothing below runs
 })
-world.closed.then(e => show(e.message))
+world.closed.then(ended)
 world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 
 let me, chosen, from

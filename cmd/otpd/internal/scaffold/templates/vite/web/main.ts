@@ -1,6 +1,7 @@
 import { connect, Smoother } from '@otpd/client'
 import { predict, type Predictor } from '@otpd/client/predict'
 import { schema, type AvatarBody as Body } from '../gen/game'
+import { isRefusal, logIn, server, signIn, startAsGuest } from './login'
 
 type Point = { X: number; Y: number }
 
@@ -9,18 +10,47 @@ const clamp = (v: number) => Math.max(-edge, Math.min(edge, v))
 const step = (b: Body, stick: Point) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const between = (a: Body, b: Body, f: number) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
 const show = (text: string) => (document.querySelector('#status')!.textContent = text)
-const key = 'mygame' + location.search // under which this player's token is kept
 onunhandledrejection = e => show(e.reason.message)
 
-const world = await connect(location.origin, schema, {
+const connecting = connect(server, schema, {
   async login(world) {
-    localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
+    await logIn(world)
     await world.follow(await world.own('Avatar'))
   },
   connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
 })
+
+// The form also works if the login is refused.
+const form = document.forms[0]
+form.guest.onclick = startAsGuest
+form.onsubmit = async e => {
+  e.preventDefault()
+  const login = { Name: form.user.value, Password: form.password.value }
+  const world = await connecting.catch(() => undefined)
+
+  if (world && e.submitter === form.up && !form.up.hidden) { // the guest becomes an account, and keeps everything
+    await world.Auth.SignUp(login)
+    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
+  }
+
+  await signIn(login)
+  world?.close()
+  location.reload()
+}
+
+function ended(error: Error) {
+  const refused = isRefusal(error)
+  show(refused ? `Please sign in again: ${error.message}` : error.message)
+  form.up.hidden = true
+  form.guest.hidden = !refused
+}
+
+const world = await connecting.catch(error => {
+  ended(error)
+  return new Promise<never>(() => {}) // nothing below runs: the page reloads when the player has signed in
+})
 Object.assign(window, { world }) // for the browser's console
-world.closed.then(e => show(e.message))
+world.closed.then(ended)
 show('Collect the coins!')
 
 // The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
@@ -39,20 +69,7 @@ const keys = new Set<string>(), held = (...codes: string[]) => +codes.some(code 
 onkeydown = e => void (e.target instanceof HTMLInputElement || keys.add(e.code))
 onkeyup = e => void keys.delete(e.code)
 onblur = () => keys.clear()
-const form = document.forms[0]
-form.onsubmit = async e => {
-  e.preventDefault()
-  const login = { Name: form.user.value, Password: form.password.value }
-  if (e.submitter?.id === 'up') { // the guest becomes an account, and keeps everything
-    await world.Auth.SignUp(login)
-    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
-  }
-  const other = await connect(location.origin, schema) // a session never changes its account
-  await other.Auth.SignIn(login)
-  localStorage[key] = (await other.Auth.Token({ Device: 'browser' })).Secret
-  world.close()
-  location.reload()
-}
+document.querySelector<HTMLElement>('#place')!.onclick = async () => (await world.own('Avatar')).Place({})
 
 const canvas = document.querySelector('canvas')!, pen = canvas.getContext('2d')!
 let finger: Point | null // the avatar walks to it
@@ -70,6 +87,7 @@ requestAnimationFrame(function frame() {
   const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA') || toward('X'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
   for (let n = mine?.due() ?? 0; n > 0 && (X || Y); n--) mine!.input({ X, Y })
   pen.clearRect(0, 0, 600, 600)
+  for (const lantern of world.all('Lantern')) dot(lantern.Pos, 14, '#f0a03080')
   for (const coin of world.all('Coin')) dot(coin.Pos, 5, 'gold')
   for (const a of world.all('Avatar')) dot(a.owned ? mine!.shown : others.get(a)!.at(world.now())!, 9, a.owned ? 'white' : 'skyblue', `${a.Name}: ${a.Score}`)
   requestAnimationFrame(frame)

@@ -1,73 +1,90 @@
 import { connect, Smoother } from '/otpd.js'
 import { predict } from '/otpd-predict.js'
+import { $, askToSignIn, offerAccount } from './account.js'
+import * as draw from './draw.js'
+import { isRefusal, logIn } from './login.js'
 
 const speed = 6, edge = 20 // as in game.go
 const clamp = v => Math.max(-edge, Math.min(edge, v))
 const step = (b, stick) => ({ X: clamp(b.X + stick.X * speed / 30), Y: clamp(b.Y + stick.Y * speed / 30) })
 const between = (a, b, f) => ({ ...b, X: a.X + (b.X - a.X) * f, Y: a.Y + (b.Y - a.Y) * f })
-const show = text => (document.querySelector('#status').textContent = text)
-const key = 'mygame' + location.search // under which this player's token is kept
+const show = text => ($('#status').textContent = text)
 onunhandledrejection = e => show(e.reason.message)
 
-/** @type {import('/otpd.js').World<import('../gen/game').Game>} */
-const world = window.world = await connect(location.origin, null, {
+function ended(error) {
+  show(error.message)
+  if (isRefusal(error)) askToSignIn(error)
+}
+
+/** @type {import('./login.js').World} */
+const world = await connect(location.origin, null, {
   async login(world) {
-    localStorage[key] = (await world.Auth.Guest({ Secret: localStorage[key] ?? '' })).Token.Secret
+    await logIn(world)
     await world.follow(await world.own('Avatar'))
   },
   connected: yes => show(yes ? 'Connected' : 'Reconnecting…'),
+}).catch(error => {
+  ended(error)
+  return new Promise(() => {}) // nothing below runs: the page reloads when the player has signed in
 })
-world.closed.then(e => show(e.message))
+window.world = world // for the browser's console
+world.closed.then(ended)
 world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
-show('Collect the coins!')
+offerAccount(world)
+show('Collect coins, and light up the island!')
 
 // The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.
 let mine
 const others = new WeakMap()
+const placeOf = a => (a.owned ? mine.shown : others.get(a).at(world.now()))
 world.on('Avatar', {
   enter(a) {
     if (a.owned) mine = predict(world, a, 'Body', step, { between })
     others.set(a, new Smoother(between))
     others.get(a).set(world.now(), a.Body)
+    showScore(a)
   },
   Body: (a, body) => others.get(a).add(+body.At, body),
+  Score: showScore,
 })
 
-const keys = new Set(), held = (...codes) => +codes.some(code => keys.has(code))
-onkeydown = e => void (e.target.form || keys.add(e.code))
-onkeyup = e => void keys.delete(e.code)
-onblur = () => keys.clear()
-document.forms[0].onsubmit = async e => {
-  e.preventDefault()
-  const login = { Name: e.target.user.value, Password: e.target.password.value }
-  if (e.submitter?.id === 'up') { // the guest becomes an account, and keeps everything
-    await world.Auth.SignUp(login)
-    return show(`You are ${await (await world.own('Avatar')).Rename({})} now.`)
-  }
-  const other = await connect(location.origin) // a session never changes its account
-  await other.Auth.SignIn(login)
-  localStorage[key] = (await other.Auth.Token({ Device: 'browser' })).Secret
-  world.close()
-  location.reload()
+function showScore(a) {
+  if (a.owned) $('#score').textContent = a.Score
 }
 
-const canvas = document.querySelector('canvas'), pen = canvas.getContext('2d')
-let finger // the avatar walks to it
-const metres = offset => (offset / canvas.clientWidth * 600 - 300) / 14
-const toward = axis => finger && mine ? Math.sign(Math.trunc(2 * (finger[axis] - mine.shown[axis]))) : 0
-onpointerdown = onpointermove = onpointerup = e => void (finger = e.buttons && e.target === canvas ? { X: metres(e.offsetX), Y: metres(e.offsetY) } : null)
-function dot({ X, Y }, radius, colour, label = '') {
-  Object.assign(pen, { fillStyle: colour, textAlign: 'center', font: '13px system-ui' }).beginPath()
-  pen.arc(300 + X * 14, 300 + Y * 14, radius, 0, 2 * Math.PI)
-  pen.fill()
-  pen.fillText(label, 300 + X * 14, 286 + Y * 14)
+async function placeLantern() {
+  const me = await world.own('Avatar')
+  await me.Place({})
+  show('Your lantern stays, even if the server restarts.')
+}
+$('#place').onclick = placeLantern
+
+const keys = new Set(), held = (...codes) => +codes.some(code => keys.has(code))
+onkeydown = e => {
+  if ($('dialog').open) return
+  keys.add(e.code)
+  if (e.code === 'Space' && !e.repeat && e.target.tagName !== 'BUTTON') placeLantern()
+}
+onkeyup = e => void keys.delete(e.code)
+onblur = () => keys.clear()
+
+let finger // the avatar walks toward it
+const toward = axis => (finger ? Math.sign(Math.trunc(finger[axis])) : 0)
+onpointerdown = onpointermove = onpointerup = onpointercancel = e => {
+  finger = e.buttons && e.target === $('canvas') ? draw.fromCenter(e) : null
 }
 
 requestAnimationFrame(function frame() {
-  const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA') || toward('X'), Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
+  const X = held('ArrowRight', 'KeyD') - held('ArrowLeft', 'KeyA') || toward('X')
+  const Y = held('ArrowDown', 'KeyS') - held('ArrowUp', 'KeyW') || toward('Y')
   for (let n = mine?.due(); n > 0 && (X || Y); n--) mine.input({ X, Y })
-  pen.clearRect(0, 0, 600, 600)
-  for (const coin of world.all('Coin')) dot(coin.Pos, 5, 'gold')
-  for (const a of world.all('Avatar')) dot(a.owned ? mine.shown : others.get(a).at(world.now()), 9, a.owned ? 'white' : 'skyblue', `${a.Name}: ${a.Score}`)
+
+  draw.island(mine?.shown ?? { X: 0, Y: 0 }, edge)
+  for (const coin of world.all('Coin')) draw.coin(coin.Pos)
+  for (const lantern of world.all('Lantern')) draw.lantern(lantern.Pos)
+  for (const a of world.all('Avatar')) draw.avatar(placeOf(a), a.id, world.now() - a.Body.At < 250)
+  draw.finish()
+
+  for (const a of world.all('Avatar')) draw.label(placeOf(a), `${a.Name}: ${a.Score}`)
   requestAnimationFrame(frame)
 })
