@@ -2,6 +2,10 @@ package browser
 
 import (
 	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -78,8 +82,24 @@ type event struct {
 // Start starts a browser. Chromium reaches only 127.0.0.1, and the given addresses of the test's own network.
 func Start(t *testing.T, addresses ...string) *Browser {
 	t.Helper()
+	return start(t, chromium{addresses: addresses})
+}
+
+// StartTrusting is Start for a Chromium that accepts a self-signed certificate. One that merely ignored the
+// certificate's error would cache nothing.
+func StartTrusting(t *testing.T, cert tls.Certificate) *Browser {
+	t.Helper()
+	leaf, err := x509.ParseCertificate(cert.Certificate[0])
+	require.NoError(t, err)
+
+	sum := sha256.Sum256(leaf.RawSubjectPublicKeyInfo)
+	return start(t, chromium{trustedKey: base64.StdEncoding.EncodeToString(sum[:])})
+}
+
+func start(t *testing.T, c chromium) *Browser {
+	t.Helper()
 	tier.Integration(t)
-	b := &Browser{t: t, maker: chromium{addresses}, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
+	b := &Browser{t: t, maker: c, waiting: map[int]chan answer{}, pages: map[string]*Page{}}
 	if path := os.Getenv("OTPD_FIREFOX"); path != "" {
 		b.maker = firefox{path}
 	}

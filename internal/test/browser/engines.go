@@ -10,7 +10,10 @@ import (
 )
 
 // chromium speaks the DevTools protocol.
-type chromium struct{ addresses []string }
+type chromium struct {
+	addresses  []string
+	trustedKey string // SHA-256 of a public key, in base64
+}
 
 func (chromium) program() (string, error) {
 	names := []string{os.Getenv("OTPD_CHROMIUM"), "chromium", "chromium-browser", "google-chrome"}
@@ -28,6 +31,9 @@ func (c chromium) prepare(profile string) ([]string, error) {
 		"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE " + reached, "--user-data-dir=" + profile, "--remote-debugging-port=0", "--window-size=1000,700",
 		"--no-startup-window", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup", // Chromium's own pages are most of the cost of a start
+	}
+	if c.trustedKey != "" {
+		args = append(args, "--ignore-certificate-errors-spki-list="+c.trustedKey)
 	}
 	if os.Getuid() == 0 {
 		args = append(args, "--no-sandbox")

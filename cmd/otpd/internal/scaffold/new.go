@@ -55,7 +55,8 @@ func New(ctx context.Context, cfg Config) (dir string, err error) {
 		return "", err
 	}
 	for name, text := range files {
-		files[name] = bytes.ReplaceAll(text, []byte(placeholder), []byte(gameName(modulePath)))
+		text = bytes.ReplaceAll(text, []byte(placeholder), []byte(gameName(modulePath)))
+		files[name] = bytes.ReplaceAll(text, []byte(templatePackages+cfg.Template), []byte(modulePath))
 	}
 	from, err := findSource(cfg.Checkout)
 	if err != nil {

@@ -29,8 +29,12 @@ var templates embed.FS
 const (
 	manifestFile = "template.yaml"
 	ownTestFile  = "template_test.go" // tests the template, not the game
+	ownTestData  = "testdata"         // belongs to that file
 	commonFolder = "_common"
 	placeholder  = "mygame"
+
+	// templatePackages begins the paths by which a template imports its own packages.
+	templatePackages = otpdModule + "/cmd/otpd/internal/scaffold/templates/"
 )
 
 // manifest is a template.yaml.
@@ -87,6 +91,9 @@ func templateFiles(name string) (map[string][]byte, error) {
 	}
 	folder := "templates/" + name
 	err := fs.WalkDir(templates, folder, func(file string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == ownTestData {
+			return fs.SkipDir
+		}
 		if err == nil && !entry.IsDir() && entry.Name() != manifestFile && entry.Name() != ownTestFile {
 			files[strings.TrimPrefix(file, folder+"/")], err = templates.ReadFile(file)
 		}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/uberdog/auth/accounts"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
+)
+
+// web/rules.ts has the same numbers. Lengths are in tiles.
+const (
+	stride         = 0.15 // for each input
+	diagonalStride = 0.11
+	halfWidth      = 0.305 // of an avatar. Positions are hundredths, so its edge is never exactly between two tiles
+	fullHealth     = 5
+)
+
+// reach is how many tiles away an avatar can build. It allows for a page that is some steps ahead of the server.
+const reach = 3
+
+// Avatar is a player. Fields with db are stored, those with broadcast are sent to all who see the avatar, and those
+// with ownrecv only to its player.
+type Avatar struct {
+	do.Object `do:"aimove"`
+	Account   do.ID                     `do:"required,db,unique"`
+	Name      string                    `do:"required,db,broadcast,max=100"`
+	Wood      int32                     `do:"required,db,ownrecv,default=5"`
+	Health    int32                     `do:"required,broadcast"`
+	Body      Body                      `do:"required,broadcast,position,predicted"`
+	Stick     do.Input[Stick]           `do:"rate=30"`
+	Rename    do.Call[struct{}, string] `do:"ownsend,rate=1"`
+	Build     do.Call[tiled.Tile, bool] `do:"ownsend,rate=10"`
+}
+
+// Stick is what the player presses. Clients send inputs, never positions, so they cannot walk through walls.
+type Stick struct {
+	X, Y int8 `do:"min=-1,max=1"`
+}
+
+// Body is what inputs change.
+type Body struct {
+	X, Y  float64   `do:"as=int32,scale=100"`
+	At    time.Time // lets other players draw it smoothly
+	Input uint32    // set by otpd
+}
+
+func (b Body) tile() tiled.Tile { return Point{b.X, b.Y}.tile() }
+
+// footprint returns the tiles under the four corners of an avatar.
+func footprint(x, y float64) []tiled.Tile {
+	return []tiled.Tile{
+		Point{x - halfWidth, y - halfWidth}.tile(), Point{x + halfWidth, y - halfWidth}.tile(),
+		Point{x - halfWidth, y + halfWidth}.tile(), Point{x + halfWidth, y + halfWidth}.tile(),
+	}
+}
+
+// step applies one input. It moves along each axis by itself, so that an avatar slides along a wall. An avatar can
+// always leave an obstacle that it already touches. web/rules.ts predicts the same step.
+func step(b Body, in Stick, blocked func(tiled.Tile) bool) Body {
+	length := stride
+	if in.X != 0 && in.Y != 0 {
+		length = diagonalStride
+	}
+
+	before := footprint(b.X, b.Y)
+	stops := func(t tiled.Tile) bool { return blocked(t) && !slices.Contains(before, t) }
+
+	if x := b.X + float64(in.X)*length; !slices.ContainsFunc(footprint(x, b.Y), stops) {
+		b.X = x
+	}
+	if y := b.Y + float64(in.Y)*length; !slices.ContainsFunc(footprint(b.X, y), stops) {
+		b.Y = y
+	}
+	return b
+}
+
+// AvatarAI has the server's handlers for an Avatar. What a handler changes is sent when it returns, all or nothing.
+type AvatarAI struct {
+	Avatar
+	game *game
+}
+
+// OnGenerate runs at a login, and after an update of the game, whose new map may have a wall where the avatar stands.
+func (a *AvatarAI) OnGenerate() {
+	if a.Health == 0 || a.game.tiles.Wall(a.Body.tile()) {
+		a.respawn()
+	}
+}
+
+func (a *AvatarAI) respawn() {
+	start := middle(a.game.startTile())
+	a.Body.X, a.Body.Y = start.X, start.Y
+	a.Body.At = a.game.repo.Now()
+	a.Health = fullHealth
+}
+
+// OnStick runs for each input, 30 times a second.
+func (a *AvatarAI) OnStick(in Stick) error {
+	a.Body = step(a.Body, in, a.game.obstacles(&a.Object, 2))
+	a.Body.At = a.game.repo.Now()
+
+	if near := ai.Near[Log](a.game.repo, &a.Object, 0.8); len(near) > 0 {
+		a.Wood++
+		return near[0].Delete()
+	}
+	return nil
+}
+
+// OnBuild builds a fence, or takes down the one that is there. Anybody may do that, so nobody can be fenced in. The
+// wood and the fence are stored in one transaction. The result is whether the tile has a fence now.
+func (a *AvatarAI) OnBuild(at tiled.Tile) (bool, error) {
+	if distance(at, a.Body.tile()) > reach {
+		return false, errors.New("that is too far away")
+	}
+
+	for _, fence := range ai.Near[Fence](a.game.repo, &a.Object, 2*reach) {
+		if fence.Pos.tile() == at {
+			a.Wood++
+			return false, fence.Delete()
+		}
+	}
+
+	if a.game.tiles.Wall(at) || at == a.game.startTile() {
+		return false, errors.New("you cannot build there")
+	}
+	if a.Wood < 1 {
+		return false, errors.New("you need wood: look for logs")
+	}
+
+	a.Wood--
+	fence := do.New[Fence]()
+	fence.Pos = middle(at)
+	return true, a.game.create(fence, fence.Pos)
+}
+
+// OnRename takes the name of the account, after a guest has signed up.
+func (a *AvatarAI) OnRename(ctx context.Context, _ struct{}) (string, error) {
+	who, err := accounts.Of(ctx, a.game.repo, a.Account)
+	a.Name = who.Name
+	return a.Name, err
+}

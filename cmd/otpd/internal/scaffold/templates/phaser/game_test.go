@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/client"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/otpdtest"
+	"github.com/otpd/otpd/uberdog/auth"
+
+	"github.com/otpd/otpd/cmd/otpd/internal/scaffold/templates/phaser/tiled"
+)
+
+// The rules are tested on a small map, so that you can change the real one. A wall is between the player and a slime.
+const testMap = `<map orientation="orthogonal" width="5" height="4" tilewidth="1" tileheight="1">
+	<tileset firstgid="1" tilecount="1" tilewidth="1" tileheight="1"><image source="wall.png"/></tileset>
+	<layer>
+		<properties><property name="collides" value="true"/></properties>
+		<data encoding="csv">
+			0,0,1,0,0,
+			0,0,1,0,0,
+			0,0,1,0,0,
+			0,0,0,0,0
+		</data>
+	</layer>
+	<objectgroup>
+		<object name="start" x="0" y="0"/> <object name="wood" x="1" y="0"/> <object name="slime" x="4" y="0"/>
+	</objectgroup>
+</map>`
+
+// gap is the only way around the wall.
+var gap = tiled.Tile{X: 2, Y: 3}
+
+func newWorld(t *testing.T) *otpdtest.World {
+	g := &game{maps: fstest.MapFS{mapName: {Data: []byte(testMap)}, "wall.png": {}}}
+	classes := do.NewRegistry()
+	require.NoError(t, g.classes(classes))
+
+	w := otpdtest.New(t, classes)
+	w.Start("server", func(ctx context.Context) error { return g.server().Run(ctx, ai.Config{}) })
+	return w
+}
+
+func join(t *testing.T, w *otpdtest.World, name string) (*client.Repository, *Avatar) {
+	c := w.Client(name)
+	door, err := client.UberDOG[auth.Auth](c, auth.ID())
+	require.NoError(t, err)
+	_, err = otpdtest.Call(c, &door.Guest, auth.Resumption{})
+	require.NoError(t, err)
+
+	me := client.FindAll[Avatar](c)[0]
+	_, err = c.Follow(&me.Object, 0)
+	require.NoError(t, err)
+	w.Settle()
+	return c, me
+}
+
+func TestTheRealMapLoads(t *testing.T) {
+	_, err := loadMap(newGame().maps)
+	require.NoError(t, err)
+}
+
+func TestAvatarPicksUpWoodAndStopsAtAWall(t *testing.T) {
+	w := newWorld(t)
+	c, me := join(t, w, "walker")
+	stick, err := client.Predict(c, &me.Stick, func(b Body, _ Stick) Body { return b })
+	require.NoError(t, err)
+
+	for range 30 {
+		require.NoError(t, stick.Input(Stick{X: 1}))
+		w.Advance(time.Second / 30)
+	}
+	require.InDelta(t, 2-halfWidth, me.Body.X, stride)
+	require.EqualValues(t, 6, me.Wood)
+}
+
+func TestSlimeFindsItsWayAroundAWall(t *testing.T) {
+	w := newWorld(t)
+	c, me := join(t, w, "prey")
+	slime := client.FindAll[Slime](c)[0]
+
+	var path []tiled.Tile
+	for range 11 {
+		w.Advance(hopTime)
+		path = append(path, slime.Pos.tile())
+	}
+	require.Contains(t, path, gap)
+	require.Less(t, me.Health, int32(fullHealth))
+
+	w.Advance(fullHealth * hopTime)
+	require.Positive(t, me.Health, "the player starts again")
+}
+
+func TestFenceKeepsSlimesOutAndSurvivesACrash(t *testing.T) {
+	w := newWorld(t)
+	c, me := join(t, w, "builder")
+	_, err := otpdtest.Call(c, &me.Build, tiled.Tile{X: 2})
+	require.ErrorContains(t, err, "cannot build there")
+	_, err = otpdtest.Call(c, &me.Build, tiled.Tile{X: 4})
+	require.ErrorContains(t, err, "too far")
+	_, err = otpdtest.Call(c, &me.Build, gap)
+	require.NoError(t, err)
+	require.EqualValues(t, 4, me.Wood)
+
+	w.Kill("builder")
+	w.Advance(time.Second)
+	w.RestartDaemon()
+	w.Advance(10 * time.Second)
+
+	c, me = join(t, w, "visitor")
+	w.Advance(11 * hopTime)
+	require.Len(t, client.FindAll[Slime](c), 1)
+	require.EqualValues(t, fullHealth, me.Health)
+
+	fenced, err := otpdtest.Call(c, &me.Build, gap)
+	require.NoError(t, err)
+	require.False(t, fenced)
+	require.EqualValues(t, 6, me.Wood)
+}
+
+// TestDeployment says what it takes to ship this code (go test -v), and fails if the server would have to stop for a
+// migration.
+func TestDeployment(t *testing.T) {
+	classes := do.NewRegistry()
+	require.NoError(t, newGame().classes(classes))
+	otpdtest.CheckDeployment(t, "deployed.dc", classes, otpdtest.NeedsMigration)
+}

@@ -1,0 +1,191 @@
+package tiled
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"compress/zlib"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+)
+
+// These types have the parts of Tiled's two formats that the server needs. JSON matches by the fields' names.
+// See https://doc.mapeditor.org/en/stable/reference/tmx-map-format and json-map-format.
+
+type mapFile struct {
+	Orientation string    `xml:"orientation,attr"`
+	Infinite    bool      `xml:"infinite,attr"`
+	Width       int       `xml:"width,attr"`
+	Height      int       `xml:"height,attr"`
+	TileWidth   int       `xml:"tilewidth,attr"`
+	TileHeight  int       `xml:"tileheight,attr"`
+	Tilesets    []tileset `xml:"tileset"`
+	Layers      []layer   `xml:",any"`
+}
+
+type tileset struct {
+	FirstGID         uint32 `xml:"firstgid,attr"`
+	Source           string `xml:"source,attr"`
+	Name             string `xml:"name,attr"`
+	TileWidth        int    `xml:"tilewidth,attr"`
+	TileHeight       int    `xml:"tileheight,attr"`
+	TileCount        uint32 `xml:"tilecount,attr"`
+	Image            string `xml:"-"`
+	TransparentColor string `xml:"-"`
+
+	XMLImage struct {
+		Source string `xml:"source,attr"`
+		Trans  string `xml:"trans,attr"`
+	} `xml:"image"`
+
+	TileOffset struct {
+		X int `xml:"x,attr"`
+		Y int `xml:"y,attr"`
+	} `xml:"tileoffset"`
+
+	Tiles []struct {
+		ID          uint32     `xml:"id,attr"`
+		Properties  properties `xml:"properties>property"`
+		ObjectGroup layer      `xml:"objectgroup"` // the collision shapes
+	} `xml:"tile"`
+}
+
+type layer struct {
+	XMLName    xml.Name
+	Type       string     `xml:"-"`
+	Name       string     `xml:"name,attr"`
+	Visible    *bool      `xml:"visible,attr"` // nil: true
+	OffsetX    float64    `xml:"offsetx,attr"`
+	OffsetY    float64    `xml:"offsety,attr"`
+	Properties properties `xml:"properties>property"`
+	Objects    []object   `xml:"object"`
+	Layers     []layer    `xml:",any"`
+
+	Encoding    string          `xml:"-"`
+	Compression string          `xml:"-"`
+	Data        json.RawMessage `xml:"-"`
+
+	XMLData struct {
+		Encoding    string `xml:"encoding,attr"`
+		Compression string `xml:"compression,attr"`
+		Text        string `xml:",chardata"`
+	} `xml:"data"`
+}
+
+type object struct {
+	ID       int     `xml:"id,attr"`
+	Name     string  `xml:"name,attr"`
+	Type     string  `xml:"type,attr"`
+	Class    string  `xml:"class,attr"` // Tiled 1.9 has this instead of Type
+	Template string  `xml:"template,attr"`
+	GID      uint32  `xml:"gid,attr"`
+	X        float64 `xml:"x,attr"`
+	Y        float64 `xml:"y,attr"`
+	Width    float64 `xml:"width,attr"`
+	Height   float64 `xml:"height,attr"`
+	Rotation float64 `xml:"rotation,attr"`
+}
+
+type property struct {
+	Name     string `xml:"name,attr"`
+	Value    any    `xml:"-"`
+	XMLValue string `xml:"value,attr"`
+}
+
+type properties []property
+
+func (all properties) isTrue(name string) bool {
+	return slices.ContainsFunc(all, func(p property) bool {
+		return p.Name == name && (p.Value == true || p.Value == "true" || p.XMLValue == "true")
+	})
+}
+
+// decodeFile reads a map or a tileset, in XML or JSON.
+func decodeFile(files fs.FS, name string, into any) error {
+	text, err := fs.ReadFile(files, name)
+	if err != nil {
+		return err
+	}
+
+	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
+	if bytes.HasPrefix(text, []byte("<")) {
+		err = xml.Unmarshal(text, into)
+	} else {
+		err = json.Unmarshal(text, into)
+	}
+	if err != nil {
+		return fmt.Errorf("save the file with Tiled 1.2 or later, as XML or JSON in UTF-8: %w", err)
+	}
+	return nil
+}
+
+var errLayerFormat = errors.New("the page cannot read its format: " +
+	"in Map > Map Properties, set Tile Layer Format to CSV or Base64 (zlib compressed)")
+
+// gids returns the tiles of a layer, row by row, with their flags. The map has count of them.
+func (l layer) gids(count int) ([]uint32, error) {
+	text := l.XMLData.Text
+	list := l.Data
+
+	switch cmp.Or(l.Encoding, l.XMLData.Encoding) {
+	case "base64":
+		if l.Data != nil {
+			if err := json.Unmarshal(l.Data, &text); err != nil {
+				return nil, err
+			}
+		}
+		return unpack(text, cmp.Or(l.Compression, l.XMLData.Compression), count)
+	case "csv":
+		if list == nil {
+			list = []byte("[" + text + "]")
+		}
+	}
+	if list == nil {
+		return nil, errLayerFormat
+	}
+
+	var gids []uint32
+	if err := json.Unmarshal(list, &gids); err != nil {
+		return nil, fmt.Errorf("its tiles are damaged: %w", err)
+	}
+	if len(gids) != count {
+		return nil, fmt.Errorf("it has %d tiles, and the map has %d", len(gids), count)
+	}
+	return gids, nil
+}
+
+func unpack(text, compression string, count int) (gids []uint32, err error) {
+	data := base64.NewDecoder(base64.StdEncoding, strings.NewReader(strings.TrimSpace(text)))
+	switch compression {
+	case "":
+	case "gzip":
+		data, err = gzip.NewReader(data)
+	case "zlib":
+		data, err = zlib.NewReader(data)
+	default:
+		return nil, errLayerFormat
+	}
+	if err != nil {
+		return nil, fmt.Errorf("its tiles are damaged: %w", err)
+	}
+
+	raw, err := io.ReadAll(io.LimitReader(data, 4*int64(count)+1))
+	if err != nil {
+		return nil, fmt.Errorf("its tiles are damaged: %w", err)
+	}
+	if len(raw) != 4*count {
+		return nil, fmt.Errorf("it does not have the map's %d tiles", count)
+	}
+
+	gids = make([]uint32, count)
+	_, err = binary.Decode(raw, binary.LittleEndian, gids)
+	return gids, err
+}

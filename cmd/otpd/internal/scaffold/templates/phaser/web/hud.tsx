@@ -1,0 +1,61 @@
+// What is shown on top of the map. A component renders only when the result of its selector changes, so walking
+// renders nothing.
+
+import type { World } from '@otpd/client'
+import { useAll, useOwn } from '@otpd/client/react'
+import { useEffect, useState } from 'react'
+import type { Game } from '../gen/game'
+import { AccountDialog } from './account'
+import { fullHealth } from './rules'
+
+export function Hud({ world, status, build }: { world: World<Game>; status: string; build: () => void }) {
+  const [accountOpen, setAccountOpen] = useState(false)
+
+  return (
+    <>
+      <header>
+        <div className="panel">
+          <Stats world={world} />
+          <div id="status" role="status">{status}</div>
+        </div>
+        <button onClick={() => setAccountOpen(true)}>Account</button>
+      </header>
+      <footer>
+        <BuildButton build={build} />
+        <div className="panel">Walk with the arrow keys, WASD or a finger. <Company world={world} /></div>
+      </footer>
+      {accountOpen && <AccountDialog world={world} onClose={() => setAccountOpen(false)} />}
+    </>
+  )
+}
+
+function Stats({ world }: { world: World<Game> }) {
+  const me = useOwn(world, 'Avatar', ({ Health, Wood }) => ({ Health, Wood }))
+  if (!me) return null
+
+  return (
+    <div>
+      <span id="health" role="img" aria-label={`Health: ${me.Health}`}>
+        {'♥'.repeat(me.Health)}<span>{'♥'.repeat(Math.max(0, fullHealth - me.Health))}</span>
+      </span>
+      <b id="wood">{me.Wood} wood</b>
+    </div>
+  )
+}
+
+function Company({ world }: { world: World<Game> }) {
+  const players = useAll(world, 'Avatar', all => all.length)
+  return players > 1 ? `${players} players are here.` : <a href="?player=2" target="_blank">Open a second player</a>
+}
+
+function BuildButton({ build }: { build: () => void }) {
+  useEffect(() => {
+    function onKey(event: KeyboardEvent) {
+      if (event.code === 'Space' && !event.repeat && event.target === document.body) build()
+    }
+    addEventListener('keydown', onKey)
+    return () => removeEventListener('keydown', onKey)
+  }, [build])
+
+  return <button id="build" className="main" onClick={build}>Build or remove a fence <kbd>Space</kbd></button>
+}
