@@ -21,8 +21,14 @@ const phaserProbe = `
 
 const phaserRuns = "game.scene.isActive('world') && world.all('Slime').length && document.querySelector('#wood')"
 
+// openPhaser opens the game. WebGL without a GPU is slow, so Phaser falls back to a plain canvas in the lower tiers.
 func openPhaser(b *browser.Browser, url string) *browser.Page {
-	page := openPrepared(b, url, phaserProbe)
+	script := phaserProbe
+	if !tier.All() {
+		script += "; delete window.WebGLRenderingContext"
+	}
+
+	page := openPrepared(b, url, script)
 	page.Until(phaserRuns)
 	return page
 }

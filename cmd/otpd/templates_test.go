@@ -21,6 +21,7 @@ func (p *project) produce(flags string) {
 // openPrepared opens a tab in which a script runs before those of each page.
 func openPrepared(b *browser.Browser, url, script string) *browser.Page {
 	page := b.Open("about:blank")
+	page.Emulate(480, 400, nil)
 	page.DevTools("Page.enable", map[string]any{})
 	page.DevTools("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": script})
 	page.DevTools("Page.navigate", map[string]any{"url": url})
@@ -94,13 +95,13 @@ func TestTemplateWorldKeepsLanternsAndPlayers(t *testing.T) {
 
 	page := openPrepared(b, p.url, inPortal)
 	page.Shows("#status", "Collect coins")
+	screenshots(t, page, "world")
+
 	page.Key("Space", true)
 	page.Shows("#status", "collect one first")
 	collectCoin(page)
 	page.Key("Space", true)
 	page.Shows("#status", "Your lantern stays")
-	collectCoin(page)
-	screenshots(t, page, "world")
 
 	// A finger at the right of a phone's screen.
 	page.Eval("window.before = "+ownAvatar+".Body.X", nil)

@@ -107,12 +107,15 @@ func (g *game) create(object any, pos Point) error {
 
 // restore creates what is missing. Objects outlive this process, so it may find everything in place.
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
-	if ai.Find[World](repo, worldID) == nil {
-		world := do.New[World]()
-		world.Ground = ground
-		if err := repo.CreateWait(ctx, world, ai.Place{ID: worldID}); err != nil {
-			return err
-		}
+	if world := ai.Find[World](repo, worldID); world != nil {
+		world.Ground = ground // an update may have changed its Radius
+		return g.populate(ctx)
+	}
+
+	world := do.New[World]()
+	world.Ground = ground
+	if err := repo.CreateWait(ctx, world, ai.Place{ID: worldID}); err != nil {
+		return err
 	}
 	return g.populate(ctx)
 }

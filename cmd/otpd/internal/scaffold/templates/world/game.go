@@ -111,7 +111,8 @@ func (a *AvatarAI) OnRename(ctx context.Context, _ struct{}) (string, error) {
 
 // restore creates the world, unless it is there: objects outlive this process.
 func (g *game) restore(ctx context.Context, repo *ai.Repository) error {
-	if ai.Find[World](repo, worldID) != nil {
+	if world := ai.Find[World](repo, worldID); world != nil {
+		world.Ground = ground // an update may have changed its Radius
 		return nil
 	}
 	world := do.New[World]() // unlike &World{}, it applies the default= of tags

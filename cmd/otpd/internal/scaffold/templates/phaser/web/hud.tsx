@@ -18,7 +18,8 @@ export function Hud({ world, status, build }: { world: World<Game>; status: stri
           <Stats world={world} />
           <div id="status" role="status">{status}</div>
         </div>
-        <button onClick={() => setAccountOpen(true)}>Account</button>
+        {/* A click does not take the focus, so that Space keeps building. */}
+        <button onMouseDown={event => event.preventDefault()} onClick={() => setAccountOpen(true)}>Account</button>
       </header>
       <footer>
         <BuildButton build={build} />

@@ -24,13 +24,11 @@ export function island(center, edge) {
   if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height })
   pen.setTransform(scale, 0, 0, scale, width / 2 - center.X * scale, height / 2 - center.Y * scale)
 
-  /** @type {(color: string, reach: number) => void} */
-  const shore = (color, reach) => box(color, -reach, -reach, 2 * reach, 2 * reach, reach - edge + 3)
   box('#1b3f5e', center.X - 16, center.Y - 16, 32, 32)
-  shore('#25607c', edge + 3.5)
-  shore('#8fc3c9', edge + 1.7 + Math.sin(seconds()) / 8)
-  shore('#b9a878', edge + 1.5)
-  shore('#2d5e48', edge - 0.5)
+  shore('#25607c', edge + 4, 0.5)
+  shore('#8fc3c9', edge + 2.05 + Math.sin(seconds()) / 8, 0)
+  shore('#b9a878', edge + 1.8, 0)
+  shore('#2d5e48', edge, 1)
 
   const across = width / scale / 2 + 3, down = height / scale / 2 + 4
   for (let y = Math.floor(center.Y - down); y < center.Y + down; y++) {
@@ -38,15 +36,51 @@ export function island(center, edge) {
       if (Math.max(Math.abs(x), Math.abs(y)) < edge - 2) scenery(x, y)
     }
   }
-  glow(center, 9, '#6f9a35')
+  glow(center, 10, '#6f9a35')
+  camp()
+}
+
+/** Fills a square with wavy sides. @param {string} color @param {number} reach @param {number} phase */
+function shore(color, reach, phase) {
+  pen.fillStyle = color
+  pen.beginPath()
+  for (const [x, y] of [[1, 0], [0, 1], [-1, 0], [0, -1]]) {
+    for (let along = 1 - reach; along < reach - 1; along += 0.3) {
+      const out = reach + Math.sin(along / 2 + phase) / 2 + Math.sin(along * 1.3 + phase) / 5
+      pen.lineTo(x * out - y * along, y * out + x * along)
+    }
+  }
+  pen.fill()
+}
+
+/** Draws a tent and a fire where the players begin. */
+function camp() {
+  const fire = { X: 1.8, Y: -1.4 }
+  oval('#b9a87870', -0.2, -1.3, 3.8, 2.1)
+  glow(fire, 3.5, '#d07020')
+
+  stand({ X: -1.8, Y: -2 }, 1.6, () => {
+    peak('#c8564a', 0, 0.1, 1.6, 2.3)
+    peak('#f2e2bc', 0, 0.1, 1, 2.3)
+    peak('#3b2f33', 0, 0.1, 0.5, 1.4)
+  })
+  stand(fire, 0.6, () => {
+    box('#5b4030', -0.5, -0.15, 1, 0.22, 0.1)
+    for (const x of [-0.18, 0, 0.18]) {
+      peak('#f0702a', x, -0.1, 0.22, 0.9 - Math.abs(x) + Math.sin(seconds() * 9 + x * 9) / 8)
+    }
+    peak('#ffdf6b', 0, -0.1, 0.18, 0.5)
+  })
 }
 
 /** Decorates one square metre, in the same way for all players. @param {number} x @param {number} y */
 function scenery(x, y) {
   const chance = noise(x, y), X = x + noise(y, x + 7), Y = y + noise(x + 3, y + 11)
-  const wooded = Math.hypot(x, y) > 5 && Math.sin(x / 3 + 1) + Math.cos(y / 3 + x / 7) > 0.6
+  const wooded = Math.sin(x / 3 + 1) + Math.cos(y / 3 + x / 7) > 0.6
 
-  if (wooded && chance < 0.17) {
+  if (Math.hypot(x, y + 1) < 4.5) return // the camp
+
+  if (chance < (wooded ? 0.2 : 0.03)) {
     stand({ X, Y }, 0.8, () => tree(noise(y, x)))
   } else if (chance > 0.992) {
     oval('#66767f', X, Y, 0.42, 0.28)
@@ -58,7 +92,7 @@ function scenery(x, y) {
   } else if (chance > 0.75) {
     for (const blade of [-0.1, 0, 0.1]) peak('#478355', X + blade, Y, 0.05, 0.3 - Math.abs(blade))
   } else if (chance > 0.68) {
-    oval('#b4e07a10', X, Y, 1.3, 0.7)
+    oval('#b4e07a0a', X, Y, 1.3, 0.7)
   }
 }
 
@@ -69,7 +103,8 @@ function tree(kind) {
     if (kind < 0.75) {
       peak(`hsl(${140 + kind * 45} 45% ${19 + tier * 6}%)`, 0, -0.5 - tier * 0.6, 1 - tier * 0.22, 1.3)
     } else {
-      oval(`hsl(${kind * 200 + 190} 52% ${42 + tier * 8}%)`, -tier * 0.14, -1.6 - tier * 0.18, 1 - tier * 0.25)
+      const leaves = `hsl(${kind * 140 - 95} 62% ${40 + tier * 8}%)`, spread = 0.55 - tier * 0.2
+      for (const x of [-spread, 0, spread]) oval(leaves, x, -1.2 - tier * 0.42 - Math.abs(x) / 4, 0.55 - tier * 0.05)
     }
   }
 }
@@ -99,16 +134,17 @@ export function lantern(at) {
 
 /** @param {Point} at @param {string} id chooses the color @param {boolean} walking */
 export function avatar(at, id, walking) {
-  const hue = parseInt(id.slice(-4), 16) * 137, stride = walking ? Math.sin(seconds() * 16) / 12 : 0
+  const hue = 190 + parseInt(id.slice(-4), 16) * 137 % 220 // any but green
+  const stride = walking ? Math.sin(seconds() * 16) / 12 : 0
   stand(at, 0.42, () => {
     oval('#3b2f33', -0.15, stride - 0.08, 0.13)
     oval('#3b2f33', 0.15, -stride - 0.08, 0.13)
     pen.translate(0, -Math.abs(stride))
-    box(`hsl(${hue % 360} 70% 60%)`, -0.33, -0.8, 0.66, 0.68, 0.22)
+    box(`hsl(${hue} 70% 60%)`, -0.33, -0.8, 0.66, 0.68, 0.22)
     oval('#ffdcb8', 0, -0.98, 0.31)
     for (const eye of [-0.11, 0.11]) oval('#3b2f33', eye, -0.93, 0.04, 0.055)
-    oval(`hsl(${hue % 360} 60% 38%)`, 0, -1.16, 0.46, 0.11)
-    peak(`hsl(${hue % 360} 65% 48%)`, 0, -1.17, 0.29, 0.55)
+    oval(`hsl(${hue} 60% 38%)`, 0, -1.16, 0.46, 0.11)
+    peak(`hsl(${hue} 65% 48%)`, 0, -1.17, 0.29, 0.55)
   })
 }
 
