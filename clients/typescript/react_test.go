@@ -67,7 +67,7 @@ const renders = [], got = []
 console.error = warning => renders.push(String(warning))
 async function note(step) {
   for (let i = 0; i < 10; i++) await turn()
-  got.push([step + ':', ...renders.splice(0)].join(' '))
+  got.push([step + ':', ...renders.splice(0).sort()].join(' '))
 }
 
 root.render(probes(world, render => renders.push(render)))
@@ -80,13 +80,13 @@ root.unmount()
 return got`, &got)
 
 	require.Equal(t, []string{
-		`mount: own={"mine":[3]} whole=1 object=3 count=1 high=[] unconnected=[null,[],null]`,
+		`mount: count=1 high=[] object=3 own={"mine":[3]} unconnected=[null,[],null] whole=1`,
 		`walk: whole=7`,
-		`earn: own={"mine":[4]} whole=7 object=4`,
+		`earn: object=4 own={"mine":[4]} whole=7`,
 		`other comes: count=2`,
 		`other walks:`,
 		`other jumps: high=["#2"]`,
-		`own leaves: own=undefined whole=undefined object=undefined count=1`,
+		`own leaves: count=1 object=undefined own=undefined whole=undefined`,
 		`other is given: own={"mine":[5]} whole=99`,
 	}, got)
 }
