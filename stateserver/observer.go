@@ -130,7 +130,7 @@ func (s *State) HasChildren(id do.ID) bool { return s.families[id] != nil }
 func (s *State) Zones(parent do.ID) iter.Seq2[wire.ZoneState, bool] {
 	return func(yield func(z wire.ZoneState, held bool) bool) {
 		for _, z := range s.paging.byParent[parent] {
-			if !z.Whole && z.Phase != wire.ZoneAsleep && !yield(z.ZoneState, z.heldUntil > s.now) {
+			if !z.Whole && z.Phase != wire.ZoneAsleep && !yield(z.ZoneState, z.holds.lasting(s.now).Held()) {
 				return
 			}
 		}

@@ -132,6 +132,8 @@ func TestConsoleLooksIntoASleepingZone(t *testing.T) {
 	page.Shows(".legend", "waking1")
 	page.Eval(`location.hash = '#/map?place=%233/54'`, nil)
 	page.Shows("aside", "the sessions that watch it")
+	page.Eval(`location.hash = '#/map?place=%233/55'`, nil)
+	page.Shows("aside", "Kept awake bya player who sees the next cell")
 	page.Eval(`location.hash = '#/map?place=%233/10'`, nil)
 	page.Shows("aside header", "asleep")
 	page.Shows("aside [aria-label='In the database']", "Birch")

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +38,8 @@ type zoneCount struct {
 	Owned   int            `json:"owned"`
 	Phase   wire.ZonePhase `json:"phase,omitempty"` // only from the parent's daemon
 	Held    bool           `json:"held,omitempty"`
+
+	Why wire.WakeReasons `json:"why,omitempty"`
 }
 
 // runCount is how many objects of a class an AI runs.
@@ -103,6 +106,7 @@ func (last *lastCensus) take(ctx context.Context, w *watch.Watch) error {
 			for state, held := range s.Zones(o.ID()) {
 				z := zones[state.At]
 				z.At, z.Phase, z.Held = state.At, state.Phase, held
+				z.Why = s.WakeReasons(z.At)
 				zones[z.At] = z
 			}
 		}
@@ -139,6 +143,23 @@ func (l *lens) container(c *container) api.Container {
 	return shown
 }
 
+// zonesByReason returns why the listed zones of a container are awake.
+func zonesByReason(c *api.Container, reasons map[do.Location]wire.WakeReasons) map[string][]uint32 {
+	parent, err := do.ParseID(c.ID)
+	if err != nil || !c.Paged {
+		return nil
+	}
+
+	zones := map[string][]uint32{}
+	for _, z := range c.Zones {
+		why := reasons[do.Location{Parent: parent, Zone: do.Zone(z.Zone)}]
+		for name := range strings.FieldsSeq(why.String()) {
+			zones[name] = append(zones[name], z.Zone)
+		}
+	}
+	return zones
+}
+
 func (s *Server) worldMap(r *Request) (any, error) {
 	m := api.WorldMap{Time: s.Director.Now(), Containers: []api.Container{}}
 	var t worldTraffic
@@ -148,6 +169,7 @@ func (s *Server) worldMap(r *Request) (any, error) {
 	measuring.Wait()
 	m.Silent = silent
 	containers, zones := map[string]*api.Container{}, map[do.Location]*api.MapZone{}
+	reasons := map[do.Location]wire.WakeReasons{}
 	zone := func(at do.Location) *api.MapZone {
 		if zones[at] == nil {
 			zones[at] = &api.MapZone{Zone: uint32(at.Zone), Watchers: t.watchers[at]}
@@ -164,6 +186,7 @@ func (s *Server) worldMap(r *Request) (any, error) {
 			z.Objects, z.Owned = z.Objects+count.Objects, z.Owned+count.Owned
 			if count.Phase != 0 {
 				z.Phase, z.Held = count.Phase.String(), count.Held
+				reasons[count.At] = count.Why
 			}
 		}
 	}
@@ -188,6 +211,7 @@ func (s *Server) worldMap(r *Request) (any, error) {
 	for _, c := range containers {
 		c.Zones = greatest(c.Zones, maxMapZones, func(a, b api.MapZone) int { return cmp.Compare(a.Objects, b.Objects) })
 		slices.SortFunc(c.Zones, func(a, b api.MapZone) int { return cmp.Compare(a.Zone, b.Zone) })
+		c.Reasons = zonesByReason(c, reasons)
 		m.Containers = append(m.Containers, *c)
 	}
 	m.Containers = greatest(m.Containers, maxContainers, func(a, b api.Container) int {

@@ -24,6 +24,10 @@ type Container struct {
 	Doors   []MapDoor `json:"doors"`
 	Zones   []MapZone `json:"zones"`           // those with objects, traffic or a phase, ascending
 	Paged   bool      `json:"paged,omitempty"` // its zones without a phase are asleep
+
+	// Reasons has the zones that are awake for each reason, ascending: interest, ahead, game, player, awake, neighbor
+	// and walker. A zone may have several. One without any is about to sleep.
+	Reasons map[string][]uint32 `json:"reasons,omitempty"`
 }
 
 // MapGrid is a do.Grid: cell (col, row) is zone Start + row*Cols + col, and the origin of coordinates is the centre of the rectangle.

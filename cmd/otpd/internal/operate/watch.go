@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -61,11 +62,19 @@ func (c *mapCmd) Run() error {
 }
 
 func printZones(p *Printer, m api.WorldMap) {
-	p.Row("ZONE", "PHASE", "HELD", "WATCHERS", "OBJECTS", "OWNED")
+	p.Row("ZONE", "PHASE", "HELD", "WATCHERS", "OBJECTS", "OWNED", "WHY")
 	for _, parent := range m.Containers {
+		why := map[uint32][]string{}
+		for _, reason := range slices.Sorted(maps.Keys(parent.Reasons)) {
+			for _, zone := range parent.Reasons[reason] {
+				why[zone] = append(why[zone], reason)
+			}
+		}
+
 		for _, z := range parent.Zones {
 			if z.Phase != "" {
-				p.Row(fmt.Sprintf("%s/%d", parent.ID, z.Zone), z.Phase, z.Held, z.Watchers, z.Objects, z.Owned)
+				p.Row(fmt.Sprintf("%s/%d", parent.ID, z.Zone), z.Phase, z.Held, z.Watchers, z.Objects, z.Owned,
+					strings.Join(why[z.Zone], ","))
 			}
 		}
 	}

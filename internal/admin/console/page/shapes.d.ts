@@ -186,6 +186,7 @@ export type Container = {
   doors: MapDoor[]
   zones: MapZone[]
   paged?: boolean
+  reasons?: Record<string, number[]>
 }
 
 export type Cost = {

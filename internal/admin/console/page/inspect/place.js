@@ -29,7 +29,7 @@ export function PlacePanel({ id }) {
     html`<section class="stack">
       ${facts([
         ['In', objectLink(container ?? { id: parent })],
-        ['Kept awake by', now?.phase && keeper(now)],
+        ['Kept awake by', now?.phase && keepers(container, now)],
         ['Watched by', now && counted(now.watchers, 'session')],
         ['Traffic', now && `${count(now.updates)} updates/s, ${bytes(now.bytes)}/s`],
       ])}
@@ -52,9 +52,21 @@ export function PlacePanel({ id }) {
 /** @param {{id: string, class: string, name?: string}} o */
 const line = o => html`<li class="cut" key=${o.id}>${objectLink(o)} <span class="dim">${o.name && o.class}</span></li>`
 
-/** @param {import('../shapes.js').MapZone} zone */
-function keeper(zone) {
-  if (zone.watchers > 0) return 'the sessions that watch it'
-  if (zone.owned > 0) return 'a player’s object in it'
-  return zone.held ? 'the game, or a player who sees the next cell' : 'nothing, unless a player is inside one of its objects'
+/**
+ * Says why a zone is awake.
+ * @param {import('../shapes.js').Container | undefined} container
+ * @param {import('../shapes.js').MapZone} zone
+ */
+function keepers(container, zone) {
+  const texts = {
+    interest: zone.watchers > 0 ? 'the sessions that watch it' : 'an interest',
+    ahead: 'a player who sees the next cell',
+    player: 'a player’s object in it',
+    awake: 'an object whose awake field is true',
+    game: 'a request of the game',
+    neighbor: 'an object in a zone that is held',
+    walker: 'a persistent object that walks',
+  }
+  const found = Object.entries(texts).filter(([reason]) => container?.reasons?.[reason]?.includes(zone.zone))
+  return found.map(([, text]) => text).join('; ') || 'nothing any more, so it will fall asleep'
 }
