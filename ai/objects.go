@@ -345,6 +345,13 @@ func (r *Repository) WakeZones(ctx context.Context, parent do.ID, zones ...do.Zo
 	return r.core.WakeZones(ctx, parent, zones)
 }
 
+// Awake reports whether all zones within a radius of obj are awake, so that [Near] misses nothing there. It wakes none,
+// and is for ticks, which cannot wait. Without a grid or a position it is about obj's own zone. It is false if obj is
+// not here, and true below a parent that this process does not run.
+func (r *Repository) Awake(obj *do.Object, radius float64) bool {
+	return r.core.AwakeAround(obj, radius)
+}
+
 // Near is [FindAll] for the objects within a radius of obj, without obj itself, the nearest first. It looks in obj's zone, or on the whole
 // grid if obj is on one whose parent is in this process. Distances are between the X and Y of the fields with the keyword position. The
 // result is empty if obj has no position or is not here.

@@ -463,12 +463,19 @@ func (r *Repository) Close() {
 	r.link.close(r)
 }
 
-// Do runs fn as a handler. It can be called on any goroutine.
-func (r *Repository) Do(fn func(ctx context.Context) error) error { return r.loop.Do(fn) }
+// Do runs fn as a handler. It can be called on any goroutine. If a handler or tick calls it, fn may wake the zones
+// that this one may: see docs/games/sleeping.md.
+func (r *Repository) Do(fn func(ctx context.Context) error) error {
+	return r.loop.DoWith(r.core.Caused(context.Background()), fn)
+}
 
 // DoThen is Do with a parent for the handler's context. When fn has returned, and its effects were sent or undone, done is
-// called on the loop with the error. If DoThen returns ErrClosed, done is not called.
+// called on the loop with the error. If DoThen returns ErrClosed, done is not called. fn counts as a request of the
+// game, which wakes any zone, unless ctx is derived from that of the calling handler.
 func (r *Repository) DoThen(ctx context.Context, fn func(ctx context.Context) error, done func(err error)) error {
+	if repository.OfHandler(ctx) {
+		ctx = r.core.Caused(ctx)
+	}
 	if !r.loop.Post(func() { r.core.Do(ctx, fn, done) }) {
 		return ErrClosed
 	}

@@ -43,6 +43,9 @@ func TickEach[T any](r *Repository, period time.Duration, fn func(ctx context.Co
 // changes an object that is still waiting for the outcome of an earlier change. Each call compares all objects that the tick has found,
 // twice. In [TickEach] these are only the objects of the present call.
 //
+// In a tick the error is [CodeAsleep], and nothing is done, after a look into a sleeping zone. That zone wakes if the
+// object's own is held, so try again in the next tick: see docs/games/sleeping.md.
+//
 // A field that is undone gets its saved value: a new map or slice, into which earlier pointers do not point, and a packed float as it was
 // rounded.
 //

@@ -82,6 +82,9 @@ type Activity struct {
 	turn        *turn           // what it waits for before it starts; nil: nothing
 	withdrawals int             // how often it has given way to writes that were then accepted
 
+	cause   cause    // zero: it follows from the rest, see origin
+	parking *parking // nil: it is not parked
+
 	ranObject bool  // this side was the AI of Object when the run started
 	movedAway bool  // the run has put an object in transit: see transit.go
 	movedTo   do.ID // the new parent of the last such object
@@ -117,6 +120,9 @@ const maxSpare = 256
 // recycle keeps a run for reuse.
 func (a *Activity) recycle() {
 	s := a.s
+	if a.isOnGenerate() {
+		a.Object.ungenerated = false
+	}
 	a.releaseTimers()
 	if a.leaveLine(); a.reusable && len(s.Spare) < maxSpare {
 		*a = Activity{Arg: a.Arg[:0]}
@@ -294,6 +300,9 @@ func (a *Activity) perform() {
 	if a.s.inherited > 0 && err != nil && a.repeatable() && !errors.Is(err, ErrPanic) {
 		err = cmp.Or(a.checkInherited(), err) // it may have drawn its error from an old value
 	}
+	if need, ok := errors.AsType[*asleepError](a.stale); ok {
+		a.findWalker(need)
+	}
 	if a.stale != nil {
 		err = a.stale
 	} else if a.outdated != nil && a.hasRunsLeft() && !errors.Is(err, ErrPanic) {
@@ -466,6 +475,7 @@ func (a *Activity) ended(err error) {
 	if err != nil && a.runAgain(err) {
 		return
 	}
+	err = a.unlessRefused(err)
 	if err != nil && !a.timer.orphaned() {
 		if a.spared > 0 && errors.Is(err, ErrNoObject) { // the first run has failed with the State's answer
 			err = fmt.Errorf("%w: %w", err, &wire.Error{Code: wire.CodeNoObject})
@@ -476,7 +486,7 @@ func (a *Activity) ended(err error) {
 		if a.Call != nil && !errors.Is(err, ErrPanic) {
 			err = fmt.Errorf("%w: %w", ErrAnswered, err)
 		}
-		if a.After == nil && !errors.Is(err, ErrClosed) && !isTransit(err) {
+		if a.After == nil && !errors.Is(err, ErrClosed) && !isTransit(err) && !errors.Is(err, errNotHeld) {
 			a.s.Report(a.failed(err))
 		}
 	}
@@ -669,6 +679,9 @@ func errorReply(in *Incoming, err error) wire.CallReply {
 
 // take returns the ops in the order in which they leave, and removes them.
 func (a *Activity) take() []Op {
+	if a.zone != nil {
+		a.s.zoneClasses.noteSpawned(a.ops)
+	}
 	ops := deletionsOf(a.ops).setsFirst(a.s.setsBeforeTransit(a.ops))
 	a.ops = nil
 	a.takes++

@@ -237,22 +237,28 @@ func (s *State) Call(ctx context.Context, x *do.Object, f *do.Field, arg []byte)
 	return s.CallObject(ctx, o, f, arg)
 }
 
-// CallObject is Call for a record, which need not be in the table.
-func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []byte) ([]byte, error) {
+func callName(o *Object, f *do.Field) string { return "call " + f.String() + " of " + o.ID.String() }
+
+// callRequest returns the request of a call that is made now.
+func (s *State) callRequest(ctx context.Context, o *Object, f *do.Field, arg []byte) request {
 	deadline := s.Deadline(ctx)
 	if _, given := ctx.Deadline(); f.Timeout > 0 && (!given || deadline > s.now+int64(f.Timeout)) {
 		deadline = s.now + int64(f.Timeout)
 	}
-	what := "call " + f.String() + " of " + o.ID.String()
-	reply, err := s.SendRequest(ctx, what, o.Channel(), deadline, func(context uint32) (bool, error) {
+	return request{what: callName(o, f), to: o.Channel(), deadline: deadline, ask: func(context uint32) (bool, error) {
 		return false, s.port.SendCall(context, o, f, bytes.Clone(arg), deadline)
-	})
+	}}
+}
+
+// CallObject is Call for a record, which need not be in the table.
+func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []byte) ([]byte, error) {
+	reply, err := s.sendCall(ctx, o, f, arg)
 	if err != nil {
 		return nil, err
 	}
 	b, _ := reply.([]byte)
 	if err := o.admitAnswer(f, b); err != nil {
-		return nil, fmt.Errorf("repository: %s: %w", what, err)
+		return nil, fmt.Errorf("repository: %s: %w", callName(o, f), err)
 	}
 	return b, nil
 }

@@ -140,11 +140,8 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	radius = min(radius, maxRadius)
 	grid, onGrid := gridOf(centre.At.Parent)
 	onGrid = onGrid && grid.Contains(centre.At.Zone)
-	if at := centre.At; s.zones[at.Parent] != nil && onGrid {
-		s.look(at.Parent, cellsAround(grid, cx, cy, radius))
-	} else {
-		s.look(at.Parent, []do.Zone{at.Zone})
-	}
+	stored := comesWithZones[T](s)
+	s.lookAround(&circle{at: centre.At, grid: grid, x: cx, y: cy, radius: radius}, centre, stored)
 	s.noteListing()
 	var hits []hit
 	for t := range s.places[centre.At.Parent] {
@@ -155,7 +152,7 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	slices.SortFunc(hits, func(a, b hit) int { return cmp.Or(cmp.Compare(a.square, b.square), a.o.ID.Compare(b.o.ID)) })
 	list := make([]*Object, 0, len(hits))
 	for _, h := range hits {
-		if h.o != centre && (!onGrid || grid.Contains(h.o.At.Zone)) && s.sees(h.o.At) {
+		if h.o != centre && (!onGrid || grid.Contains(h.o.At.Zone)) && (!stored || s.sees(h.o.At)) {
 			list = append(list, h.o)
 		}
 	}

@@ -32,7 +32,10 @@ type Object struct {
 	Instance *do.Instance // the Go object; nil: the game has no type for the class
 	Gone     bool         // not in the table any more
 	Deferred bool         // its OnGenerate waits for its turn
-	stray    strayEntry
+
+	ungenerated bool // its OnGenerate was parked, and has not ended
+
+	stray strayEntry
 	profile
 
 	Behaviour *do.Behaviour // handlers of inst

@@ -40,6 +40,7 @@ func (o *Object) reindexPlace() {
 	o.place = now
 	o.s.places.add(o)
 	o.s.near.changed(o)
+	o.s.recheckParked(o)
 }
 
 func (p places) add(o *Object) {
@@ -71,17 +72,16 @@ func (p places) remove(o *Object) {
 // ids. Objects in other places and of other types cost nothing.
 func In[T any](s *State, parent do.ID, zones []do.Zone) []*T {
 	s.lookAbroad(parent)
-	if z := s.zones[parent]; z != nil && z.loading {
-		s.look(parent, []do.Zone{0})
-	} else if z != nil && len(zones) == 0 { // those that are being read again
-		s.look(parent, slices.DeleteFunc(SortedKeys(z.awake), func(zone do.Zone) bool { return z.awake[zone] }))
+	stored := len(zones) > 0 && comesWithZones[T](s)
+	s.lookForOthers(parent, func(zone do.Zone) bool { return len(zones) == 0 || slices.Contains(zones, zone) }, nil)
+	if stored {
+		s.look(parent, zones, nil)
 	}
-	s.look(parent, zones)
 	s.noteListing()
 	var list []*Object
 	add := func(set objectSet) {
 		for o := range set {
-			if len(zones) == 0 || s.sees(o.At) {
+			if !stored || s.sees(o.At) {
 				list = append(list, o)
 			}
 		}

@@ -21,12 +21,19 @@ type parentZones struct {
 	awake   map[do.Zone]bool   // of a paged one. false: it was awake, and is being read again
 	hooks   map[do.Zone]uint32 // the turns of the hooks that have been started
 	waiting []*Write           // stand for the zones that handlers wait for, which are the locations of their ops
+
+	rereading map[do.Zone]bool // the zones that are false in awake
+	heldZones
 }
 
 // zoneHolder is the port of an AI.
 type zoneHolder interface {
 	// HoldZones wakes some zones.
 	HoldZones(parent do.ID, zones []do.Zone)
+	// HoldZonesFor is HoldZones with another reason than a request of the game.
+	HoldZonesFor(parent do.ID, zones []do.Zone, why wire.WakeReasons)
+	// AskHeldZones asks to be told which zones are held.
+	AskHeldZones(parent do.ID, all bool)
 }
 
 const (
@@ -38,7 +45,10 @@ const (
 
 func (s *State) zonesOf(parent do.ID) *parentZones {
 	if s.zones[parent] == nil {
-		s.zones[parent] = &parentZones{awake: make(map[do.Zone]bool), hooks: make(map[do.Zone]uint32)}
+		s.zones[parent] = &parentZones{
+			awake: make(map[do.Zone]bool), hooks: make(map[do.Zone]uint32), rereading: make(map[do.Zone]bool),
+			heldZones: newHeldZones(),
+		}
 	}
 	return s.zones[parent]
 }
@@ -59,6 +69,7 @@ func (s *State) Awake(at do.Location) bool {
 func (s *State) ExpectZones(id do.ID, class *do.Class, created bool) {
 	if class.Traits().Paged != 0 {
 		s.zonesOf(id)
+		s.hasPaged.Store(true)
 		return
 	}
 	if !id.IsWellKnown() || s.ClusterSchema.Class(do.PlaceMark) == nil {
@@ -93,6 +104,7 @@ func (s *State) ForgetZones(parent do.ID) {
 			s.ParentsLoading.Add(-1)
 		}
 		delete(s.zones, parent)
+		s.recheckParked(parent)
 		s.letWaitingGo(z)
 	}
 }
@@ -141,6 +153,9 @@ func (s *State) ZoneChanged(b *wire.ZoneState, refused func()) {
 		z.hooks[b.At.Zone] = b.Turn
 		parent.GenerateNow()
 		s.Spawn(s.zoneHook(parent, z, *b, refused))
+	}
+	if !b.Whole {
+		s.notePhase(z, b.At, b.Phase)
 	}
 	s.letWaitingGo(z)
 }
@@ -205,11 +220,40 @@ func (s *State) sees(at do.Location) bool {
 type asleepError struct {
 	parent do.ID
 	zones  []do.Zone
+
+	subject *Object // around which the handler has looked, or which it moves or calls; nil: none
+	walker  *Object // a persistent object that walks in the handler; nil: none
+	abroad  bool    // another process runs the parent, and has refused a call
+	refused bool    // the handler may not wake the zones, and cannot be parked
+}
+
+func (e *asleepError) first() do.Location { return do.Location{Parent: e.parent, Zone: e.zones[0]} }
+
+// with adds the zones of a later look, as far as one wait is enough for all. e may be nil.
+func (e *asleepError) with(later *asleepError) *asleepError {
+	if e == nil {
+		return later
+	}
+
+	if e.parent == later.parent && len(e.zones)+len(later.zones) <= MostZonesAtOnce {
+		known := func(z do.Zone) bool { return slices.Contains(e.zones, z) }
+		e.zones = append(e.zones, slices.DeleteFunc(later.zones, known)...)
+	}
+	return e
+}
+
+// inTick returns the error for a tick, which tries again. Nothing is wrong, so it is not logged.
+func (e *asleepError) inTick() error {
+	return reportedError{fmt.Errorf("zone %s: %w", e.first(), e.Unwrap())}
 }
 
 func (e *asleepError) Error() string {
+	if len(e.zones) > MostZonesAtOnce {
+		return fmt.Sprintf("a look reaches more than %d sleeping zones of %s: use a smaller radius, or fewer zones",
+			MostZonesAtOnce, e.parent)
+	}
 	return fmt.Sprintf("zone %s did not wake in time, or the handler cannot wait for it. One that has waited before, or has just created the parent, calls WakeZones first",
-		do.Location{Parent: e.parent, Zone: e.zones[0]})
+		e.first())
 }
 
 func (*asleepError) Unwrap() error { return &wire.Error{Code: wire.CodeAsleep} }
@@ -223,25 +267,80 @@ func (s *State) asleep(parent do.ID, zones []do.Zone) *asleepError {
 	if len(zones) == 0 {
 		return nil
 	}
-	return &asleepError{parent, zones}
+	return &asleepError{parent: parent, zones: zones}
 }
 
 // look has the running handler run again if some zones are not awake, whatever it returns. Ticks and the hooks of zones only see less: a
 // hook that woke its neighbors would wake the whole map.
-func (s *State) look(parent do.ID, zones []do.Zone) {
-	a, e := s.running(), s.asleep(parent, zones)
-	if e == nil || a == nil || a.tick != nil || a.zone != nil {
+// subject is the object around which it looks, or nil.
+func (s *State) look(parent do.ID, zones []do.Zone, subject *Object) {
+	a := s.running()
+	if a == nil || a.zone != nil || s.zones[parent] == nil {
 		return
 	}
-	if first, ok := errors.AsType[*asleepError](a.stale); a.stale == nil {
+	if !a.inTick() {
+		a.keepNeighbors(parent, zones, subject)
+	}
+
+	e := s.asleep(parent, zones)
+	if e == nil {
+		return
+	}
+	e.subject = subject
+
+	switch first, ok := errors.AsType[*asleepError](a.stale); {
+	case a.tick != nil:
+		a.sawHalf(e)
+	case a.stale == nil:
 		a.stale = fmt.Errorf("repository: %w", e)
-	} else if ok && first.parent == parent && len(first.zones)+len(e.zones) <= MostZonesAtOnce { // one wait is enough for all
-		first.zones = append(first.zones, slices.DeleteFunc(e.zones, func(z do.Zone) bool { return slices.Contains(first.zones, z) })...)
+	case ok:
+		first.with(e)
 	}
 }
 
+// wakeIfAllowed wakes the zones that the handler needs without waiting for them, and reports whether it may.
+func (a *Activity) wakeIfAllowed(need *asleepError) bool {
+	why := a.reasonToWake(need)
+	if why != 0 {
+		a.s.renew(need.parent, need.zones, why)
+	}
+	return why != 0
+}
+
+// forMove completes the need of a zone into which the handler brings an object. o is nil for a new one.
+func (a *Activity) forMove(need *asleepError, o *Object) *asleepError {
+	need.subject = o
+	if o != nil && a.walks(o, o.At, need.first()) {
+		need.walker = o
+	}
+	return need
+}
+
+// checkStep refuses a step into a sleeping zone that the handler may not wake. It is for steps that do not wait for the
+// zone, which their arrival wakes.
+func (a *Activity) checkStep(o *Object, to do.Location) error {
+	need := a.s.asleep(to.Parent, []do.Zone{to.Zone})
+	if need == nil || a.zone != nil || o.Owner.Kind == do.KindSession {
+		return nil
+	}
+
+	switch why := a.reasonToWake(a.forMove(need, o)); {
+	case why == wire.ForGame:
+		return nil
+	case why != 0:
+		a.s.renew(need.parent, need.zones, why)
+		return nil
+	case a.tick != nil:
+		return need.inTick()
+	case a.repeatable():
+		a.stale = fmt.Errorf("repository: %w", need)
+		return a.stale
+	}
+	return fmt.Errorf("zone %s: %w", to, errNotHeld)
+}
+
 // Put is called before the running handler brings an object to a location. Any arrival wakes a zone, so a handler that cannot run again
-// may go on. A client's object holds its zone anyway.
+// may go on, except with a step that it may not wake a zone for. A client's object holds its zone anyway.
 func (s *State) Put(o *Object, at do.Location) error {
 	a, e := s.running(), s.asleep(at.Parent, []do.Zone{at.Zone})
 	switch parent := s.Objects[at.Parent]; {
@@ -250,16 +349,18 @@ func (s *State) Put(o *Object, at do.Location) error {
 	case a.zone != nil:
 		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What, e.Unwrap())
 	case a.tick != nil && (o == nil || o.Owner.Kind != do.KindSession):
-		s.port.(zoneHolder).HoldZones(e.parent, e.zones)
-		return reportedError{fmt.Errorf("zone %s: %w", at, e.Unwrap())} // nothing is wrong, so it is not logged
+		a.wakeIfAllowed(a.forMove(e, o))
+		return e.inTick()
 	case a.tick == nil && a.repeatable() && parent.Creating == nil:
-		s.look(e.parent, e.zones)
+		s.look(e.parent, e.zones, o)
+	case a.tick == nil && o != nil && o.At.Parent == at.Parent:
+		return a.checkStep(o, at)
 	}
 	return nil
 }
 
 // awaitZones wakes some zones, and returns a write that stands for the wait.
-func (s *State) awaitZones(e *asleepError, until int64) *Write {
+func (s *State) awaitZones(e *asleepError, why wire.WakeReasons, until int64) *Write {
 	w, z := new(Write), s.zonesOf(e.parent)
 	for _, zone := range e.zones {
 		w.Ops = append(w.Ops, Op{To: do.Location{Parent: e.parent, Zone: zone}})
@@ -271,23 +372,35 @@ func (s *State) awaitZones(e *asleepError, until int64) *Write {
 			w.endWait(e)
 		}
 		if !w.Settled {
-			s.port.(zoneHolder).HoldZones(e.parent, e.zones)
+			s.port.(zoneHolder).HoldZonesFor(e.parent, e.zones, why)
 			s.Timers.Add(min(until, s.now+wire.HoldEvery), 0, hold)
 		}
 	}
 	s.Timers.Add(s.now, 0, hold)
-	s.port.(zoneHolder).HoldZones(e.parent, e.zones)
+	s.port.(zoneHolder).HoldZonesFor(e.parent, e.zones, why)
 	return w
 }
 
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Activity) waitsForZones(e *asleepError) bool {
 	a.wakeUntil = cmp.Or(a.wakeUntil, a.s.now+int64(wakePatience))
-	if a.s.Objects[e.parent] == nil || a.s.now >= a.wakeUntil || len(e.zones) > MostZonesAtOnce {
+	if e.abroad {
+		return a.park(e)
+	}
+	if a.s.Objects[e.parent] == nil || len(e.zones) > MostZonesAtOnce {
 		return false
 	}
+
+	why := a.reasonToWake(e)
+	if why == 0 {
+		return a.park(e)
+	}
+	if a.s.now >= a.wakeUntil {
+		return false
+	}
+
 	a.blameless++
-	a.putOff(a.s.awaitZones(e, a.wakeUntil))
+	a.putOff(a.s.awaitZones(e, why, a.wakeUntil))
 	return true
 }
 
@@ -300,6 +413,9 @@ func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) er
 	if len(zones) == 0 {
 		zones = []do.Zone{0}
 	}
+	if err == nil && len(zones) <= MostZonesAtOnce {
+		s.renew(parent, s.unheld(parent, zones), wire.ForGame)
+	}
 	switch o, e := s.Objects[parent], s.asleep(parent, zones); {
 	case err != nil:
 	case o == nil || !o.Runs:
@@ -308,7 +424,7 @@ func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) er
 		err = fmt.Errorf("%w: the limit is %d zones", &wire.Error{Code: wire.CodeOverload}, MostZonesAtOnce)
 	case e != nil:
 		wait := &Waiter{what: "wake zones of " + parent.String(), ctx: ctx}
-		w := s.awaitZones(e, s.Deadline(ctx))
+		w := s.awaitZones(e, wire.ForGame, s.Deadline(ctx))
 		w.Done = append(w.Done, func(err error) {
 			if err != nil {
 				err = e.Unwrap()
@@ -321,18 +437,4 @@ func (s *State) WakeZones(ctx context.Context, parent do.ID, zones []do.Zone) er
 		return fmt.Errorf("repository: wake zones of %s: %w", parent, err)
 	}
 	return nil
-}
-
-// cellsAround returns the cells of a grid that a circle touches, with the objects that have left theirs by less than the hysteresis. It
-// stops at one more than MostZonesAtOnce.
-func cellsAround(g do.Grid, x, y, radius float64) (zones []do.Zone) {
-	cell := func(v float64, n int32) int32 { return int32(max(0, min(v/g.Cell, float64(n-1)))) }
-	left, top := g.Centre(g.Start)
-	x, y, radius = x-left+g.Cell/2, y-top+g.Cell/2, radius+g.Hysteresis
-	for row := cell(y-radius, g.Rows); row <= cell(y+radius, g.Rows); row++ {
-		for col := cell(x-radius, g.Cols); col <= cell(x+radius, g.Cols) && len(zones) <= MostZonesAtOnce; col++ {
-			zones = append(zones, g.Start+do.Zone(row)*do.Zone(g.Cols)+do.Zone(col))
-		}
-	}
-	return zones
 }

@@ -128,6 +128,7 @@ func (sp *spread) runPart(ctx context.Context, a *Activity, l *loop) {
 			sp.loaded += prefetch(list[i:min(i+prefetched, len(list))])
 		}
 		goesOn := !paused && !l.timer.game.stopped && !l.timer.game.orphaned() && !s.Scheduler.Closed.Load()
+		goesOn = goesOn && !o.ungenerated
 		if goesOn && o.Runs && (len(s.zones) == 0 || s.Awake(o.At)) && o.findable() && !o.isDeleting() {
 			s.handlers++
 			a.movedAway = false

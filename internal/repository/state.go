@@ -75,6 +75,12 @@ type State struct {
 	lastGrid  parsedGrid
 	EverOwned objectSet // those that a client owns or has owned
 
+	// Zones that sleep.
+	hasPaged    atomic.Bool // it has run a paged parent; any goroutine may read it
+	parked      parkedHandlers
+	halfSeen    halfSeen
+	zoneClasses zoneClasses
+
 	// Handlers.
 	Scheduler     scheduler
 	middleware    Middleware  // nil: there is none
@@ -141,6 +147,8 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Activity)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
+	s.parked = make(parkedHandlers)
+	s.zoneClasses.spawned = make(map[string]bool)
 	s.transits = make(index[do.ID])
 	s.strays.classes = make(map[string]bool)
 	s.Requests.Open = make(map[uint32]any)
@@ -190,7 +198,7 @@ func (s *State) Do(parent context.Context, fn func(ctx context.Context) error, d
 		}
 		return
 	}
-	s.Spawn(&Activity{What: taskName, Task: fn, parent: parent, After: done})
+	s.Spawn(&Activity{What: taskName, Task: fn, parent: parent, After: done, cause: s.inheritedCause(parent)})
 	s.Scheduler.Drain()
 }
 
@@ -215,6 +223,7 @@ func (s *State) Close() {
 		}
 	}
 	s.Scheduler.close()
+	s.closeParked()
 	for _, r := range left {
 		if r.start != nil && r.start.After != nil {
 			r.start.After(ErrClosed)
@@ -389,6 +398,7 @@ type Shards struct {
 	partitions []partitionInfo // by number
 	protocol   uint64          // of the last State that has answered. Daemons of different protocols form no cluster
 	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
+	reasons    bool            // see KnowReasons
 }
 
 type partitionInfo struct {
@@ -416,6 +426,9 @@ func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol 
 // Since reports whether the States have answered AskShard with the given bus protocol, or a later one.
 func (s *Shards) Since(protocol uint64) bool { return s.answered && s.protocol >= protocol }
 
+// KnowReasons reports whether the States know why zones are awake. With older ones, any handler wakes any zone.
+func (s *Shards) KnowReasons() bool { return s.reasons }
+
 // awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
 func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
 
@@ -430,6 +443,7 @@ func (s *Shards) Of(id do.ID) do.Partition {
 // learn takes the answer of a State.
 func (s *Shards) learn(b *wire.Shard) {
 	s.answered, s.protocol = true, b.Protocol
+	s.reasons = b.Reasons
 	for _, p := range b.Partitions {
 		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}
 	}

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -383,7 +384,12 @@ func Atomic(ctx context.Context, fn func(ctx context.Context) error) error {
 			}
 			o.undoSkimmed()
 		}
-		return fn(ctx)
+
+		s.halfSeen.inside = nil // an earlier Atomic may have panicked
+		if err := fn(ctx); err != nil {
+			return cmp.Or(a.checkSeen(), err) // it may have failed for what it did not see
+		}
+		return nil
 	}
 	if err := a.allOrNothing(run, a.checkInTick); err != nil {
 		return err
@@ -421,6 +427,9 @@ func (a *Activity) allOrNothing(fn, check func() error) error {
 
 // checkInTick completes and checks what Atomic has done in a tick.
 func (a *Activity) checkInTick() error {
+	if err := a.checkSeen(); err != nil {
+		return err
+	}
 	if err := a.followPositions(); err != nil {
 		return err
 	}

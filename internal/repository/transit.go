@@ -278,6 +278,10 @@ func (a *Activity) awaitStart() (waited bool, err error) {
 	o := a.Object
 	a.ranObject = o != nil && o.Runs
 	a.movedAway = false
+	if err := a.meetParked(); err != nil {
+		return false, err
+	}
+
 	inTransit := o.inTransit() != nil
 	if inTransit && a.turn == nil && !a.followsObject() {
 		return false, nil // nor must it wait behind those that do follow

@@ -140,6 +140,7 @@ func (a *Activity) runAgain(err error) bool {
 	}
 	a.ops, a.co = nil, nil
 	switch c := a.s.Scheduler.current; {
+	case a.parking != nil:
 	case behind != nil && a.turn == nil: // ahead of the handlers that came later, and have not run yet
 		queue := behind.Doubt.queue
 		i := slices.IndexFunc(queue, func(r Runnable) bool { return r.start != nil && r.start.runs == 0 && r.start.number > a.number })

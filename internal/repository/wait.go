@@ -186,6 +186,20 @@ func (d *scheduler) dropCancel(w *Waiter) {
 // SendRequest sends a request by ask, and waits for the answer. What the handler did before is applied first, and so is
 // what it has built on. ask reports whether the request was a query of the database: after any other, the handler cannot run again.
 func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, deadline int64, ask func(context uint32) (query bool, err error)) (any, error) {
+	return s.send(ctx, request{what: what, to: to, deadline: deadline, ask: ask})
+}
+
+// request is the arguments of SendRequest.
+type request struct {
+	what     string
+	to       do.Channel
+	deadline int64
+	ask      func(context uint32) (query bool, err error)
+	mark     func() uint32 // for AddMarked, called after the save point; nil: none
+}
+
+func (s *State) send(ctx context.Context, r request) (any, error) {
+	what, to, deadline := r.what, r.to, r.deadline
 	a, err := s.Scheduler.Handler()
 	if err != nil {
 		return nil, fmt.Errorf("repository: %s: %w", what, err)
@@ -197,9 +211,14 @@ func (s *State) SendRequest(ctx context.Context, what string, to do.Channel, dea
 		return nil, err
 	}
 	w := &Waiter{what: what, To: to, ctx: ctx, delivery: s.port.Delivery(to)}
-	context := s.Requests.Add(w)
+
+	var mark uint32
+	if r.mark != nil {
+		mark = r.mark()
+	}
+	context := s.Requests.AddMarked(w, mark)
 	defer s.Requests.Remove(context)
-	query, err := ask(context)
+	query, err := r.ask(context)
 	a.sent, a.queried = a.sent || !query, a.queried || query
 	if err != nil {
 		return nil, err

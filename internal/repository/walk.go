@@ -151,6 +151,9 @@ func (a *Activity) followPositions() error {
 		}
 		done[o] = struct{}{}
 		if to := (do.Location{Parent: o.At.Parent, Zone: offgrid.Nearest(g, o.At.Zone, x, y)}); to != o.At {
+			if err := a.checkStep(o, to); err != nil {
+				return err
+			}
 			a.ops = append(a.ops, o.walkTo(to))
 		}
 	}

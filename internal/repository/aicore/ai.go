@@ -302,6 +302,8 @@ func (a *AI) handle(m wire.Message) {
 		a.send(do.ObjectChannel(b.At.Parent), b)
 	case *wire.ZoneState:
 		a.receiveZoneState(b)
+	case *wire.HeldZones:
+		a.HeldChanged(b)
 	case *wire.AskLastWord:
 		a.lastWrites.askLastWord(b)
 	case *wire.AIEntered:

@@ -19,6 +19,19 @@ func (a *AI) HoldZones(parent do.ID, zones []do.Zone) {
 	a.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones})
 }
 
+// HoldZonesFor implements the port.
+func (a *AI) HoldZonesFor(parent do.ID, zones []do.Zone, why wire.WakeReasons) {
+	if why == wire.ForGame || !a.Shards.KnowReasons() {
+		why = 0
+	}
+	a.send(do.ObjectChannel(parent), &wire.HoldZones{Parent: parent, Zones: zones, Why: why})
+}
+
+// AskHeldZones implements the port.
+func (a *AI) AskHeldZones(parent do.ID, all bool) {
+	a.send(do.ObjectChannel(parent), &wire.AskHeldZones{Parent: parent, Process: a.process, All: all})
+}
+
 // hold holds those of some zones that an interest shows, and has all holds repeated.
 func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	if v.a.ClusterSchema == nil || v.a.ClusterSchema.Traits().Paged == 0 {
@@ -26,7 +39,7 @@ func (v *zoneView) hold(parent do.ID, zones []do.Zone) {
 	}
 	zones = slices.DeleteFunc(slices.Clone(zones), func(z do.Zone) bool { return !v.sees(do.Location{Parent: parent, Zone: z}) })
 	if len(zones) > 0 {
-		v.a.HoldZones(parent, zones)
+		v.a.HoldZonesFor(parent, zones, wire.ForInterest)
 	}
 	if v.holds {
 		return

@@ -37,13 +37,14 @@ type Hero struct {
 	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
 }
 
-// Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero.
+// Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero, and Holds.
 type Chest struct {
 	do.Object `do:"persistent"`
 	Stock     []string                 `do:"required,db,broadcast"`
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
 	Blind     string                   `do:"required,db"`
 	Act       do.Call[int32, []string] `do:"ai"`
+	Holds     bool                     `do:"required,db,awake"`
 }
 
 // Letter is a row without a place.
@@ -125,6 +126,10 @@ type chestAI struct {
 }
 
 func (c *chestAI) OnGenerate(ctx context.Context) error {
+	if c.b.p.t.prying {
+		c.pry()
+	}
+
 	return c.b.hook(ctx, ChestGenerate, c.holder())
 }
 
@@ -194,7 +199,7 @@ func (r *realmAI) hook(ctx context.Context, event Event, zone do.Zone) error {
 		return nil
 	}
 
-	s := scope{cell: do.Location{Parent: r.ID(), Zone: zone}, wakesNothing: true}
+	s := scope{cell: do.Location{Parent: r.ID(), Zone: zone}}
 	_, err := r.p.perform(ctx, r.p.t.hookOrder(event), s)
 
 	return err

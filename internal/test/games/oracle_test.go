@@ -29,6 +29,8 @@ const (
 	notStored    fault = "a committed change is not in the database"
 	jobLost      fault = "a job has never run"
 	rowsDiffer   fault = "rows and memory differ"
+	restless     fault = "a world without holders does not come to rest"
+	holderAsleep fault = "an object with a true awake field is not in memory"
 	stuck        fault = "the game does not go on"
 	panicked     fault = "a panic"
 )
@@ -242,18 +244,20 @@ func (t *table) judge() {
 		t.w.Advance(11 * time.Second)
 	}
 
+	holders := t.holders()
 	memory := t.census()
 	stamps := t.ledger.count("memory", memory)
 	t.stamps = len(stamps)
 
 	t.checkAnswers(stamps)
 	t.checkJobs()
+	t.releaseHolders(holders)
 
 	for player := range Player(players) {
 		Logout{player}.take(t)
 	}
 
-	t.w.Advance(5 * time.Second)
+	t.checkRest()
 
 	if !maps.Equal(stamps, t.ledger.stamps) {
 		t.accuse(rowsDiffer, "memory had %v, and after all was unloaded the rows have %v", stamps, t.ledger.stamps)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"go/parser"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,6 +40,9 @@ func TestTheOracleNoticesEachFault(t *testing.T) {
 			first := h.newTimer()
 			h.newTimer()
 			h.repo.After(0, func(ctx context.Context) error { return first.fire(ctx, new(order)) })
+		})},
+		restless: {cheat(func(h *handler, _ *holder) {
+			h.repo.Every(time.Second, func(ctx context.Context) error { return h.repo.WakeZones(ctx, realmID(0), 1) })
 		})},
 		effectLost:  {cheat(func(h *handler, _ *holder) { h.stamped("nothing") })},
 		effectStays: {Give{From: Me, To: First}, cheat(func(h *handler, _ *holder) { h.stamps = nil })},

@@ -45,10 +45,9 @@ func (t *table) order(what string, script Script) *order {
 
 // scope is where a handler runs.
 type scope struct {
-	me           *holder     // its own object; nil: none
-	cell         do.Location // where one without an object works
-	wakesNothing bool        // it is a tick or a hook of a zone, which finds nothing in a sleeping zone
-	last         bool        // its object has left memory, so only Transact can change that together with others
+	me   *holder     // its own object; nil: none
+	cell do.Location // where one without an object works
+	last bool        // its object has left memory, so only Transact can change that together with others
 }
 
 // handler is one run of a script.

@@ -32,6 +32,7 @@ var steps = []kind[Step]{
 	{zero: Travel{}, weight: 3},
 	{zero: Logout{}, weight: 2},
 	{zero: Rest{}, weight: 1},
+	{zero: Pry{}, weight: 2},
 	{zero: Edit{}, weight: 2},
 	{zero: Tend{}, weight: 3},
 	{zero: Update{}, weight: 4},
@@ -200,7 +201,7 @@ func tickEach[T any](p *process, period time.Duration, script Instant, holderOf 
 		}
 
 		o := p.t.order("a tick", Script{Atomic{script}})
-		_, err := p.perform(ctx, o, scope{me: holderOf(obj), wakesNothing: true})
+		_, err := p.perform(ctx, o, scope{me: holderOf(obj)})
 
 		return err
 	})

@@ -40,6 +40,7 @@ type table struct {
 	sessions  [players]*session
 	heroes    [players]do.ID
 	hooks     [events][]Script
+	prying    bool // see Pry
 
 	orders  []*order
 	answers []answer

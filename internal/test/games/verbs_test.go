@@ -20,6 +20,10 @@ var verbs = []kind[Verb]{
 	{zero: Save{}, weight: 1},
 	{zero: After{}, weight: 1},
 	{zero: Every{}, weight: 1},
+	{zero: Hold{}, weight: 2},
+	{zero: Later{}, weight: 1},
+	{zero: IfAwake{}, weight: 1},
+	{zero: Wake{}, weight: 1, waits: true},
 	{zero: Collect{}, weight: 2, pays: true, waits: true},
 	{zero: Transact{}, weight: 3, pays: true, waits: true},
 	{zero: Mail{}, weight: 1, pays: true, waits: true},
@@ -153,7 +157,7 @@ type Look struct{ NextCell bool }
 
 func (v Look) run(h *handler) error {
 	me, at := h.find(Me), h.here()
-	if v.NextCell && !h.wakesNothing {
+	if v.NextCell {
 		at = nextDoor(at)
 	}
 
@@ -161,7 +165,7 @@ func (v Look) run(h *handler) error {
 		return nil
 	}
 
-	if h.strayed && (h.wakesNothing || !h.repo.Runs(at.Parent)) { // it may be in a sleeping cell, or on the other map
+	if h.strayed && !h.repo.Runs(at.Parent) { // it may be on the other map
 		return nil
 	}
 
