@@ -237,7 +237,7 @@ func Connect(ctx context.Context, cfg Config) (*Repository, error) {
 	if host == nil {
 		began := time.Now()
 		core.Stopwatch = func() time.Duration { return time.Since(began) }
-		core.Writing = func() bool { return messagedirector.Writers(r.director).Load() > 0 && runtime.GOMAXPROCS(0) == 1 }
+		core.Writing = func() bool { return messagedirector.AgentsGoFirst(r.director) && runtime.GOMAXPROCS(0) == 1 }
 		shell.Held = func() bool { return r.director.Held(r.core.Channel()) }
 		shell.Credit = func() <-chan struct{} { return r.director.CreditFor(r.core.Channel()) }
 		shell.Dev, shell.Warn = cfg.Dev, func(text string) { r.log.Log(context.Background(), r.wrong(), "ai: "+text, "name", r.name) }

@@ -196,6 +196,7 @@ func (a *Agent) loop(ctx context.Context) error {
 	defer others.Close()
 	a.reading.timer = time.NewTimer(time.Hour)
 	defer a.reading.timer.Stop()
+	defer messagedirector.AnnounceBeat(a.cfg.Director, 0)
 	for {
 		a.followBeat()
 		prompt := input

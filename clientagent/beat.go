@@ -174,7 +174,7 @@ func (b *beat) checkSteps() {
 
 // waitedEnough reports whether the held output should leave without the missing steps. Some never come in time: an
 // input may be ahead of its rate, or its AI may be busy. The fewer are missing, the sooner the other players stop
-// waiting: after a tenth of the period for one in a hundred, and after the whole period in any case.
+// waiting: after a tenth of the period for one in a hundred, and after the whole period for nearly all.
 func (b *beat) waitedEnough(now int64) bool {
 	waited := float64(now-b.since) / float64(b.period)
 	if len(b.awaited) == 0 {
@@ -182,6 +182,10 @@ func (b *beat) waitedEnough(now int64) bool {
 	}
 
 	tolerated := int(waited * waited * float64(len(b.awaited)))
+	if waited < 2 {
+		// If no step has come, the game is behind. Writing mere acknowledgements to all would take its processor away.
+		tolerated = min(tolerated, len(b.awaited)-1)
+	}
 	for i := b.arrived; i < len(b.awaited) && tolerated >= 0; i++ {
 		if !b.awaited[i].arrived() {
 			tolerated--

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/messagedirector"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -125,6 +126,31 @@ func TestInputWaitsForOneBeat(t *testing.T) {
 	})
 }
 
+func TestTickWaitsOnlyForABeatThatIsLate(t *testing.T) {
+	const step = 20 * time.Millisecond
+	inBubble(t, nil, func(t *testing.T, w *bubble) {
+		w.join()
+		d, at := w.agent.cfg.Director, do.Location{Parent: w.street, Zone: 20}
+		phase := wire.Phase{Step: uint32(step), Due: d.Now().UnixNano()}
+		w.tell(do.At(at), &wire.TickEnd{Locations: []do.Location{at}, Phase: phase})
+		w.setBeat(MaxBeat)
+
+		time.Sleep(step)
+		require.False(t, messagedirector.AgentsGoFirst(d))
+
+		go w.agent.carryOut(func() { time.Sleep(step + step/4) })
+		time.Sleep(step)
+		require.True(t, messagedirector.AgentsGoFirst(d), "the agent is busy")
+
+		time.Sleep(step / 2)
+		require.False(t, messagedirector.AgentsGoFirst(d))
+
+		w.setBeat(0)
+		time.Sleep(2 * step)
+		require.False(t, messagedirector.AgentsGoFirst(d), "the beat has ended")
+	})
+}
+
 // Clients come, talk and go on real sockets while the beat starts and stops. The agent ends with a parked poller.
 func TestNothingIsLostWhenTheBeatStartsAndStops(t *testing.T) {
 	w := newWorld(t, nil)
@@ -151,4 +177,15 @@ func TestNothingIsLostWhenTheBeatStartsAndStops(t *testing.T) {
 	var beats uint64
 	w.agent.carryOut(func() { beats = w.agent.state.stats.Beats })
 	require.Positive(t, beats)
+}
+
+func TestBeatWaitsTwoPeriodsForAGameThatIsBehind(t *testing.T) {
+	b, o := beat{period: 30e6, holds: true}, new(object)
+	b.noteInput(new(object), new(do.Field), 0)
+	b.noteInput(o, new(do.Field), 0)
+	require.False(t, b.waitedEnough(59e6))
+	require.True(t, b.waitedEnough(60e6))
+
+	o.version.N++
+	require.True(t, b.waitedEnough(30e6))
 }

@@ -3,6 +3,8 @@ package clientagent
 import (
 	"runtime"
 	"time"
+
+	"github.com/otpd/otpd/internal/messagedirector"
 )
 
 // This is the shell's part of working in beats (beat.go). Between two beats, what clients send waits in the sockets of
@@ -33,6 +35,7 @@ func (a *Agent) followBeat() {
 		a.log.Debug("the beat has changed", "period", period)
 		a.polling.beats.Store(beats)
 
+		messagedirector.AnnounceBeat(a.cfg.Director, 0)
 		r.next = 0
 		if beats {
 			r.next = a.state.now
@@ -59,6 +62,7 @@ func (a *Agent) beat() {
 		a.readAll()
 		a.state.stats.Beats++
 		r.plan(b, now, time.Since(r.began))
+		a.announceBeat()
 	}
 
 	wait := time.Duration(r.next - a.cfg.Director.Now().UnixNano())
@@ -66,6 +70,16 @@ func (a *Agent) beat() {
 		wait = min(wait, stepsCheck)
 	}
 	r.timer.Reset(wait)
+}
+
+// announceBeat lets a tick of this process run, and has the next one wait for its inputs.
+func (a *Agent) announceBeat() {
+	next := int64(0)
+	if len(a.state.output.beat.loops) > 0 {
+		runtime.Gosched() // with only one processor, the State has yet to pass the inputs on
+		next = a.reading.next
+	}
+	messagedirector.AnnounceBeat(a.cfg.Director, next)
 }
 
 // plan sets the time of the beat after one that began at now.

@@ -26,6 +26,7 @@ type Director struct {
 	time    timekeeper
 	gone    counters // of participants that left
 	writers atomic.Int32
+	beat    atomic.Int64 // see AnnounceBeat
 
 	mu sync.Mutex
 	// Guarded by mu. So are the changes of table.
@@ -275,3 +276,14 @@ func (d *Director) fail(cause error) {
 
 // Writers counts the agents of a process that are writing the output of a tick. A game in the same process looks at it.
 func Writers(d *Director) *atomic.Int32 { return &d.writers }
+
+// AnnounceBeat says when an agent of the process will next read inputs for a tick, in Unix nanoseconds. 0 means never.
+// The last call counts: agents that serve the same tick have their beats together.
+func AnnounceBeat(d *Director, at int64) { d.beat.Store(at) }
+
+// AgentsGoFirst reports whether a tick that shares its processor with agents should wait, because these are writing
+// the output of the last tick, or are late in reading the inputs for this one.
+func AgentsGoFirst(d *Director) bool {
+	beat := d.beat.Load()
+	return d.writers.Load() > 0 || (beat != 0 && beat <= d.Now().UnixNano())
+}
