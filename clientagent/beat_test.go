@@ -189,3 +189,11 @@ func TestBeatWaitsTwoPeriodsForAGameThatIsBehind(t *testing.T) {
 	o.version.N++
 	require.True(t, b.waitedEnough(30e6))
 }
+
+func TestOutputWaitsForASpreadTickOf15Hz(t *testing.T) {
+	s, ids := fanned(t, 1)
+	c := &s.sessions.byID[ids[0]].conn
+
+	s.output.ticks.notePart(c, wire.Phase{Parts: 2, Step: uint32(time.Second / 30)})
+	require.True(t, c.rides())
+}
