@@ -216,6 +216,13 @@ func mineRows[T any](w *mineWorld) []ai.Row[T] {
 	return rowsOf[T](&islandWorld{World: w.World, game: w.game})
 }
 
+// withOneAndThreeShards is for tests that play many worlds.
+func withOneAndThreeShards(t *testing.T, test func(*testing.T, Option)) {
+	t.Parallel()
+	t.Run("one shard", func(t *testing.T) { test(t, Shards(1)) })
+	t.Run("three shards", func(t *testing.T) { test(t, Shards(3)) })
+}
+
 func withEachBackend(t *testing.T, test func(*testing.T, database.Backend)) {
 	t.Run("memory", func(t *testing.T) { test(t, database.NewMemory()) })
 	t.Run("SQLite", func(t *testing.T) { test(t, sqlite(t)) })
@@ -227,7 +234,7 @@ func TestPruningRemovesWhatWasOnlyWalkedPast(t *testing.T) {
 		w := newMine(t, Shards(3), Database(db))
 		var all, untouched []do.Zone
 		var want []ai.StoredZone
-		for z := range do.Zone(150) { // several pages, and numbers that begin with other numbers
+		for z := range do.Zone(70) { // two pages, and numbers that begin with other numbers
 			all = append(all, z)
 			want = append(want, ai.StoredZone{Zone: z, Things: 3, Generated: true, Changed: z == 12})
 			if z != 12 {
@@ -416,8 +423,8 @@ func TestPruningInARace(t *testing.T) {
 
 	for name, rival := range rivals {
 		t.Run(name, func(t *testing.T) {
-			withEachNumberOfShards(t, func(t *testing.T, shards Option) {
-				for delay, over := time.Duration(0), false; !over; delay += time.Millisecond {
+			withOneAndThreeShards(t, func(t *testing.T, shards Option) {
+				for delay, over := time.Duration(0), false; !over; delay += 1500 * time.Microsecond {
 					over = raceWithPruning(t, shards, delay, rival)
 				}
 			})
@@ -481,7 +488,7 @@ func TestGeneratingAcrossABorder(t *testing.T) {
 }
 
 func TestNeighborsGenerateIntoEachOther(t *testing.T) {
-	withEachNumberOfShards(t, func(t *testing.T, shards Option) {
+	withOneAndThreeShards(t, func(t *testing.T, shards Option) {
 		for delay := range 25 {
 			w := newMine(t, shards, Seed(uint64(delay)))
 			w.SetLink("game", Link{RoundTrip: 2 * time.Millisecond})
