@@ -295,7 +295,8 @@ func TestWorkersShareTheLimitPerAddress(t *testing.T) {
 }
 
 func TestWorkersRefuseBadFirstFrames(t *testing.T) {
-	unknown := wire.AppendFrame(nil, &wire.ClientReturn{Session: do.NewID(0, 1, 2), Token: make([]byte, wire.TokenSize)})
+	token := make([]byte, wire.TokenSize)
+	unknown := wire.AppendFrame(nil, &wire.ClientReturn{Session: do.NewID(0, 1, 2), Token: token})
 	huge := append([]byte{0x93, 0x79, 0x00, 0xdd, 0xff, 0xff, 0xff, 0xff}, make([]byte, 80_000)...)
 
 	onEachCarrier(t, func(t *testing.T, base *world) {

@@ -6,7 +6,7 @@ import (
 )
 
 // A map or list of hundreds of entries is checked several times whenever one of them changes. The functions in this
-// file accept the same values as those in check.go, but in tight loops over an index, and they do not say what is wrong.
+// file accept the same values as those in check.go, but in tight loops over an index, and do not say what is wrong.
 
 // refused is the result of a scan for a value that check refuses.
 const refused = -1

@@ -114,7 +114,7 @@ var optional = map[string]int{
 	"ZoneState": 7,
 	"AwaitRows": 4,
 
-	"DBResult": 9,
+	"DBResult": 9, "OfferHeir": 3,
 
 	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,
 	"Bundle": 5, "DBFind": 7, "DBList": 5, "DBSelect": 10, "DBFound": 3, "DeleteChildren": 3, "DeleteRAM": 3,

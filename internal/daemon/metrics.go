@@ -74,8 +74,10 @@ func (m metrics) Collect(ch chan<- prometheus.Metric) {
 	for name, inbox := range inboxesByName(stats.Director) {
 		participant := prometheus.Labels{"participant": name}
 		gauge("inbox_messages", "Messages waiting in the inbox of a component.", float64(inbox.Depth), participant)
-		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a component.", float64(inbox.Bytes), participant)
-		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a component.", inbox.Age.Seconds(), participant)
+		gauge("inbox_bytes", "Approximate bytes waiting in the inbox of a component.",
+			float64(inbox.Bytes), participant)
+		gauge("inbox_age_seconds", "Age of the oldest message in the inbox of a component.",
+			inbox.Age.Seconds(), participant)
 	}
 	gauge("node_queue_limit_bytes", "Queue size at which a process is declared dead (bus_queue).", float64(stats.Director.PeerLimit), nil)
 	gauge("node_queues_limit_bytes", "Limit of the queues of all processes together (bus_queues).", float64(stats.Director.PeersLimit), nil)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -39,6 +40,16 @@ func TestWorkersAndWriteEveryHaveLimits(t *testing.T) {
 		cfg.Partitions, cfg.Shards, cfg.Agents = 1, 1, 1
 		require.ErrorContains(t, cfg.Validate(), want)
 	}
+}
+
+func TestWriteEveryReachesTheState(t *testing.T) {
+	record := t.TempDir()
+	d := startStreet(t, "127.0.0.1:0", func(c *Config) { c.WriteEvery, c.Record = 250*time.Millisecond, record })
+	require.NoError(t, d.Stop())
+
+	recorded, err := os.ReadFile(filepath.Join(record, "stateserver-1"+RecordingSuffix))
+	require.NoError(t, err)
+	require.Contains(t, string(recorded), `"WriteInterval":250000000`)
 }
 
 func scrapeMetrics(t *testing.T, d *Daemon) string {
