@@ -15,18 +15,21 @@ var spareCores = sync.OnceValue(func() chan struct{} {
 // function fewer than it has cores, and at least one, so the loop is not crowded out. The others wait for their turn,
 // and are dropped if the handler's deadline comes first. fn must not use objects, and should not wait for anything.
 func (r *Repository) Compute(ctx context.Context, what string, fn func() error) error {
-	abandoned := make(chan struct{})
-	defer close(abandoned)
+	wanted, abandon := context.WithCancel(context.Background()) // a handler's context need not end with its wait
+	defer abandon()
 
 	return r.Offload(ctx, what, func() error {
 		select {
 		case spareCores() <- struct{}{}:
-		case <-abandoned:
-			return context.Canceled
+		case <-wanted.Done():
+			return wanted.Err()
 		}
 		defer func() { <-spareCores() }()
 
 		runtime.Gosched() // with a single core, the loop gets a turn between two functions
+		if err := wanted.Err(); err != nil {
+			return err
+		}
 		return fn()
 	})
 }
