@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -197,6 +198,44 @@ func (c *Class) Field(n fields.Number) *Field {
 		return c.rowFields[len(c.fields)+int(n-PlaceField)]
 	}
 	return nil
+}
+
+// Lone, for otpd's own packages, returns the field and the value of a set that has one state field and nothing else,
+// as positions and inputs do. Otherwise f is nil. Unlike an iterator it does not walk through the value, which is the
+// whole rest of the set, and is not checked.
+func (c *Class) Lone(set fields.Map) (f *Field, value []byte) {
+	const oneEntry = 0x81 // in msgpack
+	if len(set) == 0 || set[0] != oneEntry {
+		return nil, nil
+	}
+
+	n, value, err := fields.ReadUint(set[1:])
+	if err != nil || n > uint64(fields.MaxNumber) {
+		return nil, nil
+	}
+
+	f = c.Field(fields.Number(n))
+	if f == nil || f.Kind != FieldState {
+		return nil, nil
+	}
+	return f, value
+}
+
+// Entries, for otpd's own packages, iterates over the fields and values of a valid set. A field that the class lacks is
+// nil. It is as quick as Lone for a set of one field.
+func (c *Class) Entries(set fields.Map) iter.Seq2[*Field, []byte] {
+	return func(yield func(*Field, []byte) bool) {
+		if f, value := c.Lone(set); f != nil {
+			yield(f, value)
+			return
+		}
+
+		for it := set.Iter(); it.Next(); {
+			if !yield(c.Field(it.Number()), it.Value()) {
+				return
+			}
+		}
+	}
 }
 
 // Declares reports whether there is a field with that number, or was one. If not, the number is from a newer schema.

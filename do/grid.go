@@ -271,8 +271,8 @@ func (f *Field) Position(value []byte) (x, y float64, ok bool) {
 
 // PositionIn returns the position among the fields of a set. ok is false if the set has none.
 func (c *Class) PositionIn(set fields.Map) (x, y float64, ok bool) {
-	for it := set.Iter(); it.Next(); {
-		if fx, fy, is := c.Field(it.Number()).PositionIn(it.Value()); is {
+	for f, value := range c.Entries(set) {
+		if fx, fy, is := f.PositionIn(value); is {
 			x, y, ok = fx, fy, true
 		}
 	}

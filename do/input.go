@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/otpd/otpd/fields"
@@ -160,11 +161,24 @@ func (m *member) compileInputs() (err error) {
 	switch k := m.field.Keywords; {
 	case k.Has(fields.Input):
 		m.input, err = fields.CodecOf(inputTypeOf(m.rt), m.field.Type.Members()[1].Type.Elem().Bare())
+		m.window, _ = reflect.New(m.rt).Interface().(inputWindow)
 	case k.Has(fields.Predicted):
 		used, _ := m.rt.FieldByName(usedMember)
 		m.used = m.offset + used.Offset
+		m.exact = isExact(m.field.Type)
 	}
 	return err
+}
+
+// isExact reports whether t has only bools and numbers that its encoding does not round.
+func isExact(t *fields.Type) bool {
+	switch t.Kind() {
+	case fields.KindStruct:
+		return !slices.ContainsFunc(t.Members(), func(m fields.Member) bool { return !isExact(m.Type) })
+	case fields.KindPacked:
+		return false
+	}
+	return t.Kind() == fields.KindBool || t.Numeric()
 }
 
 // usedIn returns the place of the number of the last input in the Go value of member i, or nil if that is not predicted.
@@ -192,16 +206,13 @@ func (in *Instance) restoreUsed(i int) {
 // NextInput returns the oldest input that was received and not used. If inputs before it are missing, they are skipped. arg is valid
 // until the next value of the field arrives.
 func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
-	f := in.plan.class.input
-	if f == nil {
+	if in.plan.class.input == nil {
 		return 0, nil, false
 	}
 	// Apply has checked the form.
-	i := in.plan.find(f.Number)
-	_, b, _ := fields.ReadArrayHeader(in.narrowed(&in.plan.members[i], in.saved(i)))
-	first, b, _ := fields.ReadUint(b)
-	n, b, _ := fields.ReadArrayHeader(b)
-	k := int(max(0, int32(in.used+1-uint32(first))))
+	i := in.plan.input
+	first, n, b, _ := readWindow(in.narrowed(&in.plan.members[i], in.saved(i)))
+	k := int(max(0, int32(in.used+1-first)))
 	if k >= n {
 		return 0, nil, false
 	}
@@ -209,16 +220,15 @@ func (in *Instance) NextInput() (number uint32, arg []byte, ok bool) {
 		length, _ := fields.Skip(b)
 		arg, b = b[:length], b[length:]
 	}
-	return uint32(first) + uint32(k), arg, true
+	return first + uint32(k), arg, true
 }
 
 // IdleInput returns the input of zero values, if the tag of the object's Input has the word idle.
 func (in *Instance) IdleInput() (arg []byte, ok bool) {
-	f := in.plan.class.input
-	if f == nil {
+	if in.plan.class.input == nil {
 		return nil, false
 	}
-	m := &in.plan.members[in.plan.find(f.Number)]
+	m := &in.plan.members[in.plan.input]
 	if !m.idle {
 		return nil, false
 	}
@@ -229,8 +239,13 @@ func (in *Instance) IdleInput() (arg []byte, ok bool) {
 // value from which clients compute the next step.
 func (in *Instance) UseInput(number uint32) {
 	in.used = number
-	i := in.plan.find(in.plan.class.predicted.Number)
+	i := in.plan.predicted
 	in.distrust(i)
+	if in.plan.members[i].exact {
+		in.restoreUsed(i)
+		return
+	}
+
 	if v := in.encode(i); in.check(i, v) == nil {
 		in.decode(i, v)
 	}

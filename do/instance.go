@@ -344,6 +344,10 @@ func (in *Instance) Apply(n fields.Number, value []byte) (old []byte, known bool
 	if i < 0 || in.plan.members[i].field.Kind != FieldState {
 		return nil, false, nil
 	}
+	if old, ok := in.applyInputs(i, value); ok {
+		return old, true, nil
+	}
+
 	m := &in.plan.members[i]
 	length, err := fields.Skip(value)
 	if err == nil && length < len(value) {
@@ -474,7 +478,7 @@ func (p *plan) groupMembers() {
 			continue
 		}
 		m.reencode = fields.ReencoderOf(m.rt, m.field.Type.Bare())
-		t, k := shadow.Of(m.rt), m.field.Keywords
+		t, k := m.shadow(), m.field.Keywords
 		g := group{i, i + 1, m.offset, p.copies.Field(n).Offset, m.rt.Size(), nil, k&(fields.DB|fields.Latest) == fields.DB, k.Has(fields.Latest)}
 		if m.copy, m.copyAt, n = t.Copy, g.copyAt, n+1; !t.Flat {
 			g.same = t.Same

@@ -43,6 +43,9 @@ func (c *Class) replace(set fields.Map, with func(f *Field, value []byte) ([]byt
 	if !c.patchable {
 		return set, nil
 	}
+	if f, _ := c.Lone(set); f != nil && !f.Patchable() {
+		return set, nil
+	}
 	var replaced []fields.Pair
 	it := set.Iter()
 	for it.Next() {
@@ -79,6 +82,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // and neither do fields that are not kept in memory. A predicted field counts, so that no input is used twice. The sum is 0 if no field counts.
 func (c *Class) Had(set fields.Map, value func(slot int) []byte) uint32 {
 	h := had{value: value}
+	if f, _ := c.Lone(set); f != nil {
+		h.add(f)
+		return h.result()
+	}
+
 	for it := set.Iter(); it.Next(); {
 		f := c.Field(it.Number())
 		switch {
@@ -91,6 +99,11 @@ func (c *Class) Had(set fields.Map, value func(slot int) []byte) uint32 {
 			h.add(f)
 		}
 	}
+	return h.result()
+}
+
+// result is 0 only if no field counts.
+func (h *had) result() uint32 {
 	if h.counts && h.sum == 0 {
 		return 1
 	}

@@ -24,6 +24,9 @@ type plan struct {
 	groups []group      // of the state fields
 	copies reflect.Type // see instance.go
 
+	input, predicted int           // the indexes in members of the fields with these keywords, if class has them
+	position         [2]coordinate // X and Y
+
 	bases      []layer // the ancestors as which an object can be used
 	renumbered bool    // see numberedAs
 }
@@ -46,8 +49,10 @@ type member struct {
 	parts  []int         // of a molecular field: indexes in plan.members
 	zero   []byte        // encoding of the Go zero value of a state field
 	input  *fields.Codec // of an Input: for one input
+	window inputWindow   // of an Input
 	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
+	exact  bool          // of a predicted field: decoding gives the Go value that was encoded
 
 	// Of a state field: see instance.go.
 	group  int
@@ -214,6 +219,15 @@ func (w *walker) compile() error {
 		}
 		if f.Kind == FieldState {
 			m.zero = m.codec.Append(nil, reflect.New(m.rt).UnsafePointer())
+		}
+		switch f {
+		case p.class.input:
+			p.input = i
+		case p.class.predicted:
+			p.predicted = i
+		}
+		if f == p.class.Marked(fields.Position) {
+			p.position = m.coordinates()
 		}
 		p.members = append(p.members, m)
 	}

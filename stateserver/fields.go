@@ -38,6 +38,12 @@ type found struct {
 func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, text string) {
 	c.latest = true
 	c.found = fs.scratch[:0]
+	if f, value := k.Lone(m); f != nil && f.Keywords&(fields.Latest|fields.DB) == fields.Latest && f.Check(value) == nil {
+		// Positions and inputs are read only once.
+		fs.scratch = append(fs.scratch[:0], found{f, value})
+		return checked{n: 1, any: f.Keywords, to: f.Keywords.Audience(), latest: true, found: fs.scratch}, wire.CodeOK, ""
+	}
+
 	it := m.Iter()
 	for it.Next() {
 		f := k.Field(it.Number())
@@ -400,8 +406,9 @@ func (o *object) newer(set fields.Map, writer do.Channel, serial uint16) fields.
 	}
 	stale := 0
 	n := 0
-	for it := set.Iter(); it.Next(); n++ {
-		if !e.writes.Accept(it.Number(), serial) {
+	for f := range o.class.Entries(set) {
+		n++
+		if !e.writes.Accept(f.Number, serial) {
 			stale++
 		}
 	}

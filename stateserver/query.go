@@ -44,7 +44,7 @@ func (q *queries) getZonesObjects(m *wire.Message, b *wire.GetZonesObjects, out 
 		if len(a.body.Entries)%chunkEntries == 0 {
 			q.prefetch(here[i:])
 		}
-		a.entry(o)
+		a.entry(o, len(here)-i)
 	}
 	for i, c := range away {
 		a.list(wire.Listed{DO: c.id, Zone: c.place.loc.Zone, Version: c.version}, len(away)-i)
@@ -110,11 +110,12 @@ type answer struct {
 	bytes    []byte // the fields of the chunk's entries
 }
 
-func (a *answer) entry(o *object) {
+// entry adds the entry of an object. left is the number of objects from this one on.
+func (a *answer) entry(o *object, left int) {
 	if len(a.body.Entries) == chunkEntries || len(a.bytes) >= chunkBytes {
 		a.flush(false)
 	}
-	a.body.Entries, a.bytes = o.appendTo(a.body.Entries, a.bytes, chunkEntries)
+	a.body.Entries, a.bytes = o.appendTo(a.body.Entries, a.bytes, left)
 }
 
 // appendTo appends the object's entry for viewers to entries, and its fields to bytes. If the slices are nil, they are allocated
@@ -123,7 +124,8 @@ func (o *object) appendTo(entries []wire.Entry, bytes []byte, room int) ([]wire.
 	if entries == nil {
 		room = min(room, chunkEntries)
 		entries = make([]wire.Entry, 0, room)
-		bytes = make([]byte, 0, room*(len(o.values)+mapHeader))
+		_, size := o.measureFields(o.class.seen[viewers])
+		bytes = make([]byte, 0, min(room*(size+mapHeader), chunkBytes))
 	}
 	n := len(entries)
 	entries = slices.Grow(entries, 1)[:n+1]

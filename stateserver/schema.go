@@ -197,12 +197,7 @@ func newClass(c *do.Class) *class {
 
 // appendFields appends a fields.Map with the slots that have a value.
 func (o *object) appendFields(dst []byte, slots []int) []byte {
-	n, size := 0, 0
-	for _, slot := range slots {
-		if v := o.value(slot); len(v) > 0 {
-			n, size = n+1, size+len(v)+len(o.class.stored[slot].key)
-		}
-	}
+	n, size := o.measureFields(slots)
 	dst = slices.Grow(dst, size+mapHeader)
 	dst = fields.AppendMapHeader(dst, n)
 	for _, slot := range slots {
@@ -211,6 +206,16 @@ func (o *object) appendFields(dst []byte, slots []int) []byte {
 		}
 	}
 	return dst
+}
+
+// measureFields returns how many of the slots have values, and the bytes of these with their numbers.
+func (o *object) measureFields(slots []int) (n, size int) {
+	for _, slot := range slots {
+		if v := o.value(slot); len(v) > 0 {
+			n, size = n+1, size+len(v)+len(o.class.stored[slot].key)
+		}
+	}
+	return n, size
 }
 
 // mapHeader is the largest size of the header of a fields.Map.

@@ -89,6 +89,7 @@ type Activity struct {
 	movedAway bool  // the run has put an object in transit: see transit.go
 	movedTo   do.ID // the new parent of the last such object
 
+	steps    bool // it handles an input, so its change may take the lane
 	replied  bool // its caller has been sent its error
 	reusable bool // the game cannot have kept it
 	forAI    bool // it handles an event that this side was sent as the object's AI
@@ -535,6 +536,12 @@ func (a *Activity) gather(o *Object) error {
 	if o.Gone {
 		return a.gatherLast(o)
 	}
+	if a.steps && len(a.ops) == 0 {
+		var err error
+		a.ops, err = a.s.Writes.takeChanges(o)
+		return err
+	}
+
 	taken := a.s.Writes.taken[:]
 	defer clear(taken) // a.ops owns their memory
 	ops, err := o.takeChanges(taken[:0])
@@ -550,6 +557,12 @@ func (a *Activity) gather(o *Object) error {
 // their writes are settled.
 func (a *Activity) send(reply []byte) {
 	ops := a.take()
+	if a.steps {
+		if sent := a.s.Writes.sendInLane(a, ops); sent {
+			return
+		}
+	}
+
 	if a.Call == nil && (len(ops) == 0 && a.After == nil || !a.s.port.Bundles()) {
 		if len(ops) > 0 {
 			a.s.Writes.Emit(ops, nil)
@@ -821,12 +834,20 @@ func (s *State) Record(x *do.Object, verb string) (*Object, error) {
 	if err := s.OnlyFields(); err != nil {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), err)
 	}
-	o := s.Objects[x.ID()]
+	o := s.recordOf(x)
 	if o == nil || o.Instance == nil || o.isDeleting() || o.Instance.Object() != do.InstanceOf(x).Object() {
 		return nil, fmt.Errorf("repository: %s %s: %w", verb, x.ID(), ErrNoObject)
 	}
 	o.checkNamed(false)
 	return o, nil
+}
+
+// recordOf returns the record with the id of a Go object, or nil. Mostly that is the running handler's own.
+func (s *State) recordOf(x *do.Object) *Object {
+	if a := s.running(); a != nil && a.Object != nil && a.Object.Runs && a.Object.ID == x.ID() {
+		return a.Object
+	}
+	return s.Objects[x.ID()]
 }
 
 // Equal compares encoded values. An unset value, nil, equals only itself.

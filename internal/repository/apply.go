@@ -396,6 +396,11 @@ func (o *Object) remove() {
 // ApplySets applies what others set. An AI is told of all stored fields, so that it has the present values. Handlers run
 // only for fields whose keywords say so.
 func (o *Object) ApplySets(m fields.Map, from Caller) {
+	if f, inputs := o.Class.Lone(m); f != nil && f.Keywords.Has(fields.Input) {
+		o.UpdateField(f.Number, inputs, from)
+		return
+	}
+
 	for it := m.Iter(); it.Next(); {
 		f := o.Class.Field(it.Number())
 		if f == nil || !o.Runs || f.Keywords.Handlers().Any(o.Relation()) {

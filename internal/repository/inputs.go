@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -38,8 +39,8 @@ type inputs struct {
 	idle   *idling    // nil: it has made no steps without input
 
 	// What would otherwise be allocated for each input.
-	schedule Runnable  // scheduleInput
-	spare    *inputRun // one that has ended, or nil
+	schedule Runnable // scheduleInput
+	handler  string   // the name of the On method
 }
 
 // maxOwed limits inputs.owed.
@@ -49,7 +50,8 @@ const maxOwed = 128
 func (o *Object) StartInputs() {
 	if period := o.inputPeriod(); period > 0 {
 		if o.inputs == nil {
-			o.inputs = &inputs{schedule: Runnable{Step: o.scheduleInput}}
+			f, _ := o.Class.Inputs()
+			o.inputs = &inputs{schedule: Runnable{Step: o.scheduleInput}, handler: "On" + f.Name}
 		}
 		o.inputs.next, o.inputs.owed = max(o.inputs.next, o.s.now-period), 0
 		o.wake()
@@ -169,13 +171,22 @@ func (o *Object) scheduleInput() {
 		return
 	}
 	x.queued = true
-	r := x.spare
-	if x.spare = nil; r == nil {
+	o.runHandler(&o.newInputRun().a)
+}
+
+// newInputRun returns a run for the object's next input. It uses the one that has ended last, if there is one.
+func (o *Object) newInputRun() (r *inputRun) {
+	if spare := o.s.spareInputs; len(spare) > 0 {
+		r = spare[len(spare)-1]
+		o.s.spareInputs = slices.Delete(spare, len(spare)-1, len(spare))
+	} else {
 		r = new(inputRun)
-		r.a.What, r.a.Task, r.a.After = "On"+f.Name, r.run, r.ended
+		r.a.Task = r.run
+		r.a.After = r.ended
 	}
-	*r = inputRun{o: o, a: Activity{What: r.a.What, Object: o, Task: r.a.Task, After: r.a.After}}
-	o.runHandler(&r.a)
+
+	*r = inputRun{o: o, a: Activity{What: o.inputs.handler, Object: o, Task: r.a.Task, After: r.a.After, steps: true}}
+	return r
 }
 
 func (o *Object) scheduleInputAt(at int64) {
@@ -220,6 +231,10 @@ func (r *inputRun) run(ctx context.Context) error {
 	if !predicted.Keywords.Has(fields.Position) || o.Gone || o.isDeleting() {
 		return nil
 	}
+	if o.staysInCell() { // the end of the handler saves it
+		x.offGrid = 0
+		return nil
+	}
 	err := o.s.WalkOn(o.Instance.Object(), o.s.GridBelow)
 	if !errors.Is(err, ErrOffGrid) {
 		x.offGrid = 0
@@ -236,8 +251,10 @@ func (r *inputRun) ended(err error) {
 	if !r.started {
 		x.queued = false
 	}
-	if f, _ := o.Class.Inputs(); err == nil && !o.Behaviour.TakesContext(f.Number) { // the game could keep a context
-		x.spare = r
+	f, _ := o.Class.Inputs()
+	kept := o.Behaviour.TakesContext(f.Number) // the game could keep a context
+	if err == nil && !kept && len(o.s.spareInputs) < maxIdle {
+		o.s.spareInputs = append(o.s.spareInputs, r)
 	}
 	if err == nil || !o.Runs || errors.Is(err, ErrClosed) {
 		return

@@ -121,7 +121,7 @@ const maxRadius = 1e150
 // in x's zone, or on the same grid if gridOf has one for its parent.
 func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.ID) (do.Grid, bool)) []*T {
 	s.lookAbroad(x.Location().Parent)
-	centre := s.Objects[x.ID()]
+	centre := s.recordOf(x)
 	if centre == nil || centre.Instance == nil || !(radius >= 0) {
 		return nil
 	}
@@ -129,8 +129,7 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	if f == nil {
 		return nil
 	}
-	value, _ := centre.Instance.Value(f.Number)
-	cx, cy, ok := f.Position(value)
+	cx, cy, ok := centre.Instance.Position(f)
 	if !ok {
 		return nil
 	}
@@ -145,9 +144,13 @@ func Near[T any](s *State, x *do.Object, radius float64, gridOf func(parent do.I
 	s.noteListing()
 	var hits []hit
 	for t := range s.places[centre.At.Parent] {
-		if listed[T](s, s.byType[t]) {
+		is, known := s.listings[listing{reflect.TypeFor[T](), t}] // listed would need an object to find t
+		if is || (!known && listed[T](s, s.byType[t])) {
 			hits = s.near.hash(t, s.byType[t], radius, !onGrid).appendWithin(hits, centre.At, cx, cy, radius)
 		}
+	}
+	if len(hits) == 0 {
+		return nil
 	}
 	slices.SortFunc(hits, func(a, b hit) int { return cmp.Or(cmp.Compare(a.square, b.square), a.o.ID.Compare(b.o.ID)) })
 	list := make([]*Object, 0, len(hits))

@@ -47,7 +47,7 @@ type Object struct {
 	ahead        aheadFields
 	moving       moving
 	Unanswered   []*Write    // the open writes that concern it, in order, each once for each of its ops
-	unbooked     *Write      // instead of those two: its only open write; nil: none, or it is booked
+	inLane       laneSeq     // instead of those: its last set in the lane; 0: none
 	open         *openWrites // others that concern it; nil: there never were any
 	deleting     bool        // this side is deleting it
 	doomed       bool        // its parent was deleted: see HideBelow
@@ -326,7 +326,7 @@ func (s *State) ViewOf(id do.ID) (ObjectView, bool) {
 func (o *Object) toView() ObjectView {
 	v := ObjectView{
 		ID: o.ID, Class: o.Class, Location: o.At, Version: o.Version,
-		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared, Pending: len(o.Pending) > 0 || o.unbooked != nil || o.moving.count > 0 || o.Creating != nil,
+		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared, Pending: len(o.Pending) > 0 || o.inLane != 0 || o.moving.count > 0 || o.Creating != nil,
 	}
 	for _, f := range o.Class.Stored() {
 		if val := o.Values[f.Slot]; val != nil {

@@ -212,13 +212,12 @@ func (o *Object) checkedChanges() (m fields.Map, removed []fields.Number, bad *d
 func (o *Object) splitOrdinary(m fields.Map) bool {
 	s := o.s
 	tick := s.running().inTick()
-	for it := m.Iter(); it.Next(); {
-		f := o.Class.Field(it.Number())
+	for f, value := range o.Class.Entries(m) {
 		if f == nil || f.Kind != do.FieldState || !f.Stored() || !s.port.MaySet(o, f) || tick && needsAtomic(f) {
 			s.ordinary = s.ordinary[:0]
 			return false
 		}
-		s.ordinary = append(s.ordinary, FieldValue{f, it.Value()})
+		s.ordinary = append(s.ordinary, FieldValue{f, value})
 	}
 	return true
 }

@@ -30,6 +30,8 @@ type openWrites struct {
 	below   []*Write // they change something below it
 	moves   []*Write // they give it another parent, or delete it
 	visited uint64   // by the walk upwards with this number
+
+	inLaneBelow laneSeq // no later set in the lane changes something below it
 }
 
 // order is the place of a write among the others.
@@ -153,7 +155,7 @@ func (ps *predecessors) changes(o *Object) {
 
 // below adds what a move or deletion of an object follows.
 func (ps *predecessors) below(o *Object) {
-	if o.s.Writes.BookAll(); o.open != nil {
+	if o.s.Writes.bookBelow(o); o.open != nil {
 		for _, x := range o.open.below {
 			ps.add(x, x.changesTree())
 		}

@@ -85,6 +85,7 @@ type State struct {
 	Scheduler     scheduler
 	middleware    Middleware  // nil: there is none
 	Spare         []*Activity // to be used again
+	spareInputs   []*inputRun // the same
 	handlers      uint64      // number of handlers that began
 	attached      uint64      // number of Go objects so far
 	Arrivals      map[do.ID]*Waitlist
@@ -155,6 +156,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Arrivals = make(map[do.ID]*Waitlist)
 	s.health.s, s.Scheduler.health = s, &s.health
 	s.Scheduler.timers, s.strays.s, s.Writes.s = &s.Timers, s, s
+	s.Writes.lanePort, _ = p.(laneSender)
 	s.loopOwner.dev, s.loopOwner.sched = cfg.Dev, &s.Scheduler
 }
 
@@ -230,6 +232,7 @@ func (s *State) Close() {
 		}
 	}
 	s.Timers = Timers{}
+	s.Writes.BookAll()
 	for _, w := range RequestsOf[*Write](&s.Requests) {
 		run, done := w.Run, w.Done
 		w.Run, w.Done = nil, nil // a settled write has none
@@ -327,12 +330,7 @@ func (s *State) Len() int { return len(s.Objects) }
 
 // Quiet reports whether no write is open, no object is in doubt, and no handler waits.
 func (s *State) Quiet() bool {
-	for _, r := range s.Requests.Open {
-		if w, ok := r.(*Write); ok && !w.Settled {
-			return false
-		}
-	}
-	return s.Doubts == 0 && !s.Scheduler.Waits(func(*Activity) bool { return true })
+	return s.Writes.AllAnswered() && s.Doubts == 0 && !s.Scheduler.Waits(func(*Activity) bool { return true })
 }
 
 // Runs reports whether this side is the AI of an object. For a tick it is not while the object is in transit.
@@ -364,11 +362,17 @@ func (r *requests) Add(request any) (context uint32) { return r.AddMarked(reques
 
 // AddMarked is add for a context that also has the bits of mark, which are above MaxContext.
 func (r *requests) AddMarked(request any, mark uint32) (context uint32) {
-	for {
-		r.Last = (r.Last + 1) & MaxContext
-		if _, used := r.Open[r.Last|mark]; r.Last != 0 && !used {
-			r.Open[r.Last|mark] = request
-			return r.Last | mark
+	r.Last = r.next(mark)
+	r.Open[r.Last|mark] = request
+	return r.Last | mark
+}
+
+// next returns the first number after Last that is free as a context with the bits of mark.
+func (r *requests) next(mark uint32) uint32 {
+	for n := r.Last; ; {
+		n = (n + 1) & MaxContext
+		if _, used := r.Open[n|mark]; n != 0 && !used {
+			return n
 		}
 	}
 }

@@ -267,13 +267,15 @@ func (t *ticker) failed(o *Object, err error) {
 func (a *Activity) sendTick() {
 	ws := &a.s.Writes
 	var messages []Op
-	send := func(w *Write) {
-		if w.Lead().UberDOG {
-			messages = append(messages, w.Ops...)
+	send := func(ops []Op) {
+		if ops[0].Object.UberDOG {
+			messages = append(messages, ops...)
 			return
 		}
-		w.Ops, w.tick = mergeSets(w.Ops, false), a.tick
-		ws.sendOrHold(w)
+		ops = mergeSets(ops, false)
+		if sent := ws.sendInLane(a, ops); !sent {
+			ws.sendOrHold(&Write{Ops: ops, tick: a.tick})
+		}
 	}
 	var last map[*Object]*Write
 	if len(a.ops) > 0 {
@@ -287,50 +289,21 @@ func (a *Activity) sendTick() {
 			}
 		}
 		for _, w := range writes {
-			send(w)
+			send(w.Ops)
 		}
 	}
 	for o := range a.touched {
 		if last[o] != nil {
 			continue
 		}
-		if w := ws.tickSet(o); w != nil {
-			send(w)
+		ops, _ := ws.takeChanges(o) // a refusal is reported
+		if len(ops) > 0 {
+			send(ops)
 		}
 	}
 	if len(messages) > 0 {
 		ws.Emit(messages, &Write{})
 	}
-}
-
-// tickSet returns a write with the changes of an object, or nil if it has none. A game loop makes one for each moving object in each
-// tick, so these are used again.
-func (ws *writes) tickSet(o *Object) *Write {
-	if len(ws.spare) == 0 {
-		ws.spare = append(ws.spare, &Write{spare: true})
-	}
-	w := ws.spare[len(ws.spare)-1]
-	ops, _ := o.takeChanges(w.Ops) // a refusal is reported
-	if len(ops) == 0 {
-		return nil
-	}
-	w.Ops, ws.spare[len(ws.spare)-1], ws.spare = ops, nil, ws.spare[:len(ws.spare)-1]
-	return w
-}
-
-// Recycle keeps an acknowledged write for the next tick if nothing else refers to it. Only queued and dependent writes are among the
-// followers of others, and one that was copied and has no handler is neither.
-func (ws *writes) Recycle(w *Write) {
-	if !w.spare || !w.Copied || len(ws.spare) >= len(ws.s.Objects) {
-		return
-	}
-	p := &w.Ops[0]
-	if len(p.Fields) > reuseMost {
-		return
-	}
-	p.Object = nil
-	*w = Write{Ops: w.Ops, spare: true, order: order{listed: w.listed}}
-	ws.spare = append(ws.spare, w)
 }
 
 // splitByObject makes writes that concern one object each, and returns what goes to no State separately. Creations, moves, deletions

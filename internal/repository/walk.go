@@ -35,17 +35,17 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 		o.adviseBesideGrid(true)
 		return s.Save(x)
 	}
-	value, ok := o.Instance.Value(f.Number)
+	px, py, ok := o.Instance.Position(f)
 	if !ok {
 		return s.Save(x)
 	}
-	px, py, _ := f.Position(value)
 	zone, ok := g.Next(o.At.Zone, px, py)
 	if !ok {
 		if !finite(px, py) {
 			return fmt.Errorf("repository: walk %s: %s is %g, %g: %w", o.ID, f, px, py, errNotFinite)
 		}
 		before := o.valueBefore(f)
+		value, _ := o.Instance.Value(f.Number)
 		if bx, by, had := f.Position(before); !had || bytes.Equal(before, value) || !offgrid.Returns(g, o.At.Zone, bx, by, px, py) {
 			return fmt.Errorf("repository: walk %s: %w: %g, %g", o.ID, ErrOffGrid, px, py)
 		}
@@ -69,6 +69,18 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 		a.ops[len(a.ops)-1].walked = true
 	}
 	return nil
+}
+
+// staysInCell reports whether an AI's WalkOn would only save the object, which must have a position.
+func (o *Object) staysInCell() bool {
+	g, ok := o.s.GridBelow(o.At.Parent)
+	if !ok || !g.Contains(o.At.Zone) {
+		return true
+	}
+
+	x, y, _ := o.Instance.Position(o.Class.Marked(fields.Position))
+	zone, ok := g.Next(o.At.Zone, x, y)
+	return ok && zone == o.At.Zone
 }
 
 func finite(x, y float64) bool { return x-x == 0 && y-y == 0 }
@@ -257,6 +269,9 @@ func (s *State) GridBelow(parent do.ID) (g do.Grid, ok bool) {
 func (o *Object) recoverPosition() {
 	_, f := o.Class.Inputs()
 	if !f.Keywords.Has(fields.Position) {
+		return
+	}
+	if x, y, ok := o.Instance.Position(f); ok && finite(x, y) {
 		return
 	}
 	x, y, ok := f.Position(o.Values[f.Slot])

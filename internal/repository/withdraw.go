@@ -60,10 +60,10 @@ func (w *Write) left() int64 { return max(w.sentAt, w.releasedAt) }
 
 func (ws *writes) age(w *Write) int64 { return ws.s.now - w.left() - w.excused }
 
-// noteAnswer is told of each write that was applied.
-func (sw *sweeper) noteAnswer(w *Write) {
-	if lead := w.Lead(); lead != nil && w.left() > sw.answeredLeft {
-		sw.answeredLeft, sw.answeredLead = w.left(), lead.ID
+// noteAnswer is told of each write that was applied: its lead, which may be nil, and when it has left.
+func (sw *sweeper) noteAnswer(lead *Object, left int64) {
+	if lead != nil && left > sw.answeredLeft {
+		sw.answeredLeft, sw.answeredLead = left, lead.ID
 	}
 }
 

@@ -25,13 +25,13 @@ type writes struct {
 	scratch []earlier // see predecessorsOf
 	taken   [1]Op     // see Activity.gather
 	emitted [1]*Write // see Emit
-	spare   []*Write  // see tickSet
+	spare   []Op      // see takeChanges
 	free    [][]Op    // see keepOps
 	sweeper sweeper
 	turns   turns
 
-	unbooked  unbookedSets
-	reparents int // open ops that give an object another parent, or delete it
+	lane     lane
+	lanePort laneSender // nil in a client
 }
 
 // Write is what left as one message and has one answer. Everything in it is applied, or nothing.
@@ -53,9 +53,8 @@ type Write struct {
 	Slow     bool    // it was not answered when askAgain last looked
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
-	Copied   bool    // the port has sent a copy of its values, and keeps nothing of it
 	last     bool    // its handler has returned, so a refusal is not the error of a wait
-	spare    bool    // it comes from writes.spare
+	fromLane bool    // it was sent in the lane, and so names no earlier write
 	sentAt   int64
 	order
 }
@@ -89,9 +88,6 @@ type Refusal struct {
 
 // send registers a write and hands it to the port.
 func (ws *writes) send(w *Write) *Write {
-	if ws.alone(w) {
-		return ws.sendUnbooked(w)
-	}
 	ws.sendHeldBefore(w)
 	for i := range w.Ops {
 		w.Ops[i].begin()
@@ -153,7 +149,7 @@ func first(old []OldValue) []OldValue {
 // values.
 func (ws *writes) Acknowledge(w *Write, id do.ID, v do.Version, now uint16, others []wire.Applied) {
 	ws.s.Requests.Remove(w.Context)
-	ws.sweeper.noteAnswer(w)
+	ws.sweeper.noteAnswer(w.Lead(), w.left())
 	var versions map[do.ID]do.Version
 	if len(others) > 0 {
 		versions = make(map[do.ID]do.Version, len(others))
@@ -260,9 +256,6 @@ func (ws *writes) Refuse(w *Write, r Refusal) {
 	d := &ws.s.Scheduler
 	defer func(was bool) { d.draining = was }(d.draining)
 	d.draining = true
-	if o := w.unbookedOn(); o != nil {
-		o.book()
-	}
 	dependents := w.dependents(!r.lost && w.notApplied(r.Err))
 	for _, x := range slices.Backward(dependents) {
 		x.undoRowValues()
@@ -490,6 +483,8 @@ func (o *Object) SetLocation(to do.Location) {
 // Lose settles writes and waits whose answer was lost. Lost writes are remembered for a while, since their answer may still
 // come.
 func (ws *writes) Lose(err error, lostWrite func(*Write) bool, lostWait func(*Waiter) bool) {
+	ws.BookAll()
+
 	var before []*Write // writes that were lost earlier
 	for _, w := range RequestsOf[*Write](&ws.s.Requests) {
 		switch {

@@ -349,6 +349,7 @@ func beforeSchema(b wire.Body) bool {
 }
 
 func (a *AI) receiveDone(b *wire.Done) {
+	a.Writes.Book(b.Context)
 	switch r := a.Requests.Open[b.Context].(type) {
 	case roleQuestion:
 		a.role.take(uint64(b.Version.Inc))
@@ -377,9 +378,6 @@ func (a *AI) applied(w *repository.Write, b *wire.Done) {
 	if w.Settled { // the answer seemed to be lost
 		a.Requests.Remove(w.Context)
 		a.reloads.reloadWritten(w)
-		return
-	}
-	if a.Writes.AcknowledgeUnbooked(w, b.Version, b.Now) {
 		return
 	}
 	if o := a.Objects[b.DO]; o != nil && o.Visible && !b.Version.IsZero() {
@@ -424,6 +422,7 @@ func (a *AI) receiveFailed(b *wire.Failed) {
 	if b.Text != "" {
 		err = repository.ClusterError(err)
 	}
+	a.Writes.Book(b.Context)
 	switch r := a.Requests.Open[b.Context].(type) {
 	case roleQuestion, roleClaim:
 		a.role.refused(b)

@@ -311,13 +311,8 @@ func (r *role) Left() bool {
 	if !r.leaving || a.failure != nil {
 		return true
 	}
-	if !r.silent || a.Doubts > 0 {
+	if !r.silent || a.Doubts > 0 || !a.Writes.AllAnswered() {
 		return false
-	}
-	for _, x := range a.Requests.Open {
-		if w, ok := x.(*repository.Write); ok && !w.Settled {
-			return false
-		}
 	}
 	called := func(run *repository.Activity) bool { return run.From != (repository.Caller{}) } // or was sent an event
 	return !a.Scheduler.Waits(called)

@@ -160,7 +160,6 @@ func (a *AI) writeOne(w *repository.Write, p *repository.Op) {
 		sum := had(p, p.Fields)
 		if phase, shares := a.sharesMessage(w, p); shares && !w.Queued() && a.Shards.Known(p.Object.ID) {
 			a.sendInTick(a.Shards.Of(p.Object.ID), wire.Set{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Had: sum}, phase)
-			w.Copied = true
 			return
 		}
 		a.post(w, to, &wire.SetFields{Context: w.Context, DO: p.Object.ID, Fields: a.patched(p, sum), Durable: w.Commit != nil, Had: sum})
@@ -266,17 +265,38 @@ func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Ph
 	}
 }
 
-// receiveDoneEach settles sets of a tick.
+// SendInLane implements repository.laneSender.
+func (a *AI) SendInLane(context uint32, p *repository.Op, ofTick bool) bool {
+	id := p.Object.ID
+	if a.failure != nil || a.reloads.away || !a.Shards.Known(id) || (!ofTick && a.Shards.Before(3)) {
+		return false
+	}
+
+	phase := stepPhase
+	if ofTick {
+		phase = a.Phase
+	}
+
+	sum := had(p, p.Fields)
+	a.sendInTick(a.Shards.Of(id), wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum}, phase)
+	return true
+}
+
+// stepPhase marks a SetEach with the steps of inputs.
+var stepPhase = wire.Phase{Part: 1}
+
+// receiveDoneEach settles sets of ticks and inputs.
 func (a *AI) receiveDoneEach(b *wire.DoneEach) {
-	for _, set := range b.Sets {
-		w, ok := a.Requests.Open[set.Context].(*repository.Write)
-		if !ok || !w.Copied {
+	for i := range b.Sets {
+		set := &b.Sets[i]
+		if settled := a.Writes.AcknowledgeInLane(set); settled {
 			continue
 		}
-		lost := w.Settled
-		a.applied(w, &wire.Done{Context: set.Context, Of: wire.TypeSetFields, DO: w.Lead().ID, Version: set.Version, Now: set.Now})
-		if !lost {
-			a.Writes.Recycle(w)
+
+		if w, ok := a.Requests.Open[set.Context].(*repository.Write); ok && len(w.Ops) == 1 {
+			a.applied(w, &wire.Done{
+				Context: set.Context, Of: wire.TypeSetFields, DO: w.Lead().ID, Version: set.Version, Now: set.Now,
+			})
 		}
 	}
 }
@@ -292,5 +312,5 @@ func (a *AI) sharesMessage(w *repository.Write, p *repository.Op) (wire.Phase, b
 		return wire.Phase{}, false
 	}
 	_, step := p.Fields.Get(f.Number)
-	return wire.Phase{Part: 1}, step
+	return stepPhase, step
 }

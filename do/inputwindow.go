@@ -1,0 +1,99 @@
+package do
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/otpd/otpd/do/internal/shadow"
+	"github.com/otpd/otpd/fields"
+)
+
+// An AI takes inputs from the bytes in which they came (Instance.NextInput), and the members First and Inputs only
+// show them. Each player replaces these many times a second, so they are filled without reflection, and are not
+// encoded again to find out that the game has left them alone.
+
+// inputWindow is implemented by each Input[T]. Its methods do not use their receiver.
+type inputWindow interface {
+	// fill decodes a value into the Input at p. If the value has another form, it reports false and changes nothing.
+	fill(p unsafe.Pointer, value []byte, input *fields.Codec) bool
+	// flatShadow returns how an Input is copied and compared if T has no slices or maps.
+	flatShadow() shadow.Type
+}
+
+func (*Input[T]) fill(p unsafe.Pointer, value []byte, input *fields.Codec) bool {
+	first, n, rest, ok := readWindow(value)
+	if !ok || n == 0 || n > maxInputRate || len(value) > fields.MaxValueLen {
+		return false
+	}
+
+	inputs := make([]T, n) // the game may have kept the last ones
+	for i := range inputs {
+		var err error
+		rest, err = input.Decode(unsafe.Pointer(&inputs[i]), rest)
+		if err != nil {
+			return false
+		}
+	}
+	if len(rest) > 0 {
+		return false
+	}
+
+	to := (*Input[T])(p)
+	to.First = first
+	to.Inputs = inputs
+	return true
+}
+
+func (*Input[T]) flatShadow() shadow.Type {
+	size := reflect.TypeFor[T]().Size()
+	data := func(i *Input[T]) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(i.Inputs)) }
+
+	return shadow.Type{
+		Copy: func(to, value unsafe.Pointer) {
+			copied, now := (*Input[T])(to), (*Input[T])(value)
+			copied.First = now.First
+			copied.Inputs = append(copied.Inputs[:0], now.Inputs...)
+		},
+		Same: func(copied, value unsafe.Pointer) bool {
+			a, b := (*Input[T])(copied), (*Input[T])(value)
+			return a.First == b.First && len(a.Inputs) == len(b.Inputs) &&
+				shadow.SameMemory(data(a), data(b), uintptr(len(a.Inputs))*size)
+		},
+	}
+}
+
+// readWindow reads the beginning of a value of an Input. The n inputs follow in rest.
+func readWindow(value []byte) (first uint32, n int, rest []byte, ok bool) {
+	members, rest, err := fields.ReadArrayHeader(value)
+	if err != nil || members != 2 {
+		return 0, 0, nil, false
+	}
+
+	number, rest, err := fields.ReadUint(rest)
+	if err != nil || number != uint64(uint32(number)) {
+		return 0, 0, nil, false
+	}
+
+	n, rest, err = fields.ReadArrayHeader(rest)
+	return uint32(number), n, rest, err == nil
+}
+
+// shadow returns how the values of a state field are copied and compared.
+func (m *member) shadow() shadow.Type {
+	if m.window != nil && shadow.Of(inputTypeOf(m.rt)).Flat {
+		return m.window.flatShadow()
+	}
+	return shadow.Of(m.rt)
+}
+
+// applyInputs is Apply for member i, if that is an Input and the value is a usual one. Otherwise it reports false.
+func (in *Instance) applyInputs(i int, value []byte) (old []byte, ok bool) {
+	m := &in.plan.members[i]
+	if m.window == nil || in.longer || !m.window.fill(in.pointer(i), value, m.input) {
+		return nil, false
+	}
+
+	old = in.setSaved(i, value)
+	in.copyGroup(m.group)
+	return old, true
+}

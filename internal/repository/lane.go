@@ -1,0 +1,358 @@
+package repository
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
+)
+
+// lane keeps the unanswered sets of ticks and inputs in one array. Nearly all of them are a position that the State
+// applies before anything else happens to its object. Such a set needs no Write: it is no open request, its fields are
+// not Pending, and no list has it. Its acknowledgement only raises the object's version.
+//
+// Whatever would look for the set in those places books it first, which makes it the Write that it would have been:
+// a refusal, a value from elsewhere, another write that follows it, a lost link, or an answer that is overdue.
+//
+// An object may have several sets in the lane, but then it has no other open write. These sets do not name each
+// other. Those of ticks depend on nothing. A step changes only the predicted field, by compare-and-set, so the State
+// refuses it unless that field has the result of the step before.
+type lane struct {
+	sets    []laneSet // in the order in which they were sent
+	head    int       // the index of the first set that is open, or len(sets)
+	dropped laneSeq   // how many sets there were before sets[0]
+
+	// Memory for the values of sets. It is used again whenever the lane is empty.
+	bytes []byte
+	olds  []OldValue
+}
+
+// laneSeq counts the sets of a lane from 1.
+type laneSeq uint64
+
+// laneSet is what is needed to make a Write of a set.
+type laneSet struct {
+	object   *Object // nil: the set is answered or booked
+	previous laneSeq // the object's set before this one, if that was open then
+	context  uint32
+	number   uint64
+	sentAt   int64
+	fields   fields.Map
+	old      []OldValue
+
+	// One of the two.
+	tick *ticker
+	step *Activity // the handler of an input, which ends with the answer
+}
+
+const (
+	// laneMaxBytes limits the values of a set, and those that they replace. A Write keeps larger ones without a copy.
+	laneMaxBytes = 256
+	// laneChunk is for how many values memory is allocated at once, and laneChunkBytes how much that is.
+	laneChunk      = 512
+	laneChunkBytes = 16 << 10
+)
+
+// laneSender is the port of an AI.
+type laneSender interface {
+	// SendInLane sends a copy of a set of a tick, or else of a step. It reports false if it cannot do that now.
+	SendInLane(context uint32, p *Op, ofTick bool) bool
+}
+
+// sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
+// has. It then takes over their memory.
+func (ws *writes) sendInLane(a *Activity, ops []Op) bool {
+	ws.bookOverdue()
+	if len(ops) != 1 || !ops[0].fitsLane() || ws.lanePort == nil {
+		return false
+	}
+
+	p, l := &ops[0], &ws.lane
+	o := p.Object
+	if !o.Runs || o.UberDOG || o.held != nil || o.Doubt != nil || len(o.Unanswered) > 0 {
+		return false
+	}
+	if a.tick == nil && !a.onlySteps(p) {
+		return false
+	}
+
+	seq, moving := l.dropped+laneSeq(len(l.sets))+1, false
+	ws.walks++
+	ws.upwards(o.At.Parent, func(above *Object) {
+		above.open.inLaneBelow = seq
+		moving = moving || len(above.open.moves) > 0
+	})
+	if moving {
+		return false
+	}
+
+	context := ws.s.Requests.next(0)
+	if !ws.lanePort.SendInLane(context, p, a.tick != nil) {
+		return false
+	}
+
+	ws.s.Requests.Last = context
+	ws.last++
+	set := laneSet{
+		object: o, previous: o.inLane, context: context, number: ws.last, sentAt: ws.s.now,
+		fields: l.keep(p.Fields), old: l.keepOld(p.Old), tick: a.tick,
+	}
+	if a.tick == nil {
+		set.step = a
+	}
+	l.sets = append(l.sets, set)
+	o.inLane = seq
+
+	p.Object = nil
+	ws.spare = ops
+	return true
+}
+
+// fitsLane reports whether the op is a small set of values that are kept in memory.
+func (p *Op) fitsLane() bool {
+	replaced := 0
+	for i := range p.Old {
+		replaced += cap(p.Old[i].Value) // the next object gets this memory
+	}
+	return p.Kind == OpSet && len(p.rowOnly) == 0 && max(len(p.Fields), replaced) <= laneMaxBytes
+}
+
+// onlySteps reports whether the handler of an input has set nothing but the predicted field, has used no other object,
+// and follows no handler that has read its own.
+func (a *Activity) onlySteps(p *Op) bool {
+	o := a.Object
+	if p.Object != o || len(a.used)+len(a.builtOn) > 0 || (o.open != nil && len(o.open.readers) > 0) {
+		return false
+	}
+
+	f, _ := o.Class.Lone(p.Fields)
+	return f != nil && f.Keywords.Has(fields.Predicted)
+}
+
+// takeChanges is Object.TakeChanges with the memory that the last set in the lane has left.
+func (ws *writes) takeChanges(o *Object) ([]Op, error) {
+	ops, err := o.takeChanges(ws.spare)
+	if len(ops) > 0 {
+		ws.spare = nil
+	}
+	return ops, err
+}
+
+// keep returns a copy of a value, which is valid until the lane is empty. An unset value stays nil.
+func (l *lane) keep(value []byte) []byte {
+	if value == nil {
+		return nil
+	}
+	if cap(l.bytes)-len(l.bytes) < len(value) {
+		l.bytes = make([]byte, 0, laneChunkBytes)
+	}
+
+	from := len(l.bytes)
+	l.bytes = append(l.bytes, value...)
+	return l.bytes[from:]
+}
+
+// keepOld is keep for the values that a set replaces.
+func (l *lane) keepOld(old []OldValue) []OldValue {
+	if cap(l.olds)-len(l.olds) < len(old) {
+		l.olds = make([]OldValue, 0, laneChunk)
+	}
+
+	from := len(l.olds)
+	for _, x := range old {
+		l.olds = append(l.olds, OldValue{x.Field, l.keep(x.Value)})
+	}
+	return l.olds[from:]
+}
+
+func (l *lane) empty() bool { return l.head == len(l.sets) }
+
+// passed reports whether a set and all before it are answered or booked.
+func (l *lane) passed(seq laneSeq) bool { return seq <= l.dropped+laneSeq(l.head) }
+
+// at returns a set if it is open, and otherwise nil.
+func (l *lane) at(seq laneSeq) *laneSet {
+	if l.passed(seq) || l.sets[seq-l.dropped-1].object == nil {
+		return nil
+	}
+	return &l.sets[seq-l.dropped-1]
+}
+
+// find returns the open set with a context, or nil.
+func (l *lane) find(context uint32) *laneSet {
+	open := l.sets[l.head:]
+	if len(open) == 0 {
+		return nil
+	}
+
+	first := open[0].context
+	if context == first {
+		return &open[0]
+	}
+
+	i, found := slices.BinarySearchFunc(open, context, func(set laneSet, context uint32) int {
+		return cmp.Compare((set.context-first)&MaxContext, (context-first)&MaxContext) // contexts wrap around
+	})
+	if !found || open[i].context != context || open[i].object == nil {
+		return nil
+	}
+	return &open[i]
+}
+
+// close marks a set as answered or booked. Its context stays, since find relies on their order.
+func (set *laneSet) close() { *set = laneSet{context: set.context} }
+
+// advance drops the closed sets at the front. It may move the others in memory.
+func (l *lane) advance() {
+	for !l.empty() && l.sets[l.head].object == nil {
+		l.head++
+	}
+
+	if l.empty() {
+		l.bytes = l.bytes[:0]
+		l.olds = l.olds[:0]
+	} else if l.head < max(laneChunk, len(l.sets)/2) {
+		return
+	}
+
+	l.sets = slices.Delete(l.sets, 0, l.head)
+	l.dropped += laneSeq(l.head)
+	l.head = 0
+}
+
+// AcknowledgeInLane settles a set that was applied, if the lane has it. Otherwise it reports false, and the answer
+// is for a Write, if for anything.
+func (ws *writes) AcknowledgeInLane(done *wire.SetDone) bool {
+	l := &ws.lane
+	set := l.find(done.Context)
+	if set == nil {
+		return false
+	}
+
+	o, step := set.object, set.step
+	if l.at(set.previous) != nil { // its answer is missing
+		o.book()
+		return false
+	}
+
+	for _, x := range set.old {
+		if done.Now != 0 && x.Field.Keywords.Has(fields.Latest) {
+			o.Serials.Accept(x.Field.Number, done.Now)
+		}
+	}
+	o.Renew(done.Version)
+	ws.sweeper.noteAnswer(o, set.sentAt)
+
+	if l.at(o.inLane) == set {
+		o.inLane = 0
+	}
+	set.close()
+	l.advance()
+
+	if step != nil {
+		step.ended(nil)
+	}
+	return true
+}
+
+// book makes writes of the object's sets in the lane.
+func (o *Object) book() {
+	if o.inLane == 0 {
+		return
+	}
+
+	ws := &o.s.Writes
+	var sets []*laneSet
+	for set := ws.lane.at(o.inLane); set != nil; set = ws.lane.at(set.previous) {
+		sets = append(sets, set)
+	}
+	o.inLane = 0
+
+	for _, set := range slices.Backward(sets) {
+		ws.bookSet(set)
+	}
+	ws.lane.advance()
+}
+
+// bookSet does for a set all that writes.send would have done, except sending it.
+func (ws *writes) bookSet(set *laneSet) {
+	p := Op{Kind: OpSet, Object: set.object, Fields: slices.Clone(set.fields), Old: slices.Clone(set.old)}
+	for i := range p.Old {
+		p.Old[i].Value = bytes.Clone(p.Old[i].Value)
+	}
+
+	var w *Write
+	if a := set.step; a != nil {
+		w = a.lastWrite(true)
+		whenSettled([]*Write{w}, func(err error) { a.answer(nil, err) })
+	} else {
+		w = &Write{tick: set.tick}
+	}
+	w.Ops = []Op{p}
+	w.Context = set.context
+	w.number = set.number
+	w.sentAt = set.sentAt
+	w.Delivery = Sent
+	w.fromLane = true
+	set.close()
+
+	ws.s.Requests.Open[w.Context] = w
+	w.Ops[0].begin()
+	ws.track(w)
+	ws.ancestors(w, func(above *Object) {
+		list := &above.open.below
+		*list = slices.Insert(*list, placeOf(*list, w), w)
+		w.listed = append(w.listed, list)
+	})
+}
+
+// Book books the set with a context, if the lane has it, so that it is among the open requests.
+func (ws *writes) Book(context uint32) {
+	if set := ws.lane.find(context); set != nil {
+		set.object.book()
+	}
+}
+
+// BookAll books all sets in the lane.
+func (ws *writes) BookAll() {
+	for l := &ws.lane; !l.empty(); {
+		l.sets[l.head].object.book()
+	}
+}
+
+// bookBelow books the sets of all objects below one, and perhaps others. Deleting a coin books nothing.
+func (ws *writes) bookBelow(o *Object) {
+	for l := &ws.lane; o.open != nil && !l.empty() && !l.passed(o.open.inLaneBelow); {
+		l.sets[l.head].object.book()
+	}
+}
+
+// bookOverdue books the sets whose State is behind. That bounds the lane, and has later ticks held back.
+func (ws *writes) bookOverdue() {
+	for l := &ws.lane; !l.empty() && ws.s.now-l.sets[l.head].sentAt >= holdAfter; {
+		l.sets[l.head].object.book()
+	}
+}
+
+// Writes reports whether a field has an open write, or a set in the lane.
+func (o *Object) Writes(n fields.Number) bool {
+	l := &o.s.Writes.lane
+	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
+		if slices.ContainsFunc(set.old, func(x OldValue) bool { return x.Field.Number == n }) {
+			return true
+		}
+	}
+	return o.Pending.Field(n) != nil
+}
+
+// pending returns a field with open writes, or nil.
+func (o *Object) pending(n fields.Number) *Pending {
+	if !o.Writes(n) {
+		return nil
+	}
+
+	o.book()
+	return o.Pending.Field(n)
+}
