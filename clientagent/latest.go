@@ -42,16 +42,15 @@ const maxLatest = 64
 
 // updateLatest schedules a set of latest fields for all sessions that may see them.
 func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
-	for it := u.Fields.Iter(); it.Next(); {
-		f := o.class.Field(it.Number())
+	for f, value := range o.class.Entries(u.Fields) {
 		if f == nil {
 			continue
 		}
 		if o.crowded(f.Number) {
-			fo.streamLatest(o, f, u.Serial, it.Value(), writer)
+			fo.streamLatest(o, f, u.Serial, value, writer)
 			continue
 		}
-		i, ok := o.setLatest(f.Number, u.Serial, it.Value())
+		i, ok := o.setLatest(f.Number, u.Serial, value)
 		if !ok {
 			continue
 		}

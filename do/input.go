@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/otpd/otpd/do/internal/shadow"
 	"github.com/otpd/otpd/fields"
 )
 
@@ -161,7 +162,9 @@ func (m *member) compileInputs() (err error) {
 	switch k := m.field.Keywords; {
 	case k.Has(fields.Input):
 		m.input, err = fields.CodecOf(inputTypeOf(m.rt), m.field.Type.Members()[1].Type.Elem().Bare())
-		m.window, _ = reflect.New(m.rt).Interface().(inputWindow)
+		if shadow.Of(inputTypeOf(m.rt)).Flat {
+			m.window, _ = reflect.New(m.rt).Interface().(inputWindow)
+		}
 	case k.Has(fields.Predicted):
 		used, _ := m.rt.FieldByName(usedMember)
 		m.used = m.offset + used.Offset

@@ -1,6 +1,7 @@
 package do
 
 import (
+	"bytes"
 	"reflect"
 	"unsafe"
 
@@ -10,24 +11,36 @@ import (
 
 // An AI takes inputs from the bytes in which they came (Instance.NextInput), and the members First and Inputs only
 // show them. Each player replaces these many times a second, so they are filled without reflection, and are not
-// encoded again to find out that the game has left them alone.
+// encoded again to find out that the game has left them alone. A client repeats its inputs for a whole round trip, and
+// only the new ones among them are decoded.
 
-// inputWindow is implemented by each Input[T]. Its methods do not use their receiver.
+// inputWindow is implemented by each Input[T], and is used if T has no slices or maps. Its methods ignore their
+// receiver.
 type inputWindow interface {
 	// fill decodes a value into the Input at p. If the value has another form, it reports false and changes nothing.
-	fill(p unsafe.Pointer, value []byte, input *fields.Codec) bool
-	// flatShadow returns how an Input is copied and compared if T has no slices or maps.
+	// Unless it is nil, before is the encoding of what the Input has now.
+	fill(p unsafe.Pointer, value, before []byte, input *fields.Codec) bool
+	// flatShadow returns how an Input is copied and compared.
 	flatShadow() shadow.Type
 }
 
-func (*Input[T]) fill(p unsafe.Pointer, value []byte, input *fields.Codec) bool {
+func (*Input[T]) fill(p unsafe.Pointer, value, before []byte, input *fields.Codec) bool {
 	first, n, rest, ok := readWindow(value)
 	if !ok || n == 0 || n > maxInputRate || len(value) > fields.MaxValueLen {
 		return false
 	}
 
+	to := (*Input[T])(p)
 	inputs := make([]T, n) // the game may have kept the last ones
-	for i := range inputs {
+
+	known, encoded := inputsFrom(before, first)
+	if known > n || !bytes.HasPrefix(rest, encoded) {
+		known, encoded = 0, nil
+	}
+	copy(inputs, to.Inputs[len(to.Inputs)-known:])
+	rest = rest[len(encoded):]
+
+	for i := known; i < n; i++ {
 		var err error
 		rest, err = input.Decode(unsafe.Pointer(&inputs[i]), rest)
 		if err != nil {
@@ -38,7 +51,6 @@ func (*Input[T]) fill(p unsafe.Pointer, value []byte, input *fields.Codec) bool 
 		return false
 	}
 
-	to := (*Input[T])(p)
 	to.First = first
 	to.Inputs = inputs
 	return true
@@ -78,9 +90,24 @@ func readWindow(value []byte) (first uint32, n int, rest []byte, ok bool) {
 	return uint32(number), n, rest, err == nil
 }
 
+// inputsFrom returns the n inputs of a checked value from a number on, or none if it lacks that one. value may be nil.
+func inputsFrom(value []byte, number uint32) (n int, encoded []byte) {
+	first, n, encoded, ok := readWindow(value)
+	older := number - first
+	if !ok || older >= uint32(n) {
+		return 0, nil
+	}
+
+	for range older {
+		length, _ := fields.Skip(encoded)
+		encoded = encoded[length:]
+	}
+	return n - int(older), encoded
+}
+
 // shadow returns how the values of a state field are copied and compared.
 func (m *member) shadow() shadow.Type {
-	if m.window != nil && shadow.Of(inputTypeOf(m.rt)).Flat {
+	if m.window != nil {
 		return m.window.flatShadow()
 	}
 	return shadow.Of(m.rt)
@@ -89,7 +116,15 @@ func (m *member) shadow() shadow.Type {
 // applyInputs is Apply for member i, if that is an Input and the value is a usual one. Otherwise it reports false.
 func (in *Instance) applyInputs(i int, value []byte) (old []byte, ok bool) {
 	m := &in.plan.members[i]
-	if m.window == nil || in.longer || !m.window.fill(in.pointer(i), value, m.input) {
+	if m.window == nil || in.longer {
+		return nil, false
+	}
+
+	var before []byte
+	if in.likeCopy(m.group, &in.plan.groups[m.group]) {
+		before = in.saved(i)
+	}
+	if filled := m.window.fill(in.pointer(i), value, before, m.input); !filled {
 		return nil, false
 	}
 

@@ -49,7 +49,7 @@ type member struct {
 	parts  []int         // of a molecular field: indexes in plan.members
 	zero   []byte        // encoding of the Go zero value of a state field
 	input  *fields.Codec // of an Input: for one input
-	window inputWindow   // of an Input
+	window inputWindow   // of an Input; may be nil
 	idle   bool          // of an Input: its tag has that word, which only AIs need to know, so it is in no schema
 	used   uintptr       // of a predicted field: the offset of its usedMember in the plan's type
 	exact  bool          // of a predicted field: decoding gives the Go value that was encoded

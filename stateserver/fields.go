@@ -404,11 +404,19 @@ func (o *object) newer(set fields.Map, writer do.Channel, serial uint16) fields.
 	if e.by != writer {
 		e.by, e.writes = writer, e.writes[:0]
 	}
+
+	if n, entry, _ := fields.ReadMapHeader(set); n == 1 { // an iterator would walk through all inputs
+		number, _, _ := fields.ReadUint(entry)
+		if accepted := e.writes.Accept(fields.Number(number), serial); !accepted {
+			return nil
+		}
+		return set
+	}
+
 	stale := 0
 	n := 0
-	for f := range o.class.Entries(set) {
-		n++
-		if !e.writes.Accept(f.Number, serial) {
+	for it := set.Iter(); it.Next(); n++ {
+		if !e.writes.Accept(it.Number(), serial) {
 			stale++
 		}
 	}

@@ -302,9 +302,11 @@ func (ws *writes) bookSet(set *laneSet) {
 	w.Ops[0].begin()
 	ws.track(w)
 	ws.ancestors(w, func(above *Object) {
-		list := &above.open.below
-		*list = slices.Insert(*list, placeOf(*list, w), w)
-		w.listed = append(w.listed, list)
+		if above.open.bookedBelow == nil {
+			above.open.bookedBelow = make(map[*Write]struct{})
+		}
+		above.open.bookedBelow[w] = struct{}{}
+		w.bookedIn = append(w.bookedIn, above.open)
 	})
 }
 

@@ -31,7 +31,8 @@ type openWrites struct {
 	moves   []*Write // they give it another parent, or delete it
 	visited uint64   // by the walk upwards with this number
 
-	inLaneBelow laneSeq // no later set in the lane changes something below it
+	inLaneBelow laneSeq             // no later set in the lane changes something below it
+	bookedBelow map[*Write]struct{} // below, for writes from the lane, which are booked in any order
 }
 
 // order is the place of a write among the others.
@@ -55,8 +56,9 @@ type order struct {
 	waits     int            // for how many earlier writes it waits, even after it was refused
 	Send      func()         // sends it, if it is queued
 	followers []follower
-	listed    []*[]*Write // the lists of openWrites that have it
-	doomed    bool        // it is being refused with an earlier one
+	listed    []*[]*Write   // the lists of openWrites that have it
+	bookedIn  []*openWrites // those whose bookedBelow has it
+	doomed    bool          // it is being refused with an earlier one
 }
 
 // earlier is a write that another one follows.
@@ -158,6 +160,9 @@ func (ps *predecessors) below(o *Object) {
 	if o.s.Writes.bookBelow(o); o.open != nil {
 		for _, x := range o.open.below {
 			ps.add(x, x.changesTree())
+		}
+		for x := range o.open.bookedBelow { // distinct sorts them
+			ps.add(x, false)
 		}
 	}
 }

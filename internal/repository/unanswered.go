@@ -60,6 +60,9 @@ func (ws *writes) untrack(w *Write) {
 	for _, list := range w.listed {
 		*list = without(*list, w)
 	}
+	for _, open := range w.bookedIn {
+		delete(open.bookedBelow, w)
+	}
 	w.eachObject(func(o *Object, _ *Op) {
 		if o.Unanswered = without(o.Unanswered, w); len(o.Unanswered) == 0 && ws.rows[o.ID] == o {
 			delete(ws.rows, o.ID)

@@ -35,6 +35,10 @@ type Hero struct {
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
 	Blind     string                   `do:"required,db"` // the stamp of a Look that found no stone
 	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
+
+	Stick  do.Input[Stick] `do:"rate=100"`
+	Body   Body            `do:"required,broadcast,predicted"`
+	Facing uint32          `do:"required,ownrecv"`
 }
 
 // Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero, and Holds.

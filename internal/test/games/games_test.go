@@ -23,7 +23,9 @@ func TestRareGames(t *testing.T) {
 }
 
 // TestGames plays generated games.
-func TestGames(t *testing.T) {
+func TestGames(t *testing.T) { playGames(t, generate) }
+
+func playGames(t *testing.T, generate func(seed uint64) Game) {
 	first := *firstSeed
 	if first == 0 {
 		first = rand.Uint64N(1e12) + 1
@@ -45,8 +47,8 @@ func TestGames(t *testing.T) {
 			continue
 		}
 
-		t.Errorf("seed %d: %s: %.300s\n\tgo test ./internal/test/games -run TestGames -seed %d -games 1",
-			seed, r.fault, r.detail, seed)
+		t.Errorf("seed %d: %s: %.300s\n\tgo test ./internal/test/games -run '%s$' -seed %d -games 1",
+			seed, r.fault, r.detail, t.Name(), seed)
 
 		failed++
 		if failed <= *shrinks {

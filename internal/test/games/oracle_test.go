@@ -31,6 +31,7 @@ const (
 	rowsDiffer   fault = "rows and memory differ"
 	restless     fault = "a world without holders does not come to rest"
 	holderAsleep fault = "an object with a true awake field is not in memory"
+	stepsDiffer  fault = "a step is lost or doubled"
 	stuck        fault = "the game does not go on"
 	panicked     fault = "a panic"
 )
@@ -245,6 +246,8 @@ func (t *table) judge() {
 	}
 
 	holders := t.holders()
+	t.checkInputs()
+
 	memory := t.census()
 	stamps := t.ledger.count("memory", memory)
 	t.stamps = len(stamps)

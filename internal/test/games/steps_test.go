@@ -96,8 +96,9 @@ func (s Travel) take(t *table) { Call{s.Player, Script{Move{Who: Me, To: OtherMa
 
 // session is one connection of a player.
 type session struct {
-	name string
-	repo *client.Repository
+	name     string
+	repo     *client.Repository
+	steering steering
 }
 
 // login returns the client of a player. If it has to connect, it waits a while for the hero.
@@ -110,7 +111,7 @@ func (t *table) login(player Player) *client.Repository {
 
 	name := t.newName(fmt.Sprintf("%#v", Ann+Who(player)))
 	c := t.w.Client(name, t.w.LetIn)
-	t.sessions[player] = &session{name, c}
+	t.sessions[player] = &session{name: name, repo: c}
 
 	id, home := t.heroes[player], t.game.Homes[player]
 	repo, owner := t.operator, c.Session().Channel()

@@ -227,7 +227,7 @@ func (sv *servers) stepShard(s *shard, m wire.Message) {
 		return
 	}
 	// The answer to a lone set of latest fields does not wait for its record. So a promoted standby may answer one again, but only once.
-	_, tick := m.Body.(*wire.SetEach)
+	each, tick := m.Body.(*wire.SetEach)
 	set, ok := m.Body.(*wire.SetFields)
 	inherited := s.had != nil && m.Stamp.Number > s.had[m.Stamp.Sender]
 	if inherited {
@@ -236,6 +236,9 @@ func (sv *servers) stepShard(s *shard, m wire.Message) {
 	if m.Stamp.Number > s.history.arrived[m.Stamp.Sender] || m.Stamp.Sender == 0 || inherited && (ok && set.Latest || tick) {
 		s.history.arrived[m.Stamp.Sender] = max(m.Stamp.Number, s.history.arrived[m.Stamp.Sender])
 		w.ledger.arrived(s.participant, m)
+	}
+	if tick {
+		w.countLane(s, m.From, each, inherited)
 	}
 	var before [32]byte
 	watched := w.rand.IntN(16) == 0

@@ -208,6 +208,10 @@ type Counters struct {
 	Beats                int `count:"flushes for a beat,rare"`
 	Ticks                int `count:"ticks"`
 	TickSets             int `count:"sets in a SetEach"`
+	SetsInherited        int `count:"sets in a SetEach that a promoted standby has handled,rare"`
+	StepsInARow          int `count:"steps behind another one in the lane,rare"`
+	StepsInConflict      int `count:"steps on a value that was replaced,rare"`
+	StepsOfFormerAIs     int `count:"steps that arrived after a change of AI,rare"`
 	LatestBatches        int `count:"batches of latest values"`
 	TicksPaid            int `count:"payments in ticks"` // that Atomic has sent
 	SpreadVisits         int `count:"visits of ticks in several parts"`

@@ -1,0 +1,162 @@
+package aicore
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/repository"
+	"github.com/otpd/otpd/internal/test/coretest"
+	"github.com/otpd/otpd/wire"
+)
+
+// laneSets returns the sets that the AI has sent, none of which may have become a Write.
+func (x *aiTest) laneSets() []wire.Set {
+	x.t.Helper()
+	require.Empty(x.t, repository.RequestsOf[*repository.Write](&x.a.Requests))
+	require.False(x.t, x.a.Quiet())
+	return x.one().(*wire.SetEach).Sets
+}
+
+func (x *aiTest) acceptSets(sets ...wire.Set) { x.acceptEach(&wire.SetEach{Sets: sets}) }
+
+func (x *aiTest) refuseSet(set wire.Set, code wire.Code) {
+	x.refuse(set.Alone(do.Channel{}).Body, code)
+}
+
+// threeSteps returns a cart that has made three steps without an answer.
+func threeSteps(t *testing.T) (x *aiTest, cart *CartAI, steps []wire.Set, round func()) {
+	x, all, round := carts(t, 1, wire.BusProtocol)
+	for range 3 {
+		round()
+	}
+
+	steps = x.laneSets()
+	require.Len(t, steps, 3)
+	require.Equal(t, cartBody{X: 6, Input: 3}, all[0].Body)
+	return x, all[0], steps, round
+}
+
+func TestEachStepInTheLaneExpectsTheResultOfTheLast(t *testing.T) {
+	x, cart, steps, _ := threeSteps(t)
+	for i, step := range steps[1:] {
+		_, before := cart.Class().Lone(steps[i].Fields)
+		require.Equal(t, cart.Class().Had(step.Fields, func(int) []byte { return before }), step.Had)
+	}
+
+	x.acceptSets(steps...)
+	require.True(t, x.a.Quiet())
+}
+
+func TestNoStepBuildsOnThoseBehindARefusedOne(t *testing.T) {
+	x, cart, steps, round := threeSteps(t)
+	x.acceptSets(steps[0])
+	x.refuseSet(steps[1], wire.CodeConflict)
+	round()
+	require.Empty(t, x.sent(), "the third step is doomed, but has no answer yet")
+
+	x.refuseSet(steps[2], wire.CodeConflict)
+	x.acceptEach(x.one())
+	require.Equal(t, cartBody{X: 4, Input: 4}, cart.Body, "the first input, and the only one that is still there")
+	require.True(t, x.a.Quiet())
+	require.Empty(t, x.Errs)
+}
+
+func TestHandlerThatHasReadAStepFailsWithIt(t *testing.T) {
+	x, cart, steps, _ := threeSteps(t)
+	var seen []int32
+	x.do(func(context.Context) error {
+		seen = append(seen, x.a.Find(cart.ID()).(*CartAI).Body.X)
+		return nil
+	})
+
+	x.acceptSets(steps[:2]...)
+	x.refuseSet(steps[2], wire.CodeValue)
+	require.Equal(t, []int32{6, 4}, seen)
+	require.ErrorIs(t, x.reported(), wire.CodeValue)
+}
+
+func TestStepThatHasWaitedInItsStateIsAnsweredAlone(t *testing.T) {
+	x, cart, steps, _ := threeSteps(t)
+	x.accept(steps[0].Alone(do.Channel{}).Body)
+	x.acceptSets(steps[1:]...)
+
+	require.True(t, x.a.Quiet())
+	require.Equal(t, cartBody{X: 6, Input: 3}, cart.Body)
+}
+
+func TestLostLinkUndoesTheLane(t *testing.T) {
+	x, cart, steps, _ := threeSteps(t)
+	x.acceptSets(steps[0])
+	x.a.Lost(context.Canceled, x.now)
+
+	require.Equal(t, cartBody{X: 2, Input: 1}, cart.Body)
+}
+
+func TestTicksAreHeldWhileTheLaneIsOverdue(t *testing.T) {
+	x, a, _, _ := twoShards(t)
+	x.a.StartTicks(100*time.Millisecond, func(context.Context, time.Duration) error {
+		x.find(a).Look++
+		return nil
+	})
+	for range 20 {
+		x.tick(int64(100 * time.Millisecond))
+	}
+
+	sets := x.one().(*wire.SetEach).Sets
+	require.Len(t, sets, 3)
+
+	x.acceptSets(sets...)
+	require.Equal(t, coretest.Values(t, x.class, "Look", 20), x.one().(*wire.SetEach).Sets[0].Fields)
+}
+
+func TestDeletingALeafLeavesTheLaneAlone(t *testing.T) {
+	x, walker, coin, _ := twoShards(t)
+	x.unbooked(walker, 1)
+	x.do(func(context.Context) error { return x.find(coin).Delete() })
+
+	require.Empty(t, x.a.Objects[walker.ID()].Unanswered)
+}
+
+// Answers are always a round behind and in reverse order, and contexts wrap around meanwhile.
+func TestLaneThatIsNeverEmptyKeepsItsValues(t *testing.T) {
+	const rounds = 30
+	x, all, round := carts(t, 100, wire.BusProtocol)
+	x.a.Requests.Last = repository.MaxContext - 1050
+
+	var open []wire.Set
+	for range rounds {
+		round()
+		next := x.laneSets()
+		for i := range open {
+			x.acceptSets(open[len(open)-1-i])
+		}
+		open = next
+	}
+
+	for i, set := range open {
+		x.refuseSet(set, wire.CodeValue)
+		require.Equal(t, cartBody{X: 2 * (rounds - 1), Input: rounds}, all[i].Body)
+	}
+}
+
+func TestInputsStayFilled(t *testing.T) {
+	x, cart, steps, round := threeSteps(t)
+	x.acceptSets(steps...)
+	kept := cart.Pedal.Inputs
+	round()
+	x.acceptSets(x.laneSets()...)
+
+	require.EqualValues(t, 4, cart.Pedal.First)
+	require.Equal(t, []pedal{{By: 2}}, cart.Pedal.Inputs)
+	require.NotSame(t, &kept[0], &cart.Pedal.Inputs[0])
+
+	x.do(func(context.Context) error {
+		x.a.Find(cart.ID()).(*CartAI).Pedal.Inputs[0].By = 9
+		return context.Canceled
+	})
+	require.Equal(t, []pedal{{By: 2}}, cart.Pedal.Inputs, "a change is undone like any other")
+}
