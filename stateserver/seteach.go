@@ -55,6 +55,9 @@ func (s *State) applyPlain(o *object, set *wire.Set, from do.Channel, out *wire.
 	if set.Context == 0 || s.waits.lines[o.id] != nil {
 		return false
 	}
+	if set.After != 0 && s.refusals.dooms(from, []wire.Earlier{{DO: o.id, Context: set.After}}, s.waits.lines) {
+		return false
+	}
 	values, refusal := o.whole(set.Fields)
 	if refusal != nil {
 		return false

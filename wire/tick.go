@@ -57,26 +57,38 @@ type Set struct {
 	DO      do.ID
 	Fields  fields.Map
 	Had     uint32 // as in SetFields
+	After   uint32 // the context of an earlier set of the object, as in Bundle; 0: none. Since BusProtocol 4
 }
 
 func (m *Set) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.fields("fields", &m.Fields)
 	num(c, "had", &m.Had)
+	if c.optional(m.After == 0) {
+		num(c, "after", &m.After)
+	}
 }
 
 func (m *Set) print(w *printing) {
 	w.member("do", m.DO)
 	w.fields("fields", m.Fields)
 	w.plain("context", uint64(m.Context))
+	w.member("after", m.After)
 }
 
-// Alone returns the SetFields that the set stands for.
+// Alone returns the message that the set stands for: a SetFields, or a Bundle if it depends on an earlier set.
 func (m *Set) Alone(from do.Channel) Message {
-	return Message{
-		To: []do.Channel{do.ObjectChannel(m.DO)}, From: from,
-		Body: &SetFields{Context: m.Context, DO: m.DO, Fields: m.Fields, Had: m.Had},
+	alone := Message{To: []do.Channel{do.ObjectChannel(m.DO)}, From: from}
+	if m.After == 0 {
+		alone.Body = &SetFields{Context: m.Context, DO: m.DO, Fields: m.Fields, Had: m.Had}
+		return alone
 	}
+
+	alone.Body = &Bundle{
+		Context: m.Context, DO: m.DO, After: []Earlier{{DO: m.DO, Context: m.After}},
+		Ops: []Op{{Kind: OpSet, DO: m.DO, Fields: m.Fields, Had: m.Had}},
+	}
+	return alone
 }
 
 // DoneEach is the Done of several sets of a SetEach.

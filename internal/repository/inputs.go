@@ -158,6 +158,9 @@ func (o *Object) scheduleInput() {
 	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
 		return
 	}
+	if o.s.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again
+		return
+	}
 	if !o.Behaviour.Handles(f.Number) {
 		o.idles() // it notices a change that is taken back before the next Take
 		return

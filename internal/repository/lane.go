@@ -16,9 +16,8 @@ import (
 // Whatever would look for the set in those places books it first, which makes it the Write that it would have been:
 // a refusal, a value from elsewhere, another write that follows it, a lost link, or an answer that is overdue.
 //
-// An object may have several sets in the lane, but then it has no other open write. These sets do not name each
-// other. Those of ticks depend on nothing. A step changes only the predicted field, by compare-and-set, so the State
-// refuses it unless that field has the result of the step before.
+// An object may have several sets in the lane, but then it has no other open write. Those of ticks depend on
+// nothing. A step names the step before it, and the State refuses it if it has refused that one.
 type lane struct {
 	sets    []laneSet // in the order in which they were sent
 	head    int       // the index of the first set that is open, or len(sets)
@@ -58,7 +57,8 @@ const (
 // laneSender is the port of an AI.
 type laneSender interface {
 	// SendInLane sends a copy of a set of a tick, or else of a step. It reports false if it cannot do that now.
-	SendInLane(context uint32, p *Op, ofTick bool) bool
+	// after is the context of the step that it depends on, or 0.
+	SendInLane(context, after uint32, p *Op, ofTick bool) bool
 }
 
 // sendInLane sends the ops of a tick or a step, if they are one set that the lane can carry, and reports whether it
@@ -89,7 +89,11 @@ func (ws *writes) sendInLane(a *Activity, ops []Op) bool {
 	}
 
 	context := ws.s.Requests.next(0)
-	if !ws.lanePort.SendInLane(context, p, a.tick != nil) {
+	var after uint32
+	if a.tick == nil {
+		after = l.lastStep(o)
+	}
+	if sent := ws.lanePort.SendInLane(context, after, p, a.tick != nil); !sent {
 		return false
 	}
 
@@ -178,6 +182,16 @@ func (l *lane) at(seq laneSeq) *laneSet {
 		return nil
 	}
 	return &l.sets[seq-l.dropped-1]
+}
+
+// lastStep returns the context of the object's last open step, or 0.
+func (l *lane) lastStep(o *Object) uint32 {
+	for set := l.at(o.inLane); set != nil; set = l.at(set.previous) {
+		if set.step != nil {
+			return set.context
+		}
+	}
+	return 0
 }
 
 // find returns the open set with a context, or nil.
@@ -270,14 +284,23 @@ func (o *Object) book() {
 	}
 	o.inLane = 0
 
+	var lastStep *Write
 	for _, set := range slices.Backward(sets) {
-		ws.bookSet(set)
+		w := ws.bookSet(set)
+		if w.OfTick() {
+			continue
+		}
+
+		if lastStep != nil {
+			lastStep.addFollower(follower{Write: w, depends: true, named: true})
+		}
+		lastStep = w
 	}
 	ws.lane.advance()
 }
 
 // bookSet does for a set all that writes.send would have done, except sending it.
-func (ws *writes) bookSet(set *laneSet) {
+func (ws *writes) bookSet(set *laneSet) *Write {
 	p := Op{Kind: OpSet, Object: set.object, Fields: slices.Clone(set.fields), Old: slices.Clone(set.old)}
 	for i := range p.Old {
 		p.Old[i].Value = bytes.Clone(p.Old[i].Value)
@@ -295,7 +318,6 @@ func (ws *writes) bookSet(set *laneSet) {
 	w.number = set.number
 	w.sentAt = set.sentAt
 	w.Delivery = Sent
-	w.fromLane = true
 	set.close()
 
 	ws.s.Requests.Open[w.Context] = w
@@ -308,6 +330,7 @@ func (ws *writes) bookSet(set *laneSet) {
 		above.open.bookedBelow[w] = struct{}{}
 		w.bookedIn = append(w.bookedIn, above.open)
 	})
+	return w
 }
 
 // Book books the set with a context, if the lane has it, so that it is among the open requests.

@@ -54,7 +54,6 @@ type Write struct {
 	err      error   // why it was refused
 	tick     *ticker // the game loop that has made it; nil: none
 	last     bool    // its handler has returned, so a refusal is not the error of a wait
-	fromLane bool    // it was sent in the lane, and so names no earlier write
 	sentAt   int64
 	order
 }

@@ -45,24 +45,34 @@ func TestEachStepInTheLaneExpectsTheResultOfTheLast(t *testing.T) {
 	for i, step := range steps[1:] {
 		_, before := cart.Class().Lone(steps[i].Fields)
 		require.Equal(t, cart.Class().Had(step.Fields, func(int) []byte { return before }), step.Had)
+		require.Equal(t, steps[i].Context, step.After)
 	}
 
 	x.acceptSets(steps...)
 	require.True(t, x.a.Quiet())
 }
 
-func TestNoStepBuildsOnThoseBehindARefusedOne(t *testing.T) {
-	x, cart, steps, round := threeSteps(t)
+func TestStepsBehindARefusedOneAreRepeatedAtOnce(t *testing.T) {
+	x, cart, steps, _ := threeSteps(t)
 	x.acceptSets(steps[0])
 	x.refuseSet(steps[1], wire.CodeConflict)
-	round()
-	require.Empty(t, x.sent(), "the third step is doomed, but has no answer yet")
+	require.Equal(t, cartBody{X: 4, Input: 3}, cart.Body, "the first input, and the only one that is still there")
 
+	again := x.one()
 	x.refuseSet(steps[2], wire.CodeConflict)
-	x.acceptEach(x.one())
-	require.Equal(t, cartBody{X: 4, Input: 4}, cart.Body, "the first input, and the only one that is still there")
+	x.acceptEach(again)
+	require.Equal(t, cartBody{X: 4, Input: 3}, cart.Body)
 	require.True(t, x.a.Quiet())
 	require.Empty(t, x.Errs)
+}
+
+func TestOlderStateGetsASecondStepAsABundle(t *testing.T) {
+	x, _, round := carts(t, 1, 3)
+	round()
+	first := x.laneSets()[0]
+
+	round()
+	require.Equal(t, []wire.Earlier{{DO: first.DO, Context: first.Context}}, x.one().(*wire.Bundle).After)
 }
 
 func TestHandlerThatHasReadAStepFailsWithIt(t *testing.T) {

@@ -266,9 +266,12 @@ func (l *clusterLink) sendInTick(shard do.Partition, set wire.Set, phase wire.Ph
 }
 
 // SendInLane implements repository.laneSender.
-func (a *AI) SendInLane(context uint32, p *repository.Op, ofTick bool) bool {
+func (a *AI) SendInLane(context, after uint32, p *repository.Op, ofTick bool) bool {
 	id := p.Object.ID
-	if a.failure != nil || a.reloads.away || !a.Shards.Known(id) || (!ofTick && a.Shards.Before(3)) {
+	if a.failure != nil || a.reloads.away || !a.Shards.Known(id) {
+		return false
+	}
+	if (!ofTick && a.Shards.Before(3)) || (after != 0 && a.Shards.Before(4)) {
 		return false
 	}
 
@@ -278,7 +281,8 @@ func (a *AI) SendInLane(context uint32, p *repository.Op, ofTick bool) bool {
 	}
 
 	sum := had(p, p.Fields)
-	a.sendInTick(a.Shards.Of(id), wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum}, phase)
+	set := wire.Set{Context: context, DO: id, Fields: a.patched(p, sum), Had: sum, After: after}
+	a.sendInTick(a.Shards.Of(id), set, phase)
 	return true
 }
 

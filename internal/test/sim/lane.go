@@ -12,7 +12,6 @@ func (w *world) countLane(s *shard, from do.Channel, b *wire.SetEach, inherited 
 		w.count.SetsInherited += len(b.Sets)
 	}
 
-	seen := map[do.ID]bool{}
 	for _, set := range b.Sets {
 		o, here := s.state.Object(set.DO)
 		if !here || b.Phase.Part <= b.Phase.Parts {
@@ -25,11 +24,10 @@ func (w *world) countLane(s *shard, from do.Channel, b *wire.SetEach, inherited 
 
 		_, predicted := o.Class().Inputs()
 		switch {
-		case seen[set.DO]: // as a Write, it would have named the step before in a Bundle
+		case set.After != 0:
 			w.count.StepsInARow++
 		case set.Had != o.Class().Had(set.Fields, func(int) []byte { return o.Value(predicted) }):
 			w.count.StepsInConflict++
 		}
-		seen[set.DO] = true
 	}
 }
