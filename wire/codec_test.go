@@ -113,6 +113,8 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 var optional = map[string]int{
 	"ZoneState": 7,
 	"AwaitRows": 4,
+	"Set":       5,
+	"Phase":     4,
 
 	"DBResult": 9, "OfferHeir": 3,
 

@@ -31,6 +31,7 @@ type inputs struct {
 	offGrid int   // how many steps in a row were undone for leaving the grid
 
 	queued bool   // a handler is about to run
+	awaits *doubt // after which a handler that was undone runs again; may be nil, or over
 	timer  *Timer // for the next one
 	failed bool   // the handler of input number skip has failed
 	skip   uint32
@@ -156,6 +157,9 @@ func (o *Object) scheduleInput() {
 	x := o.inputs
 	f, _ := o.Class.Inputs()
 	if x.queued || x.timer != nil || !o.Runs || o.Behaviour == nil {
+		return
+	}
+	if d := x.awaits; d != nil && d.o.Doubt == d { // another handler would take the same input, and fail like that one
 		return
 	}
 	if o.s.Scheduler.Closed.Load() { // the handler would be undone, and its input be due again

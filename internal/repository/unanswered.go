@@ -143,6 +143,9 @@ func (a *Activity) runAgain(err error) bool {
 			i = len(queue)
 		}
 		behind.Doubt.queue = slices.Insert(queue, i, Runnable{start: a})
+		if a.steps {
+			a.Object.inputs.awaits = behind.Doubt
+		}
 	case c != nil && c.Run == a: // later handlers that failed with it may be ready already
 		c.again = true
 	case a.line().object != nil: // an earlier handler of its object may be refused, too, before it starts

@@ -71,11 +71,11 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 	return nil
 }
 
-// staysInCell reports whether an AI's WalkOn would only save the object, which must have a position.
+// staysInCell reports whether an object with a position is on a grid, and WalkOn would only save it.
 func (o *Object) staysInCell() bool {
 	g, ok := o.s.GridBelow(o.At.Parent)
 	if !ok || !g.Contains(o.At.Zone) {
-		return true
+		return false
 	}
 
 	x, y, _ := o.Instance.Position(o.Class.Marked(fields.Position))

@@ -153,6 +153,18 @@ func TestLaneThatIsNeverEmptyKeepsItsValues(t *testing.T) {
 	}
 }
 
+// Its handler would be undone, and started again without end.
+func TestClosedRepositoryHandlesNoInput(t *testing.T) {
+	x, _, round := carts(t, 1, wire.BusProtocol)
+	x.a.Close()
+
+	x.a.Scheduler.HoldBack = func(r repository.Runnable) bool {
+		require.NotNil(t, r.Step, "a handler is about to start")
+		return false
+	}
+	round()
+}
+
 func TestInputsStayFilled(t *testing.T) {
 	x, cart, steps, round := threeSteps(t)
 	x.acceptSets(steps...)

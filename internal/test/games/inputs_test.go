@@ -17,13 +17,6 @@ import (
 // AI's lane, where they meet the handlers, changes of map and faults of the game.
 func TestGamesWithInputs(t *testing.T) { playGames(t, withInputs) }
 
-// In this game a process is closed before it has begun, while an input waits. Its handler was repeated for ever.
-func TestProcessEndsWithAWaitingInput(t *testing.T) {
-	if r := play(t, withInputs(28)); r.fault != "" {
-		t.Errorf("%s: %s", r.fault, r.detail)
-	}
-}
-
 // withInputs returns the game of a seed, with the steps of this file among its own.
 func withInputs(seed uint64) Game {
 	game, r := generate(seed), rand.New(rand.NewPCG(seed, 1))
