@@ -90,7 +90,10 @@ func TestPollNowAsksForMoreUntilALargeFrameIsRead(t *testing.T) {
 	defer p.Close()
 	x := newPolledPair(t, p, false)
 
-	frame := fields.AppendString(fields.AppendArrayHeader(nil, 1), string(make([]byte, 3*pollMost)))
+	_, err = p.PollNow() // a new connection gets an extra turn
+	require.NoError(t, err)
+
+	frame := fields.AppendString(fields.AppendArrayHeader(nil, 1), string(make([]byte, 7*pollMost)))
 	_, err = x.client.Write(frame)
 	require.NoError(t, err)
 	for queued := 0; queued < len(frame); {
