@@ -111,7 +111,6 @@ func TestAMemberTooFewIsAnError(t *testing.T) {
 
 // optional is how many members there are with the first that may be missing.
 var optional = map[string]int{
-	"Phase":     4,
 	"ZoneState": 7,
 	"AwaitRows": 4,
 	"Set":       5,
