@@ -38,10 +38,13 @@ type found struct {
 func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, text string) {
 	c.latest = true
 	c.found = fs.scratch[:0]
-	if f, value := k.Lone(m); f != nil && f.Keywords&(fields.Latest|fields.DB) == fields.Latest && f.Check(value) == nil {
-		// Positions and inputs are read only once.
-		fs.scratch = append(fs.scratch[:0], found{f, value})
-		return checked{n: 1, any: f.Keywords, to: f.Keywords.Audience(), latest: true, found: fs.scratch}, wire.CodeOK, ""
+
+	// Positions and inputs are read only once.
+	lone, value := k.Lone(m)
+	if lone != nil && lone.Keywords&(fields.Latest|fields.DB) == fields.Latest && lone.Check(value) == nil {
+		fs.scratch = append(fs.scratch[:0], found{lone, value})
+		c = checked{n: 1, any: lone.Keywords, to: lone.Keywords.Audience(), latest: true, found: fs.scratch}
+		return c, wire.CodeOK, ""
 	}
 
 	it := m.Iter()

@@ -12,13 +12,14 @@ import (
 func TestStepIsRefusedWithTheOneThatItNames(t *testing.T) {
 	l := newLoggedOf(t, "testdata/inputs.dc", 1)
 	id, body := l.ids[0], l.set("Body", "{X:5 Input:1}", false).Fields
-	require.NoError(t, l.Step(wire.Message{From: ticker, Body: &wire.SetEach{Phase: wire.Phase{Part: 1}, Sets: []wire.Set{
+	steps := &wire.SetEach{Phase: wire.Phase{Part: 1}, Sets: []wire.Set{
 		{Context: 1, DO: id, Fields: body},
 		{Context: 2, DO: id, Fields: body, After: 1},
 		{Context: 3, DO: id, Fields: body, After: 2, Had: 7},
 		{Context: 4, DO: id, Fields: body, After: 3},
 		{Context: 5, DO: id, Fields: body, After: 4},
-	}}}))
+	}}
+	require.NoError(t, l.Step(wire.Message{From: ticker, Body: steps}))
 
 	_, outputs := l.Ready(l.now)
 	require.Len(t, bodiesOf[*wire.Update](outputs), 2)

@@ -164,7 +164,7 @@ func (Turn) take(t *table) {
 	}
 }
 
-// checkInputs checks, at rest, that each input of a session has counted once, and that the AI sees what the player does.
+// checkInputs checks, at rest, that each input of a session has counted once, and that AI and player agree.
 func (t *table) checkInputs() {
 	for player, s := range t.sessions {
 		if s == nil || s.repo.Err() != nil {
