@@ -97,6 +97,9 @@ func (p *process) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if p.game.Page != nil && !p.options.Settings.Dev { // otpd dev serves the page itself
+		p.log.Info("Game.Page is not served by a game that joins: use a web server for it, or run without --join")
+	}
 	var metrics net.Listener
 	if p.options.Metrics != "" {
 		if metrics, err = net.Listen("tcp", p.options.Metrics); err != nil {

@@ -56,6 +56,8 @@ type webSite struct {
 	*server.Server
 	t     *testing.T
 	trust *tls.Config
+
+	prefix string // that its proxy names
 }
 
 func startSite(t *testing.T, game server.Game, flags ...string) webSite {
@@ -64,7 +66,7 @@ func startSite(t *testing.T, game server.Game, flags ...string) webSite {
 	s, err := server.Start(t.Context(), game, freePorts(t.TempDir(), flags...)...)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, s.Stop()) })
-	return webSite{s, t, client.Pinned(s.Pin())}
+	return webSite{Server: s, t: t, trust: client.Pinned(s.Pin())}
 }
 
 // ask makes a request such as "GET /" with TLS. It returns the status and the body, and the header.
@@ -73,6 +75,7 @@ func (s webSite) ask(line, body string) (string, http.Header) {
 	r, err := http.NewRequest(method, "https://"+s.Addr()+path, io.MultiReader(strings.NewReader(body)))
 	require.NoError(s.t, err)
 	r.Header.Set("X-Forwarded-For", "192.0.2.7")
+	r.Header.Set("X-Forwarded-Prefix", s.prefix)
 	r.Header.Set("X-Signature", "caf\xe9")
 	r.Header.Set("Upgrade", "h2c")
 
@@ -157,6 +160,22 @@ func TestRoutesAndPageBehindAProxy(t *testing.T) {
 	s.answers(map[string]string{
 		"POST /hook": "200 route POST /hook for 192.0.2.7:", "POST /game/hook": "404", "POST /hook/": "404",
 		"GET /api/agents": "200 route", "GET /api/main.js": "200 route", "GET /api/client.json": `200 {"addr"`,
+	})
+}
+
+func TestProxyThatNamesItsPrefix(t *testing.T) {
+	s := startSite(t, webGame("/editor/{file...}"), "--proxies=127.0.0.1")
+	s.answers(map[string]string{
+		"GET /editor/main.js": "200 route", "GET /x/editor/main.js": "404", "GET /editor%2Fmain.js": "404",
+		"GET /x/%2e%2e/editor/main.js": "404",
+	})
+	_, header := s.ask("GET /editor?map=1", "")
+	require.Equal(t, "./editor/?map=1", header.Get("Location"))
+
+	s.prefix = "/game"
+	s.answers(map[string]string{
+		"GET /main.js": "200 file main.js", "GET /game/main.js": "200 file main.js", "GET /game/otpd.js": "200",
+		"GET /fr/main.js": "404", "GET /fr/": "404",
 	})
 }
 

@@ -95,6 +95,8 @@ func TestPaymentCountsOnce(t *testing.T) {
 
 	require.Equal(t, http.StatusUnauthorized, s.ask(webhook("", "a guess", "forged", id)).Code)
 	require.Equal(t, http.StatusServiceUnavailable, s.ask(webhook("", secret, "nobody's", townID)).Code)
+	require.Equal(t, http.StatusBadRequest, s.ask(webhook("", secret, "", id)).Code)
+	require.Equal(t, http.StatusBadRequest, s.ask(webhook("", secret, "no hero", do.ID{})).Code)
 	for range 3 {
 		require.Equal(t, http.StatusOK, s.ask(webhook("", secret, "online", id)).Code)
 		require.EqualValues(t, 100, ann.hero.Gems)

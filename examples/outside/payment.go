@@ -38,14 +38,15 @@ func (g *game) servePayment(w http.ResponseWriter, r *http.Request) {
 	}
 
 	var p payment
-	if err := json.Unmarshal(body, &p); err != nil || p.ID == "" || p.Gems <= 0 {
+	err = json.Unmarshal(body, &p)
+	if err != nil || p.ID == "" || len(p.ID) > 255 || p.Hero.IsZero() || p.Gems <= 0 {
 		http.Error(w, "malformed payment", http.StatusBadRequest)
 		return
 	}
 
 	err = g.repo.DoCommit(r.Context(), func(ctx context.Context) error { return g.credit(ctx, p) })
 	if err != nil {
-		slog.Warn("a payment is not confirmed", "payment", p.ID, "err", err)
+		slog.Warn("a payment is not confirmed", "payment", p.ID, "hero", p.Hero, "err", err)
 		http.Error(w, "try again", http.StatusServiceUnavailable)
 	}
 }

@@ -35,11 +35,11 @@ func (s *site) serveDirect(w http.ResponseWriter, r *http.Request) { s.serve(w, 
 
 // serveProxied answers a request through a proxy, which may serve the game below a prefix, and need not remove that.
 func (s *site) serveProxied(w http.ResponseWriter, r *http.Request) {
-	s.serve(w, r, s.withoutPrefix(r.URL.Path))
+	s.serve(w, r, s.withoutPrefix(r.URL.Path, r.Header.Get("X-Forwarded-Prefix")))
 }
 
 // serve answers a request. local is its path without the prefix of a proxy. Routes get only the whole path, or a rule
-// of the proxy for one path could be evaded by another.
+// of the proxy for one path could be evaded by another. Nor is a file that a route hides served by another path.
 func (s *site) serve(w http.ResponseWriter, r *http.Request, local string) {
 	table := s.gateway.Table()
 	pattern := table.Match(r)
@@ -51,7 +51,7 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request, local string) {
 		s.own.ServeHTTP(w, withPath(r, local))
 	case pattern != "":
 		table.ServeHTTP(w, r)
-	case static.Reads(r) && listed && files.Has(local):
+	case static.Reads(r) && listed && files.Has(local) && table.Match(withPath(r, local)) == "":
 		s.page.ServeHTTP(w, withPath(r, local))
 	case wrongMethod:
 		table.ServeHTTP(w, r)
@@ -82,12 +82,24 @@ func (s *site) isOwn(path string) bool {
 	return pattern != ""
 }
 
-// withoutPrefix drops leading segments from a path until it names a file of the page, or only one is left.
-func (s *site) withoutPrefix(path string) string {
+// withoutPrefix drops leading segments from a path until it names a file of the page, or only one is left. If the
+// proxy has named its prefix, only that is dropped, so a missing file is not taken for one in the folder above.
+func (s *site) withoutPrefix(path, prefix string) string {
 	last := "/" + path[strings.LastIndexByte(path, '/')+1:]
 	files, listed := s.page.(pageFiles)
 	if !listed {
 		return last
+	}
+
+	if prefix != "" && !files.Has(path) {
+		rest, kept := strings.CutPrefix(path, strings.TrimSuffix(prefix, "/")+"/")
+		switch {
+		case kept && files.Has("/"+rest):
+			return "/" + rest
+		case s.isOwn(last):
+			return last
+		}
+		return path
 	}
 
 	for range maxPrefix + 1 {

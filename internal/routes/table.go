@@ -3,6 +3,7 @@ package routes
 import (
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 )
@@ -62,6 +63,18 @@ func (t *Table) Names(path string) bool {
 func (t *Table) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if reserved(r.URL.Path) {
 		http.NotFound(w, r)
+		return
+	}
+
+	// ServeMux would redirect /api to /api/ by an absolute path, without the prefix that a proxy has removed.
+	asked := r.URL.EscapedPath()
+	if strings.Count(t.Match(r), "/") > strings.Count(asked, "/") {
+		location := "./" + path.Base(asked) + "/"
+		if r.URL.RawQuery != "" {
+			location += "?" + r.URL.RawQuery
+		}
+		w.Header().Set("Location", location)
+		w.WriteHeader(http.StatusTemporaryRedirect)
 		return
 	}
 	t.mux.ServeHTTP(w, r)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -21,6 +22,9 @@ const (
 	// smallFile is the size up to which an answer fits into the buffers of a socket, and is cheap to digest.
 	smallFile = 64 << 10
 )
+
+// private matches the files that tools leave in a folder, and that may have secrets. Pages do use other dot files.
+var private = regexp.MustCompile(`(?i)(^|/)\.(env|git|hg|svn|ssh|npmrc|htpasswd|ds_store)($|[/.])`)
 
 var errBusy = errors.New("too many downloads at once: try again")
 
@@ -69,7 +73,7 @@ func (s *Server) exists(name string) bool {
 
 // stat describes a regular file. It returns nil for anything else.
 func (s *Server) stat(name string) fs.FileInfo {
-	if !fs.ValidPath(name) {
+	if !fs.ValidPath(name) || private.MatchString(name) {
 		return nil
 	}
 

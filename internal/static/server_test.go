@@ -89,10 +89,11 @@ func TestExportsOfEngines(t *testing.T) {
 }
 
 func TestFoldersAndMethods(t *testing.T) {
-	s := serve(named("editor/index.html", "art/hero.png"))
+	s := serve(named("editor/index.html", "art/hero.png", ".env.local", "art/.git/config", ".well-known/a"))
 	for line, status := range map[string]int{
 		"GET /": 404, "GET /art/": 404, "GET /art": 404, "GET /art/hero.png/": 404, "GET /editor/": 200,
 		"HEAD /art/hero.png": 200, "POST /editor/": 405,
+		"GET /.env.local": 404, "GET /art/.git/config": 404, "GET /.well-known/a": 200,
 	} {
 		assert.Equal(t, status, ask(s, line).Code, line)
 	}
