@@ -128,7 +128,7 @@ func placeOfRow(row wire.DBObject) string {
 // page answers a query for a place, or for all places with a prefix.
 func (db *shelf) page(q *wire.DBSelect) (rows []wire.DBObject) {
 	where, place := q.Where[0], placeOf(q.Where[0].Value)
-	if place == db.endless {
+	if where.Field == do.PlaceField && place == db.endless {
 		return endlessPage[:q.Limit]
 	}
 	order := func(a, b wire.DBObject) int {
@@ -145,7 +145,9 @@ func (db *shelf) page(q *wire.DBSelect) (rows []wire.DBObject) {
 		if row.Class != q.Class {
 			continue
 		}
-		if at := placeOfRow(row); (at == place || where.Is == wire.Prefix && strings.HasPrefix(at, place)) && order(row, last) > 0 {
+		value, _ := row.Fields.Get(where.Field)
+		below := where.Is == wire.Prefix && strings.HasPrefix(placeOfRow(row), place)
+		if (below || slices.Equal(value, where.Value)) && order(row, last) > 0 {
 			rows = append(rows, row)
 		}
 	}

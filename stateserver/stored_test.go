@@ -364,6 +364,9 @@ func (s *storedStage) request(cmd *scenario.Command) error {
 		if text, ok := cmd.Get("zones"); ok {
 			hold.Zones, err = s.world.Zones(text)
 		}
+		if cmd.Has("neighbor") {
+			hold.Why = wire.ForNeighbor
+		}
 		m.Body = hold
 	case "awaitrows":
 		m.Body = &wire.AwaitRows{Context: b.Context, DO: b.DO, All: cmd.Has("all")}

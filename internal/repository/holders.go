@@ -17,6 +17,7 @@ import (
 // cause says on whose behalf a handler runs.
 type cause struct {
 	kind   causeKind
+	recurs bool        // a tick or a timer has started the handler by Do, and may start any number of others
 	object *Object     // with byObject; nil for the hook of a zone
 	home   do.Location // with byObject: the zone that counts if there is no object, or its parent has gone
 }
@@ -240,6 +241,7 @@ func (s *State) Caused(ctx context.Context) context.Context {
 		c = cause{kind: byObject, object: a.Object}
 	}
 	c.home = c.zone()
+	c.recurs = c.recurs || a.tick != nil || a.timer != nil
 	return context.WithValue(ctx, causeKey{}, c)
 }
 

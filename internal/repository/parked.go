@@ -35,7 +35,7 @@ type parking struct {
 // *Object, or the loss of the parent with a do.ID.
 type parkedHandlers map[any]map[*parking]struct{}
 
-// maxParkedTasks is how many handlers that repo.Do has started can be parked for one object. Each tick may start one.
+// maxParkedTasks is how many handlers that ticks and timers have started by Do can be parked for one object.
 const maxParkedTasks = 64
 
 // tasksOf is the key of these handlers in parkedHandlers.
@@ -49,7 +49,7 @@ var errNotHeld = fmt.Errorf("nobody holds the object's own zone, so it wakes no 
 func (a *Activity) newParking(need *asleepError) *parking {
 	s, p := a.s, &parking{a: a, by: a.causeOf(need), need: need}
 	p.by.home = p.by.zone()
-	tooMany := a.Object == nil && len(s.parked[tasksOf{p.by.object}]) >= maxParkedTasks
+	tooMany := a.cause.recurs && len(s.parked[tasksOf{p.by.object}]) >= maxParkedTasks
 	if a.Call != nil || tooMany || p.abandoned() {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (p *parking) abandoned() bool {
 func (p *parking) list() {
 	s := p.a.s
 	p.keys = append(p.keys, p.by.home, p.missing(), p.by.home.Parent, p.need.parent)
-	if p.a.Object == nil && p.by.object != nil {
+	if p.a.cause.recurs {
 		p.keys = append(p.keys, tasksOf{p.by.object})
 	}
 	for o := range p.by.object.upward {

@@ -82,6 +82,7 @@ var requests = map[string]wire.Body{
 	"serveuberdog": &wire.ServeUberDOG{}, "unserved": &wire.Unserved{}, "call": &wire.Call{},
 	"query": &wire.GetZonesObjects{}, "ask": &wire.AskEntries{}, "children": &wire.GetChildren{},
 	"count": &wire.GetZonesCount{}, "childcount": &wire.GetChildCount{}, "activezones": &wire.GetActiveZones{},
+	"askheldzones": &wire.AskHeldZones{},
 }
 
 // fill sets the members of a message to the arguments with their names. The first word of a command is the object, or the AI if the message

@@ -114,6 +114,78 @@ func TestACallerThatCannotRunAgainWaitsInItsCall(t *testing.T) {
 	}
 }
 
+// Each machine asks a guide in another process, which calls the machine back.
+func TestACallKeepsItsCauseInAnotherProcess(t *testing.T) {
+	w := &world{t: t, wakes: map[do.Zone]int{}}
+	w.register(Drill{})
+	require.NoError(t, w.registry.Behave(func() *guideAI { return new(guideAI) }))
+	w.World = otpdtest.New(t, w.registry)
+	w.join("game")
+
+	id := do.WellKnown(11)
+	w.AI("guide", func(ctx context.Context, r *ai.Repository) error {
+		return r.CreateWait(ctx, &guideAI{repo: r, met: map[do.ID]*Machine{}}, ai.Place{ID: id})
+	})
+
+	w.onMachine = func(ctx context.Context, m *Machine) error {
+		guide, err := ai.Remote[Guide](ctx, w.repo, id)
+		if err != nil {
+			return err
+		}
+		if _, err := guide.Meet.Call(ctx, m.ID()); err != nil {
+			return err
+		}
+		_, err = guide.Ask.Call(ctx, m.ID())
+		return err
+	}
+	wakesOneRing(t, w)
+}
+
+type Guide struct {
+	do.Object
+	Meet do.Call[do.ID, bool]  `do:"ai"`
+	Ask  do.Call[do.ID, int32] `do:"ai"`
+}
+
+type guideAI struct {
+	Guide
+	repo *ai.Repository
+	met  map[do.ID]*Machine
+}
+
+// OnMeet is a call of its own, because a handler cannot run again after Remote.
+func (g *guideAI) OnMeet(ctx context.Context, id do.ID) (ok bool, err error) {
+	g.met[id], err = ai.Remote[Machine](ctx, g.repo, id)
+	return true, err
+}
+
+func (g *guideAI) OnAsk(ctx context.Context, id do.ID) (int32, error) {
+	return g.met[id].Look.Call(ctx, 1)
+}
+
+func TestOnlySoManyTasksOfTimersWaitForOneObject(t *testing.T) {
+	for want, byTimer := range map[int32]bool{100: false, 64: true} {
+		w := newWorld(t, Drill{})
+		task := w.later(func(ctx context.Context, m *Machine) error { m.Made++; return w.looks(ctx, m) })
+		w.onMachine = func(ctx context.Context, m *Machine) error {
+			for range 100 {
+				if byTimer {
+					w.repo.After(0, func(ctx context.Context) error { return task(ctx, m) }).For(&m.Object)
+				} else {
+					require.NoError(t, task(ctx, m))
+				}
+			}
+			return nil
+		}
+
+		w.visit("ann", 50)
+		w.Advance(3 * time.Second)
+		w.visit("bob", 52)
+		w.Advance(time.Second)
+		require.Equal(t, want, w.machine(52).Made)
+	}
+}
+
 func TestAtomicIsNotAppliedAfterALookIntoASleepingZone(t *testing.T) {
 	for loopName, loop := range map[string]func(*world, machineCode){"TickEach": each[Machine], "Tick": all[Machine]} {
 		play(t, loopName+"/Near inside", func(t *testing.T, w *world) {
