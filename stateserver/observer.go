@@ -126,11 +126,11 @@ func (s *State) Children(parent do.ID) iter.Seq[Object] {
 func (s *State) HasChildren(id do.ID) bool { return s.families[id] != nil }
 
 // Zones returns the zones of a paged parent of this State that are not asleep, in no particular order. held says that an agent or an AI
-// keeps the zone awake.
+// keeps the zone awake, or a player or an awake field in it.
 func (s *State) Zones(parent do.ID) iter.Seq2[wire.ZoneState, bool] {
 	return func(yield func(z wire.ZoneState, held bool) bool) {
 		for _, z := range s.paging.byParent[parent] {
-			if !z.Whole && z.Phase != wire.ZoneAsleep && !yield(z.ZoneState, z.holds.lasting(s.now).Held()) {
+			if !z.Whole && z.Phase != wire.ZoneAsleep && !yield(z.ZoneState, z.heldAt(s.now)) {
 				return
 			}
 		}

@@ -34,6 +34,11 @@ func (h *holdEnds) lasting(now int64) (why wire.WakeReasons) {
 	return why
 }
 
+// heldAt is why.Held without the holds that have ended since the last search.
+func (z *zone) heldAt(now int64) bool {
+	return z.holds.lasting(now).Held() || z.why&(wire.ForPlayer|wire.ForKeyword) != 0
+}
+
 // reasonOf returns the reason of a hold. Agents and older AIs give none.
 func reasonOf(b *wire.HoldZones) wire.WakeReasons {
 	switch {

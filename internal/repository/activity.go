@@ -289,6 +289,11 @@ func (a *Activity) perform() {
 		a.releaseTimers()
 		return
 	}
+	if err := a.checkSpill(); err != nil {
+		a.setBusy(false)
+		a.ended(err)
+		return
+	}
 	a.awaitDoomed()
 	a.undoSuspects()
 	reply, err := a.invoke()

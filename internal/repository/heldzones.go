@@ -11,10 +11,11 @@ import (
 
 // heldZones is what an AI knows about why the zones of a paged parent are awake.
 type heldZones struct {
-	phases map[do.Zone]wire.ZonePhase // the last that was told, unless that is asleep
-	held   map[do.Zone]bool
-	asking bool // AskHeldZones is being repeated
-	told   bool // it has been answered
+	phases  map[do.Zone]wire.ZonePhase // the last that was told, unless that is asleep
+	held    map[do.Zone]bool
+	wasHeld map[do.Zone]bool // since it woke, or perhaps before this side was told
+	asking  bool             // AskHeldZones is being repeated
+	told    bool             // it has been answered
 
 	renewed map[do.Zone]bool // by renew, in the last second
 
@@ -40,6 +41,7 @@ func newHeldZones() heldZones {
 	return heldZones{
 		phases:  make(map[do.Zone]wire.ZonePhase),
 		held:    make(map[do.Zone]bool),
+		wasHeld: make(map[do.Zone]bool),
 		renewed: make(map[do.Zone]bool),
 		walked:  make(map[do.Zone]string),
 		walkers: make(map[string]*walkers),
@@ -56,6 +58,7 @@ func (s *State) held(at do.Location) bool {
 func (s *State) notePhase(z *parentZones, at do.Location, phase wire.ZonePhase) {
 	if phase == wire.ZoneAsleep {
 		delete(z.phases, at.Zone)
+		delete(z.wasHeld, at.Zone)
 		z.forgetWalker(at.Zone)
 	} else {
 		z.phases[at.Zone] = phase
@@ -95,6 +98,9 @@ func (s *State) HeldChanged(b *wire.HeldZones) {
 	}
 
 	if b.All {
+		for zone := range z.phases {
+			z.wasHeld[zone] = z.wasHeld[zone] || !z.told
+		}
 		z.told = true
 		clear(z.held)
 		for zone := range z.walked {
@@ -110,6 +116,7 @@ func (s *State) HeldChanged(b *wire.HeldZones) {
 			continue
 		}
 		z.held[zone] = true
+		z.wasHeld[zone] = true
 		z.forgetWalker(zone)
 		s.recheckParked(do.Location{Parent: b.Parent, Zone: zone})
 	}

@@ -215,7 +215,7 @@ func (a *Activity) findWalker(need *asleepError) {
 	}
 
 	o := a.causeOf(need).object
-	if o == nil || o.Gone || o.Instance == nil || !o.Class.Traits().Persistent {
+	if o == nil || o.Gone || o.Instance == nil || !o.Class.Traits().Persistent || !o.mayBeOnItsWay() {
 		return
 	}
 	if f := o.Class.Marked(fields.Position); f != nil {
@@ -223,6 +223,13 @@ func (a *Activity) findWalker(need *asleepError) {
 			need.walker = o
 		}
 	}
+}
+
+// mayBeOnItsWay reports whether the object has come from another zone, or a holder can have sent it off. Otherwise it
+// was only loaded for somebody else, like a cow in its pen, and the cows that its look would load would look, too.
+func (o *Object) mayBeOnItsWay() bool {
+	z := o.s.zones[o.At.Parent]
+	return o.hasCrossed || (z != nil && (z.wasHeld[o.At.Zone] || !z.told))
 }
 
 type causeKey struct{}

@@ -108,7 +108,7 @@ func (a *Activity) isOnGenerate() bool { return a.Object != nil && a.What == lif
 // missing returns a zone that the handler needs and that is not awake, or the zero Location.
 func (p *parking) missing() do.Location {
 	for _, zone := range p.need.zones {
-		if at := (do.Location{Parent: p.need.parent, Zone: zone}); p.need.abroad || !p.a.s.Awake(at) {
+		if at := (do.Location{Parent: p.need.parent, Zone: zone}); p.need.unknown || !p.a.s.Awake(at) {
 			return at
 		}
 	}
@@ -245,7 +245,7 @@ func (a *Activity) meetParked() error {
 		case p.urgedBy(a):
 			p.urge()
 		case a.Call == nil || p.wait != nil || p.a.turn.line != a.line():
-		case p.need.abroad: // that zone may be awake by now, and the caller would then repeat its call without end
+		case p.need.unknown: // that zone may be awake by now, and the caller would then repeat its call without end
 			p.resume()
 		default:
 			return refusedCall{cmp.Or(p.missing(), p.need.first())}
@@ -346,7 +346,8 @@ func (s *State) sendCall(ctx context.Context, callee *Object, f *do.Field, arg [
 			return reply, err
 		}
 
-		need := &asleepError{parent: at.Parent, zones: []do.Zone{at.Zone}, subject: callee, abroad: !s.pages(at.Parent)}
+		need := &asleepError{parent: at.Parent, zones: []do.Zone{at.Zone}, subject: callee}
+		need.unknown = !s.pages(at.Parent)
 		if !sent && a.wanted() {
 			a.sent = false
 			a.stale = fmt.Errorf("repository: %s: %w", r.what, need)

@@ -36,6 +36,9 @@ func (o *Object) reindexPlace() {
 	if now.at.Parent != o.place.at.Parent {
 		o.setDoomed(false)
 	}
+	if !o.place.at.IsZero() && !now.at.IsZero() && now.at != o.place.at {
+		o.hasCrossed = true
+	}
 	o.s.places.remove(o)
 	o.place = now
 	o.s.places.add(o)

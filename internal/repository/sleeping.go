@@ -223,7 +223,7 @@ type asleepError struct {
 
 	subject *Object // around which the handler has looked, or which it moves or calls; nil: none
 	walker  *Object // a persistent object that walks in the handler; nil: none
-	abroad  bool    // another process runs the parent, and has refused a call
+	unknown bool    // this side will not learn when the zones wake
 	refused bool    // the handler may not wake the zones, and cannot be parked
 }
 
@@ -355,6 +355,8 @@ func (s *State) Put(o *Object, at do.Location) error {
 		s.look(e.parent, e.zones, o)
 	case a.tick == nil && o != nil && o.At.Parent == at.Parent:
 		return a.checkStep(o, at)
+	case a.tick == nil && parent.Creating == nil:
+		a.noteSpill()
 	}
 	return nil
 }
@@ -384,7 +386,7 @@ func (s *State) awaitZones(e *asleepError, why wire.WakeReasons, until int64) *W
 // waitsForZones lets the next run of a handler wait for the zones that it needs. It reports false if there is to be none.
 func (a *Activity) waitsForZones(e *asleepError) bool {
 	a.wakeUntil = cmp.Or(a.wakeUntil, a.s.now+int64(wakePatience))
-	if e.abroad {
+	if e.unknown {
 		return a.park(e)
 	}
 	if a.s.Objects[e.parent] == nil || len(e.zones) > MostZonesAtOnce {

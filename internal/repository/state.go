@@ -78,6 +78,7 @@ type State struct {
 	// Zones that sleep.
 	hasPaged    atomic.Bool // it has run a paged parent; any goroutine may read it
 	parked      parkedHandlers
+	spills      spills
 	halfSeen    halfSeen
 	zoneClasses zoneClasses
 
@@ -148,6 +149,7 @@ func (s *State) Setup(cfg Config, p port) {
 	s.Writes.held, s.Writes.rows, s.Writes.turns.lines = make(objectSet), make(map[do.ID]*Object), make(map[line][]*Activity)
 	s.places, s.found = make(places), make(map[reflect.Type][]*Object)
 	s.listings, s.advised = make(map[listing]bool), make(map[string]bool)
+	s.spills = make(spills)
 	s.parked = make(parkedHandlers)
 	s.zoneClasses.spawned = make(map[string]bool)
 	s.transits = make(index[do.ID])

@@ -59,7 +59,7 @@ type MapZone struct {
 	// Phase is absent unless the container is paged. A zone wakes by queued, loading and, the first time, generating. Then it is awake, or
 	// toolarge. It goes to sleep by closing and unloading.
 	Phase string `json:"phase,omitempty"`
-	Held  bool   `json:"held,omitempty"` // it is kept awake for an interest, for a player who sees the next cell, or by the game
+	Held  bool   `json:"held,omitempty"` // it has another reason than neighbor or walker: see Container.Reasons
 }
 
 // MapObjects answers GET /api/v1/map/{parent}: the children of a container. Parameters:

@@ -150,3 +150,64 @@ func TestWhatAGameLoopCreatesDoesNotSpread(t *testing.T) {
 		})
 	}
 }
+
+func TestAnimalsThatStayInTheirCellsComeToRest(t *testing.T) {
+	play(t, "", func(t *testing.T, w *world) {
+		handlers["timer"](w, func(ctx context.Context, m *Machine) error {
+			m.Pos.Y = 0.5 - m.Pos.Y
+			return w.looks(ctx, m)
+		})
+		w.visit("ann", 50)
+		w.Advance(10 * time.Second)
+		w.Kill("ann")
+
+		w.comesToRest()
+		require.Equal(t, span(48, 52), w.woken())
+	})
+}
+
+func TestACaravanThatLooksSetsOutAfterItsHolderHasGone(t *testing.T) {
+	w := newWorld(t, Drill{})
+	wagon := &Wagon{Pos: Spot{X: middle(50).X - 4}}
+	w.create(wagon, cell(50))
+	w.Advance(2500 * time.Millisecond)
+	start(w, gaits["timer that looks, too"], func(x *Wagon) walker { return walker{&x.Object, &x.Pos} })(wagon)
+
+	w.Advance(20 * time.Second)
+	require.Greater(t, wagon.Location().Zone, do.Zone(55))
+}
+
+func TestWhatIsCreatedAfterACommitIsNotLostAndDoesNotSpread(t *testing.T) {
+	for _, name := range []string{"timer", "OnGenerate", "Do in OnZoneWake"} {
+		play(t, name, func(t *testing.T, w *world) {
+			paid := 0
+			handlers[name](w, func(ctx context.Context, m *Machine) error {
+				if m.Made > 0 {
+					return nil
+				}
+
+				m.Made++
+				if err := m.Commit(ctx); err != nil {
+					return err
+				}
+
+				paid++
+				next := m.Location().Zone + 1
+				return w.repo.Create(&Wagon{Pos: middle(next)}, cell(next))
+			})
+			w.visit("ann", 50)
+			w.Advance(10 * time.Second)
+			w.Kill("ann")
+
+			w.comesToRest()
+			require.Subset(t, span(49, 53), w.woken())
+			require.GreaterOrEqual(t, paid, 3)
+
+			w.run(func(ctx context.Context) error {
+				n, err := ai.Count[Wagon](ctx, w.repo)
+				require.EqualValues(t, paid, n)
+				return err
+			})
+		})
+	}
+}
