@@ -12,6 +12,9 @@ import (
 // fields of all objects that it has used. So the repeat of a request, which finds its work done, is not confirmed
 // before the original is safe. It is meant for HTTP routes, and cannot be called in a handler.
 //
+// An object that fn calls counts as used. What the method changes elsewhere is not waited for, and neither are the
+// handlers of events.
+//
 // If the error matches [CodeUnknown], the changes may have been applied, and may or may not survive a crash.
 func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) error) error {
 	var used aicore.Footprint

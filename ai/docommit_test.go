@@ -24,6 +24,15 @@ type Cask struct {
 	do.Object `do:"persistent"`
 	Pints     int32 `do:"required,db"`
 	Age       int32 `do:"required,db,latest,broadcast,save=1m"`
+
+	Fill do.Call[int32, int32] `do:"clsend"`
+}
+
+type CaskAI struct{ Cask }
+
+func (c *CaskAI) OnFill(pints int32) (int32, error) {
+	c.Pints += pints
+	return c.Pints, nil
 }
 
 // cellar is a world with a slow database, and a cask in each of several partitions.
@@ -35,12 +44,12 @@ type cellar struct {
 
 func newCellar(t *testing.T, shards int) *cellar {
 	classes := do.NewRegistry()
-	require.NoError(t, errors.Join(classes.Class(Cellar{}), classes.Class(Cask{})))
+	require.NoError(t, errors.Join(classes.Class(Cellar{}), classes.Behave(func() *CaskAI { return new(CaskAI) })))
 	c := &cellar{World: otpdtest.New(t, classes, otpdtest.Shards(shards))}
 	c.repo = c.AI("game", func(ctx context.Context, r *ai.Repository) error {
 		err := r.CreateWait(ctx, do.New[Cellar](), ai.Place{ID: do.WellKnown(1)})
 		for p := range do.Partition(3) {
-			cask, at := do.New[Cask](), do.Location{Parent: do.WellKnown(1)}
+			cask, at := do.New[CaskAI](), do.Location{Parent: do.WellKnown(1)}
 			err = errors.Join(err, r.CreateWait(ctx, cask, ai.Place{At: at, Partition: p + 1}))
 			c.casks = append(c.casks, cask.ID())
 		}
@@ -90,8 +99,22 @@ func TestDoCommitSurvivesACrash(t *testing.T) {
 		}, 23},
 		"a deletion": {func(_ context.Context, c *cellar) error { return c.cask(1).Delete() }, 2},
 		"a creation": {func(_ context.Context, c *cellar) error {
-			return c.repo.Create(do.New[Cask](), do.Location{Parent: do.WellKnown(1)})
+			return c.repo.Create(do.New[CaskAI](), do.Location{Parent: do.WellKnown(1)})
 		}, 4},
+		"DeleteChildren": {func(ctx context.Context, c *cellar) error {
+			return c.repo.DeleteChildren(ctx, do.WellKnown(1))
+		}, 0},
+		"DeleteZones": {func(ctx context.Context, c *cellar) error {
+			return c.repo.DeleteZones(ctx, do.WellKnown(1), 0)
+		}, 0},
+		"a call through Remote": {func(ctx context.Context, c *cellar) error {
+			cask, err := ai.Remote[Cask](ctx, c.repo, c.casks[1])
+			if err != nil {
+				return err
+			}
+			_, err = cask.Fill.Call(ctx, 10)
+			return err
+		}, 13},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, shards := range []int{1, 3} {

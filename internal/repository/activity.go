@@ -59,6 +59,7 @@ type Activity struct {
 	After  func(error)     // called at the end
 
 	observer Observer // of this run; nil: none
+	reach    *Reach   // nil: nobody asks for it
 
 	deadline int64 // of a handler that nobody waits for; 0: none
 	limit    atomic.Pointer[limit]

@@ -252,6 +252,7 @@ func (s *State) callRequest(ctx context.Context, o *Object, f *do.Field, arg []b
 
 // CallObject is Call for a record, which need not be in the table.
 func (s *State) CallObject(ctx context.Context, o *Object, f *do.Field, arg []byte) ([]byte, error) {
+	s.noteCall(o)
 	reply, err := s.sendCall(ctx, o, f, arg)
 	if err != nil {
 		return nil, err

@@ -14,8 +14,9 @@ import (
 // Footprint has the objects that a handler has used, so that another one can wait for their rows. A durable write
 // would not do: it needs an object with a row, and leaves out what the handler has read, or sent before a wait.
 type Footprint struct {
-	objects []do.ID
-	losses  uint64 // AI.stateLosses when the handler began
+	objects   []do.ID
+	anyPlaces bool   // as in repository.Reach
+	losses    uint64 // AI.stateLosses when the handler began
 }
 
 // footprintProtocol is the first bus protocol with AwaitRows.Changed.
@@ -36,10 +37,11 @@ func (a *AI) RunForCommit(ctx context.Context, fn func(context.Context) error) (
 	}
 
 	losses := a.stateLosses
+	reach := h.TrackReach()
 	if err := fn(ctx); err != nil {
 		return Footprint{}, err
 	}
-	return Footprint{objects: h.Used(), losses: losses}, nil
+	return Footprint{objects: append(h.Used(), reach.Objects...), anyPlaces: reach.AnyPlaces, losses: losses}, nil
 }
 
 // AwaitStored waits until the database has the rows of a footprint, whose handler has been applied.
@@ -62,6 +64,27 @@ func (a *AI) AwaitStored(ctx context.Context, f Footprint) error {
 		if a.stateLosses != f.losses { // a State that has restarted has nothing to write, either
 			return errLinkLost
 		}
+	}
+
+	if f.anyPlaces {
+		return a.awaitPlaces(ctx, f)
+	}
+	return nil
+}
+
+// awaitPlaces waits until all States have written the changes of their persistent objects.
+func (a *AI) awaitPlaces(ctx context.Context, f Footprint) error {
+	for _, shard := range a.Shards.All() {
+		err := a.ask(ctx, "commit", do.PartitionChannel(shard), func(context uint32) wire.Body {
+			return &wire.FlushPlaces{Context: context}
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	if a.stateLosses != f.losses {
+		return errLinkLost
 	}
 	return nil
 }

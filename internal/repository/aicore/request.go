@@ -38,8 +38,14 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 	if a.failure != nil {
 		return nil, a.failure
 	}
+
+	h, noHandler := a.Scheduler.Handler() // the request may leave later, while another one runs
 	x, err := a.SendRequest(ctx, what, to, a.Deadline(ctx), func(c uint32) (query bool, _ error) {
 		b := body(c)
+		if noHandler == nil {
+			h.NoteRequest(b)
+		}
+
 		switch b.(type) {
 		case *wire.DBGet, *wire.DBFind, *wire.DBList, *wire.DBSelect:
 			query = true
