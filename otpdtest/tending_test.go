@@ -281,6 +281,8 @@ func TestEachKindOfChangeKeepsAZone(t *testing.T) {
 			"a passenger":       func(x works) error { return w.create(new(Castaway), do.Location{Parent: x.inner.ID()}) },
 		} {
 			zone++
+			w.wake(zone)
+			w.Advance(time.Second) // or the change would be written with the terrain
 			w.work(zone, change)
 			listed := w.stored()[zone-1]
 			require.True(t, listed.Changed && listed.Awake, name)

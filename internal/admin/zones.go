@@ -114,8 +114,11 @@ func (r *Request) tendZones(action string, mode tending.Mode) (any, error) {
 		touched := []do.Zone{}
 		for _, o := range outcomes {
 			z := api.TendedZone{Zone: o.Zone, Spared: string(o.Spared), Removed: o.Removed, Kept: o.Kept}
+			if o.Empty { // a mistyped number must not look like a success
+				z.Spared = "empty"
+			}
 			page.Zones = append(page.Zones, z)
-			if o.Spared == "" || o.Removed > 0 {
+			if z.Spared == "" || o.Removed > 0 {
 				touched = append(touched, o.Zone)
 			}
 		}

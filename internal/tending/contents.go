@@ -52,7 +52,8 @@ func (c *contents) changed() bool {
 }
 
 // read returns the contents of some different zones. A zone whose ticket stays valid has no other rows than these.
-func (m *Map) read(zones []do.Zone, tickets bool) ([]*contents, error) {
+// It leaves out the rows of the zones for which skip, which may be nil, returns true.
+func (m *Map) read(zones []do.Zone, tickets bool, skip func(wire.SurveyedZone) bool) ([]*contents, error) {
 	statuses, err := m.survey(wire.SurveyZones{Zones: zones, Tickets: tickets})
 	if err != nil {
 		return nil, err
@@ -65,7 +66,9 @@ func (m *Map) read(zones []do.Zone, tickets bool) ([]*contents, error) {
 	level := make(map[span]*row, len(zones))
 	for i, zone := range zones {
 		all[i] = &contents{at: do.Location{Parent: m.Parent, Zone: zone}, status: statuses[i]}
-		level[exactly(all[i].at)] = &row{zone: all[i], isParent: true} // stands for the zone
+		if skip == nil || !skip(statuses[i]) {
+			level[exactly(all[i].at)] = &row{zone: all[i], isParent: true} // stands for the zone
+		}
 	}
 
 	seen := map[do.ID]bool{m.Parent: true}

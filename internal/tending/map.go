@@ -38,7 +38,7 @@ type Zone struct {
 
 // Describe describes at most PageZones different zones.
 func (m *Map) Describe(zones []do.Zone) ([]Zone, error) {
-	all, err := m.read(zones, false)
+	all, err := m.read(zones, false, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -36,6 +36,7 @@ type Outcome struct {
 	Spared  Reason // empty if it was reset
 	Removed int    // things. A zone that takes several transactions can be spared after the first
 	Kept    int    // things that stay in a zone that was reset, because of an account
+	Empty   bool   // it had neither a mark nor things
 }
 
 const (
@@ -116,7 +117,7 @@ func (j *job) spare(zone do.Zone, why Reason) {
 
 // attempt reads some zones, and tends those that sleep. It sends the others to sleep for the next attempt.
 func (j *job) attempt(zones []do.Zone) error {
-	all, err := j.m.read(zones, !j.dryRun)
+	all, err := j.m.read(zones, !j.dryRun, j.needsNoRows)
 	if err != nil {
 		return err
 	}
@@ -144,6 +145,15 @@ func (j *job) attempt(zones []do.Zone) error {
 		return err
 	}
 	return j.putToSleep(awake)
+}
+
+// needsNoRows reports whether an attempt can do without the rows of a zone, because that is awake. A pruning reads
+// them, so that it puts no changed zone to sleep.
+func (j *job) needsNoRows(status wire.SurveyedZone) bool {
+	if j.mode == Prune {
+		return false
+	}
+	return status.Held || (!j.dryRun && status.Ticket == 0)
 }
 
 // plan returns all that is to be removed from a zone. Children come before their parents, and the mark comes last. So
@@ -236,7 +246,8 @@ func (j *job) done(r removal) {
 	zone := r.zone.at.Zone
 	j.removed[zone] += countThings(r.rows)
 	if r.last {
-		j.decided[zone] = Outcome{Zone: zone, Removed: j.removed[zone], Kept: r.kept}
+		empty := len(r.zone.marks)+len(r.zone.rows)+j.removed[zone] == 0
+		j.decided[zone] = Outcome{Zone: zone, Removed: j.removed[zone], Kept: r.kept, Empty: empty}
 	}
 }
 
