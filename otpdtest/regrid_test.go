@@ -294,6 +294,8 @@ func TestAPlanNeitherRegridsNorRemoves(t *testing.T) {
 	result, err := db.(migrator).Migrate(t.Context(), job)
 	require.NoError(t, err)
 	require.Contains(t, result.Report.Lines(), "Pile: 3 rows, 3 removed for good")
+	require.Contains(t, result.Report.Lines(),
+		"grid of #70: from {"+islandCells.Geometry()+"} to {"+largerIsland.Geometry()+"}")
 
 	require.Len(t, rowsOf[Pile](w), 3)
 	require.ErrorIs(t, w.startWith("game", "second", largerIsland), ai.CodeDenied)

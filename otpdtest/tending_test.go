@@ -278,7 +278,9 @@ func TestEachKindOfChangeKeepsAZone(t *testing.T) {
 			"a move within":     func(x works) error { return x.inner.Move(x.at) },
 			"a building":        func(x works) error { return w.create(new(Bothy), x.at) },
 			"one at depth":      func(x works) error { return w.create(new(Bothy), do.Location{Parent: x.inner.ID()}) },
-			"a passenger":       func(x works) error { return w.create(new(Castaway), do.Location{Parent: x.inner.ID()}) },
+			"a passenger": func(x works) error {
+				return w.create(new(Castaway), do.Location{Parent: x.inner.ID()})
+			},
 		} {
 			zone++
 			w.wake(zone)

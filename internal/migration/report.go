@@ -18,6 +18,8 @@ type Report struct {
 
 	Generated int64 `json:"zones_generated,omitempty"` // zones that steps have marked
 
+	Grids []string `json:"grids,omitempty"` // a line for each Regrid
+
 	Loose []LooseLimit `json:"loose_limits,omitempty"`
 }
 
@@ -130,6 +132,10 @@ func (t *tally) into(f FieldReport) FieldReport {
 func (c *Change) Report() *Report {
 	r := &Report{Classes: []ClassReport{}, Hints: slices.Clone(c.hints), Generated: int64(len(c.generated()))}
 	r.Loose = slices.Clone(c.loose)
+	for _, s := range c.regrids {
+		from, to := s.Regrid.From.Geometry(), s.Regrid.To.Geometry()
+		r.Grids = append(r.Grids, fmt.Sprintf("grid of %s: from {%s} to {%s}", s.Regrid.Parent, from, to))
+	}
 	for _, name := range c.left {
 		r.Notes = append(r.Notes, fmt.Sprintf("class %s does not fit with the others any more: its objects stay in the table of this name", name))
 	}
@@ -232,6 +238,7 @@ func (r *Report) Lines() (lines []string) {
 		}
 		lines = append(lines, changed...)
 	}
+	lines = append(lines, r.Grids...)
 	if r.Generated > 0 {
 		lines = append(lines, "marked as generated: "+count(r.Generated, "zone"))
 	}

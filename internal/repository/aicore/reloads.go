@@ -231,7 +231,8 @@ func (l *reloads) failed(r *reload, b *wire.Failed) {
 	for _, w := range repository.RequestsOf[*repository.Write](&l.a.Requests) {
 		// If the write went to another State, that one decides, and may not have told this one yet.
 		if !w.Settled && creates(w, o) && w.Lead().ID.Partition() == o.ID.Partition() {
-			l.a.Writes.Refuse(w, repository.Refusal{Err: &wire.Error{Code: wire.CodeUnknown, Text: "no State heard it"}})
+			unknown := &wire.Error{Code: wire.CodeUnknown, Text: "no answer has come, and it may still be applied"}
+			l.a.Writes.Refuse(w, repository.Refusal{Err: unknown})
 		}
 	}
 }

@@ -66,7 +66,7 @@ func firstLog(at do.Location) uint32 {
 type woods struct {
 	*town
 	fur     int
-	tended  bool                                      // cells are pruned, and most handlers only look, so that there are cells to prune
+	tended  bool                                      // cells are pruned, and most handlers only look
 	around  [2]do.Zone                                // where the work is, so that other cells sleep
 	looks   map[*clientcore.Client]*clientcore.Handle // of the residents
 	heroes  map[*resident]do.ID
