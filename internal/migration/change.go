@@ -74,7 +74,10 @@ func New(from, offered *do.Schema, o Options) (*Change, error) {
 	}
 	o.Hook = cmp.Or(hook, o.Hook)
 	c := &Change{From: from, options: o, byOld: map[*do.Class]*Class{}, renamed: map[string]string{}}
-	c.places = places{parents: map[do.ID]string{}, generated: map[stepZone]struct{}{}, tombs: map[do.ID]struct{}{}}
+	c.places = places{
+		parents: map[do.ID]string{}, generated: map[stepZone]struct{}{},
+		tombs: map[do.ID]struct{}{}, oldGrids: map[do.ID]string{},
+	}
 	for _, s := range o.Steps {
 		if s.Regrid != nil && hook != nil && s.Number > from.Step() {
 			c.regrids = append(c.regrids, s)

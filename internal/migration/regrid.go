@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,7 @@ func (g *Regrid) cellsOver(z do.Zone) (zones []do.Zone) {
 // run is the step for one object.
 func (g *Regrid) run(r *StepRow) error {
 	if f := r.row.To.Marked(fields.Grid); f != nil && r.row.ID == g.Parent {
+		r.row.class.change.noteOldGrid(r.row, f)
 		return r.Set(presentPrefix+f.Name, g.To)
 	}
 
@@ -207,6 +209,7 @@ func (c *Change) RecordGrids(ctx context.Context, records GridRecords) error {
 			if recorded, err = records.Geometry(ctx, g.Parent); err != nil {
 				return err
 			}
+			recorded = cmp.Or(recorded, c.places.oldGrids[g.Parent])
 		}
 		if g.moves() && recorded != "" && recorded != g.From.Geometry() {
 			return fmt.Errorf("step %d: the cells of %s are stored with the grid {%s}, and not with {%s}",
@@ -221,6 +224,19 @@ func (c *Change) RecordGrids(ctx context.Context, records GridRecords) error {
 		}
 	}
 	return nil
+}
+
+// noteOldGrid notes the geometry that a parent had before the migration. It counts if none is recorded, as in a world
+// of release 0.4.0.
+func (c *Change) noteOldGrid(row *Row, f *do.Field) {
+	v, has := row.Get(f.Name)
+	if !has || v.Step != 0 {
+		return
+	}
+
+	if old, err := do.ParseGrid(v.Data); err == nil { // the field may have had another type
+		c.places.oldGrids[row.ID] = old.Geometry()
+	}
 }
 
 // noteGrid frees the geometry of a parent whose grid a step of the game has set. That step answers for the cells.

@@ -260,6 +260,7 @@ type places struct {
 
 	tombs      map[do.ID]struct{} // removed objects that may have rows below them
 	freedGrids []do.ID            // parents whose recorded geometry no longer counts
+	oldGrids   map[do.ID]string   // see noteOldGrid
 }
 
 // needParent notes that a parent must have a persistent row.
