@@ -68,6 +68,9 @@ func (r *Repository) Change(objects ...*do.Object) error { return r.core.Change(
 // object also moves to the new cell, in the same bundle. The grid is that of the object's parent, which must be
 // in this repository; otherwise the error wraps ErrNoObject. A position outside the grid is ErrOffGrid. With an error
 // nothing is sent.
+//
+// In a tick, a step into a sleeping zone fails with CodeAsleep, and the object keeps its position. If a tick that loops
+// over objects may not wake that zone, the object just stops there, without an error.
 func (r *Repository) Walk(obj *do.Object) error { return r.core.Walk(obj) }
 
 // SetOwner gives an object another owner, such as a session's channel.

@@ -258,6 +258,11 @@ func (e *asleepError) Error() string {
 
 func (*asleepError) Unwrap() error { return &wire.Error{Code: wire.CodeAsleep} }
 
+// staysAsleepError is the error of a tick about a zone that it may not wake, so that the next tick will get it, too.
+type staysAsleepError struct{ error }
+
+func (e staysAsleepError) Unwrap() error { return e.error }
+
 // asleep returns those of some zones that the running handler may not act on, or nil.
 func (s *State) asleep(parent do.ID, zones []do.Zone) *asleepError {
 	if s.zones[parent] == nil {
@@ -349,7 +354,10 @@ func (s *State) Put(o *Object, at do.Location) error {
 	case a.zone != nil:
 		return fmt.Errorf("%s only puts objects into its own zone, and into those that are awake: %w", a.What, e.Unwrap())
 	case a.tick != nil && (o == nil || o.Owner.Kind != do.KindSession):
-		a.wakeIfAllowed(a.forMove(e, o))
+		wakes := a.wakeIfAllowed(a.forMove(e, o))
+		if !wakes {
+			return staysAsleepError{e.inTick()}
+		}
 		return e.inTick()
 	case a.tick == nil && a.repeatable() && parent.Creating == nil:
 		s.look(e.parent, e.zones, o)

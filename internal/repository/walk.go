@@ -63,12 +63,22 @@ func (s *State) WalkOn(x *do.Object, gridOf func(parent do.ID) (do.Grid, bool)) 
 	// The move is checked by the position, so that has to be sent even if it has not changed.
 	o.Instance.Touch(f.Number)
 	if err := s.Move(x, do.Location{Parent: o.At.Parent, Zone: zone}); err != nil {
+		if s.running().passesOver(o, err) {
+			return s.Save(x)
+		}
 		return err
 	}
 	if a := s.running(); a != nil && len(a.ops) > 0 && a.ops[len(a.ops)-1].Kind == OpMove {
 		a.ops[len(a.ops)-1].walked = true
 	}
 	return nil
+}
+
+// passesOver reports whether a refused step only leaves its object standing at the border. That is so in a tick that
+// loops over objects, where the refusal may last: a loop that returned it would never get to the others. a may be nil.
+func (a *Activity) passesOver(o *Object, refusal error) bool {
+	_, lasts := errors.AsType[staysAsleepError](refusal)
+	return lasts && a.inTick() && a.Object != o
 }
 
 // staysInCell reports whether an object with a position is on a grid, and WalkOn would only save it.

@@ -96,6 +96,28 @@ func TestAnimalsStopAtTheEdgeOfWhatIsAwake(t *testing.T) {
 	}
 }
 
+// The rest of such a loop may move the players.
+func TestAnimalAtTheEdgeDoesNotStopALoopThatReturnsErrors(t *testing.T) {
+	w := newWorld(t, Drill{})
+	w.spawnDeer()
+	w.visit("ann", 50)
+
+	failed := 0
+	w.repo.Tick(200*time.Millisecond, func(ctx context.Context, _ time.Duration) error {
+		for _, d := range ai.FindAll[Deer](w.repo) {
+			if err := walk(ctx, w, walker{&d.Object, &d.Pos}); err != nil {
+				failed++
+				return err
+			}
+		}
+		return nil
+	})
+	w.Advance(10 * time.Second)
+
+	require.Equal(t, span(49, 52), w.woken())
+	require.Equal(t, 1, failed, "only the step that has woken a zone")
+}
+
 func TestACaravanArrives(t *testing.T) {
 	for name, g := range gaits {
 		play(t, name, func(t *testing.T, w *world) {
