@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math"
 
 	"github.com/otpd/otpd/ai"
@@ -73,6 +74,9 @@ func loadMap(maps fs.FS) (*tiled.Map, error) {
 	}
 	if len(m.Markers["start"]) == 0 {
 		return nil, fmt.Errorf("map %s: add a point named start to an object layer, where players begin", mapName)
+	}
+	if !m.HasWalls() {
+		slog.Warn("the map has no walls: set the property collides on tiles or a layer, not on a class", "map", mapName)
 	}
 
 	for _, name := range []string{"start", "slime", "wood"} {

@@ -35,9 +35,11 @@ func _offer_new_guest(refusal: OtpdError) -> void:
 	var dialog := ConfirmationDialog.new()
 	dialog.dialog_text = refusal.message
 	dialog.ok_button_text = "Start as a new guest"
+	dialog.confirmed.connect(_start_as_guest)
 	add_child(dialog)
 	dialog.popup_centered()
 
-	await dialog.confirmed
+
+func _start_as_guest() -> void:
 	DirAccess.remove_absolute(token_file)
 	get_tree().reload_current_scene()

@@ -92,6 +92,8 @@ type object struct {
 	Width    float64 `xml:"width,attr"`
 	Height   float64 `xml:"height,attr"`
 	Rotation float64 `xml:"rotation,attr"`
+
+	Properties properties `xml:"properties>property"`
 }
 
 type property struct {
@@ -102,9 +104,11 @@ type property struct {
 
 type properties []property
 
+// isTrue ignores case, and also accepts a string or a number where a bool was meant.
 func (all properties) isTrue(name string) bool {
 	return slices.ContainsFunc(all, func(p property) bool {
-		return p.Name == name && (p.Value == true || p.Value == "true" || p.XMLValue == "true")
+		value := cmp.Or(p.XMLValue, fmt.Sprint(p.Value))
+		return strings.EqualFold(p.Name, name) && (strings.EqualFold(value, "true") || value == "1")
 	})
 }
 

@@ -51,6 +51,7 @@ func TestAllFormatsGiveTheSameMap(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, "#.#. .#.# #..#", picture(m), name)
 			require.Equal(t, map[string][]Tile{"start": {{1, 0}}, "slime": {{2, 2}}}, m.Markers, name)
+			require.True(t, m.HasWalls())
 			require.True(t, m.Wall(Tile{4, 0}) && m.Wall(Tile{1, -1}))
 		}
 	}
@@ -83,7 +84,8 @@ func TestRefusalsSayWhatToChange(t *testing.T) {
 		{"csv.tmx", `"Walls"`, `"Walls" offsetx="4"`, `layer "Rules": layer "Walls": it has an offset`},
 		{"csv.tmx", `name="Start"`, `template="start.tx"`, "choose Detach"},
 		{"csv.tmx", `name="Start"`, `gid="3"`, "object 1 is a tile"},
-		{"csv.tmx", "</group>", "<objectgroup/></group>", "objects cannot be walls"},
+		{"csv.tmx", "<point/>", `<properties><property name="Collides" value="1"/></properties>`, "object 1 cannot be"},
+		{"csv.tmx", "</group>", `<objectgroup><object id="7"/></objectgroup></group>`, "object 7 cannot be a wall"},
 		{"csv.tmx", "</map>", `<imagelayer name="Sky"/></map>`, `layer "Sky": the page does not draw image layers`},
 		{"csv.tmx", "</map>", "", "syntax error on line"},
 		{tileset, ".png", ".PNG", "Upper and lower case matter"},

@@ -40,6 +40,9 @@ func (m *Map) Wall(t Tile) bool {
 	return x < 0 || y < 0 || x >= m.Width || y >= m.Height || m.walls[y*m.Width+x]
 }
 
+// HasWalls reports whether any tile of the map is a wall.
+func (m *Map) HasWalls() bool { return slices.Contains(m.walls, true) }
+
 // Load reads a map, whose tilesets and images must be in files too.
 func Load(files fs.FS, name string) (*Map, error) {
 	r := reader{files: files, colliding: map[uint32]bool{}}
@@ -194,11 +197,10 @@ func (r *reader) readTiles(l layer, is inherited) error {
 }
 
 func (r *reader) readObjects(objects []object, is inherited) error {
-	if is.collides {
-		return errors.New("objects cannot be walls: paint them on a tile layer that has the property collides")
-	}
-
 	for _, o := range objects {
+		if is.collides || o.Properties.isTrue("collides") {
+			return fmt.Errorf("object %d cannot be a wall: paint it on a tile layer with the property collides", o.ID)
+		}
 		if o.Template != "" {
 			return fmt.Errorf("object %d is made from a template: right-click it, and choose Detach", o.ID)
 		}

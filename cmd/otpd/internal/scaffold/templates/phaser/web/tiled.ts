@@ -105,7 +105,7 @@ async function unpack({ data, compression }: Layer): Promise<number[]> {
 }
 
 function isTrue({ properties = [] }: { properties?: Property[] }, name: string) {
-  return properties.some(property => property.name === name && String(property.value) === 'true')
+  return properties.some(p => String(p.name).toLowerCase() === name && /^(true|1)$/i.test(String(p.value)))
 }
 
 function beside(url: URL, file: string) {
