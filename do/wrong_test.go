@@ -304,8 +304,10 @@ func TestWrongClasses(t *testing.T) {
 		{unknownWord{}, `do: class unknownWord: field HP: wrong schema: fields: parse tag "ram,brodcast": wrong tag: ` +
 			`unknown word "brodcast": ` +
 			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique ` +
-			`position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake idle secret redefines, ` +
-			`and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of= ` +
+			`position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
+			`idle secret redefines, ` +
+			`and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= ` +
+			`rate= timeout= save= of= ` +
 			`thenby= was=`},
 		{emptyWord{}, `do: class emptyWord: field HP: wrong schema: fields: parse tag "ram,,db": wrong tag: an empty word between commas`},
 		{notStored{}, `do: class notStored: field HP: wrong schema: a state field is required, ram or db: without any it would be an event, which is declared as do.Event`},

@@ -84,7 +84,7 @@ func (c *circle) bounds() (left, right, top, bottom int32) {
 		return int32(min(v/g.Cell, float64(n-1)))
 	}
 
-	firstX, firstY := g.Centre(g.Start) //nolint:misspell // the method's name
+	firstX, firstY := g.Centre(g.Start)
 	x, y, reach := c.x-firstX+g.Cell/2, c.y-firstY+g.Cell/2, c.radius+g.Hysteresis
 	return cell(x-reach, g.Cols), cell(x+reach, g.Cols), cell(y-reach, g.Rows), cell(y+reach, g.Rows)
 }
