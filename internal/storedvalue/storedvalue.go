@@ -9,7 +9,7 @@ import (
 	"github.com/otpd/otpd/fields"
 )
 
-var errNUL = errors.New("a NUL character")
+var errNUL = errors.New("value does not fit the field: a NUL character")
 
 // Normal returns the form that a checked value has after it was stored and read again.
 func Normal(t *fields.Type, value []byte) ([]byte, error) {
