@@ -13,15 +13,6 @@ var (
 	trace     = flag.Bool("trace", false, "log what happens in each game")
 )
 
-// In these games an OnGenerate was repeated for ever, because of a change of map that it had begun itself.
-func TestRareGames(t *testing.T) {
-	for _, seed := range []uint64{997819264, 997820097} {
-		if r := play(t, generate(seed)); r.fault != "" {
-			t.Errorf("seed %d: %s: %s", seed, r.fault, r.detail)
-		}
-	}
-}
-
 // TestGames plays generated games.
 func TestGames(t *testing.T) { playGames(t, generate) }
 

@@ -43,7 +43,10 @@ const (
 )
 
 // generate returns the game of a seed.
-func generate(seed uint64) Game {
+func generate(seed uint64) Game { return generateFrom(seed, verbs, steps) }
+
+// generateFrom returns the game that a seed makes of some verbs and steps.
+func generateFrom(seed uint64, verbs []kind[Verb], steps []kind[Step]) Game {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 
 	game := Game{Seed: seed, MoreShards: pick(g, []int{0, 0, 1, 2}), DatabaseLag: pick(g, []Millis{0, 2, 8, 30})}
@@ -56,7 +59,7 @@ func generate(seed uint64) Game {
 	}
 
 	for range acts {
-		g.beginAct()
+		g.beginAct(verbs, steps)
 
 		for range 12 + g.IntN(20) {
 			game.Steps = append(game.Steps, draw(g, g.steps))
@@ -69,7 +72,7 @@ func generate(seed uint64) Game {
 }
 
 // beginAct chooses what the next steps are made of.
-func (g *generator) beginAct() {
+func (g *generator) beginAct(verbs []kind[Verb], steps []kind[Step]) {
 	// Without a verb that moves tokens, the oracle would have little to judge.
 	g.verbs = someKinds(g, verbs, 2+g.IntN(4))
 	for !slices.ContainsFunc(instant(g.verbs), func(k kind[Verb]) bool { return k.pays }) {
