@@ -231,11 +231,15 @@ func (p *parking) urge() {
 	p.resume()
 }
 
-// meetParked is called before a handler first runs. It lets the parked handlers of its object go on if it may wake
+// meetParked is called before a handler runs. It lets the parked handlers of its object go on if it may wake
 // zones. It refuses a call that may not, and that would have to wait behind one.
 func (a *Activity) meetParked() error {
 	set := a.s.parked[a.Object]
-	if set == nil || a.runs > 0 {
+	if set == nil {
+		return nil
+	}
+	if a.runs > 0 { // one may have been parked during its last run, and will find it in the line
+		a.s.recheckParked(a.Object)
 		return nil
 	}
 

@@ -272,6 +272,42 @@ func TestWhatEndsTheWaitOfAHandler(t *testing.T) {
 	}
 }
 
+// OnGenerate begins to wait for cell 53 while a call reads the database. The call then runs again for cell 90.
+func TestACallThatRunsAgainEndsTheWaitOfAHandler(t *testing.T) {
+	w := newWorld(t, Drill{})
+	w.SetDatabaseLink(otpdtest.Link{RoundTrip: 100 * time.Millisecond})
+	read := func(ctx context.Context) error {
+		_, err := ai.Count[Wagon](ctx, w.repo)
+		return err
+	}
+
+	var edge *Machine
+	w.onMachine = func(ctx context.Context, m *Machine) error {
+		if m.Location().Zone == 52 {
+			edge = m
+			if err := read(ctx); err != nil {
+				return err
+			}
+		}
+		return w.looks(ctx, m)
+	}
+	w.onLook = func(ctx context.Context) error {
+		err := errors.Join(read(ctx), read(ctx))
+		ai.In[Machine](w.repo, land, 90)
+		return err
+	}
+
+	w.visit("ann", 50)
+	for i := 0; edge == nil && i < 500; i++ {
+		w.Advance(10 * time.Millisecond)
+	}
+	require.NotNil(t, edge)
+
+	_, err := otpdtest.Call(w.repo, &edge.Look, 0)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, edge.Seen)
+}
+
 func TestATaskThatWaitsIsToldOfItsEnd(t *testing.T) {
 	for want, end := range map[error]func(*world){
 		ai.CodeAsleep: func(w *world) { w.Advance(10 * time.Second) },

@@ -81,6 +81,7 @@ type world struct {
 
 	onWake    func(zone do.Zone) error
 	onMachine func(ctx context.Context, m *Machine) error
+	onLook    func(ctx context.Context) error
 	onDeer    func(d *Deer)
 }
 
@@ -115,7 +116,13 @@ func (m *machineAI) OnGenerate(ctx context.Context) error {
 }
 
 // OnLook looks around if it is asked to, and returns what the machine has seen last.
-func (m *machineAI) OnLook(again int32) (int32, error) {
+func (m *machineAI) OnLook(ctx context.Context, again int32) (int32, error) {
+	if m.w.onLook != nil {
+		if err := m.w.onLook(ctx); err != nil {
+			return 0, err
+		}
+	}
+
 	if again != 0 {
 		m.w.look(&m.Machine)
 	}
