@@ -404,7 +404,8 @@ type Shards struct {
 	partitions []partitionInfo // by number
 	protocol   uint64          // of the last State that has answered. Daemons of different protocols form no cluster
 	answered   bool            // some State has. Daemons of the first protocol form no cluster with later ones
-	reasons    bool            // see KnowReasons
+	reasons    bool            // they know why zones are awake. With older ones, any handler wakes any zone
+	doubted    bool            // see Doubt
 }
 
 type partitionInfo struct {
@@ -432,8 +433,11 @@ func (s *Shards) Before(protocol uint64) bool { return s.answered && s.protocol 
 // Since reports whether the States have answered AskShard with the given bus protocol, or a later one.
 func (s *Shards) Since(protocol uint64) bool { return s.answered && s.protocol >= protocol }
 
-// KnowReasons reports whether the States know why zones are awake. With older ones, any handler wakes any zone.
-func (s *Shards) KnowReasons() bool { return s.reasons }
+// KnowReasons reports whether the States understand messages about why zones are awake.
+func (s *Shards) KnowReasons() bool { return s.reasons && !s.doubted }
+
+// Doubt notes that the link has gone. The next daemon may be of an earlier release, which only its answer tells.
+func (s *Shards) Doubt() { s.doubted = true }
 
 // awaited reports whether the State of an object is yet to answer AskShard. Until then a write cannot name those that it depends on.
 func (s *Shards) awaited(id do.ID) bool { return s.answered && !s.Known(id) }
@@ -450,6 +454,7 @@ func (s *Shards) Of(id do.ID) do.Partition {
 func (s *Shards) learn(b *wire.Shard) {
 	s.answered, s.protocol = true, b.Protocol
 	s.reasons = b.Reasons
+	s.doubted = false
 	for _, p := range b.Partitions {
 		*s.at(p) = partitionInfo{shard: b.Partitions[0], known: true}
 	}
