@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -67,6 +68,9 @@ func (s *Server) storedZones(r *Request) (any, error) {
 	}
 
 	zones, next, err := m.Next(r.Param("after"))
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.CodeDenied {
+		return api.StoredZones{Zones: []api.StoredZone{}, Note: refusal.Text}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

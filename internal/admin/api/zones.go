@@ -13,6 +13,7 @@ const TendingTime = 10 * time.Minute
 type StoredZones struct {
 	Zones []StoredZone `json:"zones"`
 	Next  string       `json:"next,omitempty"` // the parameter after for the next page; empty on the last one
+	Note  string       `json:"note,omitempty"` // why there are none, if the parent is not paged
 }
 
 // StoredZone is one of these.

@@ -3,6 +3,7 @@ package operate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -32,6 +33,9 @@ func (c *zonesListCmd) Run() error {
 		for after := ""; ; {
 			var page api.StoredZones
 			err := daemon.Get(ctx, Path("zones", c.Parent), query{"after": after}, &page)
+			if page.Note != "" {
+				return errors.New(page.Note)
+			}
 			all.Zones = append(all.Zones, page.Zones...)
 			if err != nil || page.Next == "" {
 				return err
