@@ -333,7 +333,7 @@ func (o *Object) runLifeHandler(l Life) (runs bool) {
 		return false
 	}
 	a := &Activity{What: lifeNames[l], Object: o, Task: func(ctx context.Context) error { return run(o.Behaviour, ctx, o.Instance) }}
-	a.cause = cause{kind: byObject, object: o}
+	a.cause = o.causeOfLife(l)
 	if o.Gone {
 		a.deadline = o.s.now + int64(LastTime)
 	}

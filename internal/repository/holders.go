@@ -52,6 +52,16 @@ func (a *Activity) origin() cause {
 	return cause{}
 }
 
+// causeOfLife returns the cause of OnGenerate, OnDisable or OnDelete. A persistent object is deleted only once, so a
+// refund in its OnDelete could not be made up for. That may wake what it needs, unless its zone is only going to sleep.
+func (o *Object) causeOfLife(l Life) cause {
+	home := o.home()
+	if l == Delete && o.Class.Traits().Persistent && !home.IsZero() && o.s.Awake(home) {
+		return cause{kind: byHeld}
+	}
+	return cause{kind: byObject, object: o}
+}
+
 // causeOf returns on whose behalf the handler needs some zones. That is never byLoop.
 func (a *Activity) causeOf(need *asleepError) cause {
 	c := a.origin()

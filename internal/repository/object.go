@@ -327,7 +327,8 @@ func (s *State) ViewOf(id do.ID) (ObjectView, bool) {
 func (o *Object) toView() ObjectView {
 	v := ObjectView{
 		ID: o.ID, Class: o.Class, Location: o.At, Version: o.Version,
-		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared, Pending: len(o.Pending) > 0 || o.inLane != 0 || o.moving.count > 0 || o.Creating != nil,
+		Visible: o.Visible, Owned: o.Owned, AI: o.Runs, Declared: o.Declared,
+		Pending: len(o.Pending) > 0 || o.inLane != 0 || o.moving.count > 0 || o.Creating != nil,
 	}
 	for _, f := range o.Class.Stored() {
 		if val := o.Values[f.Slot]; val != nil {

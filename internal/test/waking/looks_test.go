@@ -308,6 +308,27 @@ func TestACallThatRunsAgainEndsTheWaitOfAHandler(t *testing.T) {
 	require.EqualValues(t, 2, edge.Seen)
 }
 
+func TestARefundForADeletedObjectReachesASleepingZone(t *testing.T) {
+	w := newWorld(t, Drill{})
+	w.onMachine = w.looks
+	w.visit("ann", 50)
+	w.Advance(time.Second)
+
+	unheld := w.machine(52)
+	w.onDelete = func(m *Machine) error {
+		if m != unheld {
+			return nil
+		}
+		return w.repo.Do(func(context.Context) error { return w.repo.Create(&Wagon{Pos: middle(90)}, cell(90)) })
+	}
+	w.run(func(context.Context) error { return unheld.Delete() })
+	w.Advance(time.Second)
+	require.Len(t, ai.FindAll[Wagon](w.repo), 1)
+
+	w.Kill("ann")
+	w.comesToRest()
+}
+
 func TestATaskThatWaitsIsToldOfItsEnd(t *testing.T) {
 	for want, end := range map[error]func(*world){
 		ai.CodeAsleep: func(w *world) { w.Advance(10 * time.Second) },

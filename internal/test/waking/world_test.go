@@ -82,6 +82,7 @@ type world struct {
 	onWake    func(zone do.Zone) error
 	onMachine func(ctx context.Context, m *Machine) error
 	onLook    func(ctx context.Context) error
+	onDelete  func(m *Machine) error
 	onDeer    func(d *Deer)
 }
 
@@ -113,6 +114,13 @@ func (m *machineAI) OnGenerate(ctx context.Context) error {
 		return nil
 	}
 	return m.w.onMachine(ctx, &m.Machine)
+}
+
+func (m *machineAI) OnDelete() error {
+	if m.w.onDelete == nil {
+		return nil
+	}
+	return m.w.onDelete(&m.Machine)
 }
 
 // OnLook looks around if it is asked to, and returns what the machine has seen last.
