@@ -69,8 +69,8 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"dclass A { 5 }", `do: 1:12: wrong schema: want a field, not "5"`},
 		{"dclass A { int8 HP }", `do: 1:20: wrong schema: want ";", not "}"`},
 		{"dclass A { int8 HP ramm; }", `do: 1:20: wrong schema: fields: parse keyword "ramm": wrong text: ` +
-			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique ` +
-			`position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
+			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
+			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
 		{"dclass A { int8(5 HP ram; }", `do: 1:19: wrong schema: want ")", not "HP"`},
 		{"dclass A { int8(5-4) HP ram; }", `do: 1:22: wrong schema: field HP: fields: parse type "int8(5..4)" at byte 10: wrong declaration: min=5 is above max=4`},
 		{"dclass A { int8 HP = x ram; }", `do: 1:22: wrong schema: want a number or a string as default, not "x"`},
@@ -94,8 +94,8 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"dclass Ä", `do: 1:8: wrong schema: unexpected character "\u00c4"`},
 		{"dclass A { string Name db /*2 nocase */; }", `do: 1:19: class A: field Name: wrong schema: nocase needs unique and a string`},
 		{"keyword foo;", `do: 1:9: wrong schema: fields: parse keyword "foo": wrong text: ` +
-			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique ` +
-			`position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
+			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
+			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
 		{"//! uberdog #5", `do: 1:1: wrong schema: want uberdog ID CLASS [anonymous];, not the comment //! uberdog #5`},
 		{"//! uberdog 5 A;", `do: 1:1: wrong schema: uberdog: do: parse "5": not a DoID`},
 		{"//! uberdog #5 A;", `do: uberdog #5: wrong schema: there is no class A`},

@@ -303,8 +303,8 @@ func TestWrongClasses(t *testing.T) {
 		{channel{}, `do: class channel: field C: wrong schema: fields: type of chan int8: wrong declaration: chan int8 cannot be a field: allowed are bool, sized ints, floats, string, []byte, time.Time, time.Duration, ids, and arrays, slices, string-keyed maps and structs of these`},
 		{unknownWord{}, `do: class unknownWord: field HP: wrong schema: fields: parse tag "ram,brodcast": wrong tag: ` +
 			`unknown word "brodcast": ` +
-			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique ` +
-			`position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
+			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
+			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
 			`idle secret redefines, ` +
 			`and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= ` +
 			`rate= timeout= save= of= ` +

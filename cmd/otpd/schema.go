@@ -187,7 +187,8 @@ func loadClasses(from string, notices io.Writer) (*do.Schema, error) {
 		return nil, err
 	}
 	if len(s.Classes()) == 0 {
-		return nil, fmt.Errorf("%s has no classes: a failed --print-schema leaves an empty file, so print it again", from)
+		return nil, fmt.Errorf("%s has no classes: a failed --print-schema leaves an empty file, "+
+			"so print it again", from)
 	}
 	return s, nil
 }
