@@ -22,11 +22,13 @@ type mapCmd struct {
 	At     string `placeholder:"TIME" help:"As they were then. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
 	Limit  int    `default:"100" help:"The most objects to list, those of players first."`
 	Zones  bool   `help:"List the zones of all paged parents that are not asleep."`
+	Why    bool   `help:"Like --zones, with the reasons why each zone is awake."`
 	Flags
 }
 
 // Run prints the parents, or the children of one.
 func (c *mapCmd) Run() error {
+	c.Zones = c.Zones || c.Why
 	if c.Parent == "" && c.At != "" {
 		return errors.New("--at needs a parent")
 	}
@@ -37,7 +39,7 @@ func (c *mapCmd) Run() error {
 		return c.children()
 	}
 	if c.Zones {
-		return show(&c.Flags, get("/map", nil), printZones)
+		return show(&c.Flags, get("/map", nil), c.printZones)
 	}
 	return show(&c.Flags, get("/map", nil), func(p *Printer, m api.WorldMap) {
 		p.Row("PARENT", "LOCATION", "GRID", "ZONES", "OBJECTS", "OWNED")
@@ -61,8 +63,15 @@ func (c *mapCmd) Run() error {
 	})
 }
 
-func printZones(p *Printer, m api.WorldMap) {
-	p.Row("ZONE", "PHASE", "HELD", "WATCHERS", "OBJECTS", "OWNED", "WHY")
+func (c *mapCmd) printZones(p *Printer, m api.WorldMap) {
+	row := func(cells ...any) {
+		if !c.Why {
+			cells = cells[:len(cells)-1]
+		}
+		p.Row(cells...)
+	}
+
+	row("ZONE", "PHASE", "HELD", "WATCHERS", "OBJECTS", "OWNED", "WHY")
 	for _, parent := range m.Containers {
 		why := map[uint32][]string{}
 		for _, reason := range slices.Sorted(maps.Keys(parent.Reasons)) {
@@ -73,7 +82,7 @@ func printZones(p *Printer, m api.WorldMap) {
 
 		for _, z := range parent.Zones {
 			if z.Phase != "" {
-				p.Row(fmt.Sprintf("%s/%d", parent.ID, z.Zone), z.Phase, z.Held, z.Watchers, z.Objects, z.Owned,
+				row(fmt.Sprintf("%s/%d", parent.ID, z.Zone), z.Phase, z.Held, z.Watchers, z.Objects, z.Owned,
 					strings.Join(why[z.Zone], ","))
 			}
 		}
