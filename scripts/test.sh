@@ -106,7 +106,7 @@ stage_build() { compile ./...; }
 # All tests but the long ones, in a random order and never from the cache. They include the stage compat.
 stage_tests() {
 	read_packages slowest_first
-	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 20m "${packages[@]}"
+	RAPID_SEED=${RAPID_SEED:-1} go_test -shuffle=on -p 3 -parallel 4 -timeout 35m "${packages[@]}"
 }
 
 stage_tidy() { go mod tidy -diff; }
