@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -261,7 +262,9 @@ func TestWolvesExistOnlyNearPlayersAndLeaveTheBag(t *testing.T) {
 		require.Nil(t, ai.Find[Wolf](w.above.repo, wolves[0].ID()))
 		require.Less(t, ann.me.HP, int32(maxHP))
 
-		den := wolves[1].Pos
+		// The order of the wolves is random, and one of them lives on a shore.
+		wolves = slices.DeleteFunc(wolves[1:], func(wolf *Wolf) bool { return Spot{wolf.Pos.X, wolf.Pos.Y - 3}.wet() })
+		den := wolves[0].Pos
 		ann.put(Spot{den.X, den.Y - 3})
 		w.Advance(9 * time.Second)
 		require.Equal(t, Spot{}, ann.me.spot())
