@@ -299,7 +299,7 @@ func (s *State) look(parent do.ID, zones []do.Zone, subject *Object) {
 	case a.stale == nil:
 		a.stale = fmt.Errorf("repository: %w", e)
 	case ok:
-		first.with(e)
+		_ = first.with(e) // which changes it in place
 	}
 }
 
