@@ -628,6 +628,7 @@ export type StoredZone = {
 export type StoredZones = {
   zones: StoredZone[]
   next?: string
+  note?: string
 }
 
 export type Sum = {
