@@ -85,7 +85,7 @@ func TestPageOfAPlaceSkipsNoRowsOfOtherPlaces(t *testing.T) {
 	b := opened(t, address)
 	class := persistentKinds(t, b, 1).Class("Kind0")
 	raw(t, address, `INSERT INTO "Kind0" (otpd_id, otpd_version, otpd_created, otpd_updated, otpd_place)
-		SELECT lpad(to_hex(n), 32, '0')::uuid, 1, now(), now(), '#1/' || CASE WHEN n > 40000 THEN 0 ELSE 1 + n % 97 END
+		SELECT lpad(to_hex(n), 32, '0')::uuid, 1, now(), now(), '#1/' || CASE WHEN n > 20000 THEN 0 ELSE 1 + n % 97 END
 		FROM generate_series(1, 50000) n`, `ANALYZE "Kind0"`)
 
 	op := selectPlace(class, wire.Equal, "#1/0")
