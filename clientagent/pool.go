@@ -17,9 +17,9 @@ import (
 	"github.com/otpd/otpd/wire"
 )
 
-// Pool is one agent as players and operators see it: one listener, and one set of limits and counters. Its workers
-// share the sessions, so that it can use several cores. Each is an Agent with a State of its own, and is a separate
-// agent to the rest of the cluster. A Pool is safe for concurrent use.
+// Pool, for otpd's own packages, is one agent as players and operators see it: one listener, and one set of limits and
+// counters. Its workers share the sessions, so that it can use several cores. Each is an Agent with a State of its own,
+// and is a separate agent to the rest of the cluster. A Pool is safe for concurrent use.
 type Pool struct {
 	workers []*Agent // read-only after NewPool
 
@@ -27,8 +27,9 @@ type Pool struct {
 	unreachable atomic.Bool // Stats.Unreachable
 }
 
-// NewPool returns an agent with a worker for each configuration. These must be equal except for Instance and the hooks;
-// NewPool sets Worker and Workers. The caller runs all workers, and the last one that ends closes the listener.
+// NewPool, for otpd's own packages, returns an agent with a worker for each configuration. These must be equal except
+// for Instance and the hooks; NewPool sets Worker and Workers. The caller runs all workers, and the last one that ends
+// closes the listener.
 func NewPool(configs []AgentConfig) (*Pool, error) {
 	if len(configs) == 0 {
 		return nil, errors.New("clientagent: config: no workers")

@@ -99,7 +99,8 @@ func (p *paging) askHeld(from do.Channel, b *wire.AskHeldZones, out *wire.Outbox
 	out.SendTo(b.Process, o.channel(), answer)
 }
 
-// WakeReasons returns why a zone of a paged parent of this State is awake. A reason stays for up to 7 s after its end.
+// WakeReasons, for otpd's own packages, returns why a zone of a paged parent of this State is awake. A reason stays for
+// up to 7 s after its end.
 func (s *State) WakeReasons(at do.Location) wire.WakeReasons {
 	if z := s.paging.find(at); z != nil {
 		return z.why

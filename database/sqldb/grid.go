@@ -56,14 +56,14 @@ func (g gridRecords) SetGeometry(ctx context.Context, parent do.ID, geometry str
 	return execute(ctx, g.tx, q.statement())
 }
 
-// Geometry implements database.GridKeeper.
+// Geometry, for otpd's own packages, implements database.GridKeeper.
 func (b *Backend) Geometry(ctx context.Context, parent do.ID) (string, error) {
 	return read(ctx, b, "grid of "+parent.String(), func(tx transaction) (string, error) {
 		return gridRecords{b: b, tx: tx}.Geometry(ctx, parent)
 	})
 }
 
-// SetGeometry implements database.GridKeeper.
+// SetGeometry, for otpd's own packages, implements database.GridKeeper.
 func (b *Backend) SetGeometry(ctx context.Context, parent do.ID, geometry string) error {
 	err := b.engine.transact(ctx, writing, func(tx transaction) error {
 		return gridRecords{b: b, tx: tx}.SetGeometry(ctx, parent, geometry)
