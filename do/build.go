@@ -332,6 +332,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 	f := &Field{
 		Number: n, Name: d.Name, Class: a, Kind: d.Kind, Keywords: d.Keywords, Type: d.Type, Reply: d.Reply,
 		Default: d.Default, Rate: d.Rate, Timeout: d.Timeout, Save: d.Save, Slot: -1, Indexes: d.Indexes, Secret: d.Secret, Was: d.Was,
+		Words: d.Words,
 	}
 	switch {
 	case f.Kind == FieldState && f.Default != nil:
@@ -365,6 +366,7 @@ func (c *Class) setParts(f *Field, parts []string) error {
 		}
 		latest &= p.Keywords
 		f.Secret = f.Secret || p.Secret
+		f.Words |= p.Words
 		f.Parts = append(f.Parts, p)
 	}
 	f.Keywords = f.Parts[0].Keywords&access | latest

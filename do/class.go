@@ -61,6 +61,10 @@ type Field struct {
 	Was     map[string]string
 	Indexes Indexes
 
+	// Words, for otpd's own packages, has the keywords that do not fit into Keywords. A molecular field has those of
+	// all its parts.
+	Words fields.Words
+
 	initial []byte
 }
 
@@ -411,7 +415,7 @@ func (t Traits) String() string {
 func (t Traits) text() string {
 	quoted := func(d time.Duration) string { return strconv.Quote(d.String()) }
 	return comment(thirdOpen, t.words(quoted)) + comment(fourthOpen, t.fourthWords(quoted)) +
-		strings.Join(guardedComments(t.guarded()), "")
+		strings.Join(guardedComments(fields.Words(t.guarded())), "")
 }
 
 // fourthWords returns the words that the third release does not know.

@@ -40,11 +40,14 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 	return Compatible, all[0].Text
 }
 
+// addableWords are the keywords that a field of a running game can get.
+const addableWords = fields.Words(fields.Index|fields.Awake) | fields.Ledger | fields.Chat
+
 // joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they differ in
 // more than limits: those of the type, of the reply, the rate and the times.
 func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 	f = *a
-	otherWords := (a.Keywords^b.Keywords)&^(fields.Index|fields.Awake) != 0
+	otherWords := (a.allWords()^b.allWords())&^addableWords != 0
 	if a.Gone || b.Gone || a.Name != b.Name || a.Kind != b.Kind || otherWords || !slices.Equal(a.Parts, b.Parts) {
 		return f, false
 	}
@@ -62,6 +65,7 @@ func joined(a, b *FieldDecl) (f FieldDecl, ok bool) {
 		f.Rate = 0 // no limit
 	}
 	f.Keywords, f.Indexes = a.Keywords|b.Keywords, joinedIndexes(a, b)
+	f.Words = a.Words | b.Words
 	if f.Default == nil {
 		f.Default = b.Default
 	}

@@ -41,6 +41,9 @@ type FieldDecl struct {
 
 	// Tightened, for otpd's own packages, says that a release with tighter limits for the field has been deployed.
 	Tightened bool
+
+	// Words, for otpd's own packages, has the keywords that do not fit into Keywords.
+	Words fields.Words
 }
 
 // Position is a place in a text: line and column (in bytes), both from 1, or zero without a text.
@@ -124,7 +127,7 @@ func checkMolecular(f *FieldDecl) error {
 	switch {
 	case len(f.Parts) == 0:
 		return fmt.Errorf("%w: a molecular names its parts (of=X|Y)", ErrSchema)
-	case f.Keywords != 0 || f.Indexes.text() != "" || f.Secret || f.Retired:
+	case f.allWords() != 0 || f.Indexes.text() != "" || f.Secret || f.Retired:
 		return fmt.Errorf("%w: a molecular takes the keywords of its parts and has none of its own", ErrSchema)
 	case f.Default != nil || f.Rate != 0 || f.Timeout != 0 || f.Save != 0:
 		return fmt.Errorf("%w: a molecular has no default, no rate and no timeout: its parts may", ErrSchema)
@@ -168,7 +171,7 @@ var keywordRules = []keywordRule{
 	{inState | inEvent | inCall, has(fields.OnMap), "onmap is about the class: put it into the tag of do.Object"},
 	{inEvent | inCall, has(fields.Input | fields.Predicted), "input and predicted are about state fields"},
 	{inState, func(f *FieldDecl) bool {
-		return f.Keywords.Has(fields.Input) && (f.Keywords != inputWords || f.Default != nil)
+		return f.Keywords.Has(fields.Input) && (f.allWords() != fields.Words(inputWords) || f.Default != nil)
 	}, "an input field is ram, ownsend, airecv and latest, and has no other keyword and no default"},
 	{inState, func(f *FieldDecl) bool { return f.Keywords.Has(fields.Input) && !isInputs(f.Type) }, "an input field is a do.Input of a struct"},
 	{inState, func(f *FieldDecl) bool {

@@ -27,16 +27,19 @@ import (
 // GuardNotice, for otpd's own packages, is in the error of any release that cannot parse a schema because of its guard.
 const GuardNotice = lex.Guard
 
-// Guarded, for otpd's own packages, returns which of the keywords in fields.Guarded the schema has.
-func (s *Schema) Guarded() (k fields.Keyword) {
+// Guarded, for otpd's own packages, returns the guarded keywords that the schema has.
+func (s *Schema) Guarded() (w fields.Words) {
 	for _, c := range s.classes {
-		k |= c.ownTraits.guarded()
+		w |= fields.Words(c.ownTraits.guarded())
 		for i := range c.own {
-			k |= c.own[i].Keywords
+			w |= c.own[i].allWords()
 		}
 	}
-	return k & fields.Guarded
+	return w.Guarded()
 }
+
+// allWords returns Keywords and Words as one set.
+func (f *FieldDecl) allWords() fields.Words { return fields.Words(f.Keywords) | f.Words }
 
 // guarded returns the traits that are in fields.Guarded, as each new one must be.
 func (t Traits) guarded() (k fields.Keyword) {
@@ -64,9 +67,9 @@ func (s *Schema) unguardedText() []byte {
 	return bytes.Replace(s.text, []byte("\n"+guard), []byte("\n"), 1)
 }
 
-// guardedComments returns a comment for each guarded keyword in k, the oldest first. Each begins with a space.
-func guardedComments(k fields.Keyword) (comments []string) {
-	for word := range strings.FieldsSeq((k & fields.Guarded).String()) {
+// guardedComments returns a comment for each guarded keyword in w, the oldest first. Each begins with a space.
+func guardedComments(w fields.Words) (comments []string) {
+	for word := range strings.FieldsSeq(w.Guarded().String()) {
 		comments = append(comments, " "+lex.GuardedOpen+word+" "+laterClose)
 	}
 	return comments

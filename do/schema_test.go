@@ -70,7 +70,8 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"dclass A { int8 HP }", `do: 1:20: wrong schema: want ";", not "}"`},
 		{"dclass A { int8 HP ramm; }", `do: 1:20: wrong schema: fields: parse keyword "ramm": wrong text: ` +
 			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
-			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
+			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
+			`hidden watched`},
 		{"dclass A { int8(5 HP ram; }", `do: 1:19: wrong schema: want ")", not "HP"`},
 		{"dclass A { int8(5-4) HP ram; }", `do: 1:22: wrong schema: field HP: fields: parse type "int8(5..4)" at byte 10: wrong declaration: min=5 is above max=4`},
 		{"dclass A { int8 HP = x ram; }", `do: 1:22: wrong schema: want a number or a string as default, not "x"`},
@@ -95,7 +96,8 @@ func TestParseSchemaSaysWhere(t *testing.T) {
 		{"dclass A { string Name db /*2 nocase */; }", `do: 1:19: class A: field Name: wrong schema: nocase needs unique and a string`},
 		{"keyword foo;", `do: 1:9: wrong schema: fields: parse keyword "foo": wrong text: ` +
 			`allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index ` +
-			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake`},
+			`unique position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake ` +
+			`hidden watched`},
 		{"//! uberdog #5", `do: 1:1: wrong schema: want uberdog ID CLASS [anonymous];, not the comment //! uberdog #5`},
 		{"//! uberdog 5 A;", `do: 1:1: wrong schema: uberdog: do: parse "5": not a DoID`},
 		{"//! uberdog #5 A;", `do: uberdog #5: wrong schema: there is no class A`},

@@ -168,7 +168,7 @@ func fieldText(b *strings.Builder, f *FieldDecl, marks bool) {
 		fourth = append(fourth, "save="+strconv.Quote(f.Save.String()))
 	}
 	b.WriteString(comment(fourthOpen, fourth))
-	b.WriteString(strings.Join(guardedComments(f.Keywords), ""))
+	b.WriteString(strings.Join(guardedComments(f.allWords()), ""))
 	if marks {
 		b.WriteString(wasText(f.Was))
 	}

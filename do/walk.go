@@ -149,6 +149,7 @@ func (w *walker) member(rt reflect.Type, f reflect.StructField, base uintptr) (F
 	m := member{offset: base + f.Offset, rt: f.Type, arg: f.Type, idle: tag.Idle}
 	s, isSent := sentOf(f.Type)
 	d.Rate, d.Timeout, d.Save, d.Secret = tag.Rate, tag.Timeout, tag.Save, tag.Secret
+	d.Words = tag.Words
 	if d.Keywords, err = addInputWords(tag, f.Type); err != nil {
 		return d, err
 	}

@@ -109,6 +109,13 @@ const (
 	// OnMap, for otpd's own packages, is do.Traits.OnMap. No field has it. A new word of do.Object is in this table
 	// so that it is Guarded.
 	OnMap
+
+	// Hidden: while this bool is true, the zone shows neither the object nor what is below it. Its owner and its party
+	// still see it, and so do clients whose watch field with seehidden names it.
+	Hidden
+
+	// Watched: a client gets the field only while one of its watch fields with seewatched names the object.
+	Watched
 )
 
 // Marks are the keywords by which servers and libraries find a field that they read or set themselves. A class has at most one
@@ -119,14 +126,15 @@ const Marks = Position | Grid | Edges | Auto | Open | Limit | PartyID
 // the game without it, so a schema that has one is refused by every daemon that does not know it: see do.Schema.Text.
 const Guarded = ^(NoLookalike<<1 - 1)
 
-// keywordNames is the table of keywords, in the order of their bits. A new one is appended, which makes it Guarded.
+// keywordNames is the table of keywords, in the order of their bits. It is full: a new one goes into Words.
 // It is a variable so that the linker can add a made-up keyword for the tests in internal/test/compat.
 var keywordNames = "required ram db broadcast clsend clrecv ownsend ownrecv airecv ai latest review index unique " +
-	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake onmap"
+	"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake onmap " +
+	"hidden watched"
 
 var allKeywords = strings.Fields(keywordNames)
 
-// Known, for otpd's own packages, returns all keywords that this release has.
+// Known, for otpd's own packages, returns all keywords of this type. KnownWords has the later ones, too.
 func Known() Keyword { return 1<<len(allKeywords) - 1 }
 
 // Has reports whether all of o are in k.
@@ -134,15 +142,6 @@ func (k Keyword) Has(o Keyword) bool { return k&o == o }
 
 // Any reports whether at least one of o is in k.
 func (k Keyword) Any(o Keyword) bool { return k&o != 0 }
-
-// Without, for otpd's own packages, returns k without the keywords that a text names. Other words in it are ignored.
-func (k Keyword) Without(text string) Keyword {
-	for word := range strings.FieldsSeq(text) {
-		named, _ := keywordOf(word)
-		k &^= named
-	}
-	return k
-}
 
 // String returns the keywords as ParseKeyword reads them: "required ram db".
 func (k Keyword) String() string {

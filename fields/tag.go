@@ -38,6 +38,7 @@ import (
 // apply to the elements. On a struct of floats, only as, scale, mod, min and max are allowed, and apply to all its members.
 type Tag struct {
 	Keywords Keyword
+	Words    Words // the keywords that do not fit into Keywords
 
 	// Bounds as written, empty if not given. Their meaning depends on the type.
 	Min, Max string
@@ -147,11 +148,12 @@ func cutWord(s string) (word, value string, hasValue bool, rest string, more boo
 
 // set applies one word to t.
 func (t *Tag) set(word, value string, hasValue bool, depth int) error {
-	if k, ok := keywordOf(word); ok {
+	if w := WordOf(word); w != 0 {
 		if hasValue {
 			return fmt.Errorf("%w: the keyword %q takes no value", ErrTag, word)
 		}
-		t.Keywords |= k
+		t.Keywords |= Keyword(w)
+		t.Words |= w.Later()
 		return nil
 	}
 	if word == "redefines" && !hasValue {
@@ -168,7 +170,7 @@ func (t *Tag) set(word, value string, hasValue bool, depth int) error {
 	}
 	if !slices.Contains(strings.Fields(tagWords), word+"=") {
 		return fmt.Errorf("%w: unknown word %q: allowed are %s idle secret redefines, and %s",
-			ErrTag, word, Known()&^OnMap, tagWords)
+			ErrTag, word, KnownWords()&^Words(OnMap), tagWords)
 	}
 	if !hasValue {
 		return fmt.Errorf("%w: %q stands without a value: write %s= and one", ErrTag, word, word)
@@ -292,6 +294,8 @@ func (t *Tag) fieldWord() string {
 	switch {
 	case t.Keywords != 0:
 		return strings.Fields(t.Keywords.String())[0]
+	case t.Words != 0:
+		return strings.Fields(t.Words.String())[0]
 	case t.HasDefault:
 		return "default"
 	case t.Rate != 0:

@@ -11,7 +11,7 @@ import (
 // withKeywords returns the column clients of a row in otpd_daemon: the address, followed by the guarded keywords that
 // this daemon knows. A column of their own would need a new format, which earlier releases refuse.
 func withKeywords(address string) string {
-	return strings.TrimRight(address+" "+(fields.Known()&fields.Guarded).String(), " ")
+	return strings.TrimRight(address+" "+fields.KnownWords().Guarded().String(), " ")
 }
 
 // runningText reads the column clients of the daemons that run, alone or in a cluster.
@@ -20,12 +20,12 @@ const runningText = `SELECT clients FROM otpd_daemon
 
 // UnknownKeywords returns which of some guarded keywords a daemon that runs on a PostgreSQL database does not know.
 // An SQLite file does not show who uses it, so there the result is empty.
-func (b *Backend) UnknownKeywords(ctx context.Context, k fields.Keyword) (fields.Keyword, error) {
+func (b *Backend) UnknownKeywords(ctx context.Context, k fields.Words) (fields.Words, error) {
 	if !b.isPostgres() {
 		return 0, nil
 	}
 
-	return read(ctx, b, "running daemons", func(tx transaction) (unknown fields.Keyword, err error) {
+	return read(ctx, b, "running daemons", func(tx transaction) (unknown fields.Words, err error) {
 		rows, err := tx.query(ctx, statement{sql: tableExists("otpd_daemon")})
 		if err != nil || len(rows) == 0 {
 			return 0, err

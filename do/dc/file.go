@@ -106,6 +106,9 @@ type keyword struct {
 	name string
 	at   do.Position
 	flag uint32 // the historical bit, or 0 for a keyword that is hashed by name
+
+	// declared says that the file declares the keyword. It stays the file's own when otpd gets one of that name.
+	declared bool
 }
 
 // param is an argument of an atomic field, or the value of a parameter field.

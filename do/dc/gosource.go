@@ -183,6 +183,7 @@ func (g *generator) goField(c *do.Class, f *do.FieldDecl) (typ string, words []s
 	if f.Was[""] != "" {
 		words = append(words, "was="+f.Was[""])
 	}
+	words = append(words, strings.Fields(f.Words.String())...)
 	if f.Secret {
 		words = append(words, "secret")
 	}

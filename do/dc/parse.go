@@ -193,10 +193,11 @@ func (p *parser) keywords(f *field) (out []keyword) {
 		k := keyword{name: p.Tok.Text, at: p.Tok.At}
 		bit, old := historical[k.name]
 		declared := p.file.keywords[k.name]
+		k.declared = declared
 		if old && !declared {
 			k.flag = bit
 		}
-		if _, err := fields.ParseKeyword(k.name); err != nil && !old && !declared {
+		if fields.WordOf(k.name) == 0 && !old && !declared {
 			p.Fail("unknown keyword %q: if it is one, declare it: keyword %s;", k.name, k.name)
 		}
 		if len(out) == maxKeywords {

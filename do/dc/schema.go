@@ -158,12 +158,13 @@ func (m *mapper) field(f *field) (do.FieldDecl, error) {
 // keywords sets the keywords and the kind that they imply.
 func (m *mapper) keywords(f *field, d *do.FieldDecl) {
 	for _, k := range f.keywords {
-		one, err := fields.ParseKeyword(k.name)
-		if err != nil || one == fields.OnMap {
+		one := fields.WordOf(k.name)
+		if one == 0 || one == fields.Words(fields.OnMap) || k.declared && one.Guarded() != 0 {
 			m.notice(k.at, "field %s: the keyword %s has no meaning here and is left out", f.name, k.name)
 			continue
 		}
-		d.Keywords |= one
+		d.Keywords |= fields.Keyword(one)
+		d.Words |= one.Later()
 	}
 	d.Timeout, d.Save, d.Secret, d.Was, d.Retired = f.timeout, f.save, f.secret, f.was, f.retired
 	if d.Indexes = f.indexes; d.Indexes.Added {

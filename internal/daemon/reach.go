@@ -35,7 +35,7 @@ type newcomer struct {
 	// because on the bus they accept the neighbours of their own version.
 	Protocol uint64 `json:"protocol"`
 	// Keywords are those that it knows. An agent that knew fewer than the database role would skip the others.
-	Keywords fields.Keyword `json:"keywords"`
+	Keywords fields.Words `json:"keywords"`
 }
 
 const (
@@ -56,7 +56,7 @@ func (c *cluster) introduce(ctx context.Context, route string) error {
 			var done result
 			me := &newcomer{
 				ID: c.d.node.ID(), Route: route, Pin: pinOf(c.cert), Clock: c.d.director.Now(), Shards: c.d.cfg.Shards,
-				Protocol: wire.DaemonProtocol, Keywords: fields.Known(),
+				Protocol: wire.DaemonProtocol, Keywords: fields.KnownWords(),
 			}
 			err := c.d.node.Ask(ctx, d.ID, order{Newcomer: me}, &done)
 			if err == nil && done.Error != "" { // with an error it has ended meanwhile
@@ -73,7 +73,7 @@ var errOtherRelease = errors.New("they are of different releases, which cannot s
 
 // accept returns why this daemon cannot live with another one.
 func (c *cluster) accept(ctx context.Context, n *newcomer) error {
-	if n.Protocol != wire.DaemonProtocol || n.Keywords != fields.Known() {
+	if n.Protocol != wire.DaemonProtocol || n.Keywords != fields.KnownWords() {
 		return errOtherRelease
 	}
 	if n.Shards != c.d.cfg.Shards { // it has taken the running daemons for dead, after an outage of the database

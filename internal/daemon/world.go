@@ -100,14 +100,14 @@ func (d *Daemon) followsCrash() bool {
 	path := filepath.Join(d.cfg.Data, runningFile)
 	_, missing := os.Stat(path)
 	d.written = append(d.written, path)
-	if err := os.WriteFile(path, []byte(fields.Known().String()), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(fields.KnownWords().String()), 0o600); err != nil {
 		d.log.Warn("the next daemon will not be able to report a crash of this one", "err", err)
 	}
 	return missing == nil
 }
 
 // UnknownKeywords returns which of some guarded keywords the daemon that runs on a data directory does not know.
-func UnknownKeywords(data string, k fields.Keyword) fields.Keyword {
+func UnknownKeywords(data string, k fields.Words) fields.Words {
 	text, _ := os.ReadFile(filepath.Join(data, runningFile)) // without the file, none is known
 	return k.Without(string(text))
 }

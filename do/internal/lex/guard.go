@@ -22,8 +22,7 @@ func opensKnownKeyword(text string) bool {
 	}
 
 	word := text[:run(text, WordByte)]
-	k, err := fields.ParseKeyword(word)
-	return err == nil && k.Any(fields.Guarded)
+	return fields.WordOf(word).Guarded() != 0
 }
 
 // Guard parses the comment that begins with Guard, if that comes next. It fails at a keyword that this release lacks.
@@ -34,7 +33,7 @@ func (p *Parser[P]) Guard() bool {
 	}
 
 	for word := range strings.FieldsSeq(strings.TrimSuffix(list, ";")) {
-		if _, err := fields.ParseKeyword(word); err != nil {
+		if fields.WordOf(word) == 0 {
 			p.Fail("it %s %s. Update otpd first", Guard, word)
 		}
 	}

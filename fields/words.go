@@ -1,0 +1,77 @@
+package fields
+
+import (
+	"slices"
+	"strings"
+)
+
+// Words, for otpd's own packages, is a wider Keyword. Programs rely on that type having 32 bits, which are used up.
+// They are the low bits of Words, and the keywords that came later are above them.
+type Words uint64
+
+// keywordBits is the size of a Keyword.
+const keywordBits = 32
+
+// The later keywords, for otpd's own packages. docs/games/keywords.md is the reference for game developers.
+const (
+	// SeeHidden, for otpd's own packages, lets a watch field reveal the hidden objects that it names.
+	SeeHidden Words = 1 << (keywordBits + iota)
+
+	// SeeWatched, for otpd's own packages, lets a watch field reveal the watched fields of the objects that it names.
+	SeeWatched
+
+	// Ledger, for otpd's own packages, stores each change of a field, together with its cause.
+	Ledger
+
+	// Chat, for otpd's own packages, marks a field that a muted player cannot send.
+	Chat
+)
+
+// laterKeywords has their names, in the order of their bits. A new keyword is appended here.
+var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat"}
+
+// KnownWords, for otpd's own packages, returns all keywords that this release has.
+func KnownWords() Words {
+	return Words(Known()) | (1<<len(laterKeywords)-1)<<keywordBits
+}
+
+// WordOf, for otpd's own packages, returns the keyword with a name, or 0 if there is none.
+func WordOf(name string) Words {
+	if i := slices.Index(laterKeywords, name); i >= 0 {
+		return 1 << (keywordBits + i)
+	}
+
+	k, _ := keywordOf(name)
+	return Words(k)
+}
+
+// Has reports whether all of o are in w.
+func (w Words) Has(o Words) bool { return w&o == o }
+
+// Any reports whether at least one of o is in w.
+func (w Words) Any(o Words) bool { return w&o != 0 }
+
+// Later returns the keywords of w that do not fit into a Keyword.
+func (w Words) Later() Words { return w >> keywordBits << keywordBits }
+
+// Guarded returns the keywords of w that a daemon must not skip: those in [Guarded], and all later ones.
+func (w Words) Guarded() Words { return w&Words(Guarded) | w.Later() }
+
+// Without returns w without the keywords that a text names. Other words in the text are ignored.
+func (w Words) Without(text string) Words {
+	for name := range strings.FieldsSeq(text) {
+		w &^= WordOf(name)
+	}
+	return w
+}
+
+// String returns the keywords with spaces between them, the oldest first.
+func (w Words) String() string {
+	names := strings.Fields(Keyword(w).String())
+	for _, name := range laterKeywords {
+		if w.Has(WordOf(name)) {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
