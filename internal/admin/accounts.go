@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -17,6 +16,7 @@ import (
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
 )
@@ -189,12 +189,7 @@ func parseTerm(text string) (time.Duration, error) {
 	if text == "forever" {
 		return 0, nil
 	}
-	term, err := time.ParseDuration(text)
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		var n int
-		n, err = strconv.Atoi(days)
-		term = time.Duration(max(0, min(n, most+1))) * 24 * time.Hour
-	}
+	term, err := when.Duration(text)
 	if err != nil || term <= 0 || term > most*24*time.Hour {
 		return 0, Errorf(http.StatusBadRequest, "%.60q is not how long a ban lasts: write 30m, 12h, 7d or forever", text)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -79,12 +80,9 @@ func (r *Request) moment(name string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {
-		return r.server.Director.Now().Add(-ago), nil
-	}
-	t, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil || t.Year() < 1970 || t.Year() > 2200 {
-		return t, Errorf(http.StatusBadRequest, "%s: %.60q is neither a time such as 2026-01-31T20:14:00Z, nor a duration before now such as 90s", name, text)
+	t, err := when.Past(text, r.server.Director.Now().UTC())
+	if err != nil {
+		return t, Errorf(http.StatusBadRequest, "%s: %v", name, err)
 	}
 	return t, nil
 }

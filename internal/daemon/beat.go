@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/internal/when"
 )
 
 // parseBeat turns the setting beat into the BeatAbove and Beat of a clientagent.Config.
@@ -16,7 +17,7 @@ func parseBeat(text string) (above int, period time.Duration, err error) {
 		return 0, 0, nil
 	}
 
-	period, err = time.ParseDuration(text)
+	period, err = when.Duration(text)
 	if err != nil || period < clientagent.MinBeat || period > clientagent.MaxBeat {
 		return 0, 0, fmt.Errorf("%q is not auto, off, or a time between %v and %v",
 			text, clientagent.MinBeat, clientagent.MaxBeat)

@@ -9,8 +9,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/otpd/otpd/internal/when"
 )
 
 // liveNote ends the documentation of settings with the tag live, which can change while the daemon runs.
@@ -30,7 +33,20 @@ func CommandLine() []kong.Option {
 		kind := reflect.TypeOf(example).Kind()
 		options = append(options, kong.KindMapper(kind, decimal(standard.ForValue(reflect.ValueOf(example)))))
 	}
-	return options
+	duration := reflect.TypeFor[time.Duration]()
+	return append(options, kong.TypeMapper(duration, withDays(standard.ForType(duration))))
+}
+
+// withDays lets a duration have days, such as 7d.
+func withDays(read kong.Mapper) kong.Mapper {
+	return kong.MapperFunc(func(ctx *kong.DecodeContext, target reflect.Value) error {
+		t := ctx.Scan.Pop()
+		if d, err := when.Duration(t.String()); err == nil {
+			t.Value = d.String()
+		}
+		ctx.Scan.PushToken(t)
+		return read.Decode(ctx, target)
+	})
 }
 
 // zerosFirst matches a whole number with leading zeros. People mean 010 to be ten, but C and many parsers read eight.

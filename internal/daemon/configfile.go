@@ -23,6 +23,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/when"
 )
 
 // File is a YAML configuration file. As a kong.Resolver it supplies the values that neither a flag nor the environment sets.
@@ -331,7 +332,7 @@ func typed(field reflect.StructField, text string) (any, error) {
 	truth, isBoolean := booleans[strings.ToLower(text)]
 	switch kind := field.Type.Kind(); {
 	case field.Type == reflect.TypeFor[time.Duration]():
-		d, err := time.ParseDuration(text)
+		d, err := when.Duration(text)
 		if err == nil && d == 0 {
 			return 0, nil
 		}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/messagedirector"
 )
 
@@ -186,7 +187,7 @@ func (d *Daemon) serveDrain(w http.ResponseWriter, r *http.Request) {
 func (o Drain) with(q url.Values) (Drain, error) {
 	if text := q.Get("for"); text != "" {
 		var err error
-		if o.For, err = time.ParseDuration(text); err != nil || o.For < 0 {
+		if o.For, err = when.Duration(text); err != nil || o.For < 0 {
 			return o, fmt.Errorf("for=%s is not a valid duration", text)
 		}
 	}

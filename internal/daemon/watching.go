@@ -23,6 +23,7 @@ import (
 	"github.com/otpd/otpd/internal/admin/watch"
 	"github.com/otpd/otpd/internal/observe"
 	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/when"
 	"github.com/otpd/otpd/stateserver"
 	"github.com/otpd/otpd/wire"
 )
@@ -32,7 +33,7 @@ func (c *Config) history() (time.Duration, error) {
 	if c.History == "" && c.Dev {
 		return 10 * time.Minute, nil
 	}
-	keep, err := time.ParseDuration(cmp.Or(c.History, "0"))
+	keep, err := when.Duration(cmp.Or(c.History, "0"))
 	if err != nil || keep < 0 {
 		return 0, fmt.Errorf("%q is not a duration such as 10m, or 0", c.History)
 	}

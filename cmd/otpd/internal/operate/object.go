@@ -382,20 +382,6 @@ func (c *historyCmd) past() error {
 	})
 }
 
-// moment turns a time of day into the last such time before now. The daemon reads all other forms.
-func moment(text string, now time.Time) string {
-	for _, layout := range []string{"15:04", time.TimeOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			at := time.Date(now.Year(), now.Month(), now.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), now.Location())
-			if at.After(now) {
-				at = at.AddDate(0, 0, -1)
-			}
-			return at.Format(time.RFC3339Nano)
-		}
-	}
-	return text
-}
-
 func timeOfDay(t time.Time) string { return t.Local().Format("15:04:05.000") }
 
 // printChanges prints a list that has the newest first, in the order of time.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/internal/when"
 )
 
 // step is one line of a script, or a repeat with its lines.
@@ -195,7 +196,7 @@ func random(whole bool, from, to string) (string, error) {
 }
 
 func parseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := when.Duration(text)
 	if err != nil || d < 0 {
 		return 0, fmt.Errorf("%q is not a duration such as 500ms or 2s", text)
 	}
