@@ -194,7 +194,7 @@ func Hides(role api.Role, f *do.Field) api.Hidden {
 	switch {
 	case secret.Is(f):
 		return api.Secret
-	case role.Includes(api.RoleDeveloper), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger):
+	case role.Includes(api.RoleSupport), f.Keywords.ToldTo(stranger), f.Keywords.ShownTo(stranger):
 		return ""
 	}
 	return api.Private

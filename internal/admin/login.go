@@ -405,8 +405,9 @@ func parseOperator(c api.OperatorChange) (o sqldb.Operator, facts operatorFacts,
 	switch {
 	case !operatorName.MatchString(c.Name):
 		return o, facts, Errorf(http.StatusBadRequest, "%.70q is not an operator's name: use up to 64 of a to z, 0 to 9, and . _ @ - after the first", c.Name)
-	case c.Role != "" && !slices.Contains(api.Roles(), c.Role):
-		return o, facts, Errorf(http.StatusBadRequest, "%.60q is not a role: the roles are viewer, moderator and developer", c.Role)
+	case c.Role != "" && !c.Role.Includes(api.RoleViewer):
+		return o, facts, Errorf(http.StatusBadRequest,
+			"%.60q is not a role: the roles are viewer, moderator, support and developer", c.Role)
 	case c.Password == "":
 		return sqldb.Operator{Name: c.Name, Role: string(c.Role)}, operatorFacts{Role: c.Role}, nil
 	case len(c.Password) < minPassword || len(c.Password) > maxPassword:

@@ -61,7 +61,7 @@ func (s *Server) handle(route Route, r *Request) (answer any, err error) {
 			return nil, err
 		}
 	}
-	if !r.Operator.Role.Includes(route.Role) {
+	if !route.allows(r.Operator.Role) {
 		return nil, Errorf(http.StatusForbidden, "this needs the role %s, and %s has the role %s", route.Role, r.Operator.Name, r.Operator.Role)
 	}
 	return route.Handle(s, r)

@@ -112,6 +112,12 @@ func (r *Request) setFields(action string, o *Snapshot, values, expect fields.Ma
 	if err != nil {
 		return api.Changed{}, err
 	}
+	for _, f := range w.fields {
+		if err := r.MaySet(f); err != nil {
+			return api.Changed{}, err
+		}
+	}
+
 	const role = api.RoleDeveloper // only these read the log
 	err = r.Audit(Change{action, o.DO.String(), w.before(role, o), w.after(role)}, func(c *Change) error {
 		for attempt := 1; ; attempt++ {

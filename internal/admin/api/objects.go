@@ -192,16 +192,20 @@ const (
 	RoleAnybody   Role = "anybody"   // of a route that needs no login; no operator has it
 	RoleViewer    Role = "viewer"    // reads, except private fields
 	RoleModerator Role = "moderator" // writes to players, kicks and bans them
-	RoleDeveloper Role = "developer" // reads private fields, changes objects, manages operators
+	RoleSupport   Role = "support"   // reads private fields and the ledger, gives items back
+	RoleDeveloper Role = "developer" // changes objects, manages operators
 )
 
-// Roles returns the roles that operators can have, the weakest first.
+// Roles returns the roles that all releases know, the weakest first.
 func Roles() []Role { return []Role{RoleViewer, RoleModerator, RoleDeveloper} }
+
+// ranks has the roles that operators can have, the weakest first. An earlier release allows support nothing.
+var ranks = slices.Insert(Roles(), 2, RoleSupport)
 
 // Includes reports whether r may do all that least may.
 func (r Role) Includes(least Role) bool {
-	need := slices.Index(Roles(), least)
-	return least == RoleAnybody || need >= 0 && slices.Index(Roles(), r) >= need
+	need := slices.Index(ranks, least)
+	return least == RoleAnybody || (need >= 0 && slices.Index(ranks, r) >= need)
 }
 
 // Silent is a daemon whose part is missing from an answer.
@@ -216,7 +220,7 @@ type Hidden string
 
 // The reasons.
 const (
-	Private Hidden = "private" // players who see the object do not get it, and the operator is no developer
+	Private Hidden = "private" // players who see the object do not get it, and the operator is below support
 	Secret  Hidden = "secret"  // no operator gets it
 )
 

@@ -255,7 +255,7 @@ type oneOperator struct {
 
 type operatorWithRole struct {
 	oneOperator
-	Role api.Role `arg:"" enum:"viewer,moderator,developer" help:"viewer, moderator or developer."`
+	Role api.Role `arg:"" enum:"viewer,moderator,developer,support" help:"viewer, moderator, support or developer."`
 }
 
 type operatorAddCmd struct{ operatorWithRole }

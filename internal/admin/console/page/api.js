@@ -93,13 +93,16 @@ export async function logOut() {
   operator.set(null)
 }
 
-const roles = ['viewer', 'moderator', 'developer']
+const roles = ['viewer', 'moderator', 'support', 'developer']
 
 /**
  * Reports whether the operator has a role or a stronger one. The daemon decides; this only disables what it would refuse.
  * @param {T.Role} role
  */
 export const may = role => roles.indexOf(operator.value?.role ?? '') >= roles.indexOf(role)
+
+/** Returns the role for a button that sets a field. Support may set only some, and the daemon says which. */
+export const setter = () => may('support') ? 'support' : 'developer'
 
 /** @type {() => Promise<T.Operator>} */
 export const me = () => get('me')

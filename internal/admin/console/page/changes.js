@@ -24,7 +24,7 @@ export function who({ by }) {
 }
 
 /** @type {(c: Change) => Content} */
-export const undoButton = c => c.kind === 'set' && button('developer', 'Put back', () => dialog.set(h(Undo, { change: c })), 'small')
+export const undoButton = c => c.kind === 'set' && button(api.setter(), 'Put back', () => dialog.set(h(Undo, { change: c })), 'small')
 
 /**
  * A short list of changes.
