@@ -52,6 +52,7 @@ type builder struct {
 	d    dialect
 	sql  strings.Builder
 	args []any
+	row  *bulkRow // has the values of the statement, checked and converted; may be nil
 }
 
 func (b *builder) text(format string, a ...any) { fmt.Fprintf(&b.sql, format, a...) }
@@ -64,6 +65,12 @@ func (b *builder) param(v any) string {
 
 // value adds an encoded value for a column as a parameter.
 func (b *builder) value(col *column, encoded []byte) (string, error) {
+	if b.row != nil {
+		if i := slices.Index(b.row.columns, col); i >= 0 {
+			return fmt.Sprintf(col.write, b.param(b.row.params[i])), nil
+		}
+	}
+
 	if err := col.check(encoded); err != nil {
 		return "", err
 	}
@@ -172,11 +179,11 @@ func (j *job) set(d dialect, t *table) error {
 	if err := j.guardSet(d, t); err != nil {
 		return err
 	}
-	if err := j.setRow(d, t, j.guard == nil && j.op.Expect != 0); err != nil {
-		return err
-	}
 	if j.row == nil {
 		j.row = new(bulkRow).fill(d, t, j.op)
+	}
+	if err := j.setRow(d, t, j.row, j.guard == nil && j.op.Expect != 0); err != nil {
+		return err
 	}
 	if j.guard != nil || j.op.Expect == 0 {
 		return nil
@@ -184,12 +191,12 @@ func (j *job) set(d dialect, t *table) error {
 	j.guarded = &job{op: j.op, result: j.result}
 	j.guarded.guardRow(d, t, nil)
 	j.guarded.judge = j.guarded.judgeVersion
-	return j.guarded.setRow(d, t, false)
+	return j.guarded.setRow(d, t, j.row, false)
 }
 
 // setRow makes the statement of a set. If versioned is true, it finds the row only with the expected version.
-func (j *job) setRow(d dialect, t *table, versioned bool) error {
-	b := builder{d: d}
+func (j *job) setRow(d dialect, t *table, row *bulkRow, versioned bool) error {
+	b := builder{d: d, row: row}
 	b.text("UPDATE %s SET otpd_version = otpd_version + 1, otpd_updated = %s", t.name, d.now())
 	it := j.op.Fields.Iter()
 	for it.Next() {

@@ -245,6 +245,10 @@ const shards = 64
 type index struct {
 	seed   uint64
 	shards [shards]shard
+
+	// ofKind counts the entries of each kind of channel. Objects are nearly always reached by ranges alone, and a
+	// search in vain would cost each message a cache miss.
+	ofKind [kinds]atomic.Int32
 }
 
 type shard struct {
@@ -278,6 +282,10 @@ func (x *index) lookup(c do.Channel) []*Member {
 }
 
 func (x *index) entry(c do.Channel) *entry {
+	if x.ofKind[c.Kind%kinds].Load() == 0 {
+		return nil
+	}
+
 	h := x.hash(c)
 	buckets := x.shards[h%shards].buckets.Load()
 	if buckets == nil {
@@ -306,10 +314,12 @@ func (x *index) set(c do.Channel, members []*Member) {
 		b.Store(&entry{channel: c, members: members, next: rest})
 		if !had {
 			s.entries++
+			x.ofKind[c.Kind%kinds].Add(1)
 		}
 	case had:
 		b.Store(rest)
 		s.entries--
+		x.ofKind[c.Kind%kinds].Add(-1)
 	}
 }
 
