@@ -268,6 +268,9 @@ func (a *Activity) followsObject() bool {
 		return a.Field != nil && !a.Field.OwnerAnswers()
 	case a.timer != nil:
 		return a.timer.ran
+	case a.isOnGenerate():
+		// Its first run was undone. Unless the object stays in view here, the next AI's run is the only one.
+		return a.runs > 0 && !a.Object.Visible && !a.Object.Owned
 	}
 	return a.forAI || a.Refused != nil || a.handlesInput()
 }

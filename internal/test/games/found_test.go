@@ -36,6 +36,10 @@ var found = map[string]Game{
 		Call{Do: Script{Build{From: Me, At: OtherMap}}},
 		Tick{Chests: true, Do: Instant{Look{}}},
 	}},
+	"OnGenerate of a chest that was built on the other map looks around": {Steps: []Step{
+		On{Event: ChestGenerate, Do: Script{Look{}}},
+		Do{Do: Script{Build{From: Second, At: OtherMap}}},
+	}},
 	"the tank of a hero is drained behind its change of map": {Lag: [2]Millis{8, 0}, Steps: []Step{
 		Call{Player: 1},
 		Travel{},
