@@ -57,6 +57,7 @@ type config struct {
 	shards int
 	seed   uint64
 	data   database.Backend
+	beats  bool
 }
 
 // Option is an option of New.
@@ -69,6 +70,9 @@ func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 // Shards cuts the world into n state servers, like the daemon's setting shards. The default is 1. A world has five partitions, so
 // more than five shards are five.
 func Shards(n int) Option { return func(c *config) { c.shards = n } }
+
+// Beats, for otpd's own packages, has the agent hold its output for a beat after any input, as it does under load.
+func Beats(on bool) Option { return func(c *config) { c.beats = on } }
 
 // Database sets the backend for stored objects. The default is a new one in memory. It may be the backend of an earlier world, or
 // SQLite from package database/sqldb. The caller has to close it.
@@ -110,6 +114,7 @@ func (w *World) start(now time.Time, saved *wire.Replica) (err error) {
 		ID: func(string) do.ID { return do.NewID(0, now.UnixMilli(), w.rand.Uint64()) },
 	}
 	w.storage.drop()
+	cfg.Beats = w.cfg.beats
 	cfg.Postpone = w.storage.carry
 	if w.cfg.seed != 0 {
 		cfg.Pick = w.rand.IntN

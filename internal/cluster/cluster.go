@@ -17,7 +17,7 @@ import (
 // Stride is the longest time for which no role looks at the clock.
 const Stride = 25 * time.Millisecond
 
-// Config says what a cluster consists of. All but World, Nodes, Pick, Postpone, Sent and Carried is needed.
+// Config says what a cluster consists of. The members from Beats on are optional.
 type Config struct {
 	Now        time.Time // when it begins
 	Backend    database.Backend
@@ -25,6 +25,8 @@ type Config struct {
 	Shards     int                     // States: see do.Shards
 	ID         func(name string) do.ID // of a process or role: "state1", "agent1"
 
+	// Beats has the agent work in beats after any input.
+	Beats bool
 	// World has the objects that the cluster before has left, as stateserver.Remains.Asleep returns them.
 	World *wire.Replica
 	// Nodes carry the messages between the parts, over the bus of a real cluster. Without them a table does.
@@ -91,7 +93,11 @@ func New(cfg Config) (*Cluster, error) {
 		c.shard = append(c.shard, s)
 		c.restore(c.take(name, s, nil), parts)
 	}
-	if c.state, err = clientagent.New(clientagent.Config{Instance: cfg.ID("agent1")}); err != nil {
+	agent := clientagent.Config{Instance: cfg.ID("agent1")}
+	if cfg.Beats {
+		agent.BeatAbove = 1
+	}
+	if c.state, err = clientagent.New(agent); err != nil {
 		return nil, err
 	}
 	c.agent = c.take("agent1", c.state, nil)

@@ -51,9 +51,17 @@ func (c *Cluster) drop(x *Conn) bool {
 // toAgent gives the agent what its shell would.
 func (c *Cluster) toAgent(b wire.Body) { c.Route(c.agent, c.agent.step(wire.Message{Body: b})) }
 
+// flush takes the agent's output, with that of a beat if one is due.
+func (c *Cluster) flush(deliver func(*clientagent.Out)) {
+	if c.cfg.Beats && c.state.Ticked() {
+		c.state.FlushPart(&wire.Flush{Ticked: true}, deliver)
+	}
+	c.state.Flush(deliver)
+}
+
 // carry takes bytes from the agent to clients and back, and reports whether there were any.
 func (c *Cluster) carry() (any bool) {
-	c.state.Flush(func(o *clientagent.Out) {
+	c.flush(func(o *clientagent.Out) {
 		any = true
 		i := slices.IndexFunc(c.conns, func(x *Conn) bool { return x.Session == o.Session })
 		if i < 0 {

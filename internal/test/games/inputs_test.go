@@ -34,6 +34,7 @@ func withInputs(seed uint64) Game {
 	}
 
 	game.Steps = all
+	game.Beats = seed%2 == 0
 
 	return game
 }

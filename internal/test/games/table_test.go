@@ -24,6 +24,7 @@ type Game struct {
 	Lag         [realms]Millis // the round trip between each map's process and the daemon
 	DatabaseLag Millis
 	Homes       [players]Cell // where the heroes first log in
+	Beats       bool          // the agent works in beats after any input
 	Steps       []Step
 }
 
@@ -111,7 +112,7 @@ func (t *table) setUp(tb testing.TB) {
 	t.must(err)
 
 	t.ledger = newLedger(t)
-	t.w = otpdtest.New(tb, registry,
+	t.w = otpdtest.New(tb, registry, otpdtest.Beats(t.game.Beats),
 		otpdtest.Seed(t.game.Seed), otpdtest.Shards(1+t.game.MoreShards), otpdtest.Database(t.ledger))
 	t.began = t.w.Now()
 
