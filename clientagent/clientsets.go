@@ -38,6 +38,9 @@ func (rq *requests) clientSet(t *session, f *wire.ClientSet) {
 	}
 	body := rq.slab.set()
 	*body = wire.SetFields{DO: to.id, Fields: f.Fields}
+	if rq.permissions.schema.current.HasLedger() && !t.account.IsZero() {
+		body.By = []wire.Cause{{Account: t.account}}
+	}
 	if f.Context != 0 {
 		if body.Context = rq.request(t, requestSet, f.Context, &to); body.Context == 0 {
 			return

@@ -9,6 +9,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/wire"
 )
 
 // Errors of a Backend, wrapped with details. The first group is about one operation, the second about a whole call.
@@ -233,6 +234,8 @@ type Op struct {
 	Backward bool
 	// Survey asks a select whose only condition is about do.PlaceField for [Result.Vacant]. A backend may ignore it.
 	Survey bool
+	// Notes, for otpd's own packages, explain a create, set or delete to the ledger. Only otpd's backends keep one.
+	Notes []wire.Note
 }
 
 // Order orders rows by the value of an index or unique field, and rows with the same value by id, ascending. Rows without a value

@@ -45,6 +45,7 @@ func (s *State) start(b *batch) {
 		} else if w.Ops = append(w.Ops, r.groups...); r.groups == nil {
 			w.Ops = append(w.Ops, r.op)
 			w.Ops[len(w.Ops)-1].Class = s.schema.ByNumber(r.class)
+			w.Ops[len(w.Ops)-1].Notes = r.notes
 		}
 	}
 	b.ops = len(w.Ops)

@@ -35,6 +35,7 @@ func (s *State) writeAll(m *wire.Message, b *wire.DBWriteAll, out *wire.Outbox) 
 	if err := CheckParts(&r.op); err != nil {
 		return s.fail(r, wire.CodeMalformed, partsText(err), out)
 	}
+	attachNotes(r.op.Parts, b.Notes)
 	s.queue.add(r)
 	return nil
 }
@@ -264,6 +265,7 @@ func (s *State) commit(m *wire.Message, b *wire.DBCommit, out *wire.Outbox) erro
 			Kind: OpSet, ID: p.DO, Epoch: b.Epochs[i], Expect: p.Row, Fields: p.Fields, Equals: p.Expect, Empty: p.Absent, Initial: true,
 		})
 	}
+	attachNotes(r.op.Parts, b.Notes)
 	s.queue.add(r)
 	return nil
 }

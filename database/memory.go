@@ -13,6 +13,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/ledger"
 )
 
 // Memory is a Backend that keeps everything in memory, for simulations and tests. It passes the same suite as the others, has no
@@ -40,6 +41,7 @@ type memoryData struct {
 	// outcomes has the outcomes of transactions: whether they were done. Without a clock, none is forgotten.
 	outcomes map[do.ID]bool
 	grids    memoryGrids
+	entries  []ledger.Entry // in the order of their writes; never changed in place
 }
 
 // memoryRow is one object.
@@ -170,8 +172,8 @@ func (b *Memory) Do(ctx context.Context, s *do.Schema, ops []Op) ([]Result, erro
 	return results, nil
 }
 
-// run runs one operation. If it returns an error, nothing has changed.
-func (b *Memory) run(s *do.Schema, op *Op, r *Result) error {
+// runOnRows is run without the ledger.
+func (b *Memory) runOnRows(s *do.Schema, op *Op, r *Result) error {
 	switch op.Kind {
 	case OpTransact, OpGroup:
 		return b.transact(s, op, r)

@@ -3,6 +3,7 @@ package database
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
@@ -23,12 +24,14 @@ func (b *Memory) transact(s *do.Schema, op *Op, r *Result) error {
 	}
 	before := make(map[do.ID]*memoryRow, len(op.Parts))
 	rows := make([]Row, len(op.Parts))
+	entries := b.entries
 	for i := range op.Parts {
 		part := &op.Parts[i]
 		before[part.ID] = b.objects[part.ID].clone()
 		var pr Result
 		if err := b.run(s, part, &pr); err != nil {
 			b.restore(before)
+			b.entries = entries
 			*r = Result{Class: pr.Class, Version: pr.Version, Field: pr.Field, Fields: pr.Fields}
 			r.Rows = []Row{{ID: part.ID, Version: pr.Version, Fields: pr.Fields}}
 			return fmt.Errorf("%s %s: %w", part.Kind, part.ID, err)
@@ -107,6 +110,7 @@ func (d memoryData) clone() memoryData {
 	d.epochs, d.tables, d.objects = maps.Clone(d.epochs), maps.Clone(d.tables), maps.Clone(d.objects)
 	d.unique, d.outcomes = maps.Clone(d.unique), maps.Clone(d.outcomes)
 	d.grids = maps.Clone(d.grids)
+	d.entries = slices.Clip(d.entries)
 	for name, table := range d.tables {
 		d.tables[name] = maps.Clone(table)
 	}

@@ -51,6 +51,7 @@ func (s *State) create(m *wire.Message, b *wire.DBCreate, out *wire.Outbox) erro
 	}
 	r.class = b.Class
 	r.op.Kind, r.op.Fields = OpCreate, fields.Merge(defaults(class), values)
+	r.notes = s.completeNotes(r, b.Notes)
 	s.queue.add(r)
 	return nil
 }
@@ -78,6 +79,7 @@ func (s *State) set(m *wire.Message, b *wire.DBSet, out *wire.Outbox) error {
 		return s.fail(r, wire.CodeMalformed, text, out)
 	}
 	r.set = b
+	r.notes = s.completeNotes(r, b.Notes)
 	if len(b.Delete) > 0 || b.Fields.Len() == 0 {
 		r.ask()
 	} else {
@@ -148,6 +150,7 @@ func (s *State) remove(m *wire.Message, b *wire.DBDelete, out *wire.Outbox) erro
 		return err
 	}
 	r.op.Kind, r.op.Epoch = OpDelete, b.Epoch
+	r.notes = s.completeNotes(r, b.Notes)
 	s.queue.add(r)
 	return nil
 }

@@ -43,6 +43,8 @@ type State struct {
 	refusal     refusal                   // whether the database takes writes
 
 	counters Counters
+
+	noted int64 // the time of the last note that the role has made
 }
 
 // Counters count what has happened since New, and what there is now.
@@ -227,6 +229,8 @@ type request struct {
 	groups []Op // of all: what the backend is asked in place of op, which has all their parts
 
 	commit *wire.DBCommit // of a transaction
+
+	notes []wire.Note // of a write of one row
 }
 
 // mayComeBack reports whether the backend may have to be asked a second time, because the class of the object was not known.

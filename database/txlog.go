@@ -64,7 +64,7 @@ func (t *keptTx) add(op *Op) {
 		for i := range op.Parts {
 			t.add(&op.Parts[i])
 		}
-	case op.Kind == OpSet && len(op.Unset) == 0:
+	case op.Kind == OpSet && len(op.Unset)+len(op.Notes) == 0:
 		class := slices.Index(t.classes, op.Class)
 		if class < 0 {
 			class, t.classes = len(t.classes), append(t.classes, op.Class)
@@ -92,6 +92,7 @@ func (t *keptTx) appendOps(ops []Op) []Op {
 // unconditional returns a copy of an operation without its conditions. They held when it was done, and its epoch may be over.
 func (t *keptTx) unconditional(op *Op) Op {
 	kept := Op{Kind: op.Kind, ID: op.ID, Class: op.Class, Fields: slices.Clone(op.Fields), Unset: op.Unset, Repeatable: op.Repeatable}
+	kept.Notes = t.keepNotes(op)
 	t.bytes += 384 + len(op.Fields)
 	for i := range op.Parts {
 		kept.Parts = append(kept.Parts, t.unconditional(&op.Parts[i]))

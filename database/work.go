@@ -84,7 +84,7 @@ func (w *Work) chunks() int {
 	}
 	rows := 0
 	for i := range w.Ops {
-		rows += max(1, len(w.Ops[i].Parts))
+		rows += max(1, len(w.Ops[i].Parts)) + w.Ops[i].noteCount()
 	}
 	return (1 + rows/wire.ChunkRows) << w.longer
 }

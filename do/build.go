@@ -174,6 +174,8 @@ func (s *Schema) add(d *ClassDecl) error {
 	}
 	h.Sum(c.summary[:0])
 	s.marks |= c.marks
+	c.setLedger()
+	s.hasLedger = s.hasLedger || len(c.ledger) > 0
 	s.traits = s.traits.with(c.traits)
 	c.patchable = slices.ContainsFunc(c.stored, (*Field).Patchable)
 	s.classes = append(s.classes, c)

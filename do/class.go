@@ -165,6 +165,7 @@ type Class struct {
 	fields    []*Field
 	rowFields []*Field // of a persistent class
 	stored    []*Field
+	ledger    []*Field
 	byName    map[string]*Field
 	marks     fields.Keyword // see Marks
 	text      string

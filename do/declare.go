@@ -197,6 +197,8 @@ var keywordRules = []keywordRule{
 		stored := f.Keywords.Has(fields.DB) && f.Keywords.Any(inMemory)
 		return f.Keywords.Has(fields.Awake) && (!stored || f.Type.Kind() != fields.KindBool)
 	}, "awake needs a bool with db, and with required or ram"},
+	{inState | inEvent | inCall, ledgerWithoutDB, "ledger needs db: its entries are written with the row"},
+	{inState, ledgerOfLatest, "ledger cannot be latest: such values may be skipped, and change too often"},
 	{inState, without(fields.Awake, fields.Index), "awake needs index: state servers look for its rows"},
 	{inState, both(fields.Awake, fields.Latest|fields.Unique), "awake cannot be latest or unique"},
 	{inEvent | inCall, has(fields.Index | fields.Unique), "index and unique are about database columns, which only db state fields have"},

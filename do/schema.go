@@ -21,6 +21,8 @@ type Schema struct {
 	step     int
 	text     []byte
 	summary  [32]byte
+
+	hasLedger bool
 }
 
 // MaxUberDOG is the highest number of an UberDOG. On the client link, UberDOGs and the aliases of objects share 32 bits.

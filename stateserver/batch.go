@@ -168,11 +168,13 @@ func (rs *rows) send(out *wire.Outbox) {
 				set.Row = w.row
 			}
 			all.Writes = append(all.Writes, set)
+			all.Notes = w.notes.send(all.Notes)
 		}
 		b.groups, b.since = append(b.groups, g), earlier(b.since, g.since)
 	}
 	if b.rows = len(all.Writes); b.rows > 0 {
-		b.context, b.deadline = rs.newContext(), rs.now+int64(rs.cfg.AnswerTimeout)*int64(1+b.rows/wire.ChunkRows)<<rs.longer
+		chunks := 1 + (b.rows+len(all.Notes))/wire.ChunkRows
+		b.context, b.deadline = rs.newContext(), rs.now+int64(rs.cfg.AnswerTimeout)*int64(chunks)<<rs.longer
 		rs.flight, all.Context = b, b.context
 		out.SendTo(database, rs.self, all)
 	}

@@ -142,6 +142,7 @@ type env struct {
 	contexts  uint32
 	counters  Counters
 	refusals  refusals
+	causes    causes
 	mailboxes map[do.Channel]*mailbox // of AIs between two processes
 	turns     map[do.Channel]uint64   // turns of the newest processes of roles that have asked for their objects
 	backlogs  map[do.Channel]*backlog // by AI

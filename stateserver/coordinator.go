@@ -70,6 +70,9 @@ func (c *coordinator) begin(m *wire.Message, out *wire.Outbox) error {
 		}
 		t.Prepare.Bundle = wire.Bundle{DO: b.Parts[0].DO, Rows: b.Rows}
 	}
+	if c.causes.wanted { // only this State knows the call
+		t.Prepare.Bundle.By = []wire.Cause{c.causes.causeOf(new(c.causes.originOf(m.From, m.Body)))}
+	}
 	if len(c.open) >= c.cfg.MaxCommits {
 		return c.answerFailed(t, refused(wire.CodeOverload, fmt.Sprintf("too many transactions: the limit is %d", c.cfg.MaxCommits)), out)
 	}
@@ -274,6 +277,7 @@ func (c *coordinator) submit(t *transaction, out *wire.Outbox) {
 	b := &wire.DBCommit{Context: p.Context, Tx: p.Tx, Writer: p.Writer, Parts: partsToWrite(p)}
 	for _, v := range t.votes {
 		b.Writes = append(b.Writes, v.Writes...)
+		b.Notes = append(b.Notes, v.Notes...)
 	}
 	slices.SortStableFunc(b.Writes, func(x, y wire.DBWrite) int { return writeOrder[x.Kind] - writeOrder[y.Kind] })
 	for _, part := range b.Parts {

@@ -323,8 +323,12 @@ func (s *State) deleteDisk(m *wire.Message, b *wire.DeleteDisk, out *wire.Outbox
 func (e *erasure) ask(out *wire.Outbox) {
 	s := e.state
 	e.block.until = untilWritten
-	s.note(e.block.ids[0])
-	out.SendTo(database, s.self, &wire.DBDelete{Context: s.requests.ask(&dbRequest{block: e.block}), DO: e.block.ids[0], Epoch: s.cfg.Epoch})
+	id := e.block.ids[0]
+	s.note(id)
+	out.SendTo(database, s.self, &wire.DBDelete{
+		Context: s.requests.ask(&dbRequest{block: e.block}), DO: id, Epoch: s.cfg.Epoch,
+		Notes: s.causes.explain(&e.message, id, s.objects[id]),
+	})
 }
 
 // done is called when the row is gone. The object stays in memory, without a row; location, AI and owner are told (rule 136).

@@ -178,6 +178,9 @@ func (fs *fieldSets) apply(o *object, set fields.Map, c checked, writer do.Chann
 	if !write || !c.any.Has(fields.DB) {
 		w = nil
 	}
+	if w != nil {
+		fs.rows.noteSet(o, set)
+	}
 	for i := range c.found {
 		f, v := c.found[i].field, c.found[i].value
 		if f.Kind == do.FieldMolecular {
@@ -379,6 +382,9 @@ func (fs *fieldSets) unset(o *object, set fields.Map, c checked, writer do.Chann
 	w := o.row()
 	if !write {
 		w = nil
+	}
+	if w != nil {
+		fs.rows.noteSet(o, set)
 	}
 	for it := set.Iter(); it.Next(); {
 		f := o.class.Field(it.Number())

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -144,6 +145,9 @@ func (im *Images) weigh(images []wire.Image) (bytes int) {
 		img := &images[i]
 		if bytes += len(img.Entry.Fields); len(img.Row) > 0 {
 			bytes += len(img.Row[0].Fields)
+			for j := range img.Row[0].Notes {
+				bytes += ledger.Weight(&img.Row[0].Notes[j])
+			}
 		}
 		for j := range img.Open {
 			bytes += im.scale.Weigh(img.Open[j].Body)
@@ -210,7 +214,7 @@ func (o *object) facts() wire.ImageIs {
 
 // row is what is known of a row. What is on its way to the database may not arrive there.
 func (im *Images) row(w *rowWriter) wire.RowImage {
-	r := wire.RowImage{Class: w.class, Row: w.row, Parent: w.parent}
+	r := wire.RowImage{Class: w.class, Row: w.row, Parent: w.parent, Notes: w.notes.image()}
 	unwritten := overlay(overlay(w.inFlight, w.dirty), w.postponed())
 	if b := im.state.waits.blockOf(w.id); b != nil && b.held != nil && !b.held.dropped && b.held.object.id == w.id && b.until != untilDrained {
 		// The database may have a unique value that is not accepted yet. A successor puts back what there was.

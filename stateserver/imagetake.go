@@ -172,6 +172,7 @@ func (rs *rows) takeImage(id do.ID, list []wire.RowImage, gone bool) *rowWriter 
 		rs.all[id] = w
 	}
 	w.class, w.row, w.gone, w.object, w.parent, w.dirty = img.Class, img.Row, gone, nil, img.Parent, pairsOf(img.Fields, img.Delete)
+	w.notes = rs.takeNotes(img.Notes)
 	return w
 }
 
@@ -213,6 +214,7 @@ func (im *Images) goOn(out *wire.Outbox) {
 		}
 	}
 	tie(unwritten) // nothing tells which of them belong together
+	s.rows.recountNotes(unwritten)
 	s.jumpLoose()
 	im.goOnWithOpen(out)
 	// Nobody has heard what others said meanwhile to the parents and children of the objects here.

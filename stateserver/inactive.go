@@ -261,6 +261,7 @@ func (d *inactive) store(w *wire.DBSet, row uint32, r request, out *wire.Outbox)
 	d.write, d.block.until = w, untilWritten
 	s.note(r.DO)
 	w.Context, w.DO, w.Epoch, w.Row = s.requests.ask(&dbRequest{block: d.block}), r.DO, s.cfg.Epoch, d.row
+	w.Notes = s.causes.explain(&d.block.served.Message, r.DO, nil)
 	out.SendTo(database, s.self, w)
 	return nil
 }

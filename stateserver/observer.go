@@ -46,8 +46,11 @@ func (s *State) Class(number uint32) *do.Class {
 	return nil
 }
 
-// handles tells the observer which request the next changes are for.
+// handles tells the ledger and the observer which request the next changes are for.
 func (e *env) handles(by do.Channel, request wire.Body) {
+	if e.causes.wanted {
+		e.causes.turnTo(by, request)
+	}
 	if e.observer != nil {
 		e.observer.Handle(by, request)
 	}
@@ -163,13 +166,7 @@ func (s *State) OpenCall(caller do.Channel, context uint32) (o Object, f *do.Fie
 	if c == nil {
 		return o, nil, account, false
 	}
-	n := c.asked.Field
-	if c.set != nil {
-		for n = range c.set.Fields.Numbers() {
-			break
-		}
-	}
-	f = c.object.class.Field(n)
+	f = c.field()
 	return Object{c.object}, f, c.asked.Account, f != nil
 }
 

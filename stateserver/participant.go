@@ -325,6 +325,7 @@ func (ps *participant) flush(p *part, out *wire.Outbox) {
 		default:
 			v := ps.vote(&p.Prepare, nil)
 			v.Writes = slices.Clone(p.Writes)
+			v.Notes = ps.explain(p)
 			for i := range v.Writes {
 				v.Writes[i].Epoch = ps.cfg.Epoch
 			}
@@ -424,6 +425,9 @@ func (ps *participant) answer(m *wire.Message, done *wire.DecisionDone, out *wir
 // commit does a part and releases its objects. rows has the versions of the rows that the database has written, as far as they are known.
 func (ps *participant) commit(p *part, rows []wire.DBRow, out *wire.Outbox) *wire.DecisionDone {
 	ps.handles(p.Writer, &p.Bundle)
+	if ps.causes.wanted {
+		ps.causes.present = originOfPart(&p.Prepare)
+	}
 	if p.Recorded {
 		for i := range p.Writes {
 			ps.rows.wrote(p.Writes[i].DO, 0)
@@ -465,8 +469,10 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		case ps.world.objects[w.DO] != nil:
 		case w.Kind == wire.DBWriteSet:
 			writers = append(writers, ps.rows.writeGone(w.DO, w.Class, pairsOf(w.Fields, w.Delete)))
+			ps.rows.noteGone(w, s.class(w.Class))
 		case w.Kind == wire.DBWriteErase:
 			s.erase(w.DO, s.class(w.Class), true)
+			ps.rows.noteErased(&ps.causes.present, w.DO, s.class(w.Class), do.Location{})
 		}
 	}
 	if plan := p.block.move; plan != nil {

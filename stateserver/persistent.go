@@ -146,6 +146,7 @@ func (s *State) giveRow(o *object, given fields.Map, at do.Location, inserted *w
 	w := s.rows.attach(o, 0)
 	if s.inactives.recentlyDeleted.drop(o.id); inserted == nil {
 		s.rows.place(w, o.firstRow(given, at)...)
+		s.rows.noteValues(w, o.class, wire.NoteCreate, at, given)
 		return
 	}
 	_, w.parent = inserted.Fields.Get(do.ParentField)
@@ -249,6 +250,7 @@ func (s *State) settleRow(o *object, how *removal) wire.RowFate {
 	case how.rows == wire.RowsErased:
 		s.rows.detach(o)
 		s.erase(o.id, o.class, w.parent)
+		s.rows.noteErased(&s.causes.present, o.id, o.class, o.location())
 		s.left(o, o.location().Parent)
 		return wire.RowsErased
 	default:

@@ -185,6 +185,7 @@ func (r *Remains) finish(m *wire.Message, schema *do.Schema) error {
 		return err
 	}
 	p := s.participant.resume(m)
+	s.causes.last = max(s.causes.last, p.Tx.UnixMilli()*int64(time.Millisecond)) // this State has no clock
 	s.participant.commit(p, nil, &out)
 	r.Add(s.images.replica(p.ids))
 	return nil

@@ -28,6 +28,7 @@ type rows struct {
 	stopping bool                    // nothing is postponed any more
 
 	postponements uint64 // how many changes were ever postponed
+	noteBytes     int    // of all rows
 
 	ready     []*group // for the next batch, oldest first
 	stuck     []*group // those with a row that the database has refused, until it is time to try them again
@@ -74,6 +75,8 @@ type rowWriter struct {
 
 	commits []*commit
 	flying  int // how many of commits wait only for inFlight
+
+	notes *rowNotes // nil: none
 }
 
 // pending reports whether the row still lacks changes.
@@ -212,6 +215,7 @@ func (rs *rows) answer(c *commit, row uint64, code wire.Code, text string, out *
 // landed answers those who waited for the last write of a row. With another code than CodeOK at least one value will never be
 // written.
 func (rs *rows) landed(w *rowWriter, code wire.Code, text string, out *wire.Outbox) {
+	rs.notesLanded(w)
 	commits := w.commits[:w.flying]
 	if w.commits, w.flying = w.commits[w.flying:], 0; len(w.commits) == 0 {
 		w.commits = nil

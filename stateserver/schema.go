@@ -240,6 +240,7 @@ func (ss *schemas) isA(number uint32, kind *do.Class) bool {
 func (ss *schemas) learn(schema *do.Schema) {
 	schema = schema.Enforced()
 	ss.schema = schema
+	ss.causes.wanted = schema.HasLedger()
 	if mark := schema.Class(do.PlaceMark); mark != nil && !ss.cfg.NoDatabase {
 		ss.markClass, ss.hasPlaces = mark.Number(), true
 	}

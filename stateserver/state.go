@@ -100,6 +100,7 @@ func New(cfg Config) (*State, error) {
 	s.uniques = uniques{env: &s.env, state: s}
 	s.queries = queries{world: &s.world, inactives: &s.inactives}
 	s.calls = calls{env: &s.env, state: s, open: make(map[callKey]*call)}
+	s.causes = causes{env: &s.env, calls: &s.calls}
 	s.roles = roles{state: s, all: make(map[do.Channel]*roleState), uberdogs: make(map[do.ID]*uberdog)}
 	s.post = loopback{world: &s.world}
 	s.participant = participant{

@@ -47,6 +47,7 @@ func (us *uniques) ask(p *block, out *wire.Outbox) {
 	w := h.object.row()
 	out.SendTo(database, us.self, &wire.DBSet{
 		Context: us.state.requests.ask(&dbRequest{block: p}), DO: h.object.id, Epoch: us.cfg.Epoch, Row: w.row, Fields: set,
+		Notes: us.causes.explain(&h.message, h.object.id, h.object),
 	})
 }
 

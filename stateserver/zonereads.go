@@ -368,6 +368,7 @@ func (zr *zoneReads) take(r *zoneRead, row *wire.DBObject, out *wire.Outbox) err
 	_, parent := row.Fields.Get(do.ParentField)
 	if r.Phase == wire.ZoneSweeping {
 		s.erase(row.DO, k, parent)
+		s.rows.noteErased(&origin{request: &wire.DeleteChildren{Parent: r.At.Parent}}, row.DO, k, do.Location{})
 		tomb, _ := tombstone(row.DO)
 		r.waits = append(r.waits, tomb, row.DO)
 		return nil

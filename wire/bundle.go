@@ -91,6 +91,7 @@ type Bundle struct {
 	After   []Earlier
 	Rows    []DBWrite  // rows to create or delete, each once; a deletion with Row may have AnyClass
 	Expect  []Expected // what the sender has seen of the objects that the bundle deletes; since BusProtocol 4
+	By      []Cause
 }
 
 // Expected is what the sender of a Bundle has seen of an object that the bundle deletes, by itself or with an ancestor.
@@ -151,15 +152,16 @@ func (m *Bundle) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.bool("durable", &m.Durable)
 	list(c, "ops", &m.Ops, 7, nest[*Op])
-	if c.optional(len(m.After)+len(m.Rows)+len(m.Expect) == 0) {
+	if c.optional(len(m.After)+len(m.Rows)+len(m.Expect) == 0 && len(m.By) == 0) {
 		list(c, "after", &m.After, 3, nest[*Earlier])
 	}
-	if c.optional(len(m.Rows)+len(m.Expect) == 0) {
+	if c.optional(len(m.Rows)+len(m.Expect) == 0 && len(m.By) == 0) {
 		list(c, "rows", &m.Rows, 7, nest[*DBWrite])
 	}
-	if c.optional(len(m.Expect) == 0) {
+	if c.optional(len(m.Expect) == 0 && len(m.By) == 0) {
 		list(c, "expect", &m.Expect, 7, nest[*Expected])
 	}
+	causedBy(c, &m.By)
 }
 
 // Call asks an object's AI, its owner, or an UberDOG. The field says whether it is the AI or the owner (do.Field.OwnerAnswers). A

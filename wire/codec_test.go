@@ -116,6 +116,9 @@ var optional = map[string]int{
 	"Set":       5,
 	"Phase":     4,
 
+	"SetFields": 9, "DeleteFields": 7, "Create": 8, "DeleteDisk": 3, "DeleteZones": 4,
+	"DBCreate": 5, "DBSet": 9, "DBDelete": 4, "DBCommit": 7,
+
 	"DBResult": 9, "OfferHeir": 3,
 
 	"Flush": 5, "DBWorked": 5, "DBSchemaIs": 6, "DBWritten": 4, "DBWrite": 8, "DBWriteAll": 3, "BusHello": 6,

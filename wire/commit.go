@@ -58,6 +58,7 @@ type Vote struct {
 	Classes    []uint32       // of the objects in Moves
 	Writes     []DBWrite      // with Recorded: what the bundle sets in its rows
 	Unseen     []do.ID        // with CodeNotReady: children in other States, which the next attempt has to expect
+	Notes      []Note         // for the ledger
 }
 
 func (*Vote) Type() Type       { return 5056 }
@@ -76,9 +77,10 @@ func (m *Vote) code(c *coder) {
 	list(c, "moves", &m.Moves, 1, plainStep)
 	list(c, "classes", &m.Classes, 1, plainStep)
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
-	if c.optional(len(m.Unseen) == 0) {
+	if c.optional(len(m.Unseen) == 0 && len(m.Notes) == 0) {
 		list(c, "unseen", &m.Unseen, 1, plainID)
 	}
+	notes(c, &m.Notes)
 }
 
 func plainStep(c *coder, v *uint32) { num(c, "step", v) }
@@ -188,6 +190,7 @@ type DBCommit struct {
 	Writes  []DBWrite  // of a Bundle, or the Rows of a DBTransact
 	Parts   []DBPart   // of a DBTransact
 	Epochs  []uint32   // of the objects in Parts
+	Notes   []Note     // for the ledger
 }
 
 func (*DBCommit) Type() Type       { return TypeDBCommit }
@@ -201,6 +204,7 @@ func (m *DBCommit) code(c *coder) {
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
 	list(c, "parts", &m.Parts, 6, nest[*DBPart])
 	list(c, "epochs", &m.Epochs, 1, func(c *coder, v *uint32) { num(c, "epoch", v) })
+	notes(c, &m.Notes)
 }
 
 // DBCommitted says that a transaction is committed.

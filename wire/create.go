@@ -58,6 +58,7 @@ type Create struct {
 	AI       do.Channel // none: inherited from the parent
 	Owner    do.Channel
 	Fields   fields.Map
+	By       []Cause
 }
 
 func (*Create) Type() Type       { return 2001 }
@@ -71,6 +72,7 @@ func (m *Create) code(c *coder) {
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
 	c.fields("fields", &m.Fields)
+	causedBy(c, &m.By)
 }
 
 // Activate loads an object from the database into a location. Fields replace stored values in memory only.
@@ -153,12 +155,17 @@ func (m *Unload) code(c *coder)  { c.about(&m.Context, &m.DO) }
 type DeleteDisk struct {
 	Context uint32
 	DO      do.ID
+	By      []Cause
 }
 
 func (*DeleteDisk) Type() Type       { return 2232 }
 func (m *DeleteDisk) String() string { return text(m) }
 func (m *DeleteDisk) Facts() Facts   { return Facts{Request, m.Context, m.DO, WhileSaving} }
-func (m *DeleteDisk) code(c *coder)  { c.about(&m.Context, &m.DO) }
+
+func (m *DeleteDisk) code(c *coder) {
+	c.about(&m.Context, &m.DO)
+	causedBy(c, &m.By)
+}
 
 // DeleteRAM deletes an object from memory, after its children.
 //
@@ -168,6 +175,7 @@ type DeleteRAM struct {
 	DO      do.ID
 	Owned   bool // only if the sender is still the owner
 	Erase   bool // the game deletes a persistent object, so its row goes, too
+	By      []Cause
 }
 
 func (*DeleteRAM) Type() Type       { return 2032 }
@@ -176,12 +184,13 @@ func (m *DeleteRAM) Facts() Facts   { return Facts{Request, m.Context, m.DO, Whi
 
 func (m *DeleteRAM) code(c *coder) {
 	c.about(&m.Context, &m.DO)
-	if c.optional(!m.Owned && !m.Erase) {
+	if c.optional(!m.Owned && !m.Erase && len(m.By) == 0) {
 		c.bool("owned", &m.Owned)
 	}
-	if c.optional(!m.Erase) {
+	if c.optional(!m.Erase && len(m.By) == 0) {
 		c.bool("erase", &m.Erase)
 	}
+	causedBy(c, &m.By)
 }
 
 // Deleted tells location, owner and AI that an object is not in memory any more.
@@ -213,6 +222,7 @@ type DeleteChildren struct {
 	Parent   do.ID
 	Unloaded bool    // on the children channel: the parent was only unloaded, and so are children that have a row
 	Rows     RowFate // on the children channel
+	By       []Cause
 }
 
 func (*DeleteChildren) Type() Type       { return 2124 }
@@ -222,12 +232,13 @@ func (m *DeleteChildren) Facts() Facts   { return Facts{Request, m.Context, m.Pa
 func (m *DeleteChildren) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.id("parent", &m.Parent)
-	if c.optional(!m.Unloaded && m.Rows == RowsStay) {
+	if c.optional(!m.Unloaded && m.Rows == RowsStay && len(m.By) == 0) {
 		c.bool("unloaded", &m.Unloaded)
 	}
-	if c.optional(m.Rows == RowsStay) {
+	if c.optional(m.Rows == RowsStay && len(m.By) == 0) {
 		num(c, "rows", &m.Rows)
 	}
+	causedBy(c, &m.By)
 }
 
 // DeleteAIObjects deletes every object whose explicit AI is AI. To the service of the state servers.

@@ -16,6 +16,7 @@ type DBCreate struct {
 	DO      do.ID
 	Class   uint32
 	Fields  fields.Map
+	Notes   []Note // for the ledger
 }
 
 func (*DBCreate) Type() Type       { return 3000 }
@@ -26,6 +27,7 @@ func (m *DBCreate) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	c.class(&m.Class)
 	c.fields("fields", &m.Fields)
+	notes(c, &m.Notes)
 }
 
 // DBGet asks for fields, or for all if Fields is empty. Absent fields are left out. Answered by DBObject.
@@ -82,6 +84,7 @@ type DBSet struct {
 	Delete  []fields.Number
 	Expect  fields.Map
 	Absent  []fields.Number
+	Notes   []Note // for the ledger
 }
 
 func (*DBSet) Type() Type       { return TypeDBSet }
@@ -96,6 +99,7 @@ func (m *DBSet) code(c *coder) {
 	list(c, "delete", &m.Delete, 1, plainField)
 	c.fields("expect", &m.Expect)
 	list(c, "absent", &m.Absent, 1, plainField)
+	notes(c, &m.Notes)
 }
 
 // DBDelete removes an object's row.
@@ -105,6 +109,7 @@ type DBDelete struct {
 	Context uint32
 	DO      do.ID
 	Epoch   uint32
+	Notes   []Note // for the ledger
 }
 
 func (*DBDelete) Type() Type       { return TypeDBDelete }
@@ -114,6 +119,7 @@ func (m *DBDelete) Facts() Facts   { return Facts{Request, m.Context, m.DO, Neve
 func (m *DBDelete) code(c *coder) {
 	c.about(&m.Context, &m.DO)
 	num(c, "epoch", &m.Epoch)
+	notes(c, &m.Notes)
 }
 
 // DBFind asks for the objects of a class that have a value in an indexed field, by DoID unless Order says otherwise. Answered by
@@ -409,6 +415,7 @@ type DBTransact struct {
 	Tx      do.ID
 	Parts   []DBPart
 	Rows    []DBWrite // inserted and removed with the parts, as by a Bundle. Since bus protocol 4
+	By      []Cause
 }
 
 func (*DBTransact) Type() Type       { return TypeDBTransact }
@@ -419,9 +426,10 @@ func (m *DBTransact) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.id("tx", &m.Tx)
 	list(c, "parts", &m.Parts, 6, nest[*DBPart])
-	if c.optional(len(m.Rows) == 0) {
+	if c.optional(len(m.Rows) == 0 && len(m.By) == 0) {
 		list(c, "rows", &m.Rows, 7, nest[*DBWrite])
 	}
+	causedBy(c, &m.By)
 }
 
 // DBPart is what a transaction does to one object: it sets Fields, which must be db fields, if Row, Expect and Absent hold as in

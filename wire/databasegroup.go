@@ -18,7 +18,8 @@ const ChunkRows = 2000
 type DBWriteAll struct {
 	Context uint32
 	Writes  []DBWrite
-	Longer  uint8 // how often its time limit is doubled, because earlier attempts ran out of time; at most 5
+	Longer  uint8  // how often its time limit is doubled, because earlier attempts ran out of time; at most 5
+	Notes   []Note // for the ledger
 }
 
 // MostLonger is the limit of DBWriteAll.Longer.
@@ -31,9 +32,10 @@ func (m *DBWriteAll) Facts() Facts   { return Facts{Kind: Request, Context: m.Co
 func (m *DBWriteAll) code(c *coder) {
 	num(c, "context", &m.Context)
 	list(c, "writes", &m.Writes, 7, nest[*DBWrite])
-	if c.optional(m.Longer == 0) {
+	if c.optional(m.Longer == 0 && len(m.Notes) == 0) {
 		num(c, "longer", &m.Longer)
 	}
+	notes(c, &m.Notes)
 }
 
 // DBWrite is the write of one row. Epoch and Row are as in DBSet. Only db fields are stored.

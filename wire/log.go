@@ -257,6 +257,7 @@ type RowImage struct {
 	Delete []fields.Number // fields to remove
 	Stamp  uint64          // Deprecated: always 0
 	Parent bool            // the row has do.ParentField
+	Notes  []Note          // for the ledger
 }
 
 func (m *RowImage) code(c *coder) {
@@ -264,12 +265,13 @@ func (m *RowImage) code(c *coder) {
 	num(c, "row", &m.Row)
 	c.fields("fields", &m.Fields)
 	list(c, "delete", &m.Delete, 1, plainField)
-	if c.optional(m.Stamp == 0 && !m.Parent) {
+	if c.optional(m.Stamp == 0 && !m.Parent && len(m.Notes) == 0) {
 		num(c, "stamp", &m.Stamp)
 	}
-	if c.optional(!m.Parent) {
+	if c.optional(!m.Parent && len(m.Notes) == 0) {
 		c.bool("parent", &m.Parent)
 	}
+	notes(c, &m.Notes)
 }
 
 // Daemons place shards and the database role by orders. Each order gets an answer, unless its receiver dies.

@@ -113,6 +113,7 @@ type SetFields struct {
 	Durable bool   // of a last write: see above; otherwise 0
 	Row     uint32 // of a last write: see above; 0 of any other
 	Had     uint32 // 0: not compared
+	By      []Cause
 }
 
 func (*SetFields) Type() Type       { return TypeSetFields }
@@ -127,6 +128,7 @@ func (m *SetFields) code(c *coder) {
 	c.bool("durable", &m.Durable)
 	num(c, "row", &m.Row)
 	num(c, "had", &m.Had)
+	causedBy(c, &m.By)
 }
 
 // ReviewFields asks an AI to review a set that has a field with the keyword review. Moleculars are replaced by their parts.
@@ -202,6 +204,7 @@ type DeleteFields struct {
 	Durable bool   // Done follows when the change is in the database (Commit)
 	Row     uint32 // of a last write: see SetFields
 	Had     uint32 // as in SetFields
+	By      []Cause
 }
 
 func (*DeleteFields) Type() Type       { return 2031 }
@@ -214,4 +217,5 @@ func (m *DeleteFields) code(c *coder) {
 	c.bool("durable", &m.Durable)
 	num(c, "row", &m.Row)
 	num(c, "had", &m.Had)
+	causedBy(c, &m.By)
 }

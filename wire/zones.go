@@ -301,6 +301,7 @@ type DeleteZones struct {
 	Context uint32
 	Parent  do.ID
 	Zones   []do.Zone
+	By      []Cause
 }
 
 func (*DeleteZones) Type() Type       { return 2122 }
@@ -311,4 +312,5 @@ func (m *DeleteZones) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.id("parent", &m.Parent)
 	list(c, "zones", &m.Zones, 1, plainZone)
+	causedBy(c, &m.By)
 }

@@ -19,6 +19,9 @@ func (b *batch) runApart(ctx context.Context, tx transaction) error {
 			return err
 		}
 	}
+	if err := b.openBook(ctx, tx, true); err != nil {
+		return err
+	}
 	run := b.runAlone
 	if _, ok := b.d.(postgresDialect); ok {
 		rows, err := tx.query(ctx, statement{sql: "SELECT 1 FROM pg_trigger WHERE tginitdeferred LIMIT 1"})

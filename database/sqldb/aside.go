@@ -72,6 +72,17 @@ func appendTyped(args []any, c migration.Column, value []byte) []any {
 	return append(args, c.Type.String(), was, c.Type.Text(value))
 }
 
+// renamedFields returns the new names of a class's fields by their old ones.
+func renamedFields(k *migration.Class) map[string]string {
+	names := map[string]string{}
+	for _, s := range k.Sources {
+		if s.Target != nil && s.Target.Field.Name != s.Name {
+			names[s.Name] = s.Target.Field.Name
+		}
+	}
+	return names
+}
+
 // followRenames keeps the values that were set aside before with their fields.
 func (r *replacement) followRenames(ctx context.Context, k *migration.Class) error {
 	if r.result.Earlier == 0 && len(r.whole) == 0 {
@@ -83,12 +94,7 @@ func (r *replacement) followRenames(ctx context.Context, k *migration.Class) err
 		return q.statement()
 	}
 	var statements []statement
-	names := map[string]string{}
-	for _, s := range k.Sources {
-		if s.Target != nil && s.Target.Field.Name != s.Name {
-			names[s.Name] = s.Target.Field.Name
-		}
-	}
+	names := renamedFields(k)
 	for _, name := range slices.Sorted(maps.Values(names)) {
 		if names[name] == "" { // whatever had this name is gone
 			statements = append(statements, orphan(name, true))

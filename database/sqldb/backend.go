@@ -254,11 +254,17 @@ func (b *batch) run(ctx context.Context, tx transaction, run func(context.Contex
 			err = failed
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return b.closeBook(ctx, tx)
 }
 
 // runTogether runs the batch with as few exchanges with the server as possible.
 func (b *batch) runTogether(ctx context.Context, tx transaction) error {
+	if err := b.openBook(ctx, tx, false); err != nil {
+		return err
+	}
 	return b.runJobs(ctx, tx, b.jobs)
 }
 

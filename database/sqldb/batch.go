@@ -13,6 +13,7 @@ import (
 	"github.com/otpd/otpd/database"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/ledger"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -68,6 +69,10 @@ type batch struct {
 	prunes  bool   // this attempt deletes old numbers
 
 	borrowed *pooledJob
+
+	notes  int // of all operations
+	booked []bookedWrite
+	book   *ledger.Book
 }
 
 // isWrite reports whether an operation changes anything.
@@ -101,7 +106,9 @@ func (b *batch) prepare(ctx context.Context, tx transaction) error {
 	b.jobs = b.jobs[:0]
 	b.results, b.named = make([]database.Result, len(b.ops), len(b.ops)+1), make(map[do.ID]int, 2*len(b.ops))
 	var unknown []any // objects whose class has to be read
+	b.notes = 0
 	b.each(func(op *database.Op) {
+		b.notes += len(op.Notes)
 		if b.named[op.ID]++; op.Class == nil || deletesHeirs(op) {
 			unknown = append(unknown, b.d.id(op.ID))
 		}

@@ -167,6 +167,7 @@ var (
 		"otpd_operator":  {key: "name"},
 		"otpd_login":     {key: "token"},
 		"otpd_audit":     {"id", adminTables}, // which makes all three
+		ledgerName:       {"id", ledgerTable},
 		asideName:        {key: "n"},
 		historyName:      {"fingerprint", []string{historyTable}},
 	}

@@ -334,9 +334,14 @@ func (b *Backend) makeTables(ctx context.Context, tx transaction, from int) erro
 	return b.define(ctx, tx, append(all, format6...))
 }
 
+// ownTypes fills in the types in the statements that make otpd's own tables.
+func (b *Backend) ownTypes() *strings.Replacer {
+	return strings.NewReplacer("{id}", b.d.idDecl(), "{time}", b.d.timeDecl(), "{bool}", b.d.boolDecl())
+}
+
 // define runs statements that make otpd's own tables.
 func (b *Backend) define(ctx context.Context, tx transaction, all []string) error {
-	types := strings.NewReplacer("{id}", b.d.idDecl(), "{time}", b.d.timeDecl(), "{bool}", b.d.boolDecl())
+	types := b.ownTypes()
 	for _, text := range all {
 		if _, err := tx.query(ctx, statement{sql: types.Replace(text)}); err != nil {
 			return err

@@ -89,6 +89,7 @@ func (b *Backend) planApart(ctx context.Context, tx transaction, s *do.Schema) (
 			t.plan(b.d, have, &plan)
 		}
 	}
+	b.planLedger(s, have, &plan)
 	chores, err := b.chores(ctx, tx, s, have)
 	return plan, chores, err
 }

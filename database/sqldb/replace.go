@@ -173,6 +173,9 @@ func (r *replacement) replace(ctx context.Context, world *migration.World) (*do.
 	if err := r.renameTables(ctx, change); err != nil {
 		return nil, nil, err
 	}
+	if err := r.renameInLedger(ctx, change); err != nil {
+		return nil, nil, err
+	}
 	for _, k := range change.Classes {
 		if err := r.convertTable(ctx, k); err != nil {
 			return nil, nil, err

@@ -422,7 +422,7 @@ func (b *batch) checkNumber(ctx context.Context, tx transaction) *opening {
 			statements = append(statements, statement{"DELETE FROM otpd_transaction WHERE previous >= $1 AND previous < $2", []any{b.pruned, expect}})
 		}
 	}
-	if rows := len(b.named); rows > wire.ChunkRows {
+	if rows := len(b.named) + b.notes; rows > wire.ChunkRows {
 		statements = append(statements, chunkLimits(ctx, rows))
 	}
 	return &opening{transaction: tx, before: statements, judge: func(answers [][]sqlRow) (err error) {

@@ -243,13 +243,21 @@ func (x *lastWrites) write(o *repository.Object, set fields.Map, removed []field
 	x.sendNext(w)
 }
 
+// credited names the cause of a write for the ledger. It may have the changes of several handlers.
+func (x *lastWrites) credited(write wire.Body) wire.Body {
+	if x.a.Schema().HasLedger() {
+		wire.SetCause(write, wire.Cause{Handler: "last save"})
+	}
+	return write
+}
+
 // sendNext sends the first write of the queue, or the request for the row that must come before it. Without any it ends the writes.
 func (x *lastWrites) sendNext(w *objectWrites) {
 	switch {
 	case w.context != 0 || w.timer != nil:
 	case len(w.queue) > 0:
 		w.context = x.a.Requests.Add(w)
-		body := w.queue[0].body(w.id, w.context, w.row)
+		body := x.credited(w.queue[0].body(w.id, w.context, w.row))
 		if w.unconfirmed {
 			body = &wire.GetAll{Context: w.context, DO: w.id}
 		}
@@ -389,7 +397,7 @@ func (x *lastWrites) close() {
 			rest = rest[1:]
 		}
 		for i := range rest {
-			x.a.send(do.ObjectChannel(w.id), rest[i].body(w.id, 0, w.row))
+			x.a.send(do.ObjectChannel(w.id), x.credited(rest[i].body(w.id, 0, w.row)))
 		}
 		w.queue = nil
 	}

@@ -44,6 +44,7 @@ func (a *AI) requestOnce(ctx context.Context, what string, to do.Channel, body f
 		b := body(c)
 		if noHandler == nil {
 			h.NoteRequest(b)
+			h.Credit(b)
 		}
 
 		switch b.(type) {

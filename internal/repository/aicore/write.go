@@ -94,6 +94,7 @@ func meansNotHere(code wire.Code) bool {
 
 // post sends the message of a write, now or when the writes that it waits for allow it.
 func (a *AI) post(w *repository.Write, to do.Channel, b wire.Body) {
+	a.CreditWrite(w, b)
 	if !w.Queued() {
 		a.send(to, b)
 		return

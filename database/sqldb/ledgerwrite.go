@@ -1,0 +1,198 @@
+package sqldb
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/wire"
+)
+
+// A batch that changes marked fields reads their rows before its jobs run, and inserts the entries of those that have
+// succeeded at its end. It needs no locks for that, because the writing transactions of a world follow each other.
+
+// bookedWrite is a write that can have entries.
+type bookedWrite struct {
+	ledger.Write
+	job *job // of its whole group or transaction
+}
+
+// openBook reads what the entries of the batch depend on. In a batch that runs apart, only the jobs on a table that
+// cannot be read fail.
+func (b *batch) openBook(ctx context.Context, tx transaction, runsApart bool) error {
+	b.findBooked()
+	if len(b.booked) == 0 {
+		return nil
+	}
+
+	var classes []*do.Class
+	var doubts []do.ID
+	objects := map[*do.Class][]do.ID{}
+	for i := range b.booked {
+		w := &b.booked[i]
+		if objects[w.Class] == nil {
+			classes = append(classes, w.Class)
+		}
+		objects[w.Class] = append(objects[w.Class], w.ID)
+		doubts = w.AppendDoubts(doubts)
+	}
+
+	b.book = ledger.NewBook(time.Now().UnixNano())
+	for _, class := range classes {
+		var err error
+		if runsApart {
+			err = inSavepoint(ctx, tx, func() error { return b.readBooked(ctx, tx, class, objects[class]) })
+			err = b.failBooked(class, err)
+		} else {
+			err = apart(b.readBooked(ctx, tx, class, objects[class]))
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	rows, err := selectByIDs(ctx, tx, b.d, "SELECT id FROM otpd_ledger WHERE id", doubts)
+	for _, row := range rows {
+		b.book.HasEntry(idOrZero(row[0]))
+	}
+	return ledgerError(err)
+}
+
+// findBooked lists the writes of the batch that can have entries, in order.
+func (b *batch) findBooked() {
+	b.booked = nil
+	if b.schema != nil && !b.schema.HasLedger() {
+		return
+	}
+
+	for _, j := range b.jobs {
+		for _, part := range j.onTables() {
+			if w, matters := database.LedgerWrite(part.op, part.result.Class); matters {
+				b.booked = append(b.booked, bookedWrite{w, j})
+			}
+		}
+	}
+}
+
+// readBooked gives the book the rows of some objects of a class.
+func (b *batch) readBooked(ctx context.Context, tx transaction, class *do.Class, ids []do.ID) error {
+	t := b.tables.of(class)
+	columns := t.wanted(&database.Op{All: true})
+	columns = slices.DeleteFunc(columns, func(col *column) bool { return !ledger.Reads(col.field) })
+
+	rows, err := selectByIDs(ctx, tx, b.d, "SELECT "+selectList(columns)+" FROM "+t.name+" WHERE otpd_id", ids)
+	if err != nil {
+		return err
+	}
+
+	var pairs []fields.Pair
+	for _, row := range rows {
+		pairs = pairs[:0]
+		for i, col := range columns {
+			if row[2+i] == nil {
+				continue
+			}
+
+			// A value that another program has spoiled must not stop the write that repairs it.
+			if value, err := col.encodeAny(row[2+i]); err == nil {
+				pairs = append(pairs, fields.Pair{Number: col.field.Number, Value: value})
+			}
+		}
+		b.book.HasRow(idOrZero(row[0]), class, fields.MapOf(pairs...))
+	}
+	return nil
+}
+
+// failBooked fails the jobs with entries of a class, if its table has refused a statement. It returns any other error.
+func (b *batch) failBooked(class *do.Class, err error) error {
+	if _, refused := errors.AsType[*refusedError](err); !refused {
+		return err
+	}
+
+	for i := range b.booked {
+		if w := &b.booked[i]; w.Class == class {
+			w.job.result.Class = class
+			fail(w.job.op, w.job.result, fmt.Errorf("%w: read for the ledger: %s", database.ErrFailed, err.Error()))
+		}
+	}
+	b.jobs = slices.DeleteFunc(b.jobs, func(j *job) bool { return j.result.Err != nil })
+	return nil
+}
+
+// closeBook stores the entries of the writes that the batch has done.
+func (b *batch) closeBook(ctx context.Context, tx transaction) error {
+	if len(b.booked) == 0 {
+		return nil
+	}
+
+	b.book.Entries = make([]ledger.Entry, 0, max(len(b.booked), b.notes))
+	for i := range b.booked {
+		w := &b.booked[i]
+		doneBefore := w.job.several != nil && len(w.job.result.Rows) == 0
+		if w.job.result.Err == nil && !doneBefore {
+			b.book.Add(&w.Write)
+		}
+	}
+
+	if b.impatient() && len(b.book.Entries) > 0 {
+		tx = &opening{transaction: tx, before: []statement{usualWait}, judge: func([][]sqlRow) error { return nil }}
+	}
+	return ledgerError(insertEntries(ctx, tx, b.d, b.book.Entries))
+}
+
+// usualWait undoes shortWait. Vacuum locks the ledger for a moment when it returns the pages of expired entries.
+var usualWait = statement{sql: "SET LOCAL lock_timeout TO DEFAULT"}
+
+// ledgerError interprets an error about the table of the ledger. A refusal must not pass for one of a row's value,
+// which the State would give up: the batch has to be repeated when the table is repaired.
+func ledgerError(err error) error {
+	if _, refused := errors.AsType[*refusedError](err); !refused {
+		return err
+	}
+	if errors.Is(err, database.ErrDenied) {
+		return fmt.Errorf("%w: %s", database.ErrDenied, withoutValue(err).Error())
+	}
+	return fmt.Errorf("%w: the table %s: %s", database.ErrFailed, ledgerName, withoutValue(err).Error())
+}
+
+// selectByIDs runs a query that ends with a column, for the rows that have one of some ids there.
+func selectByIDs(ctx context.Context, tx transaction, d dialect, query string, ids []do.ID) (all []sqlRow, _ error) {
+	for some := range slices.Chunk(ids, wire.ChunkRows) {
+		q := builder{d: d}
+		q.text("%s %s", query, q.among(some))
+
+		rows, err := tx.query(ctx, q.statement())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rows...)
+	}
+	return all, nil
+}
+
+// among returns the condition that a column has one of some ids. Its text does not depend on their number.
+func (b *builder) among(ids []do.ID) string {
+	if _, ok := b.d.(postgresDialect); ok {
+		array := make([][16]byte, len(ids))
+		for i, id := range ids {
+			array[i] = id
+		}
+		return "= ANY(" + b.param(array) + "::uuid[])"
+	}
+
+	array := make([]uuid.UUID, len(ids))
+	for i, id := range ids {
+		array[i] = uuid.UUID(id)
+	}
+	text, _ := json.Marshal(array) // cannot fail
+	return "IN (SELECT value FROM json_each(" + b.param(string(text)) + "))"
+}

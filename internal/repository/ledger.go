@@ -1,0 +1,50 @@
+package repository
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/otpd/otpd/wire"
+)
+
+// Credit names the handler as the cause of a request, if the cluster has a ledger. The handler may be nil.
+func (a *Activity) Credit(request wire.Body) {
+	if a == nil || !a.s.ClusterSchema.HasLedger() {
+		return
+	}
+
+	name := a.handlerName()
+	if a.Field != nil {
+		name = a.Field.Name // as a State names the calls that older AIs answer
+	}
+	name = strings.TrimSuffix(name[strings.LastIndexByte(name, '/')+1:], "-fm") // of a function
+	if a.Object != nil && !strings.Contains(name, ".") {
+		name = a.Object.Class.Name() + "." + name
+	}
+
+	caller := a.From
+	if caller == (Caller{}) && a.parent != nil {
+		caller = CallerOf(a.parent)
+	}
+	wire.SetCause(request, wire.Cause{Handler: name, Caller: caller.Channel, Account: caller.Account})
+}
+
+// CreditWrite names the cause in the message of a write, if the ledger may need it.
+func (s *State) CreditWrite(w *Write, message wire.Body) {
+	if s.ClusterSchema.HasLedger() && slices.ContainsFunc(w.Ops, s.mayHaveEntries) {
+		cmp.Or(w.by, w.Run, s.running()).Credit(message)
+	}
+}
+
+// mayHaveEntries reports whether an op may change what is in the ledger. A deletion takes other objects along.
+func (s *State) mayHaveEntries(p Op) bool {
+	switch p.Kind {
+	case OpDelete, OpInsert, OpRemove:
+		return true
+	case OpSet, OpEvent, OpUnset, OpCreate: // a molecular field is sent like an event
+		class := s.ClusterSchema.ByNumber(p.Object.Class.Number()) // it may be newer than the object
+		return class != nil && len(class.Ledger()) > 0
+	}
+	return false
+}
