@@ -201,6 +201,8 @@ const (
 	FrameClientAliasesTaken   FrameType = 26
 	FrameClientHeirs          FrameType = 27
 	FrameClientAdopted        FrameType = 28
+	FrameClientProbe          FrameType = 29
+	FrameClientSmall          FrameType = 109
 	FrameClientLatest         FrameType = 110
 	FrameClientSetLatest      FrameType = 111
 	FrameClientUpdates        FrameType = 112
@@ -268,6 +270,8 @@ var frames = specs[FrameType, Frame]{
 	frame[ClientAliasesTaken](fromClient),
 	frame[ClientHeirs](fromAgent),
 	frame[ClientAdopted](fromAgent),
+	frame[ClientProbe](fromAgent),
+	frame[ClientSmall](fromAgent),
 	frame[ClientLatest](fromAgent),
 	frame[ClientSetLatest](fromClient),
 	frame[ClientUpdates](fromAgent),
