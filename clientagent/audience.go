@@ -24,6 +24,9 @@ func (k *knownObject) relation() (r fields.Relation) {
 	} else if !k.t.inPartyOf(k.o) {
 		r |= fields.Outside
 	}
+	if !k.open {
+		r |= fields.Closed
+	}
 	return r
 }
 
@@ -34,11 +37,11 @@ func (k *knownObject) shown(e *wire.Entry) fields.Map {
 	case len(e.Fields) == 0:
 		return fields.EmptyMap()
 	case class == nil || !class.Marks().Has(fields.PartyID) || !r.Any(fields.Outside):
-		return e.Fields
+		return censor(class, r, e.Fields)
 	}
-	return e.Fields.Filter(func(n fields.Number) bool {
+	return censor(class, r, e.Fields).Filter(func(n fields.Number) bool {
 		f := class.Field(n)
-		return f != nil && f.Keywords.ShownTo(r)
+		return f != nil && f.Keywords.ShownTo(r&^fields.Closed)
 	})
 }
 
@@ -56,6 +59,8 @@ type cut struct {
 	value  []byte        // and its value
 	latest bool          // a latest field is among them
 	party  bool          // a field for the object's party is among them
+
+	watched bool // a watched field is among them
 }
 
 // encode replaces the cut by the part of a set that sessions with relation r hear of.
@@ -89,6 +94,7 @@ func (c *cut) add(f *do.Field, value []byte) {
 	}
 	c.latest = c.latest || f.Keywords.Has(fields.Latest)
 	c.party = c.party || f.Keywords.Has(fields.Party)
+	c.watched = c.watched || f.Keywords.Has(fields.Watched)
 	if f.Kind == do.FieldEvent {
 		c.events++
 	}
@@ -101,7 +107,9 @@ func (c *cut) repeatLatest(o *object, serial uint16) {
 	for it := c.fields.Map().Iter(); it.Next(); {
 		if f := o.class.Field(it.Number()); f.Keywords.Has(fields.Latest) {
 			c.frames = wire.AppendClientLatest(c.frames, o.alias, serial, f.Number, it.Value())
-			o.supersede(f.Number, serial, it.Value())
+			if !f.Keywords.Has(fields.Watched) { // o.latest is for all viewers
+				o.supersede(f.Number, serial, it.Value())
+			}
 			c.n++
 		}
 	}
@@ -125,6 +133,10 @@ func (fo *fanout) deliver(o *object, u *wire.Update, writer *session) {
 func (fo *fanout) deliverToViewers(o *object, u *wire.Update, writer, owner *session) {
 	c := &fo.cuts.viewer
 	c.encode(o, u, fields.Views)
+	if c.watched {
+		fo.deliverByRelation(o, u, writer, owner)
+		return
+	}
 	if c.party {
 		fo.deliverToParty(o, u, writer, owner)
 		return
@@ -179,17 +191,14 @@ func (ob *objects) setParty(o *object, m fields.Map) {
 	if o.class == nil || !o.class.Marks().Has(fields.PartyID) {
 		return
 	}
-	v, ok := m.Get(o.class.Marked(fields.PartyID).Number)
-	if !ok {
-		return
-	}
-	party, _, _ := fields.ReadUint(v) // checked by the object's State
+	party := partyAfter(o.class, m, o.party)
 	if party == o.party {
 		return
 	}
 	o.party = party
 	if o.owner != nil {
 		ob.joined(o.owner.t, party)
+		ob.zones.reviewSession(o.owner.t)
 	}
 	if slices.ContainsFunc(o.viewers, func(k *knownObject) bool { return !k.owned && k.t.inPartyOf(o) }) {
 		ob.ask(o)

@@ -85,11 +85,16 @@ func (rq *requests) answeredCall(m *wire.Message, b *wire.CallReply) {
 		return
 	}
 	q.reply = cmp.Or(q.reply, &wire.ClientReply{Call: q.client, Code: b.Code, Text: b.Text, Result: b.Result})
-	if t.arriving || t.conn.paused || t.catchingUp {
+	if t.holdsReplies() {
 		t.asked = append(t.asked, q)
 		return
 	}
 	rq.reply(t, q.reply)
+}
+
+// holdsReplies reports whether the session may not see yet what a call has done.
+func (t *session) holdsReplies() bool {
+	return t.arriving || t.conn.paused || t.catchingUp || t.watchList.opening()
 }
 
 // sendHeldReplies sends the replies that have waited until a paused session saw what their calls have done.

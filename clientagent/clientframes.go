@@ -283,7 +283,7 @@ func (w *waitingInputs) resume() {
 	held := w.sessions
 	w.sessions = nil
 	for _, t := range held {
-		if slices.ContainsFunc(t.waiting.rules, func(r *zoneRules) bool { return !r.known && !r.failed }) {
+		if slices.ContainsFunc(t.waiting.rules, (*zoneRules).pending) {
 			w.sessions = append(w.sessions, t)
 		} else {
 			w.resumeOne(t)
@@ -313,7 +313,7 @@ func (w *waitingInputs) resumeOne(t *session) {
 func (w *waitingInputs) waitFor(t *session, parents ...do.ID) bool {
 	unknown := slices.ContainsFunc(parents, func(id do.ID) bool {
 		r := w.state.zones.byParent[id]
-		return !id.IsZero() && (r == nil || !r.known && !r.failed)
+		return !id.IsZero() && r.pending()
 	})
 	if !w.state.schema.zoned || !unknown {
 		return false

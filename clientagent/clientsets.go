@@ -162,7 +162,10 @@ const latestContext = 1
 // refuseLatest passes the refusal of a latest value on to the client.
 func (rq *requests) refuseLatest(t *session, b *wire.Failed) {
 	if k := rq.objects.known(t, b.DO); k != nil {
-		t.conn.send(&wire.ClientRefused{Alias: k.o.alias, Serial: b.Serial, Code: b.Code, Text: b.Text, Location: k.o.location, Fields: b.Fields, Now: b.Now})
+		rq.sendRefusal(t, &wire.ClientRefused{
+			Alias: k.o.alias, Serial: b.Serial, Code: b.Code, Text: b.Text,
+			Location: k.o.location, Fields: b.Fields, Now: b.Now,
+		}, b.DO)
 	}
 }
 

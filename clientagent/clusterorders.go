@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -88,6 +89,9 @@ func (s *State) announce(m *wire.Message, b *wire.Announce) {
 		k := s.objects.known(t, b.DO)
 		if k == nil && t.state < wire.StateEstablished {
 			continue
+		}
+		if !bytes.Equal(censor(o.class, k.relation(), b.Fields), b.Fields) {
+			continue // the event is watched
 		}
 		known := k != nil && k.told
 		if !known {

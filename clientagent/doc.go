@@ -46,7 +46,8 @@
 // session sees. All this is settled at the end of a Step, when no loop over viewers is running.
 //
 // Private parents and objects that only AIs move are in interestpolicy.go. A session also sees the objects that watch fields of its own objects
-// name, wherever they are: see watch.go.
+// name, wherever they are: see watch.go. hidden.go and ancestors.go keep hidden objects out of views, and watched.go
+// keeps watched fields from those who have not opened their object.
 //
 // inspect.go and sight.go tell operators who is online and what each session sees, and explain.go why.
 //

@@ -38,6 +38,8 @@ const (
 	CauseEdge          Cause = "edge"
 	CauseOuter         Cause = "outer"
 	CauseParentUnseen  Cause = "parent_unseen"
+	CauseHidden        Cause = "hidden"
+	CauseParentHidden  Cause = "parent_hidden"
 	CausePrivate       Cause = "private"
 	CauseNotPermitted  Cause = "not_permitted"
 	CauseInterestLimit Cause = "interest_limit"
@@ -148,7 +150,7 @@ func (x *explanation) seen(k *knownObject) {
 			x.note("It is also within %s.", i)
 		}
 	case k.watched:
-		x.because(CauseWatched, "%s names it, so it is in view wherever it is.", x.watchField(o.id))
+		x.because(CauseWatched, "%s names it, so it is in view wherever it is.", x.watchField(o.id, 0))
 	case k.owned:
 		x.because(CauseOwned, "The session owns it. It is not in view, so the client hears only of changes to ownrecv fields.")
 		x.fix("To get its broadcast fields and its surroundings as well, follow it.")
@@ -158,6 +160,7 @@ func (x *explanation) seen(k *knownObject) {
 	if k.owned && x.Cause != CauseOwned {
 		x.note("The session owns it.")
 	}
+	x.noteSecrets(k)
 	switch {
 	case t.conn.away():
 		x.note("The client lost its connection %v ago. It gets what has changed when it reconnects.", x.ago(t.conn.awayFrom))
@@ -173,12 +176,12 @@ func (x *explanation) ago(then int64) time.Duration {
 	return time.Duration(x.s.now - then).Round(100 * time.Millisecond)
 }
 
-// watchField returns the first watch field that names an object, in words, or "".
-func (x *explanation) watchField(id do.ID) string {
+// watchField returns the first watch field with some keywords that names an object, in words, or "".
+func (x *explanation) watchField(id do.ID, words fields.Words) string {
 	if l := x.t.watchList; l != nil {
 		for _, o := range x.t.owned {
 			for _, n := range slices.Sorted(maps.Keys(l.named[o.id])) {
-				if slices.Contains(l.named[o.id][n], id) {
+				if hasWords(o.class.Field(n), words) && slices.Contains(l.named[o.id][n], id) {
 					return fmt.Sprintf("The watch field %s of %s", o.class.Field(n).Name, o.id)
 				}
 			}
@@ -202,7 +205,7 @@ func (x *explanation) unseen() {
 		return
 	}
 	e := x.facts.entry(id)
-	watcher := x.watchField(id)
+	watcher := x.watchField(id, 0)
 	if e == nil {
 		x.because(CauseNoObject, "No object with this id is in memory.")
 		if watcher != "" {
@@ -216,12 +219,15 @@ func (x *explanation) unseen() {
 	}
 	w := x.t.watches[e.Location]
 	watched := watcher != "" && x.t.state == wire.StateEstablished
+	hiddenBy := x.hiddenBy(e)
 	switch {
 	case !x.whatIf().schema.explains(e):
 		x.because(CauseAgentSchema, "Its class, or one of its fields, is newer than the schema of the session's agent, which withholds it until it has the new one.")
 		x.fix("Agents get the schema from the database role. If this lasts, look at otpd status.")
 	case e.Owner == x.t.channel:
 		x.because(CauseUnderWay, "The session has just become its owner, and the object is on its way to the agent.")
+	case hiddenBy != nil:
+		x.hidden(hiddenBy)
 	case watched && x.t.conn.paused:
 		x.paused()
 	case watched:
@@ -333,6 +339,8 @@ func whyWithheld(f FieldSight, r fields.Relation) string {
 		return "it is neither required nor ram, so there is no value to send when the object enters"
 	case f.Changes:
 		return "it is neither broadcast nor ownrecv"
+	case words.Has(fields.Watched|fields.Broadcast) && r.Any(fields.Closed):
+		return "it is watched, and no watch field of the session with seewatched names the object"
 	case words.ToldTo(r &^ fields.Outside):
 		return "it is party, and the session owns no object in this one's party"
 	case words.ToldTo(r&^fields.Outside | fields.Views):
@@ -365,6 +373,7 @@ func (x *explanation) whatIf() *interests {
 	e := &env{cfg: s.cfg, self: s.self, now: s.now, out: &wire.Outbox{}, needed: map[do.Channel]int{}}
 	schema := s.schema
 	schema.env = e
+	schema.hides = false // see hiddenBy
 	zs := &zones{
 		env: e, schema: &schema, byParent: map[do.ID]*zoneRules{},
 		subscribing: map[uint32]*zoneRules{}, asks: map[uint32]*zoneRules{}, narrowed: map[do.ID]int64{},

@@ -346,7 +346,8 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 	for _, t := range fo.sessions.addressees(m) {
 		var alias uint32
 		class := dog.class
-		switch k := fo.objects.known(t, id); {
+		k := fo.objects.known(t, id)
+		switch {
 		case uberdog:
 			alias = wire.UberDOGAlias(id)
 		case k != nil && k.told && !k.awaited:
@@ -355,11 +356,12 @@ func (fo *fanout) directed(m *wire.Message, id do.ID, set fields.Map) {
 		default:
 			continue
 		}
-		if t.conn.paused {
-			t.miss(eventsOf(class, set))
+		shown := fo.directedTo(k, class, set)
+		if t.conn.paused || shown.Len() == 0 {
+			t.miss(eventsOf(class, shown))
 			continue
 		}
-		first, rest := fitting(set)
+		first, rest := fitting(shown)
 		t.conn.sendWith(directedFrame(alias, first), alias, rest)
 		fo.stats.Deliveries++
 	}

@@ -39,7 +39,7 @@ func (in *interests) clientFollow(t *session, f *wire.ClientFollow) {
 			v = excuse(wire.CodeDenied, "it is no longer owned")
 		}
 	}
-	if v = in.permissions.excuseReopening(v, f.Context, do.ID{}); v.reason != 0 {
+	if v = in.permissions.excuseReopening(t, v, f.Context, do.ID{}); v.reason != 0 {
 		t.eject(v.reason, v.text)
 		return
 	}
@@ -155,11 +155,12 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 	f.rules, sure = nil, true
 	use := func(parent do.ID) *zoneRules {
 		if i := slices.IndexFunc(f.rules, func(r *zoneRules) bool { return r.parent == parent }); i >= 0 {
-			return f.rules[i]
+			return in.zones.rulesFor(t, f.rules[i])
 		}
 		r := in.zones.use(parent)
 		r.followers[h] = t
 		f.rules = append(f.rules, r)
+		r = in.zones.rulesFor(t, r)
 		sure = sure && r.sure()
 		return r
 	}
@@ -212,7 +213,7 @@ func (in *interests) coverage(t *session, h *handle, o *object) (locs []do.Locat
 
 // sendGrid sends the client the grid on which its object is, if it has changed.
 func (in *interests) sendGrid(t *session, f *follower, parent do.ID) {
-	r := in.zones.byParent[parent]
+	r := in.zones.rulesFor(t, in.zones.byParent[parent])
 	if r == nil || !r.known {
 		return
 	}
@@ -323,8 +324,10 @@ func (in *interests) sweepFollows(t *session) {
 // settleAreas updates interests and waiting input at the end of a Step. It cannot be done earlier, because loops over
 // viewers may be running. One update may cause another.
 func (s *State) settleAreas() {
-	for len(s.zones.movedObjects)+len(s.zones.autoChanges)+len(s.zones.changed)+len(s.objects.relisted) > 0 {
+	zs := &s.zones
+	for len(zs.movedObjects)+len(zs.autoChanges)+len(zs.changed)+len(zs.reviews)+len(s.objects.relisted) > 0 {
 		s.watching.settle()
+		s.interests.settleReviews()
 		if s.interests.settleFollows() {
 			s.waiting.resume()
 		}

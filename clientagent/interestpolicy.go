@@ -57,7 +57,7 @@ func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (
 			return verdict{}, false
 		}
 	case pm.schema.zoned && !parent.IsZero():
-		r := pm.zones.byParent[parent]
+		r := pm.zones.rulesFor(t, pm.zones.byParent[parent])
 		if r == nil || !r.known && !r.failed {
 			return verdict{}, true
 		}
@@ -82,12 +82,12 @@ func (pm *permissions) policyAllows(t *session, parent do.ID, zones []do.Zone) (
 
 // excuseReopening turns the verdict on a reopened interest into a refusal, if it would end the session. parent is zero for an
 // interest that follows an object.
-func (pm *permissions) excuseReopening(v verdict, context uint32, parent do.ID) verdict {
+func (pm *permissions) excuseReopening(t *session, v verdict, context uint32, parent do.ID) verdict {
 	if context&wire.ContextReopening == 0 || v.reason != wire.ReasonInterestDenied {
 		return v
 	}
 	// Clients try again after NoParent: the parent may be restored, or come into view, in a moment.
-	r := pm.zones.byParent[parent]
+	r := pm.zones.rulesFor(t, pm.zones.byParent[parent])
 	absent := pm.cfg.Interests == InterestPermitted && r != nil && r.known && r.class == nil
 	if absent || pm.cfg.Interests == InterestVisible && !parent.IsZero() {
 		return excuse(wire.CodeNoParent, "the parent is not known")
@@ -203,10 +203,13 @@ func refusePrivate(r *zoneRules) verdict {
 
 // mayOpen reports whether the client may open zones below a parent. If hold is true, the parent has to be asked first.
 func (pm *permissions) mayOpen(t *session, parent do.ID, zones []do.Zone) (v verdict, hold bool) {
+	if pm.schema.hides && t.state >= wire.StateEstablished && !parent.IsZero() && pm.zones.byParent[parent].pending() {
+		return verdict{}, true
+	}
 	if v, hold = pm.policyAllows(t, parent, zones); !v.ok() || hold || parent.IsZero() || t.permits[parent].covers(zones) {
 		return v, hold
 	}
-	switch r := pm.zones.byParent[parent]; {
+	switch r := pm.zones.rulesFor(t, pm.zones.byParent[parent]); {
 	case !pm.schema.mayBePrivate(r):
 	case r == nil || !r.known && !r.failed:
 		return verdict{}, true
@@ -221,6 +224,9 @@ func (pm *permissions) mayOpen(t *session, parent do.ID, zones []do.Zone) (v ver
 func (pm *permissions) checkTraits(t *session, to *target, l do.Location) (v verdict, within bool) {
 	from := to.k.destination()
 	here, there := pm.zones.byParent[from.Parent], pm.zones.byParent[l.Parent]
+	if l.Parent != from.Parent {
+		there = pm.zones.rulesFor(t, there)
+	}
 	if to.class.Traits().AIMove {
 		if f := to.class.Marked(fields.Position); f == nil || !pm.maySet(t, to, f) || !sameGrid(here, from, there, l) {
 			return excuse(wire.CodeDenied, "only AIs move a "+to.class.Name()), false

@@ -63,7 +63,7 @@ type interests struct {
 // clientAddInterest opens or changes an interest of a client, if the client may do so (rule 95).
 func (in *interests) clientAddInterest(t *session, f *wire.ClientAddInterest) {
 	v, _ := in.permissions.mayOpen(t, f.Parent, f.Zones)
-	if v = in.permissions.excuseReopening(v, f.Context, f.Parent); v.reason != 0 {
+	if v = in.permissions.excuseReopening(t, v, f.Context, f.Parent); v.reason != 0 {
 		t.eject(v.reason, v.text)
 		return
 	}

@@ -34,6 +34,8 @@ type knownObject struct {
 	lingers    bool        // the client was shown this session object, and not told that it has left the view (rule 120)
 	heavy      bool        // its entry has counted in allowances.entered
 	outdated   bool        // the client was paused, and is shown the next entry again
+	open       bool        // the client has its watched fields
+	suspended  bool        // seen, while the agent finds out whether its new parent is hidden
 }
 
 // inField is the state of one field that the client sets.

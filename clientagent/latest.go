@@ -42,6 +42,9 @@ const maxLatest = 64
 
 // updateLatest schedules a set of latest fields for all sessions that may see them.
 func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
+	if hasWatched(o.class) {
+		u = fo.deliverWatched(o, u, writer)
+	}
 	for f, value := range o.class.Entries(u.Fields) {
 		if f == nil {
 			continue
@@ -57,7 +60,11 @@ func (fo *fanout) updateLatest(o *object, u *wire.Update, writer *session) {
 		lf := &o.latest[i]
 		lf.at, lf.writer = fo.now, writer
 		lost := false
-		if f.Keywords.Audience().Any(fields.Views) {
+		switch {
+		case !f.Keywords.Audience().Any(fields.Views):
+		case o.hidden:
+			lost = o.markViewers(i, writer)
+		default:
 			lost = fo.broadcastLatest(o, i, writer)
 		}
 		if k := o.ownerBeyond(f, writer); k != nil {

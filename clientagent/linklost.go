@@ -31,8 +31,9 @@ func (s *State) linkLost(b *wire.LinkLost) {
 		delete(s.objects.gaps, o.asked)
 		o.asked = 0
 	}
-	for _, r := range s.zones.all() {
+	for _, r := range slices.Clone(s.zones.all()) {
 		switch {
+		case r.users == 0: // only rules that were just cleared have used it
 		case b.Dead && b.Holds(r.parent):
 			s.zones.unask(r)
 			s.zones.clear(r) // if the parent comes back, it wakes its children

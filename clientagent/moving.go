@@ -561,6 +561,7 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 		s.views.askOwner(o)
 		s.views.askEntry(o) // it may have gone while the session was on its way
 	}
+	s.watching.expect(t)
 	for _, x := range i.Interests {
 		op := &operation{t: t, context: x.Context, asker: x.Asker, askerCtx: x.Asked, answered: x.Context == 0 && x.Asker.IsZero()}
 		switch {
@@ -573,7 +574,6 @@ func (m *moving) resumeView(t *session, i *wire.SessionImage) {
 			s.interests.addInterest(op, x.Handle, x.Parent, x.Zones)
 		}
 	}
-	s.watching.expect(t)
 	t.arriving = true
 	s.loaded = append(s.loaded, t) // there may be no interests
 }

@@ -11,6 +11,7 @@ import (
 // others lose it (rule 120). The mover gets only the acknowledgement of its own move (rule 33). Views change after all
 // frames are sent.
 func (vs *views) relocate(o *object, to do.Location, mover *session) {
+	vs.beforeMove(o, to)
 	var losing []*knownObject
 	vs.enc.location = wire.AppendFrame(vs.enc.location[:0], &wire.ClientLocation{Alias: o.alias, Location: to})
 	for _, k := range o.viewers {
@@ -84,7 +85,7 @@ func (vs *views) enterLocation(e *wire.Entry) {
 			vs.refreshObject(o, e, true)
 			return
 		}
-		vs.objects.learn(o, e)
+		vs.learn(o, e)
 		if o.location != e.Location {
 			vs.relocate(o, e.Location, o.leftOut(e.Version, nil))
 		}
@@ -106,7 +107,7 @@ func (vs *views) showAll(p *place, e *wire.Entry) {
 		vs.zones.setLocation(o, e.Location)
 		o.moved, o.entered = vs.seq, true
 	}
-	vs.objects.learn(o, e)
+	vs.learn(o, e)
 	for _, w := range p.watches {
 		// A repair may make up for the session's own opening. Then no newer entry follows one that the session has had.
 		if !w.session.ahead(e) || vs.repairing && e.Version == w.session.versions[e.DO] {
@@ -196,7 +197,7 @@ func (vs *views) refreshObject(o *object, e *wire.Entry, seen bool) {
 		return
 	}
 	if e.Version.Compare(o.version) >= 0 {
-		vs.objects.learn(o, e)
+		vs.learn(o, e)
 		vs.checkOwner(o, e)
 	}
 	if o.location != e.Location {

@@ -19,6 +19,7 @@ type objects struct {
 	gaps    map[uint32]*object // objects whose entry was asked for after a loss, by context
 
 	relisted []*session // sessions whose watch lists have changed in this Step
+	pinned   []*object  // see pin
 }
 
 // object is an object that at least one session knows.
@@ -31,6 +32,7 @@ type object struct {
 	direct   do.Version // the last that an owner has heard of and that did not go to the location
 	location do.Location
 	entered  bool // its State said that it has arrived at its location
+	hidden   bool // see hidden.go
 
 	viewers []*knownObject // sessions that see it
 	// watchers are the sessions of viewers, with the same indexes. Updates go to every session, and there are too many
@@ -122,14 +124,7 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)
 		old.t.changeWill()
 		ob.zones.noteMove(old)
-	}
-}
-
-// learn notes what an entry says of an object, unless the entry is older than what is known.
-func (ob *objects) learn(o *object, e *wire.Entry) {
-	if e.Version.Compare(o.version) >= 0 {
-		o.version = e.Version
-		ob.setParty(o, e.Fields)
+		ob.zones.reviewSession(old.t)
 	}
 }
 

@@ -26,6 +26,9 @@ type opening struct {
 
 	rules *zoneRules // of the parent, if it has had to wait for holds
 
+	parked      bool // a review sends the question: see undecided
+	reviewAgain bool // its session may see more than when the first entries came
+
 	answered  bool // the parent exists, since its State has answered
 	last      bool // the parent's list is complete
 	checklist openingChecklist
@@ -136,6 +139,9 @@ func (ld *openings) loaded(o *opening, code wire.Code, text string) {
 	if o.place != nil {
 		ld.repaired(o)
 	}
+	if o.reviewAgain {
+		ld.zones.reviewSession(o.t)
+	}
 	ld.settleOps(o, code, text)
 }
 
@@ -235,7 +241,7 @@ func (ld *openings) loadEntry(o *opening, e *wire.Entry) {
 			w.place.take(known)
 		}
 	}
-	ld.objects.learn(known, e)
+	ld.views.learn(known, e)
 	had := o.t.conn.waiting()
 	ld.views.addViewer(o.t, known, e, true)
 	o.t.conn.output.loaded += o.t.conn.waiting() - had
@@ -359,6 +365,10 @@ const maxUnwanted = 8
 
 // ask sends the question of an opening. All its places are ready, so nothing can be missed (rule 106).
 func (ld *openings) ask(o *opening) {
+	o.parked = ld.undecided(o)
+	if o.parked {
+		return
+	}
 	if !ld.hold(o) || o.t != nil && !ld.mayAsk(o) {
 		return
 	}

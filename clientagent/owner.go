@@ -39,7 +39,7 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 		}
 	}
 	old := e.Version.Compare(o.version) < 0 // it waited for a session that moved. The agent has heard what followed
-	vs.objects.learn(o, e)                  // even at the known version, which may be from an update, or from before the class was known
+	vs.learn(o, e)                          // even at the known version, which may be from an update, or from before the class was known
 	if old && o.owner != nil && o.owner.t != t {
 		vs.askOwner(o, t.channel) // one of the two has got it since
 		return
@@ -77,6 +77,7 @@ func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
 	k.o.notePosition(e.Fields)
 	vs.objects.clearWatched(k.t, k.o)
 	vs.objects.setWatched(k.o, e.Fields)
+	vs.zones.reviewSession(k.t)
 	k.sentEntry(e, fields.Owns)
 	first, rest := fitting(k.shown(e))
 	k.t.conn.sendWith(&wire.ClientEnterOwner{
@@ -105,7 +106,7 @@ func (vs *views) changingOwner(m *wire.Message, b *wire.ChangingOwner) {
 // takeOwner takes an object from its owner, and tells the client. For a while, frames for the object are still excused
 // (rule 105). If it was a session object, the session ends (rule 101).
 func (vs *views) takeOwner(k *knownObject) {
-	t, o := k.t, k.o
+	t, o, had := k.t, k.o, k.relation()
 	t.disown(o.id)
 	vs.objects.setOwner(o, nil)
 	t.loseRight(o.id)
@@ -113,6 +114,11 @@ func (vs *views) takeOwner(k *knownObject) {
 	if k.silent {
 		vs.removeViewer(k) // the client knew the object only because it owned it
 	}
+	if k.view >= 0 && vs.sightAt(t, o, o.location.Parent) == sightDenied {
+		vs.conceal(k)
+		return
+	}
+	vs.blank(k, had)
 	vs.objects.release(k, false)
 }
 

@@ -148,7 +148,7 @@ func isDatabaseFailure(code wire.Code) bool {
 func (rq *requests) answeredFields(m *wire.Message, b *wire.GetFieldsResp) {
 	if t := rq.sessions.addressed(m.To); t != nil {
 		if q, ok := rq.answered(t, b.Context); ok && q.kind == requestCurrent {
-			rq.refuse(t, q.client, q.alias, q.refusal, &wire.Failed{Fields: b.Fields, Now: b.Now})
+			rq.refuse(t, q.client, q.alias, q.refusal, &wire.Failed{DO: b.DO, Fields: b.Fields, Now: b.Now})
 		}
 	}
 }
@@ -159,10 +159,12 @@ func (rq *requests) refuse(t *session, context, alias uint32, v verdict, f *wire
 	if k := t.known.get(alias); k != nil {
 		r.Location = k.o.location
 	}
+	var about do.ID
 	if f != nil {
 		r.Fields, r.Serial, r.Now = f.Fields, f.Serial, f.Now
+		about = f.DO
 	}
-	t.conn.send(r)
+	rq.sendRefusal(t, r, about)
 }
 
 // Replies to the agent's own requests. The context says which part has sent the request.

@@ -26,7 +26,9 @@ type schemas struct {
 	uberdogs map[do.ID]binding
 	askedAt  int64 // when the last request was sent
 	zoned    bool  // a class has a grid, edges, or zones to open, or is private
-	private  bool  // a class is private
+	private  bool  // a class is private, or hides: then clients cannot open or enter a missing parent
+	hides    bool  // a class has a hidden field
+	secrets  bool  // a class has a hidden or a watched field
 }
 
 // binding is an UberDOG of the schema.
@@ -58,6 +60,7 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	}
 	s.schema.declared, schema = schema, schema.Enforced()
 	first := s.schema.current == nil
+	sameSecrets := slices.Equal(secretFields(s.schema.current), secretFields(schema))
 	s.schema.current, s.schema.record, s.hooks = schema, r, hooksOf(schema)
 	s.schema.json, s.schema.earlier = nil, nil
 	for _, t := range s.sessions.order {
@@ -67,18 +70,23 @@ func (s *State) schemaRecord(r *wire.SchemaRecord) error {
 	for _, b := range schema.UberDOGs() {
 		s.schema.uberdogs[b.ID] = binding{class: schema.Class(b.Class), anonymous: b.Anonymous}
 	}
-	s.schema.private = schema.Traits().Private
+	s.schema.hides = schema.Marks().Has(fields.Hidden)
+	s.schema.secrets = schema.Marks().Any(fields.Hidden | fields.Watched)
+	s.schema.private = schema.Traits().Private || s.schema.hides
 	s.schema.zoned = s.schema.private || schema.Marks().Any(fields.Grid|fields.Edges|fields.Open)
 	for _, r := range s.zones.all() {
 		s.zones.ask(r) // the last answer was read with the schema before, which may have lacked its class or its grid
 	}
 	for _, o := range s.objects.sorted() {
-		if o.class == nil || schema.ByNumber(o.number).Marks().Has(fields.Watch) {
+		if o.class == nil || o.watchesOthers() || schema.ByNumber(o.number).Marks().Has(fields.Watch) {
 			s.views.askOwner(o) // it was sent no updates, or none of a new watch field
 		}
 		if o.class = schema.ByNumber(o.number); s.schema.zoned {
 			s.zones.keepRules(o)
 		}
+	}
+	if !sameSecrets {
+		s.secretsChanged()
 	}
 	s.openings.reopen(func(p *place) bool { return p.withheld })
 	s.watching.askAll(false)

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/test/scenario"
 	"github.com/otpd/otpd/wire"
 )
@@ -16,7 +19,7 @@ import (
 //	rawset client1 avatar1 HEX                       a set with these bytes for its fields
 //	stuck client1 / unstuck client1                  its output is printed, but does not count as written
 //	unwritten client1 10                             so many bytes of it are left
-//	deny client1 avatar1 [serial=2]                  the object's State refuses a set without a context, or a latest value
+//	deny client1 avatar1 [serial=2] [HP=1]           the object's State refuses a set without a context, or a latest value
 //	choose agent2 / sendoff                          the two halves of give
 //	trace SchemaGet OfferHeir                        prints these messages from now on
 //	refusals                                         prints the errors of the first agent's Steps since the last time
@@ -43,6 +46,7 @@ func (s *stage) sessionCommand(cmd *scenario.Command) (ok bool, err error) {
 		return true, err
 	case "deny":
 		b := &wire.Failed{Of: wire.TypeSetFields, DO: s.world.ID(cmd.Word(1)), Code: wire.CodeDenied, Text: "not now"}
+		b.Fields = s.refusedValues(cmd)
 		if text, latest := cmd.Get("serial"); latest {
 			b.Context, b.Latest = latestContext, true
 			_, err = fmt.Sscan(text, &b.Serial)
@@ -76,4 +80,17 @@ func (s *stage) sessionCommand(cmd *scenario.Command) (ok bool, err error) {
 		return false, nil
 	}
 	return true, err
+}
+
+// refusedValues returns the current values that the command deny gives, or nil.
+func (s *stage) refusedValues(cmd *scenario.Command) fields.Map {
+	class, err := s.classOf(cmd.Word(1))
+	require.NoError(s.t, err)
+	values, err := s.world.Fields(class, cmd, "serial")
+	require.NoError(s.t, err)
+
+	if values.Len() == 0 {
+		return nil
+	}
+	return values
 }

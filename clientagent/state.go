@@ -147,6 +147,7 @@ func (s *State) step(m *wire.Message) error {
 
 	// About objects that sessions see or own.
 	case *wire.Update:
+		s.views.beforeUpdate(b)
 		s.fanout.update(m, b)
 	case *wire.TickEnd:
 		s.tickEnd(b)
@@ -273,6 +274,7 @@ func (s *State) settle() {
 	clear(s.closing)
 	s.closing = s.closing[:0]
 	s.watching.settle() // of the sessions that have ended
+	s.objects.unpinAll()
 	s.writeWills()
 }
 

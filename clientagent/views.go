@@ -50,12 +50,15 @@ func (vs *views) mayShow(e *wire.Entry) bool {
 // told that it enters (rule 103), but gets the values that it could not see before. loaded says that an opening of the
 // session has brought the entry, so that others are likely to follow.
 func (vs *views) addViewer(t *session, o *object, e *wire.Entry, loaded bool) {
+	if !vs.admits(t, o) {
+		return
+	}
 	k := vs.objects.know(t, o)
 	if k.view >= 0 {
 		if o.place == nil { // it is watched, and its location was not covered so far
 			vs.placeObject(o)
 		}
-		if k.outdated {
+		if k.outdated || k.open != t.watchList.opens(o.id) {
 			vs.present(k, e, loaded)
 			vs.zones.setAuto(k, e.Fields) // auto zones do not open while the session is paused
 		}
@@ -68,7 +71,10 @@ func (vs *views) addViewer(t *session, o *object, e *wire.Entry, loaded bool) {
 	}
 	k.silent = k.owned && !k.seen && slices.Contains(t.objects, o.id)
 	k.unshown = t.conn.paused && !k.silent && !k.seen
-	k.seen = false
+	if k.suspended && k.seen {
+		t.conn.append(wire.AppendFrame(nil, &wire.ClientLocation{Alias: o.alias, Location: o.location}), 1)
+	}
+	k.seen, k.suspended = false, false
 	vs.present(k, e, loaded)
 	vs.zones.setAuto(k, e.Fields)
 	vs.stats.Enters++
@@ -89,6 +95,7 @@ func (vs *views) present(k *knownObject, e *wire.Entry, loaded bool) {
 		c.charged, k.heavy = &c.entered, true
 	}
 	k.outdated = false
+	k.open = k.t.watchList.opens(k.o.id)
 	k.sentEntry(e, fields.Views)
 	switch {
 	case k.silent:
@@ -296,6 +303,9 @@ type place struct {
 	withheld bool          // an object was not shown, since the schema does not explain its entry
 	refresh  *opening      // the current repair; may be nil
 	feed     feed          // latest values of its objects
+
+	rules *zoneRules // of the parent, in a game with hidden objects
+	index int        // in rules.places
 }
 
 // placeWatch is one session that watches one place.
@@ -310,6 +320,8 @@ type placeWatch struct {
 	closed  bool     // not in place.watches any more
 	opening *opening // loads the place; nil if the session has seen all objects
 	late    *opening // has timed out, but may still load the place (rule 114)
+
+	incomplete bool // an object there may be hidden from the session
 }
 
 // watch makes a session watch a location. Places that have to be subscribed to are added to fresh.
@@ -318,6 +330,7 @@ func (ld *openings) watch(t *session, l do.Location, fresh *[]*place) *placeWatc
 	if p == nil {
 		p = &place{loc: l}
 		ld.views.places[l] = p
+		ld.zones.holdParent(p)
 		*fresh = append(*fresh, p)
 	}
 	w := &placeWatch{place: p, session: t, at: len(p.watches), told: len(p.feed.values)}
@@ -435,6 +448,7 @@ func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) [
 		p.objects[0].unplace()
 	}
 	delete(ld.views.places, p.loc)
+	ld.zones.releaseParent(p)
 	if p.refresh != nil {
 		ld.drop(p.refresh)
 	}

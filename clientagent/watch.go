@@ -35,8 +35,10 @@ func (ws *watching) settle() {
 		l := t.watchList
 		l.changed = false
 		var wanted []do.ID
+		var reveals revealed
 		if !t.ended && t.state == wire.StateEstablished {
 			wanted = l.wanted()
+			reveals = revealed{hidden: t.namedWith(fields.SeeHidden), open: t.namedWith(fields.SeeWatched)}
 		}
 		for _, id := range l.sorted() {
 			if _, stays := slices.BinarySearchFunc(wanted, id, do.ID.Compare); !stays {
@@ -48,6 +50,7 @@ func (ws *watching) settle() {
 				ws.add(t, id)
 			}
 		}
+		ws.reveal(t, reveals)
 		ws.checkLoaded(t)
 	}
 	clear(ws.objects.relisted)
@@ -80,6 +83,7 @@ func (ws *watching) remove(t *session, id do.ID) {
 		t.watchList.missing--
 	}
 	delete(t.watchList.ids, id)
+	ws.views.endSuspended(ws.objects.known(t, id), wire.LeaveInterest)
 	if k := ws.objects.known(t, id); k != nil && k.watched {
 		k.unwatch()
 		if o := k.o; !o.entered || !t.covers(o.location) {
@@ -112,7 +116,15 @@ func (ws *watching) answered(id do.ID, b *wire.ZoneEntries) {
 	} else if o := ws.objects.byID[id]; o != nil && len(o.watchedBy) > 0 {
 		ws.views.remove(o) // its deletion was lost
 	}
+	if w.rules.above != nil && w.rules.pending() {
+		return // a review asks again when its ancestors are known
+	}
+	reason := wire.LeaveMoved
+	if w.rules.class == nil {
+		reason = wire.LeaveDeleted
+	}
 	for _, t := range w.sessions {
+		ws.views.endSuspended(ws.objects.known(t, id), reason)
 		if l := t.watchList; l.ids[id] {
 			l.ids[id] = false
 			l.missing--
@@ -138,12 +150,12 @@ func (ws *watching) show(w *watchedObject, e *wire.Entry, entered bool) {
 		ws.zones.setLocation(o, e.Location)
 		o.moved, o.entered = ws.seq, entered
 	}
-	ws.objects.learn(o, e)
+	ws.views.learn(o, e)
 	ws.views.watched = true
 	defer func() { ws.views.watched = false }()
 	for _, t := range w.sessions {
 		ws.views.addViewer(t, o, e, false)
-		if k := t.known.get(o.alias); !k.watched {
+		if k := t.known.get(o.alias); k != nil && k.view >= 0 && !k.watched {
 			k.watched = true
 			o.watchedBy = append(o.watchedBy, k)
 		}
@@ -153,6 +165,9 @@ func (ws *watching) show(w *watchedObject, e *wire.Entry, entered bool) {
 // checkLoaded lets those go on who have waited for the watched objects of a session.
 func (ws *watching) checkLoaded(t *session) {
 	l := t.watchList
+	if !t.ended && !t.holdsReplies() {
+		t.sendHeldReplies()
+	}
 	if l.loading() || t.ended {
 		return
 	}
@@ -181,9 +196,10 @@ func (ws *watching) reload(t *session, op *operation) {
 }
 
 // expect has a session that came from another agent wait for the watch fields of its objects, so that its client keeps what it watches.
+// In a game with hidden objects, it also waits to hear that it still owns them, and in which parties they are.
 func (ws *watching) expect(t *session) {
 	for _, o := range t.owned {
-		if o.watchesOthers() {
+		if o.watchesOthers() || ws.zones.schema.hides {
 			l := ws.objects.relist(t)
 			l.unread, l.until = append(l.unread, o.id), ws.now+int64(ws.cfg.OpeningTimeout)
 		}
@@ -200,6 +216,7 @@ func (ws *watching) sweep(t *session) {
 		l.ids[id] = false
 	}
 	l.missing, l.unread = 0, nil
+	ws.zones.reviewSession(t)
 	ws.checkLoaded(t)
 }
 
@@ -222,6 +239,7 @@ type watchList struct {
 	ids     map[do.ID]bool                      // all of them when they were last settled; true: its entry is awaited
 	missing int                                 // number of awaited entries
 	changed bool                                // in objects.relisted
+	reveals revealed                            // when they were last settled
 
 	unread []do.ID    // owned objects whose values are awaited, after the session came from another agent
 	until  int64      // when the session stops waiting for these and for entries

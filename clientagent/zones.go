@@ -30,6 +30,7 @@ type zones struct {
 	changed      []*zoneRules // rules that changed, became known, or were asked for again
 	movedObjects []movedObject
 	autoChanges  []autoChange
+	reviews      []review
 }
 
 // use returns the rules of a parent, and asks for them if necessary. Each use must be released.
@@ -70,6 +71,7 @@ func (zs *zones) release(r *zoneRules) {
 		zs.all()
 	}
 	zs.unlisten(do.Children(r.parent))
+	zs.link(r)
 }
 
 // all returns the rules that are in use.
@@ -135,17 +137,30 @@ func (zs *zones) answered(r *zoneRules, entries []wire.Entry) {
 	if r.known && e.Version.Compare(r.version) < 0 {
 		return
 	}
+	if r.class == nil {
+		zs.reviewBelow(r, nil)
+	}
 	if r.class = zs.schema.class(e.Class); r.class == nil {
 		return // The schema is too old. A newer one was asked for, and the parent will be asked again.
 	}
 	r.version, r.at = e.Version, e.Location
 	zs.read(r, e.Fields)
+	zs.readLineage(r, e.Fields)
 	r.known, r.failed = true, false
 }
 
-// clear notes that the parent does not exist.
+// clear notes that the parent does not exist. If it was hidden, its descendants stay hidden until they are gone, too.
 func (zs *zones) clear(r *zoneRules) {
+	if !r.known || r.class != nil {
+		zs.reviewBelow(r, nil)
+	}
+	for x := range r.above.upward() {
+		if x.hidden {
+			r.hidden, r.party = true, x.party
+		}
+	}
 	r.version, r.class, r.at = do.Version{}, nil, do.Location{}
+	zs.link(r)
 	r.value, r.grid, r.edges = nil, do.Grid{}, nil
 	zs.setOpen(r, nil)
 	r.known, r.failed = true, false
@@ -217,6 +232,10 @@ func (zs *zones) update(u *wire.Update) {
 		return
 	}
 	r.version = u.Version
+	if u.Latest {
+		return
+	}
+	zs.updateLineage(r, u.Fields)
 	if zs.read(r, u.Fields) {
 		zs.noteChange(r)
 	}
@@ -235,6 +254,7 @@ func (zs *zones) moved(id do.ID, v do.Version, at do.Location) {
 	r.version = v
 	if r.at != at {
 		r.at = at
+		zs.link(r)
 		zs.noteChange(r)
 	}
 }
@@ -256,6 +276,7 @@ func (zs *zones) sweep() {
 		}
 		if !r.known && !r.failed {
 			r.failed = true
+			zs.reviewBelow(r, nil)
 			zs.noteChange(r)
 		}
 		zs.ask(r)
@@ -286,6 +307,8 @@ type zoneRules struct {
 	open  []do.Zone
 
 	followers map[*handle]*session // interests that depend on the rules because they follow an object, or the parent may be private
+
+	lineage
 }
 
 // sure reports whether the rules are known and no newer ones were asked for.

@@ -347,7 +347,7 @@ func (c *Class) newField(a *Class, d *FieldDecl, level, index int) (*Field, erro
 
 // access are the keywords that all parts of a molecular field must share: the historical ones (rule 61), and review, because one
 // update cannot have two kinds of writers.
-const access = kept | clients | fields.Hearers | fields.Review
+const access = kept | clients | fields.Hearers | fields.Review | fields.Watched
 
 // setParts sets the parts and keywords of a molecular field. If a part is hidden, the field that hides it is used instead (rule
 // 153).

@@ -268,7 +268,7 @@ func (c *Class) IsA(o *Class) bool {
 	return slices.Contains(c.linear, o)
 }
 
-// Marked returns the field of the class with one of fields.Marks, or nil.
+// Marked returns the field of the class with one of fields.Marks or fields.Hidden, or nil.
 func (c *Class) Marked(k fields.Keyword) *Field {
 	if !c.marks.Has(k) {
 		return nil
@@ -281,7 +281,7 @@ func (c *Class) Marked(k fields.Keyword) *Field {
 	return nil
 }
 
-// Marks returns which of fields.Marks, fields.Watch and fields.Awake the fields of the class have.
+// Marks returns which of fields.Marks, Watch, Awake, Hidden and Watched the fields of the class have.
 func (c *Class) Marks() fields.Keyword { return c.marks }
 
 func (c *Class) String() string { return c.name }

@@ -41,7 +41,7 @@ func Compare(old, new *Schema) (c Compat, firstDifference string) {
 }
 
 // addableWords are the keywords that a field of a running game can get.
-const addableWords = fields.Words(fields.Index|fields.Awake) | fields.Ledger | fields.Chat
+const addableWords = fields.Words(fields.Index|fields.Awake|fields.Watched) | fields.Ledger | fields.Chat
 
 // joined returns the field that allows everything that a or b allows. Both have the same number. ok is false if they differ in
 // more than limits: those of the type, of the reply, the rate and the times.

@@ -103,7 +103,7 @@ func checkField(f *FieldDecl) error {
 	case f.Kind == FieldMolecular:
 		return checkMolecular(f)
 	}
-	for _, r := range keywordRules {
+	for _, r := range slices.Concat(secretRules, keywordRules) {
 		if r.kinds&(1<<f.Kind) != 0 && r.broken(f) {
 			return fmt.Errorf("%w: %s", ErrSchema, r.why)
 		}
@@ -261,8 +261,8 @@ func (c *Class) ownAt(name string) Position {
 // setMarks finds the keywords of fields.Marks. Each may be used once, and other keywords may need one of them.
 func (c *Class) setMarks() error {
 	for _, f := range c.fields {
-		c.marks |= f.Keywords & (fields.Watch | fields.Awake)
-		k := f.Keywords & fields.Marks
+		c.marks |= f.Keywords & (fields.Watch | fields.Awake | fields.Watched)
+		k := f.Keywords & (fields.Marks | fields.Hidden)
 		if f.Kind != FieldState || k == 0 {
 			continue
 		}
@@ -276,5 +276,5 @@ func (c *Class) setMarks() error {
 			return &fieldError{c.ownAt(f.Name), f.Name, fmt.Errorf("%w: party needs another field of %s with partyid, which says which party that is", ErrSchema, c.name)}
 		}
 	}
-	return nil
+	return c.checkHidingParts()
 }

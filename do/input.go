@@ -96,6 +96,10 @@ const usedMember = "Input"
 // addInputWords completes the keywords in the tag of a member of type rt.
 func addInputWords(tag fields.Tag, rt reflect.Type) (fields.Keyword, error) {
 	k := tag.Keywords
+	if k.Any(secretWords) {
+		k |= fields.Broadcast
+	}
+
 	switch {
 	case inputTypeOf(rt) != nil:
 		return k | inputWords, nil

@@ -58,7 +58,7 @@ func (s *Schema) ByNumber(n uint32) *Class {
 // UberDOGs returns the bindings, ascending by id. The caller must not change the slice.
 func (s *Schema) UberDOGs() []Binding { return s.uberdogs }
 
-// Marks returns which of fields.Marks, fields.Watch and fields.Awake any of the classes has.
+// Marks returns which of fields.Marks, Watch, Awake, Hidden and Watched any of the classes has.
 func (s *Schema) Marks() fields.Keyword { return s.marks }
 
 // Text returns the canonical text of the schema, which ParseSchema parses. The caller must not change it.

@@ -135,7 +135,8 @@ func hasMember(t *fields.Type, path []string) bool {
 // only marked as retired. Programs that do not know the mark take the field for one that is in use, which is what a rollback needs.
 
 // idleWords are the keywords that have no effect on a retired field.
-const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch | fields.Awake
+const idleWords = fields.Required | clients | fields.Hearers&^fields.AIRecv | fields.Marks | fields.Watch |
+	fields.Awake | fields.Hidden
 
 // Enforced, for otpd's own packages, returns s as servers apply it: its retired fields keep their values, but clients can neither see nor set
 // them, and they mark nothing. Text and Fingerprint are those of s.
@@ -156,7 +157,7 @@ func (s *Schema) Enforced() *Schema {
 					f.Keywords |= fields.RAM
 				}
 			}
-			c.marks |= f.Keywords & (fields.Marks | fields.Watch | fields.Awake)
+			c.marks |= f.Keywords & (fields.Marks | fields.Watch | fields.Awake | secretWords)
 		}
 		e.marks |= c.marks
 	}
@@ -181,7 +182,7 @@ type keeper func(f *FieldDecl) bool
 var keepers = []keeper{
 	func(*FieldDecl) bool { return true },
 	func(f *FieldDecl) bool {
-		return f.Kind != FieldMolecular && !f.Keywords.Any(fields.Marks|fields.Input|fields.Predicted)
+		return f.Kind != FieldMolecular && !f.Keywords.Any(fields.Marks|fields.Hidden|fields.Input|fields.Predicted)
 	},
 	func(*FieldDecl) bool { return false },
 }

@@ -111,10 +111,11 @@ const (
 	OnMap
 
 	// Hidden: while this bool is true, the zone shows neither the object nor what is below it. Its owner and its party
-	// still see it, and so do clients whose watch field with seehidden names it.
+	// still see it, and so do clients whose watch field with seehidden names it. It implies broadcast.
 	Hidden
 
-	// Watched: a client gets the field only while one of its watch fields with seewatched names the object.
+	// Watched: a client gets the field only while one of its watch fields with seewatched names the object. It
+	// implies broadcast. See docs/games/secrets.md.
 	Watched
 )
 
@@ -196,6 +197,10 @@ const (
 	Runs                         // is the object's AI
 	Enters                       // has an interest in zones below the object, and need not see the object itself
 	Outside                      // is not in the object's party; only client agents make this distinction
+
+	// Closed, for otpd's own packages, is a client none of whose watch fields with seewatched names the object. Only
+	// client agents make this distinction.
+	Closed
 )
 
 // Hearers are the keywords that say who hears of a field, or is shown its value.
@@ -214,11 +219,22 @@ func (k Keyword) Audience() Relation {
 	if k.Has(PartyID) {
 		r |= Owns // who owns the object is in its party, even without seeing it
 	}
+	if k.Has(Hidden) {
+		r |= Owns
+	}
 	return r
 }
 
 // ToldTo reports whether r is told when a field with these keywords is set.
-func (k Keyword) ToldTo(r Relation) bool { return k.Audience().Any(k.inParty(r)) }
+func (k Keyword) ToldTo(r Relation) bool { return k.unlessClosed(r).Audience().Any(k.inParty(r)) }
+
+// unlessClosed returns k without Broadcast if the field is watched and the object is closed for r.
+func (k Keyword) unlessClosed(r Relation) Keyword {
+	if k.Has(Watched) && r.Any(Closed) {
+		k &^= Broadcast
+	}
+	return k
+}
 
 // inParty returns r without Views if the field is for the object's party and r is outside of it.
 func (k Keyword) inParty(r Relation) Relation {
@@ -248,6 +264,7 @@ func (k Keyword) Handlers() Relation {
 
 // ShownTo reports whether an entry for r has the value of a stored field with these keywords.
 func (k Keyword) ShownTo(r Relation) bool {
+	k = k.unlessClosed(r)
 	r = k.inParty(r)
 	return r.Any(Runs) ||
 		r.Any(Views|Owns) && k.Any(Broadcast|ClRecv|Party) ||

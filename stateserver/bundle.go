@@ -80,17 +80,19 @@ func (bs *bundles) apply(m *wire.Message, b *wire.Bundle, written *object, out *
 	writers := bs.writers[:0]
 	postponements := s.rows.postponements
 	about := s.objects[b.DO]
-	calls, passes := s.calls.take(b.Ops), passing(b.Ops)
-	for i := range b.Ops {
-		if b.Ops[i].Kind == wire.OpReply {
-			s.calls.reply(calls[0], &b.Ops[i], out)
+	ops := s.hideFirst(b.Ops)
+	calls, passes := s.calls.take(ops), passing(ops)
+	for i := range ops {
+		if ops[i].Kind == wire.OpReply {
+			s.calls.reply(calls[0], &ops[i], out)
 			calls = calls[1:]
 			continue
 		}
-		if w := bs.doStep(&b.Ops[i], s.objects[b.Ops[i].DO], passes != nil && passes[i], m.From, written, out); w != nil {
+		if w := bs.doStep(&ops[i], s.objects[ops[i].DO], passes != nil && passes[i], m.From, written, out); w != nil {
 			writers = append(writers, w)
 		}
 	}
+	s.sets.leaving = nil
 	if written != nil { // the database has a part of the bundle already, so the rest cannot wait
 		s.rows.catchUpAll(writers)
 	}

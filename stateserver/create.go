@@ -199,12 +199,12 @@ func (s *State) wakeChildren(o *object, from do.Channel, out *wire.Outbox) {
 }
 
 // enter sends the object to the watchers of its location (rule 32).
-func (s *State) enter(o *object, out *wire.Outbox) {
+func (e *env) enter(o *object, out *wire.Outbox) {
 	o.entered = true
-	s.published(o)
+	e.published(o)
 	to := o.place.to
 	if o.hasWatchers() {
-		to = s.audience(to[0], do.Children(o.id))
+		to = e.audience(to[0], do.Children(o.id))
 	}
 	out.Send(to, o.channel(), &wire.EnterLocation{Entry: o.entry(viewers)})
 }

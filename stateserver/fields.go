@@ -16,6 +16,9 @@ type fieldSets struct {
 	grids   *grids
 	scratch []found                     // see checked
 	drivers recent[ownership, struct{}] // former owners of objects with inputs
+
+	// leaving has objects that the current bundle has yet to move. One that stops hiding is not shown before that.
+	leaving map[do.ID]bool
 }
 
 // checked is the result of checking a valid set.
@@ -234,6 +237,9 @@ func (fs *fieldSets) announce(o *object, set fields.Map, c checked, writer, know
 		u.Serial, u.Latest = o.serial, c.latest
 	}
 	out.Send(to, writer, u)
+	if c.any.Any(fields.Hidden | fields.PartyID) {
+		fs.showAgain(o, c.any, out)
+	}
 }
 
 // recipients returns the channels of those relations to the object. knows is left out if it is the AI or the owner.

@@ -369,6 +369,7 @@ func (s *State) move(o *object, to do.Location, passing bool, from do.Channel, o
 	if s.observer != nil {
 		s.observer.Move(Object{o}, to, from)
 	}
+	delete(s.sets.leaving, o.id)
 	left, at := o.place, o.at
 	o.place, o.entered = nil, false
 	if !to.IsZero() {

@@ -78,7 +78,7 @@ func (o *object) location() do.Location {
 }
 
 // hasWatchers reports whether clients may see the object without an interest in its location, because a field with the keyword watch
-// names it. Their agents listen on the channel of its children.
+// names it. Their agents listen on the channel of its children. So do agents that have to know whether it hides them.
 func (o *object) hasWatchers() bool { return o.watched && o.class.watchable }
 
 // channel is the channel of the object. It receives requests on it and sends its messages from it.

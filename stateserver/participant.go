@@ -479,7 +479,7 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 		ps.moves.walked = parentsAIs(plan.moves)
 		defer func() { ps.moves.walked = nil }()
 	}
-	ops := p.Bundle.Ops
+	ops := s.hideFirst(p.Bundle.Ops)
 	passes := passing(ops)
 	for i := range ops {
 		op := &ops[i]
@@ -505,6 +505,7 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 			writers = append(writers, ps.bundles.doStep(op, o, passes != nil && passes[i], p.Writer, nil, out))
 		}
 	}
+	s.sets.leaving = nil
 	ps.rows.bind(ps.rows.tieAll(writers), postponements)
 }
 

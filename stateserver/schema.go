@@ -161,7 +161,7 @@ type class struct {
 
 	persistent, comesWithZone bool
 	retires                   bool // it has a retired field
-	watchable                 bool // some class of the schema has a field with the keyword watch
+	watchable                 bool // some class of the schema has a field with the keyword watch or hidden
 }
 
 // storedField is a stored field with what is needed for each object and entry.
@@ -247,7 +247,7 @@ func (ss *schemas) learn(schema *do.Schema) {
 	ss.classes = make([]*class, len(schema.Classes()))
 	for i, c := range schema.Classes() {
 		ss.classes[i] = newClass(c)
-		ss.classes[i].watchable = schema.Marks().Has(fields.Watch)
+		ss.classes[i].watchable = schema.Marks().Any(fields.Watch | fields.Hidden)
 	}
 	for _, o := range ss.state.objects {
 		// Nothing here reaches the outbox, so the order of the map does not matter.

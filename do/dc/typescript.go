@@ -160,7 +160,8 @@ func tsFieldOf(f *do.Field) tsField {
 	if f.Kind != do.FieldState {
 		out.Kind = f.Kind.String()
 	}
-	words := f.Keywords &^ fields.Awake // clients compare keywords, and a field may get this one while they play
+	// Clients compare keywords, and a field may get these while they play.
+	words := f.Keywords &^ (fields.Awake | fields.Watched)
 	if f.Kind != do.FieldMolecular {
 		out.Keywords = words.String()
 	}

@@ -190,7 +190,7 @@ func isTypo(typed, name string) bool {
 
 // Hides returns why a role does not see the values of a field, or nothing.
 func Hides(role api.Role, f *do.Field) api.Hidden {
-	const stranger = fields.Views | fields.Outside
+	const stranger = fields.Views | fields.Outside | fields.Closed
 	switch {
 	case secret.Is(f):
 		return api.Secret

@@ -21,6 +21,12 @@ func (c *player) actClient() {
 			c.enter()
 			return
 		}
+		if c.w.opts.Secrets && c.w.chance(85) {
+			if len(c.handles) < 3 || c.w.chance(10) {
+				c.lookForSpies()
+			}
+			return
+		}
 		if c.w.opts.Dungeons {
 			c.tryDungeons()
 			return

@@ -302,6 +302,14 @@ func (w *world) registry(ticked bool) (*do.Registry, error) {
 			return nil, fmt.Errorf("sim: register dungeons: %w", err)
 		}
 	}
+	if w.opts.Secrets {
+		if err := errors.Join(
+			behave[spyHere](w, r, do.SideAI), behave[spyHere](w, r, do.SideClient),
+			behave[lensHere](w, r, do.SideAI), behave[lensHere](w, r, do.SideClient),
+		); err != nil {
+			return nil, fmt.Errorf("sim: register spies: %w", err)
+		}
+	}
 	if w.doors.open {
 		return r, nil
 	}

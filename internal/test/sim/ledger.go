@@ -188,6 +188,7 @@ func (w *world) observeSent(from *participant, m wire.Message) {
 	w.crashInCommit(from, m)
 	w.observePost(m)
 	w.observeDungeons(m)
+	w.leaks.observe(m)
 	w.doors.observe(from, m)
 	w.tool.toldTool(from, m)
 	switch b := m.Body.(type) {

@@ -73,6 +73,8 @@ func (l *line) write(o *clientagent.Out) {
 	if c := l.agent.conns[o.Of]; o.GoesOn && c != nil {
 		c.away = true
 	}
+	l.w.leaks.search(l.conn, o.Stream)
+	l.w.leaks.search(l.conn, o.Datagrams)
 	if len(o.Stream) > 0 {
 		l.conn.written.stream(l, o.Stream)
 		l.deliver(bytes.Clone(o.Stream))

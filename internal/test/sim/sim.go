@@ -29,6 +29,8 @@ type Options struct {
 	Payments bool
 	// Dungeons is a world in which players enter and leave private parents with autodelete, and watch single objects.
 	Dungeons bool
+	// Secrets adds objects that hide and have watched fields, and searches all output for what must not be in it.
+	Secrets bool
 	// Silences has the database fall silent for more than a second while handlers wait for it, so that others give way.
 	Silences bool
 	// Beats has players steer more, and agents work in beats after any input.
@@ -46,6 +48,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Calm, "calm", false, "lose and end nothing")
 	set.BoolVar(&o.Payments, "payments", false, "only payments, while whole machines die")
 	set.BoolVar(&o.Dungeons, "dungeons", false, "private parents that go by autodelete, and watched objects")
+	set.BoolVar(&o.Secrets, "secrets", false, "hidden objects and watched fields")
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
@@ -222,6 +225,8 @@ type Counters struct {
 	InputsInTicks        int `count:"inputs taken in ticks,rare"`
 	InputsUnanswered     int `count:"inputs that agents acknowledged themselves"`
 	Corrections          int `count:"predictions corrected"`
+	HiddenShown          int `count:"values of hidden objects revealed,rare"`
+	WatchedShown         int `count:"values of watched fields revealed,rare"`
 	DungeonsDeleted      int `count:"dungeons deleted by autodelete,rare"`
 	DungeonsMissed       int `count:"moves too late for a dungeon,rare"`
 	DungeonsSeen         int `count:"objects seen in dungeons,rare"`

@@ -350,6 +350,10 @@ func (t truth) judgeView(a *actor, covered map[do.Location]bool, me do.Channel, 
 		_, parented := t.objects[o.Location.Parent]
 		want := repository.ObjectView{Visible: covered[o.Location] && parented || t.watches(me, id), Owned: o.Owner == me, AI: runs(o)}
 		v, ok := have[id]
+		if a.player != nil && o.Class.Name() == "Spy" {
+			sees, open := t.seesSpy(me, id, want.Visible)
+			want.Visible = sees || (open && v.Visible)
+		}
 		if v.Owned && t.w.tied[tie{me, id}] {
 			// Rules 103, 120: its owner is not told that it enters or leaves an interest, but hears of it all the same.
 			v.Visible = want.Visible
@@ -397,7 +401,7 @@ func (t truth) judgeObject(a *actor, o stateserver.Scanned, v *repository.Object
 		if !hears(f, v) && !t.plans(a, o, f, v) || v.Class.Field(f.Number) == nil {
 			continue
 		}
-		want := valueOf(o.Fields, f)
+		want := t.shownValue(a, o, f)
 		var got []byte
 		for _, p := range v.Fields {
 			if p.Number == f.Number {

@@ -19,6 +19,7 @@ import (
 type world struct {
 	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
+	leaks      *leaks       // nil without Options.Secrets
 	swept      sweeps       // of dead AIs' objects
 	befriended map[tie]bool // the objects that each session was ever meant to watch
 
@@ -126,7 +127,12 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 	w.policy = pick(w, []clientagent.InterestPolicy{
 		clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestAny, clientagent.InterestVisible, clientagent.InterestPermitted,
 	})
-	if opts.Dungeons {
+	if opts.Secrets {
+		w.leaks = &leaks{
+			w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{},
+		}
+	}
+	if opts.Dungeons || opts.Secrets {
 		w.policy, w.befriended = clientagent.InterestAny, map[tie]bool{}
 	}
 	w.drawShards(seed, opts.Shards)

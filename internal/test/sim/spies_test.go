@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/internal/test/tier"
+)
+
+// TestSecrets simulates worlds with hidden objects and watched fields. Every other one has no failures.
+func TestSecrets(t *testing.T) {
+	tier.Integration(t)
+
+	var sum Counters
+	for s := *seed; s < *seed+uint64(max(*seeds/2, 4)); s++ {
+		calm := s%2 == 0
+		r, err := Run(s, Options{Secrets: true, Calm: calm, Steps: 5000})
+		require.NoError(t, err,
+			"go run ./internal/test/sim/cmd/simulate -secrets -calm=%t -steps 5000 -seed %d", calm, s)
+		sum.Add(r.Counters)
+	}
+
+	require.NotZero(t, sum.HiddenShown)
+	require.NotZero(t, sum.WatchedShown)
+}
