@@ -133,6 +133,7 @@ func (in *interests) resume(t *session) {
 // showAgain shows a session the present state of its view.
 func (in *interests) showAgain(t *session) {
 	in.outdate(t)
+	t.forgetBases()
 	locs := slices.SortedFunc(maps.Keys(t.watches), do.Location.Compare)
 	op := &operation{t: t, anew: true}
 	in.cover(op, locs, locs)

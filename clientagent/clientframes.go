@@ -117,6 +117,7 @@ func (s *State) clientOther(t *session, f wire.Frame) {
 	case *wire.ClientHeartbeat:
 		if s.objects.acknowledged(t, f.Frames); f.Frames > 0 {
 			t.conn.beat()
+			t.conn.gaugeLink(f.Frames)
 		} else if t.state != wire.StateNew {
 			t.conn.answerPart()
 		}

@@ -98,6 +98,11 @@ type Config struct {
 	// Beat is the longest time between two beats. Default: the period of the fastest input, and 50 ms at most.
 	Beat time.Duration `json:",omitempty"`
 
+	// Budget is the bytes a second for each session, beyond which its latest values come less often. 0 means no limit.
+	Budget int `json:",omitempty"`
+	// FindBudgets gives a lower budget to a session whose link is slower than its traffic.
+	FindBudgets bool `json:",omitempty"`
+
 	// Superseded has the schemas whose clients are refused. It may be nil.
 	Superseded *Superseded `json:",omitempty"`
 
@@ -137,6 +142,9 @@ func (c *Config) validate() error {
 	}
 	if c.Interests > InterestPermitted {
 		return fmt.Errorf("clientagent: config: no interest policy %d", c.Interests)
+	}
+	if c.Budget != 0 && c.Budget < wire.MinBudget {
+		return fmt.Errorf("clientagent: config: Budget is %d, and the least is %d", c.Budget, wire.MinBudget)
 	}
 	if c.Beat != 0 && (c.Beat < MinBeat || c.Beat > MaxBeat) {
 		return fmt.Errorf("clientagent: config: Beat is %v, and not between %v and %v", c.Beat, MinBeat, MaxBeat)

@@ -26,6 +26,7 @@ type connection struct {
 	unwritten bool       // in output.unwritten
 	paused    bool       // the client does not read: see backlog.go
 	inBeat    bool       // in beat.held
+	rationed  bool       // latest values may be put off: see ration.go
 	pending   int        // bytes that were flushed and are not known to be written
 	allowed   int        // bytes of pending and out.Stream that do not count as backlog: see backlog.go
 	acks      int        // bytes of out.Stream that acknowledge latest values, or wait for a tick
@@ -35,11 +36,13 @@ type connection struct {
 	out       Out        // begins with Stream
 	session   *session
 	entering  wire.EntersWriter // the ClientEnters frame at the end of out.Stream
+	small     smallFrames
 
 	allowances
 	carrier
 	returning
 	overdue overdue
+	gauge   gauge
 
 	bytesIn, bytesOut uint64 // since the session came to this agent
 
@@ -184,13 +187,18 @@ func (c *connection) append(frames []byte, n int) {
 	c.markView()
 }
 
-// sendLatest sends n latest values: in the datagram of this flush if they fit and may get lost, and else on the stream. A datagram could
-// overtake the client's new aliases, and what it missed while it was away.
+// mayUseDatagrams reports whether latest values can go into datagrams now. One could overtake the client's new aliases,
+// and what it missed while it was away.
+func (c *connection) mayUseDatagrams() bool {
+	return c.datagrams && len(c.session.renamed) == 0 && len(c.resent) == 0
+}
+
+// sendLatest sends n latest values: in the datagram of this flush if they fit and may get lost, and else on the stream.
 func (c *connection) sendLatest(frames []byte, n int, mayLose bool) {
-	if mayLose && c.datagrams && len(c.session.renamed) == 0 && len(c.resent) == 0 && len(c.out.Datagrams)+len(frames) <= link.MaxDatagram {
-		// There is only one datagram, because each needs a packet of its own.
+	if mayLose && c.mayUseDatagrams() && len(frames) <= c.out.datagramRoom() {
+		// They begin no second datagram, because each needs a packet of its own.
 		c.out.Datagrams = append(c.out.Datagrams, frames...)
-		c.out.Ends = append(c.out.Ends[:0], len(c.out.Datagrams))
+		c.out.Ends = append(c.out.Ends[:max(0, len(c.out.Ends)-1)], len(c.out.Datagrams))
 		return
 	}
 	c.out.Stream = append(c.out.Stream, frames...)
@@ -203,6 +211,7 @@ func (c *connection) beginAnew() {
 	o := &c.out
 	o.Stream, o.Datagrams, o.Ends = o.Stream[:0], o.Datagrams[:0], o.Ends[:0]
 	c.entering.Reset()
+	c.small.endFrames()
 	c.acks = 0
 	c.sent, c.unread, c.resent, c.replaceable = 0, resend.Buffer{}, nil, replaceable{}
 	c.allowances, c.allowed = allowances{}, 0
@@ -216,9 +225,15 @@ func (c *connection) flush(deliver func(*Out)) {
 	}
 	c.flushed = c.output.now
 	c.checkUnheard()
+	if c.output.cfg.FindBudgets && c.output.now >= c.gauge.next {
+		c.checkLink()
+	}
 	c.keep()
 	c.countOverdue(len(o.Stream))
 	n := len(o.Stream) + len(o.Datagrams)
+	if c.rationed {
+		c.session.ration.flushed(n)
+	}
 	c.bytesOut += uint64(n)
 	c.output.stats.BytesOut += uint64(n)
 	c.output.stats.DatagramsOut += uint64(len(o.Ends))
@@ -232,6 +247,7 @@ func (c *connection) flush(deliver func(*Out)) {
 	o.Stream, o.Datagrams, o.Ends = o.Stream[:0], o.Datagrams[:0], o.Ends[:0]
 	c.acks = 0
 	c.entering.Reset()
+	c.small.endFrames()
 }
 
 // markDirty schedules the connection for the next flush, and pauses it if too much output waits.

@@ -169,6 +169,7 @@ func (x *explanation) seen(k *knownObject) {
 	case t.conn.paused:
 		x.note("The session is paused, because %d bytes are waiting for the client. It gets no updates or events until it has read them.", t.conn.waiting())
 	}
+	x.rationing(k)
 	x.compareSchemas(k)
 }
 

@@ -15,18 +15,25 @@ import (
 // nothing has to be stored per session and value.
 //
 // Values of an object are in the feed only while every session that watches the place sees the object, which is nearly
-// always the case. Otherwise they are marked for each viewer: see knownObject.mark.
+// always the case. Otherwise they are marked for each viewer: see knownObject.mark. So they are for a session that is
+// still loading the place, since in a crowd there nearly always is one.
 type feed struct {
 	frames []byte // consecutive ClientLatest frames
 	values []feedValue
 	clean  int  // no value from this index on is over
 	most   int  // number of values at which the feed is trimmed
-	owing  int  // number of its watches in output.owing
+	owing  int  // number of its watches that are owed values
 	fresh  bool // in output.feeds
+
+	last    uint64        // number of the newest value
+	loading []*placeWatch // watches that take no part yet, because their sessions may not see all objects
+	encoded *encoding     // list of those of the present flush
+	rounds  [2]round      // for every second and every fourth tick
 }
 
 // feedValue is one value in a feed.
 type feedValue struct {
+	number uint64 // counted from 1; unlike its index it never changes
 	o      *object
 	writer *session // already has the value; may be nil
 	end    uint32   // end of its frame
@@ -48,8 +55,43 @@ func (f *feed) start(i int) uint32 {
 	return f.values[i-1].end
 }
 
-// drop removes a value if it is in the feed.
+// value returns the i-th value without the rest of its frame.
+func (f *feed) value(i int) []byte {
+	return f.frames[f.start(i)+uint32(f.values[i].head) : f.values[i].end]
+}
+
+// placeWatch returns the session's watch of the place where the object is, or nil.
+func (k *knownObject) placeWatch() *placeWatch {
+	if k.o.place == nil {
+		return nil
+	}
+	return k.t.watches[k.o.place.loc]
+}
+
+// behind reports whether the feed has values that the session was not sent.
+func (w *placeWatch) behind() bool { return !w.closed && w.told < len(w.place.feed.values) }
+
+// skipFeed has the session get none of the values that are in the feed now.
+func (w *placeWatch) skipFeed() {
+	w.told, w.upTo = len(w.place.feed.values), w.place.feed.last
+	w.forgetBases()
+}
+
+// admitLoaded lets the watches take part whose openings have ended.
+func (f *feed) admitLoaded() {
+	f.loading = slices.DeleteFunc(f.loading, func(w *placeWatch) bool { return w.closed || w.opening == nil })
+}
+
+// drop removes a value if it is in the feed. Only some sessions may have it, so nobody knows their bases any more.
 func (f *feed) drop(lf *latestField) {
+	if lf.inFeed > 0 {
+		f.replace(lf)
+		lf.past.forget()
+	}
+}
+
+// replace removes a value, if it is in the feed, for a newer one.
+func (f *feed) replace(lf *latestField) {
 	if lf.inFeed > 0 {
 		f.values[lf.inFeed-1].over = true
 		f.clean = max(f.clean, lf.inFeed)
@@ -60,15 +102,20 @@ func (f *feed) drop(lf *latestField) {
 // feedLatest adds the newest value of a latest field to the feed of a place.
 func (q *output) feedLatest(p *place, o *object, i int, writer *session) {
 	f, lf := &p.feed, &o.latest[i]
-	f.drop(lf)
+	f.replace(lf)
+	f.last++
 	if len(f.values) >= f.most {
 		q.trimFeed(p)
 	}
 	f.frames = append(f.frames, lf.frame...)
 	f.values = append(f.values, feedValue{
 		o: o, writer: writer, end: uint32(len(f.frames)), index: uint8(i), alias: o.alias, field: lf.number, serial: lf.serial, head: lf.head,
+		number: f.last,
 	})
 	lf.inFeed = len(f.values)
+	for _, w := range f.loading {
+		w.skipFeed()
+	}
 	if writer != nil {
 		if w := writer.watches[p.loc]; w != nil {
 			w.wrote = lf.inFeed
@@ -89,6 +136,7 @@ func (o *object) leaveFeed() {
 	}
 	for i := range o.latest {
 		lf := &o.latest[i]
+		lf.past.forget()
 		if lf.inFeed == 0 {
 			continue
 		}
@@ -96,6 +144,9 @@ func (o *object) leaveFeed() {
 		for _, k := range o.viewers {
 			if w := k.t.watches[p.loc]; k.t != writer && w != nil && w.told < lf.inFeed {
 				k.mark(i)
+				if w.sure {
+					k.streamed |= 1 << i
+				}
 			}
 		}
 		p.feed.drop(lf)
@@ -105,6 +156,7 @@ func (o *object) leaveFeed() {
 // supersedeUpTo removes the values from the feed that an entry with that serial has replaced for all viewers.
 func (o *object) supersedeUpTo(serial uint16) {
 	for i := range o.latest {
+		o.latest[i].past.forget() // a client may have ignored the object so far
 		if lf := &o.latest[i]; lf.inFeed > 0 && !serials.Newer(lf.serial, serial) {
 			o.place.feed.drop(lf)
 		}
@@ -133,13 +185,14 @@ func (k *knownObject) feedOwes(lf *latestField) bool {
 	return w != nil && w.told < lf.inFeed
 }
 
-// trimFeed removes values that are over, and those that every session was sent.
+// trimFeed removes values that are over, and those that every session was sent and does not need as bases.
 func (q *output) trimFeed(p *place) {
 	f := &p.feed
-	q.batch.forget()
-	told := len(f.values)
+	f.encoded = nil
+	told, based := len(f.values), f.last
 	for _, w := range p.watches {
 		told = min(told, w.told)
+		based = min(based, w.bases.newer.upTo)
 	}
 	// moved maps the old index of each value to the new one.
 	moved := q.moved[:0]
@@ -152,7 +205,7 @@ func (q *output) trimFeed(p *place) {
 			continue
 		}
 		lf := &v.o.latest[v.index]
-		if i < told {
+		if i < told && v.number <= based {
 			lf.inFeed = 0
 			continue
 		}
@@ -184,18 +237,18 @@ type owedWatch struct {
 // flushFeeds sends the values in the feeds to the sessions of one part. Sessions that are behind have to wait, and will
 // get the values that are newest then.
 func (q *output) flushFeeds(part *part) {
-	defer q.batch.forget()
 	keep := q.owing[:0]
 	for _, x := range q.owing {
-		w := x.watch
-		if part.skips(x.number, x.tcp) || !part.has(x.session) || !q.tellIfDue(part, w) {
+		switch w := x.watch; {
+		case part.skips(x.number, x.tcp) || !part.has(x.session):
 			keep = append(keep, x)
-			continue
-		}
-		f := &w.place.feed
-		w.owed = false
-		if f.owing--; f.owing == 0 && !f.fresh {
-			q.trimFeed(w.place)
+		case w.behind() && w.rationed():
+			q.settleWatch(w)
+			q.putOff(w)
+		case q.tellIfDue(part, w):
+			q.settleWatch(w)
+		default:
+			keep = append(keep, x)
 		}
 	}
 	clear(q.owing[len(keep):])
@@ -203,13 +256,16 @@ func (q *output) flushFeeds(part *part) {
 
 	for _, p := range q.feeds {
 		for _, w := range p.watches {
-			if !w.owed && !q.tellIfDue(part, w) {
+			if w.behind() && w.rationed() {
+				q.putOff(w)
+			} else if !w.owed && !q.tellIfDue(part, w) {
 				t := w.session
 				w.owed = true
 				p.feed.owing++
 				q.owing = append(q.owing, owedWatch{w, t, uint32(t.number), t.conn.byTCP()})
 			}
 		}
+		q.encodings.forget() // so that the next feed uses the same memory
 		if p.feed.fresh = false; p.feed.owing == 0 {
 			q.trimFeed(p)
 		}
@@ -218,37 +274,60 @@ func (q *output) flushFeeds(part *part) {
 	q.feeds = q.feeds[:0]
 }
 
+// settleWatch notes that a watch no longer waits for its feed.
+func (q *output) settleWatch(w *placeWatch) {
+	f := &w.place.feed
+	w.owed = false
+	f.owing--
+	if f.owing == 0 && !f.fresh {
+		q.trimFeed(w.place)
+	}
+}
+
 // tellIfDue sends a session the rest of a feed if the flush is for it. It reports whether nothing is left to send.
 func (q *output) tellIfDue(part *part, w *placeWatch) bool {
-	if w.closed || w.told == len(w.place.feed.values) {
+	if !w.behind() {
 		return true
 	}
 	if !part.has(w.session) || !q.latestDue(part, w.session) {
 		return false
 	}
-	q.writeLatest(w.session) // values for this session alone come first
+	q.writeLatest(w.session, unlimited) // values for this session alone come first
 	q.tell(w)
 	return true
 }
 
 // tell sends a session the rest of a feed, without the session's own values.
 func (q *output) tell(w *placeWatch) {
+	f := &w.place.feed
+	if w.session.readsSmall() {
+		q.tellSmall(w)
+	} else {
+		q.tellWhole(w)
+		w.bases.newer.upTo = f.last // the feed need keep nothing for it
+	}
+
+	w.told, w.upTo = len(f.values), f.last
+	w.toldAt, w.sure = q.now, false
+}
+
+// tellWhole is tell for a client that does not read small values.
+func (q *output) tellWhole(w *placeWatch) {
 	f, t, n := &w.place.feed, w.session, len(w.place.feed.values)
 	i := w.told
-	w.told = n
 	if t.reads&wire.ReadsLatestBatch != 0 && n-i > 1 {
 		var without *session
 		if w.wrote > i {
 			without = t
 		}
-		frames, count, values := q.batch.encode(f, i, without)
+		frames, count, values := q.encodings.batches(f, i, without)
 		from := len(t.conn.out.Stream)
-		q.sendFed(t, frames, count, values)
+		q.sendFed(w, frames, count, values)
 		t.conn.noteBatches(from, count)
 		return
 	}
 	if i >= f.clean && w.wrote <= i {
-		q.appendFed(t, f, i, n)
+		q.appendFed(w, i, n)
 		return
 	}
 	for i < n {
@@ -259,23 +338,24 @@ func (q *output) tell(w *placeWatch) {
 		first := i
 		for i++; i < n && !f.values[i].over && f.values[i].writer != t; i++ {
 		}
-		q.appendFed(t, f, first, i)
+		q.appendFed(w, first, i)
 	}
 }
 
 // appendFed sends the values from first up to last, which is excluded.
-func (q *output) appendFed(t *session, f *feed, first, last int) {
-	q.sendFed(t, f.frames[f.start(first):f.values[last-1].end], last-first, last-first)
+func (q *output) appendFed(w *placeWatch, first, last int) {
+	f := &w.place.feed
+	q.sendFed(w, f.frames[f.start(first):f.values[last-1].end], last-first, last-first)
 }
 
 // sendFed sends n frames with so many values. They go into the datagram if all of them fit, and else to the stream.
-func (q *output) sendFed(t *session, frames []byte, n, values int) {
+func (q *output) sendFed(w *placeWatch, frames []byte, n, values int) {
 	if n == 0 {
 		return
 	}
 	q.stats.Deliveries += uint64(values)
-	t.conn.sendLatest(frames, n, true)
-	t.conn.scheduleView()
+	w.session.conn.sendLatest(frames, n, !w.sure)
+	w.session.conn.scheduleView()
 }
 
 // fanout sends changed values of objects to the clients that may see them.

@@ -14,6 +14,7 @@ import (
 type follower struct {
 	id    do.ID
 	outer int
+	at    do.Location   // of the object
 	locs  []do.Location // covered locations, ascending
 	rules []*zoneRules  // the rules that decide what is covered
 	await bool          // the operation waits for rules
@@ -117,6 +118,7 @@ func (in *interests) updateFollow(t *session, h *handle) {
 		return // the interest is about to close
 	}
 	wanted, sure := in.coverage(t, h, o)
+	t.noteCentre(f, o.location)
 	in.sendGrid(t, f, o.location.Parent)
 	op := h.op
 	if op == nil {

@@ -118,6 +118,8 @@ type SessionInfo struct {
 	Owned      []ObjectInfo // the first eight, in the order in which it got them
 	OwnedCount int
 
+	Ration RationInfo
+
 	conn link.Conn // until RoundTrip is read
 }
 
@@ -138,7 +140,7 @@ func (s *State) describe(t *session) SessionInfo {
 		ID: t.id, Account: t.account, State: t.state, Paused: c.paused, Away: c.away(), Schema: s.schema.builtWith(t),
 		Carrier: c.kind, Address: c.remote, Since: time.Unix(0, t.began), Silent: time.Duration(s.now - c.heard),
 		Backlog: c.waiting(), BytesIn: c.bytesIn, BytesOut: c.bytesOut, Missed: t.missed,
-		Known: t.known.n, Zones: len(t.watches), OwnedCount: len(t.owned),
+		Known: t.known.n, Zones: len(t.watches), OwnedCount: len(t.owned), Ration: t.rationInfo(),
 	}
 	for _, o := range t.owned[:min(len(t.owned), ownedListed)] {
 		i.Owned = append(i.Owned, o.info())
@@ -239,6 +241,9 @@ type Stats struct {
 	Missed                         uint64 // events that paused sessions did not get
 	Beats                          uint64 // how often all clients were read at once
 	BeatFlushes                    uint64 // how often the output left that was held for the steps of a beat
+	SmallValues                    uint64 // deliveries in ClientSmall frames
+	OverBudget                     uint64 // how often the latest values of a zone had to wait for a session's budget
+	SlowLinks                      int    // sessions that are held to a budget which the agent has found
 	Gaps, Repairs                  uint64 // lost messages that were noticed
 	Refused, Calls                 uint64
 	CallsUnknown                   uint64 // calls that were answered with CodeUnknown
@@ -274,6 +279,7 @@ func (s *State) Stats() Stats {
 	c.Sessions, c.Objects, c.Places = len(s.sessions.byID), len(s.objects.byID), len(s.views.places)
 	c.Left, c.Unreachable = s.left(), s.moving.unreachable()
 	c.AliasesReused = s.objects.aliases.reused
+	c.SlowLinks = s.output.slowLinks()
 	return c
 }
 

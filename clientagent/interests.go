@@ -194,6 +194,7 @@ func among(locs []do.Location, l do.Location) bool {
 // releaseWatches releases an interest's old locations, except for wanted ones, and closes those that no other interest
 // covers. It reports whether the session continues.
 func (in *interests) releaseWatches(t *session, old, wanted []do.Location, reason wire.LeaveReason) bool {
+	t.ration.measured = false
 	var closing []*placeWatch
 	for _, l := range old {
 		if w := t.watches[l]; w != nil && !among(wanted, l) && w.handles == 1 {
@@ -215,6 +216,7 @@ func (in *interests) releaseWatches(t *session, old, wanted []do.Location, reaso
 // each parent. The operation waits for these, and for any other opening that still loads a wanted location. A location
 // is asked for again if its last opening timed out or found no parent.
 func (in *interests) cover(op *operation, old, wanted []do.Location) {
+	op.t.ration.measured = false
 	var fresh []*place
 	var loads []*opening
 	for _, l := range wanted {

@@ -1,9 +1,6 @@
 package clientagent
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/serials"
@@ -22,6 +19,8 @@ type latestField struct {
 	queued bool     // in fanout.repeats
 	over   bool     // there is no value, since it was of an earlier life of the object
 	whole  bool     // the value was part of a mixed set, which all audiences got on their streams
+
+	past pastValues
 }
 
 // latestRef is a latest field whose newest value has to be sent to one session.
@@ -87,12 +86,27 @@ func (fo *fanout) broadcastLatest(o *object, i int, writer *session) (lost bool)
 			if here--; k.t != writer {
 				lost = k.mark(i) || lost
 			}
+		} else if k.t != writer && k.bypassesFeed() {
+			k.mark(i)
 		}
 	}
 	if p == nil {
 		return lost
 	}
-	if here == len(p.watches) { // all sessions that watch the place see the object
+	if k := o.owner; k != nil && k.t != writer && k.bypassesFeed() {
+		k.mark(i)
+	}
+
+	p.feed.admitLoaded()
+	for _, w := range p.feed.loading {
+		if k := w.session.known.get(o.alias); k == nil || k.view < 0 {
+			here++
+		} else if k.t != writer {
+			k.mark(i)
+		}
+	}
+
+	if here == len(p.watches) { // all sessions that take part in the feed see the object
 		fo.output.feedLatest(p, o, i, writer)
 		return fo.output.datagrams > 0
 	}
@@ -259,59 +273,14 @@ func (fo *fanout) repeatOne(o *object, i int) {
 // does not grow.
 func (fo *fanout) repeatTo(k *knownObject, i int) {
 	lf := &k.o.latest[i]
-	if !k.t.conn.lossy || k.t == lf.writer {
+	if !k.t.conn.lossy || k.t == lf.writer || k.gotOnStream(lf) {
 		return
 	}
 	fo.stats.Repeats++
-	if k.t.conn.behind() {
+	if k.t.conn.behind() || k.t.conn.rationed {
 		k.mark(i)
 		k.streamed |= 1 << i
 		return
 	}
 	k.t.conn.append(lf.frame, 1)
-}
-
-// latestBatch encodes the rest of a feed for clients that read ClientLatestBatch. It keeps the result, because the sessions of a place are
-// flushed one after the other, and after a tick all of them are owed the same.
-type latestBatch struct {
-	feed   *feed // nil: nothing is kept
-	from   int
-	order  []int // indexes of the values, by field and alias: that makes the steps small
-	writer wire.LatestWriter
-	whole  bool // writer has all values of order
-}
-
-// forget must be called before a feed changes.
-func (b *latestBatch) forget() { b.feed = nil }
-
-// encode returns n frames with the values of f from an index on, except those that a session has written, if that is not nil.
-func (b *latestBatch) encode(f *feed, from int, without *session) (frames []byte, n, values int) {
-	if b.feed != f || b.from != from {
-		b.sort(f, from)
-	}
-	if values = len(b.order); !b.whole || without != nil {
-		b.writer.Reset()
-		for _, i := range b.order {
-			v := &f.values[i]
-			if without != nil && v.writer == without {
-				values--
-				continue
-			}
-			b.writer.Add(wire.ClientLatest{Alias: v.alias, Serial: v.serial, Field: v.field, Value: f.frames[f.start(i)+uint32(v.head) : v.end]})
-		}
-		b.whole = without == nil
-	}
-	frames, n = b.writer.Frames()
-	return frames, n, values
-}
-
-func (b *latestBatch) sort(f *feed, from int) {
-	b.feed, b.from, b.order, b.whole = f, from, b.order[:0], false
-	for i := from; i < len(f.values); i++ {
-		if !f.values[i].over {
-			b.order = append(b.order, i)
-		}
-	}
-	key := func(i int) uint64 { return uint64(f.values[i].field)<<32 | uint64(f.values[i].alias) }
-	slices.SortFunc(b.order, func(i, j int) int { return cmp.Compare(key(i), key(j)) })
 }

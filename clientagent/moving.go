@@ -391,6 +391,9 @@ func (t *session) orders() (all []wire.Message) {
 	for _, c := range t.opened {
 		add(&wire.OpenChannel{Channel: c})
 	}
+	if t.ration.given > 0 {
+		add(&wire.SetBudget{Bytes: uint32(t.ration.given)})
+	}
 	for _, name := range slices.Sorted(maps.Keys(t.data)) {
 		add(&wire.SetSessionData{Name: name, Value: t.data[name]})
 	}

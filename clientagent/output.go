@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"math"
 	"time"
 
 	"github.com/otpd/otpd/do"
@@ -50,7 +51,11 @@ type output struct {
 	owing     []owedWatch // watches that a flush has passed over
 	feedLeast int         // a feed with fewer values is not trimmed
 	moved     []int       // buffer of trimFeed
-	batch     latestBatch
+	encodings encodings
+
+	rationed  []*session // sessions whose latest values may have been put off: see ration.go
+	rationsAt int64      // when they are checked next
+	turns     []turn     // result of turnsOf
 
 	ticks ticks
 	beat  beat
@@ -161,6 +166,7 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 	}
 	clear(s.output.cuts)
 	s.output.cuts = s.output.cuts[:0]
+	defer s.output.encodings.forget()
 	s.output.flushFeeds(&part)
 	if part.beat {
 		s.output.beat.release()
@@ -178,8 +184,16 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 			}
 			continue
 		}
-		if s.output.latestDue(&part, t) {
-			s.output.writeLatest(t)
+		rationed := t.conn.rationed && !t.conn.closed
+		switch {
+		case !s.output.latestDue(&part, t):
+		case rationed:
+			s.output.serve(t)
+		default:
+			s.output.writeLatest(t, unlimited)
+		}
+		if rationed && len(t.latest) > 0 {
+			s.output.listRationed(t)
 		}
 		if part.keepsAcks(t) {
 			t.conn.dirty = false
@@ -193,7 +207,7 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 				t.conn.expectTick()
 			}
 		}
-		if t.conn.dirty = len(t.latest) > 0; t.conn.dirty {
+		if t.conn.dirty = len(t.latest) > 0 && !rationed; t.conn.dirty {
 			keep = append(keep, t)
 		}
 	}
@@ -202,11 +216,20 @@ func (s *State) FlushPart(f *wire.Flush, deliver func(*Out)) {
 	s.output.loaded = 0
 }
 
+// unlimited is the room of a session without a budget.
+const unlimited = math.MaxInt
+
 // writeLatest writes the latest values that are scheduled for this session alone. They go into the datagram if there is
-// room, and else to the stream.
-func (q *output) writeLatest(t *session) {
+// room, and else to the stream. Once they have taken so many bytes, all but those of owned objects keep waiting.
+func (q *output) writeLatest(t *session, bytes int) {
+	keep := t.latest[:0]
 	for _, r := range t.latest {
 		marked := r.k.marks&(1<<r.index) != 0
+		if bytes <= 0 && marked && !r.k.owned && r.k.view >= 0 {
+			keep = append(keep, r)
+			continue
+		}
+
 		sure := r.k.streamed&(1<<r.index) != 0
 		r.k.marks &^= 1 << r.index
 		r.k.streamed &^= 1 << r.index
@@ -214,14 +237,21 @@ func (q *output) writeLatest(t *session) {
 			continue // the object left, or an entry had the value
 		}
 		lf := &r.k.o.latest[r.index]
-		if len(lf.frame) == 0 || lf.whole || lf.writer == t || r.k.feedOwes(lf) {
-			continue // There is no value, or the session has it, or the feed will send it.
+		if len(lf.frame) == 0 || lf.whole || lf.writer == t {
+			continue // There is no value, or the session has it.
 		}
+		if r.k.feedOwes(lf) && !r.k.bypassesFeed() {
+			w := r.k.placeWatch()
+			w.sure = w.sure || sure
+			continue
+		}
+
 		q.stats.Deliveries++
 		t.conn.sendLatest(lf.frame, 1, !sure)
+		bytes -= len(lf.frame)
 	}
-	clear(t.latest)
-	t.latest = t.latest[:0]
+	clear(t.latest[len(keep):])
+	t.latest = keep
 }
 
 // Only single values have a limit, so the values of an object or of an update may not fit into one frame. Those that do not follow at once

@@ -64,6 +64,9 @@ func (s *Stats) add(o *Stats) {
 	s.Missed += o.Missed
 	s.Beats += o.Beats
 	s.BeatFlushes += o.BeatFlushes
+	s.SmallValues += o.SmallValues
+	s.OverBudget += o.OverBudget
+	s.SlowLinks += o.SlowLinks
 	s.Gaps += o.Gaps
 	s.Repairs += o.Repairs
 	s.Refused += o.Refused

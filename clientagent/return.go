@@ -193,6 +193,7 @@ func (s *State) comeBack(x *session, f *wire.ClientReturn) {
 	s.objects.acknowledged(t, frames)
 	s.dissolve(x)
 	s.carry(t, x.conn.carrier)
+	t.forgetBases()
 	t.replaceBatches(f.Frames)
 	s.stats.Returns++
 	if f.Anew {
@@ -318,6 +319,8 @@ func (s *State) carry(t *session, to carrier) {
 	}
 	to.lossy = to.lossy || t.conn.lossy
 	t.conn.carrier = to
+	t.conn.gauge = gauge{}
+	t.updateRation()
 	t.conn.out.Session, t.conn.out.Of = to.id, t.id
 	s.sessions.returned[to.id] = t
 	t.conn.markDirty()
@@ -402,8 +405,13 @@ var emptyBatch = wire.AppendFrame(nil, &wire.ClientLatestBatch{})
 
 // noteBatches records that the stream has got n batches from an offset on.
 func (c *connection) noteBatches(from, n int) {
-	if c.keeps && len(c.out.Stream) > from {
-		c.replaceable.batches = append(c.replaceable.batches, batchSpan{from, len(c.out.Stream), n, c.sent})
+	r := &c.replaceable
+	switch {
+	case !c.keeps || len(c.out.Stream) == from:
+	case n == 0: // the last one has grown
+		r.batches[len(r.batches)-1].to = len(c.out.Stream)
+	default:
+		r.batches = append(r.batches, batchSpan{from, len(c.out.Stream), n, c.sent})
 	}
 }
 
@@ -428,7 +436,8 @@ const inBatchMost = 5 * time.Minute
 
 // replaceBatches schedules the newest values for a client that has received so many frames, if it has missed a batch.
 func (t *session) replaceBatches(received uint64) {
-	if received >= t.conn.replaceable.upTo {
+	undecodable := t.readsSmall() && len(t.conn.replaceable.batches) > 0 // not flushed yet, and their bases are gone
+	if received >= t.conn.replaceable.upTo && !undecodable {
 		return
 	}
 	since := t.env.now - int64(inBatchMost+t.env.cfg.Linger)

@@ -43,7 +43,8 @@ type session struct {
 	toldAway bool              // the AIs of what it owns were told that its client is away
 	ended    bool              // it was removed from all tables
 
-	latest []latestRef         // latest values for this session alone
+	latest []latestRef // latest values for this session alone
+	ration ration
 	rates  map[rateKey]*bucket // fields of UberDOGs with rate=
 	spent  map[rateKey]spent   // fields with rate= of objects that left
 
@@ -123,6 +124,7 @@ func (s *State) newSession(id do.ID) *session {
 		watches:    map[do.Location]*placeWatch{},
 	}
 	t.began, t.conn.session, t.conn.output = s.now, t, &s.output
+	t.updateRation()
 	s.sessions.byID[t.id] = t
 	t.at = len(s.sessions.order)
 	s.sessions.order = append(s.sessions.order, t)

@@ -230,6 +230,8 @@ func (s *State) step(m *wire.Message) error {
 		s.networkAddress(m, b)
 	case *wire.SetSessionData:
 		return s.setData(m, b)
+	case *wire.SetBudget:
+		return s.sessions.each(m, func(t *session) { t.setBudget(b.Bytes) })
 	case *wire.GetSessionData:
 		return s.getData(m, b)
 	case *wire.SessionInterest:
@@ -290,6 +292,7 @@ func (s *State) tick(unix int64) {
 	s.fanout.repeatLatest()
 	s.output.ticks.releaseAcks(unix)
 	s.output.ticks.endRides(unix)
+	s.output.retryRationed()
 	s.output.beat.tick(&s.cfg, unix)
 	if unix < s.sweepAt {
 		s.sweepSessions(int(int64(s.sweepShare()) * (s.sweepAt - unix) / sweepEvery))

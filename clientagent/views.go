@@ -171,7 +171,7 @@ func (vs *views) removeViewer(k *knownObject) {
 	switch {
 	case last == 0:
 		o.unplace()
-	case k.owedByFeed():
+	case k.owedByFeed() || k.mayHaveBases():
 		o.leaveFeed()
 	}
 }
@@ -316,12 +316,19 @@ type placeWatch struct {
 	handles int      // number of interests that cover the place
 	told    int      // number of values in the feed that the session was sent
 	wrote   int      // values in the feed before this index may be the session's own
-	owed    bool     // in output.owing
+	owed    bool     // in output.owing or ration.waiting
 	closed  bool     // not in place.watches any more
 	opening *opening // loads the place; nil if the session has seen all objects
 	late    *opening // has timed out, but may still load the place (rule 114)
 
 	incomplete bool // an object there may be hidden from the session
+
+	upTo     uint64 // number of the feed's last value when the session was sent it
+	toldAt   int64  // when that was
+	putOffAt int64  // when it came into ration.waiting
+	sure     bool   // the feed owes a value that will not be repeated, so it must not go into a datagram
+	bases    watchBases
+	remoteness
 }
 
 // watch makes a session watch a location. Places that have to be subscribed to are added to fresh.
@@ -333,7 +340,10 @@ func (ld *openings) watch(t *session, l do.Location, fresh *[]*place) *placeWatc
 		ld.zones.holdParent(p)
 		*fresh = append(*fresh, p)
 	}
-	w := &placeWatch{place: p, session: t, at: len(p.watches), told: len(p.feed.values)}
+	w := &placeWatch{place: p, session: t, at: len(p.watches)}
+	w.skipFeed()
+	p.feed.admitLoaded()
+	p.feed.loading = append(p.feed.loading, w)
 	p.watches = append(p.watches, w)
 	t.watches[l] = w
 	return w
@@ -390,7 +400,7 @@ func (ld *openings) closeWatches(t *session, watches []*placeWatch, reason wire.
 	var silent []do.Channel
 	for _, w := range watches {
 		t.keepOwedValues(w.place)
-		w.told = len(w.place.feed.values) // the session gets no more values
+		w.skipFeed() // the session gets no more values
 		for _, o := range slices.Clone(w.place.objects) {
 			if k := t.known.get(o.alias); k != nil && k.view >= 0 && !k.watched {
 				ld.views.leave(k, reason)
@@ -433,6 +443,7 @@ func (ld *openings) closeWatch(t *session, w *placeWatch, silent []do.Channel) [
 	p := w.place
 	delete(t.watches, p.loc)
 	w.closed = true
+	p.feed.admitLoaded()
 	last := len(p.watches) - 1
 	p.watches[w.at] = p.watches[last]
 	p.watches[w.at].at = w.at

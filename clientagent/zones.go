@@ -144,6 +144,7 @@ func (zs *zones) answered(r *zoneRules, entries []wire.Entry) {
 		return // The schema is too old. A newer one was asked for, and the parent will be asked again.
 	}
 	r.version, r.at = e.Version, e.Location
+	r.detail = do.Detail{} // its field may have been removed
 	zs.read(r, e.Fields)
 	zs.readLineage(r, e.Fields)
 	r.known, r.failed = true, false
@@ -162,6 +163,7 @@ func (zs *zones) clear(r *zoneRules) {
 	r.version, r.class, r.at = do.Version{}, nil, do.Location{}
 	zs.link(r)
 	r.value, r.grid, r.edges = nil, do.Grid{}, nil
+	r.detail = do.Detail{}
 	zs.setOpen(r, nil)
 	r.known, r.failed = true, false
 	zs.noteChange(r)
@@ -171,6 +173,11 @@ func (zs *zones) clear(r *zoneRules) {
 func (zs *zones) read(r *zoneRules, m fields.Map) (changed bool) {
 	for it := m.Iter(); it.Next(); {
 		f := r.class.Field(it.Number())
+		if f != nil && f.IsDetail() {
+			detail, _ := do.ParseDetail(it.Value()) // checked by the State
+			changed = changed || detail != r.detail
+			r.detail = detail
+		}
 		if f == nil || !f.Keywords.Any(fields.Grid|fields.Edges|fields.Open) {
 			continue
 		}
@@ -305,6 +312,8 @@ type zoneRules struct {
 	grid  do.Grid
 	edges []do.Edge
 	open  []do.Zone
+
+	detail do.Detail
 
 	followers map[*handle]*session // interests that depend on the rules because they follow an object, or the parent may be private
 

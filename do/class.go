@@ -102,6 +102,10 @@ func (f *Field) check(value []byte, s *Schema, limits func(*fields.Type) *fields
 		if m := markOf(f.Keywords); m != nil && m.check != nil && err == nil {
 			err = m.check(s, value)
 		}
+		if f.IsDetail() && err == nil {
+			_, err = ParseDetail(value)
+			err = outOfRange(err)
+		}
 		return err
 	}
 	rest, err := f.partsOf(value)

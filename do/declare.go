@@ -271,6 +271,9 @@ func (c *Class) setMarks() error {
 		}
 		c.marks |= k
 	}
+	if err := c.checkDetail(); err != nil {
+		return err
+	}
 	for _, f := range c.fields {
 		if f.Keywords.Has(fields.Party) && !c.marks.Has(fields.PartyID) {
 			return &fieldError{c.ownAt(f.Name), f.Name, fmt.Errorf("%w: party needs another field of %s with partyid, which says which party that is", ErrSchema, c.name)}

@@ -36,7 +36,7 @@ func TestParseTagErrors(t *testing.T) {
 	words := "allowed are required ram db broadcast clsend clrecv ownsend ownrecv airecv ai " +
 		"latest review index unique " +
 		"position grid edges auto open limit party partyid input predicted nocase watch nolookalike awake " +
-		"hidden watched seehidden seewatched ledger chat " +
+		"hidden watched seehidden seewatched ledger chat detail " +
 		"idle secret redefines, " +
 		"and min= max= minlen= maxlen= len= pattern= oneof= as= scale= mod= elem= key= default= rate= timeout= save= of="
 	for text, want := range map[string]string{

@@ -25,10 +25,13 @@ const (
 
 	// Chat, for otpd's own packages, marks a field that a muted player cannot send.
 	Chat
+
+	// Detail, for otpd's own packages, marks the field that says how often the far cells of a grid are sent.
+	Detail
 )
 
 // laterKeywords has their names, in the order of their bits. A new keyword is appended here.
-var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat"}
+var laterKeywords = []string{"seehidden", "seewatched", "ledger", "chat", "detail"}
 
 // KnownWords, for otpd's own packages, returns all keywords that this release has.
 func KnownWords() Words {

@@ -68,7 +68,7 @@ func (fs *fieldSets) check(k *class, m fields.Map) (c checked, code wire.Code, t
 		c.n++
 		c.found = append(c.found, found{f, it.Value()})
 		c.any |= f.Keywords
-		c.to |= f.Keywords.Audience()
+		c.to |= f.Audience()
 		c.latest = c.latest && f.Keywords.Has(fields.Latest)
 		c.molecular = c.molecular || f.Kind == do.FieldMolecular
 	}
@@ -375,7 +375,7 @@ func unsetting(class *class, numbers iter.Seq[fields.Number]) (set fields.Map, c
 			pairs = append(pairs, fields.Pair{Number: n, Value: removed})
 		}
 		c.any |= f.Keywords
-		c.to |= f.Keywords.Audience()
+		c.to |= f.Audience()
 	}
 	return fields.MapOf(pairs...), c, wire.CodeOK, ""
 }

@@ -254,6 +254,7 @@ var messages = specs[Type, Body]{
 	of[Routes](),
 	of[HTTPRequest](),
 	of[HTTPResponse](),
+	of[SetBudget](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

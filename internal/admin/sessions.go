@@ -107,6 +107,8 @@ func (s *Server) session(role api.Role, i *clientagent.SessionInfo) api.Session 
 		Since: i.Since, RTT: milliseconds(i.RoundTrip), Silent: milliseconds(i.Silent), Backlog: i.Backlog,
 		BytesIn: int64(i.BytesIn), BytesOut: int64(i.BytesOut), Missed: int64(i.Missed), Sees: i.Known, Zones: i.Zones, OldSchema: i.Schema != "",
 		Owns: make([]api.Seen, len(i.Owned)), OwnsCount: i.OwnedCount,
+		Budget: i.Ration.Budget, SlowLink: i.Ration.SlowLink, ReducedZones: i.Ration.Reduced,
+		WaitingZones: i.Ration.Waiting, Lag: milliseconds(i.Ration.Lag),
 	}
 	one.InRate, one.OutRate = s.traffic.rates(i, s.Director.Now())
 	for n, o := range i.Owned {

@@ -68,6 +68,7 @@ type Config struct {
 	PerAddress   int           `yaml:"per_address" default:"0" env:"OTPD_PER_ADDRESS" live:"" help:"Maximum concurrent connections to each agent from one IP address or IPv6 /64; more are refused with reason 1. 0: no limit. Players behind one router share an address."`
 	FlushMost    time.Duration `yaml:"flush_most" default:"40ms" env:"OTPD_FLUSH_MOST" help:"Maximum time for which output to a client is batched under load. If there are still too many packets, output that consists only of latest values is batched up to three times as long. What a tick sets is never held back. 0: 40ms."`
 	Beat         string        `yaml:"beat" default:"auto" env:"OTPD_BEAT" help:"Above 2,000 inputs a second, an agent reads all clients at once, which saves CPU time and lets calls wait for up to one beat. auto: before each tick that takes inputs, or else once in an input's period, and at least every 50ms. A time from 5ms to 100ms replaces that period and that limit. off: never."`
+	Budget       string        `yaml:"budget" default:"auto" env:"OTPD_BUDGET" help:"Bytes a second for each client, such as 32kB, beyond which latest values come less often, far ones first. A client whose link is slower gets less. auto: only such clients are limited. off: only those that the game gives a budget."`
 	World        string        `yaml:"world" default:"end" enum:"end,always,never" env:"OTPD_WORLD" help:"When objects in memory are saved to the data directory (in a cluster: to the database) for the next start: end, at a clean shutdown; always, before any change is published, so that they survive a crash; never."`
 	Record       string        `yaml:"record" env:"OTPD_RECORD" path:"" help:"Directory in which every component records its inputs, for otpd replay; empty: no recording."`
 	History      string        `yaml:"history" env:"OTPD_HISTORY" help:"How long changes of objects are kept in memory, for otpd history and the console, such as 10m; 0: not at all. Empty: 10m with dev, otherwise 0."`
@@ -188,6 +189,9 @@ func (c *Config) Validate() error {
 		return bad("flush_most", "%v is not between 0 and 1s", c.FlushMost)
 	case c.DB != "" && !strings.HasPrefix(c.DB, "postgres://") && !strings.HasPrefix(c.DB, "postgresql://"):
 		return bad("db", "want a postgres:// URL, or nothing for SQLite")
+	}
+	if _, _, err := parseBudget(c.Budget); err != nil {
+		return bad("budget", "%w", err)
 	}
 	if _, _, err := parseBeat(c.Beat); err != nil {
 		return bad("beat", "%w", err)

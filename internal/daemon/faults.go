@@ -174,7 +174,7 @@ type lossyConn struct {
 
 // SendDatagram implements link.Conn. Answers to pings are never lost.
 func (c lossyConn) SendDatagram(b []byte) error {
-	if t, err := wire.PeekFrame(b); err != nil || t != wire.FrameClientLatest && t != wire.FrameClientLatestBatch {
+	if t, err := wire.PeekFrame(b); err != nil || t == wire.FrameClientPong {
 		return c.Conn.SendDatagram(b)
 	}
 	n := c.f.datagrams.Add(1)

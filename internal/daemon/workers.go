@@ -100,6 +100,7 @@ func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, e
 		return cfg, fmt.Errorf("interests: %w: %w", err, ErrConfig)
 	}
 	cfg.BeatAbove, cfg.Beat, _ = parseBeat(d.cfg.Beat) // the settings were checked
+	cfg.Budget, cfg.FindBudgets, _ = parseBudget(d.cfg.Budget)
 
 	switch {
 	case d.game.Heirs != nil:

@@ -41,6 +41,12 @@ type Session struct {
 	Zones     int     `json:"zones"`    // that its interests cover
 	OldSchema bool    `json:"old_schema"`
 
+	Budget       int     `json:"budget"`        // bytes per second beyond which latest values wait; 0: no limit
+	SlowLink     bool    `json:"slow_link"`     // the budget is what its link carries
+	ReducedZones int     `json:"reduced_zones"` // that are sent less often because of their distance
+	WaitingZones int     `json:"waiting_zones"` // whose newest latest values it has not been sent
+	Lag          float64 `json:"lag_ms"`        // how long the oldest of these has waited
+
 	Owns      []Seen `json:"owns"` // the first 8, in the order in which it got them
 	OwnsCount int    `json:"owns_count"`
 }

@@ -27,6 +27,7 @@ type agentLink struct {
 	partial   []byte        // the beginning of a frame whose rest has not arrived
 	frames    uint64        // received on the stream; a heartbeat acknowledges them
 	started   bool          // the agent has welcomed the client
+	probed    bool          // the agent waits for a heartbeat
 	beat      time.Duration // between two heartbeats
 	returning
 
@@ -157,6 +158,11 @@ func (l *agentLink) sendDatagram(b []byte) { l.out.Datagrams = append(l.out.Data
 
 // takeOutput returns what there is to send; the bytes are the caller's.
 func (l *agentLink) takeOutput() repository.Output {
+	if l.probed {
+		l.probed = false
+		l.heartbeat()
+	}
+
 	out := l.out
 	l.out = repository.Output{}
 	l.unread.Add(out.Stream, l.sent)

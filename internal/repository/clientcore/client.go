@@ -20,6 +20,7 @@ type ClientConfig struct {
 	Meta      string // free text: platform, build
 	Datagrams bool   // the connection carries datagrams
 	Returns   bool   // there will be another connection if this one is lost
+	Small     bool   // the client asks for small values
 	// CaughtUp runs as a handler after the client did not read for so long that the agent stopped sending changes, and has now
 	// sent the present view. nil: missed events are reported.
 	CaughtUp func(ctx context.Context, missed uint64) error
@@ -38,6 +39,7 @@ type Client struct {
 	repository.State
 	cc      ClientConfig
 	link    *agentLink
+	small   wire.SmallDecoder
 	latest  latestSender
 	traffic Traffic
 
@@ -111,6 +113,9 @@ func (c *Client) hello(early bool) {
 	}
 	sum := s.Fingerprint()
 	reads := wire.ReadsAll | wire.ReadsPatches | wire.ReadsLatestBatch
+	if c.cc.Small {
+		reads |= wire.ReadsSmall
+	}
 	if c.cc.Returns {
 		reads |= wire.ReadsToken | wire.ReadsMoving | wire.ReadsTo | wire.ReadsHeirs
 	}

@@ -68,6 +68,12 @@ func (c *Client) parseFrame(b []byte, datagram bool) (int, error) {
 			err = c.receiveLatestBatch(&f)
 		}
 		return n, err
+	case wire.FrameClientSmall:
+		f, n, err := wire.ParseClientSmall(b)
+		if err == nil {
+			err = c.receiveSmall(&f, datagram)
+		}
+		return n, err
 	case wire.FrameClientEnters:
 		if datagram {
 			break
@@ -143,6 +149,16 @@ func (c *Client) receiveLatestBatch(f *wire.ClientLatestBatch) error {
 	return r.Err()
 }
 
+// receiveSmall is receiveLatestBatch for small values.
+func (c *Client) receiveSmall(f *wire.ClientSmall, datagram bool) error {
+	c.small.Begin(f, datagram)
+	for c.failure == nil && c.small.Next() {
+		c.receiveLatest(&c.small.Latest)
+		c.Scheduler.Drain()
+	}
+	return c.small.Err()
+}
+
 // updateLatest applies a latest value if it is newer than the present one. The parts of a molecular are compared one by one,
 // since they are also sent alone.
 func (c *Client) updateLatest(o *repository.Object, n fields.Number, serial uint16, value []byte) bool {
@@ -191,6 +207,7 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 	case *wire.ClientEnterOwner:
 		return c.receiveEnterOwner(f)
 	case *wire.ClientLeave:
+		c.small.Forget(f.Alias)
 		c.receiveLeave(f.Alias, f.Reason, func(o *repository.Object) { o.Visible = false })
 	case *wire.ClientLeaveOwner:
 		if o := c.byAlias[f.Alias]; o != nil {
@@ -245,6 +262,8 @@ func (c *Client) receiveFrame(f wire.Frame) error {
 		c.receiveCaughtUp(f)
 	case *wire.ClientDraining:
 		c.receiveDraining(f)
+	case *wire.ClientProbe:
+		c.link.probed = true
 	case *wire.ServerHeartbeat:
 		c.link.unread.Ack(f.Frames)
 	default:
@@ -293,6 +312,7 @@ func (c *Client) receiveRefused(f *wire.ClientRefused) {
 
 // receiveWelcome begins the session, if the schemas fit.
 func (c *Client) receiveWelcome(f *wire.ClientWelcome) error {
+	c.small.Reset()
 	own := c.Config.Registry.Schema()
 	for _, s := range []*do.Schema{own, c.cluster} {
 		if s == nil {

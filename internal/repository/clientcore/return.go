@@ -132,6 +132,7 @@ func (c *Client) leaveConnection(why error) {
 
 // receiveReturned continues the session on a new connection.
 func (c *Client) receiveReturned(f *wire.ClientReturned) error {
+	c.small.Reset()
 	if err := c.link.returned(f); err != nil {
 		return err
 	}
@@ -164,6 +165,7 @@ func (c *Client) receiveMoving(f *wire.ClientMoving) {
 
 // receiveAliases takes the aliases of another agent over.
 func (c *Client) receiveAliases(f *wire.ClientAliases) error {
+	c.small.Reset()
 	if len(f.Aliases)%2 != 0 {
 		return fmt.Errorf("%w: aliases without a pair", wire.ErrMalformed)
 	}

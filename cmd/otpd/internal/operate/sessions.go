@@ -47,7 +47,23 @@ func (c *sessionsCmd) Run() error {
 			summary += fmt.Sprintf(", %d found", list.Matched)
 		}
 		p.Linef("%s%s", summary, shownOf(len(list.Sessions), list.Matched))
+		for _, s := range list.Sessions {
+			printBudget(p, s)
+		}
 	})
+}
+
+// printBudget says what a session is not getting because of its budget, if there is anything.
+func printBudget(p *Printer, s api.Session) {
+	kind := "a budget"
+	if s.SlowLink {
+		kind = "a slow link"
+	} else if s.Budget == 0 || s.WaitingZones == 0 {
+		return
+	}
+
+	p.Linef("%s has %s of %s/s: latest values of %s have waited for up to %.0f ms",
+		s.ID, kind, byteCount(float64(s.Budget)), counted(s.WaitingZones, "zone"), s.Lag)
 }
 
 func shownOf(shown, all int) string {

@@ -50,6 +50,9 @@ const connection = s => [
   ['Out', `${bytes(s.out_rate)}/s, ${bytes(s.bytes_out)} in all`],
   ['In', `${bytes(s.in_rate)}/s, ${bytes(s.bytes_in)} in all`],
   ['Backlog', s.backlog > 0 && bytes(s.backlog)],
+  ['Budget', s.budget > 0 && html`${bytes(s.budget)}/s ${s.slow_link && tag('slow link', 'warn')}`],
+  ['Less detail', s.reduced_zones > 0 && `${s.reduced_zones} of ${counted(s.zones, 'zone')}`],
+  ['Held back', s.waiting_zones > 0 && `${counted(s.waiting_zones, 'zone')}, for up to ${duration(s.lag_ms)}`],
   ['Missed', s.missed > 0 && counted(s.missed, 'event')],
   ['Schema', s.old_schema && tag('older than the server\'s', 'warn')],
 ]

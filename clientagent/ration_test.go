@@ -1,0 +1,242 @@
+package clientagent
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/wire"
+)
+
+func TestSmallValuesSaveBytes(t *testing.T) {
+	for _, timed := range []bool{false, true} {
+		g := newThrong(t, Config{}, 1, 1)
+		g.crosses = true
+		if timed {
+			g.value = func(w *throngWalker) []byte {
+				at := 1.8e18 + int64(g.now) + g.rand.Int64N(500e3)
+				return intArray(int64(w.x*100), int64(w.y*100), at, 70_000+int64(w.Serial))
+			}
+		}
+		g.populate(3, 0, 0)
+		g.populate(300, 0, 3)
+		whole, stream, datagrams := g.join(wire.ReadsLatestBatch, false), g.join(readsSmall, false), g.join(readsSmall, true)
+		for range 30 {
+			g.join(readsSmall, false) // their openings must not spoil the bases of others
+		}
+		g.run(time.Second)
+		g.run(5 * time.Second)
+
+		each := func(c *throngClient) float64 { return float64(c.bytes) / float64(c.values) }
+		t.Logf("timed=%v: whole %.1f, stream %.1f, datagrams %.1f", timed, each(whole), each(stream), each(datagrams))
+		require.Less(t, each(stream), 0.42*each(whole))
+		require.Less(t, each(datagrams), 0.52*each(whole))
+		require.Zero(t, datagrams.age, "each datagram was of use")
+	}
+}
+
+func TestDatagramsDoNotWaitForLateBases(t *testing.T) {
+	g := newThrong(t, Config{}, 1, 1)
+	g.populate(600, 0, 1)
+	c := g.join(readsSmall, true)
+	g.run(1190 * time.Millisecond)
+
+	c.ordered = g.now + 200*time.Millisecond // the stream stalls just before it brings new bases
+	g.run(time.Second)
+	require.Equal(t, throngTick, slices.Max(c.age[:]))
+}
+
+// Each value that a client decodes is exact, and so is each view in the end, whatever its link, rate and budget are.
+func TestViewsOfACrowdBecomeExact(t *testing.T) {
+	for seed := range uint64(6) {
+		g := newThrong(t, Config{FindBudgets: true}, seed, 2)
+		g.crosses = true
+		g.value = func(w *throngWalker) []byte {
+			padding := slices.Repeat([]int64{1 << 40}, g.rand.IntN(50)/48*(20+g.rand.IntN(20))) // around MaxSmallValue
+			return intArray(append([]int64{int64(w.x * 100), g.rand.Int64N(1 << 30)}, padding...)...)
+		}
+		g.populate(60, 0, 3)
+
+		for i := range 10 {
+			c := g.join([]wire.Reads{readsSmall, 0, readsSmall, wire.ReadsLatestBatch, readsSmall}[i%5], i%2 == 0)
+			c.loss, c.jitter = 0.3, time.Duration(g.rand.IntN(700))*time.Millisecond
+
+			g.step(do.Session(g.clients[g.rand.IntN(i+1)].id), &wire.SetBudget{Bytes: g.rand.Uint32N(3) * 2000})
+			g.setDetail(do.Detail{Rate: 20, Half: g.rand.Int32N(2), Quarter: g.rand.Int32N(3)})
+			g.run(time.Duration(g.rand.IntN(30)) * throngTick)
+			if i%3 == 0 {
+				g.rest(6 * time.Second)
+			}
+		}
+	}
+}
+
+func TestDetailByDistance(t *testing.T) {
+	g := newThrong(t, Config{}, 1, 3)
+	for distance := range int32(4) {
+		g.populate(10, distance, distance)
+	}
+	clients := []*throngClient{g.join(0, false), g.join(readsSmall, false), g.join(readsSmall, true)}
+	expect := func(perSecond [4]int) {
+		t.Helper()
+		g.run(time.Second)
+		g.run(time.Second)
+		for _, c := range clients {
+			require.Equal(t, perSecond, c.got)
+		}
+	}
+
+	g.setDetail(do.Detail{Rate: 20, Half: 2, Quarter: 3})
+	expect([4]int{200, 200, 100, 50})
+	require.Equal(t, 40, g.ration(clients[0]).Reduced)
+	why, _ := g.s.Explain(clients[0].id, g.walkers[39].DO, Facts{})
+	require.Contains(t, why.Because,
+		"Its cell is at a distance of 3, so the grid's detail sends its latest values every 200ms.")
+	g.rest(time.Second)
+
+	g.setDetail(do.Detail{})
+	expect([4]int{200, 200, 200, 200})
+
+	// An interest that names its zones has them at the full rate.
+	g.setDetail(do.Detail{Rate: 20, Quarter: 1})
+	expect([4]int{200, 50, 50, 50})
+	for _, c := range clients {
+		g.say(c, &wire.ClientAddInterest{Handle: 2, Parent: g.land.DO, Zones: []do.Zone{17, 18, 19, 24, 26, 31, 32, 33}})
+	}
+	expect([4]int{200, 200, 50, 50})
+}
+
+// wedding has 1,000 walkers in view, 40 of them in the nearest cells.
+func wedding(t testing.TB, cfg Config) *throng {
+	g := newThrong(t, cfg, 1, 3)
+	g.populate(5, 0, 0)
+	g.populate(35, 1, 1)
+	g.populate(960, 2, 3)
+	return g
+}
+
+func TestABudgetGoesToNearCellsFirst(t *testing.T) {
+	g := wedding(t, Config{Budget: 32_000})
+	clients := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true), g.join(wire.ReadsLatestBatch, false)}
+	poor := g.join(readsSmall, false)
+	g.step(do.Session(poor.id), &wire.SetBudget{Bytes: 4000})
+	g.run(6 * time.Second)
+	g.run(4 * time.Second)
+
+	for _, c := range clients {
+		t.Logf("%d bytes a second, ages %v", c.bytes/4, c.age)
+		require.InEpsilon(t, 32_000, c.bytes/4, 0.05)
+		require.Zero(t, c.age[0]+c.age[1])
+		require.Less(t, slices.Max(c.age[:]), time.Second)
+	}
+
+	t.Logf("%d bytes a second, ages %v", poor.bytes/4, poor.age)
+	require.InEpsilon(t, 4000, poor.bytes/4, 0.1)
+	require.Zero(t, poor.ownAge)
+	require.Less(t, poor.age[1], poor.age[3])
+	require.Less(t, poor.age[3], 8*time.Second)
+	require.Greater(t, g.ration(poor).Lag, time.Second)
+
+	orders := g.s.sessions.byID[poor.id].orders()
+	require.Equal(t, &wire.SetBudget{Bytes: 4000}, orders[0].Body, "the next agent gets it")
+	g.rest(6 * time.Second)
+}
+
+func TestASlowLinkFindsItsBudget(t *testing.T) {
+	g := newThrong(t, Config{FindBudgets: true}, 1, 3)
+	g.populate(5, 0, 0)
+	g.populate(200, 1, 3)
+	g.value = func(*throngWalker) []byte {
+		return intArray(g.rand.Int64N(1<<40), g.rand.Int64N(1<<40), g.rand.Int64N(1<<40))
+	}
+
+	slow := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true), g.join(0, false)}
+	for _, c := range slow {
+		c.speed, c.delay = 50_000, 20*time.Millisecond
+	}
+	distant, shaky := g.join(readsSmall, false), g.join(readsSmall, false)
+	distant.delay, shaky.jitter = 700*time.Millisecond, 120*time.Millisecond
+
+	g.run(4 * time.Second)
+	g.run(16 * time.Second)
+	for _, c := range slow[:2] {
+		t.Logf("%d bytes a second, own avatar %v, ages %v", c.bytes/16, c.ownAge, c.age)
+		require.LessOrEqual(t, c.ownAge, 150*time.Millisecond)
+		require.Greater(t, c.bytes/16, 40_000)
+		require.True(t, g.ration(c).SlowLink)
+		c.speed = 0
+	}
+	require.LessOrEqual(t, slices.Max(shaky.age[:]), shaky.jitter, "it was never limited")
+
+	g.run(20 * time.Second)
+	old := slow[2]
+	t.Logf("without probes: %d bytes a second, own avatar %v", old.bytes/20, old.ownAge)
+	require.Less(t, old.ownAge, 500*time.Millisecond)
+	require.Greater(t, old.bytes/20, 35_000)
+
+	for i, c := range g.clients {
+		require.Equal(t, c == old, g.ration(c).SlowLink, "client %d", i)
+	}
+	require.Equal(t, 1, g.s.Stats().SlowLinks)
+	g.rest(2 * time.Second)
+}
+
+// weddingTick returns a function that has the agent deliver one tick of a wedding, and allocates nothing itself.
+func weddingTick(t testing.TB, cfg Config, reads wire.Reads, viewers int) func() {
+	g := wedding(t, cfg)
+	for i := range viewers {
+		g.join(reads, i%2 == 1)
+		g.s.Flush(func(o *Out) { o.Written = true })
+	}
+
+	var steps [2][]*wire.Update
+	for i := range steps {
+		for _, w := range g.walkers {
+			g.walk(w)
+			steps[i] = append(steps[i], &wire.Update{DO: w.DO, Version: w.Version, Latest: true, Fields: w.Fields})
+		}
+	}
+
+	tick, to, n := &wire.Tick{Unix: int64(g.now)}, []do.Channel{do.At(g.walkers[0].Location)}, uint32(10)
+	return func() {
+		n++
+		tick.Unix += int64(throngTick)
+		_ = g.s.Step(wire.Message{Body: tick}, &g.out)
+		for _, u := range steps[n%2] {
+			u.Version.N, u.Serial = n, uint16(n)
+			_ = g.s.Step(wire.Message{To: to, Body: u}, &g.out)
+		}
+		g.s.Flush(func(o *Out) { o.Written = true })
+	}
+}
+
+func TestAWeddingAllocatesNothingPerDelivery(t *testing.T) {
+	tick := weddingTick(t, Config{Budget: 32_000}, readsSmall, 4)
+	for range 100 {
+		tick()
+	}
+	require.Less(t, testing.AllocsPerRun(20, tick), 20.0, "for more than 1,000 deliveries")
+}
+
+// BenchmarkWedding is one tick of the agent's core for 1,000 walkers. Each viewer sees the cells around one of them.
+func BenchmarkWedding(b *testing.B) {
+	for _, viewers := range []int{20, 1000} {
+		for _, budget := range []int{0, 32_000} {
+			for _, reads := range []wire.Reads{wire.ReadsLatestBatch, readsSmall} {
+				b.Run(fmt.Sprintf("viewers=%d/budget=%d/small=%v", viewers, budget, reads == readsSmall), func(b *testing.B) {
+					tick := weddingTick(b, Config{Budget: budget, Heartbeat: -1}, reads, viewers)
+					for range 60 {
+						tick()
+					}
+					for b.Loop() {
+						tick()
+					}
+				})
+			}
+		}
+	}
+}
