@@ -31,7 +31,7 @@ func (c *player) actClient() {
 			c.tryDungeons()
 			return
 		}
-		if c.w.opts.Beats || c.w.chance(15) {
+		if c.w.opts.Beats || c.w.opts.Crowds || c.w.chance(15) {
 			c.steer()
 		}
 		switch n := c.w.rand.IntN(1000); {

@@ -301,6 +301,7 @@ func (c *player) come() {
 		return
 	}
 	config := clientcore.ClientConfig{Datagrams: c.w.chance(80), Returns: c.w.chance(85)}
+	config.Small = c.w.opts.Crowds && c.w.chance(80)
 	if c.w.playing && c.w.chance(50) {
 		config.Login = c.login
 	}

@@ -28,6 +28,7 @@ type Place struct {
 	Doors  []do.Edge `do:"required,broadcast,airecv,edges"`
 	Inside []do.Zone `do:"required,broadcast,airecv,auto"`
 	Rooms  []do.Zone `do:"required,broadcast,airecv,open"`
+	Detail do.Detail `do:"required,broadcast,airecv,detail"`
 }
 
 // Avatar has a field for each kind of audience, and is stored.

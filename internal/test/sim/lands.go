@@ -414,6 +414,9 @@ func (a *process) laySomething() {
 // lay changes the grid or the doors of a place.
 func (a *process) lay(p *placeHere) {
 	w := a.w
+	if w.opts.Crowds {
+		p.Detail = do.Detail{Rate: 20, Half: w.rand.Int32N(2), Quarter: w.rand.Int32N(3)}
+	}
 	if w.chance(60) {
 		p.Ground = do.Grid{}
 		if w.chance(75) {

@@ -268,6 +268,9 @@ func (sv *servers) buildAgent(i int) error {
 	if w.town != nil {
 		cfg = clientagent.Config{Instance: id, Address: addr(i), Daemon: nodeOf(len(w.net.all)), Linger: time.Duration(linger)}
 	}
+	if w.opts.Crowds {
+		cfg.Budget, cfg.FindBudgets = i%2*wire.MinBudget, true
+	}
 	if w.opts.Beats {
 		cfg.BeatAbove = 1
 	}

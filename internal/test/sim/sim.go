@@ -35,6 +35,8 @@ type Options struct {
 	Silences bool
 	// Beats has players steer more, and agents work in beats after any input.
 	Beats bool
+	// Crowds has players steer more and read small values, grids have detail, and one agent has the least budget.
+	Crowds bool
 }
 
 // Flags adds the options to a command line.
@@ -51,6 +53,7 @@ func (o *Options) Flags(set *flag.FlagSet) {
 	set.BoolVar(&o.Secrets, "secrets", false, "hidden objects and watched fields")
 	set.BoolVar(&o.Silences, "silences", false, "the database falls silent while handlers wait for it")
 	set.BoolVar(&o.Beats, "beats", false, "agents work in beats after any input")
+	set.BoolVar(&o.Crowds, "crowds", false, "small values, detail by distance and budgets")
 	set.IntVar(&o.Shards, "shards", 0, "a cluster with this `number` of States, 1 to 3; 0: the seed decides")
 	set.IntVar(&o.Rough, "rough", 1, "how many `times` as often as else links are cut and processes end")
 }
@@ -209,6 +212,9 @@ type Counters struct {
 	Unique               int `count:"unique values set"`        // sets of unique values that were accepted
 	SwapsDone            int `count:"bundles over two objects"` // bundles over two objects
 	Beats                int `count:"flushes for a beat,rare"`
+	SmallValues          int `count:"small values on streams,rare"`
+	SmallDatagrams       int `count:"small values in datagrams,rare"`
+	OverBudget           int `count:"waits for a budget,rare"`
 	Ticks                int `count:"ticks"`
 	TickSets             int `count:"sets in a SetEach"`
 	SetsInherited        int `count:"sets in a SetEach that a promoted standby has handled,rare"`

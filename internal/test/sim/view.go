@@ -27,6 +27,7 @@ type view struct {
 	left    map[uint32]do.ID   // what each forgotten alias stood for: frames that the client has queued may still use it
 	meant   map[string][]do.ID // objects that the client meant by each set of fields that it sent
 	touched []do.ID            // what the last frames were about
+	small   wire.SmallDecoder
 }
 
 func newView(c *conn) view {
@@ -161,12 +162,38 @@ func (v *view) writes(ref wire.Ref, m fields.Map) {
 func (v *view) datagram(b []byte) {
 	v.touched = v.touched[:0]
 	for _, f := range framesOf(b) {
-		for _, x := range v.c.w.latestOf(f) {
+		for _, x := range v.latestOf(f, true) {
 			if a := v.aliases[x.Alias]; a != nil {
 				v.touched = append(v.touched, a.id)
 			}
 		}
 	}
+}
+
+// latestOf returns the latest values in a frame. Unlike a client it keeps the bases of objects that have left, so it
+// also finds differences that the client should not have been sent.
+func (v *view) latestOf(f wire.Frame, datagram bool) (values []wire.ClientLatest) {
+	w := v.c.w
+	small, ok := f.(*wire.ClientSmall)
+	if !ok {
+		return w.latestOf(f)
+	}
+
+	for v.small.Begin(small, datagram); v.small.Next(); {
+		x := v.small.Latest
+		x.Value = slices.Clone(x.Value)
+		values = append(values, x)
+	}
+	if err := v.small.Err(); err != nil {
+		w.problem("%s wrote bad small values: %v", v.c.agent.name, err)
+	}
+
+	if datagram {
+		w.count.SmallDatagrams += len(values)
+	} else {
+		w.count.SmallValues += len(values)
+	}
+	return values
 }
 
 // means notes which object the client means: what an alias was last told to it to be.
@@ -247,6 +274,7 @@ func (v *view) stream(l *line, b []byte) {
 
 // answer handles the result of a return. It is not part of the session's stream.
 func (v *view) answer(f wire.Frame) {
+	v.small.Reset()
 	x, ok := f.(*wire.ClientReturned)
 	if !ok {
 		v.c.w.count.ReturnsLate++
@@ -271,6 +299,7 @@ func (v *view) frame(f wire.Frame) {
 		a := v.enters(f.Alias, f.DO)
 		a.seen, a.owned = true, a.owned || f.Owned
 	case *wire.ClientAliases:
+		v.small.Reset()
 		v.former = append(v.former, v.aliases)
 		v.aliases = renamed(v.aliases, f)
 		clear(v.left)
@@ -312,8 +341,8 @@ func (v *view) frame(f wire.Frame) {
 		v.known(f.Alias, "values")
 	case *wire.ClientLatest:
 		v.known(f.Alias, "latest")
-	case *wire.ClientLatestBatch:
-		for _, x := range v.c.w.latestOf(f) {
+	case *wire.ClientLatestBatch, *wire.ClientSmall:
+		for _, x := range v.latestOf(f, false) {
 			v.known(x.Alias, "latest")
 		}
 	case *wire.ClientLocation:

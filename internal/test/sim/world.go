@@ -292,6 +292,7 @@ func (w *world) counters() Counters {
 		c.Repairs += int(s.Repairs + s.Gaps)
 		c.Pauses += int(s.Pauses)
 		c.Beats += int(s.BeatFlushes)
+		c.OverBudget += int(s.OverBudget)
 		c.Returns += int(s.Returns)
 		for _, e := range s.Ejects {
 			c.Ejects += int(e.Count)

@@ -71,7 +71,8 @@ func (v *written) stream(l *line, b []byte) {
 
 // frameSum identifies a frame. All latest values count as the same, since an empty batch is repeated in their place.
 func frameSum(b []byte) uint32 {
-	if kind, _ := wire.PeekFrame(b); kind == wire.FrameClientLatest || kind == wire.FrameClientLatestBatch {
+	switch kind, _ := wire.PeekFrame(b); kind {
+	case wire.FrameClientLatest, wire.FrameClientLatestBatch, wire.FrameClientSmall:
 		return 0
 	}
 	return crc32.ChecksumIEEE(b)
