@@ -18,7 +18,7 @@ const (
 	// Checkpoints are made at the first interval, and probes of a link without trouble at the second.
 	checkOften, checkRarely = int64(95e6), int64(495e6)
 	// assumedDelay is the usual delay of a link until a shorter one was seen. It may be full from the beginning.
-	assumedDelay = int64(300e6)
+	assumedDelay = int64(200e6)
 	// A queue of the first length makes a link slow, and one of the second lowers the budget of a slow link.
 	slowQueue, fullQueue = int64(150e6), int64(25e6)
 	// The same for how long the queue must last. A retransmission or a long frame of the game is over sooner.
@@ -36,9 +36,10 @@ const (
 
 // gauge finds the budget of a slow link.
 type gauge struct {
-	next int64        // when the next checkpoint is due
-	last checkpoint   // when that was last decided
-	open []checkpoint // not acknowledged, oldest first
+	next   int64        // when the next checkpoint is due
+	last   checkpoint   // when that was last decided
+	open   []checkpoint // not acknowledged, oldest first
+	probed bool         // the first probe was sent, which measures the link before it is busy
 
 	usual int64      // delay of an acknowledgement without a queue, less assumedDelay
 	late  bool       // the last acknowledgement was
@@ -69,7 +70,7 @@ func (c *connection) checkLink() {
 	g, now, probes := &c.gauge, c.output.now, c.session.readsSmall()
 	p := checkpoint{at: now, bytes: c.bytesOut + uint64(c.out.size()), size: c.out.size()}
 	troubled := g.late || g.budget > 0
-	busy := troubled || p.rateSince(g.last) >= busyRate
+	busy := troubled || p.rateSince(g.last) >= busyRate || (probes && !g.probed)
 
 	g.last, g.next = p, now+checkRarely
 	if !busy || len(g.open) == maxCheckpoints {
@@ -81,6 +82,7 @@ func (c *connection) checkLink() {
 
 	if probes {
 		c.put(append(c.out.Stream, probe...))
+		g.probed = true
 	}
 	if len(c.out.Stream) > 0 {
 		p.frames = c.sent

@@ -201,7 +201,7 @@ func (q *output) turnsOf(t *session) []turn {
 		if w.behind() && w.due(q.now) {
 			waited := q.now - w.toldAt
 			near := w.distance <= nearCells || waited >= farOverdue
-			q.turns = append(q.turns, turn{w, waited / (1 + int64(w.distance)), near})
+			q.turns = append(q.turns, turn{w, waited / (1 + int64(w.distance)*int64(w.distance)), near})
 		}
 	}
 

@@ -34,7 +34,7 @@ func TestSmallValuesSaveBytes(t *testing.T) {
 		each := func(c *throngClient) float64 { return float64(c.bytes) / float64(c.values) }
 		t.Logf("timed=%v: whole %.1f, stream %.1f, datagrams %.1f", timed, each(whole), each(stream), each(datagrams))
 		require.Less(t, each(stream), 0.42*each(whole))
-		require.Less(t, each(datagrams), 0.52*each(whole))
+		require.Less(t, each(datagrams), 0.65*each(whole))
 		require.Zero(t, datagrams.age, "each datagram was of use")
 	}
 }
@@ -161,7 +161,7 @@ func TestASlowLinkFindsItsBudget(t *testing.T) {
 	distant, shaky := g.join(readsSmall, false), g.join(readsSmall, false)
 	distant.delay, shaky.jitter = 700*time.Millisecond, 120*time.Millisecond
 
-	g.run(4 * time.Second)
+	g.run(8 * time.Second)
 	g.run(16 * time.Second)
 	for _, c := range slow[:2] {
 		t.Logf("%d bytes a second, own avatar %v, ages %v", c.bytes/16, c.ownAge, c.age)

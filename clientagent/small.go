@@ -87,7 +87,7 @@ func (q *output) tellSmall(w *placeWatch) {
 	c, b := &w.session.conn, &w.bases
 	if !w.sure && c.mayUseDatagrams() && q.now/rebaseEvery == b.newer.at/rebaseEvery {
 		base, numbers := b.newer.upTo, frameNumbers{b.newer.last, math.MaxUint64}
-		if q.now-b.newer.at < baseTransit {
+		if q.now-b.newer.at < baseTransit && b.older.upTo > b.since {
 			base, numbers = b.older.upTo, frameNumbers{b.older.last, b.newer.first}
 		}
 
