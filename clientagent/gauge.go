@@ -20,7 +20,7 @@ const (
 	// assumedDelay is the usual delay of a link until a shorter one was seen. It may be full from the beginning.
 	assumedDelay = int64(200e6)
 	// A queue of the first length makes a link slow, and one of the second lowers the budget of a slow link.
-	slowQueue, fullQueue = int64(150e6), int64(25e6)
+	slowQueue, fullQueue = int64(150e6), int64(15e6)
 	// The same for how long the queue must last. A retransmission or a long frame of the game is over sooner.
 	slowFor, fullFor = int64(400e6), int64(150e6)
 	// drainWithin is when a lower budget must have shortened the delay. Otherwise no queue has caused that.
@@ -146,6 +146,7 @@ func (g *gauge) lower(arrival checkpoint, queue int64, probes bool) {
 	}
 	g.late = true
 	if arrival.at-g.from.at < lasts {
+		g.budget = min(g.budget, max(minFound, g.capacity*usedShare)) // no more queue while the link is measured
 		return
 	}
 
@@ -171,7 +172,7 @@ func (g *gauge) checkDrain(sent, delay int64) {
 }
 
 // usedShare is the part of its capacity that a slow link is given once its queue is gone.
-const usedShare = 0.85
+const usedShare = 0.8
 
 // raise handles an acknowledgement that is on time. The budget grows slowly near the known capacity, and then ever
 // faster, because the link seems to have become better.

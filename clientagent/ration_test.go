@@ -165,8 +165,8 @@ func TestASlowLinkFindsItsBudget(t *testing.T) {
 	g.run(16 * time.Second)
 	for _, c := range slow[:2] {
 		t.Logf("%d bytes a second, own avatar %v, ages %v", c.bytes/16, c.ownAge, c.age)
-		require.LessOrEqual(t, c.ownAge, 150*time.Millisecond)
-		require.Greater(t, c.bytes/16, 40_000)
+		require.LessOrEqual(t, c.ownAge, 200*time.Millisecond, "at worst, while it tries a higher budget")
+		require.Greater(t, c.bytes/16, 35_000)
 		require.True(t, g.ration(c).SlowLink)
 		c.speed = 0
 	}

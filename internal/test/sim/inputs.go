@@ -198,6 +198,9 @@ func (t truth) judgeInputs() {
 
 // startTicks may start the AI's game loop.
 func (a *process) startTicks() {
+	if a.w.opts.Crowds {
+		a.startBustle()
+	}
 	if a.ai.Config.Registry == a.w.tickedGame { // it goes on after the play, until all inputs are used
 		repository.TickEach(&a.ai.State, 50*time.Millisecond, takeInputs)
 	}
