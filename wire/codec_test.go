@@ -116,7 +116,7 @@ var optional = map[string]int{
 	"Set":       5,
 	"Phase":     4,
 
-	"SetFields": 9, "DeleteFields": 7, "Create": 8, "DeleteDisk": 3, "DeleteZones": 4,
+	"SetFields": 9, "DeleteFields": 7, "DeleteDisk": 3, "DeleteZones": 4,
 	"DBCreate": 5, "DBSet": 9, "DBDelete": 4, "DBCommit": 7,
 
 	"DBResult": 9, "OfferHeir": 3,

@@ -58,7 +58,6 @@ type Create struct {
 	AI       do.Channel // none: inherited from the parent
 	Owner    do.Channel
 	Fields   fields.Map
-	By       []Cause
 }
 
 func (*Create) Type() Type       { return 2001 }
@@ -72,7 +71,6 @@ func (m *Create) code(c *coder) {
 	c.channel("ai", &m.AI)
 	c.channel("owner", &m.Owner)
 	c.fields("fields", &m.Fields)
-	causedBy(c, &m.By)
 }
 
 // Activate loads an object from the database into a location. Fields replace stored values in memory only.

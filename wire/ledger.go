@@ -64,8 +64,6 @@ func causesOf(request Body) *[]Cause {
 		return &b.By
 	case *DeleteFields:
 		return &b.By
-	case *Create:
-		return &b.By
 	case *DeleteRAM:
 		return &b.By
 	case *DeleteDisk:

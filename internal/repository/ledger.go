@@ -37,6 +37,11 @@ func (s *State) CreditWrite(w *Write, message wire.Body) {
 	}
 }
 
+// CreatesEntries reports whether an op creates a row that is in the ledger. Only a bundle can name the cause of that.
+func (s *State) CreatesEntries(p *Op) bool {
+	return p.Kind == OpCreate && s.ClusterSchema.HasLedger() && p.CreatesOrErases() && s.mayHaveEntries(*p)
+}
+
 // mayHaveEntries reports whether an op may change what is in the ledger. A deletion takes other objects along.
 func (s *State) mayHaveEntries(p Op) bool {
 	switch p.Kind {
