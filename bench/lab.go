@@ -202,7 +202,11 @@ func (t *trial) schema(ctx context.Context) (*do.Schema, error) {
 	if t.system == colyseus {
 		return nil, nil
 	}
-	text, err := exec.CommandContext(ctx, t.path(t.commit, t.classes()), "--print-schema").Output()
+	args := []string{"--print-schema"}
+	if t.system == otpdFog {
+		args = append(args, "--fog")
+	}
+	text, err := exec.CommandContext(ctx, t.path(t.commit, t.classes()), args...).Output()
 	if err != nil {
 		return nil, fmt.Errorf("--print-schema: %w", err)
 	}
@@ -227,6 +231,9 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
 	if t.unrewarded {
 		game = append(game, "--unrewarded")
+	}
+	if t.program() == "fog" {
+		game = []string{t.path("fog"), "--fog=" + strconv.FormatBool(t.system == otpdFog)}
 	}
 	if t.halved {
 		daemon = append(daemon, "--beat", (2 * time.Second / world.TemplateRate).String())

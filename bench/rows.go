@@ -28,6 +28,8 @@ var (
 	otpdPair  = system{name: "standby", title: "otpd with a standby", standby: true}
 	otpdQUIC  = system{name: "otpd", title: "otpd by QUIC", protocol: load.QUIC}
 	alsoQUIC  = system{name: "quic", title: "otpd by QUIC", protocol: load.QUIC} // in a table that has otpd, too
+	otpdFog   = system{name: "otpd", title: "otpd with fog"}
+	otpdClear = system{name: "clear", title: "otpd without fog"}
 	floor     = system{name: "floor", title: "the floor", bare: true}
 	floorQUIC = system{name: "floor", title: "the floor by QUIC", protocol: load.QUIC, bare: true}
 )
@@ -90,6 +92,8 @@ func (r row) program() string {
 	switch {
 	case r.system == colyseus:
 		return "colyseus"
+	case r.table == "fog":
+		return "fog"
 	case r.system.bare:
 		return "floor"
 	case r.workload == world.Template:
@@ -148,5 +152,7 @@ func allRows(commits ...string) (rows []row) {
 			}
 		}
 	}
-	return rows
+
+	fog := row{table: "fog", workload: world.Grid} // no release has it
+	return append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
 }

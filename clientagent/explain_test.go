@@ -26,7 +26,11 @@ func (s *stage) explain(client, object string, built *do.Schema) Explanation {
 			return x
 		}
 		for _, id := range x.Needs {
-			facts.Objects[id] = entriesOf(s.states[0], id)
+			for _, state := range s.states {
+				if known := facts.Objects[id]; known == nil || len(known.Entries) == 0 {
+					facts.Objects[id] = entriesOf(state, id)
+				}
+			}
 		}
 	}
 }
@@ -38,7 +42,7 @@ func entriesOf(state *stateserver.State, id do.ID) *wire.ZoneEntries {
 	return out.Messages[0].Body.(*wire.ZoneEntries)
 }
 
-// why prints an explanation: why client1 chest [fields] [built=FILE.dc]. The scenario's first State must have all objects.
+// why prints an explanation: why client1 chest [fields] [built=FILE.dc].
 func (s *stage) why(cmd *scenario.Command) error {
 	s.flush()
 	var built *do.Schema

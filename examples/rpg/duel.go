@@ -60,6 +60,7 @@ func (g *game) beginDuel(a, b *HeroAI) error {
 func (h *HeroAI) face(foe *HeroAI, arena do.Location, x float64) error {
 	h.Queued = false
 	h.Opponent = foe.ID()
+	h.Sneaking = false
 	h.HP = maxHP
 	return h.teleport(arena, x, 0)
 }

@@ -61,6 +61,10 @@ type Hero struct {
 	Since    time.Time           `do:"ram"` // when it was queued
 	Opponent do.ID               `do:"required,ownrecv"`
 	Wins     int32               `do:"required,db,broadcast"`
+
+	Sneaking bool                `do:"required,hidden"` // rogue.go
+	Sneak    do.Call[bool, none] `do:"ownsend,rate=2"`
+	Band     uint32              `do:"required,broadcast,partyid"` // the same for all of a party, who see each other sneak
 }
 
 type HeroAI struct {

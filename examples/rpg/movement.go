@@ -83,6 +83,7 @@ func (h *HeroAI) OnStick(in Stick) error {
 	h.past.Add(h.Body.At, h.spot())
 
 	if h.Body.Reload == reloadSteps { // this step has fired
+		h.Sneaking = false
 		return h.shoot(in.Aim, in.Seen)
 	}
 	return h.pickUp()

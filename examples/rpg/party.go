@@ -52,6 +52,7 @@ func (h *HeroAI) OnInvite(ctx context.Context, id do.ID) (none, error) {
 		member.Party = append(member.Party, id)
 		guest.Party = append(guest.Party, member.ID())
 	}
+	h.shareBand()
 	return none{}, nil
 }
 
@@ -60,6 +61,7 @@ func (h *HeroAI) leaveParty() {
 		other.Party = slices.DeleteFunc(other.Party, func(id do.ID) bool { return id == h.ID() })
 	}
 	h.Party = nil
+	h.Band = 0
 }
 
 func (h *HeroAI) OnLeaveParty(none) (none, error) {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/otpd/otpd/ai"
@@ -79,6 +80,7 @@ func (g *game) think(_ context.Context, s *SlimeAI, dt time.Duration) error {
 	s.heading += g.rand.NormFloat64() * 0.2
 
 	near := ai.Near[HeroAI](g.repo, &s.Object, 7) // the nearest comes first
+	near = slices.DeleteFunc(near, (*HeroAI).unnoticed)
 	if len(near) == 0 || near[0].safe() {
 		return g.crawl(s, 1*seconds)
 	}

@@ -52,7 +52,7 @@ func (g *game) classes(r *do.Registry) error {
 	)
 }
 
-// start starts the wolves of one map. The surface also serves the logins of both.
+// start starts the ticks of one map. The surface also serves the logins of both.
 func (g *game) start(repo *ai.Repository) error {
 	g.repo = repo
 	if g.land == surface {
@@ -62,6 +62,7 @@ func (g *game) start(repo *ai.Repository) error {
 	}
 
 	ai.TickEach(repo, 100*time.Millisecond, g.hunt)
+	ai.TickEach(repo, 200*time.Millisecond, peek)
 	return nil
 }
 

@@ -19,6 +19,7 @@ type Player struct {
 	Build     do.Call[Plan, none]  `do:"ownsend,rate=10"`
 	Hit       do.Call[do.ID, none] `do:"ownsend,rate=5"`
 	Use       do.Call[do.ID, none] `do:"ownsend,rate=5"`
+	Chests    []do.ID              `do:"required,ownrecv,watch,seewatched"` // whose Stock the client gets
 }
 
 type PlayerAI struct {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ type Thing struct {
 	Kind      string    `do:"required,db,broadcast"`
 	Pos       Spot      `do:"required,db,latest,save=10s,broadcast,position"`
 	Since     time.Time `do:"required,db,broadcast"` // a crop needs nothing else to grow while its cell sleeps
-	Stock     Goods     `do:"required,db,broadcast"` // in a chest
+	Stock     Goods     `do:"required,db,watched"`   // in a chest: only those who stand at it see that
 	Hits      int32     `do:"required,broadcast"`
 }
 
@@ -156,6 +157,17 @@ func (p *PlayerAI) climb() error {
 		other = surface
 	}
 	return p.Move(cellAt(other, p.spot()))
+}
+
+// peek shows a player what is in the chests within reach. All others look empty to its client.
+func peek(_ context.Context, p *PlayerAI, _ time.Duration) error {
+	p.Chests = p.Chests[:0]
+	for _, thing := range ai.Near[Thing](p.repo, &p.Object, reach) {
+		if thing.Kind == "chest" {
+			p.Chests = append(p.Chests, thing.ID())
+		}
+	}
+	return nil
 }
 
 // open puts the player's goods into an empty chest, or takes all that a chest holds.

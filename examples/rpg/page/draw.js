@@ -68,6 +68,7 @@ function house(roof) {
 
 function hero(h, game, now) {
   const colour = heroColour(h.Name), bob = now - h.Body.At < 350 ? Math.abs(Math.sin(now / 90)) * 0.12 : 0
+  if (h.Sneaking) c.globalAlpha = 0.4
   shadow(0.5)
   c.translate(0, -bob)
   shape(colour, -0.48, 0.35, -0.22, -0.55, 0.22, -0.55, 0.48, 0.35)

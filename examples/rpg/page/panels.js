@@ -89,6 +89,7 @@ export function panels(world, game, secondPlayer) {
     ])
     show('#actions', [
       me.Bag.potion && button('Drink potion (Q)', () => game.me.Drink({})),
+      !me.Opponent && button(me.Sneaking ? 'Show yourself' : 'Sneak', () => game.me.Sneak(!game.me.Sneaking)),
       me.Party.length && button('Leave party', () => game.me.LeaveParty({})),
       !me.Body.Inside && button(me.Queued ? 'Waiting for a duel… cancel' : 'Duel', () => game.me.Queue(!game.me.Queued)),
       !me.Body.Inside && distance(me.Body, { X: 0, Y: 0 }) < 7 ? button('Dungeon', () => game.me.Descend({}))

@@ -390,6 +390,7 @@ interface PlayerFields {
   Build(arg: PlayerBuildRequest, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
   Hit(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
   Use(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
+  readonly Chests: ReadonlyArray<string> | undefined
 }
 
 export interface OwnPlayer extends Thing {
@@ -402,7 +403,8 @@ export interface OwnPlayer extends Thing {
   Build(arg: PlayerBuildRequest, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
   Hit(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
   Use(arg: string, options?: { signal?: AbortSignal; timeout?: number }): Promise<void>
-  readonly '~rights'?: { fields: PlayerFields; set: { Stick: true }; hear: { Bag: true; HP: true; Body: true; Stick: true } }
+  readonly Chests: ReadonlyArray<string>
+  readonly '~rights'?: { fields: PlayerFields; set: { Stick: true }; hear: { Bag: true; HP: true; Body: true; Stick: true; Chests: true } }
 }
 
 export interface OtherPlayer extends Thing {
@@ -412,7 +414,8 @@ export interface OtherPlayer extends Thing {
   readonly HP: number
   readonly Body: PlayerBody
   readonly Stick: PlayerStick | undefined
-  readonly '~rights'?: { fields: PlayerFields; set: {  }; hear: { Bag: true; HP: true; Body: true; Stick: true } }
+  readonly Chests: ReadonlyArray<string> | undefined
+  readonly '~rights'?: { fields: PlayerFields; set: {  }; hear: { Bag: true; HP: true; Body: true; Stick: true; Chests: true } }
 }
 
 export type Player = OwnPlayer | OtherPlayer
