@@ -40,6 +40,8 @@ var (
 //	Reason wire.Reason // Reason.Info says whose fault it was, and whether to connect again
 //	Text   string
 //	To     string      // where the player can go on, if the server ends and has said so
+//
+// After wire.ReasonMaintenance, its method Until returns the expected end, or the zero time if that has passed.
 type EjectError = clientcore.EjectError
 
 // Interest makes the objects in some zones visible.

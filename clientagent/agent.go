@@ -40,6 +40,8 @@ type AgentConfig struct {
 	FlushMost time.Duration
 	// Grace is how long writing the last frames of a session may take. Default 2 s.
 	Grace time.Duration
+	// Restrictions, for otpd's own packages, are orders as for Restrict, which hold from the first client on.
+	Restrictions []wire.Body
 }
 
 func (c *AgentConfig) validate() error {
@@ -168,6 +170,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	accepting, stop := context.WithCancel(ctx)
 	a.wg.Go(func() { a.accept(accepting) })
 	a.state.Start(&a.out)
+	for _, order := range a.cfg.Restrictions {
+		a.step(wire.Message{Body: order})
+	}
 	a.route()
 	err := a.loop(ctx)
 	stop()

@@ -113,6 +113,10 @@ func (rq *requests) reply(t *session, r *wire.ClientReply) {
 	if r.Code == wire.CodeUnknown {
 		rq.stats.CallsUnknown++
 	}
+	if t.failsForMaintenance(r.Code) {
+		t.turnAway()
+		return
+	}
 	t.calls.end(r)
 	t.conn.send(r)
 }

@@ -218,6 +218,10 @@ func (t *session) accepts(f *inFrame, datagram bool, now int64) verdict {
 // hello checks the client's version, then its schema (rule 85).
 func (s *State) hello(t *session, f *wire.ClientHello) {
 	switch {
+	case s.restrictions.maintenance.shutsOut(t.account, wire.StateAnonymous):
+		t.reads = f.Reads & wire.ReadsMaintenance
+		t.turnAway()
+		return
 	case s.draining.Until != 0:
 		if f.Reads&wire.ReadsTo != 0 && s.draining.To != "" {
 			t.conn.send(&wire.ClientDraining{Until: s.draining.Until, To: s.draining.To})

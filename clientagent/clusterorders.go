@@ -15,6 +15,10 @@ func (s *State) setState(t *session, state wire.SessionState) {
 	if t.state == state {
 		return
 	}
+	if s.restrictions.maintenance.shutsOut(t.account, state) {
+		t.turnAway()
+		return
+	}
 	lowered := state < t.state
 	t.state = state
 	if lowered {
@@ -31,6 +35,10 @@ func (s *State) setState(t *session, state wire.SessionState) {
 // 91, 92).
 func (s *State) setClientID(t *session, account do.ID) {
 	if t.account == account {
+		return
+	}
+	if s.restrictions.maintenance.shutsOut(account, t.state) {
+		t.turnAway()
 		return
 	}
 	if !t.account.IsZero() && s.sessions.leave(t, do.Account(t.account)) {

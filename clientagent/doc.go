@@ -16,6 +16,8 @@
 // the rules, its session ends with a numbered reason. There is one exception: for 10 s after an object left the view or a
 // permission was withdrawn, frames that rely on it are refused or ignored, but not punished.
 //
+// Operators can mute a player, and let only staff play: see restrictions.go.
+//
 // In a cluster a session outlives its agent: see will.go. It moves to an agent that its client can reach: see return.go.
 //
 // # Views

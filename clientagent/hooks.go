@@ -113,6 +113,8 @@ func (t *session) refuse(code wire.Code, text string) {
 		t.eject(wire.Reason(code-wire.CodeReason), text)
 	case code == wire.CodeHandler, code == wire.CodeDenied:
 		t.eject(wire.ReasonKicked, text)
+	case t.failsForMaintenance(code):
+		t.turnAway()
 	default:
 		t.eject(wire.ReasonNotReady, "the game does not answer: "+text)
 	}

@@ -144,6 +144,9 @@ func (s *State) sessionClosed(b *wire.SessionClosed) {
 
 // eject ends the session at the end of this Step, and tells the client why. Only the first reason counts.
 func (t *session) eject(reason wire.Reason, text string) {
+	if reason == wire.ReasonMaintenance && t.reads&wire.ReadsMaintenance == 0 {
+		reason = wire.ReasonKicked // after a reason that it does not know, a client may log in again and again
+	}
 	t.endWith(closing{set: true, reason: reason, text: text})
 }
 

@@ -320,6 +320,8 @@ func (s *stage) do(cmd *scenario.Command) error {
 			s.net.Send(m)
 		}
 		return nil
+	case "mute", "maintenance":
+		return s.restrict(cmd)
 	case "drain":
 		return s.drain(cmd)
 	case "handover":

@@ -146,6 +146,9 @@ func (s *stage) hello(c *testClient, cmd *scenario.Command) error {
 	if cmd.Has("batches") {
 		h.Reads |= wire.ReadsLatestBatch
 	}
+	if cmd.Has("maintenance") {
+		h.Reads |= wire.ReadsMaintenance
+	}
 	if cmd.Has("drains") {
 		h.Reads |= wire.ReadsDraining
 	}

@@ -122,6 +122,10 @@ func (s *State) step(m *wire.Message) error {
 		s.drain(b)
 	case *wire.CutOff:
 		s.cutOff(b.Is)
+	case *wire.Mute:
+		s.mute(b)
+	case *wire.Maintenance:
+		s.maintain(b)
 	case *wire.MoveSessions:
 		s.moving.choose(b)
 	case *wire.SendSessions:
@@ -331,6 +335,8 @@ type env struct {
 	wills    wills
 	hooks    hooks // what the game wants to hear of sessions
 
+	restrictions restrictions
+
 	beforeDecode func(b []byte) // hook for tests; may be nil
 
 	needed map[do.Channel]int // number of users of each channel that the agent is subscribed to
@@ -432,6 +438,9 @@ func (s *State) sweepSession(t *session) {
 		s.loseCarrier(t, "no sign of life")
 	default:
 		t.conn.checkAlive(t.state != wire.StateNew)
+	}
+	if s.restrictions.maintenance.shutsOut(t.account, t.state) {
+		t.turnAway()
 	}
 	s.waiting.sweepAsked(t)
 	s.tellAway(t)

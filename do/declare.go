@@ -216,6 +216,12 @@ var keywordRules = []keywordRule{
 	{inState, without(fields.Latest, fields.Required|fields.RAM), "latest needs required or ram: the newest value is the one in memory"},
 	{inState, without(fields.Latest, fields.Broadcast|fields.OwnRecv|fields.AIRecv|fields.Party|clients), "latest is about how updates travel, and nobody sends or hears this field"},
 	{inState, both(fields.Latest, fields.Unique|fields.Review), "latest updates may be lost or skipped: not with unique or review, where each is answered"},
+	{inState | inEvent | inCall, func(f *FieldDecl) bool {
+		return f.Words.Has(fields.Chat) && !f.Keywords.Any(clients)
+	}, "chat needs clsend or ownsend: mark the field that a player sends, not the one that others hear"},
+	{inState, func(f *FieldDecl) bool {
+		return f.Words.Has(fields.Chat) && f.Keywords.Has(fields.Latest)
+	}, "chat cannot be latest: a muted player's client would keep showing the refused value"},
 	{inState, without(fields.Review, clients), "review needs clsend or ownsend: it is about what clients set"},
 	{inState | inEvent | inCall, func(f *FieldDecl) bool { return f.Rate != 0 && !f.Keywords.Any(clients) }, "rate needs clsend or ownsend: it is about what clients send"},
 	{inState | inEvent | inCall, func(f *FieldDecl) bool { return !(f.Rate >= 0 && f.Rate <= 1e6) }, "rate is updates per second, above 0 and at most 1000000"},

@@ -198,6 +198,7 @@ const (
 	ReasonSessionObject     Reason = 153
 	ReasonKicked            Reason = 154
 	ReasonShutdown          Reason = 155
+	ReasonMaintenance       Reason = 156
 	ReasonHeartbeat         Reason = 345
 	ReasonSlow              Reason = 346
 	ReasonRate              Reason = 347
@@ -266,6 +267,7 @@ var reasons = []ReasonInfo{
 	{ReasonSessionObject, "SessionObject", "an object that the session depends on is gone", FaultNobody, AdviceSoon},
 	{ReasonKicked, "Kicked", "the session was ended by the game", FaultNobody, AdviceStay},
 	{ReasonShutdown, "Shutdown", "the server is shutting down", FaultServer, AdviceRetry},
+	{ReasonMaintenance, "Maintenance", "only staff may play at the moment", FaultNobody, AdviceStay},
 	{ReasonHeartbeat, "Heartbeat", "the client was silent for too long", FaultLink, AdviceSoon},
 	{ReasonSlow, "Slow", "the client does not read fast enough", FaultLink, AdviceRetry},
 	{ReasonRate, "Rate", "the client exceeded a rate limit", FaultClient, AdviceRetry},

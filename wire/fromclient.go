@@ -36,6 +36,8 @@ const (
 	ReadsHeirs       Reads = 2048 // ClientHeirs and ClientAdopted: the session outlives its agent
 	ReadsSmall       Reads = 4096 // ClientSmall and ClientProbe; it counts only together with ReadsLatestBatch
 
+	ReadsMaintenance Reads = 16384 // ClientEject with reason 156; other clients get its text with reason 154
+
 	ReadsAll = ReadsCaughtUp // what every client of this version reads
 )
 

@@ -255,6 +255,8 @@ var messages = specs[Type, Body]{
 	of[HTTPRequest](),
 	of[HTTPResponse](),
 	of[SetBudget](),
+	of[Mute](),
+	of[Maintenance](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

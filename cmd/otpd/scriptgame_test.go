@@ -57,7 +57,7 @@ type Knight struct {
 	Motto   string                 `do:"ram,broadcast,ownsend,max=100"`
 	Notes   string                 `do:"db"`
 	Pin     string                 `do:"required,db,index,secret,pattern='[0-9]*'"`
-	Say     do.Event[string]       `do:"broadcast,ownsend"`
+	Say     do.Event[string]       `do:"broadcast,ownsend,chat"`
 	Buy     do.Call[string, int64] `do:"ownsend"`
 	Unlock  do.Call[string, bool]  `do:"ownsend,secret"`
 }

@@ -168,6 +168,7 @@ var (
 		"otpd_login":     {key: "token"},
 		"otpd_audit":     {"id", adminTables}, // which makes all three
 		ledgerName:       {"id", ledgerTable},
+		restrictionName:  {"id", []string{restrictionTable}},
 		asideName:        {key: "n"},
 		historyName:      {"fingerprint", []string{historyTable}},
 	}

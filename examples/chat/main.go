@@ -25,7 +25,7 @@ type Line struct {
 type Room struct {
 	do.Object
 	Lines []Line         `do:"ram,broadcast,max=50"`
-	Say   do.Event[Line] `do:"clsend,airecv,rate=5"`
+	Say   do.Event[Line] `do:"clsend,airecv,chat,rate=5"`
 }
 
 // RoomAI has the server's handlers for a Room.

@@ -38,19 +38,19 @@ type Hero struct {
 	Descend    do.Call[none, none]  `do:"ownsend,rate=2"`
 	GoHome     do.Call[none, none]  `do:"ownsend,rate=2"`
 
-	Say       do.Event[string]      `do:"ownsend,broadcast,rate=3,max=200"` // guild.go; Say needs no code
+	Say       do.Event[string]      `do:"ownsend,broadcast,chat,rate=3,max=200"` // guild.go; Say needs no code
 	Guild     string                `do:"required,broadcast"`
 	JoinGuild do.Call[string, none] `do:"ownsend,rate=2,pattern='[A-Za-z ]{0,20}'"`
-	TellGuild do.Call[string, none] `do:"ownsend,rate=3,max=200"`
+	TellGuild do.Call[string, none] `do:"ownsend,chat,rate=3,max=200"`
 
 	Friends     []do.ID              `do:"required,db,ownrecv,watch"` // friends.go
 	FriendNames []string             `do:"required,db,ownrecv"`       // to show those who are offline
 	Befriend    do.Call[do.ID, none] `do:"ownsend,rate=2,timeout=30s"`
 	Unfriend    do.Call[do.ID, none] `do:"ownsend,rate=2"`
-	Whisper     do.Call[Line, none]  `do:"ownsend,rate=3"`
+	Whisper     do.Call[Line, none]  `do:"ownsend,chat,rate=3"`
 	Hear        do.Event[Line]       `do:"ownrecv"`
 
-	Post    do.Call[Parcel, none]            `do:"ownsend,rate=2"` // mail.go
+	Post    do.Call[Parcel, none]            `do:"ownsend,chat,rate=2"` // mail.go
 	Inbox   do.Call[none, map[string]Parcel] `do:"ownsend,rate=5"`
 	Collect do.Call[do.ID, none]             `do:"ownsend,rate=5"`
 

@@ -71,6 +71,7 @@ func (s *Server) callAuth(r *Request, name string, args []byte) ([]byte, error) 
 // countSessions completes an account.
 func (s *Server) countSessions(r *Request, a account) api.Account {
 	a.Sessions = s.listSessions(r, sessionQuery{Of: a.id}).Online
+	a.Mute = s.muteOf(a.id)
 	return a.shownTo(r.Operator.Role)
 }
 
@@ -83,7 +84,7 @@ func (a account) shownTo(role api.Role) api.Account {
 }
 
 func (s *Server) showAccount(r *Request) (any, error) {
-	a, err := s.findAccount(r.Context(), r.Param("account"))
+	a, err := r.account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
@@ -122,20 +123,16 @@ func (s *Server) accounts(r *Request) (any, error) {
 	if both := search + after; !utf8.ValidString(both) || strings.ContainsRune(both, 0) {
 		return nil, Errorf(http.StatusBadRequest, "search and after must be UTF-8 without NUL")
 	}
-	prefix := strings.ToLower(search)
-	page, err := s.selectAccounts(r.Context(), wire.Prefix, prefix, after, limit)
+	q := accountSearch{r: r, text: strings.TrimSpace(search), limit: limit}
+	if err := q.run(after); err != nil {
+		return nil, err
+	}
+	list, err := q.list()
 	if err != nil {
 		return nil, err
 	}
-	list := api.AccountList{Accounts: []api.Account{}}
-	if len(page) == limit {
-		list.Next = page[limit-1].key
-	}
-	if search != "" && after == "" { // other names are stored under a hash, so only a whole one is found
-		if a, err := s.findAccount(r.Context(), search); err == nil && !strings.HasPrefix(a.key, prefix) {
-			page = slices.Insert(page, 0, a)
-		}
-	}
+
+	page := q.found
 	var ids []string
 	for _, a := range page {
 		ids = append(ids, a.ID)
@@ -145,6 +142,7 @@ func (s *Server) accounts(r *Request) (any, error) {
 		for _, counts := range answers {
 			a.Sessions += counts.Value[a.ID]
 		}
+		a.Mute = s.muteOf(a.id)
 		list.Accounts = append(list.Accounts, a.shownTo(r.Operator.Role))
 	}
 	return list, nil
@@ -153,7 +151,7 @@ func (s *Server) accounts(r *Request) (any, error) {
 // changeAccount logs and makes a change of the request's account, and returns the account afterwards. part selects what the log shows of it.
 // Until the result is known, and for good if the change fails, the log has what was asked for.
 func (s *Server) changeAccount(r *Request, action string, asked any, part func(api.Account) any, apply func(account) error) (any, error) {
-	a, err := s.findAccount(r.Context(), r.Param("account"))
+	a, err := r.account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
@@ -276,6 +274,9 @@ func (s *Server) changeRoles(r *Request) (any, error) {
 			_, err := r.Bus().Ask(r.Context(), do.Control(do.RoleDatabase), func(c uint32) wire.Body {
 				return &wire.DBSet{Context: c, DO: a.id, Row: a.row, Fields: fields.MapOf(value)}
 			})
+			if err == nil {
+				return r.followRoles(a.id, slices.Concat(change.Add, change.Remove), roles)
+			}
 			if !errors.Is(err, wire.CodeConflict) {
 				return err
 			}
@@ -321,7 +322,10 @@ func (s *Server) createAccount(r *Request) (any, error) {
 		return nil, err
 	}
 	a, err := s.findAccount(r.Context(), name)
-	return a.Account, err
+	if err != nil {
+		return nil, err
+	}
+	return a.Account, r.followRoles(a.id, n.Roles, n.Roles)
 }
 
 func (s *Server) setAccountPassword(r *Request) (any, error) {
@@ -377,7 +381,7 @@ func listBelongings(role api.Role, all []belonging) []api.Seen {
 }
 
 func (s *Server) accountObjects(r *Request) (any, error) {
-	a, err := s.findAccount(r.Context(), r.Param("account"))
+	a, err := r.account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
@@ -387,7 +391,7 @@ func (s *Server) accountObjects(r *Request) (any, error) {
 
 // exportAccount changes nothing, but is logged because it hands out a player's data.
 func (s *Server) exportAccount(r *Request) (any, error) {
-	a, err := s.findAccount(r.Context(), r.Param("account"))
+	a, err := r.account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}
@@ -416,7 +420,7 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	if dry != "" && dry != "true" && dry != "false" {
 		return nil, Errorf(http.StatusBadRequest, "dry_run: %.60q is neither true nor false", dry)
 	}
-	a, err := s.findAccount(r.Context(), r.Param("account"))
+	a, err := r.account(r.Param("account"))
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,395 @@
 package admin
 
-// account returns the account of the player that an operator has named.
-func (r *Request) account(text string) (account, error) {
-	return r.server.findAccount(r.Context(), text)
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/secret"
+)
+
+// Players know each other by their characters, so these name a player wherever an account does. A character is an
+// object with a Name that a session owns, or whose field Account has the player's account.
+
+const (
+	// resolveTime is how long tables may be read to find the one character with a name.
+	resolveTime = 8 * time.Second
+	// maxNamesakes is the most characters with one name that are read from a table or from the sessions.
+	maxNamesakes = 100
+	// maxShownNamesakes is how many of them an error lists.
+	maxShownNamesakes = 5
+)
+
+// character is an object that leads to a player.
+type character struct {
+	api.ObjectRef
+	player do.ID // an account, or a session without one; zero if there is none that the operator may know
 }
 
-// player is account for routes that also take the id of a session, or no text for everybody.
+// account returns the account of the player that an operator has named.
+func (r *Request) account(text string) (account, error) { return r.findPlayer(text, resolveTime) }
+
+// findPlayer is account with a limit on the time for reading tables.
+func (r *Request) findPlayer(text string, limit time.Duration) (account, error) {
+	a, noAccount := r.server.findAccount(r.Context(), text)
+	if !isNotFound(noAccount) {
+		return a, noAccount
+	}
+
+	var c character
+	var err error
+	if id, isID := playerID(text); isID {
+		c, err = r.characterWithID(id)
+	} else {
+		c, err = r.characterNamed(text, limit)
+	}
+	if err != nil {
+		return a, err
+	}
+	if c.player.IsZero() {
+		return a, noAccount
+	}
+
+	a, err = r.server.loadAccount(r.Context(), c.player)
+	a.Character = c.Name
+	return a, err
+}
+
+// player is account for routes that also take the id of a session, or no text for everybody. An id that is not a
+// character's is taken as it is, because a game need not have Auth to give its sessions an account.
 func (r *Request) player(text string) (player, error) {
-	return r.server.player(r.Context(), text)
+	if text == "" {
+		return player{}, nil
+	}
+	if id, isID := playerID(text); isID {
+		return player{r.playerWithID(id), text}, nil
+	}
+
+	a, noAccount := r.server.findAccount(r.Context(), text)
+	if !isNotFound(noAccount) && !lacksAccounts(noAccount) {
+		return player{a.id, a.Name}, noAccount
+	}
+
+	c, err := r.characterNamed(text, resolveTime)
+	if err != nil {
+		return player{}, err
+	}
+	if c.player.IsZero() {
+		return player{}, noAccount
+	}
+	return player{c.player, c.Name}, nil
+}
+
+// onePlayer is player for routes that do not take everybody.
+func (r *Request) onePlayer(text string) (player, error) {
+	if text == "" {
+		return player{}, Errorf(http.StatusBadRequest,
+			"name a player: the name or id of an account, or the id of a session")
+	}
+	return r.player(text)
+}
+
+func playerID(text string) (id do.ID, isID bool) {
+	id, err := do.ParseID(text)
+	return id, err == nil && !id.IsZero() // "none" is a name
+}
+
+// lacksAccounts reports whether an error says that the game does not use Auth.
+func lacksAccounts(err error) bool {
+	return err != nil && errorOf(err).Status == http.StatusNotImplemented
+}
+
+// playerWithID returns the player of the object with an id, or else that id. It does not wait for long, because
+// sessions have to be found while the database is away.
+func (r *Request) playerWithID(id do.ID) do.ID {
+	ctx, cancel := context.WithTimeout(r.Context(), r.server.Patience)
+	defer cancel()
+	brief := *r
+	brief.Request = r.WithContext(ctx)
+
+	if _, err := r.server.Schema(ctx); err != nil {
+		return id
+	}
+
+	c, _ := brief.characterWithID(id) // after an error it has no player
+	return cmp.Or(c.player, id)
+}
+
+// characterWithID returns an object with its player, which is zero if there is no such object.
+func (r *Request) characterWithID(id do.ID) (character, error) {
+	o, err := r.Read(id)
+	if isNotFound(err) {
+		return character{}, nil
+	}
+	if err != nil {
+		return character{}, err
+	}
+	return r.characterIn(o)
+}
+
+// playerOfObject returns the account that an object belongs to, or nil if none is known.
+func (r *Request) playerOfObject(o *Snapshot) *api.AccountRef {
+	c, _ := r.characterIn(o) // after an error it has no player
+	if o.Class.Name() == "Account" {
+		c.player = o.DO
+	}
+
+	refs := []api.AccountRef{{ID: unlessZero(c.player)}}
+	nameAll(r.Context(), r.server, refs, accountRefName)
+	if refs[0].Name == "" {
+		return nil
+	}
+	return &refs[0]
+}
+
+func accountRefName(ref *api.AccountRef) (account string, name *string) { return ref.ID, &ref.Name }
+
+// characterIn returns an object with the player in its field Account, or else with its owner.
+func (r *Request) characterIn(o *Snapshot) (character, error) {
+	c := r.characterOf(o.Class, o.DO, o.Fields)
+	switch {
+	case !c.player.IsZero():
+	case o.Owner.Kind == do.KindAccount:
+		c.player = o.Owner.ID
+	case o.Owner.Kind == do.KindSession:
+		c.player = o.Owner.ID
+		for _, one := range r.server.listSessions(r, sessionQuery{Of: o.Owner.ID, Most: 1}).Sessions {
+			c.player = playerOf(one)
+		}
+	default:
+		return c, o.rowErr
+	}
+	return c, nil
+}
+
+// playerOf returns the account of a session, or the session's id if it has none.
+func playerOf(s api.Session) do.ID {
+	id, _ := do.ParseID(cmp.Or(s.Account, s.ID)) // a daemon has written it
+	return id
+}
+
+// characterOf returns an object with the player in its field Account.
+func (r *Request) characterOf(class *do.Class, id do.ID, values fields.Map) character {
+	c := character{ObjectRef: Ref(r.Operator.Role, id, class, values)}
+	if !r.follows(class) {
+		return c
+	}
+
+	value, _ := values.Get(class.AccountField().Number)
+	if account, _, err := fields.ReadBin(value); err == nil && len(account) == len(c.player) {
+		c.player = do.ID(account)
+	}
+	return c
+}
+
+// follows reports whether the operator may learn the accounts of a class's objects. Moderators may although the field
+// is private, as they may list the objects of an account.
+func (r *Request) follows(c *do.Class) bool {
+	f := c.AccountField()
+	if f == nil || secret.Is(f) {
+		return false
+	}
+	return r.Operator.Role.Includes(api.RoleModerator) || Hides(r.Operator.Role, f) == ""
+}
+
+// isCharacter reports whether the rows of a class name players. The name of a building on the map does not.
+func isCharacter(c *do.Class) bool {
+	return c.AccountField() != nil && !c.Traits().OnMap && inRow(NameField(api.RoleDeveloper, c))
+}
+
+// characterClasses returns the classes of stored characters that lead the operator to their players, and the others.
+func (r *Request) characterClasses() (open, closed []*do.Class, err error) {
+	schema, err := r.server.Schema(r.Context())
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, c := range schema.Classes() {
+		switch {
+		case !isCharacter(c):
+		case r.follows(c) && NameField(r.Operator.Role, c) != nil:
+			open = append(open, c)
+		default:
+			closed = append(closed, c)
+		}
+	}
+	return open, closed, nil
+}
+
+// characterNamed returns the character with a whole name, or the zero character. It fails unless it is certain that
+// the name means one player.
+func (r *Request) characterNamed(name string, limit time.Duration) (character, error) {
+	n := namesakes{r: r, name: strings.TrimSpace(name), end: time.Now().Add(limit)}
+	if n.name == "" {
+		return character{}, nil
+	}
+
+	if err := n.addStored(); err != nil {
+		return character{}, fmt.Errorf("search for the character %.60q: %w", name, err)
+	}
+	n.addOnline()
+
+	switch {
+	case len(n.found) > 1:
+		return character{}, Errorf(http.StatusConflict,
+			"several players have a character named %.60q, so use the id of one: %s", name, n.list())
+	case len(n.missed) > 0:
+		return character{}, Errorf(http.StatusServiceUnavailable,
+			"no account has the name %.60q, and not all characters were searched, so use an id: %s; found so far: %s",
+			name, strings.Join(n.missed, "; "), cmp.Or(n.list(), "none"))
+	case len(n.found) == 1:
+		return n.found[0], nil
+	case n.private:
+		return character{}, Errorf(http.StatusNotFound,
+			"no account has the name %.60q, and your role does not see whose the character of that name is", name)
+	case len(n.similar) > 0:
+		return character{}, Errorf(http.StatusNotFound,
+			"no account has the name %.60q, and a character needs its whole name, such as %s",
+			name, strings.Join(n.similar, " or "))
+	}
+	return character{}, nil
+}
+
+// namesakes collects the characters that have a name.
+type namesakes struct {
+	r    *Request
+	name string
+	end  time.Time
+
+	found   []character // one for each player
+	private bool        // there is one whose player the operator may not know
+	similar []string    // some names that only contain it, quoted
+	missed  []string    // what was not searched
+}
+
+func (n *namesakes) add(c character) {
+	known := slices.ContainsFunc(n.found, func(other character) bool { return other.player == c.player })
+	if !known && !c.player.IsZero() {
+		n.found = append(n.found, c)
+	}
+}
+
+func (n *namesakes) list() string {
+	var texts []string
+	for _, c := range n.found[:min(len(n.found), maxShownNamesakes)] {
+		texts = append(texts, fmt.Sprintf("%s %s %.60q", c.Class, c.ID, c.Name))
+	}
+	if len(n.found) > maxShownNamesakes {
+		texts = append(texts, "and more")
+	}
+	return strings.Join(texts, ", ")
+}
+
+// addOnline adds the objects that sessions own. They need neither a row nor a field Account.
+func (n *namesakes) addOnline() {
+	list := n.r.server.listSessions(n.r, sessionQuery{Character: n.name, Most: maxNamesakes})
+	for _, daemon := range list.Silent {
+		n.missed = append(n.missed, "daemon "+daemon.Name+" does not answer")
+	}
+
+	name := partOf(n.name)
+	for _, session := range list.Sessions {
+		for _, o := range session.Owns {
+			if id, err := do.ParseID(o.ID); err == nil && name.is(o.Name) {
+				n.add(character{api.ObjectRef{ID: id, Class: o.Class, Name: o.Name}, playerOf(session)})
+			}
+		}
+	}
+}
+
+// addStored asks the indexes, and reads the tables without one. It reads the others only if the name is in no index as
+// it was written.
+func (n *namesakes) addStored() error {
+	open, closed, err := n.r.characterClasses()
+	if err != nil {
+		return err
+	}
+
+	for _, c := range slices.Concat(open, closed) {
+		if err := n.lookUp(c); err != nil {
+			return err
+		}
+	}
+
+	inIndex := len(n.found) > 0
+	for _, c := range open {
+		if inIndex && hasIndex(c.FieldByName("Name")) {
+			continue
+		}
+		if err := n.scan(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lookUp asks the index of a class's names, if it has one.
+func (n *namesakes) lookUp(c *do.Class) error {
+	f := NameField(n.r.Operator.Role, c)
+	if f == nil || !hasIndex(f) {
+		return nil
+	}
+	op, ok := findOp(c, f, fields.AppendString(nil, n.name))
+	if !ok {
+		return nil
+	}
+
+	op.Want = namingFields(c)
+	op.Limit = maxNamesakes
+	page, err := n.r.server.readRows(n.r.Context(), op)
+	n.addRows(c, page.Rows)
+	return err
+}
+
+// scan reads the names in the table of a class.
+func (n *namesakes) scan(c *do.Class) error {
+	f := c.FieldByName("Name")
+	name := partOf(n.name)
+	wanted := func(texts []string) bool {
+		if name.in(texts[0]) && len(n.similar) < maxShownNamesakes && !name.is(texts[0]) {
+			n.similar = append(n.similar, fmt.Sprintf("%.60q", texts[0]))
+		}
+		return name.is(texts[0])
+	}
+
+	// An index that ignores case has had the last word, and similar names are not worth a wait.
+	decided := f.Keywords.Has(fields.NoCase)
+	end := n.end
+	if decided {
+		end = time.Now()
+	}
+
+	rows, rest, err := n.r.server.scanNames(n.r.Context(), name.scan(c, do.ID{}, f), end, maxNamesakes, wanted)
+	n.addRows(c, rows)
+
+	switch {
+	case rest.IsZero(), decided:
+	case hasIndex(f):
+		n.missed = append(n.missed, c.Name()+" has too many rows to find a name that is written in another case")
+	default:
+		n.missed = append(n.missed, c.Name()+" has too many rows, and its Name has no index")
+	}
+	return err
+}
+
+func (n *namesakes) addRows(c *do.Class, rows []database.Row) {
+	if !n.r.follows(c) {
+		n.private = n.private || len(rows) > 0
+		return
+	}
+
+	for _, row := range rows {
+		n.add(n.r.characterOf(c, row.ID, row.Fields))
+	}
+	if len(rows) == maxNamesakes {
+		n.missed = append(n.missed, "too many rows of "+c.Name()+" have this name")
+	}
 }

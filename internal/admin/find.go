@@ -33,10 +33,11 @@ type search struct {
 	memory, stored bool        // where it looks
 	table          string      // the class whose table it has reached; empty: it is in memory
 	reached        do.Location // that of the row After, in a search by location
+	parts          bool        // it has reached findParts
 	found          api.Found
 }
 
-// newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION.
+// newSearch reads the parameters for paging. A cursor is TABLE:ID, or TABLE:ID:LOCATION. See also partsMark.
 func newSearch(r *Request) (q *search, err error) {
 	q = &search{r: r, memory: true}
 	if q.Limit, err = r.Int("limit", usualPage, 1, maxPage); err != nil || r.Param("after") == "" {
@@ -48,7 +49,8 @@ func newSearch(r *Request) (q *search, err error) {
 	if q.After, err = do.ParseID(id); err != nil || bad != nil {
 		return nil, errCursor()
 	}
-	q.table, q.reached = table, reached
+	q.table, q.parts = strings.CutPrefix(table, partsMark)
+	q.reached = reached
 	return q, nil
 }
 
@@ -189,6 +191,9 @@ func (q *search) inDatabase(schema *do.Schema) error {
 	if q.table != "" {
 		classes = classes[schema.Class(q.table).Number():]
 	}
+	if q.parts && q.byNameAlone() {
+		return q.findParts(classes)
+	}
 	for _, c := range classes {
 		k := q.of(q.r.Operator.Role, c)
 		for op, more := q.operation(c, k); more; {
@@ -212,13 +217,14 @@ func (q *search) inDatabase(schema *do.Schema) error {
 		}
 		q.After, q.reached = do.ID{}, do.Location{}
 	}
+	if q.byNameAlone() {
+		return q.findParts(schema.Classes())
+	}
 	return nil
 }
 
 // operation returns what reads the candidates in the table of a class. ok is false if it has none.
 func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool) {
-	const indexed = fields.Index | fields.Unique
-	inRow := func(f *do.Field) bool { return f != nil && f.Keywords.Has(fields.DB) }
 	place := c.Field(do.PlaceField)
 	if !k.wanted || isMark(c) || !slices.ContainsFunc(c.RowFields(), inRow) ||
 		q.Parent != nil && place == nil || q.Field != "" && !inRow(k.field) || q.Name != "" && !inRow(k.name) {
@@ -231,34 +237,35 @@ func (q *search) operation(c *do.Class, k classFilter) (op database.Op, ok bool)
 		}
 	}
 	slices.Sort(op.Want)
+	want, ok := op.Want, true
 	switch {
 	case q.Parent != nil:
 		op.Limit = max(q.Limit, usualPage) // the last page reaches beyond the location
-	case q.Name != "" && k.name.Keywords.Any(indexed):
-		op.Kind, op.Field, op.Value = database.OpFind, k.name.Number, fields.AppendString(nil, q.Name)
-	case q.Field != "" && k.field.Keywords.Any(indexed):
-		op.Kind, op.Field, op.Value = database.OpFind, k.field.Number, q.Value
-	case q.Name != "" && q.Class == "": // each word typed into a search box would read all tables
-		q.found.Skipped = append(q.found.Skipped, c.Name())
+	case q.Field != "" && hasIndex(k.field):
+		op, ok = findOp(c, k.field, q.Value)
+	case q.byNameAlone() && hasIndex(k.name):
+		op, ok = findOp(c, k.name, fields.AppendString(nil, q.Name))
+	case q.byNameAlone():
+		if q.skips(c, k) {
+			q.found.Skipped = append(q.found.Skipped, c.Name())
+		}
 		return op, false
 	}
-	if op.Kind == database.OpFind {
-		t := c.Field(op.Field).Type
-		return op, t.Check(op.Value) == nil && !t.HoldsNUL(op.Value)
-	}
-	return op, true
+	op.Want = want
+	return op, ok
 }
 
 // add adds the rows that pass the filter until the page is full, and reports whether it has seen all of them.
 func (q *search) add(c *do.Class, k classFilter, op database.Op, rows []database.Row) (all bool) {
 	// What the index has compared is not compared again, because it may ignore case.
 	byIndex := func(f *do.Field, value []byte) bool { return op.Field == f.Number && bytes.Equal(op.Value, value) }
+	named := q.nameTest()
 	passed := map[do.ID]api.ObjectRef{}
 	var ids []do.ID
 	for _, row := range rows {
 		ref := Ref(q.r.Operator.Role, row.ID, c, row.Fields)
 		if q.Field != "" && !byIndex(k.field, q.Value) && !q.has(k.field, rowValue(row, k.field)) ||
-			q.Name != "" && !byIndex(k.name, fields.AppendString(nil, q.Name)) && !strings.EqualFold(ref.Name, q.Name) {
+			q.Name != "" && !named(k.name, ref.Name) {
 			continue
 		}
 		passed[row.ID], ids = ref, append(ids, row.ID)
@@ -300,7 +307,7 @@ type filter struct {
 	Class  string // or an heir
 	Field  string
 	Value  []byte   // of Field, canonical
-	Name   string   // in memory a part of the name, in any case
+	Name   string   // a part of the name
 	Parent *do.ID   // zero for objects without one
 	Zone   *do.Zone // of Parent
 	After  do.ID
@@ -310,6 +317,14 @@ type filter struct {
 // covers reports whether objects at a location are wanted.
 func (f *filter) covers(at do.Location) bool {
 	return f.Parent == nil || at.Parent == *f.Parent && (f.Zone == nil || at.Zone == *f.Zone)
+}
+
+// nameTest returns what tells whether a name is wanted. One that an index takes for the text is, too.
+func (f *filter) nameTest() func(field *do.Field, name string) bool {
+	part := partOf(f.Name)
+	return func(field *do.Field, name string) bool {
+		return part.in(name) || (field.Keywords.Has(fields.NoLookalike) && sameKey(field, name, f.Name))
+	}
 }
 
 // classFilter is a filter for the objects of one class.
@@ -337,7 +352,7 @@ var scanQuestion = Question[filter, []api.Listed]{"objects", (*Server).scan}
 func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Listed, error) {
 	var found []api.Listed
 	var beyond do.ID // no id from here on is among the first; zero: not known yet
-	classes, part := map[*do.Class]classFilter{}, bytes.ToLower([]byte(f.Name))
+	classes, named := map[*do.Class]classFilter{}, f.nameTest()
 	visit := func(st *stateserver.State, o stateserver.Object) {
 		id, at := o.ID(), o.Location()
 		if id.Compare(f.After) <= 0 || !beyond.IsZero() && id.Compare(beyond) >= 0 || !f.covers(at) {
@@ -355,7 +370,7 @@ func (s *Server) scan(ctx context.Context, role api.Role, f filter) ([]api.Liste
 		if value := o.Value(k.name); value != nil {
 			name, _, _ = fields.ReadString(value) // it was checked
 		}
-		if len(part) > 0 && !bytes.Contains(bytes.ToLower(name), part) {
+		if f.Name != "" && !named(k.name, string(name)) {
 			return
 		}
 		found = append(found, api.Listed{

@@ -168,6 +168,9 @@ func (s *Server) object(r *Request) (any, error) {
 		ObjectRef: Ref(role, id, o.Class, o.Fields), Live: o.Live, Saved: api.SavedYes, Row: o.Row, Zone: o.Location.Zone, Children: o.Children,
 		Owner: unlessZero(o.Owner), AI: unlessZero(o.AI), Partition: id.Partition(), Shard: int(id.Partition()) % s.Shards, Daemon: o.Daemon,
 	}
+	if r.Param("player") == "true" {
+		out.Player = r.playerOfObject(o)
+	}
 	if !o.HasRow {
 		out.Saved = api.SavedNever
 	} else if o.Unsaved {

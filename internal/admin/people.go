@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/otpd/otpd/clientagent"
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/admin/api"
@@ -35,30 +36,13 @@ type player struct {
 	name string
 }
 
-// player resolves the name of an account. An id is taken as it is, because a game need not have accounts to give its sessions one.
-func (s *Server) player(ctx context.Context, text string) (player, error) {
-	if text == "" {
-		return player{}, nil
-	}
-	if id, err := do.ParseID(text); err == nil && !id.IsZero() {
-		return player{id, text}, nil
-	}
-	a, err := s.findAccount(ctx, text)
-	return player{a.id, a.Name}, err
-}
-
-// onePlayer is player for routes that do not take everybody.
-func (s *Server) onePlayer(ctx context.Context, text string) (player, error) {
-	if text == "" {
-		return player{}, Errorf(http.StatusBadRequest, "name a player: the name or id of an account, or the id of a session")
-	}
-	return s.player(ctx, text)
-}
+// everybody stands for all players in the audit log. No account can have this name.
+const everybody = "(everybody)"
 
 // target names a player in the audit log, by the account of their sessions if possible: the id of a session soon means nothing.
 func (s *Server) target(r *Request, p player, list api.SessionList) string {
 	if p.id.IsZero() {
-		return "(everybody)" // no account can have this name
+		return everybody
 	}
 	if len(list.Sessions) == 0 {
 		return p.name
@@ -74,15 +58,9 @@ func errOffline(p player, silent []api.Silent) error {
 	return Errorf(http.StatusNotFound, "%s is not online", p.name)
 }
 
-// noticeOf returns the event with which operators write to players: Notice of one of the game's UberDOGs, or else that of Auth.
+// noticeOf returns the event with which operators write to players.
 func noticeOf(schema *do.Schema) (dog do.ID, event *do.Field, err error) {
-	for _, b := range schema.UberDOGs() {
-		f := schema.Class(b.Class).FieldByName("Notice")
-		fits := f != nil && f.Kind == do.FieldEvent && f.Type.Kind() == fields.KindString && f.Keywords.Has(fields.Broadcast)
-		if fits && (event == nil || event.Class.Name() == "Auth") {
-			dog, event = b.ID, f
-		}
-	}
+	dog, event = clientagent.NoticeOf(schema)
 	if event == nil {
 		err = Errorf(http.StatusNotImplemented,
 			"the game has no event for messages to players: give an UberDOG the field Notice do.Event[string] `do:\"broadcast\"`, or build the game with the accounts of this otpd")
@@ -110,7 +88,7 @@ func (s *Server) say(r *Request) (any, error) {
 	} else if err := event.Type.Check(text); err != nil {
 		return nil, Errorf(http.StatusBadRequest, "the message does not fit %s: %v", reached.Event, err)
 	}
-	p, err := s.player(r.Context(), say.Player)
+	p, err := r.player(say.Player)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +119,7 @@ func (s *Server) kick(r *Request) (any, error) {
 	if len(kick.Text) > maxReason {
 		return nil, Errorf(http.StatusBadRequest, "the text has %d bytes, and may have %d", len(kick.Text), maxReason)
 	}
-	p, err := s.onePlayer(r.Context(), kick.Player)
+	p, err := r.onePlayer(kick.Player)
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	Director   *messagedirector.Director
 	Database   *sqldb.Backend
 	Agents     []*clientagent.Agent
+	// Restrictions are those with which the agents have started.
+	Restrictions sqldb.Restrictions
 	// States returns the state servers that this daemon runs at the moment.
 	States func() []State
 	// Status describes all daemons.
@@ -63,6 +65,7 @@ type Server struct {
 	watching  watching
 	names     accountNames
 	traffic   traffic
+	enforced  enforced
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -75,6 +78,8 @@ func New(cfg Config) *Server {
 	s.Patience = cmp.Or(s.Patience, 2*time.Second)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Bus = &Bus{server: s}
+	s.enforced.turn = make(chan struct{}, 1)
+	s.enforced.Store(&s.Restrictions)
 	s.register()
 	s.startWatching()
 	return s
@@ -115,6 +120,7 @@ func Subjects() []Subject {
 		// The players.
 		playerSubject(),
 		accountSubject(),
+		restrictionSubject(),
 
 		// The world as a whole.
 		watchSubject(),

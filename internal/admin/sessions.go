@@ -41,10 +41,12 @@ func compareNames(a, b string) int {
 // sessionQuery asks a daemon for the first of its sessions in some order.
 type sessionQuery struct {
 	Of      do.ID  // a session or account; zero: all
-	Search  string // in lower case
+	Search  string // folded
 	Hearing bool   // only sessions that would get an event
 	Sort    string
 	Most    int
+
+	Character string // only sessions that own an object with this whole name
 }
 
 // first sorts sessions, and returns as many as were asked for.
@@ -69,11 +71,14 @@ func (q sessionQuery) matches(s *api.Session) bool {
 	if q.Hearing && (s.State == "new" || s.State == "paused") {
 		return false
 	}
-	has := func(text string) bool { return strings.Contains(strings.ToLower(text), q.Search) }
+	if q.Character != "" {
+		return slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return partOf(q.Character).is(o.Name) })
+	}
+	has := namePart(q.Search).in
 	// Any short text is a part of some id.
 	hasID := func(id string) bool { return id == q.Search || len(q.Search) >= 8 && has(id) }
 	return q.Search == "" || has(s.Name) || has(s.Address) || has(s.Daemon) || hasID(s.ID) || hasID(s.Account) ||
-		slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return hasID(o.ID) })
+		slices.ContainsFunc(s.Owns, func(o api.Seen) bool { return hasID(o.ID) || has(o.Name) })
 }
 
 var sessionsQuestion = Question[sessionQuery, api.SessionList]{"sessions", (*Server).ownSessions}
@@ -92,6 +97,15 @@ func (s *Server) ownSessions(ctx context.Context, role api.Role, q sessionQuery)
 	}
 	if q.Search != "" || q.Sort == "name" {
 		nameAll(ctx, s, all, sessionName)
+	}
+	if q.Search != "" || q.Character != "" {
+		r := s.Background(ctx)
+		r.Operator.Role = role
+		began := time.Now()
+		s.nameObjects(r, ownedBy(all))
+		if q.Character != "" && time.Since(began) >= s.Patience { // a namesake may be among those without a name
+			return api.SessionList{}, Errorf(http.StatusGatewayTimeout, "the names of its players' objects are late")
+		}
 	}
 	online := len(all)
 	all = slices.DeleteFunc(all, func(one api.Session) bool { return !q.matches(&one) })
@@ -163,7 +177,7 @@ func (s *Server) listSessions(r *Request, q sessionQuery) api.SessionList {
 }
 
 func (s *Server) sessions(r *Request) (any, error) {
-	q := sessionQuery{Search: strings.ToLower(r.Param("search")), Sort: cmp.Or(r.Param("sort"), "age")}
+	q := sessionQuery{Search: fold(strings.TrimSpace(r.Param("search"))), Sort: cmp.Or(r.Param("sort"), "age")}
 	if sessionOrders[q.Sort] == nil {
 		return nil, Errorf(http.StatusBadRequest, "sort: %.60q is not one of %s", q.Sort, strings.Join(slices.Sorted(maps.Keys(sessionOrders)), ", "))
 	}
@@ -175,7 +189,7 @@ func (s *Server) sessions(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.player(r.Context(), r.Param("player"))
+	p, err := r.player(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}
@@ -189,13 +203,17 @@ func (s *Server) sessions(r *Request) (any, error) {
 // nameSessions adds the names of accounts, and of the first thousand owned objects.
 func (s *Server) nameSessions(r *Request, all []api.Session) {
 	nameAll(r.Context(), s, all, sessionName)
-	var owned []*api.Seen
+	owned := ownedBy(all)
+	s.nameObjects(r, owned[:min(len(owned), 1000)])
+}
+
+func ownedBy(all []api.Session) (owned []*api.Seen) {
 	for _, one := range all {
 		for i := range one.Owns {
 			owned = append(owned, &one.Owns[i])
 		}
 	}
-	s.nameObjects(r, owned[:min(len(owned), 1000)])
+	return owned
 }
 
 // traffic turns the byte counters of sessions into rates. It works only while somebody asks.
@@ -287,7 +305,7 @@ func (s *Server) sessionEnds(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.player(r.Context(), r.Param("player"))
+	p, err := r.player(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}

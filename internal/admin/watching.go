@@ -341,12 +341,12 @@ func (r *Request) logins(ids ...do.ID) map[do.ID]do.ID {
 	return all
 }
 
-// party returns a Param that is an id, or the name of an account.
+// party returns a Param that is a player, or the id of another sender.
 func (r *Request) party(name string) (do.ID, error) {
 	if id, err := ParseID(r.Param(name)); err == nil {
-		return id, nil
+		return r.playerWithID(id), nil
 	}
-	p, err := r.server.player(r.Context(), r.Param(name))
+	p, err := r.player(r.Param(name))
 	return p.id, err
 }
 

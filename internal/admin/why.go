@@ -103,7 +103,7 @@ func (s *Server) why(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.onePlayer(r.Context(), r.Param("player"))
+	p, err := r.onePlayer(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}
@@ -345,7 +345,7 @@ func (s *Server) ownEyes(ctx context.Context, role api.Role, player do.ID) (*api
 }
 
 func (s *Server) eyes(r *Request) (any, error) {
-	p, err := s.onePlayer(r.Context(), r.Param("player"))
+	p, err := r.onePlayer(r.Param("player"))
 	if err != nil {
 		return nil, err
 	}

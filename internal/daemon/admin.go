@@ -302,7 +302,7 @@ func withTLS(next http.Handler) http.HandlerFunc {
 func (d *Daemon) startAPI() {
 	cfg := adminapi.Config{
 		Log: d.log, Name: d.cfg.name(), Key: d.adminKey, Shards: d.cfg.Shards, Partitions: d.cfg.Partitions,
-		Director: d.director, Database: d.backend, Agents: d.workers(),
+		Director: d.director, Database: d.backend, Agents: d.workers(), Restrictions: d.restrictions,
 		Status:   func(ctx context.Context) any { return d.Status(ctx) },
 		Watching: d.watching(),
 		Access:   d.access(),
@@ -318,6 +318,7 @@ func (d *Daemon) startAPI() {
 	}
 	server := adminapi.New(cfg)
 	d.api.Store(server)
+	server.Go(server.FollowRestrictions)
 	s, ctx := d.begin()
 	d.serve(s, ctx, "admin", func(ctx context.Context) error {
 		<-ctx.Done()

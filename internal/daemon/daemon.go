@@ -81,6 +81,8 @@ type Daemon struct {
 	failed chan error // the first role that ended on its own
 	ended  chan struct{}
 	err    error // valid once ended is closed
+
+	restrictions sqldb.Restrictions // with which the agents have started
 }
 
 // stage is a group of roles that end together.
@@ -228,6 +230,9 @@ func start(ctx context.Context, cfg Config, log *slog.Logger, from origin) (d *D
 	}
 	d.startGateway()
 	if err := d.startGame(ctx); err != nil {
+		return d, err
+	}
+	if err := d.readRestrictions(ctx); err != nil {
 		return d, err
 	}
 	if err := d.startAgents(); err != nil {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/otpd/otpd/clientagent"
+	"github.com/otpd/otpd/database/sqldb"
+	adminapi "github.com/otpd/otpd/internal/admin"
 	"github.com/otpd/otpd/internal/link"
 )
 
@@ -96,6 +98,7 @@ func (d *Daemon) agentConfig(i int, l link.Listener) (clientagent.AgentConfig, e
 		FlushMost:  d.cfg.FlushMost,
 		PerAddress: d.cfg.PerAddress,
 	}
+	cfg.Restrictions = adminapi.Orders(sqldb.Restrictions{}, d.restrictions, d.director.Now())
 	if err := cfg.Interests.UnmarshalText([]byte(d.cfg.Interests)); err != nil {
 		return cfg, fmt.Errorf("interests: %w: %w", err, ErrConfig)
 	}

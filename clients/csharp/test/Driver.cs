@@ -83,7 +83,13 @@ namespace Otpd.Tests
         private void Say(object message) => said.Add(JsonValues.Write(message));
 
         private static object Describe(Exception e) =>
-            e is TargetInvocationException { InnerException: { } inner } ? Describe(inner) : new { text = e.Message, code = (e as ServerException)?.Code, reason = (e as ServerException)?.Reason };
+            e is TargetInvocationException { InnerException: { } inner } ? Describe(inner) : new
+            {
+                text = e.Message,
+                code = (e as ServerException)?.Code,
+                reason = (e as ServerException)?.Reason,
+                until = (double?)(e as ServerException)?.Until?.ToUnixTimeSeconds(),
+            };
 
         private async Task Answer(Json c)
         {

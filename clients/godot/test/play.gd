@@ -54,7 +54,7 @@ func _say(message: Dictionary) -> void:
 
 
 func _describe(error: OtpdError) -> Dictionary:
-	return {"text": error.message, "code": error.code, "reason": error.reason}
+	return {"text": error.message, "code": error.code, "reason": error.reason, "until": error.until()}
 
 
 func _answer(c: Dictionary) -> void:

@@ -65,7 +65,8 @@ async function play(url, setup) {
   }).finally(() => driver.close());
 }
 function describe(error) {
-  return error instanceof ServerError ? { text: error.message, code: error.code, reason: error.reason } : { text: String(error) };
+  if (!(error instanceof ServerError)) return { text: String(error) };
+  return { text: error.message, code: error.code, reason: error.reason, until: Number(error.until ?? 0) / 1e3 };
 }
 var Driver = class {
   constructor(schema, setup, say) {

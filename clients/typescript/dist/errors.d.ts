@@ -11,6 +11,8 @@ export declare class ServerError extends Error {
     constructor(text: string, code: number, reason?: number);
     /** The request may have been carried out. Check that before you repeat a payment. */
     get unknown(): boolean;
+    /** When the maintenance that has ended the session should be over. Undefined for other reasons, and if it is late. */
+    get until(): Date | undefined;
 }
 /**
  * Whether a request that failed in a new session may succeed in a moment. After a restart or a failover, the agent is there before the

@@ -1,5 +1,7 @@
 /** The codes Gone, Unknown and LinkLost. */
 const uncertain = [17, 18, 24]
+/** The reason Maintenance. */
+const maintenance = 156
 
 /** The server's refusal of a request, or the reason why a session ended. */
 export class ServerError extends Error {
@@ -19,6 +21,12 @@ export class ServerError extends Error {
   /** The request may have been carried out. Check that before you repeat a payment. */
   get unknown(): boolean {
     return uncertain.includes(this.code)
+  }
+
+  /** When the maintenance that has ended the session should be over. Undefined for other reasons, and if it is late. */
+  get until(): Date | undefined {
+    const end = /^down for maintenance until (\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/.exec(this.message)
+    return end && this.reason === maintenance ? new Date(`${end[1]}T${end[2]}Z`) : undefined
   }
 }
 

@@ -252,7 +252,7 @@ export class Session<G extends Game = Game> {
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
     // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches and heirs;
     // and Draining, if the game wants it.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | (this.options.draining ? 4 : 0)))
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 16384 | (this.options.draining ? 4 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */

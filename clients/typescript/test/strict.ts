@@ -257,6 +257,8 @@ export const Reason = {
   Kicked: 154,
   /** the server is shutting down */
   Shutdown: 155,
+  /** only staff may play at the moment */
+  Maintenance: 156,
   /** the client was silent for too long */
   Heartbeat: 345,
   /** the client does not read fast enough */

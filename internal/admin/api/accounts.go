@@ -12,12 +12,15 @@ import (
 
 // AccountList answers GET /api/v1/accounts.
 //
-//	search  the beginning of a name
+//	search  a part of the name of an account or of its character. A page may be short or empty although Next is
+//	        set, and a later page may repeat an account that has several matches
 //	after   Next of the page before
 //	limit   default 100, at most 1000
 type AccountList struct {
 	Accounts []Account `json:"accounts"` // by name
 	Next     string    `json:"next"`     // empty on the last page
+	// Skipped has the classes of characters that were not searched, because the operator may not see whose they are.
+	Skipped []string `json:"skipped,omitempty"`
 }
 
 // Account answers GET /api/v1/accounts/{account}, and the routes that change one. It has no secrets.
@@ -30,6 +33,9 @@ type Account struct {
 	Devices  []Device  `json:"devices"`  // that have a valid token; none for viewers
 	Ban      *Ban      `json:"ban,omitempty"`
 	Sessions int       `json:"sessions"` // how many it has now
+	Mute     *Mute     `json:"mute,omitempty"`
+	// Character is the name of the character by which the account was found, if it was.
+	Character string `json:"character,omitempty"`
 }
 
 // Device is the public part of a login token.

@@ -33,6 +33,8 @@ type Object struct {
 	Fields    []Field      `json:"fields"` // all state fields of the class, in its order
 	// Warning says what is missing, such as the fields that only an unreachable database has.
 	Warning string `json:"warning,omitempty"`
+	// Player is the account that it belongs to, or whose session owns it. It is looked up with ?player=true.
+	Player *AccountRef `json:"player,omitempty"`
 }
 
 // Saved says whether the database has an object's db fields.
@@ -78,8 +80,8 @@ type Called struct {
 
 // Found answers GET /objects. The parameters narrow the search:
 //
-//	q=TEXT              an id, the name of a class, or an object's name: a part of it in memory, all of it in the
-//	                    database, where it needs an index or class
+//	q=TEXT              an id, the name of a class, or a part of an object's name. Rows need class, unless
+//	                    they are characters or their Name has an index
 //	class=NAME          of this class or one that inherits from it
 //	field=NAME&value=V  with this value, as JSON or plain text; needs class
 //	zone=PARENT[/ZONE]  in this zone, or below this parent; in the database only persistent objects. It wakes no zone

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Wherever a route takes a player, that is the name of an account, the id of an account, or the id of a session.
+// Wherever a route takes a player, that is the name or id of an account or a character, or the id of a session.
 
 // SessionList answers GET /api/v1/sessions.
 //

@@ -293,6 +293,9 @@ func (c *Command) Up(ctx context.Context) error {
 		if err := s.backend.MakeAdminTables(ctx); err != nil { // a daemon may not be allowed to
 			c.log().Warn("cannot create the tables of the admin API", "err", err)
 		}
+		if err := s.backend.PrepareRestrictions(ctx); err != nil {
+			c.log().Warn("cannot create the table for mutes and maintenance", "err", err)
+		}
 		return nil
 	})
 }

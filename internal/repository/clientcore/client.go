@@ -122,6 +122,7 @@ func (c *Client) hello(early bool) {
 	if c.cc.Draining != nil {
 		reads |= wire.ReadsDraining
 	}
+	reads |= wire.ReadsMaintenance
 	c.link.send(&wire.ClientHello{Version: c.cc.Version, Schema: sum[:], Meta: c.cc.Meta, Early: early, Enters: true, Reads: reads})
 }
 

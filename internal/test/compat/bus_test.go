@@ -37,7 +37,7 @@ func protocolOf(t *testing.T, src string) string {
 // a world file must stay readable there (world_test.go).
 var amongDaemons = strings.Fields(`
 	LocationAck Probe Probed AskAIEntered ChildrenHere ChildrenKnown AskChildren Replica LogRecord LogAck Order TakeSessions MoveSessions SendSessions TickEnd
-	AdoptSession OfferHeir CutOff ClaimSession
+	AdoptSession OfferHeir CutOff ClaimSession Mute Maintenance
 	Freeze Frozen Thaw Thawed PrepareBundle BundlePrepared DecideBundle BundleApplied AskBundle BundleHeard
 	Prepare Vote Decision DecisionDone AskDecision DecisionHeard DBCommit DBCommitted OpenTransaction
 	DBWriteAll DBWritten DBWentBack DBHeld DBWorked DBSchemaIs AskParts PartsSent DBGrid`)

@@ -17,7 +17,7 @@ namespace Otpd
     internal static class Reads
     {
         public const int Token = 2, Draining = 4, Successor = 8, Moving = 16, JsonSchema = 32, SchemaChanges = 64, Patches = 128, LongerTypes = 256,
-            LatestBatch = 1024, Heirs = 2048;
+            LatestBatch = 1024, Heirs = 2048, Maintenance = 16384;
     }
 
     /// <summary>The codes that the library acts on.</summary>
@@ -31,6 +31,6 @@ namespace Otpd
     internal static class Reasons
     {
         public const int Full = 1, BadType = 108, Denied = 113, Schema = 125, NotReady = 126, NoSession = 128, SessionObject = 153, Shutdown = 155,
-            Heartbeat = 345, Slow = 346, Rate = 347, Internal = 348;
+            Maintenance = 156, Heartbeat = 345, Slow = 346, Rate = 347, Internal = 348;
     }
 }

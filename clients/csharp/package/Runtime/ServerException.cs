@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Globalization;
 
 namespace Otpd
 {
@@ -23,6 +24,21 @@ namespace Otpd
 
         /// <summary>The request may have been carried out. Check that before you repeat a payment.</summary>
         public bool OutcomeUnknown => IsUnknown(Code);
+
+        /// <summary>
+        /// When the maintenance that has ended the session should be over. Null for other reasons, and if it is late.
+        /// </summary>
+        public DateTimeOffset? Until
+        {
+            get
+            {
+                const string layout = "'down for maintenance until 'yyyy-MM-dd HH:mm' UTC'";
+                var head = Message.Split(": ")[0];
+                var parsed = DateTimeOffset.TryParseExact(
+                    head, layout, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var end);
+                return parsed && Reason == Reasons.Maintenance ? end : (DateTimeOffset?)null;
+            }
+        }
 
         /// <summary>
         /// Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the process that

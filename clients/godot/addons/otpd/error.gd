@@ -47,6 +47,15 @@ func is_unknown() -> bool:
 	return code in [17, UNKNOWN, 24] # Gone, LinkLost
 
 
+## When the maintenance that has ended the session should be over, in Unix seconds. 0 for other reasons, and if it is late.
+func until() -> int:
+	const MAINTENANCE = 156
+	const HEAD = "down for maintenance until "
+	if reason != MAINTENANCE or not message.match(HEAD + "????-??-?? ??:?? UTC*"):
+		return 0
+	return Time.get_unix_time_from_datetime_string(message.trim_prefix(HEAD).get_slice(" UTC", 0) + ":00")
+
+
 ## Whether a request that failed in a new session may succeed in a moment. After a restart, the agent is there before the game.
 func _not_ready() -> bool:
 	# Away, Timeout, Gone, Unknown, NotReady, Overload, NoAI, LinkLost, NoParent, Rate, Closed, ReadOnly, DiskFull, DBError

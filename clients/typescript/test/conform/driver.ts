@@ -50,7 +50,8 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
 }
 
 function describe(error: unknown): object {
-  return error instanceof ServerError ? { text: error.message, code: error.code, reason: error.reason } : { text: String(error) }
+  if (!(error instanceof ServerError)) return { text: String(error) }
+  return { text: error.message, code: error.code, reason: error.reason, until: Number(error.until ?? 0) / 1000 }
 }
 
 /** Carries out the commands of one scenario with one client. */

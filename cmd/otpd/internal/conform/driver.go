@@ -25,6 +25,7 @@ type message = map[string]any
 type failure struct {
 	Code, Reason int
 	Text         string
+	Until        float64 // the end of a maintenance in Unix seconds
 }
 
 func (f *failure) Error() string {

@@ -211,6 +211,7 @@ func (f *failure) matches(words []string) error {
 		switch {
 		case key == "code" && want == strconv.Itoa(f.Code):
 		case key == "reason" && want == strconv.Itoa(f.Reason):
+		case key == "until" && want == strconv.FormatInt(int64(f.Until), 10):
 		case key == "text" && strings.Contains(f.Text, strings.Trim(want, `"`)):
 		default:
 			return fmt.Errorf("%w, want %s", f, w)

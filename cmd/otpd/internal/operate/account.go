@@ -25,6 +25,8 @@ type accountCmd struct {
 	Create   accountCreateCmd   `cmd:"" help:"Create an account, such as the first admin. The password is read from the terminal or from standard input."`
 	Ban      accountBanCmd      `cmd:"" help:"Keep an account from logging in, and end its sessions."`
 	Unban    accountUnbanCmd    `cmd:"" help:"Lift a ban."`
+	Mute     accountMuteCmd     `cmd:"" help:"Keep a player from chatting for some time."`
+	Unmute   accountUnmuteCmd   `cmd:"" help:"Lift a mute."`
 	Roles    accountRolesCmd    `cmd:"" help:"Give and take roles in the game."`
 	Password accountPasswordCmd `cmd:"" help:"Set a password, and end the account's tokens and sessions. It is read from the terminal or from standard input."`
 	Export   accountExportCmd   `cmd:"" help:"Print an account and its belongings as JSON, without secrets."`
@@ -34,7 +36,7 @@ type accountCmd struct {
 // oneAccount is what the commands for one account share.
 type oneAccount struct {
 	Flags
-	Account string `arg:"" help:"The account's name or id."`
+	Account string `arg:"" help:"The name or id of the account, or of one of its characters."`
 }
 
 // request is one about the account, or about something below it.
@@ -69,16 +71,25 @@ func banText(b *api.Ban) string {
 
 type accountListCmd struct {
 	Flags
-	Search string `arg:"" optional:"" help:"The beginning of a name. A name with other letters than a to z is found only as a whole."`
+	Search string `arg:"" optional:"" help:"A part of the name of an account or of its character."`
 	Limit  int    `default:"100" help:"List at most so many, up to 1000."`
 	After  string `placeholder:"KEY" help:"Continue where an earlier list ended."`
 }
 
 func (c *accountListCmd) Run() error {
-	return show(&c.Flags, get("/accounts", query{"search": c.Search, "after": c.After, "limit": strconv.Itoa(c.Limit)}), func(p *Printer, list api.AccountList) {
+	list, err := c.search()
+	if err != nil {
+		return err
+	}
+	if len(list.Skipped) > 0 && !c.JSON {
+		defer Notef("the rows of %s were not searched, because your role does not see whose they are",
+			strings.Join(list.Skipped, ", "))
+	}
+
+	return c.Print(list, func(p *Printer) {
 		p.Head(len(list.Accounts), "no accounts", "NAME", "ID", "CREATED", "SESSIONS", "ROLES", "BANNED")
 		for _, a := range list.Accounts {
-			p.Row(a.Name, a.ID, a.Created, a.Sessions, strings.Join(a.Roles, ","), banText(a.Ban))
+			p.Row(playerText(a), a.ID, a.Created, a.Sessions, strings.Join(a.Roles, ","), banText(a.Ban))
 		}
 		if list.Next != "" {
 			p.Linef("for more, add --after='%s'", list.Next)
@@ -96,6 +107,9 @@ func (c *accountShowCmd) Run() error {
 		p.Row("sessions", a.Sessions)
 		p.Row("roles", strings.Join(a.Roles, ", "))
 		p.Row("banned", banText(a.Ban))
+		if a.Mute != nil {
+			p.Row("muted", muteText(a.Mute))
+		}
 		p.Row("password", map[bool]string{true: "set", false: "none"}[a.Password])
 		for _, d := range a.Devices {
 			p.Row("token", fmt.Sprintf("%q until %s", d.Name, d.Expires.Local().Format(time.DateTime)))

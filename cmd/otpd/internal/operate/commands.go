@@ -27,6 +27,8 @@ type Commands struct {
 	Kick     kickCmd     `cmd:"" help:"End a player's sessions."`
 	Account  accountCmd  `cmd:"" help:"Look after players' accounts: bans, roles, passwords, export and deletion."`
 
+	Maintenance maintenanceCmd `cmd:"" help:"Let only staff play, and tell the others why."`
+
 	// The world.
 	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one, now or some minutes ago."`
 	Zones   zonesCmd   `cmd:"" help:"List, prune or reset the stored zones of a paged parent."`

@@ -35,7 +35,7 @@ type objectGetCmd struct {
 
 // Run prints the object.
 func (c *objectGetCmd) Run() error {
-	o, err := ask[api.Object](&c.Flags, get(Path("objects", c.ID), nil))
+	o, err := ask[api.Object](&c.Flags, get(Path("objects", c.ID), query{"player": "true"}))
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,9 @@ func printObject(p *Printer, o *api.Object) {
 	}
 	p.Row("  saved", o.Saved)
 	p.Row("  shard", fmt.Sprintf("%d, on %s (partition %d)", o.Shard, o.Daemon, o.Partition))
+	if o.Player != nil {
+		p.Row("  player", o.Player.Name)
+	}
 	p.Linef("")
 	p.Row("FIELD", "VALUE")
 	for _, f := range o.Fields {
@@ -180,7 +183,7 @@ func (c *objectUnloadCmd) Run() error {
 
 type objectFindCmd struct {
 	Flags
-	Text  string   `arg:"" optional:"" help:"An id, a class, or an object's name."`
+	Text  string   `arg:"" optional:"" help:"An id, a class, or a part of an object's name."`
 	Class string   `help:"Only objects of this class or its heirs."`
 	Zone  string   `placeholder:"PARENT[/ZONE]" help:"Only objects in this zone, or below this parent. It wakes no zone."`
 	Where []string `placeholder:"FIELD=VALUE" sep:"none" help:"Only objects whose field equals this value; needs a class. There are no other comparisons."`

@@ -50,6 +50,9 @@ func (c *sessionsCmd) Run() error {
 		for _, s := range list.Sessions {
 			printBudget(p, s)
 		}
+		if c.Search != "" && list.Matched == 0 {
+			Notef("players who are offline were not searched: use otpd account list")
+		}
 	})
 }
 

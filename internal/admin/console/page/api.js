@@ -120,7 +120,7 @@ export const objects = query => get('objects', query)
 /** @type {(query: Query) => Promise<T.Found>} */
 export const tree = query => get('tree', query)
 /** @type {(id: string) => Promise<T.Object>} */
-export const object = id => get(`objects/${part(id)}`)
+export const object = id => get(`objects/${part(id)}`, { player: true })
 /** @type {(id: string, body: T.SetRequest) => Promise<T.Changed>} */
 export const set = (id, body) => change('PATCH', `objects/${part(id)}`, body)
 /** @type {(id: string, body: T.CallRequest) => Promise<T.Called>} */
@@ -151,6 +151,17 @@ export const accountObjects = id => get(`accounts/${part(id)}/objects`)
 export const ban = (id, body) => change('PUT', `accounts/${part(id)}/ban`, body)
 /** @type {(id: string) => Promise<T.Account>} */
 export const unban = id => change('DELETE', `accounts/${part(id)}/ban`)
+/** @type {(id: string, body: T.NewMute) => Promise<T.Muted>} */
+export const mute = (id, body) => change('PUT', `accounts/${part(id)}/mute`, body)
+/** @type {(id: string) => Promise<T.Muted>} */
+export const unmute = id => change('DELETE', `accounts/${part(id)}/mute`)
+
+/** @type {() => Promise<T.Maintenance>} */
+export const maintenance = () => get('maintenance')
+/** @type {(body: T.NewMaintenance) => Promise<T.Maintenance>} */
+export const startMaintenance = body => change('PUT', 'maintenance', body)
+/** @type {() => Promise<T.Maintenance>} */
+export const endMaintenance = () => change('DELETE', 'maintenance')
 
 /** @type {() => Promise<T.WorldMap>} */
 export const map = () => get('map')

@@ -5,6 +5,7 @@ import { ObjectPanel } from './inspect/object.js'
 import { PlacePanel } from './inspect/place.js'
 import { AccountPanel, SessionPanel } from './inspect/player.js'
 import { h, html, render, useEffect, useErrorBoundary, useLayoutEffect } from './lib/preact.js'
+import { MaintenanceBanner } from './maintenance.js'
 import { Palette } from './palette.js'
 import { dialog, icon, note, sentence, tag, toast } from './parts.js'
 import { useAction, usePoll } from './poll.js'
@@ -69,6 +70,7 @@ function Console({ operator, away }) {
     ${navigation(operator, status, !!alarm)}
     <main tabindex="-1">
       ${away > 0 && note('warn', `The daemon has not answered since ${clock(away)}. This is what it said last; the page keeps trying.`)}
+      ${h(MaintenanceBanner, {})}
       ${h(Guard, { key: name, content: view ? h(view.component, { schema, status }) : html`<p class="empty">There is no such view.</p>` })}
     </main>
     ${panel && html`<aside class="inspector" aria-label="Inspector" tabindex="-1" key=${panel.key}>${h(Guard, { content: panel })}</aside>`}

@@ -1,7 +1,7 @@
 import * as api from './api.js'
 import { matches, short, title } from './format.js'
 import { h, html, useEffect, useRef, useState } from './lib/preact.js'
-import { dialog, Modal, spacer, tag, typed } from './parts.js'
+import { dialog, Modal, spacer, tag, typed, unsearched } from './parts.js'
 import { usePoll } from './poll.js'
 import { go, inspect, link } from './route.js'
 import { views } from './views.js'
@@ -11,7 +11,7 @@ import { views } from './views.js'
 /**
  * Searches sessions, accounts and objects at once. One that fails, as accounts does in a game without them, does not hide the others.
  * @param {string} text
- * @returns {Promise<Hit[]>}
+ * @returns {Promise<{hits: Hit[], missed: string}>} missed says what was not searched
  */
 async function search(text) {
   const [online, known, found] = await Promise.allSettled([
@@ -25,11 +25,30 @@ async function search(text) {
   const objects = found.status === 'fulfilled' ? found.value.objects.filter(o => !listed.has(o.id)) : []
   const hits = [
     ...sessions.map(s => ({ kind: 'session', name: s.name || short(s.id), detail: `${s.state}, ${s.carrier}`, href: inspect('session', s.id) })),
-    ...accounts.map(a => ({ kind: 'account', name: a.name, detail: a.ban ? 'banned' : '', href: inspect('account', a.id) })),
+    ...accounts.map(a => ({ kind: 'account', name: a.name, detail: about(a), href: inspect('account', a.id) })),
     ...objects.map(o => ({ kind: o.class, name: title(o), detail: o.live ? (o.parent ? `zone ${o.zone}` : '') : 'in the database', href: inspect('object', o.id) })),
   ]
   // An id finds its object first, and then the session that owns it.
-  return hits.toSorted((a, b) => Number(b.href === inspect('object', text)) - Number(a.href === inspect('object', text)))
+  hits.sort((a, b) => Number(b.href === inspect('object', text)) - Number(a.href === inspect('object', text)))
+
+  const skipped = found.status === 'fulfilled' ? unsearched(found.value.skipped, 'choose the class under Objects') : ''
+  return { hits, missed: gap('Sessions', online) + gap('Accounts', known) + gap('Objects', found) + skipped }
+}
+
+/** @param {import('./shapes.js').Account} a */
+const about = a => [a.character && `plays ${a.character}`, a.ban && 'banned', a.mute && 'muted'].filter(Boolean).join(', ')
+
+/**
+ * Returns a sentence if one of the searches is incomplete.
+ * @param {string} view
+ * @param {PromiseSettledResult<{next?: string, silent?: unknown[]}>} answer
+ */
+function gap(view, answer) {
+  const notImplemented = 501
+  const incomplete = answer.status === 'fulfilled'
+    ? answer.value.next || answer.value.silent?.length
+    : api.refusal(answer.reason).status !== notImplemented
+  return incomplete ? ` Not all ${view.toLowerCase()} were searched: go on under ${view}.` : ''
 }
 
 export function Palette() {
@@ -40,7 +59,7 @@ export function Palette() {
   const { data, error } = usePoll([text], () => text ? search(text) : undefined, 0, { delay: 120 })
   const waiting = !!text && !data && !error
   /** @type {Hit[]} */
-  const hits = [...views.filter(v => matches(text, v.title)).map(v => ({ kind: 'view', name: v.title, detail: `g ${v.key}`, href: link(v.name) })), ...data ?? []]
+  const hits = [...views.filter(v => matches(text, v.title)).map(v => ({ kind: 'view', name: v.title, detail: `g ${v.key}`, href: link(v.name) })), ...data?.hits ?? []]
 
   /** @param {Hit | undefined} hit */
   function open(hit) {
@@ -72,6 +91,6 @@ export function Palette() {
         <li id="hit-${i}" class="row" role="option" aria-selected=${i === cursor} onPointerMove=${() => setCursor(i)} onClick=${() => open(hit)}>
           <bdi class="cut">${hit.name}</bdi>${tag(hit.kind)}${spacer()}<span class="dim">${hit.detail}</span>
         </li>`)}</ul>
-      <p class="dim" role="status">${error?.message ?? (waiting ? 'Searching…' : hits.length ? '↑ ↓ to choose, Enter to open, Esc to close' : 'Nothing matches.')}</p>`,
+      <p class="dim" role="status">${error?.message ?? (waiting ? 'Searching…' : hits.length ? '↑ ↓ to choose, Enter to open, Esc to close' : `Nothing matches.${data?.missed ?? ''}`)}</p>`,
   })
 }

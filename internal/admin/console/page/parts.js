@@ -33,6 +33,10 @@ export function trouble(error, silent) {
   return note('warn', `This is incomplete: no answer from ${silent.map(s => s.name).join(', ')}.`)
 }
 
+/** Says which tables a search has left out, and why. @type {(classes: string[] | undefined, why: string) => string} */
+export const unsearched = (classes, why) =>
+  classes?.length ? ` The rows of ${classes.join(', ')} were not searched: ${why}.` : ''
+
 /** @type {(rows: [string, Content][]) => Content} Rows without content are left out. */
 export const facts = rows => html`<dl class="facts">${rows.map(([name, value]) => !!value && html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`
 

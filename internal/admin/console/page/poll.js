@@ -67,7 +67,7 @@ export function usePoll(key, load, pause, { keep = false, delay = 0 } = {}) {
  * Loads a list page by page. The first page is polled until the user asks for more.
  * @template R
  * @param {unknown[]} key
- * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent[]}>} load
+ * @param {(after: string | undefined) => Promise<{rows: R[], next?: string, silent?: Silent[], skipped?: string[]}>} load
  * @param {number} pause
  */
 export function usePages(key, load, pause) {
@@ -78,10 +78,11 @@ export function usePages(key, load, pause) {
   const before = asked?.name === name ? asked.before : undefined
   const { data, error } = usePoll([name, before?.next], async () => {
     const page = await load(before?.next)
-    return { ...page, name, rows: [...before?.rows ?? [], ...page.rows] }
+    const skipped = [...new Set([...before?.skipped ?? [], ...page.skipped ?? []])]
+    return { ...page, name, skipped, rows: [...before?.rows ?? [], ...page.rows] }
   }, before ? 0 : pause, { keep: true, delay: 150 })
   const more = data?.next && data.name === name ? () => setAsked({ name, before: data }) : undefined
-  return { rows: data?.rows ?? before?.rows, silent: data?.silent, error, more }
+  return { rows: data?.rows ?? before?.rows, silent: data?.silent, skipped: data?.skipped, error, more }
 }
 
 /** Runs what a button or form asks for, once at a time, and keeps its error. */

@@ -47,6 +47,8 @@ export type Account = {
   devices: Device[]
   ban?: Ban
   sessions: number
+  mute?: Mute
+  character?: string
 }
 
 export type AccountDeletion = {
@@ -64,10 +66,16 @@ export type AccountExport = {
 export type AccountList = {
   accounts: Account[]
   next: string
+  skipped?: string[]
 }
 
 export type AccountObjects = {
   objects: Seen[]
+}
+
+export type AccountRef = {
+  id: string
+  name: string
 }
 
 export type Agent = {
@@ -337,6 +345,14 @@ export type Login = {
   password: string
 }
 
+export type Maintenance = {
+  on: boolean
+  reason?: string
+  until?: string
+  staff: AccountRef[]
+  silent: Silent[]
+}
+
 export type MapDoor = {
   name: string
   from: number
@@ -387,6 +403,18 @@ export type Member = {
   type: Type | null
 }
 
+export type Mute = {
+  reason: string
+  until?: string
+}
+
+export type Muted = {
+  id: string
+  name: string
+  mute?: Mute
+  silent: Silent[]
+}
+
 export type NewAccount = {
   name: string
   password: string
@@ -394,6 +422,17 @@ export type NewAccount = {
 }
 
 export type NewBan = {
+  reason: string
+  for: string
+}
+
+export type NewMaintenance = {
+  reason: string
+  until: string
+  players?: string[]
+}
+
+export type NewMute = {
   reason: string
   for: string
 }
@@ -417,6 +456,7 @@ export type Object = ObjectRef & {
   daemon: string
   fields: Field[]
   warning?: string
+  player?: AccountRef
 }
 
 export type ObjectRef = {

@@ -25,6 +25,8 @@ const Writes = preload("writes.gd")
 
 ## Tokens, Draining and its successor, Moving, schemas as JSON and their changes, patches, longer types, batches of latest values, and heirs.
 const READS = 2 | 4 | 8 | 16 | 32 | 64 | 128 | 256 | 1024 | 2048
+## The reason Maintenance, in place of Kicked.
+const READS_MAINTENANCE = 16384
 ## The state of a session that is logged in.
 const ESTABLISHED = 2
 ## Reasons for which a daemon takes no players at the moment: Full, NotReady and Shutdown.
@@ -189,7 +191,7 @@ func _hello(early: bool) -> void:
 	if not early:
 		schema.adopt(schema.own) # this server may have another schema than the last one
 	var w := Writer.new().array(7).integer(F.HELLO).text(_version).bytes(str(schema.own.hash).hex_decode())
-	line.greet(w.text("Godot on " + OS.get_name()).boolean(early).boolean(false).integer(READS))
+	line.greet(w.text("Godot on " + OS.get_name()).boolean(early).boolean(false).integer(READS | READS_MAINTENANCE))
 
 
 func _on_schema(r: Reader) -> void:

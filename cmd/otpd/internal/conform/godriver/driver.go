@@ -129,6 +129,9 @@ func describe(err error) message {
 	}
 	if e, ok := errors.AsType[*client.EjectError](err); ok {
 		m["reason"] = int(e.Reason)
+		if until := e.Until(); !until.IsZero() {
+			m["until"] = until.Unix()
+		}
 	}
 	return m
 }

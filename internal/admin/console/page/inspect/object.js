@@ -53,6 +53,7 @@ function about(o) {
       ['ID', html`<code>${id}</code>`],
       [o.live ? 'In' : 'Stored in', parent && html`${objectLink(parent)}, <a href=${inspect('place', `${parent.id}/${o.zone}`)}>zone ${o.zone}</a>`],
       ['Children', o.children > 0 && html`<a href=${link('objects', { parent: id, object: id })}>${count(o.children)}</a>`],
+      ['Player', o.player && html`<a href=${inspect('account', o.player.id)}><bdi>${o.player.name}</bdi></a>`],
       ['Owner', o.owner && channel(o.owner)],
       ['AI', o.ai && channel(o.ai)],
       ['Host', o.live && html`<span title="Partition ${o.partition}, version ${o.version}">${o.daemon}, shard ${o.shard}</span>`],

@@ -1,7 +1,7 @@
 import * as api from '../api.js'
 import { age, bytes, clock, count, counted, date, duration, short } from '../format.js'
 import { html } from '../lib/preact.js'
-import { banButton, kickButton, sayButton, unbanButton } from '../moderate.js'
+import { banButton, kickButton, muteButton, sayButton, unbanButton, unmuteButton } from '../moderate.js'
 import { facts, note, objectLink, section, sessionLink, shortIDs, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
 import { inspect, link } from '../route.js'
@@ -26,6 +26,7 @@ export function SessionPanel({ id }) {
     html`<section class="stack">
       ${buttons(
         s && !ended && [linkButton('Look through their eyes', link('map', { eyes: s.id, session: s.id })), sayButton(s.id, name), kickButton(s.id, name)],
+        (account || !ended) && api.may('moderator') && muteButton(account || id, name),
         account && banButton(account, name),
       )}
       ${facts([['Account', account && html`<a href=${inspect('account', account)}><bdi>${(s ?? end)?.name || short(account)}</bdi></a>`], ...s && !ended ? connection(s) : []])}
@@ -66,6 +67,9 @@ const list = (items, empty) => items.length ? html`<ul>${items.map(item => html`
 /** @param {T.Ban} ban */
 export const banText = ban => `Banned ${ban.until ? `until ${date(ban.until)}` : 'forever'}: ${ban.reason}`
 
+/** @param {T.Mute} mute */
+export const muteText = mute => `Muted ${mute.until ? `until ${date(mute.until)}` : 'forever'}: ${mute.reason}`
+
 /** @param {{id: string}} props */
 export function AccountPanel({ id }) {
   const { data: a, error } = usePoll([id], () => api.account(id), 3000)
@@ -77,10 +81,12 @@ export function AccountPanel({ id }) {
     heading(name, tag('account'), a?.ban && tag('banned', 'bad')),
     trouble(error, online.data?.silent),
     a?.ban && note('bad', banText(a.ban)),
+    a?.mute && note('warn', muteText(a.mute)),
     a && [
       html`<section class="stack">
         ${buttons(
           a.sessions > 0 && [linkButton('Look through their eyes', link('map', { eyes: a.id, account: a.id })), sayButton(a.id, name), kickButton(a.id, name)],
+          (a.mute ? unmuteButton : muteButton)(a.id, name),
           (a.ban ? unbanButton : banButton)(a.id, name),
         )}
         ${facts([

@@ -1,7 +1,7 @@
 import * as api from '../api.js'
 import { count, counted, short } from '../format.js'
 import { h, html } from '../lib/preact.js'
-import { bar, chip, choice, filter, more, objectLink, spacer, tag, trouble } from '../parts.js'
+import { bar, chip, choice, filter, more, objectLink, spacer, tag, trouble, unsearched } from '../parts.js'
 import { usePages } from '../poll.js'
 import { inspect, link, route } from '../route.js'
 import { Table } from '../table.js'
@@ -47,7 +47,8 @@ export function ObjectsView({ schema }) {
     trouble(pages.error, pages.silent),
     h(/** @type {typeof Table<Listed>} */ (Table), {
       key: 'table', label: 'Objects', columns, rows: pages.rows, id: o => o.id, href: o => inspect('object', o.id), selected: object,
-      empty: pages.more ? 'Nothing so far. Load more to search further.' : 'No object matches.',
+      empty: pages.more ? 'Nothing so far. Load more to search further.'
+        : `No object matches.${unsearched(pages.skipped, 'choose the class')}`,
     }),
   ]
 }

@@ -1,9 +1,10 @@
 import * as api from '../api.js'
 import { age, bytes, clock, count, counted, date, duration, matches, short } from '../format.js'
-import { banText, endText, stateTag } from '../inspect/player.js'
+import { banText, endText, muteText, stateTag } from '../inspect/player.js'
 import { h, html } from '../lib/preact.js'
+import { maintenanceButton } from '../maintenance.js'
 import { sayButton } from '../moderate.js'
-import { bar, choice, filter, more, objectLink, spacer, tag, trouble } from '../parts.js'
+import { bar, choice, filter, more, objectLink, spacer, tag, trouble, unsearched } from '../parts.js'
 import { usePages, usePoll } from '../poll.js'
 import { inspect, route } from '../route.js'
 import { Table } from '../table.js'
@@ -49,11 +50,12 @@ export function SessionsView() {
   const common = { id: (/** @type {{id: string}} */ s) => s.id, href: (/** @type {{id: string}} */ s) => inspect('session', s.id), selected: session }
   return [
     bar('Sessions',
-      filter('q', 'Account, address or ID', 22),
+      filter('q', 'Name, address or ID', 22),
       choice('show', 'Which sessions', [['', 'Online'], ['ended', 'Ended']]),
       spacer(),
       list && html`<span class="dim">${list.sessions.length < list.online && `${count(list.sessions.length)} of `}${count(list.online)} online</span>`,
       sayButton('', 'all players'),
+      maintenanceButton(),
     ),
     trouble(online.error ?? ends.error, (list ?? ends.data)?.silent),
     ended
@@ -61,31 +63,38 @@ export function SessionsView() {
         ...common, key: 'ended', label: 'Ended sessions', columns: endColumns, rows: ends.data?.ends.filter(e => matches(q, e.name, e.address, e.id)), empty: 'No session has ended.',
       })
       : h(/** @type {typeof Table<Session>} */ (Table), {
-        ...common, key: 'online', label: 'Sessions', columns: sessionColumns, rows: list?.sessions, empty: q ? 'No session matches.' : 'Nobody is online.',
+        ...common, key: 'online', label: 'Sessions', columns: sessionColumns, rows: list?.sessions,
+        empty: q ? 'No session matches. Players who are offline are under Accounts.' : 'Nobody is online.',
       }),
   ]
 }
 
+/** @param {string} character */
+const plays = character => html`<span class="dim">, plays <bdi>${character}</bdi></span>`
+
 /** @type {import('../table.js').Column<Account>[]} */
 const accountColumns = [
-  { title: 'Name', width: 120, grow: 1, cell: name },
+  { title: 'Name', width: 120, grow: 1, cell: a => [name(a), a.character && plays(a.character)] },
   { title: 'State', width: 70, cell: a => a.ban ? tag('banned', 'bad') : a.sessions ? tag('online', 'good') : tag('offline') },
   { title: 'Created', width: 156, cell: a => date(a.created) },
   { title: 'Roles', width: 80, grow: 1, cell: a => a.roles.join(', ') },
-  { title: 'Ban', width: 80, grow: 3, cell: a => a.ban && banText(a.ban) },
+  { title: 'Ban or mute', width: 80, grow: 3, cell: a => a.ban ? banText(a.ban) : a.mute && muteText(a.mute) },
 ]
 
 export function AccountsView() {
   const { q, account } = route.value.params
   const pages = usePages([q], async after => {
-    const { accounts, next } = await api.accounts({ search: q, after, limit: 200 })
-    return { rows: accounts, next }
-  }, 10000)
+    const { accounts, next, skipped } = await api.accounts({ search: q, after, limit: 200 })
+    return { rows: accounts, next, skipped }
+  }, q ? 0 : 10000) // a search reads whole tables
+  const rows = pages.rows && [...new Map(pages.rows.map(a => [a.id, a])).values()] // a later page may repeat one
   return [
-    bar('Accounts', filter('q', 'Beginning of a name', 22), spacer(), pages.rows && html`<span class="dim">${counted(pages.rows.length, 'account')}</span>`, more(pages.more)),
+    bar('Accounts', filter('q', 'Account or character', 22), spacer(), rows && html`<span class="dim">${counted(rows.length, 'account')}</span>`, more(pages.more)),
     trouble(pages.error),
     h(/** @type {typeof Table<Account>} */ (Table), {
-      key: 'table', label: 'Accounts', columns: accountColumns, rows: pages.rows, id: a => a.id, href: a => inspect('account', a.id), selected: account, empty: 'No account matches.',
+      key: 'table', label: 'Accounts', columns: accountColumns, rows, id: a => a.id, href: a => inspect('account', a.id), selected: account,
+      empty: pages.more ? 'Nothing so far. Load more to search further.'
+        : `No account matches.${unsearched(pages.skipped, 'your role does not see whose they are')}`,
     }),
   ]
 }

@@ -51,6 +51,7 @@ const world = await connecting.catch(error => {
 })
 Object.assign(window, { world }) // for the browser's console
 world.closed.then(ended)
+world.on('Auth', { Notice(_, text) { show(text) } }) // from otpd say
 show('Collect the coins!')
 
 // The own avatar is predicted, so it moves at once. The others are drawn a little late, between the positions that were sent.

@@ -1,0 +1,44 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+// playerText returns the name of an account, with that of the character by which it was found.
+func playerText(a api.Account) string {
+	if a.Character == "" {
+		return a.Name
+	}
+	return fmt.Sprintf("%s (plays %q)", a.Name, a.Character)
+}
+
+// search reads pages until it has enough accounts, or all. The pages of a large database may be short or empty.
+func (c *accountListCmd) search() (all api.AccountList, err error) {
+	all = api.AccountList{Accounts: []api.Account{}, Next: c.After}
+	err = c.With(func(ctx context.Context, d *Client) error {
+		for {
+			params := query{"search": c.Search, "after": all.Next, "limit": strconv.Itoa(c.Limit - len(all.Accounts))}
+			var page api.AccountList
+			if err := d.Get(ctx, "/accounts", params, &page); err != nil {
+				return err
+			}
+
+			for _, a := range page.Accounts {
+				if !slices.ContainsFunc(all.Accounts, func(other api.Account) bool { return other.ID == a.ID }) {
+					all.Accounts = append(all.Accounts, a)
+				}
+			}
+			all.Next = page.Next
+			all.Skipped = page.Skipped
+			if all.Next == "" || len(all.Accounts) >= c.Limit {
+				return nil
+			}
+		}
+	})
+	return all, err
+}
