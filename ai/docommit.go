@@ -33,3 +33,9 @@ func (r *Repository) DoCommit(ctx context.Context, fn func(ctx context.Context) 
 	}
 	return nil
 }
+
+// FlushRows, for otpd's own packages, waits until the database has all changes that the state servers have accepted.
+// postponed includes those of fields with save=. It reports false if the daemon is too old for that.
+func (r *Repository) FlushRows(ctx context.Context, postponed bool) (bool, error) {
+	return r.core.FlushRows(ctx, postponed)
+}

@@ -98,6 +98,9 @@ func (s *State) worked(b *wire.DBWorked, out *wire.Outbox) error {
 	switch b.Work {
 	case 0: // see Server.check
 		return nil
+	case s.traces.work:
+		_ = s.fail(s.traces.finish(), b.Code, b.Text, out)
+		return nil
 	case s.grids.work:
 		s.gridWorked(b, out)
 		return nil

@@ -26,6 +26,8 @@ type State struct {
 	lane  lane
 	grids gridQueue
 
+	traces traceQueue
+
 	// What the backend works on.
 	works       uint32 // the last number given
 	work        []Work // made and not taken yet
@@ -121,6 +123,8 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 		return s.outcome(&m, b, out)
 	case *wire.DBGrid:
 		return s.grid(&m, b, out)
+	case *wire.DBTraces:
+		return s.askTraces(&m, b, out)
 	case *wire.SchemaGet:
 		return s.schemaGet(&m, out)
 	case *wire.SchemaSet:
@@ -130,10 +134,13 @@ func (s *State) Step(m wire.Message, out *wire.Outbox) error {
 	case *wire.Tick:
 		s.now = max(s.now, b.Unix)
 		s.startGrid()
+		s.startTraces()
 		s.makeWork(out)
 	case *wire.DBWorked:
 		s.wentBack(b.Back, out)
 		return s.worked(b, out)
+	case *wire.DBTracesFound:
+		return s.tracesFound(&m, b, out)
 	case *wire.DBSchemaIs:
 		s.wentBack(b.Back, out)
 		return s.schemaIs(b, out)
@@ -162,7 +169,7 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers)+len(s.grids.waiting) == 0
+	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers)+len(s.grids.waiting)+len(s.traces.waiting) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

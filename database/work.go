@@ -23,6 +23,7 @@ const (
 	WorkWriteSchema                 // change the tables and the schema record
 	WorkProbe                       // ask whether the database takes writes again
 	workGrid                        // compare and record the geometry of a grid
+	workTraces                      // read or erase what is stored of a player outside of the rows
 )
 
 // Work is something that the backend has to do for a State.
@@ -42,7 +43,8 @@ type Work struct {
 
 	marksLocks bool // batch: an operation that meets a lock gets codeLocked
 
-	grid *wire.DBGrid
+	grid   *wire.DBGrid
+	traces *wire.DBTraces
 }
 
 // Replacer is a Backend that can change its tables to fit any schema.
@@ -62,6 +64,8 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 		is = w.writeSchema(ctx, b)
 	case WorkProbe:
 		return wire.Message{From: service, Body: w.probe(ctx, b)}
+	case workTraces:
+		return wire.Message{From: service, Body: w.runTraces(ctx, backend)}
 	case workGrid:
 		return wire.Message{From: service, Body: w.runGrid(ctx, backend)}
 	default:
@@ -79,6 +83,9 @@ func (w *Work) Run(ctx context.Context, backend Backend) wire.Message {
 
 // chunks returns how many times the work may take as long as a small one.
 func (w *Work) chunks() int {
+	if w.traces != nil {
+		return 3 // a player may have many entries
+	}
 	if w.inLane {
 		return 2 // see queries
 	}

@@ -241,7 +241,7 @@ func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *w
 			return d, d.atStep(f, &b.Ops[i], i)
 		}
 	}
-	if refusal = cmp.Or(s.moves.accepted(d.moves), s.checkRows(b)); refusal != nil {
+	if refusal = cmp.Or(s.moves.accepted(d.moves, b.Rows...), s.checkRows(b)); refusal != nil {
 		return d, refusal
 	}
 	if refusal = d.checkExpected(b); refusal != nil {
@@ -265,8 +265,8 @@ func (bs *bundles) check(b *wire.Bundle, writer do.Channel) (d draft, refusal *w
 func (w *world) checkRows(b *wire.Bundle) *wire.Failed {
 	for i := range b.Rows {
 		switch row := &b.Rows[i]; {
-		case row.DO.IsZero() || row.Kind == wire.DBWriteSet:
-			return refused(wire.CodeMalformed, "a row is neither created nor deleted")
+		case row.DO.IsZero() || (row.Kind == wire.DBWriteSet && row.Row == 0):
+			return refused(wire.CodeMalformed, "a row lacks its id, or is set without its version")
 		case w.cfg.NoDatabase:
 			return refused(wire.CodeNotDB, "there is no database")
 		case row.Kind == wire.DBWriteDelete && has(b.Ops, wire.OpDelete, row.DO):

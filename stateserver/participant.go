@@ -461,6 +461,9 @@ func (ps *participant) applySteps(p *part, out *wire.Outbox) {
 	}
 	for i := range p.Writes {
 		s.awakeRows.wrote(p.Writes[i].DO, p.Writes[i].Fields)
+		if p.Writes[i].Kind == wire.DBWriteCreate { // a restore brings back the id of a deleted row
+			s.inactives.recentlyDeleted.drop(p.Writes[i].DO)
+		}
 		switch w := &p.Writes[i]; {
 		case p.Recorded:
 			if written[w.DO] = w; w.Kind == wire.DBWriteErase && ps.world.objects[w.DO] == nil { // it was unloaded meanwhile

@@ -211,6 +211,17 @@ func (ms *moves) keeps(parent do.ID, class uint32, planned func() bool) (code wi
 	return wire.CodeOK, ""
 }
 
+// storesAsParent reports whether the rows of a bundle mark an object as a parent. That bundle may move others into it
+// although it is not in memory, since the database gets all these rows together.
+func storesAsParent(rows []wire.DBWrite, id do.ID) bool {
+	i := slices.IndexFunc(rows, func(row wire.DBWrite) bool { return row.DO == id })
+	if i < 0 {
+		return false
+	}
+	_, marked := rows[i].Fields.Get(do.ParentField)
+	return marked
+}
+
 // deleted begins the place of a tombstone: the mark that rows below a deleted object are still to be removed. The object's id follows.
 const deleted = wire.TombstonePrefix
 

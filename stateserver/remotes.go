@@ -286,8 +286,8 @@ func (ms *moves) choosy(parent do.ID) *object {
 }
 
 // accepted asks the parents here about the objects of this State that a plan brings below them, as it is when all of it is done. Objects
-// and parents in other States meet by Probes.
-func (ms *moves) accepted(plan []planned) *wire.Failed {
+// and parents in other States meet by Probes. rows are those of the plan's bundle.
+func (ms *moves) accepted(plan []planned, rows ...wire.DBWrite) *wire.Failed {
 	if !ms.anyChoosy() {
 		return nil
 	}
@@ -301,7 +301,7 @@ func (ms *moves) accepted(plan []planned) *wire.Failed {
 		}
 		inPlan := func() bool {
 			_, found := last[mv.parent]
-			return found || ms.state.restorer.loading[mv.id] != nil
+			return found || ms.state.restorer.loading[mv.id] != nil || storesAsParent(rows, mv.parent)
 		}
 		if code, text := ms.keeps(mv.parent, mv.class, inPlan); code != wire.CodeOK {
 			return mv.refused(code, text)
@@ -344,6 +344,11 @@ func (ms *moves) announce(parent do.ID, a arrival, before []wire.PlannedMove) (c
 		return code, text
 	}
 	inPlan := func() bool {
+		if b := ms.state.waits.blockOf(parent); b != nil && b.part != nil {
+			if held := &b.part.Bundle; has(held.Ops, wire.OpMove, a.id) && storesAsParent(held.Rows, parent) {
+				return true
+			}
+		}
 		return slices.ContainsFunc(before, func(mv wire.PlannedMove) bool { return mv.DO == parent })
 	}
 	if code, text = ms.keeps(parent, a.class, inPlan); code != wire.CodeOK {

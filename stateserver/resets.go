@@ -163,7 +163,7 @@ func (rs *resets) flush(m *wire.Message, b *wire.FlushPlaces, out *wire.Outbox) 
 	}
 	writers = slices.DeleteFunc(writers, func(w *rowWriter) bool {
 		k := rs.schemas.class(w.class)
-		return k != nil && !k.persistent
+		return k != nil && !k.persistent && !b.All
 	})
 
 	r := requestOf(m)

@@ -89,7 +89,7 @@ type Bundle struct {
 	Durable bool // Done follows when the database has what is stored of it; DO must be stored (Commit)
 	Ops     []Op
 	After   []Earlier
-	Rows    []DBWrite  // rows to create or delete, each once; a deletion with Row may have AnyClass
+	Rows    []DBWrite  // rows to create, delete or, with Row, set, each once; a deletion with Row may have AnyClass
 	Expect  []Expected // what the sender has seen of the objects that the bundle deletes; since BusProtocol 4
 	By      []Cause
 }

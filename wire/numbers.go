@@ -257,6 +257,8 @@ var messages = specs[Type, Body]{
 	of[SetBudget](),
 	of[Mute](),
 	of[Maintenance](),
+	of[DBTraces](),
+	of[DBTracesFound](),
 	of[AddChannels](),
 	of[RemoveChannels](),
 	of[AddRanges](),

@@ -68,6 +68,7 @@ func (m *SurveyedZone) code(c *coder) {
 type FlushPlaces struct {
 	Context   uint32
 	Postponed bool // also the changes of fields with save=
+	All       bool // also the changes of objects that are not persistent
 }
 
 func (*FlushPlaces) Type() Type       { return 5612 }
@@ -77,6 +78,7 @@ func (m *FlushPlaces) Facts() Facts   { return Facts{Kind: Request, Context: m.C
 func (m *FlushPlaces) code(c *coder) {
 	num(c, "context", &m.Context)
 	c.bool("postponed", &m.Postponed)
+	c.bool("all", &m.All)
 }
 
 // PlacesFlushed answers FlushPlaces.

@@ -27,6 +27,8 @@ import (
 // dbCmd is `otpd db`.
 type dbCmd struct {
 	Copy dbCopyCmd `cmd:"" help:"Copy a stopped world into an empty database, and compare the two row by row."`
+
+	Reconcile dbReconcileCmd `cmd:"" help:"After restoring a backup: end old logins, and take over later operators and bans."`
 }
 
 // dbCopyCmd is `otpd db copy`.

@@ -125,6 +125,9 @@ func runScriptGame() {
 		if os.Getenv("TOWN") != "" {
 			game = withTown(game)
 		}
+		if os.Getenv("ESTATE") != "" {
+			game = withEstates(game)
+		}
 		whole.Main(game)
 	case forestProgram:
 		whole.Main(new(forest).game())

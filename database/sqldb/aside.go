@@ -34,6 +34,9 @@ func (r *replacement) countAsides(ctx context.Context) error {
 		r.result.Earlier, _ = asInt(rows[0][0])
 		r.asides, _ = asInt(rows[0][1])
 	}
+	if err == nil && r.result.Earlier > 0 { // steps may remove their objects
+		err = r.write(ctx, statement{sql: asideIndex})
+	}
 	return err
 }
 
@@ -41,6 +44,8 @@ func (r *replacement) setAside(ctx context.Context, list []migration.Aside) erro
 	if r.job.DryRun || len(list) == 0 {
 		return nil
 	}
+	r.hasAsides.Store(true)
+
 	q := builder{d: r.d}
 	q.text("INSERT INTO %s (%s) VALUES (", asideName, asideColumns)
 	q.list(make([]any, strings.Count(asideColumns, ",")+1))

@@ -45,6 +45,7 @@ type Backend struct {
 	tables tables
 
 	hasAdminTables atomic.Bool
+	hasAsides      atomic.Bool  // see asiderows.go
 	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
 	depart         func()       // ends Attend; nil without it
 
@@ -203,6 +204,7 @@ func (b *Backend) Do(ctx context.Context, s *do.Schema, ops []database.Op) ([]da
 		return nil, nil
 	}
 	work := &batch{d: b.d, tables: &b.tables, schema: s, pruned: b.pruned.Load()}
+	work.asides = b.hasAsides.Load()
 	defer work.release()
 	var err error
 	if work.ops, work.number, err = database.CutNumber(ops); err != nil {

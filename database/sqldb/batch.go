@@ -66,6 +66,7 @@ type batch struct {
 	defers  bool   // it runs apart, and the database has constraints that are only checked at the commit
 	last    bool   // there is no further attempt: what the database gives up because of others has failed
 	pruned  int64  // see Backend.pruned
+	asides  bool   // see Backend.hasAsides
 	prunes  bool   // this attempt deletes old numbers
 
 	borrowed *pooledJob
@@ -192,7 +193,12 @@ func (b *batch) job(op *database.Op, result *database.Result, classes map[do.ID]
 		return nil, fmt.Errorf("%w: %s has no db field", database.ErrClass, class)
 	}
 	result.Class = class
-	return newJob(b.d, t, op, result)
+
+	j, err := newJob(b.d, t, op, result)
+	if b.asides && op.Kind == database.OpDelete {
+		j.statements = append(j.statements, dropAsides(b.d, op.ID, class))
+	}
+	return j, err
 }
 
 // classOf returns the class of an operation's object.

@@ -43,7 +43,7 @@ func (b *Backend) Cluster(ctx context.Context, want database.Cluster) (database.
 	if err != nil {
 		return database.Cluster{}, fmt.Errorf("database: cluster record: %w", err)
 	}
-	return got, nil
+	return got, b.findAsides(ctx)
 }
 
 // ReadCluster reads the cluster record. made is false if there is none yet.

@@ -469,7 +469,7 @@ func (b *Backend) MissingPrivileges(ctx context.Context) (classes, own []string,
 		switch {
 		case name == "otpd_transaction": // no row can be read or written without it
 			classes = append(classes, grant)
-		case name == asideName: // only migrations use it
+		case name == asideName: // a daemon can do without: see findAsides
 		case strings.HasPrefix(name, "otpd_"):
 			own = append(own, grant)
 		case schema != nil && schema.Class(name) != nil && b.tables.of(schema.Class(name)) != nil:

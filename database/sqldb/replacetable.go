@@ -404,6 +404,9 @@ func (t *tableChange) removeRow(row sqlRow) (statements []statement) {
 		q.text("DELETE FROM %s WHERE otpd_id = %s", table, q.param(row[0]))
 		statements = append(statements, q.statement())
 	}
+	if t.result.Earlier > 0 {
+		statements = append(statements, dropAsides(t.d, id, t.k.To))
+	}
 	return statements
 }
 

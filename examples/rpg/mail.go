@@ -6,6 +6,7 @@ import (
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/uberdog/auth"
 )
 
 // Letter is a row in the database. It is never in the world.
@@ -81,4 +82,20 @@ func (h *HeroAI) OnCollect(ctx context.Context, id do.ID) (none, error) {
 
 	h.gain(row.Object.Parcel.Goods)
 	return none{}, ai.Remove(h.game.repo, row)
+}
+
+// withLetters adds the heroes' letters to what is exported and deleted with an account. Letter.Account does not find
+// those that are older than that field.
+func (g *game) withLetters(ctx context.Context, _ auth.Identity, rows []do.ID) ([]do.ID, error) {
+	all := rows
+	for _, id := range rows {
+		letters, err := ai.Query[Letter](ctx, g.repo, "Recipient", id, 0)
+		if err != nil {
+			return nil, err
+		}
+		for _, l := range letters {
+			all = append(all, l.ID)
+		}
+	}
+	return all, nil
 }

@@ -76,7 +76,7 @@ func (g *game) start(repo *ai.Repository) error {
 	g.rand = rand.New(rand.NewPCG(uint64(repo.Now().UnixNano()), 0))
 
 	var err error
-	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true})
+	g.accounts, err = accounts.Serve(repo, accounts.Config{Guests: true, Belongings: g.withLetters})
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -33,6 +32,11 @@ func accountSubject() Subject {
 		{"PUT", "/accounts/{account}/password", api.RoleDeveloper, "Sets a password, and ends the account's tokens and sessions.", (*Server).setAccountPassword},
 		{"GET", "/accounts/{account}/export", api.RoleDeveloper, "An account and its belongings, without secrets.", (*Server).exportAccount},
 		{"DELETE", "/accounts/{account}", api.RoleDeveloper, "Deletes an account and its belongings. With `dry_run=true` it only lists them.", (*Server).deleteAccount},
+		{
+			"POST", restorePath, api.RoleDeveloper,
+			"Restores an account and its belongings `from` an export. With `dry_run` it only shows what would change.",
+			(*Server).restoreAccount,
+		},
 	}, Questions: []question{onlineQuestion}}
 }
 
@@ -339,106 +343,5 @@ func (s *Server) setAccountPassword(r *Request) (any, error) {
 			_, err = s.callAuth(r, "SetPassword", login)
 		}
 		return err
-	})
-}
-
-// belonging is a stored object of an account.
-type belonging struct {
-	class *do.Class
-	row   *wire.DBObject
-}
-
-// belongings asks the game what belongs to an account, and reads these rows.
-func (s *Server) belongings(r *Request, a account) ([]belonging, error) {
-	result, err := s.callAuth(r, "Belongings", fields.AppendBin(nil, a.id[:]))
-	if err != nil {
-		return nil, fmt.Errorf("list the belongings of %s: %w", a.Name, unquoted(err))
-	}
-	n, rest, err := fields.ReadArrayHeader(result)
-	var ids []do.ID
-	for ; err == nil && len(ids) < n; ids = append(ids, do.ID(result)) {
-		if result, rest, err = fields.ReadBin(rest); err != nil || len(result) != len(do.ID{}) {
-			return nil, errors.New("the answer of Auth.Belongings is not a list of ids")
-		}
-	}
-	all, errs := make([]belonging, len(ids)), make([]error, len(ids))
-	inLanes(r.Context(), len(ids), func(i int) { all[i].row, all[i].class, errs[i] = s.loadRow(r.Context(), ids[i]) })
-	for _, err := range append(errs, err, r.Context().Err()) {
-		if err != nil && !isNotFound(err) {
-			return nil, fmt.Errorf("read the %d belongings of %s: %w", len(ids), a.Name, err)
-		}
-	}
-	return slices.DeleteFunc(all, func(b belonging) bool { return b.row == nil }), nil
-}
-
-func listBelongings(role api.Role, all []belonging) []api.Seen {
-	list := make([]api.Seen, len(all))
-	for i, b := range all {
-		ref := Ref(role, b.row.DO, b.class, b.row.Fields)
-		list[i] = api.Seen{ID: ref.ID.String(), Class: ref.Class, Name: ref.Name}
-	}
-	return list
-}
-
-func (s *Server) accountObjects(r *Request) (any, error) {
-	a, err := r.account(r.Param("account"))
-	if err != nil {
-		return nil, err
-	}
-	all, err := s.belongings(r, a)
-	return api.AccountObjects{Objects: listBelongings(r.Operator.Role, all)}, err
-}
-
-// exportAccount changes nothing, but is logged because it hands out a player's data.
-func (s *Server) exportAccount(r *Request) (any, error) {
-	a, err := r.account(r.Param("account"))
-	if err != nil {
-		return nil, err
-	}
-	export := api.AccountExport{Exported: s.Director.Now(), Account: s.countSessions(r, a), Objects: []api.ExportedObject{}}
-	err = r.Audit(Change{Action: "account export", Target: a.Name}, func(*Change) error {
-		all, err := s.belongings(r, a)
-		for _, b := range all {
-			o := api.ExportedObject{ID: b.row.DO.String(), Class: b.class.Name(), Fields: map[string]json.RawMessage{}, Location: unlessZero(wire.StoredAt(b.row.Fields))}
-			for name, v := range ShowAll(r.Operator.Role, b.class, b.row.Fields) {
-				if v.Value != nil {
-					o.Fields[name] = v.Value
-				}
-			}
-			export.Objects = append(export.Objects, o)
-		}
-		return err
-	})
-	return export, err
-}
-
-// errPartlyDeleted keeps the audit log from calling a failed deletion refused, which would mean that nothing has changed.
-var errPartlyDeleted = errors.New("may be banned and partly deleted")
-
-func (s *Server) deleteAccount(r *Request) (any, error) {
-	dry := r.Param("dry_run")
-	if dry != "" && dry != "true" && dry != "false" {
-		return nil, Errorf(http.StatusBadRequest, "dry_run: %.60q is neither true nor false", dry)
-	}
-	a, err := r.account(r.Param("account"))
-	if err != nil {
-		return nil, err
-	}
-	all, err := s.belongings(r, a)
-	if err != nil {
-		return nil, err
-	}
-	deletion := api.AccountDeletion{Account: s.countSessions(r, a), Objects: listBelongings(r.Operator.Role, all), Deleted: dry != "true"}
-	if !deletion.Deleted {
-		return deletion, nil
-	}
-	// The log must not keep what was to be deleted.
-	old := map[string]any{"id": a.ID, "objects": len(all)}
-	return deletion, r.Audit(Change{Action: "account delete", Target: a.Name, Old: old}, func(*Change) error {
-		if _, err := s.callAuth(r, "DeleteAccount", fields.AppendBin(nil, a.id[:])); err != nil {
-			return fmt.Errorf("%s %w, so repeat this: %w", a.Name, errPartlyDeleted, err)
-		}
-		s.names.put(a.ID, "")
-		return nil
 	})
 }

@@ -41,7 +41,11 @@ func (s *Server) serve(route Route, w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	deadlines := http.NewResponseController(w) // its errors say that a test's recorder has no deadlines
 	_ = deadlines.SetReadDeadline(time.Now().Add(requestTime + writeTime))
-	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	limit := int64(maxBody)
+	if route.Path == restorePath {
+		limit = maxRestoreBody
+	}
+	r.Body = http.MaxBytesReader(w, r.Body, limit)
 	from, _ := ctx.Value(visitKey{}).(visit)
 	answer, err := s.handle(route, &Request{Request: r.WithContext(ctx), server: s, visit: from})
 	_ = deadlines.SetWriteDeadline(time.Now().Add(writeTime))

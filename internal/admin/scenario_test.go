@@ -30,6 +30,7 @@ func TestCallsAndEvents(t *testing.T)          { play(t, "calls") }
 func TestSearching(t *testing.T)               { play(t, "search") }
 func TestAccounts(t *testing.T)                { play(t, "accounts") }
 func TestBelongings(t *testing.T)              { play(t, "belongings") }
+func TestRestoringAnAccount(t *testing.T)      { play(t, "restore") }
 func TestAccountsOfOtherReleases(t *testing.T) { play(t, "accounts_older") }
 func TestAGameWithoutAccounts(t *testing.T)    { play(t, "bare") }
 func TestAWorldWithoutClasses(t *testing.T)    { play(t, "empty") }

@@ -82,6 +82,17 @@ func (m *Map) scan(class *do.Class, spans []span, visit func(in span, row *wire.
 	return nil
 }
 
+// ScanBelow visits the rows of a class that are directly inside of some objects. It needs only Map.Ask.
+func (m *Map) ScanBelow(class *do.Class, parents []do.ID, visit func(*wire.DBObject)) error {
+	spans := make([]span, len(parents))
+	for i, parent := range parents {
+		spans[i] = below(parent)
+	}
+	sortSpans(spans)
+
+	return m.scan(class, spans, func(_ span, row *wire.DBObject) { visit(row) })
+}
+
 func sortSpans(spans []span) {
 	slices.SortFunc(spans, func(a, b span) int { return strings.Compare(a.from, b.from) })
 }

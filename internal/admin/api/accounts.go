@@ -79,6 +79,10 @@ type AccountExport struct {
 	Exported time.Time        `json:"exported"`
 	Account  Account          `json:"account"`
 	Objects  []ExportedObject `json:"objects"`
+
+	SetAside []json.RawMessage `json:"set_aside,omitempty"` // each has object, class, field, why and value
+	Ledger   []json.RawMessage `json:"ledger,omitempty"`    // each has time, kind, object, class and what has changed
+	Stored   *StoredForm       `json:"stored,omitempty"`    // with ?stored=true
 }
 
 // ExportedObject is an object that belongs to an account.
@@ -88,6 +92,8 @@ type ExportedObject struct {
 	Fields map[string]json.RawMessage `json:"fields"`
 
 	Location string `json:"location,omitempty"` // PARENT/ZONE, if it is persistent
+
+	Generated []do.Zone `json:"generated,omitempty"` // its zones for which OnZoneGenerate has run
 }
 
 // AccountDeletion answers DELETE /api/v1/accounts/{account}. With ?dry_run=true nothing is deleted. After an error the request can be
@@ -96,6 +102,10 @@ type AccountDeletion struct {
 	Account Account `json:"account"`
 	Objects []Seen  `json:"objects"`
 	Deleted bool    `json:"deleted"`
+
+	Spared     []SparedObject `json:"spared"`
+	References []Reference    `json:"references"` // only in a dry run
+	Unsearched []string       `json:"unsearched"` // the classes that may have more references, and why
 }
 
 // AccountObjects answers GET /api/v1/accounts/{account}/objects: the account's belongings, also while its player is offline.

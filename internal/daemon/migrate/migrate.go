@@ -148,6 +148,7 @@ func (s *session) read(ctx context.Context) (err error) {
 		if s.schema, s.convert, err = s.future(have); err != nil {
 			return err
 		}
+		s.warnOfOwnerless(ctx, have)
 		if s.Schema != nil && !s.convert {
 			s.state.Tighter = tighterLimits(have, s.Schema)
 		}
@@ -295,6 +296,9 @@ func (c *Command) Up(ctx context.Context) error {
 		}
 		if err := s.backend.PrepareRestrictions(ctx); err != nil {
 			c.log().Warn("cannot create the table for mutes and maintenance", "err", err)
+		}
+		if err := s.backend.IndexAsides(ctx); err != nil {
+			c.log().Warn("cannot index the values that are set aside", "err", err)
 		}
 		return nil
 	})

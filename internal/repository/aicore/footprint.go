@@ -88,3 +88,26 @@ func (a *AI) awaitPlaces(ctx context.Context, f Footprint) error {
 	}
 	return nil
 }
+
+// FlushRows waits until the database has the insertions of this process, and the changes that all States have made.
+// postponed includes those of fields with save=. It reports false if the daemon is too old for that.
+func (a *AI) FlushRows(ctx context.Context, postponed bool) (bool, error) {
+	for _, class := range a.ClusterSchema.Classes() {
+		if err := a.AwaitRows(ctx, "flush", repository.Reading{Class: class}); err != nil {
+			return false, err
+		}
+	}
+	if !a.Shards.Since(footprintProtocol) {
+		return false, nil
+	}
+
+	for _, shard := range a.Shards.All() {
+		err := a.ask(ctx, "flush", do.PartitionChannel(shard), func(context uint32) wire.Body {
+			return &wire.FlushPlaces{Context: context, Postponed: postponed, All: true}
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}

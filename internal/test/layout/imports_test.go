@@ -44,7 +44,7 @@ tracing             : ai internal/repository wire do    # OpenTelemetry, for otp
 ai/jobs             : ai wire do fields                 # durable jobs, as a game could have written them
 ai/groups           : ai do                             # groups of accounts, as a game could have written them
 client              : internal/repository internal/repository/clientcore internal/link wire do fields              # a game client carries no bus and no server
-uberdog/...         : ai internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
+uberdog/...         : ai internal/belongings internal/repository internal/messagedirector wire do fields         # global objects, served by an AI process
 clients/godot       :                                   # carries files
 clients/typescript  :                                   # carries a file
 examples/...        : link server do migrate ai ai/jobs ai/groups client clients/typescript uberdog/...  # a game needs only what games import
@@ -64,7 +64,8 @@ internal/test/compat/places : ai do server               # a game with persisten
 internal/test/compat/roles : ai clientagent database/... messagedirector stateserver wire do fields # a cluster made of the public packages alone
 server              : internal/daemon/... internal/repository ai messagedirector do # a game's main, and the daemon in its process
 internal/admin/api  : do                                # the JSON shapes, for daemon and commands
-internal/admin/...  : internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
+internal/belongings : internal/admin/api wire do fields # one account's rows, and their export
+internal/admin/...  : internal/belongings internal/link stateserver clientagent database/... internal/messagedirector uberdog/auth wire do do/dc fields # the admin API looks into every role
 internal/daemon/... : *                                 # the only place where roles are wired together
 internal/...        : wire do fields                    # what several roles share; no role
 cmd/otpd/internal/scaffold/templates/... : do ai server uberdog/... # a game needs only what games import

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
-	"github.com/otpd/otpd/fields"
 	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/wire"
@@ -132,64 +131,6 @@ func (s *service) OnUnban(ctx context.Context, name string) (auth.Identity, erro
 	return a.identity(), nil
 }
 
-// Belongings returns the stored objects that are exported and deleted with an account. rows are the default: the objects of all classes
-// whose do.ID field Account has the account's id, and an index. A game can add to them, or leave out what it has to keep.
-//
-// It runs as a handler, possibly several times, and must change nothing. Objects are deleted last to first. So append what is found
-// through another object after that one: an interrupted deletion then finds it again. Persistent objects go with their parent, listed or not.
-type Belongings func(ctx context.Context, who auth.Identity, rows []do.ID) ([]do.ID, error)
-
-// OnBelongings returns what would be deleted with an account.
-func (u *AuthUD) OnBelongings(ctx context.Context, id do.ID) ([]do.ID, error) {
-	a, err := u.store.byID(ctx, id)
-	if err != nil {
-		return nil, fmt.Errorf("accounts: belongings of %s: %w", id, err)
-	}
-	return u.belongings(ctx, a)
-}
-
-func (u *AuthUD) belongings(ctx context.Context, a *account) (ids []do.ID, err error) {
-	for _, class := range u.repo.Schema().Classes() {
-		f := class.AccountField()
-		switch {
-		case f == nil:
-		case f.Keywords.Any(fields.Index | fields.Unique):
-			if ids, err = u.appendRows(ctx, ids, class, f, a.id); err != nil {
-				return nil, fmt.Errorf("accounts: find the %s rows of %s: %w", class.Name(), a.id, err)
-			}
-		case u.cfg.Belongings == nil: // skipping it would leave a player's data behind without a word
-			return nil, fmt.Errorf("%s.Account has no index: add the keyword index, or set accounts.Config.Belongings", class.Name())
-		}
-	}
-	if u.cfg.Belongings != nil {
-		if ids, err = u.cfg.Belongings(ctx, a.identity(), ids); err != nil {
-			return nil, fmt.Errorf("accounts: belongings of %s: %w", a.id, err)
-		}
-	}
-	listed := map[do.ID]bool{{}: true, a.id: true}
-	return slices.DeleteFunc(slices.Clone(ids), func(id do.ID) bool {
-		twice := listed[id]
-		listed[id] = true
-		return twice
-	}), nil
-}
-
-// appendRows appends the stored objects of a class whose field has the account's id.
-func (u *AuthUD) appendRows(ctx context.Context, ids []do.ID, class *do.Class, f *do.Field, account do.ID) ([]do.ID, error) {
-	for after := (do.ID{}); ; after = ids[len(ids)-1] {
-		answer, err := u.repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
-			return &wire.DBFind{Context: c, Class: class.Number(), Field: f.Number, Value: fields.AppendBin(nil, account[:]), After: after}
-		})
-		found, ok := answer.(*wire.DBFound)
-		if err != nil || !ok || len(found.Objects) == 0 {
-			return ids, err
-		}
-		for _, o := range found.Objects {
-			ids = append(ids, o.DO)
-		}
-	}
-}
-
 // OnDeleteAccount bans an account, waits for its sessions to end, and deletes its belongings. The account goes last, so that the call can
 // be repeated after any failure.
 func (u *AuthUD) OnDeleteAccount(ctx context.Context, id do.ID) (auth.Identity, error) {
@@ -202,41 +143,6 @@ func (u *AuthUD) OnDeleteAccount(ctx context.Context, id do.ID) (auth.Identity, 
 	}
 	u.log.Info("accounts: deleted", "do", id)
 	return a.identity(), nil
-}
-
-func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
-	known, err := u.belongings(ctx, a)
-	if err != nil { // before anything changes
-		return err
-	}
-	if err := u.impose(ctx, a, accountrow.Ban{Reason: "it is being deleted"}); err != nil {
-		return err
-	}
-	// A login that is under way in this process may still create objects.
-	if err := u.locks.lock(ctx, a.id); err != nil {
-		return err
-	}
-	defer u.locks.unlock(a.id)
-	if err := u.awaitOffline(ctx, a.id); err != nil {
-		return err
-	}
-	u.endObjects(ctx, known)
-	// The OnDelete of an object may store another one, so the list is made again until it has nothing new.
-	for deleted := map[do.ID]bool{}; ; {
-		ids, err := u.belongings(ctx, a)
-		if err != nil {
-			return err
-		}
-		if ids = slices.DeleteFunc(ids, func(id do.ID) bool { return deleted[id] }); len(ids) == 0 {
-			return u.repo.DeleteDisk(ctx, a.id)
-		}
-		for _, id := range slices.Backward(ids) {
-			if err := u.deleteObject(ctx, id); err != nil {
-				return err
-			}
-			deleted[id] = true
-		}
-	}
 }
 
 func (u *AuthUD) awaitOffline(ctx context.Context, account do.ID) error {

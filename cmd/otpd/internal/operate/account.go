@@ -15,7 +15,6 @@ import (
 
 	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/daemon"
-	"github.com/otpd/otpd/internal/daemon/printable"
 )
 
 type accountCmd struct {
@@ -31,6 +30,7 @@ type accountCmd struct {
 	Password accountPasswordCmd `cmd:"" help:"Set a password, and end the account's tokens and sessions. It is read from the terminal or from standard input."`
 	Export   accountExportCmd   `cmd:"" help:"Print an account and its belongings as JSON, without secrets."`
 	Delete   accountDeleteCmd   `cmd:"" help:"Delete an account and its belongings for good."`
+	Restore  accountRestoreCmd  `cmd:"" help:"Put an account and its belongings back as a backup or an export has them."`
 }
 
 // oneAccount is what the commands for one account share.
@@ -180,44 +180,6 @@ func (c *accountPasswordCmd) Run() error {
 	return show(&c.Flags, c.request(http.MethodPut, body, "password"), func(p *Printer, a api.Account) {
 		p.Linef("set the password of %s, and ended its tokens and sessions", a.Name)
 	})
-}
-
-type accountExportCmd struct{ oneAccount }
-
-func (c *accountExportCmd) Run() error {
-	export, err := ask[json.RawMessage](&c.Flags, c.request(http.MethodGet, nil, "export"))
-	if err == nil && !c.JSON {
-		export, err = json.MarshalIndent(export, "", "  ")
-	}
-	if err == nil {
-		_, err = fmt.Println(printable.JSON(string(export)))
-	}
-	return err
-}
-
-type accountDeleteCmd struct {
-	oneAccount
-	Yes bool `help:"Really delete. Without it, the command lists what would be deleted, and fails."`
-}
-
-func (c *accountDeleteCmd) Run() error {
-	r := c.request(http.MethodDelete, nil)
-	r.path += "?dry_run=" + strconv.FormatBool(!c.Yes)
-	d, err := ask[api.AccountDeletion](&c.Flags, r)
-	if err != nil {
-		return err
-	}
-	err = c.Print(d, func(p *Printer) {
-		verb := map[bool]string{true: "deleted", false: "would delete"}[d.Deleted]
-		p.Linef("%s the account %s and %s", verb, d.Account.Name, counted(len(d.Objects), "object"))
-		for _, o := range d.Objects {
-			p.Linef("  %s", seenText(o))
-		}
-	})
-	if err == nil && !d.Deleted {
-		err = errors.New("nothing was deleted: add --yes, and there is no way back")
-	}
-	return err
 }
 
 // consoleCmd is `otpd console`.

@@ -34,9 +34,10 @@ export const refusal = error => error instanceof Refusal ? error : new Refusal(-
  * @param {string} path
  * @param {Query} query
  * @param {unknown} [body]
+ * @param {number} [patience] in ms
  * @returns {Promise<any>}
  */
-async function request(method, path, query, body) {
+async function request(method, path, query, body, patience = timeout) {
   const url = new URL(`../api/v1/${path}`, location.href) // relative, for a proxy that adds a prefix
   for (const [name, value] of Object.entries(query)) {
     if (value !== undefined && value !== '') url.searchParams.set(name, String(value))
@@ -46,7 +47,7 @@ async function request(method, path, query, body) {
   if (body !== undefined) headers.set('Content-Type', 'application/json')
   let answer, text
   try {
-    answer = await fetch(url, { method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(timeout) })
+    answer = await fetch(url, { method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(patience) })
     text = await answer.text()
   } catch {
     // The same as a proxy's page of errors, below.
@@ -162,6 +163,20 @@ export const maintenance = () => get('maintenance')
 export const startMaintenance = body => change('PUT', 'maintenance', body)
 /** @type {() => Promise<T.Maintenance>} */
 export const endMaintenance = () => change('DELETE', 'maintenance')
+
+/** For a request about all belongings of an account. @type {typeof request} */
+const slow = (method, path, query, body) => request(method, `accounts/${path}`, query, body, 150_000)
+const countChange = () => changes.set(changes.value + 1)
+/** @type {(id: string) => Promise<T.AccountExport>} */
+export const exportAccount = id => slow('GET', `${part(id)}/export`, { stored: true })
+/** @type {(id: string) => Promise<T.AccountDeletion>} */
+export const previewDeletion = id => slow('DELETE', part(id), { dry_run: true })
+/** @type {(id: string) => Promise<T.AccountDeletion>} */
+export const deleteAccount = id => slow('DELETE', part(id), {}).finally(countChange)
+/** @type {(id: string, body: T.RestoreRequest) => Promise<T.Restoration>} */
+export const previewRestore = (id, body) => slow('POST', `${part(id)}/restore`, {}, { ...body, dry_run: true })
+/** @type {(id: string, body: T.RestoreRequest) => Promise<T.Restoration>} */
+export const restoreAccount = (id, body) => slow('POST', `${part(id)}/restore`, {}, body).finally(countChange)
 
 /** @type {() => Promise<T.WorldMap>} */
 export const map = () => get('map')

@@ -1,4 +1,5 @@
 import * as api from '../api.js'
+import { dataButtons } from '../belongings.js'
 import { age, bytes, clock, count, counted, date, duration, short } from '../format.js'
 import { html } from '../lib/preact.js'
 import { banButton, kickButton, muteButton, sayButton, unbanButton, unmuteButton } from '../moderate.js'
@@ -105,6 +106,7 @@ export function AccountPanel({ id }) {
       ),
       section('Sessions', list(online.data?.sessions.map(s => html`${sessionLink(s.id)} <span class="dim">${s.carrier}, for ${age(s.since)}</span>`) ?? [], 'Offline.')),
       section('Ended sessions', list(ends.data?.ends.map(e => html`<span class="dim">${clock(e.at)}</span> ${endText(e)}`) ?? [], 'None that the daemons remember.')),
+      section('All data', buttons(...dataButtons(a.id, name))),
     ],
   ]
 }

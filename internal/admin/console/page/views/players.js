@@ -1,4 +1,5 @@
 import * as api from '../api.js'
+import { restoreButton } from '../belongings.js'
 import { age, bytes, clock, count, counted, date, duration, matches, short } from '../format.js'
 import { banText, endText, muteText, stateTag } from '../inspect/player.js'
 import { h, html } from '../lib/preact.js'
@@ -89,7 +90,7 @@ export function AccountsView() {
   }, q ? 0 : 10000) // a search reads whole tables
   const rows = pages.rows && [...new Map(pages.rows.map(a => [a.id, a])).values()] // a later page may repeat one
   return [
-    bar('Accounts', filter('q', 'Account or character', 22), spacer(), rows && html`<span class="dim">${counted(rows.length, 'account')}</span>`, more(pages.more)),
+    bar('Accounts', filter('q', 'Account or character', 22), spacer(), rows && html`<span class="dim">${counted(rows.length, 'account')}</span>`, more(pages.more), restoreButton('', 'a player')),
     trouble(pages.error),
     h(/** @type {typeof Table<Account>} */ (Table), {
       key: 'table', label: 'Accounts', columns: accountColumns, rows, id: a => a.id, href: a => inspect('account', a.id), selected: account,

@@ -1,0 +1,188 @@
+package operate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/daemon"
+	"github.com/otpd/otpd/internal/textfile"
+	"github.com/otpd/otpd/wire"
+)
+
+// The command reads a backup itself, and sends the daemon only one player's rows. So the backup can be on the
+// operator's machine, and no request makes a daemon open a file or an address.
+
+// wrongFiles says what to do with a file that begins in a certain way.
+var wrongFiles = map[string]string{
+	"PGDMP":            "a dump of PostgreSQL: load it into a new database with pg_restore, and pass that one's URL",
+	"--":               "a dump in SQL: load it into a new database with psql, and pass that one's URL",
+	"PRAGMA ":          "a dump in SQL: load it into a new file with sqlite3, and pass that one",
+	"\x1f\x8b":         "compressed with gzip: unpack it first",
+	"\x28\xb5\x2f\xfd": "compressed with zstd: unpack it first",
+	"PK\x03\x04":       "a zip archive: unpack it first",
+	`{\rtf`:            "rich text: save it as plain text",
+}
+
+// backupAddress returns the address of the database that --from names. It is empty if that may be an export.
+func backupAddress(from string) (string, error) {
+	scheme, _, _ := strings.Cut(from, ":")
+	switch {
+	case scheme == "postgres" || scheme == "postgresql" || scheme == "sqlite":
+		return from, nil
+	case strings.Contains(from, "://") || strings.Contains(from, "password="): // an error must not quote it
+		return "", usageError("--from takes an export, an SQLite file, a data directory or a postgres:// URL")
+	}
+
+	info, err := os.Stat(from)
+	switch {
+	case err != nil:
+		return "", err
+	case info.IsDir():
+		return "sqlite:" + filepath.Join(from, daemon.DatabaseFile), nil
+	case !info.Mode().IsRegular(): // a pipe can be read only once
+		return "", nil
+	}
+
+	file, err := os.Open(from)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	head, err := io.ReadAll(io.LimitReader(file, 16))
+	if string(head) == "SQLite format 3\x00" {
+		return "sqlite:" + from, nil
+	}
+
+	for start, what := range wrongFiles {
+		if bytes.HasPrefix(head, []byte(start)) {
+			return "", fmt.Errorf("%s is %s", from, what)
+		}
+	}
+	return "", err
+}
+
+// readExport reads a file that otpd account export has printed.
+func readExport(path string) (export api.AccountExport, err error) {
+	text, err := textfile.Read(path)
+	switch {
+	case err != nil:
+		return export, err
+	case len(bytes.TrimSpace(text)) == 0:
+		return export, fmt.Errorf("%s is empty", path)
+	case bytes.TrimSpace(text)[0] != '{':
+		return export, fmt.Errorf("%s is neither an SQLite database nor an export, which begins with {", path)
+	case textfile.IsLegacy(text):
+		return export, fmt.Errorf("%s: %s", path, textfile.SaveAsUTF8)
+	}
+
+	err = json.Unmarshal(text, &export)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		line := 1 + bytes.Count(text[:syntax.Offset], []byte("\n"))
+		return export, fmt.Errorf("%s:%d: the export is damaged: %w", path, line, err)
+	}
+	if err != nil {
+		return export, fmt.Errorf("%s is no export of an account: %w", path, err)
+	}
+	if export.Account.ID == "" || export.Objects == nil {
+		return export, fmt.Errorf(`%s is no export of an account: it lacks "account" or "objects"`, path)
+	}
+	return export, nil
+}
+
+var errNotInBackup = errors.New("no account has that name or id")
+
+// exportFromBackup reads one account from a backup. with is as for belongings.World.Collect.
+func exportFromBackup(
+	ctx context.Context, address, player string, with []string, secrets bool,
+) (export api.AccountExport, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("read %q from the backup: %w", player, err)
+		}
+	}()
+
+	db, schema, err := sqldb.OpenBackup(ctx, address)
+	if err != nil {
+		return export, err
+	}
+	defer func() { _ = db.Close() }() // it has written nothing
+
+	w := &belongings.World{Schema: schema, Ask: func(_ do.Channel, build func(uint32) wire.Body) (wire.Body, error) {
+		return answerFromBackup(ctx, db, schema, build(0))
+	}}
+	account, err := w.FindAccount(player)
+	if err != nil {
+		return export, err
+	}
+	if account == nil {
+		return export, errNotInBackup
+	}
+
+	set, err := w.Collect(account.ID, with)
+	if err != nil {
+		return export, err
+	}
+	export = w.Export(account, set, time.Now(), secrets)
+	export.Stored.Omitted, err = w.Omitted(account.ID, set)
+	return export, err
+}
+
+// answerFromBackup stands in for the database role, for the questions of package belongings.
+func answerFromBackup(ctx context.Context, db *sqldb.Backend, s *do.Schema, question wire.Body) (wire.Body, error) {
+	var op database.Op
+	switch q := question.(type) {
+	case *wire.DBGet:
+		op = database.Op{Kind: database.OpGet, ID: q.DO}
+	case *wire.DBList:
+		op = database.Op{Kind: database.OpList, Class: s.ByNumber(q.Class), After: q.After, Limit: int(q.Limit)}
+	case *wire.DBFind:
+		op = database.Op{
+			Kind: database.OpFind, Class: s.ByNumber(q.Class), After: q.After, Limit: int(q.Limit),
+			Field: q.Field, Value: q.Value,
+		}
+	case *wire.DBSelect:
+		op = database.Op{
+			Kind: database.OpSelect, Class: s.ByNumber(q.Class), After: q.After, Limit: int(q.Limit),
+			Order: &database.Order{Field: q.Order[0].Field, Value: q.Order[0].Value},
+		}
+	default:
+		return nil, fmt.Errorf("a backup cannot answer %s", question.Type())
+	}
+
+	op.All = true
+	results, err := db.Do(ctx, s, []database.Op{op})
+	if err != nil {
+		return nil, err
+	}
+
+	result := results[0]
+	switch {
+	case errors.Is(result.Err, database.ErrNotFound):
+		return nil, wire.CodeNoObject
+	case errors.Is(result.Err, database.ErrValue): // its text may quote a secret
+		return nil, fmt.Errorf("a stored value of a %s does not fit its field: correct it by SQL", result.Class)
+	case result.Err != nil:
+		return nil, result.Err
+	case op.Kind == database.OpGet:
+		return &wire.DBObject{DO: op.ID, Class: result.Class.Number(), Row: result.Version, Fields: result.Fields}, nil
+	}
+
+	found := new(wire.DBFound)
+	for _, row := range result.Rows {
+		found.Objects = append(found.Objects, wire.DBObject{DO: row.ID, Row: row.Version, Fields: row.Fields})
+	}
+	return found, nil
+}

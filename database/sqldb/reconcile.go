@@ -1,0 +1,205 @@
+package sqldb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/otpd/otpd/do"
+)
+
+// A restored backup also brings back who could log in when it was taken. Reconcile undoes that part.
+
+// ErrNotLater says that the database to reconcile with is not a later state of the same world.
+var ErrNotLater = errors.New("the replaced database is not a later state of the restored one")
+
+// accessTables are taken over whole from the replaced database.
+var accessTables = []string{"otpd_audit", "otpd_operator", restrictionName}
+
+const reconcileAction = "db reconcile"
+
+// Reconciled is the result of Reconcile.
+type Reconciled struct {
+	Logins    int64    `json:"logins"`    // of operators, which have ended
+	Operators []string `json:"operators"` // who can log in afterwards, as NAME (ROLE)
+	Accounts  int      `json:"accounts"`  // that have got their later password, tokens, roles or ban
+	Unlinked  int      `json:"unlinked"`  // linked logins that were removed since
+	Deleted   []do.ID  `json:"deleted"`   // accounts that were deleted since, and are banned now
+}
+
+// reconciler is a Reconcile at work.
+type reconciler struct {
+	restored, replaced *Backend
+	schema, later      *do.Schema // of these two
+	dryRun             bool
+	result             Reconciled
+}
+
+// Reconcile ends the logins of all operators in a database that was restored from a backup. If replaced is not empty,
+// it also takes the operators, the audit log and the players' credentials from that database, which it only reads.
+//
+// It can be repeated. As for the source of Copy, no daemon may use the restored database.
+func Reconcile(ctx context.Context, restored, replaced string, dryRun bool) (_ Reconciled, err error) {
+	r := &reconciler{dryRun: dryRun, result: Reconciled{Operators: []string{}, Deleted: []do.ID{}}}
+	r.restored, err = openFor(ctx, restored, bare)
+	if err != nil {
+		return Reconciled{}, err
+	}
+	defer func() { err = errors.Join(err, r.restored.Close()) }()
+	if err := r.restored.awaitUnused(ctx); err != nil {
+		return Reconciled{}, fmt.Errorf("the restored database: %w", err)
+	}
+
+	if replaced != "" {
+		r.replaced, r.later, err = OpenBackup(ctx, replaced)
+		if err != nil {
+			return Reconciled{}, fmt.Errorf("the replaced database: %w", err)
+		}
+		defer func() { err = errors.Join(err, r.replaced.Close()) }()
+
+		if err := r.checkOrder(ctx); err != nil {
+			return Reconciled{}, err
+		}
+		if err := r.players(ctx); err != nil {
+			return Reconciled{}, err
+		}
+	}
+
+	err = r.restored.once(ctx, changing, "the restored database", func(tx transaction) error {
+		if err := r.operators(ctx, tx); err != nil || !dryRun {
+			return err
+		}
+		return errUndone
+	})
+	switch {
+	case errors.Is(err, errUndone):
+		return r.result, nil
+	case err != nil:
+		return Reconciled{}, err
+	}
+
+	now := time.Now()
+	return r.result, r.restored.WriteAudit(ctx, AuditEntry{
+		ID: do.NewID(0, now.UnixMilli(), rand.Uint64()).String(), Time: now,
+		Operator: "(database)", Action: reconcileAction, Outcome: "done",
+	})
+}
+
+// age says how far a world has come in a database.
+type age struct {
+	world do.ID
+	epoch int64  // each start of a daemon raises it
+	audit string // the last id
+}
+
+func (b *Backend) age(ctx context.Context) (age, error) {
+	cluster, _, err := b.ReadCluster(ctx)
+	if err != nil {
+		return age{}, err
+	}
+
+	return read(ctx, b, "read the epoch", func(tx transaction) (age, error) {
+		have, err := b.readCatalog(ctx, tx)
+		if err != nil {
+			return age{}, err
+		}
+		audit := "''"
+		if have.columns["otpd_audit"] != nil {
+			audit = "(SELECT coalesce(max(id), '') FROM otpd_audit WHERE action <> '" + reconcileAction + "')"
+		}
+
+		rows, err := tx.query(ctx, statement{sql: "SELECT coalesce(max(epoch), 0), " + audit + " FROM otpd_partition"})
+		if err != nil {
+			return age{}, err
+		}
+		epoch, _ := asInt(rows[0][0])
+		return age{cluster.ID, epoch, fmt.Sprint(rows[0][1])}, nil
+	})
+}
+
+// checkOrder guards against mistaken arguments, with which good accounts would count as deleted.
+func (r *reconciler) checkOrder(ctx context.Context) error {
+	restored, err := r.restored.age(ctx)
+	if err != nil {
+		return err
+	}
+	replaced, err := r.replaced.age(ctx)
+
+	switch {
+	case err != nil:
+		return err
+	case restored.world != replaced.world:
+		return fmt.Errorf("%w: they have different worlds", ErrNotLater)
+	case restored.epoch > replaced.epoch || restored.audit > replaced.audit:
+		return fmt.Errorf("%w: they are swapped, or a daemon has run on the restored one", ErrNotLater)
+	}
+	return nil
+}
+
+// operators ends their logins, and takes over the accessTables.
+func (r *reconciler) operators(ctx context.Context, tx transaction) (err error) {
+	if _, err := r.ensure(ctx, tx, "otpd_audit"); err != nil {
+		return err
+	}
+	ended, err := tx.query(ctx, statement{sql: "DELETE FROM otpd_login RETURNING 1"})
+	if err != nil {
+		return err
+	}
+	r.result.Logins = int64(len(ended))
+
+	if r.replaced != nil {
+		err := r.replaced.once(ctx, reading, "the replaced database", func(source transaction) error {
+			return r.takeTables(ctx, source, tx)
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	rows, err := tx.query(ctx, statement{sql: "SELECT name, role FROM otpd_operator ORDER BY name"})
+	for _, row := range rows {
+		r.result.Operators = append(r.result.Operators, fmt.Sprintf("%s (%s)", row[0], row[1]))
+	}
+	return err
+}
+
+// ensure makes a table that is made on first use, and returns the catalog with it.
+func (r *reconciler) ensure(ctx context.Context, tx transaction, name string) (*catalog, error) {
+	have, err := r.restored.readCatalog(ctx, tx)
+	if err != nil || have.columns[name] != nil {
+		return have, err
+	}
+	if err := r.restored.define(ctx, tx, worldTables[name].statements); err != nil {
+		return nil, err
+	}
+	return r.restored.readCatalog(ctx, tx)
+}
+
+func (r *reconciler) takeTables(ctx context.Context, source, target transaction) error {
+	have, err := r.replaced.readCatalog(ctx, source)
+	if err != nil {
+		return err
+	}
+
+	c := &copier{from: r.replaced, to: r.restored}
+	for _, name := range accessTables {
+		if have.columns[name] == nil {
+			continue
+		}
+		made, err := r.ensure(ctx, target, name)
+		if err != nil {
+			return err
+		}
+		if err := execute(ctx, target, statement{sql: "DELETE FROM " + name}); err != nil {
+			return err
+		}
+
+		table := c.newTable(name, have, made, nil)
+		if err := c.copyRows(ctx, source, target, &table); err != nil {
+			return fmt.Errorf("copy table %s: %w", name, err)
+		}
+	}
+	return nil
+}

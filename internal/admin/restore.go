@@ -1,0 +1,466 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/belongings"
+	"github.com/otpd/otpd/internal/secret"
+	"github.com/otpd/otpd/internal/sleep"
+	"github.com/otpd/otpd/wire"
+)
+
+// A restore bans the account for a few minutes, ends its sessions, and waits for their last writes. Then one
+// transaction changes all rows, and lifts the ban. So an interruption leaves nothing but a ban that ends by itself.
+
+const (
+	restorePath   = "/accounts/{account}/restore"
+	restoreAction = "account restore"
+	// maxRestoreBody is the limit of that route instead of maxBody.
+	maxRestoreBody = 64 << 20
+	// restorePause is the time between two looks at what a restore waits for.
+	restorePause = 50 * time.Millisecond
+)
+
+// restore is one request to restore an account.
+type restore struct {
+	*Request
+	api.RestoreOptions
+	w      *belongings.World
+	id     do.ID
+	source *belongings.Source
+	digest string // stands for the source in the audit log
+}
+
+// restoreEntry is what the audit log keeps of a restore. It has no values, which a later deletion could not erase.
+type restoreEntry struct {
+	Source  string               `json:"source"`
+	Sums    map[string]float64   `json:"sums,omitempty"`
+	Objects map[api.Fate][]do.ID `json:"objects,omitempty"`
+}
+
+func (*Server) restoreAccount(r *Request) (any, error) {
+	var asked api.RestoreRequest
+	if err := r.Decode(&asked); err != nil {
+		return nil, err
+	}
+
+	r, cancel := r.forBelongings()
+	defer cancel()
+	x, err := r.newRestore(&asked)
+	if err != nil {
+		return nil, err
+	}
+
+	var plan *belongings.Plan
+	err = x.untilFresh(func() (err error) {
+		plan, err = x.plan()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	report := x.report(plan)
+	if err := x.warnOfRepetition(&report); err != nil {
+		return nil, err
+	}
+	if asked.DryRun {
+		return report, nil
+	}
+
+	err = r.Audit(Change{Action: restoreAction, Target: report.Name, New: x.logged(&report)}, func(c *Change) error {
+		if err := x.check(&report); err != nil {
+			return err
+		}
+		if err := x.carryOut(&report); err != nil {
+			return x.giveUp(err)
+		}
+		c.New = x.logged(&report)
+		return nil
+	})
+	return report, err
+}
+
+func (r *Request) newRestore(asked *api.RestoreRequest) (*restore, error) {
+	if _, err := r.server.accountClass(r.Context()); err != nil {
+		return nil, err
+	}
+	w, err := r.world()
+	if err != nil {
+		return nil, err
+	}
+	source, err := belongings.ReadSource(w.Schema, &asked.From)
+	if err != nil {
+		return nil, Errorf(http.StatusBadRequest, "the export is damaged: %v", err)
+	}
+
+	x := &restore{Request: r, RestoreOptions: asked.RestoreOptions, w: w, id: source.Account.ID, source: source}
+	x.digest = source.Digest()
+	for _, id := range source.Mentioned() {
+		if uint16(id.Partition()) > r.server.Partitions { // no State would answer
+			return nil, Errorf(http.StatusBadRequest, "the source is of another world: this one cannot have %s", id)
+		}
+	}
+
+	if err := x.checkPlayer(asked.From.Account.Name); err != nil {
+		return nil, err
+	}
+	if err := x.readSkips(); err != nil {
+		return nil, err
+	}
+	return x, x.readSets()
+}
+
+// checkPlayer guards against the file of another player than the path names.
+func (x *restore) checkPlayer(saved string) error {
+	typed := x.Param("account")
+	typedKey, _ := accountrow.Find(typed)
+	savedKey, _ := accountrow.Find(saved)
+	if typedKey == savedKey || typed == x.id.String() || x.source.HasCharacter(typed) {
+		return nil
+	}
+
+	a, err := x.account(typed)
+	if isNotFound(err) || (err == nil && a.id != x.id) {
+		return Errorf(http.StatusConflict, "the export is that of %.60q, and not of %.60q", saved, typed)
+	}
+	return err
+}
+
+func (x *restore) readSkips() error {
+	for i, text := range x.Skip {
+		id, err := ParseID(text)
+		if err == nil {
+			x.Skip[i] = id.String()
+		} else if x.w.Schema.Class(text) == nil {
+			return Errorf(http.StatusBadRequest, "skip: %.60q is neither an id nor a class%s",
+				text, similarClass(x.w.Schema, text))
+		}
+	}
+	return nil
+}
+
+func (x *restore) readSets() error {
+	for _, text := range x.Set {
+		target, typed, hasValue := strings.Cut(text, "=")
+		object, name, _ := strings.Cut(target, ".")
+		id, _ := ParseID(object) // no object has the zero id
+		i := slices.IndexFunc(x.source.Objects, func(s *belongings.Saved) bool { return s.ID == id })
+		if i < 0 || !hasValue {
+			return Errorf(http.StatusBadRequest, "set: write ID.FIELD=VALUE, with the id of an object in the source")
+		}
+
+		saved := x.source.Objects[i]
+		f, err := fieldOf(saved.Class, name)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(belongings.StoredFields(saved.Class), f) {
+			return Errorf(http.StatusBadRequest, "set: %s is not stored", f)
+		}
+
+		value, err := parseValue(f, api.JSONOf(typed, f.Type.Kind() == fields.KindString))
+		if err != nil {
+			return err
+		}
+		saved.Replace(f, value)
+	}
+	return nil
+}
+
+// untilFresh repeats something while the objects that it has read keep changing.
+func (x *restore) untilFresh(attempt func() error) error {
+	for n := 1; ; n++ {
+		err := attempt()
+		if !belongings.IsStale(err) {
+			return err
+		}
+		if n == attempts {
+			return Errorf(http.StatusConflict, "the player's objects keep changing: try again, "+
+				"or leave out the one that the game is busy with by --skip (%v)", err)
+		}
+		sleep.For(x.Context(), time.Duration(n)*restorePause)
+	}
+}
+
+// present reads what belongs to the account now. A deleted one has nothing: what is left, the game wanted to keep.
+func (x *restore) present() (*belongings.Set, error) {
+	if err := x.server.flushRows(x.w); err != nil {
+		return nil, err
+	}
+
+	a, err := x.server.loadAccount(x.Context(), x.id)
+	if isNotFound(err) {
+		return new(belongings.Set), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return x.belongings(x.w, a)
+}
+
+func (x *restore) plan() (*belongings.Plan, error) {
+	present, err := x.present()
+	if err != nil {
+		return nil, err
+	}
+	return x.w.PlanRestore(x.source, present, x.RestoreOptions, x.server.Director.Now())
+}
+
+// check returns why a restore cannot go on, or nil.
+func (x *restore) check(report *api.Restoration) error {
+	switch {
+	case len(report.Obstacles) > 0:
+		return Errorf(http.StatusConflict, "nothing was restored: %s", report.Obstacles[0])
+	case len(report.Warnings) > 0 && !x.Force:
+		return Errorf(http.StatusConflict, "nothing was restored without --force: %s", report.Warnings[0])
+	}
+	return nil
+}
+
+// carryOut restores the account, and replaces the preview by what it has done.
+func (x *restore) carryOut(report *api.Restoration) error {
+	if !report.Deleted {
+		if err := x.lockOut(); err != nil {
+			return err
+		}
+	}
+
+	return x.untilFresh(func() error {
+		plan, err := x.plan()
+		if err != nil {
+			return err
+		}
+		*report = x.report(plan)
+		if err := x.check(report); err != nil {
+			return err
+		}
+
+		if err := x.w.Commit(append([]belongings.Change{plan.Account}, plan.Changes...)); err != nil {
+			return err
+		}
+		report.Restored = true
+		x.server.names.put(report.ID, report.Name)
+		return nil
+	})
+}
+
+// changeAccountRow writes the account's row by compare-and-set, if it has one.
+func (x *restore) changeAccountRow(change func(*belongings.Row) *belongings.Row) error {
+	return x.untilFresh(func() error {
+		row, err := x.w.Get(x.id)
+		if row == nil {
+			return err
+		}
+		return x.w.Commit([]belongings.Change{{Old: row, New: change(row)}})
+	})
+}
+
+// lockOut bans the account, and waits until its sessions have ended and their objects have left the world. A login that
+// is under way either finds the ban, or has become the holder and is ended.
+func (x *restore) lockOut() error {
+	now := x.server.Director.Now()
+	ban := accountrow.Ban{Reason: accountrow.BeingRestored, Until: now.Add(api.BelongingsTime + time.Minute)}
+	sessions := []do.Channel{do.Account(x.id)}
+	err := x.changeAccountRow(func(row *belongings.Row) *belongings.Row {
+		if holder := row.Link("Holder"); !holder.IsZero() {
+			sessions = append(sessions, do.Session(holder))
+		}
+		return belongings.Locked(row, now, ban)
+	})
+	if err != nil {
+		return err
+	}
+
+	for end := time.Now().Add(requestTime); ; sleep.For(x.Context(), restorePause) {
+		for _, to := range sessions {
+			x.Bus().Send(to, &wire.Eject{Reason: wire.ReasonKicked, Text: "this account is being restored"})
+		}
+
+		list := x.server.listSessions(x.Request, sessionQuery{Of: x.id})
+		if list.Online+len(list.Silent) == 0 {
+			return x.awaitLastWrites()
+		}
+		if time.Now().After(end) || x.Context().Err() != nil {
+			return Errorf(http.StatusServiceUnavailable, "the player may still be online: check otpd status")
+		}
+	}
+}
+
+// awaitLastWrites waits for the objects that leave with a session. A State answers GetAll about one that has left after
+// its last handler, whose writes would otherwise overwrite the restore. One that stays is changed in memory.
+func (x *restore) awaitLastWrites() error {
+	present, err := x.present()
+	if err != nil {
+		return err
+	}
+
+	patience, cancel := context.WithTimeout(x.Context(), x.server.Patience)
+	defer cancel()
+	errs := make([]error, len(present.Rows))
+	inLanes(x.Context(), len(present.Rows), func(i int) {
+		for patient := true; patient; patient = sleep.For(patience, restorePause) {
+			o, err := x.entry(present.Rows[i].ID)
+			if err != nil && !isNotFound(err) {
+				errs[i] = err
+			}
+			if err != nil || o.Owner.Kind != do.KindSession {
+				return
+			}
+		}
+	})
+
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+		return errs[i]
+	}
+	return nil
+}
+
+// giveUp lets the player back in after a restore that has certainly failed, and says what to do after any other.
+func (x *restore) giveUp(cause error) error {
+	if outcomeOf(cause) == api.OutcomeUnknown {
+		return fmt.Errorf("either everything was restored or nothing, so repeat this: %w", cause)
+	}
+
+	err := x.changeAccountRow(func(row *belongings.Row) *belongings.Row {
+		return belongings.Unlocked(row, x.server.Director.Now(), accountrow.BeingRestored)
+	})
+	if err != nil {
+		return errors.Join(cause, errors.New("the account may stay banned for three minutes"))
+	}
+	return cause
+}
+
+// report describes a plan.
+func (x *restore) report(plan *belongings.Plan) api.Restoration {
+	report := api.Restoration{
+		ID: x.id.String(), Name: belongings.NameOf(plan.Account.New), Deleted: plan.Account.Old == nil,
+		Logins: plan.Logins, Notes: plan.Notes, Warnings: plan.Losses, Obstacles: plan.Obstacles,
+		Sums: x.sums(append([]belongings.Change{plan.Account}, plan.Changes...)),
+	}
+
+	for _, it := range plan.Items {
+		if it.Fate == api.FateSame && it.Why == "" {
+			report.Same++
+			continue
+		}
+		o := api.RestoredObject{Object: x.refOf(it.Shown()), Fate: it.Fate, Why: it.Why, Changes: x.changesOf(it)}
+		report.Objects = append(report.Objects, o)
+	}
+	return report
+}
+
+// changesOf lists the values that an object gets.
+func (x *restore) changesOf(it *belongings.Item) (changes []api.RestoredValue) {
+	if it.New == nil || it.New == it.Old {
+		return nil
+	}
+	old := it.Old
+	if old == nil {
+		old = &belongings.Row{Class: it.New.Class}
+	}
+
+	for _, f := range slices.DeleteFunc(belongings.Differing(old, it.New), secret.Is) {
+		change := api.RestoredValue{Field: f.Name, New: Show(x.Operator.Role, f, it.New.Value(f)).Value}
+		if it.Old != nil {
+			change.Old = Show(x.Operator.Role, f, old.Value(f)).Value
+		}
+		changes = append(changes, change)
+	}
+
+	if from, to := old.Location(), it.New.Location(); from != to {
+		change := api.RestoredValue{Field: "(location)", New: api.JSONOf(to.String(), true)}
+		if it.Old != nil {
+			change.Old = api.JSONOf(from.String(), true)
+		}
+		changes = append(changes, change)
+	}
+	return changes
+}
+
+// sums returns what some changes add to each of the setting sums.
+func (x *restore) sums(changes []belongings.Change) (all []api.SumChange) {
+	for _, sum := range x.server.Watching.Sums {
+		share, err := sum.Share(x.w.Schema)
+		if err != nil {
+			all = append(all, api.SumChange{Name: sum.Name, Error: err.Error()})
+			continue
+		}
+
+		total := api.SumChange{Name: sum.Name}
+		for _, c := range changes {
+			if c.New != nil {
+				total.Adds += share(c.New.Class, c.New.Value)
+			}
+			if c.Old != nil {
+				total.Adds -= share(c.Old.Class, c.Old.Value)
+			}
+		}
+		if math.IsNaN(total.Adds) || math.IsInf(total.Adds, 0) {
+			total = api.SumChange{Name: sum.Name, Error: "a row has NaN or an infinite number"}
+		}
+		all = append(all, total)
+	}
+	return all
+}
+
+func (x *restore) logged(report *api.Restoration) restoreEntry {
+	e := restoreEntry{Source: x.digest, Sums: map[string]float64{}, Objects: map[api.Fate][]do.ID{}}
+	for _, sum := range report.Sums {
+		e.Sums[sum.Name] = sum.Adds
+	}
+	for _, o := range report.Objects {
+		if len(o.Changes) > 0 || o.Fate == api.FateCreated || o.Fate == api.FateRemoved {
+			e.Objects[o.Fate] = append(e.Objects[o.Fate], o.Object.ID)
+		}
+	}
+	return e
+}
+
+// warnOfRepetition keeps a ticket that is answered twice from paying twice. Only an object that an earlier restore from
+// the same source has changed counts, so a second run may take what the first one has left out.
+func (x *restore) warnOfRepetition(report *api.Restoration) error {
+	filter := sqldb.AuditFilter{Action: restoreAction, Target: report.Name, Limit: usualPage, Size: maxPageBytes}
+	entries, _, err := x.server.Database.Audit(x.Context(), filter)
+	if err != nil {
+		return err
+	}
+
+	changing := map[do.ID]bool{}
+	for _, id := range x.logged(report).ids() {
+		changing[id] = true
+	}
+
+	for _, e := range entries {
+		var earlier restoreEntry
+		if err := json.Unmarshal([]byte(e.New), &earlier); err != nil || e.Outcome != string(api.OutcomeDone) {
+			continue
+		}
+		if earlier.Source == x.digest && slices.ContainsFunc(earlier.ids(), func(id do.ID) bool { return changing[id] }) {
+			report.Warnings = append(report.Warnings, fmt.Sprintf("%s has restored this already, at %s: "+
+				"another restore doubles what the player has given away since", e.Operator, e.Time.Format(time.RFC3339)))
+			break
+		}
+	}
+	return nil
+}
+
+func (e restoreEntry) ids() (all []do.ID) {
+	for _, ids := range e.Objects {
+		all = append(all, ids...)
+	}
+	return all
+}

@@ -1,0 +1,125 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/internal/belongings"
+)
+
+func (u *AuthUD) deleteAccount(ctx context.Context, a *account) error {
+	known, _, err := u.newestBelongings(ctx, a)
+	if err != nil { // before anything changes
+		return err
+	}
+	if err := u.impose(ctx, a, accountrow.Ban{Reason: accountrow.BeingDeleted}); err != nil {
+		return err
+	}
+
+	// A login that is under way in this process may still create objects.
+	if err := u.locks.lock(ctx, a.id); err != nil {
+		return err
+	}
+	defer u.locks.unlock(a.id)
+	if err := u.awaitOffline(ctx, a.id); err != nil {
+		return err
+	}
+
+	u.endObjects(ctx, known.listed)
+	if err := u.deleteBelongings(ctx, a); err != nil {
+		return err
+	}
+	return u.repo.DeleteDisk(ctx, a.id)
+}
+
+// newestBelongings also finds the rows that were not written yet. recent is false for a daemon of an earlier release.
+func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (owned *property, recent bool, err error) {
+	recent, err = u.repo.FlushRows(ctx, false)
+	if err != nil {
+		return nil, false, err
+	}
+	owned, err = u.belongings(ctx, a)
+	return owned, recent, err
+}
+
+// deleteBelongings makes the list again until it has nothing new, since the OnDelete of an object may store another one.
+func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
+	w := u.world(ctx)
+	deleted := map[do.ID]bool{}
+	var traced []*belongings.Row
+
+	for {
+		owned, recent, err := u.newestBelongings(ctx, a)
+		if err != nil {
+			return err
+		}
+		if len(owned.Foreign) > 0 {
+			if err := u.evict(ctx, owned.Set); err != nil {
+				return err
+			}
+			continue
+		}
+
+		// The ledger is erased before the rows go, because a repeated call would not know them any more. It is erased
+		// again in the next round, because their deletion has made entries.
+		if recent {
+			if err := w.EraseTraces(a.id, slices.Concat(traced, owned.Rows)); err != nil {
+				return err
+			}
+		}
+		traced = owned.Rows
+
+		ids := slices.DeleteFunc(owned.listed, func(id do.ID) bool { return deleted[id] })
+		if len(ids) == 0 {
+			return nil
+		}
+		for _, id := range slices.Backward(ids) {
+			if err := u.deleteObject(ctx, id); err != nil {
+				return err
+			}
+			deleted[id] = true
+		}
+		if err := u.awaitSweep(ctx, owned.Rows); err != nil {
+			return err
+		}
+	}
+}
+
+// evict moves the objects of other accounts out of those that are about to be deleted. The caller has to look again:
+// it leaves out those that have changed meanwhile.
+func (u *AuthUD) evict(ctx context.Context, set *belongings.Set) error {
+	w := u.world(ctx)
+	changes, err := w.Evictions(set)
+	for i := 0; err == nil && i < len(changes); i++ {
+		var to do.Location
+		to, err = w.Evict(changes[i])
+		if row := changes[i].Old; err == nil {
+			u.log.Info("accounts: moved out of an object that is being deleted",
+				"do", row.ID, "class", row.Class.Name(), "account", row.Account(), "parent", to.Parent, "zone", to.Zone)
+		}
+	}
+
+	switch {
+	case belongings.IsStale(err):
+		return u.sleep(ctx, lastLook)
+	case err != nil:
+		return fmt.Errorf("move the objects of other accounts out: %w", err)
+	}
+	return nil
+}
+
+// awaitSweep waits until the rows inside of some deleted objects are gone, too.
+func (u *AuthUD) awaitSweep(ctx context.Context, deleted []*belongings.Row) error {
+	for pause := firstLook; ; pause = min(2*pause, lastLook) {
+		swept, err := u.world(ctx).Swept(deleted)
+		if err != nil || swept {
+			return err
+		}
+		if err := u.sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
