@@ -10,6 +10,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/agenda"
+	"github.com/otpd/otpd/internal/receipt"
 	"github.com/otpd/otpd/wire"
 )
 
@@ -311,6 +312,9 @@ func (c *coordinator) databaseAnswered(b wire.Body, out *wire.Outbox) bool {
 	}
 	switch b := b.(type) {
 	case *wire.DBCommitted:
+		if len(b.Rows) == 0 && receipt.Is(t.Prepare.Tx) { // two operators must not both count the object
+			t.Code = wire.CodeExists
+		}
 		c.commit(t, b.Rows, out)
 	case *wire.DBDecided:
 		if b.Committed {

@@ -171,7 +171,8 @@ func (ps *participant) reloaded(p *part, row fields.Map, out *wire.Outbox) {
 	if o := ps.world.objects[part.DO]; o != nil {
 		var differ []fields.Pair
 		for n := range part.Fields.Numbers() {
-			if v, ok := row.Get(n); ok && !bytes.Equal(v, o.value(o.class.Field(n).Slot)) {
+			f := o.class.Field(n)
+			if v, ok := row.Get(n); ok && (!f.Stored() || !bytes.Equal(v, o.value(f.Slot))) {
 				differ = append(differ, fields.Pair{Number: n, Value: v})
 			}
 		}

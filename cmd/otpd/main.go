@@ -25,15 +25,15 @@ import (
 // cli is the command line. Each command's Run is in the file with its name.
 type cli struct {
 	New        newCmd        `cmd:"" help:"Create a game from a template."`
-	Dev        devCmd        `cmd:"" help:"Run the game in this folder, and reload it when a file is saved."`
+	Dev        devCmd        `cmd:"" help:"Run the game in this folder, and reload it at each save."`
 	Run        runCmd        `cmd:"" help:"Start the daemon with all server roles."`
-	Demo       demoCmd       `cmd:"" help:"Run a demo world: every role, an AI and bots over real QUIC, in one process."`
+	Demo       demoCmd       `cmd:"" help:"Run a demo world with an AI and bots, in one process."`
 	DemoAI     demoAICmd     `cmd:"" name:"demo-ai" hidden:"" help:"The demo's AI as a process of its own; for demo --split."`
 	Status     statusCmd     `cmd:"" help:"Show the status of a daemon, or of all daemons of its cluster."`
 	Partitions partitionsCmd `cmd:"" help:"Show which daemon hosts which partition, or move one."`
 	Drain      drainCmd      `cmd:"" help:"Stop a daemon once its players have left."`
 	operate.Commands
-	Repl       replCmd       `cmd:"" help:"Play in a running world by typed commands or a script, as a player or as an AI."`
+	Repl       replCmd       `cmd:"" help:"Play by typed commands or a script, as a player or as an AI."`
 	Bots       botsCmd       `cmd:"" help:"Run a script as many players."`
 	Completion completionCmd `cmd:"" help:"Print the script for shell completion: bash, zsh or fish."`
 	Complete   completeCmd   `cmd:"" hidden:"" help:"List the words that can follow; for the scripts of completion."`
@@ -41,7 +41,7 @@ type cli struct {
 	Bench      benchCmd      `cmd:"" help:"Run end-to-end benchmarks."`
 	Conform    conformCmd    `cmd:"" help:"Test a client library with the conformance suite."`
 	Config     configCmd     `cmd:"" help:"Print, show or check the configuration."`
-	Gen        genCmd        `cmd:"" help:"Write the types and the client library for the game in this folder."`
+	Gen        genCmd        `cmd:"" help:"Write the types and the client library for this game."`
 	Schema     schemaCmd     `cmd:"" help:"Print, compare and convert schemas and .dc files."`
 	Migrate    migrateCmd    `cmd:"" help:"Migrate a database to a game's schema."`
 	DB         dbCmd         `cmd:"" name:"db" help:"Copy a world between SQLite and PostgreSQL."`
@@ -83,6 +83,11 @@ func parse(args []string) (*cli, *kong.Context, error) {
 		kong.BindTo(os.Stdout, (*io.Writer)(nil)),
 		kong.BindTo(os.Stderr, (*noticeWriter)(nil)),
 	}
+	if asksForAll(args) {
+		args = []string{"--help"}
+	} else {
+		options = append(options, kong.Help(printHelp))
+	}
 	parsed, err := daemon.Parse(c, args, readsConfig(args), options...)
 	c.Run.ConfigFile, c.parsed = parsed.File, parsed
 	if err != nil && notAFlag.MatchString(err.Error()) {
@@ -96,6 +101,11 @@ var notAFlag = regexp.MustCompile(`^unknown flag --?[^-a-zA-Z]`)
 
 // readsConfig reports whether the command of a command line reads the configuration file.
 func readsConfig(args []string) bool {
+	if len(args) > 0 && (args[0] == "repl" || args[0] == "bots") { // they may be meant for another machine's server
+		return slices.ContainsFunc(args, func(arg string) bool {
+			return strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--config")
+		})
+	}
 	return len(args) > 0 && (slices.Contains([]string{"run", "drain", "status", "partitions"}, args[0]) || operate.IsCommand(args[0]) ||
 		args[0] == "config" && (slices.Contains(args, "check") || slices.Contains(args, "show")))
 }

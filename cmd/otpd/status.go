@@ -23,19 +23,27 @@ import (
 )
 
 // statusCmd is `otpd status`.
-type statusCmd struct {
-	whichDaemon
-	JSON bool `help:"Print one JSON object."`
+type statusCmd struct{ operate.Flags }
+
+// readStatus asks the daemon that the flags name. On its own machine that needs no login, and so no database.
+func readStatus(f *operate.Flags) (s daemon.Status, err error) {
+	if f.URL != "" {
+		err = f.With(func(ctx context.Context, d *operate.Client) error { return d.Get(ctx, "/status", nil, &s) })
+		return s, err
+	}
+
+	r, err := findDaemon(f.Data)
+	if err != nil {
+		return s, err
+	}
+	_, err = r.request(untilSignal(), http.MethodGet, "/status", &s)
+	return s, err
 }
 
 // Run prints how all daemons are, as one of them sees them.
 func (c *statusCmd) Run() error {
-	r, err := c.find()
+	s, err := readStatus(&c.Flags)
 	if err != nil {
-		return err
-	}
-	var s daemon.Status
-	if _, err := r.request(untilSignal(), http.MethodGet, "/status", &s); err != nil {
 		return err
 	}
 	if c.JSON {
@@ -294,10 +302,19 @@ type drainCmd struct {
 	For    *time.Duration `placeholder:"DURATION" help:"How long players may stay. Default: the daemon's setting drain."`
 	To     *string        `placeholder:"ADDRESS" help:"Where games send their players. Default: the daemon's setting drain_to."`
 	Cancel bool           `help:"Stop draining and accept players again."`
+
+	// OTPD_URL names a world by any of its daemons, so it does not choose the one that stops.
+	URL      string `name:"url" help:"Instead of --data: the admin port of the daemon to stop. Needs --operator."`
+	Operator string `env:"OTPD_OPERATOR" placeholder:"NAME" help:"With --url: log in as this operator."`
+	Pin      string `env:"OTPD_PIN" placeholder:"HEX" help:"With --url: the SHA-256 in client.pin."`
 }
 
 // Run makes the daemon drain, and waits until it has ended.
 func (c *drainCmd) Run() error {
+	if c.URL != "" {
+		return (&operate.Flags{URL: c.URL, Operator: c.Operator, Pin: c.Pin}).With(c.drainRemote)
+	}
+
 	r, err := c.find()
 	if err != nil {
 		return err
@@ -327,6 +344,13 @@ func (c *drainCmd) Run() error {
 // errNotDraining is returned if draining was cancelled.
 var errNotDraining = errors.New("the drain was cancelled")
 
+// errStillDraining is returned if the command is interrupted.
+var errStillDraining = errors.New("the daemon is still draining: otpd drain --cancel lets players in again")
+
+func printPlayersLeft(players int, until time.Time) {
+	fmt.Printf("players left: %d, until %s\n", players, until.Local().Format(time.TimeOnly))
+}
+
 // drain sends a request to the daemon's page for draining.
 func (r *running) drain(ctx context.Context, method string, ask url.Values) (s daemon.DrainStatus, err error) {
 	found, err := r.request(ctx, method, "/drain?"+ask.Encode(), &s)
@@ -346,12 +370,12 @@ func (r *running) follow(ctx context.Context, s daemon.DrainStatus) error {
 	for {
 		if s.Players != said {
 			said = s.Players
-			fmt.Printf("players left: %d, until %s\n", said, s.Until.Local().Format(time.TimeOnly))
+			printPlayersLeft(said, s.Until)
 		}
 		select {
 		case <-look:
 		case <-ctx.Done():
-			return errors.New("the daemon is still draining: otpd drain --cancel lets players in again")
+			return errStillDraining
 		}
 		now, err := r.drain(ctx, http.MethodGet, nil)
 		// The daemon removes its files last. Another one may have started since.

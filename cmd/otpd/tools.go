@@ -22,6 +22,7 @@ import (
 	"github.com/otpd/otpd/cmd/otpd/internal/bench"
 	"github.com/otpd/otpd/cmd/otpd/internal/conform"
 	"github.com/otpd/otpd/cmd/otpd/internal/demo"
+	"github.com/otpd/otpd/cmd/otpd/internal/operate"
 	"github.com/otpd/otpd/cmd/otpd/internal/repl"
 	"github.com/otpd/otpd/internal/daemon"
 )
@@ -118,6 +119,7 @@ type whichServer struct {
 	Server      string `placeholder:"ADDR" help:"host:port or URL of a server's port for clients; by default the daemon of --data."`
 	Pin         string `placeholder:"HEX" help:"With --server: the SHA-256 of a self-signed certificate, as in client.pin."`
 	GameVersion string `placeholder:"VERSION" help:"The game version, if the server requires one."`
+	ConfigFile  string `name:"config" short:"c" placeholder:"FILE" help:"The daemon's YAML file, as for run."`
 	Data        string `default:"otpd-data" env:"OTPD_DATA" type:"path" help:"Data directory of a daemon on this machine."`
 }
 
@@ -157,8 +159,10 @@ func (c *replCmd) Run(out io.Writer) (err error) {
 	case (c.AI || c.Join != "") && c.Server != "":
 		return fmt.Errorf("--server is for players: an AI on another machine needs --join: %w", daemon.ErrConfig)
 	case c.Join != "":
+		operate.Notef("with --join, changes are not in the audit log")
 	case c.AI:
 		cfg.Join = "file:" + filepath.Join(c.Data, daemon.JoinFile)
+		cfg.Auditor = (&operate.Local{Data: c.Data}).AuditRepl
 	default:
 		if cfg.Server, err = c.find(); err != nil {
 			return err

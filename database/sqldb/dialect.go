@@ -215,7 +215,7 @@ func (sqliteDialect) timeDecl() string         { return "TEXT" }
 func (sqliteDialect) id(id do.ID) any          { return uuid.UUID(id).String() }
 
 func (sqliteDialect) ago(hours int) string {
-	return fmt.Sprintf("strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', 'now', '-%d hours')", hours)
+	return fmt.Sprintf("strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', 'now', '%+d hours')", -hours)
 }
 
 func (sqliteDialect) fence([]do.Partition, bool) []statement { return nil }

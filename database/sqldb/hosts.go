@@ -16,6 +16,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/otpd/otpd/database"
 )
 
 // A machine that is lost neither refuses nor closes a connection. It only costs time.
@@ -282,6 +284,11 @@ func heedPooler(config *pgxpool.Config, address string) {
 		if conn.Config().DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe { // not the flag, which may be newer than the connection
 			return nil
 		}
+		if encoding := conn.PgConn().ParameterStatus("client_encoding"); encoding != "UTF8" {
+			return fmt.Errorf("%w: the database must be UTF-8, and its connection has the encoding %s: "+
+				"use CREATE DATABASE name ENCODING 'UTF8' TEMPLATE template0", database.ErrAddress, encoding)
+		}
+
 		// A pooler sends clients a process id of its own instead of that of the server process.
 		var pid uint32
 		if err := conn.QueryRow(ctx, "SELECT pg_backend_pid()", pgx.QueryExecModeSimpleProtocol).Scan(&pid); err != nil {

@@ -389,6 +389,8 @@ func postgresError(err error) error {
 	}
 	var pg *pgconn.PgError
 	switch {
+	case errors.Is(err, database.ErrAddress):
+		return err
 	case errors.Is(err, errPooled):
 		return fmt.Errorf("%w: %w", errAgain, err)
 	case !errors.As(err, &pg) || len(pg.Code) != 5:

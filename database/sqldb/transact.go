@@ -242,7 +242,7 @@ func outcomeOf(d dialect, id do.ID) statement {
 func decide(d dialect, id do.ID, committed bool) statement {
 	q := builder{d: d}
 	q.text("INSERT INTO otpd_outcome (tx, committed, decided) VALUES (%s, %s, %s) ON CONFLICT (tx) DO NOTHING RETURNING 1",
-		q.param(d.id(id)), q.param(d.scalarParam(committed)), d.now())
+		q.param(d.id(id)), q.param(d.scalarParam(committed)), decidedAt(d, id))
 	return q.statement()
 }
 

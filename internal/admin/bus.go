@@ -183,6 +183,9 @@ func (r *Request) OperatorOf(c do.Channel) string {
 	if !IsOperator(c) {
 		return ""
 	}
+	if api.IsRepl(c.ID) {
+		return replName
+	}
 	answers, _ := senderQuestion.AskAll(r, c.ID)
 	for _, a := range answers {
 		if a.Value != "" {

@@ -140,18 +140,23 @@ func (q *search) narrow(schema *do.Schema) error {
 	if err != nil {
 		return err
 	}
+	q.Value, err = soughtValue(r.Operator.Role, f, r.Param("value"))
+	return err
+}
+
+// soughtValue returns the canonical encoding of a value by which a role searches.
+func soughtValue(role api.Role, f *do.Field, text string) ([]byte, error) {
 	if f.Kind != do.FieldState {
-		return fieldError(http.StatusBadRequest, f.Name, "%s has no value to search for", f.Name)
+		return nil, fieldError(http.StatusBadRequest, f.Name, "%s has no value to search for", f.Name)
 	}
-	if hidden := Hides(r.Operator.Role, f); hidden != "" { // a match would show the value
-		return fieldError(http.StatusForbidden, f.Name, "%s is %s, so you cannot search by it", f.Name, hidden)
+	if hidden := Hides(role, f); hidden != "" { // a match would show the value
+		return nil, fieldError(http.StatusForbidden, f.Name, "%s is %s, so you cannot search by it", f.Name, hidden)
 	}
-	value, err := parseValue(f, api.JSONOf(r.Param("value"), f.Type.Kind() == fields.KindString))
+	value, err := parseValue(f, api.JSONOf(text, f.Type.Kind() == fields.KindString))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	q.Value = f.Type.AppendCanonical(nil, value)
-	return nil
+	return f.Type.AppendCanonical(nil, value), nil
 }
 
 // byID finds the object with an id. The text of an id that no object has may still be a name.

@@ -98,6 +98,7 @@ var games = map[string]func(r *do.Registry) error{
 	"town": func(r *do.Registry) error {
 		return errors.Join(r.Class(Land{}), r.Class(Forest{}), r.Class(Tree{}), r.Class(Pebble{}), r.Class(Hero{}), r.Class(Knight{}), auth.Register(r))
 	},
+	"mint": registerMint,
 	// It has no accounts, and no UberDOG.
 	"bare": func(r *do.Registry) error {
 		type Oak struct {

@@ -151,10 +151,13 @@ const (
 )
 
 // inLanes calls f for 0 to n-1, until ctx ends.
-func inLanes(ctx context.Context, n int, f func(i int)) {
+func inLanes(ctx context.Context, n int, f func(i int)) { inLanesOf(ctx, lanes, n, f) }
+
+// inLanesOf is inLanes with another number of lanes.
+func inLanesOf(ctx context.Context, width, n int, f func(i int)) {
 	var next atomic.Int64
 	var all sync.WaitGroup
-	for range min(n, lanes) {
+	for range min(n, width) {
 		all.Go(func() {
 			for i := next.Add(1) - 1; i < int64(n) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				f(int(i))

@@ -36,6 +36,7 @@ type Config struct {
 	Status   func(context.Context) any
 	Watching Watching
 	Access   Access
+	Drainer  Drainer
 	// Patience is how long a request waits for what it can do without, such as names or the database; 0: 2 s.
 	Patience time.Duration
 	// Cluster is nil for a single daemon.
@@ -66,6 +67,8 @@ type Server struct {
 	names     accountNames
 	traffic   traffic
 	enforced  enforced
+
+	replEntries sync.Map // replEntry by ticket
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -115,7 +118,9 @@ type Subject struct {
 func Subjects() []Subject {
 	return []Subject{
 		daemonSubject(),
+		drainSubject(),
 		objectSubject(),
+		additionSubject(),
 
 		// The players.
 		playerSubject(),
@@ -128,6 +133,7 @@ func Subjects() []Subject {
 		zoneSubject(),
 
 		operatorSubject(),
+		replSubject(),
 	}
 }
 

@@ -218,7 +218,7 @@ func (r *Request) credit(list []recorded) []api.Change {
 func (s *Server) history(r *Request) (any, error) {
 	var q changesQuery
 	var err error
-	if q.Filter, err = r.filter("by"); err != nil {
+	if q.Filter, err = r.filter(r.playerParam("by")); err != nil {
 		return nil, err
 	}
 	if by := q.Filter.Party; !by.IsZero() {

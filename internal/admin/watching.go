@@ -87,6 +87,14 @@ func (r *Request) moment(name string) (time.Time, error) {
 	return t, nil
 }
 
+// playerParam returns the name of the parameter that has a player: player, unless the request uses the older name.
+func (r *Request) playerParam(older string) string {
+	if r.Param(older) != "" {
+		return older
+	}
+	return "player"
+}
+
 // filter reads the parameters object, class, field and zone, and the one that names a session, account or AI.
 func (r *Request) filter(party string) (f watch.Filter, err error) {
 	if r.Param("object") != "" {
@@ -260,7 +268,8 @@ func (l *lens) part(p *watch.Part) api.TracePart {
 }
 
 func (s *Server) trace(r *Request) (any, error) {
-	filter, err := r.filter("session")
+	who := r.playerParam("session")
+	filter, err := r.filter(who)
 	if err != nil {
 		return nil, err
 	}
@@ -268,8 +277,8 @@ func (s *Server) trace(r *Request) (any, error) {
 		list := s.listSessions(r, sessionQuery{Of: filter.Party, Most: 1})
 		if len(list.Sessions) > 0 {
 			filter.Party, _ = do.ParseID(list.Sessions[0].ID) // a daemon has written it
-		} else if _, err := ParseID(r.Param("session")); err != nil { // an id may be that of an AI
-			return nil, errOffline(player{name: r.Param("session")}, list.Silent)
+		} else if _, err := ParseID(r.Param(who)); err != nil { // an id may be that of an AI
+			return nil, errOffline(player{name: r.Param(who)}, list.Silent)
 		}
 	}
 	name, poll := rand.Text(), uint64(0)

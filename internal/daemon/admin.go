@@ -306,6 +306,7 @@ func (d *Daemon) startAPI() {
 		Status:   func(ctx context.Context) any { return d.Status(ctx) },
 		Watching: d.watching(),
 		Access:   d.access(),
+		Drainer:  drainer{d},
 		States: func() (all []adminapi.State) {
 			for _, s := range d.hosting.stateServers() {
 				all = append(all, adminapi.State{Server: s.Server, Partitions: s.partitions})

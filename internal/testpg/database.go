@@ -93,6 +93,12 @@ func EnglishURL(t test) string {
 	return urlWith(t, " TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
 }
 
+// Latin1URL is URL for a database that is not UTF-8.
+func Latin1URL(t test) string {
+	t.Helper()
+	return urlWith(t, " TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C'")
+}
+
 func urlWith(t test, options string) string {
 	t.Helper()
 	tier.Integration(t)

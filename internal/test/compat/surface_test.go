@@ -37,6 +37,9 @@ var (
 // commandLine lists the commands with their flags, as help tells them.
 func commandLine(t *testing.T, otpd string) (all []string) {
 	help, err := run(".", otpd, "--help")
+	if strings.Contains(string(help), "--help --all") { // it lists only the top-level commands
+		help, err = run(".", otpd, "--help", "--all")
+	}
 	require.NoError(t, err)
 	_, commands, ok := strings.Cut(string(help), "\nCommands:\n")
 	require.True(t, ok, "%s", help)

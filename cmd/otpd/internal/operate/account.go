@@ -142,7 +142,7 @@ func (c *accountCreateCmd) Run() error {
 type accountBanCmd struct {
 	oneAccount
 	Reason string `arg:"" help:"Why. The player is told."`
-	For    string `required:"" placeholder:"TIME" help:"How long: 30m, 12h, 7d or forever."`
+	For    string `required:"" placeholder:"DURATION" help:"How long: 30m, 12h, 7d or forever."`
 }
 
 func (c *accountBanCmd) Run() error {

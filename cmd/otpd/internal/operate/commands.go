@@ -17,7 +17,7 @@ import (
 
 // Commands are the commands of this package, in the order of the help.
 type Commands struct {
-	Object objectCmd `cmd:"" help:"Look at objects, change them and search them."`
+	Object objectCmd `cmd:"" help:"Find, show, change, add to and delete objects."`
 
 	// The players.
 	Sessions sessionsCmd `cmd:"" help:"List who is online, how sessions ended, or who sees an object."`
@@ -25,22 +25,22 @@ type Commands struct {
 	Why      whyCmd      `cmd:"" help:"Explain why a player sees an object, or does not."`
 	Say      sayCmd      `cmd:"" help:"Send a message to all players, or to one."`
 	Kick     kickCmd     `cmd:"" help:"End a player's sessions."`
-	Account  accountCmd  `cmd:"" help:"Look after players' accounts: bans, roles, passwords, export and deletion."`
+	Account  accountCmd  `cmd:"" help:"Look after accounts: bans, passwords, export and deletion."`
 
 	Maintenance maintenanceCmd `cmd:"" help:"Let only staff play, and tell the others why."`
 
 	// The world.
-	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one, now or some minutes ago."`
+	Map     mapCmd     `cmd:"" help:"Show the parents of the world, or the objects below one."`
 	Zones   zonesCmd   `cmd:"" help:"List, prune or reset the stored zones of a paged parent."`
-	Trace   traceCmd   `cmd:"" help:"Print the messages of an object, class, field, zone or session as they pass."`
-	History historyCmd `cmd:"" help:"Show who changed what in the last minutes, or an object as it was."`
-	Undo    undoCmd    `cmd:"" help:"Put back the value that a field had before a change in the history."`
+	Trace   traceCmd   `cmd:"" help:"Print the messages of an object, zone or player as they pass."`
+	History historyCmd `cmd:"" help:"Show who changed what in the last minutes."`
+	Undo    undoCmd    `cmd:"" help:"Put back the value that a field had before a change."`
 	Sums    sumsCmd    `cmd:"" help:"Show the totals in the setting sums, and their jumps."`
 	Costs   costsCmd   `cmd:"" help:"Show the fields and zones that send most."`
-	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI process runs, and its slow handlers, late ticks and panics."`
+	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI runs, and its slow handlers and panics."`
 
 	// The operators.
-	Console  consoleCmd  `cmd:"" help:"Print the link that opens the console of a daemon on this machine."`
+	Console  consoleCmd  `cmd:"" help:"Print the link to the console of a daemon on this machine."`
 	Operator operatorCmd `cmd:"" help:"Manage who may log in to the console and the admin API."`
 	Audit    auditCmd    `cmd:"" help:"Show what operators have changed."`
 }

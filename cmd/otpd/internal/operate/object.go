@@ -21,8 +21,10 @@ import (
 type objectCmd struct {
 	Get    objectGetCmd    `cmd:"" help:"Show a live or stored object."`
 	Set    objectSetCmd    `cmd:"" help:"Set fields of a live or stored object."`
+	Add    objectAddCmd    `cmd:"" help:"Add to fields of one object, or of all of a class, exactly once each."`
 	Call   objectCallCmd   `cmd:"" help:"Call an object or UberDOG, or send it an event."`
 	Unload objectUnloadCmd `cmd:"" help:"Save a stored object, and remove it and everything below it from memory."`
+	Delete objectDeleteCmd `cmd:"" help:"Delete a live or stored object, and what is in it, for good."`
 	Find   objectFindCmd   `cmd:"" help:"Search objects in memory and in the database."`
 	Tree   objectTreeCmd   `cmd:"" help:"Show the objects in memory below their parents."`
 }
@@ -335,21 +337,23 @@ func (b *branch) print(p *Printer, indent string) {
 // historyCmd is `otpd history`.
 type historyCmd struct {
 	Object string `arg:"" optional:"" help:"Only the changes of this object."`
-	At     string `placeholder:"TIME" help:"Show the object as it was then, and who had last set each field. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
+	At     string `placeholder:"TIME" help:"Show the object as it was then, and who had last set each field. A time is 20:14, 2026-12-25, RFC 3339, or a duration before now such as 90s."`
 	Class  string `help:"Only objects of this class, or of one that inherits from it."`
 	Field  string `help:"Only this field."`
 	Zone   string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	By     string `placeholder:"WHO" help:"Only what this player, session or AI has caused."`
+	Player string `xor:"player" placeholder:"PLAYER" help:"Only what this player, session or AI has caused."`
+	By     string `xor:"player" placeholder:"PLAYER" help:"An older name of --player."`
 	Cause  string `help:"Only what one request or handler changed. Traces and undo show causes."`
 	Since  string `placeholder:"TIME" help:"Only changes from this time on."`
 	Until  string `placeholder:"TIME" help:"Only changes up to this time."`
-	Before string `placeholder:"CHANGE" help:"Only changes before this one."`
+	Before string `aliases:"after" placeholder:"CHANGE" help:"Only changes before this one. --after is the same."`
 	Limit  int    `default:"50" help:"The most changes to show, the newest ones; at most 1000."`
 	Flags
 }
 
 // Run prints changes, oldest first, or an object.
 func (c *historyCmd) Run() error {
+	c.By = cmp.Or(c.Player, c.By)
 	if c.At != "" && (c.Object == "" || c.Class+c.Field+c.Zone+c.By+c.Cause+c.Since+c.Until+c.Before != "") {
 		return errors.New("--at takes an object and no filter; for a zone as it was, use otpd map PARENT --at")
 	}

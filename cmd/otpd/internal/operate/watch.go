@@ -19,7 +19,7 @@ import (
 // mapCmd is `otpd map`.
 type mapCmd struct {
 	Parent string `arg:"" optional:"" placeholder:"PARENT[/ZONE]" help:"List the objects below this parent, or in one of its zones."`
-	At     string `placeholder:"TIME" help:"As they were then. A time is 20:14, 20:14:05, RFC 3339, or a duration before now such as 90s."`
+	At     string `placeholder:"TIME" help:"As they were then. A time is 20:14, 2026-12-25, RFC 3339, or a duration before now such as 90s."`
 	Limit  int    `default:"100" help:"The most objects to list, those of players first."`
 	Zones  bool   `help:"List the zones of all paged parents that are not asleep."`
 	Why    bool   `help:"Like --zones, with the reasons why each zone is awake."`
@@ -114,7 +114,7 @@ func (c *mapCmd) children() error {
 // sumsCmd is `otpd sums`.
 type sumsCmd struct {
 	Name  string `arg:"" optional:"" help:"List the objects that gained or lost most of this sum: at its last jump, or in the given time."`
-	Since string `placeholder:"TIME" help:"Compare with this time, not with the oldest count. A time is 20:14, RFC 3339, or a duration before now such as 1h."`
+	Since string `placeholder:"TIME" help:"Compare with this time, not with the oldest count. A time is 20:14, 2026-12-25, RFC 3339, or a duration before now such as 1h."`
 	Until string `placeholder:"TIME" help:"With a name: only changes up to this time."`
 	Limit int    `default:"10" help:"With a name: the most objects to list."`
 	Flags
@@ -263,13 +263,18 @@ type traceCmd struct {
 	Class   string `help:"Only objects of this class, or of one that inherits from it."`
 	Field   string `help:"Only this field, event or call."`
 	Zone    string `placeholder:"PARENT[/ZONE]" help:"Only this zone, or the zones of this parent."`
-	Session string `placeholder:"PLAYER" help:"Only what this player's session sends, what that causes, and what is addressed to it."`
-	Count   uint   `help:"End after so many messages; 0: at Ctrl+C."`
+	Player  string `xor:"player" placeholder:"PLAYER" help:"Only what this player sends, causes, or is sent."`
+	Session string `xor:"player" placeholder:"PLAYER" help:"An older name of --player."`
+	Limit   uint   `xor:"limit" help:"End after so many messages; 0: at Ctrl+C."`
+	Count   uint   `xor:"limit" help:"An older name of --limit."`
 	Flags
 }
 
 // Run prints a line for each message. All else goes to the standard error.
 func (c *traceCmd) Run() error {
+	c.Session = cmp.Or(c.Player, c.Session)
+	c.Count = cmp.Or(c.Limit, c.Count)
+
 	return c.With(func(ctx context.Context, daemon *Client) error {
 		params := query{"object": c.Object, "class": c.Class, "field": c.Field, "zone": c.Zone, "session": c.Session}
 		var silent []api.Silent

@@ -407,8 +407,10 @@ func (s *session) idOf(name string) (string, error) {
 	if id, ok := s.names[name]; ok {
 		return id, nil
 	}
-	if id, err := do.ParseID(strings.Trim(name, `"`)); err == nil {
-		return id.String(), nil
+	for _, prefix := range []string{"", "#"} { // 7 is #7, as in the other commands of otpd
+		if id, err := do.ParseID(prefix + strings.Trim(name, `"`)); err == nil {
+			return id.String(), nil
+		}
 	}
 	for id, o := range s.uberdogs {
 		if o.class.Name() == name {

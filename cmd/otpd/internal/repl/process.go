@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/textfile"
 	"github.com/otpd/otpd/messagedirector"
 	"github.com/otpd/otpd/wire"
@@ -59,7 +60,7 @@ func join(ctx context.Context, url string) (_ carrier, _ *do.Schema, err error) 
 		return nil, nil, err
 	}
 	p := &process{
-		self: do.AI(do.NewID(0, time.Now().UnixMilli(), rand.Uint64())), now: director.Now,
+		self: do.AI(api.ReplID(rand.Uint64())), now: director.Now,
 		aliases: map[do.ID]uint32{}, asked: map[uint32]*opening{},
 	}
 	if p.node, err = director.Connect(ctx, url, messagedirector.NodeConfig{Name: "otpd repl"}); err != nil {

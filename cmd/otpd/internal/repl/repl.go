@@ -28,6 +28,8 @@ type Config struct {
 	Script string // path; "": commands come from In
 	In     io.Reader
 	Out    io.Writer
+
+	Auditor Auditor // is told what an AI changes; may be nil
 }
 
 // Run runs one session. With a script, or if In is no terminal, it returns the first failure.
@@ -51,6 +53,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	out := &output{w: cfg.Out}
 	s := newSession(c, classes, out.print)
+	s.auditor = cfg.Auditor
 	defer s.close()
 	switch in, isFile := cfg.In.(*os.File); {
 	case sc != nil:

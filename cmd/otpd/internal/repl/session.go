@@ -15,6 +15,7 @@ import (
 
 	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
 	"github.com/otpd/otpd/internal/serials"
 	"github.com/otpd/otpd/wire"
 )
@@ -44,6 +45,7 @@ var errEnded = errors.New("the session has ended")
 // session is one connection and its view. One goroutine runs commands, and another one receives.
 type session struct {
 	carrier   carrier
+	auditor   Auditor
 	schema    *do.Schema
 	uberdogs  map[string]*object // by id
 	isAI      bool
@@ -194,6 +196,14 @@ func (s *session) ask(ctx context.Context, method string, body any) (json.RawMes
 	s.mu.Lock()
 	frame, mistake := s.json.Parse(text)
 	s.mu.Unlock()
+
+	endAudit, err := s.audit(ctx, frame)
+	if err != nil {
+		return nil, err
+	}
+	outcome := api.OutcomeUnknown
+	defer func() { endAudit(outcome) }()
+
 	if mistake != nil {
 		s.change(func() { s.hearJSON(mistake) })
 	} else if err = s.carrier.send(frame); err != nil && s.isAI { // a player's receiver learns why
@@ -210,8 +220,12 @@ func (s *session) ask(ctx context.Context, method string, body any) (json.RawMes
 	case err != nil:
 		return nil, err
 	case answer.Error != nil:
+		if code := answer.Error.Code; code != wire.CodeUnknown && code != wire.CodeLinkLost && code != wire.CodeGone {
+			outcome = api.OutcomeRefused
+		}
 		return nil, answer.Error
 	}
+	outcome = api.OutcomeDone
 	return answer.Message, nil
 }
 

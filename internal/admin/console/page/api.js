@@ -127,6 +127,16 @@ export const set = (id, body) => change('PATCH', `objects/${part(id)}`, body)
 /** @type {(id: string, body: T.CallRequest) => Promise<T.Called>} */
 export const call = (id, body) => change('POST', `objects/${part(id)}/calls`, body)
 
+/** @type {(path: string, body: T.AddRequest) => Promise<any>} */
+const add = (path, body) => body.dry_run ? request('POST', path, {}, body) : change('POST', path, body)
+/** @type {(id: string, body: T.AddRequest) => Promise<T.AddedToOne>} */
+export const addToOne = (id, body) => add(`objects/${part(id)}/additions`, body)
+/** @type {(body: T.AddRequest) => Promise<T.AddedToMany>} */
+export const addToMany = body => add('additions', body)
+/** @type {(id: string, dryRun: boolean) => Promise<T.ObjectDeletion>} */
+export const deleteObject = (id, dryRun) =>
+  dryRun ? request('DELETE', `objects/${part(id)}`, { dry_run: true }) : change('DELETE', `objects/${part(id)}`)
+
 /** @type {(query: Query) => Promise<T.SessionList>} */
 export const sessions = query => get('sessions', query)
 /** @type {(query: Query) => Promise<T.SessionEnds>} */

@@ -51,10 +51,14 @@ export function show(value) {
 }
 
 /**
- * Returns JSON in which invisible characters are escaped, such as the one that reverses the text after it.
- * @param {unknown} value
+ * Escapes invisible characters, such as the one that reverses the text after it.
+ * @param {string} text
  */
-const quote = value => JSON.stringify(value).replaceAll(/\p{Cf}/gu, c => c.split('').map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''))
+export const visible = text => text.replaceAll(/\p{Cf}/gu,
+  c => c.split('').map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''))
+
+/** @param {unknown} value */
+const quote = value => visible(JSON.stringify(value))
 
 /** @param {Record<string, unknown>} value */
 const entries = value => Object.entries(value).map(([key, v]) => `${/^\w+$/.test(key) ? key : quote(key)}: ${show(v)}`)

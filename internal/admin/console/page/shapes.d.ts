@@ -78,6 +78,37 @@ export type AccountRef = {
   name: string
 }
 
+export type AddCounts = {
+  added: number
+  had: number
+  at_limit: number
+  failed: number
+}
+
+export type AddRequest = {
+  once: string
+  add: string[]
+  dry_run?: boolean
+  class?: string
+  zone?: string
+  field?: string
+  value?: string
+  after?: string
+}
+
+export type AddedToMany = AddCounts & {
+  left_out: LeftOut[]
+  next?: string
+  dry_run?: boolean
+}
+
+export type AddedToOne = {
+  object: ObjectRef
+  had: boolean
+  changes: string[]
+  dry_run?: boolean
+}
+
 export type Agent = {
   id: string
   address: string
@@ -116,6 +147,11 @@ export type Author = {
 export type Ban = {
   reason: string
   until?: string
+}
+
+export type Below = ObjectRef & {
+  parent: string
+  kept: boolean
 }
 
 export type CallRequest = {
@@ -245,6 +281,18 @@ export type Device = {
   expires: string
 }
 
+export type DrainRequest = {
+  for?: string
+  to?: string
+}
+
+export type Draining = {
+  daemon: string
+  draining: boolean
+  players: number
+  until?: string
+}
+
 export type Error = {
   error: string
   field?: string
@@ -325,6 +373,10 @@ export type Interest = {
 export type Kick = {
   player: string
   text?: string
+}
+
+export type LeftOut = ObjectRef & {
+  reason: string
 }
 
 export type Listed = ObjectRef & {
@@ -459,6 +511,14 @@ export type Object = ObjectRef & {
   player?: AccountRef
 }
 
+export type ObjectDeletion = {
+  object: ObjectRef
+  owned: boolean
+  below: Below[]
+  more: boolean
+  deleted: boolean
+}
+
 export type ObjectRef = {
   id: string
   class: string
@@ -523,6 +583,21 @@ export type Reached = {
   silent: Silent[]
 }
 
+export type ReplChange = {
+  verb: string
+  object: string
+  fields?: string
+  location?: string
+}
+
+export type ReplOutcome = {
+  outcome: Outcome
+}
+
+export type ReplTicket = {
+  ticket: string
+}
+
 export type Role = string
 
 export type RoleChange = {
@@ -572,6 +647,11 @@ export type Session = {
   sees: number
   zones: number
   old_schema: boolean
+  budget: number
+  slow_link: boolean
+  reduced_zones: number
+  waiting_zones: number
+  lag_ms: number
   owns: Seen[]
   owns_count: number
 }

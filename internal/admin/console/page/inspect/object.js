@@ -1,3 +1,4 @@
+import { addButton, deleteButton } from '../additions.js'
 import * as api from '../api.js'
 import { changeList } from '../changes.js'
 import { clock, count, showLines, title } from '../format.js'
@@ -38,6 +39,7 @@ export function ObjectPanel({ id, schema }) {
     o?.warning && note('warn', sentence(o.warning)),
     player && h(WhyNot, { player, id }),
     o && html`<section class="stack">${about(o)}</section>`,
+    o && !gone && !at && buttons(o.saved !== 'never' && addButton(o), deleteButton(o)),
     at ? h(PastFields, { id, at }) : o && h(Fields, { object: o, fields, gone, changes }),
     o?.live && !gone && !at && h(Viewers, { id }),
     changes.length > 0 && section('Recent changes', changeList(changes.slice(0, 5), { undo: true })),

@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { dataButtons } from '../belongings.js'
-import { age, bytes, clock, count, counted, date, duration, short } from '../format.js'
+import { age, bytes, clock, count, counted, date, duration, short, visible } from '../format.js'
 import { html } from '../lib/preact.js'
 import { banButton, kickButton, muteButton, sayButton, unbanButton, unmuteButton } from '../moderate.js'
 import { facts, note, objectLink, section, sessionLink, shortIDs, tag, trouble } from '../parts.js'
@@ -95,7 +95,7 @@ export function AccountPanel({ id }) {
           ['Created', date(a.created)],
           ['Roles', a.roles.join(', ')],
           ['Password', a.password ? 'set' : 'none'],
-          ['Devices', a.devices.map(d => d.name || 'unnamed').join(', ')],
+          ['Devices', a.devices.map(d => visible(d.name || 'unnamed')).join(', ')],
         ])}
       </section>`,
       (owned.data || owned.error) && section('Stored objects',

@@ -1,3 +1,4 @@
+import { addToAllButton } from '../additions.js'
 import * as api from '../api.js'
 import { count, counted, short } from '../format.js'
 import { h, html } from '../lib/preact.js'
@@ -43,6 +44,8 @@ export function ObjectsView({ schema }) {
       spacer(),
       pages.rows && html`<span class="dim">${counted(pages.rows.length, 'object')}</span>`,
       more(pages.more),
+      // An addition has none of these three filters, so it would reach more objects than are listed.
+      of && !q && !where && !parent && addToAllButton({ class: of, ...byField, zone }),
     ),
     trouble(pages.error, pages.silent),
     h(/** @type {typeof Table<Listed>} */ (Table), {

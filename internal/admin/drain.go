@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/otpd/otpd/internal/admin/api"
+)
+
+// Drainer is a daemon that can stop once its players have left.
+type Drainer interface {
+	// Begin fails only if the request is malformed.
+	Begin(api.DrainRequest) error
+	Cancel()
+	Progress() api.Draining
+}
+
+func drainSubject() Subject {
+	return Subject{Title: "Stopping the daemon that is asked", Routes: []Route{
+		{"GET", "/drain", api.RoleViewer, "Whether it drains, and how many players are left.", (*Server).drain},
+		{"PUT", "/drain", api.RoleDeveloper, "Stops it once its players have left, or after `for`.", (*Server).drain},
+		{"DELETE", "/drain", api.RoleDeveloper, "Lets players in again.", (*Server).drain},
+	}}
+}
+
+func (s *Server) drain(r *Request) (answer any, err error) {
+	if s.Drainer == nil {
+		return nil, Errorf(http.StatusNotImplemented, "this daemon cannot drain")
+	}
+
+	switch r.Method {
+	case http.MethodPut:
+		var asked api.DrainRequest
+		if err := r.Decode(&asked); err != nil {
+			return nil, err
+		}
+		err = r.Audit(Change{Action: "drain", Target: s.Name, New: asked}, func(*Change) error {
+			if err := s.Drainer.Begin(asked); err != nil {
+				return Errorf(http.StatusBadRequest, "%.200s", err)
+			}
+			return nil
+		})
+	case http.MethodDelete:
+		err = r.Audit(Change{Action: "drain cancel", Target: s.Name}, func(*Change) error {
+			s.Drainer.Cancel()
+			return nil
+		})
+	}
+	return s.Drainer.Progress(), err
+}
