@@ -129,7 +129,7 @@ func (g Group) Add(ctx context.Context, account do.ID) error {
 		return ignore(err, ai.CodeUnique)
 	}
 	// If the group was retired meanwhile, a sweep may have missed this row.
-	now, err := ai.Load[AccountGroup](ctx, g.r, group.ID)
+	now, err := loadJoined(ctx, g.r, group.ID)
 	if errors.Is(err, ai.CodeNoObject) || err == nil && now.Object.Name != g.name {
 		return errors.Join(noGroup(), ignore(g.r.DeleteDisk(ctx, id), ai.CodeNoObject))
 	}

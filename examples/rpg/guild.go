@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/groups"
@@ -53,4 +54,10 @@ func (h *HeroAI) OnTellGuild(ctx context.Context, text string) (none, error) {
 	guild := groups.Named(h.game.repo, h.Guild)
 	_, err := groups.Send(ctx, guild, &h.game.realm.Hear, Line{Kind: "guild", Name: h.Name, Text: text})
 	return none{}, err
+}
+
+// closeGuilds deletes the guilds that have been empty for a day.
+func (g *game) closeGuilds(ctx context.Context) error {
+	_, err := groups.DeleteEmpty(ctx, g.repo, "", 24*time.Hour)
+	return err
 }

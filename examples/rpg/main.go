@@ -89,6 +89,7 @@ func (g *game) start(repo *ai.Repository) error {
 	ai.TickEach(repo, 100*time.Millisecond, rest)
 	repo.Every(time.Second, g.spawnSlimes)
 	repo.Every(time.Second, g.matchDuels)
+	repo.Every(time.Hour, g.closeGuilds)
 	return nil
 }
 
