@@ -206,7 +206,7 @@ type Revocation struct {
 // Ticket is another system's proof of who a client is: a platform's session ticket, or a signed token.
 type Ticket struct {
 	Issuer string `do:"max=32"` // the system that issued it, if a game uses several
-	Text   string `do:"max=4096"`
+	Text   string `do:"max=16384"`
 }
 
 // RoleChange replaces the roles of an account.

@@ -14,4 +14,6 @@
 //	t, err := a.Token.Call(ctx, auth.TokenRequest{Device: "laptop"})
 //	...
 //	who, err := a.Resume.Call(ctx, auth.Resumption{Secret: t.Secret})
+//
+// A game can add the [Logins] UberDOG, for several logins of one account and for forgotten passwords.
 package auth

@@ -81,6 +81,7 @@ github.com/jackc/pgx      : database/... internal/testpg internal/daemon/... cmd
 modernc.org/sqlite        : database/... internal/daemon/... cmd/...                                       # SQL stays behind database.Backend
 github.com/alecthomas/kong : server internal/daemon/... cmd/...                                                   # flags are the command's
 go.opentelemetry.io       : tracing                                                                        # with gRPC and protobuf: nobody else links them
+github.com/coreos/go-oidc : uberdog/auth/oidc # only games with OpenID Connect link it
 github.com/prometheus     : internal/daemon/... cmd/... internal/metrics/...                               # cores count in plain integers
 `
 
@@ -102,6 +103,7 @@ stateserver         : clientagent database ai client uberdog
 clientagent         : stateserver database ai client uberdog
 database            : stateserver clientagent ai client uberdog
 messagedirector     : stateserver clientagent database ai client uberdog internal/repository
+server              : uberdog/auth/oidc
 wire                : internal/messagedirector
 do                  : wire
 fields              : do

@@ -20,12 +20,15 @@ var (
 		"github.com/quic-go/webtransport-go", "golang.org/x/crypto", "golang.org/x/net", "golang.org/x/sys", "golang.org/x/text",
 	}
 	accountModules = []string{"github.com/mtibben/confusables", "golang.org/x/text"}
+	openIDModules  = []string{"github.com/coreos/go-oidc/v3", "github.com/go-jose/go-jose/v4", "golang.org/x/oauth2"}
 )
 
 func TestGamesLinkOnlyTheirModules(t *testing.T) {
 	for imports, allowed := range map[string][]string{
 		"./ai/... ./uberdog ./uberdog/auth ./uberdog/sessions": busModules,
-		"./uberdog/...": slices.Concat(busModules, accountModules),
+		"./uberdog/auth/accounts ./uberdog/auth/steam":         slices.Concat(busModules, accountModules),
+
+		"./uberdog/...": slices.Concat(busModules, accountModules, openIDModules),
 		"./client":      clientModules,
 		"./otpdtest":    slices.Concat(busModules, clientModules, accountModules),
 	} {

@@ -42,7 +42,7 @@ func (s *accountRows) accountOf(row ai.Row[auth.Account]) *account {
 	tokens, maker := splitMaker(o.Tokens)
 	return &account{
 		id: row.ID, row: row.Version, name: o.Name, hash: o.Hash, created: o.Created, roles: roles, ban: ban,
-		holder: o.Holder, tokens: tokens, label: o.Outside, maker: maker,
+		holder: o.Holder, tokens: tokens, label: o.Outside, maker: maker, hadLabel: o.Outside != "",
 	}
 }
 
@@ -67,6 +67,9 @@ func objectOf(a *account) *auth.Account {
 	for _, field := range []any{&o.Roles, &o.Holder, &o.Tokens} {
 		// These are fields of the class.
 		_ = o.Touch(field)
+	}
+	if a.hadLabel {
+		_ = o.Touch(&o.Outside) // as above
 	}
 	return o
 }

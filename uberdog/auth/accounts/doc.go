@@ -46,6 +46,9 @@
 // accepts every ticket, for demos and development. A game can also serve auth.Auth with a type of its own, or not at all:
 // sessions stay anonymous until an UberDOG or AI establishes them.
 //
+// Packages oidc and steam have Authenticators, and [Issuers] combines several. With Config.Logins an account can have
+// several logins, and a code can replace a forgotten password: see [LoginsConfig].
+//
 // # Roles
 //
 // Auth itself knows the roles moderator, admin and banned. An operator makes the first admin with otpd account create. Roles are

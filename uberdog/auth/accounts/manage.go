@@ -77,7 +77,7 @@ func (s *service) OnSetPassword(ctx context.Context, l auth.Login) (auth.Identit
 		return auth.Identity{}, fmt.Errorf("accounts: set the password of %s: %w", a.id, err)
 	}
 	s.names.forgive(a.name)
-	return a.identity(), s.kick(a, "the account's password was changed")
+	return a.identity(), s.kick(a, passwordChanged)
 }
 
 // OnBan bans an account and ends its sessions.

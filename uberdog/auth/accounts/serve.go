@@ -31,6 +31,7 @@ type Config struct {
 	Interval time.Duration
 	// AddressBurst and AddressInterval are the same for one address: an IPv4 address, or the first 64 bits of an IPv6
 	// address; 0: 60, 1 s; AddressBurst below 0: no limit. Successful logins do not count.
+	// New guests have a separate limit of the same size.
 	AddressBurst    int
 	AddressInterval time.Duration
 
@@ -48,6 +49,17 @@ type Config struct {
 
 	// Guests lets players log in without a name or a password, by the call Guest. It needs tokens.
 	Guests bool
+
+	// ExpireGuests deletes a guest and its belongings when its last token has been expired for so long. Guests with an
+	// external login, a role or a session stay. 0: all stay.
+	ExpireGuests time.Duration
+	// KeepGuest can save a guest from that, such as one who has paid. It runs as a handler. After an error the guest
+	// stays, too.
+	KeepGuest func(ctx context.Context, who auth.Identity) (bool, error)
+
+	// Logins serves the Logins UberDOG: nonces, linked logins and reset codes. It needs [RegisterLogins]. Once logins
+	// are linked, each process that serves Auth must set it.
+	Logins *LoginsConfig
 
 	// Authenticator checks tickets. nil: logins by ticket are refused.
 	Authenticator     Authenticator
@@ -95,11 +107,15 @@ func (c Config) validate() error {
 		{"ObjectsTime", c.ObjectsTime > 0, c.ObjectsTime},
 		{"Sessions, with Objects,", c.Objects == nil || c.Sessions != AllowMany, c.Sessions},
 		{"TokenLife, with Guests,", !c.Guests || c.TokenLife > 0, c.TokenLife},
+		{"ExpireGuests", c.ExpireGuests >= 0, c.ExpireGuests},
 		{"Sessions", c.Sessions <= AllowMany, uint8(c.Sessions)},
 	} {
 		if !v.ok {
 			return fmt.Errorf("accounts: %w: %s is %v", ErrConfig, v.name, v.is)
 		}
+	}
+	if err := c.Logins.validate(c.NoPasswords); err != nil {
+		return err
 	}
 	return c.Params.validate()
 }
@@ -138,7 +154,18 @@ func Serve(r *ai.Repository, cfg Config) (*AuthUD, error) {
 			s.log.Warn("accounts: could not send a position in the login queue", "session", session, "err", err)
 		}
 	}
-	return u, uberdog.Serve(r, auth.ID(), u)
+
+	if err := s.serveLogins(r); err != nil {
+		return nil, err
+	}
+	if err := uberdog.Serve(r, auth.ID(), u); err != nil {
+		return u, err
+	}
+
+	if cfg.ExpireGuests > 0 {
+		u.searchGuests(searchDelay, nil)
+	}
+	return u, nil
 }
 
 // newService makes a service that has no cluster yet.
@@ -158,6 +185,7 @@ func newService(cfg Config) (*service, error) {
 		cfg: cfg, hasher: h, hashing: queue(cfg.Hashes, uint64(cfg.Memory)), authenticating: queue(maxAuthenticating, 0),
 		names: newLimiter(cfg.Burst, cfg.Interval), addresses: newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		locks: accountLocks{waiting: make(map[do.ID][]*lockWaiter)}, loggingIn: make(map[do.Channel]bool), log: cfg.Log,
+		newGuests:   newLimiter(cfg.AddressBurst, cfg.AddressInterval),
 		afterAnswer: func(fn func(context.Context)) { fn(context.Background()) },
 	}, nil
 }

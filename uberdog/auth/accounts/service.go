@@ -29,6 +29,8 @@ type account struct {
 	tokens  []auth.StoredToken
 	label   string // the name to show, if it differs from the key
 	maker   do.ID  // the session that has created it, until a login to it has been answered: see again.go
+
+	hadLabel bool // its row has a label, which an empty one must overwrite
 }
 
 // displayName is the name as its owner wrote it.
@@ -96,6 +98,8 @@ type service struct {
 	authenticating *workQueue
 	names          *limiter
 	addresses      *limiter
+	newGuests      *limiter  // by address
+	logins         *loginsUD // nil without Config.Logins
 	locks          accountLocks
 	loggingIn      map[do.Channel]bool // sessions with a login under way
 	log            *slog.Logger
@@ -183,7 +187,7 @@ func (s *service) OnRegister(ctx context.Context, c auth.Credentials) (auth.Iden
 	}
 	if a, err := s.accountSoFar(ctx); err != nil {
 		return auth.Identity{}, err
-	} else if a != nil && a.identity().IsGuest() {
+	} else if a != nil && s.canSignUp(a) {
 		return s.signUpGuest(ctx, a, c)
 	} else if a != nil && a.isNamed(c.Name) {
 		return s.signUpAgain(ctx, a, c)
@@ -291,19 +295,10 @@ func (s *service) OnChangePassword(ctx context.Context, c auth.PasswordChange) (
 	if a.hash == "" {
 		return auth.Identity{}, refused(wire.CodeDenied, "this account has no password")
 	}
-	if err := s.tryName(a.name); err != nil {
+	if err := s.confirmPassword(ctx, a, c.Old, "the old password is wrong"); err != nil {
 		return auth.Identity{}, err
 	}
 	session := s.caller(ctx).Channel
-	v, err := s.check(ctx, session, a, c.Old)
-	switch {
-	case err != nil:
-		return auth.Identity{}, err
-	case !v.ok:
-		s.counts.denied.Add(1)
-		return auth.Identity{}, refused(wire.CodeDenied, "the old password is wrong")
-	}
-	s.names.forgive(a.name)
 	var hash string
 	if err := s.hash(ctx, session, c.New, &hash); err != nil {
 		return auth.Identity{}, err
@@ -320,6 +315,25 @@ func (s *service) OnChangePassword(ctx context.Context, c auth.PasswordChange) (
 		return auth.Identity{}, fmt.Errorf("accounts: change password of %s: %w", a.id, err)
 	}
 	return a.identity(), nil
+}
+
+// confirmPassword checks the password of a session that is logged in. If it is wrong, the player is told refusal.
+func (s *service) confirmPassword(ctx context.Context, a *account, password, refusal string) error {
+	if err := s.tryName(a.name); err != nil {
+		return err
+	}
+
+	v, err := s.check(ctx, s.caller(ctx).Channel, a, password)
+	if err != nil {
+		return err
+	}
+	if !v.ok {
+		s.counts.denied.Add(1)
+		return refused(wire.CodeDenied, refusal)
+	}
+
+	s.names.forgive(a.name)
+	return nil
 }
 
 // callersAccount loads the account of the calling session.

@@ -48,9 +48,7 @@ func (s *service) issueToken(ctx context.Context, a *account, device string) (au
 	sum := sha256.Sum256(secret)
 	err = s.update(ctx, a, func() error {
 		s.dropExpired(a)
-		if over := len(a.tokens) - maxTokens + 1; over > 0 {
-			a.tokens = slices.Delete(a.tokens, 0, over)
-		}
+		makeRoomForToken(a)
 		a.tokens = append(a.tokens, auth.StoredToken{Sum: sum[:], Expires: expires, Device: device})
 		return nil
 	})
@@ -58,6 +56,20 @@ func (s *service) issueToken(ctx context.Context, a *account, device string) (au
 		return auth.Token{}, fmt.Errorf("accounts: token for %s: %w", a.id, err)
 	}
 	return auth.Token{Secret: base64.RawURLEncoding.EncodeToString(append(a.id[:], secret...)), Expires: expires}, nil
+}
+
+// makeRoomForToken drops the oldest tokens. Reset codes do not count, since anybody can ask for one.
+func makeRoomForToken(a *account) {
+	var codes, tokens []auth.StoredToken
+	for _, t := range a.tokens {
+		if isCode(t) {
+			codes = append(codes, t)
+		} else {
+			tokens = append(tokens, t)
+		}
+	}
+
+	a.tokens = append(codes, tokens[max(0, len(tokens)-maxTokens+1):]...)
 }
 
 // OnRevoke removes tokens of the session's account.
@@ -68,6 +80,9 @@ func (s *service) OnRevoke(ctx context.Context, r auth.Revocation) (auth.Identit
 	}
 	err = s.update(ctx, a, func() error {
 		a.tokens = slices.DeleteFunc(slices.Clone(a.tokens), func(t auth.StoredToken) bool { return r.Device == "" || t.Device == r.Device })
+		if s.cfg.ExpireGuests > 0 {
+			s.postponeExpiry(a)
+		}
 		return nil
 	})
 	if err != nil {
@@ -178,7 +193,9 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 	if a != nil {
 		s.addresses.giveBack(from.network)
 		s.counts.resumed.Add(1)
-	} else if a, err = s.createGuest(ctx, from.session); err != nil { // the address is charged, which limits new rows
+	} else if err := s.countNewGuest(from, token); err != nil {
+		return auth.GuestLogin{}, err
+	} else if a, err = s.createGuest(ctx, from.session); err != nil {
 		return auth.GuestLogin{}, fmt.Errorf("accounts: create a guest: %w", err)
 	}
 	login, err := s.guestLogin(ctx, a, r.Secret)
@@ -189,6 +206,21 @@ func (s *service) OnGuest(ctx context.Context, r auth.Resumption) (auth.GuestLog
 		return auth.GuestLogin{}, err
 	}
 	return login, nil
+}
+
+// countNewGuest moves an attempt from the limit of failed logins to that of new guests, so that guests cannot keep
+// the other players of their address out. A wrong token that gets no guest remains a failed login.
+func (s *service) countNewGuest(from loginAttempt, token presentedToken) error {
+	wait := s.newGuests.take(from.network, s.now().UnixNano())
+	if wait == 0 || token.account.IsZero() {
+		s.addresses.giveBack(from.network)
+	}
+
+	if wait > 0 {
+		s.counts.limitedAddress.Add(1)
+		return auth.Busy(wire.CodeRate, "too many attempts from this address to create a guest", wait)
+	}
+	return nil
 }
 
 // createGuest makes a guest account, or returns the one that an interrupted login of the session has made. To find
@@ -239,7 +271,7 @@ func (s *service) guestLogin(ctx context.Context, a *account, secret string) (au
 	return auth.GuestLogin{Identity: a.identity(), Token: auth.Token{Secret: secret, Expires: stored.Expires}}, nil
 }
 
-// signUpGuest gives a guest's account a name and a password.
+// signUpGuest gives a name and a password to an account that has neither: see canSignUp.
 func (s *service) signUpGuest(ctx context.Context, a *account, c auth.Credentials) (auth.Identity, error) {
 	session := s.caller(ctx).Channel
 	if _, err := s.countAddress(ctx, session); err != nil {
@@ -249,8 +281,13 @@ func (s *service) signUpGuest(ctx context.Context, a *account, c auth.Credential
 	if err != nil {
 		return auth.Identity{}, err
 	}
+	if s.logins != nil { // the old name may be the only record of a login
+		if err := s.logins.rows.recordFirst(ctx, a); err != nil {
+			return auth.Identity{}, fmt.Errorf("accounts: sign up %s: %w", a.id, err)
+		}
+	}
 	err = s.update(ctx, a, func() error {
-		if !a.identity().IsGuest() {
+		if !s.canSignUp(a) {
 			return refused(wire.CodeConflict, "this guest has just signed up")
 		}
 		a.name, a.label, a.hash = named.name, named.label, named.hash
@@ -306,7 +343,7 @@ const maxAuthenticating = 64
 // OnEnter logs a session in by a ticket.
 func (s *service) OnEnter(ctx context.Context, t auth.Ticket) (auth.Identity, error) {
 	if s.cfg.Authenticator == nil {
-		return auth.Identity{}, refused(wire.CodeDenied, "ticket login is disabled")
+		return auth.Identity{}, errNoTickets()
 	}
 	if a, err := s.accountSoFar(ctx); err != nil {
 		return auth.Identity{}, err
@@ -341,7 +378,11 @@ func (s *service) enterAgain(ctx context.Context, a *account, t auth.Ticket) (au
 	if err != nil {
 		return auth.Identity{}, err
 	}
-	if accountrow.SubjectKey(who.Issuer, who.Name) != a.name {
+	own, err := s.leadsTo(ctx, who, a)
+	if err != nil {
+		return auth.Identity{}, fmt.Errorf("accounts: enter %s again: %w", a.id, err)
+	}
+	if !own {
 		return auth.Identity{}, loggedIn()
 	}
 	s.addresses.giveBack(network)
@@ -350,18 +391,24 @@ func (s *service) enterAgain(ctx context.Context, a *account, t auth.Ticket) (au
 
 // authenticate asks the Authenticator. Its errors are for the client.
 func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.Ticket) (Subject, error) {
-	limited, cancel := context.WithTimeout(context.Background(), s.cfg.AuthenticatorTime)
+	nonce, err := s.sessionNonce(ctx, session)
+	if err != nil {
+		return Subject{}, err
+	}
+
+	limited, cancel := context.WithTimeout(WithNonce(context.Background(), nonce), s.cfg.AuthenticatorTime)
 	defer cancel()
 	var who Subject
-	err := s.offloadQueued(ctx, s.authenticating, session, 0, "ask the authenticator", func() (err error) {
+	err = s.offloadQueued(ctx, s.authenticating, session, 0, "ask the authenticator", func() (err error) {
 		who, err = s.cfg.Authenticator.Authenticate(limited, t)
 		if err == nil && who.Name == "" {
 			err = errors.New("the authenticator gave no name")
 		}
-		return err
+		return redact(err, t.Text)
 	})
 	switch {
 	case errors.Is(err, ErrTicket):
+		s.log.Debug("accounts: refused a ticket", "session", session, "err", err)
 		s.counts.denied.Add(1)
 		return Subject{}, refused(wire.CodeDenied, ErrTicket.Error())
 	case errors.Is(err, wire.CodeOverload):
@@ -373,10 +420,10 @@ func (s *service) authenticate(ctx context.Context, session do.Channel, t auth.T
 	return who, nil
 }
 
-// accountOfSubject returns the account of a subject, and makes it at the first login. If two processes make it at once, the
-// unique name lets only one succeed, and the other loads it.
-func (s *service) accountOfSubject(ctx context.Context, who Subject) (*account, error) {
-	name := accountrow.SubjectKey(who.Issuer, who.Name)
+// accountNamedBy returns the account whose name is the key of a subject, and makes it if there is none. If two
+// processes make it at once, the unique name lets only one succeed, and the other loads it.
+func (s *service) accountNamedBy(ctx context.Context, who Subject) (*account, error) {
+	name := who.key()
 	for {
 		a, err := s.store.byName(ctx, name)
 		if !errors.Is(err, wire.CodeNoObject) {

@@ -1,0 +1,155 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/otpd/otpd/ai"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/accountrow"
+	"github.com/otpd/otpd/uberdog/auth"
+	"github.com/otpd/otpd/wire"
+)
+
+// The search for abandoned guests reads all guests, a page at a time, because no index has the end of their tokens.
+const (
+	searchDelay    = time.Minute // after the start of the process, and after a page could not be read
+	searchInterval = 24 * time.Hour
+	searchPage     = 100
+	searchPause    = 100 * time.Millisecond // between pages
+	expiryTime     = time.Minute            // for the deletion of one guest
+)
+
+// beingDeleted is the reason of the ban with which a deletion begins.
+const beingDeleted = "it is being deleted"
+
+func (a *account) isBeingDeleted() bool { return a.ban.Reason == beingDeleted }
+
+// lastExpiry returns when the last token of an account expires, or has expired. It is zero without tokens.
+func lastExpiry(a *account) time.Time {
+	var last time.Time
+	for _, t := range a.tokens {
+		if t.Expires.After(last) {
+			last = t.Expires
+		}
+	}
+	return last
+}
+
+// postponeExpiry makes Config.ExpireGuests count from now, for a guest who loses a way in and has no valid token. It
+// leaves a token without a sum, which has just expired.
+func (s *service) postponeExpiry(a *account) {
+	if a.identity().IsGuest() && !lastExpiry(a).After(s.now()) {
+		a.tokens = []auth.StoredToken{{Expires: s.stamp()}}
+	}
+}
+
+// looksAbandoned reports whether a guest's own row allows its expiry.
+func (s *service) looksAbandoned(a *account) bool {
+	since := lastExpiry(a)
+	if since.IsZero() {
+		since = a.created.Add(s.cfg.TokenLife)
+	}
+	return s.now().Sub(since) >= s.cfg.ExpireGuests && len(accountrow.Privileges(a.roles)) == 0
+}
+
+// searchGuests expires the abandoned guests of the page after last, when wait has passed, and schedules the next page.
+func (u *AuthUD) searchGuests(wait time.Duration, last *ai.Row[auth.Account]) {
+	u.repo.After(wait, func(ctx context.Context) error {
+		guests := ai.Prefix("Name", auth.GuestPrefix)
+		rows, err := ai.Select(ctx, u.repo, ai.Order{By: "Name"}, last, searchPage, guests)
+		if err != nil {
+			u.log.Warn("accounts: could not search for abandoned guests", "err", err)
+			u.searchGuests(searchDelay, last)
+			return nil
+		}
+
+		stored := &accountRows{u.repo}
+		for _, row := range rows {
+			if err := u.expireGuest(ctx, stored.accountOf(row)); err != nil {
+				u.log.Warn("accounts: could not delete an abandoned guest", "do", row.ID, "err", err)
+			}
+		}
+
+		if len(rows) < searchPage {
+			u.searchGuests(searchInterval, nil)
+		} else {
+			u.searchGuests(searchPause, &rows[len(rows)-1])
+		}
+		return nil
+	})
+}
+
+// expireGuest deletes a guest if it is abandoned.
+func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
+	if !u.looksAbandoned(a) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, expiryTime)
+	defer cancel()
+
+	keep, err := u.keepsGuest(ctx, a)
+	if err != nil || keep {
+		return err
+	}
+
+	// This write fails if anything has happened to the account since it was read, and ends its chance to return.
+	a.roles = distinct(append(a.roles, auth.RoleBanned))
+	a.ban = accountrow.Ban{Reason: beingDeleted}
+	err = u.store.put(ctx, a)
+	if lostRace(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	_, err = u.OnDeleteAccount(ctx, a.id)
+	if isMissing(err) { // another process was faster
+		return nil
+	}
+	return err
+}
+
+// keepsGuest reports whether a guest without a valid token has a reason to stay.
+func (u *AuthUD) keepsGuest(ctx context.Context, a *account) (bool, error) {
+	linked, err := u.hasExternalLogin(ctx, a.id)
+	if err != nil || linked {
+		return true, err
+	}
+
+	offline, err := u.repo.Offline(ctx, a.id)
+	if err != nil || len(offline) == 0 {
+		return true, err
+	}
+
+	if u.cfg.KeepGuest == nil {
+		return false, nil
+	}
+	return u.cfg.KeepGuest(ctx, a.identity())
+}
+
+// hasExternalLogin goes by the cluster's schema, since another process may link logins although this one does not.
+func (u *AuthUD) hasExternalLogin(ctx context.Context, id do.ID) (bool, error) {
+	class := u.repo.Schema().Class("AccountLogin")
+	if class == nil || class.AccountField() == nil {
+		return false, nil
+	}
+
+	field, value := class.AccountField().Number, fields.AppendBin(nil, id[:])
+	answer, err := u.repo.Request(ctx, do.Control(do.RoleDatabase), func(c uint32) wire.Body {
+		return &wire.DBFind{Context: c, Class: class.Number(), Field: field, Value: value}
+	})
+	if err != nil {
+		return false, err
+	}
+
+	found, ok := answer.(*wire.DBFound)
+	if !ok {
+		return false, fmt.Errorf("find its logins: unexpected %s", answer.Type())
+	}
+	return len(found.Objects) > 0, nil
+}
