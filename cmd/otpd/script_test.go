@@ -44,6 +44,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "busy": busy, "await": await, "sqlite": sqlite, "cut": cut, "setfrom": setFrom,
+			"play":   playLines,
 			"player": joinPlayer, "as": asPlayer, "heard": playerHeard,
 			"capture": capture, "until": repeatUntil, "everyroute": everyRoute,
 		},

@@ -102,7 +102,7 @@ func scriptGame() whole.Game {
 				}
 				return []ai.Place{place}, err
 			}
-			_, err := accounts.Serve(repo, accounts.Config{Objects: objects, Params: accounts.Cheap()})
+			_, err := accounts.Serve(repo, scriptLogins(accounts.Config{Objects: objects, Params: accounts.Cheap()}))
 			return err
 		},
 		Restore: func(ctx context.Context, repo *ai.Repository) error {
@@ -128,7 +128,7 @@ func runScriptGame() {
 		if os.Getenv("ESTATE") != "" {
 			game = withEstates(game)
 		}
-		whole.Main(game)
+		whole.Main(withLoginClasses(game))
 	case forestProgram:
 		whole.Main(new(forest).game())
 	}

@@ -165,6 +165,14 @@ func (s *Server) findAccount(ctx context.Context, text string) (account, error) 
 		keys = append(keys, accountrow.SubjectKey(strings.Join(parts[:i], "/"), strings.Join(parts[i:], "/")))
 	}
 	for _, key := range slices.Compact(keys) {
+		linked, err := s.linkedAccount(ctx, key)
+		if err != nil {
+			return account{}, err
+		}
+		if !linked.IsZero() {
+			return s.loadAccount(ctx, linked)
+		}
+
 		if found, err := s.selectAccounts(ctx, wire.Equal, key, "", 1); err != nil {
 			return account{}, err
 		} else if len(found) > 0 {

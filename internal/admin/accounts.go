@@ -49,19 +49,25 @@ func (s *Server) callAuth(r *Request, name string, args []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	return r.callAccounts(auth.ID(), authClass(schema), name, args)
+}
+
+// callAccounts calls one of the UberDOGs of package auth.
+func (r *Request) callAccounts(dog do.ID, class *do.Class, name string, args []byte) ([]byte, error) {
 	older := Errorf(http.StatusNotImplemented, "the game's accounts have no call %s: build the game with this version of otpd, and restart its AI processes", name)
-	f := authClass(schema).FieldByName(name)
+	f := class.FieldByName(name)
 	if f == nil || f.Kind != do.FieldCall {
 		return nil, older
 	}
 	if f.Type.Check(args) != nil { // its text may quote a password
-		return nil, Errorf(http.StatusBadRequest, "the request does not fit Auth.%s, which takes %s", name, f.Type)
+		return nil, Errorf(http.StatusBadRequest, "the request does not fit %s.%s, which takes %s", class, name, f.Type)
 	}
-	result, err := r.Bus().Call(r.Context(), do.UberDOG(auth.ID()), f, args)
+	result, err := r.Bus().Call(r.Context(), do.UberDOG(dog), f, args)
 	refusal, _ := errors.AsType[*wire.Error](err)
 	switch {
 	case errors.Is(err, wire.CodeNoAI):
-		return nil, Errorf(http.StatusServiceUnavailable, "no AI process serves Auth: start the game, and try again")
+		return nil, Errorf(http.StatusServiceUnavailable, "no AI process serves %s: start the game, and try again",
+			class)
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil, fmt.Errorf("the game's Auth does not answer, so check with otpd status that its AI process runs: %w", err)
 	case errors.Is(err, wire.CodeNoField):
@@ -92,7 +98,7 @@ func (s *Server) showAccount(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.countSessions(r, a), nil
+	return s.withLogins(r, a)
 }
 
 var onlineQuestion = Question[[]string, map[string]int]{"online", (*Server).ownOnline}

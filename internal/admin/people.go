@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -145,7 +146,8 @@ func (s *Server) kick(r *Request) (any, error) {
 const (
 	// lanes is how many requests an operator has under way at once, so that those of players do not queue behind thousands.
 	lanes = 8
-	// guestNameTime is how long the name of a guest is remembered, who may sign up. Other names never change.
+	// guestNameTime is how long the name of a guest or of an external login is remembered, who may sign up.
+	// Other names never change.
 	guestNameTime = 30 * time.Second
 	namesKept     = 200_000
 )
@@ -187,7 +189,7 @@ func (n *accountNames) get(id string) (name string, fresh bool) {
 
 func (n *accountNames) put(id, name string) {
 	known := accountName{name: name}
-	if name == "" || (auth.Identity{Name: name}).IsGuest() {
+	if name == "" || (auth.Identity{Name: name}).IsGuest() || strings.ContainsAny(name, "/~") {
 		known.until = time.Now().Add(guestNameTime)
 	}
 	n.mu.Lock()

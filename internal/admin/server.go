@@ -126,6 +126,7 @@ func Subjects() []Subject {
 		playerSubject(),
 		accountSubject(),
 		restrictionSubject(),
+		loginSubject(),
 
 		// The world as a whole.
 		watchSubject(),

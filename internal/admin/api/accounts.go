@@ -36,6 +36,9 @@ type Account struct {
 	Mute     *Mute     `json:"mute,omitempty"`
 	// Character is the name of the character by which the account was found, if it was.
 	Character string `json:"character,omitempty"`
+
+	// Logins are its external logins, if the game has the Logins UberDOG. Lists leave them out, and viewers get none.
+	Logins []ExternalLogin `json:"logins,omitempty"`
 }
 
 // Device is the public part of a login token.

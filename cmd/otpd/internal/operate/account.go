@@ -28,6 +28,9 @@ type accountCmd struct {
 	Unmute   accountUnmuteCmd   `cmd:"" help:"Lift a mute."`
 	Roles    accountRolesCmd    `cmd:"" help:"Give and take roles in the game."`
 	Password accountPasswordCmd `cmd:"" help:"Set a password, and end the account's tokens and sessions. It is read from the terminal or from standard input."`
+	Reset    accountResetCmd    `cmd:"" help:"Print a code with which the player can set a new password, once."`
+	Link     accountLinkCmd     `cmd:"" help:"Add an external login to an account."`
+	Unlink   accountUnlinkCmd   `cmd:"" help:"Remove an external login, and end the account's tokens and sessions."`
 	Export   accountExportCmd   `cmd:"" help:"Print an account and its belongings as JSON, without secrets."`
 	Delete   accountDeleteCmd   `cmd:"" help:"Delete an account and its belongings for good."`
 	Restore  accountRestoreCmd  `cmd:"" help:"Put an account and its belongings back as a backup or an export has them."`
@@ -111,6 +114,9 @@ func (c *accountShowCmd) Run() error {
 			p.Row("muted", muteText(a.Mute))
 		}
 		p.Row("password", map[bool]string{true: "set", false: "none"}[a.Password])
+		for _, l := range a.Logins {
+			p.Row("login", loginText(l))
+		}
 		for _, d := range a.Devices {
 			p.Row("token", fmt.Sprintf("%q until %s", d.Name, d.Expires.Local().Format(time.DateTime)))
 		}

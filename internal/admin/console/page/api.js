@@ -158,6 +158,13 @@ export const accounts = query => get('accounts', query)
 export const account = id => get(`accounts/${part(id)}`)
 /** @type {(id: string) => Promise<T.AccountObjects>} */
 export const accountObjects = id => get(`accounts/${part(id)}/objects`)
+/** @type {(id: string, body: T.NewResetCode) => Promise<T.ResetCode>} */
+export const resetCode = (id, body) => change('POST', `accounts/${part(id)}/reset`, body)
+/** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
+export const linkLogin = (id, login) => change('POST', `accounts/${part(id)}/logins`, login)
+/** @type {(id: string, login: T.ExternalLogin) => Promise<T.Account>} */
+export const unlinkLogin = (id, { issuer, subject }) =>
+  change('DELETE', `accounts/${part(id)}/logins?${new URLSearchParams({ issuer, subject })}`)
 /** @type {(id: string, body: T.NewBan) => Promise<T.Account>} */
 export const ban = (id, body) => change('PUT', `accounts/${part(id)}/ban`, body)
 /** @type {(id: string) => Promise<T.Account>} */

@@ -49,18 +49,25 @@ export type Account = {
   sessions: number
   mute?: Mute
   character?: string
+  logins?: ExternalLogin[]
 }
 
 export type AccountDeletion = {
   account: Account
   objects: Seen[]
   deleted: boolean
+  spared: SparedObject[]
+  references: Reference[]
+  unsearched: string[]
 }
 
 export type AccountExport = {
   exported: string
   account: Account
   objects: ExportedObject[]
+  set_aside?: unknown[]
+  ledger?: unknown[]
+  stored?: StoredForm
 }
 
 export type AccountList = {
@@ -298,11 +305,30 @@ export type Error = {
   field?: string
 }
 
+export type ExportedClass = {
+  was?: string
+  persistent?: boolean
+  fields: Record<string, ExportedField>
+}
+
+export type ExportedField = {
+  type: string
+  was?: Record<string, string>
+  default?: unknown
+}
+
 export type ExportedObject = {
   id: string
   class: string
   fields: Record<string, unknown>
   location?: string
+  generated?: number[]
+}
+
+export type ExternalLogin = {
+  issuer: string
+  subject: string
+  linked?: string
 }
 
 export type Eyes = {
@@ -311,6 +337,8 @@ export type Eyes = {
   zones: OpenZone[]
   objects: Sighted[]
 }
+
+export type Fate = string
 
 export type Field = Value & {
   name: string
@@ -493,6 +521,10 @@ export type NewPassword = {
   password: string
 }
 
+export type NewResetCode = {
+  for?: string
+}
+
 export type Object = ObjectRef & {
   live: boolean
   saved: Saved
@@ -523,6 +555,12 @@ export type ObjectRef = {
   id: string
   class: string
   name?: string
+}
+
+export type OmittedRows = {
+  class: string
+  field: string
+  rows: number
 }
 
 export type OpenZone = {
@@ -583,6 +621,14 @@ export type Reached = {
   silent: Silent[]
 }
 
+export type Reference = {
+  class: string
+  field: string
+  by: string
+  rows: number
+  objects: ObjectRef[]
+}
+
 export type ReplChange = {
   verb: string
   object: string
@@ -596,6 +642,54 @@ export type ReplOutcome = {
 
 export type ReplTicket = {
   ticket: string
+}
+
+export type ResetCode = {
+  name: string
+  code: string
+  expires: string
+}
+
+export type Restoration = {
+  id: string
+  name: string
+  deleted: boolean
+  logins: string
+  objects: RestoredObject[]
+  same: number
+  sums: SumChange[]
+  notes: string[]
+  warnings: string[]
+  obstacles: string[]
+  restored: boolean
+}
+
+export type RestoreOptions = {
+  reclaim?: boolean
+  remove_newer?: boolean
+  keep_logins?: boolean
+  force?: boolean
+  rename?: string
+  skip?: string[]
+  set?: string[]
+}
+
+export type RestoreRequest = RestoreOptions & {
+  from: AccountExport
+  dry_run?: boolean
+}
+
+export type RestoredObject = {
+  object: ObjectRef
+  fate: Fate
+  why?: string
+  changes?: RestoredValue[]
+}
+
+export type RestoredValue = {
+  field: string
+  old?: unknown
+  new?: unknown
 }
 
 export type Role = string
@@ -717,6 +811,12 @@ export type SlowHandler = {
   last: string
 }
 
+export type SparedObject = {
+  object: ObjectRef
+  account: string
+  to: string
+}
+
 export type Stalling = {
   id: string
   name: string
@@ -735,6 +835,13 @@ export type Status = {
   ai_roles: AIRole[]
   database: DatabaseStatus
   stalling?: Stalling[]
+}
+
+export type StoredForm = {
+  step: number
+  account: ExportedObject
+  classes: Record<string, ExportedClass>
+  omitted?: OmittedRows[]
 }
 
 export type StoredZone = {
@@ -757,6 +864,12 @@ export type Sum = {
   threshold?: string
   points: SumPoint[]
   alarm: boolean
+  error?: string
+}
+
+export type SumChange = {
+  name: string
+  adds: number
   error?: string
 }
 

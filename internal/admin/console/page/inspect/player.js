@@ -7,6 +7,7 @@ import { facts, note, objectLink, section, sessionLink, shortIDs, tag, trouble }
 import { usePoll } from '../poll.js'
 import { inspect, link } from '../route.js'
 import { buttons, heading, linkButton } from './frame.js'
+import { loginsSection } from './logins.js'
 
 /** @import * as T from '../shapes.js' */
 
@@ -104,6 +105,7 @@ export function AccountPanel({ id }) {
         owned.data && owned.data.objects.length > 50 && html`<p class="dim">${count(owned.data.objects.length - 50)} more: see otpd account objects.</p>`,
         buttons(linkButton('Changes by this player', link('history', { by: a.id, account: a.id }))),
       ),
+      api.may('moderator') && loginsSection(a),
       section('Sessions', list(online.data?.sessions.map(s => html`${sessionLink(s.id)} <span class="dim">${s.carrier}, for ${age(s.since)}</span>`) ?? [], 'Offline.')),
       section('Ended sessions', list(ends.data?.ends.map(e => html`<span class="dim">${clock(e.at)}</span> ${endText(e)}`) ?? [], 'None that the daemons remember.')),
       section('All data', buttons(...dataButtons(a.id, name))),
