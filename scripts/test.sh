@@ -140,6 +140,9 @@ stage_typescript() {
 	tsc --project examples/sandbox
 	oxlint --deny-warnings examples/sandbox
 
+	cp -r internal/test/openid "$out"
+	(cd "$out/openid" && npm ci --silent --no-audit --no-fund && tsc && oxlint --deny-warnings provider.js)
+
 	if ! diff -r "$out/dist" clients/typescript/dist; then
 		echo "clients/typescript/dist is not what src says: run npm ci and npm run build there"
 		return 1
