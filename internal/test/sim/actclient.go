@@ -21,6 +21,9 @@ func (c *player) actClient() {
 			c.enter()
 			return
 		}
+		if c.w.opts.Crowds && len(c.handles) == 0 {
+			c.watchCrowd()
+		}
 		if c.w.opts.Secrets && c.w.chance(85) {
 			if len(c.handles) < 3 || c.w.chance(10) {
 				c.lookForSpies()

@@ -481,6 +481,9 @@ const zones = 4
 
 // somewhere returns a random location, mostly below a root.
 func (w *world) somewhere() do.Location {
+	if w.opts.Crowds && w.chance(60) {
+		return w.inCrowd()
+	}
 	switch n := w.rand.IntN(100); {
 	case n < 8:
 		return w.below(hallOf(w.rand.IntN(aiCount)))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/otpd/otpd/do"
 	"github.com/otpd/otpd/internal/repository"
 )
 
@@ -22,6 +23,22 @@ func (a *process) startBustle() {
 				x.Look++
 			}
 		}
+		for _, spy := range repository.FindAll[Spy](&a.ai.State) {
+			spy.Steps += a.w.rand.Int32N(100)
+		}
 		return nil
 	})
+}
+
+// inCrowd returns one of the two zones in which most objects and interests are, with Options.Crowds.
+func (w *world) inCrowd() do.Location {
+	return do.Location{Parent: do.WellKnown(10), Zone: do.Zone(1 + w.rand.IntN(2))}
+}
+
+// watchCrowd opens one of those zones.
+func (c *player) watchCrowd() {
+	at := c.w.inCrowd()
+	if h, err := c.client.AddInterest(at.Parent, at.Zone); err == nil {
+		c.handles = append(c.handles, h)
+	}
 }

@@ -10,14 +10,15 @@ import (
 func TestCrowds(t *testing.T) {
 	var sum Counters
 	for s := range uint64(12) {
-		beats := s%4 == 0
-		r, err := Run(s+1, Options{Crowds: true, Beats: beats})
-		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -crowds -beats=%v -seed %d", beats, s+1)
+		opts := Options{Crowds: true, Beats: s%4 == 0, Secrets: s%3 == 0}
+		r, err := Run(s+1, opts)
+		require.NoError(t, err, "go run ./internal/test/sim/cmd/simulate -crowds -beats=%v -secrets=%v -seed %d",
+			opts.Beats, opts.Secrets, s+1)
 		sum.Add(r.Counters)
 	}
 
 	t.Logf("%d on streams, %d in datagrams, %d waits", sum.SmallValues, sum.SmallDatagrams, sum.OverBudget)
-	require.Positive(t, sum.SmallValues)
-	require.Positive(t, sum.SmallDatagrams)
+	require.Greater(t, sum.SmallValues, 500)
+	require.Greater(t, sum.SmallDatagrams, 500)
 	require.Positive(t, sum.OverBudget)
 }

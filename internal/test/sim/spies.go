@@ -26,6 +26,7 @@ type Spy struct {
 	Pulse  string           `do:"ram,watched,latest"`
 	Files  []string         `do:"ram,watched,ownrecv"` // long enough for patches
 	Rustle do.Event[string] `do:"watched"`
+	Steps  int32            `do:"ram,broadcast,latest"` // for small values
 }
 
 // Lens is given to a session.

@@ -132,7 +132,7 @@ func newWorld(seed uint64, opts Options) (*world, error) {
 			w: w, lives: map[do.ID][]*phase{}, owned: map[do.Channel][]*phase{}, shown: map[string][]showing{},
 		}
 	}
-	if opts.Dungeons || opts.Secrets {
+	if opts.Dungeons || opts.Secrets || opts.Crowds {
 		w.policy, w.befriended = clientagent.InterestAny, map[tie]bool{}
 	}
 	w.drawShards(seed, opts.Shards)
