@@ -70,6 +70,9 @@
 // at all, its connection is paused. When the client reads again, it is shown the present state of its view. backlog.go says which
 // output counts for that, and how a client is noticed that reads but does not run. output.go says how an object travels that is larger than a frame.
 //
+// Clients that announce it get the values of a feed as differences (small.go). A feed is sent less often if its place
+// is far away (detail.go), or if the session has used up its budget (ration.go), which a slow link gets from gauge.go.
+//
 // The shell decides when to flush: at the end of a game's tick, and otherwise at an interval that follows the load (pace.go).
 // While there are many inputs, it reads and writes in beats (beat.go).
 package clientagent

@@ -1,6 +1,7 @@
 package clientagent
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/otpd/otpd/wire"
@@ -21,8 +22,9 @@ const (
 	assumedDelay = int64(200e6)
 	// A queue of the first length makes a link slow, and one of the second lowers the budget of a slow link.
 	slowQueue, fullQueue = int64(150e6), int64(15e6)
-	// The same for how long the queue must last. A retransmission or a long frame of the game is over sooner.
-	slowFor, fullFor = int64(400e6), int64(150e6)
+	// A queue must last for the first time to measure the link, and for the second to stop the growth of a budget.
+	// A retransmission or a long frame of the game is over sooner.
+	slowFor, fullFor = int64(700e6), int64(90e6)
 	// drainWithin is when a lower budget must have shortened the delay. Otherwise no queue has caused that.
 	drainWithin = int64(2e9)
 )
@@ -44,6 +46,7 @@ type gauge struct {
 	usual int64      // delay of an acknowledgement without a queue, less assumedDelay
 	late  bool       // the last acknowledgement was
 	from  checkpoint // the acknowledgement from which the link's rate is measured, with the time of its arrival
+	queue int64      // at that time
 
 	budget   float64 // bytes a second; 0: the link keeps up
 	capacity float64 // what the link carried when it was last full
@@ -137,26 +140,32 @@ func (c *connection) gaugeLink(frames uint64) {
 
 // lower handles a late acknowledgement.
 func (g *gauge) lower(arrival checkpoint, queue int64, probes bool) {
-	lasts := fullFor
-	if g.budget == 0 {
-		lasts = slowFor
+	if !g.late {
+		g.late, g.queue = true, queue
+		g.capacity = max(g.capacity, g.budget*usedShare) // the link has carried that
+		if probes || g.budget == 0 {
+			g.from = arrival
+		}
 	}
-	if !g.late && (probes || g.budget == 0) {
-		g.from = arrival
+
+	lasted, rate := arrival.at-g.from.at, max(minFound, arrival.rateSince(g.from))
+	if lasted >= fullFor {
+		g.fullAt = arrival.at
 	}
-	g.late = true
-	if arrival.at-g.from.at < lasts {
-		g.budget = min(g.budget, max(minFound, g.capacity*usedShare)) // no more queue while the link is measured
+
+	if lasted >= slowFor {
+		// Unless the queue has grown, the rate may only be that of the budget, and the delay that of a shaky link.
+		if g.budget > 0 && queue < g.queue+slowQueue {
+			rate = max(rate, g.capacity*0.9)
+		}
+		g.capacity, g.from, g.queue = rate, arrival, queue
+		g.drainFrom = cmp.Or(g.drainFrom, arrival.at)
+	} else if g.budget == 0 {
 		return
 	}
 
 	// What is left of the capacity drains the queue in about a second.
-	g.capacity = max(minFound, arrival.rateSince(g.from))
 	g.budget = max(minFound, g.capacity*max(0.4, usedShare-float64(queue)/1e9))
-	g.from, g.fullAt = arrival, arrival.at
-	if g.drainFrom == 0 {
-		g.drainFrom = arrival.at
-	}
 }
 
 // checkDrain accepts a delay as the usual one if a lower budget does not shorten it.

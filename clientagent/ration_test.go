@@ -146,14 +146,37 @@ func TestABudgetGoesToNearCellsFirst(t *testing.T) {
 	g.rest(6 * time.Second)
 }
 
-func TestASlowLinkFindsItsBudget(t *testing.T) {
+// heavyThrong sends about 90 kB a second to each client.
+func heavyThrong(t *testing.T) *throng {
 	g := newThrong(t, Config{FindBudgets: true}, 1, 3)
 	g.populate(5, 0, 0)
 	g.populate(200, 1, 3)
 	g.value = func(*throngWalker) []byte {
 		return intArray(g.rand.Int64N(1<<40), g.rand.Int64N(1<<40), g.rand.Int64N(1<<40))
 	}
+	return g
+}
 
+func TestABudgetFollowsItsLinkAndNotItsJitter(t *testing.T) {
+	g := heavyThrong(t)
+	shaky, fading, stalled := g.join(readsSmall, false), g.join(readsSmall, false), g.join(readsSmall, false)
+	shaky.speed, shaky.jitter, fading.speed = 50_000, 250*time.Millisecond, 50_000
+	g.run(10 * time.Second)
+
+	fading.speed, stalled.ordered = 20_000, g.now+2*time.Second
+	g.run(3 * time.Second)
+	require.False(t, g.ration(stalled).SlowLink)
+
+	g.run(5 * time.Second)
+	g.run(20 * time.Second)
+	t.Logf("shaky: %d bytes a second, %v; fading: %d, %v", shaky.bytes/20, shaky.ownAge, fading.bytes/20, fading.ownAge)
+	require.Greater(t, shaky.bytes/20, 25_000)
+	require.Greater(t, fading.bytes/20, 14_000)
+	require.Less(t, fading.ownAge, 250*time.Millisecond)
+}
+
+func TestASlowLinkFindsItsBudget(t *testing.T) {
+	g := heavyThrong(t)
 	slow := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true), g.join(0, false)}
 	for _, c := range slow {
 		c.speed, c.delay = 50_000, 20*time.Millisecond

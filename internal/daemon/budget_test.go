@@ -121,7 +121,7 @@ func (w *wedding) begin(ctx context.Context) error {
 
 	steps := rand.New(rand.NewPCG(1, 1))
 	w.music = w.game.Tick(50*time.Millisecond, func(context.Context, time.Duration) error {
-		for _, d := range w.dancers {
+		for _, d := range ai.FindAll[dancerAI](w.game) {
 			for i := range d.Pose {
 				d.Pose[i] = steps.Int64N(1 << 36)
 			}
@@ -147,7 +147,7 @@ func (w *wedding) listed() api.Session {
 func (w *wedding) end() {
 	poses := map[do.ID][5]int64{}
 	w.asGame(func(context.Context) error {
-		w.music.Stop()
+		w.game.Stop(w.music)
 		for _, d := range w.dancers {
 			poses[d.ID()] = d.Pose
 		}
