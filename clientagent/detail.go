@@ -34,8 +34,8 @@ func (w *placeWatch) due(now int64) bool {
 	return w.toldAt < r.began
 }
 
-// noteCentre records where the object of an interest is, after its rules were updated.
-func (t *session) noteCentre(f *follower, at do.Location) {
+// noteCenter records where the object of an interest is, after its rules were updated.
+func (t *session) noteCenter(f *follower, at do.Location) {
 	f.at, t.ration.measured = at, false
 	if slices.ContainsFunc(f.rules, func(r *zoneRules) bool { return r.detail != do.Detail{} }) {
 		t.ration.detailed = true

@@ -118,7 +118,7 @@ func (in *interests) updateFollow(t *session, h *handle) {
 		return // the interest is about to close
 	}
 	wanted, sure := in.coverage(t, h, o)
-	t.noteCentre(f, o.location)
+	t.noteCenter(f, o.location)
 	in.sendGrid(t, f, o.location.Parent)
 	op := h.op
 	if op == nil {

@@ -48,12 +48,29 @@ type gauge struct {
 	from  checkpoint // the acknowledgement from which the link's rate is measured, with the time of its arrival
 	queue int64      // at that time
 
+	jitter jitter
+
 	budget   float64 // bytes a second; 0: the link keeps up
 	capacity float64 // what the link carried when it was last full
 	fullAt   int64
 
 	drainFrom  int64 // checkpoints from this time on show the effect of the lower budget; 0: none is awaited
 	drainDelay int64 // the delay of the first of them; 0: it has not come
+}
+
+// jitter measures how a delay goes up and down. A queue moves it in one direction for long, which does not count.
+type jitter struct{ delay, change, mean int64 }
+
+// margin takes the next delay, and returns how much of a queue may only seem to be one.
+func (j *jitter) margin(delay int64) int64 {
+	change, swing := delay-j.delay, int64(0)
+	if (change < 0) != (j.change < 0) {
+		swing = min(max(change, -change), slowQueue)
+	}
+
+	j.delay, j.change = delay, change
+	j.mean += (swing - j.mean) / 16
+	return max(0, 5*(j.mean-fullQueue)) // the sizes of flushes cause smaller swings on any link
 }
 
 // checkpoint is the end of a flush.
@@ -126,6 +143,10 @@ func (c *connection) gaugeLink(frames uint64) {
 	if g.budget > 0 {
 		queue -= int64(float64(acked.size) / g.capacity * 1e9) // the time that this flush needs by itself
 		limit = fullQueue
+	}
+
+	if probes {
+		queue -= g.jitter.margin(delay)
 	}
 
 	arrival := checkpoint{at: now, bytes: max(acked.bytes, g.from.bytes)}

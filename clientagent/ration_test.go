@@ -24,7 +24,8 @@ func TestSmallValuesSaveBytes(t *testing.T) {
 		}
 		g.populate(3, 0, 0)
 		g.populate(300, 0, 3)
-		whole, stream, datagrams := g.join(wire.ReadsLatestBatch, false), g.join(readsSmall, false), g.join(readsSmall, true)
+		whole := g.join(wire.ReadsLatestBatch, false)
+		stream, datagrams := g.join(readsSmall, false), g.join(readsSmall, true)
 		for range 30 {
 			g.join(readsSmall, false) // their openings must not spoil the bases of others
 		}
@@ -52,9 +53,9 @@ func TestDatagramsDoNotWaitForLateBases(t *testing.T) {
 
 // Each value that a client decodes is exact, and so is each view in the end, whatever its link, rate and budget are.
 func TestViewsOfACrowdBecomeExact(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(20) {
 		g := newThrong(t, Config{FindBudgets: true}, seed, 2)
-		g.crosses = true
+		g.crosses, g.writes = true, true
 		g.value = func(w *throngWalker) []byte {
 			padding := slices.Repeat([]int64{1 << 40}, g.rand.IntN(50)/48*(20+g.rand.IntN(20))) // around MaxSmallValue
 			return intArray(append([]int64{int64(w.x * 100), g.rand.Int64N(1 << 30)}, padding...)...)
@@ -62,12 +63,14 @@ func TestViewsOfACrowdBecomeExact(t *testing.T) {
 		g.populate(60, 0, 3)
 
 		for i := range 10 {
-			c := g.join([]wire.Reads{readsSmall, 0, readsSmall, wire.ReadsLatestBatch, readsSmall}[i%5], i%2 == 0)
-			c.loss, c.jitter = 0.3, time.Duration(g.rand.IntN(700))*time.Millisecond
+			reads := []wire.Reads{readsSmall, 0, readsSmall, wire.ReadsLatestBatch, readsSmall}[i%5]
+			c := g.join(reads|wire.ReadsToken, i%2 == 0)
+			c.loss, c.jitter = 0.3, time.Duration(g.rand.IntN(4))*200*time.Millisecond
 
 			g.step(do.Session(g.clients[g.rand.IntN(i+1)].id), &wire.SetBudget{Bytes: g.rand.Uint32N(3) * 2000})
 			g.setDetail(do.Detail{Rate: 20, Half: g.rand.Int32N(2), Quarter: g.rand.Int32N(3)})
 			g.run(time.Duration(g.rand.IntN(30)) * throngTick)
+			g.reconnect(g.clients[g.rand.IntN(i+1)], g.rand.IntN(2) == 0, g.rand.IntN(2) == 0)
 			if i%3 == 0 {
 				g.rest(6 * time.Second)
 			}
@@ -105,7 +108,8 @@ func TestDetailByDistance(t *testing.T) {
 	g.setDetail(do.Detail{Rate: 20, Quarter: 1})
 	expect([4]int{200, 50, 50, 50})
 	for _, c := range clients {
-		g.say(c, &wire.ClientAddInterest{Handle: 2, Parent: g.land.DO, Zones: []do.Zone{17, 18, 19, 24, 26, 31, 32, 33}})
+		neighbors := []do.Zone{17, 18, 19, 24, 26, 31, 32, 33}
+		g.say(c, &wire.ClientAddInterest{Handle: 2, Parent: g.land.DO, Zones: neighbors})
 	}
 	expect([4]int{200, 200, 50, 50})
 }
@@ -121,7 +125,9 @@ func wedding(t testing.TB, cfg Config) *throng {
 
 func TestABudgetGoesToNearCellsFirst(t *testing.T) {
 	g := wedding(t, Config{Budget: 32_000})
-	clients := []*throngClient{g.join(readsSmall, false), g.join(readsSmall, true), g.join(wire.ReadsLatestBatch, false)}
+	clients := []*throngClient{
+		g.join(readsSmall, false), g.join(readsSmall, true), g.join(wire.ReadsLatestBatch, false),
+	}
 	poor := g.join(readsSmall, false)
 	g.step(do.Session(poor.id), &wire.SetBudget{Bytes: 4000})
 	g.run(6 * time.Second)
@@ -150,9 +156,9 @@ func TestABudgetGoesToNearCellsFirst(t *testing.T) {
 func heavyThrong(t *testing.T) *throng {
 	g := newThrong(t, Config{FindBudgets: true}, 1, 3)
 	g.populate(5, 0, 0)
-	g.populate(200, 1, 3)
+	g.populate(50, 1, 3)
 	g.value = func(*throngWalker) []byte {
-		return intArray(g.rand.Int64N(1<<40), g.rand.Int64N(1<<40), g.rand.Int64N(1<<40))
+		return intArray(slices.Repeat([]int64{g.rand.Int64N(1 << 40)}, 13)...)
 	}
 	return g
 }
@@ -250,7 +256,8 @@ func BenchmarkWedding(b *testing.B) {
 	for _, viewers := range []int{20, 1000} {
 		for _, budget := range []int{0, 32_000} {
 			for _, reads := range []wire.Reads{wire.ReadsLatestBatch, readsSmall} {
-				b.Run(fmt.Sprintf("viewers=%d/budget=%d/small=%v", viewers, budget, reads == readsSmall), func(b *testing.B) {
+				name := fmt.Sprintf("viewers=%d/budget=%d/small=%v", viewers, budget, reads == readsSmall)
+				b.Run(name, func(b *testing.B) {
 					tick := weddingTick(b, Config{Budget: budget, Heartbeat: -1}, reads, viewers)
 					for range 60 {
 						tick()

@@ -34,12 +34,14 @@ type throng struct {
 
 	still   bool                       // nobody walks
 	crosses bool                       // walkers change their cells
+	writes  bool                       // clients set half of the values of their avatars themselves
 	value   func(*throngWalker) []byte // nil: position and input
 }
 
 type throngWalker struct {
 	wire.Entry
 	x, y, dx, dy float64
+	written      map[uint16]bool // serials of the values that its owner has set
 	values       []string        // by serial
 	times        []time.Duration // the same
 }
@@ -48,6 +50,7 @@ type throngWalker struct {
 type throngClient struct {
 	id     do.ID
 	avatar *throngWalker
+	line   do.ID // its connection, which is also its token
 	reads  wire.Reads
 
 	speed         float64 // bytes a second; 0: any
@@ -191,8 +194,8 @@ func (g *throng) join(reads wire.Reads, datagrams bool) *throngClient {
 	g.clients = append(g.clients, c)
 
 	to, sum := do.Session(c.id), g.s.schema.current.Fingerprint()
-	c.avatar.Owner = to
-	g.step(g.s.self, &wire.SessionOpened{Session: c.id, Datagrams: datagrams})
+	c.avatar.Owner, c.avatar.written, c.line = to, map[uint16]bool{}, c.id
+	g.step(g.s.self, &wire.SessionOpened{Session: c.id, Datagrams: datagrams, Token: c.id[:]})
 	g.say(c, &wire.ClientHello{Schema: sum[:], Enters: true, Reads: reads})
 	g.step(to, &wire.SetState{State: wire.StateEstablished})
 	g.step(to, &wire.EnterOwner{Entry: c.avatar.Entry})
@@ -201,8 +204,23 @@ func (g *throng) join(reads wire.Reads, datagrams bool) *throngClient {
 	return c
 }
 
+// reconnect loses all that is under way to a client. With unflushed, the agent has encoded a tick and not written it.
+func (g *throng) reconnect(c *throngClient, datagrams, unflushed bool) {
+	if unflushed {
+		for _, w := range g.walkers {
+			g.walk(w)
+		}
+		g.s.output.flushFeeds(&part{slots: 1, turns: 1})
+	}
+
+	token, line := c.line, do.NewID(0, 6, g.rand.Uint64())
+	c.line, c.underWay = line, nil
+	g.step(g.s.self, &wire.SessionOpened{Session: line, Datagrams: datagrams, Token: line[:]})
+	g.say(c, &wire.ClientReturn{Session: c.id, Token: token[:], Frames: c.frames})
+}
+
 func (g *throng) say(c *throngClient, f wire.Frame) {
-	g.step(g.s.self, &wire.SessionFrames{Session: c.id, Bytes: wire.AppendFrame(nil, f)})
+	g.step(g.s.self, &wire.SessionFrames{Session: c.line, Bytes: wire.AppendFrame(nil, f)})
 }
 
 // walk is one step at 5 m/s. Walkers turn about once a second, and some stop then.
@@ -221,7 +239,14 @@ func (g *throng) walk(w *throngWalker) {
 	g.store(w)
 	w.Version.N++
 	at := do.At(w.Location)
-	g.step(at, &wire.Update{DO: w.DO, Version: w.Version, Serial: w.Serial, Latest: true, Fields: w.Fields})
+	m := wire.Message{
+		To:   []do.Channel{at},
+		Body: &wire.Update{DO: w.DO, Version: w.Version, Serial: w.Serial, Latest: true, Fields: w.Fields},
+	}
+	if g.writes && w.written != nil && g.rand.IntN(2) == 0 {
+		m.From, w.written[w.Serial] = w.Owner, true
+	}
+	_ = g.s.Step(m, &g.out) // no update is refused
 
 	if cell, _ := g.grid.Next(w.Location.Zone, w.x, w.y); g.crosses && cell != w.Location.Zone {
 		w.Location.Zone = cell
@@ -264,8 +289,11 @@ func (g *throng) run(d time.Duration) {
 }
 
 func (g *throng) deliver(o *Out) {
+	if o.GoesOn {
+		return
+	}
 	require.False(g.t, o.Close, o.Text)
-	c := g.clients[slices.IndexFunc(g.clients, func(c *throngClient) bool { return c.id == o.Session })]
+	c := g.clients[slices.IndexFunc(g.clients, func(c *throngClient) bool { return c.line == o.Session })]
 	o.Written = true
 
 	send := func(b []byte, datagram bool) {
@@ -327,8 +355,11 @@ func (g *throng) hear(c *throngClient, f wire.Frame, datagram bool) {
 	case *wire.ClientLeave:
 		delete(c.sees, f.Alias)
 		c.decoder.Forget(f.Alias)
+	case *wire.ClientReturned:
+		c.frames--
+		c.decoder.Reset()
 	case *wire.ClientProbe:
-		require.Equal(g.t, readsSmall, c.reads)
+		require.Equal(g.t, readsSmall, c.reads&readsSmall)
 		g.say(c, &wire.ClientHeartbeat{Frames: c.frames})
 	case *wire.ClientLatest:
 		g.apply(c, f, datagram)
@@ -337,7 +368,7 @@ func (g *throng) hear(c *throngClient, f wire.Frame, datagram bool) {
 			g.apply(c, &r.Latest, datagram)
 		}
 	case *wire.ClientSmall:
-		require.Equal(g.t, readsSmall, c.reads)
+		require.Equal(g.t, readsSmall, c.reads&readsSmall)
 		for c.decoder.Begin(f, datagram); c.decoder.Next(); {
 			g.apply(c, &c.decoder.Latest, datagram)
 		}
@@ -351,6 +382,9 @@ func (g *throng) apply(c *throngClient, f *wire.ClientLatest, datagram bool) {
 	if o == nil {
 		require.True(g.t, datagram, "a value of an object that is not in view")
 		return
+	}
+	if o.walker == c.avatar && c.avatar.written[f.Serial] {
+		g.t.Fatal("a client got its own value")
 	}
 	if want := o.walker.values[f.Serial]; want != string(f.Value) {
 		g.t.Fatalf("value %d is %x, want %x", f.Serial, f.Value, want)
@@ -387,7 +421,9 @@ func (g *throng) rest(d time.Duration) {
 	for i, c := range g.clients {
 		require.NotEmpty(g.t, c.sees)
 		for _, o := range c.sees {
-			require.Equal(g.t, o.walker.Serial, o.serial, "client %d", i)
+			if w := o.walker; w != c.avatar || !w.written[w.Serial] {
+				require.Equal(g.t, w.Serial, o.serial, "client %d", i)
+			}
 		}
 	}
 	require.Empty(g.t, g.s.output.rationed)
