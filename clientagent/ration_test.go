@@ -51,6 +51,16 @@ func TestDatagramsDoNotWaitForLateBases(t *testing.T) {
 	require.Equal(t, throngTick, slices.Max(c.age[:]))
 }
 
+func TestDifferencesThatWaitedForAReturnAreReplaced(t *testing.T) {
+	g := newThrong(t, Config{}, 1, 1)
+	g.populate(3, 0, 0)
+	c := g.join(readsSmall|wire.ReadsToken, false)
+	g.run(time.Second)
+
+	g.reconnect(c, false, true)
+	g.rest(time.Second)
+}
+
 // Each value that a client decodes is exact, and so is each view in the end, whatever its link, rate and budget are.
 func TestViewsOfACrowdBecomeExact(t *testing.T) {
 	for seed := range uint64(20) {

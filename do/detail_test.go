@@ -56,7 +56,8 @@ func TestWrongDetailFields(t *testing.T) {
 	}
 
 	for want, class := range map[string]any{
-		"the type do.Detail": Number{}, "required and broadcast": Unseen{}, "with grid": Alone{}, "one is allowed": Twice{},
+		"the type do.Detail": Number{}, "required and broadcast": Unseen{},
+		"with grid": Alone{}, "one is allowed": Twice{},
 	} {
 		require.ErrorContains(t, NewRegistry().Class(class), want)
 	}

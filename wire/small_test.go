@@ -121,7 +121,7 @@ func TestSmallValuesArriveExactly(t *testing.T) {
 	})
 }
 
-// Whatever the records are, the decoder returns valid msgpack, and any two such values have an exact difference or none.
+// Whatever the records are, the decoder returns valid msgpack, and the difference of two values is exact.
 func FuzzSmallDecoder(f *testing.F) {
 	f.Add(smallBytes(f, smallWholes), smallBytes(f, smallDiffs), false)
 	f.Add(smallBytes(f, "01 1d 0000 94c3ca00000000c403010203a161"), smallBytes(f, "01 3e 0102030405"), true)

@@ -73,7 +73,9 @@ func startWedding(t *testing.T, carrier client.Carrier, path relay.Path) *weddin
 		clients.Class(Lawn{}), clients.Class(Dancer{})))
 
 	var err error
-	w.game, err = ai.Connect(t.Context(), ai.Config{URL: d.JoinURL(), Registry: games, Timeout: time.Minute, Log: quiet})
+	w.game, err = ai.Connect(t.Context(), ai.Config{
+		URL: d.JoinURL(), Registry: games, Timeout: time.Minute, Log: quiet,
+	})
 	require.NoError(t, err)
 	w.background(w.game.Run)
 	w.until("the agent knows the game", func() bool {
