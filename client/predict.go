@@ -201,10 +201,13 @@ func (p *Predictor[V, T]) reconcile() (now int64) {
 // they change should send the last one once more, with the time of then. Otherwise the object is shown to move on for a
 // moment, and to come back.
 //
+// A Smoother follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and
+// than three quarters of Delay, as those of a distant object may be, it shows the object later: see [Smoother.Lag].
+// If the object has moved on without a sample, it glides back to its path within 200 ms of the next one.
+//
 // The zero value needs Between; the other members have defaults. A Smoother has one owner.
 type Smoother[V any] struct {
-	// Between is the place at f, 0 to 1, on the way from a to b; up to 1 + Ahead over the time between them when the next
-	// sample is late.
+	// Between is the place at f, 0 to 1, on the way from a to b. f is above 1 when the next sample is late.
 	Between func(a, b V, f float64) V
 	// Delay is how late the object is shown. Default 200 ms.
 	Delay time.Duration
@@ -213,7 +216,11 @@ type Smoother[V any] struct {
 	// Future is how far in the future a sample's time may lie. Beyond it one of the clocks is wrong: the sample is
 	// dropped, and Resync asks for a new look at the clock. Default 200 ms.
 	Future time.Duration
+	// Fixed shows the object exactly Delay late, however rarely its samples come, and corrects its position at once.
+	Fixed bool
 
+	rate    sampleRate
+	glide   glide[V]
 	samples []sample[V] // ascending by time
 	entered bool        // the only one is a snapshot
 	dropped bool        // one was in the future
@@ -221,13 +228,14 @@ type Smoother[V any] struct {
 }
 
 type sample[V any] struct {
-	at time.Time
-	v  V
+	at       time.Time
+	v        V
+	interval time.Duration // between samples when this one came, if they were rare
 }
 
 // Limits of a Smoother.
 const (
-	maxSamples   = 32
+	maxSamples   = 128
 	smoothTime   = 200 * time.Millisecond
 	resyncPause  = 15 * time.Second
 	oldestSample = 5 * time.Minute
@@ -242,7 +250,8 @@ func orDefault(d time.Duration) time.Duration {
 
 // Set puts the object to a position where it stands: an entry has a snapshot, and not a movement.
 func (s *Smoother[V]) Set(at time.Time, v V) {
-	s.samples, s.entered = append(s.samples[:0], sample[V]{at, v}), true
+	s.samples, s.entered = append(s.samples[:0], sample[V]{at: at, v: v}), true
+	s.rate, s.glide = sampleRate{}, glide[V]{}
 }
 
 // step is the least duration of a movement of which only the end is known.
@@ -272,7 +281,10 @@ func (s *Smoother[V]) Add(at, now time.Time, v V) bool {
 	if known || i == 0 && len(s.samples) > 1 {
 		return false // it is too old to be needed
 	}
-	s.samples = slices.Insert(s.samples, i, sample[V]{at, v})
+	if i > 0 && i == len(s.samples) && !s.Fixed {
+		s.follow(at)
+	}
+	s.samples = slices.Insert(s.samples, i, sample[V]{at, v, s.rate.rareInterval()})
 	if len(s.samples) > maxSamples {
 		s.samples = slices.Delete(s.samples, 0, len(s.samples)-maxSamples)
 	}
@@ -284,7 +296,19 @@ func (s *Smoother[V]) At(now time.Time) (v V, moving, ok bool) {
 	if len(s.samples) == 0 {
 		return v, false, false
 	}
-	t := now.Add(-orDefault(s.Delay))
+
+	s.rate.advance(now)
+	v, moving = s.onPath(s.shownTime())
+
+	if g := &s.glide; !now.Before(g.start) && now.Before(g.end) {
+		f := float64(now.Sub(g.start)) / float64(g.end.Sub(g.start))
+		return s.Between(s.Between(g.from, g.to, f), v, f), true, true
+	}
+	return v, moving, true
+}
+
+// onPath returns the position at t by the samples alone.
+func (s *Smoother[V]) onPath(t time.Time) (v V, moving bool) {
 	next, _ := slices.BinarySearchFunc(s.samples, t, func(x sample[V], t time.Time) int { return x.at.Compare(t) })
 	if next > 1 {
 		// Of the past samples only the newest two are needed: they give the direction.
@@ -293,30 +317,27 @@ func (s *Smoother[V]) At(now time.Time) (v V, moving, ok bool) {
 	}
 	switch {
 	case next == 0:
-		return s.samples[0].v, false, true
+		return s.samples[0].v, false
 	case next < len(s.samples):
-		return s.between(next-1, t), true, true
+		return s.between(next-1, t), true
 	case len(s.samples) == 1:
-		return s.samples[0].v, false, true
+		return s.samples[0].v, false
 	}
+
 	last := s.samples[len(s.samples)-1]
-	late, ahead, still := t.Sub(last.at), orDefault(s.Ahead), s.still()
-	switch way := len(s.samples) - 2; {
-	case late < ahead:
-		return s.between(way, t), true, true
-	case late < still:
-		return s.between(way, last.at.Add(ahead)), false, true
-	case late < still+ahead:
-		return s.between(way, last.at.Add(still+ahead-late)), true, true // back
+	late := t.Sub(last.at)
+	ahead := s.ahead(late)
+	if ahead <= 0 {
+		return last.v, false
 	}
-	return last.v, false, true
+	return s.between(len(s.samples)-2, last.at.Add(ahead)), late < s.coast() || late >= s.still()
 }
 
 // between returns the position at t on the line through samples i and i+1.
 func (s *Smoother[V]) between(i int, t time.Time) V {
 	a, b := s.samples[i], s.samples[i+1]
-	if b.at.Sub(a.at) > s.still() {
-		a.at = b.at.Add(-s.step()) // it stood still until then
+	if b.at.Sub(a.at) > max(s.still(), pauseIntervals*b.interval) {
+		a.at = b.at.Add(-max(s.step(), b.interval)) // it stood still until then
 	}
 	return s.Between(a.v, b.v, max(0, float64(t.Sub(a.at))/float64(b.at.Sub(a.at))))
 }

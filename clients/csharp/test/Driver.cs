@@ -16,7 +16,7 @@ namespace Otpd.Tests
     /// <summary>Plays one scenario of docs/games/writing-a-client.md with the library's public API.</summary>
     internal sealed class Driver : IDisposable
     {
-        private static readonly string[] Abilities = { "cancel", "send-rate" };
+        private static readonly string[] Abilities = { "cancel", "send-rate", "draw" };
 
         private readonly GameClient client = new();
         private readonly ClientWebSocket suite = new();
@@ -146,6 +146,7 @@ namespace Otpd.Tests
                     if (c["do"]!.Text == "frame") predictor!.Due();
                     return new { predictor!.Value.X, used = ((Kart)Target()).Ride.Value.Input, corrections };
                 case "smooth": return Smooth(Get<IReadOnlyList<IReadOnlyList<double>>>("samples"), Get<IReadOnlyList<double>>("at"));
+                case "draw": return Draw(Get<IReadOnlyList<IReadOnlyList<double>>>("events"), Get<bool>("fixed"));
                 default: throw new NotSupportedException($"The driver has no command {c["do"]!.Text}.");
             }
             return null;
@@ -163,6 +164,21 @@ namespace Otpd.Tests
             smoother.Set(DateTime.UnixEpoch.AddMilliseconds(samples[0][0]), samples[0][1]);
             foreach (var s in samples.Skip(1)) smoother.Add(DateTime.UnixEpoch.AddMilliseconds(s[0]), s[1]);
             return times.Select(t => smoother.At(DateTime.UnixEpoch.AddMilliseconds(t))).ToArray();
+        }
+
+        private static List<double> Draw(IReadOnlyList<IReadOnlyList<double>> events, bool isFixed)
+        {
+            var smoother = new Smoother<double>((a, b, f) => a + (b - a) * f) { Fixed = isFixed };
+            smoother.Set(DateTime.UnixEpoch.AddMilliseconds(events[0][0]), events[0][1]);
+
+            var places = new List<double>();
+            foreach (var e in events.Skip(1))
+            {
+                var at = DateTime.UnixEpoch.AddMilliseconds(e[0]);
+                if (e.Count > 1) smoother.Add(at, e[1]);
+                else places.Add(smoother.At(at));
+            }
+            return places;
         }
 
         private async Task Connect(IReadOnlyList<string> addresses, string version, bool login)

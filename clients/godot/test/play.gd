@@ -43,7 +43,7 @@ func _process(_delta: float) -> void:
 		queue_free()
 	elif _socket.get_ready_state() == WebSocketPeer.STATE_OPEN and not _greeted:
 		_greeted = true
-		_say({"can": ["cancel", "send-rate"]})
+		_say({"can": ["cancel", "send-rate", "draw"]})
 	while _socket.get_available_packet_count() > 0:
 		_answer(Form.parse(_socket.get_packet().get_string_from_utf8()))
 
@@ -120,6 +120,8 @@ func _run(c: Dictionary) -> Variant:
 			return {"X": (_predictor.value as Game.KartRide).x, "used": _kart.ride.input, "corrections": _corrections}
 		"smooth":
 			return _smooth(c.samples, c.at)
+		"draw":
+			return _draw_walk(c.events, c.fixed)
 		_:
 			return OtpdError.new("The driver has no command %s." % c.do)
 	return null
@@ -224,3 +226,17 @@ func _smooth(samples: Array, times: Array) -> Array:
 	for sample: Array in samples.slice(1):
 		smoother.add(float(sample[0]) / 1000, float(sample[1]))
 	return times.map(func(time: String) -> Variant: return smoother.at(float(time) / 1000))
+
+
+func _draw_walk(events: Array, fixed: bool) -> Array:
+	var smoother := OtpdSmoother.new()
+	smoother.fixed = fixed
+	smoother.reset(float(events[0][0]) / 1000, float(events[0][1]))
+
+	var places := []
+	for event: Array in events.slice(1):
+		if event.size() > 1:
+			smoother.add(float(event[0]) / 1000, float(event[1]))
+		else:
+			places.append(smoother.at(float(event[0]) / 1000))
+	return places

@@ -55,7 +55,9 @@ async function play(url, setup) {
   const socket = new WebSocket(url);
   const driver = new Driver(schema, setup, (m) => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)));
   return new Promise((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === "webtransport" ? ["cancel", "send-rate", "udp"] : ["cancel", "send-rate"] }));
+    const can = ["cancel", "send-rate", "draw"];
+    if (setup.carrier === "webtransport") can.push("udp");
+    socket.onopen = () => socket.send(JSON.stringify({ can }));
     socket.onmessage = (m) => {
       const c = JSON.parse(m.data);
       if (c.do === "exit") resolve(false);
@@ -156,6 +158,17 @@ var Driver = class {
         const smoother = new Smoother((a, b, f) => a + (b - a) * f);
         c.samples.forEach(([at, v], i) => i ? smoother.add(at, v) : smoother.set(at, v));
         return c.at.map((now) => smoother.at(now));
+      }
+      case "draw": {
+        const smoother = new Smoother((a, b, f) => a + (b - a) * f);
+        smoother.fixed = c.fixed;
+        const places = [];
+        for (const [i, [at, v]] of c.events.entries()) {
+          if (v === void 0) places.push(smoother.at(at));
+          else if (i) smoother.add(at, v);
+          else smoother.set(at, v);
+        }
+        return places;
       }
       default:
         throw new Error(`The driver has no command ${c.do}.`);

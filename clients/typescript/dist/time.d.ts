@@ -12,25 +12,3 @@ export declare class Clock {
     /** The server's time at a local one; before the first sample the local clock's. */
     time(local: number): number;
 }
-/**
- * Gives the place of a moving object between the places that were told. Samples carry the server's time at which they were true. The
- * object is shown a little late, so that there nearly always is a sample on either side.
- */
-export declare class Smoother<V> {
-    private between;
-    private delay;
-    private samples;
-    /** The only sample is from `set`. */
-    private snapshot;
-    /**
-     * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
-     * @param delay how late the object is shown.
-     */
-    constructor(between: (a: V, b: V, f: number) => V, delay?: number);
-    /** Puts the object to a place where it stands. */
-    set(at: number, v: V): void;
-    /** Takes in where the object was at a time. What comes late, twice or out of order changes nothing wrong. */
-    add(at: number, v: V): void;
-    /** Where the object is to be shown at a time of the server; undefined before the first sample. */
-    at(now: number): V | undefined;
-}

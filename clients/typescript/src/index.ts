@@ -11,7 +11,8 @@ export type { Carrier } from './link.js'
 export type { Store } from './stores.js'
 export type { CallOptions } from './options.js'
 export type { Options, World } from './world.js'
-export { Clock, Smoother } from './time.js'
+export { Smoother } from './smoother.js'
+export { Clock } from './time.js'
 export { ServerError, Session }
 
 // Values as they travel, for tools and tests.

@@ -4,48 +4,101 @@ extends RefCounted
 ##
 ## Samples carry the server's time at which they were true, in seconds as [method OtpdClient.now] has it. The object is shown a little late,
 ## so that there nearly always is a sample on either side. A place is anything that [method @GlobalScope.lerp] takes, such as a Vector2.
+##
+## It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
+## quarters of [member delay], as those of a distant object may be, it shows the object later: see [method get_lag].
 
-const _MOST_SAMPLES = 32
+const _MOST_SAMPLES = 128
 const _DEFAULT_DELAY = 0.2
+## How long a correction takes at most.
+const _MAX_GLIDE = 0.2
+## Samples with this interval or less are never rare.
+const _FREQUENT = 0.15
+## A second, which a budget may leave between two samples, and some jitter.
+const _MAX_INTERVAL = 1.25
+## After how many intervals without a sample an object has stood still. Fewer may have been lost.
+const _PAUSE_INTERVALS = 4.0
+## How slowly the interval follows the gaps between samples, so that one loss changes little.
+const _AVERAGED_GAPS = 4.0
+## While the lag changes, the object is slower or faster by a fraction between these two.
+const _MIN_SLEW = 0.05
+const _MAX_SLEW = 0.4
 
 ## How late the object is shown, in seconds.
 var delay := _DEFAULT_DELAY
+## Shows the object exactly [member delay] late, however rarely its samples come, and corrects its place at once.
+var fixed := false
 
 var _times: PackedFloat64Array
 var _places := []
+## For each sample, the interval between samples when it came, if they were rare.
+var _intervals: PackedFloat64Array
 ## The only sample is from [method reset].
 var _snapshot := false
-## The stretch that [method at] has used last. Most frames fall into the same one.
+## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
 var _from := INF
 var _until := INF
 var _a: Variant
 var _b: Variant
+
+## The average gap between two samples.
+var _interval := 0.0
+## The lag that this interval needs. Samples are rare if it is above 0.
+var _target_lag := 0.0
+var _lag := 0.0
+## The argument of the last [method at].
+var _drawn := -INF
+## The object had come to a halt when the newest sample came.
+var _stalled := false
+## A glide hides a correction: it fades from the line that the object was on to the true path.
+var _glide_start := -INF
+var _glide_end := -INF
+var _glide_from: Variant
+var _glide_to: Variant
 
 
 ## Puts the object at a place where it stands.
 func reset(time: float, place: Variant) -> void:
 	_times = [time]
 	_places = [place]
+	_intervals = [0.0]
 	_snapshot = true
 	_from = INF
+	_interval = 0.0
+	_target_lag = 0.0
+	_lag = 0.0
+	_drawn = -INF
+	_stalled = false
+	_glide_end = -INF
 
 
 ## Adds where the object was at a time. A sample may come late, twice or out of order.
 func add(time: float, place: Variant) -> void:
-	# A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
-	if _snapshot and time <= _times[0]:
-		_times[0] = time - maxf(delay, _DEFAULT_DELAY)
-	_snapshot = false
-	var i := _times.bsearch(time)
-	if i < _times.size():
-		if _times[-1] == time: # inputs that were held up are used at the same time
-			_places[i] = place
+	if _snapshot:
+		_snapshot = false
+		# A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
+		if time <= _times[0]:
+			_times[0] = time - maxf(delay, _DEFAULT_DELAY)
+
+	var i := _times.size()
+	if i > 0:
+		var newest := _times[-1]
+		var gap := time - newest
+		if gap <= 0.0:
+			i = _times.bsearch(time)
 			_from = INF
-		if i == 0 or _times[i] == time:
-			return
-		_from = INF
+			if gap == 0.0: # inputs that were held up are used at the same time
+				_places[i] = place
+			if i == 0 or _times[i] == time:
+				return
+		elif gap <= _FREQUENT and _drawn - delay <= newest and _target_lag == 0.0 and not _stalled:
+			_interval += (gap - _interval) / _AVERAGED_GAPS # all that _follow would do, without the cost of a call
+		elif not fixed:
+			_follow(gap, maxf(0.0, _drawn - delay - _lag - newest))
+
 	_times.insert(i, time)
 	_places.insert(i, place)
+	_intervals.insert(i, _interval if _target_lag > 0.0 else 0.0)
 	if _times.size() > _MOST_SAMPLES:
 		_drop_first()
 
@@ -54,24 +107,103 @@ func add(time: float, place: Variant) -> void:
 func at(now: float) -> Variant:
 	var t := now - delay
 	if t > _from and t <= _until:
+		_drawn = now
 		return lerp(_a, _b, (t - _from) / (_until - _from))
-	while _times.size() > 2 and _times[1] <= t:
+
+	if _lag != _target_lag and now > _drawn:
+		_lag = move_toward(_lag, _target_lag, clampf(absf(_target_lag - _lag), _MIN_SLEW, _MAX_SLEW) * (now - _drawn))
+	_drawn = now
+
+	while _times.size() > 2 and _times[1] + _lag <= t:
 		_drop_first()
-	if _times.size() < 2 or t <= _times[0]:
-		return _places[0] if _places else null
-	_a = _places[0]
-	_b = _places[1]
-	_until = _times[1]
-	# An object whose last sample is old has stood until shortly before the next one.
-	_from = _until - delay if _until - _times[0] > 5 * delay else _times[0]
-	if t <= _until:
-		return lerp(_a, _b, maxf(0, (t - _from) / (_until - _from)))
-	# Without a next sample it goes on for a moment, and then returns to the last one.
-	var late := t - _until
-	var ahead := minf(minf(late, delay), 6 * delay - late)
-	return lerp(_a, _b, 1 + ahead / (_until - _from)) if ahead > 0 else _b
+
+	var place: Variant
+	if _times.size() < 2 or t <= _times[0] + _lag:
+		place = _places[0] if _places else null
+	else:
+		var length := _times[1] - _times[0]
+		if length > 5.0 * delay:
+			length = _moving_time()
+		_a = _places[0]
+		_b = _places[1]
+		_until = _times[1] + _lag
+		_from = _until - length if _lag == _target_lag and now >= _glide_end else INF
+		if t <= _until:
+			place = lerp(_a, _b, maxf(0.0, 1.0 - (_until - t) / length))
+		elif t - _until >= 6.0 * delay:
+			place = _b
+		else:
+			place = lerp(_a, _b, 1.0 + _ahead(t - _until) / length)
+
+	if now >= _glide_end or now < _glide_start:
+		return place
+	var f := (now - _glide_start) / (_glide_end - _glide_start)
+	return lerp(lerp(_glide_from, _glide_to, f), place, f)
+
+
+## Returns by how many seconds more than [member delay] the object is shown late, because its samples are rare.
+func get_lag() -> float:
+	return _lag
+
+
+## Returns how long the way between the first two samples took. After a long pause the object has stood for most of it.
+func _moving_time() -> float:
+	var gap := _times[1] - _times[0]
+	return maxf(delay, _intervals[1]) if gap > maxf(5.0 * delay, _PAUSE_INTERVALS * _intervals[1]) else gap
+
+
+## Returns for how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long.
+func _coast() -> float:
+	if _times.size() == 1:
+		return 0.0
+	return 2.0 * delay if _target_lag > 0.0 else delay
+
+
+## Returns how far beyond its newest sample the object is shown, when that sample is [param late] old.
+func _ahead(late: float) -> float:
+	var coast := _coast()
+	if late >= coast:
+		return clampf(6.0 * delay - late, 0.0, minf(coast, delay)) # it waits, and comes back
+	return late * (1.0 - late / (2.0 * coast)) if _target_lag > 0.0 else late
+
+
+## Adapts to a sample that is about to become the newest.
+func _follow(gap: float, late: float) -> void:
+	var stalled := late > 0.0 and late > _coast()
+
+	# A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
+	# tells which.
+	if gap <= _MAX_INTERVAL or (_target_lag > 0.0 and gap <= _PAUSE_INTERVALS * _interval):
+		gap = minf(gap, _MAX_INTERVAL)
+		_interval = gap if stalled or _stalled else _interval + (gap - _interval) / _AVERAGED_GAPS
+
+	var rare := delay > 0.0 and _interval > maxf(0.75 * delay, _FREQUENT)
+	var target := 2.0 * _interval - 1.5 * delay if rare else 0.0 # this bridges a lost sample
+
+	if _stalled and not rare and _lag > 0.0: # it was a stop
+		_start_glide(late, _MAX_GLIDE)
+		_lag = 0.0
+	elif late > 0.0:
+		_start_glide(late, 2.0 * late)
+		if stalled: # it goes on from where it has waited
+			_lag += clampf(target - _lag, 0.0, late - _ahead(late))
+	_target_lag = target
+	_stalled = stalled
+	_from = INF
+
+
+## Starts a glide from where the object was shown last.
+func _start_glide(late: float, wanted: float) -> void:
+	var length := minf(maxf(wanted, _glide_end - _drawn), _MAX_GLIDE)
+	_glide_from = at(_drawn)
+	_glide_to = _glide_from
+	if late > 0.0 and late < _coast():
+		_glide_to = lerp(_places[0], _places[1], 1.0 + (_ahead(late) + length) / _moving_time())
+	_glide_start = _drawn
+	_glide_end = _drawn + length
 
 
 func _drop_first() -> void:
 	_times.remove_at(0)
 	_places.remove_at(0)
+	_intervals.remove_at(0)

@@ -18,6 +18,7 @@ type Command = { n: number } & (
   | { do: 'input'; id: string; inputs: Pedal[] }
   | { do: 'allow'; id: string; field: string }
   | { do: 'smooth'; samples: [number, number][]; at: number[] }
+  | { do: 'draw'; events: [number, number?][]; fixed: boolean }
 )
 
 /** An object with its fields, events and calls. */
@@ -39,7 +40,9 @@ export async function play(url: string, setup: Setup): Promise<boolean> {
   const socket = new WebSocket(url)
   const driver = new Driver(schema, setup, m => socket.readyState === WebSocket.OPEN && socket.send(JSON.stringify(m)))
   return new Promise<boolean>((resolve, reject) => {
-    socket.onopen = () => socket.send(JSON.stringify({ can: setup.carrier === 'webtransport' ? ['cancel', 'send-rate', 'udp'] : ['cancel', 'send-rate'] }))
+    const can = ['cancel', 'send-rate', 'draw']
+    if (setup.carrier === 'webtransport') can.push('udp')
+    socket.onopen = () => socket.send(JSON.stringify({ can }))
     socket.onmessage = m => {
       const c: Command = JSON.parse(m.data)
       if (c.do === 'exit') resolve(false)
@@ -130,6 +133,17 @@ class Driver {
         const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
         c.samples.forEach(([at, v], i) => (i ? smoother.add(at, v) : smoother.set(at, v)))
         return c.at.map(now => smoother.at(now))
+      }
+      case 'draw': {
+        const smoother = new Smoother<number>((a, b, f) => a + (b - a) * f)
+        smoother.fixed = c.fixed
+        const places = []
+        for (const [i, [at, v]] of c.events.entries()) {
+          if (v === undefined) places.push(smoother.at(at))
+          else if (i) smoother.add(at, v)
+          else smoother.set(at, v)
+        }
+        return places
       }
       default: throw new Error(`The driver has no command ${c.do}.`)
     }

@@ -85,6 +85,7 @@ var verbs = map[string]verb{
 	"invalid": {args: 2, do: (*play).invalid},
 	"step":    {args: 4, do: (*play).gridStep},
 	"smooth":  {args: 2, do: (*play).smooth},
+	"walk":    {args: 2, do: (*play).walk},
 }
 
 // location parses PARENT/ZONE.

@@ -61,6 +61,8 @@ type command struct {
 
 	Samples [][2]float64
 	At      []float64
+	Events  [][]float64
+	Fixed   bool
 }
 
 type message = map[string]any
@@ -99,7 +101,7 @@ func play(ctx context.Context, url string, carrier client.Carrier) (more bool, e
 	if carrier == client.QUIC {
 		can = append(can, "udp")
 	}
-	d.say(message{"can": append(can, "send-rate")})
+	d.say(message{"can": append(can, "send-rate", "draw")})
 	for {
 		var c command
 		switch err := wsjson.Read(ctx, ws, &c); {
@@ -147,6 +149,8 @@ func (d *driver) start(c command) {
 		d.answer(c, nil, nil)
 	case c.Do == "smooth":
 		d.answer(c, smooth(c), nil)
+	case c.Do == "draw":
+		d.answer(c, draw(c), nil)
 	case r == nil && c.Do == "view":
 		d.answer(c, nil, nil)
 	case r == nil:
@@ -332,6 +336,22 @@ func smooth(c command) (places []float64) {
 	for _, now := range c.At {
 		v, _, _ := s.At(at(now))
 		places = append(places, v)
+	}
+	return places
+}
+
+func draw(c command) (places []float64) {
+	s := client.Smoother[float64]{Between: func(a, b, f float64) float64 { return a + (b-a)*f }, Fixed: c.Fixed}
+	for i, event := range c.Events {
+		switch at := time.UnixMilli(int64(event[0])); {
+		case i == 0:
+			s.Set(at, event[1])
+		case len(event) > 1:
+			s.Add(at, at, event[1])
+		default:
+			v, _, _ := s.At(at)
+			places = append(places, v)
+		}
 	}
 	return places
 }

@@ -1,0 +1,131 @@
+package client
+
+import "time"
+
+// How a Smoother follows the rate of its samples. The other client libraries have the same numbers.
+const (
+	// maxInterval is a second, which a budget may leave between two samples, and some jitter.
+	maxInterval = 1250 * time.Millisecond
+	// pauseIntervals is after how many intervals without a sample an object has stood still. Fewer may have been lost.
+	pauseIntervals = 4
+	// averagedGaps is how slowly the interval follows the gaps between samples, so that one loss changes little.
+	averagedGaps = 4
+	// While the lag changes, the object is slower or faster by a fraction between minSlew and maxSlew.
+	minSlew = 0.05
+	maxSlew = 0.4
+)
+
+// sampleRate is what a Smoother knows about the rate of its samples.
+type sampleRate struct {
+	interval time.Duration // the average gap between two samples
+	target   time.Duration // the lag that this interval needs. Samples are rare if it is above 0
+	lag      time.Duration
+	drawn    time.Time // the argument of the last At
+	stalled  bool      // the object had come to a halt when the newest sample came
+}
+
+// glide hides a correction. Between start and end, it fades from the line that the object was on to the true path.
+type glide[V any] struct {
+	start, end time.Time
+	from, to   V
+}
+
+func (r *sampleRate) rareInterval() time.Duration {
+	if r.target == 0 {
+		return 0
+	}
+	return r.interval
+}
+
+// advance moves the lag towards its target, the faster the further it is off.
+func (r *sampleRate) advance(now time.Time) {
+	if off := r.target - r.lag; off != 0 && now.After(r.drawn) {
+		slew := min(max(off.Abs().Seconds(), minSlew), maxSlew)
+		limit := time.Duration(slew * float64(now.Sub(r.drawn)))
+		r.lag += min(max(off, -limit), limit)
+	}
+	r.drawn = now
+}
+
+// Lag returns how much later than Delay the object is shown, because its samples are rare. It approaches twice their
+// interval less 1.5 times Delay, which bridges a lost sample.
+func (s *Smoother[V]) Lag() time.Duration { return s.rate.lag }
+
+// shownTime returns the time whose position the last At has shown.
+func (s *Smoother[V]) shownTime() time.Time {
+	return s.rate.drawn.Add(-orDefault(s.Delay) - s.rate.lag)
+}
+
+// coast returns for how long the object moves on after its newest sample. With rare samples it slows down meanwhile,
+// and takes twice as long for the same distance.
+func (s *Smoother[V]) coast() time.Duration {
+	switch {
+	case len(s.samples) == 1:
+		return 0
+	case s.rate.target > 0:
+		return 2 * orDefault(s.Ahead)
+	}
+	return orDefault(s.Ahead)
+}
+
+// ahead returns how far beyond its newest sample the object is shown, when that sample is late old.
+func (s *Smoother[V]) ahead(late time.Duration) time.Duration {
+	coast := s.coast()
+	switch {
+	case late >= coast:
+		limit := min(coast, orDefault(s.Ahead))
+		return max(0, min(limit, s.still()+limit-late)) // it waits, and comes back
+	case s.rate.target > 0:
+		return time.Duration(float64(late) * (1 - float64(late)/float64(2*coast)))
+	}
+	return late
+}
+
+// follow adapts to a sample of the time at, which is about to become the newest.
+func (s *Smoother[V]) follow(at time.Time) {
+	r := &s.rate
+	newest := s.samples[len(s.samples)-1].at
+	late := max(0, s.shownTime().Sub(newest))
+	stalled := late > s.coast()
+
+	// A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
+	// tells which.
+	if gap := at.Sub(newest); gap <= max(maxInterval, pauseIntervals*r.rareInterval()) {
+		gap = min(gap, maxInterval)
+		if stalled || r.stalled {
+			r.interval = gap
+		} else {
+			r.interval += (gap - r.interval) / averagedGaps
+		}
+	}
+
+	var target time.Duration
+	if delay := orDefault(s.Delay); delay > 0 && r.interval > s.step()*3/4 {
+		target = 2*r.interval - delay*3/2
+	}
+
+	switch {
+	case r.stalled && target == 0 && r.lag > 0: // it was a stop
+		s.startGlide(late, smoothTime)
+		r.lag = 0
+	case late > 0:
+		s.startGlide(late, 2*min(late, smoothTime/2))
+		if stalled && target > r.lag {
+			r.lag += min(late-s.ahead(late), target-r.lag) // it goes on from where it has waited
+		}
+	}
+	r.target, r.stalled = target, stalled
+}
+
+// startGlide starts a glide of at least the given length, from where the object was shown last.
+func (s *Smoother[V]) startGlide(late, length time.Duration) {
+	now := s.rate.drawn
+	length = min(max(length, s.glide.end.Sub(now)), smoothTime)
+
+	from, _, _ := s.At(now)
+	to := from
+	if last := len(s.samples) - 1; late > 0 && late < s.coast() {
+		to = s.between(last-1, s.samples[last].at.Add(s.ahead(late)+length))
+	}
+	s.glide = glide[V]{start: now, end: now.Add(length), from: from, to: to}
+}

@@ -1,0 +1,53 @@
+/**
+ * Gives the place of a moving object between the places that were told. Samples carry the server's time at which they were true. The
+ * object is shown a little late, so that there nearly always is a sample on either side.
+ *
+ * It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
+ * quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
+ */
+export declare class Smoother<V> {
+    private between;
+    private delay;
+    /** Shows the object exactly `delay` late, however rarely its samples come, and corrects its place at once. */
+    fixed: boolean;
+    private samples;
+    /** The only sample is from `set`. */
+    private snapshot;
+    /** The average gap between two samples. */
+    private interval;
+    /** The lag that this interval needs. Samples are rare if it is above 0. */
+    private targetLag;
+    private currentLag;
+    /** The argument of the last `at`. */
+    private drawn;
+    /** The object had come to a halt when the newest sample came. */
+    private stalled;
+    /** Hides a correction: fades from the line that the object was on to the true path. */
+    private glide;
+    /**
+     * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
+     * @param delay how late the object is shown.
+     */
+    constructor(between: (a: V, b: V, f: number) => V, delay?: number);
+    /** How much later than the delay the object is shown, because its samples are rare. */
+    get lag(): number;
+    /** Puts the object to a place where it stands. */
+    set(at: number, v: V): void;
+    /** Takes in where the object was at a time. What comes late, twice or out of order changes nothing wrong. */
+    add(at: number, v: V): void;
+    /** Where the object is to be shown at a time of the server; undefined before the first sample. */
+    at(now: number): V | undefined;
+    /** The place at t by the samples alone. */
+    private onPath;
+    /** The place at t on the line through the first two samples. */
+    private onLine;
+    private get rareInterval();
+    /** For how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long. */
+    private get coast();
+    /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
+    private ahead;
+    /** Adapts to a sample that is about to become the newest. */
+    private follow;
+    /** Starts a glide from where the object was shown last. */
+    private startGlide;
+}

@@ -1,0 +1,182 @@
+// Moving objects between the places that were sent. All times are milliseconds.
+
+const maxSamples = 128
+const defaultDelay = 200
+/** How long a correction takes at most. */
+const maxGlide = 200
+/** A second, which a budget may leave between two samples, and some jitter. */
+const maxInterval = 1250
+/** After how many intervals without a sample an object has stood still. Fewer may have been lost. */
+const pauseIntervals = 4
+/** How slowly the interval follows the gaps between samples, so that one loss changes little. */
+const averagedGaps = 4
+/** While the lag changes, the object is slower or faster by a fraction between these two. */
+const minSlew = 0.05
+const maxSlew = 0.4
+
+const clamp = (x: number, min: number, max: number) => Math.min(Math.max(x, min), max)
+
+interface Sample<V> {
+  at: number
+  v: V
+  /** The interval between samples when this one came, if they were rare. */
+  interval: number
+}
+
+/**
+ * Gives the place of a moving object between the places that were told. Samples carry the server's time at which they were true. The
+ * object is shown a little late, so that there nearly always is a sample on either side.
+ *
+ * It follows the rate at which samples come, down to one a second. If they are further apart than 150 ms and than three
+ * quarters of the delay, as those of a distant object may be, it shows the object later: see `lag`.
+ */
+export class Smoother<V> {
+  /** Shows the object exactly `delay` late, however rarely its samples come, and corrects its place at once. */
+  fixed = false
+
+  private samples: Sample<V>[] = []
+  /** The only sample is from `set`. */
+  private snapshot = false
+  /** The average gap between two samples. */
+  private interval = 0
+  /** The lag that this interval needs. Samples are rare if it is above 0. */
+  private targetLag = 0
+  private currentLag = 0
+  /** The argument of the last `at`. */
+  private drawn = -Infinity
+  /** The object had come to a halt when the newest sample came. */
+  private stalled = false
+  /** Hides a correction: fades from the line that the object was on to the true path. */
+  private glide: { start: number; end: number; from: V; to: V } | undefined
+
+  /**
+   * @param between the place at f, from 0 to 1, on the way from a to b; a little above 1 when the next sample is late.
+   * @param delay how late the object is shown.
+   */
+  constructor(private between: (a: V, b: V, f: number) => V, private delay = defaultDelay) {}
+
+  /** How much later than the delay the object is shown, because its samples are rare. */
+  get lag(): number {
+    return this.currentLag
+  }
+
+  /** Puts the object to a place where it stands. */
+  set(at: number, v: V): void {
+    this.samples = [{ at, v, interval: 0 }]
+    this.snapshot = true
+    this.interval = this.targetLag = this.currentLag = 0
+    this.drawn = -Infinity
+    this.stalled = false
+    this.glide = undefined
+  }
+
+  /** Takes in where the object was at a time. What comes late, twice or out of order changes nothing wrong. */
+  add(at: number, v: V): void {
+    const { samples } = this
+    // A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
+    if (this.snapshot && at <= samples[0]!.at) samples[0]!.at = at - Math.max(this.delay, defaultDelay)
+    this.snapshot = false
+
+    const i = samples.findIndex(s => s.at >= at)
+    if (i < 0 && samples.length && !this.fixed) this.follow(at)
+
+    const sample = { at, v, interval: this.rareInterval }
+    if (i < 0) samples.push(sample)
+    else if (samples.at(-1)!.at === at) samples[i]!.v = v // inputs that were held up are used at the same time
+    else if (i > 0 && samples[i]!.at > at) samples.splice(i, 0, sample)
+    if (samples.length > maxSamples) samples.shift()
+  }
+
+  /** Where the object is to be shown at a time of the server; undefined before the first sample. */
+  at(now: number): V | undefined {
+    if (!this.samples.length) return undefined
+
+    const off = this.targetLag - this.currentLag
+    if (off && now > this.drawn) {
+      const limit = clamp(Math.abs(off) / 1000, minSlew, maxSlew) * (now - this.drawn)
+      this.currentLag += clamp(off, -limit, limit)
+    }
+    this.drawn = now
+
+    const v = this.onPath(now - this.delay - this.currentLag)
+    const { glide } = this
+    if (!glide || now < glide.start || now >= glide.end) return v
+    const f = (now - glide.start) / (glide.end - glide.start)
+    return this.between(this.between(glide.from, glide.to, f), v, f)
+  }
+
+  /** The place at t by the samples alone. */
+  private onPath(t: number): V {
+    while (this.samples.length > 2 && this.samples[1]!.at <= t) this.samples.shift()
+    const [a, b] = this.samples
+    if (!b || t <= a!.at) return a!.v
+    if (t <= b.at) return this.onLine(t)
+
+    const ahead = this.ahead(t - b.at)
+    return ahead > 0 ? this.onLine(b.at + ahead) : b.v
+  }
+
+  /** The place at t on the line through the first two samples. */
+  private onLine(t: number): V {
+    const a = this.samples[0]!
+    const b = this.samples[1]!
+    // After a long pause the object stood until shortly before the next sample.
+    const paused = b.at - a.at > Math.max(5 * this.delay, pauseIntervals * b.interval)
+    const from = paused ? b.at - Math.max(this.delay, b.interval) : a.at
+    return this.between(a.v, b.v, Math.max(0, (t - from) / (b.at - from)))
+  }
+
+  private get rareInterval(): number {
+    return this.targetLag > 0 ? this.interval : 0
+  }
+
+  /** For how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long. */
+  private get coast(): number {
+    if (this.samples.length === 1) return 0
+    return this.targetLag > 0 ? 2 * this.delay : this.delay
+  }
+
+  /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
+  private ahead(late: number): number {
+    const { coast } = this
+    if (late >= coast) return clamp(6 * this.delay - late, 0, Math.min(coast, this.delay)) // it waits, and comes back
+    return this.targetLag > 0 ? late * (1 - late / (2 * coast)) : late
+  }
+
+  /** Adapts to a sample that is about to become the newest. */
+  private follow(at: number): void {
+    const newest = this.samples.at(-1)!.at
+    const late = Math.max(0, this.drawn - this.delay - this.currentLag - newest)
+    const stalled = late > this.coast
+
+    // A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
+    // tells which.
+    if (at - newest <= Math.max(maxInterval, pauseIntervals * this.rareInterval)) {
+      const gap = Math.min(at - newest, maxInterval)
+      this.interval = stalled || this.stalled ? gap : this.interval + (gap - this.interval) / averagedGaps
+    }
+
+    const rare = this.delay > 0 && this.interval > 0.75 * Math.max(this.delay, defaultDelay)
+    const target = rare ? 2 * this.interval - 1.5 * this.delay : 0 // this bridges a lost sample
+
+    if (this.stalled && !rare && this.currentLag > 0) { // it was a stop
+      this.startGlide(late, maxGlide)
+      this.currentLag = 0
+    } else if (late > 0) {
+      this.startGlide(late, 2 * late)
+      // It goes on from where it has waited.
+      if (stalled) this.currentLag += clamp(target - this.currentLag, 0, late - this.ahead(late))
+    }
+    this.targetLag = target
+    this.stalled = stalled
+  }
+
+  /** Starts a glide from where the object was shown last. */
+  private startGlide(late: number, wanted: number): void {
+    const start = this.drawn
+    const length = clamp(wanted, (this.glide?.end ?? start) - start, maxGlide)
+    const from = this.at(start)!
+    const to = late > 0 && late < this.coast ? this.onLine(this.samples[1]!.at + this.ahead(late) + length) : from
+    this.glide = { start, end: start + length, from, to }
+  }
+}
