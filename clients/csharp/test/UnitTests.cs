@@ -24,6 +24,8 @@ namespace Otpd.Tests
                 PredictorKeepsItsRate, AwkwardClassesWork, ErrorsSayWhere, DrainingNamesTheNextServer, ForbiddenInterestIsDropped,
                 LongFrameDoesNotFailConnect, UnknownOutcomeIsNoRefusal, SlowAddressIsNotGivenUp, LoginTests.WithoutItsContextItIsAsQuick,
                 LoginTests.WithItsContextNothingOvertakesIt, HandshakeIsChecked, SearchTests.FormerHeirIsDialed, SearchTests.ClusterIsAskedForUntilItIsKnown,
+                SmallTests.DifferencesAllocateNothing, SmallTests.StaleValueIsStillABase, SmallTests.MalformedRecordsEndTheSession,
+                SmallTests.ProbeIsAnsweredAtOnce,
             };
             int failed = 0;
             foreach (var test in tests)

@@ -1,6 +1,7 @@
 extends SceneTree
 ## Prints the CPU time of a frame with 1,000 smoothed Node2Ds, whose positions all arrive in every sixth frame: 10 a second at 60 frames.
 ## The server is scripted, on loopback, and time is counted in frames, so the work is the same on a busy machine. It needs Linux.
+## Positions come as small values, or with the argument "whole" in batches.
 
 const Writer = preload("res://addons/otpd/internal/writer.gd")
 
@@ -33,7 +34,8 @@ func _initialize() -> void:
 	var classes: Array = JSON.parse_string(Game.SCHEMA).classes
 	var avatar := classes.find_custom(func(c: Dictionary) -> bool: return c.name == "Avatar")
 	var pos: int = (classes[avatar].fields as Array).filter(func(f: Dictionary) -> bool: return f.name == "Pos")[0].n
-	var ticks := range(1, TICKS + 1).map(_batch.bind(pos))
+	var encode := _batch if "whole" in OS.get_cmdline_user_args() else _small
+	var ticks := range(1, TICKS + 1).map(encode.bind(pos))
 	var w := Writer.new().array(6).integer(2).id("#1").bytes([]).integer(1).integer(0).integer(0)
 	for i in OBJECTS:
 		w.array(9).integer(143).integer(i + 1).id("#%d" % (i + 2)).integer(avatar).nil().integer(0).boolean(false).raw([0x93, 0, 0, 0]).map(0)
@@ -91,6 +93,42 @@ func _batch(tick: int, field: int) -> PackedByteArray:
 			w.put_float(coordinate)
 		w.integer(tick * 100000)
 	return Writer.new().array(3).integer(119).integer(field).bytes(w.take()).take()
+
+
+## Each object has a speed of its own, so each record has differences for both coordinates.
+func _small(tick: int, field: int) -> PackedByteArray:
+	var w := Writer.new().raw([0, field])
+	for i in OBJECTS:
+		var bits := _position_bits(i, tick)
+		if tick == 1:
+			w.raw([1, 16 << 1 | 1, 1, 0]).array(3)
+			for coordinate in bits:
+				w.put_u8(0xca)
+				w.put_32(coordinate)
+			w.integer(100000)
+			continue
+
+		var before := _position_bits(i, tick - 1)
+		w.raw([1, 0b01100 if i else 0b11100])
+		_put_diff(w, bits[0] - before[0])
+		_put_diff(w, bits[1] - before[1])
+		if i == 0:
+			_put_diff(w, 100000)
+	return Writer.new().array(3).integer(109).integer(0).bytes(w.take()).take()
+
+
+## The walk ends at (TICKS, TICKS), and its differences take three bytes.
+func _position_bits(i: int, tick: int) -> PackedInt32Array:
+	var coordinate := TICKS + (tick - TICKS) * (0.3 + i * 1e-4)
+	return PackedFloat32Array([coordinate, coordinate]).to_byte_array().to_int32_array()
+
+
+func _put_diff(w: Writer, diff: int) -> void:
+	var zigzag := diff << 1
+	while zigzag >= 0x80:
+		w.put_u8(zigzag | 0x80)
+		zigzag >>= 7
+	w.put_u8(zigzag)
 
 
 func _on_avatar(avatar: Game.Avatar) -> void:

@@ -28,6 +28,8 @@ export declare const enum F {
     AliasesTaken = 26,
     Heirs = 27,
     Adopted = 28,
+    Probe = 29,
+    Small = 109,
     Latest = 110,
     SetLatest = 111,
     Updates = 112,

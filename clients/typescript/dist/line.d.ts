@@ -9,7 +9,7 @@ interface Ends {
     /** Says hello on a connection that has no session yet. */
     hello(): void;
     /** A frame came that is not about the line. */
-    hear(kind: F, r: Reader): void;
+    hear(kind: F, r: Reader, datagram?: boolean): void;
     /** The connection was lost, or does not answer; or all is well again. */
     connected(yes: boolean): void;
     /** The agent has ended the session, or does not know it any more. */

@@ -4,12 +4,14 @@ import { type Entry, type Place } from './entry.js';
 import { F } from './frames.js';
 import type { Listeners } from './handlers.js';
 import type { Field, Thing } from './schema.js';
+import { SmallValues } from './small.js';
 import { type Store } from './stores.js';
 export declare class View {
     private classes;
     private listeners;
     readonly objects: Map<string, Entry>;
     readonly aliases: Map<number, Entry>;
+    readonly small: SmallValues;
     private entries;
     /** The objects that have entered, by their class and each class that it inherits from. */
     private members;
@@ -31,6 +33,7 @@ export declare class View {
     of(o: Thing): Entry;
     /** Takes in a frame about objects. */
     hear(kind: F, r: Reader): void;
+    private latest;
     /** Takes away the reasons to keep an object that are false here. It leaves with the last one. */
     private keep;
     private entry;

@@ -13,7 +13,7 @@ interface Ends {
   /** Says hello on a connection that has no session yet. */
   hello(): void
   /** A frame came that is not about the line. */
-  hear(kind: F, r: Reader): void
+  hear(kind: F, r: Reader, datagram?: boolean): void
   /** The connection was lost, or does not answer; or all is well again. */
   connected(yes: boolean): void
   /** The agent has ended the session, or does not know it any more. */
@@ -284,7 +284,7 @@ export class Line {
     this.rest = b.slice(at)
   }
 
-  private take(b: Uint8Array): void {
+  private take(b: Uint8Array, datagram = false): void {
     const r = new Reader(b)
     r.array()
     const kind: F = r.int()
@@ -313,6 +313,7 @@ export class Line {
           for (let n = x.from; n < had; n++) at = skip(x.b, at)
           this.link!.send(x.b.slice(at))
         }
+        this.ends.hear(kind, r)
         return this.carry()
       }
       case F.Adopted: { // the daemon has died, and both streams start again
@@ -334,13 +335,14 @@ export class Line {
         return this.ends.ended(new ServerError(r.string(), 0, reason))
       }
       case F.Acknowledged: return this.acknowledged(r.int())
+      case F.Probe: return this.beat()
       case F.Pong: {
         this.slack = 1
         const [t1, t2, t3] = [r.int() / 1000, Number(r.bigint()) / 1e6, Number(r.bigint()) / 1e6]
         return this.clock.sample(t1, t2, t3, performance.now())
       }
     }
-    this.ends.hear(kind, r)
+    this.ends.hear(kind, r, datagram)
   }
 
   // Connections.
@@ -365,7 +367,7 @@ export class Line {
       stream: b => mine(() => this.hear(() => this.stream(b))),
       datagram: b => mine(() => this.hear(() => {
         // One that overtakes the answer to a return may have other aliases.
-        for (let at = 0, end; this.open && at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end))
+        for (let at = 0, end; this.open && at < b.length && (end = skip(b, at)) > 0; at = end) this.take(b.subarray(at, end), true)
       })),
       closed: (reason, text) => mine(() => this.lost(reason, text)),
     }, signal)

@@ -8,6 +8,7 @@ import { field, fields, has, place, zero } from './fields.js'
 import { F } from './frames.js'
 import type { Listeners } from './handlers.js'
 import type { Field, Thing } from './schema.js'
+import { SmallValues } from './small.js'
 import { Snapshots, type Store } from './stores.js'
 import { same } from './values.js'
 
@@ -17,6 +18,7 @@ const uberdogs = 2 ** 31
 export class View {
   readonly objects = new Map<string, Entry>()
   readonly aliases = new Map<number, Entry>()
+  readonly small = new SmallValues(this.aliases, (e, serial, n, r) => this.latest(e, serial, n, r))
   private entries = new WeakMap<object, Entry>()
   /** The objects that have entered, by their class and each class that it inherits from. */
   private members = new Map<string, { entries: Set<Entry>; store: Snapshots<any[]> }>()
@@ -78,6 +80,7 @@ export class View {
   /** All objects leave. */
   clear(): void {
     for (const e of Array.from(this.objects.values())) this.leave(e, false)
+    this.small.reset()
     this.wake()
   }
 
@@ -101,6 +104,7 @@ export class View {
         return
       }
       case F.Aliases: { // the session has another agent
+        this.small.reset()
         const old = new Map(this.aliases)
         for (const alias of old.keys()) if (alias < uberdogs) this.aliases.delete(alias)
         for (let n = r.array(); n > 0; n -= 2) {
@@ -118,6 +122,7 @@ export class View {
         return this.keep(e, kind !== F.Leave, kind !== F.LeaveOwner, kind !== F.Undeclare, kind !== F.Undeclare && r.int() === 3)
       }
       case F.Adopted: {
+        this.small.reset()
         const kept = new Map<string, [number, boolean, boolean, boolean]>()
         for (let n = r.array(); n > 0; n--) kept.set((r.array(), r.id()), [r.int(), r.bool(), r.bool(), r.bool()])
         const all = Array.from(this.objects.values())
@@ -149,8 +154,7 @@ export class View {
       }
       case F.Latest: {
         const e = about()
-        const serial = r.int()
-        return e && field(e, r.int(), r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
+        return e && this.latest(e, r.int(), r.int(), r)
       }
       case F.LatestBatch: {
         const n = r.int()
@@ -158,11 +162,15 @@ export class View {
         for (let alias = 0, serial = 0; values.at < values.b.length;) {
           const e = this.aliases.get((alias = (alias + values.int()) >>> 0))
           serial = (serial + values.int()) & 0xffff
-          if (e) field(e, n, values, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
+          if (e) this.latest(e, serial, n, values)
           else values.value()
         }
       }
     }
+  }
+
+  private latest(e: Entry, serial: number, n: number, r: Reader): void {
+    field(e, n, r, (f, v) => fresh(e, f, serial) && this.heard(e, f, v, true))
   }
 
   /** Takes away the reasons to keep an object that are false here. It leaves with the last one. */

@@ -55,7 +55,7 @@ export class Session<G extends Game = Game> {
   constructor(addresses: string[], schema: Schema<G>, private options: Options<G>, follows: boolean) {
     this.line = new Line(addresses, options.carrier, !!options.login, {
       hello: () => this.hello(false),
-      hear: (kind, r) => this.hear(kind, r),
+      hear: (kind, r, datagram) => this.hear(kind, r, datagram),
       connected: yes => this.life.connected(yes),
       ended: why => this.life.ended(why),
       fail: why => this.life.close(why),
@@ -250,9 +250,9 @@ export class Session<G extends Game = Game> {
     // A schema from the first release lacks exact limits. An unknown fingerprint makes the server send its own.
     const hash = early || schema.anonymous ? unhex(schema.hash) : new Uint8Array(32)
     const w = new Writer().array(7).int(F.Hello).string(this.options.version ?? '').bytes(hash)
-    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches and heirs;
-    // and Draining, if the game wants it.
-    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 16384 | (this.options.draining ? 4 : 0)))
+    // It reads tokens, a draining server's successor, Moving, schemas as JSON and their changes, patches, longer types, batches, heirs
+    // and small values; and Draining, if the game wants it.
+    this.line.greet(w.string(this.options.meta ?? '').bool(early).bool(false).int(122 | 128 | 256 | 1024 | 2048 | 4096 | 16384 | (this.options.draining ? 4 : 0)))
   }
 
   /** Takes in the server's schema. Returns false if the session has ended because of it. */
@@ -267,9 +267,11 @@ export class Session<G extends Game = Game> {
     return false
   }
 
-  private hear(kind: F, r: Reader): void {
+  private hear(kind: F, r: Reader, datagram = false): void {
     const about = () => this.view.aliases.get(r.int())
     switch (kind) {
+      case F.Small: return this.view.small.read(r.int(), r.bytes(), datagram)
+      case F.Returned: return this.view.small.reset()
       case F.Welcome: return void this.life.welcomed()
       case F.Schema: {
         const text = new TextDecoder().decode(r.bytes())

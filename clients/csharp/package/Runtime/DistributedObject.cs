@@ -51,6 +51,8 @@ namespace Otpd
         /// <summary>The incarnation in its version.</summary>
         internal long Life { get; set; }
 
+        internal SmallValues.Base? SmallBases { get; set; }
+
         internal bool Seen { get; set; }
 
         internal bool Declared { get; set; }

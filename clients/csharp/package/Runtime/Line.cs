@@ -236,6 +236,7 @@ namespace Otpd
                     received--; // it is no part of the stream
                     token = r.Bytes().ToArray();
                     Acknowledge(r.Int());
+                    user.Hear(kind, ref r);
                     Carry();
                     break;
                 case Frame.Adopted: // the daemon has died, and both streams start again
@@ -258,6 +259,7 @@ namespace Otpd
                     if (!StartsOver()) user.Ended(new ServerException(r.String(), 0, reason));
                     break;
                 case Frame.Acknowledged: Acknowledge(r.Int()); break;
+                case Frame.Probe: beatAt = 0; break; // the heartbeat leaves at the end of this poll
                 case Frame.Pong:
                     doubtAfter = DoubtAfter;
                     Clock.Sample(r.Int() / 1e3, r.Int() / 1e6, r.Int() / 1e6, loop.Now);

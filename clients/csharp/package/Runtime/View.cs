@@ -17,10 +17,15 @@ namespace Otpd
         private readonly Loop loop;
         private readonly Func<BoundClass, DoId, DistributedObject> make;
         private readonly Dictionary<long, DistributedObject> aliases = new();
+        private readonly SmallValues small;
         /// <summary>It is replaced, not changed, because handlers may add and remove handlers.</summary>
         private Subscription[] subscriptions = Array.Empty<Subscription>();
 
-        public View(Classes classes, Loop loop, Func<BoundClass, DoId, DistributedObject> make) => (this.classes, this.loop, this.make) = (classes, loop, make);
+        public View(Classes classes, Loop loop, Func<BoundClass, DoId, DistributedObject> make)
+        {
+            (this.classes, this.loop, this.make) = (classes, loop, make);
+            small = new SmallValues(ByAlias, (o, next) => Take(o, next.Field, next.Value.Span, Source.Latest, next.Serial));
+        }
 
         /// <summary>How the values of a frame count.</summary>
         private enum Source { Snapshot, Update, Latest }
@@ -61,6 +66,7 @@ namespace Otpd
         /// <summary>Gives the objects the aliases of the daemon that has adopted the session, and drops those that it does not name.</summary>
         public void FailOver(Reader r)
         {
+            DropSmallBases();
             var kept = new Dictionary<DoId, (long Alias, bool Seen, bool Owned, bool Declared)>();
             for (int n = r.Array(); n > 0; n--)
             {
@@ -84,6 +90,11 @@ namespace Otpd
                 case Frame.Enter or Frame.EnterOwner: Enter(ref r, frame == Frame.EnterOwner); break;
                 case Frame.Declare: Declare(r.Int(), r.Id(), classes.Find(r.Int())); break;
                 case Frame.Aliases: Rename(ref r); break;
+                case Frame.Returned: DropSmallBases(); break;
+                case Frame.Small:
+                    r.Int(); // only datagrams need the frame's number
+                    small.Read(new Reader(r.Bytes()));
+                    break;
                 case Frame.LatestBatch: Batch(r.Int(), new Reader(r.Bytes())); break;
                 case Frame.Leave or Frame.LeaveOwner or Frame.Undeclare or Frame.Location or Frame.Update or Frame.Updates or Frame.Values or Frame.Latest:
                     if (ByAlias(r.Int()) is { } o) Hear(o, frame, ref r);
@@ -118,6 +129,11 @@ namespace Otpd
             (o.Seen, o.Owned, o.Declared) = (o.Seen && seen, o.Owned && owned, o.Declared && declared);
             if (!o.Seen && !o.Owned && !o.Declared) Leave(o, deleted);
             else if (disowned) Disown(o);
+        }
+
+        private void DropSmallBases()
+        {
+            foreach (var o in Objects.Values) o.SmallBases = null;
         }
 
         private void Batch(long field, Reader r)
@@ -217,6 +233,7 @@ namespace Otpd
         /// <summary>The session has another agent, which has its own aliases.</summary>
         private void Rename(ref Reader r)
         {
+            DropSmallBases();
             var old = new Dictionary<long, DistributedObject>(aliases);
             foreach (long alias in old.Keys.Where(alias => alias < FirstUberDog)) aliases.Remove(alias);
             for (int n = r.Array(); n > 0; n -= 2)

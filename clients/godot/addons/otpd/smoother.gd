@@ -31,8 +31,10 @@ var fixed := false
 
 var _times: PackedFloat64Array
 var _places := []
-## For each sample, the interval between samples when it came, if they were rare.
-var _intervals: PackedFloat64Array
+## The last of the times.
+var _newest := 0.0
+## By the time of a rare sample that has followed a long gap: the interval between samples when it came.
+var _intervals: Dictionary[float, float]
 ## The only sample is from [method reset].
 var _snapshot := false
 ## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
@@ -50,6 +52,8 @@ var _lag := 0.0
 var _drawn := -INF
 ## The object had come to a halt when the newest sample came.
 var _stalled := false
+## Samples are frequent, and nothing is left of a lag, a halt or a glide.
+var _steady := false
 ## A glide hides a correction: it fades from the line that the object was on to the true path.
 var _glide_start := -INF
 var _glide_end := -INF
@@ -61,7 +65,8 @@ var _glide_to: Variant
 func reset(time: float, place: Variant) -> void:
 	_times = [time]
 	_places = [place]
-	_intervals = [0.0]
+	_newest = time
+	_intervals.clear()
 	_snapshot = true
 	_from = INF
 	_interval = 0.0
@@ -69,36 +74,22 @@ func reset(time: float, place: Variant) -> void:
 	_lag = 0.0
 	_drawn = -INF
 	_stalled = false
+	_steady = false
 	_glide_end = -INF
 
 
 ## Adds where the object was at a time. A sample may come late, twice or out of order.
 func add(time: float, place: Variant) -> void:
-	if _snapshot:
-		_snapshot = false
-		# A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
-		if time <= _times[0]:
-			_times[0] = time - maxf(delay, _DEFAULT_DELAY)
+	var gap := time - _newest
+	if gap > 0.0 and gap <= _FREQUENT and _steady and _drawn - delay <= _newest:
+		# This is all that _insert would do for most samples, and each call counts in a crowd.
+		_interval += (gap - _interval) / _AVERAGED_GAPS
+		_newest = time
+		_times.append(time)
+		_places.append(place)
+	else:
+		_insert(time, place)
 
-	var i := _times.size()
-	if i > 0:
-		var newest := _times[-1]
-		var gap := time - newest
-		if gap <= 0.0:
-			i = _times.bsearch(time)
-			_from = INF
-			if gap == 0.0: # inputs that were held up are used at the same time
-				_places[i] = place
-			if i == 0 or _times[i] == time:
-				return
-		elif gap <= _FREQUENT and _drawn - delay <= newest and _target_lag == 0.0 and not _stalled:
-			_interval += (gap - _interval) / _AVERAGED_GAPS # all that _follow would do, without the cost of a call
-		elif not fixed:
-			_follow(gap, maxf(0.0, _drawn - delay - _lag - newest))
-
-	_times.insert(i, time)
-	_places.insert(i, place)
-	_intervals.insert(i, _interval if _target_lag > 0.0 else 0.0)
 	if _times.size() > _MOST_SAMPLES:
 		_drop_first()
 
@@ -110,6 +101,55 @@ func at(now: float) -> Variant:
 		_drawn = now
 		return lerp(_a, _b, (t - _from) / (_until - _from))
 
+	# Most other frames fall into the next stretch.
+	if _steady and _times.size() > 2 and t > _times[1] and t <= _times[2] and _times[2] - _times[1] <= delay:
+		_times.remove_at(0)
+		_places.remove_at(0)
+		_from = _times[0]
+		_until = _times[1]
+		_a = _places[0]
+		_b = _places[1]
+		_drawn = now
+		return lerp(_a, _b, (t - _from) / (_until - _from))
+
+	if _lag == _target_lag and t - _lag - _newest >= 6.0 * delay and now >= _glide_end and _places: # it stands
+		_drawn = now
+		return _places[-1]
+	return _find_place(now)
+
+
+## Returns by how many seconds more than [member delay] the object is shown late, because its samples are rare.
+func get_lag() -> float:
+	return _lag
+
+
+func _insert(time: float, place: Variant) -> void:
+	# A snapshot has the time of its arrival, so what follows it is newer, whatever its time.
+	if _snapshot and time <= _times[0]:
+		_times[0] = time - maxf(delay, _DEFAULT_DELAY)
+	_snapshot = false
+	_from = INF
+
+	var i := _times.bsearch(time)
+	if i < _times.size():
+		if _times[-1] == time: # inputs that were held up are used at the same time
+			_places[i] = place
+		if i == 0 or _times[i] == time:
+			return
+	elif i > 0 and not fixed:
+		var gap := time - _times[-1]
+		_follow(gap, maxf(0.0, _drawn - delay - _lag - _times[-1]))
+		if _target_lag > 0.0 and gap > 5.0 * delay:
+			_intervals[time] = _interval
+
+	_times.insert(i, time)
+	_places.insert(i, place)
+	_newest = _times[-1]
+	_steady = _target_lag == 0.0 and _lag == 0.0 and not _stalled and _drawn >= _glide_end and _intervals.is_empty()
+
+
+func _find_place(now: float) -> Variant:
+	var t := now - delay
 	if _lag != _target_lag and now > _drawn:
 		_lag = move_toward(_lag, _target_lag, clampf(absf(_target_lag - _lag), _MIN_SLEW, _MAX_SLEW) * (now - _drawn))
 	_drawn = now
@@ -141,15 +181,11 @@ func at(now: float) -> Variant:
 	return lerp(lerp(_glide_from, _glide_to, f), place, f)
 
 
-## Returns by how many seconds more than [member delay] the object is shown late, because its samples are rare.
-func get_lag() -> float:
-	return _lag
-
-
 ## Returns how long the way between the first two samples took. After a long pause the object has stood for most of it.
 func _moving_time() -> float:
 	var gap := _times[1] - _times[0]
-	return maxf(delay, _intervals[1]) if gap > maxf(5.0 * delay, _PAUSE_INTERVALS * _intervals[1]) else gap
+	var interval: float = _intervals.get(_times[1], 0.0)
+	return maxf(delay, interval) if gap > maxf(5.0 * delay, _PAUSE_INTERVALS * interval) else gap
 
 
 ## Returns for how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long.
@@ -204,6 +240,6 @@ func _start_glide(late: float, wanted: float) -> void:
 
 
 func _drop_first() -> void:
+	_intervals.erase(_times[0])
 	_times.remove_at(0)
 	_places.remove_at(0)
-	_intervals.remove_at(0)

@@ -1,6 +1,7 @@
 extends RefCounted
 ## What the client knows of one object.
 
+const Base = preload("base.gd")
 const Schema = preload("schema.gd")
 
 
@@ -37,6 +38,8 @@ var granted: Array[StringName]
 var pending: Dictionary[StringName, Pending]
 ## By field number, the last maps and lists that came on the stream. Patches apply to these.
 var bases: Dictionary[int, Variant]
+## By field number, the last small values.
+var small_bases: Dictionary[int, Base]
 ## The server's counter of latest values when it entered, and the serials that were heard since, by field number.
 var serial := 0
 var serials: Dictionary[int, int]

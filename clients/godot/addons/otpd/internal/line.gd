@@ -5,6 +5,8 @@ extends RefCounted
 ## A connection has no session yet: [method greet] it.
 signal opened
 signal welcomed
+## The session starts or goes on, on a new connection.
+signal carried
 ## The daemon has died, and another one has the session. The reader is at the list of objects.
 signal adopted(r: Reader)
 ## The connection was lost or does not answer, or all is well again.
@@ -102,6 +104,7 @@ func _init() -> void:
 		F.EJECT: _on_eject,
 		F.ACKNOWLEDGED: _on_acknowledged,
 		F.PONG: _on_pong,
+		F.PROBE: _on_probe,
 	}
 
 
@@ -349,6 +352,11 @@ func _on_acknowledged(r: Reader) -> int:
 	return frames
 
 
+## The heartbeat leaves at the end of this poll.
+func _on_probe(_r: Reader) -> void:
+	_beat_at = 0
+
+
 func _on_pong(r: Reader) -> void:
 	_doubt_after = DOUBT_AFTER
 	clock.sample(r.integer() * 1e-6, r.integer() * 1e-9, r.integer() * 1e-9, _heard_at)
@@ -363,6 +371,7 @@ func _carry() -> void:
 	_ping_at = 0
 	_pings = 0
 	dialer.found(_link.url)
+	carried.emit()
 	flush()
 	connected.emit(true)
 

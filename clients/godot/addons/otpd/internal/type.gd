@@ -9,6 +9,8 @@ const Type = preload("type.gd")
 const Writer = preload("writer.gd")
 
 enum Is { FLOAT, INT, STRUCT, PACKED, STRING, BOOL, BYTES, ID, LIST, MAP }
+## How a member of a flat struct is made from the numbers of a small value. The last two take two numbers.
+enum Flat { INT, PACKED, FLOAT32, BOOL, ROW16, ROW32, FLOAT64 }
 
 const FORMS: Dictionary[String, Is] = {
 	"bool": Is.BOOL,
@@ -55,6 +57,8 @@ var members: Array[Type]
 var packed_as := ""
 var scale := 1.0
 var mod := 0.0
+## How many numbers a small value has if [method add_flat] can make it, or else -1.
+var flat_numbers := -1
 
 var _pattern: Pattern
 ## The struct travels as one row of bytes.
@@ -64,6 +68,11 @@ var _class: GDScript = OtpdStruct
 var _known := 0
 ## Reader.numbers can read the struct.
 var _numbers := false
+## Of a flat struct: the Flat and the scale of each member, and room for the members and for the bits of one.
+var _flat_forms: PackedInt64Array
+var _flat_scales: PackedFloat64Array
+var _flat_values := []
+var _bits: PackedByteArray
 
 
 ## [param described] is a type of /schema.json. [param struct] is the game's class of the struct that it is, or that it is a list or map of.
@@ -101,6 +110,7 @@ func _init(described: Dictionary, struct: GDScript = null) -> void:
 			members.append(Type.new(described.of[name], inner[names.size()] if names.size() < _known else null))
 			names.append(name)
 		_numbers = _known == members.size() and _known < 16 and members.all(func(m: Type) -> bool: return m.form in [Is.FLOAT, Is.INT])
+		_plan_flat()
 
 
 ## Maps an int to one that compares in the order of this type. It is its own inverse.
@@ -148,6 +158,68 @@ func read(r: Reader) -> Variant:
 		var name := r.text()
 		map[name] = element.read(r)
 	return make_map(map)
+
+
+## Adds differences to the numbers of a small value, and returns the read-only struct that they make. Positions take this
+## way, which needs no MessagePack. The first difference is that of the serial.
+func add_flat(numbers: PackedInt64Array, diffs: PackedInt64Array) -> OtpdStruct:
+	var k := 0
+	for i in _known:
+		var flat := _flat_forms[i]
+		var n := numbers[k] + diffs[k + 1]
+		numbers[k] = n
+		k += 1
+
+		if flat == Flat.FLOAT32:
+			_bits.encode_u32(0, n)
+			_flat_values[i] = _bits.decode_float(0)
+		elif flat == Flat.INT:
+			_flat_values[i] = n
+		elif flat == Flat.PACKED:
+			_flat_values[i] = n / _flat_scales[i]
+		elif flat == Flat.BOOL:
+			_flat_values[i] = (n & 1) == 1
+		elif flat == Flat.ROW16:
+			_bits.encode_u16(0, n)
+			_flat_values[i] = (_bits.decode_s16(0) if members[i].packed_as == "int16" else n & 0xffff) / _flat_scales[i]
+		else:
+			numbers[k] += diffs[k + 1]
+			if flat == Flat.FLOAT64:
+				_bits.encode_u32(4, n)
+				_bits.encode_u32(0, numbers[k])
+				_flat_values[i] = _bits.decode_double(0)
+			else:
+				_bits.encode_u16(0, n)
+				_bits.encode_u16(2, numbers[k])
+				_flat_values[i] = (_bits.decode_s32(0) if members[i].packed_as == "int32" else _bits.decode_u32(0)) / _flat_scales[i]
+			k += 1
+
+	var struct: OtpdStruct = _class.callv(&"new", _flat_values)
+	struct._read_only = true
+	return struct
+
+
+## Prepares [method add_flat] for a struct whose members are all numbers or bools, and all known to the game.
+func _plan_flat() -> void:
+	if _known == 0 or _known != members.size():
+		return
+
+	for m in members:
+		if _row and m._width() > 1:
+			_flat_forms.append(Flat.ROW16 if m._width() == 2 else Flat.ROW32)
+		elif m.form == Is.PACKED and not _row:
+			_flat_forms.append(Flat.PACKED)
+		elif m.form == Is.FLOAT:
+			_flat_forms.append(Flat.FLOAT32 if m.kind == "float32" else Flat.FLOAT64)
+		elif m.form == Is.INT or m.form == Is.BOOL:
+			_flat_forms.append(Flat.INT if m.form == Is.INT else Flat.BOOL)
+		else:
+			return
+		_flat_scales.append(m.scale)
+
+	_flat_values.resize(_known)
+	_bits.resize(8)
+	flat_numbers = _known + _flat_forms.count(Flat.ROW32) + _flat_forms.count(Flat.FLOAT64)
 
 
 ## Returns a read-only struct with a value for each member.

@@ -14,6 +14,7 @@ const F = preload("frames.gd")
 const Line = preload("line.gd")
 const Reader = preload("reader.gd")
 const Schema = preload("schema.gd")
+const Small = preload("small.gd")
 const Values = preload("values.gd")
 
 ## Aliases from here on name UberDOGs.
@@ -46,7 +47,9 @@ func _init(line: Line, schema: Schema) -> void:
 		F.LATEST: _on_latest,
 		F.LATEST_BATCH: _on_latest_batch,
 		F.ALIASES: _on_aliases,
+		F.SMALL: _on_small,
 	})
+	line.carried.connect(_drop_small_bases)
 
 
 ## UberDOGs never enter or leave.
@@ -289,8 +292,20 @@ func _on_latest_batch(r: Reader) -> void:
 		r.fail("valid batch")
 
 
+func _on_small(r: Reader) -> void:
+	r.integer() # only datagrams need the frame's number
+	if not Small.read(r.bytes(), aliases, _show):
+		r.fail("valid small values")
+
+
+func _drop_small_bases() -> void:
+	for e: Entry in objects.values():
+		e.small_bases.clear()
+
+
 ## The session has moved to another agent.
 func _on_aliases(r: Reader) -> void:
+	_drop_small_bases()
 	var old := aliases.duplicate()
 	for e: Entry in objects.values():
 		aliases.erase(e.ref)
