@@ -10,6 +10,7 @@
 //
 //	world/     the classes
 //	game/      otpd's side
+//	crowd/     the game for bytes, budgets and slow links
 //	colyseus/  the same game for Colyseus
 //	floor/     a server that does nothing but read and write
 //	load/      the generator

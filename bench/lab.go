@@ -16,6 +16,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"os/exec"
@@ -185,6 +186,15 @@ func (l *lab) measure(ctx context.Context, r row) (result load.Result, err error
 	if cfg.Warm < 0 {
 		cfg.Warm = r.warmUp()
 	}
+	cfg.Whole = r.whole
+	if r.link > 0 {
+		slow, err := startSlowLink(ports[0], r.link*r.players)
+		if err != nil {
+			return result, err
+		}
+		defer slow.Close()
+		cfg.Port = int(netip.MustParseAddrPort(slow.Addr()).Port())
+	}
 	if r.halved {
 		cfg.Together = 2
 	}
@@ -229,6 +239,12 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	daemon := []string{"--cert", t.path("cert.pem"), "--key", t.path("key.pem"), "--migrate", "auto", "--bus", "127.0.0.1:0"} // a cluster takes two ports
 	game := []string{t.path(t.commit, "game"), "--workload", string(t.workload), "--groups", strconv.Itoa(t.players / t.group), "--creatures", strconv.Itoa(t.creatures)}
+	if t.program() == "crowd" {
+		game = []string{t.path("crowd"), "--players", strconv.Itoa(t.players)}
+	}
+	if t.workload == world.Wedding {
+		game = append(game, "--wedding", "--budget", strconv.Itoa(t.budget))
+	}
 	if t.unrewarded {
 		game = append(game, "--unrewarded")
 	}

@@ -26,7 +26,8 @@ const (
 // line is one run in the terminal. s/M are seconds of CPU time for a million deliveries, and gen is the generator's part of its core.
 func line(r row, x load.Result) string {
 	return fmt.Sprintf(lineFormat, r.name(), figure(x.Rate, 0), figure(100*x.Came, 1), figure(x.Cores, 3), figure(cost(x), 2),
-		figure(x.P50, 1), figure(x.P99, 1), figure(x.P999, 1), figure(x.Bytes, 1), figure(x.Memory, 0), figure(x.Generator, 2), notes(x))
+		figure(x.P50, 1), figure(x.P99, 1), figure(x.P999, 1), figure(x.Bytes, 1), figure(x.Memory, 0),
+		figure(x.Generator, 2), notes(x)+weddingLine(r, x))
 }
 
 func cost(x load.Result) float64 { return x.Cores / x.Rate * 1e6 }
@@ -60,7 +61,10 @@ func notes(x load.Result) string {
 // median returns the median of each figure of a row's runs.
 func (all results) median(r row) (m load.Result) {
 	figures := func(x *load.Result) []*float64 {
-		return []*float64{&x.Rate, &x.Came, &x.Cores, &x.Memory, &x.Bytes, &x.P50, &x.P99, &x.P999, &x.Generator, &x.Others}
+		return []*float64{
+			&x.Rate, &x.Came, &x.Cores, &x.Memory, &x.Bytes, &x.P50, &x.P99, &x.P999, &x.Generator, &x.Others,
+			&x.NearRate, &x.Oldest, &x.CallP99,
+		}
 	}
 	for i, to := range figures(&m) {
 		var values []float64
@@ -141,10 +145,16 @@ func (all results) writePage(o *options) error {
 		if !between.Match(page) {
 			return fmt.Errorf("%s has no %q with its end", o.page, begin)
 		}
-		if name == "transfers" {
+		runs := "Runs of "
+		switch name {
+		case "transfers":
 			table = all.transfers
+		case "bytes":
+			table, runs = all.bytes, "Counted for "
+		case "budget", "slow":
+			table, runs = all.wedding, "Observed for "
 		}
-		page = between.ReplaceAllLiteral(page, []byte(begin+table(rows).String()+"\n"+o.conditions()+" <!-- end -->"))
+		page = between.ReplaceAllLiteral(page, []byte(begin+table(rows).String()+"\n"+runs+o.conditions()+" <!-- end -->"))
 	}
 
 	if t := all.capacity(); t != nil {
@@ -154,7 +164,7 @@ func (all results) writePage(o *options) error {
 	return os.WriteFile(o.page, page, 0o644)
 }
 
-// conditions is the line below a table.
+// conditions is the end of the line below a table.
 func (o *options) conditions() string {
 	commit, _ := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
 	info, _ := os.ReadFile("/proc/cpuinfo")
@@ -162,5 +172,5 @@ func (o *options) conditions() string {
 	if m := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(info); m != nil {
 		cpu = string(m[1])
 	}
-	return fmt.Sprintf("Runs of %.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
+	return fmt.Sprintf("%.0f s at commit %s, on %s.", o.time.Seconds(), strings.TrimSpace(string(commit)), cpu)
 }

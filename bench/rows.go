@@ -43,6 +43,8 @@ type row struct {
 	hot                       bool
 	unrewarded                bool   // nobody on the grid gets a reward, so nothing is stored
 	halved                    bool   // two inputs share a packet, and the server beats at that rate
+	whole                     bool   // players do not read small values
+	budget, link              int    // bytes a second for each player; 0: no limit
 	runs                      int    // at most; 0: no limit
 	commit                    string // of its programs; empty: this checkout
 }
@@ -58,6 +60,12 @@ func (r row) name() string {
 	if r.halved {
 		name += "-halved"
 	}
+	if r.table == "bytes" && r.workload != world.Walk {
+		name += "-" + string(r.workload)
+	}
+	if r.whole {
+		name += "-whole"
+	}
 	if r.commit != "" {
 		name += "@" + r.commit
 	}
@@ -69,6 +77,8 @@ func (r row) title() string {
 	switch {
 	case r.unrewarded:
 		return r.system.title + ", without rewards"
+	case r.whole:
+		return r.system.title + ", whole values"
 	case r.halved:
 		return r.system.title + ", 15 packets a second"
 	}
@@ -84,6 +94,9 @@ func (r row) warmUp() time.Duration {
 	if compared {
 		return 15 * time.Second
 	}
+	if r.workload == world.Wedding { // sessions have to find their rates
+		return 5 * time.Second
+	}
 	return 2 * time.Second
 }
 
@@ -98,6 +111,8 @@ func (r row) program() string {
 		return "floor"
 	case r.workload == world.Template:
 		return "template"
+	case r.workload == world.Walk || r.workload == world.Wedding:
+		return "crowd"
 	}
 	return "game"
 }
@@ -154,5 +169,6 @@ func allRows(commits ...string) (rows []row) {
 	}
 
 	fog := row{table: "fog", workload: world.Grid} // no release has it
-	return append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
+	rows = append(rows, fog.on(otpdClear, 200, 3), fog.on(otpdFog, 200, 3))
+	return append(rows, crowdRows()...)
 }

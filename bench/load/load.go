@@ -48,6 +48,7 @@ type Config struct {
 	Creatures int        // in each group
 	Together  int        // inputs that share a packet; 0 means one
 	Hot       bool       // transfers: one account is a side of each
+	Whole     bool       // players do not read small values
 
 	Port      int
 	TLS       *tls.Config
@@ -68,6 +69,11 @@ type Result struct {
 	P50, P99, P999 float64 // milliseconds; +Inf if so many never came
 	Generator      float64 // cores that the generator has kept busy
 	Others         float64 // the same for all other processes
+
+	// Of a wedding.
+	NearRate float64 // values in a second of a mover in the nearest cells
+	Oldest   float64 // the most milliseconds without a value of a mover
+	CallP99  float64 // milliseconds
 }
 
 const (
@@ -83,6 +89,7 @@ type run struct {
 	zero      time.Time
 	sendEvery time.Duration
 	onGrid    bool // who sees whom is not known, so latency is that of a player's own avatar
+	walkers   bool // the game is bench/crowd
 	metronome *os.File
 	quic      quicNet
 	rooms     sync.Map // ids of Colyseus, by group
@@ -117,6 +124,8 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	if r.onGrid = cfg.Workload == world.Grid || cfg.Workload == world.Template; cfg.Workload == world.Template {
 		r.sendEvery = time.Second / world.TemplateRate
 	}
+	r.walkers = cfg.Workload == world.Walk || cfg.Workload == world.Wedding
+	r.onGrid = r.onGrid || r.walkers
 	defer r.close()
 	if err := r.open(); err != nil {
 		return Result{}, err
@@ -296,6 +305,9 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 				p.send(n)
 			}
 		}
+		if r.Workload == world.Wedding {
+			return false // calls are under way, too
+		}
 		return b.at != 0 && len(r.latency) >= expected
 	})
 	if err == nil && b.at == 0 {
@@ -304,8 +316,11 @@ func (r *run) play(ctx context.Context, byPhase []*player) (Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	result := r.result(a, b, expected)
+	if r.Workload == world.Wedding {
+		r.addObservations(&result)
+	}
 	switch r.Workload {
-	case world.Grid:
+	case world.Grid, world.Wedding:
 		result.Came = float64(b.ticks-a.ticks) / (b.at - a.at).Seconds() / float64(r.Players*world.TickRate)
 	case world.Groups, world.Tick:
 		result.Came = result.Rate / float64(r.Players*(r.Group+r.Creatures)*world.TickRate)

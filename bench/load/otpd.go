@@ -61,6 +61,10 @@ type session struct {
 	admitted, asked  bool   // the first call was answered; it has asked for its interest
 	open             bool   // its interest
 	replied          func(*wire.ClientReply, time.Duration)
+
+	small    wire.SmallDecoder
+	serials  map[uint32]uint16 // by QUIC, where a value may come twice: the newest of each alias
+	observer *observer         // nil for most players
 }
 
 // enterCall is the id of each session's first call.
@@ -74,6 +78,7 @@ func (r *run) joinOTPD(ctx context.Context, p *player) error {
 			s.start()
 		})
 	}
+	s.serials = map[uint32]uint16{}
 	c, err := r.quic.net.Dial(ctx, r.quic.server, r.TLS, func(b []byte, datagram bool) {
 		at := r.now()
 		r.mu.Lock()
@@ -113,8 +118,16 @@ func (s *session) start() {
 			s.say(s.datagram, &wire.ClientPing{T1: int64(s.r.now())})
 		}
 	}
+	if s.r.Workload == world.Wedding && s.p.i < observers {
+		s.observe()
+	}
+
+	reads := wire.ReadsAll | wire.ReadsToken | wire.ReadsPatches | wire.ReadsLatestBatch
+	if !s.r.Whole {
+		reads |= wire.ReadsSmall
+	}
 	sum := s.r.Schema.Fingerprint()
-	s.say(s.stream, &wire.ClientHello{Schema: sum[:], Enters: true, Reads: wire.ReadsAll | wire.ReadsToken | wire.ReadsPatches | wire.ReadsLatestBatch})
+	s.say(s.stream, &wire.ClientHello{Schema: sum[:], Enters: true, Reads: reads})
 }
 
 // sender returns the function that sends the player's n-th value.
@@ -128,6 +141,9 @@ func (s *session) sender() func(n int) {
 		}
 	}
 	class := cmp.Or(map[world.Workload]string{world.Grid: "Hero", world.Template: "Avatar"}[s.r.Workload], "Runner")
+	if s.r.walkers {
+		class = "Walker"
+	}
 	latest := wire.ClientSetLatest{Field: s.r.field(class, "Stick")}
 	return func(n int) {
 		latest.Ref, latest.Serial, latest.Value = wire.AliasRef(s.own), latest.Serial+1, s.appendInputs(latest.Value[:0], n)
@@ -140,6 +156,10 @@ func (s *session) appendInputs(b []byte, n int) []byte {
 	first := max(s.p.last[s.p.i%s.r.Group], n-int(time.Second/s.r.sendEvery)) + 1
 	b = fields.AppendArrayHeader(fields.AppendUint(fields.AppendArrayHeader(b, 2), uint64(s.r.state(s.p, first).Ack)), n-first+1)
 	for i := first; i <= n; i++ {
+		if s.r.walkers {
+			b = s.r.appendWalkerStick(b, s.p, i)
+			continue
+		}
 		v := s.r.state(s.p, i)
 		if b = fields.AppendArrayHeader(b, 2); s.r.Workload == world.Template { // keys, of which one at least is pressed
 			b = fields.AppendInt(fields.AppendInt(b, int64(math.Round(float64(v.X/3)))), int64(math.Round(float64(v.Y/3))))
@@ -151,23 +171,33 @@ func (s *session) appendInputs(b []byte, n int) []byte {
 }
 
 func (s *session) take(b []byte, datagram bool, at time.Duration) {
-	if err := s.in.Take(b, datagram, func(b []byte) (int, error) { return s.takeFrame(b, at) }); err != nil {
+	frame := func(b []byte) (int, error) { return s.takeFrame(b, datagram, at) }
+	if err := s.in.Take(b, datagram, frame); err != nil {
 		s.r.fail("%w", err)
 	}
 }
 
-func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
+func (s *session) takeFrame(b []byte, datagram bool, at time.Duration) (int, error) {
 	switch kind, _ := wire.PeekFrame(b); kind {
 	case wire.FrameClientLatest:
 		f, n, err := wire.ParseClientLatest(b)
 		if err == nil {
-			s.saw(f.Value, at)
+			s.saw(&f, at)
 		}
 		return n, err
+	case wire.FrameClientSmall:
+		f, n, err := wire.ParseClientSmall(b)
+		if err != nil {
+			return n, err
+		}
+		for s.small.Begin(&f, datagram); s.small.Next(); {
+			s.saw(&s.small.Latest, at)
+		}
+		return n, s.small.Err()
 	case wire.FrameClientLatestBatch:
 		f, n, err := wire.ParseClientLatestBatch(b)
 		for values := f.Reader(); err == nil && values.Next(); {
-			s.saw(values.Latest.Value, at)
+			s.saw(&values.Latest, at)
 		}
 		return n, err
 	}
@@ -180,8 +210,18 @@ func (s *session) takeFrame(b []byte, at time.Duration) (int, error) {
 }
 
 // saw counts a state. Its last member is the Ack, which is 0 or takes five bytes.
-func (s *session) saw(state []byte, at time.Duration) {
-	ack := uint32(0)
+func (s *session) saw(f *wire.ClientLatest, at time.Duration) {
+	if s.serials != nil {
+		if newest, known := s.serials[f.Alias]; known && int16(f.Serial-newest) <= 0 {
+			return
+		}
+		s.serials[f.Alias] = f.Serial
+	}
+	if s.observer != nil {
+		s.sight(f, at)
+	}
+
+	state, ack := f.Value, uint32(0)
 	if n := len(state) - 5; n > 0 && state[n] == 0xce { // MessagePack's uint32
 		ack = binary.BigEndian.Uint32(state[n+1:])
 	}
@@ -212,6 +252,11 @@ func (s *session) other(f wire.Frame, at time.Duration) {
 		default:
 			s.admitted = true
 		}
+	case *wire.ClientProbe:
+		s.say(s.stream, &wire.ClientHeartbeat{Frames: s.in.Frames + 1})
+	case *wire.ClientLeave:
+		s.small.Forget(f.Alias)
+		delete(s.serials, f.Alias)
 	case *wire.ClientInterestDone:
 		s.open = true
 	case *wire.ClientEnterOwner:
