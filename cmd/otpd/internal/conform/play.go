@@ -44,6 +44,7 @@ type play struct {
 	// Owned by the goroutine that plays.
 	interests map[string]interest
 	started   []request
+	swings    int  // ticks of "game swing" so far
 	playing   bool // the client has connected
 	ended     bool // the scenario has expected the end of the client
 

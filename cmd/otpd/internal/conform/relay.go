@@ -13,12 +13,21 @@ import (
 // maxParked is how many UDP packets a network holds. More are lost.
 const maxParked = 1000
 
+// A lossy link drops one packet in loseEvery, and delays one in delayEvery by up to nine times delayStep.
+const (
+	loseEvery  = 11
+	delayEvery = 7
+	delayStep  = 100 * time.Millisecond
+)
+
 // network lies between a client and a daemon: a relay on loopback, with the faults that only scenarios have.
 type network struct {
 	*relay.Relay
 
 	// Guarded by the relay's lock.
 	blocked bool             // UDP is dropped
+	lossy   bool             // some UDP packets to the client are dropped, and some are overtaken
+	packets int              // that have gone to the client on a lossy link
 	slow    time.Duration    // added to each handshake in TCP
 	rate    int              // bytes a second in each direction of a TCP connection; 0: no limit
 	lump    int              // with a rate: how many bytes at most arrive together
@@ -104,6 +113,16 @@ func (n *network) write(to net.Conn, b []byte, toServer, first bool) (err error)
 func (n *network) divert(f relay.Fault, toServer bool, packet []byte, send func()) (taken bool) {
 	if toServer && !n.alive(packet, f.Closed) || f.Closed || n.blocked || n.silent {
 		return true
+	}
+	if n.lossy && !toServer {
+		n.packets++
+		switch {
+		case n.packets%loseEvery == 0:
+			return true
+		case n.packets%delayEvery == 0:
+			time.AfterFunc(time.Duration(n.packets%10)*delayStep, send)
+			return true
+		}
 	}
 	if f.Silent(toServer) && len(n.parked) < maxParked {
 		n.parked = append(n.parked, send)

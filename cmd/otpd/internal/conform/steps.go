@@ -42,6 +42,8 @@ var verbs = map[string]verb{
 	"game set":       {args: 2, do: withObject(gameSet)},
 	"game unset":     {args: 2, do: withObject(gameUnset)},
 	"game tick":      {args: 4, do: (*play).gameTick},
+	"game swing":     {args: 2, do: (*play).gameSwing},
+	"game budget":    {args: 1, do: (*play).gameBudget},
 	"game count":     {args: 4, do: (*play).gameCount},
 	"game move":      {args: 2, do: withObject(gameMove)},
 	"game send":      {args: 3, do: withObject(gameSend)},
@@ -74,6 +76,7 @@ var verbs = map[string]verb{
 	"frames":   {args: 2, do: (*play).frames},
 	"refused":  {args: 1, do: (*play).refused},
 	"rising":   {args: 2, do: (*play).rising},
+	"swung":    {args: 1, do: (*play).swung},
 	"offline":  {do: connection(true)},
 	"online":   {do: connection(false)},
 	"closed":   {do: (*play).expectClosed},
@@ -85,6 +88,7 @@ var verbs = map[string]verb{
 	"invalid": {args: 2, do: (*play).invalid},
 	"step":    {args: 4, do: (*play).gridStep},
 	"smooth":  {args: 2, do: (*play).smooth},
+	"small":   {args: 2, do: (*play).small},
 	"walk":    {args: 2, do: (*play).walk},
 }
 
@@ -263,6 +267,8 @@ func link(i int) func(*play, context.Context, []string) error {
 			r.Change(func(path *relay.Path) { path.ToClient = true })
 		case "block udp":
 			r.locked(func() { r.blocked = true })
+		case "lossy":
+			r.locked(func() { r.lossy = true })
 		case "silent":
 			r.cut()
 			r.Change(func(path *relay.Path) { path.Closed, r.silent = false, true })
@@ -286,7 +292,8 @@ func link(i int) func(*play, context.Context, []string) error {
 			name, word, _ := strings.Cut(what, " ")
 			d, err := time.ParseDuration(word)
 			if name != "delay" && name != "slow" || err != nil {
-				return errors.New("want cut, mend, hold up, hold down, block udp, silent, overtake, delay DURATION, slow DURATION or rate BYTES by BYTES")
+				return errors.New("want cut, mend, hold up, hold down, block udp, lossy, silent, overtake, " +
+					"delay DURATION, slow DURATION or rate BYTES by BYTES")
 			}
 			r.Change(func(path *relay.Path) { *map[string]*time.Duration{"delay": &path.Delay, "slow": &r.slow}[name] = d })
 		}

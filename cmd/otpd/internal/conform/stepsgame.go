@@ -99,29 +99,42 @@ func (p *play) gameCount(ctx context.Context, args []string) error {
 func (p *play) gameTick(ctx context.Context, args []string) error {
 	n, err1 := strconv.Atoi(args[1])
 	to, err2 := strconv.Atoi(args[2])
-	err := errors.Join(err1, err2)
-	var ids []do.ID
-	for _, name := range args[3:] {
-		o, unknown := p.named(name)
-		ids, err = append(ids, o.id), errors.Join(err, unknown)
-	}
-	if err != nil {
+	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+	return p.tick(ctx, 5*time.Millisecond, to-n+1, args[3:], func(tick, object int) string {
+		return fmt.Sprintf("%s=%d", args[0], n+tick+object)
+	})
+}
+
+// tick runs a game loop for some ticks. In each, assign returns Field=VALUE for each of the named objects.
+func (p *play) tick(
+	ctx context.Context, period time.Duration, ticks int, names []string, assign func(tick, object int) string,
+) error {
+	var ids []do.ID
+	for _, name := range names {
+		o, err := p.named(name)
+		if err != nil {
+			return err
+		}
+		ids = append(ids, o.id)
+	}
+
 	repo, ended := p.world.repo, make(chan error, 1)
 	var loop *ai.Timer
+	n := 0
 	tick := func(ctx context.Context, _ time.Duration) (err error) {
 		for i, id := range ids {
 			x := p.world.objects[id]
-			err = errors.Join(err, repo.Change(game.Object(x)), gameSet(ctx, p, x, []string{fmt.Sprintf("%s=%d", args[0], n+i)}))
+			err = errors.Join(err, repo.Change(game.Object(x)), gameSet(ctx, p, x, []string{assign(n, i)}))
 		}
-		if n++; n > to || err != nil {
+		if n++; n >= ticks || err != nil {
 			repo.Stop(loop)
 			ended <- err
 		}
 		return nil
 	}
-	if err := repo.Do(func(context.Context) error { loop = repo.Tick(5*time.Millisecond, tick); return nil }); err != nil {
+	if err := repo.Do(func(context.Context) error { loop = repo.Tick(period, tick); return nil }); err != nil {
 		return err
 	}
 	select {

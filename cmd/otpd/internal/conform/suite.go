@@ -218,6 +218,7 @@ type vectors struct {
 	Values    []valueVector `json:"values"`
 	Steps     []stepVector  `json:"steps"`
 	Smoothing []smoothing   `json:"smoothing"`
+	Small     []smallVector `json:"small"`
 }
 
 type valueVector struct {
@@ -282,6 +283,8 @@ func (v *vectors) add(s *Scenario, schema *do.Schema) (err error) {
 				x.To = &to
 			}
 			v.Steps = append(v.Steps, x)
+		case "small":
+			err = v.addSmall(object{name: "Walker", class: schema.Class("Walker")}, st.args)
 		case "smooth":
 			var x smoothing
 			x, err = parseSmoothing(st.args)
