@@ -12,11 +12,11 @@ import (
 
 // crowdRows returns the rows about traffic. Those with whole values stand for earlier commits.
 func crowdRows() []row {
-	walk := row{table: "bytes", workload: world.Walk}
-	body := row{table: "bytes", workload: world.Template}
-	grid := row{table: "bytes", workload: world.Grid}
-	budget := row{table: "budget", workload: world.Wedding, budget: 32_000}
-	slow := row{table: "slow", workload: world.Wedding, link: 50_000}
+	walk := row{table: "bytes", workload: world.Walk, budget: "auto"}
+	body := row{table: "bytes", workload: world.Template, budget: "auto"}
+	grid := row{table: "bytes", workload: world.Grid, budget: "auto"}
+	budget := row{table: "budget", workload: world.Wedding, budget: "32kB"}
+	slow := row{table: "slow", workload: world.Wedding, budget: "auto", link: 50_000}
 
 	whole := func(r row) row {
 		r.whole = true

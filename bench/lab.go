@@ -243,7 +243,11 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 		game = []string{t.path("crowd"), "--players", strconv.Itoa(t.players)}
 	}
 	if t.workload == world.Wedding {
-		game = append(game, "--wedding", "--budget", strconv.Itoa(t.budget))
+		game = append(game, "--wedding")
+	}
+	if t.commit == "" {
+		// Unless a row is about traffic, a generator that is late must not count as a slow link.
+		daemon = append(daemon, "--budget", cmp.Or(t.budget, "off"))
 	}
 	if t.unrewarded {
 		game = append(game, "--unrewarded")

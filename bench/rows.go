@@ -44,7 +44,8 @@ type row struct {
 	unrewarded                bool   // nobody on the grid gets a reward, so nothing is stored
 	halved                    bool   // two inputs share a packet, and the server beats at that rate
 	whole                     bool   // players do not read small values
-	budget, link              int    // bytes a second for each player; 0: no limit
+	budget                    string // the setting; empty: off
+	link                      int    // bytes a second for each player; 0: no limit
 	runs                      int    // at most; 0: no limit
 	commit                    string // of its programs; empty: this checkout
 }

@@ -68,8 +68,8 @@ func withLogic(f func(*logic)) func(*play, context.Context, []string) error {
 	}
 }
 
-func gameSet(_ context.Context, _ *play, x any, args []string) error {
-	values, err := assignments(args)
+func gameSet(_ context.Context, p *play, x any, args []string) error {
+	values, err := assignments(p.withIDs(args))
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ type state struct {
 	class  *do.Class
 	at     do.Location
 	owned  bool              // by the client
+	open   bool              // the client gets its watched fields
 	values map[string]string // canonical texts; a field without a value is missing
 	stored fields.Map        // of the state server
 }
@@ -147,18 +148,22 @@ func (p *play) covered(truth map[do.ID]*state) map[do.Location]bool {
 	return covered
 }
 
-// watched returns the objects that the watch lists of the client's objects name.
-func watched(truth map[do.ID]*state) map[do.ID]bool {
-	all := map[do.ID]bool{}
+// watched returns the objects that the watch lists of the client's objects name, with the keywords of those lists.
+func watched(truth map[do.ID]*state) map[do.ID]fields.Words {
+	all := map[do.ID]fields.Words{}
 	for _, s := range truth {
-		if !s.owned {
-			continue
-		}
-		n, rest, _ := fields.ReadArrayHeader(s.marked(fields.Watch))
-		for range n {
-			var id []byte
-			id, rest, _ = fields.ReadBin(rest)
-			all[do.ID(id)] = true
+		for _, f := range s.class.Stored() {
+			if !s.owned || !f.Keywords.Has(fields.Watch) {
+				continue
+			}
+
+			list, _ := s.stored.Get(f.Number)
+			n, rest, _ := fields.ReadArrayHeader(list)
+			for range n {
+				var id []byte
+				id, rest, _ = fields.ReadBin(rest)
+				all[do.ID(id)] |= f.Words | fields.Words(f.Keywords)
+			}
 		}
 	}
 	return all
@@ -178,9 +183,15 @@ func (p *play) compare(ctx context.Context) error {
 	covered, watched := p.covered(truth), watched(truth)
 	for id, want := range truth {
 		o, got := p.identify(id), view[id]
-		if !p.playing || p.ended || o.class == nil || !covered[want.at] && !want.owned && !watched[id] {
+		seen := covered[want.at] || watched[id] != 0
+		if hidden, _, _ := fields.ReadBool(want.marked(fields.Hidden)); hidden {
+			seen = watched[id].Has(fields.SeeHidden)
+		}
+		if !p.playing || p.ended || o.class == nil || (!seen && !want.owned) {
 			continue
 		}
+
+		want.open = watched[id].Has(fields.SeeWatched)
 		delete(view, id)
 		if got == nil {
 			wrong = append(wrong, o.name+" is missing")
@@ -209,8 +220,11 @@ func (p *play) same(name string, got, want *state) error {
 		if f.Keywords.Has(fields.Input) {
 			continue // the client has what it sent last
 		}
-		shown := want
-		if !f.Keywords.ShownTo(fields.Views) && (!want.owned || !f.Keywords.ShownTo(fields.Owns)) {
+		shown, public := want, f.Keywords.ShownTo(fields.Views)
+		if f.Keywords.Has(fields.Watched) {
+			public = want.open
+		}
+		if !public && (!want.owned || !f.Keywords.ShownTo(fields.Owns)) {
 			shown = &state{}
 		}
 		errs = append(errs, differs(name+"."+f.Name, got.text(f), shown.seenAs(f)))

@@ -122,7 +122,7 @@ func objects(r *client.Repository) map[do.ID]any {
 	for _, add := range []func(*client.Repository, map[do.ID]any){
 		collect[game.Land], collect[game.Street], collect[game.House], collect[game.Avatar], collect[game.Lamp], collect[game.Sample],
 		collect[game.Chest], collect[game.Crate], collect[game.Kart], collect[game.Dungeon], collect[game.Hero],
-		collect[game.Walker], collect[game.Plaza],
+		collect[game.Walker], collect[game.Plaza], collect[game.Thief], collect[game.Guard],
 		collect[game.Bell], collect[game.Gong], // a gong is found as a bell first
 	} {
 		add(r, all)
