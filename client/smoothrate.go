@@ -6,6 +6,8 @@ import "time"
 const (
 	// maxInterval is a second, which a budget may leave between two samples, and some jitter.
 	maxInterval = 1250 * time.Millisecond
+	// brakesFrom is the interval from which an object slows down before it halts. Its next rate may be a rare one.
+	brakesFrom = 80 * time.Millisecond
 	// pauseIntervals is after how many intervals without a sample an object has stood still. Fewer may have been lost.
 	pauseIntervals = 4
 	// averagedGaps is how slowly the interval follows the gaps between samples, so that one loss changes little.
@@ -56,14 +58,16 @@ func (s *Smoother[V]) shownTime() time.Time {
 	return s.rate.drawn.Add(-orDefault(s.Delay) - s.rate.lag)
 }
 
-// coast returns for how long the object moves on after its newest sample. With rare samples it slows down meanwhile,
-// and takes twice as long for the same distance.
+// coast returns for how long the object moves on after its newest sample. The distance is always the same. The rarer
+// its samples are, the earlier it slows down, so that it is still moving when the one after a lost one comes.
 func (s *Smoother[V]) coast() time.Duration {
 	switch {
 	case len(s.samples) == 1:
 		return 0
 	case s.rate.target > 0:
 		return 2 * orDefault(s.Ahead)
+	case s.rate.interval > brakesFrom:
+		return orDefault(s.Ahead) * 3 / 2
 	}
 	return orDefault(s.Ahead)
 }
@@ -71,12 +75,13 @@ func (s *Smoother[V]) coast() time.Duration {
 // ahead returns how far beyond its newest sample the object is shown, when that sample is late old.
 func (s *Smoother[V]) ahead(late time.Duration) time.Duration {
 	coast := s.coast()
-	switch {
-	case late >= coast:
-		limit := min(coast, orDefault(s.Ahead))
+	limit := min(coast, orDefault(s.Ahead))
+	if late >= coast {
 		return max(0, min(limit, s.still()+limit-late)) // it waits, and comes back
-	case s.rate.target > 0:
-		return time.Duration(float64(late) * (1 - float64(late)/float64(2*coast)))
+	}
+
+	if braked := float64(late - (2*limit - coast)); braked > 0 {
+		return late - time.Duration(braked*braked/float64(4*(coast-limit)))
 	}
 	return late
 }
@@ -86,22 +91,24 @@ func (s *Smoother[V]) follow(at time.Time) {
 	r := &s.rate
 	newest := s.samples[len(s.samples)-1].at
 	late := max(0, s.shownTime().Sub(newest))
-	stalled := late > s.coast()
+	gap := at.Sub(newest)
+	stalled := late > s.coast() && late < gap+maxInterval // or else the sample itself is long overdue
 
 	// A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
 	// tells which.
-	if gap := at.Sub(newest); gap <= max(maxInterval, pauseIntervals*r.rareInterval()) {
+	interval := r.interval
+	if gap <= max(maxInterval, pauseIntervals*r.rareInterval()) {
 		gap = min(gap, maxInterval)
 		if stalled || r.stalled {
-			r.interval = gap
+			interval = gap
 		} else {
-			r.interval += (gap - r.interval) / averagedGaps
+			interval += (gap - interval) / averagedGaps
 		}
 	}
 
 	var target time.Duration
-	if delay := orDefault(s.Delay); delay > 0 && r.interval > s.step()*3/4 {
-		target = 2*r.interval - delay*3/2
+	if delay := orDefault(s.Delay); delay > 0 && interval > s.step()*3/4 {
+		target = 2*interval - delay*3/2
 	}
 
 	switch {
@@ -114,7 +121,7 @@ func (s *Smoother[V]) follow(at time.Time) {
 			r.lag += min(late-s.ahead(late), target-r.lag) // it goes on from where it has waited
 		}
 	}
-	r.target, r.stalled = target, stalled
+	r.interval, r.target, r.stalled = interval, target, stalled
 }
 
 // startGlide starts a glide of at least the given length, from where the object was shown last.

@@ -63,7 +63,7 @@ type session struct {
 	replied          func(*wire.ClientReply, time.Duration)
 
 	small    wire.SmallDecoder
-	serials  map[uint32]uint16 // by QUIC, where a value may come twice: the newest of each alias
+	serials  map[uint32]uint16 // the newest of each alias, if values may come twice: by QUIC, or under a budget
 	observer *observer         // nil for most players
 }
 
@@ -72,13 +72,15 @@ const enterCall = 1
 
 func (r *run) joinOTPD(ctx context.Context, p *player) error {
 	s := &session{r: r, p: p}
+	if r.Protocol == QUIC || r.walkers {
+		s.serials = map[uint32]uint16{}
+	}
 	if r.Protocol == WebSocket {
 		return r.dial("/", func(c *webSocket) {
 			c.take, s.stream, s.datagram = func(b []byte, at time.Duration) { s.take(b, false, at) }, c.write, c.write
 			s.start()
 		})
 	}
-	s.serials = map[uint32]uint16{}
 	c, err := r.quic.net.Dial(ctx, r.quic.server, r.TLS, func(b []byte, datagram bool) {
 		at := r.now()
 		r.mu.Lock()

@@ -42,7 +42,7 @@ export declare class Smoother<V> {
     /** The place at t on the line through the first two samples. */
     private onLine;
     private get rareInterval();
-    /** For how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long. */
+    /** For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance. */
     private get coast();
     /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
     private ahead;

@@ -6,6 +6,8 @@ const defaultDelay = 200
 const maxGlide = 200
 /** A second, which a budget may leave between two samples, and some jitter. */
 const maxInterval = 1250
+/** The interval from which an object slows down before it halts. Its next rate may be a rare one. */
+const brakesFrom = 80
 /** After how many intervals without a sample an object has stood still. Fewer may have been lost. */
 const pauseIntervals = 4
 /** How slowly the interval follows the gaps between samples, so that one loss changes little. */
@@ -130,34 +132,38 @@ export class Smoother<V> {
     return this.targetLag > 0 ? this.interval : 0
   }
 
-  /** For how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long. */
+  /** For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance. */
   private get coast(): number {
     if (this.samples.length === 1) return 0
-    return this.targetLag > 0 ? 2 * this.delay : this.delay
+    if (this.targetLag > 0) return 2 * this.delay
+    return this.interval > brakesFrom ? 1.5 * this.delay : this.delay
   }
 
   /** How far beyond its newest sample the object is shown, when that sample is `late` old. */
   private ahead(late: number): number {
     const { coast } = this
     if (late >= coast) return clamp(6 * this.delay - late, 0, Math.min(coast, this.delay)) // it waits, and comes back
-    return this.targetLag > 0 ? late * (1 - late / (2 * coast)) : late
+
+    const braked = late - (2 * this.delay - coast)
+    return braked > 0 ? late - braked ** 2 / (4 * (coast - this.delay)) : late
   }
 
   /** Adapts to a sample that is about to become the newest. */
   private follow(at: number): void {
     const newest = this.samples.at(-1)!.at
     const late = Math.max(0, this.drawn - this.delay - this.currentLag - newest)
-    const stalled = late > this.coast
+    const stalled = late > this.coast && late < at - newest + maxInterval // or else the sample itself is long overdue
 
     // A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
     // tells which.
+    let { interval } = this
     if (at - newest <= Math.max(maxInterval, pauseIntervals * this.rareInterval)) {
       const gap = Math.min(at - newest, maxInterval)
-      this.interval = stalled || this.stalled ? gap : this.interval + (gap - this.interval) / averagedGaps
+      interval = stalled || this.stalled ? gap : interval + (gap - interval) / averagedGaps
     }
 
-    const rare = this.delay > 0 && this.interval > 0.75 * Math.max(this.delay, defaultDelay)
-    const target = rare ? 2 * this.interval - 1.5 * this.delay : 0 // this bridges a lost sample
+    const rare = this.delay > 0 && interval > 0.75 * Math.max(this.delay, defaultDelay)
+    const target = rare ? 2 * interval - 1.5 * this.delay : 0 // this bridges a lost sample
 
     if (this.stalled && !rare && this.currentLag > 0) { // it was a stop
       this.startGlide(late, maxGlide)
@@ -167,6 +173,7 @@ export class Smoother<V> {
       // It goes on from where it has waited.
       if (stalled) this.currentLag += clamp(target - this.currentLag, 0, late - this.ahead(late))
     }
+    this.interval = interval
     this.targetLag = target
     this.stalled = stalled
   }

@@ -18,6 +18,8 @@ namespace Otpd
         private const long MaxGlide = 200 * TimeSpan.TicksPerMillisecond;
         // A second, which a budget may leave between two samples, and some jitter.
         private const long MaxInterval = 1250 * TimeSpan.TicksPerMillisecond;
+        // The interval from which an object slows down before it halts. Its next rate may be a rare one.
+        private const long BrakesFrom = 80 * TimeSpan.TicksPerMillisecond;
         // After how many intervals without a sample an object has stood still. Fewer may have been lost.
         private const int PauseIntervals = 4;
         // How slowly the interval follows the gaps between samples, so that one loss changes little.
@@ -27,7 +29,7 @@ namespace Otpd
         private const long Never = long.MinValue / 2;
 
         // Interval is the one between samples when the sample came, if they were rare.
-        private readonly List<(long At, T Place, long Interval)> samples = new(32);
+        private readonly List<(long At, T Place, long Interval)> samples = new(MostSamples + 1);
         private readonly Func<T, T, float, T> between;
         private readonly long delay;
         private bool snapshot; // the only sample is from Set
@@ -52,8 +54,11 @@ namespace Otpd
 
         private long RareInterval => targetLag > 0 ? interval : 0;
 
-        // For how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long.
-        private long Coast => samples.Count == 1 ? 0 : targetLag > 0 ? 2 * delay : delay;
+        // For how long the object moves on after its newest sample. The rarer its samples are, the earlier it slows down, for the same distance.
+        private long Coast =>
+            samples.Count == 1 ? 0
+            : targetLag > 0 ? 2 * delay
+            : interval > BrakesFrom ? delay * 3 / 2 : delay;
 
         /// <summary>Puts the object to a place where it stands, as when it enters.</summary>
         public void Set(DateTime at, T place)
@@ -134,7 +139,9 @@ namespace Otpd
         {
             // It waits, and comes back.
             if (late >= Coast) return Math.Max(0, Math.Min(6 * delay - late, Math.Min(Coast, delay)));
-            return targetLag > 0 ? (long)(late * (1 - late / (2.0 * Coast))) : late;
+
+            double braked = late - (2 * delay - Coast);
+            return braked > 0 ? late - (long)(braked * braked / (4 * (Coast - delay))) : late;
         }
 
         // Adapts to a sample that is about to become the newest.
@@ -142,18 +149,19 @@ namespace Otpd
         {
             long newest = samples[samples.Count - 1].At;
             long late = Math.Max(0, drawn - delay - lag - newest);
-            bool stalled = late > Coast;
+            bool stalled = late > Coast && late < at - newest + MaxInterval; // or else the sample itself is long overdue
 
             // A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the
             // next gap tells which.
+            long next = interval;
             if (at - newest <= Math.Max(MaxInterval, PauseIntervals * RareInterval))
             {
                 long gap = Math.Min(at - newest, MaxInterval);
-                interval = stalled || wasStalled ? gap : interval + (gap - interval) / AveragedGaps;
+                next = stalled || wasStalled ? gap : interval + (gap - interval) / AveragedGaps;
             }
 
-            bool rare = delay > 0 && interval > Math.Max(delay, DefaultDelay) * 3 / 4;
-            long target = rare ? 2 * interval - delay * 3 / 2 : 0; // this bridges a lost sample
+            bool rare = delay > 0 && next > Math.Max(delay, DefaultDelay) * 3 / 4;
+            long target = rare ? 2 * next - delay * 3 / 2 : 0; // this bridges a lost sample
 
             if (wasStalled && !rare && lag > 0) // it was a stop
             {
@@ -166,6 +174,7 @@ namespace Otpd
                 // It goes on from where it has waited.
                 if (stalled && target > lag) lag += Math.Min(late - Ahead(late), target - lag);
             }
+            interval = next;
             targetLag = target;
             wasStalled = stalled;
         }

@@ -16,6 +16,8 @@ const _MAX_GLIDE = 0.2
 const _FREQUENT = 0.15
 ## A second, which a budget may leave between two samples, and some jitter.
 const _MAX_INTERVAL = 1.25
+## The interval from which an object slows down before it halts. Its next rate may be a rare one.
+const _BRAKES_FROM = 0.08
 ## After how many intervals without a sample an object has stood still. Fewer may have been lost.
 const _PAUSE_INTERVALS = 4.0
 ## How slowly the interval follows the gaps between samples, so that one loss changes little.
@@ -188,11 +190,14 @@ func _moving_time() -> float:
 	return maxf(delay, interval) if gap > maxf(5.0 * delay, _PAUSE_INTERVALS * interval) else gap
 
 
-## Returns for how long the object moves on after its newest sample. With rare samples it slows down, and takes twice as long.
+## Returns for how long the object moves on after its newest sample.
+## The rarer its samples are, the earlier it slows down, for the same distance.
 func _coast() -> float:
 	if _times.size() == 1:
 		return 0.0
-	return 2.0 * delay if _target_lag > 0.0 else delay
+	if _target_lag > 0.0:
+		return 2.0 * delay
+	return 1.5 * delay if _interval > _BRAKES_FROM and not fixed else delay
 
 
 ## Returns how far beyond its newest sample the object is shown, when that sample is [param late] old.
@@ -200,21 +205,24 @@ func _ahead(late: float) -> float:
 	var coast := _coast()
 	if late >= coast:
 		return clampf(6.0 * delay - late, 0.0, minf(coast, delay)) # it waits, and comes back
-	return late * (1.0 - late / (2.0 * coast)) if _target_lag > 0.0 else late
+
+	var braked := late - (2.0 * delay - coast)
+	return late - braked * braked / (4.0 * (coast - delay)) if braked > 0.0 else late
 
 
 ## Adapts to a sample that is about to become the newest.
 func _follow(gap: float, late: float) -> void:
-	var stalled := late > 0.0 and late > _coast()
+	var stalled := late > 0.0 and late > _coast() and late < gap + _MAX_INTERVAL # or else the sample itself is long overdue
 
 	# A gap that has halted the object is either a new rate or a short stop. It counts as the rate until the next gap
 	# tells which.
+	var interval := _interval
 	if gap <= _MAX_INTERVAL or (_target_lag > 0.0 and gap <= _PAUSE_INTERVALS * _interval):
 		gap = minf(gap, _MAX_INTERVAL)
-		_interval = gap if stalled or _stalled else _interval + (gap - _interval) / _AVERAGED_GAPS
+		interval = gap if stalled or _stalled else _interval + (gap - _interval) / _AVERAGED_GAPS
 
-	var rare := delay > 0.0 and _interval > maxf(0.75 * delay, _FREQUENT)
-	var target := 2.0 * _interval - 1.5 * delay if rare else 0.0 # this bridges a lost sample
+	var rare := delay > 0.0 and interval > maxf(0.75 * delay, _FREQUENT)
+	var target := 2.0 * interval - 1.5 * delay if rare else 0.0 # this bridges a lost sample
 
 	if _stalled and not rare and _lag > 0.0: # it was a stop
 		_start_glide(late, _MAX_GLIDE)
@@ -223,6 +231,7 @@ func _follow(gap: float, late: float) -> void:
 		_start_glide(late, 2.0 * late)
 		if stalled: # it goes on from where it has waited
 			_lag += clampf(target - _lag, 0.0, late - _ahead(late))
+	_interval = interval
 	_target_lag = target
 	_stalled = stalled
 	_from = INF

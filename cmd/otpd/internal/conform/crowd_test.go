@@ -157,10 +157,11 @@ func TestCrowdInChromium(t *testing.T) {
 			page.Eval("watch(2000)", nil) // the smoothers find their rates
 
 			var seen crowdView
+			hard := func() bool { return seen.Fixed.Freezes > 0 || carrier == "websocket" } // TCP repeats what is lost
 			for range 15 {
 				page.Eval("watch(4000)", &seen)
 				t.Logf("%+v", seen)
-				if seen.Following.Jumps+seen.Following.Freezes == 0 && seen.Fixed.Jumps > 0 {
+				if seen.Following.Jumps+seen.Following.Freezes == 0 && hard() {
 					break
 				}
 			}
@@ -176,7 +177,7 @@ func TestCrowdInChromium(t *testing.T) {
 			require.Zero(t, seen.Wrong, "positions beside their circles")
 			require.Zero(t, seen.Following.Jumps)
 			require.Zero(t, seen.Following.Freezes)
-			require.NotZero(t, seen.Fixed.Jumps)
+			require.True(t, hard(), "the losses have not troubled a fixed delay either")
 		})
 	}
 }
