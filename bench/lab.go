@@ -255,6 +255,9 @@ func (t *trial) startOTPD(ctx context.Context, ports []int) error {
 	if t.program() == "fog" {
 		game = []string{t.path("fog"), "--fog=" + strconv.FormatBool(t.system == otpdFog)}
 	}
+	if t.system.ledger {
+		game = append(game, "--ledger")
+	}
 	if t.halved {
 		daemon = append(daemon, "--beat", (2 * time.Second / world.TemplateRate).String())
 	}

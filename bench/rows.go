@@ -18,6 +18,7 @@ type system struct {
 	apart       bool // the game has a process of its own
 	standby     bool // a second daemon has the standby
 	bare        bool // bench/floor
+	ledger      bool // both purses of a transfer are marked
 }
 
 var (
@@ -26,6 +27,7 @@ var (
 	otpdTick  = system{name: "tick", title: "otpd, events and one `Tick`"}
 	otpdApart = system{name: "apart", title: "otpd, game apart", apart: true}
 	otpdPair  = system{name: "standby", title: "otpd with a standby", standby: true}
+	otpdBooks = system{name: "ledger", title: "otpd with a ledger", ledger: true}
 	otpdQUIC  = system{name: "otpd", title: "otpd by QUIC", protocol: load.QUIC}
 	alsoQUIC  = system{name: "quic", title: "otpd by QUIC", protocol: load.QUIC} // in a table that has otpd, too
 	otpdFog   = system{name: "otpd", title: "otpd with fog"}
@@ -160,6 +162,7 @@ func allRows(commits ...string) (rows []row) {
 		crowd.on(colyseus, 300, 3), crowd.on(otpd, 300, 3), crowd.on(floor, 300, 1),
 
 		transfers.on(otpd, 64, 3), hot.on(otpd, 64, 1), transfers.on(otpdApart, 64, 1), transfers.on(otpdPair, 64, 1),
+		transfers.on(otpdBooks, 64, 3),
 	} {
 		rows = append(rows, r)
 		for _, r.commit = range commits {

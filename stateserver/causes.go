@@ -31,6 +31,10 @@ type origin struct {
 
 // turnTo is called when the State turns to a request.
 func (cs *causes) turnTo(sender do.Channel, request wire.Body) {
+	if _, bundle := request.(*wire.Bundle); bundle && request == cs.present.request {
+		return // it has been checked, and is applied now
+	}
+
 	cs.present = cs.originOf(sender, request)
 	if set, ok := request.(*wire.SetFields); ok && sender.Kind == do.KindSession && len(set.By) > 0 {
 		cs.accounts.add(sender, set.By[0].Account, cs.env.now)
@@ -56,6 +60,18 @@ func originOfPart(p *wire.Prepare) origin {
 	}
 	o.involveAll(&p.Bundle)
 	return o
+}
+
+// involveParts gives the notes of a DBTransact all of its objects. A participant only keeps its own parts.
+func involveParts(notes []wire.Note, p *wire.Prepare) {
+	if len(notes) == 0 || len(p.Parts) == 0 {
+		return
+	}
+
+	with := originOfPart(p).shared.With
+	for i := range notes {
+		notes[i].With = with
+	}
 }
 
 // causeOf returns the cause that a request names, completed by what the State knows. AIs before bus protocol 4 name

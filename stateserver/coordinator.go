@@ -280,6 +280,7 @@ func (c *coordinator) submit(t *transaction, out *wire.Outbox) {
 		b.Writes = append(b.Writes, v.Writes...)
 		b.Notes = append(b.Notes, v.Notes...)
 	}
+	involveParts(b.Notes, p)
 	slices.SortStableFunc(b.Writes, func(x, y wire.DBWrite) int { return writeOrder[x.Kind] - writeOrder[y.Kind] })
 	for _, part := range b.Parts {
 		i := slices.IndexFunc(t.votes, func(v *wire.Vote) bool { return slices.Contains(v.Partitions, part.DO.Partition()) })

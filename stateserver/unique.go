@@ -20,11 +20,13 @@ type held struct {
 	dropped bool       // it was answered because the object is gone
 	late    bool       // it creates an object whose AI is gone
 	unsure  bool       // an unanswered attempt may have written it
+	origin  origin     // for the ledger: the rest of a bundle is written later, and belongs to the same transaction
 }
 
 // hold makes m and all later messages for its objects wait for the database.
 func (us *uniques) hold(m *wire.Message, o *object, set fields.Map, out *wire.Outbox) {
-	p := &block{ids: []do.ID{o.id}, held: &held{message: *m, object: o, set: set}}
+	from := us.causes.originOf(m.From, m.Body)
+	p := &block{ids: []do.ID{o.id}, held: &held{message: *m, object: o, set: set, origin: from}}
 	if b, ok := m.Body.(*wire.Bundle); ok {
 		p.ids = bundleObjects(b)
 	}
@@ -47,7 +49,7 @@ func (us *uniques) ask(p *block, out *wire.Outbox) {
 	w := h.object.row()
 	out.SendTo(database, us.self, &wire.DBSet{
 		Context: us.state.requests.ask(&dbRequest{block: p}), DO: h.object.id, Epoch: us.cfg.Epoch, Row: w.row, Fields: set,
-		Notes: us.causes.explain(&h.message, h.object.id, h.object),
+		Notes: us.causes.appendWhole(nil, &h.origin, h.object.id, h.object),
 	})
 }
 
@@ -92,6 +94,7 @@ func (us *uniques) end(p *block, refusal *wire.Failed, out *wire.Outbox) {
 	}
 	p.held.dropped = true // it is answered below, even if it deletes the object itself
 	if refusal == nil {
+		us.causes.present = p.held.origin
 		us.state.bundles.apply(m, m.Body.(*wire.Bundle), p.held.object, out)
 	} else {
 		us.takeBack(p.held)

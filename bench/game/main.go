@@ -26,6 +26,7 @@ func main() {
 	flags.IntVar(&g.groups, "groups", 1, "groups of players")
 	flags.IntVar(&g.creatures, "creatures", 5, "creatures in each group")
 	flags.BoolVar(&g.unrewarded, "unrewarded", false, "give no rewards on the grid")
+	flags.BoolVar(&g.ledger, "ledger", false, "keep all transfers in the ledger")
 	flags.StringVar(&g.pprof, "pprof", "", "address for profiles of this process")
 	server.Main(server.Game{Name: "bench", Classes: g.classes, Start: g.start, Restore: g.restore, Flags: flags})
 }
@@ -35,6 +36,7 @@ type gateAI struct {
 	workload          world.Workload
 	groups, creatures int
 	unrewarded        bool
+	ledger            bool
 	pprof             string
 
 	repo     *ai.Repository
@@ -64,9 +66,13 @@ func (c *creatureAI) circle(dt time.Duration) {
 }
 
 func (g *gateAI) classes(r *do.Registry) error {
-	return errors.Join(world.Classes(r), r.Behave(func() *avatarAI { return &avatarAI{gate: g} }),
+	err := errors.Join(world.Classes(r), r.Behave(func() *avatarAI { return &avatarAI{gate: g} }),
 		r.Behave(func() *runnerAI { return &runnerAI{} }), r.Behave(func() *heroAI { return &heroAI{} }),
 		r.Behave(func() *creatureAI { return &creatureAI{} }), r.Behave(func() *gateAI { return &gateAI{} }))
+	if err != nil || !g.ledger {
+		return err
+	}
+	return r.Class(BookedAccount{})
 }
 
 func (g *gateAI) start(repo *ai.Repository) error {

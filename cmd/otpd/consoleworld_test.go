@@ -87,8 +87,13 @@ type squirePlayer struct {
 	ended <-chan struct{}
 }
 
-func playSquire(t *testing.T, at *server, name string) *squirePlayer {
-	repo, err := client.Dial(t.Context(), at.addr, client.Config{Registry: castleClasses(t), TLS: at.tls().TLS})
+func playSquire(t *testing.T, at *server, name string, moreClasses ...any) *squirePlayer {
+	registry := castleClasses(t)
+	for _, class := range moreClasses {
+		require.NoError(t, registry.Class(class))
+	}
+
+	repo, err := client.Dial(t.Context(), at.addr, client.Config{Registry: registry, TLS: at.tls().TLS})
 	require.NoError(t, err)
 	p := &squirePlayer{t: t, repo: repo}
 	_, p.ended = drive(t, repo.Run)

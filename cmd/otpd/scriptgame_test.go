@@ -128,6 +128,9 @@ func runScriptGame() {
 		if os.Getenv("ESTATE") != "" {
 			game = withEstates(game)
 		}
+		if os.Getenv("SOUK") != "" {
+			game = withSouk(game)
+		}
 		whole.Main(withLoginClasses(game))
 	case forestProgram:
 		whole.Main(new(forest).game())

@@ -167,6 +167,7 @@ var (
 		"otpd_operator":  {key: "name"},
 		"otpd_login":     {key: "token"},
 		"otpd_audit":     {"id", adminTables}, // which makes all three
+		jumpName:         {"id", jumpTable},
 		ledgerName:       {"id", ledgerTable},
 		restrictionName:  {"id", []string{restrictionTable}},
 		asideName:        {key: "n"},

@@ -186,16 +186,25 @@ func (b *Backend) aboutAddends(columns string, addends []Addend, f *ledger.Filte
 
 const deleteEntries = "DELETE FROM otpd_ledger"
 
-// ExpireLedger, for otpd's own packages, removes the entries from before a time.
+// ExpireLedger, for otpd's own packages, removes the entries and the jumps from before a time.
 func (b *Backend) ExpireLedger(ctx context.Context, before time.Time) (expired int64, err error) {
+	if err := b.expireJumps(ctx, before); err != nil {
+		return 0, err
+	}
+
 	return b.changeEntries(ctx, deleteEntries, func(q *builder) {
 		q.text("id < %s ORDER BY id", q.param(b.d.id(ledger.FirstID(before))))
 	})
 }
 
 // EraseLedger, for otpd's own packages, removes the entries of some objects, and of all that belonged to an account.
-// The entries of other objects no longer name the account as their caller. After an error it can be repeated.
+// The entries of other objects no longer name the account as their caller. It does the same to the gainers of jumps.
+// After an error it can be repeated.
 func (b *Backend) EraseLedger(ctx context.Context, account do.ID, objects []do.ID) (erased int64, err error) {
+	if err := b.eraseGainers(ctx, account, objects); err != nil {
+		return 0, err
+	}
+
 	for some := range slices.Chunk(objects, maxIn) {
 		n, err := b.changeEntries(ctx, deleteEntries, func(q *builder) { q.text("object %s", q.among(some)) })
 		if err != nil {

@@ -34,7 +34,7 @@ type Hero struct {
 	Account do.ID  `do:"required,db,unique"`
 	Name    string `do:"required,db,broadcast,max=100"`
 	Score   int64  `do:"required,db,index,broadcast"`
-	Gems    int64  `do:"required,db,ownrecv"`
+	Gems    int64  `do:"required,db,ledger,ownrecv"`
 
 	Ask      do.Call[string, struct{}] `do:"ownsend,max=200,rate=5"`
 	Prophecy string                    `do:"required,db,ownrecv,max=1000"`

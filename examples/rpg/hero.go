@@ -25,8 +25,8 @@ type Hero struct {
 	XP   int32          `do:"required,db,broadcast,index"`
 	Shot do.Event[Spot] `do:"broadcast"` // where it ended
 
-	Gold  int32               `do:"required,db,ownrecv,default=20"` // bag.go
-	Bag   map[string]int32    `do:"required,db,ownrecv"`
+	Gold  int32               `do:"required,db,ledger,ownrecv,default=20"` // bag.go
+	Bag   map[string]int32    `do:"required,db,ledger,ownrecv"`
 	Drink do.Call[none, none] `do:"ownsend,rate=5"`
 
 	Sell do.Call[Offer, none]  `do:"ownsend,rate=2,timeout=30s"` // trade.go

@@ -13,7 +13,7 @@ import (
 type Letter struct {
 	do.Object
 	Recipient do.ID  `do:"required,db,index"`
-	Parcel    Parcel `do:"required,db"`
+	Parcel    Parcel `do:"required,db,ledger"`
 	Account   do.ID  `do:"required,db,index"` // the recipient's: the letter is exported and deleted with it
 }
 

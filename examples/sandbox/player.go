@@ -12,7 +12,7 @@ import (
 type Player struct {
 	do.Object `do:"persistent,aimove"`
 	Account   do.ID                `do:"required,db,unique"`
-	Bag       Goods                `do:"required,db,ownrecv"`
+	Bag       Goods                `do:"required,db,ledger,ownrecv"`
 	HP        int32                `do:"required,broadcast,default=100"`
 	Body      Body                 `do:"required,db,save=10s,broadcast,position,predicted"`
 	Stick     do.Input[Stick]      `do:"rate=30"`

@@ -13,10 +13,10 @@ import (
 // Thing is whatever stands on a map.
 type Thing struct {
 	do.Object `do:"persistent,subclasses"`
-	Kind      string    `do:"required,db,broadcast"`
+	Kind      string    `do:"required,db,ledger,broadcast"`
 	Pos       Spot      `do:"required,db,latest,save=10s,broadcast,position"`
-	Since     time.Time `do:"required,db,broadcast"` // a crop needs nothing else to grow while its cell sleeps
-	Stock     Goods     `do:"required,db,watched"`   // in a chest: only those who stand at it see that
+	Since     time.Time `do:"required,db,broadcast"`      // a crop needs nothing else to grow while its cell sleeps
+	Stock     Goods     `do:"required,db,ledger,watched"` // in a chest: only those who stand at it see that
 	Hits      int32     `do:"required,broadcast"`
 }
 

@@ -22,6 +22,7 @@ import (
 type Bus struct {
 	server    *Server
 	partition do.Partition // in the id of its channel
+	operator  string       // who sends with it; empty for the daemon itself
 
 	join        sync.Once
 	joined      chan struct{} // closed once all daemons know its channel
@@ -44,6 +45,10 @@ type asked struct {
 func (b *Bus) Self() do.Channel {
 	b.join.Do(func() {
 		b.self, b.joined, b.waiting = do.AI(newID(b.partition)), make(chan struct{}), map[uint32]asked{}
+		if b.operator != "" {
+			mark := markOf(b.operator)
+			copy(b.self.ID[markAt:], mark[:])
+		}
 		b.participant, b.last = b.server.Director.Join(fmt.Sprint("admin-", b.server.buses.Add(1))), 1
 		b.route(do.Control(do.RoleDirector), &wire.AddChannels{Context: 1, Channels: []do.Channel{b.self}})
 		b.server.Go(b.receive)
@@ -54,6 +59,10 @@ func (b *Bus) Self() do.Channel {
 func newID(p do.Partition) do.ID { return do.NewID(p, time.Now().UnixMilli(), rand.Uint64()) }
 
 func (b *Bus) route(to do.Channel, body wire.Body) {
+	if b.operator != "" && b.server.hasLedger() {
+		wire.SetCause(body, wire.Cause{Operator: b.operator})
+	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.participant.Route([]wire.Message{{To: []do.Channel{to}, From: b.self, Body: body}})
@@ -170,7 +179,8 @@ const operatorPartition do.Partition = math.MaxUint16
 
 // Bus returns the Bus for the changes that the operator makes. Its channel shows whose they are: see OperatorOf.
 func (r *Request) Bus() *Bus {
-	b, _ := r.server.senders.LoadOrStore(r.Operator.Name, &Bus{server: r.server, partition: operatorPartition})
+	name := r.Operator.Name
+	b, _ := r.server.senders.LoadOrStore(name, &Bus{server: r.server, partition: operatorPartition, operator: name})
 	return b.(*Bus)
 }
 

@@ -131,6 +131,7 @@ func Subjects() []Subject {
 		// The world as a whole.
 		watchSubject(),
 		historySubject(),
+		ledgerSubject(),
 		zoneSubject(),
 
 		operatorSubject(),

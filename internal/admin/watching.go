@@ -25,6 +25,7 @@ import (
 type Watching struct {
 	History      time.Duration // how long changes are kept
 	HistoryBytes int
+	Ledger       time.Duration // how long its entries and the jumps of sums are kept; 0: for ever
 	Sums         []watch.Sum
 	SumsEvery    time.Duration
 	// CountsSums reports whether this daemon is the one that counts them.
@@ -47,7 +48,10 @@ func watchSubject() Subject {
 		{"GET", "/costs", api.RoleViewer, "The fields and zones that send most.", (*Server).costs},
 		{"GET", "/ais", api.RoleViewer, "The AI processes: their objects, slow handlers, late ticks and panics.", (*Server).ais},
 		{"GET", "/sums", api.RoleViewer, "The totals in the setting `sums` over time, and whether they have jumped.", (*Server).sums},
-		{"GET", "/sums/{name}/gains", api.RoleDeveloper, "The objects that have added most to a sum, by default at its last jump.", needsHistory((*Server).gains)},
+		{
+			"GET", "/sums/{name}/gains", api.RoleSupport,
+			"The objects that have added most to a sum, by default at its last jump.", (*Server).gains,
+		},
 	}, Questions: []question{censusQuestion, dotsQuestion, trafficQuestion, traceQuestion, sumsQuestion, gainsQuestion}}
 }
 
@@ -64,11 +68,12 @@ func (s *Server) startWatching() {
 	})
 	w.sums = watch.NewSums(watch.SumsConfig{
 		Sums: s.Watching.Sums, Every: s.Watching.SumsEvery, Log: s.Log, Database: s.Database, Schema: s.Schema,
-		Counts: s.Watching.CountsSums, Last: s.lastSums,
+		Counts: s.Watching.CountsSums, Last: s.lastSums, Jumped: s.recordJump,
 	})
 	w.Attach(s.ctx) // so that the history has all that follows the start
 	s.Go(w.Run)
 	s.Go(w.sums.Run)
+	s.Go(s.expireLedger)
 }
 
 // Adopt is called before a new state server runs, so that the history has no gap when a shard moves.

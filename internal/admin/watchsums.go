@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
-	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -52,7 +51,7 @@ func (s *Server) sums(r *Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := r.allSums(since)
+	all := r.withStoredJumps(r.allSums(since))
 	for i := range all.Sums {
 		all.Sums[i].Points = slices.DeleteFunc(all.Sums[i].Points, func(p api.SumPoint) bool { return p.Time.Before(since) })
 	}
@@ -188,32 +187,9 @@ func amount(value json.RawMessage, key string) float64 {
 	return 0
 }
 
-// gainsQuery reads the sum and the period that a request names.
-func (r *Request) gainsQuery() (q gainsQuery, err error) {
-	sums, name := r.server.Watching.Sums, r.Param("name")
-	i := slices.IndexFunc(sums, func(s watch.Sum) bool { return s.Name == name })
-	if i < 0 {
-		return q, Errorf(http.StatusNotFound, "there is no sum %.60q", name)
-	}
-	if q.Terms = sums[i].Terms; !slices.ContainsFunc(q.Terms, func(t watch.Term) bool { return t.Field != "" }) {
-		return q, Errorf(http.StatusUnprocessableEntity, "%s counts rows, which the history does not have", name)
-	}
-	if q.Since, err = r.moment("since"); err != nil {
-		return q, err
-	}
-	if q.Until, err = r.moment("until"); err != nil {
-		return q, err
-	}
-	if q.Since.IsZero() && q.Until.IsZero() {
-		q.Since, q.Until = r.lastJump(name)
-	}
-	q.Since, q.Until = cmp.Or(q.Since, time.Unix(0, 0)), cmp.Or(q.Until, r.server.Director.Now())
-	return q, nil
-}
-
 // lastJump returns the period in which a sum has last jumped, or zero.
 func (r *Request) lastJump(name string) (since, until time.Time) {
-	for _, sum := range r.allSums(time.Time{}).Sums {
+	for _, sum := range r.withStoredJumps(r.allSums(time.Time{})).Sums {
 		for i, p := range sum.Points {
 			if sum.Name == name && p.Jump && i > 0 {
 				since, until = sum.Points[i-1].Time.Add(-countSlack), p.Time.Add(countSlack)
@@ -223,15 +199,8 @@ func (r *Request) lastJump(name string) (since, until time.Time) {
 	return since, until
 }
 
-func (s *Server) gains(r *Request) (any, error) {
-	limit, err := r.Int("limit", 10, 1, maxGains)
-	if err != nil {
-		return nil, err
-	}
-	q, err := r.gainsQuery()
-	if err != nil {
-		return nil, err
-	}
+// historyGains returns the gains that the histories of all daemons have.
+func (r *Request) historyGains(q gainsQuery, limit int) (api.Gains, error) {
 	answers, silent := gainsQuestion.AskAll(r, q)
 	all, byObject := api.Gains{Since: q.Since, Until: q.Until, Silent: silent}, map[do.ID]*gain{}
 	for _, a := range answers {
@@ -241,7 +210,7 @@ func (s *Server) gains(r *Request) (any, error) {
 		}
 	}
 	if all.Since.After(all.Until) {
-		return nil, errTooOld(all.Since)
+		return api.Gains{}, errTooOld(all.Since)
 	}
 	top := largestGains(byObject, limit)
 	largest := make([]recorded, len(top))

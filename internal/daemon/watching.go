@@ -51,6 +51,8 @@ func (c *Config) checkWatching() (key string, err error) {
 	switch {
 	case c.HistoryMiB < 0 || c.HistoryMiB > maxMiB:
 		return "history_mib", fmt.Errorf("%d is not between 1 and %d", c.HistoryMiB, maxMiB)
+	case c.LedgerKeep != 0 && c.LedgerKeep < time.Second:
+		return "ledger_keep", fmt.Errorf("%v is less than a second", c.LedgerKeep)
 	case c.SumsEvery < 0:
 		return "sums_every", fmt.Errorf("%v is negative", c.SumsEvery)
 	}
@@ -62,6 +64,7 @@ func (d *Daemon) watching() adminapi.Watching {
 	sums, _ := watch.ParseSums(d.cfg.Sums)
 	return adminapi.Watching{
 		History: keep, HistoryBytes: cmp.Or(d.cfg.HistoryMiB, 64) << 20, Sums: sums, SumsEvery: cmp.Or(d.cfg.SumsEvery, 10*time.Second),
+		Ledger:     cmp.Or(d.cfg.LedgerKeep, 30*24*time.Hour),
 		CountsSums: func() bool { return d.hosting.databaseServer() != nil },
 	}
 }

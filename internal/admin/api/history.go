@@ -42,6 +42,10 @@ type Change struct {
 	Hidden Hidden          `json:"hidden,omitempty"`
 	Cause  string          `json:"cause"` // the same for all changes of one request or handler
 	By     Author          `json:"by"`
+
+	// Only in the ledger.
+	Key    *string `json:"key,omitempty"`    // in a map; Old and New are then the values of this entry
+	Merged bool    `json:"merged,omitempty"` // it stands for several changes, of which the last was at Time
 }
 
 // Author says who made a change, as far as a state server can know.
@@ -104,7 +108,8 @@ type Undone struct {
 }
 
 // Sums answers GET /api/v1/sums: the sums that the setting sums declares, over the last day. The parameter since (RFC 3339, or a duration
-// before now) leaves out older points.
+// before now) leaves out older points. The counts before and after the last 20 jumps are there for as long as the
+// ledger is kept.
 type Sums struct {
 	Sums   []Sum    `json:"sums"`
 	Silent []Silent `json:"silent,omitempty"`
@@ -137,6 +142,11 @@ type Gains struct {
 	Net     float64   `json:"net"`     // of all objects. What else has moved the sum has bypassed the history, as new rows do
 	Objects []Gain    `json:"objects"` // by the size of Net, largest first
 	Silent  []Silent  `json:"silent,omitempty"`
+
+	// Source is "ledger" if a field of the sum is marked; without since, the period is then one day. It is "alarm" if
+	// the history no longer has the last jump of the period, and this is what was stored with that jump.
+	Source  string   `json:"source,omitempty"`
+	Missing []string `json:"missing,omitempty"` // beside the ledger: the terms whose changes are not all known
 }
 
 // Gain is what the changes of one object have added to a sum.

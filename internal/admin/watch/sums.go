@@ -54,6 +54,11 @@ func (t Term) String() string {
 	return text
 }
 
+// Addends returns what the database has to add up for the term.
+func (t Term) Addends(schema *do.Schema) ([]sqldb.Addend, error) {
+	return (&Sum{Terms: []Term{t}}).addends(schema)
+}
+
 var (
 	sumSyntax  = regexp.MustCompile(`^(\w+)\s*=\s*(.+?)(?:\s+alarm\s+(\d{1,15}(?:\.\d+)?)(%?))?$`)
 	termSyntax = regexp.MustCompile(`^([\pL\d_]+)(?:\.([\pL\d_]+)(?:\[([^\[\]"\\]+)\])?)?$`)
@@ -145,6 +150,8 @@ type SumsConfig struct {
 	Counts func() bool
 	// Last returns the last point of each sum in the cluster, for a daemon that takes over.
 	Last func(context.Context) map[string]api.SumPoint
+	// Jumped is called before the alarm of a jump, and returns further attributes for it.
+	Jumped func(ctx context.Context, sum *Sum, before, after api.SumPoint) []any
 }
 
 // Sums counts totals at intervals. Any goroutine may read them.
@@ -229,8 +236,12 @@ func (s *Sums) Count(ctx context.Context, last map[string]api.SumPoint) (took ti
 		before, known := last[sum.Name]
 		p := api.SumPoint{Time: began, Value: value, Jump: known && sum.jumps(before.Value, value)}
 		if last[sum.Name] = p; p.Jump {
-			s.cfg.Log.Error("a sum has jumped: look for the cause with otpd history", "sum", sum.Name,
-				"from", number(before.Value), "to", number(value), "within", p.Time.Sub(before.Time).Round(time.Millisecond).String())
+			attributes := []any{
+				"sum", sum.Name, "from", number(before.Value), "to", number(value),
+				"within", p.Time.Sub(before.Time).Round(time.Millisecond).String(),
+			}
+			attributes = append(attributes, s.cfg.Jumped(ctx, sum, before, p)...)
+			s.cfg.Log.Error("a sum has jumped: look for the cause with otpd history", attributes...)
 		}
 		s.add(i, p)
 	}

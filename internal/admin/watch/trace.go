@@ -271,7 +271,9 @@ func (o *observer) noteCall(b *wire.Bundle) {
 	}
 	r.author.Handler, r.author.Account = object.Class().Name()+"."+f.Name, account
 	for i := range b.Ops {
-		if _, here := o.state.Object(b.Ops[i].DO); !here {
+		// Any of these may take a two-phase commit, which closes the call before its steps are done.
+		_, here := o.state.Object(b.Ops[i].DO)
+		if kind := b.Ops[i].Kind; !here || len(b.Rows) > 0 || kind == wire.OpMove || kind == wire.OpDelete {
 			o.watch.history.add(o.state.Now(), &Change{Kind: note, Cause: r.ownCause(), By: r.author})
 			return
 		}

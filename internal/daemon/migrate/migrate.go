@@ -300,6 +300,12 @@ func (c *Command) Up(ctx context.Context) error {
 		if err := s.backend.IndexAsides(ctx); err != nil {
 			c.log().Warn("cannot index the values that are set aside", "err", err)
 		}
+		if !strings.HasPrefix(c.DB, "postgres") { // on SQLite, the first alarm can always create its table
+			return nil
+		}
+		if err := s.backend.MakeJumpTable(ctx); err != nil {
+			c.log().Warn("cannot create the table for the jumps of sums", "err", err)
+		}
 		return nil
 	})
 }

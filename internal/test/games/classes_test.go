@@ -31,7 +31,7 @@ type Stone struct {
 type Hero struct {
 	do.Object `do:"persistent"`
 	Account   do.ID                    `do:"required,db"`
-	Stock     []string                 `do:"required,db,ownrecv"`
+	Stock     []string                 `do:"required,db,ledger,ownrecv"`
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
 	Blind     string                   `do:"required,db"` // the stamp of a Look that found no stone
 	Act       do.Call[int32, []string] `do:"ownsend"`     // runs the order with this number, and returns its stamps
@@ -44,7 +44,7 @@ type Hero struct {
 // Chest lies in a cell, in another chest, or on a hero's back. Its fields are those of a Hero, and Holds.
 type Chest struct {
 	do.Object `do:"persistent"`
-	Stock     []string                 `do:"required,db,broadcast"`
+	Stock     []string                 `do:"required,db,ledger,broadcast"`
 	Tank      []string                 `do:"required,db,latest,save=10s,broadcast"`
 	Blind     string                   `do:"required,db"`
 	Act       do.Call[int32, []string] `do:"ai"`
@@ -54,7 +54,7 @@ type Chest struct {
 // Letter is a row without a place.
 type Letter struct {
 	do.Object
-	Stock []string `do:"required,db"`
+	Stock []string `do:"required,db,ledger"`
 }
 
 func realmID(realm int) do.ID { return do.WellKnown(uint64(70 + realm)) }

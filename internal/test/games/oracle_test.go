@@ -52,6 +52,7 @@ func (r row) String() string { return fmt.Sprintf("%s %s", r.class, r.id) }
 type ledger struct {
 	*database.Memory
 	terrain
+	replay
 	t      *table
 	schema *do.Schema
 	tokens map[string]bool // the names of all
@@ -65,6 +66,7 @@ type ledger struct {
 func newLedger(t *table) *ledger {
 	return &ledger{
 		Memory: database.NewMemory(), t: t, tokens: map[string]bool{},
+		replay:  replay{taken: map[do.ID]bool{}, stocks: map[do.ID]string{}},
 		terrain: terrain{veins: map[do.Location][]row{}, marks: map[do.Location]map[do.ID]bool{}},
 	}
 }
@@ -123,6 +125,7 @@ func (l *ledger) audit() {
 		}
 	}
 
+	l.auditEntries(rows)
 	l.rows = reachable(rows)
 	before, coming := l.stamps, l.auditTerrain()
 	l.stamps = l.count("the database", slices.Concat(l.rows, coming))

@@ -19,7 +19,7 @@ import (
 // the gold: the effects of one handler are written as a whole, in whatever partitions they lie, and whoever dies.
 type Coffer struct {
 	do.Object
-	Gold  int64  `do:"required,db,broadcast"`
+	Gold  int64  `do:"required,db,ledger,broadcast"`
 	Dust  uint32 `do:"required,broadcast,airecv"`
 	Seal  string `do:"db,unique,max=16"`
 	Label string `do:"db,max=16"`
@@ -169,6 +169,7 @@ func (c *coffers) fill(a *process) {
 
 // readCoffers adds up the rows after something was written.
 func (b *witness) readCoffers(ctx context.Context, s *do.Schema) {
+	entered := b.goldInLedger(ctx)
 	for _, c := range b.w.coffers {
 		sum := b.goldInLetters(ctx, s, c)
 		for _, id := range c.ids {
@@ -183,6 +184,9 @@ func (b *witness) readCoffers(ctx context.Context, s *do.Schema) {
 			}
 			gold, _, _ := fields.ReadInt(valueOf(got[0].Fields, b.w.schema.Class("Coffer").FieldByName("Gold"))) // it may be below zero
 			sum += gold
+			if entered != nil && entered[id] != gold {
+				b.w.problem("%s has %d gold, and %d by the ledger", b.w.nameOf(id), gold, entered[id])
+			}
 		}
 		if want := int64(len(c.ids)) * cofferGold; sum != want {
 			b.w.problem("the rows of %s and others have %d gold, and should have %d", b.w.nameOf(c.ids[0]), sum, want)

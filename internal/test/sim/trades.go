@@ -54,6 +54,8 @@ const (
 // witness is the database backend. It checks the rows after each write.
 type witness struct {
 	*database.Memory
+	ledgerCalls int
+
 	w           *world
 	losesCommit bool // the answer to the next commit is lost
 }

@@ -35,6 +35,7 @@ type Commands struct {
 	Trace   traceCmd   `cmd:"" help:"Print the messages of an object, zone or player as they pass."`
 	History historyCmd `cmd:"" help:"Show who changed what in the last minutes."`
 	Undo    undoCmd    `cmd:"" help:"Put back the value that a field had before a change."`
+	Ledger  ledgerCmd  `cmd:"" help:"Search the stored changes of gold, items and buildings."`
 	Sums    sumsCmd    `cmd:"" help:"Show the totals in the setting sums, and their jumps."`
 	Costs   costsCmd   `cmd:"" help:"Show the fields and zones that send most."`
 	AIs     aisCmd     `cmd:"" name:"ais" help:"Show what each AI runs, and its slow handlers and panics."`

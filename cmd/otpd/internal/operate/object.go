@@ -400,6 +400,10 @@ func printChanges(p *Printer, changes []api.Change) {
 }
 
 func describeChange(c api.Change) string {
+	if c.Key != nil {
+		c.Field += "[" + shorten(strconv.Quote(*c.Key)) + "]"
+	}
+
 	switch {
 	case c.Hidden != "":
 		return fmt.Sprintf("%s: (%s)", c.Field, c.Hidden)

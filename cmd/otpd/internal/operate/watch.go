@@ -139,7 +139,7 @@ func (c *sumsCmd) gains() error {
 			l := g.Largest
 			p.Row(fmt.Sprintf("%+.16g", g.Net), g.Changes, named(l.Class, l.Object, l.Name), l.ID, describeChange(l), l.By.Text)
 		}
-		p.Linef("From %s to %s, the changes in the history add up to %+.16g.", timeOfDay(all.Since), timeOfDay(all.Until), all.Net)
+		printGainsTotal(p, &all)
 	})
 }
 

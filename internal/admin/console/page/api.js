@@ -213,6 +213,8 @@ export const undo = (id, body) => change('POST', `history/changes/${part(id)}/un
 export const sums = query => get('sums', query)
 /** @type {(name: string) => Promise<T.Gains>} */
 export const gains = name => get(`sums/${part(name)}/gains`, { limit: 5 })
+/** @type {(query: Query) => Promise<T.Ledger>} */
+export const ledger = query => request('POST', 'ledger/search', query)
 /** @type {() => Promise<T.Costs>} */
 export const costs = () => get('costs')
 /** @type {() => Promise<T.AIs>} */

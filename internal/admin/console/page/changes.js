@@ -13,14 +13,16 @@ import { inspect } from './route.js'
 export function whatChanged(c) {
   if (c.hidden) return html`${c.field} ${tag(c.hidden)}`
   if (c.old === undefined && c.new === undefined) return tag(c.kind, c.kind === 'delete' ? 'bad' : '')
-  const [before, after] = c.kind === 'set' ? difference(c.old, c.new) : [shortIDs(String(c.old ?? 'none')), shortIDs(String(c.new ?? 'none'))]
-  return html`${c.field || tag(c.kind)} <code title="${show(c.old)} → ${show(c.new)}"><del><bdi>${before}</bdi> → </del><ins><bdi>${after}</bdi></ins></code>`
+  const [before, after] = c.field ? difference(c.old, c.new) : [shortIDs(String(c.old ?? 'none')), shortIDs(String(c.new ?? 'none'))]
+  const key = typeof c.key === 'string' && html`[<bdi>${c.key}</bdi>]`
+  return html`${c.field || tag(c.kind)}${key} <code title="${show(c.old)} → ${show(c.new)}"><del><bdi>${before}</bdi> → </del><ins><bdi>${after}</bdi></ins></code>`
 }
 
 /** @type {(c: Change) => Content} */
 export function who({ by }) {
   const player = by.account && by.name && html`<a href=${inspect('account', by.account)}><bdi>${by.name}</bdi></a>`
-  return html`<span title=${by.text}>${by.handler ? [by.handler, by.caller && [', for ', player || channel(by.caller)]] : player || channel(by.text)}</span>`
+  const caller = /, called by (.*)/.exec(by.text)?.[1]
+  return html`<span title=${by.text}>${by.handler ? [by.handler, caller && [', for ', player || channel(caller)]] : player || channel(by.text)}</span>`
 }
 
 /** @type {(c: Change) => Content} */

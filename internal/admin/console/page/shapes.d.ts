@@ -184,6 +184,8 @@ export type Change = {
   hidden?: Hidden
   cause: string
   by: Author
+  key?: string
+  merged?: boolean
 }
 
 export type Changed = {
@@ -369,6 +371,8 @@ export type Gains = {
   net: number
   objects: Gain[]
   silent?: Silent[]
+  source?: string
+  missing?: string[]
 }
 
 export type Hidden = string
@@ -401,6 +405,19 @@ export type Interest = {
 export type Kick = {
   player: string
   text?: string
+}
+
+export type Ledger = {
+  entries: LedgerEntry[]
+  next?: string
+  oldest?: string
+  keep: string
+  fields: string[]
+}
+
+export type LedgerEntry = Change & {
+  amount?: number
+  others?: ObjectRef[]
 }
 
 export type LeftOut = ObjectRef & {

@@ -1,6 +1,7 @@
 import { AIsView, ClusterView } from './views/cluster.js'
 import { CostsView } from './views/costs.js'
 import { AuditView, HistoryView } from './views/history.js'
+import { LedgerView } from './views/ledger.js'
 import { MapView } from './views/map.js'
 import { MessagesView } from './views/messages.js'
 import { ObjectsView } from './views/objects.js'
@@ -27,6 +28,7 @@ export const views = [
   { name: 'objects', title: 'Objects', key: 'o', component: ObjectsView, icon: 'M8 1.8l5.5 3v6.4l-5.5 3-5.5-3V4.8zM2.5 4.8L8 8l5.5-3.2M8 8v6.2' },
   { name: 'messages', title: 'Messages', key: 't', component: MessagesView, icon: 'M2.5 5h11L11 2.5M13.5 11h-11L5 13.5' },
   { name: 'history', title: 'History', key: 'h', component: HistoryView, icon: 'M8 2a6 6 0 100 12A6 6 0 008 2zM8 4.8V8l2.2 1.5' },
+  { name: 'ledger', title: 'Ledger', key: 'b', component: LedgerView, icon: 'M8 4C6.5 2.8 4 2.7 2 3v9.5c2-.3 4.5-.2 6 1 1.5-1.2 4-1.3 6-1V3c-2-.3-4.5-.2-6 1v9.5' },
   { name: 'sums', title: 'Sums', key: 'u', component: SumsView, icon: 'M12 4.5V3H4l4.5 5L4 13h8v-1.5' },
   { group: 'Players', name: 'sessions', title: 'Sessions', key: 's', component: SessionsView, icon: 'M1.5 8h3l2-5 3 10 2-5h3' },
   { name: 'accounts', title: 'Accounts', key: 'a', component: AccountsView, icon: 'M8 2.5a2.7 2.7 0 100 5.4 2.7 2.7 0 000-5.4zM2.8 13.7c.5-4.7 9.9-4.7 10.4 0' },

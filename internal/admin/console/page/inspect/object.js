@@ -64,6 +64,7 @@ function about(o) {
       o.live && linkButton('Locate', route.value.view === 'map' ? here({ focus: id }) : link('map', { object: id, focus: id })),
       o.live && linkButton('Messages', link('messages', { of: id, object: id })),
       linkButton('History', link('history', { of: id, object: id })),
+      api.may('support') && linkButton('Ledger', link('ledger', { of: id, object: id })),
     ),
   ]
 }

@@ -33,7 +33,8 @@ export function PlacePanel({ id }) {
         ['Watched by', now && counted(now.watchers, 'session')],
         ['Traffic', now && `${count(now.updates)} updates/s, ${bytes(now.bytes)}/s`],
       ])}
-      ${buttons(linkButton('Messages', link('messages', { zone: id, place: id })), linkButton('History', link('history', { zone: id, since: at, place: id })))}
+      ${buttons(linkButton('Messages', link('messages', { zone: id, place: id })), linkButton('History', link('history', { zone: id, since: at, place: id })),
+        api.may('support') && linkButton('Ledger', link('ledger', { zone: id, place: id })))}
     </section>`,
     trouble(stored.error),
     closed && stored.data && section('In the database', html`<ul>

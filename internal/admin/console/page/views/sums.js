@@ -1,6 +1,6 @@
 import * as api from '../api.js'
 import { undoButton, whatChanged, who } from '../changes.js'
-import { clock, count } from '../format.js'
+import { clock, count, date } from '../format.js'
 import { h, html, useEffect, useRef } from '../lib/preact.js'
 import { bar, choice, grid, note, objectLink, sentence, spacer, tag, trouble } from '../parts.js'
 import { usePoll } from '../poll.js'
@@ -26,6 +26,7 @@ export function SumsView() {
 function sumCard(sum) {
   const jump = sum.points.findLastIndex(p => p.jump)
   const after = sum.points[jump], before = sum.points[jump - 1], last = sum.points.at(-1)
+  const lastDay = sum.points.filter(p => Date.parse(p.time) >= Date.parse(last?.time ?? '') - 86_400_000) // jumps are kept for longer
   const terms = sum.terms.map(term => term.split(/[.[]/))
   const [inClass, field] = [0, 1].map(i => terms.every(t => t[i] === terms[0]?.[i]) ? terms[0]?.[i] : undefined) // what all terms share
   return html`<section class="card stack" key=${sum.name} aria-label=${sum.name}>
@@ -35,10 +36,10 @@ function sumCard(sum) {
     </div>
     <div class="figure">${last ? count(last.value) : '…'}</div>
     ${sum.error && note('warn', sentence(sum.error))}
-    ${after && before && note(sum.alarm ? 'bad' : '', html`Jumped by ${count(after.value - before.value)} between ${clock(before.time)} and ${clock(after.time)}.${' '}
+    ${after && before && note(sum.alarm ? 'bad' : '', html`Jumped by ${count(after.value - before.value)} between ${date(before.time)} and ${clock(after.time)}.${' '}
       <a href=${link('history', { class: inClass, field, since: before.time, until: after.time })}>Changes in that time</a>`)}
-    ${after && sum.alarm && api.may('developer') && h(Gains, { name: sum.name, jump: after.time })}
-    ${h(Chart, { key: theme.value, name: sum.name, points: sum.points })}
+    ${after && api.may('support') && h(Gains, { name: sum.name, jump: after.time })}
+    ${h(Chart, { key: theme.value, name: sum.name, points: lastDay })}
   </section>`
 }
 
@@ -48,8 +49,10 @@ function sumCard(sum) {
  */
 function Gains({ name, jump }) {
   const { data, error } = usePoll([name, jump], () => api.gains(name), 0)
-  const rows = data?.objects.map(({ net, largest: c }) => [objectLink({ ...c, id: c.object }), `${net > 0 ? '+' : ''}${count(net)}`, whatChanged(c), who(c), undoButton(c)])
-  return [trouble(error, data?.silent), rows && grid(['Object', '#Net', 'Largest change', 'By', ''], rows, 'The history has no change that explains it.')]
+  const rows = data?.objects.map(({ net, largest: c }) => [objectLink({ ...c, id: c.object }), `${net > 0 ? '+' : ''}${count(net)}`, whatChanged(c), who(c),
+    data.source === 'ledger' ? html`<a href=${link('ledger', { of: c.object, since: data.since, until: data.until })}>Entries</a>` : !data.source && undoButton(c)])
+  const missing = data?.missing && note('', `Changes of ${data.missing.join(', ')} may be missing: they are not in the ledger.`)
+  return [trouble(error, data?.silent), missing, rows && grid(['Object', '#Net', 'Largest change', 'By', ''], rows, 'No known change explains it.')]
 }
 
 /** @param {{name: string, points: SumPoint[]}} props */

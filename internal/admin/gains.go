@@ -1,0 +1,166 @@
+package admin
+
+import (
+	"cmp"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/admin/watch"
+	"github.com/otpd/otpd/internal/ledger"
+)
+
+// The ledger explains the terms of a sum that are marked, and the history the others. Since the history soon forgets,
+// an alarm stores what it knows: see jumps.go.
+
+// sources says where the changes of a sum are.
+type sources struct {
+	schema   *do.Schema
+	inLedger []sqldb.Addend
+	others   []watch.Term
+}
+
+func (r *Request) sourcesOf(sum *watch.Sum) (src sources, err error) {
+	src.schema, err = r.server.Schema(r.Context())
+	if err != nil {
+		return src, err
+	}
+
+	for _, term := range sum.Terms {
+		addends, err := term.Addends(src.schema)
+		if err != nil || slices.ContainsFunc(addends, lacksLedger) {
+			src.others = append(src.others, term)
+		} else {
+			src.inLedger = append(src.inLedger, addends...)
+		}
+	}
+	return src, nil
+}
+
+func lacksLedger(a sqldb.Addend) bool {
+	return len(a.Class.Ledger()) == 0 || (a.Field != nil && !slices.Contains(a.Class.Ledger(), a.Field))
+}
+
+// needsHistory reports whether the history could explain a term that the ledger does not.
+func (src *sources) needsHistory() bool {
+	return slices.ContainsFunc(src.others, func(t watch.Term) bool { return t.Field != "" })
+}
+
+func (s *Server) gains(r *Request) (any, error) {
+	limit, err := r.Int("limit", 10, 1, maxGains)
+	if err != nil {
+		return nil, err
+	}
+
+	name := r.Param("name")
+	i := slices.IndexFunc(s.Watching.Sums, func(s watch.Sum) bool { return s.Name == name })
+	if i < 0 {
+		return nil, Errorf(http.StatusNotFound, "there is no sum %.60q", name)
+	}
+
+	src, err := r.sourcesOf(&s.Watching.Sums[i])
+	if err != nil {
+		return nil, err
+	}
+	if len(src.inLedger) == 0 && !src.needsHistory() {
+		return nil, Errorf(http.StatusUnprocessableEntity, "%s counts rows, which the history does not have", name)
+	}
+
+	since, until, err := r.gainsPeriod(name, &src)
+	if err != nil {
+		return nil, err
+	}
+
+	all, historySince, err := r.presentGains(&src, since, until, limit)
+	for _, last := range r.storedJumps(name, until, 1) {
+		forgotten := historySince.IsZero() || historySince.After(later(since, last.Gains.Since))
+		if last.HasGainers && forgotten && !last.After.Time.Before(since) {
+			return r.storedGains(src.schema, name, &last, limit)
+		}
+	}
+	return all, err
+}
+
+// gainsPeriod returns the period that a request names, or else that of the last jump.
+func (r *Request) gainsPeriod(name string, src *sources) (since, until time.Time, err error) {
+	if since, err = r.moment("since"); err != nil {
+		return since, until, err
+	}
+	if until, err = r.moment("until"); err != nil {
+		return since, until, err
+	}
+	if since.IsZero() && until.IsZero() {
+		since, until = r.lastJump(name)
+	}
+
+	until = cmp.Or(until, r.server.Director.Now())
+	if len(src.inLedger) > 0 { // all of it would take long to add up
+		since = cmp.Or(since, until.Add(-24*time.Hour))
+	}
+	return cmp.Or(since, time.Unix(0, 0)), until, nil
+}
+
+// presentGains returns the gains of a period that ledger and history have now, and from when on the history has
+// contributed. That is zero if it has not.
+func (r *Request) presentGains(src *sources, since, until time.Time, limit int) (api.Gains, time.Time, error) {
+	all, err := api.Gains{}, errUnexplained
+	if src.needsHistory() && r.server.watching.HasHistory() {
+		all, err = r.historyGains(gainsQuery{src.others, since, until}, limit)
+	}
+	historySince := all.Since
+	if len(src.inLedger) == 0 {
+		return all, historySince, err
+	}
+
+	for _, term := range src.others {
+		if err != nil || term.Field == "" || historySince.After(since) {
+			all.Missing = append(all.Missing, term.String())
+		}
+	}
+
+	all.Since, all.Until, all.Source = since, until, "ledger"
+	err = r.addLedgerGains(&all, src, limit)
+	return all, historySince, err
+}
+
+var errUnexplained = Errorf(http.StatusConflict, "%v, or give the fields of the sum the keyword ledger", errNoHistory)
+
+// addLedgerGains adds what the ledger has for the period of some gains.
+func (r *Request) addLedgerGains(all *api.Gains, src *sources, limit int) error {
+	period := ledger.Filter{Since: all.Since, Until: all.Until, Limit: limit}
+	found, net, err := r.server.Database.LedgerGains(r.Context(), src.inLedger, period)
+	if err != nil {
+		return err
+	}
+
+	largest := make([]ledger.Entry, len(found))
+	for i := range found {
+		largest[i] = found[i].Largest
+	}
+
+	for i, shown := range r.showEntries(src.schema, largest) {
+		at := slices.IndexFunc(all.Objects, func(g api.Gain) bool { return g.Largest.Object == shown.Object })
+		if at < 0 {
+			at = len(all.Objects)
+			all.Objects = append(all.Objects, api.Gain{})
+		}
+
+		g := &all.Objects[at]
+		if math.Abs(found[i].Net) >= math.Abs(g.Net) {
+			g.Largest = shown.Change
+		}
+		g.Net += found[i].Net
+		g.Changes += found[i].Changes
+	}
+
+	all.Net += net
+	all.Objects = greatest(all.Objects, limit, func(a, b api.Gain) int {
+		return cmp.Or(cmp.Compare(math.Abs(a.Net), math.Abs(b.Net)), strings.Compare(a.Largest.ID, b.Largest.ID))
+	})
+	return nil
+}

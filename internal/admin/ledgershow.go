@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/otpd/otpd/database"
+	"github.com/otpd/otpd/database/sqldb"
+	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/fields"
+	"github.com/otpd/otpd/internal/admin/api"
+	"github.com/otpd/otpd/internal/ledger"
+	"github.com/otpd/otpd/internal/secret"
+)
+
+// The ledger stores no names of players or objects. They are looked up when entries are shown, so they are the present
+// ones, and go with their rows.
+
+// showEntry returns an entry without names.
+func showEntry(schema *do.Schema, e *ledger.Entry) api.LedgerEntry {
+	shown := api.LedgerEntry{Change: api.Change{
+		ID: hex.EncodeToString(e.ID[:]), Time: e.Time(), Kind: string(e.Kind), Cause: strconv.FormatUint(e.Tx, 36),
+		Object: e.Object.String(), Class: e.Class, Location: unlessZero(e.At),
+		Field: e.Field, Key: e.Key, Old: storedJSON(e.Old), New: storedJSON(e.New), Merged: e.Merged,
+		By: api.Author{Kind: "server", Handler: e.By.Handler, Account: unlessZero(e.By.Account)},
+	}}
+
+	hideSecret(schema, &shown.Change)
+	if e.Field != "" && shown.Hidden == "" {
+		shown.Amount = e.Amount
+	}
+	for _, id := range e.Others {
+		shown.Others = append(shown.Others, api.ObjectRef{ID: id})
+	}
+
+	switch by := &shown.By; {
+	case e.By.Operator != "":
+		by.Kind, by.ID = "operator", e.By.Operator
+	case e.By.Handler != "":
+		by.Kind, by.Caller = "ai", unlessZero(e.By.Caller)
+	case !e.By.Account.IsZero():
+		by.Kind = "session"
+	case !e.By.Caller.IsZero():
+		by.Kind, by.ID = e.By.Caller.Kind.String(), e.By.Caller.ID.String()
+	}
+	return shown
+}
+
+// storedJSON returns a value of an entry, or nil if there is none.
+func storedJSON(text string) json.RawMessage {
+	if value := json.RawMessage(text); json.Valid(value) {
+		return value
+	}
+	return nil
+}
+
+// hideSecret removes the values of a stored change if its field is secret now. It need not have been then.
+func hideSecret(schema *do.Schema, c *api.Change) {
+	if c.Field != "" && secret.Became(schema, c.Class, c.Field) {
+		c.Key, c.Old, c.New, c.Hidden = nil, nil, nil, api.Secret
+	}
+}
+
+// authorText says who has caused an entry. caller may be empty.
+func authorText(e *ledger.Entry, caller string) string {
+	switch {
+	case e.By.Handler != "" && caller != "":
+		return e.By.Handler + ", called by " + caller
+	case e.Merged:
+		return cmp.Or(e.By.Handler, caller, "several")
+	}
+	return cmp.Or(e.By.Handler, caller, "unknown")
+}
+
+// showEntries returns entries with the names that can be found in time.
+func (r *Request) showEntries(schema *do.Schema, entries []ledger.Entry) []api.LedgerEntry {
+	shown := make([]api.LedgerEntry, len(entries))
+	refs := map[do.ID]api.ObjectRef{}
+	for i := range entries {
+		e := &entries[i]
+		shown[i] = showEntry(schema, e)
+		refs[e.Object] = api.ObjectRef{ID: e.Object, Class: e.Class}
+		for _, id := range e.Others {
+			refs[id] = cmp.Or(refs[id], api.ObjectRef{ID: id})
+		}
+	}
+
+	r.nameRows(schema, refs)
+	nameAll(r.Context(), r.server, shown, func(e *api.LedgerEntry) (string, *string) {
+		return e.By.Account, &e.By.Name
+	})
+	operators := sync.OnceValue(r.operatorsByMark)
+
+	for i := range shown {
+		e, s := &entries[i], &shown[i]
+		s.Name = refs[e.Object].Name
+		for j, id := range e.Others {
+			s.Others[j] = refs[id]
+		}
+
+		caller := unlessZero(e.By.Caller)
+		switch {
+		case e.By.Operator != "":
+			caller = "operator " + e.By.Operator
+		case IsOperator(e.By.Caller):
+			caller = "operator " + cmp.Or(operators()[operatorMark(e.By.Caller.ID[markAt:])], "(removed)")
+		case s.By.Account != "":
+			caller = "player " + cmp.Or(s.By.Name, s.By.Account)
+		}
+		s.By.Text = authorText(e, caller)
+	}
+	return shown
+}
+
+// nameRows completes references from the rows of their objects. The ledger may know the class of a deleted one.
+func (r *Request) nameRows(schema *do.Schema, refs map[do.ID]api.ObjectRef) {
+	ctx, cancel := context.WithTimeout(r.Context(), r.server.Patience)
+	defer cancel()
+
+	var names []fields.Number
+	for _, c := range schema.Classes() {
+		if f := NameField(r.Operator.Role, c); f != nil && !slices.Contains(names, f.Number) {
+			names = append(names, f.Number)
+		}
+	}
+
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(refs)), database.MaxPage) {
+		gets := make([]database.Op, len(ids))
+		for i, id := range ids {
+			gets[i] = database.Op{Kind: database.OpGet, ID: id, Want: names}
+		}
+
+		rows, _ := r.server.Database.Do(ctx, schema, gets) // an id will do
+		for i, row := range rows {
+			if row.Err == nil {
+				refs[ids[i]] = Ref(r.Operator.Role, ids[i], row.Class, row.Fields)
+			}
+		}
+	}
+
+	for id, ref := range refs {
+		if ref.Class != "" || ctx.Err() != nil {
+			continue
+		}
+		if last, _ := r.server.Database.Ledger(ctx, ledger.Filter{Objects: []do.ID{id}, Limit: 1}); len(last) > 0 {
+			refs[id] = api.ObjectRef{ID: id, Class: last[0].Class}
+		}
+	}
+}
+
+// operatorMark stands for the name of an operator, at the end of the id of their channel. The channel is all that a
+// handler knows of an operator who calls it, and the ledger outlives the daemon that knows whose it is.
+type operatorMark [len(do.ID{}) - markAt]byte
+
+const markAt = 12
+
+func markOf(operator string) operatorMark {
+	sum := sha256.Sum256([]byte(operator))
+	return operatorMark(sum[:])
+}
+
+func (r *Request) operatorsByMark() map[operatorMark]string {
+	operators, _ := r.server.Database.Operators(r.Context()) // the audit log has the call in any case
+
+	names := map[operatorMark]string{}
+	for _, o := range append(operators, sqldb.Operator{Name: "(key)"}, sqldb.Operator{Name: "(link)"}) {
+		names[markOf(o.Name)] = o.Name
+	}
+	return names
+}
