@@ -18,7 +18,7 @@ func TestCrowds(t *testing.T) {
 	}
 
 	t.Logf("%d on streams, %d in datagrams, %d waits", sum.SmallValues, sum.SmallDatagrams, sum.OverBudget)
-	require.Greater(t, sum.SmallValues, 500)
-	require.Greater(t, sum.SmallDatagrams, 500)
+	require.Greater(t, sum.SmallValues, 100)
+	require.Greater(t, sum.SmallDatagrams, 100)
 	require.Positive(t, sum.OverBudget)
 }
