@@ -1,5 +1,7 @@
 package wire
 
+// How a game limits the traffic to one client.
+
 // MinBudget is the least budget of a session, in bytes a second.
 const MinBudget = 1000
 
