@@ -281,20 +281,41 @@ func partyAfter(class *do.Class, values fields.Map, party uint64) uint64 {
 
 // review names views that may have to end or begin.
 type review struct {
-	rules   *zoneRules // those of this parent and of what is below it; nil: all
-	session *session   // nil: of all sessions
+	rules   *zoneRules  // those of this parent and of what is below it; nil: all
+	session *session    // nil: of all sessions
+	watch   *placeWatch // in place of rules: those at this place
 }
 
 // reviewBelow has the views of a parent and its descendants reviewed at the end of the Step. t may be nil for all
 // sessions.
 func (zs *zones) reviewBelow(r *zoneRules, t *session) {
 	if r != nil {
-		zs.addReview(review{r, t})
+		zs.addReview(review{rules: r, session: t})
 	}
 }
 
 // reviewSession has all views of a session reviewed at the end of the Step.
 func (zs *zones) reviewSession(t *session) { zs.addReview(review{session: t}) }
+
+// reviewOwner is called before a session is shown an object that it owns, and when it has lost one. Unless that changes
+// its parties, little has to be reviewed: in a fog, a player who trains a unit would load every zone again.
+func (zs *zones) reviewOwner(k *knownObject) {
+	t, o := k.t, k.o
+	if !zs.schema.secrets {
+		return
+	}
+
+	sharesParty := func(own *object) bool { return own != o && own.party == o.party }
+	if k.awaited || t.watchList.awaitsOwned() || (o.party != 0 && !slices.ContainsFunc(t.owned, sharesParty)) {
+		zs.reviewSession(t)
+		return
+	}
+
+	zs.reviewBelow(zs.byParent[o.id], t)
+	if w := t.watches[o.location]; w != nil && k.owned && k.view < 0 {
+		zs.addReview(review{session: t, watch: w})
+	}
+}
 
 func (zs *zones) addReview(x review) {
 	if n := len(zs.reviews); zs.schema.secrets && (n == 0 || zs.reviews[n-1] != x) {
@@ -307,6 +328,10 @@ func (in *interests) settleReviews() {
 	for i := 0; i < len(in.zones.reviews); i++ {
 		switch x := in.zones.reviews[i]; {
 		case x.session != nil && x.session.ended:
+		case x.watch != nil:
+			if !x.watch.closed {
+				in.reviewWatch(x.watch)
+			}
 		case x.rules == nil:
 			in.reviewAll(x.session)
 		default:

@@ -119,12 +119,12 @@ func (ob *objects) setOwner(o *object, k *knownObject) {
 	if old != nil {
 		old.owned, old.bases = false, 0
 		old.t.conn.entered.again()
+		ob.zones.reviewOwner(old)
 		ob.clearWatched(old.t, o)
 		i := slices.Index(old.t.owned, o)
 		old.t.owned = slices.Delete(old.t.owned, i, i+1)
 		old.t.changeWill()
 		ob.zones.noteMove(old)
-		ob.zones.reviewSession(old.t)
 	}
 }
 

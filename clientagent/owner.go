@@ -73,11 +73,11 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 
 // showOwner sends an entry to the owner.
 func (vs *views) showOwner(k *knownObject, e *wire.Entry) {
+	vs.zones.reviewOwner(k)
 	k.awaited, k.o.direct = false, later(k.o.direct, e.Version)
 	k.o.notePosition(e.Fields)
 	vs.objects.clearWatched(k.t, k.o)
 	vs.objects.setWatched(k.o, e.Fields)
-	vs.zones.reviewSession(k.t)
 	k.sentEntry(e, fields.Owns)
 	first, rest := fitting(k.shown(e))
 	k.t.conn.sendWith(&wire.ClientEnterOwner{

@@ -215,8 +215,10 @@ func (ws *watching) sweep(t *session) {
 	for id := range l.ids {
 		l.ids[id] = false
 	}
+	if l.awaitsOwned() {
+		ws.zones.reviewSession(t)
+	}
 	l.missing, l.unread = 0, nil
-	ws.zones.reviewSession(t)
 	ws.checkLoaded(t)
 }
 

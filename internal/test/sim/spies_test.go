@@ -14,10 +14,11 @@ func TestSecrets(t *testing.T) {
 
 	var sum Counters
 	for s := *seed; s < *seed+uint64(max(*seeds/2, 4)); s++ {
-		calm := s%2 == 0
-		r, err := Run(s, Options{Secrets: true, Calm: calm, Steps: 5000})
+		calm, crowds := s%2 == 0, s%4 >= 2
+		r, err := Run(s, Options{Secrets: true, Calm: calm, Crowds: crowds, Steps: 5000})
 		require.NoError(t, err,
-			"go run ./internal/test/sim/cmd/simulate -secrets -calm=%t -steps 5000 -seed %d", calm, s)
+			"go run ./internal/test/sim/cmd/simulate -secrets -calm=%t -crowds=%t -steps 5000 -seed %d",
+			calm, crowds, s)
 		sum.Add(r.Counters)
 	}
 
