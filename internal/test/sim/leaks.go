@@ -18,7 +18,6 @@ import (
 // other objects, of which an agent hears a little earlier or later.
 type leaks struct {
 	w       *world
-	spies   []do.ID
 	markers int
 	lives   map[do.ID][]*phase // of all objects, ascending by time; only looked up
 	owned   map[do.Channel][]*phase
@@ -160,7 +159,7 @@ func (c clearance) sees(p *phase) bool {
 		return true
 	case hiddenIn(p.class, p.values) && !c.had("Party", partyIn(p.class, p.values)), c.visited[p.parent]:
 		return false
-	case !slices.Contains(c.spies, p.parent), len(c.lives[p.parent]) == 0, c.w.told.died[p.parent] != 0:
+	case !slices.Contains(c.w.spies, p.parent), len(c.lives[p.parent]) == 0, c.w.told.died[p.parent] != 0:
 		return true
 	}
 

@@ -398,7 +398,7 @@ func (sv *servers) loseState(i int) {
 	w.count.StatesDied++
 	w.diaries.noteUnwritten(s)
 	w.net.kill(s.participant)
-	for _, id := range slices.Concat(w.ids, w.posts) {
+	for _, id := range slices.Concat(w.ids, w.posts, w.spies) {
 		if slices.Contains(sv.shards[i], id.Partition()) {
 			w.told.gone(id)
 			delete(w.watch.present, id)
@@ -457,7 +457,7 @@ func (sv *servers) killDaemon() {
 		w.diaries.noteUnwritten(s)
 	}
 	w.net.table, w.net.transits, w.net.orphans = messagedirector.NewTable(w.rand.Uint64()), nil, nil
-	for _, id := range slices.Concat(w.ids, w.posts) {
+	for _, id := range slices.Concat(w.ids, w.posts, w.spies) {
 		w.told.gone(id)
 		delete(w.watch.present, id)
 	}

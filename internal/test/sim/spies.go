@@ -83,14 +83,26 @@ func (a *process) makeSpy() {
 
 	place := aicore.Place{ID: w.newID(0, "spy"), At: w.hideout()}
 	if a.create(spy, place, "spy") {
-		w.leaks.spies = append(w.leaks.spies, place.ID)
+		w.spies = append(w.spies, place.ID)
 	}
 }
 
+// someSpy returns a spy, usually a living one.
+func (w *world) someSpy() do.ID {
+	living := slices.DeleteFunc(slices.Clone(w.spies), func(id do.ID) bool { return w.told.died[id] != 0 })
+	if len(living) == 0 || w.chance(3) {
+		return pick(w, w.spies)
+	}
+	return pick(w, living)
+}
+
+// spyParty returns no party, or one that no avatar is in: the oracle of their plans knows only avatars.
+func (w *world) spyParty() uint32 { return 10 * w.rand.Uint32N(4) }
+
 // hideout returns a location on a street, or below a spy.
 func (w *world) hideout() do.Location {
-	if len(w.leaks.spies) > 0 && w.chance(40) {
-		return do.Location{Parent: pick(w, w.leaks.spies), Zone: 1}
+	if len(w.spies) > 0 && w.chance(40) {
+		return do.Location{Parent: w.someSpy(), Zone: 1}
 	}
 	return do.Location{Parent: do.WellKnown(10), Zone: do.Zone(1 + w.rand.IntN(2))}
 }
@@ -106,7 +118,7 @@ func (a *process) changeSpy(spy *spyHere) error {
 		spy.Hidden = !spy.Hidden
 	}
 	if w.chance(15) {
-		spy.Party = w.rand.Uint32N(4)
+		spy.Party = w.spyParty()
 	}
 	if w.chance(50) && len(spy.Files) > 0 {
 		spy.Code = w.leaks.marker()
@@ -138,13 +150,13 @@ func (a *process) changeLens(session do.Channel) {
 		}
 		*list = nil
 		for range w.rand.IntN(4) {
-			id := pick(w, w.leaks.spies)
+			id := w.someSpy()
 			*list = append(*list, id)
 			w.befriended[tie{session, id}] = true
 		}
 	}
 	if w.chance(30) {
-		lens.Party = w.rand.Uint32N(4)
+		lens.Party = w.spyParty()
 	}
 
 	if isNew {
@@ -221,7 +233,7 @@ func (t truth) seesSpy(session do.Channel, id do.ID, covered bool) (sees, open b
 		return false, false
 	}
 
-	for ; slices.Contains(t.w.leaks.spies, id); id = t.objects[id].Location.Parent {
+	for ; slices.Contains(t.w.spies, id); id = t.objects[id].Location.Parent {
 		switch o, exists := t.objects[id]; {
 		case !exists:
 			return false, true

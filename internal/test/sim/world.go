@@ -19,6 +19,7 @@ import (
 type world struct {
 	town       *town        // nil, except in RunTown
 	dungeons   []*dungeon   // see Options.Dungeons
+	spies      []do.ID      // see Options.Secrets
 	leaks      *leaks       // nil without Options.Secrets
 	swept      sweeps       // of dead AIs' objects
 	befriended map[tie]bool // the objects that each session was ever meant to watch

@@ -173,10 +173,11 @@ func (v *written) opens(l do.Location) bool {
 
 // holds notes the present state of a handle. A refused change leaves it as it was.
 func (v *written) holds(f *wire.ClientInterestDone, a *added) {
-	if a.removed || f.Code == wire.CodeClosed || refused(f.Code) {
+	unchanged := refused(f.Code) || f.Text == "the parent does not exist" // which might be private or hidden
+	if a.removed || f.Code == wire.CodeClosed || unchanged {
 		v.over[f.Context] = true
 	}
-	if refused(f.Code) {
+	if unchanged {
 		return
 	}
 	v.closes(f.Handle)
