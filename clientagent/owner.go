@@ -39,7 +39,9 @@ func (vs *views) enterOwner(m *wire.Message, e *wire.Entry) {
 		}
 	}
 	old := e.Version.Compare(o.version) < 0 // it waited for a session that moved. The agent has heard what followed
-	vs.learn(o, e)                          // even at the known version, which may be from an update, or from before the class was known
+
+	// Even at the known version, which may be from an update, or from before the class was known.
+	vs.learn(o, e)
 	if old && o.owner != nil && o.owner.t != t {
 		vs.askOwner(o, t.channel) // one of the two has got it since
 		return

@@ -19,7 +19,7 @@ import (
 //	rawset client1 avatar1 HEX                       a set with these bytes for its fields
 //	stuck client1 / unstuck client1                  its output is printed, but does not count as written
 //	unwritten client1 10                             so many bytes of it are left
-//	deny client1 avatar1 [serial=2] [HP=1]           the object's State refuses a set without a context, or a latest value
+//	deny client1 avatar1 [serial=2] [HP=1]           its State refuses a set without a context, or a latest value
 //	choose agent2 / sendoff                          the two halves of give
 //	trace SchemaGet OfferHeir                        prints these messages from now on
 //	refusals                                         prints the errors of the first agent's Steps since the last time

@@ -64,7 +64,7 @@ type Hero struct {
 
 	Sneaking bool                `do:"required,hidden"` // rogue.go
 	Sneak    do.Call[bool, none] `do:"ownsend,rate=2"`
-	Band     uint32              `do:"required,broadcast,partyid"` // the same for all of a party, who see each other sneak
+	Band     uint32              `do:"required,broadcast,partyid"` // shared by a party, which sees its rogues
 }
 
 type HeroAI struct {

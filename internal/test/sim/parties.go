@@ -77,7 +77,7 @@ func (a *actor) sawPlan(v *repository.ObjectView, f *do.Field, value []byte) {
 	owned := a.w.tellings.owned[do.Session(a.player.conn.session)]
 	party := v.Class.Marked(fields.PartyID)
 	number, _, _ := strings.Cut(string(plan), " ")
-	if owned[v.ID] || a.w.opts.Secrets { // lenses and spies bring sessions into parties, which is not recorded here
+	if owned[v.ID] {
 		return
 	}
 	for id := range owned { // only whether there is one counts, and not which
