@@ -11,6 +11,7 @@ import (
 	"github.com/otpd/otpd/ai"
 	"github.com/otpd/otpd/ai/groups"
 	"github.com/otpd/otpd/do"
+	"github.com/otpd/otpd/internal/accountrow"
 	"github.com/otpd/otpd/otpdtest"
 	"github.com/otpd/otpd/uberdog/auth"
 	"github.com/otpd/otpd/uberdog/auth/accounts"
@@ -47,6 +48,13 @@ func TestAbandonedGuestsExpire(t *testing.T) {
 		w.Disconnect(p.name)
 	}
 	stay["online"] = w.guest()
+
+	// A restore locks its account by a ban. A moderator's ban with the words of a deletion does not begin one.
+	locked := []*player{w.guest(), w.guest()}
+	require.NoError(t, locked[1].link("eve", ""))
+	for i, reason := range []string{accountrow.BeingRestored, accountrow.BeingDeleted} {
+		must(t, w.game, &w.auth.Ban, auth.BanRequest{Name: locked[i].who.Name, Reason: reason})
+	}
 
 	gone := w.guest()
 	w.Disconnect(gone.name)
@@ -90,7 +98,7 @@ func TestAbandonedGuestsExpire(t *testing.T) {
 			return nil
 		})
 	}
-	require.Equal(t, len(stay), count[auth.Account](w))
+	require.Equal(t, len(stay)+len(locked), count[auth.Account](w))
 	require.Zero(t, count[groups.GroupMember](w))
 	require.NotContains(t, w.log.String(), "WARN")
 }

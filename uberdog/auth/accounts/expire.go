@@ -22,10 +22,7 @@ const (
 	expiryTime     = time.Minute            // for the deletion of one guest
 )
 
-// beingDeleted is the reason of the ban with which a deletion begins.
-const beingDeleted = "it is being deleted"
-
-func (a *account) isBeingDeleted() bool { return a.ban.Reason == beingDeleted }
+func (a *account) isBeingDeleted() bool { return a.ban.Reason == accountrow.BeingDeleted }
 
 // lastExpiry returns when the last token of an account expires, or has expired. It is zero without tokens.
 func lastExpiry(a *account) time.Time {
@@ -48,6 +45,10 @@ func (s *service) postponeExpiry(a *account) {
 
 // looksAbandoned reports whether a guest's own row allows its expiry.
 func (s *service) looksAbandoned(a *account) bool {
+	if a.ban.Reason == accountrow.BeingRestored {
+		return false
+	}
+
 	since := lastExpiry(a)
 	if since.IsZero() {
 		since = a.created.Add(s.cfg.TokenLife)
@@ -98,7 +99,7 @@ func (u *AuthUD) expireGuest(ctx context.Context, a *account) error {
 
 	// This write fails if anything has happened to the account since it was read, and ends its chance to return.
 	a.roles = distinct(append(a.roles, auth.RoleBanned))
-	a.ban = accountrow.Ban{Reason: beingDeleted}
+	a.ban = accountrow.Ban{Reason: accountrow.BeingDeleted}
 	err = u.store.put(ctx, a)
 	if lostRace(err) {
 		return nil
