@@ -18,6 +18,11 @@ import (
 
 const guestPrefix = "guest#"
 
+// unknownPassword is a hash of only zeros, for which nobody knows a password. Unlike an account without a hash, one
+// with it can get a reset code.
+const unknownPassword = "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$" +
+	"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+
 // decoded returns a field of an account's row. It is zero if the row, or an older class, does not have it.
 func decoded[T any](account *Row, name string) (v T) {
 	if f := account.Class.FieldByName(name); f != nil {
@@ -77,7 +82,10 @@ func accountObject(a *api.Account) api.ExportedObject {
 		roles = accountrow.WriteRoles(append(slices.Clone(roles), accountrow.Banned), ban)
 	}
 
-	values := map[string]any{"Name": key, "Created": a.Created, "Roles": roles}
+	values := map[string]any{"Name": key, "Roles": roles}
+	if !a.Created.IsZero() {
+		values["Created"] = a.Created
+	}
 	if key != a.Name {
 		values["Outside"] = a.Name
 	}
@@ -175,6 +183,12 @@ func (p *planner) planAccount(now time.Time) error {
 		}
 	}
 
+	_, unnamed := accountrow.Spelled(NameOf(next)) // guests and external logins have no passwords
+	hadPassword := p.source.password || p.Rename != "" || (old != nil && decoded[string](old, "Hash") != "")
+	if unnamed == nil && hadPassword && decoded[string](next, "Hash") == "" {
+		next = withValue(next, "Hash", fields.AppendString(nil, unknownPassword))
+	}
+
 	p.Account = Change{old, next}
 	return p.checkName(next)
 }
@@ -213,7 +227,7 @@ func (p *planner) planLogins(next, saved *Row, deleted bool) *Row {
 		p.Logins = "all tokens and reset codes end, and the password is that of the backup again: " +
 			"if a thief knows it, use " + advice
 	default:
-		p.Logins = "all tokens and reset codes end, and the account has no password: to give it one, use " + advice
+		p.Logins = "all tokens and reset codes end, and no password works: for a new one, use " + advice
 	}
 
 	if strings.HasPrefix(saved.Text("Name"), "~") { // its name is an external login, which a thief may have unlinked

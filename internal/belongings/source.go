@@ -24,8 +24,9 @@ type Source struct {
 	Notes   []string
 	Losses  []string // what cannot be restored as it was, apart from those of each object
 
-	typed   bool
-	partial []*do.Class // some of the account's rows of these classes may be missing
+	typed    bool        // it describes its classes
+	password bool        // the account had one
+	partial  []*do.Class // some of the account's rows of these classes may be missing
 }
 
 // Saved is an object in a Source.
@@ -64,7 +65,7 @@ type sourceColumn struct {
 // ReadSource converts an export by the rules of migrations. An error says that the export is damaged, and quotes no
 // value.
 func ReadSource(schema *do.Schema, e *api.AccountExport) (*Source, error) {
-	s := &Source{typed: e.Stored != nil}
+	s := &Source{typed: e.Stored != nil, password: e.Account.Password}
 	stored := e.Stored
 	if stored == nil {
 		stored = guessForm(schema, e)

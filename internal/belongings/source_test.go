@@ -33,7 +33,7 @@ type Odd struct {
 	Bag       map[string]Slot `do:"db"`
 	Text      string          `do:"db"`
 	Lives     int8            `do:"required,db,default=3"`
-	Unset     string          `do:"db"`
+	Empty     string          `do:"db"`
 }
 
 // emptyWorld has the classes, and no rows.
@@ -63,7 +63,7 @@ func oddRow(t testing.TB, w *World, n uint64, parent do.ID) *Row {
 	return newRow(t, w.Schema.Class("Odd"), n, map[string]string{
 		"Big": `"18446744073709551615"`, "Small": `"-9223372036854775808"`, "Single": `0.1`, "Packed": `-12.3`,
 		"Floats": `["NaN", "-Infinity", 1e300, 5e-324, 3]`, "Raw": `"0x12e4"`, "Long": `1500000001`,
-		"When": `["2026-01-02T03:04:05.000006Z", "0001-01-01T00:00:00Z"]`, "Others": `["#7", "none"]`,
+		"When": `["2026-01-02T03:04:05.000006Z", "1970-01-01T00:00:00Z"]`, "Others": `["#7", "none"]`,
 		"Bag": `{"": {"Item": "null", "Count": 255}}`, "Text": `"<b>\u202e\u001b\"ß😀\r\n"`,
 	}).at(do.Location{Parent: parent, Zone: 1})
 }
