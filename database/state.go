@@ -169,7 +169,8 @@ func (s *State) numbering() numbering { return numbering{s.log, s.now, s.schema,
 
 // Idle reports whether every request has its answer.
 func (s *State) Idle() bool {
-	return len(s.queue.waiting)+s.lane.waiting+len(s.batches)+len(s.offers)+len(s.grids.waiting)+len(s.traces.waiting) == 0
+	waiting := len(s.queue.waiting) + s.lane.waiting + len(s.grids.waiting) + len(s.traces.waiting)
+	return waiting+len(s.batches)+len(s.offers) == 0
 }
 
 // Schema returns the cluster's schema, nil if there is none or it has not been read.

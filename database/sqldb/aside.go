@@ -44,7 +44,7 @@ func (r *replacement) setAside(ctx context.Context, list []migration.Aside) erro
 	if r.job.DryRun || len(list) == 0 {
 		return nil
 	}
-	r.hasAsides.Store(true)
+	r.hasAsides.Store(r.serves.Load()) // otherwise findAsides is yet to come
 
 	q := builder{d: r.d}
 	q.text("INSERT INTO %s (%s) VALUES (", asideName, asideColumns)

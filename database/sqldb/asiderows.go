@@ -17,8 +17,10 @@ import (
 
 const asideIndex = "CREATE INDEX IF NOT EXISTS otpd_aside_object ON " + asideName + " (otpd_id)"
 
-// findAsides notes whether any values are set aside.
+// findAsides notes whether any values are set aside, when a world begins on the backend.
 func (b *Backend) findAsides(ctx context.Context) error {
+	b.serves.Store(true)
+
 	query := "SELECT 1 FROM " + asideName + " WHERE n > 0"
 	if b.isPostgres() { // without the privilege, no row could be deleted any more
 		query += " AND has_table_privilege('" + asideName + "', 'DELETE')"

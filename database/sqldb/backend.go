@@ -45,6 +45,7 @@ type Backend struct {
 	tables tables
 
 	hasAdminTables atomic.Bool
+	serves         atomic.Bool  // a world has begun on it: see Cluster
 	hasAsides      atomic.Bool  // see asiderows.go
 	pruned         atomic.Int64 // this backend has deleted the rows of otpd_transaction below this number
 	depart         func()       // ends Attend; nil without it

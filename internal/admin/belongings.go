@@ -201,7 +201,8 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 	}
 
 	// The log must not keep what was to be deleted.
-	change := Change{Action: "account delete", Target: a.Name, Old: map[string]any{"id": a.ID, "objects": len(set.Rows)}}
+	old := map[string]any{"id": a.ID, "objects": len(set.Rows)}
+	change := Change{Action: "account delete", Target: a.Name, Old: old}
 	if len(set.Foreign) > 0 {
 		change.New = map[string]any{"spared": belongings.IDs(set.Foreign)}
 	}

@@ -449,9 +449,12 @@ func (x *restore) warnOfRepetition(report *api.Restoration) error {
 		if err := json.Unmarshal([]byte(e.New), &earlier); err != nil || e.Outcome != string(api.OutcomeDone) {
 			continue
 		}
-		if earlier.Source == x.digest && slices.ContainsFunc(earlier.ids(), func(id do.ID) bool { return changing[id] }) {
+
+		overlaps := slices.ContainsFunc(earlier.ids(), func(id do.ID) bool { return changing[id] })
+		if earlier.Source == x.digest && overlaps {
 			report.Warnings = append(report.Warnings, fmt.Sprintf("%s has restored this already, at %s: "+
-				"another restore doubles what the player has given away since", e.Operator, e.Time.Format(time.RFC3339)))
+				"another restore doubles what the player has given away since",
+				e.Operator, e.Time.Format(time.RFC3339)))
 			break
 		}
 	}

@@ -3,7 +3,6 @@ package belongings
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -238,17 +237,33 @@ func (p *planner) planLogins(next, saved *Row, deleted bool) *Row {
 
 // checkName looks for another account that has the name by now.
 func (p *planner) checkName(account *Row) error {
-	f := account.Class.FieldByName("Name")
-	if f == nil {
-		return errors.New("the class Account has no field Name")
-	}
-
-	holders, err := p.Find(account.Class, f, account.Value(f))
-	if len(holders) > 0 && holders[0].ID != account.ID {
+	holder, err := p.otherHolder(account.Text("Name"))
+	if !holder.IsZero() {
 		p.Obstacles = append(p.Obstacles, fmt.Sprintf("the name %q is taken by the account %s: add --rename=NAME, "+
-			"or delete that account if it is the same player's", NameOf(account), holders[0].ID))
+			"or delete that account if it is the same player's", NameOf(account), holder))
 	}
 	return err
+}
+
+// otherHolder returns the other account that has a key as its name, or as a linked login. It is zero if there is none.
+func (p *planner) otherHolder(key string) (do.ID, error) {
+	for _, place := range []struct{ class, field string }{{"Account", "Name"}, {LoginClass, "Key"}} {
+		class := p.Schema.Class(place.class)
+		if class == nil || class.FieldByName(place.field) == nil {
+			continue
+		}
+
+		rows, err := p.Find(class, class.FieldByName(place.field), fields.AppendString(nil, key))
+		if err != nil {
+			return do.ID{}, err
+		}
+		for _, row := range rows {
+			if holder := cmp.Or(row.Account(), row.ID); holder != p.account {
+				return holder, nil
+			}
+		}
+	}
+	return do.ID{}, nil
 }
 
 // FindAccount returns the account with an id or a name, nil if there is none.

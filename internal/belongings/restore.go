@@ -153,7 +153,17 @@ func (p *planner) planSaved(s *Saved) (err error) {
 		}
 	}
 
+	var holder do.ID
+	if s.Class.Name() == LoginClass {
+		holder, err = p.otherHolder(s.row().Text("Key"))
+		if err != nil {
+			return err
+		}
+	}
+
 	switch {
+	case !holder.IsZero():
+		it.leave(api.FateSkipped, "the login leads to the account "+holder.String()+" now: unlink it there first")
 	case p.skips(s.ID, s.Class):
 		it.leave(api.FateSkipped, "")
 	case it.Old != nil && it.Old.Class.Name() != s.Class.Name():
@@ -394,15 +404,9 @@ func (p *planner) checkUnique(it *Item) error {
 		if err != nil {
 			return err
 		}
-		if len(holders) == 0 || p.frees(holders[0].ID, f) {
-			continue
+		if len(holders) > 0 && !p.frees(holders[0].ID, f) {
+			p.Obstacles = append(p.Obstacles, p.taken(it.New, f, holders[0].ID))
 		}
-
-		if class.Name() == LoginClass {
-			it.leave(api.FateElsewhere, "the login is linked to the account "+holders[0].Account().String()+" now")
-			return nil
-		}
-		p.Obstacles = append(p.Obstacles, p.taken(it.New, f, holders[0].ID))
 	}
 	return nil
 }
@@ -421,7 +425,8 @@ func (p *planner) taken(row *Row, f *do.Field, holder do.ID) string {
 
 	advice := fmt.Sprintf("add --set=%s.%s=VALUE or --skip=%[1]s", row.ID, f.Name)
 	if it := p.items[holder]; it != nil && it.Fate == api.FateNewer && !p.RemoveNewer {
-		return fmt.Sprintf("%s is taken by the player's newer object %s: add --remove-newer, or %s", what, holder, advice)
+		return fmt.Sprintf("%s is taken by the player's newer object %s: add --remove-newer, or %s",
+			what, holder, advice)
 	}
 	return fmt.Sprintf("%s is taken by %s: %s", what, holder, advice)
 }

@@ -45,7 +45,7 @@ func (u *AuthUD) newestBelongings(ctx context.Context, a *account) (owned *prope
 	return owned, recent, err
 }
 
-// deleteBelongings makes the list again until it has nothing new, since the OnDelete of an object may store another one.
+// deleteBelongings makes the list again until it has nothing new, since the OnDelete of an object may store another.
 func (u *AuthUD) deleteBelongings(ctx context.Context, a *account) error {
 	w := u.world(ctx)
 	deleted := map[do.ID]bool{}
