@@ -25,6 +25,11 @@ type AsideKeeper interface {
 	Asides(ctx context.Context, s *do.Schema, objects []do.ID) ([]Aside, error)
 }
 
+// muteKeeper is a Backend that stores the mutes of players.
+type muteKeeper interface {
+	EraseMute(ctx context.Context, account do.ID) error
+}
+
 // tracePage is the JSON in a DBTracesFound.
 type tracePage struct {
 	SetAside []Aside         `json:"set_aside,omitempty"`
@@ -100,6 +105,9 @@ func (w *Work) findTraces(ctx context.Context, b Backend, found *wire.DBTracesFo
 	if asked.Erase {
 		if hasLedger {
 			_, err = books.EraseLedger(ctx, asked.Account, asked.Objects)
+		}
+		if mutes, ok := b.(muteKeeper); ok && err == nil && !asked.Account.IsZero() {
+			err = mutes.EraseMute(ctx, asked.Account)
 		}
 		return err
 	}

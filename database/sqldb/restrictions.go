@@ -109,6 +109,26 @@ func (b *Backend) SetMute(ctx context.Context, player do.ID, terms *Terms, now t
 	return b.restrict(ctx, ended.statement(), b.putRestriction(muteRow+" "+player.String(), terms))
 }
 
+// EraseMute, for otpd's own packages, removes the mute of an account that is being deleted. It writes nothing if there
+// is none.
+func (b *Backend) EraseMute(ctx context.Context, account do.ID) error {
+	id := muteRow + " " + account.String()
+	rows, err := read(ctx, b, "look for a mute", func(tx transaction) ([]sqlRow, error) {
+		there, err := b.hasRestrictions(ctx, tx)
+		if err != nil || !there {
+			return nil, err
+		}
+
+		q := builder{d: b.d}
+		q.text("SELECT 1 FROM %s WHERE id = %s", restrictionName, q.param(id))
+		return tx.query(ctx, q.statement())
+	})
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	return b.restrict(ctx, b.putRestriction(id, nil))
+}
+
 // SetMaintenance, for otpd's own packages, replaces the maintenance and its staff, or removes them if terms is nil.
 func (b *Backend) SetMaintenance(ctx context.Context, terms *Terms, staff []do.ID) error {
 	changes := []statement{

@@ -200,6 +200,12 @@ func (s *Server) deleteAccount(r *Request) (any, error) {
 		return deletion, nil
 	}
 
+	// Once the account bob is gone, a repeated request would otherwise delete whoever plays the hero Bob.
+	if _, isID := playerID(r.Param("account")); a.Character != "" && !isID {
+		return nil, Errorf(http.StatusNotFound, "no account has the name %.60q, but %s has such a character: "+
+			"a deletion needs the account's own name, or an id", r.Param("account"), a.Name)
+	}
+
 	// The log must not keep what was to be deleted.
 	old := map[string]any{"id": a.ID, "objects": len(set.Rows)}
 	change := Change{Action: "account delete", Target: a.Name, Old: old}

@@ -54,7 +54,8 @@ func (s *Server) describeSchema(r *Request) (any, error) {
 // describeField includes the defaults of hidden fields: they are a part of the schema, which every client gets.
 func describeField(role api.Role, f *do.Field) api.ClassField {
 	out := api.ClassField{
-		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields((fields.Words(f.Keywords) | f.Words).String()), Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
+		Name: f.Name, Kind: f.Kind.String(), Keywords: strings.Fields((fields.Words(f.Keywords) | f.Words).String()),
+		Hidden: Hides(role, f), Type: describeType(f.Type), Reply: describeType(f.Reply),
 	}
 	if f.Default != nil {
 		out.Default = wire.AppendFieldJSON(nil, f, f.Default)
