@@ -30,6 +30,9 @@ type ClientConfig struct {
 	Connected func(ctx context.Context, connected bool) error
 	// Login is a handler for the beginning of each session. With it, a session that is lost is followed by another one.
 	Login func(ctx context.Context) error
+
+	// Maintenance asks the agent for wire.ReasonMaintenance. Without it, such a session ends with wire.ReasonKicked.
+	Maintenance bool
 }
 
 // Client is the repository of a game's client: a session with an agent. It has the objects, interests and calls of the session,
@@ -122,7 +125,9 @@ func (c *Client) hello(early bool) {
 	if c.cc.Draining != nil {
 		reads |= wire.ReadsDraining
 	}
-	reads |= wire.ReadsMaintenance
+	if c.cc.Maintenance {
+		reads |= wire.ReadsMaintenance
+	}
 	c.link.send(&wire.ClientHello{Version: c.cc.Version, Schema: sum[:], Meta: c.cc.Meta, Early: early, Enters: true, Reads: reads})
 }
 
