@@ -149,12 +149,15 @@ func (all results) writePage(o *options) error {
 		switch name {
 		case "transfers":
 			table = all.transfers
+		case "fog":
+			runs = "Compared for "
 		case "bytes":
 			table, runs = all.bytes, "Counted for "
 		case "budget", "slow":
 			table, runs = all.wedding, "Observed for "
 		}
-		page = between.ReplaceAllLiteral(page, []byte(begin+table(rows).String()+"\n"+runs+o.conditions()+" <!-- end -->"))
+		text := begin + table(rows).String() + "\n" + runs + o.conditions() + " <!-- end -->"
+		page = between.ReplaceAllLiteral(page, []byte(text))
 	}
 
 	if t := all.capacity(); t != nil {

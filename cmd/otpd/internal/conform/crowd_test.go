@@ -88,6 +88,9 @@ window.watch = async ms => {
 // crowdSide is the number of walkers along each side of the crowd.
 const crowdSide = 12
 
+// smoothStretches is how many stretches of two seconds must follow each other without a jump or a freeze.
+const smoothStretches = 3
+
 // crowdView is what the page has seen for some seconds. Speeds are multiples of the true one.
 type crowdView struct {
 	Walkers, Distant, Wrong int
@@ -157,12 +160,16 @@ func TestCrowdInChromium(t *testing.T) {
 			page.Eval("watch(2000)", nil) // the smoothers find their rates
 
 			var seen crowdView
-			hard := func() bool { return seen.Fixed.Freezes > 0 || carrier == "websocket" } // TCP repeats what is lost
-			for range 15 {
-				page.Eval("watch(4000)", &seen)
+			smooth := 0 // stretches in a row
+			for attempt := 0; attempt < 30 && smooth < smoothStretches; attempt++ {
+				page.Eval("watch(2000)", &seen)
 				t.Logf("%+v", seen)
-				if seen.Following.Jumps+seen.Following.Freezes == 0 && hard() {
-					break
+
+				switch {
+				case seen.Following.Jumps+seen.Following.Freezes > 0:
+					smooth = 0
+				case seen.Fixed.Freezes > 0 || carrier == "websocket": // there no value is lost
+					smooth++
 				}
 			}
 
@@ -175,9 +182,7 @@ func TestCrowdInChromium(t *testing.T) {
 			require.Equal(t, crowdSide*crowdSide, seen.Walkers)
 			require.Greater(t, seen.Distant, seen.Walkers/4)
 			require.Zero(t, seen.Wrong, "positions beside their circles")
-			require.Zero(t, seen.Following.Jumps)
-			require.Zero(t, seen.Following.Freezes)
-			require.True(t, hard(), "the losses have not troubled a fixed delay either")
+			require.Equal(t, smoothStretches, smooth)
 		})
 	}
 }
