@@ -31,6 +31,14 @@ var delay := _DEFAULT_DELAY
 ## Shows the object exactly [member delay] late, however rarely its samples come, and corrects its place at once.
 var fixed := false
 
+## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
+var _from := INF
+var _until := INF
+var _a: Variant
+var _b: Variant
+## The argument of the last [method at].
+var _drawn := -INF
+
 var _times: PackedFloat64Array
 var _places := []
 ## The last of the times.
@@ -39,19 +47,12 @@ var _newest := 0.0
 var _intervals: Dictionary[float, float]
 ## The only sample is from [method reset].
 var _snapshot := false
-## The stretch that [method at] has used last, with the lag added. Most frames fall into the same one.
-var _from := INF
-var _until := INF
-var _a: Variant
-var _b: Variant
 
 ## The average gap between two samples.
 var _interval := 0.0
 ## The lag that this interval needs. Samples are rare if it is above 0.
 var _target_lag := 0.0
 var _lag := 0.0
-## The argument of the last [method at].
-var _drawn := -INF
 ## The object had come to a halt when the newest sample came.
 var _stalled := false
 ## Samples are frequent, and nothing is left of a lag, a halt or a glide.
