@@ -216,6 +216,9 @@ func (t *trial) schema(ctx context.Context) (*do.Schema, error) {
 	if t.system == otpdFog {
 		args = append(args, "--fog")
 	}
+	if t.system.ledger {
+		args = append(args, "--ledger")
+	}
 	text, err := exec.CommandContext(ctx, t.path(t.commit, t.classes()), args...).Output()
 	if err != nil {
 		return nil, fmt.Errorf("--print-schema: %w", err)

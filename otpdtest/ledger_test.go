@@ -357,3 +357,38 @@ func TestLedgerMergesOnlyWhileTheDatabaseIsAway(t *testing.T) {
 	require.Equal(t, "Peddler.Deal", merged[0].By.Handler)
 	require.Empty(t, merged[0].Others, "only some of the changes were payments")
 }
+
+// The process that runs the piles, and its player, do not have the keyword.
+func TestLedgerBeginsWhenAnUpdateAddsTheKeyword(t *testing.T) {
+	data := database.NewMemory()
+	w := newIsland(t, Database(data))
+	player, err := w.look("player", 1)
+	require.NoError(t, err)
+
+	marked := func() any {
+		type Pile struct {
+			do.Object `do:"persistent"`
+			Wood      int32 `do:"required,db,ledger,broadcast"`
+		}
+		return Pile{}
+	}
+	w.Advance(time.Second)
+	_, err = ai.Connect(w.Context("next"), ai.Config{Registry: w.classes(t, marked()), Name: "next"})
+	require.NoError(t, err)
+	w.Advance(time.Second)
+
+	for range 2 {
+		w.Do(w.game, func(context.Context) error {
+			ai.In[Pile](w.game, islandID, 1)[0].Wood--
+			return nil
+		})
+	}
+	w.Advance(time.Second)
+
+	entries, err := data.Ledger(t.Context(), ledger.Filter{})
+	require.NoError(t, err)
+	require.Len(t, entries, 2)
+	require.Equal(t, "10", entries[1].Old)
+	require.Equal(t, w.game.Channel(), entries[1].By.Caller)
+	require.EqualValues(t, 8, client.Find[Pile](player, entries[0].Object).Wood)
+}
